@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/base_frame.h"
 #include "base/crc.h"
+#include "base/records.h"
 
 #define FRAME_CRC_AT offsetof(struct leat_frame, crc)
 
@@ -64,7 +65,7 @@ void leat_chain_advance(struct leat_chain *chain, const struct leat_frame *frame
     }
     chain->crc = frame->crc;
     chain->last_time_ns = frame->time_ns;
-    chain->next_offset = frame->offset + (leat_frame_type(frame) == LEAT_FRAME_RECORD);
+    chain->next_offset = frame->offset + leat_frame_records(frame);
     bool continues = (frame->type_flags & LEAT_FRAME_FLAG_CONTINUES) != 0;
     chain->batch_sequence = continues ? frame->sequence : 0;
     chain->batch_session = continues ? frame->session : 0;
@@ -88,7 +89,8 @@ uint64_t leat_frame_seal(const struct leat_log_shape *shape, struct leat_chain *
     frame->offset = chain->next_offset;
     frame->crc = frame_header_crc(shape, chain->position, frame);
     if (frame_body_is_hashed(frame)) {
-        frame->crc = leat_crc32c_copy(frame->crc, body, payload, payload_bytes);
+        frame->crc = payload == body ? leat_crc32c(frame->crc, body, payload_bytes)
+                                     : leat_crc32c_copy(frame->crc, body, payload, payload_bytes);
         memset(body + payload_bytes, 0, extent - frame->length_bytes);
     } else {
         memset(body, 0, extent - LEAT_FRAME_HEADER_BYTES);
@@ -136,6 +138,14 @@ static bool frame_length_is_legal(const struct leat_log_shape *shape, uint64_t p
     }
 }
 
+/* Records that were appended one by one: to a batch and under a condition belongs a frame each. */
+static bool frame_may_hold_several(const struct leat_frame *frame, const void *payload)
+{
+    return frame->session != 0 && frame->sequence != 0 &&
+           (frame->type_flags & LEAT_FRAME_FLAGS_BUILT) == 0 &&
+           leat_records_are_sound(frame, payload);
+}
+
 /* The rules of F1 that tie a frame to its place, beyond CRC and link. */
 static bool frame_keeps_rules(const struct leat_log_shape *shape, const struct leat_chain *chain,
                               const struct leat_frame *frame, const void *payload)
@@ -146,11 +156,13 @@ static bool frame_keeps_rules(const struct leat_log_shape *shape, const struct l
     if (frame->offset != chain->next_offset || frame->time_ns < chain->last_time_ns)
         return false;
     if (leat_chain_in_batch(chain) &&
-        (leat_frame_type(frame) != LEAT_FRAME_RECORD || frame->session != chain->batch_session ||
-         frame->sequence != chain->batch_sequence))
+        (leat_frame_type(frame) != LEAT_FRAME_RECORD || leat_frame_more(frame) > 0 ||
+         frame->session != chain->batch_session || frame->sequence != chain->batch_sequence))
         return false;
     if ((frame->type_flags & LEAT_FRAME_FLAG_CONTINUES) &&
         (frame->session == 0 || frame->sequence == 0))
+        return false;
+    if (leat_frame_more(frame) > 0 && !frame_may_hold_several(frame, payload))
         return false;
     if (leat_frame_type(frame) != LEAT_FRAME_TERM)
         return frame->term == chain->term;
@@ -163,9 +175,11 @@ static bool frame_keeps_rules(const struct leat_log_shape *shape, const struct l
 static bool frame_is_known(const struct leat_frame *frame)
 {
     unsigned type = leat_frame_type(frame);
-    uint32_t flags = type == LEAT_FRAME_RECORD ? LEAT_FRAME_FLAGS_BUILT : 0;
+    uint32_t rest = type == LEAT_FRAME_RECORD
+                        ? LEAT_FRAME_FLAGS_BUILT | LEAT_FRAME_MORE(LEAT_FRAME_RECORDS_MAX - 1)
+                        : 0;
     return type < 32 && (1u << type & LEAT_FRAME_TYPES_BUILT) != 0 &&
-           (frame->type_flags & ~0xffffu & ~flags) == 0;
+           (frame->type_flags & ~(type | rest)) == 0;
 }
 
 int leat_frame_check(const struct leat_log_shape *shape, struct leat_chain *chain,

@@ -48,6 +48,7 @@ struct bench_options {
     const char *attach;
     const char *net;       /* the nodes' port; NULL with --attach: not asked for */
     const char *profile;   /* of the nodes' settings */
+    const char *idle;      /* of their workers; NULL: as fits this host */
     const char *directory; /* where the temporary directory is made */
     enum bench_fault fault;
     int over;            /* what a scale goes over: enum bench_over; -1: all */

@@ -57,6 +57,9 @@ static const char usage[] =
     "  --profile NAME    of the nodes' settings: development, or rack: short timeouts, workers "
     "that\n"
     "                    spin (here only if there is a core for each) [development]\n"
+    "  --idle KIND       what a node does that finds nothing: yield, sleep or spin [as the profile "
+    "has\n"
+    "                    it; yield where there is no core for each]\n"
     "  --ack LEVEL       durable: on disk on a majority; replicated: in memory on one [durable;\n"
     "                    sweep: both]\n"
     "  --size BYTES      of a record [64; sweep: 32,64,288,1024,4096,65536]\n"
@@ -97,6 +100,7 @@ enum option_code {
     OPTION_ATTACH,
     OPTION_NET,
     OPTION_PROFILE,
+    OPTION_IDLE,
     OPTION_FAULT,
     OPTION_RUNS,
     OPTION_READERS,
@@ -127,6 +131,7 @@ static const struct option long_options[] = {
     {"attach", required_argument, NULL, OPTION_ATTACH},
     {"net", required_argument, NULL, OPTION_NET},
     {"profile", required_argument, NULL, OPTION_PROFILE},
+    {"idle", required_argument, NULL, OPTION_IDLE},
     {"fault", required_argument, NULL, OPTION_FAULT},
     {"runs", required_argument, NULL, OPTION_RUNS},
     {"readers", required_argument, NULL, OPTION_READERS},
@@ -250,6 +255,7 @@ static int take_option(struct arguments *arguments, int code, const char *value)
     static const char *const faults[] = {"kill", "pause", "transfer", NULL};
     static const char *const overs[] = {"logs", "nodes", "clients", "length", NULL};
     static const char *const profiles[] = {"development", "rack", NULL};
+    static const char *const idles[] = {"yield", "sleep", "spin", NULL};
     static const char *const nets[] = {"memif", "af_packet", "af_xdp", "pci", NULL};
     struct bench_options *options = &arguments->options;
     struct bench_lists *lists = &arguments->lists;
@@ -271,6 +277,10 @@ static int take_option(struct arguments *arguments, int code, const char *value)
     case OPTION_PROFILE:
         good = parse_word(value, profiles) >= 0;
         options->profile = value;
+        break;
+    case OPTION_IDLE:
+        good = parse_word(value, idles) >= 0;
+        options->idle = value;
         break;
     case OPTION_FAULT:
         word = parse_word(value, faults);
@@ -349,15 +359,16 @@ static int take_option(struct arguments *arguments, int code, const char *value)
     return good ? 0 : refuse_value(code, value);
 }
 
-#define USES_HOST   (BIT(OPTION_NET) | BIT(OPTION_DIRECTORY) | BIT(OPTION_JSON) | BIT(OPTION_QUIET))
-#define USES_NODES  (USES_HOST | BIT(OPTION_PROFILE) | BIT(OPTION_HTML) | BIT(OPTION_NO_PIN))
+#define USES_HOST (BIT(OPTION_NET) | BIT(OPTION_DIRECTORY) | BIT(OPTION_JSON) | BIT(OPTION_QUIET))
+#define USES_NODES                                                                                 \
+    (USES_HOST | BIT(OPTION_PROFILE) | BIT(OPTION_IDLE) | BIT(OPTION_HTML) | BIT(OPTION_NO_PIN))
 #define USES_APPEND (BIT(OPTION_ACK) | BIT(OPTION_SIZE) | BIT(OPTION_IN_FLIGHT))
 #define USES_LOAD                                                                                  \
     (USES_APPEND | BIT(OPTION_CLIENTS) | BIT(OPTION_RATE) | BIT(OPTION_SECONDS) | BIT(OPTION_WARM))
 /* A running node is as it is. */
 #define NOT_ATTACHED                                                                               \
-    (BIT(OPTION_LOCAL) | BIT(OPTION_PROFILE) | BIT(OPTION_WORKERS) | BIT(OPTION_NO_PIN) |          \
-     BIT(OPTION_LOGS))
+    (BIT(OPTION_LOCAL) | BIT(OPTION_PROFILE) | BIT(OPTION_IDLE) | BIT(OPTION_WORKERS) |            \
+     BIT(OPTION_NO_PIN) | BIT(OPTION_LOGS))
 
 static const struct command commands[] = {
     [COMMAND_LIMITS] = {"limits", false, USES_HOST | BIT(OPTION_LOCAL) | BIT(OPTION_SIZE)},

@@ -108,11 +108,26 @@ int reader_step(struct leat_reader *reader, struct leat_frame *ret_frame)
 
 /* ---- what moves a reader ---- */
 
+/* Nothing is wrong with the log: a later call goes on. */
+static bool is_for_later(int rc)
+{
+    return rc == LEAT_EAGAIN || rc == LEAT_EVERIFYING || rc == LEAT_ENONODE;
+}
+
+/* Since it was looked at, when this call began. */
+static bool was_cut_meanwhile(const struct leat_reader *reader)
+{
+    return client_load(&reader->arena->epoch.value) != reader->epoch ||
+           client_load(&reader->arena->instance.value) != reader->instance;
+}
+
 static void note_durable(struct leat_reader *reader)
 {
     if (!reader->is_proved)
         return;
     uint64_t commit_d = client_load(&reader->arena->commit_d.value);
+    if (was_cut_meanwhile(reader)) /* what is durable there may be another branch */
+        return;
     if (reader->later.position == 0 || reader->chain.position <= commit_d)
         reader->later = reader->chain;
     if (reader->later.position > commit_d)
@@ -124,6 +139,7 @@ static void note_durable(struct leat_reader *reader)
 
 static int roll_back(struct leat_reader *reader)
 {
+    reader->records.count = 0;
     if (reader->given.position != 0)
         reader->durable = reader->sure;
     reader->given.position = reader->later.position = 0;
@@ -136,8 +152,29 @@ static int roll_back(struct leat_reader *reader)
     LEAT_ASSERT(reader->durable.position <= reader->chain.position);
     reader->chain = reader->durable;
     reader->is_proved = true;
-    reader->value = reader->chain.next_offset;
+    reader->value = reader->chain.next_offset > reader->placed_offset ? reader->chain.next_offset
+                                                                      : reader->placed_offset;
     return LEAT_EROLLBACK;
+}
+
+/* Goes on from `chain`, before what was given: `value` passes over that, if it is still there. */
+static void read_again(struct leat_reader *reader, const struct leat_chain *chain)
+{
+    if (reader->given.position == 0) {
+        reader->given = reader->chain;
+        if (reader_is_within_frame(reader)) /* not all that ends there */
+            reader->given.next_offset = reader->value;
+        reader->sure = reader->durable;
+    }
+    reader->chain = *chain;
+    reader->records.count = 0;
+}
+
+/* Something was cut: who is within a frame looks whether that is still what the log has. */
+static void read_frame_again(struct leat_reader *reader)
+{
+    if (reader_is_within_frame(reader))
+        read_again(reader, &reader->begin);
 }
 
 /* The node began another life: its log may have been cut meanwhile, or lost with its memory. */
@@ -145,14 +182,26 @@ static void walk_again(struct leat_reader *reader)
 {
     reader->later.position = 0;
     reader->is_proved = reader->level == LEAT_ACK_DURABLE;
-    if (reader->level == LEAT_ACK_DURABLE || !reader->placed || !reader->durable_is_known ||
-        reader->chain.position <= reader->durable.position)
+    if (reader->level == LEAT_ACK_DURABLE || !reader->placed)
         return;
-    if (reader->given.position == 0) {
-        reader->given = reader->chain;
-        reader->sure = reader->durable;
-    }
-    reader->chain = reader->durable; /* `value` passes over what was given */
+    if (reader->durable_is_known && reader->chain.position > reader->durable.position)
+        read_again(reader, &reader->durable);
+    else
+        read_frame_again(reader);
+}
+
+/* The same, and the client has not heard of it yet. A node that started twice may have forgotten
+ * how far readers were told, and count no cut below. */
+static void look_for_start(struct leat_reader *reader)
+{
+    uint64_t instance = client_load(&reader->arena->instance.value);
+    if (instance == reader->instance)
+        return;
+    reader->instance = instance;
+    if (reader->level == LEAT_ACK_DURABLE)
+        return;
+    reader->is_proved = false;
+    read_frame_again(reader);
 }
 
 /* A later term's frame before the place where it ended replaces what was there. */
@@ -176,19 +225,38 @@ static int look_for_cut(struct leat_reader *reader)
         return LEAT_OK;
     reader->epoch = epoch;
     reader->is_proved = reader->level == LEAT_ACK_DURABLE;
-    if (reader->level == LEAT_ACK_DURABLE ||
-        reader->chain.position <= client_load(&reader->arena->commit_r.value))
-        return LEAT_OK; /* below the cut; if not, the chain shows it */
-    return roll_back(reader);
+    if (reader->level == LEAT_ACK_DURABLE)
+        return LEAT_OK;
+    if (reader->chain.position > client_load(&reader->arena->commit_r.value))
+        return roll_back(reader);
+    read_frame_again(reader);
+    return LEAT_OK; /* below the cut; if not, the chain shows it */
+}
+
+/* The node may have gone: a reader that waits sees to it that its client attaches again. */
+static void look_after_node(struct leat_reader *reader)
+{
+    client_drive(reader->client, client_now_ns());
+    client_arm(reader->client, client_now_ns());
 }
 
 /* What it stood at is gone. One that waits for a later record has missed nothing. */
 static int move_to_oldest(struct leat_reader *reader)
 {
-    uint64_t wanted = reader->value;
+    uint64_t wanted = reader->value, placed_offset = reader->placed_offset;
+    struct leat_chain stood = reader->chain;
     reader->placed = false;
     reader->from = LEAT_FROM_START;
-    int rc = reader_locate(reader); /* else by the next call */
+    int rc = reader_locate(reader);
+    if (is_for_later(rc) && stood.position < client_load(&reader->arena->base_pos.value) &&
+        !client_arena_is_deleted(reader->arena)) { /* the next call comes here again */
+        reader->placed = true;
+        reader->chain = stood;
+        look_after_node(reader);
+        return LEAT_ENONODE;
+    }
+    if (reader->placed_offset < placed_offset)
+        reader->placed_offset = placed_offset;
     if (rc == LEAT_OK && reader->chain.next_offset <= wanted)
         return LEAT_OK;
     if (rc == LEAT_OK)
@@ -196,14 +264,26 @@ static int move_to_oldest(struct leat_reader *reader)
     return LEAT_ETRIMMED;
 }
 
+/* Something may have been cut, and what would show whether that was given is trimmed. */
+static bool is_unprovable(const struct leat_reader *reader)
+{
+    if (reader->level == LEAT_ACK_DURABLE || reader->value <= reader->placed_offset)
+        return false; /* it was given nothing yet */
+    if (reader->given.position != 0)
+        return client_load(&reader->arena->base_pos.value) >= reader->given.position;
+    return (!reader->is_proved || was_cut_meanwhile(reader)) &&
+           (!reader->durable_is_known || reader->chain.position > reader->durable.position);
+}
+
 static int told(struct leat_reader *reader, int rc)
 {
     if (rc == LEAT_ETRIMMED)
-        return move_to_oldest(reader);
+        return is_unprovable(reader) ? roll_back(reader) : move_to_oldest(reader);
     if (rc == LEAT_EIO)
         reader_forget_segment(reader);
     if (rc != LEAT_ECHAIN)
         return rc;
+    note_durable(reader); /* else damage behind it would pass for a cut */
     if (reader->level == LEAT_ACK_REPLICATED &&
         (!reader->durable_is_known || reader->chain.position > reader->durable.position))
         return roll_back(reader);
@@ -216,12 +296,6 @@ static int told(struct leat_reader *reader, int rc)
 static bool is_damage(int rc)
 {
     return rc == LEAT_ECORRUPT || rc == LEAT_EIO;
-}
-
-/* Nothing is wrong with the log: a later call goes on. */
-static bool is_for_later(int rc)
-{
-    return rc == LEAT_EAGAIN || rc == LEAT_EVERIFYING || rc == LEAT_ENONODE;
 }
 
 int leat_reader_open(struct leat_client *client, uint32_t log, enum leat_from from, uint64_t value,
@@ -298,7 +372,30 @@ static int reader_ready(struct leat_reader *reader)
         reader->pending = LEAT_OK;
         return rc;
     }
-    return rc == LEAT_OK ? look_for_cut(reader) : rc;
+    if (rc != LEAT_OK)
+        return rc;
+    look_for_start(reader);
+    return look_for_cut(reader);
+}
+
+/* The next record that is wanted of the frame in `buffer`. Passed is the frame with its last one: a
+ * reader that has to go back meanwhile reads it again. */
+static bool give_record(struct leat_reader *reader, struct leat_record *ret_record)
+{
+    struct leat_part part;
+    while (leat_records_next(&reader->records, &part)) {
+        *ret_record = reader->next;
+        reader->next.offset++;
+        if (ret_record->offset < reader->value)
+            continue;
+        if (reader->records.given == reader->records.count)
+            note_durable(reader);
+        ret_record->data = part.bytes;
+        ret_record->length = part.length_bytes;
+        reader->value = reader->next.offset;
+        return true;
+    }
+    return false;
 }
 
 static int reader_next(struct leat_reader *reader, struct leat_record *ret_record)
@@ -307,35 +404,30 @@ static int reader_next(struct leat_reader *reader, struct leat_record *ret_recor
     int rc = reader_ready(reader);
     bool deleted = reader->arena && client_arena_is_deleted(reader->arena); /* before the commit */
     while (rc == LEAT_OK) {
-        uint64_t position = reader->chain.position;
+        if (give_record(reader, ret_record))
+            return LEAT_OK;
+        struct leat_chain begin = reader->chain;
         rc = reader_step(reader, &frame);
         if (rc != LEAT_OK)
             break;
         if (given_is_lost(reader))
             return roll_back(reader);
-        if (leat_frame_type(&frame) != LEAT_FRAME_RECORD || frame.offset < reader->value ||
-            frame.time_ns < reader->time_from_ns) {
+        if (leat_frame_type(&frame) != LEAT_FRAME_RECORD || frame.time_ns < reader->time_from_ns ||
+            frame.offset + leat_frame_more(&frame) < reader->value) {
             note_durable(reader); /* or damage behind it would pass for a cut */
             continue;
         }
-        note_durable(reader);
-        reader->value = frame.offset + 1;
-        *ret_record = (struct leat_record){
-            .data = reader->buffer + LEAT_FRAME_HEADER_BYTES,
-            .length = frame.length_bytes - LEAT_FRAME_HEADER_BYTES,
-            .offset = frame.offset,
-            .position = position,
-            .time_ns = frame.time_ns,
-        };
-        return LEAT_OK;
+        leat_records_begin(&reader->records, &frame, reader->buffer + LEAT_FRAME_HEADER_BYTES);
+        reader->next = (struct leat_record){
+            .offset = frame.offset, .position = begin.position, .time_ns = frame.time_ns};
+        reader->begin = begin;
     }
     if (rc == LEAT_EAGAIN && deleted)
         return LEAT_ENOLOG; /* all that it held was given */
     if (rc == LEAT_EAGAIN || rc == LEAT_ENONODE) {
         if (reader->placed)
             note_durable(reader);
-        client_drive(reader->client, client_now_ns()); /* the node may have gone */
-        client_arm(reader->client, client_now_ns());
+        look_after_node(reader);
     }
     if (!reader->arena)
         return rc;
@@ -375,6 +467,8 @@ int leat_reader_wait(struct leat_reader *reader, uint64_t timeout_ns,
 
 uint64_t leat_reader_offset(const struct leat_reader *reader)
 {
-    return reader->placed && reader->chain.next_offset > reader->value ? reader->chain.next_offset
-                                                                       : reader->value;
+    return reader->placed && !reader_is_within_frame(reader) &&
+                   reader->chain.next_offset > reader->value
+               ? reader->chain.next_offset
+               : reader->value;
 }

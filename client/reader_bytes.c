@@ -72,6 +72,7 @@ int reader_map(struct leat_reader *reader)
     reader->arena_bytes = arena->arena_bytes;
     reader->attach_count = client->attach_count;
     reader->epoch = client_load(&arena->epoch.value);
+    reader->instance = client_load(&arena->instance.value);
     reader->shape = (struct leat_log_shape){
         .salt = leat_frame_salt(&arena->log, arena->generation),
         .entry_bytes_max = arena->entry_bytes_max,

@@ -13,6 +13,7 @@
 #ifndef LEAT_CLIENT_READER_PRIVATE_H
 #define LEAT_CLIENT_READER_PRIVATE_H
 
+#include "base/records.h"
 #include "client_private.h"
 
 #define READER_PIECE_BYTES (1u << 20)
@@ -34,6 +35,7 @@ struct leat_reader {
     uint64_t attach_count; /* of the client when it was mapped */
     struct leat_log_shape shape;
     uint64_t epoch;
+    uint64_t instance; /* the node's starts, when it was looked at last */
 
     bool placed;
     enum leat_from from;   /* !placed: where to go */
@@ -43,7 +45,7 @@ struct leat_reader {
     bool is_proved; /* no cut was told since the chain was last seen to go on */
     struct leat_chain durable;
     bool durable_is_known;   /* else nothing that was read was below commit_d yet: */
-    uint64_t placed_offset;  /* a rolled back reader begins again where it was placed */
+    uint64_t placed_offset;  /* a rolled back reader goes back to where it was placed at most */
     struct leat_chain later; /* the next `durable`, when commit_d is there; position 0: none */
     struct leat_chain given; /* where it had come before the node's last start: the log is walked
                                 again up to there; position 0: it need not be */
@@ -61,7 +63,16 @@ struct leat_reader {
 
     uint8_t *buffer; /* one frame */
     uint64_t buffer_bytes;
+    struct leat_records records; /* in it, that are still to be given: */
+    struct leat_record next;     /* so is the first of them; `data` and `length` are not set */
+    struct leat_chain begin;     /* where that frame begins */
 };
+
+/* It stands at the end of a frame of which some records are still to be given. */
+static inline bool reader_is_within_frame(const struct leat_reader *reader)
+{
+    return reader->records.given < reader->records.count;
+}
 
 /* ---- reader_bytes.c ---- */
 

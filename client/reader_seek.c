@@ -253,8 +253,10 @@ static int walk(struct leat_reader *reader, const struct seek *seek, uint64_t en
         int rc = reader_step(reader, &frame);
         if (rc != LEAT_OK)
             return rc;
-        if (seek->by_time && leat_frame_type(&frame) == LEAT_FRAME_RECORD &&
-            frame.time_ns >= seek->value) {
+        bool holds = seek->by_time ? leat_frame_type(&frame) == LEAT_FRAME_RECORD &&
+                                         frame.time_ns >= seek->value
+                                   : reader->chain.next_offset > seek->value;
+        if (holds) {
             reader->chain = before;
             return LEAT_OK;
         }
@@ -283,6 +285,7 @@ static int seek_run(struct leat_reader *reader, const struct seek *seek, uint64_
 static int locate_in(struct leat_reader *reader, const struct seek *seek, uint64_t first,
                      uint64_t commit)
 {
+    uint64_t commit_d = client_load(&reader->arena->commit_d.value); /* before the place is found */
     int rc = reader->from == LEAT_FROM_START ? base_chain(reader, first, &reader->chain)
                                              : seek_run(reader, seek, first, commit);
     if (rc == LEAT_ECHAIN)
@@ -293,8 +296,7 @@ static int locate_in(struct leat_reader *reader, const struct seek *seek, uint64
     reader->later.position = 0;
     if (reader->chain.position >= reader->given.position)
         reader->given.position = 0;
-    reader->durable_is_known =
-        reader->chain.position <= client_load(&reader->arena->commit_d.value);
+    reader->durable_is_known = reader->chain.position <= commit_d;
     reader->is_proved = reader->placed = true;
     if (reader->from == LEAT_FROM_END)
         reader->value = reader->chain.next_offset;
@@ -325,6 +327,7 @@ static int locate_once(struct leat_reader *reader)
 
 int reader_locate(struct leat_reader *reader)
 {
+    reader->records.count = 0;
     for (unsigned looks = 0; looks < READER_LOOKS; looks++) {
         int rc = locate_once(reader);
         if (rc != LEAT_ETRIMMED) /* else from the new beginning */

@@ -95,7 +95,9 @@ void node_arena_reset(struct node_arena *arena, const struct leat_storage_log_in
                       const struct leat_uuid *boot)
 {
     struct leat_arena_header *header = arena->header;
+    uint64_t instance = header->instance.value; /* who still maps the file shall see another life */
     memset(header, 0, sizeof(*header));
+    header->instance.value = instance;
     header->version = LEAT_ARENA_VERSION;
     header->log_id = info->log_id;
     header->generation = info->generation;

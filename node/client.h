@@ -18,12 +18,11 @@
 
 /* Per client and log: its unended slots are a list, by number. */
 struct client_log {
-    uint64_t next_sequence;   /* the lowest that the ring may bring next */
-    uint64_t sent_sequence;   /* the highest that was sealed or forwarded, by a former node too */
-    uint64_t former_sequence; /* the highest that a former leader may have: LEAT_ENOSPACE of a
-                               * leader that does not rule yet says nothing of these */
-    uint64_t
-        judged_sequence; /* the highest that its user might append when it was first handed on */
+    uint64_t next_sequence;    /* the lowest that the ring may bring next */
+    uint64_t sent_sequence;    /* the highest that was sealed or forwarded, by a former node too */
+    uint64_t former_sequence;  /* the highest that a former leader may have: LEAT_ENOSPACE of a
+                                * leader that does not rule yet says nothing of these */
+    uint64_t judged_sequence;  /* the highest that was handed on while its user might append */
     uint64_t taken_sequence;   /* up to here the leader has them, as it said: none is sent again */
     uint64_t decided_sequence; /* up to here it knows how they ended: that is asked for */
     uint64_t first;            /* the oldest unended slot; the words here hold while unended > 0 */

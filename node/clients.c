@@ -16,22 +16,6 @@
 
 #define CLIENT_TELL_EACH 16u /* of the completions of one pass */
 
-struct node_append client_append(const struct node_client *client, const struct client_slot *slot)
-{
-    uint64_t at = slot->ring_pos & (client->rings->ring_bytes - 1);
-    return (struct node_append){
-        .sequence = slot->sequence,
-        .level = (enum leat_level)slot->level,
-        .kind = (enum leat_ring_kind)slot->kind,
-        .conditional = slot->conditional,
-        .again = slot->again,
-        .writer_epoch = slot->writer_epoch,
-        .condition = slot->condition,
-        .payload = client->rings->records + at + sizeof(struct leat_ring_record),
-        .payload_bytes = slot->payload_bytes,
-    };
-}
-
 uint32_t clients_find(const struct node_worker *worker, const struct leat_uuid *client)
 {
     for (uint32_t i = 0; i < worker->clients_high; i++) {
@@ -330,18 +314,19 @@ void clients_end(struct node_worker *worker, uint32_t owner, uint32_t log_index,
 }
 
 void clients_complete(struct node_worker *worker, uint32_t owner, struct node_log *log,
-                      const struct leat_frame *frame, uint64_t position, enum leat_level level)
+                      const struct leat_frame *frame, uint32_t more, uint64_t position,
+                      enum leat_level level)
 {
     struct node_client *client = &worker->clients[owner];
-    uint64_t number = client_find_slot(client, log->index, frame->sequence);
+    uint64_t number = client_find_slot(client, log->index, frame->sequence + more);
     if (number == CLIENT_NO_SLOT ||
         (level == LEAT_LEVEL_REPLICATED && client_slot_at(client, number)->level != level))
         return;
     struct leat_completion completion = {
         .log_id = log->id,
-        .sequence = frame->sequence,
+        .sequence = frame->sequence + more,
         .position = position,
-        .offset = frame->offset,
+        .offset = frame->offset + more,
         .level = (uint8_t)level,
     };
     if (leat_frame_type(frame) == LEAT_FRAME_REFUSED) {

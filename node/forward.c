@@ -246,6 +246,7 @@ static struct node_append forward_wants(const struct leat_wire_forward *forward,
         .condition = forward->condition,
         .payload = payload,
         .payload_bytes = forward->total_bytes,
+        .records = 1,
     };
 }
 

@@ -107,11 +107,11 @@ static void log_note_tail(struct node_log *log, const struct leat_frame *frame, 
     }
 }
 
-static void log_seal(struct node_log *log, uint32_t type_flags, uint32_t session, uint64_t sequence,
-                     const void *payload, uint32_t payload_bytes)
+void log_seal(struct node_log *log, uint32_t type_flags, uint32_t session, uint64_t sequence,
+              const void *payload, uint32_t payload_bytes)
 {
     uint64_t position = log->chain.position;
-    unsigned type = type_flags & 0xffffu;
+    unsigned type = type_flags & 0xffu;
     if (position == log->core.commit_d)
         log->commit_moved_ns = log->worker->now_ns;
     struct leat_frame frame = {
@@ -170,10 +170,7 @@ static uint64_t log_append_span(const struct node_log *log, uint64_t frame_bytes
            LEAT_TERM_FRAME_BYTES + frame_bytes;
 }
 
-/* Makes the log's end a place where frames of `exact` bytes fit one segment, and `spare` behind
- * them: what must come before (a closing PAD, a BASE) is sealed. LEAT_EAGAIN: nothing changed.
- * A TRIM frame does not wait behind a full window: it may be what commits wait for (ADR 0079). */
-static int log_make_room(struct node_log *log, unsigned type, uint64_t exact, uint64_t spare)
+int log_make_room(struct node_log *log, unsigned type, uint64_t exact, uint64_t spare)
 {
     LEAT_ASSERT(log->core.role == LEAT_LEADER && log->tail_is_valid);
     /* and what a frame at a segment's end takes in addition */
@@ -191,99 +188,20 @@ static int log_make_room(struct node_log *log, unsigned type, uint64_t exact, ui
     return LEAT_OK;
 }
 
-static void log_seal_record(struct node_log *log, uint32_t flags, uint32_t session,
-                            uint64_t sequence, const void *payload, uint32_t payload_bytes)
-{
-    log_seal(log, LEAT_FRAME_RECORD | flags, session, sequence, payload, payload_bytes);
-    log->counters.appends++;
-    log->counters.append_bytes += payload_bytes;
-}
-
 int log_append(struct node_log *log, uint32_t type_flags, uint32_t session, uint64_t sequence,
                const void *payload, uint32_t payload_bytes)
 {
-    unsigned type = type_flags & 0xffffu;
+    unsigned type = type_flags & 0xffu;
     if (type == LEAT_FRAME_RECORD && payload_bytes > log->shape.entry_bytes_max)
         return LEAT_ETOOBIG;
     int rc = log_make_room(log, type, leat_batch_frame_extent(payload_bytes), 0);
     if (rc != LEAT_OK)
         return rc;
+    log_seal(log, type_flags, session, sequence, payload, payload_bytes);
     if (type == LEAT_FRAME_RECORD)
-        log_seal_record(log, type_flags & ~0xffffu, session, sequence, payload, payload_bytes);
-    else
-        log_seal(log, type_flags, session, sequence, payload, payload_bytes);
+        log_count_appends(log, 1, payload_bytes);
     log->durable_wanted = log->chain.position;
     return LEAT_OK;
-}
-
-/* ---- what clients want appended ---- */
-
-/* In one go and in one segment, so that what is published ends at the batch's end (ADR 0030). */
-static int log_append_batch(struct node_log *log, uint32_t flags, uint32_t session,
-                            const struct node_append *append)
-{
-    uint32_t lengths[LEAT_BATCH_RECORDS_MAX], count;
-    uint64_t frames_bytes;
-    const uint8_t *item = append->payload;
-    int rc = log_batch_parse(log, item, append->payload_bytes, lengths, &count, &frames_bytes);
-    /* room for a TERM frame behind it: or a frame before the last would take the segment's rest */
-    if (rc == LEAT_OK)
-        rc = log_make_room(log, LEAT_FRAME_RECORD, frames_bytes, LEAT_TERM_FRAME_BYTES);
-    if (rc != LEAT_OK)
-        return rc;
-    uint64_t begin = log->chain.position;
-    for (uint32_t i = 0; i < count; i++) { /* the lengths as parsed, whatever lies there now */
-        log_seal_record(log, flags | (i + 1 < count ? LEAT_FRAME_FLAG_CONTINUES : 0u), session,
-                        append->sequence, item + sizeof(struct leat_batch_item), lengths[i]);
-        item += leat_batch_item_extent(lengths[i]);
-    }
-    LEAT_ASSERT(!leat_chain_in_batch(&log->chain));
-    LEAT_ASSERT(leat_segment_base(&log->shape, begin) ==
-                leat_segment_base(&log->shape, log->chain.position - 1));
-    log->durable_wanted = log->chain.position;
-    return LEAT_OK;
-}
-
-/* Judged against the log's end, so the answer is the log's: it stands when its frame commits. */
-static struct leat_refused_payload log_judge(const struct node_log *log,
-                                             const struct node_append *append)
-{
-    bool fenced = append->kind == LEAT_RING_FENCE ? append->writer_epoch <= log->fence_tail
-                                                  : append->writer_epoch < log->fence_tail;
-    if (fenced)
-        return (struct leat_refused_payload){.error = LEAT_EFENCEDOUT, .detail = log->fence_tail};
-    if (append->conditional && append->condition != log->chain.next_offset)
-        return (struct leat_refused_payload){.error = LEAT_ECONDITION,
-                                             .detail = log->chain.next_offset};
-    return (struct leat_refused_payload){.error = LEAT_OK};
-}
-
-int log_recorded_error(const struct node_log *log, const struct leat_session_row *row,
-                       const struct node_append *append)
-{
-    LEAT_ASSERT(append->sequence <= row->last_sequence);
-    if (append->sequence == row->last_sequence)
-        return row->last_error;
-    bool may_be_refused = append->conditional || append->kind == LEAT_RING_FENCE ||
-                          append->writer_epoch < log->fence_committed;
-    return may_be_refused ? LEAT_ECLOSED : LEAT_EUNKNOWN;
-}
-
-int log_append_client(struct node_log *log, uint32_t session, const struct node_append *append)
-{
-    struct leat_refused_payload refused = log_judge(log, append);
-    uint32_t flags = append->conditional ? LEAT_FRAME_FLAG_CONDITIONAL : 0u;
-    if (refused.error != LEAT_OK)
-        return log_append(log, LEAT_FRAME_REFUSED, session, append->sequence, &refused,
-                          sizeof(refused));
-    if (append->kind == LEAT_RING_BATCH)
-        return log_append_batch(log, flags, session, append);
-    if (append->kind == LEAT_RING_FENCE) {
-        struct leat_fence_payload fence = {.epoch = append->writer_epoch};
-        return log_append(log, LEAT_FRAME_FENCE, session, append->sequence, &fence, sizeof(fence));
-    }
-    return log_append(log, LEAT_FRAME_RECORD | flags, session, append->sequence, append->payload,
-                      append->payload_bytes);
 }
 
 static void core_step_at(struct node_log *log, enum leat_input_kind kind, uint64_t position,
@@ -445,8 +363,8 @@ static void log_complete(struct node_log *log, uint64_t position, const struct l
     if (frame->session == 0 || !ends || (frame->type_flags & LEAT_FRAME_FLAG_CONTINUES))
         return;
     uint32_t owner = clients_owner(log, frame->session, behind);
-    if (owner != NODE_NO_CLIENT)
-        clients_complete(log->worker, owner, log, frame, position, level);
+    for (uint32_t more = 0; owner != NODE_NO_CLIENT && more <= leat_frame_more(frame); more++)
+        clients_complete(log->worker, owner, log, frame, more, position, level);
 }
 
 /* What is committed in memory only is gone over when somebody waits for that; else the walk that
@@ -509,15 +427,16 @@ int log_apply_commits(struct node_log *log)
 
 /* ---- cutting ---- */
 
-static void log_cut_published(struct node_log *log, uint64_t position)
+/* What was told from `kept` on is taken back: below it nothing changes. */
+static void log_cut_published(struct node_log *log, uint64_t position, uint64_t kept)
 {
     struct leat_arena_header *header = log->arena.header;
     if (header->published_end.value > position)
         node_arena_unhint(&log->arena, position, header->published_end.value);
-    if (header->commit_r.value > position)
-        store_release(&header->commit_r, position);
-    if (log->told_commit_r > position) {
-        log->told_commit_r = position;
+    if (header->commit_r.value > kept)
+        store_release(&header->commit_r, kept);
+    if (log->told_commit_r > kept) {
+        log->told_commit_r = kept;
         log->counters.rollbacks++;
         store_release(&header->epoch, header->epoch.value + 1);
     }
@@ -540,7 +459,8 @@ void log_cut(struct node_log *log, const struct leat_core_effects *effects)
             log->pads[i] = 0;
     }
     if (effects->reset) {
-        log_cut_published(log, position);
+        /* what it held beyond what was durable may have been another branch of the leader's log */
+        log_cut_published(log, position, log->applied.position);
         store_release(&log->arena.header->horizon, position);
         store_release(&log->arena.header->base_pos, position);
         log->installing = true;
@@ -562,7 +482,7 @@ void log_cut(struct node_log *log, const struct leat_core_effects *effects)
         log->completed = log->applied;
         clients_adopt(log->worker, log); /* what the walk ahead knew of sessions was cut */
     }
-    log_cut_published(log, position);
+    log_cut_published(log, position, position);
     /* a log is never without a BASE frame, which is the same everywhere (B1): it stays on disk */
     if (position == leat_segment_base(&log->shape, position))
         chain_step(log, &chain, (const void *)log_at(log, position));

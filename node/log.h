@@ -5,6 +5,7 @@
  *
  *   arena.c     the tmpfs file: open, judge (W4), publish
  *   log.c       what a frame does to the state: append, walk, commit, base frames, cut
+ *   log_client.c what clients want appended: judged, and laid into frames
  *   assemble.c  a follower's half: bytes in any order to verified frames, NAKs
  *   send.c      a leader's half: ranges to datagrams, catch-up from disk
  *   retention.c trims by bytes and age
@@ -21,6 +22,7 @@
 #include "base/arena.h"
 #include "base/base_frame.h"
 #include "base/frame.h"
+#include "base/records.h"
 #include "base/ring.h"
 #include "base/trace.h"
 #include "logger.h"
@@ -271,14 +273,30 @@ struct node_append {
     uint64_t condition; /* conditional: the offset that the log must be at */
     const void *payload;
     uint32_t payload_bytes;
+    /* Several: as many plain appends, of this sequence and those that follow, whose records are the
+     * parts; payload_bytes is what they take in one frame. */
+    uint32_t records;
+    const struct leat_part *parts;
 };
 
+/* Makes the log's end a place where frames of `exact` bytes fit one segment, and `spare` behind
+ * them: what must come before (a closing PAD, a BASE) is sealed. LEAT_EAGAIN: nothing changed.
+ * A TRIM frame does not wait behind a full window: it may be what commits wait for (ADR 0079). */
+int log_make_room(struct node_log *log, unsigned type, uint64_t exact, uint64_t spare);
+/* Seals a frame where there is room for it. */
+void log_seal(struct node_log *log, uint32_t type_flags, uint32_t session, uint64_t sequence,
+              const void *payload, uint32_t payload_bytes);
+static inline void log_count_appends(struct node_log *log, uint32_t records, uint64_t payload_bytes)
+{
+    log->counters.appends += records;
+    log->counters.append_bytes += payload_bytes;
+}
 /* Seals one frame (and what must come before it: a closing PAD, a BASE) at the end of a led log.
  * Returns 0, LEAT_EAGAIN (window or arena full: nothing changed), LEAT_ETOOBIG. */
 int log_append(struct node_log *log, uint32_t type_flags, uint32_t session, uint64_t sequence,
                const void *payload, uint32_t payload_bytes);
-/* Seals a client's append of `session`: its frame, a batch's frames, or the REFUSED frame that its
- * condition or its writer's epoch earned it. Also LEAT_EPROTO: not a batch. */
+/* log_client.c. Seals a client's append of `session`: its frame, a batch's frames, or the REFUSED
+ * frame that its condition or its writer's epoch earned it. Also LEAT_EPROTO: not a batch. */
 int log_append_client(struct node_log *log, uint32_t session, const struct node_append *append);
 /* A batch's records: their lengths (room for LEAT_BATCH_RECORDS_MAX), and what they take in the
  * log. Returns 0, LEAT_EPROTO or LEAT_ETOOBIG. */

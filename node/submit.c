@@ -13,6 +13,28 @@
 #define CLIENT_FORWARD_RETRY_NS 20000000u /* without progress */
 #define CLIENT_FORWARDS_EACH    32u       /* that come again each time */
 
+static const void *client_payload(const struct node_client *client, const struct client_slot *slot)
+{
+    uint64_t at = slot->ring_pos & (client->rings->ring_bytes - 1);
+    return client->rings->records + at + sizeof(struct leat_ring_record);
+}
+
+struct node_append client_append(const struct node_client *client, const struct client_slot *slot)
+{
+    return (struct node_append){
+        .sequence = slot->sequence,
+        .level = (enum leat_level)slot->level,
+        .kind = (enum leat_ring_kind)slot->kind,
+        .conditional = slot->conditional,
+        .again = slot->again,
+        .writer_epoch = slot->writer_epoch,
+        .condition = slot->condition,
+        .payload = client_payload(client, slot),
+        .payload_bytes = slot->payload_bytes,
+        .records = 1,
+    };
+}
+
 static void client_end_recorded(struct node_worker *worker, struct node_client *client,
                                 struct node_log *log, uint64_t number,
                                 const struct leat_session_row *row)
@@ -97,9 +119,63 @@ static bool client_needs_access(const struct client_log *of_log, const struct cl
     return slot->sequence > of_log->judged_sequence && slot->kind != LEAT_RING_CLOSE;
 }
 
-/* Seals one slot's record into a log led here. Returns false to stop for this pass. */
-static bool client_seal(struct node_worker *worker, uint32_t owner, struct node_log *log,
-                        uint64_t number, const struct node_append *append, bool oldest)
+/* Which appends may share a frame with others: plain ones. What a former leader may have had is
+ * mostly recorded, and looked at one by one. */
+static bool client_may_join(const struct node_log *log, const struct client_log *of_log,
+                            const struct client_slot *slot)
+{
+    return slot->kind == LEAT_RING_APPEND && !slot->conditional && !slot->again && !slot->ended &&
+           slot->sequence > of_log->former_sequence && slot->writer_epoch >= log->fence_tail &&
+           slot->payload_bytes <= UINT16_MAX;
+}
+
+/* Joins the appends that follow the one at `number`, `most` in all: they go into one frame (ADR
+ * 0091). `parts` has room for LEAT_RECORDS_MAX. Returns the last one's slot. */
+static uint64_t client_join(const struct node_log *log, const struct node_client *client,
+                            uint64_t number, uint32_t most, struct node_append *append,
+                            struct leat_part *parts)
+{
+    const struct client_log *of_log = &client->logs[log->index];
+    const struct client_slot *slot = client_slot_at(client, number);
+    uint32_t room = log->shape.entry_bytes_max, bytes = 0, count = 0;
+    uint64_t last = number;
+    if (slot->next_of_log == CLIENT_NO_SLOT)
+        return number;
+    if (room > LEAT_RECORDS_BYTES_MAX)
+        room = LEAT_RECORDS_BYTES_MAX;
+    if (most > LEAT_RECORDS_MAX)
+        most = LEAT_RECORDS_MAX;
+    while (count < most && client_may_join(log, of_log, slot) && slot->level == append->level &&
+           slot->sequence == append->sequence + count) {
+        uint32_t with = bytes + leat_record_extent(slot->payload_bytes);
+        if (leat_records_head_bytes(count + 1) + with > room)
+            break;
+        parts[count++] = (struct leat_part){client_payload(client, slot), slot->payload_bytes};
+        bytes = with;
+        last = number;
+        number = slot->next_of_log;
+        if (number == CLIENT_NO_SLOT)
+            break;
+        slot = client_slot_at(client, number);
+    }
+    if (count > 1) {
+        append->records = count;
+        append->parts = parts;
+        append->payload_bytes = leat_records_head_bytes(count) + bytes;
+    }
+    return last;
+}
+
+static void client_note_judged(struct client_log *of_log, uint64_t sequence)
+{
+    if (of_log->judged_sequence < sequence)
+        of_log->judged_sequence = sequence;
+}
+
+/* Seals an append, of one slot or several, into a log led here. Returns how many of them the log
+ * has now; 0: stop for this pass. */
+static uint32_t client_seal(struct node_worker *worker, uint32_t owner, struct node_log *log,
+                            uint64_t number, const struct node_append *append, bool oldest)
 {
     struct node_client *client = &worker->clients[owner];
     struct leat_session_row row;
@@ -107,28 +183,28 @@ static bool client_seal(struct node_worker *worker, uint32_t owner, struct node_
     switch (session_append(log, &client->rings->client, append, log->applied.position, oldest, &row,
                            &error)) {
     case APPEND_SEALED:
-        return true;
+        return append->records;
     case APPEND_RECORDED: { /* completes with its commit, unless that has passed */
         uint32_t session = leat_sessions_find(log->committed, &client->rings->client);
         const struct leat_session_row *committed = leat_sessions_row(log->committed, session);
         if (committed && append->sequence <= committed->last_sequence)
             client_end_recorded(worker, client, log, number, committed);
-        return true;
+        return 1;
     }
     case APPEND_WAIT:
         if (error == LEAT_EAGAIN)
             log->crowded_ns[true] = worker->now_ns;
         if (log_has_no_space(log))
             client_end_from(worker, client, log, number);
-        return false;
+        return 0;
     case APPEND_GAP:
         clients_end_session(worker, owner, log, LEAT_ESESSION, row.last_sequence);
-        return false;
+        return 0;
     case APPEND_REFUSED:
         clients_end_session(worker, owner, log, error, 0);
-        return false;
+        return 0;
     }
-    return false;
+    return 0;
 }
 
 /* A change of leader, or too long without progress: from the oldest on again. */
@@ -218,42 +294,46 @@ static void client_submit(struct node_worker *worker, uint32_t owner, struct nod
     int access = log_judge_access(log, &client->rings->user, LEAT_ACCESS_APPEND);
     worker_wake(log);
     uint64_t bytes_max = leads ? NODE_SEAL_BYTES : NODE_FORWARD_BYTES;
-    bool oldest = of_log->submit == of_log->first;
+    bool oldest = of_log->submit == of_log->first, joins = leads && access == LEAT_OK;
     while (of_log->submit != CLIENT_NO_SLOT && budget->records > 0) {
-        uint64_t number = of_log->submit;
+        struct leat_part parts[LEAT_RECORDS_MAX];
+        uint64_t number = of_log->submit, last = number;
         const struct client_slot *slot = client_slot_at(client, number);
-        uint64_t next = slot->next_of_log;
-        if (!slot->ended) {
-            if (access != LEAT_OK && client_needs_access(of_log, slot)) {
-                if (access == LEAT_EACCESS)
-                    client_deny(worker, client, log, number);
-                break;
-            }
-            if (budget->bytes >= bytes_max ||
-                (forwards && of_log->submitted >= NODE_FORWARD_WINDOW))
-                break;
-            struct node_append append = client_append(client, slot);
-            if (leads || slot->sequence > of_log->taken_sequence)
-                budget->bytes += slot->payload_bytes;
-            if (oldest)
-                of_log->forwarded_ns = worker->now_ns;
-            of_log->submitted++;
-            if (of_log->judged_sequence < slot->sequence)
-                of_log->judged_sequence = slot->sequence;
-            bool on = leads ? client_seal(worker, owner, log, number, &append, oldest)
-                            : client_forward(log, client, &append, oldest);
-            oldest = false;
-            if (!on) {
-                if (of_log->submitted > 0)
-                    of_log->submitted--;
-                break;
-            }
-            if (of_log->sent_sequence < append.sequence)
-                of_log->sent_sequence = append.sequence;
-            budget->records--;
+        if (slot->ended) {
+            of_log->submit = slot->next_of_log;
+            continue;
         }
+        if (access != LEAT_OK && client_needs_access(of_log, slot)) {
+            if (access == LEAT_EACCESS)
+                client_deny(worker, client, log, number);
+            break;
+        }
+        if (budget->bytes >= bytes_max || (forwards && of_log->submitted >= NODE_FORWARD_WINDOW))
+            break;
+        struct node_append append = client_append(client, slot);
+        if (joins)
+            last = client_join(log, client, number, budget->records, &append, parts);
+        if (leads || slot->sequence > of_log->taken_sequence)
+            budget->bytes += append.payload_bytes;
+        if (oldest)
+            of_log->forwarded_ns = worker->now_ns;
+        if (!leads) /* some of it may leave, and not all */
+            client_note_judged(of_log, append.sequence);
+        of_log->submitted += append.records;
+        uint32_t done = leads ? client_seal(worker, owner, log, number, &append, oldest)
+                              : client_forward(log, client, &append, oldest);
+        uint32_t left = append.records - done; /* some may have ended in the call */
+        of_log->submitted -= left < of_log->submitted ? left : of_log->submitted;
+        oldest = false;
+        if (done == 0)
+            break;
+        client_note_judged(of_log, append.sequence + done - 1);
+        joins = joins && left == 0; /* what follows is recorded too, mostly */
+        if (of_log->sent_sequence < append.sequence + done - 1)
+            of_log->sent_sequence = append.sequence + done - 1;
+        budget->records -= done;
         if (of_log->submit == number) /* it may have ended, and moved on, in the call */
-            of_log->submit = next;
+            of_log->submit = client_slot_at(client, left == 0 ? last : number)->next_of_log;
     }
 }
 

@@ -353,6 +353,8 @@ void client_end_slot(struct node_worker *worker, struct node_client *client, uin
 /* Tells clients what ended since, and gives back their rings' room. */
 void clients_tell(struct node_worker *worker);
 /* submit.c */
+/* What a slot asks for; its payload lies in the client's ring. */
+struct node_append client_append(const struct node_client *client, const struct client_slot *slot);
 /* The log begins anew, above frames that were not gone over: what is unended may be among them. */
 void clients_doubt(struct node_worker *worker, struct node_log *log);
 /* The log's leader has no room for a client's appends from `sequence` on: they end. */
@@ -364,16 +366,17 @@ void clients_are_taken(struct node_worker *worker, uint32_t owner, struct node_l
                        uint64_t taken, uint64_t decided);
 unsigned client_submit_all(struct node_worker *worker, uint32_t owner);
 unsigned clients_poll(struct node_worker *worker);
+/* Ends the append whose frame is committed at `level`: of several in it, the one that is `more`
+ * behind the first. */
 void clients_complete(struct node_worker *worker, uint32_t owner, struct node_log *log,
-                      const struct leat_frame *frame, uint64_t position, enum leat_level level);
+                      const struct leat_frame *frame, uint32_t more, uint64_t position,
+                      enum leat_level level);
 /* Ends the append (log, sequence) of a client, if it has not ended. */
 void clients_end(struct node_worker *worker, uint32_t owner, uint32_t log_index,
                  const struct leat_completion *completion);
 /* Ends all of a client's appends to a log: the session is gone or lost appends (W8). */
 void clients_end_session(struct node_worker *worker, uint32_t owner, struct node_log *log,
                          int error, uint64_t last_sequence);
-/* What a slot asks for; its payload lies in the client's ring. */
-struct node_append client_append(const struct node_client *client, const struct client_slot *slot);
 
 /* forward.c */
 enum append_verdict {

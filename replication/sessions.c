@@ -114,7 +114,7 @@ static int apply_close(struct leat_sessions *sessions, uint64_t position,
     return LEAT_OK;
 }
 
-/* RECORD, FENCE, REFUSED (then `refused`): the frame of a session's next sequence. */
+/* RECORD, FENCE, REFUSED (then `refused`): the frame of a session's next sequence, or sequences. */
 static int apply_record(struct leat_sessions *sessions, uint64_t position,
                         const struct leat_frame *frame, const struct leat_refused_payload *refused)
 {
@@ -128,9 +128,10 @@ static int apply_record(struct leat_sessions *sessions, uint64_t position,
     if (continues)
         return LEAT_OK; /* the last of the batch moves the row */
     struct leat_session_row *row = &sessions->rows[frame->session - 1];
-    row->last_sequence = frame->sequence;
+    uint32_t more = leat_frame_more(frame);
+    row->last_sequence = frame->sequence + more;
     row->last_position = position;
-    row->last_offset = refused ? refused->detail : frame->offset;
+    row->last_offset = refused ? refused->detail : frame->offset + more;
     row->last_error = refused ? refused->error : LEAT_OK;
     row->last_time_ns = frame->time_ns;
     return LEAT_OK;

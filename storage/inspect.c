@@ -155,8 +155,9 @@ static void inspect_frame(void *context, uint64_t position, const struct leat_fr
     say(inspection, "frame", NUMBER("log", inspection->log_id), NUMBER("position", position),
         TEXT("type", type < sizeof(names) / sizeof(names[0]) && names[type] ? names[type] : "?"),
         NUMBER("bytes", frame->length_bytes), NUMBER("offset", frame->offset),
-        NUMBER("term", frame->term), NUMBER("session", frame->session),
-        NUMBER("sequence", frame->sequence), NUMBER("time_ns", frame->time_ns), TEXT("crc", crc),
+        NUMBER("records", leat_frame_records(frame)), NUMBER("term", frame->term),
+        NUMBER("session", frame->session), NUMBER("sequence", frame->sequence),
+        NUMBER("time_ns", frame->time_ns), TEXT("crc", crc),
         FLAG("batch", frame->type_flags & LEAT_FRAME_FLAG_CONTINUES),
         FLAG("conditional", frame->type_flags & LEAT_FRAME_FLAG_CONDITIONAL));
 }
@@ -341,7 +342,7 @@ static void digest_frame(void *context, uint64_t position, const struct leat_fra
     uint64_t begin = max_u64(position, walk->range.begin_pos);
     uint64_t end = min_u64(position + extent, walk->range.end_pos);
     (void)payload;
-    walk->records += leat_frame_type(frame) == LEAT_FRAME_RECORD;
+    walk->records += leat_frame_records(frame);
     if (begin < end)
         walk->crc =
             leat_crc32c(walk->crc, (const uint8_t *)frame + (begin - position), end - begin);

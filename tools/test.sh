@@ -24,6 +24,8 @@ case ${1:-} in
   *) echo "test.sh: unknown option $1; see tools/test.sh --help" >&2; exit 2 ;;
 esac
 
+patience=4 # times the bounds of what would hang, for the slowest machines: no test waits for a time
+export LEAT_TEST_PATIENCE=$patience
 sim_seeds=700 dassert_seeds=100 ring_seeds=100 session_seeds=100 fuzz_seconds=10 chaos_minutes=1
 tools/deps.sh --tests
 export CCACHE_NOHASHDIR=1 # what another clone compiled, in another folder, need not be compiled again
@@ -72,7 +74,8 @@ run() {
   echo "testing: $name, $which, $((SECONDS - began)) s after the begin"
   rm -f "$build_root/$name/meson-logs/$which.json" # a run that does not begin leaves none, and is missed
   (cd "$build_root/$name" &&
-    meson test --no-rebuild --print-errorlogs --num-processes "$processes" --logbase "$which" "$@" "${tests[@]}") ||
+    meson test --no-rebuild --print-errorlogs --timeout-multiplier "$patience" --num-processes "$processes" \
+      --logbase "$which" "$@" "${tests[@]}") ||
     unsound+=("$name, $which")
 }
 
@@ -102,7 +105,7 @@ compute_gates() {
 # sanitized_tests WHICH: as far as they are there to be sanitized
 sanitized_tests() {
   export ASAN_OPTIONS=$asan UBSAN_OPTIONS=$ubsan
-  run sanitized "$1" --no-suite long --no-suite unsanitized "${ports[@]}" --timeout-multiplier 4
+  run sanitized "$1" --no-suite long --no-suite unsanitized "${ports[@]}"
   [ ${#unsound[@]} -eq 0 ]
 }
 
@@ -130,14 +133,15 @@ unsound=() reports=() must=(--must plain) computing=''
 trap end_computing EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
-build plain '' -Dbuildtype=debugoptimized
+build plain '' -Doptimization=2 -Ddebug=false # what debuggers want takes an eighth of the time
 if $all; then long=() ports=(); else long=(--no-suite long) ports=(--no-suite dataplane --no-suite pci); fi
 if $gates; then long+=(--no-suite gated); fi
 if ! $quick; then
-  CC='ccache clang' build sanitized '' -Dbuildtype=debug -Doptimization=1 -Ddassert=true \
-    -Db_sanitize=address,undefined -Db_lundef=false # and for clang's warnings
+  CC='ccache clang' build sanitized '' -Ddebug=false -Doptimization=1 -Ddassert=true \
+    -Db_sanitize=address,undefined -Db_lundef=false \
+    -Dc_args='-gline-tables-only -fno-sanitize-recover=all' # and for clang's warnings
   if $gates; then
-    build dassert tests/sim/leat-sim -Dbuildtype=debugoptimized -Ddassert=true
+    build dassert tests/sim/leat-sim -Doptimization=2 -Ddebug=false -Ddassert=true
     tests/fuzz/run --build-only --jobs "$(nproc)" --build "$build_root/fuzz"
   fi
 fi

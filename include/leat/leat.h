@@ -70,7 +70,8 @@ struct leat_options {
 struct leat_result {
     uint64_t sequence; /* as given by leat_append_start; begins anew after a session's end; 0: of
                           leat_append and its like, refused before it had one */
-    uint64_t position; /* of a batch: its last record's; ECONDITION, EFENCEDOUT: of the refusal;
+    uint64_t position; /* of what holds it: appends made one after another may have the same. Of a
+                          batch: its last record's; ECONDITION, EFENCEDOUT: of the refusal;
                           UINT64_MAX: none, or not known */
     uint64_t offset;   /* of a batch: its last record's; of a fence: the next record's;
                           UINT64_MAX: none, or not known */

@@ -9,7 +9,7 @@ test('bench compare', import('python').find_installation('python3'),
 test('bench targets', import('python').find_installation('python3'), args: files('test_targets.py'),
   protocol: 'tap', timeout: 60, suite: 'unsanitized')
 # a budget is of one compiler and one way of building
-if get_option('buildtype') == 'debugoptimized' and get_option('b_sanitize') == 'none' and meson.get_compiler('c').get_id() == 'gcc'
+if get_option('optimization') == '2' and get_option('b_sanitize') == 'none' and meson.get_compiler('c').get_id() == 'gcc'
   test('bench budget', import('python').find_installation('python3'),
     args: [files('test_micro.py'), meson.project_build_root()], depends: micro_ops,
     protocol: 'tap', timeout: 400, priority: 4, suite: 'unsanitized')

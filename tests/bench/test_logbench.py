@@ -43,6 +43,9 @@ def left_behind(folder):
 
 
 def run(folder, *words, code=(0,)):
+    """The nodes sleep where they find nothing: the cores are other tests' too."""
+    if words and words[0] != "limits" and "--attach" not in words and "--idle" not in words:
+        words = (*words, "--idle", "sleep")
     before = set(glob.glob("/dev/shm/logbench-*"))
     done = subprocess.run([LOGBENCH, *words, "--directory", folder, "--quiet"], capture_output=True, text=True, timeout=240)
     check(done.returncode in code, f"{words}: exit {done.returncode}: {done.stderr}")
@@ -464,7 +467,7 @@ def refused(folder):
 def unused(folder):
     """What a command does not use it refuses, lest its figures be taken for what they are not."""
     always = ("--net memif", "--json")
-    nodes = (*always, "--profile rack", "--no-pin", "--ack replicated", "--size 8", "--inflight 1")
+    nodes = (*always, "--profile rack", "--idle sleep", "--no-pin", "--ack replicated", "--size 8", "--inflight 1")
     load = (*nodes, "--clients 1", "--rate 9", "--seconds 1", "--warm 0")
     local, attach = ("--local 3", "--workers 2"), "--attach x"
     own = ("--readers 2", "--share 50", "--retain 64", "--fault kill", "--runs 1", "--logs 2", "--over logs", "--length 1", "--no-limits", "--html x")
@@ -476,7 +479,7 @@ def unused(folder):
              "scale": ({*load} - {"--clients 1"} | {"--workers 2", "--over logs", "--length 1", "--no-limits", "--html x"}),
              "scale --over length": (*load, "--workers 2", "--length 1", "--no-limits", "--html x"),
              "scale --over nodes": ({*load} - {"--clients 1"} | {"--workers 2", "--no-limits", "--html x"}),
-             "append --attach x": ({*load} - {"--profile rack", "--no-pin"} | {"--no-limits", "--html x"})}
+             "append --attach x": ({*load} - {"--profile rack", "--idle sleep", "--no-pin"} | {"--no-limits", "--html x"})}
     for command, used in takes.items():
         for option in {*load, *local, attach, *own} - {word for word in (attach, "--over logs") if word.split()[0] in command}:
             words = [*command.split(), *option.split()]

@@ -17,6 +17,7 @@ TOLD = "leat: records read at the replicated level were rolled back; going on at
 
 
 def append(node, text, ack):
+    node.answer()  # it may have just been started, on a machine that has other things to do
     done = subprocess.run([LEAT, "append", "--socket", node.socket, "--ack", ack, "--quiet", "--timeout", "30"],
                           input=text, capture_output=True, text=True, timeout=60 * PATIENCE, check=False)
     check(done.returncode == 0, f"append {text.split()}: {done.stderr}")

@@ -85,6 +85,8 @@ static uint64_t log_seal(struct fake_log *log, uint32_t type, const void *payloa
         .length_bytes = LEAT_FRAME_HEADER_BYTES + payload_bytes,
         .type_flags = type,
         .time_ns = log->chain.last_time_ns + 1,
+        .session = type > LEAT_FRAME_MORE(1), /* of a session are those that share a frame */
+        .sequence = type > LEAT_FRAME_MORE(1),
     };
     if (type == LEAT_FRAME_TERM)
         frame.term = ((const struct leat_term_payload *)payload)->term;
@@ -164,6 +166,16 @@ uint64_t fake_log_record(struct fake_log *log, const void *data, uint32_t length
     return log_seal(log, LEAT_FRAME_RECORD, data, length);
 }
 
+uint64_t fake_log_records(struct fake_log *log, const struct leat_part *records, uint32_t count)
+{
+    static _Alignas(8) uint8_t payload[FAKE_ENTRY_BYTES];
+    if (count == 1)
+        return fake_log_record(log, records->bytes, records->length_bytes);
+    uint32_t bytes = leat_records_lay(payload, records, count);
+    log_make_room(log, LEAT_FRAME_HEADER_BYTES + bytes);
+    return log_seal(log, LEAT_FRAME_RECORD | LEAT_FRAME_MORE(count - 1), payload, bytes);
+}
+
 void fake_log_term(struct fake_log *log, uint32_t term)
 {
     log_make_room(log, LEAT_TERM_FRAME_BYTES);
@@ -186,6 +198,13 @@ void fake_log_cut(struct fake_log *log, const struct leat_chain *to)
 {
     store(&log->header->commit_r.value, to->position);
     store(&log->header->epoch.value, log->header->epoch.value + 1);
+    log->chain = *to;
+}
+
+void fake_log_cut_untold(struct fake_log *log, const struct leat_chain *to)
+{
+    store(&log->header->commit_r.value, to->position);
+    store(&log->header->instance.value, log->header->instance.value + 2);
     log->chain = *to;
 }
 
@@ -214,7 +233,7 @@ static void index_build(const struct fake_log *log, const uint8_t *segment, uint
                 (struct leat_index_row){base + at, frame.offset, frame.time_ns};
             due = (at / LEAT_INDEX_STEP_BYTES + 1) * LEAT_INDEX_STEP_BYTES;
         }
-        head->end_offset = frame.offset + (leat_frame_type(&frame) == LEAT_FRAME_RECORD);
+        head->end_offset = frame.offset + leat_frame_records(&frame);
         at += leat_frame_extent(&log->shape, base + at, frame.length_bytes);
     }
     head->crc = leat_crc32c(0, head, sizeof(*head) + head->row_count * sizeof(*rows));

@@ -14,6 +14,7 @@
 #include "base/arena.h"
 #include "base/base_frame.h"
 #include "base/frame.h"
+#include "base/records.h"
 #include "commands.h"
 #include "control.h"
 #include "leat/leat.h"
@@ -45,9 +46,14 @@ void fake_log_open(struct fake_log *log, const char *directory, uint32_t log_id,
 void fake_log_close(struct fake_log *log);
 /* Seals a record (and a PAD and BASE before it where they are due). Returns its position. */
 uint64_t fake_log_record(struct fake_log *log, const void *data, uint32_t length);
+/* The same for several in one frame, which FAKE_ENTRY_BYTES hold. */
+uint64_t fake_log_records(struct fake_log *log, const struct leat_part *records, uint32_t count);
 void fake_log_term(struct fake_log *log, uint32_t term);
 void fake_log_commit(struct fake_log *log, uint64_t durable, uint64_t replicated);
 void fake_log_cut(struct fake_log *log, const struct leat_chain *to);
+/* The node started twice and had forgotten by then how far readers were told: it counts no cut. Its
+ * clients are still attached, for all that they know. */
+void fake_log_cut_untold(struct fake_log *log, const struct leat_chain *to);
 void fake_log_trim(struct fake_log *log, uint64_t position);
 int fake_log_segment(struct fake_log *log, uint64_t position, uint64_t *ret_base);
 

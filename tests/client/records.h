@@ -17,19 +17,34 @@
 
 #define SECOND          (1000 * FAKE_MS)
 #define WITH_NODE(name) cmocka_unit_test_setup_teardown(name, start, stop)
+/* The same where records that are written together share frames. */
+#define WITH_JOINED(name)                                                                          \
+    {                                                                                              \
+#name "_joined", name, start_joined, stop, NULL                                            \
+    }
+#define JOINED_MOST 5u
 
 static struct fake_node *node;
 static struct leat_client *client;
 static uint64_t written; /* records: the payload begins with its offset */
+static uint32_t joined;  /* that share a frame, at most */
 
 static inline int start(void **state)
 {
     (void)state;
     node = fake_node_start(true);
     written = 0;
+    joined = 1;
     fake_log_term(&node->log, 1);
     client = fake_attach(node, 0, 0);
     return client ? 0 : -1;
+}
+
+static inline int start_joined(void **state)
+{
+    int rc = start(state);
+    joined = JOINED_MOST;
+    return rc;
 }
 
 static inline int stop(void **state)
@@ -47,11 +62,17 @@ static inline uint32_t length_of(uint64_t offset)
 
 static inline void write_records(uint64_t count)
 {
-    static char data[8 + 5000];
-    for (uint64_t i = 0; i < count; i++, written++) {
-        memset(data, (int)(written & 0xff), sizeof(data));
-        memcpy(data, &written, sizeof(written));
-        fake_log_record(&node->log, data, length_of(written));
+    static char data[JOINED_MOST][8 + 5000];
+    while (count > 0) {
+        struct leat_part parts[JOINED_MOST];
+        uint32_t together = count < joined ? (uint32_t)count : joined;
+        for (uint32_t i = 0; i < together; i++, written++) {
+            memset(data[i], (int)(written & 0xff), sizeof(data[i]));
+            memcpy(data[i], &written, sizeof(written));
+            parts[i] = (struct leat_part){data[i], length_of(written)};
+        }
+        fake_log_records(&node->log, parts, together);
+        count -= together;
     }
 }
 

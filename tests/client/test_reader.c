@@ -60,7 +60,7 @@ static void test_from_files_into_the_arena(void **state)
 {
     (void)state;
     while (node->log.chain.position < 8 * FAKE_SEGMENT_BYTES + 4096) {
-        write_records(1);
+        write_records(7);
         commit_all();
     }
     assert_true(node->log.header->horizon.value > 5 * FAKE_SEGMENT_BYTES);
@@ -143,10 +143,10 @@ static void test_seek_by_offset(void **state)
 {
     (void)state;
     while (node->log.chain.position < 5 * FAKE_SEGMENT_BYTES + 100000) {
-        write_records(1);
+        write_records(3);
         commit_all();
     }
-    const uint64_t offsets[] = {0, 1, 399, 400, 401, 777, written - 2, written - 1};
+    const uint64_t offsets[] = {0, 1, 2, 3, 399, 400, 401, 777, written - 2, written - 1};
     for (unsigned i = 0; i < sizeof(offsets) / sizeof(offsets[0]); i++) {
         struct leat_reader *reader = open_reader(LEAT_FROM_OFFSET, offsets[i], LEAT_ACK_DURABLE);
         expect(reader, offsets[i], offsets[i] + 1);
@@ -169,7 +169,7 @@ static void test_trimmed(void **state)
     struct leat_reader *slow = open_reader(LEAT_FROM_START, 0, LEAT_ACK_DURABLE);
     write_records(10);
     commit_all();
-    expect(slow, 0, 3);
+    expect(slow, 0, 5);
     while (node->log.chain.position < 6 * FAKE_SEGMENT_BYTES + 4096) {
         write_records(1);
         commit_all();
@@ -179,7 +179,7 @@ static void test_trimmed(void **state)
     struct leat_record record;
     assert_int_equal(leat_reader_next(slow, &record), LEAT_OK);
     uint64_t oldest = record.offset;
-    assert_true(oldest > 3);
+    assert_true(oldest > 5);
     assert_in_range(record.position, 2 * FAKE_SEGMENT_BYTES, 2 * FAKE_SEGMENT_BYTES + 4096);
     expect(slow, oldest + 1, written);
     leat_reader_close(slow);
@@ -384,6 +384,14 @@ int main(void)
         WITH_NODE(test_overwritten_while_reading),
         WITH_NODE(test_deleted_while_read),
         WITH_NODE(test_no_such_log),
+        WITH_JOINED(test_empty_log_then_live),
+        WITH_JOINED(test_levels),
+        WITH_JOINED(test_from_files_into_the_arena),
+        WITH_JOINED(test_a_node_that_knows_less_is_no_end),
+        WITH_JOINED(test_seek_by_offset),
+        WITH_JOINED(test_trimmed),
+        WITH_JOINED(test_restart_of_the_node),
+        WITH_JOINED(test_overwritten_while_reading),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -152,6 +152,30 @@ static void test_replaced_and_trimmed(void **state)
     leat_reader_close(lost);
 }
 
+/* What lay there is trimmed as well, so that nothing shows any more whether it was the log's. */
+static void test_replaced_and_trimmed_past(void **state)
+{
+    (void)state;
+    struct leat_chain kept;
+    struct leat_reader *reader = read_six(&kept);
+    struct leat_reader *waits = open_reader(LEAT_FROM_OFFSET, 5000, LEAT_ACK_REPLICATED);
+    read_more(reader, kept.position, 4);
+    expect_error(waits, LEAT_EAGAIN);
+    cut_to(&kept, 6);
+    fake_log_term(&node->log, 2);
+    while (node->log.chain.position < 2 * FAKE_SEGMENT_BYTES)
+        write_records(1);
+    commit_all();
+    fake_log_trim(&node->log, FAKE_SEGMENT_BYTES);
+    expect_error(reader, LEAT_EROLLBACK);
+    assert_int_equal(leat_reader_offset(reader), 6);
+    expect_error(reader, LEAT_ETRIMMED);
+    expect(reader, leat_reader_offset(reader), written);
+    expect_error(waits, LEAT_EAGAIN); /* it missed nothing */
+    leat_reader_close(reader);
+    leat_reader_close(waits);
+}
+
 /* Only the node was away. The reader had been ahead of the disk all the time, and need not go back
  * to files, which are not to be had. */
 static void test_nothing_was_cut(void **state)
@@ -204,6 +228,149 @@ static void test_rolled_back_from_where_it_began(void **state)
     leat_reader_close(reader);
 }
 
+/* It was given some of the records that share a frame when that was cut, and when the node was away
+ * and nothing was. */
+static void test_cut_within_a_frame(void **state)
+{
+    (void)state;
+    struct leat_chain kept;
+    struct leat_reader *reader = read_six(&kept);
+    struct leat_reader *faithful = open_reader(LEAT_FROM_OFFSET, 6, LEAT_ACK_REPLICATED);
+    write_records(JOINED_MOST);
+    fake_log_commit(&node->log, kept.position, node->log.chain.position);
+    expect(reader, 6, 8);
+    expect(faithful, 6, 7);
+    fake_node_go_down(node);
+    come_back();
+    expect(faithful, 7, 9); /* read again: each is given once */
+    cut_to(&kept, 6);
+    fake_log_term(&node->log, 2);
+    write_records(3);
+    commit_all();
+    expect_error(reader, LEAT_EROLLBACK);
+    expect_error(faithful, LEAT_EROLLBACK);
+    expect(reader, 6, 9);
+    expect(faithful, 6, 9);
+    leat_reader_close(reader);
+    leat_reader_close(faithful);
+}
+
+/* The same where what replaced it is longer already: no record of the old frame is given any more.
+ */
+static void test_overtaken_within_a_frame(void **state)
+{
+    (void)state;
+    struct leat_chain kept;
+    struct leat_reader *reader = read_six(&kept);
+    write_records(JOINED_MOST);
+    fake_log_commit(&node->log, kept.position, node->log.chain.position);
+    expect(reader, 6, 8);
+    cut_to(&kept, 6);
+    joined = 3;
+    write_records(20); /* continues the chain where that frame began, in the same term */
+    commit_all();
+    expect_error(reader, LEAT_EROLLBACK);
+    expect(reader, 6, 26);
+    leat_reader_close(reader);
+}
+
+/* A frame counts as read with its last record only, though all of it is durable. */
+static void test_goes_back_within_a_frame(void **state)
+{
+    (void)state;
+    struct leat_chain kept;
+    struct leat_reader *reader = read_six(&kept);
+    write_records(JOINED_MOST);
+    struct leat_chain end = node->log.chain;
+    commit_all();
+    expect(reader, 6, 8);
+    fake_log_cut(&node->log, &kept); /* says a node that knows less than it did */
+    expect_error(reader, LEAT_EROLLBACK);
+    node->log.chain = end;
+    commit_all();
+    expect(reader, 6, written);
+    leat_reader_close(reader);
+}
+
+/* The rest of a frame that it was given some records of is not given any more either. */
+static void test_untold_within_a_frame(void **state)
+{
+    (void)state;
+    struct leat_chain kept;
+    struct leat_reader *reader = read_six(&kept);
+    write_records(JOINED_MOST);
+    fake_log_commit(&node->log, kept.position, node->log.chain.position);
+    expect(reader, 6, 8);
+    fake_log_cut_untold(&node->log, &kept);
+    written = 6;
+    fake_log_term(&node->log, 2);
+    write_records(20);
+    commit_all();
+    expect_error(reader, LEAT_EROLLBACK);
+    expect(reader, 6, 26);
+    leat_reader_close(reader);
+}
+
+/* What replaced what it was given ends where it stands, which makes that no sure place. */
+static void test_untold_and_as_long(void **state)
+{
+    (void)state;
+    struct leat_chain kept;
+    struct leat_reader *reader = read_six(&kept);
+    read_more(reader, kept.position, 4);
+    fake_log_cut_untold(&node->log, &kept);
+    written = 6;
+    node->log.chain.last_time_ns += SECOND; /* else the same frames */
+    write_records(4);
+    commit_all();
+    expect_error(reader, LEAT_EAGAIN);
+    write_records(1);
+    commit_all();
+    expect_error(reader, LEAT_EROLLBACK);
+    expect(reader, 6, 11);
+    leat_reader_close(reader);
+}
+
+/* What it was given became durable while it rested, and what comes next is damaged: that is no cut.
+ */
+static void test_damage_after_a_rest(void **state)
+{
+    (void)state;
+    struct leat_chain kept;
+    struct leat_reader *reader = read_six(&kept);
+    read_more(reader, kept.position, 4);
+    uint64_t next_pos = node->log.chain.position;
+    write_records(1);
+    commit_all();
+    node->log.bytes[next_pos + sizeof(struct leat_frame)] ^= 1;
+    expect_error(reader, LEAT_ECORRUPT);
+    assert_int_equal(leat_reader_offset(reader), 10);
+    leat_reader_close(reader);
+}
+
+/* The node installs a log, of which nothing is committed yet: the reader is told that it missed
+ * something when it can be told where it goes on. */
+static void test_trimmed_by_an_install(void **state)
+{
+    (void)state;
+    write_records(6);
+    commit_all();
+    struct leat_reader *reader = open_reader(LEAT_FROM_START, 0, LEAT_ACK_DURABLE);
+    expect(reader, 0, 2);
+    while (node->log.chain.position < 2 * FAKE_SEGMENT_BYTES)
+        write_records(1);
+    fake_log_trim(&node->log, FAKE_SEGMENT_BYTES);
+    for (unsigned i = 0; i < 3; i++) {
+        expect_error(reader, LEAT_ENONODE);
+        assert_int_equal(leat_reader_offset(reader), 2);
+    }
+    commit_all();
+    expect_error(reader, LEAT_ETRIMMED);
+    assert_true(leat_reader_offset(reader) > 6);
+    expect(reader, leat_reader_offset(reader), written);
+    leat_reader_close(reader);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -214,6 +381,22 @@ int main(void)
         WITH_NODE(test_replaced_and_trimmed),
         WITH_NODE(test_nothing_was_cut),
         WITH_NODE(test_rolled_back_from_where_it_began),
+        WITH_NODE(test_replaced_and_trimmed_past),
+        WITH_NODE(test_untold_and_as_long),
+        WITH_NODE(test_damage_after_a_rest),
+        WITH_NODE(test_trimmed_by_an_install),
+        WITH_JOINED(test_rolled_back),
+        WITH_JOINED(test_rolled_back_and_overtaken),
+        WITH_JOINED(test_rolled_back_unseen),
+        WITH_JOINED(test_replaced_by_an_older_term),
+        WITH_JOINED(test_replaced_and_trimmed),
+        WITH_JOINED(test_nothing_was_cut),
+        WITH_JOINED(test_rolled_back_from_where_it_began),
+        WITH_JOINED(test_cut_within_a_frame),
+        WITH_JOINED(test_goes_back_within_a_frame),
+        WITH_JOINED(test_overtaken_within_a_frame),
+        WITH_JOINED(test_untold_within_a_frame),
+        WITH_JOINED(test_untold_and_as_long),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -18,13 +18,23 @@ static uint64_t positions[RECORDS_MAX], times[RECORDS_MAX];
 
 static void write_sized(unsigned count, uint32_t length)
 {
-    static char data[FAKE_ENTRY_BYTES];
-    for (unsigned i = 0; i < count; i++, written++) {
-        memcpy(data, &written, sizeof(written));
-        if (written % 1000 == 999)
-            fake_log_term(&node->log, 2 + written / 1000);
-        positions[written] = fake_log_record(&node->log, data, length);
-        times[written] = node->log.chain.last_time_ns;
+    static char data[JOINED_MOST][FAKE_ENTRY_BYTES];
+    while (count > 0) {
+        struct leat_part parts[JOINED_MOST];
+        uint32_t together = count < joined ? count : joined;
+        if (written % 1000 > 1000 - together)
+            fake_log_term(&node->log, 2 + (uint32_t)written / 1000);
+        for (uint32_t i = 0; i < together; i++) {
+            uint64_t number = written + i;
+            memcpy(data[i], &number, sizeof(number));
+            parts[i] = (struct leat_part){data[i], length};
+        }
+        uint64_t position = fake_log_records(&node->log, parts, together);
+        for (uint32_t i = 0; i < together; i++, written++) {
+            positions[written] = position;
+            times[written] = node->log.chain.last_time_ns;
+        }
+        count -= together;
     }
     fake_log_commit(&node->log, node->log.chain.position, node->log.chain.position);
 }
@@ -52,13 +62,21 @@ static void expect_first(enum leat_from from, uint64_t value, unsigned number)
     assert_int_equal(record.time_ns, times[number]);
 }
 
-/* Every so many records, by what names each exactly, and by the times between two. */
+/* The first record at that time or later, before `number`, which is. */
+static unsigned first_since(uint64_t time_ns, unsigned number)
+{
+    while (number > 0 && times[number - 1] >= time_ns)
+        number--;
+    return number;
+}
+
+/* Every so many records, by offset and time, and by the time before. */
 static void expect_everywhere(unsigned first, unsigned step)
 {
     for (unsigned i = first; i < written; i += step) {
         expect_first(LEAT_FROM_OFFSET, i, i);
-        expect_first(LEAT_FROM_TIME, times[i], i);
-        expect_first(LEAT_FROM_TIME, times[i] - 1, times[i] - 1 == times[i - 1] ? i - 1 : i);
+        expect_first(LEAT_FROM_TIME, times[i], first_since(times[i], i));
+        expect_first(LEAT_FROM_TIME, times[i] - 1, first_since(times[i] - 1, i));
     }
 }
 
@@ -188,14 +206,18 @@ static void test_hints_are_used(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_everywhere, start, stop),
-        cmocka_unit_test_setup_teardown(test_without_hints, start, stop),
-        cmocka_unit_test_setup_teardown(test_large_records, start, stop),
-        cmocka_unit_test_setup_teardown(test_lying_hints, start, stop),
-        cmocka_unit_test_setup_teardown(test_time_before_and_behind, start, stop),
-        cmocka_unit_test_setup_teardown(test_trimmed, start, stop),
-        cmocka_unit_test_setup_teardown(test_index_is_used, start, stop),
-        cmocka_unit_test_setup_teardown(test_hints_are_used, start, stop),
+        WITH_NODE(test_everywhere),
+        WITH_NODE(test_without_hints),
+        WITH_NODE(test_large_records),
+        WITH_NODE(test_lying_hints),
+        WITH_NODE(test_time_before_and_behind),
+        WITH_NODE(test_trimmed),
+        WITH_NODE(test_index_is_used),
+        WITH_NODE(test_hints_are_used),
+        WITH_JOINED(test_everywhere),
+        WITH_JOINED(test_without_hints),
+        WITH_JOINED(test_lying_hints),
+        WITH_JOINED(test_trimmed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,10 +4,10 @@
  */
 static const struct field leat_frame_fields[] = {
     F(leat_frame, length_bytes, "header and payload, unpadded"),
-    F(leat_frame, type_flags, "low 16 bits: enum leat_frame_type; high: enum leat_frame_flag"),
+    F(leat_frame, type_flags, "bits 0 to 7: enum leat_frame_type; 8 to 15: further records; 16 to 31: enum leat_frame_flag"),
     F(leat_frame, crc, "over salt, the header but this word, and payload (PAD: header only)"),
     F(leat_frame, previous_crc, "crc of the frame before; 0 at position 0"),
-    F(leat_frame, offset, "RECORD: its own; other types: the next record's"),
+    F(leat_frame, offset, "RECORD: its first one's; other types: the next record's"),
     F(leat_frame, time_ns, "log time: nanoseconds since 1970, never going back"),
     F(leat_frame, session, "session table index + 1; 0: none"),
     F(leat_frame, term, "term"),
@@ -246,7 +246,7 @@ static const struct field leat_arena_header_fields[] = {
     F(leat_arena_header, commit_r, "readers at the replicated level stop here"),
     F(leat_arena_header, epoch, "counts cuts below a published commit_r (W6)"),
     F(leat_arena_header, base_pos, "lowest segment held; below: trimmed"),
-    F(leat_arena_header, instance, "counts starts of the node; 0 while it is not serving"),
+    F(leat_arena_header, instance, "counts starts of the node; 0: it never served"),
     F(leat_arena_header, leadership, "struct leat_arena_leadership"),
 };
 

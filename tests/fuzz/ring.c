@@ -78,15 +78,38 @@ int log_recorded_error(const struct node_log *log, const struct leat_session_row
     return append->sequence == row->last_sequence ? row->last_error : LEAT_EUNKNOWN;
 }
 
+static void read_bytes(const void *bytes, uint32_t length_bytes)
+{
+    const uint8_t *records = world->rings.records, *from = bytes;
+    LEAT_ASSERT(from >= records && from + length_bytes <= records + RING_BYTES);
+    fuzz_touch(from, length_bytes);
+}
+
+/* Several appends in one frame, which has no more of them than it may. */
+static void read_parts(const struct node_append *append)
+{
+    uint32_t bytes = leat_records_head_bytes(append->records);
+    LEAT_ASSERT(append->records <= LEAT_RECORDS_MAX);
+    LEAT_ASSERT(append->kind == LEAT_RING_APPEND && !append->conditional && !append->again);
+    for (uint32_t i = 0; i < append->records; i++) {
+        read_bytes(append->parts[i].bytes, append->parts[i].length_bytes);
+        bytes += leat_record_extent(append->parts[i].length_bytes);
+    }
+    LEAT_ASSERT(bytes == append->payload_bytes);
+}
+
 /* The payload as sealing or sending reads it: as a whole, and a batch record by record. */
 static int read_payload(const struct node_log *log, const struct node_append *append)
 {
     uint32_t lengths[LEAT_BATCH_RECORDS_MAX], count;
     uint64_t frames_bytes;
-    const uint8_t *records = world->rings.records, *item = append->payload;
+    const uint8_t *item = append->payload;
     LEAT_ASSERT(append->payload_bytes <= log->shape.entry_bytes_max && append->sequence > 0);
-    LEAT_ASSERT(item >= records && item + append->payload_bytes <= records + RING_BYTES);
-    fuzz_touch(item, append->payload_bytes);
+    if (append->records > 1) {
+        read_parts(append);
+        return LEAT_OK;
+    }
+    read_bytes(item, append->payload_bytes);
     if (append->kind != LEAT_RING_BATCH)
         return LEAT_OK;
     int rc = log_batch_parse(log, item, append->payload_bytes, lengths, &count, &frames_bytes);
@@ -117,7 +140,7 @@ enum append_verdict session_append(struct node_log *log, const struct leat_uuid 
         return APPEND_WAIT;
     if (oldest && world->verdicts % 16 == 1)
         return APPEND_GAP;
-    row->last_sequence = append->sequence;
+    row->last_sequence = append->sequence + append->records - 1;
     return APPEND_SEALED;
 }
 
@@ -349,7 +372,7 @@ static void step_commit(struct fuzz_input *input)
     if (how & 2)
         sealed.frame.type_flags = LEAT_FRAME_REFUSED;
     if (owner != NODE_NO_CLIENT)
-        clients_complete(log->worker, owner, log, &sealed.frame, 64,
+        clients_complete(log->worker, owner, log, &sealed.frame, how >> 2 & 3, 64,
                          how & 1 ? LEAT_LEVEL_DURABLE : LEAT_LEVEL_REPLICATED);
 }
 

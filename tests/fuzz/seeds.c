@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 
 #include "base/control.h"
+#include "base/records.h"
 #include "base/ring.h"
 #include "dataplane/wire.h"
 #include "fuzz.h"
@@ -271,6 +272,21 @@ static void put_frame(unsigned type_flags, size_t payload_bytes, uint32_t sessio
     seed_align(from, LEAT_FRAME_ALIGN);
 }
 
+/* Three records of one session in a frame. */
+static void put_several(void)
+{
+    static const char text[] = "one record and another";
+    const struct leat_part parts[] = {{text, 3}, {text, 0}, {text, sizeof(text)}};
+    uint8_t payload[64];
+    uint32_t bytes = leat_records_lay(payload, parts, 3);
+    struct leat_frame frame = {.length_bytes = (uint32_t)sizeof(frame) + bytes,
+                               .type_flags = LEAT_FRAME_RECORD | LEAT_FRAME_MORE(2),
+                               .session = 1,
+                               .sequence = 1};
+    seed_put(&frame, sizeof(frame));
+    seed_put(payload, bytes);
+}
+
 void seeds_frames(void)
 {
     uint8_t block[LEAT_BLOCK_BYTES];
@@ -292,6 +308,10 @@ void seeds_frames(void)
     put_frame(LEAT_FRAME_TRIM, sizeof(struct leat_trim_payload), 0);
     put_frame(LEAT_FRAME_PAD, 48, 0);
     seed_end("frames", "batch");
+    put_shape(FUZZ_FIT | FUZZ_FIT_RULES, 128);
+    put_several();
+    put_frame(LEAT_FRAME_RECORD, 13, 1);
+    seed_end("frames", "several");
     put_shape(FUZZ_FIT, 32);
     put_frame(LEAT_FRAME_PAD, 208, 0);
     seed_end("frames", "pad-to-the-end");

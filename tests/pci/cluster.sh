@@ -53,7 +53,7 @@ leader() { # waits until a node says that it leads the log, and prints which
 }
 
 append() { # append NODE FILE: few at a time, since the host may be busy with other tests
-  reach "$1" append --quiet --in-flight 64 --timeout 120 "$2"
+  reach "$1" append --quiet --in-flight 64 --timeout 600 "$2"
   step "$2 is appended at node $1"
 }
 

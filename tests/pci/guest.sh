@@ -12,7 +12,7 @@ set -euo pipefail
 programs=("$@")
 here=$(cd "$(dirname "$0")" && pwd)
 PATH=$PATH:/usr/sbin:/sbin # mkfs.ext4, for who is not root
-limit_s=460
+limit_s=1500 # where this machine is emulated itself, and busy, 460 were too few
 modules=(irqbypass vfio vfio_virqfd vfio_iommu_type1 vfio-pci-core vfio-pci # each after what it needs
   virtio_ring virtio virtio_pci_legacy_dev virtio_pci_modern_dev virtio_pci virtio_blk
   crc32c_generic crc16 mbcache jbd2 ext4)

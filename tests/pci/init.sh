@@ -30,7 +30,7 @@ run() { # run WHO CARD SELF PEER: what it prints is on the console at once
 run ONE "$1" 1 2 &
 run TWO "$2" 2 1
 wait
-timeout 330 /cluster.sh "$@" || { # why: what the nodes say
+timeout 1300 /cluster.sh "$@" || { # why: what the nodes say
   echo "CLUSTER ended with $?"
   for node in 1 2 3; do
     timeout 5 /leat status --config /tmp/node$node.yaml

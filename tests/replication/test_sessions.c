@@ -123,6 +123,20 @@ static void a_batch_is_one_sequence(void **state)
     assert_int_equal(apply(continues, 1, 0, 1, 40), LEAT_ECORRUPT); /* not again */
 }
 
+static void several_in_a_frame_are_as_many_sequences(void **state)
+{
+    (void)state;
+    assert_int_equal(apply(LEAT_FRAME_SESSION_OPEN, 1, 70, 0, 8), 0);
+    assert_int_equal(apply(LEAT_FRAME_RECORD | LEAT_FRAME_MORE(4), 1, 0, 2, 16), LEAT_ECORRUPT);
+    assert_int_equal(apply(LEAT_FRAME_RECORD | LEAT_FRAME_MORE(4), 1, 0, 1, 16), 0);
+    const struct leat_session_row *row = leat_sessions_row(&sessions, 1);
+    assert_int_equal(row->last_sequence, 5);
+    assert_int_equal(row->last_position, 16);
+    assert_int_equal(row->last_offset, 160 + 4);
+    assert_int_equal(apply(LEAT_FRAME_RECORD, 1, 0, 5, 24), LEAT_ECORRUPT);
+    assert_int_equal(apply(LEAT_FRAME_RECORD, 1, 0, 6, 24), 0);
+}
+
 static void a_refusal_is_remembered_like_a_record(void **state)
 {
     (void)state;
@@ -292,6 +306,7 @@ int main(void)
         cmocka_unit_test_setup(every_sequence_is_judged, setup),
         cmocka_unit_test_setup(frames_that_do_not_fit_are_refused, setup),
         cmocka_unit_test_setup(a_batch_is_one_sequence, setup),
+        cmocka_unit_test_setup(several_in_a_frame_are_as_many_sequences, setup),
         cmocka_unit_test_setup(a_refusal_is_remembered_like_a_record, setup),
         cmocka_unit_test_setup(a_full_table_refuses_and_evicts_nobody, setup),
         cmocka_unit_test_setup(whose_were_closed_is_known_for_a_while, setup),

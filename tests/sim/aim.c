@@ -143,6 +143,34 @@ void aim_at_ahead(unsigned number, const struct node_log *log)
     at_once(&cluster.nodes[number]);
 }
 
+static void stand_event(void *context, uint64_t life)
+{
+    struct sim_node *node = context;
+    if (faults_are_on() && node->life == life && node->process)
+        process_pause(node->process, world.now_ns + AIM_READER_NS * 3 / 4);
+}
+
+bool aim_at_reader(unsigned number, uint32_t log, uint64_t position)
+{
+    struct sim_node *node = &cluster.nodes[number];
+    if (draw.aimed_reader_ppm == 0 || !faults_are_on())
+        return false;
+    for (unsigned i = 0; i < cluster.count; i++) {
+        if (check_replicas[i][log].durable_pos > position)
+            return false;
+    }
+    if (!world_chance(STREAM_RESTS, draw.aimed_reader_ppm))
+        return false;
+    world_trace("a reader of log %u on node %u has what no disk has at %lu, and all others lose it",
+                log, number + 1, (unsigned long)position);
+    world_at(world.now_ns + 1, stand_event, node, node->life);
+    for (unsigned i = 0; i < cluster.count; i++) {
+        if (i != number)
+            at_once(&cluster.nodes[i]);
+    }
+    return true;
+}
+
 uint32_t aim_fill(unsigned node, uint32_t log, uint32_t drawn, uint64_t most)
 {
     uint64_t begin = check_replicas[node][log].memory_pos + LEAT_FRAME_HEADER_BYTES;

@@ -26,6 +26,11 @@ void aim_at_block(unsigned node, const struct node_log *log);
  * committed. Now and then the leader's host loses its power, and the follower stands still until
  * the others have trimmed what it does not know of. */
 void aim_at_ahead(unsigned node, const struct node_log *log);
+/* A reader was given some records of a frame that no disk has, in which `position` lies. Now and
+ * then its node stands still and the others lose their memory, so that they elect without it. True:
+ * then. */
+#define AIM_READER_NS (4 * SIM_S) /* until that has come to the reader's node */
+bool aim_at_reader(unsigned node, uint32_t log, uint64_t position);
 /* The highest length of a payload, up to `most`, with which the next frame ends with a block, as
  * the node has the log now; `drawn` if there is none. Frames on both sides of a cut end there then.
  */

@@ -51,6 +51,18 @@ static uint64_t place_value(const struct leat_chain *chain)
     return (uint64_t)chain->crc << 32 | (chain->next_offset & 0xffffffffu);
 }
 
+static void records_committed(uint32_t log_id, uint64_t begin, uint64_t end,
+                              const struct leat_frame *frame)
+{
+    struct leat_records records;
+    struct leat_part record;
+    leat_records_begin(&records, frame, frame + 1);
+    for (uint32_t i = 0; leat_records_next(&records, &record); i++)
+        ledger_committed(log_id, begin, end, frame->offset + i, frame->sequence + i, record.bytes,
+                         record.length_bytes);
+    reached.joined += leat_frame_more(frame) > 0;
+}
+
 static void truth_advance(unsigned node, struct truth *truth, const struct node_log *log)
 {
     while (truth->end.position < log->applied.position && !world.failed) {
@@ -64,9 +76,7 @@ static void truth_advance(unsigned node, struct truth *truth, const struct node_
         if (leat_frame_type(frame) != LEAT_FRAME_RECORD)
             ledger_boundary(log->id, begin);
         else
-            ledger_committed(log->id, begin, end, frame->offset, frame->sequence,
-                             (const uint8_t *)(frame + 1),
-                             frame->length_bytes - LEAT_FRAME_HEADER_BYTES);
+            records_committed(log->id, begin, end, frame);
         if (leat_frame_type(frame) == LEAT_FRAME_SESSION_CLOSE)
             ledger.logs[log->id].closed_pos = end;
         if (leat_frame_type(frame) == LEAT_FRAME_FENCE)

@@ -30,6 +30,7 @@
     X(ring_rounds)                                                                                 \
     X(rolled_back)                                                                                 \
     X(batches)                                                                                     \
+    X(joined)                                                                                      \
     X(conditions_met)                                                                              \
     X(fenced)                                                                                      \
     X(digests)
@@ -92,6 +93,8 @@ void check_memory_given_up(uint32_t log);
 bool check_converged(const char **ret_why);
 /* A node does not start, is not the one that it was, or has told of damage in this life. */
 bool check_told_of_damage(void);
+/* The only one that can be elected here may not lead any more (G3): a node that is away decides. */
+bool check_awaits_the_others(void);
 /* The others are a majority, and nothing is wrong with their disks. */
 bool check_may_be_stuck(unsigned node);
 /* From one to the other its disk does nothing, for longer than a leader may put up with. */

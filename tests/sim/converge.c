@@ -170,6 +170,29 @@ void check_quiet_end(unsigned cut_off)
     }
 }
 
+/* A replica here had so many leaders in a row who committed nothing that it may not lead any more
+ * (G3; docs/limits.md). */
+static bool runs_are_full(uint32_t id)
+{
+    bool full = false;
+    for (unsigned i = 0; i < cluster.count; i++) {
+        const struct node_log *log = cluster.nodes[i].away ? NULL : check_replicas[i][id].log;
+        full |= log && log->core.run_count == LEAT_RUNS_MAX &&
+                log->core.runs[1].first_pos >= log->core.commit_d;
+    }
+    return full;
+}
+
+bool check_awaits_the_others(void)
+{
+    bool full = false, away = false;
+    for (unsigned i = 0; i < cluster.count; i++)
+        away |= cluster.nodes[i].away;
+    for (uint32_t id = 0; id <= draw.logs; id++)
+        full |= runs_are_full(id);
+    return full && away;
+}
+
 bool check_may_be_stuck(unsigned node)
 {
     unsigned well = 0;
@@ -237,7 +260,7 @@ static void accept_amnesia(uint32_t id)
     }
     if (voters > cluster.count / 2)
         return;
-    if (!anyone_is_hurt()) {
+    if (!anyone_is_hurt() && !runs_are_full(id)) {
         if (anyone_is_young()) /* where links are slow, a split vote takes that long */
             return;
         world_fail("L1", "log %u has no leader, though a majority has its memory and all nodes run",

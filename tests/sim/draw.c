@@ -236,6 +236,10 @@ void draw_make(const struct sim_overrides *overrides)
         draw.short_memory_ppm = world_log_uniform(STREAM_STARTS, 10000, 500000);
     if (world_draw(STREAM_RUSH, 4) == 0)
         draw.rush_ms = world_log_uniform(STREAM_RUSH, 500, 5000);
+    if (world_draw(STREAM_RESTS, 4) == 0)
+        draw.slow_reader_ppm = world_log_uniform(STREAM_RESTS, 10000, 500000);
+    if (world_draw(STREAM_RESTS, 8) == 0 && draw.replicated_ppm > 0)
+        draw.aimed_reader_ppm = world_log_uniform(STREAM_RESTS, 10000, 500000);
     if (LEAT_SESSIONS_MAX < SESSIONS_MANY && draw.session_s > 3) /* the dead make room in time */
         draw.session_s = 3;
     if (overrides)

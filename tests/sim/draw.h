@@ -124,6 +124,9 @@
     X(mistake_ppm, "starts of a node with a mistake in its configuration")                         \
     X(short_memory_ppm, "starts of a node at which one allocation fails, or soon after")           \
     X(rush_ms, "clients append ten times as much for up to a second")                              \
+    X(aimed_reader_ppm, "records that no disk has, after which their reader's node stands still "  \
+                        "and all others lose power")                                               \
+    X(slow_reader_ppm, "records after which a reader rests")                                       \
     X(loose, "1: about a fourth of the scene's numbers are drawn instead")
 
 struct sim_draw {

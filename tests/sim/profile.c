@@ -29,7 +29,8 @@ static const struct {
     {SIM_desert_ppm, PROCESS},       {SIM_rot_base_ppm, DAMAGE},     {SIM_aimed_block_ppm, PROCESS},
     {SIM_card_us, NETWORK},          {SIM_aimed_ahead_ppm, PROCESS}, {SIM_clone_ms, DAMAGE},
     {SIM_bad_link_ms, NETWORK},      {SIM_passing_ms, USERS},        {SIM_mistake_ppm, USERS},
-    {SIM_short_memory_ppm, PROCESS}, {SIM_rush_ms, USERS},
+    {SIM_short_memory_ppm, PROCESS}, {SIM_rush_ms, USERS},           {SIM_slow_reader_ppm, USERS},
+    {SIM_aimed_reader_ppm, PROCESS},
 };
 
 static const struct {

@@ -7,12 +7,14 @@
 
 #include <string.h>
 
+#include "aim.h"
 #include "check.h"
 #include "cluster.h"
 #include "draw.h"
 #include "faults.h"
 #include "ledger.h"
 #include "leat/leat.h"
+#include "reader_private.h"
 
 #define FOLLOWERS_MAX 4u
 #define ATTACH_NS     (300 * SIM_MS)
@@ -48,6 +50,7 @@ struct follower {
     struct sim_process *process; /* NULL: dead, starts again soon */
     struct leat_client *client;
     uint32_t log;
+    uint64_t until_ns; /* then it goes to another log */
     enum leat_ack level;
     uint64_t expected; /* the next offset; LEDGER_NOWHERE: any from `least` on */
     uint64_t least;
@@ -107,8 +110,12 @@ static void rolled_back(struct follower *self, const struct leat_reader *reader)
     if (self->level == LEAT_ACK_DURABLE)
         world_fail("C7", "a reader of log %u on node %u at the durable level is rolled back",
                    self->log, self->node + 1);
-    self->expected = LEDGER_NOWHERE;
     self->least = leat_reader_offset(reader);
+    if (self->expected != LEDGER_NOWHERE && self->least > self->expected)
+        world_fail(
+            "C3", "a reader of log %u on node %u is sent back to offset %lu, and %lu is next",
+            self->log, self->node + 1, (unsigned long)self->least, (unsigned long)self->expected);
+    self->expected = LEDGER_NOWHERE;
     for (unsigned i = 0; i < self->shown_count; i++) {
         if (self->shown[i].offset < self->least)
             self->shown[kept++] = self->shown[i];
@@ -116,14 +123,28 @@ static void rolled_back(struct follower *self, const struct leat_reader *reader)
     self->shown_count = kept;
 }
 
+static void rest(struct follower *self, const struct leat_reader *reader, uint64_t position)
+{
+    if (reader_is_within_frame(reader) && aim_at_reader(self->node, self->log, position)) {
+        self->until_ns =
+            world.now_ns + 2 * AIM_READER_NS; /* what it is given next is to be proved */
+        while (reader->arena->epoch.value == reader->epoch &&
+               world.now_ns < self->until_ns - AIM_READER_NS)
+            thread_sleep(SIM_MS); /* it looks again as soon as that was cut */
+    } else if (world_chance(STREAM_RESTS, draw.slow_reader_ppm)) {
+        thread_sleep(world_log_uniform(STREAM_RESTS, SIM_MS, SIM_S));
+    }
+}
+
 /* False: this reader can go on no more. */
 static bool follow_once(struct follower *self, struct leat_reader *reader)
 {
     struct leat_record record;
     int rc = leat_reader_next(reader, &record);
-    if (rc == LEAT_OK)
+    if (rc == LEAT_OK) {
         record_look(self, &record);
-    else if (rc == LEAT_EROLLBACK)
+        rest(self, reader, record.position);
+    } else if (rc == LEAT_EROLLBACK)
         rolled_back(self, reader);
     else if (rc == LEAT_ETRIMMED)
         self->expected = LEDGER_NOWHERE;
@@ -142,7 +163,7 @@ static void follow(struct follower *self)
     static const enum leat_from froms[] = {LEAT_FROM_START, LEAT_FROM_END, LEAT_FROM_OFFSET};
     enum leat_from from = froms[world_draw(STREAM_CLIENTS, 3)];
     struct leat_reader *reader;
-    uint64_t until_ns = world.now_ns + world_exponential(STREAM_CLIENTS, SIM_S);
+    self->until_ns = world.now_ns + world_exponential(STREAM_CLIENTS, SIM_S);
     self->log = 1 + (uint32_t)world_draw(STREAM_CLIENTS, draw.logs);
     self->level = world_chance(STREAM_CLIENTS, 500000) && draw.replicated_ppm > 0
                       ? LEAT_ACK_REPLICATED
@@ -155,7 +176,7 @@ static void follow(struct follower *self)
     if (leat_reader_open(self->client, self->log, from, self->least, self->level, &reader) !=
         LEAT_OK)
         return;
-    while (!all.stop && world.now_ns < until_ns && follow_once(self, reader))
+    while (!all.stop && world.now_ns < self->until_ns && follow_once(self, reader))
         leat_poll(self->client, NULL, 0); /* attaches again when the node is back */
     leat_reader_close(reader);
 }

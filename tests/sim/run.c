@@ -130,7 +130,7 @@ static void create_logs(void)
 static bool converges(const char *which)
 {
     const char *why = "";
-    if (run_until(converged, CONVERGE_NS, &why) || world.failed)
+    if (run_until(converged, CONVERGE_NS, &why) || world.failed || check_awaits_the_others())
         return true;
     clients_trace();
     check_trace();

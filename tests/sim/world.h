@@ -32,6 +32,7 @@ enum sim_stream {
     STREAM_STARTS,  /* what is wrong with a start */
     STREAM_RUSH,    /* when there is much more to do than usual */
     STREAM_GUESTS,  /* who is let in to logs that pass */
+    STREAM_RESTS,   /* who reads slowly */
     STREAM_COUNT,
 };
 

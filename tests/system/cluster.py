@@ -322,7 +322,7 @@ class Cluster:
     def __init__(self, count=3, replicated=True, **settings):
         base = os.environ.get("LEAT_TEST_DIR", "/var/tmp")
         self.dir = tempfile.mkdtemp(prefix="leat-test-", dir=base)
-        self.arena = os.path.join("/dev/shm", os.path.basename(self.dir))
+        self.arena = os.path.join("/dev/shm", os.path.basename(self.dir) + ".arena")
         os.mkdir(self.arena, 0o700)
         self.helpers, self.ledgers, self.preexec = [], [], None
         self.lives, self.gone = [], []  # each (node, process) that there was; those that were found gone at the end

@@ -64,7 +64,7 @@ def round_trips(cluster):
         data = [row["data"].encode() if "data" in row else base64.b64decode(row["data_base64"]) for row in rows]
         check(data == records, f"node {node.id}: json")
         positions = [row["position"] for row in rows]
-        check(positions == sorted(set(positions)), f"node {node.id}: positions")
+        check(positions == sorted(positions) and len(set(positions)) > 1, f"node {node.id}: positions")
         for begin, count in ((0, 1), (5, 3), (7, 1), (len(records) - 1, 9)):
             read = tail(node, "--from", str(begin), "--count", str(count), "--length-prefix")
             check(read == prefixed(records[begin:begin + count]), f"node {node.id}: {count} from {begin}")
@@ -120,10 +120,11 @@ def looked_at(cluster):
         seen = run("inspect", node.data).decode()
         check(all(word in seen for word in ("identity", "vote", "journal", "segment")), f"inspect: {seen[:300]}")
         frames = run("inspect", node.data, "--frames").decode()
-        check(frames.upper().count("RECORD") >= 5000, f"inspect --frames: {frames[:300]}")
+        check("type record" in frames, f"inspect --frames: {frames[:300]}")
         found = [json.loads(line) for line in run("inspect", node.data, "--frames", "--json").splitlines()]
         records = [frame for frame in found if frame["type"] == "record" and frame["log"] == 1]
-        check([frame["offset"] for frame in records] == list(range(5000)), "inspect --frames --json")
+        offsets = [frame["offset"] + i for frame in records for i in range(frame["records"])]
+        check(offsets == list(range(5000)), "inspect --frames --json")
         check(b"5000 records" in run("verify", node.data), "verify")
     with open("/dev/full", "wb") as full:
         done = subprocess.run([LEAT, "inspect", "--frames", node.data], stdout=full, stderr=subprocess.PIPE, timeout=60)

@@ -75,7 +75,7 @@ struct leat_arena_header {
     struct leat_arena_word commit_r; /* readers at the replicated level stop here */
     struct leat_arena_word epoch;    /* counts cuts below a published commit_r (W6) */
     struct leat_arena_word base_pos; /* lowest segment held; below: trimmed */
-    struct leat_arena_word instance; /* counts starts of the node; 0 while it is not serving */
+    struct leat_arena_word instance; /* counts starts of the node; 0: it never served */
     struct leat_arena_leadership leadership;
 };
 _Static_assert(offsetof(struct leat_arena_header, published_end) == 128, "own cache lines");

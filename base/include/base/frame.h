@@ -38,7 +38,7 @@
 #define LEAT_TERM_MAX           UINT32_MAX /* no candidacy at the maximum term */
 
 enum leat_frame_type {
-    LEAT_FRAME_RECORD = 1,        /* a client's record; the only type that takes an offset */
+    LEAT_FRAME_RECORD = 1,        /* a client's records (base/records.h): what takes offsets */
     LEAT_FRAME_PAD = 2,           /* fills up to a block's or segment's end; body zeros, not sent */
     LEAT_FRAME_TERM = 3,          /* begins a run: struct leat_term_payload */
     LEAT_FRAME_BASE = 4,          /* begins a segment: base/base_frame.h */
@@ -68,16 +68,20 @@ enum leat_frame_flag {
     LEAT_FRAME_FLAGS_BUILT = LEAT_FRAME_FLAG_CONTINUES | LEAT_FRAME_FLAG_CONDITIONAL, /* RECORD */
 };
 
+#define LEAT_FRAME_RECORDS_MAX 256u
+/* Of type_flags, in a RECORD: `more` records behind its first. */
+#define LEAT_FRAME_MORE(more) ((uint32_t)(more) << 8)
+
 struct leat_frame {
     uint32_t length_bytes; /* header and payload, unpadded */
-    uint32_t type_flags;   /* low 16 bits: enum leat_frame_type; high: enum leat_frame_flag */
+    uint32_t type_flags;   /* from bit 0 enum leat_frame_type; 8: LEAT_FRAME_MORE; 16: flags */
     uint32_t crc;          /* over salt, the header but this word, and payload (PAD: header only) */
     uint32_t previous_crc; /* crc of the frame before; 0 at position 0 */
-    uint64_t offset;       /* RECORD: its own; other types: the next record's */
+    uint64_t offset;       /* RECORD: its first one's; other types: the next record's */
     uint64_t time_ns;      /* log time: nanoseconds since 1970, never going back */
     uint32_t session;      /* session table index + 1; 0: none */
     uint32_t term;
-    uint64_t sequence; /* per session and log, from 1; 0 without a session */
+    uint64_t sequence; /* per session and log, from 1; 0 without a session; RECORD: as offset */
 };
 _Static_assert(sizeof(struct leat_frame) == LEAT_FRAME_HEADER_BYTES, "no padding");
 _Static_assert(offsetof(struct leat_frame, session) == 32, "layout");
@@ -156,7 +160,18 @@ static inline bool leat_chain_in_batch(const struct leat_chain *chain)
 
 static inline unsigned leat_frame_type(const struct leat_frame *frame)
 {
-    return frame->type_flags & 0xffffu;
+    return frame->type_flags & 0xffu;
+}
+
+/* How many records are in it behind its first; 0 of any other type. */
+static inline uint32_t leat_frame_more(const struct leat_frame *frame)
+{
+    return frame->type_flags >> 8 & 0xffu;
+}
+
+static inline uint32_t leat_frame_records(const struct leat_frame *frame)
+{
+    return (leat_frame_type(frame) == LEAT_FRAME_RECORD) + leat_frame_more(frame);
 }
 
 static inline uint64_t leat_segment_base(const struct leat_log_shape *shape, uint64_t position)
@@ -184,7 +199,8 @@ uint32_t leat_frame_crc(const struct leat_log_shape *shape, uint64_t position,
 /* Lays a frame out at `to` (contiguous room for its extent): fills the chain's fields of `frame`
  * (previous_crc, term unless TERM, offset), copies the payload while hashing it, zeroes the
  * padding and advances `chain`. frame->length_bytes, type_flags, time_ns, session, sequence are
- * the caller's. Returns the extent in bytes. The one copy of rule "one layout, one copy". */
+ * the caller's. Returns the extent in bytes. The one copy of rule "one layout, one copy": of a
+ * payload that lies where it goes already there is none. */
 uint64_t leat_frame_seal(const struct leat_log_shape *shape, struct leat_chain *chain, void *to,
                          struct leat_frame *frame, const void *payload);
 

@@ -34,7 +34,7 @@
 #include "base/uuid.h"
 
 #define LEAT_WIRE_MAGIC          0x5441454cu /* "LEAT" */
-#define LEAT_WIRE_VERSION        12u
+#define LEAT_WIRE_VERSION        13u
 #define LEAT_WIRE_NUMBER_BITS    48u
 #define LEAT_WIRE_ALIGN          8u /* where a message in a datagram begins: a multiple of it */
 #define LEAT_WIRE_TEXT_BYTES_MAX 256u

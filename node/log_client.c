@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What clients want appended to a log that is led here: judged, and laid into frames. Worker's
+ * thread. Tests: tests/system/, tests/sim/.
+ */
+#include "base/assert.h"
+#include "log.h"
+
+/* In one go and in one segment, so that what is published ends at the batch's end (ADR 0030). */
+static int log_append_batch(struct node_log *log, uint32_t flags, uint32_t session,
+                            const struct node_append *append)
+{
+    uint32_t lengths[LEAT_BATCH_RECORDS_MAX], count;
+    uint64_t frames_bytes;
+    const uint8_t *item = append->payload;
+    int rc = log_batch_parse(log, item, append->payload_bytes, lengths, &count, &frames_bytes);
+    /* room for a TERM frame behind it: or a frame before the last would take the segment's rest */
+    if (rc == LEAT_OK)
+        rc = log_make_room(log, LEAT_FRAME_RECORD, frames_bytes, LEAT_TERM_FRAME_BYTES);
+    if (rc != LEAT_OK)
+        return rc;
+    uint64_t begin = log->chain.position;
+    for (uint32_t i = 0; i < count; i++) { /* the lengths as parsed, whatever lies there now */
+        log_seal(log, LEAT_FRAME_RECORD | flags | (i + 1 < count ? LEAT_FRAME_FLAG_CONTINUES : 0u),
+                 session, append->sequence, item + sizeof(struct leat_batch_item), lengths[i]);
+        log_count_appends(log, 1, lengths[i]);
+        item += leat_batch_item_extent(lengths[i]);
+    }
+    LEAT_ASSERT(!leat_chain_in_batch(&log->chain));
+    LEAT_ASSERT(leat_segment_base(&log->shape, begin) ==
+                leat_segment_base(&log->shape, log->chain.position - 1));
+    log->durable_wanted = log->chain.position;
+    return LEAT_OK;
+}
+
+/* Appends that lie side by side in a client's ring, as one frame. Laid where they stay. */
+static int log_append_several(struct node_log *log, uint32_t session,
+                              const struct node_append *append)
+{
+    uint64_t frame_bytes = leat_batch_frame_extent(append->payload_bytes), bytes = 0;
+    int rc = log_make_room(log, LEAT_FRAME_RECORD, frame_bytes, 0);
+    if (rc != LEAT_OK)
+        return rc;
+    uint8_t *payload = log_at(log, log->chain.position) + LEAT_FRAME_HEADER_BYTES;
+    node_arena_horizon(&log->arena, log->chain.position + frame_bytes); /* before it is written */
+    uint32_t laid = leat_records_lay(payload, append->parts, append->records);
+    LEAT_ASSERT(laid == append->payload_bytes);
+    log_seal(log, LEAT_FRAME_RECORD | LEAT_FRAME_MORE(append->records - 1), session,
+             append->sequence, payload, append->payload_bytes);
+    for (uint32_t i = 0; i < append->records; i++)
+        bytes += append->parts[i].length_bytes;
+    log_count_appends(log, append->records, bytes);
+    log->durable_wanted = log->chain.position;
+    return LEAT_OK;
+}
+
+/* Judged against the log's end, so the answer is the log's: it stands when its frame commits. */
+static struct leat_refused_payload log_judge(const struct node_log *log,
+                                             const struct node_append *append)
+{
+    bool fenced = append->kind == LEAT_RING_FENCE ? append->writer_epoch <= log->fence_tail
+                                                  : append->writer_epoch < log->fence_tail;
+    if (fenced)
+        return (struct leat_refused_payload){.error = LEAT_EFENCEDOUT, .detail = log->fence_tail};
+    if (append->conditional && append->condition != log->chain.next_offset)
+        return (struct leat_refused_payload){.error = LEAT_ECONDITION,
+                                             .detail = log->chain.next_offset};
+    return (struct leat_refused_payload){.error = LEAT_OK};
+}
+
+int log_recorded_error(const struct node_log *log, const struct leat_session_row *row,
+                       const struct node_append *append)
+{
+    LEAT_ASSERT(append->sequence <= row->last_sequence);
+    if (append->sequence == row->last_sequence)
+        return row->last_error;
+    bool may_be_refused = append->conditional || append->kind == LEAT_RING_FENCE ||
+                          append->writer_epoch < log->fence_committed;
+    return may_be_refused ? LEAT_ECLOSED : LEAT_EUNKNOWN;
+}
+
+int log_append_client(struct node_log *log, uint32_t session, const struct node_append *append)
+{
+    struct leat_refused_payload refused = log_judge(log, append);
+    LEAT_ASSERT(append->records <= 1 || refused.error == LEAT_OK); /* see client_join() */
+    uint32_t flags = append->conditional ? LEAT_FRAME_FLAG_CONDITIONAL : 0u;
+    if (refused.error != LEAT_OK)
+        return log_append(log, LEAT_FRAME_REFUSED, session, append->sequence, &refused,
+                          sizeof(refused));
+    if (append->records > 1)
+        return log_append_several(log, session, append);
+    if (append->kind == LEAT_RING_BATCH)
+        return log_append_batch(log, flags, session, append);
+    if (append->kind == LEAT_RING_FENCE) {
+        struct leat_fence_payload fence = {.epoch = append->writer_epoch};
+        return log_append(log, LEAT_FRAME_FENCE, session, append->sequence, &fence, sizeof(fence));
+    }
+    return log_append(log, LEAT_FRAME_RECORD | flags, session, append->sequence, append->payload,
+                      append->payload_bytes);
+}
