@@ -35,6 +35,8 @@ struct journal_image {
     struct journal_link *links; /* all entries; a log's begin at newest_link */
     uint32_t link_count;
     uint64_t gap_sequence; /* the highest record that is missing and must not be; 0: none */
+    uint32_t unknown_type; /* type_flags of a frame that ended a recovery with LEAT_EVERSION */
+    uint64_t unknown_pos;
 };
 
 /* Reads image->bytes, LEAT_JOURNAL_BYTES. Returns 0, or what the rows J0 to J3 of docs/recovery.md

@@ -106,7 +106,7 @@ static void making_place(struct leat_storage *storage, struct log *log)
     making_path(storage, log, "log", to);
     if (rename(from, to) != 0 || leat_path_flush(storage->worker_path) != LEAT_OK)
         helper_fence(storage, "naming a log", errno);
-    log->helper.known = true;
+    helper_know(storage, log);
 }
 
 static void making_unmake(struct leat_storage *storage, struct log *log, uint32_t index)

@@ -37,6 +37,12 @@ uint64_t helper_now_ns(void)
     return (uint64_t)now.tv_sec * 1000000000ull + (uint64_t)now.tv_nsec;
 }
 
+void helper_know(struct leat_storage *storage, struct log *log)
+{
+    log->helper.known = true;
+    storage->known_last = (uint32_t)max_u64(storage->known_last, (uint64_t)(log - storage->logs));
+}
+
 void helper_fence(struct leat_storage *storage, const char *what, int error_number)
 {
     LEAT_ASSERT(what && error_number > 0);
@@ -58,7 +64,7 @@ static uint64_t helper_spare_bytes(const struct log_helper *helper)
 /* Trimmed files that wait to be used again give back their space, those of idle logs too. */
 static void helper_give_back(struct leat_storage *storage)
 {
-    for (uint32_t i = 0; i < LEAT_LOGS_MAX; i++) {
+    for (uint32_t i = 0; i <= storage->known_last; i++) {
         struct log_helper *helper = &storage->logs[i].helper;
         if (helper_spare_bytes(helper) == 0)
             continue;
@@ -324,7 +330,7 @@ static void check_active(struct leat_storage *storage, struct log *log)
 static void helper_tell_room(struct leat_storage *storage)
 {
     uint64_t room_bytes = storage_room(storage);
-    for (uint32_t i = 0; i < LEAT_LOGS_MAX; i++)
+    for (uint32_t i = 0; i <= storage->known_last; i++)
         room_bytes += helper_spare_bytes(&storage->logs[i].helper);
     atomic_store_explicit(&storage->room_bytes, room_bytes | 1, memory_order_relaxed);
 }
@@ -343,13 +349,13 @@ static void helper_check(struct leat_storage *storage)
     if (statvfs(storage->worker_path, &fs) == 0 && (fs.f_flag & ST_RDONLY))
         helper_fence(storage, "writing", EROFS);
     helper_tell_room(storage);
-    for (unsigned i = 0, looked = 0; i < LEAT_LOGS_MAX && looked < CHECKS_PER_STEP; i++) {
+    for (unsigned i = 0, looked = 0; i <= storage->known_last && looked < CHECKS_PER_STEP; i++) {
         struct log *log = &storage->logs[storage->checked_log];
         if (log->helper.known) {
             check_active(storage, log);
             looked++;
         }
-        storage->checked_log = (storage->checked_log + 1) % LEAT_LOGS_MAX;
+        storage->checked_log = (storage->checked_log + 1) % (storage->known_last + 1);
     }
 }
 

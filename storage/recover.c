@@ -103,10 +103,14 @@ static int walk_segment(struct walk *walk, uint64_t base_pos, const uint8_t *byt
     LEAT_ASSERT(walk->chain.position >= base_pos && !leat_chain_in_batch(&walk->chain));
     while (ahead.position < end_pos) {
         uint64_t extent;
-        int rc = leat_frame_check(shape, &ahead, bytes + (ahead.position - base_pos),
-                                  end_pos - ahead.position, &extent);
-        if (rc == LEAT_EVERSION)
+        const struct leat_frame *next = (const void *)(bytes + (ahead.position - base_pos));
+        int rc =
+            leat_frame_check(shape, &ahead, (const void *)next, end_pos - ahead.position, &extent);
+        if (rc == LEAT_EVERSION) {
+            walk->storage->image.unknown_type = next->type_flags;
+            walk->storage->image.unknown_pos = ahead.position;
             return rc;
+        }
         if (rc != LEAT_OK)
             break;
         if (leat_chain_in_batch(&ahead))
@@ -457,9 +461,9 @@ int leat_storage_recover(struct leat_storage *storage, uint32_t index,
                            log->log_id);
     if (rc != LEAT_OK)
         return leat_refuse(error, error_bytes, rc,
-                           "log %u has a frame of an unknown type at position %" PRIu64
+                           "log %u has a frame of the unknown type %#x at position %" PRIu64
                            ": run the build that wrote it",
-                           log->log_id, walk.chain.position);
+                           log->log_id, storage->image.unknown_type, storage->image.unknown_pos);
     recovered.start_pos = start.position;
     recovered.start_crc = start.crc;
     recovered.commit_d = recovered_commit(&walk, &recovered);

@@ -46,7 +46,8 @@ struct scrub {
 
     uint32_t turn_log; /* the next to be scrubbed */
     uint64_t turn_pos;
-    uint64_t put_off; /* base + 1 of the last that made room for another; 0: none */
+    uint64_t turn_end; /* what was sealed of it when its turn began */
+    uint64_t put_off;  /* base + 1 of the last that made room for another; 0: none */
     uint64_t pause_ns;
     uint64_t budget_bytes;
     uint64_t budget_ns;
@@ -523,22 +524,25 @@ bool scrub_owed_step(struct leat_storage *storage)
     return true;
 }
 
-/* The next sealed segment in turn, over all logs. */
+/* The next sealed segment in turn, over all logs. What a log seals during its turn waits for the
+ * next: one that grows faster than the scrub reads would keep it for ever. */
 static bool scrub_choose(struct leat_storage *storage, struct scrub *scrub)
 {
-    for (uint32_t i = 0; i <= LEAT_LOGS_MAX; i++) {
+    for (uint32_t i = 0; i <= storage->known_last + 1; i++) {
         const struct log *log = &storage->logs[scrub->turn_log];
         if (log->helper.known) {
             uint64_t end_pos = atomic_load_explicit(&log->helper.sealed_end, memory_order_acquire);
             uint64_t begin_pos =
                 max_u64(scrub->turn_pos,
                         atomic_load_explicit(&log->helper.sealed_begin, memory_order_relaxed));
-            if (begin_pos < end_pos) {
+            if (scrub->turn_pos == 0)
+                scrub->turn_end = end_pos;
+            if (begin_pos < min_u64(end_pos, scrub->turn_end)) {
                 scrub->turn_pos = begin_pos + log->shape.segment_bytes;
                 return scrub_begin(storage, scrub->turn_log, begin_pos, true);
             }
         }
-        scrub->turn_log = (scrub->turn_log + 1) % LEAT_LOGS_MAX;
+        scrub->turn_log = (scrub->turn_log + 1) % (storage->known_last + 1);
         scrub->turn_pos = 0;
     }
     return false;

@@ -103,7 +103,7 @@ static void begin_segments(struct leat_storage *storage, uint32_t index)
         log->ready_end += log->shape.segment_bytes;
     }
     atomic_store_explicit(&log->helper.want_begin, log->ready_end, memory_order_relaxed);
-    log->helper.known = true; /* no helper is running yet */
+    helper_know(storage, log); /* no helper is running yet */
     log->helper.indexed_pos = log->base_pos;
     segment_want(storage, index, log->want_end);
     life_publish_sealed(storage, index);

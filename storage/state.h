@@ -419,6 +419,7 @@ struct leat_storage {
     uint64_t full_since_ns;
     uint64_t checked_ns;
     uint32_t checked_log;
+    uint32_t known_last;  /* the highest index of a log that the helper ever knew */
     uint32_t helper_log;  /* where the helper goes on, of logs with work */
     unsigned helper_turn; /* whose step comes first: leat_storage_prepare_step() */
     uint32_t owed_log;    /* and of those whose segments somebody waits for */
@@ -587,6 +588,7 @@ unsigned life_report(struct leat_storage *storage, struct leat_storage_event *ev
 
 /* prepare.c */
 uint64_t helper_now_ns(void);
+void helper_know(struct leat_storage *storage, struct log *log); /* it is looked after from now */
 /* A failure of the helper's that is the node's end. */
 void helper_fence(struct leat_storage *storage, const char *what, int error_number);
 void helper_look_at(struct leat_storage *storage, uint32_t index);

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/crc.h"
+#include "base/records.h"
 
 /* ---- the directory ---- */
 
@@ -239,23 +240,36 @@ static void rig_seal(struct rig *rig, uint32_t index, struct leat_frame *frame, 
                     frame, payload);
 }
 
-void rig_append(struct rig *rig, uint32_t index, uint32_t payload_bytes)
-{
-    static uint8_t payload[64 << 10];
-    memset(payload, (int)(rig->session_time_ns * 31 + 1), payload_bytes);
-    rig_append_payload(rig, index, payload, payload_bytes);
-}
-
-void rig_append_payload(struct rig *rig, uint32_t index, const void *payload,
-                        uint32_t payload_bytes)
+void rig_append_frame(struct rig *rig, uint32_t index, struct leat_frame frame, const void *payload,
+                      uint32_t payload_bytes)
 {
     struct rig_log *log = &rig->logs[index];
     uint64_t room = leat_segment_room(&rig->shapes[index], log->chain.position);
     if (room < payload_bytes + 256u || log->chain.position % RIG_SEGMENT == 0)
         rig_roll(rig, index);
-    struct leat_frame frame = {.length_bytes = LEAT_FRAME_HEADER_BYTES + payload_bytes,
-                               .type_flags = LEAT_FRAME_RECORD};
+    frame.length_bytes = LEAT_FRAME_HEADER_BYTES + payload_bytes;
     rig_seal(rig, index, &frame, payload);
+}
+
+void rig_append(struct rig *rig, uint32_t index, uint32_t payload_bytes)
+{
+    static uint8_t payload[64 << 10], both[sizeof(payload)];
+    memset(payload, (int)(rig->session_time_ns * 31 + 1), payload_bytes);
+    if (!rig->shares_frames || payload_bytes % 8 != 0 || payload_bytes < 16) {
+        rig_append_payload(rig, index, payload, payload_bytes);
+        return;
+    }
+    const struct leat_part two[] = {{payload, 5}, {payload, payload_bytes - 16}};
+    struct leat_frame frame = {
+        .type_flags = LEAT_FRAME_RECORD | LEAT_FRAME_MORE(1), .session = 1, .sequence = 1};
+    rig_append_frame(rig, index, frame, both, leat_records_lay(both, two, 2));
+}
+
+void rig_append_payload(struct rig *rig, uint32_t index, const void *payload,
+                        uint32_t payload_bytes)
+{
+    rig_append_frame(rig, index, (struct leat_frame){.type_flags = LEAT_FRAME_RECORD}, payload,
+                     payload_bytes);
 }
 
 void rig_append_batch(struct rig *rig, uint32_t index, uint32_t payload_bytes, unsigned count,

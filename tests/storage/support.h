@@ -52,6 +52,7 @@ struct rig {
     struct leat_log_shape shapes[RIG_LOGS];
     struct rig_log logs[RIG_LOGS];
     uint32_t log_count; /* there are by now */
+    bool shares_frames; /* rig_append() lays two records into a frame, where its size allows */
     char error[256];
     unsigned reads;
     int64_t read_result;
@@ -87,6 +88,9 @@ struct leat_chain rig_genesis_chain(const struct leat_log_shape *shape, const ui
 void rig_append(struct rig *rig, uint32_t index, uint32_t payload_bytes);
 void rig_append_payload(struct rig *rig, uint32_t index, const void *payload,
                         uint32_t payload_bytes);
+/* Of `frame` type, flags, session and sequence count. */
+void rig_append_frame(struct rig *rig, uint32_t index, struct leat_frame frame, const void *payload,
+                      uint32_t payload_bytes);
 /* Seals the first `sealed_count` records of a batch of `count`, which fits the segment. */
 void rig_append_batch(struct rig *rig, uint32_t index, uint32_t payload_bytes, unsigned count,
                       unsigned sealed_count);

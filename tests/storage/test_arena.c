@@ -147,6 +147,25 @@ static void a_block_that_is_cut_in_is_in_memory(void **state)
                     log->recovered.commit_d / 4096 * 4096 + RIG_ARENA);
 }
 
+/* Not cut off as torn, nor repaired as damage: a later build wrote it. */
+static void a_frame_of_an_unknown_type_halts(void **state)
+{
+    struct rig *rig = *state;
+    struct rig_log *log = &rig->logs[1];
+    rig_append_frame(rig, 1, (struct leat_frame){.type_flags = 0x7b}, "tomorrow", 8);
+    rig_append_durably(rig, 1, 100);
+    for (int memory_is_kept = 1; memory_is_kept >= 0; memory_is_kept--) {
+        uint64_t published_end = log->chain.position;
+        struct leat_storage_arena arena = {log->arena, memory_is_kept, &published_end, 0};
+        rig_stop(rig);
+        assert_int_equal(rig_open(rig), LEAT_OK);
+        assert_int_equal(leat_storage_recover(rig->storage, 1, &arena, NULL, NULL, &log->recovered,
+                                              rig->error, sizeof(rig->error)),
+                         LEAT_EVERSION);
+        assert_non_null(strstr(rig->error, "unknown type 0x7b"));
+    }
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, fake_rig_remove)
@@ -154,6 +173,7 @@ int main(void)
         CASE(a_second_look_is_of_the_disk_too),        CASE(a_second_look_at_a_long_log),
         CASE(a_start_that_died_leaves_no_memory),      CASE(memory_knows_what_is_committed),
         CASE(memory_that_was_kept_is_looked_at_twice), CASE(a_block_that_is_cut_in_is_in_memory),
+        CASE(a_frame_of_an_unknown_type_halts),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -224,6 +224,7 @@ static int setup(void **state)
     cut_floor = UINT64_MAX;
     voted_term = 0;
     rig_format(&rig);
+    rig.shares_frames = true;
     rig.config.place_bytes = LEAT_BLOCK_BYTES;
     rig_start(&rig);
     rig_append_term(&rig, 1, 1);

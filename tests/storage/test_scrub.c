@@ -65,15 +65,28 @@ static void wait_for(enum leat_storage_event_kind kind, unsigned count)
     }
 }
 
-static void scrub_whole_turns(unsigned turns)
+static void scrub_up_to(uint64_t bytes)
 {
-    uint64_t bytes = leat_storage_counters(rig.storage)->scrubbed_bytes;
     uint64_t end_ns = clock_ns() + WAIT_NS;
-    while (leat_storage_counters(rig.storage)->scrubbed_bytes <
-           bytes + (turns * SEALED + 1) * RIG_SEGMENT) {
+    while (leat_storage_counters(rig.storage)->scrubbed_bytes < bytes) {
         assert_true(clock_ns() < end_ns);
         step();
     }
+}
+
+static void scrub_whole_turns(unsigned turns)
+{
+    scrub_up_to(leat_storage_counters(rig.storage)->scrubbed_bytes +
+                (turns * SEALED + 1) * RIG_SEGMENT);
+}
+
+static void seal_up_to(unsigned segments)
+{
+    while (rig.logs[1].chain.position < segments * RIG_SEGMENT + 50000)
+        rig_append(&rig, 1, 20000);
+    rig_write(&rig, 1);
+    rig_settle(&rig);
+    leat_storage_commit(rig.storage, 1, rig.logs[1].reported_end);
 }
 
 static int setup(void **state)
@@ -82,12 +95,12 @@ static int setup(void **state)
     fake_reset();
     rig_format(&rig);
     rig.config.scrub_bytes_per_s = 4ull << 30;
+    rig.shares_frames = true;
     rig_start(&rig);
     rig_append_term(&rig, 1, 1);
-    while (rig.logs[1].chain.position < SEALED * RIG_SEGMENT + 50000) {
-        rig_append_durably(&rig, 1, 20000);
-        leat_storage_commit(rig.storage, 1, rig.logs[1].reported_end);
-    }
+    for (unsigned i = 0; i <= SEALED; i++)
+        seal_up_to(i);
+    rig_append_durably(&rig, 1, 100); /* the journal notes the last base */
     wait_for_indices();
     for (unsigned i = 0; i < SEALED; i++) {
         rig_segment_path(&rig, 1, i * RIG_SEGMENT, path);
@@ -199,6 +212,22 @@ static void whole_segments_are_no_damage(void **state)
     (void)state;
     scrub_whole_turns(3);
     assert_int_equal(rig.events[LEAT_STORAGE_DAMAGE], 0);
+}
+
+/* For each segment that is sealed one is read for its index, and the scrub reads half of one. */
+static void a_log_that_outgrows_the_scrub_is_begun_again(void **state)
+{
+    char path[600];
+    uint64_t begin_bytes = leat_storage_counters(rig.storage)->scrubbed_bytes;
+    (void)state;
+    rig_segment_path(&rig, 1, 0, path);
+    for (unsigned i = 1; rig.events[LEAT_STORAGE_DAMAGE] == 0; i++) {
+        assert_in_range(i, 1, 48);
+        seal_up_to(SEALED + i);
+        scrub_up_to(begin_bytes + i * RIG_SEGMENT * 3 / 2);
+        if (i == 8)
+            rig_file_flip(path, 500000, 3);
+    }
 }
 
 static int repair_with(uint64_t base_pos, const uint8_t *bytes)
@@ -490,6 +519,7 @@ int main(void)
         CASE(a_missing_or_damaged_index_is_made_again),
         CASE(a_trim_takes_the_index_along),
         CASE(whole_segments_are_no_damage),
+        CASE(a_log_that_outgrows_the_scrub_is_begun_again),
         CASE(flipped_bits_are_found_and_repaired),
         CASE(a_lost_file_is_found_and_repaired),
         CASE(a_repair_of_what_was_trimmed_ends),
