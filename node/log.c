@@ -111,7 +111,7 @@ void log_seal(struct node_log *log, uint32_t type_flags, uint32_t session, uint6
               const void *payload, uint32_t payload_bytes)
 {
     uint64_t position = log->chain.position;
-    unsigned type = type_flags & 0xffu;
+    unsigned type = LEAT_FRAME_TYPE(type_flags);
     if (position == log->core.commit_d)
         log->commit_moved_ns = log->worker->now_ns;
     struct leat_frame frame = {
@@ -191,7 +191,7 @@ int log_make_room(struct node_log *log, unsigned type, uint64_t exact, uint64_t 
 int log_append(struct node_log *log, uint32_t type_flags, uint32_t session, uint64_t sequence,
                const void *payload, uint32_t payload_bytes)
 {
-    unsigned type = type_flags & 0xffu;
+    unsigned type = LEAT_FRAME_TYPE(type_flags);
     if (type == LEAT_FRAME_RECORD && payload_bytes > log->shape.entry_bytes_max)
         return LEAT_ETOOBIG;
     int rc = log_make_room(log, type, leat_batch_frame_extent(payload_bytes), 0);

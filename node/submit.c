@@ -258,10 +258,21 @@ static bool client_forward(struct node_log *log, const struct node_client *clien
     return forward_record(log, id, append, oldest);
 }
 
+/* Less than a frame waits behind appends that are sealed: it is sealed when these have ended, or
+ * when it fills one (Nagle, RFC 896, "The solution to the small-packet problem"; ADR 0092). */
+static bool client_gathers(const struct node_client *client, const struct client_log *of_log)
+{
+    uint64_t waiting = of_log->unended - of_log->submitted;
+    return of_log->submit != of_log->first && waiting < LEAT_RECORDS_MAX &&
+           (waiting + 1) * client_slot_at(client, of_log->last)->payload_bytes <=
+               LEAT_RECORDS_BYTES_MAX;
+}
+
 /* What a client may cost in a pass, whatever the number of its logs. */
 struct submit_budget {
     uint32_t records; /* that are left */
     uint64_t bytes;   /* that were handed on */
+    bool gathers;     /* appends may wait for their like */
 };
 
 static void client_submit(struct node_worker *worker, uint32_t owner, struct node_log *log,
@@ -289,7 +300,8 @@ static void client_submit(struct node_worker *worker, uint32_t owner, struct nod
         else if (worker->now_ns - of_log->forwarded_ns > CLIENT_FORWARD_RETRY_NS)
             client_forward_again(worker, log, of_log);
     }
-    if (of_log->submit == CLIENT_NO_SLOT)
+    if (of_log->submit == CLIENT_NO_SLOT ||
+        (budget->gathers && leads && client_gathers(client, of_log)))
         return;
     int access = log_judge_access(log, &client->rings->user, LEAT_ACCESS_APPEND);
     worker_wake(log);
@@ -359,6 +371,18 @@ static bool client_is_idle(const struct node_client *client, uint32_t words)
     return any == 0;
 }
 
+/* Then the work per log and pass is what costs, and all wait for one journal's records anyway. */
+static bool client_spreads(const struct node_worker *worker, const struct node_client *client,
+                           uint32_t words)
+{
+    uint32_t busy = 0;
+    if (worker->log_count <= LEAT_BUSY_LOGS_FEW || worker->await_memory > 0)
+        return false;
+    for (uint32_t i = 0; i < words; i++)
+        busy += (uint32_t)__builtin_popcountll(client->busy[i]);
+    return busy > LEAT_BUSY_LOGS_FEW;
+}
+
 /* Its logs in order of their indexes, from the one whose turn it is; where the budget ends, the
  * next pass goes on. */
 unsigned client_submit_all(struct node_worker *worker, uint32_t owner)
@@ -367,7 +391,8 @@ unsigned client_submit_all(struct node_worker *worker, uint32_t owner)
     uint32_t words = (worker->log_count + 63) / 64, first = client->submit_turn / 64;
     if (client_is_idle(client, words))
         return 0;
-    struct submit_budget budget = {.records = worker->client_records};
+    struct submit_budget budget = {.records = worker->client_records,
+                                   .gathers = client_spreads(worker, client, words)};
     uint64_t behind = ~0ull << client->submit_turn % 64; /* of the first word, which is looked at */
     for (uint32_t i = 0; i <= words; i++) {              /* at the end once more, for the rest */
         uint32_t word = first + i < words ? first + i : first + i - words;

@@ -178,8 +178,10 @@ static void tail_step(struct node_worker *worker, struct node_tail_question *que
 
 void tail_tick(struct node_worker *worker)
 {
-    for (unsigned i = 0; i < NODE_TAILS_MAX && worker->tail_count > 0; i++) {
-        if (worker->tails[i].command)
-            tail_step(worker, &worker->tails[i]);
+    for (unsigned i = 0, left = worker->tail_count; i < NODE_TAILS_MAX && left > 0; i++) {
+        if (!worker->tails[i].command)
+            continue;
+        left--;
+        tail_step(worker, &worker->tails[i]);
     }
 }

@@ -246,8 +246,8 @@ struct leat_record {
     const void *data; /* valid until the next call on the reader */
     size_t length;
     uint64_t offset;
-    uint64_t position;
-    uint64_t time_ns; /* log time, since 1970 */
+    uint64_t position; /* of its frame, which records may share: tell them apart by `offset` */
+    uint64_t time_ns;  /* log time, since 1970 */
 };
 
 /* Follows a log at `level`: sees what is committed there, in order, without gaps. Errors: EAGAIN

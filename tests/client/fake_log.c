@@ -85,9 +85,9 @@ static uint64_t log_seal(struct fake_log *log, uint32_t type, const void *payloa
         .length_bytes = LEAT_FRAME_HEADER_BYTES + payload_bytes,
         .type_flags = type,
         .time_ns = log->chain.last_time_ns + 1,
-        .session = type > LEAT_FRAME_MORE(1), /* of a session are those that share a frame */
-        .sequence = type > LEAT_FRAME_MORE(1),
     };
+    if (leat_frame_more(&frame) > 0) /* those that share a frame are of a session */
+        frame.sequence = frame.session = 1;
     if (type == LEAT_FRAME_TERM)
         frame.term = ((const struct leat_term_payload *)payload)->term;
     if (type == LEAT_FRAME_BASE)

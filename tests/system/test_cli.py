@@ -114,6 +114,8 @@ def looked_at(cluster):
     first = subprocess.run(f"{LEAT} tail --socket {leader.socket} | head -n 1; echo ${{PIPESTATUS[0]}}", shell=True,
                            executable="/bin/bash", capture_output=True, timeout=30)
     check(first.stdout == b"0\n0\n" and first.stderr == b"", f"tail | head: {first.stdout} {first.stderr}")
+    positions = [json.loads(line)["position"] for line in tail(leader, "--json").splitlines()]
+    check(len(set(positions)) < len(positions), "no two of the appends share a frame")
     cluster.level()
     cluster.verify_digests()
     for node in cluster.nodes:
@@ -125,6 +127,7 @@ def looked_at(cluster):
         records = [frame for frame in found if frame["type"] == "record" and frame["log"] == 1]
         offsets = [frame["offset"] + i for frame in records for i in range(frame["records"])]
         check(offsets == list(range(5000)), "inspect --frames --json")
+        check(positions == [frame["position"] for frame in records for _ in range(frame["records"])], "a reader's positions")
         check(b"5000 records" in run("verify", node.data), "verify")
     with open("/dev/full", "wb") as full:
         done = subprocess.run([LEAT, "inspect", "--frames", node.data], stdout=full, stderr=subprocess.PIPE, timeout=60)

@@ -68,7 +68,8 @@ enum leat_frame_flag {
     LEAT_FRAME_FLAGS_BUILT = LEAT_FRAME_FLAG_CONTINUES | LEAT_FRAME_FLAG_CONDITIONAL, /* RECORD */
 };
 
-#define LEAT_FRAME_RECORDS_MAX 256u
+#define LEAT_FRAME_RECORDS_MAX      256u
+#define LEAT_FRAME_TYPE(type_flags) ((type_flags)&0xffu)
 /* Of type_flags, in a RECORD: `more` records behind its first. */
 #define LEAT_FRAME_MORE(more) ((uint32_t)(more) << 8)
 
@@ -81,7 +82,7 @@ struct leat_frame {
     uint64_t time_ns;      /* log time: nanoseconds since 1970, never going back */
     uint32_t session;      /* session table index + 1; 0: none */
     uint32_t term;
-    uint64_t sequence; /* per session and log, from 1; 0 without a session; RECORD: as offset */
+    uint64_t sequence; /* per session and log, from 1; 0 without a session; RECORD: its first's */
 };
 _Static_assert(sizeof(struct leat_frame) == LEAT_FRAME_HEADER_BYTES, "no padding");
 _Static_assert(offsetof(struct leat_frame, session) == 32, "layout");
@@ -160,7 +161,7 @@ static inline bool leat_chain_in_batch(const struct leat_chain *chain)
 
 static inline unsigned leat_frame_type(const struct leat_frame *frame)
 {
-    return frame->type_flags & 0xffu;
+    return LEAT_FRAME_TYPE(frame->type_flags);
 }
 
 /* How many records are in it behind its first; 0 of any other type. */

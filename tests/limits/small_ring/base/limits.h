@@ -12,6 +12,9 @@
 /* Runs above the durable commit; a full table forbids candidacy (G3). */
 #define LEAT_RUNS_MAX 64u
 
+/* A client that has appends on their way in more logs than these fills their frames (ADR 0092). */
+#define LEAT_BUSY_LOGS_FEW 16u
+
 /* The journal's ring, a record at its longest, and the logs whose whole entries fit the ring. */
 #define LEAT_JOURNAL_BYTES            (1u << 20)
 #define LEAT_JOURNAL_RECORD_BYTES_MAX (24u << 10)
