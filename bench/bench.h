@@ -230,9 +230,8 @@ struct bench_breakdown {
 int place_node(const struct bench_options *options, unsigned index);
 int place_client(const struct bench_options *options, unsigned index);
 int place_spread(unsigned index); /* of processes that are placed evenly */
-/* Workers and a client have no core each: who spins then, as the rack profile has it, keeps the
- * others from theirs for whole slices of the scheduler. */
-bool place_shares(const struct bench_options *options);
+/* The idle strategy of a private cluster's workers, as its configuration names it. */
+const char *place_idle(const struct bench_options *options);
 void place_pin_this_thread(int core);
 
 /* Each returns 0, or 1 after a line on stderr. */

@@ -90,7 +90,6 @@ static int write_config(const struct bench_options *options, const struct bench_
     char path[BENCH_PATH_BYTES + 32], memory[BENCH_PATH_BYTES];
     scratch_memory(cluster->directory, memory);
     snprintf(path, sizeof(path), "%s/node%u.yaml", cluster->directory, index + 1);
-    const char *idle = options->idle ? options->idle : place_shares(options) ? "yield" : NULL;
     FILE *file = fopen(path, "w");
     if (!file)
         return 1;
@@ -102,12 +101,12 @@ static int write_config(const struct bench_options *options, const struct bench_
             "net: {kind: %s, memif_dir: memif}\n"
             "storage: {data_dir: data%u}\n"
             "memory: {arena_dir: %s, budget: 16GiB}\n"
-            "worker: {count: %u, lcore: %d, trace: %s%s%s}\n"
+            "worker: {count: %u, lcore: %d, trace: %s, idle: %s}\n"
             "default_log: {replicated: true}\n"
             "profile: %s\n",
             cluster->sockets[index], options->net, index + 1, memory, options->workers,
-            place_node(options, index), options->trace ? "64MiB" : "0", idle ? ", idle: " : "",
-            idle ? idle : "", options->profile);
+            place_node(options, index), options->trace ? "64MiB" : "0", place_idle(options),
+            options->profile);
     return fclose(file) != 0;
 }
 

@@ -264,8 +264,10 @@ cJSON *run_json(const struct bench_options *options, const char *what)
     cJSON_AddStringToObject(object, "bench", what);
     cJSON_AddNumberToObject(object, "nodes", options->nodes);
     cJSON_AddStringToObject(object, "net", options->net);
-    if (!options->attach)
+    if (!options->attach) {
         cJSON_AddStringToObject(object, "profile", options->profile);
+        cJSON_AddStringToObject(object, "idle", place_idle(options));
+    }
     cJSON_AddStringToObject(object, "ack", options->replicated ? "replicated" : "durable");
     cJSON_AddNumberToObject(object, "size", options->size_bytes);
     cJSON_AddNumberToObject(object, "inflight", options->in_flight);

@@ -9,6 +9,7 @@
  */
 #include <pthread.h>
 #include <sched.h>
+#include <string.h>
 
 #include "bench.h"
 
@@ -59,9 +60,18 @@ int place_spread(unsigned index)
     return allowed_core(index % allowed_count());
 }
 
-bool place_shares(const struct bench_options *options)
+/* Workers and a client have no core each: who spins then, as the rack profile has it, keeps the
+ * others from theirs for whole slices of the scheduler. */
+static bool place_shares(const struct bench_options *options)
 {
     return allowed_count() <= options->nodes * options->workers;
+}
+
+const char *place_idle(const struct bench_options *options)
+{
+    if (options->idle)
+        return options->idle;
+    return !place_shares(options) && strcmp(options->profile, "rack") == 0 ? "spin" : "yield";
 }
 
 void place_pin_this_thread(int core)

@@ -100,7 +100,7 @@ TARGETS = [
     ([*APPEND, "--ack", "replicated", *MANY, *FAST],
      [(1.5e6, True, "/s", "replicated, 4,096 in flight", rate)]),
     (["sweep", "--logs", "1,256", "--ack", "durable", "--size", "64", "--clients", "1", "--seconds", "2", *MANY, *FAST],
-     [(0.8, True, "x", "the same over 256 logs, over one log with segments like theirs", over_one_log)]),
+     [(0.8, True, "x", "durable, 4,096 in flight: 256 logs over one log with segments like theirs", over_one_log)]),
     (["sustain", "--size", "1024", *SOME, "--seconds", "12"],
      [(0.6, True, "x", "1 KiB, durable, segments roll and are trimmed: log of all nodes over what the disk takes in blocks of 4 KiB", over_disk)]),
     (["sustain", "--size", "65536", "--inflight", "64", "--seconds", "12"],

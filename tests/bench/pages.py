@@ -1,13 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a headless browser draws of logbench's pages."""
+import os
 import re
 import subprocess
+import tempfile
+
+BROWSER = ["chromium", "--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
+           "--disable-component-update", "--disable-sync", "--disable-extensions", *(["--no-sandbox"] if os.geteuid() == 0 else [])]
 
 
 def sections_of(page):
     """What a browser makes of a page: its charts and tables by name."""
-    done = subprocess.run(["chromium", "--headless", "--no-sandbox", "--disable-gpu", "--dump-dom", "file://" + page],
-                          capture_output=True, text=True, timeout=120)
+    with tempfile.TemporaryDirectory(prefix="leat-test-browser-", dir="/dev/shm") as profile:  # it flushes much
+        done = subprocess.run([*BROWSER, f"--user-data-dir={profile}", "--dump-dom", "file://" + page],
+                              capture_output=True, text=True, timeout=120)
     if done.returncode != 0:
         raise AssertionError(f"chromium: {done.stderr[-500:]}")
     if re.search("undefined|NaN", done.stdout.split("<script")[0]):

@@ -70,6 +70,7 @@ def appends(folder):
     check(seen["errors"] == 0, f"errors: {seen}")
     # by when they end and by when they begin: the window's edges are in flight
     check(abs(seen["appends"] - seen["latency_us"]["count"]) <= 16, "not each append has its latency")
+    check(seen["idle"] == "sleep", f"how the nodes idle: {seen['idle']}")
     line = seen["timeline"]
     check(line["interval_ms"] == 100 and len(line["appends"]) == len(line["max_us"]) == 10, f"time line: {line}")
     check(sum(line["appends"]) == seen["appends"], "the time line does not add up")
@@ -124,7 +125,7 @@ def nodes_of(program):
 def started(folder, *words):
     """A logbench on three nodes that is ended with the block, whatever happens in it."""
     local = [] if words[0] == "scale" else ["--local", "3"]  # which has three by itself
-    program = subprocess.Popen([LOGBENCH, *words, *local, *MEMORY, "--no-limits", "--json", "--directory", folder, "--quiet"],
+    program = subprocess.Popen([LOGBENCH, *words, *local, *MEMORY, "--idle", "sleep", "--no-limits", "--json", "--directory", folder, "--quiet"],
                                stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     try:
         yield program
@@ -354,6 +355,7 @@ def elections_are_marked(folder):
         time.sleep(0.05)
     seen = json.loads(process.communicate(timeout=120)[0])
     check(process.returncode == 0 and moved, f"not handed over: {process.returncode}")
+    check(seen["idle"] == "yield", f"how nodes idle by default: {seen['idle']}")
     check(seen["timeline"]["elections"], f"no election on the line: {seen['timeline']}")
 
 
