@@ -93,6 +93,8 @@ void aim_at_first_record(unsigned number)
 void aim_at_block(unsigned number, const struct node_log *log)
 {
     static uint64_t placed_pos[SIM_HOSTS_MAX][LEDGER_LOGS_MAX];
+    if (draw.aimed_block_ppm == 0)
+        return;
     uint64_t before = placed_pos[number][log->id];
     const struct log *stored = &log->worker->storage->logs[log->index];
     placed_pos[number][log->id] = stored->placed_pos;

@@ -192,7 +192,7 @@ ssize_t __wrap_pread64(int fd, void *to, size_t bytes, off_t offset)
     struct sim_inode *inode = inode_of(fd);
     if (!inode)
         return refuse(EBADF);
-    if (inode->of_log && world_chance(STREAM_DISK, inode->host->read_error_ppm / 8)) {
+    if (inode->of_log && host_is_hit(inode->host, inode->host->read_error_ppm / 8)) {
         fault_counts.read_error++;
         return refuse(EIO);
     }
@@ -228,7 +228,7 @@ ssize_t __wrap_write(int fd, const void *from, size_t bytes)
         return refuse(EBADF);
     if (open->kind == OPEN_EVENT) {
         open->count++;
-        thread_wake_pollers();
+        thread_wake_poller(open->poller);
     } else {
         inode_write(open->inode, from, bytes, open->offset);
         open->offset += bytes;

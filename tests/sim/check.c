@@ -148,7 +148,7 @@ static void quorum_look(unsigned node, const struct leat_core *core, uint32_t lo
         return;
     for (unsigned i = 0; i < cluster.count; i++) {
         const struct replica *replica = &check_replicas[i][log_id];
-        bool hurt = cluster.nodes[i].victim; /* it had it when it was asked */
+        bool hurt = cluster.nodes[i].host.hurt; /* it had it when it was asked */
         durable += (hurt ? replica->once_durable_pos : replica->durable_pos) >= core->commit_d;
         held += (hurt ? replica->once_memory_pos : replica->held_pos) >= core->commit_r;
     }
@@ -346,10 +346,27 @@ static void replica_look(unsigned node, struct node_log *log)
     if (core->amnesiac && !before.amnesiac)
         memory_look(log->id);
     check_rules(node, &before, log);
+    check_words(node, &before, log);
+}
+
+/* The pass did not go over it, and what it shows is what was looked at last. */
+static bool replica_slept(const struct replica *replica, const struct node_log *log)
+{
+    const struct leat_core *core = &log->core;
+    return replica->log == log && !log->active && core->now_ns != log->worker->now_ns &&
+           !log->installing && replica->term == core->term && replica->role == core->role &&
+           replica->memory_pos == core->memory_pos && replica->durable_pos == core->durable_pos &&
+           replica->commit_d == core->commit_d && replica->commit_r == core->commit_r;
+}
+
+static void log_look(unsigned node, struct node_log *log)
+{
+    if (!replica_slept(&check_replicas[node][log->id], log))
+        replica_look(node, log);
+    check_hearing(node, log);
     aim_at_rest(node, log);
     aim_at_block(node, log);
     aim_at_ahead(node, log);
-    check_words(node, &before, log);
 }
 
 /* ---- disks ---- */
@@ -388,7 +405,7 @@ unsigned __wrap_node_pass(struct node_worker *worker)
     for (uint32_t i = 0; i < worker->log_count && !world.failed; i++) {
         struct node_log *log = worker->logs[i];
         if (log && ledger_follows(log->id))
-            replica_look(node, log);
+            log_look(node, log);
     }
     return work;
 }
@@ -398,12 +415,12 @@ static void boot_look(unsigned node, unsigned worker, const struct node_log *log
 {
     struct replica *replica = &check_replicas[node][log->id];
     const struct leat_core *core = &log->core;
-    if (!core->damaged && !cluster.nodes[node].victim &&
+    if (!core->damaged && !cluster.nodes[node].host.hurt &&
         core->durable_pos < replica->said_durable_pos)
         world_fail("J4", "node %u comes back with log %u durable to %lu and had said %lu", node + 1,
                    log->id, (unsigned long)core->durable_pos,
                    (unsigned long)replica->said_durable_pos);
-    if (core->damaged && !cluster.nodes[node].victim)
+    if (core->damaged && !cluster.nodes[node].host.hurt)
         world_fail("J4", "node %u comes back with log %u damaged, and nobody hurt its disk",
                    node + 1, log->id);
     bool kept = !cluster.nodes[node].memory_lost || memory_is_back[node][worker];
@@ -553,11 +570,11 @@ void check_node_ended(unsigned node, const struct sim_process *process, int resu
     if (process->memory_failed && (result == LEAT_ENOMEM || result == LEAT_ESYSTEM))
         return;
     if (result == LEAT_EFENCED && !process->disk_failed && !process->flush_failed &&
-        !process->memory_failed && !which->victim)
+        !process->memory_failed && !which->host.hurt)
         world_fail("B1", "node %u gives up, and no write or flush of it failed", node + 1);
     if (result == LEAT_OK || result == LEAT_EFENCED || result == LEAT_EINUSE ||
         (result == LEAT_EDEADLINE && world.now_ns - process->signaled_ns > DRAIN_NS) ||
-        which->host.disk_full || which->host.flush_error_ppm > 0 || which->victim)
+        which->host.disk_full || which->host.flush_error_ppm > 0 || which->host.hurt)
         return; /* for what its disk is, it may */
     if (result == LEAT_EDEADLINE)
         world_fail("STOP", "node %u stops early, with something in memory only", node + 1);

@@ -57,6 +57,9 @@ void check_memory_lost(unsigned node);
 /* Its disk is gone for good. */
 void check_node_lost(unsigned node);
 
+/* The control thread has a command for a worker that it has not taken yet. */
+bool check_commands_wait(unsigned node);
+
 /* A datagram reached a node's port. */
 void check_heard(unsigned node, unsigned from);
 /* A message is handed to the port: header and body. */

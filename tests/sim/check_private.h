@@ -29,6 +29,7 @@ struct replica {
     uint64_t plain_cuts;   /* without them */
     uint8_t voted_for;
     uint64_t shown_pos, shown_epoch; /* to readers at the replicated level; of rollbacks told */
+    struct leat_run last_run;
     uint64_t sealed_pos;
     bool hands_over;
     bool cut_settling, installing, damaged;
@@ -84,6 +85,8 @@ void check_cut_recorded(unsigned node, const struct node_log *log);
 
 /* check_rules.c */
 void check_rules_begin(void);
+/* After each pass, of a log that sleeps too. */
+void check_hearing(unsigned node, const struct node_log *log);
 /* After a pass; `before`: as of the pass before. */
 void check_rules(unsigned node, const struct replica *before, const struct node_log *log);
 void check_vote_spoken(unsigned node, const struct node_log *log, uint32_t term);

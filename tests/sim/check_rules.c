@@ -76,23 +76,21 @@ static void replicated_look(unsigned node, const struct replica *before, const s
 }
 
 /* N6: who leads hears a majority, or steps down; one that was paused, within some passes. */
-static void hearing_look(unsigned node, const struct replica *before, const struct node_log *log)
+void check_hearing(unsigned node, const struct node_log *log)
 {
     const struct leat_core *core = &log->core;
-    uint64_t *since_ns = &leads_since_ns[node][log->id];
+    uint64_t since_ns = leads_since_ns[node][log->id];
     uint64_t long_ns = 6 * draw.election_ms * SIM_MS + 100 * SIM_MS;
     uint32_t *passes = &deaf_passes[node][log->id];
     unsigned hears = 1;
     if (core->role != LEAT_LEADER)
         return;
-    if (before->role != LEAT_LEADER || before->term != core->term || before->log != log)
-        *since_ns = world.now_ns;
     for (unsigned i = 0; i < cluster.count; i++)
         hears += i != node && world.now_ns - heard_ns[node][i] < long_ns;
     const struct sim_process *process = cluster.nodes[node].process;
     /* what waited while it was paused it hears when it goes on */
     bool was_paused = process && world.now_ns < process->stood_until_ns + long_ns;
-    bool deaf = world.now_ns - *since_ns > long_ns && hears <= cluster.count / 2 && !was_paused;
+    bool deaf = world.now_ns - since_ns > long_ns && hears <= cluster.count / 2 && !was_paused;
     *passes = deaf ? *passes + 1 : 0;
     if (*passes > DEAF_PASSES)
         world_fail("N6", "node %u leads log %u in term %u and heard %u of %u nodes for %lu ms",
@@ -152,6 +150,35 @@ static void base_look(unsigned node, const struct replica *before, const struct 
                    node + 1, log->id, (unsigned long)stored->cut_pos);
 }
 
+/* R7, F1: a term's first frame proves all below it: who has one of its leader's cuts nothing there.
+ */
+static void shared_look(unsigned node, const struct replica *before, const struct node_log *log)
+{
+    const struct leat_core *core = &log->core;
+    const struct leat_run *had = &before->last_run;
+    check_replicas[node][log->id].last_run = core->runs[core->run_count - 1];
+    if (before->log != log || core->counters.cuts == before->plain_cuts || !core->reconciled ||
+        core->cut_pos >= had->first_pos || had->first_pos >= before->memory_pos)
+        return;
+    for (uint32_t i = 0; i < core->leader_run_count; i++) {
+        if (core->leader_runs[i].term == had->term &&
+            core->leader_runs[i].first_pos == had->first_pos)
+            world_fail("R7", "node %u cuts log %u at %lu, and had it as its leader does to %lu",
+                       node + 1, log->id, (unsigned long)core->cut_pos,
+                       (unsigned long)had->first_pos);
+    }
+}
+
+/* W6: a start leaves its storage, which refuses cuts below it, no higher commit than its core. */
+static void begun_look(unsigned node, const struct replica *before, const struct node_log *log)
+{
+    uint64_t stored_pos = log->worker->storage->logs[log->index].commit_d;
+    if (before->log != log && stored_pos > log->core.commit_d)
+        world_fail("W6",
+                   "node %u comes back with log %u committed to %lu, and its storage says %lu",
+                   node + 1, log->id, (unsigned long)log->core.commit_d, (unsigned long)stored_pos);
+}
+
 /* Who hands a log over takes nothing more into it (Ongaro's thesis, 3.10). */
 static void handover_look(unsigned node, const struct replica *before, const struct node_log *log)
 {
@@ -172,7 +199,7 @@ static void refused_look(unsigned node, const struct node_log *log)
 {
     bool hurt = draw.damage_ppm > 0;
     for (unsigned i = 0; i < cluster.count; i++)
-        hurt |= cluster.nodes[i].victim;
+        hurt |= cluster.nodes[i].host.hurt;
     if (log->counters.frames_refused > 0 && !hurt)
         world_fail("CM3", "node %u was sent other bytes than log %u has", node + 1, log->id);
 }
@@ -202,11 +229,14 @@ void check_rules(unsigned node, const struct replica *before, const struct node_
     runs_look(node, log);
     shown_look(node, before, log);
     base_look(node, before, log);
+    shared_look(node, before, log);
+    begun_look(node, before, log);
     handover_look(node, before, log);
     refused_look(node, log);
     replicated_look(node, before, log);
-    hearing_look(node, before, log);
     trim_look(node, log);
+    if (before->role != LEAT_LEADER || before->term != log->core.term || before->log != log)
+        leads_since_ns[node][log->id] = world.now_ns;
 }
 
 /* R3: a vote is durable before it is spoken of, a candidate's own as well. */

@@ -35,6 +35,13 @@ void host_new_boot(struct sim_host *host)
         host->boot.bytes[i] = (uint8_t)world_draw(STREAM_SYSTEM, 256);
 }
 
+bool host_is_hit(struct sim_host *host, uint32_t ppm)
+{
+    bool hit = world_chance(STREAM_DISK, ppm);
+    host->hurt |= hit;
+    return hit;
+}
+
 uint64_t leat_clock_monotonic_ns(void)
 {
     thread_yield_point(); /* at the beginning of a pass, and within a start */

@@ -251,15 +251,35 @@ static bool identity_of(const struct sim_node *node, struct leat_identity *ret_i
            inode_read(file, ret_identity, sizeof(*ret_identity), 0) == sizeof(*ret_identity);
 }
 
-/* All others have these bytes on their disks, where they remember whom they met. */
-static bool is_remembered_by_all(const struct sim_node *node, const void *bytes, size_t count)
+/* What one of a worker's two vote slots says of node `about`; zeros: nothing. */
+static struct leat_peer_pin pin_on_disk(const struct sim_node *node, unsigned worker,
+                                        unsigned which, uint32_t about)
 {
-    for (unsigned i = 0; i < cluster.count * draw.workers; i++) {
-        const struct sim_node *other = &cluster.nodes[i / draw.workers];
-        char path[LEAT_CONFIG_TEXT_BYTES + 32];
-        snprintf(path, sizeof(path), "%s/w%u/votes", other->config.data_dir,
-                 (unsigned)(i % draw.workers));
-        if (other != node && !other->lost && !files_hold(path, bytes, count))
+    struct {
+        struct leat_vote_slot head;
+        struct leat_peer_pin pins[LEAT_MEMBERS_MAX];
+    } slot;
+    char path[LEAT_CONFIG_TEXT_BYTES + 32];
+    snprintf(path, sizeof(path), "%s/w%u/votes", node->config.data_dir, worker);
+    struct sim_inode *file = path_find(path);
+    if (!file || inode_read(file, &slot, sizeof(slot), (uint64_t)which * LEAT_VOTE_SLOT_BYTES) <
+                     sizeof(slot))
+        slot.head.peer_count = 0;
+    for (uint32_t i = 0; i < slot.head.peer_count && i < LEAT_MEMBERS_MAX; i++) {
+        if (slot.pins[i].node_id == about)
+            return slot.pins[i];
+    }
+    return (struct leat_peer_pin){0};
+}
+
+/* All others have this disk in both slots: one alone may be torn. */
+static bool is_remembered_by_all(const struct sim_node *node, const struct leat_uuid *disk)
+{
+    for (unsigned i = 0; i < cluster.count * draw.workers * 2; i++) {
+        const struct sim_node *other = &cluster.nodes[i / 2 / draw.workers];
+        struct leat_peer_pin pin =
+            pin_on_disk(other, (unsigned)(i / 2 % draw.workers), i % 2, node->host.number + 1);
+        if (other != node && !other->lost && !leat_uuid_equal(&pin.node, disk))
             return false;
     }
     return true;
@@ -278,7 +298,7 @@ bool cluster_wipe(struct sim_node *node)
 {
     struct leat_identity identity;
     if (!node->formatted || cluster.cloned || !identity_of(node, &identity) ||
-        !is_remembered_by_all(node, &identity.node, sizeof(identity.node)))
+        !is_remembered_by_all(node, &identity.node))
         return false;
     cluster_power_cut(node);
     files_wipe(&node->host);
@@ -292,24 +312,10 @@ bool cluster_wipe(struct sim_node *node)
 static void marks_on_disk(const struct sim_node *node, unsigned worker, uint32_t about,
                           uint32_t *ret_least_kept, uint32_t *ret_most_held)
 {
-    struct {
-        struct leat_vote_slot head;
-        struct leat_peer_pin pins[LEAT_MEMBERS_MAX];
-    } slot;
-    char path[LEAT_CONFIG_TEXT_BYTES + 32];
-    snprintf(path, sizeof(path), "%s/w%u/votes", node->config.data_dir, worker);
-    struct sim_inode *file = path_find(path);
-    *ret_least_kept = file ? UINT32_MAX : 0;
+    *ret_least_kept = UINT32_MAX;
     *ret_most_held = 0;
-    for (unsigned i = 0; file && i < 2; i++) {
-        struct leat_peer_mark mark = {0};
-        if (inode_read(file, &slot, sizeof(slot), (uint64_t)i * LEAT_VOTE_SLOT_BYTES) <
-            sizeof(slot))
-            slot.head.peer_count = 0;
-        for (uint32_t j = 0; j < slot.head.peer_count && j < LEAT_MEMBERS_MAX; j++) {
-            if (slot.pins[j].node_id == about)
-                mark = slot.pins[j].marks[worker];
-        }
+    for (unsigned i = 0; i < 2; i++) {
+        struct leat_peer_mark mark = pin_on_disk(node, worker, i, about).marks[worker];
         if (mark.kept < *ret_least_kept)
             *ret_least_kept = mark.kept;
         if (mark.held > *ret_most_held)
@@ -371,7 +377,7 @@ bool cluster_clone(struct sim_node *node)
     clone->config.node_id = cluster.cloned->config.node_id;
     files_restore(&clone->host, clone->image);
     clone->image = NULL;
-    clone->victim = true; /* nobody asks that it starts */
+    clone->victim = clone->host.hurt = true; /* nobody asks that it starts */
     clone->formatted = true;
     node_lose(clone, "runs on an old copy of another's disk");
     node_start(clone, clone->life);

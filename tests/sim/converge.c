@@ -97,19 +97,17 @@ void check_trace(void)
  * majority. */
 static bool is_excused(unsigned node)
 {
-    return cluster.nodes[node].lost || (cluster.nodes[node].victim && !cluster.nodes[node].process);
+    return cluster.nodes[node].lost ||
+           (cluster.nodes[node].host.hurt && !cluster.nodes[node].process);
 }
 
-bool check_told_of_damage(void)
+bool check_commands_wait(unsigned node)
 {
-    for (unsigned i = 0; i < cluster.count; i++) {
-        if (!cluster.nodes[i].process || cluster.nodes[i].lost || !cluster_socket(i))
+    for (unsigned i = 0; i < draw.workers; i++) {
+        const struct node_worker *worker = check_workers[node][i];
+        if (worker &&
+            worker->commands[NODE_QUEUE_CONTROL].head != worker->commands[NODE_QUEUE_CONTROL].tail)
             return true;
-        for (uint32_t id = 0; id < LEDGER_LOGS_MAX; id++) {
-            const struct replica *replica = &check_replicas[i][id];
-            if (replica->damaged || (replica->log && replica->log->counters.damages > 0))
-                return true;
-        }
     }
     return false;
 }
@@ -198,7 +196,7 @@ bool check_may_be_stuck(unsigned node)
     unsigned well = 0;
     for (unsigned i = 0; i < cluster.count; i++)
         well += i != node && cluster.nodes[i].process && !cluster.nodes[i].lost &&
-                !cluster.nodes[i].victim && !cluster.nodes[i].away;
+                !cluster.nodes[i].host.hurt && !cluster.nodes[i].away;
     return well > cluster.count / 2;
 }
 
@@ -235,7 +233,7 @@ static bool anyone_is_hurt(void)
 {
     bool hurt = false;
     for (unsigned i = 0; i < cluster.count; i++)
-        hurt |= cluster.nodes[i].victim || cluster.nodes[i].lost || cluster.nodes[i].away ||
+        hurt |= cluster.nodes[i].host.hurt || cluster.nodes[i].lost || cluster.nodes[i].away ||
                 !cluster.nodes[i].process;
     return hurt;
 }
@@ -256,7 +254,7 @@ static void accept_amnesia(uint32_t id)
     for (unsigned i = 0; i < cluster.count; i++) {
         const struct replica *replica = &check_replicas[i][id];
         voters += replica->log && replica->amnesiac && !replica->log->core.damaged &&
-                  !cluster.nodes[i].away;
+                  !cluster.nodes[i].away && !cluster.nodes[i].lost;
     }
     if (voters > cluster.count / 2)
         return;
@@ -289,37 +287,80 @@ void check_leaderless(void)
     }
 }
 
+static bool log_converged(uint32_t id, const char **ret_why)
+{
+    uint64_t end = 0;
+    unsigned leading = 0;
+    if (!check_log_exists(id))
+        return true; /* it was never made */
+    for (unsigned i = 0; i < cluster.count; i++) {
+        const struct replica *replica = &check_replicas[i][id];
+        if (cluster.nodes[i].away || (is_excused(i) && replica->role != LEAT_LEADER))
+            continue;
+        *ret_why = "a node does not run, or not all logs, or is stopping";
+        if (!cluster.nodes[i].process || !replica->log || cluster.nodes[i].stopping)
+            return false;
+        if (replica->role == LEAT_LEADER) {
+            leading++;
+            end = replica->memory_pos;
+        }
+    }
+    *ret_why = "a log has no leader, or two";
+    if (leading != 1)
+        return false;
+    *ret_why = "a replica is behind";
+    for (unsigned i = 0; i < cluster.count; i++) {
+        const struct replica *replica = &check_replicas[i][id];
+        if (cluster.nodes[i].away || is_excused(i))
+            continue;
+        if (replica->memory_pos != end || replica->durable_pos != end || replica->commit_d != end ||
+            check_truths[id].end.position != end)
+            return false;
+    }
+    return true;
+}
+
 bool check_converged(const char **ret_why)
 {
     for (uint32_t id = 0; id <= draw.logs; id++) {
-        uint64_t end = 0;
-        unsigned leading = 0;
-        if (!check_log_exists(id))
-            continue; /* it was never made */
-        for (unsigned i = 0; i < cluster.count; i++) {
-            const struct replica *replica = &check_replicas[i][id];
-            if (cluster.nodes[i].away || (is_excused(i) && replica->role != LEAT_LEADER))
-                continue;
-            *ret_why = "a node does not run, or not all logs, or is stopping";
-            if (!cluster.nodes[i].process || !replica->log || cluster.nodes[i].stopping)
-                return false;
-            if (replica->role == LEAT_LEADER) {
-                leading++;
-                end = replica->memory_pos;
-            }
-        }
-        *ret_why = "a log has no leader, or two";
-        if (leading != 1)
+        if (!log_converged(id, ret_why))
             return false;
-        *ret_why = "a replica is behind";
-        for (unsigned i = 0; i < cluster.count; i++) {
-            const struct replica *replica = &check_replicas[i][id];
-            if (cluster.nodes[i].away || is_excused(i))
-                continue;
-            if (replica->memory_pos != end || replica->durable_pos != end ||
-                replica->commit_d != end || check_truths[id].end.position != end)
-                return false;
-        }
     }
     return true;
+}
+
+static bool awaits_repair(const struct node_log *log)
+{
+    const struct node_repair *repair = &log->worker->repair;
+    bool awaits = log->core.damaged;
+    for (uint32_t i = 0; i < repair->count; i++)
+        awaits |= repair->queue[i].log_id == log->id;
+    return awaits;
+}
+
+/* A node has damage in this log that is not repaired, or no majority starts for what its disks are.
+ */
+static bool damage_is_told(uint32_t id)
+{
+    unsigned left = 0;
+    for (unsigned i = 0; i < cluster.count; i++) {
+        const struct node_log *log = check_replicas[i][id].log;
+        left += !cluster.nodes[i].host.hurt || cluster_socket(i);
+        if (log && awaits_repair(log))
+            return true;
+    }
+    return left <= cluster.count / 2;
+}
+
+bool check_told_of_damage(void)
+{
+    const char *why;
+    bool any = false;
+    for (uint32_t id = 0; id <= draw.logs; id++) {
+        bool told = damage_is_told(id) || (id > 1 && damage_is_told(0)); /* which makes it */
+        if (!told && !log_converged(id, &why))
+            return false;
+        any |= told;
+    }
+    return any;
 }

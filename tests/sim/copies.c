@@ -214,7 +214,7 @@ static void ring_look(unsigned node, const struct leat_storage *storage, const s
         tail.bytes_at += begin - tail.begin;
         tail.begin = begin;
         tail.end = min_u64(tail.end, acknowledged(node, log));
-        if (tail.end <= begin || cluster.nodes[node].victim)
+        if (tail.end <= begin || cluster.nodes[node].host.hurt)
             continue;
         tail.end = recorded_from(copies, begin, tail.end);
         if (!is_in_place(storage, log, journal, &tail))
@@ -231,7 +231,11 @@ void copies_look(unsigned node, const struct leat_storage *storage, uint64_t tag
     if (operation->kind == OPERATION_PLACE) {
         const struct log *log = &storage->logs[operation->segment->log_index];
         uint64_t begin = operation->segment->base_pos + operation->offset;
-        if (ledger_follows(log->log_id))
+        /* A start completes a torn block, whose whole sectors are all that is left of a rotten
+         * record: the disk took the other copy (docs/limits.md). */
+        bool salvages =
+            !storage->serving && cluster.nodes[node].host.hurt && storage->image.gap_sequence != 0;
+        if (ledger_follows(log->log_id) && !salvages)
             place_look(node, log, begin, begin + operation->left_bytes);
     }
     uint64_t end_at = operation->kind == OPERATION_RECORD

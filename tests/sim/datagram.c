@@ -8,13 +8,12 @@
 #include "faults.h"
 #include "world.h"
 
-#define SMALL_BYTES 1536u
-
-static struct datagram *pool[2]; /* small ones, large ones */
+static const uint32_t pool_bytes[] = {384, 1536, DATAGRAM_BYTES};
+static struct datagram *pool[3];
 
 static unsigned pool_of(uint32_t bytes)
 {
-    return bytes > SMALL_BYTES;
+    return (unsigned)(bytes > pool_bytes[0]) + (bytes > pool_bytes[1]);
 }
 
 struct datagram *datagram_new(uint32_t bytes)
@@ -24,7 +23,7 @@ struct datagram *datagram_new(uint32_t bytes)
     if (datagram)
         pool[which] = datagram->next;
     else
-        datagram = sim_new(sizeof(*datagram) + (which ? DATAGRAM_BYTES : SMALL_BYTES));
+        datagram = sim_new(sizeof(*datagram) + pool_bytes[which]);
     datagram->length_bytes = bytes;
     datagram->sent_ns = world.now_ns;
     datagram->ranges.count = 0;

@@ -16,12 +16,6 @@ static struct {
     bool reading;  /* the one before it */
 } all;
 
-/* One whose disk was hurt may have other bytes, and halts or repairs itself when it meets them. */
-static bool is_compared(unsigned node)
-{
-    return !cluster.nodes[node].victim && !cluster.nodes[node].lost;
-}
-
 void digests_begin(void)
 {
     memset(&all, 0, sizeof(all));
@@ -29,7 +23,7 @@ void digests_begin(void)
         all.ranges[id].end_pos = check_committed_end(id);
         for (unsigned node = 0; node < cluster.count; node++) {
             const struct node_log *log = check_replicas[node][id].log;
-            if (!is_compared(node) || !log)
+            if (cluster.nodes[node].lost || !log)
                 continue;
             if (log->core.base_pos > all.ranges[id].begin_pos)
                 all.ranges[id].begin_pos = log->core.base_pos;
@@ -56,9 +50,12 @@ static void digest_found(void *context, const struct leat_digest *digest, int er
     unsigned node = (unsigned)(uintptr_t)context;
     uint32_t id = digest->log_id;
     const struct leat_digest_range *range = &all.ranges[id];
+    bool covers = digest->begin_pos <= range->begin_pos && digest->end_pos >= range->end_pos;
+    if (cluster.nodes[node].host.hurt && (error != LEAT_OK || !covers))
+        return; /* damage that nobody has met yet; what passes for whole has to be the same */
     if (error != LEAT_OK)
         world_fail("C6", "the disk of node %u, which stopped clean: %s", node + 1, why);
-    else if (digest->begin_pos > range->begin_pos || digest->end_pos < range->end_pos)
+    else if (!covers)
         world_fail("C6", "node %u had log %u from %lu to %lu, and its disk has it from %lu to %lu",
                    node + 1, id, (unsigned long)range->begin_pos, (unsigned long)range->end_pos,
                    (unsigned long)digest->begin_pos, (unsigned long)digest->end_pos);
@@ -81,16 +78,11 @@ static void *digest_main(void *context)
         .context = context, .wants = digest_wanted, .found = digest_found};
     char error[256];
     int rc = leat_verify(cluster.nodes[node].config.data_dir, &verification, error, sizeof(error));
-    if (rc != LEAT_OK)
+    if (rc != LEAT_OK && !cluster.nodes[node].host.hurt)
         world_fail("C6", "the disk of node %u, which stopped clean, cannot be read: %s", node + 1,
                    error);
     all.reading = false;
     return NULL;
-}
-
-static void digest_ended(struct sim_process *process, void *result)
-{
-    (void)process, (void)result;
 }
 
 /* One after the other: what one took of memory the next one uses again. */
@@ -104,11 +96,10 @@ bool digests_are_done(const char **ret_why)
     *ret_why = "a disk is read";
     while (!all.reading && all.next < cluster.count) {
         unsigned node = all.next++;
-        if (!is_compared(node) || !cluster.nodes[node].stopped_clean)
+        if (cluster.nodes[node].lost || !cluster.nodes[node].stopped_clean)
             continue;
         all.reading = true;
-        process_start(&cluster.nodes[node].host, digest_main, (void *)(uintptr_t)node)->ended =
-            digest_ended;
+        process_start(&cluster.nodes[node].host, digest_main, (void *)(uintptr_t)node);
     }
     return !all.reading;
 }

@@ -171,14 +171,14 @@ static bool rewrite_is_lost(const struct request *request, struct sim_inode *ino
 {
     static uint8_t page[SIM_PAGE_BYTES];
     static const uint8_t zeros[SIM_PAGE_BYTES];
-    const struct sim_host *host = request->disk->host;
+    struct sim_host *host = request->disk->host;
     if (host->rewrite_ppm == 0)
         return false;
     inode_read(inode, page, sizeof(page), request->offset);
     if (memcmp(page, zeros, sizeof(page)) == 0)
         return false;
     bool in_run = inode->loses && host->rewrite_run_ppm > 0;
-    inode->loses = world_chance(STREAM_DISK, in_run ? host->rewrite_run_ppm : host->rewrite_ppm);
+    inode->loses = host_is_hit(host, in_run ? host->rewrite_run_ppm : host->rewrite_ppm);
     return inode->loses;
 }
 
@@ -220,7 +220,7 @@ static bool land_but_a_block(const struct request *request, const uint8_t *bytes
             continue;
         inode_read(inode, page, sizeof(page), request->offset + at);
         if (former->length_bytes == SIM_PAGE_BYTES && former->crc != frame->crc &&
-            world_chance(STREAM_DISK, request->disk->host->rewrite_ppm))
+            host_is_hit(request->disk->host, request->disk->host->rewrite_ppm))
             break;
     }
     write_land(request, bytes, length);
@@ -235,9 +235,8 @@ static void segment_write(const struct request *request, const void *bytes, uint
 {
     struct sim_host *host = request->disk->host;
     struct sim_inode *inode = request->open->inode;
-    bool lost =
-        rewrite_is_lost(request, inode) || world_chance(STREAM_DISK, host->misdirect_ppm / 2);
-    bool elsewhere = !lost && world_chance(STREAM_DISK, host->misdirect_ppm), in_part = false;
+    bool lost = rewrite_is_lost(request, inode) || host_is_hit(host, host->misdirect_ppm / 2);
+    bool elsewhere = !lost && host_is_hit(host, host->misdirect_ppm), in_part = false;
     fault_counts.lost_write += lost;
     if (lost)
         world_trace("a write of node %u is lost: [%lu, %lu) of a segment", host->number + 1,
@@ -279,7 +278,7 @@ static int64_t request_do(struct request *request)
 {
     struct sim_inode *inode = request->open->inode;
     uint32_t length = request->length_bytes;
-    if (!request->write && world_chance(STREAM_DISK, request->disk->host->read_error_ppm)) {
+    if (!request->write && host_is_hit(request->disk->host, request->disk->host->read_error_ppm)) {
         fault_counts.read_error++;
         return -EIO;
     }

@@ -142,6 +142,8 @@ static void draw_disk(void)
     draw.full_ms = maybe(1000, 8000);
 }
 
+static bool spares; /* a scene, if one is played, has neither ambushes nor garbage but its own */
+
 static void draw_processes(void)
 {
     draw.crash_ms = maybe(200, 5000);
@@ -172,8 +174,7 @@ static void draw_processes(void)
     draw.misdirect_ppm = maybe(1000, 200000);
     draw.ambush_ppm = maybe(10000, 500000);
     draw.garbage_ppm = maybe(10000, 500000);
-    if (world_draw(STREAM_DRAW, 2)) /* most seeds are as they were without these two */
-        draw.ambush_ppm = draw.garbage_ppm = 0;
+    spares = world_draw(STREAM_DRAW, 2);
     draw.ring_full_ppm = maybe(1000, 500000);
     draw.lag_ms = maybe(300, 5000);
     draw.lag_most_ms = pick(10, 2000);
@@ -183,6 +184,12 @@ static void draw_processes(void)
     draw.read_error_ppm = maybe(1000, 200000);
     draw.stall_ms = maybe(200, 5000);
     draw.card_us = maybe(5, 100000);
+}
+
+/* It is to come about, so fewer other faults cross it. */
+static bool scene_is_strict(void)
+{
+    return draw.scene != 0 && !draw.loose;
 }
 
 static void draw_scene(const struct sim_overrides *overrides)
@@ -196,6 +203,8 @@ static void draw_scene(const struct sim_overrides *overrides)
         draw.loose = world_draw(STREAM_DRAW, 2);
     if (overrides && overrides->set[SIM_loose])
         draw.loose = overrides->value[SIM_loose];
+    if (spares && scene_is_strict())
+        draw.ambush_ppm = draw.garbage_ppm = 0;
     scene_apply(draw.scene);
 }
 
@@ -207,6 +216,37 @@ static void draw_depth(void)
         draw.in_flight = least;
 }
 
+static uint64_t maybe_of(enum sim_stream stream, bool possible, uint64_t low, uint64_t high)
+{
+    bool is_on = world_draw(stream, 4) < (scene_is_strict() ? 1 : 2);
+    return is_on && possible ? world_log_uniform(stream, low, high) : 0;
+}
+
+/* What depends on the scene. */
+static void draw_beside(void)
+{
+    bool is_short = draw.safety_ms < SCENE_LONG_MS;
+    if (draw.replicated_ppm > 0 &&
+        scene_is_strict()) /* a lost disk and an amnesiac wait for an operator (W5) */
+        draw.rot_ms = draw.wipe_ms = draw.misdirect_ppm = draw.read_error_ppm = draw.rewrite_ppm =
+            0;
+    if (draw.wipe_ms > 0 && world_draw(STREAM_LATER, 2)) { /* an old copy instead of a new disk */
+        draw.rollback_ms = draw.wipe_ms;
+        draw.wipe_ms = 0;
+    }
+    if (draw.wipe_ms == 0 && draw.rollback_ms == 0)
+        draw.clone_ms = maybe_of(STREAM_LATER, is_short, 200, 3000);
+    draw.bad_link_ms = maybe_of(STREAM_LINKS, true, 100, 3000);
+    draw.passing_ms = maybe_of(STREAM_PASSING, is_short, 100, 3000);
+    draw.mistake_ppm = maybe_of(STREAM_STARTS, true, 10000, 500000);
+    draw.short_memory_ppm = maybe_of(STREAM_STARTS, true, 10000, 500000);
+    draw.rush_ms = maybe_of(STREAM_RUSH, true, 500, 5000);
+    draw.garble_ms = maybe_of(STREAM_GARBLE, !scene_is_strict(), 100, 3000);
+    draw.slow_reader_ppm = maybe_of(STREAM_RESTS, true, 10000, 500000);
+    if (world_draw(STREAM_RESTS, 8) == 0 && draw.replicated_ppm > 0)
+        draw.aimed_reader_ppm = world_log_uniform(STREAM_RESTS, 10000, 500000);
+}
+
 void draw_make(const struct sim_overrides *overrides)
 {
     memset(&draw, 0, sizeof(draw));
@@ -216,30 +256,7 @@ void draw_make(const struct sim_overrides *overrides)
     draw_processes();
     draw_scene(overrides);
     draw_depth();
-    if (draw.replicated_ppm > 0) /* one lost for good and one amnesiac wait for an operator (W5) */
-        draw.rot_ms = draw.wipe_ms = draw.misdirect_ppm = draw.read_error_ppm = draw.rewrite_ppm =
-            0;
-    if (draw.wipe_ms > 0 && world_draw(STREAM_LATER, 2)) { /* an old copy instead of a new disk */
-        draw.rollback_ms = draw.wipe_ms;
-        draw.wipe_ms = 0;
-    }
-    if (draw.wipe_ms == 0 && draw.rollback_ms == 0 && world_draw(STREAM_LATER, 4) == 0 &&
-        draw.safety_ms < SCENE_LONG_MS)
-        draw.clone_ms = world_log_uniform(STREAM_LATER, 200, 3000);
-    if (world_draw(STREAM_LINKS, 4) == 0)
-        draw.bad_link_ms = world_log_uniform(STREAM_LINKS, 100, 3000);
-    if (world_draw(STREAM_PASSING, 4) == 0 && draw.safety_ms < SCENE_LONG_MS)
-        draw.passing_ms = world_log_uniform(STREAM_PASSING, 100, 3000);
-    if (world_draw(STREAM_STARTS, 4) == 0)
-        draw.mistake_ppm = world_log_uniform(STREAM_STARTS, 10000, 500000);
-    if (world_draw(STREAM_STARTS, 4) == 0)
-        draw.short_memory_ppm = world_log_uniform(STREAM_STARTS, 10000, 500000);
-    if (world_draw(STREAM_RUSH, 4) == 0)
-        draw.rush_ms = world_log_uniform(STREAM_RUSH, 500, 5000);
-    if (world_draw(STREAM_RESTS, 4) == 0)
-        draw.slow_reader_ppm = world_log_uniform(STREAM_RESTS, 10000, 500000);
-    if (world_draw(STREAM_RESTS, 8) == 0 && draw.replicated_ppm > 0)
-        draw.aimed_reader_ppm = world_log_uniform(STREAM_RESTS, 10000, 500000);
+    draw_beside();
     if (LEAT_SESSIONS_MAX < SESSIONS_MANY && draw.session_s > 3) /* the dead make room in time */
         draw.session_s = 3;
     if (overrides)

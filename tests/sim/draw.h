@@ -123,6 +123,7 @@
     X(passing_ms, "a log is made beside the run's, used a little, and as a rule deleted")          \
     X(mistake_ppm, "starts of a node with a mistake in its configuration")                         \
     X(short_memory_ppm, "starts of a node at which one allocation fails, or soon after")           \
+    X(garble_ms, "somebody sends a node requests with any numbers in them")                        \
     X(rush_ms, "clients append ten times as much for up to a second")                              \
     X(aimed_reader_ppm, "records that no disk has, after which their reader's node stands still "  \
                         "and all others lose power")                                               \

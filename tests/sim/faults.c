@@ -14,9 +14,10 @@
 #include "draw.h"
 #include "files.h"
 #include "ledger.h"
+#include "garble.h"
+#include "hurt.h"
 #include "network.h"
 #include "passing.h"
-#include "rot.h"
 #include "starts.h"
 
 /* A write that takes longer counts as stuck, and its leader goes: no disk that healed does that. */
@@ -26,7 +27,7 @@ struct sim_fault_counts fault_counts;
 static bool on;
 static unsigned partition_number;
 
-static struct sim_node *any_node(void)
+struct sim_node *any_node(void)
 {
     return &cluster.nodes[world_draw(STREAM_FAULTS, cluster.count)];
 }
@@ -400,79 +401,6 @@ static void do_tail(void)
     operator_wish(OPERATOR_TAIL, node, log, 0);
 }
 
-/* ---- what does not heal, within the atlas ---- */
-
-static struct sim_node *any_victim(void)
-{
-    for (unsigned tries = 0; tries < 32; tries++) {
-        struct sim_node *node = any_node();
-        if (node->victim && !node->lost)
-            return node;
-    }
-    return NULL;
-}
-
-static void rot_seen(void *context, uint64_t loses_power)
-{
-    struct sim_node *node = context;
-    if (on && loses_power)
-        cluster_power_cut(node);
-    else if (on)
-        cluster_kill(node);
-}
-
-/* What is hurt is met when the node starts again: often soon, before it was repaired or came to lie
- * far behind. */
-static void do_rot(void)
-{
-    struct sim_node *node = any_victim();
-    if (node && world_chance(STREAM_FAULTS, draw.rot_base_ppm) && aim_at_base(node)) {
-        fault_counts.rot++;
-        rot_seen(node, world_draw(STREAM_FAULTS, 2));
-        return;
-    }
-    if (!node || !rot_anywhere(node))
-        return;
-    if (world_chance(STREAM_FAULTS, 400000))
-        world_at(world.now_ns + world_log_uniform(STREAM_FAULTS, SIM_MS, 300 * SIM_MS), rot_seen,
-                 node, world_draw(STREAM_FAULTS, 2));
-}
-
-static void do_wipe(void)
-{
-    struct sim_node *node = any_victim();
-    fault_counts.wipe += node && cluster_wipe(node);
-}
-
-static void do_rollback(void)
-{
-    struct sim_node *node = any_victim();
-    if (!node || !node->formatted)
-        return;
-    if (!node->image)
-        cluster_image(node);
-    else
-        fault_counts.rollback += cluster_roll_back(node);
-}
-
-static void do_clone(void)
-{
-    fault_counts.clone += cluster_clone(any_node());
-}
-
-/* A minority: what the others have is enough. Beyond that it may be gone everywhere. */
-static void victims_choose(void)
-{
-    bool hurts = draw.rot_ms > 0 || draw.wipe_ms > 0 || draw.rollback_ms > 0 ||
-                 draw.misdirect_ppm > 0 || draw.read_error_ppm > 0 || draw.rewrite_ppm > 0;
-    unsigned count = draw.beyond ? cluster.count : hurts ? (cluster.count - 1) / 2 : 0;
-    while (count > 0) {
-        struct sim_node *node = any_node();
-        count -= !node->victim;
-        node->victim = true;
-    }
-}
-
 /* ---- the table ---- */
 
 static const struct fault {
@@ -499,14 +427,15 @@ static const struct fault {
     {do_client_rest, SIM_client_rest_ms},
     {do_fence, SIM_fence_ms},
     {do_scribble, SIM_scribble_ms},
-    {do_rot, SIM_rot_ms},
-    {do_wipe, SIM_wipe_ms},
-    {do_rollback, SIM_rollback_ms},
-    {do_clone, SIM_clone_ms},
+    {hurt_by_rot, SIM_rot_ms},
+    {hurt_by_wipe, SIM_wipe_ms},
+    {hurt_by_rollback, SIM_rollback_ms},
+    {hurt_by_clone, SIM_clone_ms},
     {do_bad_link, SIM_bad_link_ms},
     {do_passing, SIM_passing_ms},
     {do_tail, SIM_tail_ms},
     {do_rush, SIM_rush_ms},
+    {garble_somebody, SIM_garble_ms},
 };
 
 static void fault_event(void *context, uint64_t argument);
@@ -570,7 +499,7 @@ void faults_begin(void)
 {
     memset(&fault_counts, 0, sizeof(fault_counts));
     on = true;
-    victims_choose();
+    hurt_choose_victims();
     network_begin();
     disks_begin();
     for (unsigned i = 0; i < cluster.count; i++) {

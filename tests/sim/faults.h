@@ -72,6 +72,7 @@ extern struct sim_disk_faults disk_faults;
     X(drift, K2)                                                                                   \
     X(torn_read, K3)                                                                               \
     X(scribble, M1)                                                                                \
+    X(garbled, M1)                                                                                 \
     X(client_death, M2)                                                                            \
     X(old_rings, M4)                                                                               \
     X(mistake, O1)                                                                                 \
@@ -105,6 +106,8 @@ extern struct sim_fault_counts fault_counts;
 void faults_begin(void);
 void faults_heal(void);
 bool faults_are_on(void);
+/* Whom the next one befalls. */
+struct sim_node *any_node(void);
 /* The node is about to write what it may not forget: now and then it dies soon. */
 void faults_ambush(unsigned node);
 /* It was told to begin a log anew: now and then it dies as well, or who told it is gone for a while

@@ -268,6 +268,7 @@ void inode_flush(struct sim_inode *inode)
 void inode_flush_failed(struct sim_inode *inode, int pid)
 {
     inode->forsaken_by = pid;
+    inode->host->hurt |= inode->host->forsakes;
     for (uint32_t i = 0; i < inode->dirty_count; i++)
         inode->pages[inode->dirty[i]].forsaken = true;
 }

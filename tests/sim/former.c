@@ -44,7 +44,7 @@ static void loss_end(struct loss *loss)
     *loss = (struct loss){0};
 }
 
-void former_journal(const struct sim_host *host, struct sim_inode *journal, uint64_t offset,
+void former_journal(struct sim_host *host, struct sim_inode *journal, uint64_t offset,
                     const void *bytes, uint32_t length_bytes)
 {
     struct leat_journal_record head;
@@ -58,7 +58,7 @@ void former_journal(const struct sim_host *host, struct sim_inode *journal, uint
     }
     memcpy(&head, bytes, sizeof(head));
     if (!free_loss || head.magic != LEAT_JOURNAL_MAGIC ||
-        !world_chance(STREAM_DISK, host->misdirect_ppm / JOURNAL_SHARE))
+        !host_is_hit(host, host->misdirect_ppm / JOURNAL_SHARE))
         return;
     *free_loss = (struct loss){.journal = inode_hold(journal),
                                .at = head.at,
@@ -105,7 +105,7 @@ void former_recorded(struct sim_inode *journal)
     }
 }
 
-bool former_lost(const struct sim_host *host)
+bool former_lost(struct sim_host *host)
 {
     return lost[host->number];
 }
@@ -141,7 +141,7 @@ bool former_vote_shows(struct sim_inode *votes, uint64_t offset)
     return true;
 }
 
-void former_power_cut(const struct sim_host *host)
+void former_power_cut(struct sim_host *host)
 {
     for (unsigned i = 0; i < LOSSES; i++) {
         if (losses[i].journal && losses[i].journal->host == host)

@@ -11,18 +11,18 @@
 #include "files.h"
 
 /* A write of a journal is about to land; now and then it will have been lost. */
-void former_journal(const struct sim_host *host, struct sim_inode *journal, uint64_t offset,
+void former_journal(struct sim_host *host, struct sim_inode *journal, uint64_t offset,
                     const void *bytes, uint32_t length_bytes);
 /* And is complete. */
 void former_recorded(struct sim_inode *journal);
 /* Did any of the host's journals lose a record so far? */
-bool former_lost(const struct sim_host *host);
+bool former_lost(struct sim_host *host);
 /* One of a vote slot is about to land. */
 void former_votes(struct sim_inode *votes, uint64_t offset);
 /* The slot's last write was lost. False: it was never written. */
 bool former_vote_shows(struct sim_inode *votes, uint64_t offset);
 /* The host lost its power: what was to be lost of its journals was not. */
-void former_power_cut(const struct sim_host *host);
+void former_power_cut(struct sim_host *host);
 
 /* Where the oldest of a journal's last SIM_RECORDS_LAST records begins, in a ring that never ends.
  */

@@ -109,6 +109,13 @@ static void say_json(const struct sim_options *options, uint64_t seed,
     between = ",";
     SIM_FAULTS(SIM_FAULT_JSON)
 #undef SIM_FAULT_JSON
+    printf("},\"halted\":%s", result->halted ? "true" : "false");
+    between = ",\"reached\":{";
+#define SIM_REACHED_JSON(name)                                                                     \
+    printf("%s\"" #name "\":%" PRIu64, between, result->reached.name);                             \
+    between = ",";
+    SIM_REACHED(SIM_REACHED_JSON)
+#undef SIM_REACHED_JSON
     putchar('}');
     if (result->failed) {
         say_json_text("program", SIM_PROGRAM);

@@ -24,7 +24,7 @@ struct sim_allocation {
     struct sim_allocation *next, **before;
     void *begin;
     size_t bytes;
-    uint64_t pad;
+    size_t mapped_bytes; /* 0: of the heap */
     uint64_t mark;
 };
 
@@ -51,23 +51,26 @@ static size_t huge_round(size_t bytes)
     return (bytes + HUGE_PAGE_BYTES - 1) & ~(size_t)(HUGE_PAGE_BYTES - 1);
 }
 
-void *memory_map(size_t bytes)
+static void *memory_map(size_t bytes)
 {
     return __real_mmap64(NULL, huge_round(bytes), PROT_READ | PROT_WRITE,
                          MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
 }
 
-void memory_unmap(void *map, size_t bytes)
+static void memory_unmap(void *map, size_t bytes)
 {
     __real_munmap(map, huge_round(bytes));
 }
 
-/* Clients' rings: made and given up by the hundred in a run, and little of each is touched, so
- * these are of small pages and are used again. Nobody may touch one meanwhile: one in KEPT_GUARD is
- * protected, since that takes longer than all else (the processor's tables are flushed). */
-#define SMALL_BYTES_MAX (1u << 20)
-#define KEPT_MAX        32u
-#define KEPT_GUARD      8u
+/* Rings, arenas, tables with room for a thousand logs: made and given up by the hundred in a run,
+ * and little of each is touched. So these are of small pages and are used again, and only pages
+ * that the kernel has given them are made zeros. Nobody may touch one meanwhile: one in KEPT_GUARD
+ * is protected, since that takes longer than all else (the processor's tables are flushed). */
+#define SPARSE_BYTES_MIN (256u << 10) /* of a table */
+#define DENSE_BYTES_MAX  (2u << 20)   /* of a buffer */
+#define KEPT_BYTES_MAX   (32u << 20)
+#define KEPT_MAX         128u
+#define KEPT_GUARD       8u
 
 static struct kept {
     void *map;
@@ -75,6 +78,24 @@ static struct kept {
     bool guarded;
 } kept[KEPT_MAX];
 static unsigned kept_count, kept_given;
+
+/* A page that is not resident was never touched, or is swapped out: then it is dropped. */
+static void *kept_clear(uint8_t *map, size_t bytes)
+{
+    static unsigned char resident[KEPT_BYTES_MAX / SIM_PAGE_BYTES];
+    size_t count = bytes / SIM_PAGE_BYTES;
+    if (mincore(map, bytes, resident) != 0)
+        return memset(map, 0, bytes);
+    for (size_t first = 0, end = 0; first < count; first = end) {
+        while (end < count && resident[end] == resident[first])
+            end++;
+        uint8_t *run = map + first * SIM_PAGE_BYTES;
+        size_t run_bytes = (end - first) * SIM_PAGE_BYTES;
+        if ((resident[first] & 1) || __real_madvise(run, run_bytes, MADV_DONTNEED) != 0)
+            memset(run, 0, run_bytes);
+    }
+    return map;
+}
 
 static void *kept_take(size_t bytes)
 {
@@ -84,7 +105,7 @@ static void *kept_take(size_t bytes)
             (one.guarded && mprotect(one.map, bytes, PROT_READ | PROT_WRITE) != 0))
             continue;
         kept[i] = kept[--kept_count];
-        return memset(one.map, 0, bytes);
+        return kept_clear(one.map, bytes);
     }
     return NULL;
 }
@@ -92,23 +113,22 @@ static void *kept_take(size_t bytes)
 static bool kept_give(void *map, size_t bytes)
 {
     struct kept one = {map, bytes, kept_given++ % KEPT_GUARD == 0};
-    if (bytes > SMALL_BYTES_MAX || kept_count == KEPT_MAX ||
+    if (bytes > KEPT_BYTES_MAX || kept_count == KEPT_MAX ||
         (one.guarded && mprotect(map, bytes, PROT_NONE) != 0))
         return false;
     kept[kept_count++] = one;
     return true;
 }
 
-static size_t guarded_round(size_t bytes)
+static size_t page_round(size_t bytes)
 {
-    return bytes > SMALL_BYTES_MAX ? huge_round(bytes)
-                                   : (bytes + SIM_PAGE_BYTES - 1) & ~(size_t)(SIM_PAGE_BYTES - 1);
+    return (bytes + SIM_PAGE_BYTES - 1) & ~(size_t)(SIM_PAGE_BYTES - 1);
 }
 
 /* Ends where nothing may be touched: who goes beyond a client's ring or an arena dies of it. */
 void *memory_map_guarded(size_t bytes)
 {
-    size_t whole = guarded_round(bytes);
+    size_t whole = page_round(bytes);
     uint8_t *map = kept_take(whole);
     if (!map) {
         map = memory_map(whole + HUGE_PAGE_BYTES);
@@ -120,7 +140,7 @@ void *memory_map_guarded(size_t bytes)
 
 void memory_unmap_guarded(void *memory, size_t bytes)
 {
-    size_t whole = guarded_round(bytes);
+    size_t whole = page_round(bytes);
     uint8_t *map = (uint8_t *)memory + bytes - whole;
     if (!kept_give(map, whole))
         memory_unmap(map, whole + HUGE_PAGE_BYTES);
@@ -168,13 +188,27 @@ static void allocation_free(struct sim_allocation *allocation)
     if (allocation->next)
         allocation->next->before = allocation->before;
     allocation->mark = 0;
-    __real_free(allocation->begin);
+    if (allocation->mapped_bytes > 0)
+        memory_unmap_guarded(allocation->begin, allocation->mapped_bytes);
+    else
+        __real_free(allocation->begin);
 }
 
 static struct sim_allocation *allocation_of(void *memory)
 {
     struct sim_allocation *allocation = (void *)((uint8_t *)memory - sizeof(*allocation));
     return allocation->mark == MARK ? allocation : NULL;
+}
+
+static void *allocation_map(size_t head, size_t bytes)
+{
+    size_t whole = (head + bytes + head - 1) & ~(head - 1);
+    void *begin = memory_map_guarded(whole);
+    if (begin == MAP_FAILED)
+        return NULL;
+    void *memory = allocation_link(begin, head, bytes);
+    allocation_of(memory)->mapped_bytes = whole;
+    return memory;
 }
 
 void *__wrap_aligned_alloc(size_t alignment, size_t bytes);
@@ -185,6 +219,8 @@ void *__wrap_aligned_alloc(size_t alignment, size_t bytes)
     if (memory_is_short())
         return NULL;
     size_t head = alignment < 64 ? 64 : alignment;
+    if (bytes > DENSE_BYTES_MAX)
+        return allocation_map(head, bytes);
     void *begin = __real_aligned_alloc(head, (head + bytes + head - 1) & ~(head - 1));
     return begin ? allocation_link(begin, head, bytes) : NULL;
 }
@@ -194,7 +230,11 @@ void *__wrap_calloc(size_t count, size_t bytes)
 {
     if (!sim_current)
         return __real_calloc(count, bytes);
-    void *begin = memory_is_short() ? NULL : __real_calloc(1, 64 + count * bytes);
+    if (memory_is_short())
+        return NULL;
+    if (count * bytes >= SPARSE_BYTES_MIN)
+        return allocation_map(64, count * bytes);
+    void *begin = __real_calloc(1, 64 + count * bytes);
     return begin ? allocation_link(begin, 64, count * bytes) : NULL;
 }
 
@@ -231,8 +271,6 @@ void *__wrap_realloc(void *memory, size_t bytes)
 
 /* ---- mappings ---- */
 
-#define BUFFER_BYTES (4u << 20) /* what is larger is mostly never touched */
-
 /* Each start reads its journal, which is mostly holes, into a buffer of leat_block_alloc() of that
  * size, and writes nothing there but how much it mapped, in the first page: such buffers are used
  * again, only what was read is made zeros again, and holes are not touched. One in IMAGES_GUARD is
@@ -240,6 +278,8 @@ void *__wrap_realloc(void *memory, size_t bytes)
 #define IMAGES_MAX   16u
 #define IMAGES_GUARD 64u
 #define IMAGE_BYTES  (LEAT_JOURNAL_BYTES + LEAT_BLOCK_BYTES)
+
+_Static_assert(IMAGE_BYTES <= DENSE_BYTES_MAX || IMAGE_BYTES > KEPT_BYTES_MAX, "see pages_give()");
 
 static struct image {
     uint8_t *map; /* NULL: none */
@@ -287,13 +327,13 @@ static void *image_take(void)
 /* True: it is kept. */
 static bool image_give(struct image *image)
 {
-    for (size_t page = 0; page < IMAGE_BYTES / SIM_PAGE_BYTES; page++) {
-        if (page == 0 || image->written[page])
-            memset(image->map + page * SIM_PAGE_BYTES, 0, SIM_PAGE_BYTES);
-        image->written[page] = false;
+    bool *const end = image->written + IMAGE_BYTES / SIM_PAGE_BYTES;
+    for (bool *page = image->written; page; page = memchr(page, true, (size_t)(end - page))) {
+        memset(image->map + (page - image->written) * SIM_PAGE_BYTES, 0, SIM_PAGE_BYTES);
+        *page = false;
     }
     image->used = false;
-    if (images_given++ % IMAGES_GUARD != 0)
+    if (++images_given % IMAGES_GUARD != 0)
         return true;
     if (memcmp(image->map, image->map + 1, IMAGE_BYTES - 1) != 0)
         world_fail("SIM", "a program wrote into the image of its journal");
@@ -316,11 +356,13 @@ void memory_read(void *to, const void *bytes, size_t count)
 
 static void *pages_take(size_t bytes)
 {
-    if (bytes == IMAGE_BYTES && bytes > BUFFER_BYTES)
+    size_t whole = page_round(bytes);
+    if (bytes == IMAGE_BYTES && bytes > DENSE_BYTES_MAX)
         return image_take();
-    if (bytes > BUFFER_BYTES)
+    if (bytes > KEPT_BYTES_MAX)
         return memory_map(bytes);
-    size_t whole = (bytes + SIM_PAGE_BYTES - 1) & ~(size_t)(SIM_PAGE_BYTES - 1);
+    if (bytes > DENSE_BYTES_MAX)
+        return memory_map_guarded(whole);
     void *pages = __real_aligned_alloc(SIM_PAGE_BYTES, whole);
     return pages ? memset(pages, 0, whole) : MAP_FAILED;
 }
@@ -330,8 +372,10 @@ static void pages_give(void *pages, size_t bytes)
     struct image *image = image_at(pages);
     if (image && image_give(image))
         return;
-    if (bytes > BUFFER_BYTES)
+    if (bytes > KEPT_BYTES_MAX)
         memory_unmap(pages, bytes);
+    else if (bytes > DENSE_BYTES_MAX)
+        memory_unmap_guarded(pages, page_round(bytes));
     else
         __real_free(pages);
 }

@@ -7,16 +7,18 @@ foreach name : sim_wraps
   sim_link_args += '-Wl,--wrap=' + name
 endforeach
 
+sim_c_args = ['-fno-stack-protector', '-fno-plt'] # of the simulator's own sources, for its speed
+
 sim_commit = vcs_tag(command: ['git', 'describe', '--always', '--dirty', '--abbrev=12', '--exclude=*'], fallback: 'unknown',
   input: 'commit.h.in', output: 'commit.h')
 
 sim_sources = files(
   'aim.c', 'answers.c', 'bounds.c', 'calls.c', 'check.c', 'check_base.c', 'check_frames.c', 'check_journal.c', 'check_rules.c', 'check_said.c', 'check_words.c', 'client.c', 'clock.c', 'cluster.c', 'converge.c', 'copies.c', 'datagram.c', 'digests.c', 'disk.c',
-  'draw.c', 'faults.c', 'files.c', 'former.c', 'guests.c', 'image.c', 'ledger.c', 'main.c', 'map.c', 'memory.c', 'operator.c', 'options.c', 'passing.c',
+  'draw.c', 'faults.c', 'files.c', 'former.c', 'garble.c', 'guests.c', 'hurt.c', 'image.c', 'ledger.c', 'main.c', 'map.c', 'memory.c', 'operator.c', 'options.c', 'passing.c',
   'port.c', 'profile.c', 'reader.c', 'rot.c', 'run.c', 'scenes.c', 'scribble.c', 'shrink.c', 'sockets.c', 'starts.c', 'thread.c', 'window.c', 'world.c')
 sim_includes = [inc_node, include_directories('../../node', '../../storage', '../../client')]
 sim_deps = [dataplane_pure_dep, replication_dep, client_dep, yaml_dep, cjson_dep, threads_dep, cc.find_library('m')]
-leat_sim = executable('leat-sim', sim_sources, sim_commit,
+leat_sim = executable('leat-sim', sim_sources, sim_commit, c_args: sim_c_args,
   link_args: sim_link_args, link_with: [node_lib, node_front_lib], include_directories: sim_includes,
   dependencies: [storage_without_disk_dep] + sim_deps, override_options: ['optimization=3'])
 
@@ -27,7 +29,7 @@ sim_variants = cc.get_id() == 'gcc' and get_option('b_sanitize') == 'none'
 # The journal's ring comes round every few seconds here: the storage is the one that its own tests build so. Everything
 # else is the same objects.
 leat_sim_small_ring = executable('leat-sim-small-ring', sim_sources, sim_commit,
-  c_args: ['-DSIM_PROGRAM="leat-sim-small-ring"'],
+  c_args: sim_c_args + ['-DSIM_PROGRAM="leat-sim-small-ring"'],
   link_args: sim_link_args, link_whole: storage_small_ring_lib, link_with: [node_lib, node_front_lib],
   include_directories: [inc_small_ring, sim_includes, inc_storage], dependencies: sim_deps, override_options: ['optimization=3'],
   build_by_default: sim_variants)
@@ -43,7 +45,7 @@ few_sessions_lib = static_library('leat_few_sessions',
                  threads_dep],
   build_by_default: false)
 leat_sim_few_sessions = executable('leat-sim-few-sessions', sim_sources, sim_commit,
-  c_args: ['-DSIM_PROGRAM="leat-sim-few-sessions"'], link_args: sim_link_args, link_whole: few_sessions_lib,
+  c_args: sim_c_args + ['-DSIM_PROGRAM="leat-sim-few-sessions"'], link_args: sim_link_args, link_whole: few_sessions_lib,
   include_directories: [inc_few_sessions, sim_includes, inc_storage], dependencies: sim_deps, override_options: ['optimization=3'],
   build_by_default: sim_variants)
 

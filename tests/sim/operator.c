@@ -89,18 +89,12 @@ static void *operator_main(void *context)
     return NULL;
 }
 
-static void operator_ended(struct sim_process *process, void *result)
-{
-    (void)process, (void)result;
-}
-
 void operator_wish(enum operator_wish kind, unsigned node, uint32_t log, uint64_t argument)
 {
     struct wish *wish = sim_new(sizeof(*wish));
     creating += kind == OPERATOR_CREATE_LOGS;
     *wish = (struct wish){.wish = kind, .node = node, .log = log, .argument = argument};
-    struct sim_process *process = process_start(&cluster.nodes[node].host, operator_main, wish);
-    process->ended = operator_ended;
+    process_start(&cluster.nodes[node].host, operator_main, wish);
 }
 
 void operators_begin(void)

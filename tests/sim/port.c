@@ -42,6 +42,7 @@ static struct queue {
     uint64_t lowest[ARENAS_MAX]; /* that is still to be read */
     uint32_t stale;              /* bits of arenas: to be looked for again */
 } queues[SIM_HOSTS_MAX][LEAT_WORKERS_MAX][SIM_HOSTS_MAX];
+static unsigned queued_count; /* in all of them */
 
 struct leat_port {
     struct sim_process *process;
@@ -228,6 +229,7 @@ static void queue_event(void *context, uint64_t argument)
     while (queue->first && queue->first->read_ns <= world.now_ns) {
         struct datagram *datagram = queue->first;
         queue->first = datagram->next;
+        queued_count--;
         datagram->next = NULL;
         for (unsigned i = 0; i < datagram->ranges.count; i++)
             queue->stale |= 1u << datagram->ranges.list[i].arena;
@@ -274,6 +276,7 @@ static void queue_take(struct queue *queue, struct datagram *datagram)
     else
         queue->first = datagram;
     queue->last = datagram;
+    queued_count++;
     fault_counts.late_read++;
     world_at(datagram->read_ns, queue_event, queue, 0);
 }
@@ -283,6 +286,7 @@ static void queue_forget(struct queue *queue)
     while (queue->first) {
         struct datagram *datagram = queue->first;
         queue->first = datagram->next;
+        queued_count--;
         datagram_free(datagram);
     }
     queue->last_ns = 0;
@@ -427,7 +431,9 @@ static void pending_send(struct leat_port *port, struct pending *pending)
     datagram->to = (uint8_t)host_at(address_of(port, pending->peer), pending->worker);
     datagram->worker = pending->worker;
     memcpy(datagram->bytes, pending->bytes, pending->length_bytes);
-    datagram->ranges = pending->ranges;
+    datagram->ranges.count = pending->ranges.count;
+    for (unsigned i = 0; i < pending->ranges.count; i++)
+        datagram->ranges.list[i] = pending->ranges.list[i];
     pending->length_bytes = 0;
     pending->ranges.count = 0;
     port->counters.tx_packets++;
@@ -518,7 +524,7 @@ uint64_t leat_port_lowest_referenced(struct leat_port *port, uint32_t arena)
     uint64_t lowest = UINT64_MAX;
     for (unsigned i = 0; i < port->pending_count; i++)
         datagram_lowest(&port->pending[i].ranges, arena, &lowest);
-    for (unsigned to = 0; to < SIM_HOSTS_MAX; to++) {
+    for (unsigned to = 0; to < SIM_HOSTS_MAX && queued_count > 0; to++) {
         uint64_t waits = queue_lowest(&queues_of(port)[to], arena);
         lowest = waits < lowest ? waits : lowest;
     }

@@ -123,6 +123,17 @@ static void rolled_back(struct follower *self, const struct leat_reader *reader)
     self->shown_count = kept;
 }
 
+/* C3: the place that a rollback would send it to lies not beyond what it was given. */
+static void retreat_look(const struct follower *self, const struct leat_reader *reader,
+                         uint64_t offset)
+{
+    if (reader->durable_is_known && reader->durable.next_offset > offset + 1)
+        world_fail("C3",
+                   "a reader of log %u on node %u was given offset %lu, and would go back to %lu",
+                   self->log, self->node + 1, (unsigned long)offset,
+                   (unsigned long)reader->durable.next_offset);
+}
+
 static void rest(struct follower *self, const struct leat_reader *reader, uint64_t position)
 {
     if (reader_is_within_frame(reader) && aim_at_reader(self->node, self->log, position)) {
@@ -143,12 +154,13 @@ static bool follow_once(struct follower *self, struct leat_reader *reader)
     int rc = leat_reader_next(reader, &record);
     if (rc == LEAT_OK) {
         record_look(self, &record);
+        retreat_look(self, reader, record.offset);
         rest(self, reader, record.position);
     } else if (rc == LEAT_EROLLBACK)
         rolled_back(self, reader);
     else if (rc == LEAT_ETRIMMED)
         self->expected = LEDGER_NOWHERE;
-    else if (rc == LEAT_ECORRUPT && !cluster.nodes[self->node].victim)
+    else if (rc == LEAT_ECORRUPT && !cluster.nodes[self->node].host.hurt)
         world_fail("J5", "a reader of log %u on node %u meets damage, and nobody hurt its disk",
                    self->log, self->node + 1);
     else if (rc != LEAT_EAGAIN && rc != LEAT_EVERIFYING && rc != LEAT_ENONODE)
@@ -301,7 +313,7 @@ static void read_log(struct leat_client *client, unsigned node, uint32_t log)
 {
     uint64_t expected = check_first_offset(node, log), count = ledger.logs[log].record_count;
     int rc = read_on(client, node, log, LEAT_FROM_START, &expected);
-    while (rc == LEAT_ECORRUPT && cluster.nodes[node].victim && !world.failed) {
+    while (rc == LEAT_ECORRUPT && cluster.nodes[node].host.hurt && !world.failed) {
         if (draw.beyond)
             return; /* there may be nobody who has it */
         why = "a damaged log is not repaired";
@@ -353,7 +365,7 @@ void readers_begin(bool whole)
     for (uint32_t log = 1; log <= draw.logs; log++)
         logs_there |= (uint64_t)check_log_exists(log) << log;
     for (unsigned i = 0; i < cluster.count; i++) {
-        bool tries = cluster.nodes[i].victim && !cluster_socket(i); /* to start, in vain */
+        bool tries = cluster.nodes[i].host.hurt && !cluster_socket(i); /* to start, in vain */
         if (cluster.nodes[i].lost || !cluster.nodes[i].process || tries)
             continue; /* excused, or it would not have converged */
         reading++;

@@ -13,6 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "check.h"
 #include "files.h"
 
 #define PASSED_MAX 2u
@@ -30,11 +31,13 @@ struct sim_socket {
     struct packet *first, *last;
     struct sim_socket *next_waiting; /* in a listener's queue */
     uint32_t uid;                    /* of the process at the other end, as it connected */
+    struct sim_thread *poller;       /* who waited for it last */
 };
 
 struct sim_listener {
     struct sim_socket *waiting;
     struct sim_inode *inode; /* its name */
+    struct sim_thread *poller;
 };
 
 static int refuse(int error_number)
@@ -52,8 +55,10 @@ static void packet_free(struct packet *packet)
 
 static void socket_free(struct sim_socket *socket)
 {
-    if (socket->peer)
+    if (socket->peer) {
         socket->peer->peer = NULL;
+        thread_wake_poller(socket->peer->poller);
+    }
     while (socket->first) {
         struct packet *packet = socket->first;
         socket->first = packet->next;
@@ -78,8 +83,6 @@ void socket_closed(struct sim_open *open)
         }
         __real_free(open->listener);
     }
-    if (open->kind != OPEN_FILE)
-        thread_wake_pollers();
 }
 
 short socket_ready(const struct sim_open *open)
@@ -159,7 +162,7 @@ int __wrap_connect(int fd, const struct sockaddr_un *address, socklen_t bytes)
     while (*last)
         last = &(*last)->next_waiting;
     *last = far;
-    thread_wake_pollers();
+    thread_wake_poller(inode->listener->poller);
     return 0;
 }
 
@@ -225,7 +228,7 @@ ssize_t __wrap_sendmsg(int fd, const struct msghdr *message, int flags)
     else
         to->first = packet;
     to->last = packet;
-    thread_wake_pollers();
+    thread_wake_poller(to->poller);
     return (ssize_t)bytes;
 }
 
@@ -289,7 +292,7 @@ ssize_t __wrap_recv(int fd, void *data, size_t bytes, int flags)
     return __wrap_recvmsg(fd, &message, flags);
 }
 
-/* Of both ways. The close that follows wakes who polls. */
+/* Of both ways. */
 int __wrap_shutdown(int fd, int how);
 int __wrap_shutdown(int fd, int how)
 {
@@ -297,6 +300,7 @@ int __wrap_shutdown(int fd, int how)
     (void)how;
     if (!socket || !socket->peer)
         return refuse(ENOTCONN);
+    thread_wake_poller(socket->peer->poller);
     socket->peer->peer = NULL;
     socket->peer = NULL;
     return 0;
@@ -304,14 +308,24 @@ int __wrap_shutdown(int fd, int how)
 
 /* ---- poll ---- */
 
+static struct sim_thread **poller_of(struct sim_open *open)
+{
+    return open->socket     ? &open->socket->poller
+           : open->listener ? &open->listener->poller
+                            : &open->poller;
+}
+
+/* Who calls is woken when one of them changes. */
 static int poll_look(struct pollfd *polls, nfds_t count)
 {
     int ready = 0;
     for (nfds_t i = 0; i < count; i++) {
-        const struct sim_open *open = polls[i].fd < 0 ? NULL : open_of(polls[i].fd);
+        struct sim_open *open = polls[i].fd < 0 ? NULL : open_of(polls[i].fd);
         polls[i].revents = 0;
-        if (open)
-            polls[i].revents = (short)(socket_ready(open) & (polls[i].events | POLLHUP));
+        if (!open)
+            continue;
+        *poller_of(open) = sim_current;
+        polls[i].revents = (short)(socket_ready(open) & (polls[i].events | POLLHUP));
         ready += polls[i].revents != 0;
     }
     return ready;
@@ -322,7 +336,7 @@ static int poll_until(struct pollfd *polls, nfds_t count, uint64_t until_ns)
     int ready = poll_look(polls, count);
     if (ready == 0 && until_ns > world.now_ns) {
         thread_poll_wait(until_ns); /* may have been woken for another: poll() may say 0 early */
-        ready = poll_look(polls, count);
+        ready = world.now_ns == until_ns ? 0 : poll_look(polls, count); /* or it was woken before */
     }
     return ready;
 }
@@ -339,8 +353,8 @@ int __wrap_ppoll(struct pollfd *polls, nfds_t count, const struct timespec *time
                  const void *mask)
 {
     (void)mask;
-    if (timeout->tv_sec == 0) /* a command is out: workers spin, and see it at once */
-        process_wake_workers(sim_current->process);
+    if (timeout->tv_sec == 0 && check_commands_wait(sim_current->process->host->number))
+        process_wake_workers(sim_current->process); /* real ones spin, and see it at once */
     return poll_until(polls, count,
                       world.now_ns + (uint64_t)timeout->tv_sec * SIM_S +
                           (uint64_t)timeout->tv_nsec);

@@ -34,6 +34,7 @@ struct sim_host {
     uint64_t rate_from_ns, rate_base_ns;
     int64_t realtime_offset_ns;
     bool disk_full;
+    bool hurt; /* its disk lost, changed or withheld what it had taken: less is owed since */
     uint64_t flush_ns; /* mean of a flush */
     uint32_t flush_error_ppm;
     bool forsakes;            /* what a failed flush lost is lost for later processes as well */
@@ -48,6 +49,8 @@ uint64_t host_monotonic_ns(const struct sim_host *host);
 /* Its clock gains or loses so much from now on. */
 void host_set_rate(struct sim_host *host, int64_t rate_ppm);
 void host_new_boot(struct sim_host *host);
+/* Does its disk do harm this time? */
+bool host_is_hit(struct sim_host *host, uint32_t ppm);
 
 /* ---- processes and threads ---- */
 
@@ -64,7 +67,7 @@ struct sim_thread {
     void *result;
     uint64_t ticket; /* of its present wait */
     bool waiting, waking, done;
-    bool polling; /* in poll(): looks again whenever a descriptor changed */
+    bool polling; /* in poll(): looks again when one of its descriptors changed */
     bool idle;    /* a worker without work: goes on when something comes for it */
     bool put_off; /* it was due while its process was paused */
     bool works;   /* it was idle once: a worker's */
@@ -127,7 +130,7 @@ void thread_sleep(uint64_t ns);
 void thread_wait(uint64_t until_ns); /* until woken, or then */
 void thread_yield_point(void);       /* a place to die at, if that is its fate */
 void thread_wake(struct sim_thread *thread);
-void thread_wake_pollers(void);
+void thread_wake_poller(struct sim_thread *thread); /* if it is in poll() still; may be NULL */
 void thread_poll_wait(uint64_t until_ns);
 /* What its workers look at has changed. */
 void process_wake_workers(struct sim_process *process);
@@ -137,12 +140,11 @@ bool process_lives(int pid);
 /* ---- memory.c ---- */
 
 void memory_free_all(struct sim_process *process);
-void memory_begin(void);        /* once, before the first run */
-void *memory_map(size_t bytes); /* zeroed; MAP_FAILED */
-void memory_unmap(void *map, size_t bytes);
+void memory_begin(void); /* once, before the first run */
 /* Of a file into a program's memory; NULL: a hole. */
 void memory_read(void *to, const void *bytes, size_t count);
-/* Nothing may be touched right behind it, nor in it after memory_unmap_guarded(). */
+/* Zeroed, or MAP_FAILED. Nothing may be touched right behind it, nor in it after
+ * memory_unmap_guarded(). */
 void *memory_map_guarded(size_t bytes);
 void memory_unmap_guarded(void *memory, size_t bytes);
 
@@ -168,6 +170,7 @@ struct sim_open {
     struct sim_socket *socket;     /* SOCKET */
     struct sim_listener *listener; /* LISTENER */
     uint64_t count;                /* EVENT */
+    struct sim_thread *poller;     /* EVENT: who waited for it last */
 };
 
 struct sim_open *open_new(enum sim_open_kind kind);

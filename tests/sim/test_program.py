@@ -123,6 +123,22 @@ def what_is_left_is_kept_meanwhile(folder):
     check(f"program {os.path.basename(SIMULATOR)}\n" in kept and "seed 1\n" in kept, kept)
 
 
+def what_is_left_of_a_planted_bug_fails_alike(folder):
+    bug, path = "quorum-one-short", os.path.join(folder, "smaller")
+    build = os.path.join(os.path.dirname(SIMULATOR), "..", "..")
+    caught = json.loads(run(bug, "--recorded", "--json", "--build", build, "--keep", folder, program=os.path.join(HERE, "planted")).stdout)
+    buggy = os.path.join(folder, bug, "leat-sim")
+    with subprocess.Popen([buggy, "--seed", str(caught["seed"]), "--shrink", path], text=True, stdout=subprocess.DEVNULL,
+                          stderr=subprocess.PIPE) as child:
+        said = [child.stderr.readline() for _ in range(5)]
+        child.terminate()
+    less = dict(re.findall(r"smaller: (\w+)=(\d+), was", "".join(said)))
+    again = json.loads(run("--replay", path, "--json", "--no-shrink", program=buggy).stdout)
+    check(again["failed"] and again["invariant"] == caught["invariant"], f"{caught}, and again: {again}")
+    check(len(less) == 5 and all(again["draw"][name] <= int(value) for name, value in less.items()), f"{said}: {again['draw']}")
+    check(run("--replay", path, "--no-shrink").returncode == 0, "it fails without the bug")
+
+
 def a_variant_says_its_name(folder):
     done = run(*STUCK, "--no-shrink", program=VARIANT, folder=folder)
     check(f"again: {os.path.basename(VARIANT)} --seed 1 " in done.stdout, done.stdout)
@@ -155,7 +171,7 @@ def the_readme_names_the_planted_bugs(_folder):
 def main():
     tests = [what_tests_nothing_is_refused, numbers_have_bounds, what_is_drawn_is_allowed, what_only_scenes_have_is_in_one,
              a_failure_is_one_json_object, events_are_what_arrives_completes_or_fires, what_is_left_is_kept_meanwhile,
-             a_variant_says_its_name, the_readme_names_what_fails, the_readme_names_the_planted_bugs]
+             what_is_left_of_a_planted_bug_fails_alike, a_variant_says_its_name, the_readme_names_what_fails, the_readme_names_the_planted_bugs]
     return tap.run_tests(tests)
 
 

@@ -21,9 +21,7 @@ void *__real_mmap64(void *address, size_t bytes, int protection, int flags, int 
 struct sim_thread *sim_current;
 static void *scheduler_stack_pointer;
 static uint8_t *stacks[STACKS_KEPT];
-static unsigned stack_count;
-static struct sim_thread *pollers[1024];
-static unsigned poller_count;
+static unsigned stack_count, threads_made;
 static int next_pid = 100;
 static int last_pids[256]; /* by number modulo: who lives */
 
@@ -75,7 +73,6 @@ static void process_reap(struct sim_process *process)
         if (thread->stack)
             stack_give(thread);
     }
-    thread_wake_pollers(); /* who was connected to it is hung up on */
 }
 
 static void thread_run(struct sim_thread *thread)
@@ -88,7 +85,8 @@ static void thread_run(struct sim_thread *thread)
     bool over = thread->done && !thread->next; /* the first one ends the process */
     if (over && process->alive && !process->doomed) {
         process_reap(process);
-        process->ended(process, thread->result);
+        if (process->ended)
+            process->ended(process, thread->result);
     } else if (process->doomed && process->alive) {
         process_reap(process);
         if (process->killed)
@@ -172,7 +170,8 @@ static struct sim_thread *thread_new(struct sim_process *process, void *(*entry)
                                                     MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (thread->stack == MAP_FAILED)
         abort();
-    uint64_t *top = (uint64_t *)(void *)(thread->stack + STACK_BYTES - 64);
+    size_t stagger = 64 * (1 + threads_made++ * 11 % 64); /* or all share a few sets of the cache */
+    uint64_t *top = (uint64_t *)(void *)(thread->stack + STACK_BYTES - stagger);
     top[-1] = 0; /* where thread_begin would return to */
     top[-2] = (uint64_t)(uintptr_t)thread_begin;
     memset(&top[-8], 0, 6 * sizeof(top[0]));
@@ -212,29 +211,15 @@ void thread_wake(struct sim_thread *thread)
 void thread_poll_wait(uint64_t until_ns)
 {
     struct sim_thread *thread = sim_current;
-    if (poller_count == sizeof(pollers) / sizeof(pollers[0]))
-        abort();
-    pollers[poller_count++] = thread;
     thread->polling = true;
     thread_wait(until_ns);
-    for (unsigned i = 0; i < poller_count && thread->polling; i++) {
-        if (pollers[i] == thread) {
-            pollers[i] = pollers[--poller_count];
-            thread->polling = false;
-        }
-    }
+    thread->polling = false;
 }
 
-void thread_wake_pollers(void)
+void thread_wake_poller(struct sim_thread *thread)
 {
-    unsigned kept = 0;
-    for (unsigned i = 0; i < poller_count; i++) {
-        if (pollers[i]->done) /* killed meanwhile */
-            continue;
-        thread_wake(pollers[i]);
-        pollers[kept++] = pollers[i];
-    }
-    poller_count = kept;
+    if (thread && thread->polling)
+        thread_wake(thread);
 }
 
 void thread_yield_point(void)

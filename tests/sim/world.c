@@ -20,14 +20,22 @@ typedef unsigned __int128 event_key;
 #define PLACE_BITS 22u
 
 #define DUE_MAX 256u
+/* Most events are planned a moment ahead and few of them wait at a time, while thousands of others
+ * may wait for long: each kind has a heap of its own. */
+#define SOON_NS (500 * SIM_US)
+
+struct heap {
+    event_key *keys;
+    size_t count;
+};
 
 struct sim_world world;
 static struct leat_rng streams[STREAM_COUNT];
 static struct event *events; /* what the keys name by its place */
 static uint64_t free_place;  /* plus one; 0: there is none */
-static event_key *heap;
-static size_t heap_count, room; /* as many events as keys */
-static event_key due[DUE_MAX];  /* what is due now, mostly threads that are woken: a ring */
+static struct heap soon, later;
+static size_t room;            /* for events, and for the keys of either heap */
+static event_key due[DUE_MAX]; /* what is due now, mostly threads that are woken: a ring */
 static uint32_t due_first, due_next;
 static uint64_t next_number;
 
@@ -55,7 +63,7 @@ void world_begin(uint64_t seed)
     bool trace = world.trace;
     world = (struct sim_world){.seed = seed, .hash = 0xcbf29ce484222325ull, .trace = trace};
     world.now_ns = SIM_S; /* zero means "never" to many */
-    heap_count = due_first = due_next = 0;
+    soon.count = later.count = due_first = due_next = 0;
     next_number = 0;
     places_free(0);
     for (unsigned i = 0; i < STREAM_COUNT; i++)
@@ -64,18 +72,20 @@ void world_begin(uint64_t seed)
 
 /* ---- the queue ---- */
 
-static void heap_rise(size_t at)
+static void heap_push(struct heap *into, event_key moving)
 {
-    event_key moving = heap[at];
+    event_key *heap = into->keys;
+    size_t at = into->count++;
     for (; at > 0 && moving < heap[(at - 1) / 4]; at = (at - 1) / 4)
         heap[at] = heap[(at - 1) / 4];
     heap[at] = moving;
 }
 
 /* Which of two is first cannot be guessed, so nothing branches on it. */
-static void heap_sink(size_t at)
+static void heap_pop(struct heap *from)
 {
-    event_key moving = heap[at];
+    size_t at = 0, heap_count = --from->count;
+    event_key *heap = from->keys, moving = heap[heap_count];
     for (;;) {
         size_t first = 4 * at + 1, best = first;
         if (first >= heap_count)
@@ -100,9 +110,10 @@ static void queue_grow(void)
 {
     size_t before = room;
     room = room ? 2 * room : 1024;
-    heap = __real_realloc(heap, room * sizeof(heap[0]));
+    soon.keys = __real_realloc(soon.keys, room * sizeof(event_key));
+    later.keys = __real_realloc(later.keys, room * sizeof(event_key));
     events = __real_realloc(events, room * sizeof(events[0]));
-    if (!heap || !events || room > 1u << PLACE_BITS)
+    if (!soon.keys || !later.keys || !events || room > 1u << PLACE_BITS)
         abort();
     places_free(before);
 }
@@ -120,27 +131,29 @@ void world_at(uint64_t at_ns, sim_run *run, void *context, uint64_t argument)
         due[due_next++ % DUE_MAX] = key;
         return;
     }
-    heap[heap_count] = key;
-    heap_rise(heap_count++);
+    heap_push(at_ns - world.now_ns < SOON_NS ? &soon : &later, key);
+}
+
+#define NO_KEY (~(event_key)0)
+
+static event_key heap_first(const struct heap *heap)
+{
+    return heap->count > 0 ? heap->keys[0] : NO_KEY;
 }
 
 /* Takes the first event's key, if there is one until then; 0: there is none. */
 static event_key queue_take(uint64_t until_ns)
 {
-    bool is_due = due_first != due_next;
-    event_key key = is_due ? due[due_first % DUE_MAX] : 0;
-    bool of_heap = heap_count > 0 && (!is_due || heap[0] < key);
-    if (of_heap)
-        key = heap[0];
-    if (key >> 64 > until_ns || !(of_heap || is_due))
+    struct heap *heap = heap_first(&soon) < heap_first(&later) ? &soon : &later;
+    event_key of_heap = heap_first(heap),
+              of_ring = due_first != due_next ? due[due_first % DUE_MAX] : NO_KEY;
+    event_key key = of_heap < of_ring ? of_heap : of_ring;
+    if (key == NO_KEY || key >> 64 > until_ns)
         return 0;
-    if (!of_heap) {
+    if (key == of_ring)
         due_first++;
-        return key;
-    }
-    heap[0] = heap[--heap_count];
-    if (heap_count > 0)
-        heap_sink(0);
+    else
+        heap_pop(heap);
     return key;
 }
 
@@ -153,8 +166,8 @@ void world_run(uint64_t until_ns)
         events[place].argument = free_place;
         free_place = place + 1;
         world.now_ns = (uint64_t)(key >> 64);
-        if (heap_count > 0) /* most likely the next one */
-            __builtin_prefetch(&events[(uint64_t)heap[0] & ((1u << PLACE_BITS) - 1)]);
+        if (later.count > 0) /* it has left the cache by now */
+            __builtin_prefetch(&events[(uint64_t)later.keys[0] & ((1u << PLACE_BITS) - 1)]);
         event.run(event.context, event.argument);
     }
     if (!world.ending && world.now_ns < until_ns)
@@ -189,11 +202,6 @@ uint64_t world_log_uniform(enum sim_stream stream, uint64_t low, uint64_t high)
     double unit = (double)(leat_rng_next(&streams[stream]) >> 11) * 0x1p-53;
     double value = (double)low * pow((double)high / (double)low, unit);
     return value < (double)low ? low : value > (double)high ? high : (uint64_t)value;
-}
-
-bool world_chance(enum sim_stream stream, uint64_t ppm)
-{
-    return ppm > 0 && world_draw(stream, 1000000) < ppm;
 }
 
 uint64_t world_exponential(enum sim_stream stream, uint64_t mean)

@@ -33,6 +33,7 @@ enum sim_stream {
     STREAM_RUSH,    /* when there is much more to do than usual */
     STREAM_GUESTS,  /* who is let in to logs that pass */
     STREAM_RESTS,   /* who reads slowly */
+    STREAM_GARBLE,  /* requests that no library would make */
     STREAM_COUNT,
 };
 
@@ -77,8 +78,12 @@ uint64_t world_draw(enum sim_stream stream, uint64_t bound);                 /* 
 uint64_t world_between(enum sim_stream stream, uint64_t low, uint64_t high); /* both included */
 /* Every order of magnitude is as likely as another. low > 0 */
 uint64_t world_log_uniform(enum sim_stream stream, uint64_t low, uint64_t high);
-bool world_chance(enum sim_stream stream, uint64_t ppm);
 uint64_t world_exponential(enum sim_stream stream, uint64_t mean);
+
+static inline bool world_chance(enum sim_stream stream, uint64_t ppm)
+{
+    return ppm > 0 && world_draw(stream, 1000000) < ppm;
+}
 
 /* An invariant does not hold: noted once, and the run ends with the present event. */
 void world_fail(const char *invariant, const char *format, ...)
