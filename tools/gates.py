@@ -27,6 +27,7 @@ CHAOS = [os.path.join(ROOT, "tests", "chaos", "run")]
 FUZZ = [os.path.join(ROOT, "tests", "fuzz", "run")]
 SIM_FAILURES_MAX = 3  # the rest of a broken build's seeds say no more
 SEEDS_OF_ALL_ROWS = 700  # so many meet each fault that the simulator has
+SELDOM = {"ring_rounds", "rollbacks", "rolled_back"}  # the small ring's; a few in a thousand seeds, and planted bugs need them
 SHRINK_SECONDS = 120
 SEED_SECONDS = 120  # more than the simulator gives one seed
 CHAOS_GROUPS = 4
@@ -140,8 +141,9 @@ def sim(name, build, count, first=None, jobs=2, options=(), program="leat-sim"):
     command = [*program, "--seed", str(first), "--seeds", str(count), "--jobs", str(jobs), "--max",
                str(SIM_FAILURES_MAX)]
     record = Record(name, command, "seeds")
-    sums = dict.fromkeys(("events", "appends", "acked", "virtual_s"), 0)
+    sums = dict.fromkeys(("events", "appends", "acked", "virtual_s", "halted"), 0)
     injected = collections.Counter()  # by row of the fault catalogue
+    met = collections.Counter()  # each fault by its name, and what the runs reached
 
     def take(line):
         row = json.loads(line)
@@ -150,6 +152,7 @@ def sim(name, build, count, first=None, jobs=2, options=(), program="leat-sim"):
             sums[key] += row[key]
         for fault, times in row["faults"].items():
             injected[fault.split()[0]] += times
+        met.update({**row["faults"], **row["reached"]})
         if row["failed"]:
             record.rows.append(row)
 
@@ -159,9 +162,12 @@ def sim(name, build, count, first=None, jobs=2, options=(), program="leat-sim"):
     for row in record.rows:
         sim_failure(record, [*program, "--seed", str(row["seed"])], row, build)
     del injected["-"]
-    missed = [row for row, times in injected.items() if times == 0]
-    if missed and record.counts["seeds"] >= SEEDS_OF_ALL_ROWS:
-        record.failure(f"never injected: {' '.join(missed)}")
+    due = set(met) - SELDOM if record.counts["seeds"] >= SEEDS_OF_ALL_ROWS else set()
+    if command[0].endswith("small-ring") and record.counts["seeds"] > 0:
+        due.add("ring_rounds")
+    missed = sorted(what for what in due if met[what] == 0)
+    if missed:
+        record.failure(f"never met: {', '.join(missed)}")
     record.figures.update(sums, first_seed=first, injected=injected)
     print(f"{name}: injected {', '.join(f'{row} {times}' for row, times in injected.items())}")
     print(f"{name}: {record.counts['seeds']} seeds, {len(record.failed)} failed, {sums['appends']} appends "
@@ -231,18 +237,19 @@ def chaos(name, build, minutes, seed=None, all_rows=False):
     def take(line):
         row = json.loads(line)
         record.rows.append(row)
-        record.count(row["result"] == "ok")
         if row["result"] != "ok":
             words = [row["result"], json.dumps(row), *([f"kept: {row['kept']}"] if "kept" in row else [])]
             record.failure(f"{row['row']}: {row['result'].splitlines()[0][:200]}", words,
-                           f"LEAT_BUILD={build} {shlex.join(CHAOS)} --row {row['row']} --seed {seed}")
+                           f"LEAT_BUILD={build} {shlex.join(CHAOS)} {row['again']}")
 
     print(f"{name}: seed {seed}, rows {' '.join(rows)}", flush=True)
     child = Child([*command, "--json"], take, {"LEAT_BUILD": build})
     code = child.finish()
     for row in record.rows:
-        print("{row:<4} injected {injected}, acknowledged {acknowledged} of {offered}, {due} due, lost {lost}, doubled {duplicated}, "
+        print("{row:<4} {fs:<4} injected {injected}, acknowledged {acknowledged} of {offered}, {due} due, lost {lost}, doubled {duplicated}, "
               "reordered {reordered}, longest gap {longest_gap_ms:.0f} ms".format(**row), flush=True)
+    record.counts["rows"] = len({row["row"] for row in record.rows})  # one that is played on both file systems is one
+    record.passed = record.counts["rows"] - len({row["row"] for row in record.rows if row["result"] != "ok"})
     print(f"{name}: {record.passed} of {record.counts['rows']} rows passed", flush=True)
     if record.counts["rows"] < len(rows) and not Child.stopped_by and not Child.late:
         record.failure(f"{record.counts['rows']} rows ran of {len(rows)} at least", child.words)

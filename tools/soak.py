@@ -10,7 +10,7 @@ what one does not need the next ones have. A part whose time is over is ended, a
   chaos      every row of real faults on real nodes
   debian     a clean Debian 12 in which the README's two commands run (tools/clean_debian.sh); where its time is
              short, tools/test.sh runs there with --quick, which does not count as the second
-  planted    the full hunt for every planted bug, from a fresh seed on: it takes hours
+  planted    the full hunt for every planted bug, from a fresh seed on
 
 Writes DIR/report.json and DIR/report.html after every part, so that both tell what was done by then. Needs
 root for chaos, kills and debian. Exit status: 0 all passed, 1 something failed (the report says how to see it

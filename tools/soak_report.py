@@ -5,7 +5,7 @@ import json
 import os
 import time
 
-SUMMED = ("events", "appends", "acked", "virtual_s", "executions", "caught")
+SUMMED = ("events", "appends", "acked", "virtual_s", "halted", "executions", "caught")
 ROW_SUMMED = ("injected", "offered", "acknowledged", "due", "lost", "duplicated", "reordered", "executions", "new")
 ROW_MOST = ("longest_gap_ms", "edges", "features", "inputs")
 ROW_LAST = ("invariant", "seeds", "seed")
@@ -27,7 +27,7 @@ class Report:
     def add(self, record):
         part = self.fields["parts"].setdefault(record["gate"], {
             "unit": record["unit"], "runs": 0, "stopped": 0, "cut_short": 0, "passed": 0, "failed": [], "skipped": [],
-            "counts": {}, "figures": {}, "seconds": 0, "each": [], "rows": {}})
+            "counts": {}, "most": {}, "figures": {}, "seconds": 0, "each": [], "rows": {}})
         part["runs"] += 1
         part["stopped"] += record["stopped"]
         part["cut_short"] += bool(record["cut_short"])
@@ -37,6 +37,7 @@ class Report:
         part["skipped"] += record["skipped"]
         for what, number in record["counts"].items():
             part["counts"][what] = part["counts"].get(what, 0) + number
+            part["most"][what] = max(part["most"].get(what, 0), number)
         part["each"].append({"command": record["command"], "first_seed": self.add_figures(part, record["figures"]),
                              "ran": record["counts"].get(record["unit"], 0), "seconds": record["seconds"],
                              "cut_short": record["cut_short"] or ("by a signal" if record["stopped"] else "")})
@@ -81,12 +82,12 @@ class Report:
         return sum(part["runs"] for part in self.fields["parts"].values())
 
     def must(self, gate, due):
-        """So much has to have run in all turns together; what had no time left did not fail, and is missing."""
+        """So much has to have run in one turn, since each begins anew; what had no time left did not fail, and is missing."""
         self.fields["parts"][gate]["due"] = due
 
     def missing(self):
-        return [f"{gate}: {part['counts'].get(what, 0)} of {least} {what}" for gate, part in self.fields["parts"].items()
-                for what, least in part.get("due", {}).items() if part["counts"].get(what, 0) < least]
+        return [f"{gate}: {part['most'].get(what, 0)} of {least} {what}" for gate, part in self.fields["parts"].items()
+                for what, least in part.get("due", {}).items() if part["most"].get(what, 0) < least]
 
     def close(self, stopped):
         self.fields["missing"] = self.missing()

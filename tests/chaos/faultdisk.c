@@ -82,6 +82,7 @@ static struct {
     uint64_t bytes;
     struct leat_rng rng;
     uint64_t set[WHATS], done[WHATS], writes, flushes;
+    uint64_t waiting; /* slow requests that are not done yet */
     struct replaced *volatile_list;
     struct range bad[RANGES_MAX], lies[RANGES_MAX], only[RANGES_MAX];
     unsigned bad_count, lie_count, only_count;
@@ -129,9 +130,11 @@ static void dawdle(enum what what)
         struct timespec rest = {(time_t)(ms / 1000), (long)(ms % 1000) * 1000000};
         self.done[SLOW_MS] += self.set[SLOW_MS] != 0;
         self.done[LATE_MS] += self.set[SLOW_MS] == 0;
+        self.waiting++;
         pthread_mutex_unlock(&self.lock);
         nanosleep(&rest, NULL);
         pthread_mutex_lock(&self.lock);
+        self.waiting--;
     }
     self.done[STUCK] += self.set[STUCK] != 0;
     while (self.set[STUCK])
@@ -284,6 +287,7 @@ static void say_counts(void)
         pending++;
     printf("{\"writes\":%" PRIu64 ",\"flushes\":%" PRIu64 ",\"pending\":%" PRIu64, self.writes,
            self.flushes, pending);
+    printf(",\"waiting\":%" PRIu64, self.waiting);
     for (int what = 0; what < WHATS; what++)
         printf(",\"%s\":%" PRIu64, names[what], self.done[what]);
     printf("}\n");

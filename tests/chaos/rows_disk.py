@@ -408,10 +408,11 @@ class Landing(Faulty):
 
     def inject(self, stage):
         node, late = stage.victim(), stage.rng.randint(300, 2000)
-        disk, before = stage.disks[node], stage.disks[node].counts()
+        disk = stage.disks[node]
         disk.set(slow_ms=late)
         stage.sleep(0.1, 0.5)
         node.process.kill()  # its parent need not wait for it, nor does the start
+        outliving = disk.counts()["waiting"]
         killed, node.process = node.process, None
         node.start()
         stage.note(f"node {node.id} killed and started while writes take {late} ms")
@@ -422,7 +423,7 @@ class Landing(Faulty):
             node.process = None
             node.start()
         stage.is_back(node)
-        return delta(disk, before, "slow_ms")
+        return outliving
 
 
 @row

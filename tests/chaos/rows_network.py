@@ -22,7 +22,7 @@ def pairs(stage):
 
 
 class Ruled(Row):
-    """Faults by rules of the bridge: the packets they hit are the count."""
+    """Faults by rules of the bridge: the packets they hit are the count. The log has to go on under them."""
 
     def rules(self, stage):
         """Returns (what is said of them, the rules)."""
@@ -36,6 +36,7 @@ class Ruled(Row):
         stage.forward(*rules)
         stage.note(text)
         self.lasts(stage)
+        stage.goes_on()
         hits = stage.hits()
         stage.forward()
         stage.note(f"healed, {hits} packets hit")
@@ -47,7 +48,9 @@ class Loss(Ruled):
     id, what, least = "N1", "each direction of each link loses 0 to 60 % of its packets", 0.08
 
     def rules(self, stage):
-        links = [(a, b, stage.rng.randint(0, 60)) for a, b in pairs(stage)]
+        """One pair loses half as much at most: a majority that hears each other."""
+        spared = set(stage.rng.sample(stage.cluster.nodes, 2))
+        links = [(a, b, stage.rng.randint(0, 30 if {a, b} == spared else 60)) for a, b in pairs(stage)]
         return "loss " + ", ".join(f"{a.id}>{b.id} {p}%" for a, b, p in links), \
             [f"{link(a, b)} numgen random mod 100 < {p} counter drop" for a, b, p in links if p]
 
@@ -71,6 +74,7 @@ class Switched(Row):
             stage.switch.set(a.id, b.id, **self.faults(stage))
         stage.note(f"the switch is set, the last link to {self.faults(stage)}")
         self.lasts(stage)
+        stage.goes_on()
         stage.switch.clear()
         before, self.before = self.before, stage.switch.counts()
         done = {name: self.before[name] - before[name] for name in self.counted}
@@ -135,27 +139,39 @@ class Parted(Ruled):
         minority = stage.rng.choice(([leader], [stage.rng.choice(stage.others(leader))],
                                      [leader, stage.rng.choice(stage.others(leader))],
                                      stage.rng.sample(stage.others(leader), 2)))
-        rest = stage.others(*minority)
+        self.minority, rest = minority, stage.others(*minority)
         return f"{[n.id for n in minority]} cut off, {leader.id} led", \
             [f"{link(*ends)} counter drop" for a in minority for b in rest for ends in ((a, b), (b, a))]
 
+    def lasts(self, stage):
+        """What was on its way may be committed yet; nothing beyond all that there was when the links went."""
+        before = stage.most("memory")
+        stage.sleep(1, 2.5)
+        for node in self.minority:
+            wait_for(lambda: stage.state(node)["role"] != "leader", f"node {node.id}, cut off, to step down")
+            check(stage.state(node)["commit_replicated"] <= before, f"node {node.id} commits, cut off: {stage.state(node)}")
+
 
 @row
-class OneWay(Row):
+class OneWay(Ruled):
     id, what, least = "N6", "a node hears nobody, or is heard by nobody", 0.08
 
-    def inject(self, stage):
-        node, deaf = stage.victim(), stage.rng.random() < 0.5
-        cut = stage.wires.deaf if deaf else stage.wires.mute
-        cut(node)
-        stage.note(f"node {node.id} is {'deaf' if deaf else 'mute'}")
+    def rules(self, stage):
+        self.node, deaf = stage.victim(), stage.rng.random() < 0.5
+        return f"node {self.node.id} is {'deaf' if deaf else 'mute'}", \
+            [f"{link(other, self.node) if deaf else link(self.node, other)} counter drop" for other in stage.others(self.node)]
+
+    def lasts(self, stage):
         stage.sleep(1, 3)
+        wait_for(lambda: stage.state(self.node)["role"] != "leader", f"node {self.node.id} to step down")
+
+    def inject(self, stage):
         before = stage.campaigns()
-        cut(node, False)
+        hits = super().inject(stage)
         stage.grows()
         stage.sleep(0.2, 0.5)
-        stage.is_modest(node, before, 2)
-        return 1
+        stage.is_modest(self.node, before, 2)
+        return hits
 
 
 @row
@@ -202,6 +218,7 @@ class SlowLink(Switched):
             stage.switch.set(0, 0, delay_us=late)
             stage.note(f"all links are {late} us long")
         stage.sleep(1, 3)
+        stage.goes_on()
         stage.switch.clear()
         after = stage.switch.counts()
         return sum(after[name] - before[name] for name in self.counted)

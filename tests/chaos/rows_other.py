@@ -280,15 +280,21 @@ class Clone(Row):
         self.clone.id = self.of.id
         stage.cluster.write_config(self.clone)
 
+    def refusals(self, stage):
+        return sum(node.answer()["drops"][why] for node in stage.others(self.of) for why in ("ROLLED_BACK", "INCARNATION"))
+
     def inject(self, stage):
         self.of.power_cut()
         copied(self.of.data, self.clone.data)
         self.of.start()
         stage.is_back(self.of)
+        before = self.refusals(stage)
         self.clone.start()
+        stage.state(self.clone)
+        wait_for(lambda: self.refusals(stage) > before, "a peer to refuse one of the two lives")
         stage.note(f"node {self.of.id} and its clone run")
         stage.sleep(0.5, 2)
-        states = [n.state() or {"role": "none", "term": 0} for n in (self.of, self.clone)]
+        states = [stage.state(n) for n in (self.of, self.clone)]
         stage.note("first and clone: " + ", ".join(f"{s['role']} of term {s['term']}" for s in states))
         check(len({s["term"] for s in states if s["role"] == "leader"}) == sum(s["role"] == "leader" for s in states),
               f"two leaders of one term: {states}")
@@ -304,6 +310,7 @@ class Clone(Row):
 class Trims(Row):
     id, what = "O7", "the log is trimmed again and again under readers and a node that was down"
     settings, trimmed = {"segment": "1MiB", "arena": "4MiB", "window": "1MiB"}, True
+    asked = 0  # the highest place of a trim
 
     def inject(self, stage):
         node = stage.follower()
@@ -311,16 +318,25 @@ class Trims(Row):
         stage.grows(5000)
         end = stage.committed()
         place = int(end * stage.rng.uniform(0.2, 1))
-        reader = subprocess.Popen([LEAT, "tail", "--socket", stage.others(node)[0].socket, "--from", "start",
-                                   "--count", "100000"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        reader = subprocess.Popen([LEAT, "tail", "--socket", stage.others(node)[0].socket, "--from", "start", "--json",
+                                   "--count", "20000"], stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0)
         stage.cluster.helpers.append(reader)
+        first = reader.stdout.readline()  # and it stands where the pipe is full
         trim(stage.cluster, place)
+        self.asked = max(self.asked, place)
         node.start()
         stage.note(f"trimmed to {place} of {end} while node {node.id} was down")
         stage.is_back(node)
-        reader.kill()
-        reader.wait()
+        rest, said_so = reader.communicate(timeout=60)
+        offsets = [line["offset"] for line in map(json.loads, (first + rest).splitlines()) if "error" not in line]
+        jumps = [after for before, after in zip(offsets, offsets[1:]) if after != before + 1]
+        check(offsets and all(b"going on at offset %d\n" % after in said_so for after in jumps) and reader.returncode == bool(jumps),
+              f"the reader jumped to {jumps} and ended with {reader.returncode}: {said_so}")
         return 1
+
+    def end(self, stage):
+        """The audit begins where a node's log does."""
+        check(stage.most("base") <= self.asked, f"a log begins at {stage.most('base')}, and was trimmed to {self.asked}")
 
 
 @row

@@ -27,7 +27,8 @@ from wires import Wires  # noqa: E402
 FAULTSWITCH = os.path.join(BUILD, "tests", "chaos", "faultswitch")
 AF_PACKET = "{kind: af_packet, interface: leat0}"
 DISK_BYTES = 640 * MIB  # sparse, beside what the load writes; xfs takes no less than 300 MiB
-CLIENT_NODES = 3
+FILE_SYSTEMS = "ext4", "xfs"
+CLIENT_NODES = 3  # of five one of them is in every majority
 FRAME_BYTES = 100  # of a record, about
 MORE_SECONDS = 10  # for a row that has injected nothing yet
 USUAL_SECONDS = 0.5  # before the first injection: what the machine lets the cluster do today
@@ -84,12 +85,12 @@ class Switch:
 
 
 class Stage:
-    def __init__(self, row, seed, rate, seconds):
+    def __init__(self, row, seed, rate, seconds, kind=None):
         self.row, self.seed, self.seconds = row, seed, seconds
         self.rate = rate
         self.disk_bytes = DISK_BYTES + int(self.rate * (seconds + MORE_SECONDS)) * 2 * FRAME_BYTES // MIB * MIB
         self.rng = random.Random(f"{seed} {row.id}")
-        self.kind = self.rng.choice(("ext4", "xfs"))
+        self.kind = kind or self.rng.choice(FILE_SYSTEMS)
         self.schedule, self.injected, self.acknowledged, self.tried, self.offered, self.usual = [], 0, 0, 0, 0, 0
         self.began, self.over = time.monotonic(), False
         self.wires = self.switch = self.cluster = None
@@ -198,6 +199,12 @@ class Stage:
         begin = self.committed(log)
         wait_for(lambda: self.committed(log) >= begin + count * FRAME_BYTES, f"{count} more records of log {log}",
                  seconds)
+
+    def goes_on(self):
+        """Under a fault that leaves a majority: a record is committed."""
+        began, before = time.monotonic(), self.committed()
+        wait_for(lambda: self.committed() >= before + FRAME_BYTES, "a commit while the fault lasts", 40)
+        self.note(f"it goes on meanwhile, after {time.monotonic() - began:.2f} s")
 
     def is_back(self, node, seconds=60):
         """A node has what was committed when it was asked for, and its memory."""
@@ -337,15 +344,16 @@ def end(process):
         process.wait()
 
 
-def play(row, seed, rate, seconds, keep=None):
-    """One row; returns its line of the table."""
+def play(row, seed, rate, seconds, keep=None, kind=None):
+    """One row, on that file system or one that the seed says; returns its line of the table."""
     print(f"# {row.id}: {row.what}", file=sys.stderr, flush=True)
-    result = {"row": row.id, "injected": 0, "offered": 0, "tried": 0, "acknowledged": 0, "due": FLOOR, "lost": 0,
+    result = {"row": row.id, "fs": kind or "-", "injected": 0, "offered": 0, "tried": 0, "acknowledged": 0, "due": FLOOR, "lost": 0,
               "duplicated": 0, "reordered": 0, "longest_gap_ms": 0, "result": "ok",
               "wall_s": 0, "set_up_s": 0, "audit_s": 0, "undo_s": 0}
     stage, began = None, time.monotonic()
     try:
-        stage = Stage(row, seed, rate, seconds)
+        stage = Stage(row, seed, rate, seconds, kind)
+        result["fs"] = stage.kind
         result["set_up_s"] = round(time.monotonic() - began, 1)
         figures = act(stage)
         result.update(due=stage.due(), usual=round(stage.usual))

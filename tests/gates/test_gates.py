@@ -24,7 +24,7 @@ import tap  # noqa: E402
 
 SUMMARY = os.path.join(ROOT, "tools", "test_summary.py")
 SEED = ('{{"seed":{seed},"failed":{failed},"invariant":"{invariant}","events":100,"appends":20,"acked":10,'
-        '"virtual_s":36.0,"faults":{{"P1 crash":2,"P2 mid_pass":0,"P2 ambush":0,"- transfer":1}}}}')
+        '"virtual_s":36.0,"halted":false,"reached":{{"cuts":1,"digests":0,"ring_rounds":0}},"faults":{{"P1 crash":2,"P2 mid_pass":0,"P2 ambush":0,"- transfer":1}}}}')
 
 
 class Failure(Exception):
@@ -172,7 +172,7 @@ def sim_counts(folder):
     simulator(folder, [(1, ""), (2, ""), (3, "")], 0)
     done = quietly(gates.sim, "sim", folder, 3, 1)
     check(done["passed"] == 3 and not done["failed"] and done["counts"] == {"seeds": 3}, str(done))
-    check(done["figures"] == {"events": 300, "appends": 60, "acked": 30, "virtual_s": 108.0, "first_seed": 1,
+    check(done["figures"] == {"events": 300, "appends": 60, "acked": 30, "virtual_s": 108.0, "halted": 0, "first_seed": 1,
                               "injected": {"P1": 6, "P2": 0}}, str(done["figures"]))
 
 
@@ -180,7 +180,7 @@ def sim_misses_a_row(folder):
     """Many seeds that never met one of the catalogue's faults show nothing of it."""
     simulator(folder, [(seed, "") for seed in range(gates.SEEDS_OF_ALL_ROWS)], 0)
     done = quietly(gates.sim, "sim", folder, gates.SEEDS_OF_ALL_ROWS, 1)
-    check([failure["name"] for failure in done["failed"]] == ["never injected: P2"], str(done["failed"]))
+    check([failure["name"] for failure in done["failed"]] == ["never met: P2 ambush, P2 mid_pass, digests"], str(done["failed"]))
 
 
 def sim_sees_a_failed_seed(folder):
@@ -245,7 +245,7 @@ def planted_counts(folder):
 
 def chaos_counts(folder):
     row = ('{"row":"%s","injected":2,"offered":9,"acknowledged":8,"due":4,"lost":0,"duplicated":0,"reordered":0,'
-           '"longest_gap_ms":7.0,"result":"%s"}')
+           '"fs":"xfs","again":"--seed 5 --minutes 0.5","longest_gap_ms":7.0,"result":"%s"}')
     listed = "\n".join(f"R{number} 3 nodes\nR{number}-other 3 nodes" for number in range(8))
     command = program(folder, "chaos", f"""case "$*" in
 --list) cat <<'ROWS'
@@ -264,7 +264,7 @@ esac
         os.geteuid = before
     check("--row R1 R5" in done["command"], f"other rows than the seed says: {done['command']}")
     check(done["passed"] == 1 and done["counts"] == {"rows": 2} and done["figures"]["seed"] == 5, str(done))
-    check(done["failed"][0]["again"].endswith("--row R5 --seed 5"), str(done["failed"]))
+    check(done["failed"][0]["again"].endswith("chaos --seed 5 --minutes 0.5"), str(done["failed"]))
     check([row["name"] for row in short["failed"]] == ["1 rows ran of 2 at least"], str(short["failed"]))
 
 
@@ -375,6 +375,16 @@ def a_soak_goes_on_after_a_part_that_cannot_run(folder):
     check(code == 1 and len(fields["parts"]) == 5 and "no such program" in text, text)
 
 
+def turns_that_were_cut_short_make_no_whole_one(_folder):
+    report = soak_report.Report({})
+    for _ in range(2):
+        turn = gates.Record("debian", ["clean_debian.sh", "--quick"], "commands")
+        turn.count(True)
+        report.add(turn.close(None, 0))
+    report.must("debian", {"commands": 2})
+    check(report.missing() == ["debian: 1 of 2 commands"], str(report.missing()))
+
+
 def a_soak_ends_what_has_no_time_left(folder):
     """It says so, and that too little ran is no failure then, nor a whole soak; each run's command and first seed are kept."""
     simulator(folder, [(1, "")], 0)
@@ -457,6 +467,7 @@ def main():
     tests = [summary_adds_all, summary_sees_fewer_subtests, summary_sees_fewer_seeds,
              summary_sees_a_gate_that_left_nothing, summary_sees_a_gate_without_a_number, summary_excuses_what_needs_root,
              summary_says_why_at_the_end,
+             turns_that_were_cut_short_make_no_whole_one,
              sim_counts, sim_misses_a_row, sim_sees_a_failed_seed, sim_sees_a_crash, sim_keeps_what_became_smaller,
              nothing_to_run_is_refused, planted_counts, chaos_counts, fuzz_counts,
              a_soak_reports_every_part, a_soak_adds_up_turns, a_soak_shows_a_failure,
