@@ -33,36 +33,38 @@ build_root=${LEAT_BUILD_ROOT:-$PWD/build-test}
 mkdir -p "$build_root"
 began=$SECONDS
 
-# build NAME TARGETS [meson options]: configures once, compiles; no TARGETS: all
+# configure NAME [meson options]: once
+configure() {
+  local name=$1
+  shift
+  [ -f "$build_root/$name/build.ninja" ] || meson setup "$build_root/$name" "$@" >"$build_root/$name.setup.log" 2>&1 || {
+    tail -20 "$build_root/$name.setup.log" >&2
+    echo "test.sh: configuring $name failed" >&2
+    return 1
+  }
+  ninja -C "$build_root/$name" build.ninja >>"$build_root/$name.setup.log" || true # build() says what is wrong
+}
+
+# build NAME [TARGET...]: none: all
 build() {
-  local name=$1 targets=$2
-  shift 2
-  if [ ! -f "$build_root/$name/build.ninja" ]; then
-    meson setup "$build_root/$name" "$@" >"$build_root/$name.setup.log" 2>&1 || {
-      tail -20 "$build_root/$name.setup.log" >&2
-      echo "test.sh: configuring $name failed" >&2
-      return 1
-    }
-  fi
-  # shellcheck disable=SC2086 # several targets
-  ninja -C "$build_root/$name" $targets >"$build_root/$name.build.log" 2>&1 || {
-    grep -E -A5 'error|FAILED|warning' "$build_root/$name.build.log" | head -40 >&2
+  local name=$1
+  shift
+  ninja -C "$build_root/$name" "$@" >"$build_root/$name.build.log" 2>&1 || {
+    grep -E -i -A5 'error|FAILED|warning' "$build_root/$name.build.log" | head -40 >&2
     echo "test.sh: building $name failed, see $build_root/$name.build.log" >&2
     return 1
   }
   echo "built: $name, $((SECONDS - began)) s after the begin"
 }
 
-# tests_of NAME beside|alone|quiet|nodes: names of the tests that may run beside others; one at a time, whatever
-# computes meanwhile; (suite "quiet": they measure, or count elections) with nothing beside them; or of sanitized nodes
-tests_of() {
-  meson introspect --tests "$build_root/$1" | python3 -c '
-import json, sys
-for test in sorted(json.load(sys.stdin), key=lambda test: -test["priority"]):
-    suites = [suite.split(":")[-1] for suite in test["suite"]]
-    kind = "nodes" if "nodes" in suites else "beside" if test["is_parallel"] else "quiet" if "quiet" in suites else "alone"
-    if kind == sys.argv[1]:
-        print(test["name"])' "$2"
+# What is run under sanitizers; the other sources clang only reads, for its warnings.
+build_sanitized() {
+  local targets
+  CC='ccache clang' configure sanitized -Ddebug=false -Doptimization=1 -Ddassert=true -Db_sanitize=address,undefined \
+    -Db_lundef=false -Dc_args='-gline-tables-only -fno-sanitize-recover=all'
+  mapfile -t targets < <(tools/test_plan.py "$build_root/sanitized" sanitized)
+  build sanitized "${targets[@]}" bench/page.c tests/sim/commit.h
+  tools/test_plan.py "$build_root/sanitized" warnings
 }
 
 # run NAME beside|alone|quiet|nodes [meson test options]
@@ -70,7 +72,7 @@ run() {
   local name=$1 which=$2 tests
   local processes=$(($(nproc) + 3)) # the long ones wait for two thirds of their time
   shift 2
-  mapfile -t tests < <(tests_of "$name" "$which")
+  mapfile -t tests < <(tools/test_plan.py "$build_root/$name" tests "$which")
   echo "testing: $name, $which, $((SECONDS - began)) s after the begin"
   rm -f "$build_root/$name/meson-logs/$which.json" # a run that does not begin leaves none, and is missed
   (cd "$build_root/$name" &&
@@ -133,15 +135,15 @@ unsound=() reports=() must=(--must plain) computing=''
 trap end_computing EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
-build plain '' -Doptimization=2 -Ddebug=false # what debuggers want takes an eighth of the time
+configure plain -Doptimization=2 -Ddebug=false # what debuggers want takes an eighth of the time
+build plain
 if $all; then long=() ports=(); else long=(--no-suite long) ports=(--no-suite dataplane --no-suite pci); fi
 if $gates; then long+=(--no-suite gated); fi
 if ! $quick; then
-  CC='ccache clang' build sanitized '' -Ddebug=false -Doptimization=1 -Ddassert=true \
-    -Db_sanitize=address,undefined -Db_lundef=false \
-    -Dc_args='-gline-tables-only -fno-sanitize-recover=all' # and for clang's warnings
+  build_sanitized
   if $gates; then
-    build dassert tests/sim/leat-sim -Doptimization=2 -Ddebug=false -Ddassert=true
+    configure dassert -Doptimization=2 -Ddebug=false -Ddassert=true
+    build dassert tests/sim/leat-sim
     tests/fuzz/run --build-only --jobs "$(nproc)" --build "$build_root/fuzz"
   fi
 fi

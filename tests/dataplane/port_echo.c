@@ -39,6 +39,8 @@
 #include "dataplane/idle.h"
 #include "port_echo.h"
 
+#define ECHO_TELL_EACH 1000u /* datagrams, with --verbose */
+
 #define ECHO_NETWORK     0x0a4d0000u /* 10.77.0.0 */
 #define ECHO_UDP_PORT    7700u
 #define ECHO_ARENA_BYTES (4u << 20)
@@ -66,7 +68,7 @@ struct echo {
     uint64_t seconds;
     pthread_t thread;
     bool answer, flood, verbose;
-    uint64_t ping_count, end_ns, gap_ns, send_ns, sequence, told;
+    uint64_t ping_count, end_ns, gap_ns, send_ns, sequence, told, told_good;
     uint64_t sequences[LEAT_PORT_PEERS_MAX][LEAT_WORKERS_MAX];
     uint64_t expected[LEAT_PORT_PEERS_MAX][LEAT_WORKERS_MAX];
     unsigned held_count;
@@ -244,9 +246,11 @@ static void echo_tell(struct echo *echo)
     const struct leat_port_counters *counters = leat_port_counters(echo->port);
     uint64_t good = atomic_load(&echo->page->good);
     uint64_t now = counters->link_up + counters->link_down + (good >= 100);
-    if (!echo->verbose || echo->config.worker != 0 || now == echo->told)
+    if (!echo->verbose || echo->config.worker != 0 ||
+        (now == echo->told && good < echo->told_good + ECHO_TELL_EACH))
         return;
     echo->told = now;
+    echo->told_good = good;
     printf("link up %llu, down %llu, good %llu\n", (unsigned long long)counters->link_up,
            (unsigned long long)counters->link_down, (unsigned long long)good);
     fflush(stdout);
@@ -478,6 +482,13 @@ static void echo_run_all(void)
         pthread_join(echoes[worker].thread, NULL);
 }
 
+static void echo_stop(int signal_number)
+{
+    (void)signal_number;
+    for (unsigned worker = 0; worker < echoes[0].config.worker_count; worker++)
+        atomic_store(&echoes[worker].page->stop, 1);
+}
+
 int main(int argc, char **argv)
 {
     struct echo *echo = &echoes[0];
@@ -506,6 +517,7 @@ int main(int argc, char **argv)
     uint64_t open_ns = leat_clock_monotonic_ns() - begin_ns;
     sched_getaffinity(0, sizeof(after), &after);
     echo->page->affinity_kept = CPU_EQUAL(&before, &after);
+    signal(SIGTERM, echo_stop);
     echo->page->ready = 1;
     if (echo->ping_count > 0)
         echo_ping(echo);

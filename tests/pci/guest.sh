@@ -36,7 +36,12 @@ if ! ls "$kept"/linux-image-*.deb >/dev/null 2>&1; then
   [ -n "$package" ] || skip "no package linux-image-amd64 is known"
   (cd "$kept" && timeout 120 apt-get download "$package" >/dev/null 2>&1) || skip "$package cannot be fetched"
 fi
-dpkg-deb -x "$(ls "$kept"/linux-image-*.deb | head -n 1)" "$work/kernel"
+if [ ! -d "$kept/kernel" ]; then # a hundredth of the package, and whole once it has that name
+  unpacked=$(mktemp -d -p "$kept")
+  dpkg-deb --fsys-tarfile "$(ls "$kept"/linux-image-*.deb | head -n 1)" |
+    tar -x -C "$unpacked" --wildcards './boot/vmlinuz-*' -T <(printf '*/%s.ko\n' "${modules[@]}")
+  mv -T "$unpacked" "$kept/kernel" || rm -r "$unpacked" # another run was faster
+fi
 
 root=$work/root
 mkdir -p "$root"/{bin,proc,sys,dev,tmp,modules}
@@ -48,25 +53,25 @@ ldd "${programs[@]}" | grep -o '[[:space:]]/[^ ]*' | sort -u | while read -r lib
   cp -L "$library" "$root$library"
 done
 for module in "${modules[@]}"; do
-  find "$work/kernel/lib/modules" -name "$module.ko" -exec cp {} "$root/modules/" \;
+  find "$kept/kernel/lib/modules" -name "$module.ko" -exec cp {} "$root/modules/" \;
 done
 { head -n 1 "$here/init.sh"; echo "MODULES='${modules[*]}'"; tail -n +2 "$here/init.sh"; } > "$root/init"
 chmod +x "$root/init"
-(cd "$root" && find . | cpio -o -H newc --quiet | gzip -1) > "$work/initramfs"
+(cd "$root" && find . | cpio -o -H newc --quiet) > "$work/initramfs"
 truncate -s 256M "$work/disk"
 mkfs.ext4 -q -E lazy_itable_init=0,lazy_journal_init=0 "$work/disk"
 
 mkfifo "$work/monitor"
 exec 3<>"$work/monitor"
-timeout "$limit_s" qemu-system-x86_64 -machine q35 -accel tcg,thread=multi -cpu max -smp 2 -m 384 \
+timeout "$limit_s" qemu-system-x86_64 -machine q35 -accel tcg -cpu Westmere -smp 1 -m 384 \
   -nodefaults -display none -no-reboot -serial file:"$work/serial" \
   -device intel-iommu,intremap=off,caching-mode=on,aw-bits=48 \
   -netdev hubport,id=wire1,hubid=1 -device e1000e,id=card1,netdev=wire1,mac=02:00:00:00:00:01 \
   -netdev hubport,id=wire2,hubid=1 -device e1000e,netdev=wire2,mac=02:00:00:00:00:02 \
   -netdev hubport,id=wire3,hubid=1 -device e1000e,netdev=wire3,mac=02:00:00:00:00:03 \
   -drive file="$work/disk",format=raw,if=virtio,cache=unsafe \
-  -kernel "$work"/kernel/boot/vmlinuz-* -initrd "$work/initramfs" \
-  -append "console=ttyS0 quiet intel_iommu=on panic=-1" -monitor stdio <&3 >"$work/qemu" 2>&1 &
+  -kernel "$kept"/kernel/boot/vmlinuz-* -initrd "$work/initramfs" \
+  -append "console=ttyS0 quiet intel_iommu=on panic=-1 mitigations=off init_on_alloc=0 cryptomgr.notests norandmaps" -monitor stdio <&3 >"$work/qemu" 2>&1 &
 qemu=$!
 
 until_said() { # until_said PATTERN: fails when the guest has ended without

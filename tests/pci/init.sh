@@ -24,8 +24,11 @@ for device in /sys/bus/pci/devices/*; do
 done
 set -- $cards
 run() { # run WHO CARD SELF PEER: what it prints is on the console at once
-  { /port_echo pci "$2" "$3" "$4" --seconds 25 --workers 2 --idle sleep --window 2 --verbose --bytes 1400
-    echo "ended with $?"; } 2>&1 | while read -r line; do echo "$1 $line"; done
+  { /port_echo pci "$2" "$3" "$4" --seconds 300 --workers 2 --idle sleep --window 2 --verbose --bytes 1400
+    echo "ended with $?"; } 2>&1 | while read -r line; do
+    echo "$1 $line"
+    case $line in "link up 2, down 1"*) [ -z "$back" ] && back=yes || killall -q port_echo ;; esac # said again: many came
+  done
 }
 run ONE "$1" 1 2 &
 run TWO "$2" 2 1

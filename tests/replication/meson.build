@@ -4,9 +4,9 @@ replication_harness = files('clients.c', 'disk.c', 'elections.c', 'harness.c', '
 
 property = executable('property', 'property.c', replication_harness,
   dependencies: replication_dep, override_options: ['optimization=2'])
-# 8,000 seeds; under sanitizers, which make that more than a minute, a fourth
+# tools/soak.sh runs twenty times as many, and fresh ones
 test('replication_property', property, protocol: 'tap', timeout: 180, priority: 1,
-  args: get_option('b_sanitize') == 'none' ? [] : ['--seeds', '2000'], suite: 'replication')
+  args: ['--seeds', get_option('b_sanitize') == 'none' ? '4000' : '2000'], suite: 'replication')
 
 trace = executable('trace', 'trace.c', 'script.c', replication_harness,
   dependencies: replication_dep, override_options: ['optimization=2'])

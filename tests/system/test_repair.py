@@ -16,7 +16,7 @@ BLOCK = 4096
 HEADER = 48
 RECORD, PAD, BASE = 1, 2, 4
 RATE = 1e-6  # of bits
-SMALL = {"segment": "1MiB", "arena": "2MiB", "window": "512KiB", "largest_entry": "64KiB", "scrub": "200MiB"}
+SMALL = {"segment": "1MiB", "arena": "2MiB", "window": "512KiB", "largest_entry": "64KiB", "scrub": "16MiB"}
 
 
 def load(cluster, node, **options):
@@ -63,17 +63,22 @@ def frames(path):
         length = int.from_bytes(data[at:at + 4], "little")
         if length < HEADER:
             break
-        yield at, int.from_bytes(data[at + 4:at + 6], "little"), length
+        yield at, data[at + 4], length
         at = at + length + 7 & ~7
         if SEGMENT - at < 80:
             break
 
 
-def flip(path, place, bit):
+def flip_all(path, bits):
     with open(path, "r+b", buffering=0) as file:
-        byte = os.pread(file.fileno(), 1, place)[0]
-        os.pwrite(file.fileno(), bytes((byte ^ 1 << bit,)), place)
+        for place, bit in (divmod(at, 8) for at in bits):
+            byte = os.pread(file.fileno(), 1, place)[0]
+            os.pwrite(file.fileno(), bytes((byte ^ 1 << bit,)), place)
         os.fsync(file.fileno())
+
+
+def flip(path, place, bit):
+    flip_all(path, [8 * place + bit])
 
 
 def flip_kinds(node, logs, rng):
@@ -102,12 +107,12 @@ def flip_kinds(node, logs, rng):
 
 def rot(path, rng):
     """Bits of a whole file at RATE. Returns how many."""
-    count, at = 0, int(rng.expovariate(RATE))
+    bits, at = [], int(rng.expovariate(RATE))
     while at < os.path.getsize(path) * 8:
-        flip(path, at // 8, at % 8)
-        count += 1
+        bits.append(at)
         at += 1 + int(rng.expovariate(RATE))
-    return count
+    flip_all(path, bits)
+    return len(bits)
 
 
 def flip_bits(node, logs, rng):
@@ -132,7 +137,7 @@ def repaired(cluster, node, logs, damaged_paths):
         while left and read(next(iter(left))) == left[next(iter(left))]:
             del left[next(iter(left))]
         return not left
-    wait_for(clean, f"node {node.id}'s segments to be as they were", 80)
+    wait_for(clean, f"node {node.id}'s segments to be as they were", 80, every=0.2)
     check(counted(node, logs, "repairs") > 0, "no repair was counted")
 
 
@@ -218,7 +223,7 @@ def while_running(cluster):
     fill(cluster, leader, logs, 4 * SEGMENT, size=20000)
     fill(cluster, leader, logs[:1], SEGMENT, size=300)
     remember(cluster, logs)
-    ledgers = [load(cluster, leader, log=log, size=2000, rate=1500) for log in logs]
+    ledgers = [load(cluster, leader, log=log, size=500, rate=300) for log in logs]  # well below what the scrub reads
     victims = [leader, next(n for n in cluster.nodes if n is not leader)][:(len(cluster.nodes) - 1) // 2]
     for round_number in range(2):
         pictures = {node: picture(node, logs) for node in victims}
@@ -229,6 +234,7 @@ def while_running(cluster):
             read_everything(node, logs)
             repaired(cluster, node, logs, pictures[node])
     for ledger in ledgers:
+        wait_for(lambda: ledger.rows() > 500, "appends beside the repairs")
         result = ledger.stop()
         check(result["unknown"] == 0 and result["ok"] > 500, f"appends failed: {result}")
     settle(cluster)
@@ -314,7 +320,7 @@ def catching_up(cluster, disk_only=False):
     if disk_only:  # what nobody needed stays as it is; another leader may have taken over meanwhile
         check(leader.now()["counters"]["repairs"] > 0 or leader.now()["role"] != "leader", "nothing was repaired")
         return
-    wait_for(lambda: all(read(path) == good for path, good in before.items()), "the leader's disk to be repaired", 60)
+    wait_for(lambda: all(read(path) == good for path, good in before.items()), "the leader's disk to be repaired", 60, every=0.2)
     settle(cluster)
 
 
@@ -365,7 +371,7 @@ def where_recovery_begins(cluster):
         fill(cluster, leader, [1], SEGMENT, size=20000)
         wait_for(lambda: not follower.now()["damaged"], "the repair", 60)
         # what is below where recovery began is the scrub's; it mends it in its turn
-        wait_for(lambda: all(read(path) == good for path, good in sealed.items()), "the scrub to repair the rest", 60)
+        wait_for(lambda: all(read(path) == good for path, good in sealed.items()), "the scrub to repair the rest", 60, every=0.2)
     settle(cluster)
 
 
