@@ -152,7 +152,7 @@ def arguments():
     parser.add_argument("--seconds", type=float, default=3, metavar="S", help="measured, each [3]")
     parser.add_argument("--warm", type=float, default=1, metavar="S", help="before it [1]")
     parser.add_argument("--size", type=numbers, default=[64], metavar="B,...", help="payloads in bytes [64]")
-    parser.add_argument("--inflight", type=numbers, default=[1, 1024], metavar="N,...", help="appends not ended at one time [1,1024]")
+    parser.add_argument("--inflight", type=numbers, default=[1, 4096], metavar="N,...", help="appends not ended at one time [1,4096]")
     parser.add_argument("--systems", default=",".join(names), metavar="NAME,...", help="[all]")
     parser.add_argument("--directory", default="/var/tmp", metavar="DIR", help="on a real disk [/var/tmp]")
     parser.add_argument("--json", metavar="FILE", help="all figures, of each round too")

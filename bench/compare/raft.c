@@ -3,7 +3,8 @@
  * A node of libraft (Canonical's C-Raft) over its libuv transport and its own storage, in the
  * current directory; entries go to files opened with O_DIRECT and O_DSYNC. --mode I: the I-th of
  * --address A,B,C. The first leads, since the others wait longer for a leader, and has the client
- * inside: it is the load. The others serve until they are ended.
+ * inside: it is the load. The others serve until they are ended. --mode I,N: up to N
+ * appends are one call of raft_apply(), as by an application that gathers them itself.
  */
 #include <raft.h>
 #include <raft/uv.h>
@@ -17,11 +18,13 @@
 #define ELECTION_LATER_MS  20000u
 #define HEARTBEAT_MS       100u
 #define SNAPSHOT_THRESHOLD 1000000000u /* none while it is measured */
+#define BATCH_MAX          64u
 #define POLL_MS            2u
 
 static struct {
     struct load_options options;
     unsigned id;
+    unsigned batch;
     uv_loop_t loop;
     uv_timer_t timer;
     struct raft_uv_transport transport;
@@ -32,7 +35,8 @@ static struct {
 
 struct append {
     struct raft_apply request;
-    uint64_t stamp;
+    unsigned count;
+    uint64_t stamps[];
 };
 
 static void die(const char *what, int rc)
@@ -70,7 +74,8 @@ static void append_ended(struct raft_apply *request, int status, void *result)
 {
     struct append *append = (void *)request;
     (void)result;
-    load_end(append->stamp, status == 0);
+    for (unsigned i = 0; i < append->count; i++)
+        load_end(append->stamps[i], status == 0);
     free(append);
     start_more();
 }
@@ -78,14 +83,19 @@ static void append_ended(struct raft_apply *request, int status, void *result)
 static void start_more(void)
 {
     while (load_may_start()) {
-        struct append *append = malloc(sizeof(*append));
+        struct append *append = malloc(sizeof(*append) + node.batch * sizeof(append->stamps[0]));
+        struct raft_buffer buffers[BATCH_MAX];
         size_t bytes = (node.options.size_bytes + 7u) & ~7u;
-        struct raft_buffer buffer = {raft_malloc(bytes), bytes};
-        if (!append || !buffer.base)
+        if (!append)
             die("append", RAFT_NOMEM);
-        memset(buffer.base, 0x5a, bytes);
-        append->stamp = load_start();
-        int rc = raft_apply(&node.raft, &append->request, &buffer, 1, append_ended);
+        for (append->count = 0; append->count < node.batch && load_may_start(); append->count++) {
+            void *payload = raft_malloc(bytes);
+            if (!payload)
+                die("append", RAFT_NOMEM);
+            buffers[append->count] = (struct raft_buffer){memset(payload, 0x5a, bytes), bytes};
+            append->stamps[append->count] = load_start();
+        }
+        int rc = raft_apply(&node.raft, &append->request, buffers, append->count, append_ended);
         if (rc != 0)
             die("append", rc);
     }
@@ -110,7 +120,10 @@ int main(int argc, char **argv)
     struct raft_configuration members;
     char addresses[256], *rest = addresses, *address, *own = NULL;
     load_begin(argc, argv, &node.options);
-    node.id = (unsigned)atoi(node.options.mode);
+    node.batch = 1;
+    if (sscanf(node.options.mode, "%u,%u", &node.id, &node.batch) < 1 || node.batch < 1 ||
+        node.batch > BATCH_MAX)
+        die("--mode is I or I,N with N from 1 to 64", RAFT_INVALID);
     node.fsm = (struct raft_fsm){
         .version = 1, .apply = fsm_apply, .snapshot = fsm_snapshot, .restore = fsm_restore};
     raft_configuration_init(&members);

@@ -180,7 +180,8 @@ class NatsMemory(Nats):
 class Raft(System):
     name, program, level = "libraft", "raft", "durable"
     client_inside = True
-    durability = "O_DIRECT and O_DSYNC on a majority; the client is inside the leader's process"
+    batch = 1
+    durability = "O_DIRECT and O_DSYNC on a majority; the client is inside the leader's process; no snapshots"
 
     def measure(self, point):
         addresses = ",".join(f"127.0.0.1:{port}" for port in free_ports(3))
@@ -188,7 +189,7 @@ class Raft(System):
                  "--warm", str(point["warm"]), "--seconds", str(point["seconds"])]
         for number in (2, 3):
             self.spawn(number, self.client(), *words, "--mode", str(number), cwd=self.place(number))
-        words += ["--pids", ",".join(str(node.pid) for node in self.nodes), "--mode", "1"]
+        words += ["--pids", ",".join(str(node.pid) for node in self.nodes), "--mode", f"1,{self.batch}"]
         done = subprocess.run([self.client(), *words], cwd=self.place(1), capture_output=True, text=True,
                               timeout=60 + point["seconds"])
         if done.returncode != 0:
@@ -200,6 +201,11 @@ class Raft(System):
 
     def last_words(self, number):
         return super().last_words(number + 1)
+
+
+class RaftBatched(Raft):
+    name, batch = "libraft-batched", 64
+    durability = Raft.durability + "; it hands up to 64 appends over in one call"
 
 
 class Redis(System):
@@ -262,7 +268,7 @@ class LeatReplicated(Leat):
     durability = "verified in memory of a majority, which outlives the processes"
 
 
-SYSTEMS = [LeatDurable, Etcd, Raft, RedisAlways, LeatReplicated, NatsFile, NatsMemory, RedisMemory]
+SYSTEMS = [LeatDurable, Etcd, Raft, RaftBatched, RedisAlways, LeatReplicated, NatsFile, NatsMemory, RedisMemory]
 VERSIONS = {"etcd": lambda: package_version("etcd-server"), "nats": lambda: package_version("nats-server"),
             "raft": lambda: package_version("libraft-dev"), "redis": lambda: package_version("redis-server"),
             "leat": lambda: version_of("git", "-C", os.path.dirname(__file__), "rev-parse", "--short=12", "HEAD")}
