@@ -316,8 +316,8 @@ int client_start_and_wait(struct leat_client *client, uint32_t log, const void *
     struct client_append *append = append_find(client, own, result->sequence);
     LEAT_ASSERT(append && !append->taken);
     while (!append->ended) {
-        (void)leat_poll(client, NULL, 0);
         client_pause(&pace);
+        (void)leat_poll(client, NULL, 0);
     }
     *result = append->result;
     append_take(client, own, append);

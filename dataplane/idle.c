@@ -42,6 +42,12 @@ void leat_idle_sleep(struct leat_idle *idle)
     idle_sleep(idle, idle->sleep_ns);
 }
 
+void leat_idle_give_way(struct leat_idle *idle)
+{
+    if (idle->strategy != LEAT_IDLE_SPIN)
+        idle_yield(idle);
+}
+
 static uint64_t idle_longer_ns(const struct leat_idle *idle)
 {
     uint32_t asleep = idle->idle_passes - LEAT_IDLE_YIELDS_BEFORE_SLEEP;

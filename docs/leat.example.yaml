@@ -46,6 +46,9 @@ net:
 storage:
   # Required. Made by `leat format`; its filesystem must take O_DIRECT (ext4, xfs).
   data_dir: data/node1
+  # Each worker's ring of newest bytes: a power of two, 32MiB to 512MiB. Half a MiB for each log that is busy
+  # makes for long writes; each start reads all of it. Taken by `leat format`; later changes have no effect.
+  journal: 32MiB
   # Journal writes in flight at one time: 1 to 4.
   writes_in_flight: 1
   # Segments made ahead of need: 1 to 8. [4]
@@ -90,6 +93,9 @@ raft:
   election_timeout: [150ms, 300ms]
   # At most a third of the range's beginning. [1ms]
   heartbeat: 30ms
+  # A worker that was itself kept from its core in the last minute waits four times as long as that for a silent
+  # peer, and this long at most, though the election timeout is over. 0ms: the timeout alone counts.
+  patience: 100ms
   # Bytes sent to a peer and not yet acknowledged: twice the largest entry and 256KiB, at most a quarter of the
   # arena. [16MiB]
   window: 4MiB

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/pages.h"
 #include "directories.h"
 #include "log.h"
 
@@ -130,19 +131,23 @@ int node_arena_open(struct node_arena *arena, const char *directory, const struc
     bool was_whole = status.st_size == bytes;
     if (!was_whole && (ftruncate(fd, 0) != 0 || ftruncate(fd, bytes) != 0))
         goto failed;
+    if (!was_whole)
+        leat_pages_make_huge(fd, (size_t)bytes);
     rc = posix_fallocate(fd, 0, bytes); /* a full tmpfs shall say so now, not as SIGBUS */
     if (rc != 0) {
         errno = rc;
         goto failed;
     }
     /* all of it now: a page that is first touched under load costs the worker a fault */
-    void *map = mmap(NULL, (size_t)bytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_POPULATE, fd, 0);
+    void *map = mmap(leat_pages_hint((size_t)bytes), (size_t)bytes, PROT_READ | PROT_WRITE,
+                     MAP_SHARED | MAP_POPULATE, fd, 0);
     if (map == MAP_FAILED)
         goto failed;
     arena->header = map;
     arena->bytes = (uint8_t *)map + LEAT_ARENA_HEADER_BYTES;
     arena->hints = (uint64_t *)(void *)(arena->bytes + info->arena_bytes);
     arena->arena_bytes = info->arena_bytes;
+    arena->hinted_pos = UINT64_MAX;
     arena->descriptor = fd;
     *ret_valid = was_whole && arena_is_valid(arena->header, info, boot);
     return LEAT_OK;
@@ -202,6 +207,9 @@ static uint64_t *arena_hint(const struct node_arena *arena, uint64_t piece)
 void node_arena_hint(struct node_arena *arena, uint64_t position)
 {
     uint64_t piece = position / LEAT_ARENA_HINT_STEP_BYTES;
+    if (arena->hinted_pos / LEAT_ARENA_HINT_STEP_BYTES == piece && arena->hinted_pos < position)
+        return; /* known without a look at a line that is in no cache */
+    arena->hinted_pos = position;
     uint64_t *hint = arena_hint(arena, piece);
     if (*hint / LEAT_ARENA_HINT_STEP_BYTES == piece && *hint < position)
         return;                                         /* not the piece's first */
@@ -210,6 +218,7 @@ void node_arena_hint(struct node_arena *arena, uint64_t position)
 
 void node_arena_unhint(struct node_arena *arena, uint64_t position, uint64_t end_pos)
 {
+    arena->hinted_pos = UINT64_MAX;
     uint64_t first = position / LEAT_ARENA_HINT_STEP_BYTES;
     for (uint64_t piece = first; piece <= end_pos / LEAT_ARENA_HINT_STEP_BYTES; piece++) {
         uint64_t *hint = arena_hint(arena, piece);

@@ -237,14 +237,19 @@ static void client_release(struct node_worker *worker, struct node_client *clien
 
 void clients_tell(struct node_worker *worker)
 {
+    bool told = false, all_ended = true;
     for (uint32_t i = 0; i < worker->clients_high; i++) {
         struct node_client *client = &worker->clients[i];
         if (!client->rings)
             continue;
-        if (client->completion_told != client->completion_tail)
+        if (client->completion_told != client->completion_tail) {
             client_tell(client);
+            told = true;
+        }
         client_release(worker, client);
+        all_ended = all_ended && client->slot_first == client->slot_next;
     }
+    worker->clients_move = told && all_ended;
 }
 
 /* Ends the slot with number `number`, wherever its client is. */
@@ -547,10 +552,9 @@ static int client_take_all(struct node_worker *worker, struct node_client *clien
     if (tail - client->released > rings->ring_bytes || tail % LEAT_RING_ALIGN != 0 ||
         client->completion_tail - head > rings->completion_count)
         return -1;
-    uint64_t unread = client->completion_tail - head;
     int taken = 0;
     while (client->taken != tail && taken < (int)worker->client_records &&
-           client->slot_next - client->slot_first + unread + (uint64_t)taken <
+           client->slot_next - client->slot_first + (client->completion_tail - head) <
                rings->completion_count) {
         struct leat_ring_record record;
         shared_record(rings->records + (client->taken & (rings->ring_bytes - 1)), &record);
@@ -592,7 +596,7 @@ unsigned clients_poll(struct node_worker *worker)
     }
     if (attached != worker->clients_attached) {
         worker->clients_attached = attached;
-        worker->client_records = NODE_PASS_RECORDS / (attached > 0 ? attached : 1);
+        worker->client_records = attached > 1 ? NODE_PASS_RECORDS / attached : NODE_ALONE_RECORDS;
         if (worker->client_records < NODE_CLIENT_RECORDS)
             worker->client_records = NODE_CLIENT_RECORDS;
     }

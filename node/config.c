@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/limits.h"
 #include "config_private.h"
 #include "dataplane/port.h"
 #include "leat/leat.h"
@@ -57,6 +58,9 @@ static const struct config_key config_keys[] = {
     {"net", "huge_pages", CONFIG_BOOL, false, FIELD(huge_pages), DEFAULTS(false, true)},
 
     {"storage", "data_dir", CONFIG_PATH, true, FIELD(data_dir)},
+    {"storage", "journal", CONFIG_SIZE, false, FIELD(journal_bytes),
+     BOUNDS(LEAT_JOURNAL_BYTES, LEAT_JOURNAL_BYTES << LEAT_JOURNAL_DOUBLINGS_MAX),
+     DEFAULTS(LEAT_JOURNAL_BYTES, LEAT_JOURNAL_BYTES)},
     {"storage", "writes_in_flight", CONFIG_UNSIGNED, false, FIELD(writes_in_flight_max),
      BOUNDS(1, 4), DEFAULTS(1, 1)},
     {"storage", "segments_ahead", CONFIG_UNSIGNED, false, FIELD(segments_ahead),
@@ -88,6 +92,8 @@ static const struct config_key config_keys[] = {
      DEFAULTS(150 * MS, 5 * MS), .development_2 = 300 * MS, .rack_2 = 10 * MS},
     {"raft", "heartbeat", CONFIG_TIME, false, FIELD(heartbeat_ns), BOUNDS(100 * US, 10 * S),
      DEFAULTS(30 * MS, 1 * MS)},
+    {"raft", "patience", CONFIG_TIME, false, FIELD(patience_ns), BOUNDS(0, 60 * S),
+     DEFAULTS(100 * MS, 100 * MS)},
     {"raft", "window", CONFIG_SIZE, false, FIELD(window_bytes), BOUNDS(64 * KIB, 1 * GIB),
      DEFAULTS(4 * MIB, 16 * MIB)},
 

@@ -111,6 +111,10 @@ static int check_log_geometry(struct config_reader *reader)
         return config_fail(reader, arena_line,
                            "arena is %" PRIu64 " bytes, expected a power of two",
                            config->arena_bytes);
+    if (!is_power_of_two(config->journal_bytes))
+        return config_fail(reader, config_line(reader, "storage", "journal", 1),
+                           "journal is %" PRIu64 " bytes, expected a power of two",
+                           config->journal_bytes);
     if (config->arena_bytes < 2 * config->segment_bytes)
         return config_fail(reader, arena_line,
                            "arena is %" PRIu64 " bytes, expected at least two segments (%" PRIu64

@@ -49,6 +49,7 @@ struct node_arena {
     struct leat_arena_header *header;
     uint8_t *bytes; /* ring of arena_bytes */
     uint64_t *hints;
+    uint64_t hinted_pos; /* its piece has a hint at or below it; UINT64_MAX: not known of any */
     uint64_t arena_bytes;
     int descriptor; /* read-write, the worker's */
     char path[320];
@@ -160,6 +161,7 @@ struct node_log {
     bool accepts_replicated;
     bool tail_is_valid;
     bool installing; /* reset to a base whose frame has not come yet: the chains are not known */
+    bool may_send;   /* false: nothing of `sends` is to be sent, or being read */
     uint32_t mark_count;
     uint64_t cut_settled;     /* cut epoch that storage is done with; 0 none */
     uint64_t durable_wanted;  /* somebody waits for what lies below to be durable */

@@ -35,9 +35,7 @@
 #define NODE_SLEEP_NS        50000u
 #define NODE_SLEEP_LONGEST   4000000u /* or a quarter of the time between heartbeats */
 #define NODE_PREPARE_IDLE_NS 3000000
-#define NODE_POLL_NS         5000u   /* without work, before it sleeps until its disk is done */
-#define NODE_WAIT_NS         100000u /* for so long at most */
-#define NODE_AWAITED_BYTES   16384u  /* on their way to disks; for less it keeps looking */
+#define NODE_POLL_NS         5000u /* without work, before it sleeps until its disk is done */
 #define NODE_REST_NS         10000000u
 #define NODE_REST_PIECE_NS   1000000u
 
@@ -251,15 +249,13 @@ static void node_advance_phase(struct node *node)
 }
 
 /* Who yields its core and has much on its way to disks sleeps until something is done there, and
- * does not poll (ADR 0084): packets and clients do not wake it, and wait for the same disks. Not
- * where somebody waits for memory only, for whom a sleep is long; nor one of several workers, which
- * bring each other what clients wait for. */
+ * does not poll (ADR 0084): packets and clients do not wake it, and wait for the same disks. */
 static bool lane_rests(struct node_lane *lane, unsigned work)
 {
     struct node_worker *worker = lane->worker;
-    bool may_rest = lane->idle.strategy == LEAT_IDLE_YIELD && worker->config->worker_count == 1 &&
-                    worker->active_count == 0 && worker->awaited_bytes >= NODE_AWAITED_BYTES;
-    if (work > 0 || !may_rest || worker_awaits_memory(worker)) {
+    bool yields = work == 0 && lane->idle.strategy == LEAT_IDLE_YIELD;
+    uint64_t rest_ns = yields ? worker_rest_ns(worker) : 0;
+    if (rest_ns == 0) {
         lane->restless_ns = 0;
         return false;
     }
@@ -268,7 +264,7 @@ static bool lane_rests(struct node_lane *lane, unsigned work)
     if (worker->now_ns - lane->restless_ns < NODE_POLL_NS)
         return false;
     worker->rests++;
-    if (!leat_storage_wait(worker->storage, NODE_WAIT_NS))
+    if (!leat_storage_wait(worker->storage, rest_ns))
         leat_idle_sleep(&lane->idle); /* for others' disks, or a segment */
     return true;
 }
@@ -290,6 +286,8 @@ static void lane_loop(struct node_lane *lane)
         lane_follow_phase(lane);
         if (!lane_rests(lane, work))
             leat_idle_step(&lane->idle, worker->now_ns, work, worker->expect_ns);
+        if (worker->clients_move && work > 0)
+            leat_idle_give_way(&lane->idle);
     }
 }
 
@@ -574,6 +572,7 @@ int leat_node_format(const struct leat_config *config, char *error, unsigned err
         .node_id = config->node_id,
         .worker_count = config->worker_count,
         .member_count = config->node_count,
+        .journal_bytes = config->journal_bytes,
         .log_count = 2,
         .logs = {{.log_id = 0,
                   .entry_bytes_max = LEAT_SEGMENT_BYTES_MIN / 4 - LEAT_FRAME_HEADER_BYTES,

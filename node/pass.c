@@ -11,14 +11,15 @@
 #include "base/assert.h"
 #include "worker.h"
 
-#define PASS_EVENTS_MAX      64u
-#define PASS_EXPIRE_EFFORT   64u
-#define PASS_WAIT_NS         1000000000u
-#define PASS_EXCUSE_TIMEOUTS 4u
-#define PASS_STUCK_NS_MIN    500000000u
+#define PASS_EVENTS_MAX    256u
+#define PASS_EXPIRE_EFFORT 64u
+#define PASS_WAIT_NS       1000000000u
+#define PASS_STUCK_NS_MIN  500000000u
 /* Commits of more busy logs than these are told at most once in so long and log. */
 #define PASS_FEW_LOGS  4u
 #define PASS_COMMIT_NS 16000u
+/* Of fewer in the next pass: clients hear first, and what they append at once takes it along. */
+#define PASS_NEXT_NS 1u
 
 void node_fatal(struct node_worker *worker, int error, const char *format, ...)
 {
@@ -452,7 +453,8 @@ static void pass_log(struct node_worker *worker, struct node_log *log, unsigned 
     log_nak(log, worker->now_ns);
     leat_core_hold(&log->core, worker->active_count > PASS_FEW_LOGS
                                    ? worker->active_count * PASS_COMMIT_NS
-                                   : 0);
+                                   : PASS_NEXT_NS);
+    leat_core_be_patient(&log->core, absence_patience_ns(log));
     leat_core_poll(&log->core, worker->now_ns, &worker->effects);
     pass_effects(log, &worker->effects);
     *work += log_send_burst(log);
@@ -487,7 +489,7 @@ static void pass_put_to_sleep(struct node_worker *worker)
     for (uint32_t i = 0; i < worker->active_count; i++) {
         struct node_log *log = worker->active[i];
         uint64_t due_ns = leat_core_deadline_ns(&log->core);
-        if (pass_stays_active(log) || due_ns <= worker->now_ns) {
+        if (pass_stays_active(log) || due_ns <= worker->now_ns + PASS_NEXT_NS) {
             worker->active[kept++] = log;
             continue;
         }
@@ -496,47 +498,13 @@ static void pass_put_to_sleep(struct node_worker *worker)
     worker->active_count = kept;
 }
 
-/* Whoever did not run cannot say that the others were silent (ADR 0082). It is excused for half of
- * all time at most: among workers that are away again and again a dead leader is missed too. */
-static void pass_excuse(struct node_worker *worker, uint64_t absence_ns)
-{
-    uint64_t most_ns = PASS_EXCUSE_TIMEOUTS * worker->config->election_max_ns;
-    worker->excuse_ns += (worker->now_ns - worker->away_ns) / 2;
-    if (worker->excuse_ns > most_ns)
-        worker->excuse_ns = most_ns;
-    worker->away_ns = worker->now_ns;
-    if (absence_ns > worker->excuse_ns)
-        return;
-    worker->excuse_ns -= absence_ns;
-    for (uint32_t i = 0; i < worker->log_count; i++) {
-        struct node_log *log = worker->logs[i];
-        if (!log)
-            continue;
-        heartbeat_catch_up(log);
-        leat_core_excuse(&log->core, worker->now_ns, absence_ns);
-        for (unsigned m = 0; m < LEAT_MEMBERS_MAX; m++) /* nobody was heard since either */
-            log->sends[m].head_ns += absence_ns;
-    }
-}
-
-/* A worker that does not come to its next pass is taken for dead by its peers: whoever looks for
- * the cause of an election should not have to guess it. */
 static void pass_begin(struct node_worker *worker)
 {
-    static _Thread_local struct logger_rate rate;
     uint64_t before_ns = worker->now_ns;
     worker->now_ns = leat_clock_monotonic_ns();
     worker->realtime_ns = leat_clock_realtime_ns();
-    uint64_t absence_ns = worker->now_ns - before_ns;
-    if (absence_ns < worker->config->election_min_ns / 2 || worker->passes == 0)
-        return;
-    pass_excuse(worker, absence_ns);
-    worker->absences++;
-    if (absence_ns > worker->absence_max_ns)
-        worker->absence_max_ns = absence_ns;
-    logger_limited(worker->out, &rate, worker->now_ns, LEAT_LOG_WARNING,
-                   "worker %u was away for %lu ms: another task had its core, or the process stood",
-                   worker->number, (unsigned long)(absence_ns / 1000000));
+    if (worker->now_ns - before_ns >= worker->config->election_min_ns / 2 && worker->passes > 0)
+        absence_note(worker, worker->now_ns - before_ns);
 }
 
 unsigned node_pass(struct node_worker *worker)

@@ -69,6 +69,7 @@ void log_send_append(struct node_log *log, const struct leat_message *message)
         clears.begin_pos = clears.end_pos = 0;
         log_send_message(log, &clears);
     }
+    log->may_send = true;
     send->header = *message;
     send->header.flags &= (uint8_t)~LEAT_MESSAGE_CLEARS;
     struct node_interval *range = &send->range;
@@ -109,7 +110,9 @@ void log_send_clear(struct node_log *log)
 
 bool log_send_pending(const struct node_log *log)
 {
-    for (unsigned i = 0; i < log->core.config.member_count; i++) {
+    for (unsigned i = 0; log->may_send && i < log->core.config.member_count; i++) {
+        if (i == log->core.config.self)
+            continue;
         if (log->sends[i].reading || !send_is_empty(&log->sends[i]))
             return true;
     }
@@ -305,10 +308,12 @@ static bool send_is_stuck(const struct node_log *log, unsigned member)
 unsigned log_send_burst(struct node_log *log)
 {
     unsigned work = 0, count = log->core.config.member_count;
+    if (!log->may_send)
+        return 0;
     for (unsigned i = 0; i < count; i++) {
         unsigned member = log->worker->send_backwards ? count - 1 - i : i;
         struct node_send *send = &log->sends[member];
-        if (send_is_empty(send))
+        if (member == log->core.config.self || send_is_empty(send))
             continue;
         const struct leat_core_peer *peer = &log->core.peers[member];
         if (log->core.role != LEAT_LEADER || send->header.term != log->core.term ||
@@ -328,5 +333,6 @@ unsigned log_send_burst(struct node_log *log)
         if (send_is_empty(send))
             send_release(log, send);
     }
+    log->may_send = log_send_pending(log);
     return work;
 }

@@ -5,6 +5,7 @@
  * another worker's log (handover.h). The rooms beside a log's (log.h) and the peers' (peers.h):
  *
  *   pass.c         the pass, on one screen
+ *   absence.c      what follows when a pass comes late
  *   worker_logs.c  its logs: by id, which are busy, which are due
  *   clients.c      rings in, completions out; rings.c reads them, submit.c makes appends of them
  *   forward.c      appends of clients on followers' hosts
@@ -43,7 +44,9 @@
 #define NODE_SEND_BURST      256u /* datagrams per peer and pass */
 /* Records that are taken in a pass: shared by the clients that are attached, each of which gets
  * some. What one client costs the others is its share. */
-#define NODE_PASS_RECORDS   1024u
+#define NODE_PASS_RECORDS 1024u
+#define NODE_ALONE_RECORDS                                                                         \
+    4096u /* of the only one: over hundreds of logs they fill more of a frame */
 #define NODE_CLIENT_RECORDS 64u
 /* Of a log; root and the node's user may have all. */
 #define NODE_SESSIONS_PER_USER (LEAT_SESSIONS_MAX / 2)
@@ -245,7 +248,8 @@ struct node_worker {
     uint32_t clients_turn;       /* who is the first in this pass */
     uint32_t client_records;     /* a client's share of NODE_PASS_RECORDS, as of the last pass */
     uint32_t clients_attached;   /* as of the last pass */
-    uint32_t await_memory;       /* unended appends here of clients that wait for memory's commit */
+    bool clients_move;     /* this pass ended the last append of all: the next step is theirs */
+    uint32_t await_memory; /* unended appends here of clients that wait for memory's commit */
     struct node_reassembly reassembly[NODE_REASSEMBLY_MAX];
     uint8_t *catchup;      /* NODE_CATCHUPS_MAX buffers of NODE_CATCHUP_BYTES */
     uint32_t catchup_used; /* one bit each */
@@ -273,10 +277,12 @@ struct node_worker {
     uint64_t rests; /* how often it slept until a disk was done, and did not poll */
     uint64_t client_violations;
     uint64_t short_paths; /* how often long datagrams seemed not to arrive (path.c) */
-    uint64_t absences;    /* how often a pass came later than peers may wait to hear (pass.c) */
+    uint64_t absences;    /* how often a pass came later than peers may wait to hear */
     uint64_t absence_max_ns;
-    uint64_t away_ns;   /* the end of the last of them, */
-    uint64_t excuse_ns; /* and how long the next one may be excused */
+    uint64_t away_ns;          /* the end of the last of them, */
+    uint64_t excuse_ns;        /* and how long the next one may be excused */
+    uint64_t patience_ns;      /* with silent peers, as they taught it, */
+    uint64_t patient_until_ns; /* and when that is forgotten */
     uint64_t segment_waits_seen, segment_waited_ns, segment_wait_began_ns;
     uint64_t full_changed_ns; /* since when full_told is no longer so; 0: it is so */
     bool full_told;           /* that the disk is full, in the node's log */
@@ -317,8 +323,18 @@ void worker_wake(struct node_log *log);
 void worker_put_to_sleep(struct node_log *log, uint64_t due_ns);
 /* Wakes the logs whose time has come. */
 void worker_wake_due(struct node_worker *worker);
+/* How long a worker without work may wait for its disk before it looks at packets and clients
+ * again: the more is on its way to disks, the longer (ADR 0094). 0: not at all. */
+uint64_t worker_rest_ns(const struct node_worker *worker);
 uint8_t *worker_catchup_take(struct node_worker *worker);
 void worker_catchup_give(struct node_worker *worker, uint8_t *buffer);
+
+/* absence.c. This pass comes `absence_ns` after the last, which is long beside an election timeout.
+ */
+void absence_note(struct node_worker *worker, uint64_t absence_ns);
+/* For leat_core_be_patient(): 0 where nothing was late of late, or the link to the leader is down.
+ */
+uint64_t absence_patience_ns(const struct node_log *log);
 
 /* pass.c: one pass; returns the work done. */
 unsigned node_pass(struct node_worker *worker);

@@ -12,6 +12,12 @@
 #include "base/assert.h"
 #include "worker.h"
 
+#define REST_BYTES_MIN   16384u /* on their way to disks; for less a worker keeps looking */
+#define REST_NS_PER_BYTE 4u
+#define REST_NS_MIN      100000u
+#define REST_NS_MAX      1000000u
+#define REST_MEMORY_NS   1000000000u /* after a replicated append rests are short for so long */
+
 /* ---- by id: open addressing, index + 1 or 0 ---- */
 
 static uint32_t place_of(uint32_t log_id)
@@ -77,6 +83,23 @@ static uint64_t log_awaited_bytes(const struct node_log *log)
     return log->durable_wanted > durable ? log->durable_wanted - durable : 0;
 }
 
+/* Not where somebody waits for memory only, for whom a sleep is long; nor one of several workers,
+ * which bring each other what clients wait for. */
+uint64_t worker_rest_ns(const struct node_worker *worker)
+{
+    if (worker->awaited_bytes < REST_BYTES_MIN || worker->active_count > 0 ||
+        worker->config->worker_count > 1 || worker_awaits_memory(worker))
+        return 0;
+    if (worker->now_ns - worker->memory_ns < REST_MEMORY_NS)
+        return REST_NS_MIN;
+    uint64_t rest_ns = worker->awaited_bytes * REST_NS_PER_BYTE;
+    if (rest_ns > REST_NS_MAX)
+        rest_ns = REST_NS_MAX;
+    if (rest_ns > worker->config->heartbeat_ns / 4)
+        rest_ns = worker->config->heartbeat_ns / 4;
+    return rest_ns > REST_NS_MIN ? rest_ns : REST_NS_MIN;
+}
+
 /* Sessions that nobody uses end, and what is too old goes. */
 static bool log_looks_after_itself(const struct node_log *log)
 {
@@ -128,8 +151,9 @@ static struct node_sleeper log_sleeper(const struct node_log *log)
                                      .log_id = log->id,
                                      .wait_ns = worker->config->election_max_ns};
     uint64_t wait_ns = core->election_deadline_ns - core->leader_heard_ns;
-    if (wait_ns > worker->config->election_max_ns) /* an absence is excused once */
-        wait_ns = worker->config->election_max_ns;
+    uint64_t least_ns = worker->config->election_min_ns, most_ns = worker->config->election_max_ns;
+    if (wait_ns > most_ns) /* an excuse or patience counts once; and each keeps a time of its own */
+        wait_ns = least_ns + wait_ns % (most_ns - least_ns + 1);
     return (struct node_sleeper){
         .known = true,
         .leader = peers_link(worker, worker->peer_of_member[core->leader], log->id),

@@ -330,6 +330,11 @@ void leat_core_excuse(struct leat_core *core, uint64_t now_ns, uint64_t away_ns)
     }
 }
 
+void leat_core_be_patient(struct leat_core *core, uint64_t patience_ns)
+{
+    core->patience_ns = patience_ns;
+}
+
 void leat_core_retire(struct leat_core *core)
 {
     core->retired = true;

@@ -146,12 +146,24 @@ void election_campaign(struct leat_core *core, bool transfer)
     election_reset_timer(core);
 }
 
+/* It looks again soon, at a time of its own: followers still do not campaign all at once. */
+static bool election_waits_on(struct leat_core *core)
+{
+    if (core->role != LEAT_FOLLOWER || core->leader == LEAT_CORE_NOBODY ||
+        core->now_ns - core->leader_heard_ns >= core->patience_ns)
+        return false;
+    core->election_deadline_ns =
+        core->now_ns + 1 + core_random(core) % core->config.election_min_ns;
+    return true;
+}
+
 void election_tick(struct leat_core *core)
 {
     if (core->role == LEAT_LEADER)
         return;
     election_try_win(core);
-    if (core->role == LEAT_LEADER || core->now_ns < core->election_deadline_ns)
+    if (core->role == LEAT_LEADER || core->now_ns < core->election_deadline_ns ||
+        election_waits_on(core))
         return;
     if (election_may_campaign(core))
         election_pre_campaign(core);

@@ -207,7 +207,7 @@ void leader_tick(struct leat_core *core)
             heard++;
             continue;
         }
-        heard += leader_hears(core, peer);
+        heard += leader_hears(core, peer) || core->now_ns - peer->heard_ns < core->patience_ns;
         leader_retransmit(core, peer);
     }
     if (core->transfer_to != LEAT_CORE_NOBODY && core->now_ns >= core->transfer_deadline_ns)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A batch: one journal record and blocks in place. Built from the logs that have something to say,
- * after those whose newest whole entry is REEMIT_BYTES behind (re-emission, before the ring comes
- * round). What is new of a log goes into the record until config.place_bytes wait there, then all
+ * after those whose newest whole entry is reemit_bytes() behind (re-emission, before the ring comes
+ * round). What is new of a log goes into the record until log_place_bytes() wait there, then all
  * of its full blocks in place, straight from the arena (ADR 0025).
  */
 #include "state.h"
@@ -69,6 +69,14 @@ static void batch_lay_entry(const struct log *log, const struct leat_journal_ent
         memcpy(to + sizeof(*entry) + tail_room, &log->claim, sizeof(log->claim));
 }
 
+/* A larger ring makes for fewer and longer writes in place (ADR 0095). What waits stays in the
+ * arena, of which it takes a sixteenth at most. */
+static uint64_t log_place_bytes(const struct leat_storage *storage, const struct log *log)
+{
+    return min_u64(storage->config.place_bytes << storage->identity.journal_doublings,
+                   log->arena_bytes / 32);
+}
+
 /* Whether all full blocks have to go in place with this record, and the partial one into it. */
 static bool log_has_to_begin_anew(const struct leat_storage *storage, const struct log *log,
                                   uint64_t reach)
@@ -82,7 +90,7 @@ static bool log_has_to_begin_anew(const struct leat_storage *storage, const stru
         return true; /* nor does its BASE frame, without which there is no log: it is in each
                         record, then in place */
     return log->whole_wanted ||
-           block_of(reach) - log->placed_pos >= 2 * storage->config.place_bytes ||
+           block_of(reach) - log->placed_pos >= 2 * log_place_bytes(storage, log) ||
            reach - log->issued_end > min_u64(LEAT_JOURNAL_TAIL_BYTES_MAX, arena_left);
 }
 
@@ -90,8 +98,8 @@ static bool log_has_to_begin_anew(const struct leat_storage *storage, const stru
 static bool log_may_begin_anew(const struct leat_storage *storage, const struct log *log,
                                uint64_t reach)
 {
-    return storage->whole_left > 0 &&
-           block_of(reach) - log->placed_pos >= storage->config.place_bytes;
+    return storage->whole_left > 0 && storage->place_credit >= 0 &&
+           block_of(reach) - log->placed_pos >= log_place_bytes(storage, log);
 }
 
 static void batch_item_fill(struct log *log, uint32_t index, bool frozen, bool whole,
@@ -208,6 +216,8 @@ static enum add_result batch_add(struct leat_storage *storage, struct batch *bat
     if (!log->lost_record)
         batch->oldest_live_at = min_u64(batch->oldest_live_at, log->live_at);
     batch->place_first |= first;
+    if (early)
+        storage->place_credit -= (int64_t)(block_of(reach) - log->placed_pos);
     LEAT_ASSERT(batch->item_count < storage->log_count);
     batch_item_fill(log, index, frozen, whole, &entry, &batch->items[batch->item_count++]);
     log->installing = log->installing && frozen;
@@ -221,6 +231,15 @@ static enum add_result batch_add(struct leat_storage *storage, struct batch *bat
     return ADDED;
 }
 
+/* A log's newest whole entry may be this old before there is another: what is left of the ring
+ * holds everybody's turn and once more that of a start, the records in flight, one that died with a
+ * start, and one skipped at the ring's end each time. */
+static uint64_t reemit_bytes(const struct leat_storage *storage)
+{
+    return storage->ring_bytes - 2 * JOURNAL_STATE_BYTES -
+           (IN_FLIGHT_MAX + 3) * LEAT_JOURNAL_RECORD_BYTES_MAX;
+}
+
 /* Before anything else: a log must not be caught up by the ring's head. Some take their turn early,
  * so that not all are due in one record. */
 static void batch_add_oldest(struct leat_storage *storage, struct batch *batch,
@@ -231,7 +250,8 @@ static void batch_add_oldest(struct leat_storage *storage, struct batch *batch,
         if (index == NO_LOG)
             return;
         uint64_t age = storage->ring_head - storage->logs[index].issued_at;
-        if (age <= (storage->whole_left > 0 ? REEMIT_BYTES / 4 * 3 : REEMIT_BYTES))
+        if (age <=
+            (storage->whole_left > 0 ? reemit_bytes(storage) / 4 * 3 : reemit_bytes(storage)))
             return;
         if (batch_add(storage, batch, index, used_bytes, IS_OLDEST) != ADDED)
             return;
@@ -284,14 +304,23 @@ static void batch_assert_room(const struct leat_storage *storage, const struct b
         oldest = min_u64(oldest, flying->oldest_live_at);
     }
     LEAT_ASSERT(oldest == UINT64_MAX ||
-                batch->at + batch->record_bytes <= oldest + LEAT_JOURNAL_BYTES);
+                batch->at + batch->record_bytes <= oldest + storage->ring_bytes);
+}
+
+/* Logs that grow alike have enough to place at the same time. They take turns, half as fast again
+ * as the journal grows: all have had one before the last must. Nothing is saved up. */
+static void place_credit_earn(struct leat_storage *storage, uint32_t record_bytes)
+{
+    if (storage->place_credit > 0)
+        storage->place_credit = 0;
+    storage->place_credit += record_bytes * 3 / 2;
 }
 
 static void batch_seal(struct leat_storage *storage, struct batch *batch, uint32_t used_bytes,
                        uint64_t now_ns)
 {
     batch->record_bytes = (uint32_t)block_end(used_bytes);
-    uint64_t left = LEAT_JOURNAL_BYTES - storage->ring_head % LEAT_JOURNAL_BYTES;
+    uint64_t left = storage->ring_bytes - storage->ring_head % storage->ring_bytes;
     if (left < batch->record_bytes)
         storage->ring_head += left; /* a record does not wrap */
     batch->at = storage->ring_head;
@@ -303,6 +332,7 @@ static void batch_seal(struct leat_storage *storage, struct batch *batch, uint32
     }
     journal_record_seal(storage, batch, used_bytes);
     storage->ring_head += batch->record_bytes;
+    place_credit_earn(storage, batch->record_bytes);
     storage->record_sequence++;
     storage->batch_count++;
     storage->exclusive = batch->place_first;
@@ -344,7 +374,7 @@ static void batch_issue_record(struct leat_storage *storage, struct batch *batch
     operation->file = (struct leat_disk_file){storage->journal_fd, SLOT_JOURNAL};
     operation->bytes = batch->record;
     operation->left_bytes = batch->record_bytes;
-    operation->offset = batch->at % LEAT_JOURNAL_BYTES;
+    operation->offset = batch->at % storage->ring_bytes;
     operation->buffer = RECORD_BUFFERS;
     operation->batch = batch;
     batch->record_issued = true;

@@ -13,9 +13,10 @@
 
 #include "base/assert.h"
 #include "base/frame.h"
+#include "base/pages.h"
 #include "leat/error.h"
 
-#define LARGE_PAGE_BYTES (2u << 20)
+#define PIECE_BYTES (1u << 20)
 
 int leat_file_open(const char *path, bool writable)
 {
@@ -48,12 +49,22 @@ int leat_file_read(int fd, void *bytes, uint64_t length_bytes, uint64_t offset)
     return LEAT_OK;
 }
 
-void leat_file_read_by_blocks(int fd, void *bytes, uint64_t length_bytes, uint64_t offset)
+static void read_by_blocks(int fd, char *bytes, uint64_t length_bytes, uint64_t offset)
 {
-    LEAT_ASSERT(length_bytes % LEAT_BLOCK_BYTES == 0);
     for (uint64_t at = 0; at < length_bytes; at += LEAT_BLOCK_BYTES) {
-        if (leat_file_read(fd, (char *)bytes + at, LEAT_BLOCK_BYTES, offset + at) != LEAT_OK)
-            memset((char *)bytes + at, 0, LEAT_BLOCK_BYTES);
+        if (leat_file_read(fd, bytes + at, LEAT_BLOCK_BYTES, offset + at) != LEAT_OK)
+            memset(bytes + at, 0, LEAT_BLOCK_BYTES);
+    }
+}
+
+void leat_file_read_around(int fd, void *bytes, uint64_t length_bytes, uint64_t offset)
+{
+    if (length_bytes > PIECE_BYTES && leat_file_read(fd, bytes, length_bytes, offset) == LEAT_OK)
+        return;
+    for (uint64_t at = 0; at < length_bytes; at += PIECE_BYTES) {
+        uint64_t length = length_bytes - at < PIECE_BYTES ? length_bytes - at : PIECE_BYTES;
+        if (leat_file_read(fd, (char *)bytes + at, length, offset + at) != LEAT_OK)
+            read_by_blocks(fd, (char *)bytes + at, length, offset + at);
     }
 }
 
@@ -113,11 +124,11 @@ void *leat_block_alloc(uint64_t length_bytes)
 {
     LEAT_ASSERT(length_bytes > 0);
     uint64_t bytes = length_bytes + LEAT_BLOCK_BYTES;
-    uint8_t *map = mmap(NULL, bytes, PROT_READ | PROT_WRITE,
+    uint8_t *map = mmap(leat_pages_hint(bytes), bytes, PROT_READ | PROT_WRITE,
                         MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     if (map == MAP_FAILED)
         return NULL;
-    if (length_bytes >= LARGE_PAGE_BYTES) /* the ring, a segment: spare the page faults */
+    if (length_bytes >= LEAT_HUGE_PAGE_BYTES) /* the ring, a segment: spare the page faults */
         madvise(map, bytes, MADV_HUGEPAGE);
     memcpy(map, &bytes, sizeof(bytes));
     return map + LEAT_BLOCK_BYTES;

@@ -175,7 +175,8 @@ static int format_check_directory(const struct format *format)
     const char *directory = format->config->directory;
     char seen[64] = "";
     struct statfs fs;
-    if (!format_config_is_legal(format->config))
+    if (!format_config_is_legal(format->config) ||
+        format->config->journal_bytes > LEAT_JOURNAL_BYTES << LEAT_JOURNAL_DOUBLINGS_MAX)
         return leat_refuse(format->error, format->error_bytes, LEAT_EINVAL,
                            "the node's identity or a log's sizes are not valid");
     bool made = mkdir(directory, 0700) == 0;
@@ -344,7 +345,7 @@ static int format_worker(struct format *format, uint32_t worker)
     }
     snprintf(path, sizeof(path), "%s/journal", directory);
     if (rc == LEAT_OK)
-        rc = format_file(format, path, LEAT_JOURNAL_BYTES, record, record_bytes);
+        rc = format_file(format, path, leat_journal_bytes(&format->identity), record, record_bytes);
     if (rc == LEAT_OK && leat_path_flush(directory) != LEAT_OK)
         rc = format_failed(format, directory);
     leat_block_free(record);
@@ -378,6 +379,8 @@ static void format_name_node(struct format *format)
         .member_count = config->member_count,
         .created_ns = (uint64_t)now.tv_sec * 1000000000ull + (uint64_t)now.tv_nsec,
     };
+    while (leat_journal_bytes(&format->identity) < config->journal_bytes)
+        format->identity.journal_doublings++;
     LEAT_ASSERT(sizeof(format->identity.member_ids) == sizeof(config->member_ids));
     memcpy(format->identity.member_ids, config->member_ids, sizeof(config->member_ids));
 }

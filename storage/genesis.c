@@ -81,7 +81,7 @@ static int genesis_mend_log(struct leat_storage *storage, struct log *log)
     int fd = leat_file_open(path, true);
     if (fd < 0 || extent == 0)
         return LEAT_ESYSTEM;
-    leat_file_read_by_blocks(fd, block, sizeof(block), 0);
+    leat_file_read_around(fd, block, sizeof(block), 0);
     memcpy(block, copy, extent);
     int rc = leat_file_write(fd, block, sizeof(block), 0) == LEAT_OK && fsync(fd) == 0
                  ? LEAT_OK

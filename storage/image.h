@@ -32,6 +32,7 @@ struct journal_image {
     uint8_t *bytes;                 /* the whole ring; freed by commit_begin */
     struct journal_index_row *rows; /* ascending by sequence */
     unsigned row_count;
+    uint32_t ring_bytes;
     struct journal_link *links; /* all entries; a log's begin at newest_link */
     uint32_t link_count;
     uint64_t gap_sequence; /* the highest record that is missing and must not be; 0: none */
@@ -39,7 +40,7 @@ struct journal_image {
     uint64_t unknown_pos;
 };
 
-/* Reads image->bytes, LEAT_JOURNAL_BYTES. Returns 0, or what the rows J0 to J3 of docs/recovery.md
+/* Reads image->bytes, the whole ring. Returns 0, or what the rows J0 to J3 of docs/recovery.md
  * say, with its reason in `error`. */
 int journal_scan(struct journal_image *image, const struct leat_identity *identity, char *error,
                  unsigned error_bytes);

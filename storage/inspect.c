@@ -57,7 +57,8 @@ static void inspect_identity(const struct inspection *inspection,
     leat_uuid_format(&identity->node, node);
     say(inspection, "identity", NUMBER("node", identity->node_id), TEXT("uuid", node),
         TEXT("cluster", cluster), NUMBER("format", identity->version),
-        NUMBER("workers", identity->worker_count), NUMBER("members", identity->member_count));
+        NUMBER("workers", identity->worker_count), NUMBER("members", identity->member_count),
+        NUMBER("journal_bytes", leat_journal_bytes(identity)));
 }
 
 static void inspect_votes(const struct inspection *inspection, const struct leat_storage *storage)
@@ -86,7 +87,7 @@ static void inspect_journal(const struct inspection *inspection, const struct le
         const struct journal_index_row *found = &image->rows[row];
         uint32_t at = 0;
         say(inspection, "journal", NUMBER("record", found->sequence),
-            NUMBER("at", found->at % LEAT_JOURNAL_BYTES), NUMBER("bytes", found->record_bytes),
+            NUMBER("at", found->at % image->ring_bytes), NUMBER("bytes", found->record_bytes),
             NUMBER("in_flight", found->in_flight));
         while (journal_entry_next(image, row, &at, &cursor)) {
             const struct leat_journal_entry *entry = cursor.entry;

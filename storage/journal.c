@@ -15,8 +15,6 @@
 
 #include "base/crc.h"
 
-#define ALL_BLOCKS (LEAT_JOURNAL_BYTES / LEAT_BLOCK_BYTES)
-
 /* Of places, sequences and positions: nothing honest gets there. */
 #define NUMBER_MAX (UINT64_MAX / 2)
 
@@ -72,7 +70,8 @@ void journal_record_finish(struct leat_journal_record *head, const struct leat_i
     head->node = identity->node;
     head->record_bytes = (uint32_t)block_end(used_bytes);
     head->crc = 0;
-    LEAT_ASSERT(head->at % LEAT_JOURNAL_BYTES + head->record_bytes <= LEAT_JOURNAL_BYTES);
+    LEAT_ASSERT(head->at % leat_journal_bytes(identity) + head->record_bytes <=
+                leat_journal_bytes(identity));
     memset((uint8_t *)head + used_bytes, 0, head->record_bytes - used_bytes);
     head->crc = leat_crc32c(identity->journal_secret, head, head->record_bytes);
 }
@@ -99,11 +98,12 @@ static bool journal_record_is_valid(const uint8_t *ring, uint32_t offset,
 {
     struct leat_journal_record head;
     static const uint32_t zero = 0;
+    uint32_t ring_bytes = leat_journal_bytes(identity);
     memcpy(&head, ring + offset, sizeof(head));
     if (head.magic != LEAT_JOURNAL_MAGIC || head.record_bytes < LEAT_BLOCK_BYTES ||
         head.record_bytes % LEAT_BLOCK_BYTES != 0 ||
         head.record_bytes > LEAT_JOURNAL_RECORD_BYTES_MAX ||
-        offset + head.record_bytes > LEAT_JOURNAL_BYTES || head.at % LEAT_JOURNAL_BYTES != offset ||
+        offset + head.record_bytes > ring_bytes || head.at % ring_bytes != offset ||
         !leat_uuid_equal(&head.node, &identity->node))
         return false;
     const size_t crc_at = offsetof(struct leat_journal_record, crc);
@@ -117,7 +117,7 @@ static bool journal_record_is_valid(const uint8_t *ring, uint32_t offset,
 const uint8_t *journal_record_at(const struct journal_image *image, unsigned row)
 {
     LEAT_DASSERT(row < image->row_count);
-    return image->bytes + image->rows[row].at % LEAT_JOURNAL_BYTES;
+    return image->bytes + image->rows[row].at % image->ring_bytes;
 }
 
 bool journal_entry_next(const struct journal_image *image, unsigned row, uint32_t *at,
@@ -161,14 +161,14 @@ static unsigned journal_collect(struct journal_image *image, const struct leat_i
 {
     unsigned newest = 0;
     image->row_count = 0;
-    for (uint32_t offset = 0; offset < LEAT_JOURNAL_BYTES;) {
+    for (uint32_t offset = 0; offset < image->ring_bytes;) {
         const struct leat_journal_record *head = (const void *)(image->bytes + offset);
         if (!journal_record_is_valid(image->bytes, offset, identity)) {
             offset += LEAT_BLOCK_BYTES;
             continue;
         }
         *ret_newer_version |= head->version > LEAT_STORAGE_VERSION;
-        LEAT_ASSERT(image->row_count < ALL_BLOCKS);
+        LEAT_ASSERT(image->row_count < image->ring_bytes / LEAT_BLOCK_BYTES);
         image->rows[image->row_count] = (struct journal_index_row){
             .sequence = head->sequence,
             .incarnation = head->incarnation,
@@ -198,7 +198,7 @@ static void journal_order(struct journal_image *image, unsigned newest)
     uint64_t end = rows[newest].at + rows[newest].record_bytes;
     unsigned count = 0;
     for (unsigned i = 0; i < image->row_count; i++) {
-        if (rows[i].at + LEAT_JOURNAL_BYTES >= end)
+        if (rows[i].at + image->ring_bytes >= end)
             rows[count++] = rows[i];
     }
     image->row_count = count;
@@ -271,7 +271,8 @@ int journal_scan(struct journal_image *image, const struct leat_identity *identi
 {
     bool newer_version = false;
     LEAT_ASSERT(image->bytes && !image->rows);
-    image->rows = calloc(ALL_BLOCKS, sizeof(*image->rows));
+    image->ring_bytes = leat_journal_bytes(identity);
+    image->rows = calloc(image->ring_bytes / LEAT_BLOCK_BYTES, sizeof(*image->rows));
     if (!image->rows)
         return leat_refuse(error, error_bytes, LEAT_ENOMEM, "out of memory");
     unsigned newest = journal_collect(image, identity, &newer_version);

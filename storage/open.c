@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/crc.h"
+#include "base/pages.h"
 
 #define BASE_READ_BYTES (256u << 10)
 _Static_assert(LEAT_BASE_PAYLOAD_BYTES_MAX + LEAT_FRAME_HEADER_BYTES <= BASE_READ_BYTES,
@@ -61,6 +62,8 @@ int identity_read(const char *directory, struct leat_identity *ret_identity, cha
         return leat_refuse(error, error_bytes, LEAT_ECORRUPT,
                            "%s names %u members and %u workers: that cannot be", path,
                            identity.member_count, identity.worker_count);
+    if (identity.journal_doublings > LEAT_JOURNAL_DOUBLINGS_MAX)
+        return leat_refuse(error, error_bytes, LEAT_ECORRUPT, "%s names too large a journal", path);
     *ret_identity = identity;
     return LEAT_OK;
 }
@@ -103,7 +106,8 @@ static int open_files(struct leat_storage *storage, struct refusal refusal)
     char path[LEAT_PATH_BYTES];
     const char *const names[] = {"journal", "votes"};
     int *const fds[] = {&storage->journal_fd, &storage->votes_fd};
-    const int64_t sizes[] = {LEAT_JOURNAL_BYTES, 2 * LEAT_VOTE_SLOT_BYTES};
+    storage->ring_bytes = leat_journal_bytes(&storage->identity);
+    const int64_t sizes[] = {storage->ring_bytes, 2 * LEAT_VOTE_SLOT_BYTES};
 
     for (unsigned i = 0; i < 2; i++) {
         int length = snprintf(path, sizeof(path), "%s/%s", storage->worker_path, names[i]);
@@ -137,17 +141,12 @@ static int open_files(struct leat_storage *storage, struct refusal refusal)
 static int open_journal(struct leat_storage *storage, struct refusal refusal)
 {
     struct journal_image *image = &storage->image;
-    image->bytes = leat_block_alloc(LEAT_JOURNAL_BYTES);
+    image->bytes = leat_block_alloc(storage->ring_bytes);
     if (!image->bytes)
         return leat_refuse(refusal.error, refusal.bytes, LEAT_ENOMEM, "out of memory");
     /* all of it is read next: one call instead of a page fault each; old kernels refuse */
-    madvise(image->bytes, LEAT_JOURNAL_BYTES, MADV_POPULATE_WRITE);
-    for (uint32_t at = 0; at < LEAT_JOURNAL_BYTES; at += HELPER_WRITE_BYTES) {
-        if (leat_file_read(storage->journal_fd, image->bytes + at, HELPER_WRITE_BYTES, at) !=
-            LEAT_OK)
-            leat_file_read_by_blocks(storage->journal_fd, image->bytes + at, HELPER_WRITE_BYTES,
-                                     at);
-    }
+    madvise(image->bytes, storage->ring_bytes, MADV_POPULATE_WRITE);
+    leat_file_read_around(storage->journal_fd, image->bytes, storage->ring_bytes, 0);
     int rc = journal_scan(image, &storage->identity, refusal.error, refusal.bytes);
     if (rc != LEAT_OK)
         return rc;
@@ -331,10 +330,11 @@ static bool segment_list_one(void *context, const char *name)
 
 /* Beyond the highest file there are only the journal's tails, and those are the log's last bytes:
  * whatever a record says its end is, this is no endless way to it. */
-static uint64_t log_next_base(const struct log *log, uint64_t base_pos)
+static uint64_t log_next_base(const struct leat_storage *storage, const struct log *log,
+                              uint64_t base_pos)
 {
     uint64_t end_pos = log->found.end_pos, next_pos = base_pos + log->shape.segment_bytes;
-    uint64_t tails_pos = end_pos > LEAT_JOURNAL_BYTES ? end_pos - LEAT_JOURNAL_BYTES : 0;
+    uint64_t tails_pos = end_pos > storage->ring_bytes ? end_pos - storage->ring_bytes : 0;
     return next_pos > log->highest_pos
                ? max_u64(next_pos, leat_segment_base(&log->shape, tails_pos))
                : next_pos;
@@ -345,7 +345,7 @@ static int log_read_shape(struct leat_storage *storage, struct log *log, uint8_t
     uint64_t missing_pos;
     struct leat_chain chain;
     for (uint64_t base = log->base_pos; base <= log->found.end_pos;
-         base = log_next_base(log, base)) {
+         base = log_next_base(storage, log, base)) {
         if (overlay_read(storage, log, buffer, base, base + BASE_READ_BYTES, &missing_pos) !=
                 LEAT_OK ||
             leat_chain_at_base(&log->shape, base, buffer, BASE_READ_BYTES, &chain) != LEAT_OK)
@@ -429,7 +429,7 @@ static int open_memory(struct leat_storage *storage, struct refusal refusal)
 {
     uint64_t records_bytes = (uint64_t)storage->batch_max * LEAT_JOURNAL_RECORD_BYTES_MAX;
     storage->vote_slot = leat_block_alloc(LEAT_VOTE_SLOT_BYTES);
-    uint8_t *records = leat_block_alloc(records_bytes);
+    uint8_t *records = leat_block_alloc(max_u64(records_bytes, LEAT_HUGE_PAGE_BYTES));
     storage->batches[0].record = records; /* owned by the first */
     if (!storage->vote_slot || !records)
         return leat_refuse(refusal.error, refusal.bytes, LEAT_ENOMEM, "out of memory");

@@ -116,11 +116,7 @@ int overlay_read(const struct leat_storage *storage, struct log *log, uint8_t *b
         overlay_finish(storage, log, bytes, begin_pos, end_pos, ret_missing_pos);
         return LEAT_OK;
     }
-    for (uint64_t at = begin_pos; at < end_pos; at += HELPER_WRITE_BYTES) {
-        uint64_t length = min_u64(HELPER_WRITE_BYTES, end_pos - at);
-        if (leat_file_read(fd, bytes + (at - begin_pos), length, at - base_pos) != LEAT_OK)
-            leat_file_read_by_blocks(fd, bytes + (at - begin_pos), length, at - base_pos);
-    }
+    leat_file_read_around(fd, bytes, end_pos - begin_pos, begin_pos - base_pos);
     close(fd);
     overlay_finish(storage, log, bytes, begin_pos, end_pos, ret_missing_pos);
     return LEAT_OK;

@@ -222,6 +222,9 @@ static enum prepared prepare_segment(struct leat_storage *storage, uint32_t inde
                         helper->preparing_done) != LEAT_OK)
         return prepare_failed(storage, log, path);
     helper->preparing_done += HELPER_WRITE_BYTES;
+    /* zeros that pile up in the disk's cache are waited for by the next flush, a vote's too */
+    if (helper->preparing_done < log->shape.segment_bytes && fsync(helper->preparing_fd) != 0)
+        return prepare_failed(storage, log, path);
     return PREPARED_MORE;
 }
 
@@ -342,7 +345,7 @@ static void helper_check(struct leat_storage *storage)
     if (now_ns - storage->checked_ns < CHECK_NS)
         return;
     storage->checked_ns = now_ns;
-    check_file(storage, storage->journal_fd, "journal", LEAT_JOURNAL_BYTES,
+    check_file(storage, storage->journal_fd, "journal", storage->ring_bytes,
                "looking at the journal (truncated, deleted or replaced)");
     check_file(storage, storage->votes_fd, "votes", 2 * LEAT_VOTE_SLOT_BYTES,
                "looking at the votes (truncated, deleted or replaced)");

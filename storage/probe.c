@@ -18,6 +18,7 @@
 #define PROBE_PIECE_BYTES   (1u << 20)
 #define PROBE_WARM_BLOCKS   50u
 #define PROBE_WARM_NS       200000000u
+#define PROBE_FILL          0x5a /* of what is measured: a virtual disk may not store zeros */
 #define PROBE_IN_FLIGHT_MAX 64u
 
 struct probe_run {
@@ -47,12 +48,14 @@ static bool probe_is_sane(const struct leat_probe *probe)
 /* Writes the whole file, as the journal is written when it is made. */
 static int probe_prepare(const char *path, const struct leat_probe *probe)
 {
-    void *zeros = leat_block_alloc(PROBE_PIECE_BYTES);
-    int fd = zeros ? leat_file_create(path) : -1;
+    void *piece = leat_block_alloc(PROBE_PIECE_BYTES);
+    int fd = piece ? leat_file_create(path) : -1;
     int rc = fd < 0 ? LEAT_ESYSTEM : LEAT_OK;
+    if (piece && probe->reads)
+        memset(piece, PROBE_FILL, PROBE_PIECE_BYTES);
     for (uint64_t at = 0; at < probe->file_bytes && rc == LEAT_OK; at += PROBE_PIECE_BYTES)
-        rc = leat_file_write(fd, zeros, PROBE_PIECE_BYTES, at);
-    leat_block_free(zeros);
+        rc = leat_file_write(fd, piece, PROBE_PIECE_BYTES, at);
+    leat_block_free(piece);
     if (rc == LEAT_OK && fsync(fd) == 0)
         return fd;
     if (fd >= 0)
@@ -144,6 +147,7 @@ int leat_disk_probe(const char *path, const struct leat_probe *probe,
     run.memory = leat_block_alloc(bytes);
     if (!run.memory)
         return LEAT_ENOMEM;
+    memset(run.memory, PROBE_FILL, bytes);
     run.fd = probe_prepare(path, probe);
     int rc = run.fd < 0 ? LEAT_ESYSTEM : leat_disk_open(&run.disk);
     if (rc == LEAT_OK) {

@@ -22,6 +22,7 @@
 #include "base/segment_index.h"
 
 #define SCRUB_READ_BYTES (256u << 10)
+#define SCRUB_READ_MOST  (16u << 20)
 #define SCRUB_PAUSE_NS   1000000000ull /* when there is nothing to read */
 
 struct scrub {
@@ -149,13 +150,8 @@ static bool scrub_begin(struct leat_storage *storage, uint32_t index, uint64_t b
 static void scrub_read(struct leat_storage *storage, struct scrub *scrub, uint64_t length)
 {
     uint8_t *to = scrub->bytes + scrub->read_bytes;
-    if (scrub->fd >= 0 && leat_file_read(scrub->fd, to, length, scrub->read_bytes) != LEAT_OK) {
-        for (uint64_t at = 0; at < length; at += LEAT_BLOCK_BYTES) {
-            if (leat_file_read(scrub->fd, to + at, LEAT_BLOCK_BYTES, scrub->read_bytes + at) !=
-                LEAT_OK)
-                memset(to + at, 0, LEAT_BLOCK_BYTES);
-        }
-    }
+    if (scrub->fd >= 0)
+        leat_file_read_around(scrub->fd, to, length, scrub->read_bytes);
     scrub->read_bytes += length;
     atomic_fetch_add_explicit(&storage->scrubbed_bytes, length, memory_order_relaxed);
     atomic_store_explicit(&storage->attention, 1, memory_order_release);
@@ -325,13 +321,21 @@ static void scrub_judge(struct leat_storage *storage, struct scrub *scrub)
     report_damage(storage, &report);
 }
 
+/* What its rate allows in a millisecond: short reads do not keep a fast disk busy. */
+static uint64_t scrub_step_bytes(const struct leat_storage *storage, const struct scrub *scrub)
+{
+    uint64_t left = storage->logs[scrub->log_index].shape.segment_bytes - scrub->read_bytes;
+    uint64_t bytes =
+        max_u64(block_of(storage->config.scrub_bytes_per_s / 1024),
+                scrub->wanted && !scrub->paced ? HELPER_WRITE_BYTES : SCRUB_READ_BYTES);
+    return min_u64(bytes, min_u64(left, SCRUB_READ_MOST));
+}
+
 static void scrub_go_on(struct leat_storage *storage, struct scrub *scrub)
 {
     struct log *log = &storage->logs[scrub->log_index];
-    uint64_t left = log->shape.segment_bytes - scrub->read_bytes;
-    LEAT_ASSERT(log->helper.known && left > 0);
-    scrub_read(storage, scrub,
-               min_u64(left, scrub->wanted ? HELPER_WRITE_BYTES : SCRUB_READ_BYTES));
+    LEAT_ASSERT(log->helper.known && scrub->read_bytes < log->shape.segment_bytes);
+    scrub_read(storage, scrub, scrub_step_bytes(storage, scrub));
     if (!scrub->stopped)
         scrub_verify(scrub, &log->shape);
     if (scrub->read_bytes < log->shape.segment_bytes)
@@ -558,9 +562,9 @@ static bool scrub_may_read(const struct leat_storage *storage, struct scrub *scr
         scrub->budget_ns = now_ns;
     scrub->budget_bytes =
         min_u64(scrub->budget_bytes + gained, max_u64(rate / 4, SCRUB_READ_BYTES));
-    if (scrub->budget_bytes < SCRUB_READ_BYTES)
+    if (scrub->budget_bytes < scrub_step_bytes(storage, scrub))
         return false;
-    scrub->budget_bytes -= SCRUB_READ_BYTES;
+    scrub->budget_bytes -= scrub_step_bytes(storage, scrub);
     return true;
 }
 

@@ -15,7 +15,7 @@
  * placed_done on are in the tails of the records from live_at on.
  *
  * The journal's ring is addressed by a "virtual" offset that only grows; the place in the file
- * is that modulo LEAT_JOURNAL_BYTES. live_at of a log is where its newest completed record with a
+ * is that modulo ring_bytes. live_at of a log is where its newest completed record with a
  * whole entry is; as open finds it, the newest that is known to be that, or begins at or below what
  * is known to be in place.
  */
@@ -36,9 +36,9 @@
 #define IN_FLIGHT_DEFAULT  1u
 #define IN_FLIGHT_MAX      4u
 #define READS_MAX          32u
-#define PIECE_BYTES_MAX    (256u << 10) /* of a write in place */
-#define WHOLE_PER_RECORD   16u          /* logs begun anew in a record before they have to be */
-#define PIECES_PER_SUBMIT  8u           /* with hundreds of logs a submit else takes milliseconds */
+#define PIECE_BYTES_MAX    (1u << 20) /* of a write in place */
+#define WHOLE_PER_RECORD   16u        /* logs begun anew in a record before they have to be */
+#define PIECES_PER_SUBMIT  8u         /* with hundreds of logs a submit else takes milliseconds */
 #define READY_SLOTS        16u
 #define BASE_SLOTS         64u
 #define WHOLE_SLOTS        8u
@@ -89,12 +89,6 @@ static inline uint64_t max_u64(uint64_t a, uint64_t b)
 #define JOURNAL_STATE_BYTES                                                                        \
     (LEAT_JOURNAL_LOGS *                                                                           \
      (sizeof(struct leat_journal_entry) + sizeof(struct leat_journal_claim) + LEAT_BLOCK_BYTES))
-/* A log's newest whole entry may be this old before there is another: what is left of the ring
- * holds everybody's turn and once more that of a start, the records in flight, one that died with a
- * start, and one skipped at the ring's end each time. */
-#define REEMIT_BYTES                                                                               \
-    (LEAT_JOURNAL_BYTES - 2 * JOURNAL_STATE_BYTES -                                                \
-     (IN_FLIGHT_MAX + 3) * LEAT_JOURNAL_RECORD_BYTES_MAX)
 
 /* ---- requests to the disk ---- */
 
@@ -364,14 +358,16 @@ struct leat_storage {
     struct read_request reads[READS_MAX];
     unsigned reads_busy;
 
+    uint32_t ring_bytes;
     uint64_t ring_head;       /* virtual */
     uint64_t record_sequence; /* of the next record */
     struct batch batches[IN_FLIGHT_MAX];
     unsigned batch_first;
     unsigned batch_count;
     unsigned batch_max;
-    bool exclusive;      /* a place_first batch is in flight */
-    unsigned whole_left; /* of WHOLE_PER_RECORD, in the record that is being built */
+    bool exclusive;       /* a place_first batch is in flight */
+    unsigned whole_left;  /* of WHOLE_PER_RECORD, in the record that is being built */
+    int64_t place_credit; /* bytes that may go in place before they have to; below 0: owed */
     uint32_t queue_head, queue_tail, queue_length;
     bool urgent;            /* something in the queue does not wait */
     uint64_t lazy_since_ns; /* when the oldest of what may wait was queued; 0: nothing */

@@ -31,7 +31,8 @@ docs/leat.single.yaml is a single node that runs as it is copied, docs/leat.rack
 	(1280 to 9000, with af_xdp to 1500: what the whole path takes), *huge_pages*.
 
 *storage*
-	*data_dir* (required), *writes_in_flight*, *segments_ahead*, *zero_segments* (segments to come are written
+	*data_dir* (required), *journal* (32MiB to 512MiB, taken at format: half a MiB for each busy log of a worker),
+	*writes_in_flight*, *segments_ahead*, *zero_segments* (segments to come are written
 	with zeros, not only reserved: for a disk with bandwidth to spare), *scrub*.
 
 *memory*
@@ -46,7 +47,8 @@ docs/leat.single.yaml is a single node that runs as it is copied, docs/leat.rack
 	*logbench breakdown*; 0: off)
 
 *raft*
-	*election_timeout*, *heartbeat*, *window*.
+	*election_timeout*, *heartbeat*, *patience* (the longest that a worker waits for a silent peer when it was itself
+	kept from its core of late), *window*.
 
 *sessions*
 	*expire*: how long a client may be silent, by the leader's monotonic clock.

@@ -234,6 +234,8 @@ static const struct mistake mistakes[] = {
     {7, "net: {kind: memif, memif_dir: m, huge_pages: yes}", 0, "expected true or false"},
     {10, "default_log: {segment: 3MB}", 0, "segment is '3MB', expected a size"},
     {10, "default_log: {segment: 3MiB}", 0, "expected a power of two"},
+    {8, "storage: {data_dir: d, journal: 48MiB}", 0, "expected a power of two"},
+    {8, "storage: {data_dir: d, journal: 16MiB}", 0, "expected 32MiB to 512MiB"},
     {10, "default_log: {segment: 512KiB}", 0, "expected 1MiB to 1GiB"},
     {10, "default_log: {arena: 48MiB}", 0, "expected a power of two"},
     {10, "default_log: {segment: 16MiB, arena: 16MiB}", 0, "at least two segments"},

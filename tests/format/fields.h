@@ -4,7 +4,9 @@
  */
 static const struct field leat_frame_fields[] = {
     F(leat_frame, length_bytes, "header and payload, unpadded"),
-    F(leat_frame, type_flags, "bits 0 to 7: enum leat_frame_type; 8 to 15: further records; 16 to 31: enum leat_frame_flag"),
+    F(leat_frame, type_flags,
+      "bits 0 to 7: enum leat_frame_type; 8 to 15: further records; 16 to 31: enum "
+      "leat_frame_flag"),
     F(leat_frame, crc, "over salt, the header but this word, and payload (PAD: header only)"),
     F(leat_frame, previous_crc, "crc of the frame before; 0 at position 0"),
     F(leat_frame, offset, "RECORD: its first one's; other types: the next record's"),
@@ -130,7 +132,8 @@ static const struct field leat_identity_fields[] = {
     F(leat_identity, created_ns, "created in ns"),
     F(leat_identity, journal_secret,
       "random, and told to nobody: the CRC of a journal record begins with it"),
-    F(leat_identity, reserved, "zero"),
+    F(leat_identity, journal_doublings,
+      "0 to 4: each worker's journal has 32 MiB times two to this power"),
 };
 
 static const struct field leat_journal_record_fields[] = {
@@ -144,7 +147,8 @@ static const struct field leat_journal_record_fields[] = {
     F(leat_journal_record, incarnation, "incarnation"),
     F(leat_journal_record, sequence, "counts up by one, for ever"),
     F(leat_journal_record, at,
-      "grows for ever; modulo 32 MiB, where it was written: a misdirected one shows, and one of an "
+      "grows for ever; modulo the ring, where it was written: a misdirected one shows, and one of "
+      "an "
       "older round"),
     F(leat_journal_record, entry_count, "entry count"),
     F(leat_journal_record, in_flight,

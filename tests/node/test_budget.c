@@ -18,8 +18,8 @@
 #include "worker.h"
 
 #define RING_BYTES  (1u << 20)
-#define COMPLETIONS 8192u
-#define RECORDS     4096u
+#define COMPLETIONS 16384u
+#define RECORDS     COMPLETIONS
 
 struct attached {
     struct node_rings *rings;
@@ -103,7 +103,7 @@ static void each_has_a_share(void **state)
         clients_poll(worker); /* it is counted from the next pass on */
         for (unsigned i = 0; i < count; i++)
             taken(&clients[i]);
-        uint64_t share = NODE_PASS_RECORDS / count;
+        uint64_t share = count > 1 ? NODE_PASS_RECORDS / count : NODE_ALONE_RECORDS;
         clients_poll(worker);
         for (unsigned i = 0; i < count; i++) {
             uint64_t now = taken(&clients[i]);

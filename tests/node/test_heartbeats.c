@@ -367,6 +367,28 @@ static void a_leader_sleeps_while_it_is_answered(void **state)
     assert_int_equal(core->peers[1].heard_ns, heard_ns);
 }
 
+static void a_rest_grows_with_the_backlog_and_ends_before_a_heartbeat(void **state)
+{
+    static const uint64_t rows[][3] = {/* bytes, heartbeat, rest */
+                                       {16383, BEAT_NS, 0},
+                                       {16384, BEAT_NS, MS / 10},
+                                       {125000, BEAT_NS, MS / 2},
+                                       {4 << 20, BEAT_NS, MS},
+                                       {4 << 20, MS, MS / 4}};
+    static struct leat_config beating = {.worker_count = 1};
+    static struct node_worker resting = {.config = &beating, .now_ns = 1000 * MS};
+    (void)state;
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        resting.awaited_bytes = rows[i][0];
+        beating.heartbeat_ns = rows[i][1];
+        assert_int_equal(worker_rest_ns(&resting), rows[i][2]);
+    }
+    resting.memory_ns = resting.now_ns - 500 * MS;
+    assert_int_equal(worker_rest_ns(&resting), MS / 10);
+    resting.await_memory = 1;
+    assert_int_equal(worker_rest_ns(&resting), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -378,6 +400,7 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(a_log_that_went_its_own_way_is_told_again, setup, teardown),
         cmocka_unit_test_setup_teardown(a_leader_sleeps_while_it_is_answered, setup, teardown),
+        cmocka_unit_test(a_rest_grows_with_the_backlog_and_ends_before_a_heartbeat),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -88,6 +88,48 @@ static void an_excuse_is_not_for_ever(void **state)
     assert_true(cluster.replicas[cluster_leader(&cluster)].core.term > term);
 }
 
+static uint64_t be_patient_for(unsigned timeouts)
+{
+    uint64_t timeout_ns = leader->core.config.election_max_ns;
+    for (uint8_t i = 0; i < 3; i++)
+        leat_core_be_patient(&cluster.replicas[i].core, timeouts * timeout_ns);
+    return timeout_ns;
+}
+
+static void patient_followers_campaign_later(void **state)
+{
+    (void)state;
+    uint64_t timeout_ns = be_patient_for(10);
+    replica_crash(&cluster, leader);
+    run_for(9 * timeout_ns);
+    for (uint8_t i = 0; i < 3; i++)
+        assert_int_equal(cluster.replicas[i].core.term, term);
+    run_for(5 * timeout_ns);
+    assert_true(cluster_leader(&cluster) < 3);
+}
+
+static void patience_ends_when_it_is_withdrawn(void **state)
+{
+    (void)state;
+    replica_crash(&cluster, leader);
+    run_for(2 * be_patient_for(100));
+    assert_false(cluster_leader(&cluster) < 3);
+    run_for(3 * be_patient_for(0));
+    assert_true(cluster_leader(&cluster) < 3);
+}
+
+static void a_patient_leader_steps_down_later(void **state)
+{
+    (void)state;
+    uint64_t timeout_ns = be_patient_for(10);
+    for (unsigned i = 1; i < 3; i++)
+        replica_crash(&cluster, &cluster.replicas[(leader - cluster.replicas + i) % 3]);
+    run_for(9 * timeout_ns);
+    assert_int_equal(leader->core.role, LEAT_LEADER);
+    run_for(3 * timeout_ns);
+    assert_int_not_equal(leader->core.role, LEAT_LEADER);
+}
+
 static void who_retires_leaves_it_to_others(void **state)
 {
     (void)state;
@@ -127,6 +169,9 @@ int main(void)
         cmocka_unit_test_setup(who_was_away_judges_nobody, set_up),
         cmocka_unit_test_setup(without_an_excuse_there_is_an_election, set_up),
         cmocka_unit_test_setup(an_excuse_is_not_for_ever, set_up),
+        cmocka_unit_test_setup(patient_followers_campaign_later, set_up),
+        cmocka_unit_test_setup(patience_ends_when_it_is_withdrawn, set_up),
+        cmocka_unit_test_setup(a_patient_leader_steps_down_later, set_up),
         cmocka_unit_test_setup(who_retires_leaves_it_to_others, set_up),
         cmocka_unit_test(a_candidate_that_retires_does_not_win),
     };

@@ -29,6 +29,7 @@ static const struct sim_bounds table[] = {
     {"window_kib", 258, 4096, SIM_ANY},
     {"entry_kib", 1, 256, SIM_ANY},
     {"writes_in_flight", 1, 4, SIM_ANY},
+    {"journal_doublings", 0, 2, SIM_ANY},
     {"zero_segments", 0, 1, SIM_ANY},
     {"election_ms", 50, 5000, SIM_ANY},
     {"heartbeat_ms", 5, 1000, SIM_ANY},

@@ -113,6 +113,11 @@ void leat_idle_sleep(struct leat_idle *idle)
     thread_sleep(idle->sleep_ns);
 }
 
+void leat_idle_give_way(struct leat_idle *idle)
+{
+    (void)idle; /* the step before it has let others run */
+}
+
 void leat_idle_step(struct leat_idle *idle, uint64_t now_ns, unsigned work_count,
                     uint64_t expected_until_ns)
 {

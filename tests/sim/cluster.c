@@ -42,10 +42,12 @@ static void node_configure(struct sim_node *node, unsigned number)
     config->idle = LEAT_IDLE_SLEEP;
     config->lcore = -1;
     config->writes_in_flight_max = (uint32_t)draw.writes_in_flight;
+    config->journal_bytes = draw_journal_bytes();
     config->zero_segments = draw.zero_segments != 0;
     config->election_min_ns = draw.election_ms * SIM_MS;
     config->election_max_ns = 2 * draw.election_ms * SIM_MS;
     config->heartbeat_ns = draw.heartbeat_ms * SIM_MS;
+    config->patience_ns = 2 * config->election_max_ns;
     config->window_bytes = draw.window_kib << 10;
     config->session_ttl_ns = draw.session_s * SIM_S;
     config->scrub_bytes_per_s = draw.scrub_kib_s << 10;

@@ -52,7 +52,7 @@ static struct tail tail_of(const struct leat_journal_entry *entry, uint64_t reco
                            uint64_t entry_at)
 {
     return (struct tail){.at = record_at,
-                         .bytes_at = record_at % LEAT_JOURNAL_BYTES + entry_at + sizeof(*entry),
+                         .bytes_at = record_at % draw_journal_bytes() + entry_at + sizeof(*entry),
                          .begin = entry->end_pos - entry->tail_bytes,
                          .end = entry->end_pos};
 }
@@ -88,7 +88,7 @@ static uint64_t record_before(struct sim_inode *journal, uint64_t end,
     for (uint64_t at = end; at > 0 && end - at < LEAT_JOURNAL_RECORD_BYTES_MAX;) {
         at -= LEAT_BLOCK_BYTES;
         inode_read(journal, ret_head, sizeof(*ret_head), at);
-        if (ret_head->magic == LEAT_JOURNAL_MAGIC && ret_head->at % LEAT_JOURNAL_BYTES == at)
+        if (ret_head->magic == LEAT_JOURNAL_MAGIC && ret_head->at % draw_journal_bytes() == at)
             return at + ret_head->record_bytes == end ? at : UINT64_MAX;
     }
     return UINT64_MAX;
@@ -241,10 +241,10 @@ void copies_look(unsigned node, const struct leat_storage *storage, uint64_t tag
     uint64_t end_at = operation->kind == OPERATION_RECORD
                           ? operation->batch->at + operation->batch->record_bytes
                           : 0;
-    for (uint32_t i = 0; i < storage->log_count && end_at > LEAT_JOURNAL_BYTES; i++) {
+    for (uint32_t i = 0; i < storage->log_count && end_at > draw_journal_bytes(); i++) {
         const struct log *log = &storage->logs[i];
         if (log->begun && ledger_follows(log->log_id))
             ring_look(node, storage, log, open_of(storage->journal_fd)->inode,
-                      end_at - LEAT_JOURNAL_BYTES);
+                      end_at - draw_journal_bytes());
     }
 }

@@ -95,6 +95,9 @@ static void draw_cluster(void)
         draw.entry_kib = 9;
     draw.window_kib = 256 + 2 * draw.entry_kib + world_draw(STREAM_DRAW, 512 - 256 - 2 * 65 + 1);
     draw.writes_in_flight = world_between(STREAM_DRAW, 1, 4);
+    /* a large ring only costs time: it never comes round */
+    if (LEAT_JOURNAL_BYTES <= 1u << 20 && world_draw(STREAM_DRAW, 4) == 0)
+        draw.journal_doublings = world_between(STREAM_DRAW, 1, 2);
     draw.zero_segments = world_draw(STREAM_DRAW, 2);
     draw.election_ms = pick(60, 300);
     draw.heartbeat_ms = draw.election_ms / world_between(STREAM_DRAW, 3, 6);
@@ -282,4 +285,9 @@ void draw_print(FILE *to)
             fprintf(to, "%s=%lu ", names[i], (unsigned long)draw_value(i));
     }
     fputc('\n', to);
+}
+
+uint64_t draw_journal_bytes(void)
+{
+    return (uint64_t)LEAT_JOURNAL_BYTES << draw.journal_doublings;
 }

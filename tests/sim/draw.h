@@ -28,6 +28,7 @@
     X(arena_kib, "arena of the default log")                                                       \
     X(window_kib, "window")                                                                        \
     X(entry_kib, "largest entry")                                                                  \
+    X(journal_doublings, "of the ring, and of what waits in it")                                   \
     X(writes_in_flight, "journal records at one time")                                             \
     X(zero_segments, "segments are written with zeros ahead of need")                              \
     X(election_ms, "least election timeout; the most is twice that")                               \
@@ -164,5 +165,7 @@ void draw_make(const struct sim_overrides *overrides);
 uint64_t draw_append_ns(void);
 /* One line, "name=value" each; those that are zero are left out. */
 void draw_print(FILE *to);
+
+uint64_t draw_journal_bytes(void);
 
 #endif

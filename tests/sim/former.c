@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "draw.h"
 #include "faults.h"
 #include "state.h"
 
@@ -75,13 +76,13 @@ void former_journal(struct sim_host *host, struct sim_inode *journal, uint64_t o
 /* Over older records: the nearer to the newest, the more likely. */
 static void land_elsewhere(const struct loss *loss, uint64_t settled_end)
 {
-    uint64_t most = min_u64(settled_end, LEAT_JOURNAL_BYTES / 2) / SIM_PAGE_BYTES;
+    uint64_t most = min_u64(settled_end, draw_journal_bytes() / 2) / SIM_PAGE_BYTES;
     uint64_t pages = loss->length_bytes / SIM_PAGE_BYTES;
     if (pages >= most)
         return;
     uint64_t back = world_log_uniform(STREAM_DISK, pages, most) * SIM_PAGE_BYTES;
-    uint64_t offset = (settled_end - back) % LEAT_JOURNAL_BYTES;
-    if (offset + loss->length_bytes > LEAT_JOURNAL_BYTES)
+    uint64_t offset = (settled_end - back) % draw_journal_bytes();
+    if (offset + loss->length_bytes > draw_journal_bytes())
         return;
     fault_counts.misdirect_journal++;
     inode_write_through(loss->journal, loss->elsewhere, loss->length_bytes, offset);

@@ -385,6 +385,8 @@ void *__wrap_mmap64(void *address, size_t bytes, int protection, int flags, int 
 {
     if (!sim_current)
         return __real_mmap64(address, bytes, protection, flags, fd, offset);
+    if (protection == PROT_NONE) /* a search for a place of huge pages: there are none here */
+        return MAP_FAILED;
     struct sim_open *open = fd >= 0 ? open_of(fd) : NULL;
     void *map;
     if (memory_is_short())

@@ -45,7 +45,7 @@ static bool rot_entries(unsigned node, uint32_t log, struct sim_inode *journal, 
     uint32_t count = (uint32_t)world_between(STREAM_FAULTS, 1, 4), hurt = 0;
     for (uint32_t i = 0; i < count; i++) {
         uint64_t at = copies_entry_at(node, log, i);
-        hurt += at < end && rot_at(journal, at % LEAT_JOURNAL_BYTES);
+        hurt += at < end && rot_at(journal, at % draw_journal_bytes());
     }
     if (hurt > 0)
         world_trace("the last %u journal records with log %u of node %u are hurt", hurt, log,
@@ -56,8 +56,8 @@ static bool rot_entries(unsigned node, uint32_t log, struct sim_inode *journal, 
 /* The newer a record is, the more likely it is that somebody still needs it. */
 static bool rot_record(unsigned node, struct sim_inode *journal, uint64_t end)
 {
-    uint64_t back = world_log_uniform(STREAM_FAULTS, 1, min_u64(end, LEAT_JOURNAL_BYTES / 2));
-    if (!rot_at(journal, (end - back) % LEAT_JOURNAL_BYTES))
+    uint64_t back = world_log_uniform(STREAM_FAULTS, 1, min_u64(end, draw_journal_bytes() / 2));
+    if (!rot_at(journal, (end - back) % draw_journal_bytes()))
         return false;
     world_trace("a bit changes in the journal of node %u, %lu bytes before its last %u records",
                 node + 1, (unsigned long)back, SIM_RECORDS_LAST);

@@ -17,6 +17,11 @@
 
 void rig_format(struct rig *rig)
 {
+    rig_format_larger(rig, 0);
+}
+
+void rig_format_larger(struct rig *rig, uint32_t journal_doublings)
+{
     const char *parent = getenv("LEAT_TEST_DIRECTORY");
     memset(rig, 0, sizeof(*rig));
     snprintf(rig->directory, sizeof(rig->directory), "%s/leat-storage-XXXXXX",
@@ -29,6 +34,7 @@ void rig_format(struct rig *rig)
         .worker_count = 1,
         .member_count = 3,
         .member_ids = {1, 2, 3},
+        .journal_bytes = LEAT_JOURNAL_BYTES << journal_doublings,
         .log_count = RIG_FORMATTED,
         .logs = {{.log_id = 0,
                   .entry_bytes_max = 64 << 10,

@@ -63,6 +63,7 @@ struct rig {
 
 /* A new directory under LEAT_TEST_DIRECTORY, formatted. */
 void rig_format(struct rig *rig);
+void rig_format_larger(struct rig *rig, uint32_t journal_doublings);
 /* Removes the directory and frees the arenas. */
 void rig_remove(struct rig *rig);
 

@@ -6,6 +6,7 @@
 #include "support.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 
 #include "disk_fake.h"
@@ -14,6 +15,7 @@
 #define ARENA (2ull << 20)
 
 static struct rig rig;
+static uint32_t count, payload_bytes;
 static struct {
     uint8_t *arena;
     struct leat_log_shape shape;
@@ -42,8 +44,8 @@ static void make(uint32_t i)
 
 static void append(uint32_t i)
 {
-    static const uint8_t payload[16] = {1};
-    struct leat_frame frame = {.length_bytes = LEAT_FRAME_HEADER_BYTES + sizeof(payload),
+    static const uint8_t payload[1024] = {1};
+    struct leat_frame frame = {.length_bytes = LEAT_FRAME_HEADER_BYTES + payload_bytes,
                                .type_flags = LEAT_FRAME_RECORD,
                                .time_ns = many[i].chain.last_time_ns + 1};
     leat_frame_seal(&many[i].shape, &many[i].chain, many[i].arena + many[i].chain.position, &frame,
@@ -54,9 +56,9 @@ static void append(uint32_t i)
 static void append_to_all(void)
 {
     unsigned reported = rig.events[LEAT_STORAGE_WRITTEN];
-    for (uint32_t i = 0; i < MANY; i++)
+    for (uint32_t i = 0; i < count; i++)
         append(i);
-    while (rig.events[LEAT_STORAGE_WRITTEN] < reported + MANY)
+    while (rig.events[LEAT_STORAGE_WRITTEN] < reported + count)
         assert_true(rig_turn(&rig) >= 0);
 }
 
@@ -72,30 +74,64 @@ static void recover(uint32_t i)
     assert_int_equal(recovered.chain.crc, many[i].chain.crc);
 }
 
-static void a_thousand_logs_are_found_where_they_were(void **state)
+static const struct leat_storage_counters *start(uint32_t logs, uint32_t bytes, uint32_t doublings)
 {
-    (void)state;
+    count = logs;
+    payload_bytes = bytes;
+    memset(many, 0, sizeof(many));
     fake_reset();
-    rig_format(&rig);
+    rig_format_larger(&rig, doublings);
     rig_start(&rig);
-    for (uint32_t i = 0; i < MANY; i++)
+    for (uint32_t i = 0; i < count; i++)
         make(i);
-    const struct leat_storage_counters *counters = leat_storage_counters(rig.storage);
-    while (counters->journal_bytes < LEAT_JOURNAL_BYTES + LEAT_JOURNAL_BYTES / 8)
-        append_to_all();
+    return leat_storage_counters(rig.storage);
+}
+
+static void crash_and_find_all(void)
+{
     rig_crash(&rig);
     if (rig_open(&rig) != LEAT_OK)
         fail_msg("open: %s", rig.error);
-    assert_int_equal(leat_storage_log_count(rig.storage), RIG_LOGS + MANY);
-    for (uint32_t i = 0; i < MANY; i++)
+    assert_int_equal(leat_storage_log_count(rig.storage), RIG_LOGS + count);
+    for (uint32_t i = 0; i < count; i++)
         recover(i);
     rig_remove(&rig);
-    for (uint32_t i = 0; i < MANY; i++)
+    for (uint32_t i = 0; i < count; i++)
         munmap(many[i].arena, ARENA);
+}
+
+static void a_thousand_logs_are_found_where_they_were(void **state)
+{
+    (void)state;
+    const struct leat_storage_counters *counters = start(MANY, 16, 0);
+    while (counters->journal_bytes < LEAT_JOURNAL_BYTES + LEAT_JOURNAL_BYTES / 8)
+        append_to_all();
+    crash_and_find_all();
+}
+
+/* They grow alike, so all have enough to place at once: 8 MiB, beside records of 150 KiB. */
+static void a_larger_ring_places_longer_pieces_in_turns(void **state)
+{
+    (void)state;
+    const struct leat_storage_counters *counters = start(128, 1024, 1);
+    while (many[0].chain.position < 2 * LEAT_BLOCK_BYTES) /* first blocks do not wait */
+        append_to_all();
+    while (counters->journal_bytes < 2 * LEAT_JOURNAL_BYTES + LEAT_JOURNAL_BYTES / 4) {
+        struct leat_storage_counters before = *counters;
+        append_to_all();
+        assert_in_range(counters->segment_bytes - before.segment_bytes,
+                        (counters->segment_writes - before.segment_writes) * 2 *
+                            LEAT_PLACE_BYTES_MAX,
+                        3 * (counters->journal_bytes - before.journal_bytes));
+    }
+    assert_true(counters->segment_bytes > LEAT_JOURNAL_BYTES);
+    crash_and_find_all();
 }
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_thousand_logs_are_found_where_they_were)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_thousand_logs_are_found_where_they_were),
+        cmocka_unit_test(a_larger_ring_places_longer_pieces_in_turns)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

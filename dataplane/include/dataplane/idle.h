@@ -63,4 +63,8 @@ void leat_idle_step(struct leat_idle *idle, uint64_t now_ns, unsigned work_count
 /* One sleep of `sleep_ns`, whatever the strategy: nothing is to be done sooner. */
 void leat_idle_sleep(struct leat_idle *idle);
 
+/* After a pass that gave work to a process which may share the core: yields at once, without
+ * another pass that would find nothing. Who spins has the core for itself, and keeps it. */
+void leat_idle_give_way(struct leat_idle *idle);
+
 #endif

@@ -57,11 +57,13 @@ struct leat_config {
     uint32_t writes_in_flight_max;
     uint32_t segments_ahead;
     bool zero_segments;
+    uint64_t journal_bytes;     /* of each worker; taken at format */
     uint64_t scrub_bytes_per_s; /* 0: off */
 
     uint64_t election_min_ns;
     uint64_t election_max_ns;
     uint64_t heartbeat_ns;
+    uint64_t patience_ns; /* the most that absence.c waits for a silent peer; 0: off */
     uint64_t window_bytes;
     uint64_t session_ttl_ns;
 

@@ -191,8 +191,9 @@ struct leat_core {
     uint64_t incarnation;
     uint64_t now_ns;
     uint64_t random;
-    uint64_t hold_ns; /* leat_core_hold() */
-    bool retired;     /* leat_core_retire() */
+    uint64_t hold_ns;     /* leat_core_hold() */
+    uint64_t patience_ns; /* leat_core_be_patient() */
+    bool retired;         /* leat_core_retire() */
 
     enum leat_role role;
     uint8_t leader; /* member index or LEAT_CORE_NOBODY */
@@ -291,6 +292,11 @@ void leat_core_hold(struct leat_core *core, uint64_t hold_ns);
 /* This replica did not run for `away_ns` until now: that it heard nobody meanwhile says nothing of
  * the others. A leader does not step down for it, nor does a follower campaign. */
 void leat_core_excuse(struct leat_core *core, uint64_t now_ns, uint64_t away_ns);
+
+/* Who was heard less than `patience_ns` ago is not missed yet, though the election timeout is over:
+ * a follower does not campaign against its leader, a leader does not step down. Votes are given as
+ * ever, and safety does not depend on it. 0, as from leat_core_init(): the timeout alone counts. */
+void leat_core_be_patient(struct leat_core *core, uint64_t patience_ns);
 
 /* From now on it wins no election, not even the one that it stands in: its node stops, and a new
  * leader would begin to write. It goes on voting, and leading if it leads. */

@@ -7,7 +7,7 @@
  *   DIR/lock                          flocked before anything else is touched (V3); a worker
  *                                     above 0 has its own, DIR/w<worker>/lock
  *   DIR/w<worker>/votes               two slots of LEAT_VOTE_SLOT_BYTES
- *   DIR/w<worker>/journal             a ring of records, LEAT_JOURNAL_BYTES
+ *   DIR/w<worker>/journal             a ring of records, leat_journal_bytes()
  *   DIR/w<worker>/log-<id>.<generation>/<base, 16 hex digits>.segment
  *                                       <base, 16 hex digits>.index (base/segment_index.h)
  *   DIR/w<worker>/new-<id>.<generation>/ a log in the making: no log's until the journal names it
@@ -42,11 +42,16 @@ struct leat_identity {
     uint64_t created_ns;
     uint32_t
         journal_secret; /* random, and told to nobody: the CRC of a journal record begins with it */
-    uint32_t reserved;
+    uint32_t journal_doublings; /* of LEAT_JOURNAL_BYTES: the size of each worker's ring */
 };
 _Static_assert(sizeof(struct leat_identity) == 104, "no padding");
 
 /* ---- journal ---- */
+
+static inline uint32_t leat_journal_bytes(const struct leat_identity *identity)
+{
+    return LEAT_JOURNAL_BYTES << identity->journal_doublings;
+}
 
 /* A record: this header, `entry_count` entries each followed by its tail bytes (8-byte aligned),
  * zeros to a whole number of blocks. */
@@ -59,8 +64,8 @@ struct leat_journal_record {
     struct leat_uuid node;
     uint64_t incarnation;
     uint64_t sequence; /* counts up by one, for ever */
-    uint64_t at; /* grows for ever; modulo LEAT_JOURNAL_BYTES, where it was written: one that was
-                  * misdirected shows, and so does one of an older round */
+    uint64_t at;       /* grows for ever; modulo the ring's size, where it was written: one that was
+                        * misdirected shows, and so does one of an older round */
     uint32_t entry_count;
     uint32_t in_flight; /* records before this one that were not complete when it was issued: these
                          * may be missing without being damage, until one says less of them */

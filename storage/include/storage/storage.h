@@ -49,6 +49,8 @@ struct leat_format_config {
     uint32_t worker_count;
     uint32_t member_count;
     uint32_t member_ids[LEAT_MEMBERS_MAX]; /* sorted */
+    uint64_t
+        journal_bytes; /* of each worker, rounded up to a size that there is; 0: the smallest */
     uint32_t log_count;
     struct leat_format_log logs[2]; /* 0: catalogue, 1: default */
 };
@@ -77,11 +79,11 @@ struct leat_storage_config {
     uint32_t worker;
     uint32_t worker_count;
     uint32_t writes_in_flight_max; /* journal records at once; 0: the default */
-    uint32_t place_bytes;    /* of a log wait in the journal before they go in place, twice as many
-                              * when    it is many logs' turn; whole blocks, at most
-                              * LEAT_PLACE_BYTES_MAX;    0: that */
-    uint32_t segments_ahead; /* made ahead of need, once the active one is half full */
-    bool zero_segments;      /* and written with zeros, not only reserved (ADR 0086) */
+    /* Of a log wait in the smallest journal before they go in place, twice as many when it is many
+     * logs' turn, and more in a larger one; whole blocks, at most LEAT_PLACE_BYTES_MAX; 0: that. */
+    uint32_t place_bytes;
+    uint32_t segments_ahead;    /* made ahead of need, once the active one is half full */
+    bool zero_segments;         /* and written with zeros, not only reserved (ADR 0086) */
     uint64_t scrub_bytes_per_s; /* of sealed segments, by the helper; 0: none are read */
     uint32_t lock_wait_ms;      /* for a dead owner's last writes */
     void (*progress)(void *context, const char *line); /* NULL: silent */

@@ -15,9 +15,10 @@
 /* A client that has appends on their way in more logs than these fills their frames (ADR 0092). */
 #define LEAT_BUSY_LOGS_FEW 1u
 
-/* The journal's ring, a record at its longest, and the logs whose whole entries fit the ring. */
+/* The journal's smallest ring, a record at its longest, and the logs whose whole entries fit. */
 #define LEAT_JOURNAL_BYTES            (32u << 20)
 #define LEAT_JOURNAL_RECORD_BYTES_MAX (1u << 20)
 #define LEAT_JOURNAL_LOGS             1024u
+#define LEAT_JOURNAL_DOUBLINGS_MAX    4u /* of the ring */
 
 #endif

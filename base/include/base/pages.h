@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Huge pages where the kernel has some, small ones where not: nothing here can fail. A write from a
+ * huge page is one piece for the disk instead of one for each 4 KiB (ADR 0094). Any thread; these
+ * make system calls, and may wait for the kernel to compact its memory.
+ */
+#ifndef LEAT_BASE_PAGES_H
+#define LEAT_BASE_PAGES_H
+
+#include <stddef.h>
+
+#define LEAT_HUGE_PAGE_BYTES ((size_t)2 << 20)
+
+/* A hint for mmap(): where a huge page begins and `bytes` were free a moment ago. NULL for less
+ * than a huge page, or if no such place was found. */
+void *leat_pages_hint(size_t bytes);
+
+/* Backs a file of `bytes` on tmpfs, all hole and open for writing, with as many huge pages as fit
+ * it and are to be had (Linux 6.1), whatever its mount says. It reads as zeros as before. Returns
+ * how many bytes lie in huge pages. */
+size_t leat_pages_make_huge(int descriptor, size_t bytes);
+
+#endif
