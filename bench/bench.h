@@ -70,8 +70,9 @@ struct bench_options {
     const char *html; /* a page of what was measured; NULL: none */
     bool quiet;       /* no progress line */
     bool no_limits;
-    bool trace;  /* nodes note how far their logs are, and each append is kept (breakdown) */
-    bool no_pin; /* the scheduler places nodes and clients */
+    bool trace;         /* nodes note how far their logs are, and each append is kept (breakdown) */
+    bool scrub_hurries; /* no rate holds it back */
+    bool no_pin;        /* the scheduler places nodes and clients */
 };
 
 /* What a sweep goes over. */
@@ -94,6 +95,7 @@ struct bench_limits {
     uint64_t disk_shared_ns_p99;
     uint64_t disk_majority_ns_p50; /* the same, begun together: until a majority is durable */
     uint64_t disk_majority_ns_p99;
+    uint64_t disk_crowded_ns_p50; /* of more spinning writers than cores; 0: there are enough */
     uint64_t shm_rtt_ns_p50;
     uint64_t shm_rtt_ns_p99;
     uint32_t disk_block_bytes;       /* the records' size, in whole blocks */
@@ -116,7 +118,8 @@ struct leat_client;
 struct bench_cluster {
     unsigned count;
     char directory[BENCH_PATH_BYTES]; /* empty: there is none */
-    int lock;                         /* on it */
+    char uuid[LEAT_UUID_TEXT_BYTES];
+    int lock; /* on it */
     pid_t pids[BENCH_NODES_MAX];
     char sockets[BENCH_NODES_MAX][BENCH_PATH_BYTES + 32];
     unsigned leader;   /* index */
@@ -166,6 +169,7 @@ struct bench_result {
     uint32_t log_gib;       /* of a scale over lengths; 0: not */
     double restart_seconds; /* of the whole cluster, killed, to its first acknowledged append */
     double verify_bytes_s;  /* of `leat verify` over the longest; 0: not measured */
+    double scrub_bytes_s;   /* of a scrub over it that no rate holds back */
 };
 
 struct bench_replay {
@@ -187,8 +191,10 @@ struct bench_sustain {
     uint64_t rolls, trims, elections; /* intervals of the time line with such a mark */
     unsigned offered_rate;            /* 0: closed loop */
     uint64_t disk_write_ns_max;       /* of small durable writes beside the load */
-    uint64_t worker_away_ns_max;      /* of any node since it started; 0: none for half an election
-                                       * timeout */
+    uint64_t hiccup_ns_max;      /* of a thread that only spins and yields beside an open loop */
+    uint64_t campaigns;          /* for a new term, in any log of any node, under the load */
+    uint64_t worker_away_ns_max; /* of any node since it started; 0: none for half an election
+                                  * timeout */
 };
 
 struct bench_failover {
@@ -198,6 +204,7 @@ struct bench_failover {
     struct leat_histogram
         gap; /* the longest time without an acknowledgement until one by another leader */
     unsigned runs;
+    unsigned spoiled; /* tries beside them: leadership had moved by itself, or did not when asked */
 };
 
 /* The points of an append's way, in the order in which they are told. */
@@ -230,6 +237,7 @@ struct bench_breakdown {
 int place_node(const struct bench_options *options, unsigned index);
 int place_client(const struct bench_options *options, unsigned index);
 int place_spread(unsigned index); /* of processes that are placed evenly */
+unsigned place_cores(void);       /* that this thread may run on */
 /* The idle strategy of a private cluster's workers, as its configuration names it. */
 const char *place_idle(const struct bench_options *options);
 void place_pin_this_thread(int core);
@@ -261,8 +269,14 @@ int cluster_start_node(struct bench_cluster *cluster, unsigned index);
 /* Kills all nodes and starts them again, which begins at *ret_begin_ns; until one leads. */
 int cluster_restart(const struct bench_options *options, struct bench_cluster *cluster,
                     uint64_t *ret_begin_ns);
-/* The bytes a second that `leat verify` checks of a node that was stopped; 0: it failed, said. */
+/* Stops all nodes. The bytes a second that `leat verify` checks of one; 0: it failed, said. */
 double cluster_verify(struct bench_cluster *cluster, unsigned index, uint64_t log_bytes);
+/* After that: starts the node alone, with a scrub that no rate holds back, until it has read
+ * `log_bytes`. Bytes a second; 0: it failed. */
+double cluster_scrub(const struct bench_options *options, struct bench_cluster *cluster,
+                     unsigned index, uint64_t log_bytes);
+/* What `leat status --json` says, the caller's to cJSON_Delete(); NULL: nothing. */
+struct cJSON *cluster_status(const struct bench_cluster *cluster, unsigned index);
 /* Until all nodes have the log to where one of them has it, and one leads; sets `leader`. */
 int cluster_level(struct bench_cluster *cluster);
 /* The last line of each node's log, on stderr: for a failure that the nodes may explain. */

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "base/uuid.h"
+#include "base/limits.h"
 #include "bench.h"
 #include "dataplane/clock.h"
 #include "leat/leat.h"
@@ -84,8 +85,17 @@ static int wait_for_end(pid_t pid)
     return status;
 }
 
+/* As leat.yaml(5) advises: half a MiB for each busy log of a worker. */
+static unsigned journal_mib(const struct bench_options *options)
+{
+    unsigned mib = LEAT_JOURNAL_BYTES >> 20;
+    while (2 * mib * options->workers < options->logs)
+        mib *= 2;
+    return mib;
+}
+
 static int write_config(const struct bench_options *options, const struct bench_cluster *cluster,
-                        const char *uuid, unsigned index)
+                        unsigned index)
 {
     char path[BENCH_PATH_BYTES + 32], memory[BENCH_PATH_BYTES];
     scratch_memory(cluster->directory, memory);
@@ -93,18 +103,19 @@ static int write_config(const struct bench_options *options, const struct bench_
     FILE *file = fopen(path, "w");
     if (!file)
         return 1;
-    fprintf(file, "cluster: %s\nnode: %u\nnodes:\n", uuid, index + 1);
+    fprintf(file, "cluster: %s\nnode: %u\nnodes:\n", cluster->uuid, index + 1);
     for (unsigned i = 0; i < cluster->count; i++)
         fprintf(file, "  - {id: %u, ip: 10.77.0.%u}\n", i + 1, i + 1);
     fprintf(file,
             "socket: %s\n"
             "net: {kind: %s, memif_dir: memif}\n"
-            "storage: {data_dir: data%u}\n"
+            "storage: {data_dir: data%u, journal: %uMiB%s}\n"
             "memory: {arena_dir: %s, budget: 16GiB}\n"
             "worker: {count: %u, lcore: %d, trace: %s, idle: %s}\n"
             "default_log: {replicated: true}\n"
             "profile: %s\n",
-            cluster->sockets[index], options->net, index + 1, memory, options->workers,
+            cluster->sockets[index], options->net, index + 1, journal_mib(options),
+            options->scrub_hurries ? ", scrub: 64GiB" : "", memory, options->workers,
             place_node(options, index), options->trace ? "64MiB" : "0", place_idle(options),
             options->profile);
     return fclose(file) != 0;
@@ -131,16 +142,20 @@ int cluster_start_node(struct bench_cluster *cluster, unsigned index)
     return cluster->pids[index] < 0;
 }
 
+struct cJSON *cluster_status(const struct bench_cluster *cluster, unsigned index)
+{
+    char *json = NULL;
+    cJSON *root = leat_status(cluster->sockets[index], &json) == LEAT_OK ? cJSON_Parse(json) : NULL;
+    free(json);
+    return root;
+}
+
 /* What a node says of the default log; false: nothing. */
 static bool log_state(const struct bench_cluster *cluster, unsigned index, bool *ret_leads,
                       double *ret_durable)
 {
-    char *json = NULL;
     bool found = false;
-    if (leat_status(cluster->sockets[index], &json) != LEAT_OK)
-        return false;
-    cJSON *root = cJSON_Parse(json);
-    cJSON *log;
+    cJSON *root = cluster_status(cluster, index), *log;
     cJSON_ArrayForEach(log, cJSON_GetObjectItem(root, "logs"))
     {
         cJSON *id = cJSON_GetObjectItem(log, "log");
@@ -154,7 +169,6 @@ static bool log_state(const struct bench_cluster *cluster, unsigned index, bool 
         *ret_durable = durable->valuedouble;
     }
     cJSON_Delete(root);
-    free(json);
     return found;
 }
 
@@ -312,12 +326,26 @@ static void stop_node(pid_t pid, uint64_t end)
     }
 }
 
+static void stop_nodes(struct bench_cluster *cluster)
+{
+    uint64_t end = leat_clock_monotonic_ns() + CLUSTER_STOP_NS;
+    for (unsigned i = 0; i < cluster->count; i++) {
+        if (cluster->pids[i] > 0)
+            kill(cluster->pids[i], SIGTERM);
+        if (cluster->pids[i] > 0)
+            kill(cluster->pids[i], SIGCONT); /* one that was stopped */
+    }
+    for (unsigned i = 0; i < cluster->count; i++) {
+        if (cluster->pids[i] > 0)
+            stop_node(cluster->pids[i], end);
+        cluster->pids[i] = 0;
+    }
+}
+
 double cluster_verify(struct bench_cluster *cluster, unsigned index, uint64_t log_bytes)
 {
     char program[BENCH_PATH_BYTES], data[BENCH_PATH_BYTES + 32], log[BENCH_PATH_BYTES + 32];
-    kill(cluster->pids[index], SIGTERM);
-    stop_node(cluster->pids[index], leat_clock_monotonic_ns() + CLUSTER_STOP_NS);
-    cluster->pids[index] = 0;
+    stop_nodes(cluster); /* the disk is one node's, as it was one reader's for its limit */
     program_path("leat", program, sizeof(program));
     snprintf(data, sizeof(data), "%s/data%u", cluster->directory, index + 1);
     snprintf(log, sizeof(log), "%s/verify.log", cluster->directory);
@@ -330,14 +358,53 @@ double cluster_verify(struct bench_cluster *cluster, unsigned index, uint64_t lo
     return status == 0 ? (double)log_bytes / seconds : 0;
 }
 
+static double scrubbed_bytes(const struct bench_cluster *cluster, unsigned index)
+{
+    cJSON *root = cluster_status(cluster, index);
+    cJSON *item = cJSON_GetObjectItem(cJSON_GetObjectItem(root, "disk"), "scrubbed_bytes");
+    double bytes = cJSON_IsNumber(item) ? item->valuedouble : -1;
+    cJSON_Delete(root);
+    return bytes;
+}
+
+double cluster_scrub(const struct bench_options *options, struct bench_cluster *cluster,
+                     unsigned index, uint64_t log_bytes)
+{
+    struct bench_options hurried = *options;
+    hurried.scrub_hurries = true;
+    hurried.idle = "sleep";
+    hurried.no_pin = true;
+    if (write_config(&hurried, cluster, index) || cluster_start_node(cluster, index))
+        return 0;
+    uint64_t begin_ns = 0, moved_ns = leat_clock_monotonic_ns();
+    double first = 0, last = 0;
+    while (last - first < (double)log_bytes && !bench_interrupted) {
+        pause_ms(50);
+        double bytes = scrubbed_bytes(cluster, index);
+        uint64_t now_ns = leat_clock_monotonic_ns();
+        if (now_ns - moved_ns > CLUSTER_READY_NS) {
+            fprintf(stderr, "logbench: node %u does not scrub\n", index + 1);
+            return 0;
+        }
+        if (bytes <= last)
+            continue;
+        last = bytes;
+        moved_ns = now_ns;
+        if (begin_ns == 0) {
+            first = bytes;
+            begin_ns = now_ns;
+        }
+    }
+    return bench_interrupted ? 0 : (last - first) * 1e9 / (double)(moved_ns - begin_ns);
+}
+
 int cluster_start(const struct bench_options *options, struct bench_cluster *cluster)
 {
-    char uuid_text[LEAT_UUID_TEXT_BYTES];
     struct leat_uuid uuid;
     memset(cluster, 0, sizeof(*cluster));
     if (refuse_tmpfs(options) || leat_uuid_random(&uuid) != LEAT_OK)
         return 1;
-    leat_uuid_format(&uuid, uuid_text);
+    leat_uuid_format(&uuid, cluster->uuid);
     cluster->lock = scratch_make(options, cluster->directory);
     if (cluster->lock < 0) {
         cluster->directory[0] = '\0';
@@ -349,7 +416,7 @@ int cluster_start(const struct bench_options *options, struct bench_cluster *clu
         snprintf(cluster->sockets[i], sizeof(cluster->sockets[i]), "%s/node%u.sock",
                  cluster->directory, i + 1);
         progress(options, "cluster: node %u", i + 1);
-        failed = write_config(options, cluster, uuid_text, i) || format_node(cluster, i) ||
+        failed = write_config(options, cluster, i) || format_node(cluster, i) ||
                  cluster_start_node(cluster, i);
     }
     if (!failed) /* two of three elect one while the third still makes its files */
@@ -365,17 +432,7 @@ int cluster_start(const struct bench_options *options, struct bench_cluster *clu
 
 void cluster_stop(struct bench_cluster *cluster)
 {
-    uint64_t end = leat_clock_monotonic_ns() + CLUSTER_STOP_NS;
-    for (unsigned i = 0; i < cluster->count; i++) {
-        if (cluster->pids[i] > 0)
-            kill(cluster->pids[i], SIGTERM);
-        if (cluster->pids[i] > 0)
-            kill(cluster->pids[i], SIGCONT); /* one that was stopped */
-    }
-    for (unsigned i = 0; i < cluster->count; i++) {
-        if (cluster->pids[i] > 0)
-            stop_node(cluster->pids[i], end);
-    }
+    stop_nodes(cluster);
     if (cluster->directory[0] == '\0')
         return;
     scratch_remove(cluster->directory, cluster->lock);

@@ -175,6 +175,7 @@ int failover_run(const struct bench_options *options, struct bench_cluster *clus
         failed = failover_once(&run);
         if (failed || bench_interrupted || tries > FAILOVER_TRIES * options->runs)
             break;
+        ret_failover->spoiled += run.spoiled;
         if (run.spoiled)
             continue;
         if (options->fault != BENCH_TRANSFER)

@@ -57,6 +57,7 @@ static int fill(const struct bench_options *options, const struct bench_cluster 
         free(bytes);
         return 1;
     }
+    memset(bytes, 0x5a, LENGTH_RECORD_BYTES); /* a virtual disk may not store zeros */
     while (rc == LEAT_OK && at < end_pos && !bench_interrupted) {
         rc = leat_append_start(client, BENCH_LOG, bytes, LENGTH_RECORD_BYTES, LEAT_ACK_DURABLE,
                                LENGTH_TIMEOUT_NS, 0, &sequence);
@@ -116,7 +117,10 @@ static int measure(const struct bench_options *options, struct bench_cluster *cl
     if (!failed && longest && !bench_interrupted) {
         progress(options, "verifying %u GiB", gib);
         result.verify_bytes_s = cluster_verify(cluster, 0, gib * GIB);
-        failed = result.verify_bytes_s == 0;
+        progress(options, "scrubbing %u GiB", gib);
+        if (result.verify_bytes_s > 0)
+            result.scrub_bytes_s = cluster_scrub(options, cluster, 0, gib * GIB);
+        failed = result.scrub_bytes_s == 0;
     }
     if (!failed && !bench_interrupted)
         failed = !report_point(options, limits, &result);

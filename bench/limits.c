@@ -293,6 +293,7 @@ struct disk_context {
     const char *directory;
     struct leat_probe probe;
     unsigned processes;
+    unsigned writers; /* 0: as the probe says; else so many writes in flight, over all processes */
     bool together; /* each write of one begins with one of each other: an append's on all nodes */
 };
 
@@ -342,6 +343,8 @@ static int disk_child(struct shared *shared, unsigned index, const void *context
     struct leat_probe probe = disk->probe;
     char path[BENCH_PATH_BYTES + 32];
     snprintf(path, sizeof(path), "%s/limit-disk-%u", disk->directory, index);
+    if (disk->writers > 0)
+        probe.in_flight = (disk->writers + index) / disk->processes;
     probe.prepared = disk_wait_for_all;
     probe.starts = disk->together ? disk_begin_together : NULL;
     probe.context = &start;
@@ -352,30 +355,50 @@ static int disk_child(struct shared *shared, unsigned index, const void *context
     return rc != LEAT_OK;
 }
 
-/* `together`: what is measured is how long a majority of the writes that begin at once takes. */
+/* One way to wait, pinned and not. `together`: what is measured is how long a majority of the
+ * writes that begin at once takes. */
+static int limit_disk_by(struct shared *shared, struct disk_context disk, enum leat_probe_wait wait,
+                         uint64_t *p50, uint64_t *p99)
+{
+    disk.probe = (struct leat_probe){.wait = wait,
+                                     .block_bytes = LEAT_BLOCK_BYTES,
+                                     .file_bytes = DISK_FILE_BYTES,
+                                     .seconds = LIMIT_SECONDS};
+    int failed = 0;
+    for (int pinned = 0; pinned < 2 && !failed; pinned++) {
+        failed = children_run(disk.processes, pinned, disk_child, shared, &disk);
+        for (unsigned i = 0; i < disk.processes && !disk.together; i++)
+            leat_histogram_add(&shared->histogram, &shared->probes[i].latency);
+        keep_best(&shared->histogram, p50, p99);
+    }
+    return failed;
+}
+
+/* The best of yielding, blocking and spinning. Of more spinning processes than cores some stand for
+ * whole slices of the scheduler, and the others have the disk to themselves: so one on each core
+ * keeps the writes of several in flight (ADR 0097). */
 static int limit_disk(struct shared *shared, const char *directory, unsigned writers, bool together,
                       uint64_t *p50, uint64_t *p99)
 {
-    struct disk_context disk = {.directory = directory,
-                                .processes = writers,
-                                .together = together,
-                                .probe = {.block_bytes = LEAT_BLOCK_BYTES,
-                                          .in_flight = 1,
-                                          .file_bytes = DISK_FILE_BYTES,
-                                          .seconds = LIMIT_SECONDS}};
-    struct leat_histogram *all = calloc(1, sizeof(*all));
-    int failed = all == NULL;
-    const int waits = LEAT_PROBE_SPIN + 1;
-    for (int variant = 0; variant < 2 * waits && !failed; variant++) {
-        disk.probe.wait = (enum leat_probe_wait)(variant % waits);
-        failed = children_run(writers, variant >= waits, disk_child, shared, &disk);
-        leat_histogram_reset(all);
-        for (unsigned i = 0; i < writers && !together; i++)
-            leat_histogram_add(all, &shared->probes[i].latency);
-        keep_best(together ? &shared->histogram : all, p50, p99);
-    }
-    free(all);
-    return failed;
+    struct disk_context disk = {
+        .directory = directory, .processes = writers, .writers = writers, .together = together};
+    if (limit_disk_by(shared, disk, LEAT_PROBE_YIELD, p50, p99) ||
+        limit_disk_by(shared, disk, LEAT_PROBE_BLOCK, p50, p99))
+        return 1;
+    if (writers > place_cores())
+        disk.processes = place_cores();
+    if (together && disk.processes < writers)
+        return 0; /* to begin together each needs a process */
+    return limit_disk_by(shared, disk, LEAT_PROBE_SPIN, p50, p99);
+}
+
+/* A spinning process for each writer, though there are fewer cores. */
+static int limit_disk_crowded(struct shared *shared, const char *directory, unsigned writers,
+                              uint64_t *p50)
+{
+    struct disk_context disk = {.directory = directory, .processes = writers, .writers = writers};
+    uint64_t p99;
+    return writers > place_cores() && limit_disk_by(shared, disk, LEAT_PROBE_SPIN, p50, &p99);
 }
 
 /* ---- how many bytes a second ---- */
@@ -459,6 +482,7 @@ static int limit_writes(const struct bench_options *options, struct shared *shar
     progress(options, "limits: durable write, %u writers", writers);
     failed = failed || limit_disk(shared, directory, writers, false, &limits->disk_shared_ns_p50,
                                   &limits->disk_shared_ns_p99);
+    failed = failed || limit_disk_crowded(shared, directory, writers, &limits->disk_crowded_ns_p50);
     progress(options, "limits: durable write, %u writers that begin together", writers);
     return failed || limit_disk(shared, directory, writers, true, &limits->disk_majority_ns_p50,
                                 &limits->disk_majority_ns_p99);

@@ -242,6 +242,8 @@ static int load_loop(struct load_client *load, struct leat_client *client, uint8
         for (int i = 0; i < count; i++)
             load_take(load, &results[i], now_ns);
         leat_idle_step(&idle, now_ns, count > 0 || started > 0, 0);
+        if (started > 0 && count == 0 && leat_in_flight(client) == load->options->in_flight)
+            leat_idle_give_way(&idle);
     }
     for (uint32_t lost = leat_in_flight(client); lost > 0 && !bench_interrupted; lost--) {
         load->errors++;

@@ -5,11 +5,13 @@
 #ifndef LEAT_BENCH_MICRO_H
 #define LEAT_BENCH_MICRO_H
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <valgrind/callgrind.h>
 #include <x86intrin.h>
 
 extern uint64_t micro_begin_ticks, micro_ticks;
+extern bool micro_disk_keeps_segments; /* micro_disk.c */
 
 #define MICRO_BEGIN()                                                                              \
     do {                                                                                           \
@@ -38,6 +40,8 @@ void micro_node_follower(uint32_t appends);
 void micro_node_leader_many(uint32_t appends); /* over 64 logs by turns */
 void micro_node_leader_many_replicated(uint32_t appends);
 void micro_node_follower_many(uint32_t appends);
+/* The passes of all three, for up to 4,096 appends over up to 256 logs. */
+void micro_node_all(uint32_t appends, bool replicated, uint32_t logs);
 void micro_node_idle(uint32_t unused);
 
 #endif

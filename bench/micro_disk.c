@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * storage/disk.h without a disk: a write is done when it was submitted, and forgotten. What is read
- * is what the files hold from before.
+ * is what the files hold from before. Where segments are filled, and so read for their index, they
+ * are written after all, off the clock.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -10,6 +11,9 @@
 #include "base/assert.h"
 #include "disk.h"
 #include "leat/error.h"
+#include "micro.h"
+
+bool micro_disk_keeps_segments;
 
 struct leat_disk {
     unsigned queued, submitted; /* of `done` */
@@ -56,7 +60,12 @@ static void disk_done(struct leat_disk *disk, uint64_t tag, int64_t result)
 void leat_disk_write(struct leat_disk *disk, uint64_t tag, struct leat_disk_file file,
                      const void *bytes, uint32_t length_bytes, uint64_t offset, int buffer)
 {
-    (void)file, (void)bytes, (void)offset, (void)buffer;
+    (void)buffer;
+    if (micro_disk_keeps_segments && file.slot == LEAT_DISK_NO_SLOT) {
+        uint64_t begin_ticks = __rdtsc();
+        LEAT_ASSERT(pwrite(file.fd, bytes, length_bytes, (off_t)offset) == length_bytes);
+        micro_begin_ticks += __rdtsc() - begin_ticks;
+    }
     disk_done(disk, tag, length_bytes);
 }
 

@@ -25,9 +25,11 @@
 #define ROUNDS_MAX    20000u
 #define ROUNDS_USUAL  64u
 #define RING_BYTES    (1u << 20)
-#define COMPLETIONS   1024u
+#define COMPLETIONS   4096u
 #define PAYLOAD_BYTES 64u
 #define MANY_LOGS     64u /* beside logs 0 and 1 */
+#define MOST_LOGS     256u
+#define EVERYBODY     ((int)NODES)
 
 static struct {
     bool up;
@@ -38,9 +40,10 @@ static struct {
     struct node_rings *rings; /* the leader's client's */
     struct leat_ring_client *shared;
     uint8_t *records;
-    uint64_t sequences[MANY_LOGS + 2]; /* by log id */
+    uint64_t sequences[MOST_LOGS + 2]; /* by log id */
+    uint32_t created;
     uint64_t now_ns;
-    int measured; /* whose passes are measured; -1: nobody's */
+    int measured; /* whose passes are measured, or EVERYBODY's; -1: nobody's */
 } node;
 
 uint64_t leat_clock_monotonic_ns(void)
@@ -112,10 +115,11 @@ static void boot(unsigned index)
 
 static void pass(unsigned index)
 {
-    if (node.measured == (int)index)
+    bool measured = node.measured == (int)index || node.measured == EVERYBODY;
+    if (measured)
         MICRO_BEGIN();
     node_pass(node.workers[index]);
-    if (node.measured == (int)index)
+    if (measured)
         MICRO_END();
     LEAT_ASSERT(!node.workers[index]->fatal);
 }
@@ -197,9 +201,11 @@ static void lead(uint32_t log_id)
     }
 }
 
-static void create_many(void)
+static void create_many(uint32_t logs)
 {
-    for (uint32_t log_id = 2; log_id < MANY_LOGS + 2; log_id++) {
+    LEAT_ASSERT(logs <= MOST_LOGS);
+    while (node.created < logs) {
+        uint32_t log_id = 2 + node.created++;
         for (unsigned i = 0; i < NODES; i++)
             create(i, log_id);
         lead(log_id);
@@ -300,13 +306,12 @@ static void one_log(uint32_t count, enum leat_level level, int measured)
     appends(count, level, measured, 1, 1);
 }
 
-static void many_logs(uint32_t count, enum leat_level level, int measured)
+static void many_logs(uint32_t logs, uint32_t count, enum leat_level level, int measured)
 {
     if (!node.up)
         start();
-    if (node.sequences[2] == 0)
-        create_many();
-    appends(count, level, measured, 2, MANY_LOGS);
+    create_many(logs);
+    appends(count, level, measured, 2, logs);
 }
 
 void micro_node_leader(uint32_t count)
@@ -326,17 +331,26 @@ void micro_node_leader_replicated(uint32_t count)
 
 void micro_node_leader_many(uint32_t count)
 {
-    many_logs(count, LEAT_LEVEL_DURABLE, 0);
+    many_logs(MANY_LOGS, count, LEAT_LEVEL_DURABLE, 0);
 }
 
 void micro_node_leader_many_replicated(uint32_t count)
 {
-    many_logs(count, LEAT_LEVEL_REPLICATED, 0);
+    many_logs(MANY_LOGS, count, LEAT_LEVEL_REPLICATED, 0);
 }
 
 void micro_node_follower_many(uint32_t count)
 {
-    many_logs(count, LEAT_LEVEL_DURABLE, 1);
+    many_logs(MANY_LOGS, count, LEAT_LEVEL_DURABLE, 1);
+}
+
+void micro_node_all(uint32_t count, bool replicated, uint32_t logs)
+{
+    enum leat_level level = replicated ? LEAT_LEVEL_REPLICATED : LEAT_LEVEL_DURABLE;
+    if (logs == 1)
+        one_log(count, level, EVERYBODY);
+    else
+        many_logs(logs, count, level, EVERYBODY);
 }
 
 void micro_node_idle(uint32_t count)

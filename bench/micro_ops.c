@@ -3,7 +3,8 @@
  * What single operations cost: instructions under callgrind, TSC ticks without it. bench/micro runs
  * both and holds the instructions against bench/micro.budget.
  *
- *   micro_ops   one line an operation: name, TSC ticks (the median of ROUNDS rounds)
+ *   micro_ops              one line an operation: name, TSC ticks (the median of ROUNDS rounds)
+ *   micro_ops --one-core   a table: what an append costs all three nodes together
  *
  * Under callgrind only what lies between MICRO_BEGIN and MICRO_END is counted, and a profile is
  * dumped under each operation's name.
@@ -11,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <valgrind/callgrind.h>
 #include <x86intrin.h>
 
@@ -200,8 +202,54 @@ static void measure(const struct micro_op *op)
     printf("%s\t%lu\n", op->name, (unsigned long)rounds[ROUNDS / 2]);
 }
 
+/* ---- all replicas on one core ---- */
+
+static double now_us(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (double)now.tv_sec * 1e6 + (double)now.tv_nsec / 1e3;
+}
+
+static void one_core_row(uint32_t appends, bool replicated, uint32_t logs)
+{
+    uint64_t rounds[ROUNDS], begin_ticks = __rdtsc();
+    double begin_us = now_us();
+    micro_node_all(appends, replicated, logs);
+    for (unsigned i = 0; i < ROUNDS; i++) {
+        micro_ticks = 0;
+        for (unsigned k = 0; k < REPEAT_FEW; k++)
+            micro_node_all(appends, replicated, logs);
+        rounds[i] = micro_ticks / REPEAT_FEW;
+    }
+    double scale = (now_us() - begin_us) / (double)(__rdtsc() - begin_ticks) / appends;
+    qsort(rounds, ROUNDS, sizeof(rounds[0]), compare);
+    printf("| %s | %u | %u | %.3f | %.3f to %.3f |\n", replicated ? "replicated" : "durable", logs,
+           appends, (double)rounds[ROUNDS / 2] * scale, (double)rounds[ROUNDS / 4] * scale,
+           (double)rounds[ROUNDS * 3 / 4] * scale);
+    fflush(stdout);
+}
+
+static void one_core(void)
+{
+    micro_disk_keeps_segments = true;
+    puts("| level | logs | appends at once | us an append, median | quartiles |\n"
+         "|---|---|---|---|---|");
+    one_core_row(1, true, 1);
+    one_core_row(1, false, 1);
+    one_core_row(4096, true, 1);
+    one_core_row(4096, false, 1);
+    one_core_row(4096, false, 16);
+    one_core_row(1024, false, 256);
+    one_core_row(4096, false, 256);
+}
+
 int main(int argc, char **argv)
 {
+    if (argc > 1 && strcmp(argv[1], "--one-core") == 0) {
+        one_core();
+        return 0;
+    }
     if (argc > 1 && strcmp(argv[1], "--rounds") == 0) {
         printf("%u\n", ROUNDS);
         return 0;

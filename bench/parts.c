@@ -107,6 +107,9 @@ cJSON *limits_json(const struct bench_limits *limits)
     add_known(object, "net_rtt_us_p50", us(limits->net_rtt_ns_p50)); /* one node needs no port */
     cJSON_AddNumberToObject(object, "disk_write_us_p50", us(limits->disk_ns_p50));
     cJSON_AddNumberToObject(object, "disk_write_shared_us_p50", us(limits->disk_shared_ns_p50));
+    if (limits->disk_crowded_ns_p50 > 0)
+        cJSON_AddNumberToObject(object, "disk_write_crowded_us_p50",
+                                us(limits->disk_crowded_ns_p50));
     cJSON_AddNumberToObject(object, "disk_write_majority_us_p50", us(limits->disk_majority_ns_p50));
     cJSON_AddNumberToObject(object, "shm_rtt_us_p50", us(limits->shm_rtt_ns_p50));
     if (limits->disk_read_bytes_s > 0) {
@@ -295,6 +298,8 @@ void add_result(cJSON *object, const struct bench_result *result)
     }
     if (result->verify_bytes_s > 0)
         cJSON_AddNumberToObject(object, "verify_bytes_s", result->verify_bytes_s);
+    if (result->scrub_bytes_s > 0)
+        cJSON_AddNumberToObject(object, "scrub_bytes_s", result->scrub_bytes_s);
     cJSON_AddNumberToObject(object, "log_bytes", (double)result->log_bytes);
     cJSON_AddNumberToObject(object, "away_us_max", us(result->away_ns_max));
     add_known(object, "cpu_us_per_append", result->cpu_us_per_append);

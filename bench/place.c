@@ -26,7 +26,7 @@ static int allowed_core(unsigned n)
     return -1;
 }
 
-static unsigned allowed_count(void)
+unsigned place_cores(void)
 {
     cpu_set_t set;
     return sched_getaffinity(0, sizeof(set), &set) == 0 ? (unsigned)CPU_COUNT(&set) : 1;
@@ -40,7 +40,7 @@ static bool places(const struct bench_options *options, unsigned cores)
 
 int place_node(const struct bench_options *options, unsigned index)
 {
-    unsigned cores = allowed_count();
+    unsigned cores = place_cores();
     if (!places(options, cores))
         return -1;
     return allowed_core(index == 0 ? 0 : 1 + (index - 1) % (cores - 1));
@@ -48,7 +48,7 @@ int place_node(const struct bench_options *options, unsigned index)
 
 int place_client(const struct bench_options *options, unsigned index)
 {
-    unsigned cores = allowed_count();
+    unsigned cores = place_cores();
     if (!places(options, cores))
         return -1;
     return allowed_core(cores > options->nodes ? options->nodes + index % (cores - options->nodes)
@@ -57,14 +57,14 @@ int place_client(const struct bench_options *options, unsigned index)
 
 int place_spread(unsigned index)
 {
-    return allowed_core(index % allowed_count());
+    return allowed_core(index % place_cores());
 }
 
 /* Workers and a client have no core each: who spins then, as the rack profile has it, keeps the
  * others from theirs for whole slices of the scheduler. */
 static bool place_shares(const struct bench_options *options)
 {
-    return allowed_count() <= options->nodes * options->workers;
+    return place_cores() <= options->nodes * options->workers;
 }
 
 const char *place_idle(const struct bench_options *options)

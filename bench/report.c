@@ -118,6 +118,9 @@ bool report_point(const struct bench_options *options, const struct bench_limits
         if (result->verify_bytes_s > 0)
             printf("      leat verify: %.1f MB/s%s\n", result->verify_bytes_s / 1e6,
                    over_text(result->verify_bytes_s, limits->disk_read_bytes_s, " of the reads"));
+        if (result->scrub_bytes_s > 0)
+            printf("      scrub without a rate: %.1f MB/s%s\n", result->scrub_bytes_s / 1e6,
+                   over_text(result->scrub_bytes_s, limits->disk_read_bytes_s, " of the reads"));
         headed = true;
     }
     return fflush(stdout) == 0;
@@ -191,6 +194,7 @@ void report_failover(const struct bench_options *options, const struct bench_fai
     cJSON *object = run_json(options, "failover");
     cJSON_AddStringToObject(object, "fault", faults[options->fault]);
     cJSON_AddNumberToObject(object, "runs", failover->runs);
+    cJSON_AddNumberToObject(object, "spoiled", failover->spoiled);
     if (failover->first.count > 0)
         add_latency(object, "first_us", &failover->first);
     add_latency(object, "gap_us", &failover->gap);
@@ -207,15 +211,19 @@ void report_failover(const struct bench_options *options, const struct bench_fai
     if (failover->first.count > 0)
         print_times("to the first acknowledgement of a new append", &failover->first);
     print_times("the longest time without an acknowledgement", &failover->gap);
+    if (failover->spoiled > 0)
+        printf(
+            "  %u more tries do not count: leadership had moved by itself, or did not when asked\n",
+            failover->spoiled);
 }
 
 /* ---- for long ---- */
 
-/* The longest wait, less the longest write of a disk and the longest time that a client's thread
- * did not look. Both hold some of the software's own time, so it added at least that. */
+/* The longest wait, less the longest write of a disk and the longest hiccup of a thread that spins.
+ * The load itself may have caused some of both, so the software added at least that. */
 static uint64_t beyond(const struct bench_result *load, const struct bench_sustain *sustain)
 {
-    uint64_t excused = sustain->disk_write_ns_max + load->away_ns_max;
+    uint64_t excused = sustain->disk_write_ns_max + sustain->hiccup_ns_max;
     return load->latency.max_ns > excused ? load->latency.max_ns - excused : 0;
 }
 
@@ -237,13 +245,15 @@ static void print_sustain(const struct bench_options *options, const struct benc
     printf("%s", over_text(bytes_s, limits->disk_write_bytes_s, " of the disk in such blocks"));
     printf("%s\n", over_text(bytes_s, limits->disk_write_large_bytes_s, " by 1 MiB"));
     printf("  %lu MiB of log; 100 ms with a segment's roll: %lu, with a trim: %lu, with an "
-           "election: %lu\n",
+           "election: %lu; campaigns in any log: %lu\n",
            (unsigned long)(load->log_bytes >> 20), (unsigned long)sustain->rolls,
-           (unsigned long)sustain->trims, (unsigned long)sustain->elections);
-    printf("  the longest wait %.1f ms; the longest write of a disk %.1f ms, the longest that a "
-           "client did not\n  look %.1f ms: at least %.1f ms beyond both",
-           (double)load->latency.max_ns / 1e6, (double)sustain->disk_write_ns_max / 1e6,
-           (double)load->away_ns_max / 1e6, (double)beyond(load, sustain) / 1e6);
+           (unsigned long)sustain->trims, (unsigned long)sustain->elections,
+           (unsigned long)sustain->campaigns);
+    printf(
+        "  the longest wait %.1f ms; the longest write of a disk %.1f ms, the longest hiccup of a "
+        "thread that\n  spins beside an open loop %.1f ms: at least %.1f ms beyond both",
+        (double)load->latency.max_ns / 1e6, (double)sustain->disk_write_ns_max / 1e6,
+        (double)sustain->hiccup_ns_max / 1e6, (double)beyond(load, sustain) / 1e6);
     if (sustain->worker_away_ns_max > 0)
         printf("; a worker was away for %.1f ms", (double)sustain->worker_away_ns_max / 1e6);
     printf("\n");
@@ -265,6 +275,8 @@ void report_sustain(const struct bench_options *options, const struct bench_limi
     cJSON_AddNumberToObject(object, "log_bytes_s_all_nodes",
                             (double)load->log_bytes * options->nodes / load->seconds);
     cJSON_AddNumberToObject(object, "disk_write_us_max", us(sustain->disk_write_ns_max));
+    cJSON_AddNumberToObject(object, "hiccup_us_max", us(sustain->hiccup_ns_max));
+    cJSON_AddNumberToObject(object, "campaigns", (double)sustain->campaigns);
     cJSON_AddNumberToObject(object, "worker_away_us_max", us(sustain->worker_away_ns_max));
     cJSON_AddNumberToObject(object, "beyond_us", us(beyond(load, sustain)));
     if (!options->no_limits)

@@ -13,12 +13,15 @@
 
 #include "base/frame.h"
 #include "bench.h"
+#include "dataplane/clock.h"
+#include "dataplane/idle.h"
 #include "leat/leat.h"
 #include "storage/probe.h"
 
 #define SUSTAIN_TOP_SECONDS 5.0
 #define SUSTAIN_AHEAD_MAX   8u /* the most that `storage: segments_ahead` may be */
 #define WATCH_PAUSE_NS      1000000
+#define WATCH_SLEEP_NS      50000u
 #define WATCH_SECONDS_MAX   1e6 /* it is stopped before */
 #define MIB                 (1u << 20)
 
@@ -28,20 +31,68 @@ static uint64_t number_of(const cJSON *object, const char *name)
     return cJSON_IsNumber(item) ? (uint64_t)item->valuedouble : 0;
 }
 
-/* A node that does not answer is left out, after a line. */
-static void note_node(const char *socket, struct bench_sustain *sustain)
+/* What the nodes have counted since they started. False, after a line: one does not say. */
+static bool count_nodes(const struct bench_cluster *cluster, struct bench_sustain *sustain)
 {
-    char *json = NULL;
-    cJSON *root = leat_status(socket, &json) == LEAT_OK ? cJSON_Parse(json) : NULL;
-    free(json);
-    if (!root) {
-        fprintf(stderr, "logbench: %s says nothing of its counters\n", socket);
-        return;
+    for (unsigned i = 0; i < cluster->count; i++) {
+        cJSON *root = cluster_status(cluster, i), *log;
+        if (!root) {
+            fprintf(stderr, "logbench: node %u says nothing of its counters\n", i + 1);
+            return false;
+        }
+        if (number_of(root, "absence_max_ns") > sustain->worker_away_ns_max)
+            sustain->worker_away_ns_max = number_of(root, "absence_max_ns");
+        cJSON_ArrayForEach(log, cJSON_GetObjectItem(root, "logs"))
+        {
+            sustain->campaigns += number_of(cJSON_GetObjectItem(log, "counters"), "elections");
+        }
+        cJSON_Delete(root);
     }
-    uint64_t away = number_of(root, "absence_max_ns");
-    cJSON_Delete(root);
-    if (away > sustain->worker_away_ns_max)
-        sustain->worker_away_ns_max = away;
+    return true;
+}
+
+/* ---- the core beside the load ---- */
+
+struct core_watch {
+    int core;
+    atomic_bool stop;
+    uint64_t hiccup_ns_max;
+};
+
+static void *watch_core(void *context)
+{
+    struct core_watch *watch = context;
+    struct leat_idle idle;
+    place_pin_this_thread(watch->core);
+    leat_idle_init(&idle, LEAT_IDLE_YIELD, WATCH_SLEEP_NS, WATCH_SLEEP_NS);
+    for (uint64_t last_ns = leat_clock_monotonic_ns(); !atomic_load(&watch->stop);) {
+        leat_idle_step(&idle, last_ns, 0, 0);
+        uint64_t now_ns = leat_clock_monotonic_ns();
+        if (now_ns - last_ns > watch->hiccup_ns_max)
+            watch->hiccup_ns_max = now_ns - last_ns;
+        last_ns = now_ns;
+    }
+    return NULL;
+}
+
+/* Beside an open loop only: a closed one would lose what the thread takes. */
+static int load_beside_spinner(const struct bench_options *options,
+                               const struct bench_cluster *cluster, struct bench_result *load,
+                               struct bench_sustain *sustain)
+{
+    struct core_watch watch = {.core = place_client(options, 0)};
+    pthread_t thread;
+    if (options->rate == 0)
+        return load_run(options, cluster, load);
+    if (pthread_create(&thread, NULL, watch_core, &watch) != 0) {
+        fprintf(stderr, "logbench: no thread to watch the core\n");
+        return 1;
+    }
+    int failed = load_run(options, cluster, load);
+    atomic_store(&watch.stop, true);
+    pthread_join(thread, NULL);
+    sustain->hiccup_ns_max = watch.hiccup_ns_max;
+    return failed;
 }
 
 /* ---- the disk beside the load ---- */
@@ -85,7 +136,7 @@ static int watched_load(const struct bench_options *options, const struct bench_
         fprintf(stderr, "logbench: no thread to watch the disk\n");
         return 1;
     }
-    int failed = load_run(options, cluster, load);
+    int failed = load_beside_spinner(options, cluster, load, sustain);
     atomic_store(&watch.stop, true);
     pthread_join(watch.thread, NULL);
     sustain->disk_write_ns_max = watch.seen.latency.max_ns;
@@ -142,13 +193,14 @@ int sustain_run(const struct bench_options *options, struct bench_cluster *clust
         offered.rate = (unsigned)(ret_sustain->top_rate * options->share / 100);
         offered.rate = offered.rate > 0 ? offered.rate : 1;
     }
-    if (watched_load(&offered, cluster, load, ret_sustain))
+    struct bench_sustain before = {0};
+    if (!count_nodes(cluster, &before) || watched_load(&offered, cluster, load, ret_sustain) ||
+        !count_nodes(cluster, ret_sustain))
         return 1;
+    ret_sustain->campaigns -= before.campaigns;
     ret_sustain->offered_rate = offered.rate;
     count_marks(load, ret_sustain);
     ret_sustain->prepared_bytes = SUSTAIN_AHEAD_MAX * load->segment_bytes;
-    for (unsigned i = 0; i < cluster->count; i++)
-        note_node(cluster->sockets[i], ret_sustain);
     if (load->log_bytes < 3 * ret_sustain->prepared_bytes)
         fprintf(stderr,
                 "logbench: the log grew by %lu MiB; to go three times over what may be prepared "

@@ -69,7 +69,8 @@ int sweep_run(const struct bench_options *options, const struct bench_lists *lis
             point.nodes = lists->nodes.values[n];
             point.logs = lists->logs.values[l];
             point.logs_alike = lists->logs.count > 1;
-            point.replicated = true; /* as the logs are made: they take both levels */
+            /* as the logs are made: they take the levels that are measured */
+            point.replicated = lists->levels.count > 1 || lists->levels.values[0] != 0;
             int failed = cluster_start(&point, cluster) || logs_make(&point, cluster) ||
                          sweep_levels(&point, lists, cluster, limits);
             cluster_stop(cluster);

@@ -10,6 +10,7 @@ client share this host; the limits of the disk are measured in the run that is h
 Nothing else should run meanwhile. The systems of others: bench/compare.sh."""
 import argparse
 import json
+import math
 import os
 import shutil
 import signal
@@ -33,8 +34,15 @@ def p50(figures):
     return figures["latency_us"]["p50"]
 
 
-def over_shared_write(figures):
-    return p50(figures) / figures["limits"]["disk_write_shared_us_p50"]
+def over_limit(read, limit):
+    return lambda figures: read(figures) / figures["limits"][limit]
+
+
+over_shared_write = over_limit(p50, "disk_write_shared_us_p50")
+
+
+def over_crowded_write(figures):
+    return max(over_shared_write(figures), p50(figures) / figures["limits"].get("disk_write_crowded_us_p50", math.inf))
 
 
 def rate(figures):
@@ -54,20 +62,33 @@ def over_one_log(figures):
     return rate(many) / rate(one)
 
 
-def over_disk(figures):
-    return figures["log_bytes_s_all_nodes"] / figures["limits"]["disk_write_shared_bytes_s"]
+def over_disk(limit):
+    def read(figures):
+        if figures["log_bytes"] < 3 * figures["prepared_bytes_max"] or not figures["timeline"]["trims"]:
+            raise Refused("the log did not go three times over its prepared segments, or was not trimmed: more --seconds")
+        return figures["log_bytes_s_all_nodes"] / figures["limits"][limit]
+    return read
 
 
-def beyond_ms(figures):
-    return figures["beyond_us"] / 1e3
+def sustained(size, blocks):
+    return [(0.6, True, "x", f"durable, {size}, segments roll and are trimmed: log of all nodes over what the disk takes in blocks of {blocks}",
+             over_disk("disk_write_shared_bytes_s")),
+            (None, True, "x", f"durable, {size}, the same over blocks of 1 MiB", over_disk("disk_write_shared_large_bytes_s"))]
 
 
-def gap_ms(figures):
-    return figures["gap_us"]["p50"] / 1e3
+def field(*path, over=1):
+    def read(figures):
+        for name in path:
+            figures = figures[name]
+        return figures / over
+    return read
 
 
-def first_ms(figures):
-    return figures["first_us"]["p50"] / 1e3
+first_ms = field("first_us", "p50", over=1e3)
+
+
+def beyond_the_longer_ms(figures):
+    return max(0, figures["latency_us"]["max"] - max(figures["disk_write_us_max"], figures["hiccup_us_max"])) / 1e3
 
 
 def replay(source):
@@ -79,10 +100,6 @@ def replay(source):
     return read
 
 
-def verify_over_disk(figures):
-    return figures["verify_bytes_s"] / figures["limits"]["disk_read_bytes_s"]
-
-
 def restart_s(figures):
     return figures["restart_seconds"]
 
@@ -92,33 +109,46 @@ TARGETS = [
     ([*APPEND, "--ack", "replicated", "--inflight", "1", *FAST],
      [(12, False, "us", "replicated, one in flight: p50", p50)]),
     ([*APPEND, "--ack", "durable", "--inflight", "1"],
-     [(1.2, False, "x", "durable, one in flight: p50 over a durable write beside two others", over_shared_write)]),
+     [(1.2, False, "x", "durable, one in flight: p50 over a durable write beside two others", over_shared_write),
+      (None, False, "x", "the same over three bare writes that begin together, until two are durable", over_limit(p50, "disk_write_majority_us_p50")),
+      (None, False, "x", "the same over the best with more spinning writers than cores, as it was counted before ADR 0097", over_crowded_write),
+      (None, False, "us", "the same: p50", p50)]),
     ([*APPEND, "--ack", "durable", *MOST, *FAST],
      [(1e6, True, "/s", "durable, 16,384 in flight", rate),
       (1.0, False, "us", "the same: processor time of client and nodes an append", cpu_us),
       (256, False, "MiB", "the same: memory of a node, what it shares included", node_mib)]),
     ([*APPEND, "--ack", "replicated", *MANY, *FAST],
      [(1.5e6, True, "/s", "replicated, 4,096 in flight", rate)]),
-    (["sweep", "--logs", "1,256", "--ack", "durable", "--size", "64", "--clients", "1", "--seconds", "2", *MANY, *FAST],
-     [(0.8, True, "x", "durable, 4,096 in flight: 256 logs over one log with segments like theirs", over_one_log)]),
-    (["sustain", "--size", "1024", *SOME, "--seconds", "12"],
-     [(0.6, True, "x", "1 KiB, durable, segments roll and are trimmed: log of all nodes over what the disk takes in blocks of 4 KiB", over_disk)]),
-    (["sustain", "--size", "65536", "--inflight", "64", "--seconds", "12"],
-     [(0.6, True, "x", "64 KiB, the same, over blocks of 64 KiB", over_disk)]),
-    (["sustain", "--share", "50", *SOME, "--size", "64", "--seconds", LONG_SECONDS],
-     [(2, False, "ms", "half of the top rate for {300} s: longest append, at least, beyond the disk's longest write and the client's "
-       "longest time without a core", beyond_ms)]),
+    (["sweep", "--logs", "1,256", "--ack", "durable", "--size", "64", "--clients", "1", "--seconds", "4", *MANY, *FAST],
+     [(0.8, True, "x", "durable, 4,096 in flight: 256 logs (journal of 128 MiB) over one log with segments like theirs", over_one_log),
+      (None, True, "/s", "the same: appends of the 256", rate)]),
+    (["sustain", "--size", "1024", *MANY, "--seconds", "8"], sustained("1 KiB", "4 KiB")),
+    (["sustain", "--size", "65536", "--inflight", "64", "--seconds", "8"], sustained("64 KiB", "64 KiB")),
+    (["sustain", "--share", "50", *MOST, "--size", "64", "--seconds", LONG_SECONDS, *FAST],
+     [(2, False, "ms", "durable, half of the top rate for {300} s: longest append, at least, beyond the disk's longest write and a spinning thread's "
+       "longest hiccup", field("beyond_us", over=1e3)),
+      (None, False, "ms", "the same beyond the longer of the two alone", beyond_the_longer_ms),
+      (None, True, "/s", "the same: that half", rate),
+      (None, False, "ms", "the same: the longest append", field("latency_us", "max", over=1e3)),
+      (None, False, "ms", "the same: the longest write", field("disk_write_us_max", over=1e3)),
+      (None, False, "ms", "the same: the longest hiccup", field("hiccup_us_max", over=1e3))]),
+    (["sustain", "--profile", "rack", *MOST, "--size", "64", "--retain", "256", "--seconds", LONG_SECONDS, *FAST],
+     [(0, False, "", "durable, rack profile, {300} s of full load: elections", field("campaigns"))]),
     (["failover", "--profile", "rack", "--fault", "kill", "--inflight", "64", "--runs", "10"],
      [(30, False, "ms", "leader killed, rack profile: p50 to the first acknowledgement", first_ms)]),
     (["failover", "--fault", "kill", "--inflight", "64", "--runs", "5"],
      [(1000, False, "ms", "the same, default timeouts", first_ms)]),
-    (["failover", "--fault", "transfer", "--runs", "10"],
-     [(3, False, "ms", "leadership handed over: p50 of the longest gap", gap_ms)]),
+    (["failover", "--profile", "rack", "--fault", "pause", "--inflight", "64", "--runs", "10"],
+     [(None, False, "ms", "leader stopped, so that its link stays up, rack profile: p50 to the first acknowledgement", first_ms)]),
+    (["failover", "--fault", "transfer", "--inflight", "64", "--runs", "10"],
+     [(3, False, "ms", "leadership handed over: the longest gap, median of ten", field("gap_us", "p50", over=1e3)),
+      (None, False, "ms", "the same: the longest of the ten", field("gap_us", "max", over=1e3))]),
     (["tail", "--local", "3", "--ack", "replicated", *SOME, "--seconds", "4"],
      [(5e6, True, "/s", "one reader replays records of 64 B from memory", replay("memory")),
       (3e6, True, "/s", "the same from files", replay("files"))]),
     (["scale", "--over", "length", "--length", LONG_GIB, "--seconds", "1"],
-     [(0.6, True, "x", "leat verify over what the disk gives", verify_over_disk),
+     [(0.6, True, "x", "leat verify over what the disk gives", over_limit(field("verify_bytes_s"), "disk_read_bytes_s")),
+      (0.6, True, "x", "a scrub without a rate, the same", over_limit(field("scrub_bytes_s"), "disk_read_bytes_s")),
       (1, False, "s", "three nodes with {20} GiB each killed and started: to the first acknowledgement", restart_s)]),
 ]
 
@@ -211,7 +241,7 @@ def rows_of(given, chosen, values):
         run = words if given.long else shorter(words)
         for target, more, unit, name, _ in (figure for figure in figures if figure[3] in values):
             rows.append(row_of(target, more, unit, named(name, run), values[name], "logbench " + " ".join(run)))
-            if run != words:
+            if run != words and target is not None:
                 rows[-1]["verdict"] = "asked with " + " ".join(asked for new, asked in zip(run, words) if new != asked)
     return rows
 
@@ -228,7 +258,7 @@ def table(rows):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
                                      epilog="Exit status: 0 measured, whatever it was; 2 not all could be measured.")
-    parser.add_argument("--runs", type=int, default=5, metavar="N", help="rounds over all targets (default 5: some 12 minutes)")
+    parser.add_argument("--runs", type=int, default=5, metavar="N", help="rounds over all targets (default 5: some 20 minutes)")
     parser.add_argument("--floors", action="store_true", help="what no version may fall below, instead (5 rounds: some 8 minutes)")
     parser.add_argument("--only", metavar="WORDS", help="the targets in whose names this stands")
     parser.add_argument("--build", default=os.path.join(ROOT, "build"), metavar="DIR", help="of a release build (default build)")

@@ -327,6 +327,7 @@ def sustain(folder):
     check(limits["disk_block_bytes"] == 16384, f"of another size: {limits}")
     check(seen["disk_write_us_max"] > 0 and seen["beyond_us"] >= 0 and seen["share"] == seen["top_rate"] == 0, f"waits: {seen}")
     text = run(folder, "sustain", "--local", "1", "--seconds", "1", "--share", "25", "--inflight", "16", *MEMORY, "--no-limits")
+    check("campaigns in any log: 0" in text.stdout and "open loop 0.0 ms" not in text.stdout, f"what was watched: {text.stdout}")
     check("25 % of" in text.stdout and "takes more --seconds" in text.stderr, f"for people: {text.stdout} {text.stderr}")
 
 
@@ -428,7 +429,7 @@ def scale(folder):
         seen = sections_of(path)["measured"]
         check("behind 1 GiB" in seen and f"{rows[0]['restart_seconds']:.2f}" in seen, f"nothing of the length on the page: {seen}")
     check(len(rows) == 1 and rows[0]["log_gib"] == 1 and rows[0]["appends"] > 0, f"length: {rows}")
-    check(rows[0]["verify_bytes_s"] > 0, f"verify: {rows[0]}")
+    check(rows[0]["verify_bytes_s"] > 0 and rows[0]["scrub_bytes_s"] > 0, f"verify and scrub: {rows[0]}")
     check(0 < rows[0]["restart_seconds"] < 60, f"restart: {rows[0]['restart_seconds']} s")
     text = run(folder, "scale", "--over", "nodes", "--seconds", "0.3", "--warm", "0.1", *MEMORY, "--no-limits").stdout
     check([line.split()[0] for line in text.splitlines()[1:]] == ["1", "3", "5", "7"], f"nodes: {text}")

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""bench/targets.py over a made-up logbench: each target is measured, judged by its median, and a failed append is no
+"""bench/targets.py over a made-up logbench: a target is measured, judged by its median, and a failed append is no
 figure (TAP)."""
 import json
 import os
@@ -19,12 +19,13 @@ runs = os.path.join(os.path.dirname(__file__), "runs")
 count = 1 + (int(open(runs).read()) if os.path.exists(runs) else 0)
 if sys.argv[1] != "limits":
     open(runs, "w").write(str(count))
-limits = {"disk_write_us_p50": 1, "disk_write_shared_us_p50": 2, "disk_write_shared_bytes_s": 1, "disk_read_bytes_s": 1}
+limits = {"disk_write_us_p50": 1, "disk_write_shared_us_p50": 2, "disk_write_shared_bytes_s": 1, "disk_write_shared_large_bytes_s": 2}
 rates = [1000, 500] if "1,256" in sys.argv else [1000]
 for rate in rates:
     print(json.dumps({"host": {"cpu": "made up", "cores": 2, "kernel": "6", "disk": "d"}, "limits": limits, "appends": 100,
                       "errors": int(os.environ.get("ERRORS", 0)), "latency_us": {"p50": count}, "appends_per_s": rate,
-                      "cpu_seconds": 1, "client_cpu_seconds": 1, "rss_mib_per_node": 80}))
+                      "cpu_seconds": 1, "client_cpu_seconds": 1, "rss_mib_per_node": 80, "log_bytes_s_all_nodes": 1,
+                      "log_bytes": int(os.environ.get("GREW", 3)), "prepared_bytes_max": 1, "timeline": {"trims": [1]}}))
 """
 
 
@@ -64,13 +65,16 @@ def missed(folder):
     found, _ = rows(folder, "--runs", "1", "--only", "replicated, 4,096 in flight")
     check(found["replicated, 4,096 in flight"]["verdict"] == "missed", "1,000 a second are not enough")
     found, _ = rows(folder, "--runs", "1", "--only", "256 logs")
-    ratio, = found.values()
+    ratio, _ = found.values()
     check(ratio["values"] == [0.5] and ratio["verdict"] == "missed", f"{ratio}")
 
 
 def refused(folder):
     done = run(folder, "--runs", "1", "--only", "replicated, one", ERRORS="3")
     check(done.returncode == 2 and "appends failed, [3]" in done.stderr and "met" not in done.stdout, f"{done}")
+    check(run(folder, "--runs", "1", "--only", "durable, 1 KiB").returncode == 0, "three times over the prepared segments")
+    done = run(folder, "--runs", "1", "--only", "durable, 1 KiB", GREW="2")
+    check(done.returncode == 2 and "three times" in done.stderr, f"twice is not sustained: {done}")
     check(run(folder, "--only", "nothing like it").returncode == 2, "a name that is none")
     check(sorted(os.listdir(folder)) == ["build"], f"left: {os.listdir(folder)}")
 

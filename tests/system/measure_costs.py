@@ -8,7 +8,8 @@ measure_costs.py reader [PAIRS]       CPU of the leader, sleeping when idle, at 
                                       server: a reader beside it keeps the core awake, which makes the leader cheaper
 measure_costs.py scrub [PAIRS]        p50 of durable appends, one in flight, over 1 GiB of sealed log, with the scrub at
                                       50 MB/s and without, in turn
-measure_costs.py elections [SECONDS]  changes of leader under full load (default: 300 s)
+measure_costs.py busy-reader [PAIRS]  as reader, at 200,000 appends a second
+measure_costs.py elections [SECONDS]  changes of leader under full load, default timeouts (default: 300 s)
 """
 import glob
 import json
@@ -62,12 +63,12 @@ def settle(process, core):
         os.sched_setaffinity(int(thread), {core})
 
 
-def reader(cluster, pairs):
+def reader(cluster, pairs, rate=5000):
     leader = cluster.start()
     with open(os.devnull, "wb") as null:
         tail = subprocess.Popen([LEAT, "tail", "--socket", leader.socket, "--follow", "--from", "end"], stdout=null)
-        appends = subprocess.Popen([LOGBENCH, "append", "--attach", leader.socket, "--no-limits", "--rate", "5000",
-                                    "--inflight", "64", "--seconds", str(pairs + 60)], stdout=null, stderr=null)
+        appends = subprocess.Popen([LOGBENCH, "append", "--attach", leader.socket, "--no-limits", "--rate", str(rate),
+                                    "--inflight", str(rate // 64), "--seconds", str(pairs + 60)], stdout=null, stderr=null)
     cluster.helpers += [tail, appends]
     for node in cluster.nodes:
         settle(node.process, 0 if node is leader else 1)
@@ -89,12 +90,19 @@ def reader(cluster, pairs):
             spent[follows].append(run(follows))
     check(appends.poll() is None and tail.poll() is None, "the appends or the reader ended early")
     check(cluster.find_leader() is leader, "another node leads")
+    with open(f"/proc/{tail.pid}/io", encoding="ascii") as file:
+        printed = int(dict(line.split(": ") for line in file)["wchar"])
+    check(printed > (leader.now()["durable"] - begin) / 4, f"the reader did not follow: it printed {printed} bytes")
     tail.send_signal(signal.SIGCONT)
     without = statistics.mean(spent[False])
     mean, half = interval([100 * (a - b) / without for a, b in zip(spent[True], spent[False])])
     return {"pairs": pairs, "ns_per_log_byte_with": round(statistics.mean(spent[True]), 1),
             "ns_per_log_byte_without": round(without, 1), "cost_percent": round(mean, 2),
             "interval_95": [round(mean - half, 2), round(mean + half, 2)]}
+
+
+def busy_reader(cluster, pairs):
+    return reader(cluster, pairs, 200000)
 
 
 def scrub(cluster, pairs):
@@ -138,11 +146,11 @@ def elections(cluster, seconds):
 
 
 def main():
-    measures = {"reader": (reader, 400), "scrub": (scrub, 5), "elections": (elections, 300)}
+    measures = {"reader": (reader, 400), "busy-reader": (busy_reader, 200), "scrub": (scrub, 5), "elections": (elections, 300)}
     if len(sys.argv) < 2 or sys.argv[1] not in measures:
         sys.exit(__doc__)
     measure, count = measures[sys.argv[1]]
-    cluster = Cluster(3, idle="sleep" if measure is reader else "yield", segment="64MiB", arena="128MiB")
+    cluster = Cluster(3, idle="sleep" if measure in (reader, busy_reader) else "yield", segment="64MiB", arena="128MiB")
     try:
         print(json.dumps(measure(cluster, int(sys.argv[2]) if len(sys.argv) > 2 else count)))
     finally:
