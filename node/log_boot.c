@@ -281,6 +281,7 @@ static int boot_log(struct node_log *log, const struct leat_uuid *boot, char *er
         .valid = valid, /* an amnesiac's too: it has what it acknowledged since (ADR 0060) */
         .published_end = &log->arena.header->published_end.value,
         .commit_d = valid ? log->arena.header->commit_d.value : 0,
+        .horizon_pos = valid ? log->arena.header->horizon.value : 0,
     };
     rc = boot_recover(log, &arena, state, error, error_bytes);
     if (rc != LEAT_OK)

@@ -95,8 +95,9 @@ void report_start(const struct node_worker *first)
                 config->node_count == 1 ? "one node" : "replicated", config->node_count / 2 + 1,
                 config->node_count, config->worker_count, config->worker_count == 1 ? "" : "s");
     logger_line(first->out, LEAT_LOG_INFO, "port: %s", leat_port_describe(first->port));
-    logger_line(first->out, LEAT_LOG_INFO, "huge pages: %s",
-                leat_dataplane_has_huge_pages() ? "hold the packet buffers" : "none are used");
+    logger_line(first->out, LEAT_LOG_INFO, "huge pages: %s; arenas ask for transparent ones",
+                leat_dataplane_has_huge_pages() ? "hold the packet buffers"
+                                                : "none for packet buffers");
     logger_line(first->out, LEAT_LOG_INFO, "disk: %s", config->data_dir);
     logger_line(first->out, LEAT_LOG_INFO, "buffers: %s",
                 leat_storage_buffers_registered(first->storage)

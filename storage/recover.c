@@ -228,6 +228,15 @@ static int walk_disk_again(struct walk *walk, uint64_t end_pos)
 
 /* ---- table A: disk or arena ---- */
 
+/* Nothing above the commit leaves memory, but where the log begins anew. If the journal does not
+ * know of that, what lies there of the old log may chain up to the new base all the same. */
+static bool arena_began_anew(const struct log *log, const struct leat_storage_arena *arena,
+                             uint64_t start_pos)
+{
+    uint64_t commit_d = min_u64(max_u64(arena->commit_d, log->found.commit_d), log->found.end_pos);
+    return arena->horizon_pos > max_u64(start_pos, commit_d);
+}
+
 /* True when the arena holds the log up to its published end (rows A1-A3). */
 static int arena_choose(struct leat_storage *storage, struct log *log,
                         const struct leat_storage_arena *arena, const struct leat_chain *start,
@@ -236,6 +245,8 @@ static int arena_choose(struct leat_storage *storage, struct log *log,
     *ret_use = false;
     if (!arena->valid || *arena->published_end < start->position)
         return LEAT_OK; /* A0 */
+    if (arena_began_anew(log, arena, start->position))
+        return LEAT_OK; /* A5 */
     uint64_t published_end = *arena->published_end;
     /* whole blocks: a cut in one has to find all of it in memory */
     uint64_t low =

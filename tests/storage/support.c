@@ -115,7 +115,7 @@ void rig_recover_again(struct rig *rig, uint32_t index)
 {
     struct rig_log *log = &rig->logs[index];
     struct leat_storage_arena arena = {log->arena, log->arena_valid, &log->published_end,
-                                       log->known_commit};
+                                       log->known_commit, log->horizon};
     log->visited = 0;
     int rc = leat_storage_recover(rig->storage, index, &arena, rig_visit, log, &log->recovered,
                                   rig->error, sizeof(rig->error));

@@ -28,6 +28,7 @@ struct rig_log {
     struct leat_uuid arena_id;
     uint64_t published_end;  /* as the arena's header has it */
     uint64_t known_commit;   /* likewise */
+    uint64_t horizon;        /* likewise */
     struct leat_chain chain; /* M: where the next frame goes */
     uint64_t write_seq;
     uint64_t reported_seq;

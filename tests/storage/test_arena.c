@@ -108,6 +108,23 @@ static void memory_knows_what_is_committed(void **state)
     }
 }
 
+/* Row A5. Simulator's seed 2232514926 at 1dde5ce: the log began anew right behind bytes that had
+ * just come, and those were to be applied from below the horizon. */
+static void memory_that_was_given_up_is_not_kept(void **state)
+{
+    struct rig *rig = *state;
+    struct rig_log *log = &rig->logs[1];
+    log->known_commit = log->reported_end;
+    rig_append(rig, 1, 3000); /* in memory only */
+    for (int anew = 0; anew < 2; anew++) {
+        log->horizon = anew ? log->chain.position : log->known_commit;
+        rig_stop(rig);
+        assert_int_equal(rig_open(rig), LEAT_OK);
+        rig_recover(rig, 1);
+        assert_int_equal(log->recovered.kind, anew ? LEAT_RECOVERED_DISK : LEAT_RECOVERED_ARENA);
+    }
+}
+
 static void flip_on_disk(struct rig *rig, uint64_t position)
 {
     char path[600];
@@ -156,7 +173,7 @@ static void a_frame_of_an_unknown_type_halts(void **state)
     rig_append_durably(rig, 1, 100);
     for (int memory_is_kept = 1; memory_is_kept >= 0; memory_is_kept--) {
         uint64_t published_end = log->chain.position;
-        struct leat_storage_arena arena = {log->arena, memory_is_kept, &published_end, 0};
+        struct leat_storage_arena arena = {log->arena, memory_is_kept, &published_end, 0, 0};
         rig_stop(rig);
         assert_int_equal(rig_open(rig), LEAT_OK);
         assert_int_equal(leat_storage_recover(rig->storage, 1, &arena, NULL, NULL, &log->recovered,
@@ -173,7 +190,7 @@ int main(void)
         CASE(a_second_look_is_of_the_disk_too),        CASE(a_second_look_at_a_long_log),
         CASE(a_start_that_died_leaves_no_memory),      CASE(memory_knows_what_is_committed),
         CASE(memory_that_was_kept_is_looked_at_twice), CASE(a_block_that_is_cut_in_is_in_memory),
-        CASE(a_frame_of_an_unknown_type_halts),
+        CASE(a_frame_of_an_unknown_type_halts),        CASE(memory_that_was_given_up_is_not_kept),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -138,6 +138,7 @@ struct leat_storage_arena {
     bool valid; /* boot id, log uuid, generation and arena id agree with the journal's (W4) */
     uint64_t *published_end; /* of a valid one: 0 from when its bytes are taken from the disk */
     uint64_t commit_d;       /* of a valid one: what its process knew to be committed */
+    uint64_t horizon_pos;    /* of a valid one: below it its process had given the bytes up */
 };
 
 enum leat_recovery_kind {
