@@ -209,7 +209,7 @@ def measure(given, chosen, scratch):
             try:
                 done = run(given, words if given.long else shorter(words), scratch)
                 for _, _, _, name, read in figures:
-                    values.setdefault(name, []).append(read(done))
+                    values[name] = [*values.get(name, []), read(done)]
             except Refused as error:
                 print(f"targets: {error}", file=sys.stderr)
                 failed.append(words)

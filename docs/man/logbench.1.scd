@@ -21,7 +21,7 @@ All but *limits* and *--attach* start a private cluster of this build's *leatd*(
 *limits*
 	What the machine can do: round trips over shared words and over the raw port, the durable write of 4 KiB, alone and
 	of as many writers as nodes, bytes a second that the disk takes and gives, and how long a thread that spins is kept
-	from its core.
+	from its core. Where there are more writers than cores, those that spin share a process on each core.
 
 *append*
 	Clients append: latency, rate, and a time line by 100 ms in which segments' rolls, trims and elections are marked.
@@ -35,7 +35,7 @@ All but *limits* and *--attach* start a private cluster of this build's *leatd*(
 *sustain*
 	The log keeps little (*--retain*), so that its segments roll, are trimmed, unlinked and made anew; with *--share* an open loop
 	of so much of the top rate, which is measured first. Bytes a second beside the disk's; the longest wait beside the
-	longest write of a disk and the longest time without a core.
+	longest write of a disk and, in an open loop, the longest hiccup of a thread that spins; and the campaigns in any log.
 
 *failover*
 	The leader is killed, stopped or asked to hand over, again and again: how long a client at another node waits.
@@ -46,13 +46,15 @@ All but *limits* and *--attach* start a private cluster of this build's *leatd*(
 
 *scale*
 	append, one thing at a time: logs, nodes, clients, and the length of the log with the time of a restart and the speed
-	of *leat verify*.
+	of *leat verify* and of a scrub without a rate.
 
 # HOW IT COUNTS
 
 Latency is of the appends that were meant to be sent within the measured window, whenever they end: those in flight at
 the stop are waited for, and in an open loop (*--rate*, *--share*) those that were due and could not be started count with
 their age. An interval of the time line has the longest wait that was under way in it.
+
+For more than 64 logs a worker the nodes get a larger journal, as *leat.yaml*(5) advises.
 
 # OUTPUT
 

@@ -178,7 +178,8 @@ static const struct mistake mistakes[] = {
     {11, "nonsense: 1", 0,
      "unknown key 'nonsense', expected one of cluster, node, profile, nodes, socket, net, storage"},
     {9, "raft: {hartbeat: 30ms}", 0,
-     "unknown key 'hartbeat' in raft, expected one of election_timeout, heartbeat, window"},
+     "unknown key 'hartbeat' in raft, expected one of election_timeout, heartbeat, patience, "
+     "window"},
     {11, "[a, b]: 1", 0, "unknown key a list"},
     {2, "node: two", 0, "node is 'two', expected a whole number"},
     {2, "node: [2]", 0, "node is a list, expected a whole number"},

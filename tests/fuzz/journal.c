@@ -18,7 +18,8 @@ static const struct leat_identity identity = {.node = {{1, 2, 3}}, .journal_secr
 static uint32_t count_entries(uint8_t *record, uint32_t record_bytes)
 {
     struct journal_index_row row = {.at = (uint64_t)(record - ring), .record_bytes = record_bytes};
-    struct journal_image image = {.bytes = ring, .rows = &row, .row_count = 1};
+    struct journal_image image = {
+        .bytes = ring, .ring_bytes = LEAT_JOURNAL_BYTES, .rows = &row, .row_count = 1};
     struct journal_cursor cursor;
     uint32_t at = 0, count = 0;
     while (journal_entry_next(&image, 0, &at, &cursor))
