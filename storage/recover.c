@@ -479,8 +479,10 @@ int leat_storage_recover(struct leat_storage *storage, uint32_t index,
     recovered.start_crc = start.crc;
     recovered.commit_d = recovered_commit(&walk, &recovered);
     /* While a disk is slow the journal knows of commits that lie more than an arena below M: those
-     * frames would be applied when they are in memory no more. */
-    if (recovered.kind == LEAT_RECOVERED_ARENA && !recovered.damaged)
+     * frames would be applied when they are in memory no more. Of a damaged log too: up to D the
+     * disk's chain is the memory's. */
+    if (recovered.kind == LEAT_RECOVERED_ARENA &&
+        (!recovered.damaged || arena->horizon_pos > recovered.commit_d))
         recovered.commit_d =
             max_u64(recovered.commit_d, min_u64(arena->commit_d, recovered.durable_pos));
     recovered.cut_epoch = recovered_epoch(log, &recovered);

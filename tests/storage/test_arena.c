@@ -132,6 +132,21 @@ static void flip_on_disk(struct rig *rig, uint64_t position)
     rig_file_flip(path, position % RIG_SEGMENT, 3);
 }
 
+static void a_damaged_log_applies_nothing_below_its_horizon(void **state)
+{
+    struct rig *rig = *state;
+    struct rig_log *log = &rig->logs[1];
+    log->known_commit = log->horizon = log->reported_end; /* the journal knows of no commit */
+    for (unsigned i = 0; i < 50; i++)
+        rig_append_durably(rig, 1, 8000);
+    rig_stop(rig);
+    flip_on_disk(rig, 100000);
+    assert_int_equal(rig_open(rig), LEAT_OK);
+    rig_recover(rig, 1);
+    assert_true(log->recovered.damaged && log->recovered.kind == LEAT_RECOVERED_ARENA);
+    assert_int_equal(log->recovered.commit_d, log->horizon);
+}
+
 /* Simulator's seed 533 at 1854728: of the last block that the disk agrees on, memory has gone over
  * the beginning. What is cut there is written from the block's beginning on. */
 static void a_block_that_is_cut_in_is_in_memory(void **state)
@@ -187,10 +202,15 @@ int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, fake_rig_remove)
     const struct CMUnitTest tests[] = {
-        CASE(a_second_look_is_of_the_disk_too),        CASE(a_second_look_at_a_long_log),
-        CASE(a_start_that_died_leaves_no_memory),      CASE(memory_knows_what_is_committed),
-        CASE(memory_that_was_kept_is_looked_at_twice), CASE(a_block_that_is_cut_in_is_in_memory),
-        CASE(a_frame_of_an_unknown_type_halts),        CASE(memory_that_was_given_up_is_not_kept),
+        CASE(a_second_look_is_of_the_disk_too),
+        CASE(a_second_look_at_a_long_log),
+        CASE(a_start_that_died_leaves_no_memory),
+        CASE(memory_knows_what_is_committed),
+        CASE(memory_that_was_kept_is_looked_at_twice),
+        CASE(a_block_that_is_cut_in_is_in_memory),
+        CASE(a_frame_of_an_unknown_type_halts),
+        CASE(memory_that_was_given_up_is_not_kept),
+        CASE(a_damaged_log_applies_nothing_below_its_horizon),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
