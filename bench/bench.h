@@ -277,7 +277,7 @@ double cluster_scrub(const struct bench_options *options, struct bench_cluster *
                      unsigned index, uint64_t log_bytes);
 /* What `leat status --json` says, the caller's to cJSON_Delete(); NULL: nothing. */
 struct cJSON *cluster_status(const struct bench_cluster *cluster, unsigned index);
-/* Until all nodes have the log to where one of them has it, and one leads; sets `leader`. */
+/* Until all nodes have as much of the default log, and know a leader of each; sets `leader`. */
 int cluster_level(struct bench_cluster *cluster);
 /* The last line of each node's log, on stderr: for a failure that the nodes may explain. */
 void cluster_say_logs(const struct bench_cluster *cluster);

@@ -150,50 +150,55 @@ struct cJSON *cluster_status(const struct bench_cluster *cluster, unsigned index
     return root;
 }
 
-/* What a node says of the default log; false: nothing. */
-static bool log_state(const struct bench_cluster *cluster, unsigned index, bool *ret_leads,
-                      double *ret_durable)
+/* What a node says: of the default log, and whether it knows a leader of each of its logs. */
+struct node_state {
+    bool answers, leads, all_are_led;
+    double durable;
+};
+
+static struct node_state node_state(const struct bench_cluster *cluster, unsigned index)
 {
-    bool found = false;
+    struct node_state state = {.all_are_led = true};
     cJSON *root = cluster_status(cluster, index), *log;
     cJSON_ArrayForEach(log, cJSON_GetObjectItem(root, "logs"))
     {
         cJSON *id = cJSON_GetObjectItem(log, "log");
         cJSON *role = cJSON_GetObjectItem(log, "role");
         cJSON *durable = cJSON_GetObjectItem(log, "durable");
+        state.all_are_led &= cJSON_GetNumberValue(cJSON_GetObjectItem(log, "leader")) > 0;
         if (!id || id->valueint != (int)BENCH_LOG || !cJSON_IsString(role) ||
             !cJSON_IsNumber(durable))
             continue;
-        found = true;
-        *ret_leads = strcmp(role->valuestring, "leader") == 0;
-        *ret_durable = durable->valuedouble;
+        state.answers = true;
+        state.leads = strcmp(role->valuestring, "leader") == 0;
+        state.durable = durable->valuedouble;
     }
     cJSON_Delete(root);
-    return found;
+    return state;
 }
 
 int cluster_leader(const struct bench_cluster *cluster)
 {
     for (unsigned i = 0; i < cluster->count; i++) {
-        bool leads;
-        double durable;
-        if (log_state(cluster, i, &leads, &durable) && leads)
+        if (node_state(cluster, i).leads)
             return (int)i;
     }
     return -1;
 }
 
+/* Each log elects at a time of its own: the catalogue's election is no part of what is measured. */
 static bool is_level(struct bench_cluster *cluster)
 {
-    double first = 0, durable;
-    bool led = false, leads;
+    double durable = 0;
+    bool led = false;
     for (unsigned i = 0; i < cluster->count; i++) {
-        if (!log_state(cluster, i, &leads, &durable) || (i > 0 && durable != first))
+        struct node_state state = node_state(cluster, i);
+        if (!state.answers || !state.all_are_led || (i > 0 && state.durable != durable))
             return false;
-        first = durable;
-        if (leads)
+        durable = state.durable;
+        if (state.leads)
             cluster->leader = i;
-        led = led || leads;
+        led = led || state.leads;
     }
     return led;
 }
