@@ -90,6 +90,19 @@ static uint64_t append_began(const struct client_log *log)
     return client_load(&log->header->commit_d.value);
 }
 
+/* The log's next sequence is the append at `count`. Of its places a log uses as few as it can:
+ * hundreds of logs that share a window would each go round all of theirs, and out of the caches.
+ * Held sequences are consecutive; doubled, each is found in whichever half it now belongs to. */
+static void log_hold(struct client_log *log, uint64_t count)
+{
+    if (log->held > log->places_mask) {
+        memcpy(log->places + log->held, log->places, log->held * sizeof(*log->places));
+        log->places_mask = 2 * log->held - 1;
+    }
+    log->places[log->next_sequence & log->places_mask] = count;
+    log->held++;
+}
+
 /* The record at `position` is whole but for its header. */
 static uint64_t append_enter(struct leat_client *client, uint32_t place, uint64_t position,
                              uint32_t payload_bytes, const struct client_wish *wish)
@@ -122,8 +135,7 @@ static uint64_t append_enter(struct leat_client *client, uint32_t place, uint64_
     };
     if (append->deadline_ns < client->deadline_next_ns)
         client->deadline_next_ns = append->deadline_ns;
-    log->places[log->next_sequence & (client->table_count - 1)] = client->next;
-    log->held++;
+    log_hold(log, client->next);
     client->next++;
     client->in_flight++;
     memcpy(ring_at(client, &client->rings, position), &record, sizeof(record));

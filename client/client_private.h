@@ -113,11 +113,12 @@ struct client_log {
     const struct leat_arena_header *header; /* one page, of the newest attach; NULL: never */
     struct leat_event told;                 /* the last event; kinds 0: none yet */
     uint64_t next_sequence;
-    uint64_t deliver;    /* the sequence whose result comes next */
-    uint32_t held;       /* appends of this log in the table */
-    bool ready;          /* in the client's queue */
-    uint32_t ready_next; /* place + 1 of the log behind it there; 0: it is the last */
-    uint64_t *places;    /* sequence modulo the table's size -> count of the append */
+    uint64_t deliver;     /* the sequence whose result comes next */
+    uint32_t held;        /* appends of this log in the table */
+    bool ready;           /* in the client's queue */
+    uint32_t ready_next;  /* place + 1 of the log behind it there; 0: it is the last */
+    uint32_t places_mask; /* of as many places as it ever needed: see log_hold() */
+    uint64_t *places;     /* sequence & places_mask -> count of the append; table_count of them */
 };
 
 struct leat_client {

@@ -98,7 +98,7 @@ void client_end_all(struct leat_client *client, int error, uint64_t now_ns)
 static struct client_append *append_find(struct leat_client *client, const struct client_log *log,
                                          uint64_t sequence)
 {
-    uint64_t count = log->places[sequence & (client->table_count - 1)];
+    uint64_t count = log->places[sequence & log->places_mask];
     struct client_append *append = client_at(client, count);
     if (count < client->first || count >= client->next || append->sequence != sequence ||
         client->logs[append->log_place].log_id != log->log_id)
