@@ -10,7 +10,7 @@
 #include "dataplane/port.h"
 #include "leat/error.h"
 
-#define QUEUE_MAX      256u /* datagrams; a power of two */
+#define QUEUE_MAX      1024u /* datagrams; a power of two */
 #define DATAGRAM_BYTES 1472u
 #define NODES_MAX      3u
 

@@ -69,8 +69,15 @@ def a_broken_budget_is_told(folder):
     refuses(folder, [["frame", "cheap"]], "expected")
 
 
+def one_core(_folder):
+    done = micro("--one-core")
+    assert done.returncode == 0, done.stderr
+    found = [line.strip("| ").split(" | ") for line in done.stdout.splitlines()[2:]]
+    assert {row[1] for row in found} == {"1", "16", "256"} and all(float(row[3]) > 0 for row in found), done.stdout
+
+
 TESTS = [held, growth_is_told, a_gain_that_could_be_lost_again_is_told, an_operation_without_budget_is_told, a_budget_without_operation_is_told,
-         a_broken_budget_is_told]
+         a_broken_budget_is_told, one_core]
 
 
 if __name__ == "__main__":
