@@ -72,6 +72,15 @@ static void warn_of_default_log(const struct node_worker *first)
     }
 }
 
+static void warn_of_journal(const struct node_worker *first)
+{
+    uint32_t bytes = leat_journal_bytes(leat_storage_identity(first->storage));
+    if (bytes != first->config->journal_bytes)
+        logger_line(first->out, LEAT_LOG_WARNING,
+                    "storage.journal is for 'leat format' alone: the journal keeps its %u MiB",
+                    bytes >> 20);
+}
+
 static void limits_report(const struct node_worker *first, const struct logs *logs)
 {
     const struct leat_config *config = first->config;
@@ -115,6 +124,7 @@ void report_start(const struct node_worker *first)
                 (unsigned long)(config->heartbeat_ns / 1000000));
     warn_of_floating(first);
     warn_of_default_log(first);
+    warn_of_journal(first);
     logger_line(first->out, LEAT_LOG_INFO, "ready: node %u of %u, incarnation %lu, socket %s",
                 config->node_id, config->node_count, (unsigned long)first->incarnation,
                 config->socket);

@@ -44,10 +44,10 @@
 #define NODE_SEND_BURST      256u /* datagrams per peer and pass */
 /* Records that are taken in a pass: shared by the clients that are attached, each of which gets
  * some. What one client costs the others is its share. */
-#define NODE_PASS_RECORDS 1024u
-#define NODE_ALONE_RECORDS                                                                         \
-    4096u /* of the only one: over hundreds of logs they fill more of a frame */
+#define NODE_PASS_RECORDS   1024u
 #define NODE_CLIENT_RECORDS 64u
+/* Of the only client: over hundreds of logs they fill more of a frame. */
+#define NODE_ALONE_RECORDS 4096u
 /* Of a log; root and the node's user may have all. */
 #define NODE_SESSIONS_PER_USER (LEAT_SESSIONS_MAX / 2)
 #define NODE_MEMORY_NS         1000000u /* who waited for memory may again */
@@ -329,11 +329,9 @@ uint64_t worker_rest_ns(const struct node_worker *worker);
 uint8_t *worker_catchup_take(struct node_worker *worker);
 void worker_catchup_give(struct node_worker *worker, uint8_t *buffer);
 
-/* absence.c. This pass comes `absence_ns` after the last, which is long beside an election timeout.
- */
+/* absence.c. This pass comes `absence_ns` after the last: long beside an election timeout. */
 void absence_note(struct node_worker *worker, uint64_t absence_ns);
-/* For leat_core_be_patient(): 0 where nothing was late of late, or the link to the leader is down.
- */
+/* For leat_core_be_patient(): 0 where no pass was late, or the link to the leader is down. */
 uint64_t absence_patience_ns(const struct node_log *log);
 
 /* pass.c: one pass; returns the work done. */

@@ -342,7 +342,8 @@ class Cluster:
                 out.write(f"  - {{id: {other.id}, ip: 10.77.0.{other.id}}}\n")
             out.write(f"socket: {node.socket}\n"
                       f"net: {settings.get('net', memif)}\n"
-                      f"storage: {{data_dir: {settings.get('data', node.data)}, scrub: {settings.get('scrub', '10MiB')}}}\n"
+                      f"storage: {{data_dir: {settings.get('data', node.data)}, scrub: {settings.get('scrub', '10MiB')}, "
+                      f"journal: {settings.get('journal', '32MiB')}}}\n"
                       f"memory: {{arena_dir: {node.arena}{', budget: ' + settings['budget'] if 'budget' in settings else ''}}}\n"
                       f"default_log: {{replicated: {settings['replicated']}, "
                       f"segment: {settings.get('segment', '16MiB')}, arena: {settings.get('arena', '32MiB')}, "

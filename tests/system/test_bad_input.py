@@ -342,11 +342,11 @@ def said_at_start(cluster):
     node = cluster.nodes[0]
     cluster.start()
     node.stop()
-    cluster.write_config(node, replicated="false", largest_entry="128KiB")
+    cluster.write_config(node, replicated="false", largest_entry="128KiB", journal="64MiB")
     node.start()
     wait_for(node.state, "the node")
     for line in ("acknowledgement: durable, and replicated in 1 of 1 logs", "limits: largest entry 262144 bytes",
-                 "default_log is for 'leat format' alone"):
+                 "default_log is for 'leat format' alone", "the journal keeps its 32 MiB"):
         check(node.says(line), f"not said: {line}")
 
 
