@@ -320,7 +320,7 @@ static void batch_seal(struct leat_storage *storage, struct batch *batch, uint32
                        uint64_t now_ns)
 {
     batch->record_bytes = (uint32_t)block_end(used_bytes);
-    uint64_t left = storage->ring_bytes - storage->ring_head % storage->ring_bytes;
+    uint64_t left = storage->ring_bytes - (storage->ring_head & (storage->ring_bytes - 1));
     if (left < batch->record_bytes)
         storage->ring_head += left; /* a record does not wrap */
     batch->at = storage->ring_head;
@@ -374,7 +374,7 @@ static void batch_issue_record(struct leat_storage *storage, struct batch *batch
     operation->file = (struct leat_disk_file){storage->journal_fd, SLOT_JOURNAL};
     operation->bytes = batch->record;
     operation->left_bytes = batch->record_bytes;
-    operation->offset = batch->at % storage->ring_bytes;
+    operation->offset = batch->at & (storage->ring_bytes - 1);
     operation->buffer = RECORD_BUFFERS;
     operation->batch = batch;
     batch->record_issued = true;

@@ -70,7 +70,7 @@ void journal_record_finish(struct leat_journal_record *head, const struct leat_i
     head->node = identity->node;
     head->record_bytes = (uint32_t)block_end(used_bytes);
     head->crc = 0;
-    LEAT_ASSERT(head->at % leat_journal_bytes(identity) + head->record_bytes <=
+    LEAT_ASSERT((head->at & (leat_journal_bytes(identity) - 1)) + head->record_bytes <=
                 leat_journal_bytes(identity));
     memset((uint8_t *)head + used_bytes, 0, head->record_bytes - used_bytes);
     head->crc = leat_crc32c(identity->journal_secret, head, head->record_bytes);

@@ -412,7 +412,8 @@ static int open_segments(struct leat_storage *storage, struct refusal refusal)
         storage->segment_buffer_bytes =
             max_u64(storage->segment_buffer_bytes, storage->logs[i].shape.segment_bytes);
     storage->segment_buffer_bytes = max_u64(storage->segment_buffer_bytes, BASE_READ_BYTES);
-    storage->segment_buffer = leat_block_alloc(storage->segment_buffer_bytes);
+    storage->segment_buffer =
+        leat_block_alloc((storage->read_only ? 2 : 1) * storage->segment_buffer_bytes);
     if (!storage->segment_buffer)
         return leat_refuse(refusal.error, refusal.bytes, LEAT_ENOMEM, "out of memory");
     for (uint32_t i = 0; i < storage->log_count; i++) {

@@ -11,7 +11,10 @@
 #include "state.h"
 
 #include <inttypes.h>
+#include <pthread.h>
 #include <string.h>
+
+#define FETCH_AHEAD_BYTES_MIN (16u << 20) /* of a segment that is worth a thread */
 
 struct walk {
     struct leat_storage *storage;
@@ -124,24 +127,61 @@ static int walk_segment(struct walk *walk, uint64_t base_pos, const uint8_t *byt
     return LEAT_OK;
 }
 
-/* Walks the disk from chain.position to limit_pos or the first frame that does not hold. */
+/* One segment, as far as the walk may go in it. */
+struct fetch {
+    const struct walk *walk;
+    uint8_t *bytes;
+    uint64_t base_pos;
+    uint64_t missing_pos; /* lowest block that is not in place; UINT64_MAX: none */
+    int rc;
+};
+
+static void *fetch_segment(void *context)
+{
+    struct fetch *fetch = context;
+    const struct walk *walk = fetch->walk;
+    uint64_t end_pos =
+        min_u64(fetch->base_pos + walk->log->shape.segment_bytes, block_end(walk->limit_pos));
+    LEAT_ASSERT(end_pos - fetch->base_pos <= walk->storage->segment_buffer_bytes);
+    fetch->rc = overlay_read(walk->storage, walk->log, fetch->bytes, fetch->base_pos, end_pos,
+                             &fetch->missing_pos);
+    if (fetch->missing_pos >= end_pos)
+        fetch->missing_pos = UINT64_MAX;
+    return NULL;
+}
+
+/* Inspection has room for two segments, which take turns. */
+static struct fetch fetch_of(const struct walk *walk, uint64_t base_pos)
+{
+    const struct leat_storage *storage = walk->storage;
+    bool second = storage->read_only && base_pos & walk->log->shape.segment_bytes;
+    uint8_t *bytes = storage->segment_buffer + (second ? storage->segment_buffer_bytes : 0);
+    return (struct fetch){.walk = walk, .bytes = bytes, .base_pos = base_pos};
+}
+
+/* Walks the disk from chain.position to limit_pos or the first frame that does not hold.
+ * Inspection, which goes through whole logs, fetches the next segment meanwhile (ADR 0098). */
 static int walk_disk(struct walk *walk)
 {
-    struct leat_storage *storage = walk->storage;
-    bool whole = true;
+    const struct leat_log_shape *shape = &walk->log->shape;
+    struct fetch next = fetch_of(walk, leat_segment_base(shape, walk->chain.position));
+    bool whole = true, is_fetched = false;
     int rc = LEAT_OK;
     while (rc == LEAT_OK && whole && walk->chain.position < walk->limit_pos) {
-        uint64_t base_pos = leat_segment_base(&walk->log->shape, walk->chain.position);
-        uint64_t end_pos =
-            min_u64(base_pos + walk->log->shape.segment_bytes, block_end(walk->limit_pos));
-        uint64_t missing_pos;
-        LEAT_ASSERT(end_pos - base_pos <= storage->segment_buffer_bytes);
-        if (overlay_read(storage, walk->log, storage->segment_buffer, base_pos, end_pos,
-                         &missing_pos) != LEAT_OK)
+        struct fetch segment = next;
+        pthread_t fetcher;
+        if (!is_fetched)
+            fetch_segment(&segment);
+        if (segment.rc != LEAT_OK)
             break; /* a segment that is not there or cannot be read: the chain ends here */
-        if (missing_pos < end_pos)
-            walk->missing_pos = min_u64(walk->missing_pos, missing_pos);
-        rc = walk_segment(walk, base_pos, storage->segment_buffer, &whole);
+        walk->missing_pos = min_u64(walk->missing_pos, segment.missing_pos);
+        next = fetch_of(walk, segment.base_pos + shape->segment_bytes);
+        is_fetched = next.bytes != segment.bytes && next.base_pos < walk->limit_pos &&
+                     shape->segment_bytes >= FETCH_AHEAD_BYTES_MIN &&
+                     pthread_create(&fetcher, NULL, fetch_segment, &next) == 0;
+        rc = walk_segment(walk, segment.base_pos, segment.bytes, &whole);
+        if (is_fetched)
+            pthread_join(fetcher, NULL);
     }
     return rc;
 }

@@ -348,7 +348,7 @@ struct leat_storage {
     uint64_t segment_uses;
     uint64_t incarnation;
     struct journal_image image;
-    uint8_t *segment_buffer; /* of the largest segment; until commit_begin */
+    uint8_t *segment_buffer; /* of the largest segment, two if read_only; until commit_begin */
     uint64_t segment_buffer_bytes;
 
     struct operation operations[OPERATIONS_MAX];

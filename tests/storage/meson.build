@@ -14,17 +14,14 @@ endif
 # Each start reads the whole journal: over the small ring most tests show the same in a third of the time.
 # Some keep the ring that nodes have, for its layout or for its room for logs.
 whole_ring = ['format', 'life', 'many', 'write']
-storage_test_logs = {'genesis': '3', 'random_ring': '10', 'again': '10'}
+storage_test_args = {'genesis': '-DRIG_LOGS=3', 'random_ring': '-DRIG_LOGS=10', 'again': '-DRIG_LOGS=10',
+  'large': '-DRIG_SEGMENT=0x1000000ull'}
 
 foreach name : ['format', 'write', 'segments', 'votes', 'journal', 'life', 'space', 'scrub', 'images', 'random',
-    'random_ring', 'again', 'many', 'genesis', 'arena', 'reuse', 'before_cut', 'prove']
-  args = []
-  if name in storage_test_logs
-    args += '-DRIG_LOGS=' + storage_test_logs[name]
-  endif
+    'random_ring', 'again', 'many', 'genesis', 'arena', 'reuse', 'before_cut', 'prove', 'large']
   test('storage_' + name,
     executable('test_storage_' + name, 'test_' + (name == 'random_ring' ? 'random' : name) + '.c',
-      storage_test_sources, c_args: args,
+      storage_test_sources, c_args: storage_test_args.get(name, []),
       dependencies: [name in whole_ring ? storage_without_disk_dep : storage_small_ring_dep, cmocka_dep],
       include_directories: [name in whole_ring ? [] : inc_small_ring, storage_test_private]),
     protocol: 'tap', env: storage_test_env, timeout: 400,

@@ -19,8 +19,10 @@
 #define RIG_LOGS 2u
 #endif
 #define RIG_FORMATTED 2u /* the other logs are made at run time, by the first rig_start() */
-#define RIG_SEGMENT   (1ull << 20)
-#define RIG_ARENA     (4ull << 20)
+#ifndef RIG_SEGMENT
+#define RIG_SEGMENT (1ull << 20)
+#endif
+#define RIG_ARENA (4 * RIG_SEGMENT)
 
 struct rig_log {
     uint8_t *arena;

@@ -191,6 +191,20 @@ static void another_worker_count_is_refused(void **state)
     expect_refusal(rig, LEAT_EWORKERS, "formatted for 1 workers");
 }
 
+static void too_large_a_journal_is_refused(void **state)
+{
+    struct rig *rig = *state;
+    char path[600];
+    struct leat_identity identity;
+    rig_path(rig, "identity", path);
+    rig_file_read(path, 0, &identity, sizeof(identity));
+    identity.journal_doublings = LEAT_JOURNAL_DOUBLINGS_MAX + 1;
+    identity.crc = 0;
+    identity.crc = leat_crc32c(0, &identity, sizeof(identity));
+    rig_file_write(path, 0, &identity, sizeof(identity));
+    expect_refusal(rig, LEAT_ECORRUPT, "too large a journal");
+}
+
 static void a_newer_version_is_refused(void **state)
 {
     struct rig *rig = *state;
@@ -291,6 +305,7 @@ int main(void)
         CASE(another_cluster_is_refused),
         CASE(another_node_is_refused),
         CASE(another_worker_count_is_refused),
+        CASE(too_large_a_journal_is_refused),
         CASE(a_newer_version_is_refused),
         CASE(a_damaged_identity_is_refused),
         CASE(a_directory_in_use_is_refused_at_once),
