@@ -305,6 +305,8 @@ static int arena_choose(struct leat_storage *storage, struct log *log,
         return rc;
     if (walk.agree_end_pos == 0)
         return LEAT_OK; /* A4: not a frame of the disk's is in it */
+    if (walk.agree_end_pos < arena->horizon_pos)
+        return LEAT_OK; /* A6: neither has what lies between */
     struct walk again = walk;
     again.chain = *start;
     again.arena_low_pos = UINT64_MAX;

@@ -147,6 +147,23 @@ static void a_damaged_log_applies_nothing_below_its_horizon(void **state)
     assert_int_equal(log->recovered.commit_d, log->horizon);
 }
 
+/* What lies between would be applied, sent and written from memory that was given up. */
+static void a_disk_that_breaks_below_the_horizon_keeps_no_memory(void **state)
+{
+    struct rig *rig = *state;
+    struct rig_log *log = &rig->logs[1];
+    for (unsigned i = 0; i < 50; i++)
+        rig_append_durably(rig, 1, 8000);
+    log->known_commit = log->horizon = log->reported_end;
+    rig_stop(rig);
+    flip_on_disk(rig, 100000);
+    assert_int_equal(rig_open(rig), LEAT_OK);
+    rig_recover(rig, 1);
+    assert_true(log->recovered.damaged);
+    assert_int_equal(log->recovered.kind, LEAT_RECOVERED_DISK);
+    assert_int_equal(log->recovered.claim_end, log->known_commit);
+}
+
 /* Simulator's seed 533 at 1854728: of the last block that the disk agrees on, memory has gone over
  * the beginning. What is cut there is written from the block's beginning on. */
 static void a_block_that_is_cut_in_is_in_memory(void **state)
@@ -211,6 +228,7 @@ int main(void)
         CASE(a_frame_of_an_unknown_type_halts),
         CASE(memory_that_was_given_up_is_not_kept),
         CASE(a_damaged_log_applies_nothing_below_its_horizon),
+        CASE(a_disk_that_breaks_below_the_horizon_keeps_no_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
