@@ -197,12 +197,17 @@ struct bench_sustain {
                                   * timeout */
 };
 
+#define BENCH_FAILOVER_INTERVALS 6000u
+
 struct bench_failover {
-    struct leat_histogram
-        first; /* from the fault until an append started after it is acknowledged by another
-                * leader; none of a transfer, whose old leader still acknowledges */
-    struct leat_histogram
-        gap; /* the longest time without an acknowledgement until one by another leader */
+    /* From the fault until an append started after it is acknowledged by another leader; none of a
+     * transfer, whose old leader still acknowledges. */
+    struct leat_histogram first;
+    /* The longest time without an acknowledgement until one by another leader. */
+    struct leat_histogram gap;
+    /* The tries one behind the other, as far as there is room, without the mending in between. */
+    struct bench_interval timeline[BENCH_FAILOVER_INTERVALS];
+    unsigned interval_count;
     unsigned runs;
     unsigned spoiled; /* tries beside them: leadership had moved by itself, or did not when asked */
 };
@@ -288,6 +293,10 @@ int logs_make(const struct bench_options *options, struct bench_cluster *cluster
 int load_run(const struct bench_options *options, const struct bench_cluster *cluster,
              struct bench_result *result);
 extern _Atomic uint64_t load_began_ns;
+/* A machine may stand still for as long as a point lasts, which must not end an hour of others:
+ * then it is measured for longer, and stderr says so. */
+int load_run_patiently(const struct bench_options *options, const struct bench_cluster *cluster,
+                       struct bench_result *result);
 /* leat_flush(), which a signal ends: LEAT_OK then, and what it waited for is nobody's any more. */
 int load_flush(struct leat_client *client, uint64_t timeout_ns);
 int tail_run(const struct bench_options *options, const struct bench_cluster *cluster,

@@ -288,7 +288,7 @@ int breakdown_run(const struct bench_options *options, const struct bench_cluste
 {
     static struct node_trails nodes[BENCH_NODES_MAX];
     memset(ret, 0, sizeof(*ret));
-    int failed = load_run(options, cluster, load);
+    int failed = load_run_patiently(options, cluster, load);
     if (!failed && !bench_interrupted)
         failed = trails_find(cluster, nodes);
     int64_t *values =

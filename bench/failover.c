@@ -24,6 +24,8 @@
 struct failover {
     const struct bench_options *options;
     struct bench_cluster *cluster;
+    struct bench_failover *all;
+    uint64_t line_ns; /* when the time line would have begun, had there been no mending */
     unsigned leader;
     _Atomic uint64_t fault_ns; /* when it was done; 0: not yet */
     uint64_t moved_ns;         /* when the client's node knew of another leader */
@@ -53,18 +55,34 @@ static void *failover_fault(void *context)
     return NULL;
 }
 
+/* Adds `seen` to the time line, at `now_ns`. */
+static void failover_note(struct failover *run, uint64_t now_ns, struct bench_interval seen)
+{
+    uint64_t at = (now_ns - run->line_ns) / BENCH_INTERVAL_NS;
+    if (at >= BENCH_FAILOVER_INTERVALS)
+        return;
+    struct bench_interval *interval = &run->all->timeline[at];
+    interval->appends += seen.appends;
+    interval->marks |= seen.marks;
+    if (interval->max_ns < seen.max_ns)
+        interval->max_ns = seen.max_ns;
+    run->all->interval_count = (unsigned)at; /* that are whole: the next try goes on in this one */
+}
+
 static void failover_take(struct failover *run, const struct leat_result *result, uint64_t now_ns)
 {
     uint64_t fault_ns = atomic_load(&run->fault_ns);
     if (result->error != LEAT_OK)
         return;
-    if (fault_ns != 0 && run->last_ns != 0 && now_ns - run->last_ns > run->gap_ns)
+    failover_note(run, now_ns,
+                  (struct bench_interval){.appends = 1, .max_ns = now_ns - result->user});
+    if (fault_ns != 0 && !run->over && run->last_ns != 0 && now_ns - run->last_ns > run->gap_ns)
         run->gap_ns = now_ns - run->last_ns;
     run->last_ns = now_ns;
     /* one that the old leader still acknowledged came before anybody knew of another */
     if (run->moved_ns != 0 && run->first_ns == 0 && result->user > fault_ns)
         run->first_ns = now_ns;
-    run->over = run->moved_ns != 0 && result->user > run->moved_ns;
+    run->over |= run->moved_ns != 0 && result->user > run->moved_ns;
 }
 
 static void failover_look(struct failover *run, struct leat_client *client)
@@ -72,8 +90,10 @@ static void failover_look(struct failover *run, struct leat_client *client)
     struct leat_log_info info;
     if (run->moved_ns == 0 && atomic_load(&run->fault_ns) != 0 &&
         leat_log_info(client, BENCH_LOG, &info) == LEAT_OK && info.leader_node != 0 &&
-        info.leader_node != run->leader + 1)
+        info.leader_node != run->leader + 1) {
         run->moved_ns = leat_clock_monotonic_ns();
+        failover_note(run, run->moved_ns, (struct bench_interval){.marks = BENCH_MARK_ELECTION});
+    }
 }
 
 static int failover_start(struct failover *run, struct leat_client *client)
@@ -107,6 +127,9 @@ static int failover_append(struct failover *run, struct leat_client *client, uin
         now_ns = leat_clock_monotonic_ns();
         for (int i = 0; i < count; i++)
             failover_take(run, &results[i], now_ns);
+        failover_note(
+            run, now_ns,
+            (struct bench_interval){.max_ns = now_ns - (run->last_ns ? run->last_ns : begin_ns)});
         if (now_ns - begin_ns > FAILOVER_TIMEOUT_NS)
             return LEAT_EDEADLINE;
         leat_idle_step(&idle, now_ns, count > 0, 0);
@@ -117,7 +140,9 @@ static int failover_append(struct failover *run, struct leat_client *client, uin
 static int failover_load(struct failover *run, struct leat_client *client)
 {
     pthread_t thread;
-    int rc = failover_append(run, client, leat_clock_monotonic_ns() + FAILOVER_WARM_NS);
+    uint64_t begin_ns = leat_clock_monotonic_ns();
+    run->line_ns = begin_ns - (uint64_t)run->all->interval_count * BENCH_INTERVAL_NS;
+    int rc = failover_append(run, client, begin_ns + FAILOVER_WARM_NS);
     struct leat_log_info info;
     run->spoiled = rc == LEAT_OK && (leat_log_info(client, BENCH_LOG, &info) != LEAT_OK ||
                                      info.leader_node != run->leader + 1 || run->last_ns == 0);
@@ -126,6 +151,9 @@ static int failover_load(struct failover *run, struct leat_client *client)
     if (rc != LEAT_OK || pthread_create(&thread, NULL, failover_fault, run) != 0)
         return rc ? rc : LEAT_ENOMEM;
     rc = failover_append(run, client, 0);
+    uint64_t intervals = (leat_clock_monotonic_ns() - begin_ns) / BENCH_INTERVAL_NS + 2;
+    if (rc == LEAT_OK) /* a whole one under the new leader */
+        rc = failover_append(run, client, begin_ns + intervals * BENCH_INTERVAL_NS);
     pthread_join(thread, NULL);
     return rc == LEAT_OK ? load_flush(client, FAILOVER_TIMEOUT_NS) : rc;
 }
@@ -169,8 +197,11 @@ int failover_run(const struct bench_options *options, struct bench_cluster *clus
     int failed = bytes == NULL || cluster_level(cluster);
     memset(ret_failover, 0, sizeof(*ret_failover));
     for (unsigned tries = 0; ret_failover->runs < options->runs && !failed; tries++) {
-        struct failover run = {
-            .options = options, .cluster = cluster, .leader = cluster->leader, .bytes = bytes};
+        struct failover run = {.options = options,
+                               .cluster = cluster,
+                               .all = ret_failover,
+                               .leader = cluster->leader,
+                               .bytes = bytes};
         progress(options, "run %u of %u", ret_failover->runs + 1, options->runs);
         failed = failover_once(&run);
         if (failed || bench_interrupted || tries > FAILOVER_TRIES * options->runs)

@@ -109,7 +109,7 @@ static int measure(const struct bench_options *options, struct bench_cluster *cl
     struct bench_result result = {0};
     if (fill(options, cluster, gib * GIB))
         return 1;
-    int failed = cluster_level(cluster) || load_run(options, cluster, &result);
+    int failed = cluster_level(cluster) || load_run_patiently(options, cluster, &result);
     uint64_t begin_ns = leat_clock_monotonic_ns();
     failed = failed || cluster_restart(options, cluster, &begin_ns) || first_append(cluster);
     result.log_gib = gib;

@@ -202,9 +202,11 @@ int load_flush(struct leat_client *client, uint64_t timeout_ns)
     return bench_interrupted ? LEAT_OK : rc;
 }
 
-/* Those that were due before the stop and were not started: as old as they are then, at least. */
+/* Those that were due before the stop and were not started: they would not have ended sooner than
+ * those before them, which have by now. */
 static void load_count_behind(struct load_client *load)
 {
+    uint64_t now_ns = leat_clock_monotonic_ns();
     if (load->options->rate == 0 || bench_interrupted)
         return;
     for (uint64_t due_ns; (due_ns = load_due_ns(load, load->started)) < load->stop_ns;
@@ -212,7 +214,7 @@ static void load_count_behind(struct load_client *load)
         timeline_wait(load, due_ns, load->stop_ns);
         if (due_ns < load->began_ns)
             continue;
-        leat_histogram_record(&load->latency, load->stop_ns - due_ns);
+        leat_histogram_record(&load->latency, now_ns - due_ns);
         load->behind++;
     }
 }
@@ -427,4 +429,18 @@ int load_run(const struct bench_options *options, const struct bench_cluster *cl
                 "machine busy? --seconds measures for longer\n",
                 result->seconds);
     return failed || result->appends == 0;
+}
+
+int load_run_patiently(const struct bench_options *options, const struct bench_cluster *cluster,
+                       struct bench_result *result)
+{
+    struct bench_options longer = *options;
+    int failed = load_run(options, cluster, result);
+    while (result->nothing_ended && longer.seconds < 16 * options->seconds) {
+        free(result->timeline);
+        free(result->samples);
+        longer.seconds *= 4;
+        failed = load_run(&longer, cluster, result);
+    }
+    return failed;
 }

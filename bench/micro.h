@@ -27,9 +27,11 @@ extern bool micro_disk_keeps_segments; /* micro_disk.c */
 
 /* micro_core.c: three cores in one process, nothing lost, all at once durable. `appends` appends
  * come in one pass; what the leader's, or one follower's, core takes for them is measured: its
- * inputs and its polls. */
-void micro_core_leader(uint32_t appends);
-void micro_core_follower(uint32_t appends);
+ * steps, or its polls. */
+void micro_core_leader_steps(uint32_t appends);
+void micro_core_leader_polls(uint32_t appends);
+void micro_core_follower_steps(uint32_t appends);
+void micro_core_follower_polls(uint32_t appends);
 
 /* micro_node.c: three nodes' passes in turn. `appends` records of 64 bytes lie in the leader's
  * client's ring; what the passes of the leader, or of one follower, take until all have ended is

@@ -19,7 +19,8 @@ static struct {
     uint64_t now_ns;
     uint64_t end_pos;  /* of the leader's log */
     uint64_t term_pos; /* where its TERM frame lies */
-    int measured;      /* whose core is measured; -1: none */
+    int steps_of;      /* whose steps are measured; -1: nobody's */
+    int polls_of;
 } micro;
 
 static void boot(void)
@@ -51,10 +52,10 @@ static void boot(void)
 static void step(uint8_t node, struct leat_core_input input)
 {
     input.now_ns = micro.now_ns;
-    if (micro.measured == node)
+    if (micro.steps_of == node)
         MICRO_BEGIN();
     leat_core_step(&micro.cores[node], &input);
-    if (micro.measured == node)
+    if (micro.steps_of == node)
         MICRO_END();
 }
 
@@ -108,10 +109,10 @@ static bool act(uint8_t node, const struct leat_core_effects *effects)
 static bool pass(uint8_t node)
 {
     static struct leat_core_effects effects;
-    if (micro.measured == node)
+    if (micro.polls_of == node)
         MICRO_BEGIN();
     leat_core_poll(&micro.cores[node], micro.now_ns, &effects);
-    if (micro.measured == node)
+    if (micro.polls_of == node)
         MICRO_END();
     return act(node, &effects);
 }
@@ -129,7 +130,7 @@ static void settle(void)
     }
 }
 
-static void appends(uint32_t count, int measured)
+static void appends(uint32_t count, int steps_of, int polls_of)
 {
     if (micro.now_ns == 0) {
         boot();
@@ -138,21 +139,32 @@ static void appends(uint32_t count, int measured)
         settle();
         LEAT_ASSERT(micro.cores[0].role == LEAT_LEADER);
     }
-    micro.measured = measured;
+    micro.steps_of = steps_of;
+    micro.polls_of = polls_of;
     micro.end_pos += (uint64_t)count * APPEND_BYTES;
     step(0, (struct leat_core_input){.kind = LEAT_INPUT_APPENDED, .position = micro.end_pos});
     settle();
-    micro.measured = -1;
+    micro.steps_of = micro.polls_of = -1;
     LEAT_ASSERT(micro.cores[0].commit_d == micro.end_pos &&
                 micro.cores[1].commit_d == micro.end_pos);
 }
 
-void micro_core_leader(uint32_t count)
+void micro_core_leader_steps(uint32_t count)
 {
-    appends(count, 0);
+    appends(count, 0, -1);
 }
 
-void micro_core_follower(uint32_t count)
+void micro_core_leader_polls(uint32_t count)
 {
-    appends(count, 1);
+    appends(count, -1, 0);
+}
+
+void micro_core_follower_steps(uint32_t count)
+{
+    appends(count, 1, -1);
+}
+
+void micro_core_follower_polls(uint32_t count)
+{
+    appends(count, -1, 1);
 }

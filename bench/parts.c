@@ -241,20 +241,20 @@ void add_latency(cJSON *object, const char *name, const struct leat_histogram *l
     add_percentiles(row, latency);
 }
 
-static void add_timeline(cJSON *object, const struct bench_result *result)
+void add_timeline(cJSON *object, const struct bench_interval *timeline, unsigned count)
 {
     cJSON *line = cJSON_AddObjectToObject(object, "timeline");
     cJSON_AddNumberToObject(line, "interval_ms", BENCH_INTERVAL_NS / 1e6);
     cJSON *appends = cJSON_AddArrayToObject(line, "appends");
     cJSON *longest = cJSON_AddArrayToObject(line, "max_us");
-    for (unsigned i = 0; i < result->interval_count; i++) {
-        cJSON_AddItemToArray(appends, cJSON_CreateNumber((double)result->timeline[i].appends));
-        cJSON_AddItemToArray(longest, cJSON_CreateNumber(us(result->timeline[i].max_ns)));
+    for (unsigned i = 0; i < count; i++) {
+        cJSON_AddItemToArray(appends, cJSON_CreateNumber((double)timeline[i].appends));
+        cJSON_AddItemToArray(longest, cJSON_CreateNumber(us(timeline[i].max_ns)));
     }
     for (unsigned k = 0; k < BENCH_MARKS; k++) { /* the intervals in which such was seen */
         cJSON *marks = cJSON_AddArrayToObject(line, mark_names[k]);
-        for (unsigned i = 0; i < result->interval_count; i++) {
-            if (result->timeline[i].marks & 1u << k)
+        for (unsigned i = 0; i < count; i++) {
+            if (timeline[i].marks & 1u << k)
                 cJSON_AddItemToArray(marks, cJSON_CreateNumber(i));
         }
     }
@@ -263,8 +263,14 @@ static void add_timeline(cJSON *object, const struct bench_result *result)
 /* What was measured, and how. */
 cJSON *run_json(const struct bench_options *options, const char *what)
 {
+    static const char *const varied[] = {[BENCH_OVER_LOGS] = "logs",
+                                         [BENCH_OVER_NODES] = "nodes",
+                                         [BENCH_OVER_CLIENTS] = "clients",
+                                         [BENCH_OVER_LENGTH] = "log_gib"};
     cJSON *object = cJSON_CreateObject();
     cJSON_AddStringToObject(object, "bench", what);
+    if (options->over >= 0)
+        cJSON_AddStringToObject(object, "varies", varied[options->over]);
     cJSON_AddNumberToObject(object, "nodes", options->nodes);
     cJSON_AddStringToObject(object, "net", options->net);
     if (!options->attach) {
@@ -291,7 +297,7 @@ void add_result(cJSON *object, const struct bench_result *result)
     cJSON_AddNumberToObject(object, "seconds", result->seconds);
     cJSON_AddNumberToObject(object, "appends_per_s", (double)result->appends / result->seconds);
     add_latency(object, "latency_us", &result->latency);
-    add_timeline(object, result);
+    add_timeline(object, result->timeline, result->interval_count);
     if (result->log_gib > 0) {
         cJSON_AddNumberToObject(object, "log_gib", result->log_gib);
         cJSON_AddNumberToObject(object, "restart_seconds", result->restart_seconds);

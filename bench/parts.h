@@ -20,6 +20,7 @@ cJSON *limits_json(const struct bench_limits *limits);
 /* What was measured (`what`: the command), and how. */
 cJSON *run_json(const struct bench_options *options, const char *what);
 void add_result(cJSON *object, const struct bench_result *result);
+void add_timeline(cJSON *object, const struct bench_interval *timeline, unsigned count);
 void add_latency(cJSON *object, const char *name, const struct leat_histogram *latency);
 /* Null where it was not measured: of a node that runs elsewhere, or was there before. */
 void add_known(cJSON *object, const char *name, double value);

@@ -198,6 +198,7 @@ void report_failover(const struct bench_options *options, const struct bench_fai
     if (failover->first.count > 0)
         add_latency(object, "first_us", &failover->first);
     add_latency(object, "gap_us", &failover->gap);
+    add_timeline(object, failover->timeline, failover->interval_count);
     cJSON_AddItemToObject(object, "host", host_json(options));
     emit(options, object);
     if (options->json)

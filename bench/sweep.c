@@ -8,21 +8,6 @@
 
 #include "bench.h"
 
-/* A machine may stand still for as long as a point lasts, which must not end an hour of others:
- * then it is measured for longer, and stderr says so. */
-static int point_measure(struct bench_options *point, const struct bench_cluster *cluster,
-                         struct bench_result *result)
-{
-    const double longest_seconds = 16 * point->seconds;
-    int failed = load_run(point, cluster, result);
-    while (result->nothing_ended && point->seconds < longest_seconds) {
-        free(result->timeline);
-        point->seconds *= 4;
-        failed = load_run(point, cluster, result);
-    }
-    return failed;
-}
-
 /* Returns 0 or 1. */
 static int sweep_clients(const struct bench_options *options, const struct bench_lists *lists,
                          struct bench_cluster *cluster, struct bench_limits *limits)
@@ -32,11 +17,10 @@ static int sweep_clients(const struct bench_options *options, const struct bench
         for (unsigned f = 0; f < lists->in_flights.count; f++) {
             for (unsigned c = 0; c < lists->clients.count; c++) {
                 struct bench_result result;
-                point.seconds = options->seconds;
                 point.size_bytes = lists->sizes.values[s];
                 point.in_flight = lists->in_flights.values[f];
                 point.clients = lists->clients.values[c];
-                int failed = point_measure(&point, cluster, &result);
+                int failed = load_run_patiently(&point, cluster, &result);
                 if (!failed && !bench_interrupted)
                     failed = !report_point(&point, limits, &result);
                 free(result.timeline);
@@ -103,11 +87,13 @@ int scale_run(const struct bench_options *options, const struct bench_list *leng
     clients.clients = (struct bench_list){.count = 5, .values = {1, 4, 16, 32, 64}};
     const struct bench_lists *sweeps[] = {
         [BENCH_OVER_LOGS] = &logs, [BENCH_OVER_NODES] = &nodes, [BENCH_OVER_CLIENTS] = &clients};
-    for (int over = BENCH_OVER_LOGS; over <= BENCH_OVER_CLIENTS; over++) {
-        if ((options->over < 0 || options->over == over) &&
-            sweep_run(options, sweeps[over], cluster, limits))
+    struct bench_options part = *options;
+    for (part.over = BENCH_OVER_LOGS; part.over <= BENCH_OVER_CLIENTS; part.over++) {
+        if ((options->over < 0 || options->over == part.over) &&
+            sweep_run(&part, sweeps[part.over], cluster, limits))
             return 1;
     }
-    return (options->over < 0 || options->over == BENCH_OVER_LENGTH) &&
-           length_run(options, lengths, cluster, limits);
+    part.over = BENCH_OVER_LENGTH;
+    return (options->over < 0 || options->over == part.over) &&
+           length_run(&part, lengths, cluster, limits);
 }

@@ -5,7 +5,8 @@ import xml.etree.ElementTree as xml
 
 WIDTH, LABEL, RIGHT, ROW, GAP = 760, 130, 90, 20, 46
 COLOURS = {"leat": "#1b6ca8", "other": "#b9b9b4"}
-PANELS = (("appends_per_s", "appends/s, more is better"), ("p50_us", "p50 in us, less is better"))
+PANELS = (("appends_per_s", "appends/s, more is better"), ("p50_us", "p50 in us, less is better"),
+          ("p99_us", "p99 in us, less is better"), ("cpu_s_per_million", "CPU seconds a million, less is better"))
 
 
 def text(parent, x, y, words, anchor="start", size=12, weight="normal"):
@@ -33,7 +34,7 @@ def panel(parent, top, title, cells, name):
                                         "fill": COLOURS["leat" if ours else "other"]})
         xml.SubElement(parent, "line", {"x1": f"{x(figure['least']):.1f}", "x2": f"{x(figure['most']):.1f}", "y1": str(y + ROW / 2),
                                         "y2": str(y + ROW / 2), "stroke": "#222", "stroke-width": "1.5"})
-        text(parent, max(end, x(figure["most"])) + 6, y + 14, f"{figure['median']:,.0f}")
+        text(parent, max(end, x(figure["most"])) + 6, y + 14, f"{figure['median']:,.{1 if figure['median'] < 100 else 0}f}")
         y += ROW
     return y + GAP - 10
 

@@ -79,7 +79,7 @@ def rotated(kinds, number):
 
 
 def ratios(cells):
-    """Leat over each other system, by the medians of one point: how many times its rate, how many times lower its p50."""
+    """Leat over each other system, by the medians of one point: how many times its rate, how many times lower its p50, p99 and CPU."""
     found = []
     for ours in (cell for cell in cells if cell["system"].startswith("leat")):
         for other in cells:
@@ -88,7 +88,8 @@ def ratios(cells):
             if same and not other["system"].startswith("leat") and (other["level"] == ours["level"] or other["system"] == "nats-file"):
                 found.append({"leat": ours["system"], "other": other["system"], "size": ours["size"], "inflight": ours["inflight"],
                               "rate": ours["appends_per_s"]["median"] / other["appends_per_s"]["median"],
-                              "p50": other["p50_us"]["median"] / ours["p50_us"]["median"]})
+                              **{name: other[figure]["median"] / ours[figure]["median"]
+                                 for name, figure in (("p50", "p50_us"), ("p99", "p99_us"), ("cpu", "cpu_s_per_million"))}})
     return found
 
 
@@ -109,7 +110,8 @@ def table(cells, found):
             print(f"  {c['system']:16} {c['level']:8} {cell(c['appends_per_s'], 0):>34} {cell(c['p50_us'], 1):>30} "
                   f"{cell(c['p99_us'], 1):>32} {cell(c['cpu_s_per_million'], 1):>26} {client:>9}")
         for r in (r for r in found if (r["size"], r["inflight"]) == (size, inflight)):
-            print(f"  {r['leat']} over {r['other']}: {r['rate']:.1f} x the appends/s, p50 {times_lower(r['p50'])}")
+            print(f"  {r['leat']} over {r['other']}: {r['rate']:.1f} x the appends/s, p50 {times_lower(r['p50'])}, "
+                  f"p99 {times_lower(r['p99'])}, CPU {times_lower(r['cpu'])}")
 
 
 def mount_of(directory):

@@ -39,6 +39,7 @@ All but *limits* and *--attach* start a private cluster of this build's *leatd*(
 
 *failover*
 	The leader is killed, stopped or asked to hand over, again and again: how long a client at another node waits.
+	Its time line has the runs one behind the other.
 
 *sweep*
 	append, over all combinations of lists of sizes, windows, clients, levels, logs and nodes. A point in which nothing ended

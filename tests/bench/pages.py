@@ -18,6 +18,8 @@ def sections_of(page):
         raise AssertionError(f"chromium: {done.stderr[-500:]}")
     if re.search("undefined|NaN", done.stdout.split("<script")[0]):
         raise AssertionError("a figure is missing on the page")
+    if re.search(r"<td>\w+_\w+_\w+</td><td>", done.stdout):
+        raise AssertionError("a figure on the page has no name for people")
     return dict(re.findall(r'<section id="(\w+)">(.*?)</section>', done.stdout, re.S))
 
 

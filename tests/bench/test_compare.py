@@ -103,10 +103,10 @@ def table_for_people(_):
     """What stands out of the row is said in it."""
     said = io.StringIO()
     with contextlib.redirect_stdout(said):
-        compare.table(CELLS, [{"leat": "leat-durable", "other": "etcd", "size": 64, "inflight": 4, "rate": 100, "p50": 0.25}])
+        compare.table(CELLS, [{"leat": "leat-durable", "other": "etcd", "size": 64, "inflight": 4, "rate": 100, "p50": 0.25, "p99": 2, "cpu": 3}])
     lines = {line.split()[0]: line for line in said.getvalue().splitlines() if line.startswith("  ")}
     check(lines["etcd"].endswith(" in leader") and lines["nats-file"].endswith(" 50 %"), f"the client's CPU: {lines}")
-    check("p50 4.0 x higher" in said.getvalue(), f"{said.getvalue()}")
+    check("p50 4.0 x higher, p99 2.0 x lower, CPU 3.0 x lower" in said.getvalue(), f"{said.getvalue()}")
     check("pinned to cores: leat-durable; the scheduler places the others" in said.getvalue(), f"{said.getvalue()}")
 
 
@@ -129,7 +129,7 @@ def chart(folder):
     root = xml.parse(path).getroot()
     bars = [float(e.get("width")) for e in root.iter() if e.get("class") == "bar"]
     words = [e.text for e in root.iter() if e.text]
-    check(len(bars) == 2 * len(CELLS), f"{len(bars)} bars")
+    check(len(bars) == 4 * len(CELLS), f"{len(bars)} bars")
     check(bars[0] > bars[1] > 0 and 0 < bars[2] < bars[3], f"durable rates and p50s: {bars}")
     check("1,000" in words and "etcd" in words, f"{words}")
     heights = [float(e.get("y")) for e in root.iter() if e.get("y") and e.get("class") == "bar"]
@@ -165,7 +165,7 @@ def load_clients(_):
 def leat_itself(folder):
     out = os.path.join(folder, "out.json"), os.path.join(folder, "out.svg")
     done = subprocess.run([os.path.join(COMPARE, "compare.py"), "--build", BUILD, "--systems", "leat-replicated,leat-durable",
-                           "--rounds", "1", "--seconds", "0.5", "--warm", "0.2", "--inflight", "16", "--directory", folder,
+                           "--rounds", "1", "--seconds", "2", "--warm", "0.2", "--inflight", "16", "--directory", folder,
                            "--json", out[0], "--chart", out[1]], capture_output=True, text=True, timeout=240)
     check(done.returncode == 0, f"exit {done.returncode}: {done.stderr}")
     with open(out[0], encoding="utf-8") as file:

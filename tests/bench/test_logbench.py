@@ -213,16 +213,16 @@ def stall_within(folder):
 
 def stall_at_the_end(folder):
     """Ended only after the stop."""
-    seen = stalled(folder, 0.5 + 4 - 0.55, 0.8, "--rate", "500", "--inflight", "64", "--seconds", "4")
+    seen = stalled(folder, 0.5 + 4 - 0.8, 1.05, "--rate", "500", "--inflight", "64", "--seconds", "4")
     stall_is_seen(seen, 500, 4)
     check(seen["behind"] >= 100, f"more were due than the window lets: {seen['behind']} behind")
 
 
 def lost_at_the_end(folder):
     """What is not acknowledged within its ten seconds is an error, though the window was over long before."""
-    seen = stalled(folder, 0.5 + 1 - 0.5, 20, "--rate", "500", "--inflight", "8", "--seconds", "1")
+    seen = stalled(folder, 0.5 + 0.5, 20, "--rate", "500", "--inflight", "8", "--seconds", "2")
     check(seen["errors"] == 8, f"eight were in flight, and {seen['errors']} are told to be lost")
-    accounted(seen, 500, 1)
+    accounted(seen, 500, 2)
 
 
 def measured_and_drawn(folder, *words):
@@ -291,7 +291,7 @@ def breakdown(folder):
                           (["--inflight", "64", "--local", "5", *MEMORY], on_way)):
         seen = measured(folder, "breakdown", "--seconds", "0.5", *words)
         check([p["point"] for p in seen["points_us"]] == points, f"{words}: points {seen['points_us']}")
-        check(seen["traced"] > 0.9 * min(seen["appends"], 1 << 18) and seen["missed"] < 0.1 * seen["traced"],
+        check(seen["traced"] > 0.9 * min(seen["appends"] - seen["inflight"], 1 << 18) and seen["missed"] < 0.1 * seen["traced"],
               f"{words}: {seen['traced']} of {seen['appends']} traced, {seen['missed']} not whole")
         times = {p["point"]: p["since_p50"] for p in seen["points_us"]}
         check(0 < times[on_way[0]] <= times[on_way[3]] < times[on_way[4]], f"{words}: not in order: {times}")
@@ -309,7 +309,10 @@ def breakdown(folder):
 def sustain(folder):
     with tempfile.TemporaryDirectory(prefix="leat-test-page-") as place:
         path = os.path.join(place, "page.html")
-        seen = measured(folder, "sustain", "--local", "1", "--seconds", "2", "--size", "16384", "--inflight", "64", "--retain", "32", *MEMORY, "--html", path)
+        for seconds in "2", "8", "32":  # as long as this disk takes for several times what is kept
+            seen = measured(folder, "sustain", "--local", "1", "--seconds", seconds, "--size", "16384", "--inflight", "64", "--retain", "32", *MEMORY, "--html", path)
+            if seen["log_bytes"] >= 96 << 20:
+                break
         sections = sections_of(path)
         rows = {name: text.count("<tr>") for name, text in sections.items()}
         check(sections["rate"].count('class="mark"') > 0 and rows["sustained"] == 8 and rows["limits"] == 10, f"the page: {rows}")
@@ -364,10 +367,12 @@ def failover(folder):
     for fault in "kill", "pause", "transfer":
         if fault == "kill":
             seen, curves, rows = measured_and_drawn(folder, "failover", "--runs", "2", "--fault", fault, "--inflight", "4")
-            check(len(curves["percentiles"]) == 2 and rows["times"] == 3, f"the page: {curves} {rows}")
+            check(len(curves["percentiles"]) == 2 and rows["times"] == 3 and curves["rate"] == [len(seen["timeline"]["appends"])], f"the page: {curves} {rows}")
         else:
             seen = measured(folder, "failover", "--runs", "2", "--fault", fault, "--inflight", "4")
         check(seen["runs"] == 2 and seen["fault"] == fault, f"{fault}: {seen}")
+        line = seen["timeline"]
+        check(len(line["elections"]) >= 2 and max(line["max_us"]) >= seen["gap_us"]["max"] / 2, f"{fault}: not on the time line: {seen}")
         # the old leader, which is asked to hand over, acknowledges some that are started after that
         check(("first_us" in seen) == (fault != "transfer"), f"{fault}: {seen}")
         for row in (seen[name] for name in ("first_us", "gap_us") if name in seen):
@@ -428,10 +433,12 @@ def scale(folder):
         rows = [json.loads(line) for line in out.splitlines()]
         seen = sections_of(path)["measured"]
         check("behind 1 GiB" in seen and f"{rows[0]['restart_seconds']:.2f}" in seen, f"nothing of the length on the page: {seen}")
+        text = run(folder, "scale", "--over", "nodes", "--seconds", "0.3", "--warm", "0.1", *MEMORY, "--no-limits", "--html", path).stdout
+        curves, _ = drawn(path)
+        check(curves["by_nodes"][:2] == [4, 4], f"p50 and p99 by nodes: {curves}")
     check(len(rows) == 1 and rows[0]["log_gib"] == 1 and rows[0]["appends"] > 0, f"length: {rows}")
     check(rows[0]["verify_bytes_s"] > 0 and rows[0]["scrub_bytes_s"] > 0, f"verify and scrub: {rows[0]}")
     check(0 < rows[0]["restart_seconds"] < 60, f"restart: {rows[0]['restart_seconds']} s")
-    text = run(folder, "scale", "--over", "nodes", "--seconds", "0.3", "--warm", "0.1", *MEMORY, "--no-limits").stdout
     check([line.split()[0] for line in text.splitlines()[1:]] == ["1", "3", "5", "7"], f"nodes: {text}")
     done = run(folder, "scale", "--over", "length", "--logs", "4", code=(2,))  # those would be other logs than the one that is filled
     check("--logs" in done.stderr, f"logs: {done.stderr}")
