@@ -12,6 +12,7 @@
 
 #include <inttypes.h>
 #include <pthread.h>
+#include <sched.h>
 #include <string.h>
 
 #define FETCH_AHEAD_BYTES_MIN (16u << 20) /* of a segment that is worth a thread */
@@ -179,6 +180,8 @@ static int walk_disk(struct walk *walk)
         is_fetched = next.bytes != segment.bytes && next.base_pos < walk->limit_pos &&
                      shape->segment_bytes >= FETCH_AHEAD_BYTES_MIN &&
                      pthread_create(&fetcher, NULL, fetch_segment, &next) == 0;
+        if (is_fetched)
+            sched_yield(); /* on this core it would begin its read only when it is waited for */
         rc = walk_segment(walk, segment.base_pos, segment.bytes, &whole);
         if (is_fetched)
             pthread_join(fetcher, NULL);
