@@ -189,7 +189,7 @@ static bool verify_wants(void *context, uint32_t log_id, struct leat_digest_rang
     uint64_t number;
     bool chosen = !verify->log || strcmp(verify->log, log->name) == 0 ||
                   (cli_number(verify->log, UINT32_MAX, &number) && number == log_id);
-    *ret_range = (struct leat_digest_range){0, UINT64_MAX};
+    *ret_range = (struct leat_digest_range){0, 0}; /* frames are checked by their own CRCs */
     if (verify->digesting)
         *ret_range = (struct leat_digest_range){log->begin_pos, log->end_pos};
     return chosen && !(verify->digesting && log->left_out);
