@@ -93,8 +93,8 @@ raft:
   election_timeout: [150ms, 300ms]
   # At most a third of the range's beginning. [1ms]
   heartbeat: 30ms
-  # A worker that was itself kept from its core in the last minute waits four times as long as that for a silent
-  # peer, and this long at most, though the election timeout is over. 0ms: the timeout alone counts.
+  # A worker that does not spin waits this long for a silent peer, though the election timeout is over; one that spins
+  # four times as long as it was kept from its core in the last minute, up to this. 0ms: the timeout alone counts.
   patience: 100ms
   # Bytes sent to a peer and not yet acknowledged: twice the largest entry and 256KiB, at most a quarter of the
   # arena. [16MiB]

@@ -66,13 +66,22 @@ void absence_note(struct node_worker *worker, uint64_t absence_ns)
                    worker->number, (unsigned long)(absence_ns / 1000000));
 }
 
+/* Who shares its core need not learn it: the first long absence may be the leader's (ADR 0100). */
+static uint64_t absence_expected_ns(const struct node_worker *worker)
+{
+    if (worker->config->idle != LEAT_IDLE_SPIN)
+        return worker->config->patience_ns;
+    return worker->now_ns < worker->patient_until_ns ? worker->patience_ns : 0;
+}
+
 uint64_t absence_patience_ns(const struct node_log *log)
 {
     const struct node_worker *worker = log->worker;
     const struct leat_core *core = &log->core;
-    if (worker->now_ns >= worker->patient_until_ns || core->leader == LEAT_CORE_NOBODY)
+    uint64_t patience_ns = absence_expected_ns(worker);
+    if (patience_ns <= worker->config->election_min_ns || core->leader == LEAT_CORE_NOBODY)
         return 0;
     bool is_gone = core->role != LEAT_LEADER &&
                    !leat_port_peer_is_up(worker->port, worker->peer_of_member[core->leader]);
-    return is_gone ? 0 : worker->patience_ns;
+    return is_gone ? 0 : patience_ns;
 }

@@ -47,8 +47,8 @@ docs/leat.single.yaml is a single node that runs as it is copied, docs/leat.rack
 	*logbench breakdown*; 0: off)
 
 *raft*
-	*election_timeout*, *heartbeat*, *patience* (the longest that a worker waits for a silent peer when it was itself
-	kept from its core of late), *window*.
+	*election_timeout*, *heartbeat*, *patience* (the longest that a worker waits for a silent peer when it does not
+	spin, or was itself kept from its core of late), *window*.
 
 *sessions*
 	*expire*: how long a client may be silent, by the leader's monotonic clock.

@@ -40,7 +40,8 @@ void logger_limited(struct node_logger *out, struct logger_rate *rate, uint64_t 
 static int setup(void **state)
 {
     (void)state;
-    config = (struct leat_config){.election_max_ns = 10 * MS, .patience_ns = 100 * MS};
+    config = (struct leat_config){
+        .idle = LEAT_IDLE_SPIN, .election_max_ns = 10 * MS, .patience_ns = 100 * MS};
     memset(&worker, 0, sizeof(worker));
     worker.config = &config;
     worker.now_ns = S;
@@ -95,6 +96,17 @@ static void there_is_none_for_a_link_that_is_down(void **state)
     assert_int_equal(after(MS, 0), 80 * MS);
 }
 
+static void who_shares_its_core_has_all_from_the_start(void **state)
+{
+    (void)state;
+    config.idle = LEAT_IDLE_YIELD;
+    assert_int_equal(after(0, 0), 100 * MS);
+    assert_int_equal(after(S, 3 * MS), 100 * MS);
+    assert_int_equal(after(100 * S, 0), 100 * MS);
+    link_is_up = false;
+    assert_int_equal(after(MS, 0), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -102,6 +114,7 @@ int main(void)
         cmocka_unit_test_setup(it_fades, setup),
         cmocka_unit_test_setup(a_stop_teaches_nothing_nor_anything_when_it_is_off, setup),
         cmocka_unit_test_setup(there_is_none_for_a_link_that_is_down, setup),
+        cmocka_unit_test_setup(who_shares_its_core_has_all_from_the_start, setup),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

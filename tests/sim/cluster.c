@@ -39,7 +39,7 @@ static void node_configure(struct sim_node *node, unsigned number)
     config->udp_port_base = 7000;
     config->mtu_bytes = (uint16_t)draw.mtu;
     config->worker_count = (uint32_t)draw.workers;
-    config->idle = LEAT_IDLE_SLEEP;
+    config->idle = draw.yields ? LEAT_IDLE_YIELD : LEAT_IDLE_SPIN;
     config->lcore = -1;
     config->writes_in_flight_max = (uint32_t)draw.writes_in_flight;
     config->journal_bytes = draw_journal_bytes();
@@ -56,7 +56,6 @@ static void node_configure(struct sim_node *node, unsigned number)
     config->entry_bytes_max = (uint32_t)draw.entry_kib << 10;
     config->accepts_replicated = draw.replicated_ppm > 0;
     config->arena_budget_bytes = 64u << 20;
-    config->idle = LEAT_IDLE_YIELD; /* then they wait for their disks as well (ADR 0084) */
     config->client_uids[config->client_uid_count++] = GUEST_UID;
     config->client_uids[config->client_uid_count++] = STRANGER_UID;
     config->quota_sessions = 256;

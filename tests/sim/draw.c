@@ -79,7 +79,7 @@ static void draw_cluster(void)
     draw.nodes = node_counts[world_draw(STREAM_DRAW, 7)];
     draw.workers = 1 + (world_draw(STREAM_DRAW, 4) == 0);
     draw.logs = 1 + pick(1, 4);
-    world_draw(STREAM_DRAW, 2); /* so that all that follows is drawn as it was before */
+    draw.yields = world_draw(STREAM_DRAW, 2);
     draw.clients = world_between(STREAM_DRAW, 1, 4);
     draw.appends = pick(1000, 1400);
     draw.payload_bytes = pick(16, 65536);

@@ -31,6 +31,7 @@
     X(journal_doublings, "of the ring, and of what waits in it")                                   \
     X(writes_in_flight, "journal records at one time")                                             \
     X(zero_segments, "segments are written with zeros ahead of need")                              \
+    X(yields, "workers share their cores: they rest, and are patient from the start")              \
     X(election_ms, "least election timeout; the most is twice that")                               \
     X(heartbeat_ms, "time between heartbeats")                                                     \
     X(session_s, "sessions expire")                                                                \
