@@ -14,6 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/ring.h"
 #include "bench.h"
 #include "cpu.h"
 #include "dataplane/clock.h"
@@ -255,6 +256,15 @@ static int load_loop(struct load_client *load, struct leat_client *client, uint8
     return LEAT_OK;
 }
 
+/* So that the whole window is in flight though logs overtake each other (leat.h). */
+static uint32_t load_in_flight_max(const struct bench_options *options)
+{
+    uint32_t count = options->logs > 1 ? 2 * options->in_flight : options->in_flight;
+    if (count > LEAT_RING_COMPLETIONS_MAX)
+        return LEAT_RING_COMPLETIONS_MAX;
+    return count < LEAT_RING_COMPLETIONS_MIN ? LEAT_RING_COMPLETIONS_MIN : count;
+}
+
 static void *load_thread(void *context)
 {
     struct load_client *load = context;
@@ -267,7 +277,7 @@ static void *load_thread(void *context)
         ring_bytes *= 2;
     struct leat_options options = {.socket = load->socket,
                                    .ring_bytes = ring_bytes,
-                                   .in_flight_max = window < 64 ? 64 : window};
+                                   .in_flight_max = load_in_flight_max(load->options)};
     uint8_t *bytes = malloc(load->options->size_bytes + 1);
     int rc = bytes ? leat_attach(&options, &client) : LEAT_ENOMEM;
     if (rc == LEAT_OK) {

@@ -32,6 +32,7 @@ struct client_log {
     uint64_t forwarded_ns; /* when the oldest was last forwarded, or one last ended */
     uint32_t forwards;     /* how often some were forwarded again since one ended */
     bool spares;           /* this time only the oldest ones, and what was never sent */
+    bool gathered;         /* at the last look `submit` waited for its like */
     uint32_t unended;
     uint32_t submitted;  /* about: of the unended ones */
     uint32_t role_epoch; /* of the log when `submit` was set */
@@ -52,6 +53,7 @@ struct node_client {
     uint64_t completion_tail;
     uint64_t
         completion_told; /* as the client was told: the line is on its core, so not each time */
+    uint64_t answer_ns;  /* until when it is waited for to take them; 0: it had taken all */
     uint64_t slot_first; /* count of the oldest slot not given back */
     uint64_t slot_next;
     uint64_t slot_mask;

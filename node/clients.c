@@ -575,6 +575,7 @@ unsigned clients_poll(struct node_worker *worker)
     uint32_t attached = 0;
     uint32_t turn = worker->clients_turn + 1 < worker->clients_high ? worker->clients_turn + 1 : 0;
     worker->clients_turn = turn;
+    worker->clients_answer = false;
     for (uint32_t n = 0; n < worker->clients_high; n++) {
         uint32_t i = turn + n < worker->clients_high ? turn + n : turn + n - worker->clients_high;
         struct node_client *client = &worker->clients[i];

@@ -7,8 +7,10 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "shared.h"
 #include "worker.h"
 
+#define CLIENT_ANSWER_NS        400000u /* in which one that sleeps between its looks has looked */
 #define CLIENT_FORWARDS_MOST    50u /* a second without progress: its way may lose long datagrams */
 #define CLIENT_FORWARD_RETRY_NS 20000000u /* without progress */
 #define CLIENT_FORWARDS_EACH    32u       /* that come again each time */
@@ -258,22 +260,26 @@ static bool client_forward(struct node_log *log, const struct node_client *clien
     return forward_record(log, id, append, oldest);
 }
 
-/* Less than a frame waits behind appends that are sealed: it is sealed when these have ended, or
- * when it fills one (Nagle, RFC 896, "The solution to the small-packet problem"; ADR 0092). */
-static bool client_gathers(const struct node_client *client, const struct client_log *of_log)
-{
-    uint64_t waiting = of_log->unended - of_log->submitted;
-    return of_log->submit != of_log->first && waiting < LEAT_RECORDS_MAX &&
-           (waiting + 1) * client_slot_at(client, of_log->last)->payload_bytes <=
-               LEAT_RECORDS_BYTES_MAX;
-}
-
 /* What a client may cost in a pass, whatever the number of its logs. */
 struct submit_budget {
     uint32_t records; /* that are left */
     uint64_t bytes;   /* that were handed on */
     bool gathers;     /* appends may wait for their like */
+    bool answers;     /* client_is_about_to_answer() */
 };
+
+/* Less than a frame waits behind appends that are sealed: it is sealed when these have ended, or
+ * when it fills one (Nagle, RFC 896, "The solution to the small-packet problem"; ADR 0092). Ended
+ * for the client, that is: what it appends thereupon would else wait for a commit of its own. */
+static bool client_gathers(const struct node_client *client, const struct client_log *of_log,
+                           const struct submit_budget *budget)
+{
+    uint64_t waiting = of_log->unended - of_log->submitted;
+    bool is_behind = of_log->submit != of_log->first || (of_log->gathered && budget->answers);
+    return budget->gathers && is_behind && waiting < LEAT_RECORDS_MAX &&
+           (waiting + 1) * client_slot_at(client, of_log->last)->payload_bytes <=
+               LEAT_RECORDS_BYTES_MAX;
+}
 
 static void client_submit(struct node_worker *worker, uint32_t owner, struct node_log *log,
                           struct submit_budget *budget)
@@ -300,8 +306,9 @@ static void client_submit(struct node_worker *worker, uint32_t owner, struct nod
         else if (worker->now_ns - of_log->forwarded_ns > CLIENT_FORWARD_RETRY_NS)
             client_forward_again(worker, log, of_log);
     }
-    if (of_log->submit == CLIENT_NO_SLOT ||
-        (budget->gathers && leads && client_gathers(client, of_log)))
+    of_log->gathered =
+        of_log->submit != CLIENT_NO_SLOT && leads && client_gathers(client, of_log, budget);
+    if (of_log->submit == CLIENT_NO_SLOT || of_log->gathered)
         return;
     int access = log_judge_access(log, &client->rings->user, LEAT_ACCESS_APPEND);
     worker_wake(log);
@@ -383,6 +390,20 @@ static bool client_spreads(const struct node_worker *worker, const struct node_c
     return busy > LEAT_BUSY_LOGS_FEW;
 }
 
+/* It has not taken all completions yet. One that does not look for them is waited for once, and not
+ * again until it has (ADR 0099). */
+static bool client_is_about_to_answer(struct node_worker *worker, struct node_client *client)
+{
+    if (client->home != worker->number ||
+        shared_word(&client->rings->shared->completion_head) == client->completion_told) {
+        client->answer_ns = 0;
+        return false;
+    }
+    if (client->answer_ns == 0)
+        client->answer_ns = worker->now_ns + CLIENT_ANSWER_NS;
+    return worker->now_ns < client->answer_ns;
+}
+
 /* Its logs in order of their indexes, from the one whose turn it is; where the budget ends, the
  * next pass goes on. */
 unsigned client_submit_all(struct node_worker *worker, uint32_t owner)
@@ -393,6 +414,8 @@ unsigned client_submit_all(struct node_worker *worker, uint32_t owner)
         return 0;
     struct submit_budget budget = {.records = worker->client_records,
                                    .gathers = client_spreads(worker, client, words)};
+    budget.answers = budget.gathers && client_is_about_to_answer(worker, client);
+    worker->clients_answer |= budget.answers;
     uint64_t behind = ~0ull << client->submit_turn % 64; /* of the first word, which is looked at */
     for (uint32_t i = 0; i <= words; i++) {              /* at the end once more, for the rest */
         uint32_t word = first + i < words ? first + i : first + i - words;

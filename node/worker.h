@@ -249,6 +249,7 @@ struct node_worker {
     uint32_t client_records;     /* a client's share of NODE_PASS_RECORDS, as of the last pass */
     uint32_t clients_attached;   /* as of the last pass */
     bool clients_move;     /* this pass ended the last append of all: the next step is theirs */
+    bool clients_answer;   /* in this pass appends may have waited for a client's next step */
     uint32_t await_memory; /* unended appends here of clients that wait for memory's commit */
     struct node_reassembly reassembly[NODE_REASSEMBLY_MAX];
     uint8_t *catchup;      /* NODE_CATCHUPS_MAX buffers of NODE_CATCHUP_BYTES */
@@ -331,7 +332,8 @@ void worker_catchup_give(struct node_worker *worker, uint8_t *buffer);
 
 /* absence.c. This pass comes `absence_ns` after the last: long beside an election timeout. */
 void absence_note(struct node_worker *worker, uint64_t absence_ns);
-/* For leat_core_be_patient(): 0 where no pass was late, or the link to the leader is down. */
+/* For leat_core_be_patient(): 0 where the worker spins and no pass was late, or the link to the
+ * leader is down. */
 uint64_t absence_patience_ns(const struct node_log *log);
 
 /* pass.c: one pass; returns the work done. */

@@ -88,7 +88,7 @@ static uint64_t log_awaited_bytes(const struct node_log *log)
 uint64_t worker_rest_ns(const struct node_worker *worker)
 {
     if (worker->awaited_bytes < REST_BYTES_MIN || worker->active_count > 0 ||
-        worker->config->worker_count > 1 || worker_awaits_memory(worker))
+        worker->config->worker_count > 1 || worker_awaits_memory(worker) || worker->clients_answer)
         return 0;
     if (worker->now_ns - worker->memory_ns < REST_MEMORY_NS)
         return REST_NS_MIN;

@@ -62,7 +62,9 @@ struct leat_reader;
 struct leat_options {
     const char *socket;         /* NULL: $LEAT_SOCKET, else LEAT_DEFAULT_SOCKET */
     size_t ring_bytes;          /* power of two; 0: 8 MiB */
-    uint32_t in_flight_max;     /* appends not ended at one time; 0: 4096 */
+    uint32_t in_flight_max;     /* appends not ended at one time; 0: 4096. Logs end theirs in any
+                                   order, and those behind the oldest may still count: for several
+                                   logs take twice what is to be in flight */
     uint64_t attach_timeout_ns; /* 0: 5 s; the node may still be starting */
     uint64_t reserved[4];       /* for later options; not zero: EINVAL */
 };
