@@ -15,6 +15,8 @@ add_project_arguments(
   cc.get_supported_arguments('-Wshadow', '-Wstrict-prototypes', '-Wmissing-prototypes',
     '-Wpointer-arith', '-Wvla', '-Wwrite-strings', '-Wundef', '-Wimplicit-fallthrough'),
   language: 'c')
+# gcc would clear a message, and copy a payload, with `rep`, whose start takes longer than the C library's whole call.
+add_project_arguments(cc.get_supported_arguments('-mstringop-strategy=libcall'), language: 'c')
 if get_option('dassert')
   add_project_arguments('-DLEAT_WITH_DASSERT=1', language: 'c')
 endif

@@ -16,6 +16,7 @@ enum {
     NET_ICMP_ECHO = 8,
     NET_ICMP_BYTES_MIN = 8,
     NET_TIME_TO_LIVE = 64,
+    NET_DONT_FRAGMENT = 0x4000,
     /* offsets in the frame */
     NET_AT_ETHERTYPE = 12,
     NET_AT_IP = 14,
@@ -289,19 +290,24 @@ void leat_net_write_headers(const struct leat_net *net, unsigned peer, unsigned 
                             uint32_t payload_bytes, uint8_t headers[LEAT_NET_HEADERS_BYTES])
 {
     LEAT_DASSERT(peer < net->peer_count && leat_net_peer_is_known(net, peer));
+    uint32_t ip_bytes = LEAT_NET_IPV4_BYTES + LEAT_NET_UDP_BYTES + payload_bytes;
+    uint32_t from = net->ipv4, to = net->peers[peer].ipv4;
+    /* of the values: to read the bytes back would wait until they are stored */
+    uint32_t sum = 0x4500 + ip_bytes + NET_DONT_FRAGMENT + (NET_TIME_TO_LIVE << 8) +
+                   NET_PROTOCOL_UDP + (from >> 16) + (from & 0xffffu) + (to >> 16) + (to & 0xffffu);
     memset(headers, 0, LEAT_NET_HEADERS_BYTES);
     memcpy(headers, net->peers[peer].mac, 6);
     memcpy(headers + 6, net->mac, 6);
     net_put16(headers + NET_AT_ETHERTYPE, NET_ETHERTYPE_IPV4);
     uint8_t *ip = headers + NET_AT_IP;
     ip[0] = 0x45;
-    net_put16(ip + 2, LEAT_NET_IPV4_BYTES + LEAT_NET_UDP_BYTES + payload_bytes);
-    net_put16(ip + 6, 0x4000); /* don't fragment: a datagram never exceeds the MTU */
+    net_put16(ip + 2, ip_bytes);
+    net_put16(ip + 6, NET_DONT_FRAGMENT); /* a datagram never exceeds the MTU */
     ip[8] = NET_TIME_TO_LIVE;
     ip[9] = NET_PROTOCOL_UDP;
-    net_put32(headers + NET_AT_IP_SOURCE, net->ipv4);
-    net_put32(headers + NET_AT_IP_TARGET, net->peers[peer].ipv4);
-    net_put16(headers + NET_AT_IP_SUM, leat_net_fold(leat_net_sum(0, ip, LEAT_NET_IPV4_BYTES)));
+    net_put32(headers + NET_AT_IP_SOURCE, from);
+    net_put32(headers + NET_AT_IP_TARGET, to);
+    net_put16(headers + NET_AT_IP_SUM, leat_net_fold(sum));
     uint8_t *udp = headers + NET_AT_L4;
     net_put16(udp, (uint32_t)net->udp_port_base + net->worker);
     net_put16(udp + 2, net->udp_port_base + worker);
