@@ -40,11 +40,14 @@ def stop(number, _frame):
     raise Refused(signal.Signals(number).name)
 
 
-def call(command, cwd=None):
+def call(command, cwd=None, warns=False):
+    """What it prints. `warns`: what it says on standard error is passed on though it succeeds."""
     done = subprocess.run(command, cwd=cwd, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, check=False)
     if done.returncode != 0:
         said = (done.stderr or done.stdout).strip()[-500:] or "it says nothing: did nothing end in the time given?"
         raise Refused(f"{' '.join(command[:4])}: exit status {done.returncode}: {said}")
+    if warns:
+        sys.stderr.write(done.stderr)
     return done.stdout
 
 

@@ -286,6 +286,10 @@ struct cJSON *cluster_status(const struct bench_cluster *cluster, unsigned index
 int cluster_level(struct bench_cluster *cluster);
 /* The last line of each node's log, on stderr: for a failure that the nodes may explain. */
 void cluster_say_logs(const struct bench_cluster *cluster);
+/* How much a node has written into its log. */
+long cluster_said_bytes(const struct bench_cluster *cluster, unsigned index);
+/* On stderr, its first changes of role behind so many bytes, each with the lines around it. */
+void cluster_say_roles(const struct bench_cluster *cluster, unsigned index, long from_bytes);
 void cluster_stop(struct bench_cluster *cluster);
 int logs_make(const struct bench_options *options, struct bench_cluster *cluster);
 /* The first eight bytes of each record that has them are when it was meant to be sent, by the

@@ -23,6 +23,7 @@
 #include "leat/leat.h"
 
 #define TMPFS_MAGIC_NUMBER 0x01021994
+#define CLUSTER_ROLES_SAID 12u
 #define CLUSTER_READY_NS   20000000000u
 #define CLUSTER_STOP_NS    15000000000u
 #define CLUSTER_LEVEL_NS   60000000000u
@@ -287,12 +288,49 @@ int refuse_tmpfs(const struct bench_options *options)
     return 0;
 }
 
+static FILE *open_log(const struct bench_cluster *cluster, unsigned index, long at, int whence)
+{
+    char path[BENCH_PATH_BYTES + 32];
+    snprintf(path, sizeof(path), "%s/node%u.log", cluster->directory, index + 1);
+    FILE *file = fopen(path, "r");
+    if (file)
+        fseek(file, at, whence);
+    return file;
+}
+
+long cluster_said_bytes(const struct bench_cluster *cluster, unsigned index)
+{
+    FILE *file = open_log(cluster, index, 0, SEEK_END);
+    if (!file)
+        return 0;
+    long bytes = ftell(file);
+    fclose(file);
+    return bytes;
+}
+
+void cluster_say_roles(const struct bench_cluster *cluster, unsigned index, long from_bytes)
+{
+    char line[512], before[512] = "";
+    bool follows = false;
+    FILE *file = open_log(cluster, index, from_bytes, SEEK_SET);
+    if (!file)
+        return;
+    for (unsigned roles = 0; roles < CLUSTER_ROLES_SAID && fgets(line, sizeof(line), file);) {
+        bool is_role = strstr(line, " in term ") != NULL;
+        if (is_role || follows)
+            fprintf(stderr, "%s%s", before, line);
+        snprintf(before, sizeof(before), "%s", is_role || follows ? "" : line);
+        follows = is_role;
+        roles += is_role;
+    }
+    fclose(file);
+}
+
 void cluster_say_logs(const struct bench_cluster *cluster)
 {
     for (unsigned i = 0; i < cluster->count; i++) {
-        char path[BENCH_PATH_BYTES + 32], line[512], last[512] = "no output";
-        snprintf(path, sizeof(path), "%s/node%u.log", cluster->directory, i + 1);
-        FILE *file = fopen(path, "r");
+        char line[512], last[512] = "no output";
+        FILE *file = open_log(cluster, i, 0, SEEK_SET);
         while (file && fgets(line, sizeof(line), file))
             memcpy(last, line, sizeof(last));
         if (file)

@@ -145,6 +145,26 @@ static int watched_load(const struct bench_options *options, const struct bench_
     return failed || watch.rc != LEAT_OK;
 }
 
+/* Why there was an election only the nodes' logs say, and these go with the cluster. */
+static int counted_load(const struct bench_options *options, const struct bench_cluster *cluster,
+                        struct bench_result *load, struct bench_sustain *sustain)
+{
+    struct bench_sustain before = {0};
+    long said_bytes[LEAT_MEMBERS_MAX] = {0};
+    for (unsigned i = 0; i < cluster->count; i++)
+        said_bytes[i] = cluster_said_bytes(cluster, i);
+    if (!count_nodes(cluster, &before) || watched_load(options, cluster, load, sustain) ||
+        !count_nodes(cluster, sustain))
+        return 1;
+    sustain->campaigns -= before.campaigns;
+    if (sustain->campaigns == 0)
+        return 0;
+    fprintf(stderr, "logbench: there were campaigns; the nodes said:\n");
+    for (unsigned i = 0; i < cluster->count; i++)
+        cluster_say_roles(cluster, i, said_bytes[i]);
+    return 0;
+}
+
 /* ---- the log ---- */
 
 static void count_marks(const struct bench_result *load, struct bench_sustain *sustain)
@@ -193,11 +213,8 @@ int sustain_run(const struct bench_options *options, struct bench_cluster *clust
         offered.rate = (unsigned)(ret_sustain->top_rate * options->share / 100);
         offered.rate = offered.rate > 0 ? offered.rate : 1;
     }
-    struct bench_sustain before = {0};
-    if (!count_nodes(cluster, &before) || watched_load(&offered, cluster, load, ret_sustain) ||
-        !count_nodes(cluster, ret_sustain))
+    if (counted_load(&offered, cluster, load, ret_sustain))
         return 1;
-    ret_sustain->campaigns -= before.campaigns;
     ret_sustain->offered_rate = offered.rate;
     count_marks(load, ret_sustain);
     ret_sustain->prepared_bytes = SUSTAIN_AHEAD_MAX * load->segment_bytes;

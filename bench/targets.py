@@ -191,7 +191,7 @@ def interrupt(number, _frame):
 def run(given, words, scratch):
     """What logbench says, an object a line; the last one's figures, and all as `rows`."""
     command = [os.path.join(given.build, "bench", "logbench"), *words, "--directory", scratch, "--quiet", "--json"]
-    rows = [json.loads(line) for line in call(command).splitlines()]
+    rows = [json.loads(line) for line in call(command, warns=True).splitlines()]
     if any(row.get("errors") for row in rows):
         raise Refused(f"{' '.join(words)}: appends failed, {[row['errors'] for row in rows]}")
     return {**rows[-1], "rows": rows}
