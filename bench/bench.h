@@ -166,10 +166,11 @@ struct bench_result {
     double stolen_share;       /* of all cores' time: the host of a virtual machine had it */
     double cpu_us_per_append;
     double rss_mib_per_node;
-    uint32_t log_gib;       /* of a scale over lengths; 0: not */
-    double restart_seconds; /* of the whole cluster, killed, to its first acknowledged append */
-    double verify_bytes_s;  /* of `leat verify` over the longest; 0: not measured */
-    double scrub_bytes_s;   /* of a scrub over it that no rate holds back */
+    uint32_t log_gib;         /* of a scale over lengths; 0: not */
+    double restart_seconds;   /* of the whole cluster, killed, to its first acknowledged append */
+    double verify_bytes_s;    /* of `leat verify` over the longest; 0: not measured */
+    double bare_read_bytes_s; /* of another replica's segments, with nothing checked */
+    double scrub_bytes_s;     /* of a scrub over it that no rate holds back */
 };
 
 struct bench_replay {
@@ -274,7 +275,9 @@ int cluster_start_node(struct bench_cluster *cluster, unsigned index);
 /* Kills all nodes and starts them again, which begins at *ret_begin_ns; until one leads. */
 int cluster_restart(const struct bench_options *options, struct bench_cluster *cluster,
                     uint64_t *ret_begin_ns);
-/* Stops all nodes. The bytes a second that `leat verify` checks of one; 0: it failed, said. */
+/* Their directories stay. */
+void cluster_stop_nodes(struct bench_cluster *cluster);
+/* After that: the bytes a second that `leat verify` checks of one; 0: it failed, said. */
 double cluster_verify(struct bench_cluster *cluster, unsigned index, uint64_t log_bytes);
 /* After that: starts the node alone, with a scrub that no rate holds back, until it has read
  * `log_bytes`. Bytes a second; 0: it failed. */

@@ -369,7 +369,7 @@ static void stop_node(pid_t pid, uint64_t end)
     }
 }
 
-static void stop_nodes(struct bench_cluster *cluster)
+void cluster_stop_nodes(struct bench_cluster *cluster)
 {
     uint64_t end = leat_clock_monotonic_ns() + CLUSTER_STOP_NS;
     for (unsigned i = 0; i < cluster->count; i++) {
@@ -388,7 +388,6 @@ static void stop_nodes(struct bench_cluster *cluster)
 double cluster_verify(struct bench_cluster *cluster, unsigned index, uint64_t log_bytes)
 {
     char program[BENCH_PATH_BYTES], data[BENCH_PATH_BYTES + 32], log[BENCH_PATH_BYTES + 32];
-    stop_nodes(cluster); /* the disk is one node's, as it was one reader's for its limit */
     program_path("leat", program, sizeof(program));
     snprintf(data, sizeof(data), "%s/data%u", cluster->directory, index + 1);
     snprintf(log, sizeof(log), "%s/verify.log", cluster->directory);
@@ -475,7 +474,7 @@ int cluster_start(const struct bench_options *options, struct bench_cluster *clu
 
 void cluster_stop(struct bench_cluster *cluster)
 {
-    stop_nodes(cluster);
+    cluster_stop_nodes(cluster);
     if (cluster->directory[0] == '\0')
         return;
     scratch_remove(cluster->directory, cluster->lock);

@@ -5,11 +5,16 @@
  * acknowledged one.
  */
 #include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/statvfs.h>
+#include <unistd.h>
 
+#include "base/pages.h"
 #include "bench.h"
 #include "dataplane/clock.h"
 #include "leat/leat.h"
@@ -102,6 +107,63 @@ static int first_append(const struct bench_cluster *cluster)
     return rc != LEAT_OK;
 }
 
+/* Returns the file's bytes; 0, after a line: it cannot be read. */
+static uint64_t read_file(const char *path, void *buffer)
+{
+    uint64_t bytes = 0;
+    ssize_t got = -1;
+    int fd = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
+    while (fd >= 0 && (got = read(fd, buffer, LEAT_HUGE_PAGE_BYTES)) > 0)
+        bytes += (uint64_t)got;
+    if (got < 0)
+        fprintf(stderr, "logbench: %s: %s\n", path, strerror(errno));
+    if (fd >= 0)
+        close(fd);
+    return got < 0 ? 0 : bytes;
+}
+
+/* Bytes a second that the disk gives of a replica's log; 0: it failed. The small file of `limits`
+ * may all come from a cache, of a controller or a host, which a long log does not (ADR 0101). */
+static double read_bare(const struct bench_cluster *cluster, unsigned index, uint64_t log_bytes)
+{
+    char pattern[BENCH_PATH_BYTES + 64];
+    glob_t found = {0};
+    uint64_t bytes = 0;
+    void *buffer = aligned_alloc(LEAT_HUGE_PAGE_BYTES, LEAT_HUGE_PAGE_BYTES);
+    snprintf(pattern, sizeof(pattern), "%s/data%u/w*/log-%u.*/*.segment", cluster->directory,
+             index + 1, BENCH_LOG);
+    if (buffer && glob(pattern, 0, NULL, &found) == 0)
+        madvise(buffer, LEAT_HUGE_PAGE_BYTES, MADV_HUGEPAGE);
+    uint64_t begin_ns = leat_clock_monotonic_ns();
+    for (size_t i = 0; i < found.gl_pathc && bytes < log_bytes && !bench_interrupted; i++)
+        bytes += read_file(found.gl_pathv[i], buffer);
+    double seconds = (double)(leat_clock_monotonic_ns() - begin_ns) / 1e9;
+    globfree(&found);
+    free(buffer);
+    if (bytes < log_bytes && !bench_interrupted)
+        fprintf(stderr, "logbench: only %lu bytes were read of %s\n", (unsigned long)bytes,
+                pattern);
+    return bytes < log_bytes ? 0 : (double)bytes / seconds;
+}
+
+/* Each has the disk for itself. The bare reads come first: what caches still hold is theirs. */
+static bool read_all(const struct bench_options *options, struct bench_cluster *cluster,
+                     uint32_t gib, struct bench_result *result)
+{
+    cluster_stop_nodes(cluster);
+    progress(options, "reading %u GiB", gib);
+    result->bare_read_bytes_s = read_bare(cluster, 1, gib * GIB);
+    if (result->bare_read_bytes_s == 0)
+        return false;
+    progress(options, "verifying %u GiB", gib);
+    result->verify_bytes_s = cluster_verify(cluster, 0, gib * GIB);
+    if (result->verify_bytes_s == 0)
+        return false;
+    progress(options, "scrubbing %u GiB", gib);
+    result->scrub_bytes_s = cluster_scrub(options, cluster, 0, gib * GIB);
+    return result->scrub_bytes_s > 0;
+}
+
 /* `longest`: nothing comes after it, so a node may be stopped and looked at. */
 static int measure(const struct bench_options *options, struct bench_cluster *cluster, uint32_t gib,
                    bool longest, struct bench_limits *limits)
@@ -114,14 +176,8 @@ static int measure(const struct bench_options *options, struct bench_cluster *cl
     failed = failed || cluster_restart(options, cluster, &begin_ns) || first_append(cluster);
     result.log_gib = gib;
     result.restart_seconds = (double)(leat_clock_monotonic_ns() - begin_ns) / 1e9;
-    if (!failed && longest && !bench_interrupted) {
-        progress(options, "verifying %u GiB", gib);
-        result.verify_bytes_s = cluster_verify(cluster, 0, gib * GIB);
-        progress(options, "scrubbing %u GiB", gib);
-        if (result.verify_bytes_s > 0)
-            result.scrub_bytes_s = cluster_scrub(options, cluster, 0, gib * GIB);
-        failed = result.scrub_bytes_s == 0;
-    }
+    if (!failed && longest && !bench_interrupted)
+        failed = !read_all(options, cluster, gib, &result);
     if (!failed && !bench_interrupted)
         failed = !report_point(options, limits, &result);
     free(result.timeline);

@@ -304,6 +304,8 @@ void add_result(cJSON *object, const struct bench_result *result)
     }
     if (result->verify_bytes_s > 0)
         cJSON_AddNumberToObject(object, "verify_bytes_s", result->verify_bytes_s);
+    if (result->bare_read_bytes_s > 0)
+        cJSON_AddNumberToObject(object, "bare_read_bytes_s", result->bare_read_bytes_s);
     if (result->scrub_bytes_s > 0)
         cJSON_AddNumberToObject(object, "scrub_bytes_s", result->scrub_bytes_s);
     cJSON_AddNumberToObject(object, "log_bytes", (double)result->log_bytes);

@@ -118,6 +118,9 @@ bool report_point(const struct bench_options *options, const struct bench_limits
         if (result->verify_bytes_s > 0)
             printf("      leat verify: %.1f MB/s%s\n", result->verify_bytes_s / 1e6,
                    over_text(result->verify_bytes_s, limits->disk_read_bytes_s, " of the reads"));
+        if (result->bare_read_bytes_s > 0)
+            printf("      bare reads of another replica: %.1f MB/s\n",
+                   result->bare_read_bytes_s / 1e6);
         if (result->scrub_bytes_s > 0)
             printf("      scrub without a rate: %.1f MB/s%s\n", result->scrub_bytes_s / 1e6,
                    over_text(result->scrub_bytes_s, limits->disk_read_bytes_s, " of the reads"));

@@ -100,6 +100,10 @@ def replay(source):
     return read
 
 
+def over_bare_reads(name):
+    return lambda figures: figures[name] / figures["bare_read_bytes_s"]
+
+
 def restart_s(figures):
     return figures["restart_seconds"]
 
@@ -147,8 +151,10 @@ TARGETS = [
      [(5e6, True, "/s", "one reader replays records of 64 B from memory", replay("memory")),
       (3e6, True, "/s", "the same from files", replay("files"))]),
     (["scale", "--over", "length", "--length", LONG_GIB, "--seconds", "1"],
-     [(0.6, True, "x", "leat verify over what the disk gives", over_limit(field("verify_bytes_s"), "disk_read_bytes_s")),
-      (0.6, True, "x", "a scrub without a rate, the same", over_limit(field("scrub_bytes_s"), "disk_read_bytes_s")),
+     [(0.6, True, "x", "leat verify over bare reads of another replica", over_bare_reads("verify_bytes_s")),
+      (None, True, "x", "the same over reads of a small file, as it was counted before ADR 0101", over_limit(field("verify_bytes_s"), "disk_read_bytes_s")),
+      (0.6, True, "x", "a scrub without a rate, the second to read that log, over reads of the small file", over_limit(field("scrub_bytes_s"), "disk_read_bytes_s")),
+      (None, True, "x", "the same over the bare reads", over_bare_reads("scrub_bytes_s")),
       (1, False, "s", "three nodes with {20} GiB each killed and started: to the first acknowledgement", restart_s)]),
 ]
 

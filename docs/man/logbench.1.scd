@@ -48,7 +48,7 @@ All but *limits* and *--attach* start a private cluster of this build's *leatd*(
 
 *scale*
 	append, one thing at a time: logs, nodes, clients, and the length of the log with the time of a restart and the speed
-	of *leat verify* and of a scrub without a rate.
+	of *leat verify*, of a scrub without a rate, and of bare reads of another replica.
 
 # HOW IT COUNTS
 

@@ -329,7 +329,7 @@ def scale(folder):
         curves, _ = drawn(path)
         check(curves["by_nodes"][:2] == [4, 4], f"p50 and p99 by nodes: {curves}")
     check(len(rows) == 1 and rows[0]["log_gib"] == 1 and rows[0]["appends"] > 0, f"length: {rows}")
-    check(rows[0]["verify_bytes_s"] > 0 and rows[0]["scrub_bytes_s"] > 0, f"verify and scrub: {rows[0]}")
+    check(all(rows[0][f"{who}_bytes_s"] > 0 for who in ("bare_read", "verify", "scrub")), f"verify and scrub: {rows[0]}")
     check(0 < rows[0]["restart_seconds"] < 60, f"restart: {rows[0]['restart_seconds']} s")
     check([line.split()[0] for line in text.splitlines()[1:]] == ["1", "3", "5", "7"], f"nodes: {text}")
     done = run(folder, "scale", "--over", "length", "--logs", "4", code=(2,))  # those would be other logs than the one that is filled
