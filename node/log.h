@@ -173,6 +173,8 @@ struct node_log {
     uint64_t commit_moved_ns; /* when commitD last rose, or began to have to */
     uint64_t told_commit_r;   /* the highest commitR that readers were ever shown here (W6) */
     uint64_t expired_ns;      /* when sessions were last looked through */
+    uint64_t stuck_pos;       /* its end when this leader's disk was found stuck; 0: it is not */
+    uint64_t outrun_ns;       /* when the others had committed that; 0: not yet */
     uint64_t trim_committed;
     uint64_t trim_tail;
     uint64_t transfer_request; /* the last that began a transfer here, */

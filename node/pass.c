@@ -14,7 +14,6 @@
 #define PASS_EVENTS_MAX    256u
 #define PASS_EXPIRE_EFFORT 64u
 #define PASS_WAIT_NS       1000000000u
-#define PASS_STUCK_NS_MIN  500000000u
 /* Commits of more busy logs than these are told at most once in so long and log. */
 #define PASS_FEW_LOGS  4u
 #define PASS_COMMIT_NS 16000u
@@ -337,33 +336,6 @@ static void pass_effects(struct node_log *log, const struct leat_core_effects *e
         log_append_term(log);
 }
 
-/* A leader whose own disk makes no progress for half an arena, or in whose disk a write is stuck
- * for long, hands leadership over (CM9). */
-static void pass_watch_disk(struct node_log *log)
-{
-    static _Thread_local struct logger_rate rate;
-    const struct leat_core *core = &log->core;
-    int best;
-    bool stuck = log->worker->disk_stuck && core->memory_pos > core->durable_pos;
-    if (core->role != LEAT_LEADER ||
-        (!stuck && core->memory_pos - core->durable_pos <= log->arena.arena_bytes / 2) ||
-        (best = log_best_follower(log)) < 0 || core->peers[best].durable_pos <= core->durable_pos)
-        return;
-    logger_limited(log->worker->out, &rate, log->worker->now_ns, LEAT_LOG_WARNING,
-                   "log %u: this node's disk is %lu KiB behind: hands leadership over", log->id,
-                   (unsigned long)((core->memory_pos - core->durable_pos) >> 10));
-    log_transfer(log, best);
-}
-
-/* Longer than any election takes, and than a slow disk's slowest writes. */
-static void pass_look_at_disk(struct node_worker *worker)
-{
-    uint64_t limit_ns = 4 * worker->config->election_max_ns;
-    if (limit_ns < PASS_STUCK_NS_MIN)
-        limit_ns = PASS_STUCK_NS_MIN;
-    worker->disk_stuck = leat_storage_oldest_write_ns(worker->storage, worker->now_ns) > limit_ns;
-}
-
 /* A disk that is full, or has room again, is said when it has been so for a moment. */
 static void pass_tell_space(struct node_worker *worker)
 {
@@ -444,7 +416,7 @@ static void pass_expire(struct node_log *log)
 static void pass_log(struct node_worker *worker, struct node_log *log, unsigned *work)
 {
     pass_expire(log);
-    pass_watch_disk(log);
+    slow_disk_watch(log);
     retention_tick(log);
     if (log->core.role == LEAT_LEADER) {
         log_publish(log);
@@ -516,7 +488,7 @@ unsigned node_pass(struct node_worker *worker)
     if (worker->fatal)
         return 1;
     trace_point(worker, LEAT_TRACE_DURABLE);
-    pass_look_at_disk(worker);
+    slow_disk_look(worker);
     if (!worker->closing)
         work += pass_receive(worker);
     trace_point(worker, LEAT_TRACE_RECEIVED);

@@ -306,10 +306,13 @@ static void client_submit(struct node_worker *worker, uint32_t owner, struct nod
         else if (worker->now_ns - of_log->forwarded_ns > CLIENT_FORWARD_RETRY_NS)
             client_forward_again(worker, log, of_log);
     }
-    of_log->gathered =
-        of_log->submit != CLIENT_NO_SLOT && leads && client_gathers(client, of_log, budget);
-    if (of_log->submit == CLIENT_NO_SLOT || of_log->gathered)
+    if (of_log->submit == CLIENT_NO_SLOT)
         return;
+    of_log->gathered = leads && client_gathers(client, of_log, budget);
+    if (of_log->gathered) {
+        worker->clients_answer |= of_log->submit == of_log->first;
+        return;
+    }
     int access = log_judge_access(log, &client->rings->user, LEAT_ACCESS_APPEND);
     worker_wake(log);
     uint64_t bytes_max = leads ? NODE_SEAL_BYTES : NODE_FORWARD_BYTES;
@@ -415,7 +418,6 @@ unsigned client_submit_all(struct node_worker *worker, uint32_t owner)
     struct submit_budget budget = {.records = worker->client_records,
                                    .gathers = client_spreads(worker, client, words)};
     budget.answers = budget.gathers && client_is_about_to_answer(worker, client);
-    worker->clients_answer |= budget.answers;
     uint64_t behind = ~0ull << client->submit_turn % 64; /* of the first word, which is looked at */
     for (uint32_t i = 0; i <= words; i++) {              /* at the end once more, for the rest */
         uint32_t word = first + i < words ? first + i : first + i - words;

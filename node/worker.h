@@ -6,6 +6,7 @@
  *
  *   pass.c         the pass, on one screen
  *   absence.c      what follows when a pass comes late
+ *   slow_disk.c    and when a leader's disk does
  *   worker_logs.c  its logs: by id, which are busy, which are due
  *   clients.c      rings in, completions out; rings.c reads them, submit.c makes appends of them
  *   forward.c      appends of clients on followers' hosts
@@ -249,7 +250,7 @@ struct node_worker {
     uint32_t client_records;     /* a client's share of NODE_PASS_RECORDS, as of the last pass */
     uint32_t clients_attached;   /* as of the last pass */
     bool clients_move;     /* this pass ended the last append of all: the next step is theirs */
-    bool clients_answer;   /* in this pass appends may have waited for a client's next step */
+    bool clients_answer;   /* in this pass appends waited for a client's next step */
     uint32_t await_memory; /* unended appends here of clients that wait for memory's commit */
     struct node_reassembly reassembly[NODE_REASSEMBLY_MAX];
     uint8_t *catchup;      /* NODE_CATCHUPS_MAX buffers of NODE_CATCHUP_BYTES */
@@ -335,6 +336,10 @@ void absence_note(struct node_worker *worker, uint64_t absence_ns);
 /* For leat_core_be_patient(): 0 where the worker spins and no pass was late, or the link to the
  * leader is down. */
 uint64_t absence_patience_ns(const struct node_log *log);
+
+/* slow_disk.c: once in a pass, then for each log that is gone over. */
+void slow_disk_look(struct node_worker *worker);
+void slow_disk_watch(struct node_log *log);
 
 /* pass.c: one pass; returns the work done. */
 unsigned node_pass(struct node_worker *worker);

@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 # Alone with the sources that they test; the others with all of a node.
 alone = {'catalogue': ['catalogue'], 'replay': ['replay'], 'held': ['held'], 'lifecycle': ['lifecycle', 'catalogue', 'held'],
-  'heartbeats': ['heartbeats', 'worker_logs'], 'absence': ['absence'], 'pages': []}
+  'heartbeats': ['heartbeats', 'worker_logs'], 'absence': ['absence'], 'slow_disk': ['slow_disk'], 'pages': []}
 # What leaves the node, the test takes.
 wraps = {'forward': ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=leat_port_datagram_bytes_max'],
   'gather': ['-Wl,--wrap=session_append']}
 with_core = [node_dep.partial_dependency(compile_args: true, includes: true), replication_dep, base_dep]
-needs = {'lifecycle': node_dep, 'heartbeats': with_core, 'absence': with_core}
-foreach name : ['catalogue', 'replay', 'receive', 'doubt', 'forward', 'gather', 'lifecycle', 'budget', 'held', 'access', 'heartbeats', 'absence', 'pages']
+needs = {'lifecycle': node_dep, 'heartbeats': with_core, 'absence': with_core, 'slow_disk': with_core}
+foreach name : ['catalogue', 'replay', 'receive', 'doubt', 'forward', 'gather', 'lifecycle', 'budget', 'held', 'access', 'heartbeats', 'absence', 'slow_disk', 'pages']
   sources = ['test_' + name + '.c']
   foreach source : alone.get(name, [])
     sources += '../../node/' + source + '.c'

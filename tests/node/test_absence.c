@@ -103,6 +103,9 @@ static void who_shares_its_core_has_all_from_the_start(void **state)
     assert_int_equal(after(0, 0), 100 * MS);
     assert_int_equal(after(S, 3 * MS), 100 * MS);
     assert_int_equal(after(100 * S, 0), 100 * MS);
+    config.election_min_ns = 150 * MS; /* which is longer by itself */
+    assert_int_equal(after(MS, 0), 0);
+    config.election_min_ns = 5 * MS;
     link_is_up = false;
     assert_int_equal(after(MS, 0), 0);
 }

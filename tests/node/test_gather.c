@@ -135,6 +135,11 @@ static void who_does_not_look_is_waited_for_once(void **state)
     assert_int_equal(frames_after(1), 0);
     commit(0);
     assert_int_equal(frames_after(1), 1);
+    take_completions(); /* and again, now that it has looked */
+    append(0, 1);
+    assert_int_equal(frames_after(1), 0);
+    commit(0);
+    assert_int_equal(frames_after(1), 0);
 }
 
 static void neither_one_alone_nor_a_full_frame_waits(void **state)
@@ -162,6 +167,9 @@ static void the_worker_does_not_rest_meanwhile(void **state)
 {
     (void)state;
     rig.worker.awaited_bytes = 1u << 20;
+    commit(1); /* behind which nothing waits */
+    frames_after(1);
+    assert_int_not_equal(worker_rest_ns(&rig.worker), 0);
     commit(0);
     frames_after(1);
     assert_int_equal(worker_rest_ns(&rig.worker), 0);

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A leader whose disk is far behind its followers', or stands while theirs go on, hands leadership
+ * over (CM9). Where all disks stand an election only waits for them too (ADR 0102). Worker's
+ * thread. Tests: tests/node/test_slow_disk.c.
+ */
+#include "worker.h"
+
+#define STUCK_NS_MIN    500000000u
+#define STUCK_OUTRUN_NS 100000000u /* disks that stood together do not go on in the same moment */
+
+/* Longer than any election takes, and than a slow disk's slowest writes. */
+void slow_disk_look(struct node_worker *worker)
+{
+    uint64_t limit_ns = 4 * worker->config->election_max_ns;
+    if (limit_ns < STUCK_NS_MIN)
+        limit_ns = STUCK_NS_MIN;
+    worker->disk_stuck = leat_storage_oldest_write_ns(worker->storage, worker->now_ns) > limit_ns;
+}
+
+/* The others committed all that the log had when its write was found stuck, a while ago. */
+static bool log_is_stuck_alone(struct node_log *log)
+{
+    const struct leat_core *core = &log->core;
+    uint64_t now_ns = log->worker->now_ns;
+    if (!log->worker->disk_stuck || core->role != LEAT_LEADER ||
+        core->memory_pos == core->durable_pos) {
+        log->stuck_pos = 0;
+        return false;
+    }
+    if (log->stuck_pos == 0) {
+        log->stuck_pos = core->memory_pos;
+        log->outrun_ns = 0;
+    }
+    if (core->commit_d < log->stuck_pos)
+        return false;
+    if (log->outrun_ns == 0)
+        log->outrun_ns = now_ns;
+    return now_ns - log->outrun_ns >= STUCK_OUTRUN_NS;
+}
+
+void slow_disk_watch(struct node_log *log)
+{
+    static _Thread_local struct logger_rate rate;
+    const struct leat_core *core = &log->core;
+    uint64_t behind_bytes = core->memory_pos - core->durable_pos;
+    bool is_stuck = log_is_stuck_alone(log);
+    if (core->role != LEAT_LEADER || (!is_stuck && behind_bytes <= log->arena.arena_bytes / 2))
+        return;
+    int best = log_best_follower(log);
+    if (best < 0 || core->peers[best].durable_pos <= core->durable_pos)
+        return;
+    logger_limited(log->worker->out, &rate, log->worker->now_ns, LEAT_LOG_WARNING,
+                   "log %u: this node's disk is %lu KiB behind: hands leadership over", log->id,
+                   (unsigned long)(behind_bytes >> 10));
+    log_transfer(log, best);
+}
