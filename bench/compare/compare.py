@@ -24,7 +24,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from chart import draw  # noqa: E402
 from systems import SYSTEMS, VERSIONS, Failed, NotUp  # noqa: E402
 
-FIGURES = ("appends_per_s", "p50_us", "p99_us", "cpu_s_per_million", "client_cpu_share")
+FIGURES = ("appends_per_s", "p50_us", "p99_us", "cpu_s_per_million", "client_cpu_share", "appends_per_s_client_free")
 PATIENCE = 3  # starts of a system for one measurement: its ports may be taken from under it. What was up and fails, fails
 
 
@@ -47,9 +47,10 @@ def measure(kind, build, directory, point):
             shutil.rmtree(folder, ignore_errors=True)
         if seen["errors"]:
             raise Failed(f"{kind.name}: {seen['errors']} appends failed")
-        cpu = seen["servers_cpu_s"] + seen["client_cpu_s"]
-        return {"pinned": False, **seen, "appends_per_s": seen["appends"] / seen["seconds"], "cpu_s_per_million": cpu * 1e6 / seen["appends"],
-                "client_cpu_share": seen["client_cpu_s"] / seen["seconds"]}
+        cpu, rate = seen["servers_cpu_s"] + seen["client_cpu_s"], seen["appends"] / seen["seconds"]
+        return {"pinned": False, **seen, "appends_per_s": rate, "cpu_s_per_million": cpu * 1e6 / seen["appends"],
+                "client_cpu_share": seen["client_cpu_s"] / seen["seconds"],
+                "appends_per_s_client_free": rate * cpu / seen["servers_cpu_s"]}  # had the nodes turned its time into appends too
 
 
 def spread(rows, name):
@@ -79,7 +80,8 @@ def rotated(kinds, number):
 
 
 def ratios(cells):
-    """Leat over each other system, by the medians of one point: how many times its rate, how many times lower its p50, p99 and CPU."""
+    """Leat over each other system, by the medians of one point: how many times its rate, how many times lower its p50, p99 and CPU.
+    Our client takes cores from the other's nodes: `rate_client_free` gives these that time back, and Leat's nothing."""
     found = []
     for ours in (cell for cell in cells if cell["system"].startswith("leat")):
         for other in cells:
@@ -88,6 +90,7 @@ def ratios(cells):
             if same and not other["system"].startswith("leat") and (other["level"] == ours["level"] or other["system"] == "nats-file"):
                 found.append({"leat": ours["system"], "other": other["system"], "size": ours["size"], "inflight": ours["inflight"],
                               "rate": ours["appends_per_s"]["median"] / other["appends_per_s"]["median"],
+                              "rate_client_free": ours["appends_per_s"]["median"] / other["appends_per_s_client_free"]["median"],
                               **{name: other[figure]["median"] / ours[figure]["median"]
                                  for name, figure in (("p50", "p50_us"), ("p99", "p99_us"), ("cpu", "cpu_s_per_million"))}})
     return found
@@ -110,8 +113,8 @@ def table(cells, found):
             print(f"  {c['system']:16} {c['level']:8} {cell(c['appends_per_s'], 0):>34} {cell(c['p50_us'], 1):>30} "
                   f"{cell(c['p99_us'], 1):>32} {cell(c['cpu_s_per_million'], 1):>26} {client:>9}")
         for r in (r for r in found if (r["size"], r["inflight"]) == (size, inflight)):
-            print(f"  {r['leat']} over {r['other']}: {r['rate']:.1f} x the appends/s, p50 {times_lower(r['p50'])}, "
-                  f"p99 {times_lower(r['p99'])}, CPU {times_lower(r['cpu'])}")
+            print(f"  {r['leat']} over {r['other']}: {r['rate']:.1f} x the appends/s ({r['rate_client_free']:.1f} x, if its client cost nothing), "
+                  f"p50 {times_lower(r['p50'])}, p99 {times_lower(r['p99'])}, CPU {times_lower(r['cpu'])}")
 
 
 def mount_of(directory):

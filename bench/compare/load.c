@@ -20,8 +20,9 @@ static struct {
     double client_cpu_s, servers_cpu_s, seconds; /* of the measured phase, when it is over */
     uint64_t measure_ns;                         /* when it began; 0: warming up */
     uint32_t in_flight;
-    uint64_t appends; /* that ended within it */
-    uint64_t errors;  /* within it and after it */
+    uint64_t appends;      /* that ended within it */
+    uint64_t errors;       /* within it and after it */
+    uint64_t acknowledged; /* at any time */
 } load;
 
 static uint64_t now_ns(void)
@@ -133,6 +134,7 @@ void load_end(uint64_t stamp, bool good)
 {
     uint64_t ns = now_ns();
     load.in_flight--;
+    load.acknowledged += good;
     load_tick(ns);
     if (load.measure_ns == 0)
         return;
@@ -154,12 +156,17 @@ bool load_is_over(void)
     return (load.over && load.in_flight == 0) || since_began_s(ns) > most;
 }
 
+uint64_t load_acknowledged(void)
+{
+    return load.acknowledged;
+}
+
 int load_report(void)
 {
-    printf("{\"appends\":%" PRIu64 ",\"errors\":%" PRIu64
+    printf("{\"acknowledged\":%" PRIu64 ",\"appends\":%" PRIu64 ",\"errors\":%" PRIu64
            ",\"seconds\":%.3f,\"p50_us\":%.2f,\"p99_us\":%.2f,\"max_us\":%.2f,"
            "\"client_cpu_s\":%.3f,\"servers_cpu_s\":%.3f,\"left\":%u}\n",
-           load.appends, load.errors, load.seconds,
+           load.acknowledged, load.appends, load.errors, load.seconds,
            (double)leat_histogram_at(&load.latency, 0.5) / 1e3,
            (double)leat_histogram_at(&load.latency, 0.99) / 1e3, (double)load.latency.max_ns / 1e3,
            load.client_cpu_s, load.servers_cpu_s, load.in_flight);

@@ -39,6 +39,8 @@ void load_end(uint64_t stamp, bool good);
 /* Time is up and nothing is in flight; or what is in flight does not end: then load_report() fails.
  */
 bool load_is_over(void);
+/* All that ended well, also in the warming: to be held against what the system says it has. */
+uint64_t load_acknowledged(void);
 /* The exit code. */
 int load_report(void);
 

@@ -111,8 +111,11 @@ static void on_timer(uv_timer_t *timer)
         leads = true;
         start_more();
     }
-    if (leads && load_is_over())
-        exit(load_report());
+    if (!leads || !load_is_over())
+        return;
+    if (raft_last_applied(&node.raft) < load_acknowledged())
+        die("more was counted than applied", RAFT_INVALID);
+    exit(load_report());
 }
 
 int main(int argc, char **argv)

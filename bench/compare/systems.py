@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The systems that are compared: how three nodes of each are started on this host, how one knows that they serve, and
 the load client's words. A system's nodes live in a folder of their own and are ended with it."""
+import contextlib
 import http.client
 import json
 import os
@@ -35,6 +36,12 @@ def free_ports(count):
 def listens(port):
     with socket.socket() as probe:
         return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
+def http_json(port, method, path, body=None):
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=10)) as link:
+        link.request(method, path, body)
+        return json.loads(link.getresponse().read())
 
 
 def version_of(*words):
@@ -85,8 +92,9 @@ class System:
         with open(os.path.join(self.folder, f"node{number}.log"), encoding="utf-8", errors="replace") as file:
             return (file.read().strip().splitlines() or ["no output"])[-1][:300]
 
-    def load(self, address, point, mode=""):
-        """One JSON object of load.h, or Failed with the client's word."""
+    def load(self, address, point, held, mode=""):
+        """One JSON object of load.h, or Failed with the client's word. `held()` asks the system how many records it has:
+        a client that counts others than those measures nothing."""
         words = [self.client(), "--address", address, "--size", point["size"], "--inflight", point["inflight"],
                  "--warm", point["warm"], "--seconds", point["seconds"], "--mode", mode]
         if self.nodes:
@@ -95,7 +103,10 @@ class System:
                               timeout=60 + point["seconds"])
         if done.returncode != 0:
             raise Failed(f"{self.name}: the client ended with {done.returncode}: {done.stderr.strip()[-300:]} {done.stdout.strip()}")
-        return json.loads(done.stdout)
+        seen, records = json.loads(done.stdout), held()
+        if records != seen["acknowledged"] and not seen["errors"]:
+            raise Failed(f"{self.name}: the client counted {seen['acknowledged']} appends, the system has {records}")
+        return seen
 
     def measure(self, point):
         raise NotImplementedError
@@ -126,15 +137,15 @@ class Etcd(System):
                        "--listen-client-urls", client, "--advertise-client-urls", client, "--logger", "zap",
                        "--log-level", "error", "--quota-backend-bytes", str(8 << 30))
         leader = self.wait(lambda: next((port for port in ports[3:] if self.leads(port)), None), "a leader")
-        return self.load(f"127.0.0.1:{leader}", point)
+        return self.load(f"127.0.0.1:{leader}", point, lambda: int(self.status(leader)["header"]["revision"]) - 1)
 
     @staticmethod
-    def leads(port):
+    def status(port):
+        return http_json(port, "POST", "/v3/maintenance/status", "{}")
+
+    def leads(self, port):
         try:
-            link = http.client.HTTPConnection("127.0.0.1", port, timeout=2)
-            link.request("POST", "/v3/maintenance/status", "{}")
-            status = json.loads(link.getresponse().read())
-            link.close()
+            status = self.status(port)
             return "leader" in status and status["leader"] == status["header"]["member_id"]
         except (OSError, ValueError, KeyError, http.client.HTTPException):
             return False
@@ -144,18 +155,18 @@ class Nats(System):
     program = "nats"
 
     def measure(self, point):
-        ports = free_ports(6)
+        ports = free_ports(9)
         routes = ",".join(f"nats://127.0.0.1:{port}" for port in ports[:3])
         for i in range(3):
             place = self.place(i + 1)
             with open(os.path.join(place, "server.conf"), "w", encoding="utf-8") as out:
-                out.write(f'server_name: n{i}\nlisten: "127.0.0.1:{ports[3 + i]}"\n'
+                out.write(f'server_name: n{i}\nlisten: "127.0.0.1:{ports[3 + i]}"\nhttp: "127.0.0.1:{ports[6 + i]}"\n'
                           f'jetstream {{ store_dir: "{place}/data", max_memory_store: 4GB, max_file_store: 16GB }}\n'
                           f'cluster {{ name: bench, listen: "127.0.0.1:{ports[i]}", routes: [{routes}] }}\n')
             self.spawn(i + 1, "nats-server", "-c", os.path.join(place, "server.conf"))
         self.wait(lambda: all(map(listens, ports[3:])) and self.has_leader(), "the servers to have a leader")
         address = ",".join(f"n{i}=nats://127.0.0.1:{ports[3 + i]}" for i in range(3))
-        return self.load(address, point, self.mode)
+        return self.load(address, point, lambda: max(http_json(port, "GET", "/jsz")["messages"] for port in ports[6:]), self.mode)
 
     def has_leader(self):
         """All have met, and one leads what makes the streams."""
@@ -218,14 +229,17 @@ class Redis(System):
             self.spawn(i + 1, "redis-server", "--port", str(ports[i]), "--bind", "127.0.0.1", "--dir", self.place(i + 1),
                        "--save", "", "--repl-diskless-sync-delay", "0", *self.settings, *replica)
         self.wait(lambda: all(map(listens, ports)) and self.replicas(ports[0]) == 2, "both replicas")
-        return self.load(f"127.0.0.1:{ports[0]}", point)
+        return self.load(f"127.0.0.1:{ports[0]}", point, lambda: int(self.ask(ports[0], b"XLEN bench").lstrip(b":")))
 
     @staticmethod
-    def replicas(port):
+    def ask(port, command):
+        with socket.create_connection(("127.0.0.1", port), 10) as link:
+            link.sendall(command + b"\r\n")
+            return link.recv(8192)
+
+    def replicas(self, port):
         try:
-            with socket.create_connection(("127.0.0.1", port), 2) as link:
-                link.sendall(b"INFO replication\r\n")
-                return link.recv(8192).count(b"state=online")
+            return self.ask(port, b"INFO replication").count(b"state=online")
         except OSError:
             return 0
 

@@ -36,7 +36,7 @@ def made_up(name, level, rate, p50):
         return {"median": value, "least": value / 2, "most": value * 2}
     return {"system": name, "level": level, "durability": "none", "size": 64, "inflight": 4, "rounds": 3,
             "appends_per_s": figure(rate), "p50_us": figure(p50), "p99_us": figure(9 * p50), "cpu_s_per_million": figure(1),
-            "client_cpu_share": figure(0.5), "pinned": name == "leat-durable", "client_inside": name == "etcd"}
+            "client_cpu_share": figure(0.5), "appends_per_s_client_free": figure(2 * rate), "pinned": name == "leat-durable", "client_inside": name == "etcd"}
 
 
 CELLS = [made_up("leat-durable", "durable", 1000, 20), made_up("etcd", "durable", 10, 500),
@@ -63,6 +63,7 @@ def measured_and_put_away(folder):
     Scripted.failures = compare.PATIENCE - 1
     seen = compare.measure(Scripted, BUILD, folder, POINT)
     check(seen["appends_per_s"] == 50 and seen["cpu_s_per_million"] == 20000 and seen["client_cpu_share"] == 0.25, f"{seen}")
+    check(round(seen["appends_per_s_client_free"]) == 67, f"the nodes had three quarters of the time: {seen}")
     check(len(Scripted.folders) == compare.PATIENCE and not os.listdir(folder), f"left: {os.listdir(folder)}")
     for failures, errors, starts, word in ((compare.PATIENCE, 0, compare.PATIENCE, "as told"), (0, 3, 1, "3 appends failed")):
         Scripted.failures, Scripted.errors = failures, errors
@@ -94,6 +95,7 @@ def ratios(_):
     found = {(r["leat"], r["other"]): (r["rate"], r["p50"]) for r in compare.ratios(CELLS)}
     check(found == {("leat-durable", "etcd"): (100, 25), ("leat-durable", "nats-file"): (10, 2.5),
                     ("leat-replicated", "nats-file"): (30, 10)}, f"{found}")
+    check(all(r["rate_client_free"] == r["rate"] / 2 for r in compare.ratios(CELLS)), "only the other gets its client's time")
     check(compare.times_lower(2.5) == "2.5 x lower" and compare.times_lower(0.5) == "2.0 x higher", "a higher p50 is called lower")
     figures = compare.spread([{"x": 3}, {"x": 1}, {"x": 8}], "x")
     check(figures == {"median": 3, "least": 1, "most": 8}, f"{figures}")
@@ -103,10 +105,11 @@ def table_for_people(_):
     """What stands out of the row is said in it."""
     said = io.StringIO()
     with contextlib.redirect_stdout(said):
-        compare.table(CELLS, [{"leat": "leat-durable", "other": "etcd", "size": 64, "inflight": 4, "rate": 100, "p50": 0.25, "p99": 2, "cpu": 3}])
+        compare.table(CELLS, [{"leat": "leat-durable", "other": "etcd", "size": 64, "inflight": 4, "rate": 100, "rate_client_free": 70,
+                               "p50": 0.25, "p99": 2, "cpu": 3}])
     lines = {line.split()[0]: line for line in said.getvalue().splitlines() if line.startswith("  ")}
     check(lines["etcd"].endswith(" in leader") and lines["nats-file"].endswith(" 50 %"), f"the client's CPU: {lines}")
-    check("p50 4.0 x higher, p99 2.0 x lower, CPU 3.0 x lower" in said.getvalue(), f"{said.getvalue()}")
+    check("(70.0 x, if its client cost nothing), p50 4.0 x higher, p99 2.0 x lower, CPU 3.0 x lower" in said.getvalue(), f"{said.getvalue()}")
     check("pinned to cores: leat-durable; the scheduler places the others" in said.getvalue(), f"{said.getvalue()}")
 
 
@@ -148,7 +151,7 @@ def load_clients(_):
     done = load("--inflight", "8", "--pids", str(os.getpid()))
     seen = json.loads(done.stdout)
     check("most 8" in done.stderr, f"the window: {done.stderr}")
-    check(seen["left"] == 0 and seen["errors"] == 0 and seen["appends"] >= 8, f"{seen}")
+    check(seen["left"] == 0 and seen["errors"] == 0 and seen["acknowledged"] >= seen["appends"] >= 8, f"{seen}")
     check(500 <= seen["p50_us"] <= seen["p99_us"] <= seen["max_us"] * 1.02, f"not as long as they take: {seen}")
     check(seen["appends"] / seen["seconds"] <= 8 / 500e-6 and seen["seconds"] >= 0.4, f"faster than can be: {seen}")
     check(0 < seen["client_cpu_s"] < 60 and seen["servers_cpu_s"] >= 0, f"{seen}")
@@ -160,6 +163,18 @@ def load_clients(_):
     check(seen["max_us"] > 450e3 and seen["errors"] == 1 and seen["left"] == 0, f"a stall that lasts to the end is hidden: {seen}")
     for words in (["--inflight", "0"], ["--colour", "red"], ["--size"]):
         check("--inflight" in load(*words, code=2).stderr, f"{words}: no usage")
+
+
+def miscounted(folder):
+    """What a client counts is held against what the system has."""
+    system = System(BUILD, folder)
+    system.client = lambda: ECHO
+    try:
+        system.load("500", POINT, lambda: 1)
+    except Failed as failure:
+        check("the system has 1" in str(failure), f"{failure}")
+    else:
+        raise AssertionError("appends that the system lacks are counted")
 
 
 def leat_itself(folder):
@@ -193,7 +208,7 @@ def refused(_):
     check(done.returncode == 0 and all(kind.name in done.stdout for kind in SYSTEMS), f"--list: {done.stdout}")
 
 
-TESTS = [measured_and_put_away, kept, ratios, table_for_people, turns, mounts, chart, load_clients, leat_itself, refused]
+TESTS = [measured_and_put_away, kept, ratios, table_for_people, turns, mounts, chart, load_clients, miscounted, leat_itself, refused]
 
 
 if __name__ == "__main__":
