@@ -3,9 +3,10 @@
 """What the rest costs the appends, on three nodes of this host; one JSON object each.
 
 measure_costs.py reader [PAIRS]       CPU of the leader, sleeping when idle, at 5,000 appends a second, with a reader
-                                      that follows it and with that one stopped, in turns of a quarter of a second; the
-                                      difference with its 95 % interval. The leader has a core for itself, as on a
-                                      server: a reader beside it keeps the core awake, which makes the leader cheaper
+                                      that follows it and with one that follows another node instead, in turns of a quarter
+                                      of a second; the difference with its 95 % interval. The leader has a core for itself,
+                                      as on a server. All else shares the other, so one reader runs at all times: it
+                                      slows the followers, whose longer batches make the leader cheaper
 measure_costs.py scrub [PAIRS]        p50 of durable appends, one in flight, over 1 GiB of sealed log, with the scrub at
                                       50 MB/s and without, in turn
 measure_costs.py busy-reader [PAIRS]  as reader, at 200,000 appends a second
@@ -66,19 +67,21 @@ def settle(process, core):
 def reader(cluster, pairs, rate=5000):
     leader = cluster.start()
     with open(os.devnull, "wb") as null:
-        tail = subprocess.Popen([LEAT, "tail", "--socket", leader.socket, "--follow", "--from", "end"], stdout=null)
+        tail, elsewhere = (subprocess.Popen([LEAT, "tail", "--socket", node.socket, "--follow", "--from", "end"], stdout=null)
+                           for node in (leader, next(node for node in cluster.nodes if node is not leader)))
         appends = subprocess.Popen([LOGBENCH, "append", "--attach", leader.socket, "--no-limits", "--rate", str(rate),
                                     "--inflight", str(rate // 64), "--seconds", str(pairs + 60)], stdout=null, stderr=null)
-    cluster.helpers += [tail, appends]
+    cluster.helpers += [tail, elsewhere, appends]
     for node in cluster.nodes:
         settle(node.process, 0 if node is leader else 1)
-    settle(tail, 1)
-    settle(appends, 1)
+    for process in tail, elsewhere, appends:
+        settle(process, 1)
     begin = leader.now()["durable"]
     wait_for(lambda: leader.now()["durable"] > begin + (1 << 20), "appends")
 
     def run(follows):
         tail.send_signal(signal.SIGCONT if follows else signal.SIGSTOP)
+        elsewhere.send_signal(signal.SIGSTOP if follows else signal.SIGCONT)
         time.sleep(SLICE_S / 4)  # it catches up
         before, held = processor_ns(leader.process), leader.now()["durable"]
         time.sleep(SLICE_S)
@@ -88,12 +91,13 @@ def reader(cluster, pairs, rate=5000):
     for pair in range(pairs):
         for follows in (True, False) if pair % 2 else (False, True):
             spent[follows].append(run(follows))
-    check(appends.poll() is None and tail.poll() is None, "the appends or the reader ended early")
+    check(all(process.poll() is None for process in (appends, tail, elsewhere)), "the appends or a reader ended early")
     check(cluster.find_leader() is leader, "another node leads")
     with open(f"/proc/{tail.pid}/io", encoding="ascii") as file:
         printed = int(dict(line.split(": ") for line in file)["wchar"])
     check(printed > (leader.now()["durable"] - begin) / 4, f"the reader did not follow: it printed {printed} bytes")
-    tail.send_signal(signal.SIGCONT)
+    for process in tail, elsewhere:
+        process.send_signal(signal.SIGCONT)
     without = statistics.mean(spent[False])
     mean, half = interval([100 * (a - b) / without for a, b in zip(spent[True], spent[False])])
     return {"pairs": pairs, "ns_per_log_byte_with": round(statistics.mean(spent[True]), 1),
