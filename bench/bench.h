@@ -190,10 +190,11 @@ struct bench_sustain {
     uint64_t top_rate; /* closed loop, before, where a share of it is offered; 0: not measured */
     uint64_t prepared_bytes;          /* what a node may have of segments made ahead */
     uint64_t rolls, trims, elections; /* intervals of the time line with such a mark */
-    unsigned offered_rate;            /* 0: closed loop */
-    uint64_t disk_write_ns_max;       /* of small durable writes beside the load */
-    uint64_t hiccup_ns_max;      /* of a thread that only spins and yields beside an open loop */
-    uint64_t campaigns;          /* for a new term, in any log of any node, under the load */
+    double copies;              /* of the log that were written: as many as nodes, if all kept up */
+    unsigned offered_rate;      /* 0: closed loop */
+    uint64_t disk_write_ns_max; /* of small durable writes beside the load */
+    uint64_t hiccup_ns_max;     /* of a thread that only spins and yields beside an open loop */
+    uint64_t campaigns;         /* for a new term, in any log of any node, under the load */
     uint64_t worker_away_ns_max; /* of any node since it started; 0: none for half an election
                                   * timeout */
 };
@@ -210,7 +211,9 @@ struct bench_failover {
     struct bench_interval timeline[BENCH_FAILOVER_INTERVALS];
     unsigned interval_count;
     unsigned runs;
-    unsigned spoiled; /* tries beside them: leadership had moved by itself, or did not when asked */
+    unsigned stayed;  /* of them: transfers that began and failed; their gaps count */
+    unsigned spoiled; /* tries beside them: leadership had moved by itself, or none could take it */
+    uint64_t errors;  /* appends that failed, in any try */
 };
 
 /* The points of an append's way, in the order in which they are told. */

@@ -33,25 +33,33 @@ struct failover {
     uint64_t last_ns, gap_ns; /* of acknowledgements, until one of another leader */
     bool over;
     /* Not counted: leadership moved before the fault, nothing was acknowledged by then (a gap
-     * without a beginning), or the transfer was refused. */
+     * without a beginning), or the transfer was refused before it began. */
     _Atomic bool spoiled;
+    _Atomic bool stayed; /* the transfer began, held appends up, and failed */
     uint8_t *bytes;
 };
+
+static void failover_transfer(struct failover *run)
+{
+    int rc = leat_transfer(run->cluster->sockets[run->leader], BENCH_LOG, 0, NULL, 0);
+    if (rc == LEAT_EINVAL)
+        run->spoiled = true; /* no follower is ready: another time */
+    else if (rc != LEAT_OK)
+        run->stayed = true;
+}
 
 /* Beside the client: a transfer waits for its answer. */
 static void *failover_fault(void *context)
 {
     struct failover *run = context;
     pid_t pid = run->cluster->pids[run->leader];
-    char why[256] = "";
     run->fault_ns = leat_clock_monotonic_ns();
     if (run->options->fault == BENCH_KILL)
         kill(pid, SIGKILL);
     else if (run->options->fault == BENCH_PAUSE)
         kill(pid, SIGSTOP);
-    else if (leat_transfer(run->cluster->sockets[run->leader], BENCH_LOG, 0, why, sizeof(why)) !=
-             LEAT_OK)
-        run->spoiled = true; /* a follower lags behind: another time */
+    else
+        failover_transfer(run);
     return NULL;
 }
 
@@ -72,8 +80,10 @@ static void failover_note(struct failover *run, uint64_t now_ns, struct bench_in
 static void failover_take(struct failover *run, const struct leat_result *result, uint64_t now_ns)
 {
     uint64_t fault_ns = atomic_load(&run->fault_ns);
-    if (result->error != LEAT_OK)
+    if (result->error != LEAT_OK) {
+        run->all->errors++;
         return;
+    }
     failover_note(run, now_ns,
                   (struct bench_interval){.appends = 1, .max_ns = now_ns - result->user});
     if (fault_ns != 0 && !run->over && run->last_ns != 0 && now_ns - run->last_ns > run->gap_ns)
@@ -118,7 +128,7 @@ static int failover_append(struct failover *run, struct leat_client *client, uin
     struct leat_idle idle;
     uint64_t begin_ns = leat_clock_monotonic_ns(), now_ns = begin_ns;
     leat_idle_init(&idle, LEAT_IDLE_YIELD, FAILOVER_SLEEP_NS, FAILOVER_SLEEP_NS);
-    while (end_ns ? now_ns < end_ns : !run->over && !run->spoiled) {
+    while (end_ns ? now_ns < end_ns : !run->over && !run->spoiled && !run->stayed) {
         int rc = failover_start(run, client);
         if (rc != LEAT_OK || bench_interrupted)
             return rc;
@@ -212,6 +222,7 @@ int failover_run(const struct bench_options *options, struct bench_cluster *clus
         if (options->fault != BENCH_TRANSFER)
             leat_histogram_record(&ret_failover->first, run.first_ns - run.fault_ns);
         leat_histogram_record(&ret_failover->gap, run.gap_ns);
+        ret_failover->stayed += run.stayed;
         ret_failover->runs++;
     }
     free(bytes);

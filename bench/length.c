@@ -146,7 +146,8 @@ static double read_bare(const struct bench_cluster *cluster, unsigned index, uin
     return bytes < log_bytes ? 0 : (double)bytes / seconds;
 }
 
-/* Each has the disk for itself. The bare reads come first: what caches still hold is theirs. */
+/* Each has the disk for itself, and a replica that nobody has read. The bare reads come first: what
+ * caches still hold is theirs. */
 static bool read_all(const struct bench_options *options, struct bench_cluster *cluster,
                      uint32_t gib, struct bench_result *result)
 {
@@ -160,7 +161,7 @@ static bool read_all(const struct bench_options *options, struct bench_cluster *
     if (result->verify_bytes_s == 0)
         return false;
     progress(options, "scrubbing %u GiB", gib);
-    result->scrub_bytes_s = cluster_scrub(options, cluster, 0, gib * GIB);
+    result->scrub_bytes_s = cluster_scrub(options, cluster, 2, gib * GIB);
     return result->scrub_bytes_s > 0;
 }
 

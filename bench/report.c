@@ -198,6 +198,8 @@ void report_failover(const struct bench_options *options, const struct bench_fai
     cJSON_AddStringToObject(object, "fault", faults[options->fault]);
     cJSON_AddNumberToObject(object, "runs", failover->runs);
     cJSON_AddNumberToObject(object, "spoiled", failover->spoiled);
+    cJSON_AddNumberToObject(object, "stayed", failover->stayed);
+    cJSON_AddNumberToObject(object, "errors", (double)failover->errors);
     if (failover->first.count > 0)
         add_latency(object, "first_us", &failover->first);
     add_latency(object, "gap_us", &failover->gap);
@@ -215,10 +217,14 @@ void report_failover(const struct bench_options *options, const struct bench_fai
     if (failover->first.count > 0)
         print_times("to the first acknowledgement of a new append", &failover->first);
     print_times("the longest time without an acknowledgement", &failover->gap);
+    if (failover->errors > 0)
+        printf("  %lu appends failed\n", (unsigned long)failover->errors);
+    if (failover->stayed > 0)
+        printf("  in %u of the runs nobody took over\n", failover->stayed);
     if (failover->spoiled > 0)
-        printf(
-            "  %u more tries do not count: leadership had moved by itself, or did not when asked\n",
-            failover->spoiled);
+        printf("  %u more tries do not count: leadership had moved by itself, or no follower was "
+               "ready\n",
+               failover->spoiled);
 }
 
 /* ---- for long ---- */
@@ -231,10 +237,16 @@ static uint64_t beyond(const struct bench_result *load, const struct bench_susta
     return load->latency.max_ns > excused ? load->latency.max_ns - excused : 0;
 }
 
+static double all_nodes_bytes_s(const struct bench_result *load,
+                                const struct bench_sustain *sustain)
+{
+    return (double)load->log_bytes * sustain->copies / load->seconds;
+}
+
 static void print_sustain(const struct bench_options *options, const struct bench_limits *limits,
                           const struct bench_result *load, const struct bench_sustain *sustain)
 {
-    double bytes_s = (double)load->log_bytes * options->nodes / load->seconds;
+    double bytes_s = all_nodes_bytes_s(load, sustain);
     printf("sustain  %u nodes over %s, %s, %u B, %u in flight, %u client%s, %.1f s, the log keeps "
            "%u MiB\n",
            options->nodes, options->net, options->replicated ? "replicated" : "durable",
@@ -245,7 +257,8 @@ static void print_sustain(const struct bench_options *options, const struct benc
         printf("  open loop: %u %% of %lu/s offered, %.0f/s done, %lu not started at the stop\n",
                options->share, (unsigned long)sustain->top_rate,
                (double)load->appends / load->seconds, (unsigned long)load->behind);
-    printf("  log: %.1f MB/s committed, of all %u nodes together", bytes_s / 1e6, options->nodes);
+    printf("  log: %.1f MB/s written, by all nodes together (%.2f copies)", bytes_s / 1e6,
+           sustain->copies);
     printf("%s", over_text(bytes_s, limits->disk_write_bytes_s, " of the disk in such blocks"));
     printf("%s\n", over_text(bytes_s, limits->disk_write_large_bytes_s, " by 1 MiB"));
     printf("  %lu MiB of log; 100 ms with a segment's roll: %lu, with a trim: %lu, with an "
@@ -276,8 +289,8 @@ void report_sustain(const struct bench_options *options, const struct bench_limi
     cJSON_AddNumberToObject(object, "share", options->share);
     cJSON_AddNumberToObject(object, "top_rate", (double)sustain->top_rate);
     cJSON_AddNumberToObject(object, "prepared_bytes_max", (double)sustain->prepared_bytes);
-    cJSON_AddNumberToObject(object, "log_bytes_s_all_nodes",
-                            (double)load->log_bytes * options->nodes / load->seconds);
+    cJSON_AddNumberToObject(object, "copies", sustain->copies);
+    cJSON_AddNumberToObject(object, "log_bytes_s_all_nodes", all_nodes_bytes_s(load, sustain));
     cJSON_AddNumberToObject(object, "disk_write_us_max", us(sustain->disk_write_ns_max));
     cJSON_AddNumberToObject(object, "hiccup_us_max", us(sustain->hiccup_ns_max));
     cJSON_AddNumberToObject(object, "campaigns", (double)sustain->campaigns);

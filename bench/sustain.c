@@ -31,24 +31,56 @@ static uint64_t number_of(const cJSON *object, const char *name)
     return cJSON_IsNumber(item) ? (uint64_t)item->valuedouble : 0;
 }
 
-/* What the nodes have counted since they started. False, after a line: one does not say. */
-static bool count_nodes(const struct bench_cluster *cluster, struct bench_sustain *sustain)
+/* What the nodes have counted since they started. */
+struct node_counts {
+    uint64_t campaigns;
+    uint64_t away_ns_max;
+    uint64_t placed_bytes[BENCH_NODES_MAX]; /* written into segments; no zeros, no journal */
+};
+
+/* False, after a line: one does not say. */
+static bool count_nodes(const struct bench_cluster *cluster, struct node_counts *counts)
 {
+    *counts = (struct node_counts){0};
     for (unsigned i = 0; i < cluster->count; i++) {
         cJSON *root = cluster_status(cluster, i), *log;
         if (!root) {
             fprintf(stderr, "logbench: node %u says nothing of its counters\n", i + 1);
             return false;
         }
-        if (number_of(root, "absence_max_ns") > sustain->worker_away_ns_max)
-            sustain->worker_away_ns_max = number_of(root, "absence_max_ns");
+        if (number_of(root, "absence_max_ns") > counts->away_ns_max)
+            counts->away_ns_max = number_of(root, "absence_max_ns");
+        counts->placed_bytes[i] = number_of(cJSON_GetObjectItem(root, "disk"), "segment_bytes");
         cJSON_ArrayForEach(log, cJSON_GetObjectItem(root, "logs"))
         {
-            sustain->campaigns += number_of(cJSON_GetObjectItem(log, "counters"), "elections");
+            counts->campaigns += number_of(cJSON_GetObjectItem(log, "counters"), "elections");
         }
         cJSON_Delete(root);
     }
     return true;
+}
+
+/* A majority commits, and trims what the others never wrote: those count by what they did write. */
+static double copies_written(const struct node_counts *before, const struct node_counts *after,
+                             unsigned count)
+{
+    uint64_t all_bytes = 0, most_bytes = 0;
+    for (unsigned i = 0; i < count; i++) {
+        uint64_t bytes = after->placed_bytes[i] - before->placed_bytes[i];
+        all_bytes += bytes;
+        most_bytes = bytes > most_bytes ? bytes : most_bytes;
+    }
+    return most_bytes > 0 ? (double)all_bytes / (double)most_bytes : 0;
+}
+
+/* A wait from `since_ns` until now, which is returned. One that ended in the warming excuses no
+ * append that is measured. */
+static uint64_t watch_note(uint64_t since_ns, uint64_t *longest_ns)
+{
+    uint64_t now_ns = leat_clock_monotonic_ns(), began_ns = load_began_ns;
+    if (began_ns != 0 && now_ns > began_ns && now_ns - since_ns > *longest_ns)
+        *longest_ns = now_ns - since_ns;
+    return now_ns;
 }
 
 /* ---- the core beside the load ---- */
@@ -67,10 +99,7 @@ static void *watch_core(void *context)
     leat_idle_init(&idle, LEAT_IDLE_YIELD, WATCH_SLEEP_NS, WATCH_SLEEP_NS);
     for (uint64_t last_ns = leat_clock_monotonic_ns(); !atomic_load(&watch->stop);) {
         leat_idle_step(&idle, last_ns, 0, 0);
-        uint64_t now_ns = leat_clock_monotonic_ns();
-        if (now_ns - last_ns > watch->hiccup_ns_max)
-            watch->hiccup_ns_max = now_ns - last_ns;
-        last_ns = now_ns;
+        last_ns = watch_note(last_ns, &watch->hiccup_ns_max);
     }
     return NULL;
 }
@@ -103,34 +132,42 @@ struct disk_watch {
     pthread_t thread;
     char path[BENCH_PATH_BYTES + 32];
     atomic_bool stop;
-    struct leat_probe_result seen;
+    uint64_t started_ns; /* of the last write; 0: there was none */
+    uint64_t write_ns_max;
     int rc;
 };
 
+/* Between two writes. */
 static void watch_rest(void *context)
 {
-    (void)context;
+    struct disk_watch *watch = context;
+    if (watch->started_ns != 0)
+        watch_note(watch->started_ns, &watch->write_ns_max);
     nanosleep(&(struct timespec){.tv_nsec = WATCH_PAUSE_NS}, NULL);
+    watch->started_ns = leat_clock_monotonic_ns();
 }
 
 static void *watch_disk(void *context)
 {
     struct disk_watch *watch = context;
+    struct leat_probe_result with_warming;
     const struct leat_probe probe = {.wait = LEAT_PROBE_BLOCK,
                                      .block_bytes = LEAT_BLOCK_BYTES,
                                      .in_flight = 1,
                                      .file_bytes = MIB,
                                      .seconds = WATCH_SECONDS_MAX,
                                      .stop = &watch->stop,
-                                     .starts = watch_rest};
-    watch->rc = leat_disk_probe(watch->path, &probe, &watch->seen);
+                                     .starts = watch_rest,
+                                     .context = watch};
+    watch->rc = leat_disk_probe(watch->path, &probe, &with_warming);
     return NULL;
 }
 
 static int watched_load(const struct bench_options *options, const struct bench_cluster *cluster,
                         struct bench_result *load, struct bench_sustain *sustain)
 {
-    static struct disk_watch watch;
+    struct disk_watch watch = {0};
+    load_began_ns = 0; /* that of the top rate */
     snprintf(watch.path, sizeof(watch.path), "%s/watch", cluster->directory);
     if (pthread_create(&watch.thread, NULL, watch_disk, &watch) != 0) {
         fprintf(stderr, "logbench: no thread to watch the disk\n");
@@ -139,7 +176,7 @@ static int watched_load(const struct bench_options *options, const struct bench_
     int failed = load_beside_spinner(options, cluster, load, sustain);
     atomic_store(&watch.stop, true);
     pthread_join(watch.thread, NULL);
-    sustain->disk_write_ns_max = watch.seen.latency.max_ns;
+    sustain->disk_write_ns_max = watch.write_ns_max;
     if (watch.rc != LEAT_OK)
         fprintf(stderr, "logbench: watching the disk: %s\n", leat_error_text(watch.rc));
     return failed || watch.rc != LEAT_OK;
@@ -149,14 +186,16 @@ static int watched_load(const struct bench_options *options, const struct bench_
 static int counted_load(const struct bench_options *options, const struct bench_cluster *cluster,
                         struct bench_result *load, struct bench_sustain *sustain)
 {
-    struct bench_sustain before = {0};
+    struct node_counts before, after;
     long said_bytes[LEAT_MEMBERS_MAX] = {0};
     for (unsigned i = 0; i < cluster->count; i++)
         said_bytes[i] = cluster_said_bytes(cluster, i);
     if (!count_nodes(cluster, &before) || watched_load(options, cluster, load, sustain) ||
-        !count_nodes(cluster, sustain))
+        !count_nodes(cluster, &after))
         return 1;
-    sustain->campaigns -= before.campaigns;
+    sustain->campaigns = after.campaigns - before.campaigns;
+    sustain->worker_away_ns_max = after.away_ns_max;
+    sustain->copies = copies_written(&before, &after, cluster->count);
     if (sustain->campaigns == 0)
         return 0;
     fprintf(stderr, "logbench: there were campaigns; the nodes said:\n");

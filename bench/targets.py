@@ -137,7 +137,7 @@ TARGETS = [
       (None, False, "ms", "the same: the longest write", field("disk_write_us_max", over=1e3)),
       (None, False, "ms", "the same: the longest hiccup", field("hiccup_us_max", over=1e3))]),
     (["sustain", "--profile", "rack", *MOST, "--size", "64", "--retain", "256", "--seconds", LONG_SECONDS, *FAST],
-     [(0, False, "", "durable, rack profile, {300} s of full load: elections", field("campaigns"))]),
+     [(0, False, "", "durable, rack profile, {300} s of full load: elections, in any round", field("campaigns"))]),
     (["failover", "--profile", "rack", "--fault", "kill", "--inflight", "64", "--runs", "10"],
      [(30, False, "ms", "leader killed, rack profile: p50 to the first acknowledgement", first_ms)]),
     (["failover", "--fault", "kill", "--inflight", "64", "--runs", "5"],
@@ -146,15 +146,16 @@ TARGETS = [
      [(None, False, "ms", "leader stopped, so that its link stays up, rack profile: p50 to the first acknowledgement", first_ms)]),
     (["failover", "--fault", "transfer", "--inflight", "64", "--runs", "10"],
      [(3, False, "ms", "leadership handed over: the longest gap, median of ten", field("gap_us", "p50", over=1e3)),
-      (None, False, "ms", "the same: the longest of the ten", field("gap_us", "max", over=1e3))]),
+      (None, False, "ms", "the same: the longest of the ten", field("gap_us", "max", over=1e3)),
+      (None, False, "", "the same: tries that failed or did not count", lambda figures: figures["stayed"] + figures["spoiled"])]),
     (["tail", "--local", "3", "--ack", "replicated", *SOME, "--seconds", "4"],
-     [(5e6, True, "/s", "one reader replays records of 64 B from memory", replay("memory")),
+     [(5e6, True, "/s", "one reader replays records of 64 B, appended as replicated, from memory", replay("memory")),
       (3e6, True, "/s", "the same from files", replay("files"))]),
     (["scale", "--over", "length", "--length", LONG_GIB, "--seconds", "1"],
      [(0.6, True, "x", "leat verify over bare reads of another replica", over_bare_reads("verify_bytes_s")),
       (None, True, "x", "the same over reads of a small file, as it was counted before ADR 0101", over_limit(field("verify_bytes_s"), "disk_read_bytes_s")),
-      (0.6, True, "x", "a scrub without a rate, the second to read that log, over reads of the small file", over_limit(field("scrub_bytes_s"), "disk_read_bytes_s")),
-      (None, True, "x", "the same over the bare reads", over_bare_reads("scrub_bytes_s")),
+      (0.6, True, "x", "a scrub without a rate, of the third replica, over the bare reads", over_bare_reads("scrub_bytes_s")),
+      (None, True, "x", "that scrub over reads of the small file", over_limit(field("scrub_bytes_s"), "disk_read_bytes_s")),
       (1, False, "s", "three nodes with {20} GiB each killed and started: to the first acknowledgement", restart_s)]),
 ]
 
@@ -198,7 +199,7 @@ def run(given, words, scratch):
     """What logbench says, an object a line; the last one's figures, and all as `rows`."""
     command = [os.path.join(given.build, "bench", "logbench"), *words, "--directory", scratch, "--quiet", "--json"]
     rows = [json.loads(line) for line in call(command, warns=True).splitlines()]
-    if any(row.get("errors") for row in rows):
+    if words != ["limits"] and any(row["errors"] for row in rows):
         raise Refused(f"{' '.join(words)}: appends failed, {[row['errors'] for row in rows]}")
     return {**rows[-1], "rows": rows}
 
@@ -224,10 +225,12 @@ def measure(given, chosen, scratch):
     return values, failed
 
 
-def verdict(target, more_is_better, median):
+def verdict(target, more_is_better, values):
+    """By the median; what is never to happen, by the worst round."""
     if target is None:
         return ""
-    return "met" if (median >= target if more_is_better else median <= target) else "missed"
+    value = max(values) if target == 0 else statistics.median(values)
+    return "met" if (value >= target if more_is_better else value <= target) else "missed"
 
 
 def number_text(value, unit):
@@ -236,9 +239,8 @@ def number_text(value, unit):
 
 
 def row_of(target, more_is_better, unit, name, values, command):
-    median = statistics.median(values)
-    return {"figure": name, "target": target, "more_is_better": more_is_better, "unit": unit, "median": median, "values": values,
-            "verdict": verdict(target, more_is_better, median), "command": command}
+    return {"figure": name, "target": target, "more_is_better": more_is_better, "unit": unit, "median": statistics.median(values),
+            "values": values, "verdict": verdict(target, more_is_better, values), "command": command}
 
 
 def rows_of(given, chosen, values):
@@ -247,7 +249,9 @@ def rows_of(given, chosen, values):
         run = words if given.long else shorter(words)
         for target, more, unit, name, _ in (figure for figure in figures if figure[3] in values):
             rows.append(row_of(target, more, unit, named(name, run), values[name], "logbench " + " ".join(run)))
-            if run != words and target is not None:
+            if len(values[name]) < given.runs:
+                rows[-1]["verdict"] = f"failed in round {len(values[name]) + 1}"
+            elif run != words and target is not None:
                 rows[-1]["verdict"] = "asked with " + " ".join(asked for new, asked in zip(run, words) if new != asked)
     return rows
 

@@ -34,13 +34,13 @@ All but *limits* and *--attach* start a private cluster of this build's *leatd*(
 
 *sustain*
 	The log keeps little (*--retain*), so that its segments roll, are trimmed, unlinked and made anew; with *--share* an open loop
-	of so much of the top rate, which is measured first. Bytes a second beside the disk's; the longest wait beside the
+	of so much of the top rate, which is measured first. Bytes a second that the nodes wrote, each by its own count, beside the disk's; the longest wait beside the
 	longest write of a disk and, in an open loop, the longest hiccup of a thread that spins; and the campaigns in any log,
 	with what the nodes said of them on standard error.
 
 *failover*
 	The leader is killed, stopped or asked to hand over, again and again: how long a client at another node waits.
-	Its time line has the runs one behind the other.
+	Appends that failed are counted, and so is the wait of a transfer that began and failed. Its time line has the runs one behind the other.
 
 *sweep*
 	append, over all combinations of lists of sizes, windows, clients, levels, logs and nodes. A point in which nothing ended

@@ -218,7 +218,7 @@ def sustain(folder):
     check(all(limits[name] > 0 for name in ("disk_write_shared_bytes_s", "disk_write_shared_large_bytes_s", "disk_read_bytes_s", "hiccup_us_max")),
           f"limits: {limits}")
     check(limits["disk_block_bytes"] == 16384, f"of another size: {limits}")
-    check(seen["disk_write_us_max"] > 0 and seen["beyond_us"] >= 0 and seen["share"] == seen["top_rate"] == 0, f"waits: {seen}")
+    check(seen["disk_write_us_max"] > 0 and seen["share"] == seen["top_rate"] == 0, f"waits: {seen}")
     text = run(folder, "sustain", "--local", "1", "--seconds", "1", "--share", "25", "--inflight", "16", *MEMORY, "--no-limits")
     check("campaigns in any log: 0" in text.stdout and "open loop 0.0 ms" not in text.stdout, f"what was watched: {text.stdout}")
     check("25 % of" in text.stdout and "takes more --seconds" in text.stderr, f"for people: {text.stdout} {text.stderr}")
@@ -231,6 +231,21 @@ def sustain_sees_a_stall(folder):
     check(seen["beyond_us"] >= 500e3, f"it is excused by the disk or the client: {seen}")
     check(seen["campaigns"] > 0 and re.search(r"node 1: log 1: follower in term", seen["said"]), f"the leader's end is not shown: {seen['said']}")
     check("in term 0" not in seen["said"], f"the start's elections are shown: {seen['said']}")
+
+
+def sustain_counts_what_is_written(folder):
+    """A follower stands from the warming on, until the others have committed all."""
+    with started(folder, "sustain", "--size", "4096", "--inflight", "64", "--warm", "1", "--seconds", "3") as program:
+        wait_for(lambda: threads_append(program), "the load", 60)
+        follower = followers_of(program)[:1]
+        signal_all(follower, signal.SIGSTOP)
+        wait_for(lambda: not threads_append(program), "the load's end", 60)
+        signal_all(follower, signal.SIGCONT)
+        out, err = program.communicate(timeout=120)
+    check(program.returncode == 0, f"exit {program.returncode}: {err}")
+    seen = json.loads(out)
+    check(1 < seen["copies"] < 2.9, f"two of three nodes wrote {seen['copies']} copies")
+    check(abs(seen["log_bytes_s_all_nodes"] - seen["copies"] * seen["log_bytes"] / seen["seconds"]) < 1, f"{seen}")
 
 
 def elections_are_marked(folder):
@@ -262,9 +277,9 @@ def failover(folder):
             check(len(curves["percentiles"]) == 2 and rows["times"] == 3 and curves["rate"] == [len(seen["timeline"]["appends"])], f"the page: {curves} {rows}")
         else:
             seen = measured(folder, "failover", "--runs", "2", "--fault", fault, "--inflight", "4")
-        check(seen["runs"] == 2 and seen["fault"] == fault, f"{fault}: {seen}")
+        check(seen["runs"] == 2 and seen["fault"] == fault and seen["errors"] == 0, f"{fault}: {seen}")
         line = seen["timeline"]
-        check(len(line["elections"]) >= 2 and max(line["max_us"]) >= seen["gap_us"]["max"] / 2, f"{fault}: not on the time line: {seen}")
+        check(len(line["elections"]) >= 2 - seen["stayed"] and max(line["max_us"]) >= seen["gap_us"]["max"] / 2, f"{fault}: not on the time line: {seen}")
         # the old leader, which is asked to hand over, acknowledges some that are started after that
         check(("first_us" in seen) == (fault != "transfer"), f"{fault}: {seen}")
         for row in (seen[name] for name in ("first_us", "gap_us") if name in seen):
@@ -497,7 +512,9 @@ def page(folder):
         check(os.listdir(place) == ["page.html"], f"left: {os.listdir(place)}")
 
 
-TESTS = [appends, open_loop, stall_within, stall_at_the_end, lost_at_the_end, tail, counted_by_the_log, replay_of_files, breakdown, sustain, sustain_sees_a_stall, elections_are_marked, failover, sweep, sweep_outlasts_a_stall, scale, page, refused, unused, interrupted, interrupted_in_its_load, unread, killed]
+TESTS = [appends, open_loop, stall_within, stall_at_the_end, lost_at_the_end, tail, counted_by_the_log, replay_of_files, breakdown, sustain,
+         sustain_sees_a_stall, sustain_counts_what_is_written, elections_are_marked, failover, sweep, sweep_outlasts_a_stall, scale, page,
+         refused, unused, interrupted, interrupted_in_its_load, unread, killed]
 
 
 def main():

@@ -23,7 +23,8 @@ limits = {"disk_write_us_p50": 1, "disk_write_shared_us_p50": 2, "disk_write_sha
 rates = [1000, 500] if "1,256" in sys.argv else [1000]
 for rate in rates:
     print(json.dumps({"host": {"cpu": "made up", "cores": 2, "kernel": "6", "disk": "d"}, "limits": limits, "appends": 100,
-                      "errors": int(os.environ.get("ERRORS", 0)), "latency_us": {"p50": count}, "appends_per_s": rate,
+                      "errors": 3 if count >= int(os.environ.get("FAILS_FROM", 99)) else 0, "campaigns": int(count == 3),
+                      "latency_us": {"p50": count}, "appends_per_s": rate,
                       "cpu_seconds": 1, "client_cpu_seconds": 1, "rss_mib_per_node": 80, "log_bytes_s_all_nodes": 1,
                       "log_bytes": int(os.environ.get("GREW", 3)), "prepared_bytes_max": 1, "timeline": {"trims": [1]}}))
 """
@@ -69,8 +70,20 @@ def missed(folder):
     check(ratio["values"] == [0.5] and ratio["verdict"] == "missed", f"{ratio}")
 
 
+def never(folder):
+    """One round with an election is too many, though the median has none."""
+    found, _ = rows(folder, "--runs", "3", "--long", "--only", "elections")
+    row, = found.values()
+    check(row["values"] == [0, 0, 1] and row["verdict"] == "missed", f"{row}")
+
+
+def cut_short(folder):
+    done = run(folder, "--runs", "3", "--only", "replicated, one", FAILS_FROM="2")
+    check(done.returncode == 2 and "| failed in round 2 |" in done.stdout and "| met |" not in done.stdout, f"{done}")
+
+
 def refused(folder):
-    done = run(folder, "--runs", "1", "--only", "replicated, one", ERRORS="3")
+    done = run(folder, "--runs", "1", "--only", "replicated, one", FAILS_FROM="1")
     check(done.returncode == 2 and "appends failed, [3]" in done.stderr and "met" not in done.stdout, f"{done}")
     check(run(folder, "--runs", "1", "--only", "durable, 1 KiB").returncode == 0, "three times over the prepared segments")
     done = run(folder, "--runs", "1", "--only", "durable, 1 KiB", GREW="2")
@@ -80,4 +93,5 @@ def refused(folder):
 
 
 if __name__ == "__main__":
-    sys.exit(tap.run_tests([("the median of the rounds", medians), ("missed", missed), ("refused", refused)]))
+    sys.exit(tap.run_tests([("the median of the rounds", medians), ("missed", missed), ("never", never), ("cut short", cut_short),
+                            ("refused", refused)]))
