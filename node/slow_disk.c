@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A leader whose disk is far behind its followers', or stands while theirs go on, hands leadership
- * over (CM9). Where all disks stand an election only waits for them too (ADR 0102). Worker's
+ * A leader whose disk is far behind its followers', or stands while they commit, hands leadership
+ * over (CM9). Where they cannot commit, an election would only wait too (ADR 0102). Worker's
  * thread. Tests: tests/node/test_slow_disk.c.
  */
 #include "worker.h"
