@@ -28,6 +28,7 @@ FAST = ["--no-limits"]  # those of the machine are not needed
 MOST = ["--inflight", "16384"]  # more than any disk at hand has use for
 MANY = ["--inflight", "4096"]  # what a client has by default
 SOME = ["--inflight", "1024"]
+SETTLED = ["--warm", "5"]  # the nodes were restarted behind the top rate, and the wait for that is none of rolls and trims
 
 
 def p50(figures):
@@ -128,7 +129,7 @@ TARGETS = [
       (None, True, "/s", "the same: appends of the 256", rate)]),
     (["sustain", "--size", "1024", *MANY, "--seconds", "8"], sustained("1 KiB", "4 KiB")),
     (["sustain", "--size", "65536", "--inflight", "64", "--seconds", "8"], sustained("64 KiB", "64 KiB")),
-    (["sustain", "--share", "50", *MOST, "--size", "64", "--seconds", LONG_SECONDS, *FAST],
+    (["sustain", "--share", "50", *MOST, "--size", "64", *SETTLED, "--seconds", LONG_SECONDS, *FAST],
      [(2, False, "ms", "durable, half of the top rate for {300} s: longest append, at least, beyond the disk's longest write and a spinning thread's "
        "longest hiccup", field("beyond_us", over=1e3)),
       (None, False, "ms", "the same beyond the longer of the two alone", beyond_the_longer_ms),
