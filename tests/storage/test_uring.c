@@ -8,6 +8,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "disk.h"
+
+#define LONGER_THAN_THE_TEST_NS 3600000000000ull
+
 static void appended_bytes_are_there_after_a_crash(void **state)
 {
     struct rig rig;
@@ -79,11 +83,11 @@ static void a_killed_node_loses_nothing_that_it_reported(void **state)
     rig_remove(&rig);
 }
 
-/* Who waits sleeps until one is done; who has nothing in flight is told so at once. */
+/* Who waits sleeps until one is done; who has nothing in flight is told so at once. A request is in
+ * flight until it is reaped, so nothing is reaped before the wait: the disk may be ever so fast. */
 static void waiting_ends_with_a_request(void **state)
 {
     struct rig rig;
-    unsigned waits = 0;
     (void)state;
     rig_format(&rig);
     rig_start(&rig);
@@ -92,22 +96,45 @@ static void waiting_ends_with_a_request(void **state)
     for (int i = 0; i < 50; i++) {
         rig_append(&rig, 1, 64);
         rig_write(&rig, 1);
-        while (rig.logs[1].reported_end < rig.logs[1].chain.position) {
+        leat_storage_hurry(rig.storage);
+        leat_storage_submit(rig.storage, rig.now_ns);
+        assert_true(leat_storage_wait(rig.storage, LONGER_THAN_THE_TEST_NS));
+        do
             assert_true(rig_turn(&rig) >= 0);
-            waits += leat_storage_wait(rig.storage, i % 2 ? 1000000000u : 1u);
-        }
+        while (leat_storage_wait(rig.storage, LONGER_THAN_THE_TEST_NS));
+        assert_int_equal(rig.logs[1].reported_end, rig.logs[1].chain.position);
     }
-    assert_true(waits > 0);
-    rig_settle(&rig);
-    assert_false(leat_storage_wait(rig.storage, 1000000000u));
     rig_remove(&rig);
+}
+
+/* A pipe is a disk that answers when the test says so. */
+static void waiting_ends_with_its_time(void **state)
+{
+    struct leat_disk *disk;
+    struct leat_disk_done done;
+    int ends[2];
+    char byte = 0;
+    (void)state;
+    assert_int_equal(pipe(ends), 0);
+    assert_int_equal(leat_disk_open(&disk), LEAT_OK);
+    leat_disk_read(disk, 7, (struct leat_disk_file){ends[0], LEAT_DISK_NO_SLOT}, &byte, 1, 0);
+    assert_int_equal(leat_disk_wait(disk, 1), 0);
+    assert_int_equal(leat_disk_reap(disk, &done, 1), 0);
+    assert_int_equal(write(ends[1], "x", 1), 1);
+    assert_int_equal(leat_disk_wait(disk, LONGER_THAN_THE_TEST_NS), 0);
+    assert_int_equal(leat_disk_reap(disk, &done, 1), 1);
+    assert_int_equal(done.tag, 7);
+    assert_int_equal(byte, 'x');
+    leat_disk_close(disk);
+    close(ends[0]);
+    close(ends[1]);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(appended_bytes_are_there_after_a_crash),
-        cmocka_unit_test(waiting_ends_with_a_request),
+        cmocka_unit_test(waiting_ends_with_a_request), cmocka_unit_test(waiting_ends_with_its_time),
         cmocka_unit_test(a_killed_node_loses_nothing_that_it_reported)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
