@@ -74,8 +74,8 @@ class Sum:
             self.skips.append((build, test["name"], (test.get("stdout") or "").strip()))
         else:
             failed.append(f"{where}: {test['result']}")
-        if failed:
-            self.words.append((where, (test.get("stderr") or test.get("stdout") or "").splitlines()))
+        if failed:  # both: meson adds a line to the one, and cmocka names the assertion in the other
+            self.words += [(where, (test.get(stream) or "").splitlines()) for stream in ("stdout", "stderr")]
         self.passed += passed
         self.failed += failed
         self.count(f"{build}.subtests", passed + len(bad))

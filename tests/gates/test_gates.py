@@ -145,9 +145,9 @@ def summary_excuses_what_needs_root(folder):
 def summary_says_why_at_the_end(folder):
     bad = {"name": "seed 7: R3", "words": ["  R3: a vote came back"], "again": "leat-sim --seed 7 --trace"}
     code, out = summary(folder, "plain.subtests 1\nsim-release.seeds 5\n",
-                        {BESIDE: [meson_test("bad", "1..1\nnot ok 1 - c\n", "FAIL", "it was blue")],
+                        {BESIDE: [meson_test("bad", "1..1\nnot ok 1 - c\n# c.c:9: red\n", "FAIL", "it was blue")],
                          GATE: [record(passed=4, failed=[bad])]}, ("plain", "sim-release"))
-    for words in ("plain: bad: it was blue", "sim-release: seed 7: R3:   R3: a vote came back",
+    for words in ("plain: bad: it was blue", "plain: bad: # c.c:9: red", "sim-release: seed 7: R3:   R3: a vote came back",
                   "again: leat-sim --seed 7 --trace", "failed: sim-release: seed 7: R3", "failed: plain: bad: c",
                   "4 passed, 2 failed, 0 skipped"):
         check(words in out, f"{words!r} is not in: {out}")
