@@ -5,6 +5,7 @@
 #include "support.h"
 
 #include <signal.h>
+#include <sys/timerfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -107,34 +108,36 @@ static void waiting_ends_with_a_request(void **state)
     rig_remove(&rig);
 }
 
-/* A pipe is a disk that answers when the test says so. */
-static void waiting_ends_with_its_time(void **state)
+/* A timer is a disk that answers never, and once it is set, later: who did not block has nothing.
+ */
+static void waiting_blocks_until_its_time_or_an_answer(void **state)
 {
+    const struct itimerspec later = {.it_value.tv_nsec = 20000000};
+    struct leat_disk_file timer = {timerfd_create(CLOCK_MONOTONIC, 0), LEAT_DISK_NO_SLOT};
     struct leat_disk *disk;
     struct leat_disk_done done;
-    int ends[2];
-    char byte = 0;
+    uint64_t expirations = 0;
     (void)state;
-    assert_int_equal(pipe(ends), 0);
+    assert_true(timer.fd >= 0);
     assert_int_equal(leat_disk_open(&disk), LEAT_OK);
-    leat_disk_read(disk, 7, (struct leat_disk_file){ends[0], LEAT_DISK_NO_SLOT}, &byte, 1, 0);
+    leat_disk_read(disk, 7, timer, &expirations, sizeof(expirations), 0);
     assert_int_equal(leat_disk_wait(disk, 1), 0);
     assert_int_equal(leat_disk_reap(disk, &done, 1), 0);
-    assert_int_equal(write(ends[1], "x", 1), 1);
+    assert_int_equal(timerfd_settime(timer.fd, 0, &later, NULL), 0);
     assert_int_equal(leat_disk_wait(disk, LONGER_THAN_THE_TEST_NS), 0);
     assert_int_equal(leat_disk_reap(disk, &done, 1), 1);
     assert_int_equal(done.tag, 7);
-    assert_int_equal(byte, 'x');
+    assert_int_equal(expirations, 1);
     leat_disk_close(disk);
-    close(ends[0]);
-    close(ends[1]);
+    close(timer.fd);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(appended_bytes_are_there_after_a_crash),
-        cmocka_unit_test(waiting_ends_with_a_request), cmocka_unit_test(waiting_ends_with_its_time),
+        cmocka_unit_test(waiting_ends_with_a_request),
+        cmocka_unit_test(waiting_blocks_until_its_time_or_an_answer),
         cmocka_unit_test(a_killed_node_loses_nothing_that_it_reported)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
