@@ -15,7 +15,11 @@ quiet = ['cost', 'failure']
 yields = ['hostile', 'cost', 'failure']
 foreach name, bound : {'disk': 600, 'namespaces': 300, 'repair': 400, 'failure': 600, 'storage': 300, 'packets': 300,
     'bad_input': 240, 'tail': 240, 'append': 240, 'logs': 400, 'cli': 240, 'hostile': 300, 'cost': 200,
-    'demo': 300, 'access': 240}
+    'demo': 300, 'access': 240, 'sessions': 240, 'clock': 240, 'environment': 240, 'limits': 240,
+    'lost_files': 300, 'divergence': 300, 'restore': 240}
+  if not fs.is_file('test_' + name + '.py')
+    continue
+  endif
   test('system ' + name, python, args: files('test_' + name + '.py'),
     depends: [leatd, leat, logbench, ledger, abuse, hostile, sequencer, tails, libleat.get_shared_lib()],
     env: name in yields ? yield_env : system_env, protocol: 'tap', timeout: bound, is_parallel: name not in alone, priority: name == 'disk' ? 10 : 5,
