@@ -4,7 +4,7 @@
 counted, what failed, and how to see that again. tools/test.sh and tools/soak.py call it.
 
   gates.py sim --build DIR --count 1000      so many seeds of the simulator; a fresh first one, printed
-  gates.py planted --build DIR               every planted bug, with the seed that is recorded for it
+  gates.py planted --build DIR               hunts every planted bug
   gates.py chaos --build DIR --minutes 1     a quarter of the rows; which one, the seed says (--all-rows: all)
   gates.py fuzz --build DIR --seconds 10     every fuzz target; DIR is the build for fuzzing
 
@@ -303,7 +303,7 @@ def main():
     signal.signal(signal.SIGINT, on_signal)
     signal.signal(signal.SIGTERM, on_signal)
     run = {"sim": lambda: sim(name, build, given.count, given.seed, given.jobs, program=given.simulator),
-           "planted": lambda: planted(name, build, ["--recorded"], given.jobs),
+           "planted": lambda: planted(name, build, [], given.jobs),
            "chaos": lambda: chaos(name, build, given.minutes, given.seed, given.all_rows),
            "fuzz": lambda: fuzz(name, build, given.seconds, given.jobs)}
     record = run[given.gate]()

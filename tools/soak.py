@@ -35,7 +35,6 @@ from test_summary import read_counts  # noqa: E402
 
 PROPERTY_SEEDS = 8000  # of one run, which demands that every fault was injected
 KILLS = 500
-HUNT_SEEDS = 2000
 INCOMPLETE = 3
 README_COMMANDS = ("tools/demo.sh", "tools/test.sh")
 DEBIAN_SECONDS = 4500  # for all of both commands, with what a busy machine adds
@@ -135,7 +134,7 @@ def parts(given, builds):
 
     def hunt(_):
         first = fresh_seed()
-        record = gates.planted("planted", builds["plain"], ["--seeds", str(HUNT_SEEDS), "--first", str(first)], jobs)
+        record = gates.planted("planted", builds["plain"], ["--first", str(first)], jobs)
         record["figures"]["first_seed"] = first
         return record
 

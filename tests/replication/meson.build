@@ -40,7 +40,3 @@ test('replication_install',
 
 test('replication_purity', find_program('test_purity.sh'), args: [replication_lib],
   protocol: 'tap', suite: 'replication')
-
-# Takes every rule out once and demands that the tests above notice; minutes. On demand:
-#   meson test --suite long
-test('replication_mutants', find_program('mutants.sh'), timeout: 1800, suite: 'long')

@@ -53,6 +53,9 @@ test('sim calls', find_program('calls.sh'), args: [leat_sim, files('wraps.txt', 
   node_front_lib, storage_lib, replication_lib, dataplane_pure_lib, base_lib, libleat.get_static_lib()],
   protocol: 'tap', suite: ['sim', 'unsanitized'])
 
+test('planted bugs match the source', python, args: files('test_bug_list.py'), protocol: 'tap',
+  suite: ['sim', 'unsanitized'])
+
 # The normal run has the same seeds each time, so that it says something of the change at hand; the long one, and that
 # which looks whether a seed decides everything, take fresh ones and print the first. "gated": tools/test.sh runs a hundred or a thousand seeds of the same instead.
 sim_args = ['--jobs', '2']

@@ -126,7 +126,7 @@ def what_is_left_is_kept_meanwhile(folder):
 def what_is_left_of_a_planted_bug_fails_alike(folder):
     bug, path = "quorum-one-short", os.path.join(folder, "smaller")
     build = os.path.join(os.path.dirname(SIMULATOR), "..", "..")
-    caught = json.loads(run(bug, "--recorded", "--json", "--build", build, "--keep", folder, program=os.path.join(HERE, "planted")).stdout)
+    caught = json.loads(run(bug, "--no-rebuild", "--json", "--build", build, "--keep", folder, program=os.path.join(HERE, "planted")).stdout)
     buggy = os.path.join(folder, bug, "leat-sim")
     with subprocess.Popen([buggy, "--seed", str(caught["seed"]), "--shrink", path], text=True, stdout=subprocess.DEVNULL,
                           stderr=subprocess.PIPE) as child:
@@ -158,20 +158,10 @@ def the_readme_names_what_fails(_folder):
     check(named == fails, f"named only: {sorted(named - fails)}, fails only: {sorted(fails - named)}")
 
 
-def the_readme_names_the_planted_bugs(_folder):
-    bugs = {name.removesuffix(".patch") for name in os.listdir(os.path.join(HERE, "bugs")) if name.endswith(".patch")}
-    bugs |= {name.removesuffix(".patch") + "*" for name in os.listdir(os.path.join(HERE, "../replication/mutations"))
-             if name.endswith(".patch")}
-    tables = text("bugs", "README.md").split("## Traps")[1]
-    named = set(re.findall(r"[a-z0-9]+(?:-[a-z0-9]+)+\*?", tables))
-    strangers = {name for name in named - bugs if name.count("-") > 1}
-    check(bugs <= named and not strangers, f"not named: {sorted(bugs - named)}, no bugs: {sorted(strangers)}")
-
-
 def main():
     tests = [what_tests_nothing_is_refused, numbers_have_bounds, what_is_drawn_is_allowed, what_only_scenes_have_is_in_one,
              a_failure_is_one_json_object, events_are_what_arrives_completes_or_fires, what_is_left_is_kept_meanwhile,
-             what_is_left_of_a_planted_bug_fails_alike, a_variant_says_its_name, the_readme_names_what_fails, the_readme_names_the_planted_bugs]
+             what_is_left_of_a_planted_bug_fails_alike, a_variant_says_its_name, the_readme_names_what_fails]
     return tap.run_tests(tests)
 
 
