@@ -1,14 +1,16 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Installs what Leat builds and runs with from Debian 12's packages, if anything is missing. Root or
-# sudo is needed only then. Usage: tools/deps.sh [--check] [--tests] [--compare] [--soak]
+# sudo is needed only then. Usage: tools/deps.sh [--check] [--tests | --all-tests] [--compare] [--soak]
 set -euo pipefail
 
 packages=(gcc g++ meson ninja-build pkg-config libdpdk-dev liburing-dev libisal-dev libyaml-dev
   libcjson-dev libcmocka-dev libbpf-dev libxdp-dev libnuma-dev libbsd-dev
   iproute2 util-linux scdoc python3)
-test_packages=(ccache clang clang-format libclang-rt-14-dev e2fsprogs xfsprogs nftables libfuse3-dev fuse3
-  qemu-system-x86 busybox-static cpio valgrind chromium patch)
+# --tests: what tools/test.sh needs. --all-tests: also what tools/test.sh --all needs.
+test_packages=(ccache git clang-format clang-tidy flake8 mypy shellcheck abigail-tools
+  e2fsprogs xfsprogs nftables valgrind)
+all_test_packages=(clang libclang-rt-14-dev libfuse3-dev fuse3 qemu-system-x86 busybox-static cpio chromium)
 compare_packages=(g++ libuv1-dev libraft-dev libnats-dev nats-server etcd-server redis-server libhiredis-dev
   libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc)
 soak_packages=(mmdebstrap debian-archive-keyring)
@@ -18,6 +20,7 @@ for argument in "$@"; do
   case $argument in
     --check) check_only=true ;;
     --tests) packages+=("${test_packages[@]}") ;;
+    --all-tests) packages+=("${test_packages[@]}" "${all_test_packages[@]}") ;;
     --compare) packages+=("${compare_packages[@]}") ;;
     --soak) packages+=("${soak_packages[@]}") ;;
     *) echo "deps.sh: unknown option $argument" >&2; exit 2 ;;

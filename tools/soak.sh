@@ -5,6 +5,6 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 case " $* " in
   *' --help '* | *' -h '*) ;;
-  *) tools/deps.sh --tests --soak ;;
+  *) tools/deps.sh --all-tests --soak ;;
 esac
 exec python3 tools/soak.py "$@"

@@ -27,7 +27,7 @@ esac
 patience=4 # times the bounds of what would hang, for the slowest machines: no test waits for a time
 export LEAT_TEST_PATIENCE=$patience
 sim_seeds=700 dassert_seeds=100 ring_seeds=100 session_seeds=100 fuzz_seconds=10 chaos_minutes=1
-tools/deps.sh --tests
+tools/deps.sh --all-tests
 export CCACHE_NOHASHDIR=1 # what another clone compiled, in another folder, need not be compiled again
 build_root=${LEAT_BUILD_ROOT:-$PWD/build-test}
 mkdir -p "$build_root"

@@ -4,7 +4,7 @@ faultcalls = shared_module('faultcalls', 'faultcalls.c', name_prefix: '', depend
   c_args: '-fvisibility=default')
 smallpools = executable('smallpools', '../../tools/leatd.c', 'smallpools.c', c_args: version_args,
   link_args: '-Wl,--wrap=rte_mempool_create_empty', dependencies: node_dep)
-fuse_dep = dependency('fuse3', required: false) # a test package (tools/deps.sh --tests)
+fuse_dep = dependency('fuse3', required: false) # a test package (tools/deps.sh --all-tests)
 faultswitch = executable('faultswitch', 'faultswitch.c', dependencies: [base_dep])
 test('chaos harness', python, args: files('test_harness.py'),
   depends: [leatd, leat, ledger, faultcalls, smallpools], env: system_env, protocol: 'tap',

@@ -20,7 +20,7 @@ modules=(irqbypass vfio vfio_virqfd vfio_iommu_type1 vfio-pci-core vfio-pci # ea
 skip() { echo "1..0 # SKIP $1"; exit 77; }
 
 for tool in qemu-system-x86_64 busybox cpio dpkg-deb apt-get ldd mkfs.ext4; do
-  command -v $tool >/dev/null || skip "$tool is not installed (tools/deps.sh --tests)"
+  command -v $tool >/dev/null || skip "$tool is not installed (tools/deps.sh --all-tests)"
 done
 
 work=$(mktemp -d)

@@ -18,7 +18,7 @@ from typing import Any
 ROOT = Path(__file__).resolve().parents[2]
 LISTS = Path(__file__).resolve().parent / "bugs"
 DEFAULT_SEEDS = 3000
-EDIT_KEYS = {"function": str, "old": str, "new": str}
+EDIT_KEYS: dict[str, type] = {"function": str, "old": str, "new": str}
 BUG_KEYS = {"about": str, "sim": str, "simulator": str, "seeds": int, "core": bool, "equivalent": str,
             "also": list, **EDIT_KEYS}
 TOKEN = re.compile(r"""

@@ -1,0 +1,192 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Lints the files that are not exempt: clang-tidy for C, flake8 for Python, mypy for Python outside
+tests/, and shellcheck for shell. Prints TAP.
+
+tests/style/lint-exempt.txt exempts the files of release b7d519a. It follows them when they move
+(--follow-moves) and cannot grow. clang-tidy takes its compiler flags from a configured build.
+"""
+import argparse
+import concurrent.futures
+import hashlib
+import json
+import os
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[1]
+EXEMPT_LIST = Path("tests/style/lint-exempt.txt")
+# Of the list's first column. Never change it: a new file is linted, not exempted.
+RELEASE_FILES_SHA256 = "326a2fbe07e4fb3a3b6038ae746891383bd087b36e2db31cdccbd0b70923bf25"
+NOT_EXEMPT = "-"
+SUFFIXES = {".c": "c", ".h": "c", ".py": "python", ".sh": "shell", ".bash": "shell"}
+# A seventh of the static analyzer's default budget for each function keeps the short test run short.
+ANALYZER_BUDGET = ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=30000"]
+
+
+class LintError(Exception):
+    """The linters cannot run."""
+
+
+def language_of(path: Path) -> str | None:
+    if path.suffix or not os.access(path, os.X_OK):
+        return SUFFIXES.get(path.suffix)
+    with path.open("rb") as file:
+        interpreter = re.match(rb"#!.*\b(python3|bash|sh)\b", file.readline(200))
+    return None if not interpreter else "python" if interpreter[1] == b"python3" else "shell"
+
+
+def source_files() -> Iterator[Path]:
+    """Relative to the root, without build folders and tool caches."""
+    for folder, subfolders, names in os.walk("."):
+        subfolders[:] = sorted(name for name in subfolders if (name == ".ci" or not name.startswith(".")) and
+                               not (folder == "." and name.startswith("build")) and
+                               not Path(folder, name, "meson-private").exists())
+        yield from (path for name in sorted(names) if language_of(path := Path(folder, name)))
+
+
+def read_exemptions() -> dict[str, str]:
+    """The present path of each file of the release, by its path in the release."""
+    rows = (line.split("#")[0].split() for line in EXEMPT_LIST.read_text(encoding="utf-8").splitlines())
+    return {row[0]: row[-1] for row in rows if row}
+
+
+def check_exemptions(exempt: dict[str, str]) -> str:
+    problems = []
+    if hashlib.sha256("\n".join(sorted(exempt)).encode()).hexdigest() != RELEASE_FILES_SHA256:
+        problems.append("the first column must list exactly the files of the release; lint a new file, and mark "
+                        f"a deleted one with '{NOT_EXEMPT}' in the second column")
+    for released, present in exempt.items():
+        if present == NOT_EXEMPT:
+            continue
+        if not Path(present).is_file():
+            problems.append(f"{present} does not exist; run tools/lint.py --follow-moves")
+        elif present != released and Path(released).exists():
+            problems.append(f"{released} still exists, so it has not moved to {present}")
+    return "".join(f"{EXEMPT_LIST}: {problem}\n" for problem in problems)
+
+
+def git(*arguments: str) -> str:
+    done = subprocess.run(["git", *arguments], capture_output=True, text=True, check=False)
+    if done.returncode != 0:
+        raise LintError(f"git {arguments[0]}: {done.stderr.strip()}")
+    return done.stdout
+
+
+def follow_moves() -> None:
+    """Applies the renames and deletions that git sees since the list was last committed."""
+    since = git("log", "-1", "--format=%H", "--", str(EXEMPT_LIST)).strip()
+    changes = git("diff", "--name-status", "--find-renames=30%", "--diff-filter=RD", since)
+    moves = {row[1]: row[2] if len(row) > 2 else NOT_EXEMPT for row in map(str.split, changes.splitlines())}
+    lines = [line for line in EXEMPT_LIST.read_text(encoding="utf-8").splitlines() if line.startswith("#")]
+    for released, present in read_exemptions().items():
+        if present in moves:
+            print(f"{present} -> {moves[present]}")
+            present = moves[present]
+        lines.append(released if present == released else f"{released} {present}")
+    EXEMPT_LIST.write_text("\n".join(lines) + "\n", encoding="utf-8")
+
+
+def compiler_flags(build: Path) -> dict[Path, list[str]]:
+    """The flags that decide how each source of the build is parsed."""
+    database = build / "compile_commands.json"
+    if not database.exists():
+        raise LintError(f"clang-tidy needs {database}; run `meson setup {build}` or give --build")
+    flags: dict[Path, list[str]] = {}
+    for row in json.loads(database.read_text(encoding="utf-8")):
+        words, kept = shlex.split(row["command"]), []
+        for before, word in zip(words, words[1:]):
+            if word.startswith("-I"):
+                kept.append(f"-I{os.path.normpath(build / word[2:])}")
+            elif word.startswith(("-D", "-std=", "-march=", "-isystem", "-include")) or before == "-include":
+                kept.append(word)
+        flags.setdefault(Path(os.path.relpath(build / row["file"])), kept)
+    return flags
+
+
+def clang_tidy_commands(files: list[Path], build: Path) -> list[list[str]]:
+    if not files:
+        return []
+    flags = compiler_flags(build)
+    # Headers, and programs that a test compiles, borrow a neighbour's flags and all include folders.
+    folders = list(dict.fromkeys(word for path in sorted(flags, key=is_test) for word in flags[path]
+                                 if word.startswith("-I")))
+    commands = []
+    for file in files:
+        neighbour = next((flags[path] for path in flags if path.parent == file.parent), ["-std=c11", "-D_GNU_SOURCE"])
+        commands.append(["clang-tidy", "--quiet", str(file), "--", "-xc", "-w", *ANALYZER_BUDGET,
+                         *flags.get(file, neighbour + folders)])
+    return commands
+
+
+def is_test(path: Path) -> bool:
+    return path.parts[0] == "tests"
+
+
+def commands_for(files: list[Path], build: Path) -> dict[str, list[list[str]]]:
+    def together(command: list[str], paths: list[Path]) -> list[list[str]]:
+        return [[*command, *map(str, paths)]] if paths else []
+
+    c, python, shell = ([file for file in files if language_of(file) == name] for name in ("c", "python", "shell"))
+    cache = build / "mypy-cache" if build.is_dir() else os.devnull
+    return {"mypy": together(["mypy", f"--cache-dir={cache}"], [file for file in python if not is_test(file)]),
+            "flake8": together(["flake8", "--jobs=1"], python),
+            "shellcheck": together(["shellcheck", "--external-sources", "--format=gcc"], shell),
+            "clang-tidy": clang_tidy_commands(c, build)}
+
+
+def findings_of(command: list[str]) -> str:
+    if not shutil.which(command[0]):
+        return f"{command[0]} is not installed; run tools/deps.sh --tests\n"
+    done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+    return "" if done.returncode == 0 else done.stdout or f"{command[0]} exited with {done.returncode}\n"
+
+
+def lint(named: list[Path], build: Path, jobs: int) -> int:
+    exempt = read_exemptions()
+    for file in named:
+        if not file.is_file() or not language_of(file):
+            raise LintError(f"{file} is not a C, Python or shell file")
+    files = named or [file for file in source_files() if str(file) not in exempt.values()]
+    commands = commands_for(files, build)
+    with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
+        running = {linter: pool.map(findings_of, each) for linter, each in commands.items()}
+        findings = {linter: "".join(texts) for linter, texts in running.items()}
+    findings["the list of exempt files"] = check_exemptions(exempt)
+    print(f"1..{len(findings)}\n# {len(files)} files", flush=True)
+    for number, (name, text) in enumerate(findings.items(), 1):
+        print(text, end="", file=sys.stderr, flush=True)
+        print(f"{'not ok' if text else 'ok'} {number} - {name}", flush=True)
+    return 1 if any(findings.values()) else 0
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
+                                     epilog="Exit status: 0 no findings, 1 findings, 2 the linters cannot run.")
+    parser.add_argument("files", nargs="*", type=Path, metavar="FILE", help="only these, even if they are exempt")
+    parser.add_argument("--build", type=Path, default=os.environ.get("LEAT_BUILD", ROOT / "build"), metavar="DIR",
+                        help="a build of this source (default: $LEAT_BUILD, else build)")
+    parser.add_argument("--jobs", type=int, default=2, metavar="J", help="linters at a time (default 2)")
+    parser.add_argument("--follow-moves", action="store_true",
+                        help="update the list of exempt files after `git mv` or `git rm`, and exit")
+    given = parser.parse_args()
+    build = given.build.resolve()
+    named = [Path(os.path.relpath(file.resolve(), ROOT)) for file in given.files]
+    os.chdir(ROOT)
+    try:
+        if given.follow_moves:
+            follow_moves()
+            return 0
+        return lint(named, build, max(1, given.jobs))
+    except LintError as error:
+        print(f"lint: {error}", file=sys.stderr)
+        return 2
+
+
+if __name__ == "__main__":
+    sys.exit(main())
