@@ -197,7 +197,9 @@ static void tail_moved(struct tail_run *run, const struct leat_reader *reader, i
     fflush(stdout);
     snprintf(text, sizeof(text), "%s; going on at offset %" PRIu64, leat_error_text(rc),
              leat_reader_offset(reader));
-    if (run->printed == 0 || rc == LEAT_EVERIFYING) {
+    /* only --from start is content with whichever record is the oldest */
+    bool skipped = rc == LEAT_ETRIMMED && run->from != LEAT_FROM_START;
+    if (rc == LEAT_EVERIFYING || (run->printed == 0 && !skipped)) {
         cli_say(CLI_OK, "%s", text);
         return;
     }
@@ -246,7 +248,7 @@ static int tail_all(const struct cli_common *common, struct tail_run *run,
                 return exit_code != CLI_OK || !run->torn ? exit_code : CLI_FAILED;
         }
         if (ferror(stdout))
-            return CLI_OK; /* main() tells, unless its reader went away */
+            break; /* main() tells, unless its reader went away */
     }
     return run->torn ? CLI_FAILED : CLI_OK;
 }

@@ -117,7 +117,7 @@ def trimmed(cluster):
         check(node.now()["base"] == goal, f"node {node.id} begins elsewhere after a restart")
     done = subprocess.run([LEAT, "tail", "--socket", leader.socket, "--from", "0", "--count", "1"],
                           capture_output=True, text=True, errors="replace", timeout=30)
-    check(done.returncode == 0 and f"going on at offset {audit['first']}" in done.stderr, f"tail: {done.stderr}")
+    check(done.returncode == 1 and f"going on at offset {audit['first']}" in done.stderr, f"tail: {done.stderr}")
     settle(cluster, "--trimmed-allowed")
 
 
