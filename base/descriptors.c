@@ -2,7 +2,13 @@
 #include "base/descriptors.h"
 
 #include <fcntl.h>
+#include <stdatomic.h>
+#include <sys/resource.h>
 #include <unistd.h>
+
+#define DESCRIPTORS_WANTED 16384u /* more than the most logs, clients and workers need together */
+
+static _Atomic uint32_t descriptors_limit;
 
 void leat_descriptors_fill(void)
 {
@@ -10,4 +16,30 @@ void leat_descriptors_fill(void)
         if (fcntl(fd, F_GETFD) < 0)
             (void)open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY);
     }
+}
+
+void leat_descriptors_raise(void)
+{
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
+        return;
+    struct rlimit raised = limit;
+    raised.rlim_cur = limit.rlim_max < DESCRIPTORS_WANTED ? limit.rlim_max : DESCRIPTORS_WANTED;
+    if (raised.rlim_cur > limit.rlim_cur && setrlimit(RLIMIT_NOFILE, &raised) == 0)
+        limit = raised;
+    atomic_store(&descriptors_limit,
+                 limit.rlim_cur < INT32_MAX ? (uint32_t)limit.rlim_cur : INT32_MAX);
+}
+
+uint32_t leat_descriptors_limit(void)
+{
+    return atomic_load(&descriptors_limit);
+}
+
+uint32_t leat_descriptors_count(void)
+{
+    uint32_t count = 0, limit = leat_descriptors_limit();
+    for (uint32_t fd = 0; fd < limit && fd < DESCRIPTORS_WANTED; fd++)
+        count += fcntl((int)fd, F_GETFD) >= 0;
+    return count;
 }

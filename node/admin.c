@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "open_files.h"
 #include "worker.h"
 
 #define ADMIN_RETRY_NS    50000000u
@@ -111,6 +112,27 @@ static void admin_audit(const struct node_worker *worker,
                 payload->row.name, done[payload->operation], log_user_name(uid, user));
 }
 
+/* Whether this node has descriptors for the log that `change` creates, if it creates one. Both the
+ * node that is asked and the leader check their own limits. */
+static bool admin_has_descriptors(struct node_worker *worker,
+                                  const struct node_catalogue *catalogue,
+                                  const struct leat_catalogue_payload *change, char *why,
+                                  unsigned why_bytes)
+{
+    static _Thread_local struct logger_rate rate;
+    if (change->operation != LEAT_CATALOGUE_CREATE ||
+        catalogue_find_name(catalogue, change->row.name))
+        return true;
+    uint32_t count = 1;
+    for (uint32_t i = 0; i < catalogue->count; i++)
+        count += !(catalogue->rows[i].flags & LEAT_CATALOGUE_DELETED);
+    if (open_files_hold_logs(worker->config, count, why, why_bytes))
+        return true;
+    logger_limited(worker->out, &rate, worker->now_ns, LEAT_LOG_WARNING,
+                   "refusing to create a log: %s", why);
+    return false;
+}
+
 /* At the leader. Returns 0 when it is written (or was), LEAT_EAGAIN to ask again, or a refusal. */
 static int admin_write(struct node_worker *worker, const struct leat_catalogue_payload *asked,
                        uint32_t uid, char *why, unsigned why_bytes)
@@ -134,6 +156,8 @@ static int admin_write(struct node_worker *worker, const struct leat_catalogue_p
                              why_bytes);
     if (rc != LEAT_OK)
         return rc;
+    if (!admin_has_descriptors(worker, worker->catalogue_tail, &payload, why, why_bytes))
+        return LEAT_EBUDGET;
     bool paced = uid != NODE_ADMIN_OPERATOR && payload.operation != LEAT_CATALOGUE_DELETE;
     struct node_admin_pace *pace = paced ? admin_pace(worker, uid) : NULL;
     if (pace && pace->until_ns - worker->now_ns >= ADMIN_BURST * ADMIN_PACE_NS) {
@@ -175,6 +199,9 @@ int admin_begin(struct node_worker *worker, struct node_command *command)
 {
     if (!worker->admin)
         return LEAT_EWORKER;
+    if (!admin_has_descriptors(worker, worker->catalogue, &command->change, command->text,
+                               command->text_bytes))
+        return LEAT_EBUDGET;
     struct node_admin_request *room = NULL;
     uint32_t own = 0, left = 0;
     for (uint32_t i = 0; i < NODE_ADMIN_REQUESTS; i++) {

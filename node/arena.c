@@ -15,9 +15,11 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/descriptors.h"
 #include "base/pages.h"
 #include "directories.h"
 #include "log.h"
+#include "open_files.h"
 
 /* False: errno says why. */
 static bool arena_directory(const char *directory, const struct leat_uuid *node, char *path,
@@ -152,10 +154,15 @@ int node_arena_open(struct node_arena *arena, const char *directory, const struc
     *ret_valid = was_whole && arena_is_valid(arena->header, info, boot);
     return LEAT_OK;
 failed:
-    snprintf(error, error_bytes, "%s: %s: it needs %lu MiB%s", arena->path, strerror(errno),
-             (unsigned long)(bytes >> 20),
-             errno == ENOSPC ? " (make room there, or name a larger tmpfs in memory.arena_dir)"
-                             : "");
+    if (errno == EMFILE)
+        snprintf(error, error_bytes,
+                 "%s: the limit of %u open files (RLIMIT_NOFILE) is reached: %s", arena->path,
+                 leat_descriptors_limit(), OPEN_FILES_REMEDY);
+    else
+        snprintf(error, error_bytes, "%s: %s: it needs %lu MiB%s", arena->path, strerror(errno),
+                 (unsigned long)(bytes >> 20),
+                 errno == ENOSPC ? " (make room there, or name a larger tmpfs in memory.arena_dir)"
+                                 : "");
     if (fd >= 0)
         close(fd);
     return LEAT_ESYSTEM;

@@ -8,7 +8,6 @@
  * Tests: tests/client/test_control.c.
  */
 #include <errno.h>
-#include <libgen.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -16,24 +15,36 @@
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
-#include <sys/un.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "base/assert.h"
 #include "control_private.h"
-#include "directories.h"
 #include "leat/error.h"
 
 #define LOOK_NS         100000
 #define PEER_GROUPS_MAX 1024u
+#define ACCEPT_REST_NS  100000000u
 
 static uint64_t clock_now_ns(void)
 {
     struct timespec now;
     clock_gettime(CLOCK_MONOTONIC, &now);
     return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+}
+
+void node_control_warn_by(struct node_control *control, void (*warn)(void *, const char *),
+                          void *context)
+{
+    control->warn_context = context;
+    atomic_store(&control->warn, warn); /* after its context: pairs with control_warn() */
+}
+
+void control_warn(struct node_control *control, const char *line)
+{
+    void (*warn)(void *, const char *) = atomic_load(&control->warn);
+    if (warn)
+        warn(control->warn_context, line);
 }
 
 /* ---- who may come in ---- */
@@ -110,6 +121,10 @@ static struct control_connection *free_connection(struct node_control *control)
 static void connection_accept(struct node_control *control)
 {
     int descriptor = accept4(control->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    if (descriptor < 0 && (errno == EMFILE || errno == ENFILE)) {
+        limit_accept_failed(control, errno);
+        control->accept_again_ns = control->now_ns + ACCEPT_REST_NS; /* or poll would spin */
+    }
     if (descriptor < 0)
         return;
     struct ucred peer;
@@ -122,6 +137,10 @@ static void connection_accept(struct node_control *control)
         user = user_of(control->config, descriptor, &peer, &allowed);
     if (!known || !connection || (!user.operates && !connection_fits(control, user.uid, allowed))) {
         control->refused_full++;
+        close(descriptor);
+        return;
+    }
+    if (!limit_allows_connection(control, user.operates)) {
         close(descriptor);
         return;
     }
@@ -218,8 +237,8 @@ static void loop_fill(const struct node_control *control, struct loop_wait *wait
 {
     wait->polls[0] =
         (struct pollfd){.fd = control->stopping ? -1 : control->wake, .events = POLLIN};
-    wait->polls[1] =
-        (struct pollfd){.fd = control->stopping ? -1 : control->listener, .events = POLLIN};
+    bool accepts = !control->stopping && control->now_ns >= control->accept_again_ns;
+    wait->polls[1] = (struct pollfd){.fd = accepts ? control->listener : -1, .events = POLLIN};
     wait->count = 2;
     wait->commands_out = false;
     wait->events = false;
@@ -304,6 +323,7 @@ static void *control_thread(void *context)
             connection_accept(control);
         loop_look(control);
         left_look(&control->left, control->now_ns);
+        socket_check(control);
         if (wait.events)
             loop_wake(control);
         if (control->stopping && (control->connections_high == 0 || control->now_ns > stop_ns))
@@ -313,78 +333,6 @@ static void *control_thread(void *context)
 
 /* ---- start and stop ---- */
 
-static bool socket_is_stale(const struct sockaddr_un *address)
-{
-    struct stat status;
-    if (lstat(address->sun_path, &status) != 0 || !S_ISSOCK(status.st_mode))
-        return false;
-    int probe = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (probe < 0)
-        return false;
-    int rc = connect(probe, (const struct sockaddr *)address, sizeof(*address));
-    bool stale = rc != 0 && errno == ECONNREFUSED;
-    close(probe);
-    return stale;
-}
-
-static struct sockaddr_un socket_address(const struct leat_config *config)
-{
-    struct sockaddr_un address = {.sun_family = AF_UNIX};
-    LEAT_ASSERT(strlen(config->socket) < sizeof(address.sun_path));
-    memcpy(address.sun_path, config->socket, strlen(config->socket));
-    return address;
-}
-
-static int socket_refused(const struct leat_config *config, int reason, char *error,
-                          unsigned error_bytes)
-{
-    snprintf(error, error_bytes, "socket: %s: %s", config->socket,
-             reason == EADDRINUSE ? "another node listens here, or it is not a socket"
-                                  : strerror(reason));
-    return reason == EADDRINUSE ? LEAT_EINUSE : LEAT_ESYSTEM;
-}
-
-int node_control_look(const struct leat_config *config, char *error, unsigned error_bytes)
-{
-    struct sockaddr_un address = socket_address(config);
-    char directory[LEAT_CONFIG_TEXT_BYTES];
-    if (access(config->socket, F_OK) == 0 && !socket_is_stale(&address))
-        return socket_refused(config, EADDRINUSE, error, error_bytes);
-    snprintf(directory, sizeof(directory), "%s", config->socket);
-    const char *parent = dirname(directory);
-    bool fits =
-        access(parent, F_OK) == 0 ? access(parent, W_OK | X_OK) == 0 : directory_could_be(parent);
-    return fits ? LEAT_OK : socket_refused(config, errno, error, error_bytes);
-}
-
-/* Its mode holds from the moment it can be seen: bind takes the descriptor's. */
-static int socket_bind(struct node_control *control, const struct leat_config *config, char *error,
-                       unsigned error_bytes)
-{
-    struct sockaddr_un address = socket_address(config);
-    bool others = config->client_uid_count + config->client_gid_count > 0;
-    (void)directory_make_parent(config->socket); /* /run is new */
-    fchmod(control->listener, 0600);
-    int rc = bind(control->listener, (struct sockaddr *)&address, sizeof(address));
-    if (rc != 0 && errno == EADDRINUSE && socket_is_stale(&address)) {
-        unlink(config->socket);
-        rc = bind(control->listener, (struct sockaddr *)&address, sizeof(address));
-    }
-    if (rc != 0)
-        return socket_refused(config, errno, error, error_bytes);
-    struct stat status;
-    if (lstat(config->socket, &status) == 0) {
-        control->socket_device = status.st_dev;
-        control->socket_inode = status.st_ino;
-    }
-    if ((others && chmod(config->socket, 0666) != 0) || listen(control->listener, 64) != 0) {
-        snprintf(error, error_bytes, "%s: %s", config->socket, strerror(errno));
-        unlink(config->socket);
-        return LEAT_ESYSTEM;
-    }
-    return LEAT_OK;
-}
-
 static int thread_start(struct node_control *control)
 {
     sigset_t all, before;
@@ -393,14 +341,6 @@ static int thread_start(struct node_control *control)
     int rc = pthread_create(&control->thread, NULL, control_thread, control);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     return rc == 0 ? LEAT_OK : LEAT_ESYSTEM;
-}
-
-static void socket_remove(const struct node_control *control)
-{
-    struct stat status;
-    if (lstat(control->socket, &status) == 0 && status.st_dev == control->socket_device &&
-        status.st_ino == control->socket_inode)
-        unlink(control->socket);
 }
 
 int node_control_start(const struct leat_config *config, const struct leat_uuid *instance,
@@ -418,13 +358,15 @@ int node_control_start(const struct leat_config *config, const struct leat_uuid 
     memcpy(control->queues, queues, config->worker_count * sizeof(*queues));
     control->now_ns = clock_now_ns();
     snprintf(control->socket, sizeof(control->socket), "%s", config->socket);
-    control->listener = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    pthread_mutex_init(&control->socket_lock, NULL);
+    control->socket_checked_ns = control->now_ns;
+    control->listener = -1;
     control->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     int rc = LEAT_ESYSTEM;
-    if (control->listener < 0 || control->wake < 0)
+    if (control->wake < 0)
         snprintf(error, error_bytes, "the control socket: %s", strerror(errno));
     else
-        rc = socket_bind(control, config, error, error_bytes);
+        rc = socket_open(control, error, error_bytes);
     if (rc == LEAT_OK) {
         rc = thread_start(control);
         if (rc == LEAT_OK) {

@@ -24,6 +24,10 @@ int node_control_start(const struct leat_config *config, const struct leat_uuid 
                        struct node_commands *const *queues, struct node_control **ret_control,
                        char *error, unsigned error_bytes);
 
+/* From now on the control thread passes its warnings to `warn`. Called once. */
+void node_control_warn_by(struct node_control *control, void (*warn)(void *, const char *),
+                          void *context);
+
 /* Stops taking connections and closes every one: attached clients see LEAT_ECLOSED. The worker
  * must still be running (it confirms each DETACH). Removes the socket. */
 void node_control_stop(struct node_control *control);

@@ -67,6 +67,14 @@ struct node_control {
     int listener;
     int wake; /* eventfd: node_control_stop */
     uint64_t socket_device, socket_inode;
+    pthread_mutex_t socket_lock; /* for the socket's file: node_control_stop removes it */
+    bool socket_ended;           /* the file is removed for good */
+    bool socket_warned;          /* that the file cannot be created again */
+    uint64_t socket_checked_ns;
+    uint64_t accept_again_ns; /* accept(2) had no descriptor: the listener rests until then */
+    uint64_t limit_quiet_ns;  /* no warning about the limit of open files until then */
+    void (*_Atomic warn)(void *context, const char *line); /* NULL: warnings are dropped */
+    void *warn_context;
     char socket[LEAT_CONFIG_TEXT_BYTES];
     pthread_t thread;
     bool stopping;
@@ -79,11 +87,27 @@ struct node_control {
     uint64_t refused_user;
     uint64_t refused_requests; /* size, magic, version, kind, rights, bounds */
     uint64_t dropped_slow;
+    uint64_t refused_open_files;
 
     struct node_left left;
     uint32_t connections_high; /* those from here on are free */
     struct control_connection connections[CONTROL_CONNECTIONS_MAX];
 };
+
+/* control.c */
+void control_warn(struct node_control *control, const char *line);
+
+/* control_socket.c: the listening socket and its file. */
+int socket_open(struct node_control *control, char *error, unsigned error_bytes);
+/* Once a second: creates the socket again if its file was removed. */
+void socket_check(struct node_control *control);
+/* Removes the file for good, unless it is another's by now. Any thread. */
+void socket_remove(struct node_control *control);
+
+/* control_limit.c: are there descriptors for it? A refusal is counted and logged. */
+bool limit_allows_connection(struct node_control *control, bool operates);
+bool limit_allows_rings(struct node_control *control);
+void limit_accept_failed(struct node_control *control, int reason);
 
 /* control_events.c: wakes clients that wait for a descriptor. */
 struct control_events *events_new(void); /* NULL: no memory or descriptor */

@@ -21,6 +21,7 @@
 #include "catalogue.h"
 #include "control_private.h"
 #include "leat/error.h"
+#include "open_files.h"
 
 struct reply {
     int error;
@@ -151,6 +152,9 @@ static bool serve_attach(struct node_control *control, struct control_connection
     if (limited && sessions_of(control, connection->user.uid) >= control->config->quota_sessions)
         return refuse(control, connection, LEAT_EQUOTA,
                       "this user has as many sessions as quotas.sessions allows");
+    if (!limit_allows_rings(control))
+        return reply_error(control, connection, LEAT_EAGAIN,
+                           "the node's limit of open files (RLIMIT_NOFILE) allows no more clients");
     struct rings_descriptors descriptors;
     struct leat_uuid client = request->client;
     node_client_stamp(&client, limited ? connection->user.uid : NODE_ADMIN_OPERATOR);
@@ -381,13 +385,15 @@ static char *add_counters(const struct node_control *control, char *text)
         open_count += control->connections[i].state != CONTROL_FREE;
         attached += control->connections[i].attached;
     }
-    char more[320];
+    char more[448];
     int bytes = snprintf(more, sizeof(more),
                          ",\"control\":{\"connections\":%u,\"attached\":%u,\"accepted\":%" PRIu64
                          ",\"refused_full\":%" PRIu64 ",\"refused_user\":%" PRIu64
-                         ",\"refused_requests\":%" PRIu64 ",\"dropped_slow\":%" PRIu64 "}}",
+                         ",\"refused_requests\":%" PRIu64 ",\"dropped_slow\":%" PRIu64
+                         ",\"refused_open_files\":%" PRIu64 ",\"open_files_limit\":%" PRIu32 "}}",
                          open_count, attached, control->accepted, control->refused_full,
-                         control->refused_user, control->refused_requests, control->dropped_slow);
+                         control->refused_user, control->refused_requests, control->dropped_slow,
+                         control->refused_open_files, open_files_budget(control->config).limit);
     char *longer = length > 2 ? realloc(text, length + (size_t)bytes + 1) : NULL;
     if (!longer) {
         free(text);

@@ -20,11 +20,15 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/descriptors.h"
 #include "held.h"
+#include "open_files.h"
 #include "pause.h"
+#include "removed.h"
 
 #define LIFE_PAUSE_NS   2000000
 #define LIFE_RETRY_NS   1000000000u
+#define LIFE_CHECK_NS   1000000000u
 #define LIFE_HELD_SHARE 4u /* of memory.budget, that a user may hold of deleted logs */
 
 struct life_slot {
@@ -57,9 +61,12 @@ struct node_lifecycle {
     } running[2 * NODE_LOGS_MAX];               /* created, being created or being deleted here */
     struct life_retries creating, deleting;
     struct node_held held;
-    uint32_t create_from; /* the row after the last one that was tried */
-    uint64_t next_ns;     /* when there is something to try again */
-    bool left;            /* something may be left to be done */
+    struct node_removed *removed;
+    uint64_t checked_ns;    /* when the environment was checked last */
+    uint32_t checked_limit; /* of open files, at that time */
+    uint32_t create_from;   /* the row after the last one that was tried */
+    uint64_t next_ns;       /* when there is something to try again */
+    bool left;              /* something may be left to be done */
     struct node_command
         command; /* of this thread: a worker may hold it still when the node stops */
     struct life_slot slots[LEAT_WORKERS_MAX];
@@ -70,6 +77,43 @@ static void life_pause(void)
     struct timespec pause = {.tv_nsec = LIFE_PAUSE_NS};
     nanosleep(&pause, NULL);
 }
+
+/* ---- the environment ---- */
+
+static void life_warn(void *context, const char *line)
+{
+    const struct node_lifecycle *life = context;
+    struct logger_rate unlimited = {0}; /* the callers report each finding once */
+    logger_limited(life->out, &unlimited, 0, LEAT_LOG_WARNING, "%s", line);
+}
+
+/* A node may start with more logs than its limit allows, or have its limit lowered. */
+static void life_check_limit(struct node_lifecycle *life)
+{
+    char why[256], line[384];
+    if (leat_descriptors_limit() == 0)
+        return;
+    leat_descriptors_raise();
+    if (leat_descriptors_limit() == life->checked_limit)
+        return;
+    life->checked_limit = leat_descriptors_limit();
+    if (open_files_hold_logs(life->config, life->running_count, why, sizeof(why)))
+        return;
+    snprintf(line, sizeof(line), "%s. The node stops if it cannot open a segment", why);
+    life_warn(life, line);
+}
+
+static void life_check_environment(struct node_lifecycle *life)
+{
+    uint64_t now_ns = leat_clock_monotonic_ns();
+    if (now_ns - life->checked_ns < LIFE_CHECK_NS)
+        return;
+    life->checked_ns = now_ns;
+    life_check_limit(life);
+    removed_check(life->removed);
+}
+
+/* ---- the logs that run here ---- */
 
 static uint32_t running_find(const struct node_lifecycle *life, uint32_t log_id)
 {
@@ -113,6 +157,7 @@ static bool life_ask(struct node_lifecycle *life)
     while (!atomic_load_explicit(&command->done, memory_order_acquire)) {
         if (atomic_load(&life->stop))
             return false;
+        life_check_environment(life); /* without a leader, the thread waits here */
         life_pause();
     }
     return true;
@@ -180,6 +225,10 @@ static int life_prepare(struct node_lifecycle *life, struct node_log *log,
                         const struct leat_catalogue_row *row, char *error, unsigned error_bytes)
 {
     struct node_worker *worker = life->workers[row->log_id % life->config->worker_count];
+    /* a deleted log that clients still map holds one descriptor, a quarter of a log's share */
+    if (!open_files_hold_logs(life->config, life->running_count + life->held.count / 4 + 1, error,
+                              error_bytes))
+        return LEAT_EBUDGET;
     if (row->access.owner_uid == 0 || held_bytes(&life->held, row->access.owner_uid) <=
                                           life->config->arena_budget_bytes / LIFE_HELD_SHARE)
         return log_prepare(log, worker, &life->boot, row, error, error_bytes);
@@ -209,6 +258,7 @@ static void life_create_log(struct node_lifecycle *life, const struct leat_catal
     slot->command.log_id = row->log_id;
     slot->command.change.row = *row;
     slot->command.log = log;
+    removed_watch_arena(life->removed, log->arena.path, log->arena.descriptor);
     running_add(life, row->log_id, worker);
     running_told(life, life->running_count - 1, row);
     slot_start(life, worker);
@@ -254,6 +304,7 @@ static void life_finish(struct node_lifecycle *life, struct life_slot *slot)
                        "log %u (%s) cannot be made here: %s; it is tried again", command->log_id,
                        command->change.row.name, leat_error_text(command->error));
         retry_later(&life->creating, command->log_id);
+        removed_forget_arena(life->removed, command->log->arena.path);
         unlink(command->log->arena.path);
         log_free(command->log);
         running_remove(life, command->log_id);
@@ -261,6 +312,7 @@ static void life_finish(struct node_lifecycle *life, struct life_slot *slot)
         held_keep(&life->held, command->log->arena.path,
                   life->running[running_find(life, command->log_id)].owner_uid,
                   leat_clock_monotonic_ns());
+        removed_forget_arena(life->removed, command->log->arena.path);
         unlink(command->log->arena.path);
         log_free(command->log);
         running_remove(life, command->log_id);
@@ -358,6 +410,7 @@ static void *lifecycle_thread(void *context)
     life->left = true;
     while (!atomic_load(&life->stop)) {
         life_settle(life);
+        life_check_environment(life);
         held_look(&life->held, leat_clock_monotonic_ns());
         if (atomic_load(&life->workers[0]->catalogue_version) != life->version) {
             if (!life_take_catalogue(life))
@@ -381,15 +434,24 @@ int lifecycle_start(const struct leat_config *config, struct node_logger *out,
     }
     life->config = config;
     life->out = out;
+    life->removed = removed_new(config, life_warn, life);
+    if (!life->removed) {
+        free(life);
+        return LEAT_ENOMEM;
+    }
     memcpy(life->workers, workers, config->worker_count * sizeof(*workers));
     for (uint32_t w = 0; w < config->worker_count; w++) {
         for (uint32_t i = 0; i < workers[w]->log_count; i++) {
-            if (workers[w]->logs[i])
-                running_add(life, workers[w]->logs[i]->id, w);
+            const struct node_log *log = workers[w]->logs[i];
+            if (!log)
+                continue;
+            running_add(life, log->id, w);
+            removed_watch_arena(life->removed, log->arena.path, log->arena.descriptor);
         }
     }
+    life_check_limit(life);
     if (pthread_create(&life->thread, NULL, lifecycle_thread, life) != 0) {
-        free(life);
+        lifecycle_free(life);
         return LEAT_ENOMEM;
     }
     *ret_lifecycle = life;
@@ -405,5 +467,7 @@ void lifecycle_stop(struct node_lifecycle *lifecycle)
 void lifecycle_free(struct node_lifecycle *lifecycle)
 {
     /* a creation or deletion that was under way is finished at the next start */
+    if (lifecycle)
+        removed_free(lifecycle->removed);
     free(lifecycle);
 }

@@ -6,7 +6,7 @@ inc_node = include_directories('include')
 node_front_deps = [base_dep, dataplane_pure_dep, yaml_dep, cjson_dep, threads_dep]
 node_front_sources = files(
   'config.c', 'config_check.c', 'config_values.c', 'config_yaml.c', 'control.c', 'control_events.c', 'control_serve.c',
-  'directories.c', 'held.c', 'left.c', 'rings.c', 'shared.c')
+  'control_limit.c', 'control_socket.c', 'directories.c', 'held.c', 'left.c', 'open_files.c', 'removed.c', 'rings.c', 'shared.c')
 node_front_lib = static_library('leat_node_front', node_front_sources, c_args: whole_objects,
   include_directories: inc_node, dependencies: node_front_deps)
 node_front_dep = declare_dependency(link_with: node_front_lib, include_directories: inc_node,

@@ -26,6 +26,7 @@
 #include "control.h"
 #include "directories.h"
 #include "lifecycle.h"
+#include "open_files.h"
 #include "pause.h"
 #include "report.h"
 #include "worker.h"
@@ -320,22 +321,32 @@ static void *lane_run(void *context)
 
 /* ---- starting and stopping ---- */
 
+static void node_warn(void *context, const char *line)
+{
+    logger_line(context, LEAT_LOG_WARNING, "%s", line);
+}
+
 static int node_start_front(struct node *node)
 {
     char error[512];
     struct node_commands *queues[LEAT_WORKERS_MAX];
     struct node_worker *workers[LEAT_WORKERS_MAX];
+    uint32_t log_count = 0;
     for (uint32_t i = 0; i < node->lane_count; i++) {
         workers[i] = node->lanes[i].worker;
+        for (uint32_t l = 0; l < workers[i]->log_count; l++)
+            log_count += workers[i]->logs[l] != NULL;
         queues[i] = &workers[i]->commands[NODE_QUEUE_CONTROL];
     }
+    open_files_measure(node->config, log_count);
     int rc = node_control_start(node->config, &node->instance, queues, &node->control, error,
                                 sizeof(error));
-    if (rc != LEAT_OK)
+    if (rc != LEAT_OK) {
         logger_line(&node->out, LEAT_LOG_ERROR, "%s", error);
-    if (rc == LEAT_OK)
-        rc = lifecycle_start(node->config, &node->out, workers, &node->lifecycle);
-    return rc;
+        return rc;
+    }
+    node_control_warn_by(node->control, node_warn, &node->out);
+    return lifecycle_start(node->config, &node->out, workers, &node->lifecycle);
 }
 
 static int node_start_threads(struct node *node)

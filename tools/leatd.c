@@ -93,6 +93,7 @@ int main(int argc, char **argv)
         printf("%s is valid: node %u of %u\n", path, config.node_id, config.node_count);
         return output_done();
     }
+    leat_descriptors_raise();
     int rc = leat_node_run(&config);
     if (rc == LEAT_EFENCED)
         _exit(EXIT_FENCED); /* threads may still be in the kernel: nothing more may happen here */

@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Keeps the control socket's clients within their share of the node's file descriptors
+ * (open_files.h), so that they cannot take the descriptors that the logs need.
+ * Control thread. Tests: tests/system/test_environment.py.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "control_private.h"
+#include "open_files.h"
+
+#define LIMIT_WARNING_NS 10000000000ull /* between warnings: refused clients retry at once */
+
+static uint32_t descriptors_in_use(const struct node_control *control)
+{
+    uint32_t count = control->left.count * OPEN_FILES_LEFT;
+    for (uint32_t i = 0; i < control->connections_high; i++) {
+        const struct control_connection *connection = &control->connections[i];
+        if (connection->state != CONTROL_FREE)
+            count += OPEN_FILES_CONNECTION + (connection->rings ? OPEN_FILES_RINGS : 0);
+    }
+    return count;
+}
+
+static void limit_refuse(struct node_control *control, const char *cause)
+{
+    char line[CONTROL_LINE_BYTES];
+    control->refused_open_files++;
+    if (control->now_ns < control->limit_quiet_ns)
+        return;
+    control->limit_quiet_ns = control->now_ns + LIMIT_WARNING_NS;
+    (void)snprintf(line, sizeof(line),
+                   "refusing clients: %s; the limit is %u open files (RLIMIT_NOFILE): %s or detach "
+                   "clients",
+                   cause, open_files_budget(control->config).limit, OPEN_FILES_REMEDY);
+    control_warn(control, line);
+}
+
+static bool limit_allows(struct node_control *control, uint32_t wanted)
+{
+    uint32_t share = open_files_budget(control->config).client_descriptors;
+    if (descriptors_in_use(control) + wanted <= share)
+        return true;
+    left_look_now(&control->left);
+    if (descriptors_in_use(control) + wanted <= share)
+        return true;
+    limit_refuse(control, "they have used up their share of the node's file descriptors");
+    return false;
+}
+
+/* Other users leave room for one connection of an operator. */
+bool limit_allows_connection(struct node_control *control, bool operates)
+{
+    return limit_allows(control, (operates ? 1 : 2) * OPEN_FILES_CONNECTION);
+}
+
+/* Attached clients leave room for two connections, so that `leat status` still works. */
+bool limit_allows_rings(struct node_control *control)
+{
+    return limit_allows(control, OPEN_FILES_RINGS + 2 * OPEN_FILES_CONNECTION);
+}
+
+void limit_accept_failed(struct node_control *control, int reason)
+{
+    limit_refuse(control, strerror(reason));
+}

@@ -1,0 +1,260 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A node that runs short of file descriptors, or whose files are removed while it runs."""
+import ctypes
+import glob
+import os
+import resource
+import shutil
+import subprocess
+import sys
+
+from cluster import LEAT, PATIENCE, check, library, run_tests, wait_for
+
+MIB = 1 << 20
+EAGAIN, EBUDGET = -2, -39
+SMALL = {"segment": "1MiB", "arena": "2MiB", "window": "512KiB", "largest_entry": "64KiB"}
+
+
+def leat(node, *words, code=0, data=b""):
+    done = subprocess.run([LEAT, "--socket", node.socket, *map(str, words)], input=data,
+                          capture_output=True, timeout=60 * PATIENCE)
+    check(done.returncode == code,
+          f"leat {words}: exit code {done.returncode}, not {code}: {done.stderr}")
+    return done
+
+
+def serves(node, log=1):
+    """A new client appends a record, and another one reads it."""
+    record = os.urandom(8).hex().encode() + b"\n"
+    leat(node, "append", "--log", log, data=record)
+    check(leat(node, "tail", "--log", log).stdout.endswith(record), f"log {log} lacks the record")
+
+
+def lines(node, text):
+    with open(node.log, encoding="utf-8") as log:
+        return [line for line in log if text in line]
+
+
+def warning(node, *parts):
+    """Waits for the only warning that has the first part. It must have the others too."""
+    found = wait_for(lambda: lines(node, parts[0]), f"node {node.id} to log '{parts[0]}'")
+    check(len(found) == 1 and all(part in found[0] for part in (" warning ", *parts)), f"{found}")
+
+
+def limit(node, soft, hard=None):
+    node.enter = ["prlimit", f"--nofile={soft}:{hard or soft}"]
+
+
+def create(node, name):
+    return library().create(node, name, segment_bytes=MIB)
+
+
+def create_until_refused(node, limited, files):
+    """Returns the logs that `node` created before the limit of `limited` refused one."""
+    logs = []
+    for number in range(files):
+        error, log, why = create(node, f"log{number}")
+        if error != 0:
+            break
+        logs.append(log)
+    named = f"node {limited.id}'s limit of {files} open files"
+    check(logs and error == EBUDGET and named in why, f"after {len(logs)} logs: {error} {why}")
+    warning(limited, named, "LimitNOFILE")
+    return logs
+
+
+# ---- file descriptors ----
+
+def one_log_too_many(cluster):
+    node = cluster.nodes[0]
+    limit(node, 64)
+    cluster.start()
+    logs = create_until_refused(node, node, 64)
+    check(b"64 open files" in leat(node, "log", "create", "more", code=1).stderr, "no limit named")
+    check(len(library().logs(node)) == 2 + len(logs), "a refused log is in the catalogue")
+    for log in (1, *logs):  # together more segments than the node has descriptors
+        leat(node, "append", "--log", log, "--raw", "--size", "32KiB", data=bytes(14 * MIB))
+        serves(node, log)
+    leat(node, "log", "rm", logs[0], "--yes")
+    serves(node, library().must_create(node, "successor", segment_bytes=MIB))
+    node.stop()
+    limit(node, 48)
+    node.start()
+    warning(node, "limit of 48 open files", "LimitNOFILE")
+    cluster.leader()
+    serves(node)
+
+
+def soft_limit_is_raised(cluster):
+    node = cluster.nodes[0]
+    limit(node, 32, 256)
+    cluster.start()
+    check(node.answer()["control"]["open_files_limit"] == 256, "the soft limit stayed")
+    check(len(create_until_refused(node, node, 256)) > 32 - 16, "too few logs")
+
+
+def lower_limit_on_one_node(cluster):
+    poor, rich = cluster.nodes[2], cluster.nodes[0]
+    limit(poor, 96)
+    cluster.start()
+
+    def catalogue_is_led_by(node):
+        wait_for(lambda: cluster.nodes[0].now(0)["leader"], "a leader of log 0")
+        if node.now(0)["role"] != "leader":
+            leat(node, "transfer", 0, "--to", node.id)
+        wait_for(lambda: node.now(0)["role"] == "leader", f"node {node.id} to lead log 0")
+
+    catalogue_is_led_by(poor)
+    logs = create_until_refused(rich, poor, 96)
+    catalogue_is_led_by(rich)
+    error, _, why = create(poor, "extra")
+    check(error == EBUDGET and "node 3's limit of 96" in why, f"{error} {why}")
+    extra = library().must_create(rich, "extra", segment_bytes=MIB)
+    said = wait_for(lambda: lines(poor, "(extra) cannot be made here"), "the follower's error")
+    check("limit of 96 open files" in said[0], said[0])
+    serves(rich, extra)
+    serves(poor, logs[-1])
+    leat(rich, "log", "rm", logs[0], "--yes")
+    wait_for(lambda: poor.state(extra), "the follower to create the log")
+    cluster.level()
+    serves(poor, extra)
+
+
+class Options(ctypes.Structure):
+    """struct leat_options"""
+    _fields_ = [("socket", ctypes.c_char_p), ("ring_bytes", ctypes.c_size_t),
+                ("in_flight_max", ctypes.c_uint32), ("attach_timeout_ns", ctypes.c_uint64),
+                ("reserved", ctypes.c_uint64 * 4)]
+
+
+def too_many_clients(cluster):
+    node, lib, clients = cluster.nodes[0], library().lib, []
+    limit(node, 128)
+    cluster.start()
+    writer = subprocess.Popen([LEAT, "append", "--socket", node.socket, "--raw", "--quiet"],
+                              stdin=subprocess.PIPE)
+    cluster.helpers.append(writer)
+    wait_for(lambda: node.answer()["control"]["attached"] == 1, "the writer to attach")
+    options = Options(node.socket.encode(), 64 << 10, 64, 200_000_000)
+    try:
+        while node.answer()["control"]["refused_open_files"] == 0:
+            client = ctypes.c_void_p()
+            if lib.leat_attach(ctypes.byref(options), ctypes.byref(client)) == 0:
+                clients.append(client)
+                check(lib.leat_poll_fd(client) >= 0, "no descriptor for an attached client")
+            check(len(clients) < 128, "no client is refused")
+        check(lib.leat_attach(ctypes.byref(options), ctypes.byref(client)) == EAGAIN, "attached")
+        warning(node, "refusing clients", "128 open files", "LimitNOFILE")
+        library().must_create(node, "another", segment_bytes=MIB)
+        writer.communicate(bytes(8 * MIB), timeout=60 * PATIENCE)  # into new segments
+        check(writer.returncode == 0, f"the attached writer ended with {writer.returncode}")
+    finally:
+        for client in clients:
+            lib.leat_detach(client)
+    serves(node)
+
+
+def limit_lowered_while_running(cluster):
+    node = cluster.start()
+    resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (32, 32))
+    warning(node, "limit of 32 open files", "LimitNOFILE")
+    serves(node)
+
+
+# ---- files that are removed ----
+
+def socket_comes_back(node):
+    count = len(lines(node, f"{node.socket} was removed"))
+    os.unlink(node.socket)
+    wait_for(lambda: len(lines(node, f"{node.socket} was removed")) > count, "a new socket")
+    serves(node)
+
+
+def arenas_removed(cluster):
+    node = cluster.start()
+    library().delete(node, library().must_create(node, "deleted", segment_bytes=MIB))
+    kept = library().must_create(node, "kept", segment_bytes=MIB)
+    wait_for(lambda: not node.state(2) and len(glob.glob(f"{node.arena}/*/*.arena")) == 3,
+             "the deleted log's arena to go")
+    shutil.rmtree(node.arena)
+    parts = "RemoveIPC", node.arena, "(3 in all)", "power cut", "Restart"
+    warning(node, *parts)
+    serves(node, kept)
+    serves(node, library().must_create(node, "new", segment_bytes=MIB))
+    os.unlink(f"{node.data}/lock")  # its warning takes two more checks
+    warning(node, f"{node.data}/lock")
+    warning(node, *parts)
+    before = leat(node, "tail", "--log", kept).stdout
+    node.stop()
+    with open(f"{node.data}/lock", "x", encoding="ascii"):
+        node.start()
+    cluster.leader()
+    leat(node, "tail-position", kept)
+    check(leat(node, "tail", "--log", kept).stdout == before, "the remedy lost records")
+    check(not node.now()["amnesiac"] and len(glob.glob(f"{node.arena}/*/*.arena")) == 4,
+          "the restart did not bring the arenas back")
+
+
+def control_socket_removed(cluster):
+    node = cluster.start()
+    mode = os.stat(node.socket).st_mode
+    socket_comes_back(node)
+    check(os.stat(node.socket).st_mode == mode, "the new socket has another mode")
+    with open(node.socket + ".new", "x", encoding="ascii"):
+        os.rename(node.socket + ".new", node.socket)
+    warning(node, "cannot be created again", node.socket, "free the path")
+    socket_comes_back(node)
+    node.stop()
+    check(not os.path.exists(node.socket), "the stopped node left its socket")
+
+
+def identity_and_locks_removed(cluster):
+    node = cluster.start()
+    identity, locks = f"{node.data}/identity", (f"{node.data}/lock", f"{node.data}/w1/lock")
+    with open(identity, "rb") as file:
+        content = file.read()
+    for path in (identity, *locks):
+        os.unlink(path)
+    warning(node, identity, "written again")
+    with open(identity, "rb") as file:
+        check(file.read() == content, "the identity changed")
+    for lock in locks:
+        warning(node, lock, "no longer locked", "empty file")
+    node.stop()
+    for lock in locks:
+        open(lock, "x", encoding="ascii").close()
+    node.start()
+    cluster.leader()
+    serves(node)
+
+
+def memif_sockets_removed(cluster):
+    """Node 1 has no leader at first: the check does not depend on one."""
+    first, second, _ = cluster.nodes
+    first.format()
+    first.start()
+    first.answer()
+    sockets = glob.glob(f"{cluster.dir}/memif/1-*.sock")
+    check(len(sockets) == 2, f"{sockets}")
+    shutil.rmtree(f"{cluster.dir}/memif")
+    for path in sockets:
+        warning(first, path, "cannot connect", "Restart")
+    first.stop()
+    first.start()
+    second.format()
+    second.start()
+    serves(cluster.leader())
+
+
+ONE = {"count": 1, **SMALL}
+sys.exit(run_tests([
+    ("the log that is too many is refused", one_log_too_many, ONE),
+    ("the soft limit of open files is raised", soft_limit_is_raised, ONE),
+    ("one node has a lower limit", lower_limit_on_one_node, SMALL),
+    ("clients cannot take the logs' descriptors", too_many_clients, ONE),
+    ("the limit is lowered under a running node", limit_lowered_while_running, ONE),
+    ("arenas are removed", arenas_removed, ONE),
+    ("the control socket is removed", control_socket_removed, ONE),
+    ("the identity and the locks are removed", identity_and_locks_removed, {**ONE, "workers": 2}),
+    ("memif sockets are removed", memif_sockets_removed, SMALL),
+]))
