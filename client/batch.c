@@ -24,8 +24,12 @@ int leat_batch_begin(struct leat_client *client, uint32_t log, uint32_t records_
     if (rc != LEAT_OK)
         return rc;
     size_t most = client->logs[place].entry_bytes_max;
-    if (most > client->ring_bytes / 4) /* a small ring holds a few all the same */
-        most = client->ring_bytes / 4;
+    size_t asked = bytes_max < most ? bytes_max : most;
+    size_t of_ring = client->ring_bytes - sizeof(struct leat_ring_record);
+    if (asked == 0 || asked > of_ring)
+        of_ring = client->ring_bytes / 4; /* a small ring holds a few all the same */
+    if (most > of_ring)
+        most = of_ring;
     size_t records = records_max ? records_max : LEAT_BATCH_RECORDS_MAX;
     size_t room = bytes_max && bytes_max < most ? bytes_max + records * BATCH_RECORD_ROOM : most;
     rc = client_claim(client, log, room < most ? room : most);
@@ -39,18 +43,34 @@ int leat_batch_begin(struct leat_client *client, uint32_t log, uint32_t records_
     return LEAT_OK;
 }
 
+/* A record that fills the claim leaves no room for its item header, nor for a second record. It is
+ * laid out and published as a plain append, which puts the same frame into the log. */
+static bool batch_is_plain(const struct leat_client *client)
+{
+    return client->batch_count == 1 &&
+           client->batch_frames_bytes == leat_batch_frame_extent(client->claim_bytes);
+}
+
 int leat_batch_reserve(struct leat_client *client, size_t length, void **ret_bytes)
 {
     if (client_is_forked(client))
         return LEAT_EFORK;
     if (!client->claimed || !client->claim_is_batch)
         return LEAT_EINVAL;
-    if (length > client->claim_room || client->batch_count == LEAT_BATCH_RECORDS_MAX)
+    if (length > client->claim_room || client->batch_count == LEAT_BATCH_RECORDS_MAX ||
+        batch_is_plain(client))
         return LEAT_ETOOBIG;
     struct leat_batch_item item = {.payload_bytes = (uint32_t)length};
     uint64_t bytes = client->claim_bytes + leat_batch_item_extent(item.payload_bytes);
     uint64_t frames_bytes =
         client->batch_frames_bytes + leat_batch_frame_extent(item.payload_bytes);
+    if (client->batch_count == 0 && bytes > client->claim_room) {
+        client->claim_bytes = item.payload_bytes;
+        client->batch_frames_bytes = frames_bytes;
+        client->batch_count = 1;
+        *ret_bytes = client_claimed(client);
+        return LEAT_OK;
+    }
     if (bytes > client->claim_room ||
         !leat_batch_fits(bytes, frames_bytes, client->logs[client->claim_log].entry_bytes_max))
         return LEAT_ETOOBIG;
@@ -82,7 +102,7 @@ static int batch_commit(struct leat_client *client, struct client_wish *wish,
         return LEAT_EFORK;
     if (!client->claimed || !client->claim_is_batch || client->batch_count == 0)
         return LEAT_EINVAL;
-    wish->kind = LEAT_RING_BATCH;
+    wish->kind = batch_is_plain(client) ? LEAT_RING_APPEND : LEAT_RING_BATCH;
     wish->record_count = client->batch_count;
     LEAT_ASSERT(client->claim_bytes <= client->claim_room);
     return client_publish(client, wish, ret_sequence);

@@ -154,9 +154,12 @@ static int judge_sizes(struct leat_catalogue_row *row, const struct node_catalog
                                                entry_bytes_that_fit(window) & ~(uint64_t)1023);
     if (!leat_log_sizes_are_legal(row->segment_bytes, row->arena_bytes, row->entry_bytes_max)) {
         snprintf(why, why_bytes,
-                 "sizes are powers of two: segment %u MiB at least, arena two segments at least, "
-                 "largest entry %u bytes to a quarter of a segment",
-                 LEAT_SEGMENT_BYTES_MIN >> 20, LEAT_ENTRY_BYTES_MIN);
+                 "segment %" PRIu64 ", arena %" PRIu64 ", largest entry %" PRIu32 ": "
+                 "expected powers of two, %uMiB to %lluGiB and two segments to %lluGiB; "
+                 "and %u bytes to a quarter of a segment",
+                 row->segment_bytes, row->arena_bytes, row->entry_bytes_max,
+                 LEAT_SEGMENT_BYTES_MIN >> 20, LEAT_SEGMENT_BYTES_MAX >> 30,
+                 LEAT_ARENA_BYTES_MAX >> 30, LEAT_ENTRY_BYTES_MIN);
         return LEAT_EINVAL;
     }
     if (row->entry_bytes_max > entry_bytes_that_fit(window)) {

@@ -18,6 +18,8 @@
 #define RESULTS_MAX 256u
 #define ACKED_MAX   (1u << 19)   /* more that are on no disk lie in large arenas only */
 #define RECORD_MAX  (256u << 20) /* larger than any log's largest entry */
+#define RING_BYTES  (8u << 20)   /* the library's default */
+#define RING_RECORD 32u          /* bytes that a record takes in the ring beside its own */
 #define LOOK_MS     1000         /* a signal may come just before the sleep */
 
 _Static_assert(LEAT_BATCH_RECORDS == 1024, "as error_text() says");
@@ -61,6 +63,7 @@ struct acked {
 
 struct append_run {
     struct leat_client *client;
+    size_t ring_bytes;
     struct cli_input input;
     uint32_t log;
     enum leat_ack ack;
@@ -218,7 +221,7 @@ static int batch_record(struct append_run *run, size_t bytes)
         return commit_batch(run);
     if (run->batch_open == 0) {
         do
-            rc = leat_batch_begin(run->client, run->log, 0, 0);
+            rc = leat_batch_begin(run->client, run->log, 0, run->input.record_max);
         while (is_full(run, rc));
     }
     if (rc == LEAT_OK) {
@@ -363,6 +366,8 @@ static const char *error_text(const struct append_run *run)
         return leat_error_text(run->error);
     if (run->batch_open > LEAT_BATCH_RECORDS)
         return "a batch has 1024 records at most: --batch N begins another after N";
+    if (run->input.record_max + RING_RECORD > run->ring_bytes)
+        return "the record or batch is larger than the log's largest entry or the client's ring";
     return run->batch_open > 1 ? "with it the batch is larger than the log's largest entry"
                                : "the record is larger than the log's largest entry";
 }
@@ -375,6 +380,12 @@ static void error_detail(const struct append_run *run, char *text, size_t text_b
         snprintf(text, text_bytes, " (it is %" PRIu64 ")", run->error_detail);
     else if (run->error == LEAT_EFENCEDOUT)
         snprintf(text, text_bytes, " (its epoch is %" PRIu64 ")", run->error_detail);
+    else if (run->error == LEAT_ETOOBIG && run->input.record_max + RING_RECORD > run->ring_bytes)
+        snprintf(text, text_bytes, " (the ring holds %zu bytes: see quotas.memory)",
+                 run->ring_bytes - RING_RECORD);
+    else if (run->error == LEAT_ETOOBIG && run->batch_open <= LEAT_BATCH_RECORDS)
+        snprintf(text, text_bytes, " (%zu bytes%s)", run->input.record_max,
+                 run->batch_open > 1 ? "; each record after the first counts 48 bytes more" : "");
     else if (run->error == LEAT_ENOSESSION && run->acked && run->done > 0)
         snprintf(text, text_bytes,
                  " (if a majority lost its memory, so may be what is counted as appended: leat "
@@ -436,15 +447,38 @@ static bool append_memory(struct append_run *run)
     return cli_input_begin(&run->input) && (run->acked || run->ack != LEAT_ACK_REPLICATED);
 }
 
+/* Attaches again with a ring that holds the log's largest entry, if the default ring does not.
+ * Where a quota refuses that ring, the default one stays: it takes all smaller records. */
+static void append_fit_ring(struct append_run *run, struct leat_options *attach)
+{
+    struct leat_log_info info;
+    struct leat_client *larger;
+    if (leat_log_info(run->client, run->log, &info) != LEAT_OK)
+        return; /* an append says why */
+    /* each open batch claims a largest entry, while the batches before it are in flight */
+    size_t wanted =
+        (size_t)info.entry_bytes_max + (run->batches ? info.entry_bytes_max : RING_RECORD);
+    while (attach->ring_bytes < wanted && attach->ring_bytes < leat_limits()->ring_bytes_max)
+        attach->ring_bytes *= 2;
+    if (attach->ring_bytes == run->ring_bytes || leat_attach(attach, &larger) != LEAT_OK)
+        return;
+    leat_detach(run->client);
+    run->client = larger;
+    run->ring_bytes = attach->ring_bytes;
+}
+
 static int append_run(struct append_run *run, const struct cli_common *common, uint32_t epoch)
 {
     struct leat_options attach = {.socket = common->socket,
+                                  .ring_bytes = RING_BYTES,
                                   .in_flight_max = (uint32_t)run->in_flight,
                                   .attach_timeout_ns = 2000000000};
     int rc = leat_attach(&attach, &run->client);
     if (rc != LEAT_OK)
         return cli_fail_look(common, rc); /* nothing was appended */
     int exit_code = CLI_OK;
+    run->ring_bytes = attach.ring_bytes;
+    append_fit_ring(run, &attach);
     run->begin_ns = now_ns();
     if (epoch != 0)
         rc = leat_writer_epoch(run->client, run->log, epoch);
