@@ -1,0 +1,56 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Builds libleat with debug information, which abidiff needs and the test build does not have."""
+import re
+import subprocess
+from pathlib import Path
+
+FLAGS = ["-std=c11", "-g", "-O0", "-fPIC", "-fvisibility=hidden", "-D_GNU_SOURCE", "-D_FILE_OFFSET_BITS=64"]
+
+
+def compile_sources(root, sources, folder, include=None):
+    """Returns the objects by source. `include` replaces the public headers."""
+    objects = {}
+    for source in sources:
+        objects[source] = Path(folder, source.replace("/", "-") + ".o")
+        subprocess.run(["gcc", *FLAGS, f"-fdebug-prefix-map={root}=.", "-I", include or "include", "-Ibase/include",
+                        "-c", source, "-o", objects[source]], cwd=root, check=True)
+    return objects
+
+
+def compile_library(root, folder):
+    sources = sorted(str(path.relative_to(root)) for part in ("client", "base") for path in root.glob(f"{part}/*.c"))
+    return compile_sources(root, sources, folder)
+
+
+def link(objects, version_script, library):
+    subprocess.run(["gcc", "-shared", "-Wl,-soname,libleat.so.0", f"-Wl,--version-script,{version_script}",
+                    *objects.values(), "-lisal", "-o", library], check=True)
+    return library
+
+
+def describe(library, include, output):
+    """Only the types of the public headers are part of the ABI."""
+    subprocess.run(["abidw", "--headers-dir", include, "--drop-private-types", "--exported-interfaces-only",
+                    "--no-corpus-path", "--no-comp-dir-path", "--no-show-locs", "--no-elf-needed",
+                    "--out-file", output, library], check=True)
+    return output
+
+
+def constants(names_from, include, folder):
+    """The values that the headers in `include` give to the constants, struct sizes and fields of those in
+    `names_from`. abidiff sees neither macros nor enums that no function's type mentions."""
+    text = "".join(path.read_text(encoding="utf-8") for path in sorted(names_from.glob("leat/*.h")))
+    text = re.sub(r"/\*.*?\*/", "", text, flags=re.S)
+    names = set(re.findall(r"\bLEAT_[A-Z_]+\b", text))
+    names -= {"LEAT_API", "LEAT_ERRORS", "LEAT_ERROR_ENUM", "LEAT_ERROR_H", "LEAT_LEAT_H", "LEAT_DEFAULT_SOCKET"}
+    for struct, body in re.findall(r"(struct leat_\w+) \{(.*?)\};", text, flags=re.S):
+        names.add(f"sizeof({struct})")
+        for field in re.findall(r"(\w+)(?:\[\w+\])?;", body):
+            if not field.startswith("reserved"):
+                names |= {f"offsetof({struct}, {field})", f"sizeof((({struct} *)0)->{field})"}
+    lines = "".join(f'printf("{name} %lld\\n", (long long)({name}));\n' for name in sorted(names))
+    program = Path(folder, "constants")
+    subprocess.run(["gcc", "-I", include, "-x", "c", "-", "-o", program], check=True, text=True,
+                   input=f"#include <leat/leat.h>\n#include <stdio.h>\n"
+                         f"int main(void) {{ puts(LEAT_DEFAULT_SOCKET); {lines} }}\n")
+    return set(subprocess.run([program], check=True, text=True, capture_output=True).stdout.splitlines())

@@ -1,0 +1,95 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What make_release.py and the tests share: the releases, the records and the archives."""
+import hashlib
+import json
+import os
+import subprocess
+import sys
+import tarfile
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+sys.path[:0] = [str(HERE.parent), str(HERE.parent / "system")]
+from cluster import LEAT, PATIENCE, check  # noqa: E402
+
+RELEASES = sorted(path.parent for path in HERE.glob("*/libleat.abi"))
+BOOT_ID = "00000000-0000-4000-8000-00000000b007"
+BLOCK = 1 << 16
+
+
+def run(*words, data=b""):
+    return subprocess.run([LEAT, *map(str, words)], input=data, capture_output=True, timeout=60 * PATIENCE)
+
+
+def leat(node, *words, code=0, data=b""):
+    """Runs a command at a node and returns its JSON objects."""
+    done = run("--socket", node.socket, "--json", *words, data=data)
+    check(done.returncode == code, f"leat {words}: exit code {done.returncode}, not {code}: {done.stderr}")
+    return [json.loads(line) for line in done.stdout.splitlines()]
+
+
+def record(log, offset):
+    """The record at an offset of a fixture's log. Long records compress well and fill segments."""
+    padding = {"trimmed": 30000, "default": 3000, "fast": 3000}.get(log, 37 * (offset % 9))
+    return f"{log} {offset} {'.' * padding}\n"
+
+
+def records(log, begin, end):
+    return "".join(record(log, offset) for offset in range(begin, end)).encode()
+
+
+def read_log(node, log):
+    leat(node, "tail-position", log)
+    return leat(node, "tail", "--log", log)
+
+
+def digest(rows):
+    """Of records as `leat tail --json` prints them, with their positions and times."""
+    fields = [[row[key] for key in ("offset", "position", "time_ns", "data")] for row in rows]
+    return hashlib.sha256(json.dumps(fields).encode()).hexdigest()
+
+
+def set_boot_id(cluster, preload):
+    path = Path(cluster.dir, "boot_id")
+    path.write_text(BOOT_ID + "\n", encoding="ascii")
+    for node in cluster.nodes:
+        node.enter = ["env", f"LD_PRELOAD={preload}", f"LEAT_TEST_BOOT_ID={path}"]
+
+
+def places(cluster, arenas):
+    """The directories of a cluster, by their names in an archive."""
+    found = {f"data{node.id}": Path(node.data) for node in cluster.nodes}
+    return found | {f"arena{node.id}": Path(node.arena) for node in cluster.nodes if arenas}
+
+
+def pack(cluster, archive, arenas):
+    """Puts the replicas of each file side by side, where xz finds what they have in common."""
+    files = [(path.relative_to(root), name, path) for name, root in places(cluster, arenas).items()
+             for path in root.rglob("*") if path.is_file()]
+    with tarfile.open(archive, "w:xz", preset=9) as tar:
+        for relative, name, path in sorted(files, key=lambda file: (file[0].name, file[0], file[1])):
+            member = tarfile.TarInfo(f"{name}/{relative}")
+            member.size, member.mode = path.stat().st_size, 0o600
+            with path.open("rb") as file:
+                tar.addfile(member, file)
+
+
+def unpack(cluster, archive, arenas):
+    """Leaves holes for blocks of zeros: most of a journal is that."""
+    roots = places(cluster, arenas)
+    with tarfile.open(archive) as tar:
+        for member in tar:
+            name, relative = member.name.split("/", 1)
+            if name not in roots:
+                continue
+            path = roots[name] / relative
+            path.parent.mkdir(0o700, parents=True, exist_ok=True)
+            source = tar.extractfile(member)
+            with path.open("wb") as file:
+                while block := source.read(BLOCK):
+                    if block == bytes(len(block)):
+                        file.seek(len(block), os.SEEK_CUR)
+                    else:
+                        file.write(block)
+                file.truncate()
+            path.chmod(member.mode)

@@ -1,0 +1,94 @@
+# SPDX-License-Identifier: Apache-2.0
+"""libleat.so.0 keeps the ABI of each release, and the check notices when it does not."""
+import shutil
+import subprocess
+import sys
+import tempfile
+from functools import partial
+from pathlib import Path
+
+import abi
+from fixtures import HERE, RELEASES, check
+from cluster import BUILD
+from tap import run_tests
+
+ROOT = HERE.parent.parent
+MAP = ROOT / "client/libleat.map"
+
+
+def differences(release, library, include=ROOT / "include"):
+    """abidiff's report, or nothing if `library` only adds to the release's ABI."""
+    described = abi.describe(library, include, library.with_suffix(".abi"))
+    done = subprocess.run(["abidiff", "--no-added-syms", "--suppressions", HERE / "libleat.suppr",
+                           release / "libleat.abi", described], capture_output=True, text=True)
+    check(done.returncode & 3 == 0, f"abidiff failed: {done.stderr}")
+    return done.stdout if done.returncode else ""
+
+
+def symbols(library):
+    """The exported functions with their versions, and the soname."""
+    listed = subprocess.check_output(["nm", "-D", "--defined-only", library], text=True).splitlines()
+    dynamic = subprocess.check_output(["readelf", "-d", library], text=True).splitlines()
+    return {line.split()[-1] for line in listed + [line for line in dynamic if "SONAME" in line]}
+
+
+def is_kept(objects, release, folder):
+    library = abi.link(objects, MAP, Path(folder, "libleat.so"))
+    report = differences(release, library)
+    check(not report, report)
+    other = symbols(library) ^ symbols(Path(BUILD, "client/libleat.so"))
+    check(not other, f"the library that meson built differs from the one checked in {other}")
+
+
+def changed_constants(release, include, folder):
+    old = release / "include"
+    return abi.constants(old, old, folder) - abi.constants(old, include, folder)
+
+
+def constants_are_kept(release, folder):
+    changed = changed_constants(release, ROOT / "include", folder)
+    check(not changed, f"no longer so: {sorted(changed)}")
+
+
+def edited_headers(folder, old, new):
+    include = Path(shutil.copytree(ROOT / "include", Path(folder, "include")))
+    text = (include / "leat/leat.h").read_text(encoding="utf-8")
+    check(text.count(old) == 1, f"leat.h does not have '{old}' once")
+    (include / "leat/leat.h").write_text(text.replace(old, new), encoding="utf-8")
+    return include
+
+
+def changed_struct_is_caught(objects, folder):
+    include = edited_headers(folder, "struct leat_limits {", "struct leat_limits { uint64_t inserted;")
+    users = [source for source in objects if "struct leat_limits" in (ROOT / source).read_text(encoding="utf-8")]
+    library = abi.link(objects | abi.compile_sources(ROOT, users, folder, include), MAP, Path(folder, "libleat.so"))
+    report = differences(RELEASES[0], library, Path(folder, "include"))
+    check("leat_limits" in report and "inserted" in report, f"abidiff says: {report}")
+
+
+def removed_function_is_caught(objects, folder):
+    script = Path(folder, "libleat.map")
+    script.write_text(MAP.read_text(encoding="utf-8").replace("leat_trim;", ""), encoding="utf-8")
+    report = differences(RELEASES[0], abi.link(objects, script, Path(folder, "libleat.so")))
+    check("1 Removed" in report and "leat_trim" in report, f"abidiff says: {report}")
+
+
+def changed_constant_is_caught(folder):
+    include = edited_headers(folder, "LEAT_MAY_TRIM = 4", "LEAT_MAY_TRIM = 16")
+    changed = changed_constants(RELEASES[0], include, folder)
+    check(changed == {"LEAT_MAY_TRIM 4"}, f"{changed}")
+
+
+def main():
+    check(shutil.which("abidiff"), "abidiff is missing: install abigail-tools")
+    with tempfile.TemporaryDirectory() as folder:
+        objects = abi.compile_library(ROOT, folder)
+        return run_tests([
+            *[(f"the ABI of {r.name} is kept", partial(is_kept, objects, r)) for r in RELEASES],
+            *[(f"the constants of {r.name} are kept", partial(constants_are_kept, r)) for r in RELEASES],
+            ("a changed struct is caught", partial(changed_struct_is_caught, objects)),
+            ("a removed function is caught", partial(removed_function_is_caught, objects)),
+            changed_constant_is_caught])
+
+
+sys.exit(main())

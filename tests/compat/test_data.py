@@ -1,0 +1,65 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Data directories of each release open with every record, and go on from there."""
+import json
+import os
+import sys
+from functools import partial
+
+from fixtures import RELEASES, digest, leat, read_log, record, records, run, set_boot_id, unpack
+from cluster import check, run_tests
+
+
+def check_records(node, log, expected, level):
+    """Returns the next offset. Appends that were in flight may be there, in order and in whole batches."""
+    rows = read_log(node, log)
+    first, end = expected["first"], expected["first"] + len(rows)
+    where = f"log {log} on node {node.id}"
+    check(end >= expected[level], f"{where} ends at {end}, and {expected[level]} were acknowledged")
+    check([(row["offset"], row["data"]) for row in rows] == [(n, record(log, n)) for n in range(first, end)],
+          f"{where} has other records")
+    check(digest(rows[:expected["count"]]) == expected["digest"], f"{where} has other positions or times")
+    check(log != "batches" or (end - expected["count"]) % 5 == 0, f"{where} has part of a batch")
+    return end
+
+
+def opens(archive, manifest, arenas, cluster):
+    unpack(cluster, archive, arenas)
+    done = run("verify", "--digest", *(node.data for node in cluster.nodes))
+    check(done.returncode == 0, f"verify: {done.stdout} {done.stderr}")
+    if arenas:
+        set_boot_id(cluster, os.environ["LEAT_BOOT_ID_PRELOAD"])
+    for node in cluster.nodes:
+        node.start()
+    for node in cluster.nodes:
+        node.answer()
+    for node in cluster.nodes:
+        leat(node, "tail-position", 0)
+        catalogue = leat(node, "log", "ls")[0]["logs"]
+        check(len(catalogue) == len(manifest["catalogue"]) and
+              all(old.items() <= new.items() for old, new in zip(manifest["catalogue"], catalogue)), f"{catalogue}")
+    first = cluster.nodes[0]
+    for log, expected in manifest["logs"].items():
+        ends = {check_records(node, log, expected, "replicated" if arenas else "durable") for node in cluster.nodes}
+        check(len(ends) == 1, f"log {log} ends at {ends}")
+        end, epoch = ends.pop(), expected["epoch"]
+        if epoch:
+            refused, = leat(first, "append", "--log", log, "--writer-epoch", epoch - 1, code=1, data=b"stale\n")
+            check(refused["error"] == "LEAT_EFENCEDOUT", f"{refused}")
+        leat(first, "append", "--log", log, "--writer-epoch", epoch, "--if-offset", end,
+             data=records(log, end, end + 1))
+    created, = leat(first, "log", "create", "new", "--segment", "1MiB")
+    check(created["log"] == manifest["last_log"] + 1, f"a deleted log's id is used again: {created}")
+    for node in cluster.nodes:
+        check(not any(log["damaged"] for log in node.answer()["logs"]), f"node {node.id} found damage")
+    cluster.level()
+    cluster.verify_digests()
+
+
+def case(release, name, arenas, title):
+    manifest = json.loads((release / f"{name}.json").read_text(encoding="utf-8"))
+    return f"{release.name}, {title}", partial(opens, release / f"{name}.tar.xz", manifest, arenas), manifest["settings"]
+
+
+sys.exit(run_tests([case(release, *how) for release in RELEASES for how in (
+    ("clean", False, "stopped cleanly"), ("killed", False, "killed, without its arenas"),
+    ("killed", True, "killed, with its arenas"))]))

@@ -1,0 +1,51 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Each release's programs, command lines and configuration files still work."""
+import json
+import os
+import subprocess
+import sys
+from functools import partial
+from pathlib import Path
+
+import commands
+from fixtures import RELEASES, run
+from cluster import BUILD, LEATD, PATIENCE, check, run_tests
+
+
+def program_runs(release, cluster):
+    node = cluster.start()
+    done = subprocess.run([os.path.join(BUILD, "tests/compat", f"program-{release.name}"), node.socket],
+                          capture_output=True, text=True, timeout=60 * PATIENCE)
+    check(done.returncode == 0, f"exit code {done.returncode}: {done.stderr}")
+
+
+def commands_work(release, cluster):
+    recorded = json.loads((release / "commands.json").read_text(encoding="utf-8"))
+    shown = commands.run(cluster, [line for line, _ in recorded])
+    wrong = [f"{line[:100]}: no longer {sorted(set(expected) - found)}"
+             for (line, found), (_, expected) in zip(shown, recorded) if not found.issuperset(expected)]
+    check(not wrong, "\n".join(wrong))
+
+
+def configurations_work(release, cluster):
+    """All are valid, and the one for a single node serves."""
+    texts = {path.name: path.read_text(encoding="utf-8") for path in (release / "config").iterdir()}
+    example = texts["leat.example.yaml"]
+    texts["with the key that the example only mentions"] = example.replace("0.3}", "0.3, workers: 2}")
+    check(len(set(texts.values())) == len(texts) >= 4, f"{list(texts)}")
+    node = cluster.nodes[0]
+    for name, text in texts.items():
+        Path(node.config).write_text(text, encoding="utf-8")
+        done = subprocess.run([LEATD, "--config", node.config, "--check"], capture_output=True, text=True)
+        check(done.returncode == 0, f"{name}: {done.stderr}")
+    Path(node.config).write_text(texts["leat.single.yaml"] + f"memory: {{arena_dir: {node.arena}}}\n", encoding="utf-8")
+    node.socket = os.path.join(cluster.dir, "run/leat.sock")
+    cluster.start()
+    check(run("append", "--config", node.config, data=b"hello\n").returncode == 0, "no append")
+    check(run("tail", "--config", node.config).stdout == b"hello\n", "no record")
+
+
+sys.exit(run_tests([test for release in RELEASES for test in (
+    (f"a program built for {release.name} runs", partial(program_runs, release), {"count": 1, **commands.SETTINGS}),
+    (f"the command lines of {release.name} work", partial(commands_work, release), commands.SETTINGS),
+    (f"the configuration files of {release.name} work", partial(configurations_work, release), {"count": 1}))]))
