@@ -4,7 +4,7 @@
 counted, what failed, and how to see that again. tools/test.sh and tools/soak.py call it.
 
   gates.py sim --build DIR --count 1000      so many seeds of the simulator; a fresh first one, printed
-  gates.py planted --build DIR               hunts every planted bug
+  gates.py planted --build DIR               hunts every planted bug; the build must be up to date
   gates.py chaos --build DIR --minutes 1     a quarter of the rows; which one, the seed says (--all-rows: all)
   gates.py fuzz --build DIR --seconds 10     every fuzz target; DIR is the build for fuzzing
 
@@ -288,6 +288,7 @@ def arguments():
     parser.add_argument("--simulator", default="leat-sim", metavar="NAME",
                         help="of the build's tests/sim: leat-sim, leat-sim-small-ring, leat-sim-few-sessions")
     parser.add_argument("--minutes", type=float, default=1, help="of load, all rows of chaos together")
+    parser.add_argument("--core", action="store_true", help="hunt the planted bugs with the consensus core's tests")
     parser.add_argument("--all-rows", action="store_true")
     parser.add_argument("--seconds", type=int, default=10, help="for each fuzz target")
     parser.add_argument("--jobs", type=int, default=2)
@@ -303,7 +304,7 @@ def main():
     signal.signal(signal.SIGINT, on_signal)
     signal.signal(signal.SIGTERM, on_signal)
     run = {"sim": lambda: sim(name, build, given.count, given.seed, given.jobs, program=given.simulator),
-           "planted": lambda: planted(name, build, [], given.jobs),
+           "planted": lambda: planted(name, build, ["--no-rebuild", *(["--core"] if given.core else [])], given.jobs),
            "chaos": lambda: chaos(name, build, given.minutes, given.seed, given.all_rows),
            "fuzz": lambda: fuzz(name, build, given.seconds, given.jobs)}
     record = run[given.gate]()

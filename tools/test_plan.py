@@ -2,11 +2,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """What tools/test.sh wants to know of a build.
 
-  test_plan.py BUILD tests KIND     the tests of that kind, a line each, the longest first:
-                                    beside  may run beside others
-                                    alone   one at a time, whatever computes meanwhile
-                                    quiet   with nothing beside them: they measure, or count elections
-                                    nodes   of sanitized nodes
+  test_plan.py BUILD tests STAGE KIND
+                                    the tests of that stage and kind, a line each, the longest first
+      STAGE  short      every test outside the suites "slow" and "long"
+             slow       the suite "slow"
+             sanitized  every test outside the suites "unsanitized" and "long", and the suite "nodes"
+      KIND   beside     may run beside others
+             alone      one at a time, whatever computes meanwhile
+             quiet      with nothing beside them: they measure, or count elections (suites "slow" and "quiet")
+             nodes      of sanitized nodes
   test_plan.py BUILD sanitized      the targets that the tests under sanitizers need
   test_plan.py BUILD warnings       has the compiler read each source that was not built; exit status 1: it objects
 """
@@ -29,18 +33,26 @@ def suites_of(test):
 
 def kind_of(test):
     suites = suites_of(test)
-    return "nodes" if "nodes" in suites else "beside" if test["is_parallel"] else "quiet" if "quiet" in suites else "alone"
+    if "nodes" in suites:
+        return "nodes"
+    return "quiet" if {"slow", "quiet"} <= suites else "beside" if test["is_parallel"] else "alone"
 
 
-def tests(build, kind):
-    for test in sorted(read(build, "meson-info/intro-tests.json"), key=lambda test: -test["priority"]):
+def tests_of(build, stage):
+    def belongs(suites):
+        return {"short": not suites & {"slow", "long"}, "slow": "slow" in suites,
+                "sanitized": "nodes" in suites or not suites & {"unsanitized", "long"}}[stage]
+    return [test for test in read(build, "meson-info/intro-tests.json") if belongs(suites_of(test))]
+
+
+def tests(build, stage, kind):
+    for test in sorted(tests_of(build, stage), key=lambda test: -test["priority"]):
         if kind_of(test) == kind:
             print(test["name"])
 
 
 def sanitized(build):
-    needed = {target for test in read(build, "meson-info/intro-tests.json") for target in test["depends"]
-              if kind_of(test) == "nodes" or not suites_of(test) & {"unsanitized", "long"}}
+    needed = {target for test in tests_of(build, "sanitized") for target in test["depends"]}
     for target in read(build, "meson-info/intro-targets.json"):
         if target["id"] in needed:
             print(os.path.relpath(target["filename"][0], os.path.realpath(build)))
@@ -59,6 +71,6 @@ def warnings(build):
 
 
 if __name__ == "__main__":
-    questions = {("tests", 4): tests, ("sanitized", 3): sanitized, ("warnings", 3): warnings}
+    questions = {("tests", 5): tests, ("sanitized", 3): sanitized, ("warnings", 3): warnings}
     question = questions.get(("".join(sys.argv[2:3]), len(sys.argv)))
     sys.exit(question(sys.argv[1], *sys.argv[3:]) if question else __doc__)

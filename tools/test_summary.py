@@ -129,7 +129,7 @@ def compare_skips(total, expected, is_root):
 
 def compare_counts(total, expected, must, lacking):
     """Every number of what must have run, and whether it suffices."""
-    for name in must:
+    for name in dict.fromkeys(must):
         due = {what: least for what, least in expected.items() if what.split(".")[0] == name}
         if not due:
             total.failed.append(f"{name}: nothing says how much of it must run")

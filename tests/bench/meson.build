@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 test('bench logbench', import('python').find_installation('python3'),
   args: [files('test_logbench.py'), logbench], depends: [leatd, leat, libleat.get_shared_lib()],
-  env: system_env, protocol: 'tap', timeout: 600, priority: 10, suite: ['system', 'unsanitized'])
+  env: system_env, protocol: 'tap', timeout: 600, priority: 10, suite: ['system', 'unsanitized', 'slow'])
+test('bench logbench, basics', import('python').find_installation('python3'),
+  args: [files('test_logbench.py'), logbench, 'appends', 'refused'], depends: [leatd, leat, libleat.get_shared_lib()],
+  env: system_env, protocol: 'tap', timeout: 120, suite: ['system', 'unsanitized'])
 load_echo = executable('load_echo', 'load_echo.c', '../../bench/compare/load.c', '../../bench/cpu.c', dependencies: base_dep)
 test('bench compare', import('python').find_installation('python3'),
   args: [files('test_compare.py'), meson.project_build_root(), load_echo], depends: [logbench, leatd, leat, libleat.get_shared_lib()],
-  env: system_env, protocol: 'tap', timeout: 300, is_parallel: false, suite: ['system', 'unsanitized']) # two private clusters would see each other's memory
+  env: system_env, protocol: 'tap', timeout: 300, is_parallel: false, suite: ['system', 'unsanitized', 'slow']) # two private clusters would see each other's memory
 test('bench targets', import('python').find_installation('python3'), args: files('test_targets.py'),
   protocol: 'tap', timeout: 60, suite: 'unsanitized')
 # a budget is of one compiler and one way of building

@@ -8,7 +8,7 @@ fuse_dep = dependency('fuse3', required: false) # a test package (tools/deps.sh 
 faultswitch = executable('faultswitch', 'faultswitch.c', dependencies: [base_dep])
 test('chaos harness', python, args: files('test_harness.py'),
   depends: [leatd, leat, ledger, faultcalls, smallpools], env: system_env, protocol: 'tap',
-  timeout: 120, is_parallel: false, suite: ['system', 'unsanitized'])
+  timeout: 120, is_parallel: false, suite: ['system', 'unsanitized', 'slow'])
 test('system rollback', python, args: files('test_rollback.py'),
   depends: [leatd, leat, sequencer, faultcalls, libleat.get_shared_lib()], env: system_env, protocol: 'tap',
   timeout: 120, suite: ['system', 'unsanitized'])

@@ -20,6 +20,6 @@ foreach name : ['memif', 'veth']
   test('dataplane-' + name,
     executable('test_dataplane_' + name, 'test_@0@.c'.format(name), 'echo_nodes.c',
       dependencies: [dataplane_pure_dep, cmocka_dep]),
-    protocol: 'tap', suite: 'dataplane', timeout: 300, is_parallel: false,
+    protocol: 'tap', suite: ['dataplane', 'slow'], timeout: 300, is_parallel: false,
     env: dataplane_test_env + ['PORT_ECHO=' + port_echo_exe.full_path()], depends: port_echo_exe)
 endforeach

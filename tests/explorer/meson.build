@@ -5,6 +5,5 @@ explorer = executable('leat-explorer',
   'search.c', 'selftest.c', 'storage.c', 'walk.c',
   override_options: ['optimization=3'])
 
-# alone: half a minute, which five beside it would make three
-test('explorer', explorer, args: ['--selftest'], protocol: 'tap', timeout: 180, is_parallel: false,
-  suite: 'unsanitized')
+test('explorer', explorer, args: ['--selftest'], protocol: 'tap', timeout: 300, priority: 7,
+  suite: ['unsanitized', 'slow'])

@@ -6,7 +6,9 @@ property = executable('property', 'property.c', replication_harness,
   dependencies: replication_dep, override_options: ['optimization=2'])
 # tools/soak.sh runs twenty times as many, and fresh ones
 test('replication_property', property, protocol: 'tap', timeout: 180, priority: 1,
-  args: ['--seeds', get_option('b_sanitize') == 'none' ? '4000' : '2000'], suite: 'replication')
+  args: ['--seeds', get_option('b_sanitize') == 'none' ? '4000' : '2000'], suite: ['replication', 'slow'])
+test('replication_property, first seeds', property, protocol: 'tap', timeout: 180, priority: 1,
+  args: ['--seeds', '1000'], suite: ['replication', 'unsanitized'])
 
 trace = executable('trace', 'trace.c', 'script.c', replication_harness,
   dependencies: replication_dep, override_options: ['optimization=2'])

@@ -56,15 +56,16 @@ test('sim calls', find_program('calls.sh'), args: [leat_sim, files('wraps.txt', 
 test('planted bugs match the source', python, args: files('test_bug_list.py'), protocol: 'tap',
   suite: ['sim', 'unsanitized'])
 
-# The normal run has the same seeds each time, so that it says something of the change at hand; the long one, and that
-# which looks whether a seed decides everything, take fresh ones and print the first. "gated": tools/test.sh runs a hundred or a thousand seeds of the same instead.
+# The short run has fixed seeds. tools/test.sh --all adds fresh ones, through tools/gates.py.
 sim_args = ['--jobs', '2']
-test('sim seeds', leat_sim, args: sim_args + ['--seed', '1', '--seeds', '16'],
-  timeout: 300, suite: ['sim', 'unsanitized', 'gated'])
+test('sim seeds', leat_sim, args: sim_args + ['--seed', '1', '--seeds', '64'],
+  timeout: 300, priority: 3, suite: ['sim', 'unsanitized'])
 test('sim beyond the atlas', leat_sim, args: sim_args + ['--seed', '1', '--seeds', '10', '--profile', 'beyond'],
   timeout: 300, suite: ['sim', 'unsanitized'])
-test('sim is deterministic', leat_sim, args: sim_args + ['--seeds', '5', '--twice'],
+test('sim is deterministic', leat_sim, args: sim_args + ['--seed', '101', '--seeds', '5', '--twice'],
   timeout: 300, suite: ['sim', 'unsanitized'])
+test('sim is deterministic, fresh seeds', leat_sim, args: sim_args + ['--seeds', '5', '--twice'],
+  timeout: 300, suite: ['sim', 'unsanitized', 'slow'])
 test('sim seeds, thousands', leat_sim, args: sim_args + ['--seeds', '3000'],
   timeout: 3600, suite: 'long')
 
@@ -72,7 +73,7 @@ if sim_variants
   test('sim program', python, args: [files('test_program.py'), leat_sim, leat_sim_small_ring], protocol: 'tap',
     timeout: 120, suite: ['sim', 'unsanitized'])
   test('sim small ring', leat_sim_small_ring, args: sim_args + ['--seed', '1', '--seeds', '16'],
-    timeout: 300, suite: ['sim', 'unsanitized', 'gated'])
+    timeout: 300, suite: ['sim', 'unsanitized'])
   test('sim few sessions', leat_sim_few_sessions, args: sim_args + ['--seed', '1', '--seeds', '16'],
-    timeout: 300, suite: ['sim', 'unsanitized', 'gated'])
+    timeout: 300, suite: ['sim', 'unsanitized'])
 endif

@@ -26,7 +26,8 @@ foreach name : ['format', 'write', 'segments', 'votes', 'journal', 'life', 'spac
       include_directories: [name in whole_ring ? [] : inc_small_ring, storage_test_private]),
     protocol: 'tap', env: storage_test_env, timeout: 400,
     # these are thousands of recoveries: once a run is enough
-    suite: name in ['images', 'again'] ? ['storage', 'unsanitized'] : ['storage'])
+    suite: ['storage'] + (name in ['images', 'again'] ? ['unsanitized'] : []) +
+      (name in ['random_ring', 'again'] ? ['slow'] : []))
 endforeach
 
 test('storage_uring',

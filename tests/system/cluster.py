@@ -452,11 +452,25 @@ class Cluster:
             shutil.rmtree(place, ignore_errors=True)
 
 
+def of_stage(tests, stage):
+    """The tests that slow.txt lists (stage "slow"), the others ("short"), or all (None)."""
+    if stage is None:
+        return tests
+    prefix = os.path.basename(sys.argv[0]) + ": "
+    with open(os.path.join(os.path.dirname(__file__), "slow.txt"), encoding="utf-8") as file:
+        slow = {line.removeprefix(prefix).strip() for line in file if line.startswith(prefix)}
+    unknown = slow - {name for name, _, _ in tests}
+    check(not unknown, f"tests/system/slow.txt names tests that do not exist: {prefix}{sorted(unknown)}")
+    return [test for test in tests if (test[0] in slow) == (stage == "slow")]
+
+
 def run_tests(tests):
     """tests: (name, function(cluster), keyword arguments of Cluster). Prints TAP; exit code."""
+    tests = of_stage(tests, os.environ.get("LEAT_TEST_STAGE"))
     chosen = [t for t in tests if not sys.argv[1:] or any(word in t[0] for word in sys.argv[1:])]
     print(f"1..{len(chosen)}", flush=True)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # out of time: the cluster is closed all the same
+    signal.signal(signal.SIGINT, signal.default_int_handler)  # else children of a background job ignore it
     failed = False
     for number, (name, function, arguments) in enumerate(chosen, 1):
         cluster = Cluster(**arguments)

@@ -142,7 +142,7 @@ def damaged(cluster):
     node.start()
     cluster.leader()
     run("log", "create", "orders", "--segment", "1MiB", "--arena", "2MiB", "--socket", node.socket)
-    append(node, os.urandom(3 << 20), "--log", "orders", "--raw")
+    append(node, random.Random(1).randbytes(3 << 20), "--log", "orders", "--raw")
     append(node, b"whole\n")
     node.stop()
     run("verify", node.data)
@@ -196,7 +196,7 @@ def logs(cluster):
         info = described(cluster.nodes[2], "log", "info", number)
         return (info["name"], info["retention_bytes"], info["retention_ns"]) == ("orders", 1 << 30, 24 * 3600 * 10**9)
     wait_for(configured, "retention at another node")
-    append(node, os.urandom(6 << 20), "--log", "orders", "--raw", "--size", "64KiB")
+    append(node, random.Random(1).randbytes(6 << 20), "--log", "orders", "--raw", "--size", "64KiB")
     append(node, b"not here\n")
     holder = cluster.nodes[described(node, "log", "info", "orders")["leader"] - 1]
     others = [n for n in cluster.nodes if n is not holder]
@@ -256,7 +256,7 @@ def described_append(node, data, *options, code=0):
 def by_time(cluster):
     """From each record's own time, as nanoseconds and as dates, in segments and in the arena."""
     leader = cluster.start()
-    append(leader, os.urandom(5 << 20), "--raw", "--size", "16KiB", "--in-flight", "1")
+    append(leader, random.Random(1).randbytes(5 << 20), "--raw", "--size", "16KiB", "--in-flight", "1")
     everywhere(cluster, 320)
     for node in cluster.nodes:
         rows = [json.loads(line) for line in tail(node, "--json").splitlines()]
@@ -478,7 +478,7 @@ def slowly(cluster):
 def cut_short(cluster):
     """A node that dies under a tail of more than its arena holds: it is waited for; who does not come back is told."""
     node = cluster.start()
-    data = os.urandom(8 << 20)
+    data = random.Random(1).randbytes(8 << 20)
     append(node, data, "--raw", "--size", "16KiB")
 
     def begin():
@@ -504,7 +504,7 @@ def cut_short(cluster):
 def torn(cluster):
     """Records that are trimmed before a tail came to them: the last of its objects says that some are missing."""
     node = cluster.start()
-    append(node, os.urandom(8 << 20), "--raw", "--size", "16KiB")
+    append(node, random.Random(1).randbytes(8 << 20), "--raw", "--size", "16KiB")
     process = subprocess.Popen([LEAT, "tail", "--json", "--socket", node.socket], stdout=subprocess.PIPE, stderr=subprocess.PIPE)
     cluster.helpers.append(process)
     begun = process.stdout.read(4096)  # the pipe is full, and the tail waits

@@ -29,7 +29,6 @@ class Wires:
         self.tag = os.path.basename(cluster.dir)[-8:]
         self.switch = f"leat-sw-{self.tag}"
         self.names, self.count = [], len(cluster.nodes)
-        self.had_folder = os.path.isdir("/run/netns")
         self.namespace(self.switch)
         for family in ("ip", "ip6", "arp"):  # where the kernel's firewall looks at bridges, it would drop first
             self.inside("sh", "-c", f"echo 0 >/proc/sys/net/bridge/bridge-nf-call-{family}tables 2>/dev/null || true")
@@ -131,9 +130,6 @@ class Wires:
     def close(self):
         for name in self.names:
             subprocess.run(["ip", "netns", "del", name], capture_output=True)
-        if not self.had_folder:
-            subprocess.run(["umount", "/run/netns"], capture_output=True)
-            os.rmdir("/run/netns")
 
 
 def enter_namespace(descriptor):
