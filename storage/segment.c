@@ -79,21 +79,6 @@ static struct segment_fd *segment_fd_oldest(struct leat_storage *storage)
     return oldest;
 }
 
-/* A log keeps the segment at `base_pos` and the one before it open, and those that requests name.
- * The node's budget of descriptors counts on that (node/open_files.c). */
-static void segment_close_others(struct leat_storage *storage, uint32_t index, uint64_t base_pos)
-{
-    uint64_t segment_bytes = storage->logs[index].shape.segment_bytes;
-    for (unsigned i = 0; i < SEGMENT_FDS_MAX; i++) {
-        struct segment_fd *segment = &storage->segment_fds[i];
-        if (segment->fd < 0 || segment->log_index != index || segment->users > 0 ||
-            segment->base_pos + segment_bytes == base_pos)
-            continue;
-        close(segment->fd);
-        segment->fd = -1;
-    }
-}
-
 static bool segment_fd_is(const struct segment_fd *segment, uint32_t index, uint64_t base_pos)
 {
     return segment->fd >= 0 && segment->log_index == index && segment->base_pos == base_pos;
@@ -126,7 +111,6 @@ struct segment_fd *segment_for_write(struct leat_storage *storage, uint32_t inde
     for (unsigned i = 0; i < SEGMENT_FDS_MAX && !segment_fd_is(segment, index, base_pos); i++)
         segment = &storage->segment_fds[i];
     if (!segment_fd_is(segment, index, base_pos)) {
-        segment_close_others(storage, index, base_pos);
         segment = segment_fd_oldest(storage);
         segment_path(storage, log, base_pos, path);
         segment->fd = leat_file_open(path, true);

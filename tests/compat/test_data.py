@@ -57,7 +57,8 @@ def opens(archive, manifest, arenas, cluster):
 
 def case(release, name, arenas, title):
     manifest = json.loads((release / f"{name}.json").read_text(encoding="utf-8"))
-    return f"{release.name}, {title}", partial(opens, release / f"{name}.tar.xz", manifest, arenas), manifest["settings"]
+    test = partial(opens, release / f"{name}.tar.xz", manifest, arenas)
+    return f"{release.name}, {title}", test, manifest["settings"]
 
 
 sys.exit(run_tests([case(release, *how) for release in RELEASES for how in (
