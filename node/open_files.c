@@ -11,7 +11,7 @@
 
 /* Descriptors that are open for a moment. */
 #define TRANSIENT_OF_NODE   6u  /* rings that are being made, an accept, a reopened log file */
-#define TRANSIENT_OF_WORKER 6u  /* scrub, repair, index, directory flush, writes in flight */
+#define TRANSIENT_OF_WORKER 6u  /* scrub, repair, index, directory flush, two more segments */
 #define CATCHUPS_OF_WORKER  16u /* segments that are read for peers: NODE_CATCHUPS_MAX */
 
 #define SEGMENTS_OF_WORKER 320u /* open for writing, of all its logs: SEGMENT_FDS_MAX */

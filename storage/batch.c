@@ -394,7 +394,8 @@ static bool batch_issue_piece(struct leat_storage *storage, struct batch *batch,
     length = min_u64(length, base_pos + log->shape.segment_bytes - item->place_pos);
     struct segment_fd *segment = segment_for_write(storage, item->log_index, base_pos);
     if (!segment) {
-        storage_fence(storage, "opening a segment", errno);
+        if (errno != EAGAIN) /* else a write in flight has to end and free its descriptor */
+            storage_fence(storage, "opening a segment", errno);
         return false;
     }
     struct operation *operation = operation_take(storage, OPERATION_PLACE);

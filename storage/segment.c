@@ -62,18 +62,21 @@ bool segment_parse_name(const char *name, uint64_t *ret_base_pos)
     return true;
 }
 
-/* The least recently used that no request names, queued or in flight, makes room. */
+/* The least recently used that no request names, queued or in flight, makes room. NULL: requests
+ * name all. The node's budget of descriptors counts on two for each log (node/open_files.c). */
 static struct segment_fd *segment_fd_oldest(struct leat_storage *storage)
 {
     struct segment_fd *oldest = NULL;
-    for (unsigned i = 0; i < SEGMENT_FDS_MAX; i++) {
+    uint64_t count = min_u64(SEGMENT_FDS_MAX, 2 * (uint64_t)storage->log_count + 2);
+    for (unsigned i = 0; i < count; i++) {
         struct segment_fd *segment = &storage->segment_fds[i];
         if (segment->fd < 0)
             return segment;
         if (segment->users == 0 && (!oldest || segment->used_at < oldest->used_at))
             oldest = segment;
     }
-    LEAT_ASSERT(oldest); /* there are more of them than requests */
+    if (!oldest)
+        return NULL;
     close(oldest->fd);
     oldest->fd = -1;
     return oldest;
@@ -112,6 +115,10 @@ struct segment_fd *segment_for_write(struct leat_storage *storage, uint32_t inde
         segment = &storage->segment_fds[i];
     if (!segment_fd_is(segment, index, base_pos)) {
         segment = segment_fd_oldest(storage);
+        if (!segment) {
+            errno = EAGAIN;
+            return NULL;
+        }
         segment_path(storage, log, base_pos, path);
         segment->fd = leat_file_open(path, true);
         if (segment->fd < 0)

@@ -85,6 +85,17 @@ def one_log_too_many(cluster):
     serves(node)
 
 
+def writes_over_many_segments(cluster):
+    """A large arena of small segments has more of them to write at once than there are descriptors."""
+    node = cluster.nodes[0]
+    limit(node, 48)
+    cluster.start()
+    leat(node, "append", "--raw", "--size", "32KiB", "--ack", "replicated", data=bytes(48 * MIB))
+    serves(node)
+    opened = [os.path.realpath(path) for path in glob.glob(f"/proc/{node.process.pid}/fd/*")]
+    check(sum(path.endswith(".segment") for path in opened) <= 10, f"{opened}")
+
+
 def soft_limit_is_raised(cluster):
     node = cluster.nodes[0]
     limit(node, 32, 256)
@@ -249,6 +260,8 @@ def memif_sockets_removed(cluster):
 ONE = {"count": 1, **SMALL}
 sys.exit(run_tests([
     ("the log that is too many is refused", one_log_too_many, ONE),
+    ("writes over many segments stay within the budget", writes_over_many_segments,
+     {**ONE, "arena": "64MiB", "window": "16MiB"}),
     ("the soft limit of open files is raised", soft_limit_is_raised, ONE),
     ("one node has a lower limit", lower_limit_on_one_node, SMALL),
     ("clients cannot take the logs' descriptors", too_many_clients, ONE),
