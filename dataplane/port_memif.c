@@ -245,11 +245,11 @@ int port_control_do(void (*function)(void *), void *argument)
     struct timespec until;
     call = (struct control_call){.function = function, .argument = argument};
     sem_init(&call.done, 0, 0);
-    clock_gettime(CLOCK_REALTIME, &until);
+    clock_gettime(CLOCK_MONOTONIC, &until);
     until.tv_sec += CONTROL_CALL_SECONDS;
     if (rte_eal_alarm_set(1, control_run, &call) != 0)
         return LEAT_ESYSTEM;
-    while (sem_timedwait(&call.done, &until) != 0) {
+    while (sem_clockwait(&call.done, CLOCK_MONOTONIC, &until) != 0) {
         if (errno != EINTR)
             return LEAT_ESYSTEM;
     }
