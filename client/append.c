@@ -59,6 +59,8 @@ static int append_room(struct leat_client *client, uint32_t log_id, size_t lengt
                        uint32_t *ret_place, uint64_t *ret_position)
 {
     uint32_t place;
+    if (client->first == client->next)
+        client_check_expiry(client, client_now_ns());
     int rc = client_log_to_append(client, log_id, &place);
     if (rc != LEAT_OK)
         return rc;

@@ -218,6 +218,7 @@ static void drive_mapped(struct leat_client *client, uint64_t now_ns)
     client->state = CLIENT_UP;
     if (client->identity == CLIENT_ID_FRESH)
         client->identity = CLIENT_ID_GOOD;
+    client->expire_ns = reply.head.offset;
     client->attach_count++;
     client->backoff_ns = 0;
     client->looked_ns = now_ns;
@@ -246,11 +247,14 @@ static void identity_renew(struct leat_client *client)
     let_go(client);
     client->first = client->next;
     client_logs_begin(client);
+    client->acked_replicated = false;
     client->identity = CLIENT_ID_FRESH;
 }
 
 void client_drive(struct leat_client *client, uint64_t now_ns)
 {
+    if (client->first == client->next)
+        client_check_expiry(client, now_ns);
     if (client->identity == CLIENT_ID_SPENT && client->state != CLIENT_FAILED &&
         client_all_taken(client) && client_goodbye(client, now_ns))
         identity_renew(client);

@@ -131,6 +131,8 @@ struct leat_client {
     enum client_identity identity;
     uint64_t goodbye_ns;   /* its sessions are being closed, for no longer than this; 0: not */
     uint32_t goodbye_next; /* place of the log whose session is the next to be closed */
+    uint64_t expire_ns;    /* the node's sessions.expire; 0: it did not say */
+    bool acked_replicated; /* this identity has appends that were acknowledged from memory only */
     uint64_t ring_bytes;
     uint32_t in_flight_max;
     uint64_t table_count; /* power of two; also the completion count */
@@ -328,6 +330,9 @@ void client_resubmit(struct leat_client *client, const struct client_rings *from
  * are, or it took too long. */
 bool client_goodbye(struct leat_client *client, uint64_t now_ns);
 void client_goodbye_and_wait(struct leat_client *client);
+/* For a client with no append in its table. If it has been without a connection for so long that
+ * its sessions may have expired, its identity is spent: the next append gets a new session. */
+void client_check_expiry(struct leat_client *client, uint64_t now_ns);
 
 /* ---- poll.c ---- */
 

@@ -67,3 +67,18 @@ void client_goodbye_and_wait(struct leat_client *client)
         client_look(client, now_ns);
     }
 }
+
+void client_check_expiry(struct leat_client *client, uint64_t now_ns)
+{
+    uint64_t seen_ns = client->looked_ns; /* the connection was up then */
+    /* only the old session can tell that appends acknowledged from memory were lost */
+    if (client->expire_ns == 0 || now_ns - seen_ns < client->expire_ns ||
+        client->identity != CLIENT_ID_GOOD || client->acked_replicated || client->claimed)
+        return;
+    if (client->state == CLIENT_UP)
+        client_look(client, now_ns);
+    for (uint32_t i = 0; client->state != CLIENT_UP && i < client->log_count; i++) {
+        if (client->logs[i].next_sequence > 1)
+            client->identity = CLIENT_ID_SPENT;
+    }
+}

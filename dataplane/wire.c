@@ -29,6 +29,7 @@ static const uint16_t wire_body_bytes[LEAT_WIRE_KIND_LAST + 1] = {
     [LEAT_WIRE_REPAIR_DATA] = sizeof(struct leat_wire_repair_data),
     [LEAT_WIRE_OPERATE] = sizeof(struct leat_wire_operate),
     [LEAT_WIRE_OPERATED] = sizeof(struct leat_wire_operated),
+    [LEAT_WIRE_PROBE] = sizeof(struct leat_wire_probe),
 };
 
 static uint32_t wire_header_crc(const struct leat_wire_header *header, const void *body)
@@ -169,6 +170,16 @@ static bool wire_operated_is_valid(const struct leat_wire_operated *operated,
            payload_bytes <= LEAT_WIRE_TEXT_BYTES_MAX;
 }
 
+static bool wire_probe_is_valid(const struct leat_wire_probe *probe, uint32_t payload_bytes)
+{
+    if ((probe->flags & LEAT_PROBE_REPLY) == 0)
+        return probe->flags == 0 && probe->client_first == 0 && probe->client_total == 0 &&
+               payload_bytes == 0;
+    return (probe->flags & ~(uint32_t)(LEAT_PROBE_REPLY | LEAT_PROBE_CONFIRMED)) == 0 &&
+           probe->client_total <= LEAT_WIRE_CLIENTS_MAX && payload_bytes % sizeof(uint32_t) == 0 &&
+           probe->client_first + payload_bytes / sizeof(uint32_t) <= probe->client_total;
+}
+
 static bool wire_body_is_valid(const struct leat_wire_header *header, const void *body)
 {
     if (header->number >> LEAT_WIRE_NUMBER_BITS != 0)
@@ -200,6 +211,8 @@ static bool wire_body_is_valid(const struct leat_wire_header *header, const void
         return wire_operate_is_valid(body, header->payload_bytes);
     case LEAT_WIRE_OPERATED:
         return wire_operated_is_valid(body, header->payload_bytes);
+    case LEAT_WIRE_PROBE:
+        return wire_probe_is_valid(body, header->payload_bytes);
     }
     return false;
 }

@@ -101,9 +101,14 @@ raft:
   window: 4MiB
 
 sessions:
-  # By the leader's monotonic clock; a new leader counts anew. A client that is away for longer gets
-  # LEAT_ENOSESSION when it comes back.
+  # How long a session outlives its client's connection, by the leader's monotonic clock. A new
+  # leader counts again. An attached client keeps its session however long it is idle.
   expire: 10min
+
+clock:
+  # How long a step of the wall clocks (of a majority of the nodes) must last before timestamps and
+  # retention follow it. Raise it if a wrong time can last longer before it is corrected.
+  step_after: 60s
 
 # Log 1, `default`. Taken when the cluster is formatted and the same on every node; later changes of
 # these have no effect.

@@ -122,6 +122,7 @@ int clients_attach(struct node_worker *worker, struct node_rings *rings)
     if (!client)
         return LEAT_EAGAIN;
     rings->slot = (uint32_t)(client - worker->clients);
+    handover_attach(worker, rings);
     return LEAT_OK;
 }
 

@@ -109,6 +109,7 @@ static int command_run(struct node_worker *worker, struct node_command *command)
     struct node_log *log = worker_log(worker, command->log_id);
     switch (command->kind) {
     case NODE_COMMAND_ATTACH:
+        command->ret_offset = worker->config->session_ttl_ns;
         return worker->draining ? LEAT_ECLOSED : clients_attach(worker, command->rings);
     case NODE_COMMAND_DETACH:
         return clients_detach(worker, command);

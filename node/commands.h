@@ -84,7 +84,7 @@ struct node_status;
 struct node_catalogue;
 
 enum node_command_kind {
-    NODE_COMMAND_ATTACH,  /* rings */
+    NODE_COMMAND_ATTACH,  /* rings -> ret_offset: sessions.expire in nanoseconds */
     NODE_COMMAND_DETACH,  /* rings: unused by the worker from done on */
     NODE_COMMAND_LOG,     /* log_id -> descriptor (a duplicate, the control thread closes it),
                              ret_offset: enum leat_access_verb */

@@ -100,6 +100,9 @@ static const struct config_key config_keys[] = {
     {"sessions", "expire", CONFIG_TIME, false, FIELD(session_ttl_ns), BOUNDS(1 * S, 86400 * S),
      DEFAULTS(600 * S, 600 * S)},
 
+    {"clock", "step_after", CONFIG_TIME, false, FIELD(clock_step_after_ns), BOUNDS(1 * S, 86400 * S),
+     DEFAULTS(60 * S, 60 * S)},
+
     {"default_log", "segment", CONFIG_SIZE, false, FIELD(segment_bytes),
      BOUNDS(LEAT_SEGMENT_BYTES_MIN, 1 * GIB), DEFAULTS(16 * MIB, 64 * MIB)},
     {"default_log", "arena", CONFIG_SIZE, false, FIELD(arena_bytes),

@@ -15,7 +15,11 @@
 #define TURN_NS            50000000u /* a follower sends again within it, more than once */
 #define CROWDED_NS         (2 * TURN_NS)
 #define REASSEMBLY_IDLE_NS 1000000000u
-#define REASSEMBLY_BEGINS  8u /* then another client may take the place of one that never ends */
+#define LEASE_SCAN_NS      10000000u /* between scans for clients that wait for a place */
+/* A session gives way no sooner: libleat tries to reattach every 500 ms. */
+#define LEASE_GRACE_NS    750000000u
+#define EXPIRE_BURST      16u /* sessions closed per look */
+#define REASSEMBLY_BEGINS 8u  /* then another client may take the place of one that never ends */
 
 /* The client's doubt; else a place for it, or NULL: others' are being settled. A client that does
  * not come back for its answer keeps its place for a while only. */
@@ -101,6 +105,54 @@ static bool session_was_refused(const struct node_log *log, const struct leat_uu
     return false;
 }
 
+static void session_scan(struct node_log *log)
+{
+    leat_leases_scan(&log->leases, log->tail, peers_roll(log->worker), log->worker->now_ns,
+                     log->chain.position);
+}
+
+/* Closes a session whose client is gone, and logs why. */
+static int session_reclaim(struct node_log *log, uint32_t session, const char *why)
+{
+    static _Thread_local struct logger_rate rate;
+    int rc = session_close(log, session);
+    if (rc == LEAT_OK)
+        logger_limited(log->worker->out, &rate, log->worker->now_ns, LEAT_LOG_INFO,
+                       "log %u: closing session %u: its client is not attached and %s", log->id,
+                       session, why);
+    return rc;
+}
+
+void session_expire(struct node_log *log)
+{
+    session_scan(log);
+    for (unsigned i = 0; i < EXPIRE_BURST; i++) {
+        uint32_t session = leat_leases_oldest(&log->leases, log->tail, NULL);
+        if (session == 0 ||
+            !leat_lease_lapsed(&log->leases, session, log->worker->config->session_ttl_ns) ||
+            session_reclaim(log, session, "sessions.expire has passed") != LEAT_OK)
+            return;
+    }
+}
+
+/* Makes sure that the client can have a session, at the cost of one whose client is gone.
+ * LEAT_EAGAIN: one may turn out to be gone. LEAT_ESESSIONS: all their clients are attached. */
+static int session_make_room(struct node_log *log, const struct leat_uuid *client)
+{
+    uint32_t uid = node_client_uid(client);
+    bool has_share = session_user_has_all(log, client);
+    if (!has_share && leat_sessions_free(log->tail) != 0)
+        return LEAT_OK;
+    if (log->leases.scanned_ns == 0 || log->worker->now_ns - log->leases.scanned_ns > LEASE_SCAN_NS)
+        session_scan(log);
+    uint32_t session = leat_leases_oldest(&log->leases, log->tail, has_share ? &uid : NULL);
+    if (session == 0)
+        return LEAT_ESESSIONS;
+    if (!leat_lease_lapsed(&log->leases, session, LEASE_GRACE_NS))
+        return LEAT_EAGAIN;
+    return session_reclaim(log, session, "a new client needs its place");
+}
+
 /* Never a silent new session for an old one, in which the append may be already: not for a later
  * sequence; and where this client's may have been closed since it began, not for an append that a
  * former node had, and not for a node that has not applied that close (it ends the closed session's
@@ -116,10 +168,11 @@ static enum append_verdict session_open(struct node_log *log, const struct leat_
     }
     if (closed_pos != 0 && applied_pos <= closed_pos)
         return APPEND_WAIT;
-    struct leat_session_payload payload = {.client = *client,
-                                           .session = leat_sessions_free(log->tail)};
     bool was_refused = session_was_refused(log, client);
-    if (was_refused || payload.session == 0 || session_user_has_all(log, client)) {
+    int room = was_refused ? LEAT_ESESSIONS : session_make_room(log, client);
+    if (room == LEAT_EAGAIN)
+        return APPEND_WAIT;
+    if (room != LEAT_OK) {
         *ret_error = LEAT_ESESSIONS;
         if (!log_rules(log))
             return APPEND_WAIT;
@@ -127,6 +180,9 @@ static enum append_verdict session_open(struct node_log *log, const struct leat_
             log->refused[log->refused_next++ % NODE_REFUSED] = *client;
         return APPEND_REFUSED;
     }
+    struct leat_session_payload payload = {.client = *client,
+                                           .session = leat_sessions_free(log->tail)};
+    leat_lease_reset(&log->leases, payload.session);
     *ret_error =
         log_append(log, LEAT_FRAME_SESSION_OPEN, payload.session, 0, &payload, sizeof(payload));
     if (*ret_error != LEAT_OK)
@@ -175,6 +231,8 @@ enum append_verdict session_append(struct node_log *log, const struct leat_uuid 
                                    const struct node_append *append, uint64_t applied_pos,
                                    bool oldest, struct leat_session_row *ret_row, int *ret_error)
 {
+    if (log->worker->clock_is_pending)
+        return APPEND_WAIT; /* a record needs a timestamp */
     uint32_t session = leat_sessions_find(log->tail, client);
     bool full = log_has_no_space(log); /* what is sealed now would end as unknown: it is refused */
     if (session == 0 && (full || leat_sessions_find(log->committed, client) != 0))

@@ -51,6 +51,19 @@ static void handover_take_ended(struct node_worker *worker, uint32_t other,
     clients_foreign_ended(worker, client, message->slot, &message->completion);
 }
 
+void handover_attach(struct node_worker *worker, struct node_rings *rings)
+{
+    for (uint32_t other = 0; other < LEAT_WORKERS_MAX; other++) {
+        if (!worker->outbox[other])
+            continue;
+        struct handover_message *message = handover_room(worker->outbox[other]);
+        LEAT_ASSERT(message); /* HANDOVER_MESSAGES_MAX counts it */
+        message->kind = HANDOVER_ATTACH;
+        message->rings = rings;
+        handover_push(worker->outbox[other]);
+    }
+}
+
 /* Asks every other worker to let go of a client's rings; again while a queue is full. */
 void handover_detach(struct node_worker *worker, struct node_client *client)
 {
@@ -90,6 +103,10 @@ static bool handover_take_detach(struct node_worker *worker, uint32_t other,
         return false;
     answer->slot = clients_unended(worker, rings); /* they are answered by this one word */
     clients_forget(worker, rings);
+    for (uint32_t i = 0; i < worker->announced_count; i++) {
+        if (worker->announced[i] == rings)
+            worker->announced[i] = worker->announced[--worker->announced_count];
+    }
     answer->kind = HANDOVER_DETACHED;
     answer->rings = rings;
     handover_push(worker->outbox[other]);
@@ -106,6 +123,10 @@ static bool handover_take(struct node_worker *worker, uint32_t other,
         return true;
     case HANDOVER_ENDED:
         handover_take_ended(worker, other, message);
+        return true;
+    case HANDOVER_ATTACH:
+        LEAT_ASSERT(worker->announced_count < NODE_CLIENTS_MAX);
+        worker->announced[worker->announced_count++] = message->rings;
         return true;
     case HANDOVER_DETACH:
         return handover_take_detach(worker, other, message);
@@ -133,4 +154,19 @@ unsigned handover_poll(struct node_worker *worker)
         }
     }
     return work;
+}
+
+uint32_t handover_fingerprints(const struct node_worker *worker, uint32_t *fingerprints)
+{
+    uint32_t count = worker->announced_count;
+    for (uint32_t i = 0; i < count; i++)
+        fingerprints[i] = leat_client_fingerprint(&worker->announced[i]->client);
+    for (uint32_t i = 0; i < worker->clients_high; i++) {
+        const struct node_client *client = &worker->clients[i];
+        if (!client->rings || client->home != worker->number)
+            continue;
+        LEAT_ASSERT(count < NODE_CLIENTS_MAX); /* each has a control connection */
+        fingerprints[count++] = leat_client_fingerprint(&client->rings->client);
+    }
+    return count;
 }

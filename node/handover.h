@@ -6,6 +6,7 @@
  *   RECORD    home -> the log's worker: a record that lies in a client's ring; the log's worker
  *             keeps a guest of the client, reads the payload from that ring, seals or forwards it
  *   ENDED     back: the completion, or the client's breach of protocol (EPROTO)
+ *   ATTACH    home -> every worker: a client attached, so its sessions must not expire
  *   DETACH    home -> every worker: the rings are used no more after its DETACHED
  *
  * What is out is bounded on both sides by counting, so that an answer always finds room.
@@ -19,10 +20,16 @@
 
 #define HANDOVER_MESSAGES_MAX                                                                      \
     4096u                          /* power of two; of a queue: records out, their answers to the  \
-                                      other side's, and as many detaches as there are clients */
+                                      other side's, and an attach and a detach per client */
 #define HANDOVER_RECORDS_MAX 1536u /* out at one time, to one worker; clients have equal shares */
 
-enum handover_kind { HANDOVER_RECORD, HANDOVER_ENDED, HANDOVER_DETACH, HANDOVER_DETACHED };
+enum handover_kind {
+    HANDOVER_RECORD,
+    HANDOVER_ENDED,
+    HANDOVER_ATTACH,
+    HANDOVER_DETACH,
+    HANDOVER_DETACHED
+};
 
 struct handover_message {
     enum handover_kind kind;

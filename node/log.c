@@ -12,6 +12,11 @@
 #include "worker.h"
 
 #define LOG_NO_SPACE_NS 500000000u
+#define LOG_PAD_BYTES   (64u << 10) /* twice this and a BASE frame fit the smallest window */
+/* Housekeeping frames repeat the log time before them, so a segment is as old as its records. */
+#define LOG_UNTIMED_TYPES                                                                          \
+    (1u << LEAT_FRAME_BASE | 1u << LEAT_FRAME_PAD | 1u << LEAT_FRAME_TERM |                        \
+     1u << LEAT_FRAME_TRIM | 1u << LEAT_FRAME_SESSION_CLOSE | 1u << LEAT_FRAME_SESSION_OPEN)
 
 static void store_release(struct leat_arena_word *word, uint64_t value)
 {
@@ -122,8 +127,8 @@ void log_seal(struct node_log *log, uint32_t type_flags, uint32_t session, uint6
         .sequence = sequence,
     };
     /* log time never goes back; a BASE frame's is the prefix's */
-    if (type != LEAT_FRAME_BASE && log->worker->realtime_ns > frame.time_ns)
-        frame.time_ns = log->worker->realtime_ns;
+    if ((LOG_UNTIMED_TYPES >> type & 1) == 0 && log->worker->stamp_ns > frame.time_ns)
+        frame.time_ns = log->worker->stamp_ns;
     if (type == LEAT_FRAME_TERM)
         frame.term = log->core.term;
     uint64_t extent = leat_frame_extent(&log->shape, position, frame.length_bytes);
@@ -141,11 +146,17 @@ void log_note_frame(struct node_log *log, uint64_t position, const struct leat_f
                     const void *payload)
 {
     node_arena_hint(&log->arena, position);
+    if (leat_frame_type(frame) == LEAT_FRAME_RECORD)
+        return;
+    if (leat_frame_type(frame) == LEAT_FRAME_BASE)
+        log->newest_base = (struct leat_chain){
+            .position = position, .next_offset = frame->offset, .last_time_ns = frame->time_ns};
     if (leat_frame_type(frame) == LEAT_FRAME_TRIM) {
         log->trim_seen.frame_pos = position;
         memcpy(&log->trim_seen.trim_pos, payload, sizeof(log->trim_seen.trim_pos));
     }
-    if (leat_frame_type(frame) == LEAT_FRAME_PAD)
+    if (leat_frame_type(frame) == LEAT_FRAME_PAD &&
+        frame->length_bytes == leat_segment_room(&log->shape, position))
         log->pads[position / log->shape.segment_bytes % NODE_PADS] = position;
 }
 
@@ -202,6 +213,18 @@ int log_append(struct node_log *log, uint32_t type_flags, uint32_t session, uint
         log_count_appends(log, 1, payload_bytes);
     log->durable_wanted = log->chain.position;
     return LEAT_OK;
+}
+
+int log_pad_segment(struct node_log *log, uint64_t end_pos)
+{
+    LEAT_ASSERT(log->chain.position <= end_pos && at_segment_base(log, end_pos));
+    uint64_t left = end_pos - log->chain.position;
+    if (left > LOG_PAD_BYTES + LEAT_BLOCK_BYTES)
+        return log_append(log, LEAT_FRAME_PAD, 0, 0, NULL, LOG_PAD_BYTES - LEAT_FRAME_HEADER_BYTES);
+    int rc = log_make_room(log, LEAT_FRAME_PAD, left + LEAT_FRAME_ALIGN, 0); /* more than is left */
+    if (rc == LEAT_OK)
+        log->durable_wanted = log->chain.position;
+    return rc;
 }
 
 static void core_step_at(struct node_log *log, enum leat_input_kind kind, uint64_t position,

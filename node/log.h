@@ -27,6 +27,7 @@
 #include "base/trace.h"
 #include "logger.h"
 #include "replication/core.h"
+#include "replication/leases.h"
 #include "replication/sessions.h"
 #include "storage/storage.h"
 
@@ -109,7 +110,7 @@ struct node_tail {
     uint64_t flying[LEAT_MEMBERS_MAX];
 };
 
-/* A session is idle when all its appends lie below a mark of that age (ADR 0061). */
+/* Retention's checkpoints of the committed end: four per retention age (retention.c). */
 #define NODE_MARKS 8u
 
 /* The newest TRIM frame that lies in memory, committed or not; trim_pos 0: none. */
@@ -120,7 +121,7 @@ struct node_trim {
 
 struct node_mark {
     uint64_t ns; /* monotonic */
-    uint64_t position;
+    uint64_t next_offset;
     uint64_t time_ns; /* log time */
 };
 
@@ -173,6 +174,7 @@ struct node_log {
     uint64_t commit_moved_ns; /* when commitD last rose, or began to have to */
     uint64_t told_commit_r;   /* the highest commitR that readers were ever shown here (W6) */
     uint64_t expired_ns;      /* when sessions were last looked through */
+    uint64_t roll_to_pos;     /* retention pads the log up to this segment base; 0: it does not */
     uint64_t stuck_pos;       /* its end when this leader's disk was found stuck; 0: it is not */
     uint64_t outrun_ns;       /* when the others had committed that; 0: not yet */
     uint64_t trim_committed;
@@ -206,15 +208,16 @@ struct node_log {
     struct leat_uuid uuid;
     struct leat_base_head base_head; /* what does not change, from the genesis frame */
     struct leat_base_member members[LEAT_MEMBERS_MAX];
-    struct node_mark marks[NODE_MARKS]; /* of the present reign; where its log ended, when */
+    struct node_mark marks[NODE_MARKS];
     struct node_doubt doubts[NODE_DOUBTS];
-    uint32_t expire_cursor;
     struct leat_uuid refused[NODE_REFUSED]; /* clients that found no place for a session here */
     uint32_t refused_next;
-    uint32_t crowd_uid;        /* the user that was last refused for its share of sessions, */
-    uint64_t crowd_ns;         /* and when; 0: none was */
-    uint64_t oldest_next_base; /* the BASE behind the oldest segment, when it was read: */
-    uint64_t oldest_time_ns;   /* the oldest segment's last log time */
+    uint32_t crowd_uid;            /* the user that was last refused for its share of sessions, */
+    uint64_t crowd_ns;             /* and when; 0: none was */
+    struct leat_chain oldest_end;  /* before the BASE behind the oldest segment, once it was read */
+    struct leat_chain newest_base; /* before the newest BASE frame in memory; a cut may pass it */
+    uint64_t rolled_ns;            /* when retention last began to close a segment */
+    struct leat_leases leases;     /* leader only */
 };
 
 static inline uint8_t *log_at(const struct node_log *log, uint64_t position)
@@ -310,6 +313,9 @@ int log_batch_parse(const struct node_log *log, const void *payload, uint32_t pa
  * one only: LEAT_EUNKNOWN, recorded, or LEAT_ECLOSED when it may have been refused at that time. */
 int log_recorded_error(const struct node_log *log, const struct leat_session_row *row,
                        const struct node_append *append);
+/* Pads the segment that ends at end_pos by one PAD frame; the last one is followed by the next
+ * segment's BASE frame. LEAT_EAGAIN: the window or the arena is full. */
+int log_pad_segment(struct node_log *log, uint64_t end_pos);
 void log_append_term(struct node_log *log);
 /* Tells clients who leads now. */
 void log_tell_leadership(struct node_log *log);

@@ -77,7 +77,9 @@ static int operate_trim(struct node_log *log, const struct leat_wire_operate *as
         int rc = log_append(log, LEAT_FRAME_TRIM, 0, 0, &trim, sizeof(trim));
         if (rc != LEAT_OK)
             return rc;
-        log_audit(log, asked->uid, "trimmed to position %lu", (unsigned long)trim.trim_pos);
+        char user[LOG_USER_NAME_BYTES];
+        logger_line(log->worker->out, LEAT_LOG_INFO, "log %u: trimmed to position %lu, by %s",
+                    log->id, (unsigned long)trim.trim_pos, log_user_name(asked->uid, user));
     }
     return trim.trim_pos <= log->trim_committed ? LEAT_OK : LEAT_EAGAIN;
 }

@@ -11,9 +11,8 @@
 #include "base/assert.h"
 #include "worker.h"
 
-#define PASS_EVENTS_MAX    256u
-#define PASS_EXPIRE_EFFORT 64u
-#define PASS_WAIT_NS       1000000000u
+#define PASS_EVENTS_MAX 256u
+#define PASS_WAIT_NS    1000000000u
 /* Commits of more busy logs than these are told at most once in so long and log. */
 #define PASS_FEW_LOGS  4u
 #define PASS_COMMIT_NS 16000u
@@ -180,6 +179,10 @@ static bool pass_take_message(struct node_worker *worker, unsigned index,
         heartbeat_take(worker, index, view);
         return false;
     }
+    if (view->header->kind == LEAT_WIRE_PROBE) {
+        peers_take_probe(worker, index, view);
+        return false;
+    }
     struct node_log *log = worker_log(worker, view->header->log_id);
     if (!log || log->generation != view->header->log_generation ||
         view->header->worker != peers_worker_of(peer, log->id)) {
@@ -267,7 +270,8 @@ static void pass_role_changed(struct node_log *log, const struct leat_core_effec
     struct node_worker *worker = log->worker;
     const struct leat_core *core = &log->core;
     log->role_epoch++;
-    log->mark_count = 0;
+    log->leases.scanned_ns = 0;
+    log->roll_to_pos = 0;
     if (!effects->cut)
         log_assembler_clear(log);
     tail_clear(log);
@@ -379,36 +383,13 @@ static void pass_watch_space(struct node_worker *worker)
                        worker->config->data_dir);
 }
 
-/* The newest mark that is as old as a session may be idle; NULL: none in this reign. By this node's
- * monotonic clock: a wall clock that jumps ends nobody's session. */
-static const struct node_mark *pass_mark(struct node_log *log)
-{
-    uint64_t now_ns = log->worker->now_ns, ttl_ns = log->worker->config->session_ttl_ns;
-    const struct node_mark *newest = &log->marks[(log->mark_count + NODE_MARKS - 1) % NODE_MARKS];
-    if (log->mark_count == 0 || now_ns - newest->ns >= ttl_ns / (NODE_MARKS / 2))
-        log->marks[log->mark_count++ % NODE_MARKS] =
-            (struct node_mark){now_ns, log->chain.position, log->chain.last_time_ns};
-    const struct node_mark *found = NULL;
-    for (uint32_t i = 0; i < NODE_MARKS && i < log->mark_count; i++) {
-        const struct node_mark *mark = &log->marks[i];
-        if (now_ns - mark->ns >= ttl_ns && (!found || found->ns < mark->ns))
-            found = mark;
-    }
-    return found;
-}
-
 static void pass_expire(struct node_log *log)
 {
     if (!leat_core_may_append(&log->core) || log->tail->count == 0 ||
         log->worker->now_ns - log->expired_ns < NODE_LOOK_NS)
         return;
     log->expired_ns = log->worker->now_ns;
-    const struct node_mark *mark = pass_mark(log);
-    uint32_t session = mark ? leat_sessions_idle(log->tail, mark->position, mark->time_ns,
-                                                 PASS_EXPIRE_EFFORT, &log->expire_cursor)
-                            : 0;
-    if (session != 0)
-        session_close(log, session);
+    session_expire(log);
 }
 
 /* ---- the pass ---- */
@@ -474,7 +455,11 @@ static void pass_begin(struct node_worker *worker)
 {
     uint64_t before_ns = worker->now_ns;
     worker->now_ns = leat_clock_monotonic_ns();
-    worker->realtime_ns = leat_clock_realtime_ns();
+    uint64_t wall_ns = leat_clock_realtime_ns();
+    if (worker->now_ns >= worker->probe_due_ns)
+        peers_probe(worker, wall_ns);
+    worker->stamp_ns = leat_cluster_clock_time(&worker->clock, worker->now_ns, wall_ns);
+    worker->realtime_ns = worker->stamp_ns != 0 ? worker->stamp_ns : wall_ns;
     if (worker->now_ns - before_ns >= worker->config->election_min_ns / 2 && worker->passes > 0)
         absence_note(worker, worker->now_ns - before_ns);
 }

@@ -20,6 +20,12 @@
 #define PEER_SILENT_NS    1000000000u
 #define PIN_INTERVAL_NS   5000000000u
 #define PEER_BODY_MAX     72u
+#define PROBE_INTERVAL_NS 250000000u
+#define PROBE_EAGER_NS    10000000u   /* while cluster time is not set */
+#define PROBE_SILENT_NS   5000000000u /* then a peer's clients count as gone */
+#define ROLL_FRESH_NS     10000000u
+_Static_assert(NODE_CLIENTS_MAX == LEAT_PRESENCE_MAX && NODE_CLIENTS_MAX == LEAT_WIRE_CLIENTS_MAX,
+               "a probe's reply lists all clients");
 
 void peers_header(struct node_worker *worker, unsigned peer, unsigned kind,
                   struct leat_wire_header *header)
@@ -265,6 +271,8 @@ bool peers_take_hello(struct node_worker *worker, unsigned index, const struct l
             memset(&link->taken, 0, sizeof(link->taken));
         (void)replay_take(&link->taken, view->header->number);
         heartbeat_new_life(worker, index, other, hello->incarnation);
+        if (worker->clock_is_pending)
+            worker->probe_due_ns = 0;
     }
     link->known = true;
     link->refused = false;
@@ -345,4 +353,176 @@ void peers_tick(struct node_worker *worker)
                 peers_tick_link(worker, i, other);
         }
     }
+}
+
+/* ---- probes: cluster time (ADR 0110) and attached clients (ADR 0111) ---- */
+
+static void probe_send(struct node_worker *worker, unsigned index, unsigned other,
+                       struct leat_wire_probe *probe, const uint32_t *fingerprints, uint32_t count)
+{
+    struct leat_wire_header header;
+    probe->to_incarnation = worker->peers[index].links[other].incarnation;
+    peers_header(worker, index, LEAT_WIRE_PROBE, &header);
+    peers_send_link(worker, index, other, &header, probe, sizeof(*probe), fingerprints,
+                    count * (uint32_t)sizeof(*fingerprints));
+}
+
+static void probe_answer(struct node_worker *worker, unsigned index, unsigned other,
+                         uint64_t asked_ns)
+{
+    const struct leat_cluster_clock *clock = &worker->clock;
+    uint32_t fingerprints[NODE_CLIENTS_MAX];
+    uint32_t total = handover_fingerprints(worker, fingerprints);
+    struct leat_wire_probe reply = {
+        .asked_ns = asked_ns,
+        .wall_ns = leat_clock_realtime_ns(),
+        .time_ns = worker->stamp_ns,
+        .step_to_ns = clock->step_to_ns,
+        .step_sum_ns = clock->step_sum_ns,
+        .flags =
+            LEAT_PROBE_REPLY | (clock->state == LEAT_CLOCK_CONFIRMED ? LEAT_PROBE_CONFIRMED : 0u),
+        .client_total = (uint16_t)total,
+    };
+    uint32_t room = (path_datagram_bytes(worker, index) -
+                     (uint32_t)(sizeof(struct leat_wire_header) + sizeof(reply))) /
+                    (uint32_t)sizeof(fingerprints[0]);
+    do {
+        uint32_t left = total - reply.client_first, count = left < room ? left : room;
+        probe_send(worker, index, other, &reply, fingerprints + reply.client_first, count);
+        reply.client_first = (uint16_t)(reply.client_first + count);
+    } while (reply.client_first < total);
+}
+
+void peers_take_probe(struct node_worker *worker, unsigned index, const struct leat_wire_view *view)
+{
+    const struct leat_wire_probe *probe = view->body;
+    struct node_peer *peer = &worker->peers[index];
+    if (probe->to_incarnation != worker->incarnation) {
+        worker->drops[LEAT_WIRE_DROP_INCARNATION]++;
+        return;
+    }
+    if (!peers_take_once(worker, &peer->links[view->header->worker], view->header))
+        return;
+    if ((probe->flags & LEAT_PROBE_REPLY) == 0) {
+        probe_answer(worker, index, view->header->worker, probe->asked_ns);
+        return;
+    }
+    if (probe->asked_ns > worker->now_ns) {
+        worker->drops[LEAT_WIRE_DROP_BODY]++;
+        return;
+    }
+    const struct leat_clock_reading reading = {
+        .wall_ns = probe->wall_ns,
+        .time_ns = probe->time_ns,
+        .step_to_ns = probe->step_to_ns,
+        .step_sum_ns = probe->step_sum_ns,
+        .confirmed = (probe->flags & LEAT_PROBE_CONFIRMED) != 0,
+    };
+    leat_cluster_clock_hear(&worker->clock, index, probe->asked_ns, worker->now_ns, &reading);
+    leat_presence_take(&peer->presence, probe->asked_ns, probe->client_first, probe->client_total,
+                       (const uint32_t *)(const void *)view->payload,
+                       view->payload_bytes / (uint32_t)sizeof(uint32_t));
+}
+
+/* The worker of a peer that is probed; -1: no link to it is up. Any of them knows all clients. */
+static int probe_target(const struct node_worker *worker, const struct node_peer *peer)
+{
+    for (unsigned other = 0; other < peer->worker_count; other++) {
+        if (peer->links[other].known && link_is_needed(worker, peer, other))
+            return (int)other;
+    }
+    return -1;
+}
+
+static void clock_begin(struct node_worker *worker)
+{
+    uint64_t floor_ns = 0;
+    for (uint32_t i = 0; i < worker->log_count; i++) {
+        if (worker->logs[i] && worker->logs[i]->chain.last_time_ns > floor_ns)
+            floor_ns = worker->logs[i]->chain.last_time_ns;
+    }
+    leat_cluster_clock_init(&worker->clock, worker->peer_count + 1,
+                            worker->config->clock_step_after_ns, floor_ns);
+    worker->probed_ns = worker->now_ns;
+}
+
+static double clock_seconds(int64_t ns)
+{
+    return (ns < 0 ? -(double)ns : (double)ns) / 1e9;
+}
+
+/* All workers see the same clocks, so only worker 0 reports. */
+static void clock_report(struct node_worker *worker, enum leat_clock_state before, int64_t step_ns,
+                         uint64_t wall_ns)
+{
+    static _Thread_local struct logger_rate rate;
+    const struct leat_cluster_clock *clock = &worker->clock;
+    uint64_t time_ns = worker->now_ns + clock->offset_ns;
+    if (worker->number != 0 || clock->state == LEAT_CLOCK_UNSET)
+        return;
+    if (before == LEAT_CLOCK_UNSET && clock->state == LEAT_CLOCK_PROVISIONAL &&
+        worker->peer_count > 0)
+        logger_line(worker->out, LEAT_LOG_WARNING,
+                    "clock: no majority of the nodes' wall clocks agrees; using the earliest "
+                    "plausible one until a majority does. Check time synchronization on all nodes");
+    if (step_ns != 0)
+        logger_line(worker->out, LEAT_LOG_WARNING,
+                    "clock: cluster time steps %s by %.1f s to follow the wall clocks",
+                    step_ns > 0 ? "forward" : "back", clock_seconds(step_ns));
+    bool is_off = !leat_clocks_agree(wall_ns, time_ns);
+    if (is_off && !worker->wall_is_off)
+        logger_limited(worker->out, &rate, worker->now_ns, LEAT_LOG_WARNING,
+                       "clock: this node's wall clock is %.1f s %s cluster time and is ignored; it "
+                       "is followed if a majority of the nodes agrees with it for clock.step_after "
+                       "(%lu s)",
+                       clock_seconds((int64_t)(wall_ns - time_ns)),
+                       wall_ns > time_ns ? "ahead of" : "behind",
+                       (unsigned long)(clock->step_after_ns / 1000000000u));
+    else if (!is_off && worker->wall_is_off)
+        logger_line(worker->out, LEAT_LOG_INFO,
+                    "clock: this node's wall clock agrees with cluster time again");
+    worker->wall_is_off = is_off;
+}
+
+void peers_probe(struct node_worker *worker, uint64_t wall_ns)
+{
+    if (worker->clock.member_count == 0)
+        clock_begin(worker);
+    /* a stall of this worker is not the peers' silence */
+    uint64_t waited_ns = worker->now_ns - worker->probed_ns;
+    uint32_t linked = 1;
+    for (unsigned i = 0; i < worker->peer_count; i++) {
+        struct leat_wire_probe request = {.asked_ns = worker->now_ns};
+        int other = probe_target(worker, &worker->peers[i]);
+        worker->peers[i].presence.silent_ns +=
+            waited_ns < PROBE_INTERVAL_NS ? waited_ns : PROBE_INTERVAL_NS;
+        if (other < 0)
+            continue;
+        linked++;
+        probe_send(worker, i, (unsigned)other, &request, NULL, 0);
+    }
+    enum leat_clock_state before = worker->clock.state;
+    int64_t step_ns = leat_cluster_clock_update(&worker->clock, worker->now_ns, wall_ns,
+                                                linked > worker->clock.member_count / 2);
+    clock_report(worker, before, step_ns, wall_ns);
+    worker->clock_is_pending = worker->clock.state == LEAT_CLOCK_UNSET;
+    worker->probed_ns = worker->now_ns;
+    worker->probe_due_ns =
+        worker->now_ns + (worker->clock_is_pending ? PROBE_EAGER_NS : PROBE_INTERVAL_NS);
+}
+
+const struct leat_roll *peers_roll(struct node_worker *worker)
+{
+    uint32_t fingerprints[NODE_CLIENTS_MAX];
+    if (worker->now_ns - worker->roll_ns < ROLL_FRESH_NS)
+        return &worker->roll;
+    worker->roll_ns = worker->now_ns;
+    leat_roll_begin(&worker->roll, worker->now_ns, fingerprints,
+                    handover_fingerprints(worker, fingerprints));
+    for (unsigned i = 0; i < worker->peer_count; i++) {
+        uint64_t ttl_ns = worker->config->session_ttl_ns;
+        leat_roll_add(&worker->roll, &worker->peers[i].presence,
+                      ttl_ns < PROBE_SILENT_NS ? ttl_ns : PROBE_SILENT_NS);
+    }
+    return &worker->roll;
 }

@@ -2,7 +2,7 @@
  *
  * The other nodes as a worker knows them, and what it says to them beside its logs' messages:
  *
- *   peers.c       who is there: hello, pins
+ *   peers.c       who is there: hello, pins; probes of clocks and attached clients
  *   heartbeats.c  which logs lead and who hears them, said for all at once (G4)
  *   marks.c       what shows an older copy of a disk
  *   path.c        what the way to a peer carries
@@ -59,14 +59,20 @@ struct node_peer {
     uint8_t worker_count;                     /* 0: not known yet */
     uint32_t budget_mib;                      /* likewise; of its memory.budget */
     struct node_link links[LEAT_WORKERS_MAX]; /* by its worker */
-    bool is_short;           /* the way there seems to lose long datagrams (path.c) */
-    uint64_t short_until_ns; /* short ones go until then, or went */
-    uint64_t short_ns;       /* for how long */
+    bool is_short;                 /* the way there seems to lose long datagrams (path.c) */
+    uint64_t short_until_ns;       /* short ones go until then, or went */
+    uint64_t short_ns;             /* for how long */
+    struct leat_presence presence; /* its attached clients */
 };
 
 /* peers.c */
 void peers_tick(struct node_worker *worker);
 bool peers_take_hello(struct node_worker *worker, unsigned peer, const struct leat_wire_view *view);
+void peers_take_probe(struct node_worker *worker, unsigned peer, const struct leat_wire_view *view);
+/* Updates cluster time and probes the peers. Due at worker->probe_due_ns. */
+void peers_probe(struct node_worker *worker, uint64_t wall_ns);
+/* The clients that are attached to this node or to a reachable peer. */
+const struct leat_roll *peers_roll(struct node_worker *worker);
 /* Of a datagram of a life that this link does not know: counted, and asked about if it may be
  * newer. */
 void peers_hear_stranger(struct node_worker *worker, unsigned peer,

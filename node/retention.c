@@ -2,8 +2,9 @@
  *
  * Retention: ten times a second while a log is busy, else once, its leader trims what exceeds the
  * log's budget of bytes or is older than its age, whole segments at a time, by a committed TRIM
- * frame: every replica lets go of the same. The segment at the end is never trimmed, nor the one
- * before it.
+ * frame: every replica lets go of the same. The budget of bytes never trims the last two segments.
+ * The age spares only the active segment, and closes that one early, with PAD frames, when its
+ * oldest record has expired: so a quiet log loses its old records too (ADR 0110).
  *
  * How old a segment is says the BASE frame of the next one (its last log time); it is read once per
  * segment, verified, and remembered. What was trimmed leaves the log here too, on every replica.
@@ -16,6 +17,7 @@
 #include "worker.h"
 
 #define RETENTION_LOOK_NS 100000000u
+#define RETENTION_ROLL_NS 5000000000u /* between early closes: each writes up to a segment */
 
 /* ---- letting go ---- */
 
@@ -49,6 +51,10 @@ void retention_let_go(struct node_log *log)
     /* release: pairs with readers' acquire, who find an empty file where it was trimmed */
     __atomic_store_n(&log->arena.header->base_pos.value, core->base_pos, __ATOMIC_RELEASE);
     leat_storage_trim(log->worker->storage, log->index, trim_pos);
+    if (core->role != LEAT_LEADER)
+        logger_line(log->worker->out, LEAT_LOG_INFO,
+                    "log %u: dropping data below position %lu: its leader committed a trim",
+                    log->id, (unsigned long)trim_pos);
 }
 
 /* ---- trimming, at the leader ---- */
@@ -97,41 +103,123 @@ void retention_read_done(struct node_worker *worker, int64_t result)
         leat_storage_suspect(worker->storage, log->index, retention->base_pos);
         return; /* nothing is let go on the word of a damaged frame */
     }
-    log->oldest_next_base = retention->base_pos;
-    log->oldest_time_ns = chain.last_time_ns;
+    log->oldest_end = chain;
     log->retention_ns_looked = 0; /* at once */
     worker_wake(log);
+}
+
+/* Notes the committed end, so that the ring of marks spans two retention ages. */
+static void retention_mark(struct node_log *log)
+{
+    uint64_t now_ns = log->worker->now_ns;
+    const struct node_mark *newest = &log->marks[(log->mark_count + NODE_MARKS - 1) % NODE_MARKS];
+    if (log->mark_count == 0 || now_ns - newest->ns >= log->retention_ns / (NODE_MARKS / 2))
+        log->marks[log->mark_count++ % NODE_MARKS] =
+            (struct node_mark){now_ns, log->applied.next_offset, log->applied.last_time_ns};
+}
+
+/* Are all records below next_offset, the last one stamped time_ns, older than the retention age? */
+static bool retention_has_expired(const struct node_log *log, uint64_t next_offset,
+                                  uint64_t time_ns)
+{
+    const struct node_worker *worker = log->worker;
+    if (time_ns <= worker->stamp_ns + LEAT_CLOCK_TOLERANCE_NS)
+        return leat_cluster_clock_age(&worker->clock, worker->stamp_ns, time_ns) >
+               log->retention_ns;
+    /* A timestamp in the future tells no age. The monotonic clock does. */
+    for (uint32_t i = 0; i < NODE_MARKS && i < log->mark_count; i++) {
+        const struct node_mark *mark = &log->marks[i];
+        if (mark->next_offset >= next_offset && worker->now_ns - mark->ns > log->retention_ns)
+            return true;
+    }
+    return false;
 }
 
 static uint64_t retention_by_age(struct node_log *log)
 {
     uint64_t next_base =
         leat_segment_base(&log->shape, log->core.base_pos) + log->shape.segment_bytes;
-    if (log->retention_ns == 0 || next_base > retention_limit(log))
-        return 0;
-    if (log->oldest_next_base != next_base) {
+    if (next_base >= log->applied.position)
+        return 0; /* the BASE frame behind the oldest segment is not committed */
+    if (log->newest_base.position == next_base)
+        log->oldest_end = log->newest_base;
+    if (log->oldest_end.position == next_base)
+        return retention_has_expired(log, log->oldest_end.next_offset, log->oldest_end.last_time_ns)
+                   ? next_base
+                   : 0;
+    if (next_base <= retention_limit(log))
         retention_read(log, next_base);
-        return 0;
+    return 0;
+}
+
+/* Does the active segment hold a record that has expired? */
+static bool retention_wants_roll(const struct node_log *log, uint64_t active_pos)
+{
+    /* after a cut across a BASE frame it is not known at which offset the segment begins */
+    uint64_t first_offset =
+        log->newest_base.position == active_pos ? log->newest_base.next_offset : 0;
+    if (log->applied.next_offset <= first_offset)
+        return false;
+    for (uint32_t i = 0; i < NODE_MARKS && i < log->mark_count; i++) {
+        const struct node_mark *mark = &log->marks[i];
+        if (mark->next_offset > first_offset &&
+            retention_has_expired(log, mark->next_offset, mark->time_ns))
+            return true;
     }
-    return log->worker->realtime_ns > log->oldest_time_ns &&
-                   log->worker->realtime_ns - log->oldest_time_ns > log->retention_ns
-               ? next_base
-               : 0;
+    return retention_has_expired(log, log->applied.next_offset, log->applied.last_time_ns);
+}
+
+static void retention_begin_roll(struct node_log *log)
+{
+    struct node_worker *worker = log->worker;
+    uint64_t active_pos = leat_segment_base(&log->shape, log->chain.position - 1);
+    if (log->roll_to_pos != 0 || leat_storage_is_full(worker->storage) ||
+        (log->rolled_ns != 0 && worker->now_ns - log->rolled_ns < RETENTION_ROLL_NS) ||
+        !retention_wants_roll(log, active_pos))
+        return;
+    log->rolled_ns = worker->now_ns;
+    log->roll_to_pos = active_pos + log->shape.segment_bytes;
+}
+
+/* One PAD frame a pass, within half of the window: the rest is the clients'. Each commit brings
+ * the next pass. */
+static void retention_roll(struct node_log *log)
+{
+    if (log->chain.position > log->roll_to_pos)
+        log->roll_to_pos = 0;
+    else if (log->chain.position - log->core.commit_d < log->core.config.window_bytes / 2)
+        (void)log_pad_segment(log, log->roll_to_pos);
+}
+
+static void retention_trim(struct node_log *log, uint64_t trim_pos, const char *key, uint64_t limit,
+                           const char *unit)
+{
+    struct leat_trim_payload trim = {.trim_pos = trim_pos};
+    if (trim_pos <= log->trim_tail || trim_pos <= log->core.base_pos ||
+        log_append(log, LEAT_FRAME_TRIM, 0, 0, &trim, sizeof(trim)) != LEAT_OK)
+        return;
+    logger_line(log->worker->out, LEAT_LOG_INFO,
+                "log %u: trimmed to position %lu, by retention: the records below exceed its %s "
+                "of %lu %s",
+                log->id, (unsigned long)trim_pos, key, (unsigned long)limit, unit);
 }
 
 void retention_tick(struct node_log *log)
 {
     struct node_worker *worker = log->worker;
     if ((log->retention_bytes == 0 && log->retention_ns == 0) ||
-        worker->now_ns - log->retention_ns_looked < RETENTION_LOOK_NS ||
         !leat_core_may_append(&log->core) || !log->tail_is_valid)
         return;
-    log->retention_ns_looked = worker->now_ns;
-    uint64_t by_bytes = retention_by_bytes(log), by_age = retention_by_age(log);
-    struct leat_trim_payload trim = {.trim_pos = by_bytes > by_age ? by_bytes : by_age};
-    if (trim.trim_pos > retention_limit(log))
-        trim.trim_pos = retention_limit(log);
-    if (trim.trim_pos <= log->trim_tail || trim.trim_pos <= log->core.base_pos)
+    if (log->roll_to_pos != 0)
+        retention_roll(log);
+    if (worker->now_ns - log->retention_ns_looked < RETENTION_LOOK_NS)
         return;
-    log_append(log, LEAT_FRAME_TRIM, 0, 0, &trim, sizeof(trim));
+    log->retention_ns_looked = worker->now_ns;
+    uint64_t by_bytes = retention_by_bytes(log), limit = retention_limit(log);
+    retention_trim(log, by_bytes < limit ? by_bytes : limit, "size", log->retention_bytes, "bytes");
+    if (log->retention_ns == 0 || worker->clock_is_pending)
+        return;
+    retention_mark(log);
+    retention_trim(log, retention_by_age(log), "age", log->retention_ns / 1000000u, "ms");
+    retention_begin_roll(log);
 }

@@ -35,6 +35,7 @@
 #include "log.h"
 #include "node/config.h"
 #include "peers.h"
+#include "replication/cluster_clock.h"
 
 #define NODE_CLIENTS_MAX     256u                 /* as many as control connections; of any home */
 #define NODE_PLACES          (2u * NODE_LOGS_MAX) /* power of two */
@@ -200,7 +201,8 @@ struct node_worker {
     uint64_t incarnation;
     uint8_t self; /* member index */
     uint64_t now_ns;
-    uint64_t realtime_ns;
+    uint64_t realtime_ns; /* cluster time; the wall clock until that is set */
+    uint64_t stamp_ns;    /* cluster time; 0 until it is set */
     uint64_t started_ns;
 
     struct leat_port *port;
@@ -293,6 +295,16 @@ struct node_worker {
     bool closing;             /* no packets taken any more */
     bool disk_stuck;          /* a write is in flight for longer than a disk may take */
     uint64_t drain_deadline_ns;
+
+    uint64_t probe_due_ns;
+    uint64_t probed_ns;
+    bool clock_is_pending; /* cluster time is not set yet: appends wait */
+    bool wall_is_off;      /* the wall clock disagrees with cluster time, as logged last */
+    struct leat_cluster_clock clock;
+    uint32_t announced_count;
+    const struct node_rings *announced[NODE_CLIENTS_MAX]; /* clients of the other workers */
+    uint64_t roll_ns;                                     /* when the roll was built */
+    struct leat_roll roll;
 };
 
 /* Bytes that nobody awaits on disk came or went: what answers them may come any moment. */
@@ -415,6 +427,8 @@ enum append_verdict session_append(struct node_log *log, const struct leat_uuid 
                                    bool oldest, struct leat_session_row *ret_row, int *ret_error);
 /* Leader only: ends a session of the tail's table. EAGAIN: no room now. */
 int session_close(struct node_log *log, uint32_t session);
+/* Leader only: closes the sessions whose clients have been gone for sessions.expire. */
+void session_expire(struct node_log *log);
 /* `oldest`: no unended append of this client to this log comes before it. False: the port takes no
  * more now. */
 bool forward_record(struct node_log *log, const struct leat_uuid *client,
@@ -450,9 +464,13 @@ bool handover_has_room(const struct node_worker *worker, const struct node_clien
                        uint32_t log_id);
 void handover_record(struct node_worker *worker, struct node_client *client, uint32_t log_id,
                      uint64_t slot, const struct client_slot *record);
+/* Tells the other workers of a new client: its sessions in their logs must not expire. */
+void handover_attach(struct node_worker *worker, struct node_rings *rings);
 void handover_detach(struct node_worker *worker, struct node_client *client);
 void handover_ended(struct node_worker *worker, const struct node_client *guest, uint64_t slot,
                     const struct leat_completion *completion);
+/* Of the clients of all workers; room for NODE_CLIENTS_MAX. Returns how many. */
+uint32_t handover_fingerprints(const struct node_worker *worker, uint32_t *fingerprints);
 unsigned handover_poll(struct node_worker *worker);
 
 /* operate.c */

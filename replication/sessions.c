@@ -210,19 +210,6 @@ enum leat_session_verdict leat_sessions_judge(const struct leat_sessions *sessio
     return sequence == row->last_sequence && sequence != 0 ? LEAT_SESSION_LAST : LEAT_SESSION_OLDER;
 }
 
-uint32_t leat_sessions_idle(const struct leat_sessions *sessions, uint64_t below_pos,
-                            uint64_t below_time_ns, uint32_t effort, uint32_t *cursor)
-{
-    for (uint32_t i = 0; i < effort; i++) {
-        const struct leat_session_row *row = &sessions->rows[*cursor % LEAT_SESSIONS_MAX];
-        *cursor = (*cursor + 1) % LEAT_SESSIONS_MAX;
-        if (row->session != 0 && (row->last_sequence != 0 ? row->last_position < below_pos
-                                                          : row->last_time_ns < below_time_ns))
-            return row->session;
-    }
-    return 0;
-}
-
 uint32_t leat_sessions_list(const struct leat_sessions *sessions, struct leat_session_row *rows)
 {
     uint32_t count = 0;

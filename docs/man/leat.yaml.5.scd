@@ -51,7 +51,12 @@ docs/leat.single.yaml is a single node that runs as it is copied, docs/leat.rack
 	spin, or was itself kept from its core of late), *window*.
 
 *sessions*
-	*expire*: how long a client may be silent, by the leader's monotonic clock.
+	*expire*: how long a session outlives its client's connection, by the leader's monotonic clock.
+	An attached client keeps its session however long it is idle.
+
+*clock*
+	*step_after*: how long a step of more than a second must last, in the wall clocks of a majority
+	of the nodes, before timestamps and retention follow it.
 
 *default_log*
 	*segment*, *arena*, *largest_entry*, *replicated*: log 1, taken at format.

@@ -27,7 +27,13 @@ again by itself and hands over what had not ended.
 
 *leat_detach* lets go: what has not ended by then ends as unknown, and is not reported. The node is asked to close
 the client's sessions, and waited for: for a commit as a rule, for 200 ms at most (a log without a leader, a full disk,
-appends that do not end). Readers are closed before (*leat_reader_close*). Those that were not closed, and those of a process that was killed, expire (*sessions: expire* in *leat.yaml*(5)).
+appends that do not end). Readers are closed before (*leat_reader_close*). Those that were not closed, and those of a process that was killed, expire (*sessions: expire* in *leat.yaml*(5)),
+or give way sooner to a new client that finds the table full.
+
+An attached client keeps its sessions however long it is idle, and needs to make no call. If it was
+disconnected for *sessions: expire*, has no append outstanding and had none acknowledged at the
+replicated level, it takes a new identity before its next append: *leat_append_start* returns
+LEAT_EAGAIN until *leat_poll* has attached again, and sequences begin at 1.
 
 A function that can fail returns 0 (or a count), or a negative *enum leat_error*, whose sentence is
 *leat_error_text* and whose name *leat_error_name*. *leat_limits* has what holds for every log and client.

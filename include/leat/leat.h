@@ -125,7 +125,10 @@ LEAT_API void leat_claim_abort(struct leat_client *client);
  * LEAT_EAGAIN. The sequences of all logs then begin at 1 again; `user` is what tells appends apart.
  * The same follows LEAT_ESESSIONS (the log's session table is full), LEAT_ENOSPACE and LEAT_EACCESS
  * as a result (access was withdrawn meanwhile), which end the append that was refused and those
- * started after it; those before it end by themselves. */
+ * started after it; those before it end by themselves.
+ * An attached client keeps its sessions however long it is idle. One that was disconnected for the
+ * node's sessions.expire takes a new identity in the same way, without a failed append, if it has
+ * no append outstanding and had none acknowledged at the replicated level. */
 
 /* Takes up to `max` results of appends that ended, in order per log; also keeps deadlines and
  * reconnects after a restart of the node (unended appends are then handed to it again: the

@@ -173,10 +173,19 @@ static void make_operated(struct datagram *datagram)
     begin(datagram, LEAT_WIRE_OPERATED, sizeof(struct leat_wire_operated), 20);
 }
 
+static void make_probe(struct datagram *datagram)
+{
+    struct leat_wire_probe *probe = body_of(datagram);
+    begin(datagram, LEAT_WIRE_PROBE, sizeof(*probe), 8);
+    probe->flags = LEAT_PROBE_REPLY;
+    probe->client_first = 1;
+    probe->client_total = 3;
+}
+
 static void (*const makers[])(struct datagram *) = {
     make_append,      make_reply,        make_hello,   make_heartbeat,  make_forward,
     make_forwarded,   make_admin,        make_tail,    make_tail_reply, make_repair,
-    make_repair_data, make_administered, make_operate, make_operated,
+    make_repair_data, make_administered, make_operate, make_operated,   make_probe,
 };
 #define MAKERS (sizeof(makers) / sizeof(makers[0]))
 
@@ -443,6 +452,10 @@ static void each_body_field_is_checked(void **state)
     BODY(make_operate, leat_wire_operate, body->position = 1);
     BODY(make_operated, leat_wire_operated, body->error = 1);
     BODY(make_operated, leat_wire_operated, body->reserved = 1);
+    BODY(make_probe, leat_wire_probe, body->flags = 0); /* a request lists nobody */
+    BODY(make_probe, leat_wire_probe, body->flags |= 4);
+    BODY(make_probe, leat_wire_probe, body->client_first = 2);
+    BODY(make_probe, leat_wire_probe, body->client_total = LEAT_WIRE_CLIENTS_MAX + 1);
     BODY(make_forwarded, leat_wire_forwarded, body->error = 1);
     BODY(make_admin, leat_wire_admin, body->reserved = 1);
     BODY(make_administered, leat_wire_administered, body->error = 0); /* a change is not told so */

@@ -513,3 +513,15 @@ static const struct field leat_wire_operated_fields[] = {
     F(leat_wire_operated, error, "enum leat_error, 0: done"),
     F(leat_wire_operated, reserved, "zero"),
 };
+
+static const struct field leat_wire_probe_fields[] = {
+    F(leat_wire_probe, to_incarnation, "the receiver's"),
+    F(leat_wire_probe, asked_ns, "by the requester's monotonic clock; a reply echoes it"),
+    F(leat_wire_probe, wall_ns, "reply: the sender's wall clock"),
+    F(leat_wire_probe, time_ns, "reply: its cluster time; 0: not set"),
+    F(leat_wire_probe, step_to_ns, "reply: cluster time after its newest forward step; 0: none"),
+    F(leat_wire_probe, step_sum_ns, "reply: the sum of all forward steps"),
+    F(leat_wire_probe, flags, "1 REPLY, 2 CONFIRMED: time_ns is confirmed"),
+    F(leat_wire_probe, client_first, "reply: index of the first fingerprint that follows"),
+    F(leat_wire_probe, client_total, "reply: clients attached to the sender, at most 256"),
+};

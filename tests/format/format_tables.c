@@ -100,6 +100,7 @@ static const struct table tables[] = {
     TABLE(leat_wire_repair_data),
     TABLE(leat_wire_operate),
     TABLE(leat_wire_operated),
+    TABLE(leat_wire_probe),
 };
 #define TABLE_COUNT (sizeof(tables) / sizeof(tables[0]))
 

@@ -70,7 +70,8 @@
     N(LEAT_WIRE_REPAIR)                                                                            \
     N(LEAT_WIRE_REPAIR_DATA)                                                                       \
     N(LEAT_WIRE_OPERATE)                                                                           \
-    N(LEAT_WIRE_OPERATED)
+    N(LEAT_WIRE_OPERATED)                                                                          \
+    N(LEAT_WIRE_PROBE)
 #define FORWARD_FLAGS(N)                                                                           \
     N(LEAT_FORWARD_OLDEST)                                                                         \
     N(LEAT_FORWARD_REPLICATED)                                                                     \

@@ -210,6 +210,9 @@ static void put_kind(unsigned kind)
     case LEAT_WIRE_OPERATED:
         PUT(leat_wire_operated, "done", 4, .request = 1);
         break;
+    case LEAT_WIRE_PROBE:
+        PUT(leat_wire_probe, "abcd", 4, .flags = LEAT_PROBE_REPLY, .client_total = 1);
+        break;
     }
 #undef PUT
 }

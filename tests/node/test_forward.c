@@ -127,6 +127,7 @@ static void copies_of_what_was_refused_take_no_place(void **state)
     for (uint32_t i = 0; i < LEAT_SESSIONS_MAX; i++)
         the_log->tail->rows[i].session = i + 1;
     the_log->tail->count = LEAT_SESSIONS_MAX;
+    the_log->leases.scanned_ns = worker->now_ns; /* all their clients are attached */
     assert_int_equal(first_append(1, &error), APPEND_REFUSED);
     assert_int_equal(error, LEAT_ESESSIONS);
     the_log->tail->rows[3].session = 0;

@@ -2,6 +2,8 @@
 #include "answers.h"
 
 #include "check.h"
+#include "client_private.h"
+#include "cluster.h"
 #include "draw.h"
 
 uint64_t answers_close_ns;
@@ -74,4 +76,27 @@ void answers_take(struct sim_client *self, const struct leat_result *result)
         ledger_unknown(result->user);
         unknown_look(self, result);
     }
+}
+
+void answers_note_connection(struct sim_client *self)
+{
+    const struct leat_client *client = self->client;
+    for (uint32_t i = 0; i < client->log_count; i++) {
+        if (client->logs[i].next_sequence > 1)
+            return;
+    }
+    self->first_attach = client->attach_count;
+    self->first_life = cluster.nodes[self->node].life;
+}
+
+bool answers_stayed(const struct sim_client *self, const struct leat_uuid *id)
+{
+    const struct sim_node *node = &cluster.nodes[self->node];
+    const struct leat_client *client = self->client;
+    if (!client || self->switches || /* the node replaces the last four bytes */
+        memcmp(client->id.bytes, id->bytes, sizeof(id->bytes) - sizeof(uint32_t)) != 0)
+        return false;
+    return client->state == CLIENT_UP && client->identity == CLIENT_ID_GOOD &&
+           client->attach_count == self->first_attach && node->life == self->first_life &&
+           node->process && !node->stopping;
 }

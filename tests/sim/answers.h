@@ -30,6 +30,7 @@ struct sim_client {
     uint32_t closed; /* logs, 1 to this one */
     /* how far a log was committed, as it was told, when its session's first append was begun */
     uint64_t began_pos[LEDGER_LOGS_MAX];
+    uint64_t first_attach, first_life; /* of client and node, before its identity appended */
 };
 
 /* Answers to appends that were started before say nothing of the whole cluster (clients_close()).
@@ -37,5 +38,10 @@ struct sim_client {
 extern uint64_t answers_close_ns;
 
 void answers_take(struct sim_client *self, const struct leat_result *result);
+
+/* Before it appends: notes the connection over which a new identity will open its sessions. */
+void answers_note_connection(struct sim_client *self);
+/* It has this identity, and has kept that connection. */
+bool answers_stayed(const struct sim_client *self, const struct leat_uuid *id);
 
 #endif

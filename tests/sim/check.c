@@ -83,6 +83,8 @@ static void truth_advance(unsigned node, struct truth *truth, const struct node_
             ledger_fenced(log->id, begin, ((const struct leat_fence_payload *)(frame + 1))->epoch);
         if (leat_frame_type(frame) == LEAT_FRAME_TRIM)
             check_trimmed(log->id, ((const struct leat_trim_payload *)(frame + 1))->trim_pos);
+        if (leat_frame_type(frame) == LEAT_FRAME_BASE)
+            check_base_time(log->id, begin, frame->time_ns);
         check_base(node, log->id, begin, frame);
         leat_chain_advance(&truth->end, frame, end - begin);
         truth->end_by_term[log->core.term < TERMS_MAX ? log->core.term : TERMS_MAX - 1] = end;
@@ -363,6 +365,8 @@ static void log_look(unsigned node, struct node_log *log)
 {
     if (!replica_slept(&check_replicas[node][log->id], log))
         replica_look(node, log);
+    if (log->id != 0 && draw.retention_ms > 0) /* the final audit needs a log that stands still */
+        log->retention_ns = faults_are_on() ? draw.retention_ms * SIM_MS : 0;
     check_hearing(node, log);
     aim_at_rest(node, log);
     aim_at_block(node, log);
@@ -400,6 +404,7 @@ unsigned __wrap_node_pass(struct node_worker *worker)
     if (worker->fatal)
         return work;
     check_links(node, worker);
+    check_silence(node, worker);
     if (draw.wipe_ms > 0 && worker->number == 0)
         disks_look(worker, false);
     for (uint32_t i = 0; i < worker->log_count && !world.failed; i++) {

@@ -25,6 +25,7 @@
     X(damages)                                                                                     \
     X(repairs)                                                                                     \
     X(segments)                                                                                    \
+    X(aged)                                                                                        \
     X(trimmed)                                                                                     \
     X(followed)                                                                                    \
     X(ring_rounds)                                                                                 \
@@ -59,6 +60,9 @@ void check_node_lost(unsigned node);
 
 /* The control thread has a command for a worker that it has not taken yet. */
 bool check_commands_wait(unsigned node);
+
+/* An operator asks for a trim below this position. */
+void check_trim_asked(uint32_t log, uint64_t position);
 
 /* A datagram reached a node's port. */
 void check_heard(unsigned node, unsigned from);

@@ -1,16 +1,110 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Each frame that a node has in memory, once, in order: each goes on from the one before it, and is
- * what every other node has at that place in that term.
+ * what every other node has at that place in that term. What a leader has just sealed also keeps
+ * the rules of time (K1) and of session leases (LEASE).
  */
+#include <string.h>
+
 #include "check_private.h"
+#include "client.h"
+#include "draw.h"
 #include "map.h"
 
 static struct sim_map frames; /* (log, end of a frame, term): its CRC */
 
+static struct sim_map base_times; /* (log, position of a committed BASE frame): its log time */
+
+static struct {
+    bool guessed; /* a record was stamped by a cluster time that no majority had confirmed */
+    uint64_t trim_asked[LEDGER_LOGS_MAX];
+    uint64_t silent_ns[SIM_HOSTS_MAX][LEAT_WORKERS_MAX][LEAT_MEMBERS_MAX]; /* last seen so */
+} times;
+
 void check_frames_begin(void)
 {
-    frames = (struct sim_map){0};
+    frames = base_times = (struct sim_map){0};
+    memset(&times, 0, sizeof(times));
+}
+
+void check_trim_asked(uint32_t log, uint64_t position)
+{
+    if (log < LEDGER_LOGS_MAX && times.trim_asked[log] < position)
+        times.trim_asked[log] = position;
+}
+
+void check_silence(unsigned node, const struct node_worker *worker)
+{
+    uint64_t limit_ns = (draw.session_s < 5 ? draw.session_s : 5) * SIM_S;
+    for (unsigned i = 0; i < worker->peer_count; i++) {
+        if (worker->peers[i].presence.silent_ns >= limit_ns)
+            times.silent_ns[node][worker->number][worker->peers[i].member] = worker->now_ns;
+    }
+}
+
+/* How far cluster time may be from true time: the tolerance, probes' delays, drift, and a pause
+ * since the pass read its clocks. */
+static uint64_t time_slack_ns(unsigned node, const struct node_log *log)
+{
+    uint64_t paused_ns = host_monotonic_ns(&cluster.nodes[node].host) - log->worker->now_ns;
+    return 2 * SIM_S + 2 * (world.now_ns / 1000000 * draw.drift_ppm + paused_ns);
+}
+
+/* K1: while a majority of the clocks is right, so are the timestamps. */
+static void stamp_look(unsigned node, const struct node_log *log, const struct leat_frame *frame)
+{
+    uint64_t true_ns = world_realtime_ns(), slack_ns = time_slack_ns(node, log);
+    if (frame->time_ns + slack_ns >= true_ns && frame->time_ns <= true_ns + slack_ns)
+        return;
+    times.guessed |= log->worker->clock.state == LEAT_CLOCK_PROVISIONAL;
+    if (!times.guessed)
+        world_fail("K1", "node %u stamps a record of log %u %ld ms off the true time", node + 1,
+                   log->id, (long)((int64_t)(frame->time_ns - true_ns) / (int64_t)SIM_MS));
+}
+
+/* K1: no trim by age removes a record that is younger than the age, in true time. */
+static void trim_look(unsigned node, const struct node_log *log, uint64_t trim_pos)
+{
+    struct sim_map_key key = {.log = log->id, .position = trim_pos};
+    uint64_t newest_ns;
+    if (times.guessed || draw.retention_ms == 0 || draw.garble_ms > 0 ||
+        trim_pos <= times.trim_asked[log->id] || !map_get(&base_times, key, &newest_ns))
+        return;
+    reached.aged++;
+    if (newest_ns + draw.retention_ms * SIM_MS > world_realtime_ns() + time_slack_ns(node, log))
+        world_fail("K1", "node %u trims a record of log %u that is %ld ms old, of %lu ms", node + 1,
+                   log->id, (long)((int64_t)(world_realtime_ns() - newest_ns) / (int64_t)SIM_MS),
+                   (unsigned long)draw.retention_ms);
+}
+
+/* LEASE: a client that stays attached to a node that the leader reaches keeps its session. */
+static void close_look(unsigned node, const struct node_log *log, const struct leat_uuid *client)
+{
+    unsigned home;
+    if (!clients_stayed(client, &home) || cluster.cloned)
+        return;
+    uint64_t silent_ns = times.silent_ns[node][log->worker->number][home];
+    if (silent_ns == 0 || log->worker->now_ns - silent_ns > SIM_S)
+        world_fail("LEASE",
+                   "node %u closes a session of log %u whose client is attached to node %u",
+                   node + 1, log->id, home + 1);
+}
+
+static void sealed_look(unsigned node, const struct node_log *log, const struct leat_frame *frame)
+{
+    unsigned type = leat_frame_type(frame);
+    const void *payload = frame + 1;
+    if (type == LEAT_FRAME_SESSION_CLOSE)
+        close_look(node, log, &((const struct leat_session_payload *)payload)->client);
+    else if (type == LEAT_FRAME_RECORD && !draw.all_clocks)
+        stamp_look(node, log, frame);
+    else if (type == LEAT_FRAME_TRIM && !draw.all_clocks)
+        trim_look(node, log, ((const struct leat_trim_payload *)payload)->trim_pos);
+}
+
+void check_base_time(uint32_t log, uint64_t position, uint64_t time_ns)
+{
+    map_put(&base_times, (struct sim_map_key){.log = log, .position = position}, time_ns);
 }
 
 /* R4, R6: a position and a term name one frame, and by its CRC all that lies before it. */
@@ -62,6 +156,7 @@ void check_frames_anew(struct replica *replica, const struct node_log *log)
 void check_frames(unsigned node, struct replica *replica, const struct node_log *log)
 {
     uint64_t cuts = log->core.counters.cuts + log->core.counters.resets;
+    uint64_t sealed_pos = replica->role == LEAT_LEADER ? replica->memory_pos : 0;
     if (cuts != replica->cuts || replica->walked_pos > log->chain.position ||
         !check_in_arena(log, replica->walked_pos))
         /* where they were is not known any more */
@@ -80,6 +175,9 @@ void check_frames(unsigned node, struct replica *replica, const struct node_log 
                        node + 1, (unsigned long)replica->walked_pos, log->id);
         replica->walked_crc = frame->crc;
         replica->walked_known = true;
+        if (log->core.role == LEAT_LEADER && frame->term == log->core.term &&
+            replica->walked_pos > sealed_pos)
+            sealed_look(node, log, frame);
         if (leat_frame_type(frame) == LEAT_FRAME_SESSION_CLOSE)
             ledger_closes(
                 log->id, &((const struct leat_session_payload *)(const void *)(frame + 1))->client);

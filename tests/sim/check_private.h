@@ -69,6 +69,11 @@ void check_frames_anew(struct replica *replica, const struct node_log *log);
 /* After a pass: those since the last one. */
 void check_frames(unsigned node, struct replica *replica, const struct node_log *log);
 
+/* A BASE frame is committed. */
+void check_base_time(uint32_t log, uint64_t position, uint64_t time_ns);
+/* After each pass: which peers it takes for unreachable. */
+void check_silence(unsigned node, const struct node_worker *worker);
+
 /* check_said.c */
 void check_said_begin(void);
 /* A worker has booted. */

@@ -291,8 +291,19 @@ static void dishonest_append(struct sim_client *self)
     actor_poll(self);
 }
 
+bool clients_stayed(const struct leat_uuid *id, unsigned *ret_node)
+{
+    for (unsigned i = 0; i < all.count && !all.stop; i++) {
+        *ret_node = all.clients[i].node;
+        if (answers_stayed(&all.clients[i], id))
+            return true;
+    }
+    return false;
+}
+
 static void actor_step(struct sim_client *self)
 {
+    answers_note_connection(self);
     uint64_t share = draw.appends / all.count + 1;
     bool started = false, rests = self->rests_until_ns > world.now_ns;
     if (self->fences && leat_in_flight(self->client) == 0)

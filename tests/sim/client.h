@@ -23,6 +23,8 @@ bool clients_fence_one(void);
 /* The dishonest client writes what it likes into the words and records that it shares with its
  * node. */
 bool clients_scribble_one(void);
+/* This client has kept one connection since before its first append. */
+bool clients_stayed(const struct leat_uuid *id, unsigned *ret_node);
 /* How many hold rings of this node. */
 unsigned clients_attached(unsigned node);
 /* All append ten times as often until then. */

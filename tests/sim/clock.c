@@ -48,10 +48,15 @@ uint64_t leat_clock_monotonic_ns(void)
     return host_monotonic_ns(sim_current->process->host);
 }
 
+uint64_t world_realtime_ns(void)
+{
+    return REALTIME_BASE_NS + world.now_ns;
+}
+
 uint64_t leat_clock_realtime_ns(void)
 {
     const struct sim_host *host = sim_current->process->host;
-    return REALTIME_BASE_NS + world.now_ns + (uint64_t)host->realtime_offset_ns;
+    return world_realtime_ns() + (uint64_t)host->realtime_offset_ns;
 }
 
 int __real_clock_gettime(clockid_t clock, struct timespec *ret_time);

@@ -50,6 +50,7 @@ static void node_configure(struct sim_node *node, unsigned number)
     config->patience_ns = 2 * config->election_max_ns;
     config->window_bytes = draw.window_kib << 10;
     config->session_ttl_ns = draw.session_s * SIM_S;
+    config->clock_step_after_ns = 2 * SIM_S;
     config->scrub_bytes_per_s = draw.scrub_kib_s << 10;
     config->segment_bytes = draw.segment_kib << 10;
     config->arena_bytes = draw.arena_kib << 10;

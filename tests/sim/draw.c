@@ -248,6 +248,10 @@ static void draw_beside(void)
     draw.slow_reader_ppm = maybe_of(STREAM_RESTS, true, 10000, 500000);
     if (world_draw(STREAM_RESTS, 8) == 0 && draw.replicated_ppm > 0)
         draw.aimed_reader_ppm = world_log_uniform(STREAM_RESTS, 10000, 500000);
+    if (draw.scene == 0) {
+        draw.retention_ms = maybe_of(STREAM_RESTS, true, 500, 20000);
+        draw.all_clocks = world_draw(STREAM_RESTS, 4) == 0;
+    }
 }
 
 void draw_make(const struct sim_overrides *overrides)

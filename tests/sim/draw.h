@@ -130,6 +130,8 @@
     X(aimed_reader_ppm, "records that no disk has, after which their reader's node stands still "  \
                         "and all others lose power")                                               \
     X(slow_reader_ppm, "records after which a reader rests")                                       \
+    X(retention_ms, "logs keep records for this long, until the faults end")                       \
+    X(all_clocks, "1: the realtime clocks of all hosts jump; 0: those of a minority")              \
     X(loose, "1: about a fourth of the scene's numbers are drawn instead")
 
 struct sim_draw {

@@ -332,9 +332,14 @@ static void do_full(void)
 
 static void do_realtime(void)
 {
+    unsigned count = draw.all_clocks ? cluster.count : (cluster.count - 1) / 2;
+    if (count == 0)
+        return;
     fault_counts.realtime++;
-    int64_t jump_ns = (int64_t)world_log_uniform(STREAM_FAULTS, SIM_MS, 86400 * SIM_S);
-    any_node()->host.realtime_offset_ns += world_draw(STREAM_FAULTS, 2) ? jump_ns : -jump_ns;
+    struct sim_host *host = &cluster.nodes[world_draw(STREAM_FAULTS, count)].host;
+    int64_t jump_ns = (int64_t)world_log_uniform(STREAM_FAULTS, SIM_MS, SIM_S * 86400 * 365);
+    uint64_t way = world_draw(STREAM_FAULTS, 5);
+    host->realtime_offset_ns = way == 0 ? 0 : way % 2 ? jump_ns : -jump_ns;
 }
 
 /* ---- operators and clients ---- */
@@ -515,6 +520,8 @@ void faults_begin(void)
             host_set_rate(host, (int64_t)world_draw(STREAM_FAULTS, 2 * draw.drift_ppm + 1) -
                                     (int64_t)draw.drift_ppm);
     }
+    if (draw.realtime_ms > 0) /* a clock may be wrong from the start */
+        do_realtime();
     for (unsigned i = 0; i < sizeof(faults) / sizeof(faults[0]); i++)
         fault_plan(&faults[i]);
 }

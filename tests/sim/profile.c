@@ -38,6 +38,7 @@ static const struct {
     {SIM_realtime_ms, CLOCK},
     {SIM_transfer_ms, USERS},
     {SIM_trim_ms, USERS},
+    {SIM_retention_ms, USERS},
     {SIM_client_death_ms, USERS},
     {SIM_client_switch_ms, USERS},
     {SIM_scribble_ms, USERS},

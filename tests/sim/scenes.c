@@ -462,6 +462,19 @@ static const struct scene scenes[] = {
       {SIM_wipe_ms, 400},
       {SIM_down_most_ms, 300},
       {SIM_safety_ms, 8000}}},
+    {"clocks",
+     "the clocks of a minority jump while logs are trimmed by age",
+     false,
+     {FEW_LOGS,
+      QUIET_NETWORK,
+      {SIM_realtime_ms, 700},
+      {SIM_retention_ms, 4000},
+      {SIM_trim_ms, 0},
+      {SIM_drift_ppm, 0},
+      {SIM_transfer_ms, 500},
+      {SIM_crash_ms, 3000},
+      {SIM_down_most_ms, 300},
+      {SIM_safety_ms, 10000}}},
 };
 #define SCENES (sizeof(scenes) / sizeof(scenes[0]))
 

@@ -45,6 +45,8 @@ struct sim_host {
     uint64_t stuck_until_ns; /* its disk does nothing until then */
 };
 
+/* The true time of day. */
+uint64_t world_realtime_ns(void);
 uint64_t host_monotonic_ns(const struct sim_host *host);
 /* Its clock gains or loses so much from now on. */
 void host_set_rate(struct sim_host *host, int64_t rate_ppm);

@@ -11,7 +11,7 @@
 /* Never goes back; counts from an arbitrary moment. For timers. */
 uint64_t leat_clock_monotonic_ns(void);
 
-/* Since 1970, may jump. For log time only, which the core keeps from going back. */
+/* Since 1970, may jump. The input of cluster time (replication/cluster_clock.h). */
 uint64_t leat_clock_realtime_ns(void);
 
 #endif

@@ -19,6 +19,7 @@
  *   REPAIR_DATA struct leat_wire_repair_data  bytes of the log from begin_pos on
  *   OPERATE     struct leat_wire_operate   -
  *   OPERATED    struct leat_wire_operated  one line of text that explains
+ *   PROBE       struct leat_wire_probe     reply: a uint32_t fingerprint per attached client
  *
  * The header's CRC covers header and body. The payload of an APPEND is proved by the chain of
  * frames in it (ADR 0003), every other (RECONCILE_REPLY's runs too) by payload_crc.
@@ -54,7 +55,8 @@ enum leat_wire_kind {
     LEAT_WIRE_REPAIR_DATA = 11,
     LEAT_WIRE_OPERATE = 12,
     LEAT_WIRE_OPERATED = 13,
-    LEAT_WIRE_KIND_LAST = LEAT_WIRE_OPERATED,
+    LEAT_WIRE_PROBE = 14,
+    LEAT_WIRE_KIND_LAST = LEAT_WIRE_PROBE,
 };
 
 struct leat_wire_header {
@@ -230,6 +232,28 @@ struct leat_wire_operated {
     uint32_t reserved;
 };
 _Static_assert(sizeof(struct leat_wire_operated) == 24, "no padding");
+
+#define LEAT_WIRE_CLIENTS_MAX 256u /* of one node */
+
+enum leat_wire_probe_flag {
+    LEAT_PROBE_REPLY = 1,
+    LEAT_PROBE_CONFIRMED = 2, /* time_ns is confirmed cluster time */
+};
+
+/* Asks a peer for its clocks (ADR 0110) and its attached clients (ADR 0111). A request has only
+ * the first two fields. A reply that does not fit one datagram is sent in parts, in order. */
+struct leat_wire_probe {
+    uint64_t to_incarnation;
+    uint64_t asked_ns; /* by the requester's monotonic clock; a reply echoes it */
+    uint64_t wall_ns;
+    uint64_t time_ns;     /* cluster time; 0: not set */
+    uint64_t step_to_ns;  /* cluster time after its newest forward step; 0: none */
+    uint64_t step_sum_ns; /* of all forward steps */
+    uint32_t flags;       /* enum leat_wire_probe_flag */
+    uint16_t client_first;
+    uint16_t client_total;
+};
+_Static_assert(sizeof(struct leat_wire_probe) == 56, "no padding");
 
 /* Fills magic, version, crc and payload_crc of a datagram whose other header fields, body and
  * payload are in place. */

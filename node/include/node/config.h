@@ -66,6 +66,7 @@ struct leat_config {
     uint64_t patience_ns; /* the most that absence.c waits for a silent peer; 0: off */
     uint64_t window_bytes;
     uint64_t session_ttl_ns;
+    uint64_t clock_step_after_ns;
 
     uint64_t segment_bytes; /* of log 1, at format */
     uint64_t arena_bytes;
