@@ -2,8 +2,7 @@
 compat_programs = []
 foreach release : ['b7d519a']
   compat_programs += executable('program-' + release, 'program.c',
-    include_directories: include_directories(release / 'include', is_system: true),
-    link_with: libleat.get_shared_lib())
+    include_directories: include_directories(release / 'include'), link_with: libleat.get_shared_lib())
 endforeach
 compat_boot_id = shared_module('boot_id', 'boot_id.c')
 foreach name : ['abi', 'data', 'interfaces']
