@@ -14,7 +14,7 @@ enum add_result { ADDED, NO_ROOM, NOTHING_TO_SAY };
 
 static uint32_t log_flags(const struct log *log)
 {
-    return (log->amnesiac ? LEAT_JOURNAL_AMNESIAC : 0u) |
+    return log->standing_flags | (log->amnesiac ? LEAT_JOURNAL_AMNESIAC : 0u) |
            (log->installed_flag ? LEAT_JOURNAL_INSTALLED : 0u) |
            (log->claims ? LEAT_JOURNAL_DAMAGED : 0u) | (log->clean ? LEAT_JOURNAL_CLEAN : 0u);
 }

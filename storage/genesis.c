@@ -5,7 +5,7 @@
  * the first segment and never written again. Where the segment's own does not hold, the copy counts
  * (docs/recovery.md, row S0) and goes in place when all else was accepted. Tests: test_genesis.c.
  */
-#include "state.h"
+#include "scrub.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -42,9 +42,8 @@ static uint64_t genesis_extent(const struct log *log, const uint8_t *bytes, uint
     return leat_frame_extent(&log->shape, 0, frame.length_bytes);
 }
 
-/* Returns the copy's extent, or 0. */
-static uint64_t genesis_read(const struct leat_storage *storage, const struct log *log,
-                             uint8_t block[LEAT_BLOCK_BYTES])
+uint64_t genesis_read(const struct leat_storage *storage, const struct log *log,
+                      uint8_t block[LEAT_BLOCK_BYTES])
 {
     char path[LEAT_PATH_BYTES + 192];
     snprintf(path, sizeof(path), "%s/%s/genesis", storage->worker_path, log->directory);
@@ -95,8 +94,8 @@ int genesis_mend(struct leat_storage *storage, char *error, unsigned error_bytes
     char line[128];
     for (uint32_t i = 0; i < storage->log_count; i++) {
         struct log *log = &storage->logs[i];
-        if (!log->genesis_damaged)
-            continue;
+        if (!log->genesis_damaged || missing_segment(storage, log, 0))
+            continue; /* a missing file is repaired as a whole */
         if (genesis_mend_log(storage, log) != LEAT_OK)
             return leat_refuse(error, error_bytes, LEAT_ESYSTEM,
                                "the first segment of log %u cannot be written: %s", log->log_id,

@@ -5,13 +5,14 @@
  */
 #include "storage/inspect.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/crc.h"
-#include "state.h"
+#include "rebuild.h"
 
 struct inspection {
     leat_inspect_visit *visit;
@@ -64,7 +65,8 @@ static void inspect_identity(const struct inspection *inspection,
 static void inspect_votes(const struct inspection *inspection, const struct leat_storage *storage)
 {
     say(inspection, "votes", NUMBER("round", storage->vote_sequence),
-        NUMBER("incarnation", storage->incarnation));
+        NUMBER("incarnation", storage->incarnation),
+        NUMBER("journal_record", storage->witness.acknowledged));
     for (unsigned i = 0; i < storage->pin_count; i++) {
         char node[LEAT_UUID_TEXT_BYTES];
         leat_uuid_format(&storage->pins[i].node, node);
@@ -101,6 +103,8 @@ static void inspect_journal(const struct inspection *inspection, const struct le
                 FLAG("amnesiac", entry->flags & LEAT_JOURNAL_AMNESIAC),
                 FLAG("installed", entry->flags & LEAT_JOURNAL_INSTALLED),
                 FLAG("damaged", entry->flags & LEAT_JOURNAL_DAMAGED),
+                FLAG("uncertain", entry->flags & LEAT_JOURNAL_UNCERTAIN),
+                FLAG("diverged", entry->flags & LEAT_JOURNAL_DIVERGED),
                 FLAG("deleted", entry->flags & LEAT_JOURNAL_DELETED));
         }
     }
@@ -189,6 +193,19 @@ static int inspect_open(const char *directory, uint32_t worker, leat_inspect_wai
     return storage_open(&config, true, ret_storage, error, error_bytes);
 }
 
+/* LEAT_ECORRUPT if the file that holds `position` is missing, and the log is in place there. */
+static int inspect_missing(const struct leat_storage *storage, const struct log *log,
+                           uint64_t position, char *error, unsigned error_bytes)
+{
+    char path[LEAT_PATH_BYTES];
+    segment_path(storage, log, leat_segment_base(&log->shape, position), path);
+    if (position >= log->found_placed || leat_path_size(path) >= 0)
+        return LEAT_OK;
+    return leat_refuse(error, error_bytes, LEAT_ECORRUPT,
+                       "log %u is damaged at position %" PRIu64 ": %s is missing", log->log_id,
+                       position, path);
+}
+
 /* Verifies all frames of a log from its lowest segment on. */
 static int inspect_walk(struct leat_storage *storage, uint32_t index, leat_frame_visit *visit,
                         void *context, struct leat_recovered *ret_recovered, char *error,
@@ -196,6 +213,8 @@ static int inspect_walk(struct leat_storage *storage, uint32_t index, leat_frame
 {
     struct log *log = &storage->logs[index];
     struct leat_storage_arena none = {.bytes = NULL};
+    if (inspect_missing(storage, log, log->start_pos, error, error_bytes) != LEAT_OK)
+        return LEAT_ECORRUPT;
     log->found.commit_d = 0; /* from the lowest base */
     log->found.flags &= ~(uint32_t)LEAT_JOURNAL_BASE;
     return leat_storage_recover(storage, index, &none, visit, context, ret_recovered, error,
@@ -203,9 +222,22 @@ static int inspect_walk(struct leat_storage *storage, uint32_t index, leat_frame
 }
 
 /* Whether the walk found all that the log had. */
-static int inspect_verdict(const struct log *log, const struct leat_recovered *recovered,
-                           char *error, unsigned error_bytes)
+static int inspect_verdict(const struct leat_storage *storage, const struct log *log,
+                           const struct leat_recovered *recovered, char *error,
+                           unsigned error_bytes)
 {
+    if (recovered->damaged &&
+        inspect_missing(storage, log, recovered->durable_pos, error, error_bytes) != LEAT_OK)
+        return LEAT_ECORRUPT;
+    if (recovered->lost_newest)
+        return leat_refuse(error, error_bytes, LEAT_ECORRUPT,
+                           "log %u is damaged at position %" PRIu64
+                           ": the journal's newest records are missing",
+                           log->log_id, recovered->durable_pos);
+    if (recovered->diverged)
+        return leat_refuse(error, error_bytes, LEAT_ECORRUPT,
+                           "log %u has diverged from its leader: see leat replica --help",
+                           log->log_id);
     if (recovered->damaged)
         return leat_refuse(error, error_bytes, LEAT_ECORRUPT,
                            "log %u is damaged at position %" PRIu64 " (it had %" PRIu64 " bytes)",
@@ -261,7 +293,7 @@ static int inspect_logs(const char *directory, struct inspection *inspection, ch
         rc = inspect_walk(storage, index, inspect_catalogue_frame, inspection, &recovered, error,
                           error_bytes);
     if (index != NO_LOG && rc == LEAT_OK)
-        rc = inspect_verdict(&storage->logs[index], &recovered, error, error_bytes);
+        rc = inspect_verdict(storage, &storage->logs[index], &recovered, error, error_bytes);
     leat_storage_close(storage);
     return rc;
 }
@@ -277,7 +309,7 @@ static int inspect_frames(struct inspection *inspection, struct leat_storage *st
         inspection->log_id = storage->logs[i].log_id;
         int rc = inspect_walk(storage, i, inspect_frame, inspection, &recovered, why, sizeof(why));
         if (rc == LEAT_OK)
-            rc = inspect_verdict(&storage->logs[i], &recovered, why, sizeof(why));
+            rc = inspect_verdict(storage, &storage->logs[i], &recovered, why, sizeof(why));
         if (rc != LEAT_OK && ret == LEAT_OK)
             ret = leat_refuse(error, error_bytes, rc, "%s", why);
     }
@@ -366,7 +398,7 @@ static int digest_log(struct leat_storage *storage, uint32_t index,
     ret_digest->end_pos = recovered.durable_pos;
     ret_digest->commit_d = min_u64(commit_d, recovered.durable_pos);
     ret_digest->records = walk.records;
-    return inspect_verdict(log, &recovered, error, error_bytes);
+    return inspect_verdict(storage, log, &recovered, error, error_bytes);
 }
 
 int leat_verify(const char *directory, const struct leat_verification *verification, char *error,
@@ -390,5 +422,66 @@ int leat_verify(const char *directory, const struct leat_verification *verificat
         }
         leat_storage_close(storage);
     }
+    return rc;
+}
+
+/* ---- one replica ---- */
+
+static int replica_open(const char *directory, uint32_t log_id, struct leat_storage **ret_storage,
+                        uint32_t *ret_index, char *error, unsigned error_bytes)
+{
+    struct leat_identity identity;
+    int rc = identity_read(directory, &identity, error, error_bytes);
+    if (rc == LEAT_OK)
+        rc = inspect_open(directory, log_id % identity.worker_count, NULL, ret_storage, error,
+                          error_bytes);
+    if (rc != LEAT_OK)
+        return rc;
+    *ret_index = log_find(*ret_storage, log_id);
+    if (*ret_index != NO_LOG)
+        return LEAT_OK;
+    leat_storage_close(*ret_storage);
+    return leat_refuse(error, error_bytes, LEAT_ENOLOG, "%s holds no log %u", directory, log_id);
+}
+
+int leat_replica_walk(const char *directory, uint32_t log_id, leat_frame_visit *visit,
+                      void *context, char *error, unsigned error_bytes)
+{
+    struct leat_storage *storage = NULL;
+    struct leat_recovered recovered = {0};
+    uint32_t index = NO_LOG;
+    int rc = replica_open(directory, log_id, &storage, &index, error, error_bytes);
+    if (rc != LEAT_OK)
+        return rc;
+    rc = inspect_walk(storage, index, visit, context, &recovered, error, error_bytes);
+    recovered.diverged = false; /* its frames are intact */
+    if (rc == LEAT_OK)
+        rc = inspect_verdict(storage, &storage->logs[index], &recovered, error, error_bytes);
+    leat_storage_close(storage);
+    return rc;
+}
+
+int leat_replica_rebuild(const char *directory, uint32_t log_id, char *error, unsigned error_bytes)
+{
+    _Alignas(LEAT_BLOCK_BYTES) uint8_t genesis[LEAT_BLOCK_BYTES];
+    struct leat_storage *storage = NULL;
+    uint32_t index = NO_LOG;
+    int rc = replica_open(directory, log_id, &storage, &index, error, error_bytes);
+    if (rc != LEAT_OK)
+        return rc;
+    const struct log *log = &storage->logs[index];
+    if (!(log->found.flags & LEAT_JOURNAL_DIVERGED))
+        rc = leat_refuse(error, error_bytes, LEAT_EINVAL,
+                         "log %u in %s has not diverged: only a replica that leat status shows as "
+                         "DIVERGED can be rebuilt",
+                         log_id, directory);
+    else if (genesis_read(storage, log, genesis) == 0)
+        rc = leat_refuse(error, error_bytes, LEAT_ECORRUPT,
+                         "%s/%s/genesis is missing or corrupt: copy that file from another node",
+                         storage->worker_path, log->directory);
+    else if (rebuild_request(storage, log) != LEAT_OK)
+        rc = leat_refuse(error, error_bytes, LEAT_EIO, "cannot write to %s/%s: %s",
+                         storage->worker_path, log->directory, strerror(errno));
+    leat_storage_close(storage);
     return rc;
 }

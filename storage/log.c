@@ -117,3 +117,45 @@ uint32_t log_find(const struct leat_storage *storage, uint32_t log_id)
     }
     return NO_LOG;
 }
+
+void log_say(struct leat_storage *storage, uint32_t index)
+{
+    storage->logs[index].say = true;
+    log_queue(storage, index);
+}
+
+/* ---- flags of the next journal entry ---- */
+
+void leat_storage_set_amnesiac(struct leat_storage *storage, uint32_t index, bool amnesiac)
+{
+    LEAT_ASSERT(index < storage->log_count);
+    struct log *log = &storage->logs[index];
+    if (log->amnesiac == amnesiac)
+        return;
+    log->amnesiac = amnesiac;
+    LEAT_ASSERT(log->begun);
+    log_say(storage, index);
+}
+
+void leat_storage_drop_claim(struct leat_storage *storage, uint32_t index)
+{
+    LEAT_ASSERT(index < storage->log_count && storage->logs[index].begun);
+    if (!storage->logs[index].claims)
+        return;
+    storage->logs[index].claims = false;
+    log_say(storage, index);
+}
+
+void leat_storage_drop_uncertainty(struct leat_storage *storage, uint32_t index)
+{
+    LEAT_ASSERT(index < storage->log_count && storage->logs[index].begun);
+    storage->logs[index].standing_flags &= ~(uint32_t)LEAT_JOURNAL_UNCERTAIN;
+    log_say(storage, index);
+}
+
+void leat_storage_set_diverged(struct leat_storage *storage, uint32_t index)
+{
+    LEAT_ASSERT(index < storage->log_count && storage->logs[index].begun);
+    storage->logs[index].standing_flags |= LEAT_JOURNAL_DIVERGED;
+    log_say(storage, index);
+}

@@ -3,6 +3,7 @@
  * Open and close. The order is the rule: lock (V3), identity, flush (V4), journal, logs, vote
  * slots. Until all of it was accepted nothing is written, not even the lock's signature.
  */
+#include "rebuild.h"
 #include "scrub.h"
 
 #include <errno.h>
@@ -313,6 +314,7 @@ struct segment_list {
     uint64_t held_pos;   /* lowest from start_pos on */
     uint64_t lowest_pos; /* lowest of all */
     uint64_t highest_pos;
+    uint64_t held_count; /* from start_pos on */
 };
 
 static bool segment_list_one(void *context, const char *name)
@@ -323,8 +325,10 @@ static bool segment_list_one(void *context, const char *name)
         return true;
     list->lowest_pos = min_u64(list->lowest_pos, base_pos);
     list->highest_pos = max_u64(list->highest_pos, base_pos);
-    if (base_pos >= list->start_pos)
-        list->held_pos = min_u64(list->held_pos, base_pos);
+    if (base_pos < list->start_pos)
+        return true;
+    list->held_pos = min_u64(list->held_pos, base_pos);
+    list->held_count++;
     return true;
 }
 
@@ -340,6 +344,14 @@ static uint64_t log_next_base(const struct leat_storage *storage, const struct l
                : next_pos;
 }
 
+void log_take_shape(struct log *log, const uint8_t *base_frame)
+{
+    const struct leat_base_head *head = (const void *)(base_frame + LEAT_FRAME_HEADER_BYTES);
+    log->shape.entry_bytes_max = head->entry_bytes_max;
+    log->arena_bytes = head->arena_bytes;
+    log->accepts_replicated = head->flags & LEAT_BASE_ACCEPTS_REPLICATED;
+}
+
 static int log_read_shape(struct leat_storage *storage, struct log *log, uint8_t *buffer)
 {
     uint64_t missing_pos;
@@ -350,10 +362,7 @@ static int log_read_shape(struct leat_storage *storage, struct log *log, uint8_t
                 LEAT_OK ||
             leat_chain_at_base(&log->shape, base, buffer, BASE_READ_BYTES, &chain) != LEAT_OK)
             continue;
-        const struct leat_base_head *head = (const void *)(buffer + LEAT_FRAME_HEADER_BYTES);
-        log->shape.entry_bytes_max = head->entry_bytes_max;
-        log->arena_bytes = head->arena_bytes;
-        log->accepts_replicated = head->flags & LEAT_BASE_ACCEPTS_REPLICATED;
+        log_take_shape(log, buffer);
         return LEAT_OK;
     }
     return LEAT_ECORRUPT;
@@ -366,8 +375,10 @@ static int open_log_files(struct leat_storage *storage, struct log *log, struct 
         leat_segment_base(&log->shape, min_u64(log->found_placed, log->found.floor_pos));
     int length = snprintf(path, sizeof(path), "%s/%s", storage->worker_path, log->directory);
     LEAT_ASSERT(length > 0 && length < (int)sizeof(path));
-    struct segment_list list = {log->shape.segment_bytes, log->start_pos, UINT64_MAX, UINT64_MAX,
-                                0};
+    struct segment_list list = {.segment_bytes = log->shape.segment_bytes,
+                                .start_pos = log->start_pos,
+                                .held_pos = UINT64_MAX,
+                                .lowest_pos = UINT64_MAX};
     bool listed = leat_directory_list(path, segment_list_one, &list) == LEAT_OK &&
                   leat_path_flush(path) == LEAT_OK;
     if (!listed && errno == ENOENT) /* or the disk lost the record that let go of the log */
@@ -380,8 +391,10 @@ static int open_log_files(struct leat_storage *storage, struct log *log, struct 
     /* a log trimmed to its newest segment, which was not made yet: its BASE frame is in the journal
      */
     bool none = list.held_pos == UINT64_MAX;
-    log->base_pos = none ? log->start_pos : list.held_pos;
+    log->base_pos = log->start_pos; /* a missing file is corruption, never a trim */
     log->highest_pos = max_u64(list.highest_pos, log->base_pos);
+    log->lacks_files =
+        list.held_count <= (log->highest_pos - log->base_pos) / log->shape.segment_bytes;
     log->helper.unlinked_pos = min_u64(list.lowest_pos, log->base_pos);
     /* readers that the last life served may have them open */
     segment_pass_below(log, log->highest_pos + log->shape.segment_bytes);
@@ -393,6 +406,8 @@ static int open_log_files(struct leat_storage *storage, struct log *log, struct 
                                path, strerror(errno));
     }
     bool holds = log_read_shape(storage, log, storage->segment_buffer) == LEAT_OK;
+    if (rebuild_plan(storage, log, holds))
+        return LEAT_OK;
     if (!holds && none)
         return leat_refuse(refusal.error, refusal.bytes, LEAT_ECORRUPT,
                            "%s/%s holds no segment from position %" PRIu64 " on: replace the node",
@@ -474,8 +489,12 @@ static int open_steps(struct leat_storage *storage, struct refusal refusal)
         rc = open_memory(storage, refusal);
     if (rc == LEAT_OK)
         rc = votes_read(storage, refusal.error, refusal.bytes);
+    if (rc == LEAT_OK)
+        witness_judge(storage);
     if (rc == LEAT_OK && !storage->read_only)
         rc = tidy(storage, refusal.error, refusal.bytes);
+    if (rc == LEAT_OK && !storage->read_only)
+        rc = rebuild_move_files(storage, refusal.error, refusal.bytes);
     if (rc == LEAT_OK && !storage->read_only)
         rc = genesis_mend(storage, refusal.error, refusal.bytes);
     if (rc == LEAT_OK && !storage->read_only)
@@ -500,6 +519,7 @@ int storage_open(const struct leat_storage_config *config, bool read_only,
         storage->segment_fds[i].fd = -1;
     storage->config = *config;
     storage->read_only = read_only;
+    storage->witness.due_ns = UINT64_MAX;
     if (strlen(config->directory) > LEAT_PATH_BYTES - 128) {
         free(storage);
         return leat_refuse(error, error_bytes, LEAT_EINVAL,

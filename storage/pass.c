@@ -230,12 +230,6 @@ void leat_storage_commit(struct leat_storage *storage, uint32_t index, uint64_t 
         life_publish_sealed(storage, index);
 }
 
-static void log_say(struct leat_storage *storage, uint32_t index)
-{
-    storage->logs[index].say = true;
-    log_queue(storage, index);
-}
-
 static void cut_end(const struct leat_chain *end, uint64_t *io_pos, uint32_t *io_crc)
 {
     if (*io_pos <= end->position)
@@ -278,7 +272,7 @@ static void reset_freeze(struct log *log, uint64_t position)
 {
     uint64_t end_pos = max_u64(log->start_pos, min_u64(log->issued_end, position));
     uint32_t flags = LEAT_JOURNAL_WHOLE | (log->amnesiac ? LEAT_JOURNAL_AMNESIAC : 0u) |
-                     (log->claims ? LEAT_JOURNAL_DAMAGED : 0u);
+                     (log->claims ? LEAT_JOURNAL_DAMAGED : 0u) | log->standing_flags;
     journal_entry_fill(log, end_pos, min_u64(log->durable_pos, end_pos), log->placed_done,
                        (uint32_t)(end_pos % LEAT_BLOCK_BYTES), flags, &log->frozen.entry);
     if (log->durable_pos > end_pos)
@@ -367,26 +361,6 @@ void leat_storage_trim(struct leat_storage *storage, uint32_t index, uint64_t tr
     log_say(storage, index);
 }
 
-void leat_storage_set_amnesiac(struct leat_storage *storage, uint32_t index, bool amnesiac)
-{
-    LEAT_ASSERT(index < storage->log_count);
-    struct log *log = &storage->logs[index];
-    if (log->amnesiac == amnesiac)
-        return;
-    log->amnesiac = amnesiac;
-    LEAT_ASSERT(log->begun);
-    log_say(storage, index);
-}
-
-void leat_storage_drop_claim(struct leat_storage *storage, uint32_t index)
-{
-    LEAT_ASSERT(index < storage->log_count && storage->logs[index].begun);
-    if (!storage->logs[index].claims)
-        return;
-    storage->logs[index].claims = false;
-    log_say(storage, index);
-}
-
 /* ---- submit ---- */
 
 static bool floors_are_due(const struct leat_storage *storage, uint64_t now_ns)
@@ -426,7 +400,7 @@ void leat_storage_submit(struct leat_storage *storage, uint64_t now_ns)
     storage->seen_ns = now_ns;
     if (storage->fenced)
         return;
-    if (storage->votes_wanted > 0 || storage->pins_changed)
+    if (storage->votes_wanted > 0 || storage->pins_changed || now_ns >= storage->witness.due_ns)
         votes_issue(storage, now_ns);
     if ((floors || queue_is_due(storage, now_ns)) && storage->batch_count < storage->batch_max &&
         !storage->exclusive) {
@@ -509,8 +483,13 @@ unsigned pass_report(struct leat_storage *storage, uint64_t now_ns,
         struct batch *batch = &storage->batches[storage->batch_first];
         if (!batch_is_complete(batch))
             break;
+        unsigned before = count;
         while (batch->reporting < batch->item_count && count + 2 <= max)
             count += item_report(storage, batch, &batch->items[batch->reporting++], events + count);
+        if (count > before && storage->config.witness_rounds) {
+            storage->witness.acknowledged = batch->sequence;
+            witness_schedule(&storage->witness, now_ns);
+        }
         if (batch->reporting < batch->item_count)
             return count;
         storage->batch_first = (storage->batch_first + 1) % storage->batch_max;

@@ -356,6 +356,7 @@ static void helper_check(struct leat_storage *storage)
         struct log *log = &storage->logs[storage->checked_log];
         if (log->helper.known) {
             check_active(storage, log);
+            missing_check(storage, storage->checked_log);
             looked++;
         }
         storage->checked_log = (storage->checked_log + 1) % (storage->known_last + 1);

@@ -67,7 +67,7 @@ int leat_storage_read(struct leat_storage *storage, uint32_t index, uint64_t pos
         int fd = segment_open_for_read(storage, log, base_pos);
         if (fd < 0) {
             read->busy = false;
-            return LEAT_EIO;
+            return missing_note(storage, index, base_pos) ? LEAT_EDAMAGED : LEAT_EIO;
         }
         struct operation *operation = operation_take(storage, OPERATION_READ);
         operation->file = (struct leat_disk_file){fd, LEAT_DISK_NO_SLOT};
@@ -196,7 +196,7 @@ int leat_storage_segment_fd(struct leat_storage *storage, uint32_t index, uint64
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd >= 0)
         segment_pass_below(log, position + log->shape.segment_bytes);
-    return fd >= 0 ? fd : LEAT_ESYSTEM;
+    return fd >= 0 ? fd : missing_note(storage, index, position) ? LEAT_ECORRUPT : LEAT_ESYSTEM;
 }
 
 int leat_storage_index_fd(struct leat_storage *storage, uint32_t index, uint64_t position)

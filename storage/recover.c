@@ -8,7 +8,7 @@
  *   3. walk the disk's frames, filling the arena             (table A, rows A0 and A4)
  *   4. clean, torn or damaged                 (table V)
  */
-#include "state.h"
+#include "rebuild.h"
 
 #include <inttypes.h>
 #include <pthread.h>
@@ -261,6 +261,12 @@ static bool start_choose(struct leat_storage *storage, struct log *log,
     }
 }
 
+bool recover_has_start(struct leat_storage *storage, struct log *log)
+{
+    struct leat_chain chain;
+    return start_choose(storage, log, &chain);
+}
+
 /* Once more over what held a moment ago. LEAT_ESYSTEM: it does not any more (D5). */
 static int walk_disk_again(struct walk *walk, uint64_t end_pos)
 {
@@ -333,11 +339,11 @@ static bool claim_exceeds(const struct leat_journal_claim *claim, uint32_t term,
     return claim->end_pos > end_pos;
 }
 
-static struct leat_journal_claim claim_of(const struct log *log)
+struct leat_journal_claim recover_claim(const struct log *log)
 {
     struct leat_journal_claim claim = {log->found.end_pos, log->found.last_term, 0};
     if (log->lost_record) /* V6: what the missing record said is unknown */
-        return (struct leat_journal_claim){UINT64_MAX, LEAT_TERM_MAX, 0};
+        return CLAIM_UNKNOWN;
     if ((log->found.flags & LEAT_JOURNAL_DAMAGED) &&
         claim_exceeds(&log->frozen.claim, claim.term, claim.end_pos))
         claim = log->frozen.claim;
@@ -347,7 +353,13 @@ static struct leat_journal_claim claim_of(const struct log *log)
 /* An older claim outlives new damage: what it names was acknowledged too. */
 static void judge_damaged(const struct log *log, struct leat_recovered *recovered)
 {
-    struct leat_journal_claim claim = claim_of(log);
+    struct leat_journal_claim claim = recover_claim(log);
+    const struct leat_chain *end = &recovered->chain;
+    /* V9: an arena that was kept holds all that the lost records can have said. */
+    if (log->lost_newest && recovered->kind == LEAT_RECOVERED_DISK)
+        claim = CLAIM_UNKNOWN;
+    else if (log->lost_newest && !claim_exceeds(&claim, end->term, end->position))
+        claim = (struct leat_journal_claim){end->position, end->term, 0};
     recovered->damaged = true;
     recovered->claim_term = claim.term;
     recovered->claim_end = claim.end_pos;
@@ -363,6 +375,7 @@ static void judge(const struct log *log, uint64_t disk_end, bool is_other,
     recovered->clean = (found->flags & LEAT_JOURNAL_CLEAN) != 0;            /* V1, V2 */
     recovered->damaged = disk_end < claimed_pos || log->lost_record ||      /* V2, V4, V6 */
                          is_other || (found->flags & LEAT_JOURNAL_DAMAGED); /* V8, V5 */
+    recovered->damaged |= log->lost_newest;                                 /* V9 */
     recovered->torn = !recovered->damaged && disk_end < found->end_pos;     /* V3 */
     if (recovered->torn) {
         recovered->torn_pos = disk_end;
@@ -531,6 +544,10 @@ int leat_storage_recover(struct leat_storage *storage, uint32_t index,
         recovered.commit_d =
             max_u64(recovered.commit_d, min_u64(arena->commit_d, recovered.durable_pos));
     recovered.cut_epoch = recovered_epoch(log, &recovered);
+    recovered.lost_newest = log->lost_newest;
+    recovered.uncertain = (log->found.flags & LEAT_JOURNAL_UNCERTAIN) || recovered.torn ||
+                          (log->newest_is_uncertain && recovered.kind == LEAT_RECOVERED_DISK);
+    recovered.diverged = (log->found.flags & LEAT_JOURNAL_DIVERGED) != 0;
     log->arena = arena->bytes;
     log->recovered_placed_pos = min_u64(walk.missing_pos, block_of(recovered.durable_pos));
     *ret_recovered = recovered;

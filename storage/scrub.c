@@ -109,6 +109,12 @@ static void report_damage(struct leat_storage *storage, const struct helper_repo
     atomic_store_explicit(&storage->attention, 1, memory_order_release);
 }
 
+void scrub_report(struct leat_storage *storage, const struct helper_report *report)
+{
+    if (!reports_are_full(storage))
+        report_damage(storage, report);
+}
+
 /* ---- one segment ---- */
 
 static bool scrub_begin(struct leat_storage *storage, uint32_t index, uint64_t base_pos, bool paced)

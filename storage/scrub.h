@@ -19,10 +19,20 @@ bool scrub_owed_step(struct leat_storage *storage);
 bool scrub_is_behind(const struct log *log);
 /* The segment is read soon, for what it holds. */
 void scrub_doubt(struct leat_storage *storage, uint32_t index, uint64_t base_pos);
+/* Hands a finding to the worker. A full queue drops it: it will be found again. */
+void scrub_report(struct leat_storage *storage, const struct helper_report *report);
 void scrub_drop(struct leat_storage *storage, uint32_t index);
 /* That segment's file becomes another's. */
 void scrub_leave(struct leat_storage *storage, uint32_t index, uint64_t base_pos);
 void scrub_free(struct leat_storage *storage);
+
+/* missing.c */
+bool missing_segment(const struct leat_storage *storage, const struct log *log, uint64_t base_pos);
+/* Worker's thread. True if the segment is sealed and its file is missing: it is reported. */
+bool missing_note(struct leat_storage *storage, uint32_t index, uint64_t base_pos);
+void missing_note_all(struct leat_storage *storage, uint32_t index);
+/* Background thread. Checks the log's next few files. */
+void missing_check(struct leat_storage *storage, uint32_t index);
 
 /* prove.c */
 /* All of the segment was read through since it was sealed, and held. The worker's too. */

@@ -2,13 +2,15 @@
  *
  * Into service and out of it: begin, the first record of an incarnation, the clean stop.
  */
-#include "state.h"
+#include "rebuild.h"
+#include "scrub.h"
 
 #include "base/rng.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 /* ---- what open found ---- */
 
@@ -66,6 +68,8 @@ int leat_storage_begin(struct leat_storage *storage, uint32_t index,
     LEAT_ASSERT(recovered->durable_pos <= recovered->chain.position);
     log->begun = true;
     log->amnesiac = amnesiac;
+    log->standing_flags = (recovered->uncertain ? LEAT_JOURNAL_UNCERTAIN : 0u) |
+                          (recovered->diverged ? LEAT_JOURNAL_DIVERGED : 0u);
     log->arena_id = *arena;
     log->boot = *boot;
     log->cut_epoch = recovered->cut_epoch;
@@ -108,6 +112,23 @@ static void begin_segments(struct leat_storage *storage, uint32_t index)
     segment_want(storage, index, log->want_end);
     life_publish_sealed(storage, index);
     helper_look_at(storage, index);
+}
+
+/* After the first record. An index above a damaged log's end describes frames that may be replaced
+ * by others, if the operator accepts the loss. */
+static void begin_serving(struct leat_storage *storage, uint32_t index)
+{
+    struct log *log = &storage->logs[index];
+    char path[LEAT_PATH_BYTES];
+    segment_leave_below(storage, index, log->start_pos);
+    for (uint64_t base_pos = leat_segment_base(&log->shape, log->durable_pos);
+         log->claims && base_pos <= log->highest_pos; base_pos += log->shape.segment_bytes) {
+        segment_index_path(storage, log, base_pos, path);
+        unlink(path);
+    }
+    if (!(log->standing_flags & LEAT_JOURNAL_DIVERGED))
+        rebuild_forget_request(storage, log);
+    missing_note_all(storage, index);
 }
 
 static void register_buffers(struct leat_storage *storage)
@@ -174,11 +195,8 @@ int leat_storage_commit_begin(struct leat_storage *storage, uint64_t *io_incarna
     }
     if (pass_drain(storage) != LEAT_OK)
         return LEAT_EFENCED;
-    for (uint32_t i = 0; i < storage->log_count; i++) {
-        struct log *log = &storage->logs[i];
-        if (log->begun)
-            segment_leave_below(storage, i, log->start_pos);
-    }
+    for (uint32_t i = 0; i < storage->log_count; i++)
+        begin_serving(storage, i);
     storage->checked_ns = helper_now_ns();
     leat_block_free(storage->image.bytes);
     free(storage->image.rows);
@@ -196,6 +214,8 @@ int leat_storage_commit_begin(struct leat_storage *storage, uint64_t *io_incarna
 int leat_storage_clean_stop(struct leat_storage *storage)
 {
     if (storage->fenced || pass_drain(storage) != LEAT_OK)
+        return LEAT_EFENCED;
+    if (storage->witness.due_ns != UINT64_MAX && commit_votes(storage) != LEAT_OK)
         return LEAT_EFENCED;
     for (uint32_t i = 0; i < storage->log_count; i++) {
         struct log *log = &storage->logs[i];

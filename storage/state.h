@@ -30,8 +30,10 @@
 #include "damage.h"
 #include "disk.h"
 #include "files.h"
+#include "helper.h"
 #include "image.h"
 #include "storage/storage.h"
+#include "witness.h"
 
 #define IN_FLIGHT_DEFAULT  1u
 #define IN_FLIGHT_MAX      4u
@@ -39,9 +41,6 @@
 #define PIECE_BYTES_MAX    (1u << 20) /* of a write in place */
 #define WHOLE_PER_RECORD   16u        /* logs begun anew in a record before they have to be */
 #define PIECES_PER_SUBMIT  8u         /* with hundreds of logs a submit else takes milliseconds */
-#define READY_SLOTS        16u
-#define BASE_SLOTS         64u
-#define WHOLE_SLOTS        8u
 #define WHOLE_EPOCH_BITS   20u
 #define SEGMENT_FDS_MAX    (LEAT_DISK_DEPTH + 64u) /* more than requests: one is always free to go */
 #define FULL_RETRY_NS      100000000ull
@@ -152,45 +151,6 @@ enum log_state {
     LOG_REMOVED, /* its last records are still in flight */
 };
 
-enum helper_task { TASK_NONE, TASK_MAKE, TASK_PLACE, TASK_REMOVE };
-
-/* Words shared with the helper. */
-struct log_helper {
-    _Atomic uint64_t want_begin;   /* worker writes: the first base not known to be ready */
-    _Atomic uint64_t want_end;     /* worker writes: prepare the bases below */
-    _Atomic uint64_t held_below;   /* worker writes, before unlink_below: not used again (H3) */
-    _Atomic uint64_t passed_below; /* worker writes, likewise: clients may have these open */
-    _Atomic uint64_t unlink_below; /* worker writes, after the start record is durable */
-    _Atomic bool waited_for;       /* worker writes: a write waits for a segment */
-    _Atomic uint64_t ready[READY_SLOTS]; /* helper writes: base + 1, by (base / segment) % slots */
-    uint64_t unlinked_pos;               /* the helper's: files below are gone */
-    uint64_t give_below;                 /* the helper's: none below waits to be used again */
-    uint64_t preparing_pos;              /* the helper's: base, when preparing_fd >= 0 */
-    uint64_t preparing_done;
-    int preparing_fd;
-    _Atomic int task;              /* worker writes: enum helper_task; helper: TASK_NONE */
-    _Atomic int task_result;       /* helper writes, before TASK_NONE */
-    _Atomic uint64_t sealed_begin; /* worker writes: the lowest base held */
-    _Atomic uint64_t sealed_end;   /* worker writes: below, whole, durable and committed */
-    _Atomic uint64_t sealed_epoch; /* worker writes: counts cuts and installs */
-    _Atomic uint64_t suspect;      /* worker writes, where it is 0: base + 1 of bytes in doubt */
-    _Atomic uint64_t asked;        /* worker writes: base + 1 that somebody waits for; helper: 0 */
-    bool known;                    /* the helper's: the log is in service */
-    uint64_t indexed_pos; /* the helper's: of segments below it made the index, or saw it */
-    _Atomic uint64_t bases[BASE_SLOTS];  /* worker writes: a base's number << 32 | CRC below it */
-    _Atomic uint64_t whole[WHOLE_SLOTS]; /* helper writes: segments that hold, without an index */
-    _Atomic bool was_cut;                /* worker writes, before sealed_epoch: in any life */
-    uint64_t doubted;    /* the helper's: base + 1 to be read for its own sake; 0: none */
-    uint64_t sought;     /* the helper's: base + 1 of the lowest that somebody asks for; 0: none */
-    uint64_t proved_pos; /* the helper's: the last that held and ended as it must */
-    uint64_t proved_epoch;
-    uint32_t proved_crc;     /* what the BASE frame at proved_pos continues */
-    uint64_t failed;         /* the helper's: base + 1 of the last that was read in vain; 0: none */
-    uint64_t rest_until_ns;  /* who asks for anything meanwhile asks again */
-    _Atomic uint64_t opened; /* worker writes: base + 1 of what it opened last to write */
-    _Atomic uint64_t opened_inode; /* worker writes, while that is 0 */
-};
-
 /* A log's whole entry as it is re-emitted while its arena is another log's already: between an
  * install's cut and its start record. The first record with it places what was not placed yet. */
 struct frozen_entry {
@@ -211,8 +171,12 @@ struct log {
     struct leat_log_shape shape;
     uint64_t arena_bytes;
     bool accepts_replicated;
-    bool lost_record;   /* a record that may have named this log is damaged */
-    char directory[64]; /* relative to the worker's */
+    bool lost_record;         /* a record that may have named this log is damaged */
+    bool lost_newest;         /* the journal's newest records are gone (witness.c) */
+    bool newest_is_uncertain; /* they may be gone */
+    bool lacks_files;         /* open did not find a file for each segment from the start on */
+    bool rebuilds;            /* this start rebuilds the replica (rebuild.c) */
+    char directory[64];       /* relative to the worker's */
 
     struct leat_journal_entry found; /* as open found it */
     uint32_t newest_link;            /* until commit_begin: that entry, and the older ones */
@@ -228,12 +192,13 @@ struct log {
     bool clean;      /* the clean-stop record is being written */
     bool installing; /* reset, and no record of the new base issued yet */
     bool amnesiac;
+    uint32_t standing_flags; /* LEAT_JOURNAL_UNCERTAIN and LEAT_JOURNAL_DIVERGED */
     bool installed_flag;
     bool genesis_damaged; /* the first frame was found damaged in its segment */
     bool claims;
     struct leat_journal_claim claim;
 
-    uint64_t base_pos;    /* the lowest file held */
+    uint64_t base_pos;    /* the start, as of the newest complete record */
     uint64_t highest_pos; /* as open found it: the base of the highest file */
     uint64_t start_pos;
     uint64_t cut_epoch;
@@ -282,6 +247,7 @@ struct log {
     bool vote_flying;
     bool vote_report; /* round done, not reported yet */
     uint64_t vote_flying_seq;
+    struct leat_stamp *stamp; /* leat_storage_stamp_at(); NULL: none */
 
     struct frozen_entry frozen;
     struct log_helper helper;
@@ -390,6 +356,7 @@ struct leat_storage {
     unsigned pins_written_count;
     bool pins_changed;
     uint64_t pins_changed_ns;
+    struct witness witness;
 
     uint64_t vote_issued_ns;
 
@@ -448,6 +415,8 @@ int tidy(struct leat_storage *storage, char *error, unsigned error_bytes);
 int identity_read(const char *directory, struct leat_identity *ret_identity, char *error,
                   unsigned error_bytes);
 void storage_free(struct leat_storage *storage);
+/* Takes the log's sizes from a verified BASE frame. */
+void log_take_shape(struct log *log, const uint8_t *base_frame);
 int storage_open(const struct leat_storage_config *config, bool read_only,
                  struct leat_storage **ret_storage, char *error, unsigned error_bytes);
 
@@ -455,6 +424,8 @@ int storage_open(const struct leat_storage_config *config, bool read_only,
 void log_queue(struct leat_storage *storage, uint32_t index);
 /* As above, but the queue as a whole may wait (leat_storage_write_lazily). */
 void log_queue_lazily(struct leat_storage *storage, uint32_t index);
+/* The next record names the log, even without new bytes. */
+void log_say(struct leat_storage *storage, uint32_t index);
 uint32_t log_unqueue(struct leat_storage *storage);
 void log_floor_queue(struct leat_storage *storage, uint32_t index);
 uint32_t log_floor_unqueue(struct leat_storage *storage);
@@ -529,6 +500,9 @@ static inline uint32_t genesis_crc(const void *frame)
 {
     return ((const struct leat_frame *)frame)->crc;
 }
+/* Reads the copy. Returns its extent, or 0 if it does not verify. */
+uint64_t genesis_read(const struct leat_storage *storage, const struct log *log,
+                      uint8_t block[LEAT_BLOCK_BYTES]);
 /* Lays the copy over the log's first bytes where the frame there does not hold. */
 void genesis_lay(const struct leat_storage *storage, struct log *log, uint8_t *bytes,
                  uint64_t length);
@@ -559,6 +533,7 @@ struct vote_state {
     struct leat_vote_slot head;
     struct leat_peer_pin pins[LEAT_MEMBERS_MAX];
     struct leat_vote votes[LEAT_LOGS_MAX];
+    struct leat_vote_witness witness; /* as decoded; zero: the slot has none */
 };
 uint32_t votes_encode(uint8_t *slot_bytes, const struct vote_state *state, uint32_t slot);
 bool votes_decode(const uint8_t *slot_bytes, uint32_t slot, const struct leat_uuid *node,

@@ -57,6 +57,11 @@ bool votes_decode(const uint8_t *slot_bytes, uint32_t slot, const struct leat_uu
     ret_state->head = head;
     memcpy(ret_state->pins, slot_bytes + sizeof(head), pins_bytes);
     memcpy(ret_state->votes, slot_bytes + sizeof(head) + pins_bytes, votes_bytes);
+    struct leat_vote_witness *witness = &ret_state->witness;
+    memcpy(witness, slot_bytes + sizeof(head) + pins_bytes + votes_bytes, sizeof(*witness));
+    if (witness->magic != LEAT_WITNESS_MAGIC || witness->crc != witness_crc(witness, head.crc) ||
+        witness->journal_sequence > INT64_MAX / 2)
+        memset(witness, 0, sizeof(*witness));
     return true;
 }
 
@@ -132,8 +137,12 @@ int votes_read(struct leat_storage *storage, char *error, unsigned error_bytes)
     }
     /* K1: the newer; K2, K3: the good one; K4: neither */
     bool first = good[0] && (!good[1] || states[0].head.sequence >= states[1].head.sequence);
-    if (good[0] || good[1])
+    if (!good[first ? 1 : 0])
+        memset(&states[first ? 1 : 0], 0, sizeof(*states));
+    if (good[0] || good[1]) {
         votes_adopt(storage, &states[first ? 0 : 1]);
+        witness_adopt(storage, &states[first ? 0 : 1], &states[first ? 1 : 0]);
+    }
     storage->vote_first = first ? 1 : 0;
     free(states);
     return good[0] || good[1] ? LEAT_OK : leat_refuse(error, error_bytes, LEAT_EVOTES, both_bad);
@@ -147,7 +156,7 @@ static bool votes_are_kept(const struct log *log)
     return log->state == LOG_LIVE || log->state == LOG_NAMING || log->state == LOG_PLACING;
 }
 
-static void votes_capture(struct leat_storage *storage)
+static void votes_capture(struct leat_storage *storage, uint64_t now_ns)
 {
     /* straight into the slot's image, as votes_encode() lays it out */
     struct leat_vote_slot *head = (void *)storage->vote_slot;
@@ -157,6 +166,7 @@ static void votes_capture(struct leat_storage *storage)
     for (uint32_t i = 0; i < storage->log_count; i++)
         vote_count += votes_are_kept(&storage->logs[i]);
     used = (uint32_t)((uint8_t *)(votes + vote_count) - storage->vote_slot);
+    used += sizeof(struct leat_vote_witness);
 
     LEAT_ASSERT(storage->vote_stage == 0 && used <= LEAT_VOTE_SLOT_BYTES);
     storage->vote_bytes = (uint32_t)block_end(used);
@@ -181,6 +191,7 @@ static void votes_capture(struct leat_storage *storage)
         log->vote_flying_seq = log->vote_seq;
         log->vote_wanted = false;
     }
+    witness_capture(storage, (void *)votes, now_ns);
     storage->votes_wanted = 0;
     storage->pins_changed = false;
 }
@@ -193,6 +204,8 @@ static void votes_write_slot(struct leat_storage *storage, uint32_t slot)
     head->slot = slot;
     head->crc = 0;
     head->crc = leat_crc32c(0, storage->vote_slot, used);
+    struct leat_vote_witness *witness = (void *)(storage->vote_slot + used);
+    witness->crc = witness_crc(witness, head->crc);
     struct operation *operation = operation_take(storage, OPERATION_VOTE);
     operation->file = (struct leat_disk_file){storage->votes_fd, SLOT_VOTES};
     operation->bytes = storage->vote_slot;
@@ -215,8 +228,11 @@ void votes_written(struct leat_storage *storage)
     memcpy(storage->pins_written, head + 1, head->peer_count * sizeof(storage->pins_written[0]));
     storage->pins_written_count = head->peer_count;
     storage->vote_stage = 0;
+    storage->witness.stamp = (struct leat_stamp){head->incarnation, head->sequence};
     for (uint32_t i = 0; i < storage->log_count; i++) {
         struct log *log = &storage->logs[i];
+        if (log->stamp && log->state == LOG_LIVE)
+            leat_stamp_store(log->stamp, storage->witness.stamp);
         if (!log->vote_flying)
             continue;
         log->vote_flying = false;
@@ -230,10 +246,10 @@ void votes_issue(struct leat_storage *storage, uint64_t now_ns)
 {
     bool pins_due = storage->pins_changed && now_ns - storage->pins_changed_ns >= PIN_WRITE_NS;
     if (storage->vote_stage != 0 || storage->votes_to_report > 0 || storage->operations_free == 0 ||
-        (storage->votes_wanted == 0 && !pins_due))
+        (storage->votes_wanted == 0 && !pins_due && now_ns < storage->witness.due_ns))
         return;
     storage->vote_issued_ns = now_ns;
-    votes_capture(storage);
+    votes_capture(storage, now_ns);
     votes_write_slot(storage, storage->vote_first);
 }
 

@@ -230,6 +230,15 @@ static const struct field leat_vote_fields[] = {
     F(leat_vote, voted_for, "node id, or LEAT_VOTED_NONE"),
 };
 
+static const struct field leat_vote_witness_fields[] = {
+    F(leat_vote_witness, magic, "magic"),
+    F(leat_vote_witness, crc, "of this struct with this word zero; seeded with the slot's CRC"),
+    F(leat_vote_witness, journal_sequence,
+      "the newest complete record that an acknowledgement rests on"),
+    F(leat_vote_witness, lineage,
+      "(incarnation, its last vote round) of up to 8 earlier incarnations, newest first"),
+};
+
 static const struct field leat_arena_header_fields[] = {
     F(leat_arena_header, magic, "magic"),
     F(leat_arena_header, version, "version"),
@@ -243,6 +252,8 @@ static const struct field leat_arena_header_fields[] = {
     F(leat_arena_header, segment_bytes, "segment in bytes"),
     F(leat_arena_header, flags, "enum leat_arena_flag"),
     F(leat_arena_header, reserved_word, "reserved word"),
+    F(leat_arena_header, stamp.incarnation, "of the data directory's newest vote round; 0: none"),
+    F(leat_arena_header, stamp.round, "that round's sequence"),
     F(leat_arena_header, reserved, "zero"),
     F(leat_arena_header, published_end, "published end"),
     F(leat_arena_header, horizon, "lowest position whose bytes are whole"),
@@ -294,6 +305,11 @@ static const struct field leat_ring_node_fields[] = {
     F(leat_ring_node, completion_tail, "release by node; acquire by client"),
     F(leat_ring_node, closed, "a negative enum leat_error: the node let go"),
     F(leat_ring_node, signaled, "`armed` as it was when the client was woken last"),
+    F(leat_ring_node, lineage.node, "uuid of the node's data directory"),
+    F(leat_ring_node, lineage.incarnation, "the running one; 0: the node publishes no lineage"),
+    F(leat_ring_node, lineage.worker_count, "worker count"),
+    F(leat_ring_node, lineage.reserved, "zero"),
+    F(leat_ring_node, lineage.workers, "each worker's lineage, as in its vote witness"),
 };
 
 static const struct field leat_ring_record_fields[] = {

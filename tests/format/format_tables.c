@@ -68,6 +68,7 @@ static const struct table tables[] = {
     TABLE(leat_journal_record),
     TABLE(leat_journal_entry),
     TABLE(leat_vote_slot),
+    TABLE(leat_vote_witness),
     TABLE(leat_index_head),
     TABLE(leat_index_row),
     TABLE(leat_peer_pin),

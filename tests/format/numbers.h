@@ -37,7 +37,9 @@
     N(LEAT_JOURNAL_INSTALLED)                                                                      \
     N(LEAT_JOURNAL_DAMAGED)                                                                        \
     N(LEAT_JOURNAL_WHOLE)                                                                          \
-    N(LEAT_JOURNAL_BASE)
+    N(LEAT_JOURNAL_BASE)                                                                           \
+    N(LEAT_JOURNAL_UNCERTAIN)                                                                      \
+    N(LEAT_JOURNAL_DIVERGED)
 #define LEVELS(N) N(LEAT_LEVEL_DURABLE) N(LEAT_LEVEL_REPLICATED)
 #define RING_KINDS(N)                                                                              \
     N(LEAT_RING_APPEND) N(LEAT_RING_SKIP) N(LEAT_RING_BATCH) N(LEAT_RING_FENCE) N(LEAT_RING_CLOSE)

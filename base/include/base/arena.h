@@ -16,6 +16,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/lineage.h"
 #include "base/uuid.h"
 
 #define LEAT_ARENA_MAGIC        0x314152414554414cULL
@@ -30,6 +31,7 @@
 enum leat_arena_flag {
     LEAT_ARENA_ACCEPTS_REPLICATED = 1, /* the log takes appends at the replicated level */
     LEAT_ARENA_DELETED = 2,            /* set once, while others may look: nothing comes any more */
+    LEAT_ARENA_DIVERGED = 4,           /* set once, likewise: its records are not to be read (U2) */
 };
 
 /* One writer, many readers: a cache line for itself. */
@@ -68,7 +70,8 @@ struct leat_arena_header {
     uint64_t segment_bytes;
     uint32_t flags; /* enum leat_arena_flag */
     uint32_t reserved_word;
-    uint64_t reserved[4];
+    struct leat_stamp stamp; /* the newest of the data directory that the arena belongs to (U3) */
+    uint64_t reserved[2];
     struct leat_arena_word published_end;
     struct leat_arena_word horizon;  /* lowest position whose bytes are whole */
     struct leat_arena_word commit_d; /* readers at the durable level stop here */

@@ -7,6 +7,7 @@
 #ifndef LEAT_BASE_MESSAGE_H
 #define LEAT_BASE_MESSAGE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -20,9 +21,15 @@ struct leat_run {
 };
 _Static_assert(sizeof(struct leat_run) == 16, "no padding");
 
+/* Term 0 above position 0 stands for frames whose term the replica does not know. */
+static inline bool leat_run_is_known(const struct leat_run *run)
+{
+    return run->term != 0 || run->first_pos == 0;
+}
+
 enum leat_message_kind {
     LEAT_MESSAGE_VOTE_REQUEST = 1,      /* last_term, memory_pos; flags PRE, AMNESIAC, TRANSFER */
-    LEAT_MESSAGE_VOTE_REPLY = 2,        /* flags GRANTED, PRE, AMNESIAC */
+    LEAT_MESSAGE_VOTE_REPLY = 2,        /* flags GRANTED, PRE, AMNESIAC, DAMAGED */
     LEAT_MESSAGE_APPEND = 3,            /* [begin_pos, end_pos) of the leader's log, may be empty;
                                            with a request number it wants an answer all the
                                            same; empty at the leader's base, above the
@@ -42,7 +49,8 @@ enum leat_message_flag {
     LEAT_MESSAGE_AMNESIAC = 4,  /* the sender lost its memory and was not cleared yet (W5) */
     LEAT_MESSAGE_TRANSFER = 8,  /* VOTE_REQUEST: the old leader asked for it */
     LEAT_MESSAGE_CLEARS = 16,   /* APPEND: commit_r may end this incarnation's amnesia (W5 b, c) */
-    LEAT_MESSAGE_DAMAGED = 32,  /* the sender waits for repair (V2) */
+    LEAT_MESSAGE_DAMAGED = 32,  /* the sender waits for repair (V2), or is uncertain (U1); in a
+                                   VOTE_REPLY: it is uncertain */
     LEAT_MESSAGE_LAZY = 64,     /* APPEND: nobody waits for these bytes to be durable */
     LEAT_MESSAGE_WAKEFUL = 128, /* APPEND: somebody waits for memory, so look all the time */
 };

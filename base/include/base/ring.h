@@ -34,6 +34,7 @@
 #include <stdint.h>
 
 #include "base/frame.h"
+#include "base/lineage.h"
 #include "base/uuid.h"
 
 #define LEAT_RING_HEADER_BYTES    4096u
@@ -63,6 +64,7 @@ struct leat_ring_node {
     struct leat_ring_word completion_tail; /* release by node; acquire by client */
     struct leat_ring_word closed;          /* a negative enum leat_error: the node let go */
     struct leat_ring_word signaled;        /* `armed` as it was when the client was woken last */
+    struct leat_node_lineage lineage;      /* written before the answer to READY */
 };
 _Static_assert(offsetof(struct leat_ring_node, head) == 128, "own cache lines");
 _Static_assert(sizeof(struct leat_ring_node) <= LEAT_RING_HEADER_BYTES, "one page");

@@ -11,6 +11,7 @@
  *   DIR/w<worker>/log-<id>.<generation>/<base, 16 hex digits>.segment
  *                                       <base, 16 hex digits>.index (base/segment_index.h)
  *   DIR/w<worker>/new-<id>.<generation>/ a log in the making: no log's until the journal names it
+ *   DIR/w<worker>/kept-<id>.<generation>.<n>/ the former files of a rebuilt replica; never read
  */
 #ifndef LEAT_STORAGE_FORMAT_H
 #define LEAT_STORAGE_FORMAT_H
@@ -20,12 +21,14 @@
 
 #include "base/base_frame.h"
 #include "base/frame.h"
+#include "base/lineage.h"
 #include "base/uuid.h"
 
 #define LEAT_STORAGE_VERSION 8u
 #define LEAT_IDENTITY_MAGIC  0x314449544145544cULL
 #define LEAT_JOURNAL_MAGIC   0x4c4e524au
 #define LEAT_VOTES_MAGIC     0x45544f56u
+#define LEAT_WITNESS_MAGIC   0x4e544957u
 
 #define LEAT_JOURNAL_TAIL_BYTES_MAX (16u << 10) /* of an entry that continues older ones */
 
@@ -80,6 +83,8 @@ enum leat_journal_flag {
     LEAT_JOURNAL_DAMAGED = 16,  /* a struct leat_journal_claim follows the tail bytes */
     LEAT_JOURNAL_BASE = 64,     /* base_pos and base_crc are known */
     LEAT_JOURNAL_WHOLE = 32, /* all blocks below the tail are in place when the batch is complete */
+    LEAT_JOURNAL_UNCERTAIN = 128, /* a start could not rule out that newer records were lost (U1) */
+    LEAT_JOURNAL_DIVERGED = 256,  /* committed data contradicts a leader: not served (U2) */
 };
 
 /* What a damaged replica had, kept until (last_term, floor) reaches it: it says no less when it
@@ -168,8 +173,18 @@ struct leat_vote {
 };
 _Static_assert(sizeof(struct leat_vote) == 16, "no padding");
 
+/* Optional, directly after a slot's votes. The slot's own CRC does not cover it. */
+struct leat_vote_witness {
+    uint32_t magic;
+    uint32_t crc;              /* of this struct with this word zero; seeded with the slot's CRC */
+    uint64_t journal_sequence; /* the newest complete record that an acknowledgement rests on */
+    struct leat_lineage lineage; /* the incarnations before the slot's own */
+};
+_Static_assert(sizeof(struct leat_vote_witness) == 144, "no padding");
+
 _Static_assert(sizeof(struct leat_vote_slot) + LEAT_MEMBERS_MAX * sizeof(struct leat_peer_pin) +
-                       LEAT_LOGS_MAX * sizeof(struct leat_vote) <=
+                       LEAT_LOGS_MAX * sizeof(struct leat_vote) +
+                       sizeof(struct leat_vote_witness) <=
                    LEAT_VOTE_SLOT_BYTES,
                "a slot holds every peer and every log");
 

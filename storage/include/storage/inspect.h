@@ -76,4 +76,13 @@ struct leat_verification {
 int leat_verify(const char *directory, const struct leat_verification *verification, char *error,
                 unsigned error_bytes);
 
+/* Visits every frame of one replica, committed or not. Returns LEAT_ECORRUPT, after the intact
+ * frames, if the replica is damaged. */
+int leat_replica_walk(const char *directory, uint32_t log_id, leat_frame_visit *visit,
+                      void *context, char *error, unsigned error_bytes);
+
+/* Marks a diverged replica to be rebuilt from its peers at the node's next start. This is the only
+ * function here that writes. Returns LEAT_EINVAL if the replica has not diverged. */
+int leat_replica_rebuild(const char *directory, uint32_t log_id, char *error, unsigned error_bytes);
+
 #endif

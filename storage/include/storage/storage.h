@@ -84,6 +84,7 @@ struct leat_storage_config {
     uint32_t place_bytes;
     uint32_t segments_ahead;    /* made ahead of need, once the active one is half full */
     bool zero_segments;         /* and written with zeros, not only reserved (ADR 0086) */
+    bool witness_rounds;        /* write the vote slots soon after the journal moved (witness.c) */
     uint64_t scrub_bytes_per_s; /* of sealed segments, by the helper; 0: none are read */
     uint32_t lock_wait_ms;      /* for a dead owner's last writes */
     void (*progress)(void *context, const char *line); /* NULL: silent */
@@ -104,6 +105,13 @@ int leat_storage_open(const struct leat_storage_config *config, struct leat_stor
 void leat_storage_close(struct leat_storage *storage);
 
 const struct leat_identity *leat_storage_identity(const struct leat_storage *storage);
+
+/* The earlier incarnations of this directory, as open found them. Any thread. */
+const struct leat_lineage *leat_storage_lineage(const struct leat_storage *storage);
+
+/* Stores the directory's present stamp at `stamp`, now and after each vote round, until the log is
+ * deleted. */
+void leat_storage_stamp_at(struct leat_storage *storage, uint32_t index, struct leat_stamp *stamp);
 
 /* True when the arenas' memory was registered with the ring. */
 bool leat_storage_buffers_registered(const struct leat_storage *storage);
@@ -151,7 +159,10 @@ struct leat_recovered {
     bool clean;         /* after a clean stop */
     bool torn;          /* something above the highest floor was cut: [torn_pos, torn_end) */
     bool damaged;       /* a bad byte below the highest floor at end: claim_* name what it had */
-    uint64_t base_pos;  /* the lowest segment held */
+    bool lost_newest;   /* the disk proves that the journal's newest records are gone */
+    bool uncertain;     /* the disk cannot rule that out, now or at an earlier start */
+    bool diverged;      /* leat_storage_set_diverged() of an earlier incarnation */
+    uint64_t base_pos;  /* the log's start, as the journal has it */
     uint64_t start_pos; /* the base that recovery began at */
     struct leat_chain chain; /* at M */
     uint64_t durable_pos;    /* D, flushed */
@@ -269,6 +280,12 @@ void leat_storage_set_amnesiac(struct leat_storage *storage, uint32_t index, boo
  * place, as the core judges by the terms of its runs: the journal need not say it any more. */
 void leat_storage_drop_claim(struct leat_storage *storage, uint32_t index);
 
+/* The replica holds everything that it can have acknowledged: recovered.uncertain ends. */
+void leat_storage_drop_uncertainty(struct leat_storage *storage, uint32_t index);
+
+/* Journals that the replica contradicts its leader. Only a rebuild clears this. */
+void leat_storage_set_diverged(struct leat_storage *storage, uint32_t index);
+
 /* Remembers a peer; written with the next vote slots, or by itself within a second. */
 void leat_storage_pin_peer(struct leat_storage *storage, const struct leat_peer_pin *pin);
 const struct leat_peer_pin *leat_storage_peer_pin(const struct leat_storage *storage,
@@ -366,6 +383,13 @@ int leat_storage_segment_fd(struct leat_storage *storage, uint32_t index, uint64
 int leat_storage_index_fd(struct leat_storage *storage, uint32_t index, uint64_t position);
 
 /* ---- repair of sealed segments ---- */
+
+/* True if the segment's file is missing or truncated. `path` receives the file's name. */
+bool leat_storage_segment_is_missing(const struct leat_storage *storage, uint32_t index,
+                                     uint64_t base_pos, char *path, unsigned path_bytes);
+
+/* How many of the log's sealed segments are known to need repair. */
+uint32_t leat_storage_damaged_segments(const struct leat_storage *storage, uint32_t index);
 
 /* One at a time: replaces the sealed segment with base `segment_base` by bytes of a peer. Returns
  * LEAT_OK, LEAT_EAGAIN (another repair is on), LEAT_ETRIMMED, LEAT_EINVAL (not a base, or not
