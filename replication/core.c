@@ -30,8 +30,10 @@ void core_follow(struct leat_core *core, uint32_t term, uint8_t leader, uint64_t
         core->voted_for = LEAT_CORE_NOBODY;
         election_note_term(core);
     }
-    if (leader != LEAT_CORE_NOBODY)
+    if (leader != LEAT_CORE_NOBODY) {
         core->leaderless_terms = 0;
+        core->recovery_deadline_ns = 0;
+    }
     core_set_role(core, LEAT_FOLLOWER);
     core->role_changed = true;
     core->leader = leader;
@@ -94,6 +96,8 @@ void leat_core_init(struct leat_core *core, const struct leat_core_config *confi
     core->transfer_to = LEAT_CORE_NOBODY;
     core->amnesiac = boot->amnesiac && config->accepts_replicated;
     core->damaged = boot->damaged;
+    core->uncertain = boot->uncertain;
+    core->diverged = boot->diverged;
     core->claim_term = boot->claim_term;
     core->claim_end = boot->claim_end;
     core->run_count = boot->run_count;
@@ -250,6 +254,9 @@ void leat_core_step(struct leat_core *core, const struct leat_core_input *input)
         LEAT_ASSERT(input->position >= core->base_pos && input->position <= core->commit_d);
         core->base_pos = input->position;
         break;
+    case LEAT_INPUT_DIVERGED:
+        follower_diverge(core);
+        break;
     }
 }
 
@@ -290,6 +297,8 @@ void leat_core_poll(struct leat_core *core, uint64_t now_ns, struct leat_core_ef
     core->damage_ended = false;
     effects->won_by_amnesiacs = core->won_by_amnesiacs;
     core->won_by_amnesiacs = false;
+    effects->notices = core->notices;
+    core->notices = 0;
     election_emit(core, effects);
     follower_emit(core, effects);
     leader_emit(core, effects);

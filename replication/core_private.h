@@ -59,6 +59,9 @@ uint32_t runs_term_at(const struct leat_run *runs, uint32_t count, uint64_t posi
 /* A log that ends where it begins, in an unknown term, takes that from the leader's list (ADR
  * 0083). */
 void runs_adopt(struct leat_core *core, const struct leat_run *leader_runs, uint32_t leader_count);
+/* True if the leader's runs prove that its log does not contain this replica's committed prefix. */
+bool runs_contradict_commit(const struct leat_core *core, const struct leat_run *leader_runs,
+                            uint32_t leader_count, uint64_t leader_end);
 /* Where this log and the leader's part: all below agrees. */
 uint64_t runs_agreement(const struct leat_core *core, const struct leat_run *leader_runs,
                         uint32_t leader_count, uint64_t leader_end);
@@ -88,6 +91,7 @@ void follower_reconcile_reply(struct leat_core *core, const struct leat_message 
                               const struct leat_run *runs);
 void follower_advance(struct leat_core *core);
 void follower_heal_damage(struct leat_core *core);
+void follower_diverge(struct leat_core *core);
 void follower_begin_again(struct leat_core *core);
 void follower_cut_settled(struct leat_core *core, uint64_t cut_epoch);
 void follower_emit(struct leat_core *core, struct leat_core_effects *effects);

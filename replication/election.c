@@ -37,7 +37,7 @@ void election_note_term(struct leat_core *core)
 bool election_may_campaign(const struct leat_core *core)
 {
     return !core->retired && !core->damaged && !core->installing && !runs_full(core) &&
-           core->term < UINT32_MAX - 1 && !core->cut_settling;
+           !core->diverged && core->term < UINT32_MAX - 1 && !core->cut_settling;
 }
 
 static bool counts_as_amnesiac(const struct leat_core *core, bool amnesiac)
@@ -51,6 +51,7 @@ static void election_clear_votes(struct leat_core *core)
         core->peers[i].vote_granted = false;
         core->peers[i].vote_answered = false;
         core->peers[i].vote_amnesiac = false;
+        core->peers[i].vote_uncertain = false;
     }
     core->request++;
     core->candidacy_ns = core->now_ns;
@@ -63,12 +64,14 @@ static void election_grant_self(struct leat_core *core)
     self->vote_granted = true;
     self->vote_answered = true;
     self->vote_amnesiac = core->amnesiac;
+    self->vote_uncertain = core->uncertain;
 }
 
 struct vote_count {
     unsigned answered;
     unsigned granted;
     unsigned amnesiac;
+    unsigned uncertain;
 };
 
 static struct vote_count election_count(const struct leat_core *core)
@@ -79,6 +82,7 @@ static struct vote_count election_count(const struct leat_core *core)
         count.answered += peer->vote_answered;
         count.granted += peer->vote_granted;
         count.amnesiac += peer->vote_granted && counts_as_amnesiac(core, peer->vote_amnesiac);
+        count.uncertain += peer->vote_granted && peer->vote_uncertain;
     }
     return count;
 }
@@ -99,17 +103,40 @@ static bool election_is_won(const struct leat_core *core, bool *ret_by_amnesiacs
     return count.amnesiac >= majority && waited;
 }
 
+/* U1: the majority needs a voter that may have lost acknowledged appends, and some member has not
+ * granted. That member may hold the only other copy. */
+static bool election_is_uncertain(const struct leat_core *core)
+{
+    struct vote_count count = election_count(core);
+    return count.granted - count.uncertain < core_majority(core) &&
+           count.granted < core->config.member_count;
+}
+
+static bool election_awaits_absent(struct leat_core *core)
+{
+    if (!election_is_uncertain(core))
+        return false;
+    if (core->recovery_deadline_ns == 0) {
+        core->recovery_deadline_ns = core->now_ns + core->config.recovery_wait_ns;
+        core->notices |= LEAT_NOTICE_WAITING;
+    }
+    return core->now_ns < core->recovery_deadline_ns;
+}
+
 static void election_try_win(struct leat_core *core)
 {
     bool by_amnesiacs;
-    if (core->retired)
+    if (core->retired || core->role == LEAT_FOLLOWER || core->role == LEAT_LEADER ||
+        !election_is_won(core, &by_amnesiacs) || election_awaits_absent(core))
         return;
-    if (core->role == LEAT_PRE_CANDIDATE && election_is_won(core, &by_amnesiacs)) {
+    if (core->role == LEAT_PRE_CANDIDATE) {
         election_campaign(core, false);
         return;
     }
-    if (core->role != LEAT_CANDIDATE || !election_is_won(core, &by_amnesiacs))
-        return;
+    if (election_is_uncertain(core)) {
+        core->notices |= LEAT_NOTICE_WAITED;
+        core->counters.won_without_absent++;
+    }
     if (by_amnesiacs) {
         core->won_by_amnesiacs = true;
         core->counters.won_by_amnesiacs++;
@@ -191,7 +218,8 @@ static bool log_is_up_to_date(uint32_t term, uint64_t end, uint32_t own_term, ui
 static bool election_log_is_up_to_date(const struct leat_core *core,
                                        const struct leat_message *request)
 {
-    return log_is_up_to_date(request->last_term, request->memory_pos, runs_last(core).term,
+    return !core->diverged &&
+           log_is_up_to_date(request->last_term, request->memory_pos, runs_last(core).term,
                              core->memory_pos) &&
            (!core->damaged || log_is_up_to_date(request->last_term, request->memory_pos,
                                                 core->claim_term, core->claim_end));
@@ -207,7 +235,8 @@ static void election_reply(struct leat_core *core, const struct leat_message *re
     peer->vote_reply_term = granted ? request->term : core->term;
     peer->vote_reply_flags =
         (uint8_t)((request->flags & LEAT_MESSAGE_PRE) | (granted ? LEAT_MESSAGE_GRANTED : 0) |
-                  (core->amnesiac ? LEAT_MESSAGE_AMNESIAC : 0));
+                  (core->amnesiac ? LEAT_MESSAGE_AMNESIAC : 0) |
+                  (core->uncertain ? LEAT_MESSAGE_DAMAGED : 0));
 }
 
 static void election_pre_vote_request(struct leat_core *core, const struct leat_message *request)
@@ -257,6 +286,7 @@ void election_vote_reply(struct leat_core *core, const struct leat_message *repl
     peer->vote_answered = true;
     peer->vote_granted = (reply->flags & LEAT_MESSAGE_GRANTED) != 0;
     peer->vote_amnesiac = (reply->flags & LEAT_MESSAGE_AMNESIAC) != 0;
+    peer->vote_uncertain = (reply->flags & LEAT_MESSAGE_DAMAGED) != 0;
     peer->heard_ns = core->now_ns;
     election_try_win(core);
 }

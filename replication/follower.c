@@ -11,6 +11,8 @@
 static bool follower_takes_leader(struct leat_core *core, uint8_t peer, uint32_t term,
                                   uint64_t incarnation)
 {
+    if (core->diverged)
+        return false;
     if (term < core->term) {
         core->peers[peer].owes_term = true;
         return false;
@@ -123,6 +125,15 @@ static void follower_reset(struct leat_core *core, const struct leat_message *me
     core->counters.resets++;
 }
 
+/* U2: the replica leaves the protocol with its log as it is. Only a rebuild brings it back. */
+void follower_diverge(struct leat_core *core)
+{
+    LEAT_ASSERT(core->role == LEAT_FOLLOWER && !core->diverged);
+    core_follow(core, core->term, LEAT_CORE_NOBODY, 0);
+    core->diverged = true;
+    core->notices |= LEAT_NOTICE_DIVERGED;
+}
+
 void follower_reconcile_reply(struct leat_core *core, const struct leat_message *message,
                               const struct leat_run *runs)
 {
@@ -131,6 +142,10 @@ void follower_reconcile_reply(struct leat_core *core, const struct leat_message 
         message->request != core->reconcile_request || core->cut_settling ||
         !leader_runs_are_sane(core, message, runs)) {
         core->counters.stale_messages++;
+        return;
+    }
+    if (runs_contradict_commit(core, runs, message->run_count, message->end_pos)) {
+        follower_diverge(core);
         return;
     }
     core->leader_run_count = message->run_count;
@@ -165,6 +180,16 @@ static void follower_heal(struct leat_core *core)
     }
 }
 
+/* U1: the replica is certain again when it durably holds what a leader says is committed. */
+static void follower_heal_uncertainty(struct leat_core *core)
+{
+    if (!core->uncertain || core->installing || core->clear_at > core->durable_pos)
+        return;
+    core->uncertain = false;
+    core->notices |= LEAT_NOTICE_CERTAIN;
+    core->ack_due = true;
+}
+
 /* Whoever repaired it: a log that is durable to a later term, or as far in the claim's own, holds
  * what the replica had (Ongaro's thesis, section 3.5, Log Matching) or what a leader had instead.
  * That needs no leader: memory that was whole is written again before there is one. And what the
@@ -172,6 +197,7 @@ static void follower_heal(struct leat_core *core)
  * (ADR 0081). */
 void follower_heal_damage(struct leat_core *core)
 {
+    follower_heal_uncertainty(core);
     if (!core->damaged || core->installing || core->durable_pos == 0)
         return;
     uint32_t term = runs_term_at(core->runs, core->run_count, core->durable_pos - 1);
@@ -252,5 +278,5 @@ void follower_emit(struct leat_core *core, struct leat_core_effects *effects)
     struct leat_message *ack = core_message(core, effects, LEAT_MESSAGE_APPEND_ACK, core->leader);
     ack->round = core->round_seen;
     ack->flags = (uint8_t)((core->amnesiac ? LEAT_MESSAGE_AMNESIAC : 0) |
-                           (core->damaged ? LEAT_MESSAGE_DAMAGED : 0));
+                           (core->damaged | core->uncertain ? LEAT_MESSAGE_DAMAGED : 0));
 }

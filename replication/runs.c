@@ -77,6 +77,25 @@ void runs_adopt(struct leat_core *core, const struct leat_run *leader_runs, uint
         *first = leader_runs[theirs];
 }
 
+/* The run that holds `position`; NULL if the list does not know its term. */
+static const struct leat_run *runs_known_at(const struct leat_run *runs, uint32_t count,
+                                            uint64_t position)
+{
+    int index = runs_find(runs, count, position);
+    return index < 0 || !leat_run_is_known(&runs[index]) ? NULL : &runs[index];
+}
+
+/* By Log Matching (Raft section 5.3) the term of the last committed byte decides. */
+bool runs_contradict_commit(const struct leat_core *core, const struct leat_run *leader_runs,
+                            uint32_t leader_count, uint64_t leader_end)
+{
+    if (core->commit_d == 0)
+        return false;
+    const struct leat_run *own = runs_known_at(core->runs, core->run_count, core->commit_d - 1);
+    const struct leat_run *theirs = runs_known_at(leader_runs, leader_count, core->commit_d - 1);
+    return leader_end < core->commit_d || (own && theirs && own->term != theirs->term);
+}
+
 /* Where the last run begins that both have: all below it is the same (F1). 0: there is none. */
 static uint64_t runs_shared(const struct leat_core *core, const struct leat_run *leader_runs,
                             uint32_t leader_count)

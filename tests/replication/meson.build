@@ -36,6 +36,9 @@ test('replication_away',
 test('replication_damage',
   executable('test_damage', 'test_damage.c', dependencies: [replication_dep, cmocka_dep]),
   protocol: 'tap', env: sessions_env, timeout: 60, suite: 'replication')
+test('replication_history',
+  executable('test_history', 'test_history.c', dependencies: [replication_dep, cmocka_dep]),
+  protocol: 'tap', env: sessions_env, timeout: 60, suite: 'replication')
 test('replication_install',
   executable('test_install', 'test_install.c', dependencies: [replication_dep, cmocka_dep]),
   protocol: 'tap', env: sessions_env, timeout: 60, suite: 'replication')

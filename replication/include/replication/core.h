@@ -50,6 +50,7 @@ struct leat_core_config {
     uint64_t retransmit_ns; /* without progress of a peer everything unacknowledged is sent again */
     uint64_t window_bytes;  /* sent and not acknowledged, per peer */
     uint64_t seed;          /* of the jitter; differs per node and log */
+    uint64_t recovery_wait_ns; /* for all members, in an election that needs an uncertain one */
 };
 
 /* What recovery found. */
@@ -59,8 +60,9 @@ struct leat_core_boot {
     uint32_t vote_term;
     uint8_t voted_for; /* member index or LEAT_CORE_NOBODY */
     bool amnesiac;
-    bool damaged; /* claim_* say what the replica had before (V2) */
-    uint8_t reserved;
+    bool damaged;   /* claim_* say what the replica had before (V2) */
+    bool uncertain; /* it may have lost its newest acknowledged appends (U1) */
+    bool diverged;  /* its committed data contradicted a leader (U2) */
     const struct leat_run *runs;
     uint32_t run_count; /* at least 1 */
     uint32_t claim_term;
@@ -88,6 +90,15 @@ enum leat_input_kind {
     LEAT_INPUT_AMNESIA_ACCEPT, /* the operator accepts that replicated appends may be lost */
     LEAT_INPUT_DAMAGE_ACCEPT,  /* and that what this replica had, and has no more, may be */
     LEAT_INPUT_BASE,           /* the log was trimmed: `position` is the lowest held */
+    LEAT_INPUT_DIVERGED,       /* the caller proved that committed data contradicts the leader */
+};
+
+/* Rare events, as bits of leat_core_effects.notices. */
+enum leat_core_notice {
+    LEAT_NOTICE_WAITING = 1,  /* an election began to wait for the other members (U1) */
+    LEAT_NOTICE_WAITED = 2,   /* it was won without them: acknowledged appends may be lost */
+    LEAT_NOTICE_CERTAIN = 4,  /* journal that the replica is no longer uncertain */
+    LEAT_NOTICE_DIVERGED = 8, /* journal that, and stop serving the log (U2) */
 };
 
 struct leat_core_input {
@@ -115,6 +126,7 @@ struct leat_core_effects {
     bool amnesia_changed;  /* journal core->amnesiac */
     bool damage_ended;     /* journal the claim no more */
     bool won_by_amnesiacs; /* W5 (ii): replicated appends may be lost since commit_d: report it */
+    uint8_t notices;       /* enum leat_core_notice */
     uint8_t voted_for;
     uint32_t vote_term;
     uint64_t vote_seq;
@@ -162,6 +174,7 @@ struct leat_core_peer {
     bool vote_granted;
     bool vote_answered;
     bool vote_amnesiac;
+    bool vote_uncertain;
     bool owes_vote_reply;
     bool owes_term; /* it spoke in a past term: tell it this one */
     uint8_t vote_reply_flags;
@@ -174,6 +187,7 @@ struct leat_core_counters {
     uint64_t elections;
     uint64_t elections_won;
     uint64_t won_by_amnesiacs;
+    uint64_t won_without_absent; /* LEAT_NOTICE_WAITED */
     uint64_t amnesia_accepted;
     uint64_t damage_accepted;
     uint64_t amnesia_cleared;
@@ -203,6 +217,9 @@ struct leat_core {
     bool role_changed;
     bool amnesia_changed;
     bool damage_ended;
+    bool uncertain;
+    bool diverged;
+    uint8_t notices;
     uint32_t term;
     uint32_t claim_term;
     uint64_t claim_end;
@@ -233,7 +250,8 @@ struct leat_core {
     uint64_t election_deadline_ns;
     uint64_t leader_heard_ns; /* 0: never in this term */
     uint64_t candidacy_ns;
-    uint8_t leaderless_terms; /* in a row, up to a limit */
+    uint64_t recovery_deadline_ns; /* end of the wait of U1; 0: no election waits */
+    uint8_t leaderless_terms;      /* in a row, up to a limit */
     uint64_t votes_asked_ns;
     uint64_t own_vote_seq;
     uint64_t request;
