@@ -7,6 +7,7 @@
 #include "check_private.h"
 #include "copies.h"
 #include "faults.h"
+#include "loss.h"
 #include "map.h"
 #include "starts.h"
 
@@ -37,6 +38,7 @@ void check_begin(void)
     check_rules_begin();
     check_base_begin();
     check_words_begin();
+    loss_begin();
 }
 
 static unsigned majority(void)
@@ -334,6 +336,7 @@ static void replica_look(unsigned node, struct node_log *log)
     replica->installing = core->installing;
     replica->amnesiac = core->amnesiac;
     replica->damaged = core->damaged;
+    replica->uncertain = core->uncertain;
     replica->role = core->role;
     replica->term = core->term;
     replica->voted_for = core->voted_for;
@@ -368,6 +371,7 @@ static void log_look(unsigned node, struct node_log *log)
     if (log->id != 0 && draw.retention_ms > 0) /* the final audit needs a log that stands still */
         log->retention_ns = faults_are_on() ? draw.retention_ms * SIM_MS : 0;
     check_hearing(node, log);
+    loss_check(node, log);
     aim_at_rest(node, log);
     aim_at_block(node, log);
     aim_at_ahead(node, log);

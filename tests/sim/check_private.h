@@ -32,7 +32,7 @@ struct replica {
     struct leat_run last_run;
     uint64_t sealed_pos;
     bool hands_over;
-    bool cut_settling, installing, damaged;
+    bool cut_settling, installing, damaged, uncertain;
     /* what it said to others, in any life */
     uint32_t granted_term;
     uint8_t granted_to;

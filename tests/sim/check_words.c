@@ -179,8 +179,8 @@ static void healed_look(unsigned node, const struct replica *before, const struc
     const struct leat_core *core = &log->core;
     if (before->log != log)
         return;
-    if (before->damaged && !core->damaged && core->counters.damage_accepted == 0 &&
-        core->durable_pos < owed[node][log->id].durable)
+    if ((before->damaged || before->uncertain) && !core->damaged && !core->uncertain &&
+        core->counters.damage_accepted == 0 && core->durable_pos < owed[node][log->id].durable)
         world_fail(
             "V6",
             "node %u is not damaged in log %u any more and has it durably to %lu, below %lu, "

@@ -12,6 +12,7 @@
 #include "guests.h"
 #include "files.h"
 #include "leat/error.h"
+#include "loss.h"
 #include "node/node.h"
 #include "starts.h"
 #include "storage/format.h"
@@ -48,6 +49,9 @@ static void node_configure(struct sim_node *node, unsigned number)
     config->election_max_ns = 2 * draw.election_ms * SIM_MS;
     config->heartbeat_ns = draw.heartbeat_ms * SIM_MS;
     config->patience_ns = 2 * config->election_max_ns;
+    /* Where acknowledged records can be lost, the wait lasts until all nodes are back. */
+    bool loses = draw.rot_ms > 0 && draw.lost_file_ppm + draw.lost_newest_ppm > 0;
+    config->recovery_wait_ns = (loses ? draw.safety_ms + 20000 : draw.recovery_wait_ms) * SIM_MS;
     config->window_bytes = draw.window_kib << 10;
     config->session_ttl_ns = draw.session_s * SIM_S;
     config->clock_step_after_ns = 2 * SIM_S;
@@ -359,8 +363,12 @@ bool cluster_roll_back(struct sim_node *node)
 {
     if (cluster.cloned || !image_is_old(node, node))
         return false;
-    cluster_power_cut(node);
-    files_restore(&node->host, node->image);
+    if (world_draw(STREAM_FAULTS, 2)) {
+        loss_restore_under_arenas(node);
+    } else {
+        cluster_power_cut(node);
+        files_restore(&node->host, node->image);
+    }
     node->image = NULL;
     node_lose(node, "has its disk of earlier");
     return true;

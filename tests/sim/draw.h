@@ -93,6 +93,9 @@
     X(fence_ms, "a client shuts the others out of a log")                                          \
     X(readers, "processes that follow logs meanwhile")                                             \
     X(rollback_ms, "a copy is made of the disk of one of these, or an older one put back")         \
+    X(lost_file_ppm, "changed bits that are a missing segment file instead")                       \
+    X(lost_newest_ppm, "changed bits that are the loss of a journal's newest records instead")     \
+    X(recovery_wait_ms, "raft.recovery_wait")                                                      \
     X(beyond, "every disk may be hurt: right or halted is owed")                                   \
     X(misdirect_ppm, "writes of a segment of the minority that may be hurt that land elsewhere, "  \
                      "or half as often nowhere; an eighth as many of its journal, either")         \

@@ -58,6 +58,8 @@ extern struct sim_disk_faults disk_faults;
     X(rot, D4)                                                                                     \
     X(rot_journal, D4)                                                                             \
     X(rot_votes, D4)                                                                               \
+    X(lost_file, D14)                                                                              \
+    X(lost_newest, D15)                                                                            \
     X(read_error, D5)                                                                              \
     X(write_error, D6)                                                                             \
     X(flush_error, D6)                                                                             \

@@ -418,6 +418,17 @@ int path_make(const char *path, enum inode_kind kind, struct sim_inode **ret_ino
     return 0;
 }
 
+int path_link(const char *path, struct sim_inode *inode)
+{
+    char name[SIM_NAME_BYTES];
+    struct sim_inode *parent = path_parent(path, name);
+    if (!parent || entry_find(parent, name))
+        return parent ? EEXIST : ENOENT;
+    entry_set(parent, name, inode);
+    change_note(parent, "", name, NULL, inode);
+    return 0;
+}
+
 int path_remove(const char *path, bool directory)
 {
     char name[SIM_NAME_BYTES];
@@ -441,8 +452,10 @@ int path_rename(const char *from, const char *to)
     struct sim_entry *entry = parent ? entry_find(parent, from_name) : NULL;
     if (!entry)
         return ENOENT;
-    if (path_parent(to, to_name) != parent)
-        return EXDEV; /* nothing of ours moves between directories */
+    if (path_parent(to, to_name) != parent) { /* a power cut may keep either change, or both */
+        int error_number = path_link(to, entry->inode);
+        return error_number != 0 ? error_number : path_remove(from, false);
+    }
     struct sim_inode *inode = entry->inode;
     struct sim_entry *target = entry_find(parent, to_name);
     if (target && target->inode->kind == INODE_DIRECTORY && target->inode->entry_count > 0)

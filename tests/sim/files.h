@@ -83,6 +83,8 @@ void inode_flush_again(struct sim_inode *inode);
 struct sim_inode *path_find(const char *path);
 /* These return 0 or an errno value. DISK: MEMORY on a tmpfs. */
 int path_make(const char *path, enum inode_kind kind, struct sim_inode **ret_inode);
+/* Gives an existing inode a name that is free. */
+int path_link(const char *path, struct sim_inode *inode);
 int path_remove(const char *path, bool directory);
 int path_rename(const char *from, const char *to);
 

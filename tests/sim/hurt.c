@@ -5,6 +5,7 @@
 #include "cluster.h"
 #include "draw.h"
 #include "faults.h"
+#include "loss.h"
 #include "rot.h"
 
 static struct sim_node *any_victim(void)
@@ -42,6 +43,11 @@ void hurt_by_rot(void)
         rot_seen(node, world_draw(STREAM_FAULTS, 2));
         return;
     }
+    if (node && world_chance(STREAM_FAULTS, draw.lost_file_ppm) && hit(node, loss_of_segment(node)))
+        return;
+    if (node && world_chance(STREAM_FAULTS, draw.lost_newest_ppm) &&
+        hit(node, loss_of_newest_records(node)))
+        return;
     if (!node || !hit(node, rot_anywhere(node)))
         return;
     if (world_chance(STREAM_FAULTS, 400000))

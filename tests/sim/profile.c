@@ -59,6 +59,8 @@ static const struct {
     {SIM_aimed_power_ppm, PROCESS},
     {SIM_desert_ppm, PROCESS},
     {SIM_rot_base_ppm, DAMAGE},
+    {SIM_lost_file_ppm, DAMAGE},
+    {SIM_lost_newest_ppm, DAMAGE},
     {SIM_aimed_block_ppm, PROCESS},
     {SIM_card_us, NETWORK},
     {SIM_aimed_ahead_ppm, PROCESS},
