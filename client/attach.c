@@ -101,7 +101,7 @@ static int map_rings(const struct leat_client *client, const int descriptors[2],
 static bool is_final(int error)
 {
     return error == LEAT_EPROTO || error == LEAT_EPERM || error == LEAT_EVERSION ||
-           error == LEAT_EINVAL;
+           error == LEAT_EINVAL || error == LEAT_ERESTORED;
 }
 
 /* A child that lives on holds the descriptor too, so closing ours is no end: the node would keep
@@ -208,6 +208,11 @@ static void drive_mapped(struct leat_client *client, uint64_t now_ns)
         client_take_completions(client, now_ns); /* what the old node answered stands */
     if (client->state != CLIENT_MAPPED)
         return; /* its answers broke the protocol */
+    int rc = client_check_lineage(client, &client->fresh.answers->lineage);
+    if (rc != LEAT_OK) {
+        client_hang_up(client, rc, now_ns);
+        return;
+    }
     client->rings = client->fresh;
     memset(&client->fresh, 0, sizeof(client->fresh));
     client_resubmit(client, &before);

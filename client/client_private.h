@@ -12,6 +12,7 @@
  *   session.c         an identity ends
  *   reader.c          the next record; reader_seek.c: where to begin; reader_bytes.c: arena, files
  *   wake.c            the descriptor for event loops
+ *   lineage.c         notices that the node's data was restored or formatted
  *   fork.c            a child's copy of a client is none
  *   admin.c           status and operating; logs.c: the catalogue's logs
  *
@@ -137,6 +138,8 @@ struct leat_client {
     uint32_t in_flight_max;
     uint64_t table_count; /* power of two; also the completion count */
     uint64_t attach_count;
+    struct leat_uuid node;     /* of the last attach */
+    uint64_t node_incarnation; /* likewise; 0: not known */
     uint64_t looked_ns;
     uint64_t asked_ns;
     uint64_t retry_ns;
@@ -203,6 +206,11 @@ static inline bool client_arena_is_deleted(const struct leat_arena_header *arena
     return __atomic_load_n(&arena->flags, __ATOMIC_ACQUIRE) & LEAT_ARENA_DELETED;
 }
 
+static inline bool client_arena_is_diverged(const struct leat_arena_header *arena)
+{
+    return __atomic_load_n(&arena->flags, __ATOMIC_ACQUIRE) & LEAT_ARENA_DIVERGED;
+}
+
 uint64_t client_now_ns(void);
 
 /* now + timeout, without wrapping. */
@@ -225,6 +233,11 @@ static inline bool client_is_forked(const struct leat_client *client)
 {
     return *client_process_word != client->process;
 }
+
+/* ---- lineage.c ---- */
+
+/* At each attach. Returns LEAT_ERESTORED if the node lacks the history that the client knew. */
+int client_check_lineage(struct leat_client *client, const struct leat_node_lineage *lineage);
 
 /* ---- wake.c ---- */
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 client_map = meson.current_source_dir() / 'libleat.map'
 client_sources = files(
-  'admin.c', 'append.c', 'attach.c', 'batch.c', 'fork.c', 'log.c', 'logs.c', 'poll.c', 'reader.c',
+  'admin.c', 'append.c', 'attach.c', 'batch.c', 'fork.c', 'lineage.c', 'log.c', 'logs.c', 'poll.c', 'reader.c',
   'reader_bytes.c', 'reader_memory.c', 'reader_seek.c', 'request.c', 'session.c', 'wake.c', 'watch.c')
 libleat = both_libraries('leat', client_sources, c_args: whole_objects,
   include_directories: [inc_leat, inc_base], dependencies: base_dep,

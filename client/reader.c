@@ -361,6 +361,8 @@ static int reader_ready(struct leat_reader *reader)
         return LEAT_EFORK;
     if (reader->client->state == CLIENT_FAILED)
         return reader->client->error;
+    if (reader->arena && client_arena_is_diverged(reader->arena))
+        return LEAT_EDIVERGED;
     uint64_t attach_count = reader->attach_count;
     int rc = reader_map(reader);
     if (reader->attach_count != attach_count)

@@ -54,6 +54,8 @@ int leat_log_info(struct leat_client *client, uint32_t log_id, struct leat_log_i
     const struct leat_arena_header *header = log->header;
     if (client_arena_is_deleted(header))
         return LEAT_ENOLOG;
+    if (client_arena_is_diverged(header))
+        return LEAT_EDIVERGED;
     if (!leadership_read(header, &now))
         now.leader_node = 0;
     *ret_info = (struct leat_log_info){
@@ -118,6 +120,8 @@ int leat_events(struct leat_client *client, struct leat_event *events, unsigned 
     if (client_is_forked(client))
         return LEAT_EFORK;
     client_drive(client, client_now_ns()); /* the node may have gone, or be back */
+    if (client->state == CLIENT_FAILED && client->error == LEAT_ERESTORED)
+        return LEAT_ERESTORED;
     for (uint32_t i = 0; i < client->log_count && count < max; i++) {
         struct client_log *log = &client->logs[i];
         if (!log->watched || client_log(client, log->log_id, &place) != LEAT_OK)
@@ -144,6 +148,8 @@ int leat_wait_position(struct leat_client *client, uint32_t log_id, uint64_t pos
             bool deleted = client_arena_is_deleted(header); /* before the commit: it is the last */
             const struct leat_arena_word *commit =
                 level == LEAT_ACK_DURABLE ? &header->commit_d : &header->commit_r;
+            if (client_arena_is_diverged(header))
+                return LEAT_EDIVERGED;
             if (client_load(&commit->value) > position)
                 return LEAT_OK;
             if (deleted)

@@ -96,6 +96,9 @@ raft:
   # A worker that does not spin waits this long for a silent peer, though the election timeout is over; one that spins
   # four times as long as it was kept from its core in the last minute, up to this. 0ms: the timeout alone counts.
   patience: 100ms
+  # After a power cut, a replica may be unable to rule out that it lost its newest journal record.
+  # An election that needs its vote waits this long for the absent nodes. 0ms: it does not wait.
+  recovery_wait: 30s
   # Bytes sent to a peer and not yet acknowledged: twice the largest entry and 256KiB, at most a quarter of the
   # arena. [16MiB]
   window: 4MiB

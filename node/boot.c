@@ -93,7 +93,9 @@ static int boot_memory(struct node_worker *worker)
     worker->catalogue_tail = calloc(1, sizeof(*worker->catalogue_tail));
     worker->admin = calloc(1, sizeof(*worker->admin));
     worker->access = calloc(1, sizeof(*worker->access));
-    return worker->catalogue && worker->catalogue_tail && worker->admin && worker->access
+    worker->lineage = calloc(1, sizeof(*worker->lineage));
+    return worker->catalogue && worker->catalogue_tail && worker->admin && worker->access &&
+                   worker->lineage
                ? LEAT_OK
                : LEAT_ENOMEM;
 }
@@ -172,6 +174,7 @@ static int boot_storage(struct node_worker *worker, char *error, unsigned error_
         .writes_in_flight_max = config->writes_in_flight_max,
         .segments_ahead = config->segments_ahead,
         .zero_segments = config->zero_segments,
+        .witness_rounds = true,
         .scrub_bytes_per_s = config->scrub_bytes_per_s / config->worker_count,
         .lock_wait_ms = 10000,
         .progress = boot_progress,
@@ -185,6 +188,15 @@ static int boot_storage(struct node_worker *worker, char *error, unsigned error_
     worker->node = leat_storage_identity(worker->storage)->node;
     worker->cluster = leat_storage_identity(worker->storage)->cluster;
     return LEAT_OK;
+}
+
+static void boot_lineage(struct node_worker *worker)
+{
+    struct leat_node_lineage *lineage = worker->lineage;
+    lineage->node = worker->node;
+    lineage->incarnation = worker->incarnation;
+    lineage->worker_count = worker->config->worker_count;
+    lineage->workers[worker->number] = *leat_storage_lineage(worker->storage);
 }
 
 int worker_boot(struct node_worker *worker, char *error, unsigned error_bytes)
@@ -201,6 +213,8 @@ int worker_boot(struct node_worker *worker, char *error, unsigned error_bytes)
         rc = boot_port(worker, error, error_bytes);
     if (rc == LEAT_OK)
         rc = boot_logs(worker, error, error_bytes);
+    if (rc == LEAT_OK)
+        boot_lineage(worker);
     if (rc == LEAT_OK && worker->number == 0)
         access_publish(worker->access, worker->catalogue);
     worker->arena_budget_bytes = node_arena_budget(worker->config); /* its directory is there now */
@@ -224,8 +238,10 @@ void worker_shut(struct node_worker *worker)
     free(worker->catchup);
     free(worker->retention.block);
     boot_unmap(worker->clients, NODE_CLIENTS_MAX * sizeof(worker->clients[0]));
-    if (worker->number == 0)
+    if (worker->number == 0) {
         free(worker->access);
+        free(worker->lineage);
+    }
     free(worker->catalogue);
     free(worker->catalogue_tail);
     free(worker->admin);

@@ -123,6 +123,8 @@ int clients_attach(struct node_worker *worker, struct node_rings *rings)
         return LEAT_EAGAIN;
     rings->slot = (uint32_t)(client - worker->clients);
     handover_attach(worker, rings);
+    if (worker->lineage)
+        rings->answers->lineage = *worker->lineage;
     return LEAT_OK;
 }
 
@@ -392,6 +394,8 @@ static int record_error(const struct node_log *log, const struct client_slot *re
         return LEAT_EDELETED;
     if (!log || log->id == 0)
         return LEAT_ENOLOG; /* log 0 is the node's own */
+    if (log->core.diverged)
+        return LEAT_EDIVERGED;
     if (record->payload_bytes > log->shape.entry_bytes_max)
         return LEAT_ETOOBIG;
     if (record->level == LEAT_LEVEL_REPLICATED && !log->accepts_replicated)

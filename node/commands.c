@@ -129,6 +129,8 @@ static int command_run(struct node_worker *worker, struct node_command *command)
     }
     if (!log)
         return LEAT_ENOLOG;
+    if (log->core.diverged && command->kind != NODE_COMMAND_LOG_CONFIGURE)
+        return LEAT_EDIVERGED;
     int rc = command_judge_access(log, command);
     if (rc != LEAT_OK)
         return rc;

@@ -25,6 +25,7 @@
 #include "base/records.h"
 #include "base/ring.h"
 #include "base/trace.h"
+#include "history.h"
 #include "logger.h"
 #include "replication/core.h"
 #include "replication/leases.h"
@@ -210,6 +211,7 @@ struct node_log {
     struct leat_base_member members[LEAT_MEMBERS_MAX];
     struct node_mark marks[NODE_MARKS];
     struct node_doubt doubts[NODE_DOUBTS];
+    struct node_term_search search;
     struct leat_uuid refused[NODE_REFUSED]; /* clients that found no place for a session here */
     uint32_t refused_next;
     uint32_t crowd_uid;            /* the user that was last refused for its share of sessions, */

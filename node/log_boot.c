@@ -43,6 +43,7 @@ struct boot_log {
     struct leat_recovered recovered;
     struct boot_walk walk;
     bool amnesiac;
+    bool restored; /* its arena belonged to a later state of the data directory (U3) */
 };
 
 static void boot_add_run(struct boot_walk *walk, uint32_t term, uint64_t first_pos)
@@ -124,6 +125,7 @@ static void boot_core(struct node_log *log, const struct boot_walk *walk,
                             ? config->window_bytes
                             : log->arena.arena_bytes / 4,
         .seed = ((uint64_t)config->node_id << 32 | log->id) * 0x9e3779b97f4a7c15ULL,
+        .recovery_wait_ns = config->recovery_wait_ns,
     };
     int voted =
         info->voted_for == LEAT_VOTED_NONE ? -1 : leat_config_node_index(config, info->voted_for);
@@ -134,6 +136,8 @@ static void boot_core(struct node_log *log, const struct boot_walk *walk,
         .voted_for = voted < 0 ? LEAT_CORE_NOBODY : (uint8_t)voted,
         .amnesiac = amnesiac,
         .damaged = recovered->damaged,
+        .uncertain = recovered->uncertain,
+        .diverged = recovered->diverged,
         .runs = walk->runs,
         .run_count = walk->run_count,
         .claim_term = recovered->claim_term,
@@ -159,6 +163,7 @@ static void boot_publish(struct node_log *log, const struct leat_recovered *reco
     header->commit_d.value = log->applied.position;
     header->commit_r.value = log->applied.position;
     header->base_pos.value = recovered->base_pos;
+    leat_storage_stamp_at(log->worker->storage, log->index, &header->stamp);
     log_tell_leadership(log);
     __atomic_store_n(&header->instance.value, header->instance.value + 1, __ATOMIC_RELEASE);
 }
@@ -177,6 +182,14 @@ static void boot_report(struct node_log *log, const struct leat_recovered *recov
     if (recovered->torn)
         logger_line(out, LEAT_LOG_INFO, "log %u: cut a torn tail [%lu, %lu)", log->id,
                     (unsigned long)recovered->torn_pos, (unsigned long)recovered->torn_end);
+    if (recovered->lost_newest)
+        logger_line(out, LEAT_LOG_ERROR,
+                    "log %u: the journal's newest records are missing or corrupt", log->id);
+    if (recovered->uncertain && !recovered->damaged)
+        logger_line(out, LEAT_LOG_WARNING,
+                    "log %u: uncertain: the newest journal record may be torn or lost, and with it "
+                    "appends from offset %lu on",
+                    log->id, (unsigned long)recovered->chain.next_offset);
     if (recovered->damaged)
         logger_line(out, LEAT_LOG_ERROR,
                     "log %u: damaged at %lu, below what was durable (to %lu in term %u): waits "
@@ -257,6 +270,32 @@ void log_free(struct node_log *log)
     free(log);
 }
 
+/* Opens the log's arena file. One that holds another history is replaced by a new file, so that
+ * clients which still map it never see the two histories mixed. */
+static int boot_open_arena(struct node_log *log, const struct leat_storage_log_info *info,
+                           const struct leat_uuid *boot, bool *ret_valid, bool *ret_restored,
+                           char *error, unsigned error_bytes)
+{
+    struct node_worker *worker = log->worker;
+    const char *directory = worker->config->arena_dir;
+    int rc = node_arena_open(&log->arena, directory, &worker->node, info, boot, ret_valid, error,
+                             error_bytes);
+    if (rc != LEAT_OK)
+        return rc;
+    const struct leat_arena_header *header = log->arena.header;
+    *ret_restored = !leat_lineage_contains(leat_storage_lineage(worker->storage), header->stamp);
+    if (!*ret_restored && (*ret_valid || !(header->flags & LEAT_ARENA_DIVERGED)))
+        return LEAT_OK;
+    node_arena_close(&log->arena);
+    if (unlink(log->arena.path) != 0) {
+        snprintf(error, error_bytes, "%s does not belong to %s and cannot be removed: %s",
+                 log->arena.path, worker->config->data_dir, strerror(errno));
+        return LEAT_ESYSTEM;
+    }
+    return node_arena_open(&log->arena, directory, &worker->node, info, boot, ret_valid, error,
+                           error_bytes);
+}
+
 static int boot_log(struct node_log *log, const struct leat_uuid *boot, char *error,
                     unsigned error_bytes)
 {
@@ -271,8 +310,7 @@ static int boot_log(struct node_log *log, const struct leat_uuid *boot, char *er
     log->uuid = info->log;
     log->shape = info->shape;
     log->accepts_replicated = info->accepts_replicated;
-    int rc = node_arena_open(&log->arena, worker->config->arena_dir, &worker->node, info, boot,
-                             &valid, error, error_bytes);
+    int rc = boot_open_arena(log, info, boot, &valid, &state->restored, error, error_bytes);
     if (rc != LEAT_OK)
         return rc;
     bool was_amnesiac = (info->entry.flags & LEAT_JOURNAL_AMNESIAC) != 0;
@@ -288,6 +326,8 @@ static int boot_log(struct node_log *log, const struct leat_uuid *boot, char *er
         return rc;
     log->chain = state->recovered.chain;
     log->completed = log->applied;
+    state->recovered.uncertain |= state->restored;
+    state->recovered.diverged |= valid && (log->arena.header->flags & LEAT_ARENA_DIVERGED);
     bool first_boot = leat_uuid_is_zero(&info->entry.arena);
     bool lost = state->recovered.kind == LEAT_RECOVERED_DISK;
     state->amnesiac = log->accepts_replicated &&
@@ -324,7 +364,14 @@ void log_boot_serve(struct node_log *log)
     struct boot_log *state = log->boot;
     boot_core(log, &state->walk, &state->info, &state->recovered, state->amnesiac);
     boot_publish(log, &state->recovered);
+    if (state->restored)
+        logger_line(log->worker->out, LEAT_LOG_WARNING,
+                    "log %u: the data directory was restored from an older copy: dropped the arena "
+                    "of its later state",
+                    log->id);
     boot_report(log, &state->recovered, state->amnesiac);
+    if (log->core.diverged)
+        history_withdraw(log);
     free(state);
     log->boot = NULL;
     worker_add_log(log->worker, log);
@@ -359,7 +406,7 @@ int log_prepare(struct node_log *log, struct node_worker *worker, const struct l
         .arena_bytes = row->arena_bytes,
         .accepts_replicated = (row->flags & LEAT_BASE_ACCEPTS_REPLICATED) != 0,
     };
-    bool valid;
+    bool valid, restored;
     info.shape = (struct leat_log_shape){leat_frame_salt(&info.log, row->generation),
                                          row->entry_bytes_max, row->segment_bytes};
     log->worker = worker;
@@ -368,8 +415,7 @@ int log_prepare(struct node_log *log, struct node_worker *worker, const struct l
     log->uuid = info.log;
     log->shape = info.shape;
     log->accepts_replicated = info.accepts_replicated;
-    int rc = node_arena_open(&log->arena, worker->config->arena_dir, &worker->node, &info, boot,
-                             &valid, error, error_bytes);
+    int rc = boot_open_arena(log, &info, boot, &valid, &restored, error, error_bytes);
     if (rc == LEAT_OK)
         node_arena_reset(&log->arena, &info, boot); /* what lies there is of a failed creation */
     return rc;

@@ -15,7 +15,7 @@ node_front_dep = declare_dependency(link_with: node_front_lib, include_directori
 dataplane_headers = dataplane_dep.partial_dependency(compile_args: true, includes: true)
 node_sources = files(
   'absence.c', 'slow_disk.c', 'access.c', 'admin.c', 'arena.c', 'assemble.c', 'boot.c', 'catalogue.c', 'clients.c', 'commands.c', 'forward.c', 'handover.c',
-  'heartbeats.c', 'lifecycle.c', 'log.c', 'log_batch.c', 'log_boot.c', 'log_client.c', 'log_life.c', 'logger.c',
+  'heartbeats.c', 'history.c', 'lifecycle.c', 'log.c', 'log_batch.c', 'log_boot.c', 'log_client.c', 'log_life.c', 'logger.c',
   'marks.c', 'node.c', 'operate.c', 'pass.c', 'path.c', 'peers.c', 'repair.c', 'replay.c', 'report.c', 'retention.c', 'send.c', 'status.c', 'submit.c', 'tail.c', 'trace.c', 'worker_logs.c')
 node_lib = static_library('leat_node', node_sources, c_args: whole_objects,
   include_directories: inc_node,

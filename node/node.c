@@ -452,6 +452,7 @@ static int node_make_lane(struct node *node, uint32_t number)
     worker->instance = node->instance;
     worker->incarnation = number == 0 ? 0 : node->lanes[0].worker->incarnation;
     worker->access = number == 0 ? NULL : node->lanes[0].worker->access;
+    worker->lineage = number == 0 ? NULL : node->lanes[0].worker->lineage;
     if (node_make_queues(node, number) != LEAT_OK)
         return lane_without_memory(node, number);
     leat_idle_init(&lane->idle, node->config->idle, NODE_SLEEP_NS,

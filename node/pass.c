@@ -153,8 +153,11 @@ static void pass_take_log(struct node_worker *worker, struct node_log *log, unsi
         .runs = (const struct leat_run *)(const void *)view->payload,
     };
     leat_core_step(&log->core, &input);
-    if (!carries)
+    if (!carries) {
+        if (message->kind == LEAT_MESSAGE_RECONCILE_REPLY && log->core.reconciled)
+            history_reconciled(log);
         return;
+    }
     if (leat_core_admits(&log->core, message))
         log_receive(log, message, view->payload, view->payload_bytes);
     else
@@ -316,6 +319,8 @@ static void pass_effects(struct node_log *log, const struct leat_core_effects *e
     }
     if (effects->role_changed)
         pass_role_changed(log, effects);
+    if (effects->notices)
+        history_take_notices(log, effects->notices);
     if (effects->amnesia_changed)
         leat_storage_set_amnesiac(worker->storage, log->index, log->core.amnesiac);
     if (effects->damage_ended) {
@@ -493,6 +498,8 @@ unsigned node_pass(struct node_worker *worker)
     operate_tick(worker);
     life_tick(worker);
     repair_tick(worker);
+    if (worker->now_ns >= worker->history_due_ns)
+        history_tick(worker);
     worker_wake_due(worker);
     uint32_t first = pass_first(worker);
     for (uint32_t i = first; i < worker->active_count; i++)

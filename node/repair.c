@@ -41,10 +41,16 @@ void repair_note(struct node_log *log, uint64_t begin_pos, uint64_t end_pos)
     struct node_worker *worker = log->worker;
     struct node_repair *repair = &worker->repair;
     uint64_t base_pos = leat_segment_base(&log->shape, begin_pos);
-    logger_line(worker->out, LEAT_LOG_ERROR,
-                "log %u: damaged between %lu and %lu, in a sealed segment: it is repaired from "
-                "peers",
-                log->id, (unsigned long)begin_pos, (unsigned long)end_pos);
+    const char *remedy = worker->peer_count > 0 ? "it is repaired from peers"
+                                                : "no peer has a copy; restore it from a backup";
+    char path[256];
+    if (leat_storage_segment_is_missing(worker->storage, log->index, base_pos, path, sizeof(path)))
+        logger_line(worker->out, LEAT_LOG_ERROR, "log %u: damaged: %s is missing or truncated: %s",
+                    log->id, path, remedy);
+    else
+        logger_line(worker->out, LEAT_LOG_ERROR,
+                    "log %u: damaged between %lu and %lu, in a sealed segment: %s", log->id,
+                    (unsigned long)begin_pos, (unsigned long)end_pos, remedy);
     log->counters.damages++;
     for (uint32_t i = 0; i < repair->count; i++) {
         if (repair->queue[i].log_id == log->id && repair->queue[i].base_pos == base_pos)
@@ -137,6 +143,7 @@ void repair_take_data(struct node_worker *worker, struct node_log *log, unsigned
 {
     const struct leat_wire_repair_data *data = view->body;
     struct node_repair *repair = &worker->repair;
+    history_take_data(log, view);
     if (!repair->asking || peer != repair->peer || log->id != repair->queue[0].log_id)
         return;
     if (data->error != LEAT_OK) {
@@ -199,7 +206,8 @@ void repair_take(struct node_worker *worker, struct node_log *log, unsigned peer
         (asked->end_pos + LEAT_BLOCK_BYTES - 1) & ~(uint64_t)(LEAT_BLOCK_BYTES - 1);
     if (serve->buffer || asked->end_pos - asked->begin_pos > REPAIR_WINDOW_BYTES)
         return; /* it asks again */
-    if (asked->end_pos > log->core.commit_d || asked->end_pos > log->core.durable_pos ||
+    if (log->core.diverged || asked->end_pos > log->core.commit_d ||
+        asked->end_pos > log->core.durable_pos ||
         leat_segment_base(&log->shape, asked->begin_pos) + log->shape.segment_bytes < block_end) {
         repair_refuse(log, peer, asked->begin_pos, LEAT_ENOTFOUND);
         return;

@@ -20,6 +20,9 @@ static void status_fill_log(const struct node_log *log, struct node_status_log *
         .role = (uint8_t)core->role,
         .amnesiac = core->amnesiac,
         .damaged = core->damaged,
+        .uncertain = core->uncertain,
+        .diverged = core->diverged,
+        .damaged_segments = leat_storage_damaged_segments(log->worker->storage, log->index),
         .reconciled = core->reconciled,
         .accepts_replicated = log->accepts_replicated,
         .memory_pos = core->memory_pos,
@@ -252,11 +255,15 @@ static cJSON *status_log_json(const struct node_status *status, const struct nod
     cJSON_AddBoolToObject(object, "accepts_replicated", log->accepts_replicated);
     cJSON_AddBoolToObject(object, "amnesiac", log->amnesiac);
     cJSON_AddBoolToObject(object, "damaged", log->damaged);
+    cJSON_AddBoolToObject(object, "uncertain", log->uncertain);
+    cJSON_AddBoolToObject(object, "diverged", log->diverged);
+    add(object, "damaged_segments", log->damaged_segments);
     cJSON_AddBoolToObject(object, "reconciled", log->reconciled);
     cJSON *counters = cJSON_AddObjectToObject(object, "counters");
     add(counters, "elections", log->core.elections);
     add(counters, "elections_won", log->core.elections_won);
     add(counters, "won_by_amnesiacs", log->core.won_by_amnesiacs);
+    add(counters, "won_without_absent", log->core.won_without_absent);
     add(counters, "amnesia_accepted", log->core.amnesia_accepted);
     add(counters, "damage_accepted", log->core.damage_accepted);
     add(counters, "amnesia_cleared", log->core.amnesia_cleared);

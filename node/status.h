@@ -20,8 +20,9 @@ struct node_status_log {
     uint32_t term;
     uint32_t leader_node; /* 0: none known */
     uint32_t sessions;
+    uint32_t damaged_segments;
     uint8_t role;
-    bool amnesiac, damaged, reconciled, accepts_replicated;
+    bool amnesiac, damaged, uncertain, diverged, reconciled, accepts_replicated;
     uint64_t memory_pos, durable_pos, commit_r, commit_d, base_pos, next_offset, epoch,
         writer_epoch;
     struct leat_core_counters core;

@@ -15,6 +15,7 @@
  *   admin.c        requests for the catalogue, on their way to its leader
  *   operate.c      trims and transfers, on their way to a log's leader
  *   repair.c       damaged segments, fetched from peers
+ *   history.c      uncertain elections, diverged replicas
  *   access.c       who may do what with a log
  *   commands.c     what the control and lifecycle threads ask for
  *   trace.c        when a log got how far, for who measures
@@ -214,6 +215,7 @@ struct node_worker {
     struct node_admin *admin;
     _Atomic uint64_t catalogue_version; /* counts its changes, for the lifecycle thread */
     struct node_access_table *access;   /* of all logs: worker 0's, which the others read */
+    struct leat_node_lineage *lineage;  /* likewise; constant once all workers have booted */
     struct node_command *creation;      /* a log that storage makes; NULL: none */
     struct node_command *deletion;      /* a log that ends */
     bool deletion_asked;                /* of storage */
@@ -267,6 +269,7 @@ struct node_worker {
     struct node_retention retention;
     struct node_repair repair;
     struct node_repair_serve repair_serve;
+    uint64_t history_due_ns; /* for history_tick(); UINT64_MAX: it has no work */
 
     struct node_trace trace;
     uint8_t *base_scratch; /* LEAT_BASE_PAYLOAD_BYTES_MAX */

@@ -30,13 +30,14 @@ _leat() {
   command=${COMP_WORDS[at]-} place=$((at + 1))
   if [ "$COMP_CWORD" -eq "$at" ]; then
     mapfile -t COMPREPLY < <(compgen -W 'append tail tail-position fence log status session counters transfer
-      amnesia damage format inspect verify help --help --version --socket --config --json' -- "$word")
+      amnesia damage format inspect verify replica help --help --version --socket --config --json' -- "$word")
     return
   fi
-  if [ "$command" = log ] || [ "$command" = session ]; then
+  if [ "$command" = log ] || [ "$command" = session ] || [ "$command" = replica ]; then
     if [ "$COMP_CWORD" -eq "$place" ]; then
       local words=ls
       [ "$command" = session ] || words='create ls info configure allow trim rm'
+      [ "$command" != replica ] || words='export rebuild'
       mapfile -t COMPREPLY < <(compgen -W "$words" -- "$word")
       return
     fi
@@ -63,6 +64,8 @@ _leat() {
     amnesia | damage) place=$((place + 1)) logs=true ;;
     format) options=--config common='--json --help' ;;
     inspect) options='--identity --logs --votes --journal --segments --frames' common='--json --help' ;;
+    'replica export') options='--from --length-prefix' common=--help ;;
+    'replica rebuild') common='--json --help' ;;
     verify) options='--log --digest --begin --end' common='--json --help' ;;
   esac
   case $previous in

@@ -54,6 +54,8 @@ static const char usage[] =
     "  format         make a node's data directory\n"
     "  inspect        show what a stopped node's data directory holds\n"
     "  verify         check every frame of a stopped node's data directory\n"
+    "  replica export   print a log's records from a stopped node's data directory\n"
+    "  replica rebuild  replace a diverged replica by a copy from its leader\n"
     "\n"
     "leat COMMAND --help explains each, with examples. All take --socket PATH or --config FILE to\n"
     "find the node (else $LEAT_SOCKET, else " LEAT_DEFAULT_SOCKET ") and --json. LOG is a\n"
@@ -90,6 +92,8 @@ static const struct command {
     {"format", cli_format},
     {"inspect", cli_inspect},
     {"verify", cli_verify},
+    {"replica export", cli_replica_export},
+    {"replica rebuild", cli_replica_rebuild},
 };
 
 #define COMMAND_COUNT (sizeof(commands) / sizeof(commands[0]))
@@ -134,6 +138,7 @@ int cli_exit_for(int error)
     case LEAT_ECORRUPT:
     case LEAT_ECHAIN:
     case LEAT_EDAMAGED:
+    case LEAT_EDIVERGED:
         return CLI_DAMAGE;
     case LEAT_EDEADLINE:
     case LEAT_ECLOSED:
@@ -229,7 +234,7 @@ static const struct command *command_find(int count, char **arguments, int *ret_
 /* Does a second word belong to the command? */
 static bool is_group(const char *word)
 {
-    return strcmp(word, "log") == 0 || strcmp(word, "session") == 0;
+    return strcmp(word, "log") == 0 || strcmp(word, "session") == 0 || strcmp(word, "replica") == 0;
 }
 
 /* The lines of the usage that are of "log ..." or "session ...". */

@@ -193,6 +193,8 @@ int cli_amnesia(int count, char **arguments);
 int cli_damage(int count, char **arguments);
 int cli_inspect(int count, char **arguments);
 int cli_verify(int count, char **arguments);
+int cli_replica_export(int count, char **arguments);
+int cli_replica_rebuild(int count, char **arguments);
 
 /* What an operation answered: its line, or why not. */
 int cli_operated(const struct cli_common *common, int rc, const char *explanation);

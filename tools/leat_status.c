@@ -120,12 +120,18 @@ static void put_log_notes(FILE *out, const cJSON *log)
 {
     static const struct {
         const char *name, *text;
-    } notes[] = {{"amnesiac", "AMNESIAC"}, {"damaged", "DAMAGED"}};
+    } notes[] = {{"amnesiac", "AMNESIAC"},
+                 {"damaged", "DAMAGED"},
+                 {"uncertain", "UNCERTAIN"},
+                 {"damaged_segments", "SEGMENTS TO REPAIR"},
+                 {"diverged", "DIVERGED"}};
     for (size_t i = 0; i < sizeof(notes) / sizeof(notes[0]); i++) {
         if (cli_json_number(log, notes[i].name))
             fprintf(out, "  %s", notes[i].text);
     }
-    if (cli_json_number(log, "leader") == 0)
+    if (cli_json_number(log, "diverged"))
+        fprintf(out, " (see leat replica --help)");
+    else if (cli_json_number(log, "leader") == 0)
         fprintf(out, "  NO LEADER");
     else if (!cli_json_number(log, "reconciled") &&
              strcmp(cli_json_string(log, "role"), "follower") == 0)

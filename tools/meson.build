@@ -6,7 +6,7 @@ leatd = executable('leatd', 'leatd.c', c_args: version_args + whole_objects,
   include_directories: [inc_leat, inc_base, inc_dataplane, inc_node], dependencies: node_links, link_args: whole_program,
   install: true)
 leat = executable('leat', 'leat.c', 'leat_admin.c', 'leat_allow.c', 'leat_append.c', 'leat_input.c', 'leat_log.c', 'leat_look.c',
-  'leat_offline.c', 'leat_options.c', 'leat_status.c', 'leat_tail.c', 'leat_text.c',
+  'leat_offline.c', 'leat_options.c', 'leat_replica.c', 'leat_status.c', 'leat_tail.c', 'leat_text.c',
   c_args: version_args + whole_objects, include_directories: [inc_leat, inc_base, inc_dataplane, inc_node, inc_storage],
   dependencies: [client_dep, node_links, cjson_dep], link_args: whole_program, install: true)
 install_data('leat.bash', rename: 'leat',

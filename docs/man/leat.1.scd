@@ -56,6 +56,13 @@ socket and shared memory. _LOG_ is a log's name or its number; without one it is
 *format*, *inspect* _DIR_, *verify* [*--log* _LOG_] [*--digest*] _DIR_...
 	Makes, shows and checks the data directory of a node that does not run. *verify* checks every log.
 
+*replica export* _LOG_ _DIR_ [*--from* _OFFSET_] [*--length-prefix*]
+	Prints the records of _LOG_ from the data directory of a stopped node.
+
+*replica rebuild* _LOG_ _DIR_
+	Marks a diverged replica on a stopped node. The next start moves its files aside and copies the
+	log from its leader.
+
 # OPTIONS
 
 *--socket* _PATH_, *--config* _FILE_

@@ -48,7 +48,8 @@ docs/leat.single.yaml is a single node that runs as it is copied, docs/leat.rack
 
 *raft*
 	*election_timeout*, *heartbeat*, *patience* (the longest that a worker waits for a silent peer when it does not
-	spin, or was itself kept from its core of late), *window*.
+	spin, or was itself kept from its core of late), *recovery_wait* (how long an election waits for
+	absent nodes when it needs a replica that may have lost its newest appends), *window*.
 
 *sessions*
 	*expire*: how long a session outlives its client's connection, by the leader's monotonic clock.

@@ -69,7 +69,7 @@ Of a result, beside these:
 LEAT_ECONDITION, LEAT_EFENCEDOUT
 	Certainly not appended: the log's next offset, or its fence epoch, is _detail_.
 
-LEAT_EDEADLINE, LEAT_ECLOSED, LEAT_ESESSION, LEAT_ENOSESSION, LEAT_ESESSIONS, LEAT_ENOSPACE, LEAT_EDELETED, LEAT_ENOLEADER, LEAT_EPROTO
+LEAT_EDEADLINE, LEAT_ECLOSED, LEAT_ESESSION, LEAT_ENOSESSION, LEAT_ESESSIONS, LEAT_ENOSPACE, LEAT_EDELETED, LEAT_ENOLEADER, LEAT_EPROTO, LEAT_ERESTORED, LEAT_EDIVERGED
 	Unknown: it may be in the log. With LEAT_ESESSION, what was acknowledged before, in the same session and log,
 	with a sequence above _last_sequence_ is lost, and nothing else.
 

@@ -23,7 +23,8 @@ const struct leat_limits *leat_limits(void);
 *leat_attach* makes a client: shared rings with the node. _options_ may be NULL; zeroes are defaults.
 The client belongs to one thread at a time and to the process that attached it: after *fork* every call
 on it in the child returns LEAT_EFORK, but for *leat_detach*. When the node restarts the client attaches
-again by itself and hands over what had not ended.
+again by itself and hands over what had not ended. If the node's data directory was restored or
+formatted meanwhile, the client's appends and readers fail with LEAT_ERESTORED.
 
 *leat_detach* lets go: what has not ended by then ends as unknown, and is not reported. The node is asked to close
 the client's sessions, and waited for: for a commit as a rule, for 200 ms at most (a log without a leader, a full disk,

@@ -58,7 +58,10 @@ extern "C" {
     X(LEAT_EVERIFYING, -43,                                                                        \
       "the node reads the segment through before it gives it away: ask again")                     \
     X(LEAT_ENONODE, -44, "no node answers at the socket: is leatd running?")                       \
-    X(LEAT_EACCESS, -45, "the log is another user's, who has not allowed this (leat log allow)")
+    X(LEAT_EACCESS, -45, "the log is another user's, who has not allowed this (leat log allow)")   \
+    X(LEAT_EDIVERGED, -46, "this node's replica has diverged from the cluster: use another node")  \
+    X(LEAT_ERESTORED, -47,                                                                         \
+      "the node's data was restored or formatted since this client attached: attach again")
 
 enum leat_error {
 #define LEAT_ERROR_ENUM(name, value, sentence) name = value,

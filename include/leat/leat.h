@@ -27,6 +27,11 @@
  * once: an append's record is in the log at most once, whatever fails, as long as this client is
  * attached; the library keeps its identity over restarts of the node. Every attach has a random
  * identity of its own: nothing is kept over the application's end.
+ *
+ * Two errors end a client's use of a node. LEAT_ERESTORED: the node's data directory was restored
+ * from an older copy or formatted. Appends in flight, later appends and readers all get it; detach
+ * and attach again. LEAT_EDIVERGED: the node's replica of one log contradicts the cluster's. Use
+ * that log through another node. For an append, both mean that the outcome is unknown.
  */
 #ifndef LEAT_LEAT_H
 #define LEAT_LEAT_H

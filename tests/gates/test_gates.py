@@ -455,7 +455,7 @@ def the_fault_model_is_what_is_played(_folder):
     numbers = set(re.findall(r"X\((\w+),[\s\\]+\"", text_of("tests", "sim", "draw.h")))
     counted = set(re.findall(r"X\(\w+, ([PNDKMO]\d+)\)", text_of("tests", "sim", "faults.h")))
     listed = subprocess.run([*gates.CHAOS, "--list"], capture_output=True, text=True, check=True).stdout
-    check(len(table) == 47, f"{len(table)} rows")
+    check(len(table) == 49, f"{len(table)} rows")
     check(set(simulated) == counted, f"the simulator has or lacks {sorted(set(simulated) ^ counted)}")
     unknown = {name for cell in simulated.values() for name in cell} - numbers
     check(not unknown, f"no numbers of the simulator: {sorted(unknown)}")

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Whether a replica's history is the cluster's: elections that may lose acknowledged appends (rule
+ * U1), and replicas whose committed data contradicts their leader (U2). Worker's thread.
+ */
+#ifndef LEAT_NODE_HISTORY_H
+#define LEAT_NODE_HISTORY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/message.h"
+
+struct leat_wire_view;
+struct node_log;
+struct node_worker;
+
+/* A follower's search for the leader's term at the follower's commit position. */
+struct node_term_search {
+    bool active;
+    struct leat_run run; /* the leader's earliest known run; its TERM frame is asked for */
+};
+
+/* Acts on the bits of leat_core_effects.notices. */
+void history_take_notices(struct node_log *log, unsigned notices);
+/* Stops serving a diverged replica, and logs why. */
+void history_withdraw(struct node_log *log);
+
+/* The follower has just reconciled. Starts a search if the runs could not be compared. */
+void history_reconciled(struct node_log *log);
+/* Sends the requests of active searches. Call when worker->history_due_ns has come. */
+void history_tick(struct node_worker *worker);
+/* A REPAIR_DATA message arrived. It may answer the log's search. */
+void history_take_data(struct node_log *log, const struct leat_wire_view *view);
+
+#endif
