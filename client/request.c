@@ -107,7 +107,8 @@ int client_receive(int descriptor, unsigned kind, struct client_reply *ret_reply
     }
     for (unsigned i = 0; i < count; i++)
         close(reply.descriptors[i]);
-    return LEAT_EPROTO;
+    /* The kernel drops descriptors when this process is at its limit of open files. */
+    return message.msg_flags & MSG_CTRUNC && count < 2 ? LEAT_ESYSTEM : LEAT_EPROTO;
 }
 
 int client_exchange(int descriptor, const struct leat_control_request *request,

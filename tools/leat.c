@@ -159,6 +159,8 @@ static const char *advice_for(int error)
         return " (leat log ls lists them)";
     case LEAT_ENOLEADER:
         return " (is a majority of the nodes up? leat status says what this one sees)";
+    case LEAT_ESYSTEM:
+        return " (is this process or the node out of open files? see ulimit -n)";
     case LEAT_ELEVEL:
         return " (a log takes them when it was created with --replicated)";
     default:

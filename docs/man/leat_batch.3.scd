@@ -26,7 +26,8 @@ void leat_batch_abort(struct leat_client *client);
 
 Up to LEAT_BATCH_RECORDS records with consecutive offsets, built in the client's own ring, handed over by
 commit under one sequence: one result, the last record's. With 48 bytes for each record a batch is at most
-one largest entry and 48 bytes.
+one largest entry and 48 bytes. It takes at most a quarter of the ring, unless _bytes_max_ is given
+and fits the ring.
 
 *leat_batch_begin* opens one, *leat_batch_add* copies a record into it, *leat_batch_reserve* gives room for one to be
 written, *leat_batch_commit* hands the batch over, *leat_batch_commit_at* under the condition that its first record

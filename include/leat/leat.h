@@ -193,7 +193,8 @@ LEAT_API int leat_append_if(struct leat_client *client, uint32_t log, uint64_t o
 #define LEAT_BATCH_RECORDS 1024u
 
 /* Opens a batch of up to `records_max` records of `bytes_max` bytes together, which is the room
- * taken in the ring until then; 0: as many as go. Errors: as leat_append_start. */
+ * taken in the ring until then; 0: as many as go. A batch takes at most a quarter of the ring,
+ * unless `bytes_max` is given and fits the ring. Errors: as leat_append_start. */
 LEAT_API int leat_batch_begin(struct leat_client *client, uint32_t log, uint32_t records_max,
                               size_t bytes_max);
 /* Adds a record, copied into its place. LEAT_ETOOBIG: it does not fit; the batch is as it was. */

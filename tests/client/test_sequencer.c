@@ -88,7 +88,7 @@ static void a_batch_is_bounded(void **state)
                      LEAT_EINVAL);
     assert_int_equal(leat_publish(client, LEAT_ACK_DURABLE, SECOND, 0, NULL), LEAT_EINVAL);
     assert_int_equal(leat_batch_commit(client, LEAT_ACK_DURABLE, SECOND, 0, NULL), LEAT_EINVAL);
-    assert_int_equal(leat_batch_add(client, data, sizeof(data)), LEAT_ETOOBIG); /* its item too */
+    assert_int_equal(leat_batch_add(client, data, sizeof(data) + 1), LEAT_ETOOBIG);
     for (unsigned i = 0; i < LEAT_BATCH_RECORDS; i++)
         assert_int_equal(leat_batch_add(client, data, 8), LEAT_OK);
     assert_int_equal(leat_batch_add(client, data, 8), LEAT_ETOOBIG);
