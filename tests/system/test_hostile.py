@@ -300,14 +300,13 @@ def changing(cluster):
 
 
 def log_sessions(cluster):
-    """One user cannot take every session of a log: it is refused, others still open theirs."""
+    """One user cannot take every session of a log: beyond its share, its own dead sessions give way."""
     leader = start(cluster)
     ledgers = honest(cluster, leader)
     grows(leader, 500)
     attackers = [hostile(cluster, node, "churn", 200) for node in cluster.nodes]
     results = [said(each, 80)[0] for each in attackers]
-    check(sum(r["taken"] for r in results) == 512 and sum(r["refused"] for r in results) == 88,
-          f"512 sessions were to be had: {results}")
+    check(sum(r["taken"] for r in results) == 600, f"dead sessions did not give way: {results}")
     # Sessions are told to be there as "replicated"; what is counted here is durable, a moment later.
     wait_for(lambda: leader.now()["sessions"] > 512, "the last sessions to be durable")
     check(leader.now()["sessions"] <= 516, f"{leader.now()['sessions']} sessions are held")
