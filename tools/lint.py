@@ -101,9 +101,9 @@ def compiler_flags(build: Path) -> dict[Path, list[str]]:
     for row in json.loads(database.read_text(encoding="utf-8")):
         words, kept = shlex.split(row["command"]), []
         for before, word in zip(words, words[1:]):
-            if word.startswith("-I"):
-                kept.append(f"-I{os.path.normpath(build / word[2:])}")
-            elif word.startswith(("-D", "-std=", "-march=", "-isystem", "-include")) or before == "-include":
+            if folder := re.fullmatch("(-I|-isystem)(.+)", word):
+                kept.append(f"{folder[1]}{os.path.normpath(build / folder[2])}")
+            elif word.startswith(("-D", "-std=", "-march=", "-include")) or before == "-include":
                 kept.append(word)
         flags.setdefault(Path(os.path.relpath(build / row["file"])), kept)
     return flags
