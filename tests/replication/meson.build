@@ -25,6 +25,12 @@ test('replication_sessions',
   executable('test_sessions', 'test_sessions.c', dependencies: [replication_dep, cmocka_dep]),
   protocol: 'tap', env: sessions_env, timeout: 60, suite: 'replication')
 
+foreach name : ['cluster_clock', 'leases']
+  test('replication_' + name,
+    executable('test_' + name, 'test_' + name + '.c', dependencies: [replication_dep, cmocka_dep]),
+    protocol: 'tap', env: sessions_env, timeout: 60, suite: 'replication')
+endforeach
+
 test('replication_hold',
   executable('test_hold', 'test_hold.c', replication_harness, dependencies: [replication_dep, cmocka_dep]),
   protocol: 'tap', env: sessions_env, timeout: 60, suite: 'replication')
