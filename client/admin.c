@@ -133,3 +133,16 @@ int leat_trim(const char *socket, uint32_t log, uint64_t position, char *explana
     request.position = position;
     return operate(socket, &request, explanation, explanation_bytes);
 }
+
+int leat_session_close(const char *socket, uint32_t log, const char *client, char *explanation,
+                       size_t explanation_bytes)
+{
+    struct leat_control_request request = client_request(LEAT_CONTROL_SESSION_CLOSE, log);
+    if (client && leat_uuid_parse(client, &request.client) == LEAT_OK)
+        return operate(socket, &request, explanation, explanation_bytes);
+    if (explanation && explanation_bytes > 0)
+        snprintf(explanation, explanation_bytes,
+                 "'%s' is not a client's identity: give a UUID from the log's session_rows",
+                 client ? client : "");
+    return LEAT_EINVAL;
+}

@@ -160,6 +160,9 @@ static bool wire_operate_is_valid(const struct leat_wire_operate *operate, uint3
 {
     bool trims = operate->operation == LEAT_OPERATE_TRIM && operate->to_node == 0;
     bool transfers = operate->operation == LEAT_OPERATE_TRANSFER && operate->position == 0;
+    if (operate->operation == LEAT_OPERATE_SESSION_CLOSE)
+        return operate->position == 0 && operate->to_node == 0 &&
+               payload_bytes == sizeof(struct leat_uuid);
     return (trims || transfers) && payload_bytes == 0;
 }
 

@@ -144,6 +144,7 @@ static int command_run(struct node_worker *worker, struct node_command *command)
         return command_index_fd(worker, command, log);
     case NODE_COMMAND_TRANSFER:
     case NODE_COMMAND_TRIM:
+    case NODE_COMMAND_SESSION_CLOSE:
         return operate_begin(worker, log, command);
     case NODE_COMMAND_AMNESIA_ACCEPT:
         return command_amnesia(worker, command, log);

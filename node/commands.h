@@ -101,6 +101,7 @@ enum node_command_kind {
     NODE_COMMAND_LOG_CREATE, /* log, made by the lifecycle thread: done when it runs */
     NODE_COMMAND_LOG_CONFIGURE, /* log_id, change.row: its retention */
     NODE_COMMAND_LOG_DELETE,    /* log_id -> log, unused by the worker from done on */
+    NODE_COMMAND_SESSION_CLOSE, /* log_id, client */
 };
 
 /* A command's result that is not one: it is done later. */
@@ -124,6 +125,7 @@ struct node_command {
     uint32_t uid;                 /* NODE_ADMIN_OPERATOR: who operates */
     const struct node_user *user; /* who asks, until `done`; NULL: the node itself */
     struct node_rings *rings;
+    struct leat_uuid client;
     struct leat_catalogue_payload change;
     struct node_log *log;
     struct node_status *status;

@@ -197,6 +197,7 @@ static bool push_command(struct node_control *control, struct control_connection
     command->position = request->position;
     command->rings = connection->rings;
     command->change = request->change;
+    command->client = request->client;
     command->uid = connection->user.operates ? NODE_ADMIN_OPERATOR : connection->user.uid;
     command->user = &connection->user;
     command->descriptor = -1;
@@ -313,6 +314,8 @@ static bool serve_checked(struct node_control *control, struct control_connectio
         return push_command(control, connection, NODE_COMMAND_TAIL, request);
     case LEAT_CONTROL_CHANGE: /* whose log it may be, the leader judges */
         return push_command(control, connection, NODE_COMMAND_CHANGE, request);
+    case LEAT_CONTROL_SESSION_CLOSE: /* the worker checks access */
+        return push_command(control, connection, NODE_COMMAND_SESSION_CLOSE, request);
     case LEAT_CONTROL_STATUS:
         return serve_status(control, connection, request);
     default:

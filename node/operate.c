@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Trims and transfers: asked of any node, done by the log's leader. A follower's node sends the
- * question until the leader answers. A trim asked twice is one, and done when its frame is
- * committed: until then there is no answer. A transfer counts in the term in
+ * Trims, transfers and closes of sessions: asked of any node, done by the log's leader. A
+ * follower's node sends the question until the leader answers. A trim asked twice is one, and done
+ * when its frame is committed: until then there is no answer. A transfer counts in the term in
  * which it was asked for: when the term is another, it happened, or somebody else's did.
  *
  *   asked -> done here (it leads)
@@ -84,11 +84,33 @@ static int operate_trim(struct node_log *log, const struct leat_wire_operate *as
     return trim.trim_pos <= log->trim_committed ? LEAT_OK : LEAT_EAGAIN;
 }
 
+/* Done when the committed log has no session of the client, so a repeated request is harmless. */
+static int operate_close(struct node_log *log, uint32_t uid, const struct leat_uuid *client,
+                         char *text, size_t text_bytes)
+{
+    char name[LEAT_UUID_TEXT_BYTES], user[LOG_USER_NAME_BYTES];
+    if (!log_rules(log))
+        return LEAT_EAGAIN;
+    leat_uuid_format(client, name);
+    uint32_t session = leat_sessions_find(log->tail, client);
+    if (session != 0 && session_close(log, session) == LEAT_OK)
+        logger_line(log->worker->out, LEAT_LOG_INFO,
+                    "log %u: closing session %u of client %s, by %s", log->id, session, name,
+                    log_user_name(uid, user));
+    if (session != 0 || leat_sessions_find(log->committed, client) != 0)
+        return LEAT_EAGAIN;
+    snprintf(text, text_bytes, "closed: client %s has no session in log %u", name, log->id);
+    return LEAT_OK;
+}
+
 static int operate_here(struct node_log *log, const struct leat_wire_operate *asked,
-                        uint64_t *ret_position, char *text, size_t text_bytes)
+                        const struct leat_uuid *client, uint64_t *ret_position, char *text,
+                        size_t text_bytes)
 {
     LEAT_ASSERT(log->core.role == LEAT_LEADER);
     worker_wake(log);
+    if (asked->operation == LEAT_OPERATE_SESSION_CLOSE)
+        return operate_close(log, asked->uid, client, text, text_bytes);
     return asked->operation == LEAT_OPERATE_TRIM
                ? operate_trim(log, asked, ret_position, text, text_bytes)
                : operate_transfer(log, asked->request, asked->to_node, text, text_bytes);
@@ -101,7 +123,8 @@ void operate_take(struct node_log *log, unsigned peer, const struct leat_wire_vi
     char text[LEAT_WIRE_TEXT_BYTES_MAX] = "";
     if (log->core.role != LEAT_LEADER || log->core.term != asked->term)
         return; /* it asks again */
-    reply.error = operate_here(log, asked, &reply.position, text, sizeof(text));
+    reply.error =
+        operate_here(log, asked, (const void *)view->payload, &reply.position, text, sizeof(text));
     if (reply.error != LEAT_EAGAIN)
         peers_send(log, peer, LEAT_WIRE_OPERATED, &reply, sizeof(reply), text,
                    (uint32_t)strlen(text));
@@ -118,12 +141,30 @@ static void operate_finish(struct node_worker *worker, struct node_operation *op
     atomic_store_explicit(&command->done, true, memory_order_release);
 }
 
+/* A user may close its own sessions; others' take the right to administer the log. */
+static int operate_may_close(struct node_log *log, struct node_command *command)
+{
+    if (node_client_uid(&command->client) == command->uid)
+        return LEAT_OK;
+    int rc = log_judge_access(log, command->user, LEAT_ACCESS_ADMIN);
+    if (rc == LEAT_EACCESS)
+        snprintf(command->text, command->text_bytes,
+                 "user %u may close only its own sessions in log %u; ask the log's owner (user %u) "
+                 "or an operator",
+                 command->uid, log->id, log->access.owner_uid);
+    return rc;
+}
+
 int operate_begin(struct node_worker *worker, struct node_log *log, struct node_command *command)
 {
-    bool trims = command->kind == NODE_COMMAND_TRIM;
+    bool transfers = command->kind == NODE_COMMAND_TRANSFER;
+    bool closes = command->kind == NODE_COMMAND_SESSION_CLOSE;
+    int rc = closes ? operate_may_close(log, command) : LEAT_OK;
+    if (rc != LEAT_OK)
+        return rc;
     if (worker->operation_request == 0) /* answers to a former life are none to this one */
         worker->operation_request = worker_first_request(worker);
-    if (!trims && command->node_id != 0 &&
+    if (transfers && command->node_id != 0 &&
         leat_config_node_index(worker->config, command->node_id) < 0) {
         snprintf(command->text, command->text_bytes, "there is no node %u", command->node_id);
         return LEAT_EINVAL;
@@ -137,10 +178,13 @@ int operate_begin(struct node_worker *worker, struct node_log *log, struct node_
             .log_id = log->id,
             .began_ns = worker->now_ns,
             .asked = {.request = ++worker->operation_request,
-                      .operation = trims ? LEAT_OPERATE_TRIM : LEAT_OPERATE_TRANSFER,
-                      .position = command->position,
-                      .to_node = trims ? 0 : command->node_id,
+                      .operation = closes      ? LEAT_OPERATE_SESSION_CLOSE
+                                   : transfers ? LEAT_OPERATE_TRANSFER
+                                               : LEAT_OPERATE_TRIM,
+                      .position = closes ? 0 : command->position,
+                      .to_node = transfers ? command->node_id : 0,
                       .uid = command->uid},
+            .client = command->client,
         };
         worker->operation_count++;
         return NODE_COMMAND_LATER;
@@ -153,12 +197,12 @@ static void operate_give_up(struct node_worker *worker, struct node_operation *o
                             const struct node_log *log)
 {
     uint8_t leader = log->core.leader;
-    bool trims = operation->asked.operation == LEAT_OPERATE_TRIM;
-    bool known = leader != LEAT_CORE_NOBODY && (trims || leader != log->core.config.self);
-    if (log->core.role == LEAT_LEADER && !trims)
+    bool commits = operation->asked.operation != LEAT_OPERATE_TRANSFER;
+    bool known = leader != LEAT_CORE_NOBODY && (commits || leader != log->core.config.self);
+    if (log->core.role == LEAT_LEADER && !commits)
         snprintf(operation->command->text, operation->command->text_bytes,
                  "this node leads log %u still, and is handing it over", log->id);
-    else if (known && trims)
+    else if (known && commits)
         snprintf(operation->command->text, operation->command->text_bytes,
                  "node %u leads log %u and has not committed it yet: it may still be done; is a "
                  "majority of the nodes up, with room on their disks?",
@@ -170,7 +214,7 @@ static void operate_give_up(struct node_worker *worker, struct node_operation *o
     else
         snprintf(operation->command->text, operation->command->text_bytes,
                  "log %u has no leader now: is a majority of the nodes up?", log->id);
-    known = known || (log->core.role == LEAT_LEADER && !trims);
+    known = known || (log->core.role == LEAT_LEADER && !commits);
     operate_finish(worker, operation, known ? LEAT_EDEADLINE : LEAT_ENOTLEADER);
 }
 
@@ -212,8 +256,8 @@ static void operate_step(struct node_worker *worker, struct node_operation *oper
         operation->first_term = log->core.term;
     if (log->core.role == LEAT_LEADER) {
         operation->asked_ns = worker->now_ns;
-        int rc = operate_here(log, &operation->asked, &command->ret_position, command->text,
-                              command->text_bytes);
+        int rc = operate_here(log, &operation->asked, &operation->client, &command->ret_position,
+                              command->text, command->text_bytes);
         if (rc != LEAT_EAGAIN)
             operate_finish(worker, operation, rc);
         return;
@@ -222,8 +266,10 @@ static void operate_step(struct node_worker *worker, struct node_operation *oper
         (operation->asked_ns != 0 && worker->now_ns - operation->asked_ns < OPERATE_RETRY_NS))
         return;
     operation->asked_ns = worker->now_ns;
+    bool closes = operation->asked.operation == LEAT_OPERATE_SESSION_CLOSE;
     peers_send(log, worker->peer_of_member[log->core.leader], LEAT_WIRE_OPERATE, &operation->asked,
-               sizeof(operation->asked), NULL, 0);
+               sizeof(operation->asked), &operation->client,
+               closes ? sizeof(operation->client) : 0);
 }
 
 void operate_tick(struct node_worker *worker)

@@ -103,6 +103,7 @@ struct node_operation {
     uint64_t asked_ns;   /* 0: not yet */
     uint32_t first_term; /* when it was asked for first */
     struct leat_wire_operate asked;
+    struct leat_uuid client; /* SESSION_CLOSE */
 };
 
 /* A BASE frame that is read to know how old a segment is (retention.c). */

@@ -35,7 +35,7 @@ _leat() {
   fi
   if [ "$command" = log ] || [ "$command" = session ] || [ "$command" = replica ]; then
     if [ "$COMP_CWORD" -eq "$place" ]; then
-      local words=ls
+      local words='ls close'
       [ "$command" = session ] || words='create ls info configure allow trim rm'
       [ "$command" != replica ] || words='export rebuild'
       mapfile -t COMPREPLY < <(compgen -W "$words" -- "$word")
@@ -59,6 +59,7 @@ _leat() {
     'log rm') options=--yes logs=true ;;
     status) options='--log --watch' ;;
     'session ls') options=--log logs=true ;;
+    'session close') options=--log ;;
     counters) options=--all ;;
     transfer) options=--to logs=true ;;
     amnesia | damage) place=$((place + 1)) logs=true ;;

@@ -46,6 +46,7 @@ static const char usage[] =
     "\n"
     "  status         what the node on this host does and knows; --watch follows it\n"
     "  session ls     a log's sessions: who appends to it\n"
+    "  session close  close one of them\n"
     "  counters       every counter and drop reason, one a line\n"
     "  transfer       hand a log's leadership over\n"
     "  amnesia        let a log go on after a majority lost its memory\n"
@@ -84,6 +85,7 @@ static const struct command {
     {"log rm", cli_log_rm},
     {"status", cli_status},
     {"session ls", cli_session_ls},
+    {"session close", cli_session_close},
     {"counters", cli_counters},
     {"transfer", cli_transfer},
     {"amnesia", cli_amnesia},

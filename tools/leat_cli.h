@@ -178,6 +178,7 @@ int cli_tail(int count, char **arguments);
 int cli_tail_position(int count, char **arguments);
 int cli_status(int count, char **arguments);
 int cli_session_ls(int count, char **arguments);
+int cli_session_close(int count, char **arguments);
 int cli_counters(int count, char **arguments);
 int cli_log_create(int count, char **arguments);
 int cli_log_ls(int count, char **arguments);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * leat session ls, counters, tail-position: what one looks at closely.
+ * leat session ls and close, counters, tail-position: what one looks at closely.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -19,6 +19,19 @@ static const char session_help[] =
     "examples:\n"
     "  leat session ls\n"
     "  leat session ls --log orders --json\n";
+
+static const char close_help[] =
+    "usage: leat session close [LOG] SESSION [--log LOG] [--json] [--socket PATH | --config FILE]\n"
+    "\n"
+    "Closes a session of a log [1]. SESSION is its number or its CLIENT, as leat session ls "
+    "prints\n"
+    "them. Numbers are reused, so scripts should give the CLIENT. Any node may be asked. A client\n"
+    "that still runs gets LEAT_ENOSESSION; none of its appends is taken twice. Users may close\n"
+    "their own sessions. Closing another user's takes the right to administer the log.\n"
+    "\n"
+    "examples:\n"
+    "  leat session close 7\n"
+    "  leat session close --log orders 0b9f3c1e-52d7-4a60-8c11-7e2affffffff\n";
 
 static const char counters_help[] =
     "usage: leat counters [--all] [--json] [--socket PATH | --config FILE]\n"
@@ -93,6 +106,56 @@ int cli_session_ls(int count, char **arguments)
     cJSON_ArrayForEach(row, rows) put_session(row);
     cJSON_Delete(rows);
     return CLI_OK;
+}
+
+/* The client of the session that `name` is the number or the client of; NULL: there is none. */
+static const char *session_client(const cJSON *root, const char *name)
+{
+    const cJSON *state = cJSON_GetArrayItem(cJSON_GetObjectItemCaseSensitive(root, "logs"), 0);
+    const cJSON *row;
+    uint64_t number;
+    bool is_number = cli_number(name, UINT32_MAX, &number);
+    cJSON_ArrayForEach(row, cJSON_GetObjectItemCaseSensitive(state, "session_rows"))
+    {
+        const char *client = cli_json_string(row, "client");
+        if (is_number ? cli_json_number(row, "session") == number : strcasecmp(client, name) == 0)
+            return client;
+    }
+    return NULL;
+}
+
+int cli_session_close(int count, char **arguments)
+{
+    struct cli_common common = {.name = "session close", .help = close_help};
+    const char *option = NULL;
+    char explanation[512] = "";
+    uint32_t log = LEAT_DEFAULT_LOG;
+    const struct cli_option options[] = {{"log", CLI_TEXT, &option, NULL}};
+    cJSON *root;
+    int exit_code = cli_read(&common, options, 1, count, arguments);
+    if (common.done)
+        return exit_code;
+    if (common.operand_count < 1 || common.operand_count > (option ? 1 : 2))
+        return cli_usage(&common, "one SESSION: a number or a CLIENT from leat session ls");
+    if (option || common.operand_count == 2)
+        exit_code = cli_log_operand(&common, option, &log);
+    if (exit_code == CLI_OK)
+        exit_code = cli_state(&common, &log, &root, NULL);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    const char *client = session_client(root, common.operands[0]);
+    if (client) {
+        int rc = leat_session_close(common.socket, log, client, explanation, sizeof(explanation));
+        exit_code = cli_operated(&common, rc, explanation);
+    } else {
+        exit_code =
+            cli_fail(CLI_FAILED, LEAT_ENOSESSION,
+                     "session close: log %" PRIu32 " has no session '%s': give a SESSION or "
+                     "a CLIENT from leat session ls",
+                     log, common.operands[0]);
+    }
+    cJSON_Delete(root);
+    return exit_code;
 }
 
 /* ---- counters ---- */

@@ -14,7 +14,7 @@ leat - append to and read from Leat's logs, look at a node, operate it
 
 Leat is a replicated log. *leat* talks to the node on this host, *leatd*(8), through its control
 socket and shared memory. _LOG_ is a log's name or its number; without one it is log 1, *default*, for
-*append*, *tail* and *session ls*. *leat* _COMMAND_ *--help* has each command's options with examples.
+*append*, *tail* and *session*. *leat* _COMMAND_ *--help* has each command's options with examples.
 
 # COMMANDS
 
@@ -48,6 +48,10 @@ socket and shared memory. _LOG_ is a log's name or its number; without one it is
 
 *session ls*, *counters*
 	Who appends to a log; every counter and drop reason.
+
+*session close* [_LOG_] _SESSION_
+	Closes a session, given by its number or its client. A client that still runs gets
+	LEAT_ENOSESSION.
 
 *transfer* _LOG_, *amnesia accept* _LOG_, *damage accept* _LOG_
 	Hands leadership over; lets a log go on after a majority lost its memory; lets a damaged replica

@@ -17,6 +17,8 @@ int leat_transfer(const char *socket, uint32_t log, uint32_t to_node, char *expl
         size_t explanation_bytes);
 int leat_trim(const char *socket, uint32_t log, uint64_t position, char *explanation,
         size_t explanation_bytes);
+int leat_session_close(const char *socket, uint32_t log, const char *client,
+        char *explanation, size_t explanation_bytes);
 int leat_amnesia_accept(const char *socket, uint32_t log, char *explanation,
         size_t explanation_bytes);
 int leat_damage_accept(const char *socket, uint32_t log, char *explanation,
@@ -29,6 +31,10 @@ int leat_damage_accept(const char *socket, uint32_t log, char *explanation,
 sessions. The others ask for something to be done to a log, and take the node's user or root; a trim, its owner too. Any node may be asked for
 *leat_trim*, which lets go of whole segments below _position_, and for *leat_transfer*, which hands leadership to
 _to_node_ (0: to the follower that is furthest): they go on to the log's leader, whose word is waited for 3 s at most.
+
+*leat_session_close* closes the session of _client_, a UUID from *leat_status_log*. Any node may be
+asked. It returns 0 once the committed log has no such session. Users may close their own sessions;
+another user's takes the right to administer the log (LEAT_EACCESS).
 
 *leat_amnesia_accept* lets a log go on after a majority lost its memory; *leat_damage_accept* lets a replica that lost
 what it had acknowledged vote and lead again: both may give records up.

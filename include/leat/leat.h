@@ -476,6 +476,14 @@ LEAT_API int leat_amnesia_accept(const char *socket, uint32_t log, char *explana
 LEAT_API int leat_trim(const char *socket, uint32_t log, uint64_t position, char *explanation,
                        size_t explanation_bytes);
 
+/* Closes the session of `client`, a UUID as in leat_status_log's "session_rows". Any node may be
+ * asked. Returns 0 once the committed log has no such session, also if it had none. A client that
+ * still runs gets LEAT_ENOSESSION for its unended and next appends; none is taken twice. Errors:
+ * EINVAL (not a UUID), EACCESS (another user's session, and the caller may not administer the
+ * log), ENOLOG, and ENOTLEADER and EDEADLINE as for leat_trim. */
+LEAT_API int leat_session_close(const char *socket, uint32_t log, const char *client,
+                                char *explanation, size_t explanation_bytes);
+
 /* The operator's word that a replica which lost what it had acknowledged as durable shall vote and
  * lead again, though that may be lost by it: for a log that no other replica can bring back. */
 LEAT_API int leat_damage_accept(const char *socket, uint32_t log, char *explanation,

@@ -516,7 +516,7 @@ static const struct field leat_wire_repair_data_fields[] = {
 static const struct field leat_wire_operate_fields[] = {
     F(leat_wire_operate, request, "the asker's number; a repeated one is the same"),
     F(leat_wire_operate, position, "TRIM: what is below may go; else zero"),
-    F(leat_wire_operate, operation, "1 TRIM, 2 TRANSFER"),
+    F(leat_wire_operate, operation, "1 TRIM, 2 TRANSFER, 3 SESSION_CLOSE"),
     F(leat_wire_operate, to_node,
       "TRANSFER: to this node, 0: to the one that is furthest; else zero"),
     F(leat_wire_operate, term, "of the leader that is asked"),

@@ -58,7 +58,8 @@
     N(LEAT_CONTROL_TAIL)                                                                           \
     N(LEAT_CONTROL_LOGS)                                                                           \
     N(LEAT_CONTROL_EVENTS)                                                                         \
-    N(LEAT_CONTROL_DAMAGE_ACCEPT)
+    N(LEAT_CONTROL_DAMAGE_ACCEPT)                                                                  \
+    N(LEAT_CONTROL_SESSION_CLOSE)
 #define WIRE_KINDS(N)                                                                              \
     N(LEAT_WIRE_LOG)                                                                               \
     N(LEAT_WIRE_HELLO)                                                                             \

@@ -64,6 +64,9 @@ bool check_commands_wait(unsigned node);
 /* An operator asks for a trim below this position. */
 void check_trim_asked(uint32_t log, uint64_t position);
 
+/* An operator is about to close one of the sessions that the node knows; false: there is none. */
+bool check_close_asked(unsigned node, uint32_t log, uint64_t which, struct leat_uuid *ret_client);
+
 /* A datagram reached a node's port. */
 void check_heard(unsigned node, unsigned from);
 /* A message is handed to the port: header and body. */

@@ -13,7 +13,8 @@
 
 static struct sim_map frames; /* (log, end of a frame, term): its CRC */
 
-static struct sim_map base_times; /* (log, position of a committed BASE frame): its log time */
+static struct sim_map base_times;   /* (log, position of a committed BASE frame): its log time */
+static struct sim_map closes_asked; /* (log, fingerprint of a client) */
 
 static struct {
     bool guessed; /* a record was stamped by a cluster time that no majority had confirmed */
@@ -23,7 +24,7 @@ static struct {
 
 void check_frames_begin(void)
 {
-    frames = base_times = (struct sim_map){0};
+    frames = base_times = closes_asked = (struct sim_map){0};
     memset(&times, 0, sizeof(times));
 }
 
@@ -31,6 +32,23 @@ void check_trim_asked(uint32_t log, uint64_t position)
 {
     if (log < LEDGER_LOGS_MAX && times.trim_asked[log] < position)
         times.trim_asked[log] = position;
+}
+
+static struct sim_map_key client_key(uint32_t log, const struct leat_uuid *client)
+{
+    return (struct sim_map_key){.log = log, .position = leat_client_fingerprint(client)};
+}
+
+bool check_close_asked(unsigned node, uint32_t log, uint64_t which, struct leat_uuid *ret_client)
+{
+    static struct leat_session_row rows[LEAT_SESSIONS_MAX];
+    const struct node_log *replica = check_replicas[node][log].log;
+    uint32_t count = replica ? leat_sessions_list(replica->committed, rows) : 0;
+    if (count == 0)
+        return false;
+    *ret_client = rows[which % count].client;
+    map_put(&closes_asked, client_key(log, ret_client), 1);
+    return true;
 }
 
 void check_silence(unsigned node, const struct node_worker *worker)
@@ -81,7 +99,9 @@ static void trim_look(unsigned node, const struct node_log *log, uint64_t trim_p
 static void close_look(unsigned node, const struct node_log *log, const struct leat_uuid *client)
 {
     unsigned home;
-    if (!clients_stayed(client, &home) || cluster.cloned)
+    uint64_t asked;
+    if (!clients_stayed(client, &home) || cluster.cloned ||
+        map_get(&closes_asked, client_key(log->id, client), &asked))
         return;
     uint64_t silent_ns = times.silent_ns[node][log->worker->number][home];
     if (silent_ns == 0 || log->worker->now_ns - silent_ns > SIM_S)

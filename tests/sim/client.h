@@ -49,6 +49,7 @@ enum operator_wish {
     OPERATOR_TRANSFER,
     OPERATOR_TRIM,
     OPERATOR_TAIL,
+    OPERATOR_CLOSE_SESSION,
     OPERATOR_ACCEPT_AMNESIA,
 };
 /* A process of its own on a host; it gives up when the node does not answer. */

@@ -255,6 +255,7 @@ static void draw_beside(void)
         draw.aimed_reader_ppm = world_log_uniform(STREAM_RESTS, 10000, 500000);
     if (draw.scene == 0) {
         draw.retention_ms = maybe_of(STREAM_RESTS, true, 500, 20000);
+        draw.close_ms = maybe_of(STREAM_RESTS, true, 100, 3000);
         draw.all_clocks = world_draw(STREAM_RESTS, 4) == 0;
     }
 }

@@ -134,6 +134,7 @@
                         "and all others lose power")                                               \
     X(slow_reader_ppm, "records after which a reader rests")                                       \
     X(retention_ms, "logs keep records for this long, until the faults end")                       \
+    X(close_ms, "an operator closes the session of a client that runs")                            \
     X(all_clocks, "1: the realtime clocks of all hosts jump; 0: those of a minority")              \
     X(loose, "1: about a fourth of the scene's numbers are drawn instead")
 

@@ -360,6 +360,13 @@ static void do_trim(void)
                   world_draw(STREAM_FAULTS, ledger.logs[log].acked_pos + 1));
 }
 
+static void do_close(void)
+{
+    uint32_t log = 1 + (uint32_t)world_draw(STREAM_FAULTS, draw.logs);
+    uint64_t which = world_draw(STREAM_FAULTS, UINT32_MAX);
+    operator_wish(OPERATOR_CLOSE_SESSION, any_node()->host.number, log, which);
+}
+
 static void do_passing(void)
 {
     fault_counts.passing += passing_one((unsigned)world_draw(STREAM_PASSING, cluster.count));
@@ -440,6 +447,7 @@ static const struct fault {
     {do_passing, SIM_passing_ms},
     {do_tail, SIM_tail_ms},
     {do_rush, SIM_rush_ms},
+    {do_close, SIM_close_ms},
     {garble_somebody, SIM_garble_ms},
 };
 

@@ -87,6 +87,7 @@ extern struct sim_disk_faults disk_faults;
     X(transfer, -)                                                                                 \
     X(client_switch, -)                                                                            \
     X(client_rest, -)                                                                              \
+    X(session_close, -)                                                                            \
     X(desert, -)                                                                                   \
     X(fence, -)                                                                                    \
     X(tail, -)                                                                                     \

@@ -31,7 +31,8 @@ static uint64_t any_number(uint64_t usual)
 static bool destroys(unsigned kind)
 {
     return kind == LEAT_CONTROL_CHANGE || kind == LEAT_CONTROL_TRIM ||
-           kind == LEAT_CONTROL_AMNESIA_ACCEPT || kind == LEAT_CONTROL_DAMAGE_ACCEPT;
+           kind == LEAT_CONTROL_SESSION_CLOSE || kind == LEAT_CONTROL_AMNESIA_ACCEPT ||
+           kind == LEAT_CONTROL_DAMAGE_ACCEPT;
 }
 
 static void request_draw(struct leat_control_request *request, bool operates)

@@ -65,6 +65,16 @@ static void ask_tail(const char *socket, uint32_t log)
     leat_detach(client);
 }
 
+static void close_session(const char *socket, const struct wish *wish)
+{
+    struct leat_uuid client;
+    char name[LEAT_UUID_TEXT_BYTES];
+    if (!check_close_asked(wish->node, wish->log, wish->argument, &client))
+        return;
+    leat_uuid_format(&client, name);
+    fault_counts.session_close += leat_session_close(socket, wish->log, name, NULL, 0) == LEAT_OK;
+}
+
 static void *operator_main(void *context)
 {
     const struct wish *wish = context;
@@ -82,6 +92,8 @@ static void *operator_main(void *context)
             leat_transfer(socket, wish->log, (uint32_t)wish->argument, NULL, 0) == LEAT_OK;
     else if (wish->wish == OPERATOR_ACCEPT_AMNESIA)
         (void)leat_amnesia_accept(socket, wish->log, NULL, 0);
+    else if (wish->wish == OPERATOR_CLOSE_SESSION)
+        close_session(socket, wish);
     else if (wish->wish == OPERATOR_TRIM)
         fault_counts.trim += leat_trim(socket, wish->log, wish->argument, NULL, 0) == LEAT_OK;
     else

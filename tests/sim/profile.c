@@ -39,6 +39,7 @@ static const struct {
     {SIM_transfer_ms, USERS},
     {SIM_trim_ms, USERS},
     {SIM_retention_ms, USERS},
+    {SIM_close_ms, USERS},
     {SIM_client_death_ms, USERS},
     {SIM_client_switch_ms, USERS},
     {SIM_scribble_ms, USERS},

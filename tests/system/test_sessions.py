@@ -175,6 +175,29 @@ def gone_clients_give_way_after_a_restart(cluster):
     check(resumes.append("d") == 4 and contents(node) == "labcnd", contents(node))
 
 
+def sessions_are_closed_on_request(cluster):
+    """By number and by client, at the leader and at a follower."""
+    leader = cluster.start()
+    follower = cluster.follower()
+    gone, running, bystander = Client(leader), Client(follower), Client(follower)
+    for client in gone, running, bystander:
+        client.append("a")
+    gone.die()
+    rows = sessions(follower)
+    for node, name in (leader, str(rows[0]["session"])), (follower, rows[1]["client"]):
+        done = leat(node, "session", "close", "default", name)
+        check(done.returncode == 0, f"session close {name}: {done.stderr}")
+    cluster.level()
+    check([row["client"] for row in sessions(leader)] == [rows[2]["client"]], str(sessions(leader)))
+    check(running.try_append("lost")[0] == "LEAT_ENOSESSION", "the running client was not told")
+    check(running.append("b") == 1 and bystander.append("c") == 2, "the clients did not go on")
+    check(contents(follower) == "aaabc", contents(follower))
+    for name in "900", "nonsense", rows[0]["client"]:
+        done = leat(leader, "session", "close", name)
+        check(done.returncode == 1 and f"no session '{name}'" in done.stderr, f"session close {name}: {done}")
+    check(leat(leader, "session", "close").returncode == 2, "no SESSION was given")
+
+
 if __name__ == "__main__":
     sys.exit(run_tests([
         ("idle clients keep their sessions", idle_clients_keep_their_sessions, {"workers": 2, **EXPIRE}),
@@ -183,4 +206,5 @@ if __name__ == "__main__":
         ("clients that are idle across a restart go on", idle_across_a_restart, {"count": 1, **EXPIRE}),
         ("sessions of gone clients give way", gone_clients_give_way, {}),
         ("sessions of gone clients give way after a restart", gone_clients_give_way_after_a_restart, {"count": 1}),
+        ("leat session close", sessions_are_closed_on_request, {}),
     ]))

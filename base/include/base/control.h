@@ -47,7 +47,8 @@ enum leat_control_kind {
     LEAT_CONTROL_EVENTS = 13, /* attached; log_id 0 -> an eventfd that becomes readable when results
                                  are there (base/ring.h); else: also when this log moved */
     LEAT_CONTROL_DAMAGE_ACCEPT = 14, /* log_id */
-    LEAT_CONTROL_KIND_LAST = LEAT_CONTROL_DAMAGE_ACCEPT,
+    LEAT_CONTROL_SESSION_CLOSE = 15, /* log_id, client */
+    LEAT_CONTROL_KIND_LAST = LEAT_CONTROL_SESSION_CLOSE,
 };
 
 #define LEAT_CONTROL_DOUBT 1u

@@ -17,7 +17,7 @@
  *   TAIL_REPLY  struct leat_wire_tail_reply -
  *   REPAIR      struct leat_wire_repair    -
  *   REPAIR_DATA struct leat_wire_repair_data  bytes of the log from begin_pos on
- *   OPERATE     struct leat_wire_operate   -
+ *   OPERATE     struct leat_wire_operate   SESSION_CLOSE: the client's struct leat_uuid
  *   OPERATED    struct leat_wire_operated  one line of text that explains
  *   PROBE       struct leat_wire_probe     reply: a uint32_t fingerprint per attached client
  *
@@ -212,7 +212,11 @@ struct leat_wire_repair_data {
 };
 _Static_assert(sizeof(struct leat_wire_repair_data) == 16, "no padding");
 
-enum leat_wire_operation { LEAT_OPERATE_TRIM = 1, LEAT_OPERATE_TRANSFER = 2 };
+enum leat_wire_operation {
+    LEAT_OPERATE_TRIM = 1,
+    LEAT_OPERATE_TRANSFER = 2,
+    LEAT_OPERATE_SESSION_CLOSE = 3,
+};
 
 /* An operator's wish, from a follower's host to the log's leader. */
 struct leat_wire_operate {
