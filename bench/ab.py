@@ -56,7 +56,7 @@ class Side:
 
     def __init__(self, name, letter, scratch):
         self.name = name
-        if os.path.exists(os.path.join(name, "bench", "logbench")):
+        if os.path.isfile(os.path.join(name, "bench", "logbench")):
             self.build = os.path.abspath(name)
             return
         self.build = os.path.join(scratch, "build-" + letter)
