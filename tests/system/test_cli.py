@@ -365,7 +365,7 @@ def completed(cluster):
     """bash completion: commands, options, and the names of the node's logs."""
     node = cluster.start()
     run("log", "create", "orders", "--segment", "1MiB", "--arena", "2MiB", "--socket", node.socket)
-    script = os.path.join(os.path.dirname(__file__), "..", "..", "tools", "leat.bash")
+    script = os.path.join(os.path.dirname(__file__), "..", "..", "tools", "cli", "leat.bash")
 
     def complete(*words):
         done = subprocess.run(["bash", "-c", COMPLETE, "bash", script, LEAT, *words], capture_output=True, text=True,
