@@ -99,7 +99,7 @@ expect "cut off in a length" 1 "$leat" append --length-prefix "$dir/cut"
 contains "cut off in a length" 'ends inside the length of record 0' "$dir/err"
 
 # Raw, from stdin, over the segments' boundaries.
-head -c 3000000 /dev/urandom >"$dir/random"
+python3 -c 'import random, sys; sys.stdout.buffer.write(random.Random(1).randbytes(3000000))' >"$dir/random"
 expect "append raw" 0 sh -c "\"$leat\" append --raw --size 10000 --quiet <\"$dir/random\""
 expect "tail raw" 0 "$leat" tail --from 7
 same "raw" "$dir/random" "$dir/out"
