@@ -1,25 +1,42 @@
 # SPDX-License-Identifier: Apache-2.0
-# Two archives: the rooms that meet files and clients (tested against a fake worker), and the
-# worker. The worker's needs the port's headers only; what it links with comes once, with the
-# executable.
+# One archive for each folder, from the bottom up. A folder sees its own headers and those of the
+# folders before it, and never worker.h. The worker needs the port's headers only; what it links
+# with comes once, with the executable.
+node_folders = {
+  'config': ['config.c', 'config_check.c', 'config_values.c', 'config_yaml.c', 'directories.c', 'open_files.c'],
+  'common': ['held.c', 'logger.c', 'shared.c'],
+  'catalogue': ['access.c', 'catalogue.c'],
+  'peer': ['marks.c', 'path.c', 'peers.c', 'replay.c'],
+  'log': ['absence.c', 'arena.c', 'assemble.c', 'heartbeats.c', 'history.c', 'log.c', 'log_batch.c', 'log_client.c',
+          'repair.c', 'retention.c', 'send.c', 'slow_disk.c', 'worker_logs.c'],
+  'request': ['admin.c', 'clients.c', 'forward.c', 'handover.c', 'operate.c', 'submit.c', 'tail.c'],
+  'control': ['control.c', 'control_events.c', 'control_limit.c', 'control_serve.c', 'control_socket.c', 'left.c',
+              'rings.c'],
+  '.': ['boot.c', 'commands.c', 'lifecycle.c', 'log_boot.c', 'log_life.c', 'node.c', 'pass.c', 'removed.c', 'report.c',
+        'status.c', 'trace.c'],
+}
 inc_node = include_directories('include')
-node_front_deps = [base_dep, dataplane_pure_dep, yaml_dep, cjson_dep, threads_dep]
-node_front_sources = files(
-  'config.c', 'config_check.c', 'config_values.c', 'config_yaml.c', 'control.c', 'control_events.c', 'control_serve.c',
-  'control_limit.c', 'control_socket.c', 'directories.c', 'held.c', 'left.c', 'open_files.c', 'removed.c', 'rings.c', 'shared.c')
-node_front_lib = static_library('leat_node_front', node_front_sources, c_args: whole_objects,
-  include_directories: inc_node, dependencies: node_front_deps)
-node_front_dep = declare_dependency(link_with: node_front_lib, include_directories: inc_node,
-  dependencies: node_front_deps)
-
 dataplane_headers = dataplane_dep.partial_dependency(compile_args: true, includes: true)
-node_sources = files(
-  'absence.c', 'slow_disk.c', 'access.c', 'admin.c', 'arena.c', 'assemble.c', 'boot.c', 'catalogue.c', 'clients.c', 'commands.c', 'forward.c', 'handover.c',
-  'heartbeats.c', 'history.c', 'lifecycle.c', 'log.c', 'log_batch.c', 'log_boot.c', 'log_client.c', 'log_life.c', 'logger.c',
-  'marks.c', 'node.c', 'operate.c', 'pass.c', 'path.c', 'peers.c', 'repair.c', 'replay.c', 'report.c', 'retention.c', 'send.c', 'status.c', 'submit.c', 'tail.c', 'trace.c', 'worker_logs.c')
-node_lib = static_library('leat_node', node_sources, c_args: whole_objects,
-  include_directories: inc_node,
-  dependencies: [base_dep, dataplane_headers, replication_dep, storage_dep, cjson_dep, threads_dep])
-node_dep = declare_dependency(link_with: [node_lib, node_front_lib], include_directories: inc_node,
+inc_node_private = [include_directories('.', 'config', 'common', 'catalogue', 'peer', 'log', 'request', 'control')]
+node_sources = []
+node_libs = []
+node_lib_of = {}
+foreach folder : ['config', 'common', 'catalogue', 'peer', 'log', 'request', 'control', '.']
+  sources = []
+  foreach name : node_folders[folder]
+    sources += files(folder / name)
+  endforeach
+  lib = static_library(folder == '.' ? 'leat_node' : 'leat_node_' + folder, sources, c_args: whole_objects,
+    include_directories: [inc_node, inc_node_private], implicit_include_directories: false,
+    dependencies: [base_dep, dataplane_headers, replication_dep, storage_dep, yaml_dep, cjson_dep, threads_dep])
+  node_sources += sources
+  node_libs = [lib] + node_libs
+  node_lib_of += {folder: lib}
+endforeach
+
+# What meets files and clients, which is tested against a fake worker.
+node_front_dep = declare_dependency(link_with: [node_lib_of['control'], node_lib_of['common'], node_lib_of['config']],
+  include_directories: inc_node, dependencies: [base_dep, dataplane_pure_dep, yaml_dep, cjson_dep, threads_dep])
+node_dep = declare_dependency(link_with: node_libs, include_directories: inc_node,
   dependencies: [base_dep, dataplane_dep, replication_dep, storage_dep, yaml_dep, cjson_dep,
                  threads_dep])

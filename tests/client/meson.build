@@ -2,7 +2,7 @@
 client_test_env = environment({'CMOCKA_MESSAGE_OUTPUT': 'TAP',
   'LEAT_EXAMPLE': meson.project_source_root() / 'docs' / 'leat.example.yaml'})
 
-node_private = include_directories('../../node')
+node_private = inc_node_private
 client_fake_lib = static_library('leat_client_fake', 'fake_log.c', 'fake_node.c',
   include_directories: node_private, dependencies: [node_front_dep, client_dep])
 client_fake_dep = declare_dependency(link_with: client_fake_lib, include_directories: node_private,

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Fuzz targets. With -Dfuzz=true (clang; tests/fuzz/run does it) each is linked with libFuzzer, else
 # with a main of its own that goes over its corpus.
-fuzz_node_private = include_directories('../../node')
+fuzz_node_private = inc_node_private
 fuzz_storage = {
   'sources': files('../storage/disk_fake.c'), 'deps': [storage_small_ring_dep, cmocka_dep],
   'includes': [inc_small_ring, include_directories('../../storage', '../storage')]}
@@ -13,16 +13,16 @@ fuzz_targets = {
   'wire': {'deps': dataplane_pure_dep},
   'ethernet': {'deps': dataplane_pure_dep, 'includes': include_directories('../../dataplane')},
   'frames': {'deps': base_dep},
-  'base': {'sources': files('../../node/catalogue.c'), 'deps': [base_dep, replication_dep],
+  'base': {'sources': files('../../node/catalogue/catalogue.c'), 'deps': [base_dep, replication_dep],
            'includes': fuzz_node_private},
   'config': {'deps': node_front_dep},
-  'catalogue': {'sources': files('../../node/catalogue.c'), 'deps': base_dep,
+  'catalogue': {'sources': files('../../node/catalogue/catalogue.c'), 'deps': base_dep,
                 'includes': fuzz_node_private},
 }
 fuzz_targets += {
   'control': {'deps': client_fake_dep, 'includes': include_directories('../client')},
-  'ring': {'sources': files('../../node/access.c', '../../node/clients.c', '../../node/handover.c', '../../node/log_batch.c',
-                            '../../node/shared.c', '../../node/submit.c'),
+  'ring': {'sources': files('../../node/catalogue/access.c', '../../node/request/clients.c', '../../node/request/handover.c', '../../node/log/log_batch.c',
+                            '../../node/common/shared.c', '../../node/request/submit.c'),
            'deps': [base_dep, dataplane_headers, replication_dep, storage_dep, threads_dep],
            'includes': [fuzz_node_private, inc_node]},
   'journal': fuzz_storage,

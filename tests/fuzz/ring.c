@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A dishonest client and its ring. The code that takes records (node/clients.c, submit.c,
+ * A dishonest client and its ring. The code that takes records (node/request/clients.c, submit.c,
  * handover.c) is real, on two workers; the logs behind it are stubs that do as the input says. The
  * input writes words and records into the client's region between passes. Its memory ends at pages
  * that nobody may touch, the node has it for reading only, and the answers lie in memory of exactly

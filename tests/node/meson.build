@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # Alone with the sources that they test; the others with all of a node.
-alone = {'catalogue': ['catalogue'], 'replay': ['replay'], 'held': ['held'], 'lifecycle': ['lifecycle', 'catalogue', 'held'],
-  'heartbeats': ['heartbeats', 'worker_logs'], 'absence': ['absence'], 'slow_disk': ['slow_disk'], 'pages': []}
+alone = {'catalogue': ['catalogue/catalogue'], 'replay': ['peer/replay'], 'held': ['common/held'],
+  'lifecycle': ['lifecycle', 'catalogue/catalogue', 'common/held'], 'heartbeats': ['log/heartbeats', 'log/worker_logs'],
+  'absence': ['log/absence'], 'slow_disk': ['log/slow_disk'], 'pages': []}
 # What leaves the node, the test takes.
 wraps = {'forward': ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=leat_port_datagram_bytes_max'],
   'gather': ['-Wl,--wrap=session_append']}
@@ -13,7 +14,7 @@ foreach name : ['catalogue', 'replay', 'receive', 'doubt', 'forward', 'gather', 
     sources += '../../node/' + source + '.c'
   endforeach
   test('node-' + name,
-    executable('test_' + name, sources, include_directories: include_directories('../../node'),
+    executable('test_' + name, sources, include_directories: inc_node_private,
       dependencies: [needs.get(name, name in alone ? base_dep : node_dep), cmocka_dep],
       link_args: wraps.get(name, [])),
     protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'], suite: 'node')

@@ -16,10 +16,10 @@ sim_sources = files(
   'aim.c', 'answers.c', 'bounds.c', 'calls.c', 'check.c', 'check_base.c', 'check_frames.c', 'check_journal.c', 'check_rules.c', 'check_said.c', 'check_words.c', 'client.c', 'clock.c', 'cluster.c', 'converge.c', 'copies.c', 'datagram.c', 'digests.c', 'disk.c',
   'draw.c', 'faults.c', 'files.c', 'former.c', 'garble.c', 'guests.c', 'hurt.c', 'image.c', 'ledger.c', 'main.c', 'map.c', 'memory.c', 'operator.c', 'options.c', 'passing.c',
   'loss.c', 'port.c', 'profile.c', 'reader.c', 'rot.c', 'run.c', 'scenes.c', 'scribble.c', 'shrink.c', 'sockets.c', 'starts.c', 'thread.c', 'window.c', 'world.c')
-sim_includes = [inc_node, include_directories('../../node', '../../storage', '../../client')]
+sim_includes = [inc_node, inc_node_private, include_directories('../../storage', '../../client')]
 sim_deps = [dataplane_pure_dep, replication_dep, client_dep, yaml_dep, cjson_dep, threads_dep, cc.find_library('m')]
 leat_sim = executable('leat-sim', sim_sources, sim_commit, c_args: sim_c_args,
-  link_args: sim_link_args, link_with: [node_lib, node_front_lib], include_directories: sim_includes,
+  link_args: sim_link_args, link_with: node_libs, include_directories: sim_includes,
   dependencies: [storage_without_disk_dep] + sim_deps, override_options: ['optimization=3'])
 
 # Two more, of the same sources for the most part. Builds that are there for their warnings or the sanitizers leave them
@@ -30,7 +30,7 @@ sim_variants = cc.get_id() == 'gcc' and get_option('b_sanitize') == 'none'
 # else is the same objects.
 leat_sim_small_ring = executable('leat-sim-small-ring', sim_sources, sim_commit,
   c_args: sim_c_args + ['-DSIM_PROGRAM="leat-sim-small-ring"'],
-  link_args: sim_link_args, link_whole: storage_small_ring_lib, link_with: [node_lib, node_front_lib],
+  link_args: sim_link_args, link_whole: storage_small_ring_lib, link_with: node_libs,
   include_directories: [inc_small_ring, sim_includes, inc_storage], dependencies: sim_deps, override_options: ['optimization=3'],
   build_by_default: sim_variants)
 
@@ -39,8 +39,8 @@ leat_sim_small_ring = executable('leat-sim-small-ring', sim_sources, sim_commit,
 # once more for that, as one archive.
 inc_few_sessions = include_directories('../limits/few_sessions')
 few_sessions_lib = static_library('leat_few_sessions',
-  base_sources + replication_sources + storage_sources + node_sources + node_front_sources + client_sources,
-  include_directories: [inc_few_sessions, inc_leat, inc_base, inc_replication, inc_storage, inc_node],
+  base_sources + replication_sources + storage_sources + node_sources + client_sources,
+  include_directories: [inc_few_sessions, inc_leat, inc_base, inc_replication, inc_storage, inc_node, inc_node_private],
   dependencies: [isal_dep, dataplane_headers, dataplane_pure_dep.partial_dependency(includes: true), yaml_dep, cjson_dep,
                  threads_dep],
   build_by_default: false)
@@ -49,8 +49,8 @@ leat_sim_few_sessions = executable('leat-sim-few-sessions', sim_sources, sim_com
   include_directories: [inc_few_sessions, sim_includes, inc_storage], dependencies: sim_deps, override_options: ['optimization=3'],
   build_by_default: sim_variants)
 
-test('sim calls', find_program('calls.sh'), args: [leat_sim, files('wraps.txt', 'unsimulated.txt'), node_lib,
-  node_front_lib, storage_lib, replication_lib, dataplane_pure_lib, base_lib, libleat.get_static_lib()],
+test('sim calls', find_program('calls.sh'), args: [leat_sim, files('wraps.txt', 'unsimulated.txt'), node_libs,
+  storage_lib, replication_lib, dataplane_pure_lib, base_lib, libleat.get_static_lib()],
   protocol: 'tap', suite: ['sim', 'unsanitized'])
 
 test('planted bugs match the source', python, args: files('test_bug_list.py'), protocol: 'tap',

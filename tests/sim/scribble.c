@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The dishonest client writes between two of a node's loads: before any load of a word or of a
- * record's header (node/shared.h), that very one; and where the node has taken the header and has
+ * record's header (node/common/shared.h), that very one; and where the node has taken the header and has
  * not copied the payload yet, anything. (Calls between files of the product; see wraps.txt.)
  */
 #include "client.h"

@@ -247,7 +247,7 @@ def votes_damaged(cluster):
 # ---- kills at random moments ----
 
 def marks(cluster, of):
-    """Which mark each other node knows to be on its disk (node/marks.c)."""
+    """Which mark each other node knows to be on its disk (node/peer/marks.c)."""
     return [peer["mark"] for node in cluster.nodes if node is not of
             for peer in (node.status() or {"peers": []})["peers"] if peer["node"] == of.id]
 

@@ -146,7 +146,7 @@ _Static_assert(sizeof(struct leat_vote_slot) == 56, "no padding");
 #define LEAT_WORKERS_MAX 16u
 
 /* A number that a worker gives to one of a peer now and then, to be written and said back: whoever
- * comes without the newest that it said it had, has an older disk (node/marks.c). */
+ * comes without the newest that it said it had, has an older disk (node/peer/marks.c). */
 struct leat_peer_mark {
     uint32_t kept; /* the newest of this worker's that the peer's has on its disk */
     uint32_t held; /* the newest of the peer's that is here */
