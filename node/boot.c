@@ -19,14 +19,15 @@
  * other members or settings are told apart. */
 static uint32_t boot_genesis_crc(const struct node_log *log)
 {
-    const struct leat_base_head *head = &log->base_head;
+    const struct leat_base_head *head = &log->genesis.head;
     uint32_t crc = leat_crc32c(0, &head->cluster, sizeof(head->cluster));
     crc = leat_crc32c(crc, &head->log, sizeof(head->log));
     const uint64_t words[] = {head->flags,         head->log_id,      head->generation,
                               head->segment_bytes, head->arena_bytes, head->entry_bytes_max,
                               head->member_count};
     crc = leat_crc32c(crc, words, sizeof(words));
-    return leat_crc32c(crc, log->members, head->member_count * sizeof(log->members[0]));
+    return leat_crc32c(crc, log->genesis.members,
+                       head->member_count * sizeof(log->genesis.members[0]));
 }
 
 static int boot_logs(struct node_worker *worker, char *error, unsigned error_bytes)
@@ -36,25 +37,25 @@ static int boot_logs(struct node_worker *worker, char *error, unsigned error_byt
     int rc = node_boot_id(&boot);
     if (rc != LEAT_OK)
         snprintf(error, error_bytes, "/proc/sys/kernel/random/boot_id cannot be read");
-    uint32_t count = leat_storage_log_count(worker->storage);
+    uint32_t count = leat_storage_log_count(worker->env.storage);
     LEAT_ASSERT(count <= NODE_LOGS_MAX);
     for (uint32_t i = 0; i < count && rc == LEAT_OK; i++)
         rc = log_boot(worker, i, &boot, &logs[i], error, error_bytes);
     if (rc == LEAT_OK) {
-        rc = leat_storage_commit_begin(worker->storage, &worker->incarnation);
+        rc = leat_storage_commit_begin(worker->env.storage, &worker->env.incarnation);
         if (rc != LEAT_OK)
-            snprintf(error, error_bytes, "worker %u: %s", worker->number,
+            snprintf(error, error_bytes, "worker %u: %s", worker->env.number,
                      rc == LEAT_ECORRUPT ? "its directory is of another time than worker 0's"
-                                         : leat_storage_fence_reason(worker->storage));
+                                         : leat_storage_fence_reason(worker->env.storage));
     }
-    worker->now_ns = leat_clock_monotonic_ns(); /* what was read took its time */
+    worker->env.now_ns = leat_clock_monotonic_ns(); /* what was read took its time */
     for (uint32_t i = 0; i < count; i++) {
         if (rc != LEAT_OK) {
             log_free(logs[i]);
             continue;
         }
         if (logs[i]->id < 2)
-            worker->genesis_crc[logs[i]->id] = boot_genesis_crc(logs[i]);
+            worker->logs.genesis_crc[logs[i]->id] = boot_genesis_crc(logs[i]);
         log_boot_serve(logs[i]);
     }
     return rc;
@@ -76,26 +77,27 @@ static void boot_unmap(void *map, size_t bytes)
 
 static int boot_memory(struct node_worker *worker)
 {
-    worker->base_scratch = aligned_alloc(64, (LEAT_BASE_PAYLOAD_BYTES_MAX + 63) & ~63ul);
-    worker->catchup = aligned_alloc(LEAT_BLOCK_BYTES, NODE_CATCHUPS_MAX * NODE_CATCHUP_BYTES);
-    worker->retention.block = aligned_alloc(LEAT_BLOCK_BYTES, NODE_BASE_BLOCKS_BYTES);
-    worker->clients = boot_map(NODE_CLIENTS_MAX * sizeof(worker->clients[0]));
-    if (!worker->base_scratch || !worker->catchup || !worker->retention.block || !worker->clients)
+    worker->logs.base_scratch = aligned_alloc(64, (LEAT_BASE_PAYLOAD_BYTES_MAX + 63) & ~63ul);
+    worker->logs.catchup = aligned_alloc(LEAT_BLOCK_BYTES, NODE_CATCHUPS_MAX * NODE_CATCHUP_BYTES);
+    worker->logs.retention.block = aligned_alloc(LEAT_BLOCK_BYTES, NODE_BASE_BLOCKS_BYTES);
+    worker->clients.all = boot_map(NODE_CLIENTS_MAX * sizeof(worker->clients.all[0]));
+    if (!worker->logs.base_scratch || !worker->logs.catchup || !worker->logs.retention.block ||
+        !worker->clients.all)
         return LEAT_ENOMEM;
     for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++) {
-        worker->reassembly[i].bytes = boot_map(NODE_ENTRY_BYTES_MAX);
-        if (!worker->reassembly[i].bytes)
+        worker->clients.reassembly[i].bytes = boot_map(NODE_ENTRY_BYTES_MAX);
+        if (!worker->clients.reassembly[i].bytes)
             return LEAT_ENOMEM;
     }
-    if (worker->number != 0)
+    if (worker->env.number != 0)
         return LEAT_OK;
-    worker->catalogue = calloc(1, sizeof(*worker->catalogue));
-    worker->catalogue_tail = calloc(1, sizeof(*worker->catalogue_tail));
-    worker->admin = calloc(1, sizeof(*worker->admin));
-    worker->access = calloc(1, sizeof(*worker->access));
-    worker->lineage = calloc(1, sizeof(*worker->lineage));
-    return worker->catalogue && worker->catalogue_tail && worker->admin && worker->access &&
-                   worker->lineage
+    worker->catalogue.committed = calloc(1, sizeof(*worker->catalogue.committed));
+    worker->catalogue.tail = calloc(1, sizeof(*worker->catalogue.tail));
+    worker->requests.admin = calloc(1, sizeof(*worker->requests.admin));
+    worker->catalogue.access = calloc(1, sizeof(*worker->catalogue.access));
+    worker->env.lineage = calloc(1, sizeof(*worker->env.lineage));
+    return worker->catalogue.committed && worker->catalogue.tail && worker->requests.admin &&
+                   worker->catalogue.access && worker->env.lineage
                ? LEAT_OK
                : LEAT_ENOMEM;
 }
@@ -136,15 +138,15 @@ void worker_port_config(const struct leat_config *config, uint32_t number,
 
 static int boot_port(struct node_worker *worker, char *error, unsigned error_bytes)
 {
-    const struct leat_config *config = worker->config;
+    const struct leat_config *config = worker->env.config;
     struct leat_port_config port;
-    worker_port_config(config, worker->number, &port);
+    worker_port_config(config, worker->env.number, &port);
     for (uint8_t i = 0; i < config->node_count; i++) {
         if (config->nodes[i].id == config->node_id)
             continue;
-        worker->peers[worker->peer_count].node_id = config->nodes[i].id;
-        worker->peers[worker->peer_count].member = i;
-        worker->peer_of_member[i] = (uint8_t)worker->peer_count++;
+        worker->peers.all[worker->peers.count].node_id = config->nodes[i].id;
+        worker->peers.all[worker->peers.count].member = i;
+        worker->peers.of_member[i] = (uint8_t)worker->peers.count++;
     }
     if (config->net == LEAT_NET_MEMIF && config->memif_dir[0] != 0 &&
         !directory_make(config->memif_dir, DIRECTORY_OF_NODE)) {
@@ -152,24 +154,24 @@ static int boot_port(struct node_worker *worker, char *error, unsigned error_byt
                  strerror(errno));
         return LEAT_ESYSTEM;
     }
-    return leat_port_open(&port, &worker->port, error, error_bytes);
+    return leat_port_open(&port, &worker->env.port, error, error_bytes);
 }
 
 static void boot_progress(void *context, const char *line)
 {
     struct node_worker *worker = context;
-    logger_line(worker->out, LEAT_LOG_INFO, "%s", line);
+    logger_line(worker->env.out, LEAT_LOG_INFO, "%s", line);
 }
 
 static int boot_storage(struct node_worker *worker, char *error, unsigned error_bytes)
 {
-    const struct leat_config *config = worker->config;
+    const struct leat_config *config = worker->env.config;
     struct leat_storage_config storage = {
         .directory = config->data_dir,
         .cluster = config->cluster,
         .node_id = config->node_id,
         .member_count = config->node_count,
-        .worker = worker->number,
+        .worker = worker->env.number,
         .worker_count = config->worker_count,
         .writes_in_flight_max = config->writes_in_flight_max,
         .segments_ahead = config->segments_ahead,
@@ -182,29 +184,31 @@ static int boot_storage(struct node_worker *worker, char *error, unsigned error_
     };
     for (uint32_t i = 0; i < config->node_count; i++)
         storage.member_ids[i] = config->nodes[i].id;
-    int rc = leat_storage_open(&storage, &worker->storage, error, error_bytes);
+    int rc = leat_storage_open(&storage, &worker->env.storage, error, error_bytes);
     if (rc != LEAT_OK)
         return rc;
-    worker->node = leat_storage_identity(worker->storage)->node;
-    worker->cluster = leat_storage_identity(worker->storage)->cluster;
+    worker->env.node = leat_storage_identity(worker->env.storage)->node;
+    worker->env.cluster = leat_storage_identity(worker->env.storage)->cluster;
     return LEAT_OK;
 }
 
 static void boot_lineage(struct node_worker *worker)
 {
-    struct leat_node_lineage *lineage = worker->lineage;
-    lineage->node = worker->node;
-    lineage->incarnation = worker->incarnation;
-    lineage->worker_count = worker->config->worker_count;
-    lineage->workers[worker->number] = *leat_storage_lineage(worker->storage);
+    struct leat_node_lineage *lineage = worker->env.lineage;
+    lineage->node = worker->env.node;
+    lineage->incarnation = worker->env.incarnation;
+    lineage->worker_count = worker->env.config->worker_count;
+    lineage->workers[worker->env.number] = *leat_storage_lineage(worker->env.storage);
 }
 
 int worker_boot(struct node_worker *worker, char *error, unsigned error_bytes)
 {
     snprintf(error, error_bytes, "out of memory");
+    worker_join_parts(worker);
     int rc = boot_memory(worker);
-    worker->self = (uint8_t)leat_config_node_index(worker->config, worker->config->node_id);
-    worker->now_ns = leat_clock_monotonic_ns();
+    worker->env.self =
+        (uint8_t)leat_config_node_index(worker->env.config, worker->env.config->node_id);
+    worker->env.now_ns = leat_clock_monotonic_ns();
     if (rc == LEAT_OK)
         rc = boot_storage(worker, error, error_bytes);
     if (rc == LEAT_OK)
@@ -215,35 +219,36 @@ int worker_boot(struct node_worker *worker, char *error, unsigned error_bytes)
         rc = boot_logs(worker, error, error_bytes);
     if (rc == LEAT_OK)
         boot_lineage(worker);
-    if (rc == LEAT_OK && worker->number == 0)
-        access_publish(worker->access, worker->catalogue);
-    worker->arena_budget_bytes = node_arena_budget(worker->config); /* its directory is there now */
+    if (rc == LEAT_OK && worker->env.number == 0)
+        access_publish(worker->catalogue.access, worker->catalogue.committed);
+    worker->env.arena_budget_bytes =
+        node_arena_budget(worker->env.config); /* its directory is there now */
     worker->started_ns = leat_clock_monotonic_ns();
-    worker->led_changed = true;
+    worker->logs.led_changed = true;
     return rc;
 }
 
 void worker_shut(struct node_worker *worker)
 {
-    if (worker->port)
-        leat_port_close(worker->port);
-    if (worker->storage)
-        leat_storage_close(worker->storage);
-    for (uint32_t l = 0; l < worker->log_count; l++)
-        log_free(worker->logs[l]);
+    if (worker->env.port)
+        leat_port_close(worker->env.port);
+    if (worker->env.storage)
+        leat_storage_close(worker->env.storage);
+    for (uint32_t l = 0; l < worker->logs.count; l++)
+        log_free(worker->logs.all[l]);
     for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++)
-        boot_unmap(worker->reassembly[i].bytes, NODE_ENTRY_BYTES_MAX);
+        boot_unmap(worker->clients.reassembly[i].bytes, NODE_ENTRY_BYTES_MAX);
     trace_close(worker);
-    free(worker->base_scratch);
-    free(worker->catchup);
-    free(worker->retention.block);
-    boot_unmap(worker->clients, NODE_CLIENTS_MAX * sizeof(worker->clients[0]));
-    if (worker->number == 0) {
-        free(worker->access);
-        free(worker->lineage);
+    free(worker->logs.base_scratch);
+    free(worker->logs.catchup);
+    free(worker->logs.retention.block);
+    boot_unmap(worker->clients.all, NODE_CLIENTS_MAX * sizeof(worker->clients.all[0]));
+    if (worker->env.number == 0) {
+        free(worker->catalogue.access);
+        free(worker->env.lineage);
     }
-    free(worker->catalogue);
-    free(worker->catalogue_tail);
-    free(worker->admin);
+    free(worker->catalogue.committed);
+    free(worker->catalogue.tail);
+    free(worker->requests.admin);
     free(worker);
 }

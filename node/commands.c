@@ -31,8 +31,8 @@ static int command_segment_fd(struct node_worker *worker, struct node_command *c
 {
     uint64_t base = leat_segment_base(&log->shape, command->position);
     if (command->node_id == LEAT_CONTROL_DOUBT)
-        return leat_storage_doubt(worker->storage, log->index, base);
-    int fd = leat_storage_segment_fd(worker->storage, log->index, base);
+        return leat_storage_doubt(worker->env.storage, log->index, base);
+    int fd = leat_storage_segment_fd(worker->env.storage, log->index, base);
     if (fd < 0)
         return fd;
     command->descriptor = fd;
@@ -44,7 +44,7 @@ static int command_index_fd(struct node_worker *worker, struct node_command *com
                             struct node_log *log)
 {
     uint64_t base = leat_segment_base(&log->shape, command->position);
-    int fd = leat_storage_index_fd(worker->storage, log->index, base);
+    int fd = leat_storage_index_fd(worker->env.storage, log->index, base);
     if (fd < 0)
         return fd;
     command->descriptor = fd;
@@ -61,9 +61,10 @@ static int command_amnesia(struct node_worker *worker, struct node_command *comm
                  log->id);
         return LEAT_EINVAL;
     }
-    struct leat_core_input input = {.kind = LEAT_INPUT_AMNESIA_ACCEPT, .now_ns = worker->now_ns};
+    struct leat_core_input input = {.kind = LEAT_INPUT_AMNESIA_ACCEPT,
+                                    .now_ns = worker->env.now_ns};
     leat_core_step(&log->core, &input);
-    logger_line(worker->out, LEAT_LOG_WARNING,
+    logger_line(worker->env.out, LEAT_LOG_WARNING,
                 "log %u: the operator accepted amnesia: replicated appends may be lost since "
                 "position %lu",
                 log->id, (unsigned long)log->core.commit_d);
@@ -83,9 +84,9 @@ static int command_damage(struct node_worker *worker, struct node_command *comma
                  log->id);
         return LEAT_EINVAL;
     }
-    struct leat_core_input input = {.kind = LEAT_INPUT_DAMAGE_ACCEPT, .now_ns = worker->now_ns};
+    struct leat_core_input input = {.kind = LEAT_INPUT_DAMAGE_ACCEPT, .now_ns = worker->env.now_ns};
     leat_core_step(&log->core, &input);
-    logger_line(worker->out, LEAT_LOG_WARNING,
+    logger_line(worker->env.out, LEAT_LOG_WARNING,
                 "log %u: the operator accepted damage: what this node had acknowledged from "
                 "position %lu on may be lost",
                 log->id, (unsigned long)core->durable_pos);
@@ -98,28 +99,29 @@ static int command_damage(struct node_worker *worker, struct node_command *comma
 /* For the lifecycle thread: which logs shall exist. */
 static int command_catalogue(struct node_worker *worker, struct node_command *command)
 {
-    if (!worker->catalogue)
+    if (!worker->catalogue.committed)
         return LEAT_EWORKER;
-    *command->catalogue = *worker->catalogue;
+    *command->catalogue = *worker->catalogue.committed;
     return LEAT_OK;
 }
 
 static int command_run(struct node_worker *worker, struct node_command *command)
 {
-    struct node_log *log = worker_log(worker, command->log_id);
+    struct node_log *log = worker_log(&worker->logs, command->log_id);
     switch (command->kind) {
     case NODE_COMMAND_ATTACH:
-        command->ret_offset = worker->config->session_ttl_ns;
-        return worker->draining ? LEAT_ECLOSED : clients_attach(worker, command->rings);
+        command->ret_offset = worker->env.config->session_ttl_ns;
+        return worker->env.draining ? LEAT_ECLOSED
+                                    : clients_attach(&worker->clients, command->rings);
     case NODE_COMMAND_DETACH:
-        return clients_detach(worker, command);
+        return clients_detach(&worker->clients, command);
     case NODE_COMMAND_STATUS:
         node_status_fill(worker, command->status);
         return LEAT_OK;
     case NODE_COMMAND_CATALOGUE:
         return command_catalogue(worker, command);
     case NODE_COMMAND_CHANGE:
-        return admin_begin(worker, command);
+        return admin_begin(&worker->requests, command);
     case NODE_COMMAND_LOG_CREATE:
         return life_create(worker, command);
     case NODE_COMMAND_LOG_DELETE:
@@ -145,16 +147,16 @@ static int command_run(struct node_worker *worker, struct node_command *command)
     case NODE_COMMAND_TRANSFER:
     case NODE_COMMAND_TRIM:
     case NODE_COMMAND_SESSION_CLOSE:
-        return operate_begin(worker, log, command);
+        return operate_begin(&worker->requests, log, command);
     case NODE_COMMAND_AMNESIA_ACCEPT:
         return command_amnesia(worker, command, log);
     case NODE_COMMAND_DAMAGE_ACCEPT:
         return command_damage(worker, command, log);
     case NODE_COMMAND_TAIL:
-        return tail_begin(worker, log, command);
+        return tail_begin(&worker->requests, log, command);
     case NODE_COMMAND_LOG_CONFIGURE:
-        log->retention_bytes = command->change.row.retention_bytes;
-        log->retention_ns = command->change.row.retention_ns;
+        log->retention.bytes = command->change.row.retention_bytes;
+        log->retention.ns = command->change.row.retention_ns;
         return LEAT_OK;
     default:
         return LEAT_EINVAL;

@@ -167,7 +167,7 @@ static bool life_ask(struct node_lifecycle *life)
 
 static bool life_take_catalogue(struct node_lifecycle *life)
 {
-    uint64_t version = atomic_load(&life->workers[0]->catalogue_version);
+    uint64_t version = atomic_load(&life->workers[0]->catalogue.version);
     life->command =
         (struct node_command){.kind = NODE_COMMAND_CATALOGUE, .catalogue = &life->catalogue};
     if (!life_ask(life))
@@ -412,7 +412,7 @@ static void *lifecycle_thread(void *context)
         life_settle(life);
         life_check_environment(life);
         held_look(&life->held, leat_clock_monotonic_ns());
-        if (atomic_load(&life->workers[0]->catalogue_version) != life->version) {
+        if (atomic_load(&life->workers[0]->catalogue.version) != life->version) {
             if (!life_take_catalogue(life))
                 break;
             life->left = true;
@@ -441,8 +441,8 @@ int lifecycle_start(const struct leat_config *config, struct node_logger *out,
     }
     memcpy(life->workers, workers, config->worker_count * sizeof(*workers));
     for (uint32_t w = 0; w < config->worker_count; w++) {
-        for (uint32_t i = 0; i < workers[w]->log_count; i++) {
-            const struct node_log *log = workers[w]->logs[i];
+        for (uint32_t i = 0; i < workers[w]->logs.count; i++) {
+            const struct node_log *log = workers[w]->logs.all[i];
             if (!log)
                 continue;
             running_add(life, log->id, w);

@@ -29,6 +29,7 @@ int node_boot_id(struct leat_uuid *ret_boot)
 }
 
 struct boot_walk {
+    struct node_worker *worker;
     struct node_log *log;
     uint64_t commit_d; /* as journalled */
     uint32_t run_count;
@@ -60,26 +61,12 @@ static void boot_begin_at(struct boot_walk *walk, const void *payload)
     struct node_log *log = walk->log;
     struct leat_base base = leat_base_parts(payload);
     struct leat_chain chain = leat_base_chain(base.head);
-    log->base_head = *base.head;
-    memcpy(log->members, base.members, base.head->member_count * sizeof(log->members[0]));
+    log->genesis.head = *base.head;
+    memcpy(log->genesis.members, base.members,
+           base.head->member_count * sizeof(log->genesis.members[0]));
     log_load_base(log, &chain, payload);
     boot_add_run(walk, base.head->run_term, base.head->run_first_pos);
     walk->begun = true;
-}
-
-/* A committed frame: what it does to sessions and catalogue. False: it is none that a correct
- * leader writes, whatever its CRC says. */
-static bool boot_apply(struct node_log *log, uint64_t position, const struct leat_frame *frame,
-                       const void *payload)
-{
-    if (leat_sessions_apply(log->committed, position, frame, payload) != LEAT_OK)
-        return false;
-    if (leat_frame_type(frame) == LEAT_FRAME_CATALOGUE && log->id == 0) {
-        if (catalogue_apply(log->worker->catalogue, payload) != LEAT_OK)
-            return false;
-        admin_recovered(log->worker, payload);
-    }
-    return true;
 }
 
 /* Every frame from the base on, in order, checked by storage. */
@@ -95,15 +82,11 @@ static void boot_visit(void *context, uint64_t position, const struct leat_frame
     log_note_frame(log, position, frame, payload);
     if (position >= walk->commit_d || walk->misfit)
         return;
-    if (!boot_apply(log, position, frame, payload)) {
+    if (!log_apply_frame(walk->worker, log, position, frame, payload)) {
         walk->misfit = true;
         walk->misfit_pos = position;
         return;
     }
-    if (leat_frame_type(frame) == LEAT_FRAME_TRIM)
-        memcpy(&log->trim_committed, payload, sizeof(log->trim_committed));
-    else if (leat_frame_type(frame) == LEAT_FRAME_FENCE)
-        memcpy(&log->fence_committed, payload, sizeof(log->fence_committed));
     leat_chain_advance(&log->applied, frame,
                        leat_frame_extent(&log->shape, position, frame->length_bytes));
 }
@@ -112,11 +95,10 @@ static void boot_core(struct node_log *log, const struct boot_walk *walk,
                       const struct leat_storage_log_info *info,
                       const struct leat_recovered *recovered, bool amnesiac)
 {
-    struct node_worker *worker = log->worker;
-    const struct leat_config *config = worker->config;
+    const struct leat_config *config = log->env->config;
     struct leat_core_config core_config = {
         .member_count = (uint8_t)config->node_count,
-        .self = worker->self,
+        .self = log->env->self,
         .accepts_replicated = log->accepts_replicated,
         .election_min_ns = config->election_min_ns,
         .election_max_ns = config->election_max_ns,
@@ -130,8 +112,8 @@ static void boot_core(struct node_log *log, const struct boot_walk *walk,
     int voted =
         info->voted_for == LEAT_VOTED_NONE ? -1 : leat_config_node_index(config, info->voted_for);
     struct leat_core_boot boot = {
-        .now_ns = worker->now_ns,
-        .incarnation = worker->incarnation,
+        .now_ns = log->env->now_ns,
+        .incarnation = log->env->incarnation,
         .vote_term = info->vote_term,
         .voted_for = voted < 0 ? LEAT_CORE_NOBODY : (uint8_t)voted,
         .amnesiac = amnesiac,
@@ -149,7 +131,7 @@ static void boot_core(struct node_log *log, const struct boot_walk *walk,
         .cut_epoch = recovered->cut_epoch,
     };
     leat_core_init(&log->core, &core_config, &boot);
-    if (log->worker->closing)
+    if (log->env->closing)
         leat_core_retire(&log->core);
 }
 
@@ -163,14 +145,14 @@ static void boot_publish(struct node_log *log, const struct leat_recovered *reco
     header->commit_d.value = log->applied.position;
     header->commit_r.value = log->applied.position;
     header->base_pos.value = recovered->base_pos;
-    leat_storage_stamp_at(log->worker->storage, log->index, &header->stamp);
+    leat_storage_stamp_at(log->env->storage, log->index, &header->stamp);
     log_tell_leadership(log);
     __atomic_store_n(&header->instance.value, header->instance.value + 1, __ATOMIC_RELEASE);
 }
 
 static void boot_report(struct node_log *log, const struct leat_recovered *recovered, bool amnesiac)
 {
-    struct node_logger *out = log->worker->out;
+    struct node_logger *out = log->env->out;
     logger_line(out, LEAT_LOG_INFO,
                 "log %u: recovered from %s: [%lu, %lu) durable to %lu, committed to %lu, %s; "
                 "acknowledges %s",
@@ -204,17 +186,18 @@ static void boot_report(struct node_log *log, const struct leat_recovered *recov
 
 /* What is damaged on disk may have been committed beyond what recovery answers for: it is applied
  * up to there, and the rest when the leader says again that it is committed. */
-static int boot_recover(struct node_log *log, const struct leat_storage_arena *arena,
-                        struct boot_log *state, char *error, unsigned error_bytes)
+static int boot_recover(struct node_worker *worker, struct node_log *log,
+                        const struct leat_storage_arena *arena, struct boot_log *state, char *error,
+                        unsigned error_bytes)
 {
     uint64_t commit_d = state->info.entry.commit_d;
     if (commit_d < arena->commit_d)
         commit_d = arena->commit_d;
     for (unsigned i = 0; i < 2; i++) {
-        state->walk = (struct boot_walk){.log = log, .commit_d = commit_d};
+        state->walk = (struct boot_walk){.worker = worker, .log = log, .commit_d = commit_d};
         if (log->id == 0)
-            admin_recovering(log->worker);
-        int rc = leat_storage_recover(log->worker->storage, log->index, arena, boot_visit,
+            catalogue_forget_requests(log->table->catalogue);
+        int rc = leat_storage_recover(log->env->storage, log->index, arena, boot_visit,
                                       &state->walk, &state->recovered, error, error_bytes);
         if (rc != LEAT_OK)
             return rc;
@@ -251,9 +234,9 @@ struct node_log *log_new(void)
     if (!log)
         return NULL;
     memset(log, 0, sizeof(*log));
-    log->committed = calloc(1, sizeof(*log->committed));
-    log->tail = calloc(1, sizeof(*log->tail));
-    if (log->committed && log->tail)
+    log->committed.sessions = calloc(1, sizeof(*log->committed.sessions));
+    log->tail.sessions = calloc(1, sizeof(*log->tail.sessions));
+    if (log->committed.sessions && log->tail.sessions)
         return log;
     log_free(log);
     return NULL;
@@ -265,8 +248,8 @@ void log_free(struct node_log *log)
         return;
     node_arena_close(&log->arena);
     free(log->boot);
-    free(log->committed);
-    free(log->tail);
+    free(log->committed.sessions);
+    free(log->tail.sessions);
     free(log);
 }
 
@@ -276,38 +259,36 @@ static int boot_open_arena(struct node_log *log, const struct leat_storage_log_i
                            const struct leat_uuid *boot, bool *ret_valid, bool *ret_restored,
                            char *error, unsigned error_bytes)
 {
-    struct node_worker *worker = log->worker;
-    const char *directory = worker->config->arena_dir;
-    int rc = node_arena_open(&log->arena, directory, &worker->node, info, boot, ret_valid, error,
+    const char *directory = log->env->config->arena_dir;
+    int rc = node_arena_open(&log->arena, directory, &log->env->node, info, boot, ret_valid, error,
                              error_bytes);
     if (rc != LEAT_OK)
         return rc;
     const struct leat_arena_header *header = log->arena.header;
-    *ret_restored = !leat_lineage_contains(leat_storage_lineage(worker->storage), header->stamp);
+    *ret_restored = !leat_lineage_contains(leat_storage_lineage(log->env->storage), header->stamp);
     if (!*ret_restored && (*ret_valid || !(header->flags & LEAT_ARENA_DIVERGED)))
         return LEAT_OK;
     node_arena_close(&log->arena);
     if (unlink(log->arena.path) != 0) {
         snprintf(error, error_bytes, "%s does not belong to %s and cannot be removed: %s",
-                 log->arena.path, worker->config->data_dir, strerror(errno));
+                 log->arena.path, log->env->config->data_dir, strerror(errno));
         return LEAT_ESYSTEM;
     }
-    return node_arena_open(&log->arena, directory, &worker->node, info, boot, ret_valid, error,
+    return node_arena_open(&log->arena, directory, &log->env->node, info, boot, ret_valid, error,
                            error_bytes);
 }
 
-static int boot_log(struct node_log *log, const struct leat_uuid *boot, char *error,
-                    unsigned error_bytes)
+static int boot_log(struct node_worker *worker, struct node_log *log, const struct leat_uuid *boot,
+                    char *error, unsigned error_bytes)
 {
-    struct node_worker *worker = log->worker;
     struct boot_log *state = log->boot;
     struct leat_storage_log_info *info = &state->info;
     bool valid;
 
-    leat_storage_log_info(worker->storage, log->index, info);
+    leat_storage_log_info(worker->env.storage, log->index, info);
     log->id = info->log_id;
     log->generation = info->generation;
-    log->uuid = info->log;
+    log->genesis.uuid = info->log;
     log->shape = info->shape;
     log->accepts_replicated = info->accepts_replicated;
     int rc = boot_open_arena(log, info, boot, &valid, &state->restored, error, error_bytes);
@@ -321,7 +302,7 @@ static int boot_log(struct node_log *log, const struct leat_uuid *boot, char *er
         .commit_d = valid ? log->arena.header->commit_d.value : 0,
         .horizon_pos = valid ? log->arena.header->horizon.value : 0,
     };
-    rc = boot_recover(log, &arena, state, error, error_bytes);
+    rc = boot_recover(worker, log, &arena, state, error, error_bytes);
     if (rc != LEAT_OK)
         return rc;
     log->chain = state->recovered.chain;
@@ -334,7 +315,7 @@ static int boot_log(struct node_log *log, const struct leat_uuid *boot, char *er
                       (was_amnesiac || (lost && !first_boot && !state->recovered.clean));
     if (lost)
         node_arena_reset(&log->arena, info, boot);
-    return leat_storage_begin(worker->storage, log->index, &state->recovered,
+    return leat_storage_begin(worker->env.storage, log->index, &state->recovered,
                               &log->arena.header->arena, boot, state->amnesiac);
 }
 
@@ -349,9 +330,9 @@ int log_boot(struct node_worker *worker, uint32_t index, const struct leat_uuid 
         log_free(log);
         return LEAT_ENOMEM;
     }
-    log->worker = worker;
+    log_bind(log, &worker->logs);
     log->index = index;
-    int rc = boot_log(log, boot, error, error_bytes);
+    int rc = boot_log(worker, log, boot, error, error_bytes);
     if (rc != LEAT_OK)
         log_free(log);
     else
@@ -365,7 +346,7 @@ void log_boot_serve(struct node_log *log)
     boot_core(log, &state->walk, &state->info, &state->recovered, state->amnesiac);
     boot_publish(log, &state->recovered);
     if (state->restored)
-        logger_line(log->worker->out, LEAT_LOG_WARNING,
+        logger_line(log->env->out, LEAT_LOG_WARNING,
                     "log %u: the data directory was restored from an older copy: dropped the arena "
                     "of its later state",
                     log->id);
@@ -374,15 +355,15 @@ void log_boot_serve(struct node_log *log)
         history_withdraw(log);
     free(state);
     log->boot = NULL;
-    worker_add_log(log->worker, log);
+    worker_add_log(log->table, log);
 }
 
-void log_begin_created(struct node_log *log, uint64_t genesis_end)
+void log_begin_created(struct node_worker *worker, struct node_log *log, uint64_t genesis_end)
 {
     const uint8_t *genesis = log_at(log, 0);
     struct leat_storage_log_info info = {.vote_term = 0, .voted_for = LEAT_VOTED_NONE};
     struct leat_recovered recovered = {.kind = LEAT_RECOVERED_DISK, .durable_pos = genesis_end};
-    struct boot_walk walk = {.log = log, .commit_d = genesis_end};
+    struct boot_walk walk = {.worker = worker, .log = log, .commit_d = genesis_end};
     uint64_t extent;
     int rc = leat_frame_check(&log->shape, &recovered.chain, genesis, genesis_end, &extent);
     LEAT_ASSERT(rc == LEAT_OK && extent == genesis_end); /* sealed by storage just now */
@@ -391,9 +372,9 @@ void log_begin_created(struct node_log *log, uint64_t genesis_end)
     log->completed = log->applied;
     boot_core(log, &walk, &info, &recovered, false);
     boot_publish(log, &recovered);
-    if (log->worker->self == log->id % log->core.config.member_count)
+    if (log->env->self == log->id % log->core.config.member_count)
         leat_core_campaign_soon(&log->core); /* so that leaders of many logs are spread */
-    worker_add_log(log->worker, log);
+    worker_add_log(log->table, log);
 }
 
 int log_prepare(struct node_log *log, struct node_worker *worker, const struct leat_uuid *boot,
@@ -402,17 +383,17 @@ int log_prepare(struct node_log *log, struct node_worker *worker, const struct l
     struct leat_storage_log_info info = {
         .log_id = row->log_id,
         .generation = row->generation,
-        .log = leat_uuid_of_log(&worker->cluster, row->log_id),
+        .log = leat_uuid_of_log(&worker->env.cluster, row->log_id),
         .arena_bytes = row->arena_bytes,
         .accepts_replicated = (row->flags & LEAT_BASE_ACCEPTS_REPLICATED) != 0,
     };
     bool valid, restored;
     info.shape = (struct leat_log_shape){leat_frame_salt(&info.log, row->generation),
                                          row->entry_bytes_max, row->segment_bytes};
-    log->worker = worker;
+    log_bind(log, &worker->logs);
     log->id = row->log_id;
     log->generation = row->generation;
-    log->uuid = info.log;
+    log->genesis.uuid = info.log;
     log->shape = info.shape;
     log->accepts_replicated = info.accepts_replicated;
     int rc = boot_open_arena(log, &info, boot, &valid, &restored, error, error_bytes);

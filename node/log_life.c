@@ -34,7 +34,7 @@ int life_create(struct node_worker *worker, struct node_command *command)
     };
     if (worker->creation)
         return LEAT_EAGAIN;
-    int rc = leat_storage_log_create(worker->storage, &create, &log->index);
+    int rc = leat_storage_log_create(worker->env.storage, &create, &log->index);
     if (rc != LEAT_OK)
         return rc;
     worker->creation = command;
@@ -49,50 +49,36 @@ void life_created(struct node_worker *worker, uint64_t genesis_end, int64_t resu
     command->error = (int32_t)result;
     if (result == LEAT_OK) {
         const struct leat_catalogue_row *row = &command->change.row;
-        command->log->retention_bytes = row->retention_bytes;
-        command->log->retention_ns = row->retention_ns;
-        log_begin_created(command->log, genesis_end);
-        logger_line(worker->out, LEAT_LOG_INFO, "log %u (%s): created on worker %u", row->log_id,
-                    row->name, worker->number);
+        command->log->retention.bytes = row->retention_bytes;
+        command->log->retention.ns = row->retention_ns;
+        log_begin_created(worker, command->log, genesis_end);
+        logger_line(worker->env.out, LEAT_LOG_INFO, "log %u (%s): created on worker %u",
+                    row->log_id, row->name, worker->env.number);
     }
     atomic_store_explicit(&command->done, true, memory_order_release);
 }
 
 /* ---- deleting ---- */
 
-static void life_end_clients(struct node_worker *worker, struct node_log *log)
-{
-    for (uint32_t i = 0; i < worker->clients_high; i++) {
-        if (!worker->clients[i].rings)
-            continue;
-        clients_end_session(worker, i, log, LEAT_EDELETED, 0);
-        memset(&worker->clients[i].logs[log->index], 0, sizeof(worker->clients[i].logs[0]));
-    }
-    for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++) {
-        if (worker->reassembly[i].log == log->index)
-            worker->reassembly[i].total_bytes = 0;
-    }
-}
-
 int life_delete(struct node_worker *worker, struct node_command *command)
 {
-    struct node_log *log = worker_log(worker, command->log_id);
+    struct node_log *log = worker_log(&worker->logs, command->log_id);
     if (!log)
         return LEAT_ENOLOG;
     if (worker->deletion)
         return LEAT_EAGAIN;
-    life_end_clients(worker, log);
+    clients_drop_log(&worker->clients, log);
     __atomic_fetch_or(&log->arena.header->flags, LEAT_ARENA_DELETED, __ATOMIC_RELEASE);
     /* whoever watches is woken: nobody leads it */
     node_arena_leadership(&log->arena, log->core.term, 0, LEAT_ARENA_FOLLOWER);
     log_assembler_clear(log);
     log_send_clear(log);
-    worker_remove_log(worker, log);
-    worker->led_changed = true;
+    worker_remove_log(&worker->logs, log);
+    worker->logs.led_changed = true;
     worker->deletion = command;
     worker->deletion_asked = false;
     command->log = log;
-    logger_line(worker->out, LEAT_LOG_INFO, "log %u: deleted", log->id);
+    logger_line(worker->env.out, LEAT_LOG_INFO, "log %u: deleted", log->id);
     return NODE_COMMAND_LATER;
 }
 
@@ -110,10 +96,10 @@ void life_tick(struct node_worker *worker)
     if (!command || worker->deletion_asked)
         return;
     struct node_log *log = command->log;
-    if (log_send_pending(log) || worker->retention.log == log ||
-        leat_port_lowest_referenced(worker->port, log->index) != UINT64_MAX)
+    if (log_send_pending(log) || worker->logs.retention.log == log ||
+        leat_port_lowest_referenced(worker->env.port, log->index) != UINT64_MAX)
         return;
-    leat_storage_log_delete(worker->storage, log->index);
+    leat_storage_log_delete(worker->env.storage, log->index);
     worker->deletion_asked = true;
 }
 

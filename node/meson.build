@@ -5,23 +5,26 @@
 node_folders = {
   'config': ['config.c', 'config_check.c', 'config_values.c', 'config_yaml.c', 'directories.c', 'open_files.c'],
   'common': ['held.c', 'logger.c', 'shared.c'],
-  'catalogue': ['access.c', 'catalogue.c'],
-  'peer': ['marks.c', 'path.c', 'peers.c', 'replay.c'],
-  'log': ['absence.c', 'arena.c', 'assemble.c', 'heartbeats.c', 'history.c', 'log.c', 'log_batch.c', 'log_client.c',
-          'repair.c', 'retention.c', 'send.c', 'slow_disk.c', 'worker_logs.c'],
-  'request': ['admin.c', 'clients.c', 'forward.c', 'handover.c', 'operate.c', 'submit.c', 'tail.c'],
+  'catalogue': ['access.c', 'catalogue.c', 'catalogue_state.c'],
+  'peer': ['hello.c', 'marks.c', 'path.c', 'peers.c', 'probe.c', 'replay.c'],
+  'log': ['absence.c', 'arena.c', 'assemble.c', 'cut.c', 'heartbeats.c', 'history.c', 'links.c', 'log.c',
+          'log_access.c', 'log_batch.c', 'log_client.c', 'repair.c', 'retention.c', 'send.c', 'slow_disk.c',
+          'worker_logs.c'],
+  'request': ['admin.c', 'clients.c', 'complete.c', 'forward.c', 'handover.c', 'inbox.c', 'intake.c', 'operate.c',
+              'session.c', 'submit.c', 'tail.c'],
   'control': ['control.c', 'control_events.c', 'control_limit.c', 'control_serve.c', 'control_socket.c', 'left.c',
-              'rings.c'],
-  '.': ['boot.c', 'commands.c', 'lifecycle.c', 'log_boot.c', 'log_life.c', 'node.c', 'pass.c', 'removed.c', 'report.c',
-        'status.c', 'trace.c'],
+              'rings.c', 'status_json.c'],
+  '.': ['apply.c', 'boot.c', 'commands.c', 'lifecycle.c', 'log_boot.c', 'log_life.c', 'node.c', 'pass.c', 'removed.c',
+        'report.c', 'status.c', 'trace.c'],
 }
 inc_node = include_directories('include')
 dataplane_headers = dataplane_dep.partial_dependency(compile_args: true, includes: true)
-inc_node_private = [include_directories('.', 'config', 'common', 'catalogue', 'peer', 'log', 'request', 'control')]
+inc_node_private = []
 node_sources = []
 node_libs = []
 node_lib_of = {}
 foreach folder : ['config', 'common', 'catalogue', 'peer', 'log', 'request', 'control', '.']
+  inc_node_private += include_directories(folder)
   sources = []
   foreach name : node_folders[folder]
     sources += files(folder / name)

@@ -81,7 +81,7 @@ static enum leat_storage_step helper_step(struct node *node)
 {
     enum leat_storage_step did = LEAT_STORAGE_IDLE;
     for (uint32_t i = 0; i < node->lane_count; i++) {
-        enum leat_storage_step step = leat_storage_prepare_step(node->lanes[i].worker->storage);
+        enum leat_storage_step step = leat_storage_prepare_step(node->lanes[i].worker->env.storage);
         if (did == LEAT_STORAGE_IDLE || step == LEAT_STORAGE_WORKED)
             did = step;
     }
@@ -99,7 +99,7 @@ static void helper_rest(const struct node *node, uint64_t rest_ns)
         node_rest(piece_ns);
         rest_ns -= piece_ns;
         for (uint32_t i = 0; i < node->lane_count; i++)
-            pressed |= leat_storage_is_pressed(node->lanes[i].worker->storage);
+            pressed |= leat_storage_is_pressed(node->lanes[i].worker->env.storage);
     }
 }
 
@@ -158,8 +158,8 @@ static void *node_supervise(void *context)
 
 static bool lane_leads(const struct node_worker *worker)
 {
-    for (uint32_t i = 0; i < worker->log_count; i++) {
-        if (worker->logs[i] && worker->logs[i]->core.role == LEAT_LEADER)
+    for (uint32_t i = 0; i < worker->logs.count; i++) {
+        if (worker->logs.all[i] && worker->logs.all[i]->core.role == LEAT_LEADER)
             return true;
     }
     return false;
@@ -167,8 +167,8 @@ static bool lane_leads(const struct node_worker *worker)
 
 static bool lane_is_durable(const struct node_worker *worker)
 {
-    for (uint32_t i = 0; i < worker->log_count; i++) {
-        const struct node_log *log = worker->logs[i];
+    for (uint32_t i = 0; i < worker->logs.count; i++) {
+        const struct node_log *log = worker->logs.all[i];
         if (log && log->core.durable_pos != log->core.memory_pos)
             return false;
     }
@@ -178,11 +178,11 @@ static bool lane_is_durable(const struct node_worker *worker)
 static void lane_hand_over(struct node_lane *lane)
 {
     struct node_worker *worker = lane->worker;
-    if (worker->now_ns - lane->transfer_asked_ns < NODE_TRANSFER_NS)
+    if (worker->env.now_ns - lane->transfer_asked_ns < NODE_TRANSFER_NS)
         return;
-    lane->transfer_asked_ns = worker->now_ns;
-    for (uint32_t l = 0; l < worker->log_count; l++) {
-        struct node_log *log = worker->logs[l];
+    lane->transfer_asked_ns = worker->env.now_ns;
+    for (uint32_t l = 0; l < worker->logs.count; l++) {
+        struct node_log *log = worker->logs.all[l];
         if (!log || log->core.role != LEAT_LEADER)
             continue;
         worker_wake(log);
@@ -196,12 +196,12 @@ static void lane_enter_phase(struct node_lane *lane, int phase)
 {
     struct node_worker *worker = lane->worker;
     lane->phase = phase;
-    lane->deadline_ns = worker->now_ns + NODE_DRAIN_NS;
-    worker->draining = true;
-    worker->closing = phase >= NODE_CLOSING;
-    for (uint32_t l = 0; l < worker->log_count && worker->closing; l++) {
-        if (worker->logs[l])
-            leat_core_retire(&worker->logs[l]->core);
+    lane->deadline_ns = worker->env.now_ns + NODE_DRAIN_NS;
+    worker->env.draining = true;
+    worker->env.closing = phase >= NODE_CLOSING;
+    for (uint32_t l = 0; l < worker->logs.count && worker->env.closing; l++) {
+        if (worker->logs.all[l])
+            leat_core_retire(&worker->logs.all[l]->core);
     }
 }
 
@@ -214,8 +214,9 @@ static void lane_follow_phase(struct node_lane *lane)
         return;
     if (phase != lane->phase)
         lane_enter_phase(lane, phase);
-    bool late = worker->now_ns > lane->deadline_ns;
-    if (phase == NODE_DRAINING && worker->config->node_count > 1 && !late && lane_leads(worker)) {
+    bool late = worker->env.now_ns > lane->deadline_ns;
+    if (phase == NODE_DRAINING && worker->env.config->node_count > 1 && !late &&
+        lane_leads(worker)) {
         lane_hand_over(lane);
         return;
     }
@@ -261,11 +262,11 @@ static bool lane_rests(struct node_lane *lane, unsigned work)
         return false;
     }
     if (lane->restless_ns == 0)
-        lane->restless_ns = worker->now_ns;
-    if (worker->now_ns - lane->restless_ns < NODE_POLL_NS)
+        lane->restless_ns = worker->env.now_ns;
+    if (worker->env.now_ns - lane->restless_ns < NODE_POLL_NS)
         return false;
     worker->rests++;
-    if (!leat_storage_wait(worker->storage, rest_ns))
+    if (!leat_storage_wait(worker->env.storage, rest_ns))
         leat_idle_sleep(&lane->idle); /* for others' disks, or a segment */
     return true;
 }
@@ -282,19 +283,19 @@ static void lane_loop(struct node_lane *lane)
             atomic_store(&node->fatal, worker->fatal);
             return;
         }
-        if (worker->number == 0)
+        if (worker->env.number == 0)
             node_advance_phase(node);
         lane_follow_phase(lane);
         if (!lane_rests(lane, work))
-            leat_idle_step(&lane->idle, worker->now_ns, work, worker->expect_ns);
-        if (worker->clients_move && work > 0)
+            leat_idle_step(&lane->idle, worker->env.now_ns, work, worker->env.expect_ns);
+        if (worker->clients.move && work > 0)
             leat_idle_give_way(&lane->idle);
     }
 }
 
 static void lane_pin(struct node_lane *lane)
 {
-    uint32_t number = lane->worker->number;
+    uint32_t number = lane->worker->env.number;
     int lcore = report_lcore(lane->node->config, number);
     cpu_set_t set;
     if (lcore < 0)
@@ -312,10 +313,10 @@ static void *lane_run(void *context)
 {
     struct node_lane *lane = context;
     lane_pin(lane);
-    leat_port_thread_begin(lane->worker->port);
+    leat_port_thread_begin(lane->worker->env.port);
     lane_loop(lane);
     if (atomic_load(&lane->node->fatal) == 0)
-        leat_port_thread_end(lane->worker->port);
+        leat_port_thread_end(lane->worker->env.port);
     return NULL;
 }
 
@@ -334,8 +335,8 @@ static int node_start_front(struct node *node)
     uint32_t log_count = 0;
     for (uint32_t i = 0; i < node->lane_count; i++) {
         workers[i] = node->lanes[i].worker;
-        for (uint32_t l = 0; l < workers[i]->log_count; l++)
-            log_count += workers[i]->logs[l] != NULL;
+        for (uint32_t l = 0; l < workers[i]->logs.count; l++)
+            log_count += workers[i]->logs.all[l] != NULL;
         queues[i] = &workers[i]->commands[NODE_QUEUE_CONTROL];
     }
     open_files_measure(node->config, log_count);
@@ -366,10 +367,10 @@ static int node_start_threads(struct node *node)
 static int lane_stop_clean(const struct node_lane *lane)
 {
     if (atomic_load(&lane->durable))
-        return leat_storage_clean_stop(lane->worker->storage);
+        return leat_storage_clean_stop(lane->worker->env.storage);
     logger_line(&lane->node->out, LEAT_LOG_WARNING,
                 "worker %u: the disk did not take in time all that is in memory",
-                lane->worker->number);
+                lane->worker->env.number);
     return LEAT_EDEADLINE;
 }
 
@@ -417,8 +418,8 @@ static int node_make_queues(struct node *node, uint32_t number)
             return LEAT_ENOMEM;
         for (unsigned q = 0; q < 2; q++)
             queues[q].head = queues[q].tail = 0;
-        worker->outbox[i] = other->inbox[number] = &queues[0];
-        worker->inbox[i] = other->outbox[number] = &queues[1];
+        worker->clients.outbox[i] = other->clients.inbox[number] = &queues[0];
+        worker->clients.inbox[i] = other->clients.outbox[number] = &queues[1];
     }
     return LEAT_OK;
 }
@@ -446,13 +447,13 @@ static int node_make_lane(struct node *node, uint32_t number)
         return lane_without_memory(node, number);
     memset(worker, 0, sizeof(*worker));
     *lane = (struct node_lane){.node = node, .worker = worker};
-    worker->number = number;
-    worker->config = node->config;
-    worker->out = &node->out;
-    worker->instance = node->instance;
-    worker->incarnation = number == 0 ? 0 : node->lanes[0].worker->incarnation;
-    worker->access = number == 0 ? NULL : node->lanes[0].worker->access;
-    worker->lineage = number == 0 ? NULL : node->lanes[0].worker->lineage;
+    worker->env.number = number;
+    worker->env.config = node->config;
+    worker->env.out = &node->out;
+    worker->env.instance = node->instance;
+    worker->env.incarnation = number == 0 ? 0 : node->lanes[0].worker->env.incarnation;
+    worker->catalogue.access = number == 0 ? NULL : node->lanes[0].worker->catalogue.access;
+    worker->env.lineage = number == 0 ? NULL : node->lanes[0].worker->env.lineage;
     if (node_make_queues(node, number) != LEAT_OK)
         return lane_without_memory(node, number);
     leat_idle_init(&lane->idle, node->config->idle, NODE_SLEEP_NS,
@@ -591,10 +592,10 @@ int leat_node_format(const struct leat_config *config, char *error, unsigned err
                   .segment_bytes = LEAT_SEGMENT_BYTES_MIN,
                   .arena_bytes = LEAT_ARENA_BYTES_MIN},
                  {.log_id = 1,
-                  .entry_bytes_max = config->entry_bytes_max,
-                  .segment_bytes = config->segment_bytes,
-                  .arena_bytes = config->arena_bytes,
-                  .accepts_replicated = config->accepts_replicated}},
+                  .entry_bytes_max = config->default_log.entry_bytes_max,
+                  .segment_bytes = config->default_log.segment_bytes,
+                  .arena_bytes = config->default_log.arena_bytes,
+                  .accepts_replicated = config->default_log.accepts_replicated}},
     };
     for (uint32_t i = 0; i < config->node_count; i++)
         format.member_ids[i] = config->nodes[i].id;

@@ -27,7 +27,7 @@ void node_fatal(struct node_worker *worker, int error, const char *format, ...)
     vsnprintf(text, sizeof(text), format, arguments);
     va_end(arguments);
     if (worker->fatal == 0)
-        logger_line(worker->out, LEAT_LOG_ERROR, "stopping at once: %s (%s)", text,
+        logger_line(worker->env.out, LEAT_LOG_ERROR, "stopping at once: %s (%s)", text,
                     leat_error_text(error));
     worker->fatal = error;
 }
@@ -36,8 +36,7 @@ void node_fatal(struct node_worker *worker, int error, const char *format, ...)
 
 static void pass_step(struct node_log *log, enum leat_input_kind kind, uint64_t sequence)
 {
-    struct leat_core_input input = {
-        .kind = kind, .now_ns = log->worker->now_ns, .sequence = sequence};
+    struct leat_core_input input = {.kind = kind, .now_ns = log->env->now_ns, .sequence = sequence};
     leat_core_step(&log->core, &input);
 }
 
@@ -52,10 +51,10 @@ static void pass_take_life(struct node_worker *worker, const struct leat_storage
         life_deleted(worker, event->log_index);
         break;
     case LEAT_STORAGE_READ:
-        if (event->cookie == &worker->retention)
-            retention_read_done(worker, event->result);
-        else if (event->cookie == &worker->repair_serve)
-            repair_read_done(worker, event->result);
+        if (event->cookie == &worker->logs.retention)
+            retention_read_done(&worker->logs, event->result);
+        else if (event->cookie == &worker->logs.repair_serve)
+            repair_read_done(&worker->logs, event->result);
         else
             life_read_done(worker, event);
         break;
@@ -67,13 +66,13 @@ static void pass_take_life(struct node_worker *worker, const struct leat_storage
 static unsigned pass_storage(struct node_worker *worker)
 {
     struct leat_storage_event events[PASS_EVENTS_MAX];
-    int count = leat_storage_poll(worker->storage, worker->now_ns, events, PASS_EVENTS_MAX);
+    int count = leat_storage_poll(worker->env.storage, worker->env.now_ns, events, PASS_EVENTS_MAX);
     if (count < 0) {
-        node_fatal(worker, count, "%s", leat_storage_fence_reason(worker->storage));
+        node_fatal(worker, count, "%s", leat_storage_fence_reason(worker->env.storage));
         return 1;
     }
     for (int i = 0; i < count; i++) {
-        struct node_log *log = worker->logs[events[i].log_index];
+        struct node_log *log = worker->logs.all[events[i].log_index];
         if (!log) {
             pass_take_life(worker, &events[i]);
             continue;
@@ -90,12 +89,12 @@ static unsigned pass_storage(struct node_worker *worker)
             log->cut_settled = events[i].sequence;
             break;
         case LEAT_STORAGE_READ:
-            if (events[i].cookie == &worker->retention) {
-                retention_read_done(worker, events[i].result);
+            if (events[i].cookie == &worker->logs.retention) {
+                retention_read_done(&worker->logs, events[i].result);
                 break;
             }
-            if (events[i].cookie == &worker->repair_serve) {
-                repair_read_done(worker, events[i].result);
+            if (events[i].cookie == &worker->logs.repair_serve) {
+                repair_read_done(&worker->logs, events[i].result);
                 break;
             }
             log_send_read_done(log, (unsigned)((struct node_send *)events[i].cookie - log->sends),
@@ -119,7 +118,7 @@ static unsigned pass_storage(struct node_worker *worker)
 static void pass_settle_cut(struct node_log *log)
 {
     if (log->cut_settled == 0 ||
-        leat_port_lowest_referenced(log->worker->port, log->index) != UINT64_MAX)
+        leat_port_lowest_referenced(log->env->port, log->index) != UINT64_MAX)
         return;
     pass_step(log, LEAT_INPUT_CUT_SETTLED, log->cut_settled);
     log->cut_settled = 0;
@@ -131,16 +130,16 @@ static void pass_take_log(struct node_worker *worker, struct node_log *log, unsi
                           const struct leat_wire_view *view)
 {
     const struct leat_message *message = view->body;
-    const struct node_peer *from = &worker->peers[peer];
+    const struct node_peer *from = &worker->peers.all[peer];
     const struct node_link *link = &from->links[view->header->worker];
     bool carries = message->kind == LEAT_MESSAGE_APPEND && message->begin_pos < message->end_pos;
-    if (message->from != from->member || message->to != worker->self ||
+    if (message->from != from->member || message->to != worker->env.self ||
         message->from_incarnation != link->incarnation || message->term >= LEAT_TERM_MAX ||
         message->memory_pos < message->durable_pos ||
         (carries && message->end_pos - message->begin_pos != view->payload_bytes) ||
         (message->kind == LEAT_MESSAGE_RECONCILE_REPLY &&
          message->begin_pos % log->shape.segment_bytes != 0)) {
-        worker->drops[LEAT_WIRE_DROP_BODY]++;
+        worker->env.drops[LEAT_WIRE_DROP_BODY]++;
         return;
     }
     if (log->core.role == LEAT_LEADER)
@@ -148,7 +147,7 @@ static void pass_take_log(struct node_worker *worker, struct node_log *log, unsi
             log); /* what was sealed in this burst is the log's, should this end the reign */
     struct leat_core_input input = {
         .kind = LEAT_INPUT_MESSAGE,
-        .now_ns = worker->now_ns,
+        .now_ns = worker->env.now_ns,
         .message = message,
         .runs = (const struct leat_run *)(const void *)view->payload,
     };
@@ -161,64 +160,72 @@ static void pass_take_log(struct node_worker *worker, struct node_log *log, unsi
     if (leat_core_admits(&log->core, message))
         log_receive(log, message, view->payload, view->payload_bytes);
     else
-        worker->drops[LEAT_WIRE_DROP_UNRECONCILED]++;
+        worker->env.drops[LEAT_WIRE_DROP_UNRECONCILED]++;
+}
+
+static void pass_take_probe(struct node_worker *worker, unsigned index,
+                            const struct leat_wire_view *view)
+{
+    uint32_t fingerprints[NODE_CLIENTS_MAX];
+    uint32_t count = handover_fingerprints(&worker->clients, fingerprints);
+    peers_take_probe(&worker->peers, index, view, fingerprints, count);
 }
 
 /* False for a heartbeat: a node that hears no more than those may sleep as if it heard nothing. */
 static bool pass_take_message(struct node_worker *worker, unsigned index,
                               const struct leat_wire_view *view)
 {
-    const struct node_peer *peer = &worker->peers[index];
+    const struct node_peer *peer = &worker->peers.all[index];
     if (view->header->kind == LEAT_WIRE_HELLO) {
-        peers_take_hello(worker, index, view);
+        peers_take_hello(&worker->logs, index, view);
         return true;
     }
-    struct node_link *link = &worker->peers[index].links[view->header->worker];
+    struct node_link *link = &worker->peers.all[index].links[view->header->worker];
     if (!link->known || view->header->from_incarnation != link->incarnation) {
-        peers_hear_stranger(worker, index, view->header);
+        peers_hear_stranger(&worker->logs, index, view->header);
         return true;
     }
     if (view->header->kind == LEAT_WIRE_HEARTBEAT) {
-        heartbeat_take(worker, index, view);
+        heartbeat_take(&worker->logs, index, view);
         return false;
     }
     if (view->header->kind == LEAT_WIRE_PROBE) {
-        peers_take_probe(worker, index, view);
+        pass_take_probe(worker, index, view);
         return false;
     }
-    struct node_log *log = worker_log(worker, view->header->log_id);
+    struct node_log *log = worker_log(&worker->logs, view->header->log_id);
     if (!log || log->generation != view->header->log_generation ||
         view->header->worker != peers_worker_of(peer, log->id)) {
-        worker->drops[LEAT_WIRE_DROP_LOG]++;
+        worker->env.drops[LEAT_WIRE_DROP_LOG]++;
         return true;
     }
-    if (!peers_take_once(worker, link, view->header))
+    if (!peers_take_once(&worker->peers, link, view->header))
         return true;
     worker_wake(log);
     if (view->header->kind == LEAT_WIRE_LOG)
         pass_take_log(worker, log, index, view);
     else if (view->header->kind == LEAT_WIRE_FORWARD)
-        forward_take(worker, log, index, view);
+        forward_take(&worker->clients, log, index, view);
     else if (view->header->kind == LEAT_WIRE_FORWARDED)
-        forward_take_reply(worker, log, view);
+        forward_take_reply(&worker->clients, log, view);
     else if (view->header->kind == LEAT_WIRE_ADMIN)
-        admin_take(worker, log, index, view);
+        admin_take(&worker->requests, log, index, view);
     else if (view->header->kind == LEAT_WIRE_ADMINISTERED)
-        admin_take_reply(worker, log, index, view);
+        admin_take_reply(&worker->requests, log, index, view);
     else if (view->header->kind == LEAT_WIRE_TAIL)
         tail_take(log, index, view);
     else if (view->header->kind == LEAT_WIRE_TAIL_REPLY)
-        tail_take_reply(log, view);
+        tail_take_reply(&worker->requests, log, view);
     else if (view->header->kind == LEAT_WIRE_OPERATE)
         operate_take(log, index, view);
     else if (view->header->kind == LEAT_WIRE_OPERATED)
-        operate_take_reply(log, view);
+        operate_take_reply(&worker->requests, log, view);
     else if (view->header->kind == LEAT_WIRE_REPAIR)
-        repair_take(worker, log, index, view);
+        repair_take(&worker->logs, log, index, view);
     else if (view->header->kind == LEAT_WIRE_REPAIR_DATA)
-        repair_take_data(worker, log, index, view);
+        repair_take_data(&worker->logs, log, index, view);
     else
-        worker->drops[LEAT_WIRE_DROP_KIND]++;
+        worker->env.drops[LEAT_WIRE_DROP_KIND]++;
     return true;
 }
 
@@ -231,35 +238,45 @@ static bool pass_take_packet(struct node_worker *worker, const struct leat_packe
     uint32_t at = 0;
     bool works = false;
     do {
-        int drop = leat_wire_parse(bytes + at, packet->length_bytes - at, &worker->cluster,
-                                   worker->config->node_id, &view);
-        if (drop < 0 && view.header->from_node != worker->peers[packet->peer].node_id)
+        int drop = leat_wire_parse(bytes + at, packet->length_bytes - at, &worker->env.cluster,
+                                   worker->env.config->node_id, &view);
+        if (drop < 0 && view.header->from_node != worker->peers.all[packet->peer].node_id)
             drop = LEAT_WIRE_DROP_FROM;
         if (drop < 0 && view.header->worker >= LEAT_WORKERS_MAX)
             drop = LEAT_WIRE_DROP_WORKER;
         if (drop >= 0)
-            worker->drops[drop]++;
+            worker->env.drops[drop]++;
         works |= drop >= 0 || pass_take_message(worker, packet->peer, &view);
         at += view.extent_bytes;
     } while (at < packet->length_bytes);
     return works;
 }
 
+static void pass_verify(struct node_worker *worker, struct node_log *log)
+{
+    bool was_installing = log->installing;
+    if (log_verify(log) != LEAT_OK)
+        node_fatal(worker, LEAT_EVERSION, "log %u has a frame of an unknown type at %lu", log->id,
+                   (unsigned long)log->chain.position);
+    if (was_installing && !log->installing)
+        clients_adopt(&worker->clients, log); /* the BASE frame brought the sessions */
+}
+
 static unsigned pass_receive(struct node_worker *worker)
 {
     struct leat_packet packets[LEAT_PORT_BURST_MAX];
-    unsigned count = leat_port_receive(worker->port, worker->now_ns, packets, LEAT_PORT_BURST_MAX);
+    unsigned count =
+        leat_port_receive(worker->env.port, worker->env.now_ns, packets, LEAT_PORT_BURST_MAX);
     unsigned work = 0;
     if (count == 0)
         return 0;
     for (unsigned i = 0; i < count; i++)
         work += pass_take_packet(worker, &packets[i]);
-    leat_port_release(worker->port, packets, count);
-    for (uint32_t i = 0; i < worker->active_count; i++) {
-        struct node_log *log = worker->active[i];
-        if (log->assembler.count > 0 && log_verify(log) != LEAT_OK)
-            node_fatal(worker, LEAT_EVERSION, "log %u has a frame of an unknown type at %lu",
-                       log->id, (unsigned long)log->chain.position);
+    leat_port_release(worker->env.port, packets, count);
+    for (uint32_t i = 0; i < worker->logs.active_count; i++) {
+        struct node_log *log = worker->logs.active[i];
+        if (log->assembler.count > 0)
+            pass_verify(worker, log);
     }
     return work;
 }
@@ -270,11 +287,10 @@ static const char *const role_names[] = {"follower", "pre-candidate", "candidate
 
 static void pass_role_changed(struct node_log *log, const struct leat_core_effects *effects)
 {
-    struct node_worker *worker = log->worker;
     const struct leat_core *core = &log->core;
     log->role_epoch++;
-    log->leases.scanned_ns = 0;
-    log->roll_to_pos = 0;
+    log->admission.leases.scanned_ns = 0;
+    log->retention.roll_to_pos = 0;
     if (!effects->cut)
         log_assembler_clear(log);
     tail_clear(log);
@@ -282,10 +298,11 @@ static void pass_role_changed(struct node_log *log, const struct leat_core_effec
         log->tail_is_valid = false;
         log_send_clear(log);
     }
-    worker->led_changed = true;
+    log->table->led_changed = true;
     log_tell_leadership(log);
-    uint32_t leader = core->leader == LEAT_CORE_NOBODY ? 0 : worker->config->nodes[core->leader].id;
-    logger_line(worker->out, LEAT_LOG_INFO,
+    uint32_t leader =
+        core->leader == LEAT_CORE_NOBODY ? 0 : log->env->config->nodes[core->leader].id;
+    logger_line(log->env->out, LEAT_LOG_INFO,
                 "log %u: %s in term %u, leader %u, end %lu, durable %lu, commit %lu%s%s", log->id,
                 role_names[core->role], core->term, leader, (unsigned long)core->memory_pos,
                 (unsigned long)core->durable_pos, (unsigned long)core->commit_d,
@@ -295,7 +312,7 @@ static void pass_role_changed(struct node_log *log, const struct leat_core_effec
 /* Only what somebody waits for goes to disk at once. */
 static void pass_write(struct node_log *log, const struct leat_core_effects *effects)
 {
-    struct leat_storage *storage = log->worker->storage;
+    struct leat_storage *storage = log->env->storage;
     bool wanted = log->durable_wanted > log->write_asked || log->core.installing;
     if (effects->write) {
         /* an installed log's core does not know the run that its base lies in; the frame does */
@@ -309,34 +326,46 @@ static void pass_write(struct node_log *log, const struct leat_core_effects *eff
     }
 }
 
-static void pass_effects(struct node_log *log, const struct leat_core_effects *effects)
+static void pass_cut(struct node_worker *worker, struct node_log *log,
+                     const struct leat_core_effects *effects)
 {
-    struct node_worker *worker = log->worker;
-    if (effects->cut) {
-        logger_line(worker->out, LEAT_LOG_INFO, "log %u: %s at %lu", log->id,
-                    effects->reset ? "begins anew" : "cut", (unsigned long)effects->cut_pos);
-        log_cut(log, effects);
-    }
+    logger_line(worker->env.out, LEAT_LOG_INFO, "log %u: %s at %lu", log->id,
+                effects->reset ? "begins anew" : "cut", (unsigned long)effects->cut_pos);
+    enum log_cut_result result = log_cut(log, effects);
+    if (result == LOG_CUT_RESET)
+        clients_doubt(&worker->clients, log);
+    else if (result == LOG_CUT_COMPLETED)
+        clients_adopt(&worker->clients, log);
+}
+
+static void pass_effects(struct node_worker *worker, struct node_log *log,
+                         const struct leat_core_effects *effects)
+{
+    if (effects->cut)
+        pass_cut(worker, log, effects);
     if (effects->role_changed)
         pass_role_changed(log, effects);
-    if (effects->notices)
+    if (effects->notices) {
         history_take_notices(log, effects->notices);
+        if (effects->notices & LEAT_NOTICE_DIVERGED)
+            clients_end_log(&worker->clients, log, LEAT_EDIVERGED);
+    }
     if (effects->amnesia_changed)
-        leat_storage_set_amnesiac(worker->storage, log->index, log->core.amnesiac);
+        leat_storage_set_amnesiac(worker->env.storage, log->index, log->core.amnesiac);
     if (effects->damage_ended) {
-        leat_storage_drop_claim(worker->storage, log->index);
-        logger_line(worker->out, LEAT_LOG_INFO, "log %u: no longer damaged", log->id);
+        leat_storage_drop_claim(worker->env.storage, log->index);
+        logger_line(worker->env.out, LEAT_LOG_INFO, "log %u: no longer damaged", log->id);
     }
     if (effects->won_by_amnesiacs)
-        logger_line(worker->out, LEAT_LOG_WARNING,
+        logger_line(worker->env.out, LEAT_LOG_WARNING,
                     "log %u: elected by nodes that lost their memory: replicated appends may be "
                     "lost since position %lu",
                     log->id, (unsigned long)log->core.commit_d);
     if (effects->vote)
-        leat_storage_vote(worker->storage, log->index, effects->vote_term,
+        leat_storage_vote(worker->env.storage, log->index, effects->vote_term,
                           effects->voted_for == LEAT_CORE_NOBODY
                               ? LEAT_VOTED_NONE
-                              : worker->config->nodes[effects->voted_for].id,
+                              : worker->env.config->nodes[effects->voted_for].id,
                           effects->vote_seq);
     pass_write(log, effects);
     for (uint32_t i = 0; i < effects->message_count; i++)
@@ -348,22 +377,22 @@ static void pass_effects(struct node_log *log, const struct leat_core_effects *e
 /* A disk that is full, or has room again, is said when it has been so for a moment. */
 static void pass_tell_space(struct node_worker *worker)
 {
-    bool full = leat_storage_is_full(worker->storage);
+    bool full = leat_storage_is_full(worker->env.storage);
     if (full == worker->full_told) {
         worker->full_changed_ns = 0;
     } else if (worker->full_changed_ns == 0) {
-        worker->full_changed_ns = worker->now_ns;
-    } else if (worker->now_ns - worker->full_changed_ns > PASS_WAIT_NS) {
+        worker->full_changed_ns = worker->env.now_ns;
+    } else if (worker->env.now_ns - worker->full_changed_ns > PASS_WAIT_NS) {
         worker->full_told = full;
         worker->full_changed_ns = 0;
         if (full)
-            logger_line(worker->out, LEAT_LOG_WARNING,
+            logger_line(worker->env.out, LEAT_LOG_WARNING,
                         "no space left in %s: this node takes no more records until there is; "
                         "trim logs or free some",
-                        worker->config->data_dir);
+                        worker->env.config->data_dir);
         else
-            logger_line(worker->out, LEAT_LOG_INFO, "there is space in %s again",
-                        worker->config->data_dir);
+            logger_line(worker->env.out, LEAT_LOG_INFO, "there is space in %s again",
+                        worker->env.config->data_dir);
     }
 }
 
@@ -372,62 +401,62 @@ static void pass_watch_space(struct node_worker *worker)
 {
     static _Thread_local struct logger_rate rate;
     pass_tell_space(worker);
-    uint64_t waits = leat_storage_counters(worker->storage)->segment_waits;
+    uint64_t waits = leat_storage_counters(worker->env.storage)->segment_waits;
     if (waits != worker->segment_waits_seen) {
         worker->segment_waits_seen = waits;
-        worker->segment_waited_ns = worker->now_ns;
+        worker->segment_waited_ns = worker->env.now_ns;
         if (worker->segment_wait_began_ns == 0)
-            worker->segment_wait_began_ns = worker->now_ns;
-    } else if (worker->now_ns - worker->segment_waited_ns > PASS_WAIT_NS) {
+            worker->segment_wait_began_ns = worker->env.now_ns;
+    } else if (worker->env.now_ns - worker->segment_waited_ns > PASS_WAIT_NS) {
         worker->segment_wait_began_ns = 0;
     }
     if (worker->segment_wait_began_ns != 0 &&
-        worker->now_ns - worker->segment_wait_began_ns > PASS_WAIT_NS)
-        logger_limited(worker->out, &rate, worker->now_ns, LEAT_LOG_WARNING,
+        worker->env.now_ns - worker->segment_wait_began_ns > PASS_WAIT_NS)
+        logger_limited(worker->env.out, &rate, worker->env.now_ns, LEAT_LOG_WARNING,
                        "appends wait for a segment to be prepared: is there space left in %s?",
-                       worker->config->data_dir);
+                       worker->env.config->data_dir);
 }
 
-static void pass_expire(struct node_log *log)
+static void pass_expire(struct node_worker *worker, struct node_log *log)
 {
-    if (!leat_core_may_append(&log->core) || log->tail->count == 0 ||
-        log->worker->now_ns - log->expired_ns < NODE_LOOK_NS)
+    if (!leat_core_may_append(&log->core) || log->tail.sessions->count == 0 ||
+        log->env->now_ns - log->leading.expired_ns < NODE_LOOK_NS)
         return;
-    log->expired_ns = log->worker->now_ns;
-    session_expire(log);
+    log->leading.expired_ns = log->env->now_ns;
+    session_expire(&worker->clients, log);
 }
 
 /* ---- the pass ---- */
 
 static void pass_log(struct node_worker *worker, struct node_log *log, unsigned *work)
 {
-    pass_expire(log);
+    pass_expire(worker, log);
     slow_disk_watch(log);
     retention_tick(log);
     if (log->core.role == LEAT_LEADER) {
         log_publish(log);
-        tail_lead(log);
+        tail_lead(&worker->requests, log);
     }
-    log_nak(log, worker->now_ns);
-    leat_core_hold(&log->core, worker->active_count > PASS_FEW_LOGS
-                                   ? worker->active_count * PASS_COMMIT_NS
+    log_nak(log, worker->env.now_ns);
+    leat_core_hold(&log->core, worker->logs.active_count > PASS_FEW_LOGS
+                                   ? worker->logs.active_count * PASS_COMMIT_NS
                                    : PASS_NEXT_NS);
     leat_core_be_patient(&log->core, absence_patience_ns(log));
-    leat_core_poll(&log->core, worker->now_ns, &worker->effects);
-    pass_effects(log, &worker->effects);
+    leat_core_poll(&log->core, worker->env.now_ns, &worker->effects);
+    pass_effects(worker, log, &worker->effects);
     *work += log_send_burst(log);
 }
 
 /* Whose turn it is to send first. As long as the port takes all that is always the same one. */
 static uint32_t pass_first(struct node_worker *worker)
 {
-    uint64_t full = leat_port_counters(worker->port)->tx_full;
+    uint64_t full = leat_port_counters(worker->env.port)->tx_full;
     if (full != worker->full_seen) {
         worker->send_turn++;
-        worker->send_backwards = !worker->send_backwards;
+        worker->logs.send_backwards = !worker->logs.send_backwards;
     }
     worker->full_seen = full;
-    if (worker->send_turn >= worker->active_count)
+    if (worker->send_turn >= worker->logs.active_count)
         worker->send_turn = 0;
     return worker->send_turn;
 }
@@ -444,29 +473,75 @@ static bool pass_stays_active(const struct node_log *log)
 static void pass_put_to_sleep(struct node_worker *worker)
 {
     uint32_t kept = 0;
-    for (uint32_t i = 0; i < worker->active_count; i++) {
-        struct node_log *log = worker->active[i];
+    for (uint32_t i = 0; i < worker->logs.active_count; i++) {
+        struct node_log *log = worker->logs.active[i];
         uint64_t due_ns = leat_core_deadline_ns(&log->core);
-        if (pass_stays_active(log) || due_ns <= worker->now_ns + PASS_NEXT_NS) {
-            worker->active[kept++] = log;
+        if (pass_stays_active(log) || due_ns <= worker->env.now_ns + PASS_NEXT_NS) {
+            worker->logs.active[kept++] = log;
             continue;
         }
         worker_put_to_sleep(log, due_ns);
     }
-    worker->active_count = kept;
+    worker->logs.active_count = kept;
 }
 
 static void pass_begin(struct node_worker *worker)
 {
-    uint64_t before_ns = worker->now_ns;
-    worker->now_ns = leat_clock_monotonic_ns();
+    uint64_t before_ns = worker->env.now_ns;
+    worker->env.now_ns = leat_clock_monotonic_ns();
     uint64_t wall_ns = leat_clock_realtime_ns();
-    if (worker->now_ns >= worker->probe_due_ns)
-        peers_probe(worker, wall_ns);
-    worker->stamp_ns = leat_cluster_clock_time(&worker->clock, worker->now_ns, wall_ns);
-    worker->realtime_ns = worker->stamp_ns != 0 ? worker->stamp_ns : wall_ns;
-    if (worker->now_ns - before_ns >= worker->config->election_min_ns / 2 && worker->passes > 0)
-        absence_note(worker, worker->now_ns - before_ns);
+    if (worker->env.now_ns >= worker->peers.probe_due_ns)
+        links_probe(&worker->logs, wall_ns);
+    worker->env.stamp_ns =
+        leat_cluster_clock_time(&worker->peers.clock, worker->env.now_ns, wall_ns);
+    worker->env.realtime_ns = worker->env.stamp_ns != 0 ? worker->env.stamp_ns : wall_ns;
+    if (worker->env.now_ns - before_ns >= worker->env.config->election_min_ns / 2 &&
+        worker->passes > 0)
+        absence_note(&worker->logs, worker->env.now_ns - before_ns);
+}
+
+/* How far each busy log may be filled in this pass. */
+static void pass_measure_room(struct node_worker *worker)
+{
+    for (uint32_t i = 0; i < worker->logs.active_count; i++) {
+        struct node_log *log = worker->logs.active[i];
+        pass_settle_cut(log);
+        log->needed_from = log_needed_from(log);
+        log->leading.append_limit = log_share(log, true);
+    }
+}
+
+static void pass_timers(struct node_worker *worker)
+{
+    peers_tick(&worker->logs);
+    admin_tick(&worker->requests);
+    tail_tick(&worker->requests);
+    operate_tick(&worker->requests);
+    life_tick(worker);
+    repair_tick(&worker->logs);
+    if (worker->env.now_ns >= worker->logs.history_due_ns)
+        history_tick(&worker->logs);
+    worker_wake_due(&worker->logs);
+}
+
+static void pass_logs(struct node_worker *worker, unsigned *work)
+{
+    uint32_t first = pass_first(worker);
+    for (uint32_t i = first; i < worker->logs.active_count; i++)
+        pass_log(worker, worker->logs.active[i], work);
+    for (uint32_t i = 0; i < first && i < worker->logs.active_count; i++)
+        pass_log(worker, worker->logs.active[i], work);
+}
+
+static void pass_apply(struct node_worker *worker)
+{
+    for (uint32_t i = 0; i < worker->logs.active_count; i++) {
+        struct node_log *log = worker->logs.active[i];
+        if (log_apply_commits(worker, log) != LEAT_OK)
+            node_fatal(worker, LEAT_ECORRUPT,
+                       "log %u: this replica differs from the log at position %lu", log->id,
+                       (unsigned long)log->applied.position);
+    }
 }
 
 unsigned node_pass(struct node_worker *worker)
@@ -478,53 +553,30 @@ unsigned node_pass(struct node_worker *worker)
     if (worker->fatal)
         return 1;
     trace_point(worker, LEAT_TRACE_DURABLE);
-    slow_disk_look(worker);
-    if (!worker->closing)
+    slow_disk_look(&worker->logs);
+    if (!worker->env.closing)
         work += pass_receive(worker);
     trace_point(worker, LEAT_TRACE_RECEIVED);
-    for (uint32_t i = 0; i < worker->active_count; i++) {
-        struct node_log *log = worker->active[i];
-        pass_settle_cut(log);
-        log->needed_from = log_needed_from(log);
-        log->append_limit = forward_share(log, true);
-    }
-    if (worker->config->worker_count > 1)
-        work += handover_poll(worker);
-    work += clients_poll(worker);
+    pass_measure_room(worker);
+    if (worker->env.config->worker_count > 1)
+        work += handover_poll(&worker->clients);
+    work += clients_poll(&worker->clients);
     trace_point(worker, LEAT_TRACE_SEALED);
-    peers_tick(worker);
-    work += admin_tick(worker);
-    tail_tick(worker);
-    operate_tick(worker);
-    life_tick(worker);
-    repair_tick(worker);
-    if (worker->now_ns >= worker->history_due_ns)
-        history_tick(worker);
-    worker_wake_due(worker);
-    uint32_t first = pass_first(worker);
-    for (uint32_t i = first; i < worker->active_count; i++)
-        pass_log(worker, worker->active[i], &work);
-    for (uint32_t i = 0; i < first && i < worker->active_count; i++)
-        pass_log(worker, worker->active[i], &work);
+    pass_timers(worker);
+    pass_logs(worker, &work);
     trace_point(worker, LEAT_TRACE_SENT);
-    leat_port_flush(worker->port);
+    leat_port_flush(worker->env.port);
     trace_point(worker, LEAT_TRACE_COMMIT_R);
     trace_point(worker, LEAT_TRACE_COMMIT_D);
-    for (uint32_t i = 0; i < worker->active_count; i++) {
-        struct node_log *log = worker->active[i];
-        if (log_apply_commits(log) != LEAT_OK)
-            node_fatal(worker, LEAT_ECORRUPT,
-                       "log %u: this replica differs from the log at position %lu", log->id,
-                       (unsigned long)log->applied.position);
-    }
+    pass_apply(worker);
     if (worker->fatal)
         return 1;
-    clients_tell(worker);
-    leat_storage_submit(worker->storage, worker->now_ns);
+    clients_tell(&worker->clients);
+    leat_storage_submit(worker->env.storage, worker->env.now_ns);
     pass_watch_space(worker);
     pass_put_to_sleep(worker);
     if (commands_run(worker) > 0) {
-        clients_tell(worker);
+        clients_tell(&worker->clients);
         work++;
     }
     worker->passes++;

@@ -13,12 +13,12 @@ int report_lcore(const struct leat_config *config, uint32_t number)
 /* A core that others want takes a spinning worker away for whole slices of the scheduler. */
 static void warn_of_floating(const struct node_worker *first)
 {
-    const struct leat_config *config = first->config;
+    const struct leat_config *config = first->env.config;
     uint32_t floating = 0;
     for (uint32_t i = 0; i < config->worker_count; i++)
         floating += report_lcore(config, i) < 0;
     if (config->idle == LEAT_IDLE_SPIN && floating > 0)
-        logger_line(first->out, LEAT_LOG_WARNING,
+        logger_line(first->env.out, LEAT_LOG_WARNING,
                     "%u of %u workers spin without a core of their own: give each one "
                     "(worker.lcore, worker.lcores), and nothing else to do",
                     floating, config->worker_count);
@@ -44,8 +44,8 @@ struct logs {
 static struct logs logs_look(const struct node_worker *first)
 {
     struct logs logs = {0};
-    for (uint32_t i = 0; i < first->catalogue->count; i++) {
-        const struct leat_catalogue_row *row = &first->catalogue->rows[i];
+    for (uint32_t i = 0; i < first->catalogue.committed->count; i++) {
+        const struct leat_catalogue_row *row = &first->catalogue.committed->rows[i];
         if (row->log_id == 0 || row->flags & LEAT_CATALOGUE_DELETED)
             continue;
         logs.count++;
@@ -58,15 +58,15 @@ static struct logs logs_look(const struct node_worker *first)
 
 static void warn_of_default_log(const struct node_worker *first)
 {
-    const struct leat_config *config = first->config;
-    for (uint32_t i = 0; i < first->catalogue->count; i++) {
-        const struct leat_catalogue_row *row = &first->catalogue->rows[i];
+    const struct leat_config *config = first->env.config;
+    for (uint32_t i = 0; i < first->catalogue.committed->count; i++) {
+        const struct leat_catalogue_row *row = &first->catalogue.committed->rows[i];
         bool replicated = (row->flags & LEAT_BASE_ACCEPTS_REPLICATED) != 0;
-        if (row->log_id == 1 &&
-            (row->entry_bytes_max != config->entry_bytes_max ||
-             row->segment_bytes != config->segment_bytes ||
-             row->arena_bytes != config->arena_bytes || replicated != config->accepts_replicated))
-            logger_line(first->out, LEAT_LOG_WARNING,
+        if (row->log_id == 1 && (row->entry_bytes_max != config->default_log.entry_bytes_max ||
+                                 row->segment_bytes != config->default_log.segment_bytes ||
+                                 row->arena_bytes != config->default_log.arena_bytes ||
+                                 replicated != config->default_log.accepts_replicated))
+            logger_line(first->env.out, LEAT_LOG_WARNING,
                         "default_log is for 'leat format' alone, and differs from the log "
                         "`default` as it was made, which stays so: see leat log info default");
     }
@@ -74,50 +74,51 @@ static void warn_of_default_log(const struct node_worker *first)
 
 static void warn_of_journal(const struct node_worker *first)
 {
-    uint32_t bytes = leat_journal_bytes(leat_storage_identity(first->storage));
-    if (bytes != first->config->journal_bytes)
-        logger_line(first->out, LEAT_LOG_WARNING,
+    uint32_t bytes = leat_journal_bytes(leat_storage_identity(first->env.storage));
+    if (bytes != first->env.config->journal_bytes)
+        logger_line(first->env.out, LEAT_LOG_WARNING,
                     "storage.journal is for 'leat format' alone: the journal keeps its %u MiB",
                     bytes >> 20);
 }
 
 static void limits_report(const struct node_worker *first, const struct logs *logs)
 {
-    const struct leat_config *config = first->config;
-    logger_line(first->out, LEAT_LOG_INFO,
+    const struct leat_config *config = first->env.config;
+    logger_line(first->env.out, LEAT_LOG_INFO,
                 "limits: largest entry %u bytes, window %lu KiB, all arenas %lu MiB; of a user %u "
                 "sessions, %u logs, rings of %lu MiB, %lu MiB on disk%s",
                 logs->entry_bytes_max, (unsigned long)(config->window_bytes >> 10),
-                (unsigned long)(config->arena_budget_bytes >> 20), config->quota_sessions,
-                config->quota_logs, (unsigned long)(config->quota_memory_bytes >> 20),
-                (unsigned long)(config->quota_disk_bytes >> 20),
-                config->quota_disk_bytes == 0 ? " (no limit)" : "");
+                (unsigned long)(config->arena_budget_bytes >> 20), config->quota.sessions,
+                config->quota.logs, (unsigned long)(config->quota.memory_bytes >> 20),
+                (unsigned long)(config->quota.disk_bytes >> 20),
+                config->quota.disk_bytes == 0 ? " (no limit)" : "");
 }
 
 void report_start(const struct node_worker *first)
 {
-    const struct leat_config *config = first->config;
+    const struct leat_config *config = first->env.config;
     static const char *const idles[] = {"spin", "yield", "sleep"};
     char lcores[LEAT_WORKERS_MAX * 8];
     lcores_text(config, lcores, sizeof(lcores));
-    logger_line(first->out, LEAT_LOG_INFO, "mode: %s, %u of %u nodes make a majority, %u worker%s",
+    logger_line(first->env.out, LEAT_LOG_INFO,
+                "mode: %s, %u of %u nodes make a majority, %u worker%s",
                 config->node_count == 1 ? "one node" : "replicated", config->node_count / 2 + 1,
                 config->node_count, config->worker_count, config->worker_count == 1 ? "" : "s");
-    logger_line(first->out, LEAT_LOG_INFO, "port: %s", leat_port_describe(first->port));
-    logger_line(first->out, LEAT_LOG_INFO, "huge pages: %s; arenas ask for transparent ones",
+    logger_line(first->env.out, LEAT_LOG_INFO, "port: %s", leat_port_describe(first->env.port));
+    logger_line(first->env.out, LEAT_LOG_INFO, "huge pages: %s; arenas ask for transparent ones",
                 leat_dataplane_has_huge_pages() ? "hold the packet buffers"
                                                 : "none for packet buffers");
-    logger_line(first->out, LEAT_LOG_INFO, "disk: %s", config->data_dir);
-    logger_line(first->out, LEAT_LOG_INFO, "buffers: %s",
-                leat_storage_buffers_registered(first->storage)
+    logger_line(first->env.out, LEAT_LOG_INFO, "disk: %s", config->data_dir);
+    logger_line(first->env.out, LEAT_LOG_INFO, "buffers: %s",
+                leat_storage_buffers_registered(first->env.storage)
                     ? "registered with the kernel"
                     : "not registered (RLIMIT_MEMLOCK): plain O_DIRECT writes");
     const struct logs logs = logs_look(first);
-    logger_line(first->out, LEAT_LOG_INFO,
+    logger_line(first->env.out, LEAT_LOG_INFO,
                 "acknowledgement: durable, and replicated in %u of %u logs", logs.replicated,
                 logs.count);
     limits_report(first, &logs);
-    logger_line(first->out, LEAT_LOG_INFO,
+    logger_line(first->env.out, LEAT_LOG_INFO,
                 "worker: idle strategy %s, lcore %s; election %lu-%lu ms, heartbeat %lu ms",
                 idles[config->idle], lcores, (unsigned long)(config->election_min_ns / 1000000),
                 (unsigned long)(config->election_max_ns / 1000000),
@@ -125,7 +126,7 @@ void report_start(const struct node_worker *first)
     warn_of_floating(first);
     warn_of_default_log(first);
     warn_of_journal(first);
-    logger_line(first->out, LEAT_LOG_INFO, "ready: node %u of %u, incarnation %lu, socket %s",
-                config->node_id, config->node_count, (unsigned long)first->incarnation,
+    logger_line(first->env.out, LEAT_LOG_INFO, "ready: node %u of %u, incarnation %lu, socket %s",
+                config->node_id, config->node_count, (unsigned long)first->env.incarnation,
                 config->socket);
 }

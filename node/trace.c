@@ -64,8 +64,8 @@ void trace_look(struct node_worker *worker, enum leat_trace_point point)
 {
     uint64_t now_ns = leat_clock_monotonic_ns();
     LEAT_ASSERT(point < LEAT_TRACE_POINTS);
-    for (uint32_t i = 0; i < worker->active_count; i++) {
-        struct node_log *log = worker->active[i];
+    for (uint32_t i = 0; i < worker->logs.active_count; i++) {
+        struct node_log *log = worker->logs.active[i];
         uint64_t position = trace_position(log, point);
         uint64_t *last = &log->traced[point];
         if (position > *last)
@@ -80,12 +80,12 @@ int trace_open(struct node_worker *worker, char *error, unsigned error_bytes)
 {
     char directory[256], path[320];
     struct node_trace *trace = &worker->trace;
-    const struct leat_config *config = worker->config;
-    int rc = node_arena_directory(config->arena_dir, &worker->node, directory, sizeof(directory),
-                                  error, error_bytes);
+    const struct leat_config *config = worker->env.config;
+    int rc = node_arena_directory(config->arena_dir, &worker->env.node, directory,
+                                  sizeof(directory), error, error_bytes);
     if (rc != LEAT_OK)
         return rc;
-    snprintf(path, sizeof(path), "%s/trace-%u", directory, worker->number);
+    snprintf(path, sizeof(path), "%s/trace-%u", directory, worker->env.number);
     unlink(path); /* a reader of the last life's keeps that */
     if (config->trace_bytes == 0)
         return LEAT_OK;
@@ -111,7 +111,7 @@ int trace_open(struct node_worker *worker, char *error, unsigned error_bytes)
     trace->events = (void *)((uint8_t *)map + LEAT_TRACE_HEADER_BYTES);
     *trace->header = (struct leat_trace_header){.version = LEAT_TRACE_VERSION,
                                                 .node_id = config->node_id,
-                                                .worker = worker->number,
+                                                .worker = worker->env.number,
                                                 .event_count = count};
     __atomic_store_n(&trace->header->magic, LEAT_TRACE_MAGIC, __ATOMIC_RELEASE);
     return LEAT_OK;

@@ -63,7 +63,8 @@ bool segment_parse_name(const char *name, uint64_t *ret_base_pos)
 }
 
 /* The least recently used that no request names, queued or in flight, makes room. NULL: requests
- * name all. The node's budget of descriptors counts on two for each log (node/config/open_files.c). */
+ * name all. The node's budget of descriptors counts on two for each log (node/config/open_files.c).
+ */
 static struct segment_fd *segment_fd_oldest(struct leat_storage *storage)
 {
     struct segment_fd *oldest = NULL;

@@ -105,10 +105,10 @@ static void boot(unsigned index)
     struct node_worker *worker = aligned_alloc(128, (sizeof(*worker) + 127) & ~127ul);
     LEAT_ASSERT(worker);
     memset(worker, 0, sizeof(*worker));
-    worker->config = &node.configs[index];
-    worker->out = &node.out[index];
-    must(leat_uuid_random(&worker->instance), "instance");
-    must(logger_open(worker->out, worker->config), "log");
+    worker->env.config = &node.configs[index];
+    worker->env.out = &node.out[index];
+    must(leat_uuid_random(&worker->env.instance), "instance");
+    must(logger_open(worker->env.out, worker->env.config), "log");
     must(worker_boot(worker, error, sizeof(error)), error);
     node.workers[index] = worker;
 }
@@ -135,7 +135,7 @@ static void round_of_passes(uint64_t step_ns)
 static void help(void)
 {
     for (unsigned i = 0; i < NODES; i++) {
-        while (leat_storage_prepare_step(node.workers[i]->storage))
+        while (leat_storage_prepare_step(node.workers[i]->env.storage))
             ;
     }
 }
@@ -143,7 +143,7 @@ static void help(void)
 static void elect(void)
 {
     for (unsigned round = 0;; round++) {
-        struct node_log **logs = node.workers[0]->logs;
+        struct node_log **logs = node.workers[0]->logs.all;
         LEAT_ASSERT(round < ROUNDS_MAX);
         if (logs[0]->core.role == LEAT_LEADER && logs[LOG_INDEX]->core.role == LEAT_LEADER &&
             log_rules(logs[LOG_INDEX]))
@@ -189,10 +189,10 @@ static void create(unsigned index, uint32_t log_id)
 /* Until the first node leads the log, whoever came first. */
 static void lead(uint32_t log_id)
 {
-    for (unsigned round = 0; !log_rules(worker_log(node.workers[0], log_id)); round++) {
+    for (unsigned round = 0; !log_rules(worker_log(&node.workers[0]->logs, log_id)); round++) {
         LEAT_ASSERT(round < ROUNDS_MAX);
         for (unsigned i = 1; i < NODES && round % 100 == 0; i++) {
-            struct node_log *log = worker_log(node.workers[i], log_id);
+            struct node_log *log = worker_log(&node.workers[i]->logs, log_id);
             worker_wake(log);
             if (log->core.role == LEAT_LEADER)
                 log_transfer(log, 0);
@@ -219,7 +219,7 @@ static void attach(void)
     must(leat_uuid_random(&client), "client");
     node_client_stamp(&client, NODE_ADMIN_OPERATOR);
     const struct node_user user = {.operates = true};
-    must(rings_make(&client, &user, &node.workers[0]->instance, RING_BYTES, COMPLETIONS, 1,
+    must(rings_make(&client, &user, &node.workers[0]->env.instance, RING_BYTES, COMPLETIONS, 1,
                     &node.rings, &descriptors),
          "rings");
     void *map = mmap(NULL, LEAT_RING_HEADER_BYTES + RING_BYTES, PROT_READ | PROT_WRITE,
@@ -227,7 +227,7 @@ static void attach(void)
     LEAT_ASSERT(map != MAP_FAILED);
     node.shared = map;
     node.records = (uint8_t *)map + LEAT_RING_HEADER_BYTES;
-    must(clients_attach(node.workers[0], node.rings), "attach");
+    must(clients_attach(&node.workers[0]->clients, node.rings), "attach");
     close(descriptors.client_region);
     close(descriptors.node_region);
 }

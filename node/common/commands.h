@@ -139,7 +139,8 @@ struct node_command {
     atomic_bool done; /* release by the worker */
 };
 
-/* The node's state while it is gathered (status.c; a test of the control socket brings its own). */
+/* The node's state while it is gathered (status_json.c; a test of the control socket brings its
+ * own). */
 struct node_status *node_status_new(bool one, uint32_t log_id); /* NULL: no memory */
 void node_status_free(struct node_status *status);
 /* Which worker is to fill the next part? False: all is told. */

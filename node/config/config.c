@@ -105,26 +105,26 @@ static const struct config_key config_keys[] = {
     {"clock", "step_after", CONFIG_TIME, false, FIELD(clock_step_after_ns), BOUNDS(1 * S, 86400 * S),
      DEFAULTS(60 * S, 60 * S)},
 
-    {"default_log", "segment", CONFIG_SIZE, false, FIELD(segment_bytes),
+    {"default_log", "segment", CONFIG_SIZE, false, FIELD(default_log.segment_bytes),
      BOUNDS(LEAT_SEGMENT_BYTES_MIN, 1 * GIB), DEFAULTS(16 * MIB, 64 * MIB)},
-    {"default_log", "arena", CONFIG_SIZE, false, FIELD(arena_bytes),
+    {"default_log", "arena", CONFIG_SIZE, false, FIELD(default_log.arena_bytes),
      BOUNDS(LEAT_ARENA_BYTES_MIN, 64 * GIB), DEFAULTS(32 * MIB, 256 * MIB)},
-    {"default_log", "largest_entry", CONFIG_SIZE, false, FIELD(entry_bytes_max),
+    {"default_log", "largest_entry", CONFIG_SIZE, false, FIELD(default_log.entry_bytes_max),
      BOUNDS(1 * KIB, 256 * MIB), DEFAULTS(1 * MIB, 4 * MIB)},
-    {"default_log", "replicated", CONFIG_BOOL, false, FIELD(accepts_replicated), DEFAULTS(false, false)},
+    {"default_log", "replicated", CONFIG_BOOL, false, FIELD(default_log.accepts_replicated), DEFAULTS(false, false)},
 
-    {"quotas", "sessions", CONFIG_UNSIGNED, false, FIELD(quota_sessions), BOUNDS(1, 64),
+    {"quotas", "sessions", CONFIG_UNSIGNED, false, FIELD(quota.sessions), BOUNDS(1, 64),
      DEFAULTS(16, 16)},
-    {"quotas", "memory", CONFIG_SIZE, false, FIELD(quota_memory_bytes), BOUNDS(1 * MIB, 1 * GIB),
+    {"quotas", "memory", CONFIG_SIZE, false, FIELD(quota.memory_bytes), BOUNDS(1 * MIB, 1 * GIB),
      DEFAULTS(256 * MIB, 256 * MIB)},
-    {"quotas", "logs", CONFIG_UNSIGNED, false, FIELD(quota_logs), BOUNDS(0, 1024), DEFAULTS(16, 16)},
-    {"quotas", "disk", CONFIG_SIZE, false, FIELD(quota_disk_bytes), BOUNDS(0, 1 * PIB),
+    {"quotas", "logs", CONFIG_UNSIGNED, false, FIELD(quota.logs), BOUNDS(0, 1024), DEFAULTS(16, 16)},
+    {"quotas", "disk", CONFIG_SIZE, false, FIELD(quota.disk_bytes), BOUNDS(0, 1 * PIB),
      DEFAULTS(16 * GIB, 16 * GIB)},
 
-    {"clients", "uids", CONFIG_IDS, false, FIELD(client_uid_count),
-     .at_2 = offsetof(struct leat_config, client_uids), BOUNDS(0, UINT32_MAX - 1)},
-    {"clients", "gids", CONFIG_IDS, false, FIELD(client_gid_count),
-     .at_2 = offsetof(struct leat_config, client_gids), BOUNDS(0, UINT32_MAX - 1)},
+    {"clients", "uids", CONFIG_IDS, false, FIELD(client.uid_count),
+     .at_2 = offsetof(struct leat_config, client.uids), BOUNDS(0, UINT32_MAX - 1)},
+    {"clients", "gids", CONFIG_IDS, false, FIELD(client.gid_count),
+     .at_2 = offsetof(struct leat_config, client.gids), BOUNDS(0, UINT32_MAX - 1)},
 };
 /* clang-format on */
 

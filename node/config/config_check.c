@@ -37,16 +37,18 @@ void config_fit(struct config_reader *reader)
 {
     struct leat_config *config = reader->config;
     bool segment = given(reader, "default_log", "segment");
-    if (!given(reader, "default_log", "arena") && config->arena_bytes < 2 * config->segment_bytes)
-        config->arena_bytes = 2 * config->segment_bytes;
-    if (!segment && config->arena_bytes / 2 >= LEAT_SEGMENT_BYTES_MIN)
-        config->segment_bytes = least(config->segment_bytes, config->arena_bytes / 2);
+    if (!given(reader, "default_log", "arena") &&
+        config->default_log.arena_bytes < 2 * config->default_log.segment_bytes)
+        config->default_log.arena_bytes = 2 * config->default_log.segment_bytes;
+    if (!segment && config->default_log.arena_bytes / 2 >= LEAT_SEGMENT_BYTES_MIN)
+        config->default_log.segment_bytes =
+            least(config->default_log.segment_bytes, config->default_log.arena_bytes / 2);
     if (!given(reader, "raft", "window"))
-        config->window_bytes = least(config->window_bytes, config->arena_bytes / 4);
+        config->window_bytes = least(config->window_bytes, config->default_log.arena_bytes / 4);
     if (!given(reader, "default_log", "largest_entry") && config->window_bytes > ENTRY_BESIDE_BYTES)
-        config->entry_bytes_max =
-            (uint32_t)least(least(config->entry_bytes_max, config->segment_bytes / 4),
-                            (config->window_bytes - ENTRY_BESIDE_BYTES) / 2);
+        config->default_log.entry_bytes_max = (uint32_t)least(
+            least(config->default_log.entry_bytes_max, config->default_log.segment_bytes / 4),
+            (config->window_bytes - ENTRY_BESIDE_BYTES) / 2);
     if (!given(reader, "raft", "heartbeat"))
         config->heartbeat_ns = least(config->heartbeat_ns, config->election_min_ns / 3);
 }
@@ -103,39 +105,41 @@ static int check_log_geometry(struct config_reader *reader)
     const struct leat_config *config = reader->config;
     size_t segment_line = config_line(reader, "default_log", "segment", 1);
     size_t arena_line = config_line(reader, "default_log", "arena", segment_line);
-    if (!is_power_of_two(config->segment_bytes))
+    if (!is_power_of_two(config->default_log.segment_bytes))
         return config_fail(reader, segment_line,
                            "segment is %" PRIu64 " bytes, expected a power of two",
-                           config->segment_bytes);
-    if (!is_power_of_two(config->arena_bytes))
+                           config->default_log.segment_bytes);
+    if (!is_power_of_two(config->default_log.arena_bytes))
         return config_fail(reader, arena_line,
                            "arena is %" PRIu64 " bytes, expected a power of two",
-                           config->arena_bytes);
+                           config->default_log.arena_bytes);
     if (!is_power_of_two(config->journal_bytes))
         return config_fail(reader, config_line(reader, "storage", "journal", 1),
                            "journal is %" PRIu64 " bytes, expected a power of two",
                            config->journal_bytes);
-    if (config->arena_bytes < 2 * config->segment_bytes)
+    if (config->default_log.arena_bytes < 2 * config->default_log.segment_bytes)
         return config_fail(reader, arena_line,
                            "arena is %" PRIu64 " bytes, expected at least two segments (%" PRIu64
                            ")",
-                           config->arena_bytes, 2 * config->segment_bytes);
-    if (config->window_bytes > config->arena_bytes / 4)
+                           config->default_log.arena_bytes, 2 * config->default_log.segment_bytes);
+    if (config->window_bytes > config->default_log.arena_bytes / 4)
         return config_fail(reader, config_line(reader, "raft", "window", arena_line),
                            "window is %" PRIu64
                            " bytes, expected at most a quarter of the arena (%" PRIu64 ")",
-                           config->window_bytes, config->arena_bytes / 4);
+                           config->window_bytes, config->default_log.arena_bytes / 4);
     size_t entry_line = config_line(reader, "default_log", "largest_entry", segment_line);
-    if (config->entry_bytes_max > config->segment_bytes / 4)
+    if (config->default_log.entry_bytes_max > config->default_log.segment_bytes / 4)
         return config_fail(reader, entry_line,
                            "largest_entry is %" PRIu32
                            " bytes, expected at most a quarter of the segment (%" PRIu64 ")",
-                           config->entry_bytes_max, config->segment_bytes / 4);
-    if (2 * (uint64_t)config->entry_bytes_max + ENTRY_BESIDE_BYTES > config->window_bytes)
+                           config->default_log.entry_bytes_max,
+                           config->default_log.segment_bytes / 4);
+    if (2 * (uint64_t)config->default_log.entry_bytes_max + ENTRY_BESIDE_BYTES >
+        config->window_bytes)
         return config_fail(reader, config_line(reader, "raft", "window", entry_line),
                            "largest_entry is %" PRIu32 " bytes and window %" PRIu64
                            ", expected a window of twice the largest entry and 256KiB, or more",
-                           config->entry_bytes_max, config->window_bytes);
+                           config->default_log.entry_bytes_max, config->window_bytes);
     return LEAT_OK;
 }
 
@@ -179,10 +183,10 @@ static int check_budget(struct config_reader *reader)
 {
     const struct leat_config *config = reader->config;
     char budget[CONFIG_AMOUNT_BYTES], arena[CONFIG_AMOUNT_BYTES], other[CONFIG_AMOUNT_BYTES];
-    if (config->arena_bytes + LEAT_ARENA_BYTES_MIN <= config->arena_budget_bytes)
+    if (config->default_log.arena_bytes + LEAT_ARENA_BYTES_MIN <= config->arena_budget_bytes)
         return LEAT_OK;
     config_put_size(config->arena_budget_bytes, budget);
-    config_put_size(config->arena_bytes, arena);
+    config_put_size(config->default_log.arena_bytes, arena);
     config_put_size(LEAT_ARENA_BYTES_MIN, other);
     size_t line = config_line(reader, "default_log", "arena", 1);
     return config_fail(reader, config_line(reader, "memory", "budget", line),

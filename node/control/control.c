@@ -51,8 +51,8 @@ void control_warn(struct node_control *control, const char *line)
 
 static bool uid_is_configured(const struct leat_config *config, uid_t uid)
 {
-    for (uint32_t i = 0; i < config->client_uid_count; i++) {
-        if (config->client_uids[i] == uid)
+    for (uint32_t i = 0; i < config->client.uid_count; i++) {
+        if (config->client.uids[i] == uid)
             return true;
     }
     return false;
@@ -60,8 +60,8 @@ static bool uid_is_configured(const struct leat_config *config, uid_t uid)
 
 static bool gid_is_configured(const struct leat_config *config, gid_t gid)
 {
-    for (uint32_t i = 0; i < config->client_gid_count; i++) {
-        if (config->client_gids[i] == gid)
+    for (uint32_t i = 0; i < config->client.gid_count; i++) {
+        if (config->client.gids[i] == gid)
             return true;
     }
     return false;

@@ -144,12 +144,12 @@ static bool serve_attach(struct node_control *control, struct control_connection
                       "ring sizes are powers of two within the limits");
     left_look_now(&control->left);
     if (ring_memory_of(control, connection->user.uid) + memory >
-        (limited ? control->config->quota_memory_bytes : CONTROL_RING_BYTES_PER_UID_MAX))
+        (limited ? control->config->quota.memory_bytes : CONTROL_RING_BYTES_PER_UID_MAX))
         return refuse(control, connection, LEAT_EQUOTA,
                       limited
                           ? "this user's rings would take more memory than quotas.memory allows"
                           : "an operator's rings take 1 GiB at most: give clients smaller ones");
-    if (limited && sessions_of(control, connection->user.uid) >= control->config->quota_sessions)
+    if (limited && sessions_of(control, connection->user.uid) >= control->config->quota.sessions)
         return refuse(control, connection, LEAT_EQUOTA,
                       "this user has as many sessions as quotas.sessions allows");
     if (!limit_allows_rings(control))

@@ -70,7 +70,7 @@ static int socket_bind(struct node_control *control, int listener, char *error,
 {
     const struct leat_config *config = control->config;
     struct sockaddr_un address = socket_address(config);
-    bool others = config->client_uid_count + config->client_gid_count > 0;
+    bool others = config->client.uid_count + config->client.gid_count > 0;
     (void)directory_make_parent(config->socket); /* /run is new */
     fchmod(listener, 0600);
     int rc = bind(listener, (struct sockaddr *)&address, sizeof(address));

@@ -8,7 +8,8 @@
 #ifndef LEAT_NODE_STATUS_H
 #define LEAT_NODE_STATUS_H
 
-#include "worker.h"
+#include "catalogue.h"
+#include "log.h"
 
 #define STATUS_LOGS_PER_PASS     32u
 #define STATUS_SESSIONS_PER_PASS 128u
@@ -79,8 +80,5 @@ struct node_status {
     struct node_status_session sessions[LEAT_SESSIONS_MAX];
     struct node_catalogue catalogue; /* names, sizes, retention; filled by worker 0 */
 };
-
-/* Worker. */
-void node_status_fill(struct node_worker *worker, struct node_status *status);
 
 #endif

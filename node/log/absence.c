@@ -5,7 +5,7 @@
  * Local Health Awareness for More Accurate Failure Detection", section IV). Worker's thread.
  * Tests: tests/node/test_absence.c.
  */
-#include "worker.h"
+#include "logs.h"
 
 #define ABSENCE_EXCUSE_TIMEOUTS 4u
 #define ABSENCE_PATIENCE_TIMES  4u
@@ -13,75 +13,74 @@
 
 /* Whoever did not run cannot say that the others were silent (ADR 0082). It is excused for half of
  * all time at most: among workers that are away again and again a dead leader is missed too. */
-static void absence_excuse(struct node_worker *worker, uint64_t absence_ns)
+static void absence_excuse(struct log_table *logs, uint64_t absence_ns)
 {
-    uint64_t most_ns = ABSENCE_EXCUSE_TIMEOUTS * worker->config->election_max_ns;
-    worker->excuse_ns += (worker->now_ns - worker->away_ns) / 2;
-    if (worker->excuse_ns > most_ns)
-        worker->excuse_ns = most_ns;
-    worker->away_ns = worker->now_ns;
-    if (absence_ns > worker->excuse_ns)
+    uint64_t most_ns = ABSENCE_EXCUSE_TIMEOUTS * logs->env->config->election_max_ns;
+    logs->absence.excuse_ns += (logs->env->now_ns - logs->absence.away_ns) / 2;
+    if (logs->absence.excuse_ns > most_ns)
+        logs->absence.excuse_ns = most_ns;
+    logs->absence.away_ns = logs->env->now_ns;
+    if (absence_ns > logs->absence.excuse_ns)
         return;
-    worker->excuse_ns -= absence_ns;
-    for (uint32_t i = 0; i < worker->log_count; i++) {
-        struct node_log *log = worker->logs[i];
+    logs->absence.excuse_ns -= absence_ns;
+    for (uint32_t i = 0; i < logs->count; i++) {
+        struct node_log *log = logs->all[i];
         if (!log)
             continue;
         heartbeat_catch_up(log);
-        leat_core_excuse(&log->core, worker->now_ns, absence_ns);
+        leat_core_excuse(&log->core, logs->env->now_ns, absence_ns);
         for (unsigned m = 0; m < LEAT_MEMBERS_MAX; m++) /* nobody was heard since either */
             log->sends[m].head_ns += absence_ns;
     }
 }
 
 /* What is longer than any patience was a stop of this process, and says nothing of the others. */
-static void absence_learn(struct node_worker *worker, uint64_t absence_ns)
+static void absence_learn(struct log_table *logs, uint64_t absence_ns)
 {
-    uint64_t most_ns = worker->config->patience_ns;
+    uint64_t most_ns = logs->env->config->patience_ns;
     uint64_t patience_ns = ABSENCE_PATIENCE_TIMES * absence_ns;
     if (patience_ns > most_ns)
         patience_ns = most_ns;
     /* a shorter one takes over before the longer is forgotten: there is no time without any */
-    bool is_old = worker->now_ns + ABSENCE_REMEMBERED_NS / 2 > worker->patient_until_ns;
-    if (absence_ns > most_ns || (patience_ns < worker->patience_ns && !is_old))
+    bool is_old = logs->env->now_ns + ABSENCE_REMEMBERED_NS / 2 > logs->absence.patient_until_ns;
+    if (absence_ns > most_ns || (patience_ns < logs->absence.patience_ns && !is_old))
         return;
-    bool halves =
-        worker->now_ns < worker->patient_until_ns && patience_ns < worker->patience_ns / 2;
-    worker->patience_ns = halves ? worker->patience_ns / 2 : patience_ns;
-    worker->patient_until_ns = worker->now_ns + ABSENCE_REMEMBERED_NS;
+    bool halves = logs->env->now_ns < logs->absence.patient_until_ns &&
+                  patience_ns < logs->absence.patience_ns / 2;
+    logs->absence.patience_ns = halves ? logs->absence.patience_ns / 2 : patience_ns;
+    logs->absence.patient_until_ns = logs->env->now_ns + ABSENCE_REMEMBERED_NS;
 }
 
 /* Its peers may have taken it for dead: whoever looks for the cause of an election should not have
  * to guess it. */
-void absence_note(struct node_worker *worker, uint64_t absence_ns)
+void absence_note(struct log_table *logs, uint64_t absence_ns)
 {
     static _Thread_local struct logger_rate rate;
-    absence_excuse(worker, absence_ns);
-    absence_learn(worker, absence_ns);
-    worker->absences++;
-    if (absence_ns > worker->absence_max_ns)
-        worker->absence_max_ns = absence_ns;
-    logger_limited(worker->out, &rate, worker->now_ns, LEAT_LOG_WARNING,
+    absence_excuse(logs, absence_ns);
+    absence_learn(logs, absence_ns);
+    logs->absence.count++;
+    if (absence_ns > logs->absence.max_ns)
+        logs->absence.max_ns = absence_ns;
+    logger_limited(logs->env->out, &rate, logs->env->now_ns, LEAT_LOG_WARNING,
                    "worker %u was away for %lu ms: another task had its core, or the process stood",
-                   worker->number, (unsigned long)(absence_ns / 1000000));
+                   logs->env->number, (unsigned long)(absence_ns / 1000000));
 }
 
 /* Who shares its core need not learn it: the first long absence may be the leader's (ADR 0100). */
-static uint64_t absence_expected_ns(const struct node_worker *worker)
+static uint64_t absence_expected_ns(const struct log_table *logs)
 {
-    if (worker->config->idle != LEAT_IDLE_SPIN)
-        return worker->config->patience_ns;
-    return worker->now_ns < worker->patient_until_ns ? worker->patience_ns : 0;
+    if (logs->env->config->idle != LEAT_IDLE_SPIN)
+        return logs->env->config->patience_ns;
+    return logs->env->now_ns < logs->absence.patient_until_ns ? logs->absence.patience_ns : 0;
 }
 
 uint64_t absence_patience_ns(const struct node_log *log)
 {
-    const struct node_worker *worker = log->worker;
     const struct leat_core *core = &log->core;
-    uint64_t patience_ns = absence_expected_ns(worker);
-    if (patience_ns <= worker->config->election_min_ns || core->leader == LEAT_CORE_NOBODY)
+    uint64_t patience_ns = absence_expected_ns(log->table);
+    if (patience_ns <= log->env->config->election_min_ns || core->leader == LEAT_CORE_NOBODY)
         return 0;
     bool is_gone = core->role != LEAT_LEADER &&
-                   !leat_port_peer_is_up(worker->port, worker->peer_of_member[core->leader]);
+                   !leat_port_peer_is_up(log->env->port, log->peers->of_member[core->leader]);
     return is_gone ? 0 : patience_ns;
 }

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "worker.h"
+#include "logs.h"
 
 #define NAK_DELAY_NS    200000u /* about one round trip on any of our ports */
 #define NAK_WAIT_NS_MAX 12000000u
@@ -104,9 +104,9 @@ void log_receive(struct node_log *log, const struct leat_message *message, const
         return;
     }
     if (message->flags & LEAT_MESSAGE_WAKEFUL)
-        log->worker->memory_ns = log->worker->now_ns;
+        log->env->memory_ns = log->env->now_ns;
     if (message->flags & LEAT_MESSAGE_LAZY) /* the next come as soon as these are acknowledged */
-        worker_expects(log->worker);
+        worker_expects(log->env);
     else if (end > log->durable_wanted)
         log->durable_wanted = end;
     node_arena_horizon(&log->arena, end);
@@ -119,7 +119,7 @@ static void step_follower(struct node_log *log, enum leat_input_kind kind, uint6
                           uint32_t term)
 {
     struct leat_core_input input = {
-        .kind = kind, .now_ns = log->worker->now_ns, .position = position, .term = term};
+        .kind = kind, .now_ns = log->env->now_ns, .position = position, .term = term};
     leat_core_step(&log->core, &input);
 }
 
@@ -152,7 +152,7 @@ static void assembler_refuse(struct node_log *log)
 {
     log->counters.frames_refused++;
     assembler_drop_below(&log->assembler, log->assembler.intervals[0].end);
-    log->assembler.gap_since_ns = log->worker->now_ns;
+    log->assembler.gap_since_ns = log->env->now_ns;
 }
 
 /* An install's first frame: the chain begins with what it says itself. */

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "base/crc.h"
-#include "worker.h"
+#include "logs.h"
 
 #define ASKS_MOST 4u /* for a set that was sent in full as often */
 
@@ -20,13 +20,12 @@
 static void log_hears(struct node_log *log, enum leat_input_kind kind, unsigned index,
                       uint32_t term, uint64_t heard_ns)
 {
-    struct node_worker *worker = log->worker;
     struct leat_core_input input = {
         .kind = kind,
-        .peer = worker->peers[index].member,
+        .peer = log->peers->all[index].member,
         .term = term,
-        .incarnation = peers_link(worker, index, log->id)->incarnation,
-        .now_ns = worker->now_ns,
+        .incarnation = peers_link(log->peers, index, log->id)->incarnation,
+        .now_ns = log->env->now_ns,
         .heard_ns = heard_ns,
     };
     leat_core_step(&log->core, &input);
@@ -34,113 +33,112 @@ static void log_hears(struct node_log *log, enum leat_input_kind kind, unsigned 
 
 void heartbeat_catch_up(struct node_log *log)
 {
-    struct node_worker *worker = log->worker;
     const struct leat_core *core = &log->core;
     if (core->role == LEAT_FOLLOWER && core->leader != LEAT_CORE_NOBODY) {
-        unsigned leader = worker->peer_of_member[core->leader];
-        const struct node_link *link = peers_link(worker, leader, log->id);
+        unsigned leader = log->peers->of_member[core->leader];
+        const struct node_link *link = peers_link(log->peers, leader, log->id);
         if (link->agreed && link->agreed_ns > core->leader_heard_ns)
             log_hears(log, LEAT_INPUT_HEARTBEAT, leader, core->term, link->agreed_ns);
     }
     if (core->role != LEAT_LEADER)
         return; /* only a leader asks who hears it */
-    for (unsigned i = 0; i < worker->peer_count; i++) {
-        uint64_t answered_ns = peers_link(worker, i, log->id)->answered_ns;
-        if (answered_ns > core->peers[worker->peers[i].member].heard_ns)
+    for (unsigned i = 0; i < log->peers->count; i++) {
+        uint64_t answered_ns = peers_link(log->peers, i, log->id)->answered_ns;
+        if (answered_ns > core->peers[log->peers->all[i].member].heard_ns)
             log_hears(log, LEAT_INPUT_PEER_ALIVE, i, 0, answered_ns);
     }
 }
 
-static void active_catch_up(struct node_worker *worker)
+static void active_catch_up(struct log_table *logs)
 {
-    for (uint32_t i = 0; i < worker->active_count; i++)
-        heartbeat_catch_up(worker->active[i]);
+    for (uint32_t i = 0; i < logs->active_count; i++)
+        heartbeat_catch_up(logs->active[i]);
 }
 
-void heartbeat_catch_up_all(struct node_worker *worker)
+void heartbeat_catch_up_all(struct log_table *logs)
 {
-    for (uint32_t i = 0; i < worker->log_count; i++) {
-        if (worker->logs[i])
-            heartbeat_catch_up(worker->logs[i]);
+    for (uint32_t i = 0; i < logs->count; i++) {
+        if (logs->all[i])
+            heartbeat_catch_up(logs->all[i]);
     }
 }
 
-void heartbeat_new_life(struct node_worker *worker, unsigned index, unsigned other,
+void heartbeat_new_life(struct log_table *logs, unsigned index, unsigned other,
                         uint64_t incarnation)
 {
-    struct node_peer *peer = &worker->peers[index];
+    struct node_peer *peer = &logs->peers->all[index];
     struct node_link *link = &peer->links[other];
-    heartbeat_catch_up_all(worker);
+    heartbeat_catch_up_all(logs);
     link->incarnation = incarnation;
     link->set_is_held = false;
     link->told_counter = 0;
     link->agreed = false;
     link->answered_ns = 0;
-    for (uint32_t i = 0; i < worker->log_count; i++) {
-        struct node_log *log = worker->logs[i];
+    for (uint32_t i = 0; i < logs->count; i++) {
+        struct node_log *log = logs->all[i];
         if (!log || peers_worker_of(peer, log->id) != other)
             continue;
-        log_hears(log, LEAT_INPUT_PEER_ALIVE, index, 0, worker->now_ns);
+        log_hears(log, LEAT_INPUT_PEER_ALIVE, index, 0, logs->env->now_ns);
         worker_wake(log);
     }
 }
 
 /* ---- the own set ---- */
 
-void heartbeat_update_led(struct node_worker *worker)
+void heartbeat_update_led(struct log_table *logs)
 {
     uint32_t count = 0;
-    if (!worker->led_changed)
+    if (!logs->led_changed)
         return;
     heartbeat_catch_up_all(
-        worker); /* some log changed its role: who follows whom is to be seen anew */
-    for (unsigned i = 0; i < worker->peer_count; i++) {
+        logs); /* some log changed its role: who follows whom is to be seen anew */
+    for (unsigned i = 0; i < logs->peers->count; i++) {
         for (unsigned other = 0; other < LEAT_WORKERS_MAX; other++)
-            worker->peers[i].links[other].agreed = false;
+            logs->peers->all[i].links[other].agreed = false;
     }
-    for (uint32_t i = 0; i < worker->log_count; i++) {
-        const struct node_log *log = worker->logs[i];
+    for (uint32_t i = 0; i < logs->count; i++) {
+        const struct node_log *log = logs->all[i];
         if (log && log->core.role == LEAT_LEADER)
-            worker->led[count++] = (struct leat_wire_led){log->id, log->core.term};
+            logs->led[count++] = (struct leat_wire_led){log->id, log->core.term};
     }
-    worker->led_changed = false;
-    worker->led_counter++;
-    worker->led_count = count;
-    worker->led_hash = leat_crc32c(0, worker->led, count * sizeof(worker->led[0]));
+    logs->led_changed = false;
+    logs->led_counter++;
+    logs->led_count = count;
+    logs->led_hash = leat_crc32c(0, logs->led, count * sizeof(logs->led[0]));
 }
 
-void heartbeat_send(struct node_worker *worker, unsigned index, unsigned other, uint32_t flags,
+void heartbeat_send(struct log_table *logs, unsigned index, unsigned other, uint32_t flags,
                     uint64_t sent_ns)
 {
-    struct node_link *link = &worker->peers[index].links[other];
+    struct node_link *link = &logs->peers->all[index].links[other];
     struct leat_wire_header header;
-    bool full = link->asked || link->told_counter != worker->led_counter;
+    bool full = link->asked || link->told_counter != logs->led_counter;
     struct leat_wire_heartbeat heartbeat = {
-        .incarnation = worker->incarnation,
+        .incarnation = logs->env->incarnation,
         .to_incarnation = link->incarnation,
-        .set_counter = worker->led_counter,
-        .set_hash = worker->led_hash,
+        .set_counter = logs->led_counter,
+        .set_hash = logs->led_hash,
         .heard_counter = link->set_is_held ? link->set_counter : 0,
         .sent_ns = sent_ns,
         .flags = flags | (full ? LEAT_HEARTBEAT_FULL : 0) |
-                 (leat_storage_is_full(worker->storage) ? LEAT_HEARTBEAT_NO_SPACE : 0),
+                 (leat_storage_is_full(logs->env->storage) ? LEAT_HEARTBEAT_NO_SPACE : 0),
     };
-    marks_say(worker, index, other, &heartbeat);
-    uint32_t room = (path_datagram_bytes(worker, index) - (uint32_t)sizeof(header) -
+    marks_say(logs->peers, index, other, &heartbeat);
+    uint32_t room = (path_datagram_bytes(logs->peers, index) - (uint32_t)sizeof(header) -
                      (uint32_t)sizeof(heartbeat)) /
-                    (uint32_t)sizeof(worker->led[0]);
+                    (uint32_t)sizeof(logs->led[0]);
     do { /* a set that does not fit one datagram goes out over several, in order */
         if (full) {
-            uint32_t left = worker->led_count - heartbeat.led_first;
+            uint32_t left = logs->led_count - heartbeat.led_first;
             heartbeat.led_count = left < room ? left : room;
-            heartbeat.led_total = worker->led_count;
+            heartbeat.led_total = logs->led_count;
         }
-        peers_header(worker, index, LEAT_WIRE_HEARTBEAT, &header);
-        peers_send_link(worker, index, other, &header, &heartbeat, sizeof(heartbeat),
-                        worker->led + heartbeat.led_first,
-                        heartbeat.led_count * (uint32_t)sizeof(worker->led[0]));
+        peers_header(logs->peers, index, LEAT_WIRE_HEARTBEAT, &header);
+        peers_send_link(logs->peers, index, other, &header, &heartbeat, sizeof(heartbeat),
+                        logs->led + heartbeat.led_first,
+                        heartbeat.led_count * (uint32_t)sizeof(logs->led[0]));
         heartbeat.led_first += heartbeat.led_count;
-    } while (full && heartbeat.led_first < worker->led_count);
+    } while (full && heartbeat.led_first < logs->led_count);
     link->asked = false;
 }
 
@@ -152,47 +150,47 @@ static bool log_follows(const struct node_log *log, const struct node_peer *peer
 }
 
 /* Nobody here follows that worker of the peer's but the `told` logs that were just told to. */
-static bool heartbeat_agrees(const struct node_worker *worker, const struct node_peer *peer,
+static bool heartbeat_agrees(const struct log_table *logs, const struct node_peer *peer,
                              unsigned other, uint32_t told)
 {
     uint32_t followers = 0;
-    for (uint32_t i = 0; i < worker->log_count; i++) {
-        const struct node_log *log = worker->logs[i];
+    for (uint32_t i = 0; i < logs->count; i++) {
+        const struct node_log *log = logs->all[i];
         followers += log && log_follows(log, peer) && peers_worker_of(peer, log->id) == other;
     }
     return followers == told;
 }
 
 /* The set that a peer's worker leads resets just those logs' timers. */
-static void heartbeat_spread(struct node_worker *worker, unsigned index, unsigned other)
+static void heartbeat_spread(struct log_table *logs, unsigned index, unsigned other)
 {
-    const struct node_peer *peer = &worker->peers[index];
-    struct node_link *link = &worker->peers[index].links[other];
+    const struct node_peer *peer = &logs->peers->all[index];
+    struct node_link *link = &logs->peers->all[index].links[other];
     uint32_t told = 0, follow = 0;
-    link->agreed_ns = worker->spoken_ns = worker->now_ns;
+    link->agreed_ns = logs->spoken_ns = logs->env->now_ns;
     if (link->agreed) {
-        active_catch_up(worker);
+        active_catch_up(logs);
         return;
     }
     for (uint32_t i = 0; i < link->set_count; i++) {
-        struct node_log *log = worker_log(worker, link->set[i].log_id);
+        struct node_log *log = worker_log(logs, link->set[i].log_id);
         if (!log || link->set[i].term >= LEAT_TERM_MAX || peers_worker_of(peer, log->id) != other)
             continue;
         heartbeat_catch_up(log);
         if (log->core.role == LEAT_LEADER)
             log_publish(log); /* as before every message that may end the reign */
-        log_hears(log, LEAT_INPUT_HEARTBEAT, index, link->set[i].term, worker->now_ns);
+        log_hears(log, LEAT_INPUT_HEARTBEAT, index, link->set[i].term, logs->env->now_ns);
         if (log->core.role_changed || log->core.peers[peer->member].owes_term)
             worker_wake(log); /* in the latter case the peer's reign is over, and it shall know */
         told++;
         follow += log_follows(log, peer) && log->core.term == link->set[i].term &&
                   log->core.leader_incarnation == link->incarnation;
     }
-    link->agreed = follow == told && heartbeat_agrees(worker, peer, other, told);
+    link->agreed = follow == told && heartbeat_agrees(logs, peer, other, told);
 }
 
 /* One part of the peer's set, or all of it. False: the set is not whole (yet). */
-static bool heartbeat_take_set(struct node_worker *worker, struct node_link *link,
+static bool heartbeat_take_set(struct log_table *logs, struct node_link *link,
                                const struct leat_wire_view *view)
 {
     const struct leat_wire_heartbeat *heartbeat = view->body;
@@ -212,73 +210,72 @@ static bool heartbeat_take_set(struct node_worker *worker, struct node_link *lin
         link->set_hash = leat_crc32c(0, link->set, link->set_count * sizeof(link->set[0]));
         link->set_is_held = link->set_hash == heartbeat->set_hash;
         if (link->agreed)
-            heartbeat_catch_up_all(worker);
+            heartbeat_catch_up_all(logs);
         link->agreed = false;
         if (!link->set_is_held)
-            worker->drops[LEAT_WIRE_DROP_BODY]++;
+            logs->env->drops[LEAT_WIRE_DROP_BODY]++;
     }
     return link->set_is_held && link->set_counter == heartbeat->set_counter &&
            link->set_hash == heartbeat->set_hash;
 }
 
 /* Heartbeats that waited here together ask once: the set was sent once between them at most. */
-static void heartbeat_take_asking(struct node_worker *worker, unsigned index, unsigned other,
-                                  bool asks)
+static void heartbeat_take_asking(struct log_table *logs, unsigned index, unsigned other, bool asks)
 {
-    struct node_link *link = &worker->peers[index].links[other];
+    struct node_link *link = &logs->peers->all[index].links[other];
     if (!asks)
         link->asks = 0;
     else if (!link->asked)
         link->asks++;
     link->asked |= asks;
     if (link->asks >= ASKS_MOST)
-        path_stalls(worker, index, other);
+        path_stalls(logs->peers, index, other);
 }
 
 /* A peer that takes another for this node: who runs a copy of its disk wants to know. */
-static void heartbeat_look_for_clone(struct node_worker *worker, const struct leat_wire_view *view)
+static void heartbeat_look_for_clone(struct log_table *logs, const struct leat_wire_view *view)
 {
     static _Thread_local struct logger_rate rate;
     const struct leat_wire_heartbeat *heartbeat = view->body;
     if (heartbeat->to_incarnation != 0 &&
-        peers_life_is_older(heartbeat->to_incarnation, worker->incarnation))
-        logger_limited(worker->out, &rate, worker->now_ns, LEAT_LOG_ERROR,
+        peers_life_is_older(heartbeat->to_incarnation, logs->env->incarnation))
+        logger_limited(logs->env->out, &rate, logs->env->now_ns, LEAT_LOG_ERROR,
                        "node %u hears another life of this node: does a copy of %s run elsewhere?",
-                       view->header->from_node, worker->config->data_dir);
+                       view->header->from_node, logs->env->config->data_dir);
 }
 
-void heartbeat_take(struct node_worker *worker, unsigned index, const struct leat_wire_view *view)
+void heartbeat_take(struct log_table *logs, unsigned index, const struct leat_wire_view *view)
 {
     const struct leat_wire_heartbeat *heartbeat = view->body;
     unsigned other = view->header->worker;
-    struct node_link *link = &worker->peers[index].links[other];
+    struct node_link *link = &logs->peers->all[index].links[other];
     if (heartbeat->incarnation != link->incarnation ||
-        (heartbeat->to_incarnation != 0 && heartbeat->to_incarnation != worker->incarnation)) {
-        worker->drops[LEAT_WIRE_DROP_INCARNATION]++; /* it will ask: peers_hear_stranger() */
-        heartbeat_look_for_clone(worker, view);
+        (heartbeat->to_incarnation != 0 && heartbeat->to_incarnation != logs->env->incarnation)) {
+        logs->env->drops[LEAT_WIRE_DROP_INCARNATION]++; /* it will ask: peers_hear_stranger() */
+        heartbeat_look_for_clone(logs, view);
         return;
     }
-    if (!peers_take_once(worker, link, view->header))
+    if (!peers_take_once(logs->peers, link, view->header))
         return;
-    link->heard_ns = worker->now_ns;
+    link->heard_ns = logs->env->now_ns;
     link->told_counter = heartbeat->heard_counter;
     link->no_space = (heartbeat->flags & LEAT_HEARTBEAT_NO_SPACE) != 0;
-    marks_hear(worker, index, other, heartbeat);
-    heartbeat_take_asking(worker, index, other, (heartbeat->flags & LEAT_HEARTBEAT_ASK) != 0);
+    marks_hear(logs->peers, index, other, heartbeat);
+    heartbeat_take_asking(logs, index, other, (heartbeat->flags & LEAT_HEARTBEAT_ASK) != 0);
     if (heartbeat->flags & LEAT_HEARTBEAT_REPLY) {
         /* it heard this node within that time: both directions work, however long they are */
-        if (worker->now_ns - heartbeat->sent_ns < worker->config->election_min_ns) {
-            link->answered_ns = worker->spoken_ns = worker->now_ns;
-            active_catch_up(worker);
+        if (logs->env->now_ns - heartbeat->sent_ns < logs->env->config->election_min_ns) {
+            link->answered_ns = logs->spoken_ns = logs->env->now_ns;
+            active_catch_up(logs);
         }
         return;
     }
-    bool held = heartbeat_take_set(worker, link, view);
+    bool held = heartbeat_take_set(logs, link, view);
     if (held)
-        heartbeat_spread(worker, index, other);
+        heartbeat_spread(logs, index, other);
     if ((heartbeat->flags & LEAT_HEARTBEAT_FULL) &&
         heartbeat->led_first + heartbeat->led_count < heartbeat->led_total)
         return; /* its last part is answered */
-    heartbeat_send(worker, index, other, LEAT_HEARTBEAT_REPLY | (held ? 0 : LEAT_HEARTBEAT_ASK),
+    heartbeat_send(logs, index, other, LEAT_HEARTBEAT_REPLY | (held ? 0 : LEAT_HEARTBEAT_ASK),
                    heartbeat->sent_ns);
 }

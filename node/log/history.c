@@ -13,7 +13,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "worker.h"
+#include "logs.h"
 
 #define SEARCH_INTERVAL_NS 50000000u
 
@@ -21,14 +21,9 @@
 
 void history_withdraw(struct node_log *log)
 {
-    struct node_worker *worker = log->worker;
     /* release: pairs with client_arena_is_diverged() */
     __atomic_fetch_or(&log->arena.header->flags, LEAT_ARENA_DIVERGED, __ATOMIC_RELEASE);
-    for (uint32_t i = 0; i < worker->clients_high; i++) {
-        if (worker->clients[i].rings)
-            clients_end_session(worker, i, log, LEAT_EDIVERGED, 0);
-    }
-    logger_line(worker->out, LEAT_LOG_ERROR,
+    logger_line(log->env->out, LEAT_LOG_ERROR,
                 "log %u: this replica has diverged: its leader lacks data that is committed here, "
                 "below offset %" PRIu64 ". The node keeps the files and does not serve this log. "
                 "See 'leat replica --help'",
@@ -37,23 +32,22 @@ void history_withdraw(struct node_log *log)
 
 void history_take_notices(struct node_log *log, unsigned notices)
 {
-    struct node_worker *worker = log->worker;
-    uint64_t wait_ms = worker->config->recovery_wait_ns / 1000000;
+    uint64_t wait_ms = log->env->config->recovery_wait_ns / 1000000;
     if (notices & LEAT_NOTICE_WAITING)
-        logger_line(worker->out, LEAT_LOG_WARNING,
+        logger_line(log->env->out, LEAT_LOG_WARNING,
                     "log %u: the election needs a replica that may have lost its newest appends; "
                     "waiting up to %" PRIu64 " ms (raft.recovery_wait) for the other nodes",
                     log->id, wait_ms);
     if (notices & LEAT_NOTICE_WAITED)
-        logger_line(worker->out, LEAT_LOG_WARNING,
+        logger_line(log->env->out, LEAT_LOG_WARNING,
                     "log %u: elected without the absent nodes after %" PRIu64
                     " ms (raft.recovery_wait): acknowledged appends from offset %" PRIu64
                     " on may be lost",
                     log->id, wait_ms, log->chain.next_offset);
     if (notices & LEAT_NOTICE_CERTAIN)
-        leat_storage_drop_uncertainty(worker->storage, log->index);
+        leat_storage_drop_uncertainty(log->env->storage, log->index);
     if (notices & LEAT_NOTICE_DIVERGED) {
-        leat_storage_set_diverged(worker->storage, log->index);
+        leat_storage_set_diverged(log->env->storage, log->index);
         history_withdraw(log);
     }
 }
@@ -63,14 +57,13 @@ void history_take_notices(struct node_log *log, unsigned notices)
 void history_reconciled(struct node_log *log)
 {
     const struct leat_core *core = &log->core;
-    struct node_worker *worker = log->worker;
     uint32_t first = 0;
     while (first + 1 < core->leader_run_count && !leat_run_is_known(&core->leader_runs[first]))
         first++;
     log->search =
         (struct node_term_search){.active = !core->installing, .run = core->leader_runs[first]};
-    if (worker->history_due_ns == UINT64_MAX)
-        worker->history_due_ns = worker->now_ns + SEARCH_INTERVAL_NS;
+    if (log->table->history_due_ns == UINT64_MAX)
+        log->table->history_due_ns = log->env->now_ns + SEARCH_INTERVAL_NS;
 }
 
 /* Anything above the commit position that the follower kept or received proves that the logs agree.
@@ -85,12 +78,11 @@ static bool search_is_needed(const struct node_log *log)
 static void search_step(struct node_log *log)
 {
     struct node_term_search *search = &log->search;
-    struct node_worker *worker = log->worker;
     uint64_t commit_pos = log->applied.position;
     if (search->run.first_pos >= commit_pos) {
         struct leat_wire_repair body = {.begin_pos = search->run.first_pos,
                                         .end_pos = search->run.first_pos + LEAT_TERM_FRAME_BYTES};
-        peers_send(log, worker->peer_of_member[log->core.leader], LEAT_WIRE_REPAIR, &body,
+        peers_send(log, log->peers->of_member[log->core.leader], LEAT_WIRE_REPAIR, &body,
                    sizeof(body), NULL, 0);
         return;
     }
@@ -98,23 +90,23 @@ static void search_step(struct node_log *log)
     uint32_t term = leat_core_expected_term(&log->core, commit_pos - 1);
     if ((term != 0 ? term : search->run.term) == log->applied.term)
         return;
-    struct leat_core_input input = {.kind = LEAT_INPUT_DIVERGED, .now_ns = worker->now_ns};
+    struct leat_core_input input = {.kind = LEAT_INPUT_DIVERGED, .now_ns = log->env->now_ns};
     worker_wake(log);
     leat_core_step(&log->core, &input);
 }
 
-void history_tick(struct node_worker *worker)
+void history_tick(struct log_table *logs)
 {
-    worker->history_due_ns = UINT64_MAX;
-    for (uint32_t i = 0; i < worker->log_count; i++) {
-        struct node_log *log = worker->logs[i];
+    logs->history_due_ns = UINT64_MAX;
+    for (uint32_t i = 0; i < logs->count; i++) {
+        struct node_log *log = logs->all[i];
         if (!log || !log->search.active)
             continue;
         log->search.active = search_is_needed(log);
         if (log->search.active)
             search_step(log);
         if (log->search.active)
-            worker->history_due_ns = worker->now_ns + SEARCH_INTERVAL_NS;
+            logs->history_due_ns = logs->env->now_ns + SEARCH_INTERVAL_NS;
     }
 }
 

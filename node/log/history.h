@@ -13,7 +13,7 @@
 
 struct leat_wire_view;
 struct node_log;
-struct node_worker;
+struct log_table;
 
 /* A follower's search for the leader's term at the follower's commit position. */
 struct node_term_search {
@@ -23,13 +23,13 @@ struct node_term_search {
 
 /* Acts on the bits of leat_core_effects.notices. */
 void history_take_notices(struct node_log *log, unsigned notices);
-/* Stops serving a diverged replica, and logs why. */
+/* Stops serving a diverged replica, and logs why. The caller ends its clients' appends. */
 void history_withdraw(struct node_log *log);
 
 /* The follower has just reconciled. Starts a search if the runs could not be compared. */
 void history_reconciled(struct node_log *log);
-/* Sends the requests of active searches. Call when worker->history_due_ns has come. */
-void history_tick(struct node_worker *worker);
+/* Sends the requests of active searches. Call when log_table.history_due_ns has come. */
+void history_tick(struct log_table *logs);
 /* A REPAIR_DATA message arrived. It may answer the log's search. */
 void history_take_data(struct node_log *log, const struct leat_wire_view *view);
 

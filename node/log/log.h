@@ -4,14 +4,15 @@
  * and the cursors that go over committed frames. The rooms:
  *
  *   arena.c     the tmpfs file: open, judge (W4), publish
- *   log.c       what a frame does to the state: append, walk, commit, base frames, cut
+ *   log.c       what a frame does to the state: append, base frames
+ *   cut.c       truncation
  *   log_client.c what clients want appended: judged, and laid into frames
  *   assemble.c  a follower's half: bytes in any order to verified frames, NAKs
  *   send.c      a leader's half: ranges to datagrams, catch-up from disk
  *   retention.c trims by bytes and age
- *   log_boot.c  recovery to a running log
- *   log_life.c  a log that comes or goes while its worker runs
- *   pass.c      who calls all of these, in what order
+ *   log_access.c who may do what with it
+ *
+ * logs.h has what concerns all logs of a worker.
  */
 #ifndef LEAT_NODE_LOG_H
 #define LEAT_NODE_LOG_H
@@ -20,29 +21,28 @@
 #include <stdint.h>
 
 #include "base/arena.h"
+#include "base/assert.h"
 #include "base/base_frame.h"
 #include "base/frame.h"
 #include "base/records.h"
 #include "base/ring.h"
 #include "base/trace.h"
+#include "env.h"
 #include "history.h"
-#include "logger.h"
 #include "replication/core.h"
 #include "replication/leases.h"
 #include "replication/sessions.h"
-#include "storage/storage.h"
 
-#define NODE_LOGS_MAX      LEAT_LOGS_MAX
 #define NODE_INTERVALS_MAX 64u
 #define NODE_NO_CLIENT     UINT32_MAX
 #define NODE_PADS          8u
 /* Of the arena, kept free for the BASE and TERM frames of a later leader, whatever else waits. */
 #define NODE_ARENA_RESERVE_BYTES (1u << 19)
 
-struct leat_config;
 #define NODE_REFUSED 16u
 
-struct node_worker;
+struct log_table;
+struct peer_table;
 struct node_user;
 struct node_command;
 struct boot_log;
@@ -94,7 +94,7 @@ struct node_send {
 };
 
 /* A client whose session seems lost at its leader: said only when a round, begun after that was
- * seen, proves that this node leads still (forward.c). */
+ * seen, proves that this node leads still (session.c). */
 #define NODE_DOUBTS 8u
 struct node_doubt {
     struct leat_uuid client;
@@ -147,14 +147,66 @@ struct node_log_counters {
     uint64_t tail_rounds;    /* and rounds that answered them and other nodes' */
 };
 
+/* The replicated state of a log as of one position. */
+struct replicated_state {
+    struct leat_sessions *sessions;
+    uint64_t trim_pos;
+    uint64_t fence_epoch; /* writers of a lower epoch are shut out */
+};
+
+/* What only a leader uses. */
+struct log_leading {
+    uint64_t append_limit;    /* as of now: log_share() */
+    uint64_t crowded_ns[2];   /* when an append of another host [0], of this one [1], had to wait */
+    uint64_t commit_moved_ns; /* when commitD last rose, or began to have to */
+    uint64_t expired_ns;      /* when sessions were last looked through */
+    uint64_t stuck_pos;       /* its end when this leader's disk was found stuck; 0: it is not */
+    uint64_t outrun_ns;       /* when the others had committed that; 0: not yet */
+    uint64_t transfer_request; /* the last that began a transfer here, */
+    uint32_t transfer_tries;   /* and how often */
+    struct node_tail tail_asked;
+};
+
+/* The log's row of the access table (log_access.c). */
+struct log_access {
+    bool is_known; /* as of this version */
+    struct leat_access rights;
+    uint64_t version;
+    struct logger_rate audit_rate;
+};
+
+struct log_retention {
+    uint64_t bytes; /* 0: keeps everything */
+    uint64_t ns;
+    uint64_t looked_ns;
+    uint64_t roll_to_pos; /* retention pads the log up to this segment base; 0: it does not */
+    uint64_t rolled_ns;   /* when retention last began to close a segment */
+    struct node_trim trim_seen;
+    uint32_t mark_count;
+    struct node_mark marks[NODE_MARKS];
+    struct leat_chain oldest_end;  /* before the BASE behind the oldest segment, once it was read */
+    struct leat_chain newest_base; /* before the newest BASE frame in memory; a cut may pass it */
+};
+
+/* How a leader decides who gets a session and who loses one (session.c). */
+struct log_admission {
+    struct node_doubt doubts[NODE_DOUBTS];
+    struct leat_uuid refused[NODE_REFUSED]; /* clients that found no place for a session here */
+    uint32_t refused_next;
+    uint32_t crowd_uid; /* the user that was last refused for its share of sessions, */
+    uint64_t crowd_ns;  /* and when; 0: none was */
+    struct leat_leases leases;
+};
+
 /* What each pass touches comes first, and the large tables lie elsewhere: with hundreds of logs a
  * pass goes over as many of these, and every page of one costs a TLB entry. */
 struct node_log {
-    struct node_worker *worker;
-    struct leat_sessions *committed;
-    struct leat_sessions *tail; /* leader only: as of the log's end */
-    struct boot_log *boot;      /* what recovery found, until the log serves */
-    uint32_t index;             /* in storage, and the arena's number for the port */
+    struct node_env *env;
+    struct peer_table *peers;
+    struct log_table *table;
+    struct replicated_state committed;
+    struct replicated_state tail; /* leader only: as of the log's end */
+    uint32_t index;               /* in storage, and the arena's number for the port */
     uint32_t id;
     uint32_t generation;
     uint32_t role_epoch;    /* counts changes of leader: clients submit again */
@@ -164,39 +216,19 @@ struct node_log {
     bool tail_is_valid;
     bool installing; /* reset to a base whose frame has not come yet: the chains are not known */
     bool may_send;   /* false: nothing of `sends` is to be sent, or being read */
-    uint32_t mark_count;
-    uint64_t cut_settled;     /* cut epoch that storage is done with; 0 none */
-    uint64_t durable_wanted;  /* somebody waits for what lies below to be durable */
-    uint64_t write_asked;     /* end of the last write asked of storage */
-    uint64_t kept_end;        /* of the BASE frame at which it was cut, which storage keeps */
-    uint64_t needed_from;     /* log_needed_from() as of this pass */
-    uint64_t append_limit;    /* as of now: forward_share() */
-    uint64_t crowded_ns[2];   /* when an append of another host [0], of this one [1], had to wait */
-    uint64_t commit_moved_ns; /* when commitD last rose, or began to have to */
-    uint64_t told_commit_r;   /* the highest commitR that readers were ever shown here (W6) */
-    uint64_t expired_ns;      /* when sessions were last looked through */
-    uint64_t roll_to_pos;     /* retention pads the log up to this segment base; 0: it does not */
-    uint64_t stuck_pos;       /* its end when this leader's disk was found stuck; 0: it is not */
-    uint64_t outrun_ns;       /* when the others had committed that; 0: not yet */
-    uint64_t trim_committed;
-    uint64_t trim_tail;
-    uint64_t transfer_request; /* the last that began a transfer here, */
-    uint32_t transfer_tries;   /* and how often */
-    struct node_trim trim_seen;
-    bool access_is_known; /* access.c: as of this version */
-    struct leat_access access;
-    uint64_t access_version;
-    struct logger_rate audit_rate;
-    uint64_t fence_committed; /* writers of a lower epoch are shut out */
-    uint64_t fence_tail;
-    uint64_t retention_bytes; /* 0: keeps everything */
-    uint64_t retention_ns;
-    uint64_t retention_ns_looked;
+    uint64_t cut_settled;    /* cut epoch that storage is done with; 0 none */
+    uint64_t durable_wanted; /* somebody waits for what lies below to be durable */
+    uint64_t write_asked;    /* end of the last write asked of storage */
+    uint64_t kept_end;       /* of the BASE frame at which it was cut, which storage keeps */
+    uint64_t needed_from;    /* log_needed_from() as of this pass */
+    uint64_t told_commit_r;  /* the highest commitR that readers were ever shown here (W6) */
     struct leat_log_shape shape;
     struct leat_chain chain;     /* at the log's end: sealed or verified; a batch's end */
     struct leat_chain applied;   /* at commitD: sessions, base frames, completions */
     struct leat_chain completed; /* at commitR, or behind: completions of that level */
-    struct node_tail tail_asked;
+    struct log_leading leading;
+    struct log_access access;
+    struct log_retention retention;
     struct node_arena arena;
     struct leat_core core;
     struct node_assembler assembler;
@@ -206,20 +238,14 @@ struct node_log {
     uint64_t pads[NODE_PADS]; /* by segment modulo: where its closing PAD frame lies, 0 none */
     uint32_t owners[LEAT_SESSIONS_MAX]; /* by session - 1: attached client slot, or none */
 
-    struct leat_uuid uuid;
-    struct leat_base_head base_head; /* what does not change, from the genesis frame */
-    struct leat_base_member members[LEAT_MEMBERS_MAX];
-    struct node_mark marks[NODE_MARKS];
-    struct node_doubt doubts[NODE_DOUBTS];
+    struct boot_log *boot; /* what recovery found, until the log serves */
+    struct {
+        struct leat_uuid uuid;
+        struct leat_base_head head;
+        struct leat_base_member members[LEAT_MEMBERS_MAX];
+    } genesis; /* what does not change, from the genesis frame */
     struct node_term_search search;
-    struct leat_uuid refused[NODE_REFUSED]; /* clients that found no place for a session here */
-    uint32_t refused_next;
-    uint32_t crowd_uid;            /* the user that was last refused for its share of sessions, */
-    uint64_t crowd_ns;             /* and when; 0: none was */
-    struct leat_chain oldest_end;  /* before the BASE behind the oldest segment, once it was read */
-    struct leat_chain newest_base; /* before the newest BASE frame in memory; a cut may pass it */
-    uint64_t rolled_ns;            /* when retention last began to close a segment */
-    struct leat_leases leases;     /* leader only */
+    struct log_admission admission;
 };
 
 static inline uint8_t *log_at(const struct node_log *log, uint64_t position)
@@ -227,7 +253,7 @@ static inline uint8_t *log_at(const struct node_log *log, uint64_t position)
     return log->arena.bytes + (position & (log->arena.arena_bytes - 1));
 }
 
-/* access.c. LEAT_EAGAIN: not known just now, as for a moment after a start. */
+/* log_access.c. LEAT_EAGAIN: not known just now, as for a moment after a start. */
 int log_user_verbs(struct node_log *log, const struct node_user *user, unsigned *ret_verbs);
 /* Or LEAT_EACCESS. */
 int log_judge_access(struct node_log *log, const struct node_user *user,
@@ -264,6 +290,30 @@ void node_arena_unhint(struct node_arena *arena, uint64_t position, uint64_t end
 static inline uint64_t node_arena_low(const struct node_arena *arena)
 {
     return arena->header->horizon.value;
+}
+
+static inline void store_release(struct leat_arena_word *word, uint64_t value)
+{
+    __atomic_store_n(&word->value, value, __ATOMIC_RELEASE); /* pairs with readers' acquire */
+}
+
+static inline bool at_segment_base(const struct node_log *log, uint64_t position)
+{
+    return (position & (log->shape.segment_bytes - 1)) == 0;
+}
+
+/* The header of a frame that was sealed or verified here and is still in the arena. */
+static inline const struct leat_frame *log_frame(const struct node_log *log, uint64_t position)
+{
+    LEAT_DASSERT(position >= node_arena_low(&log->arena) && position < log->chain.position);
+    return (const struct leat_frame *)(const void *)log_at(log, position);
+}
+
+static inline void chain_step(const struct node_log *log, struct leat_chain *chain,
+                              const struct leat_frame *frame)
+{
+    leat_chain_advance(chain, frame,
+                       leat_frame_extent(&log->shape, chain->position, frame->length_bytes));
 }
 
 /* log.c */
@@ -323,12 +373,15 @@ void log_append_term(struct node_log *log);
 void log_tell_leadership(struct node_log *log);
 /* Publishes what was sealed in this pass and tells the core. */
 void log_publish(struct node_log *log);
-/* Goes over frames that commits now cover: sessions, base frames, trims, completions. Returns
- * LEAT_OK, or LEAT_ECORRUPT when a base frame differs from this replica's own (fence). */
-int log_apply_commits(struct node_log *log);
-void log_cut(struct node_log *log, const struct leat_core_effects *effects);
-/* Takes over what a BASE frame says: sessions, trim, the chains at its position. */
+/* Takes over what a BASE frame says: sessions, trim, the chains at its position. No session has an
+ * owner afterwards: the caller finds them among its clients. */
 void log_load_base(struct node_log *log, const struct leat_chain *chain, const void *payload);
+/* Is the BASE frame at the applied position what this replica would have written there? */
+bool log_base_matches(struct node_log *log, const struct leat_frame *frame);
+/* How far clients of this host, or those of others, may fill the window as it is now: half, while
+ * the others find no room and it is their turn. Either come at their own time in a pass, and would
+ * never find what the first ones leave. */
+uint64_t log_share(const struct node_log *log, bool here);
 void log_rebuild_tail(struct node_log *log);
 /* The follower that is furthest, by member index; -1: none has reconciled. */
 int log_best_follower(const struct node_log *log);
@@ -351,6 +404,14 @@ bool log_has_no_space(const struct node_log *log);
 /* A frame was sealed, verified or found at `position`. */
 void log_note_frame(struct node_log *log, uint64_t position, const struct leat_frame *frame,
                     const void *payload);
+
+/* cut.c. The result says what the caller must do for the log's clients. */
+enum log_cut_result {
+    LOG_CUT_PLAIN,
+    LOG_CUT_COMPLETED, /* frames that clients were told of are gone: sessions' owners are stale */
+    LOG_CUT_RESET,     /* the log begins anew, above frames that were not applied here */
+};
+enum log_cut_result log_cut(struct node_log *log, const struct leat_core_effects *effects);
 
 /* assemble.c */
 void log_receive(struct node_log *log, const struct leat_message *message, const uint8_t *payload,

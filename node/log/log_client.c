@@ -58,10 +58,11 @@ static int log_append_several(struct node_log *log, uint32_t session,
 static struct leat_refused_payload log_judge(const struct node_log *log,
                                              const struct node_append *append)
 {
-    bool fenced = append->kind == LEAT_RING_FENCE ? append->writer_epoch <= log->fence_tail
-                                                  : append->writer_epoch < log->fence_tail;
+    bool fenced = append->kind == LEAT_RING_FENCE ? append->writer_epoch <= log->tail.fence_epoch
+                                                  : append->writer_epoch < log->tail.fence_epoch;
     if (fenced)
-        return (struct leat_refused_payload){.error = LEAT_EFENCEDOUT, .detail = log->fence_tail};
+        return (struct leat_refused_payload){.error = LEAT_EFENCEDOUT,
+                                             .detail = log->tail.fence_epoch};
     if (append->conditional && append->condition != log->chain.next_offset)
         return (struct leat_refused_payload){.error = LEAT_ECONDITION,
                                              .detail = log->chain.next_offset};
@@ -75,7 +76,7 @@ int log_recorded_error(const struct node_log *log, const struct leat_session_row
     if (append->sequence == row->last_sequence)
         return row->last_error;
     bool may_be_refused = append->conditional || append->kind == LEAT_RING_FENCE ||
-                          append->writer_epoch < log->fence_committed;
+                          append->writer_epoch < log->committed.fence_epoch;
     return may_be_refused ? LEAT_ECLOSED : LEAT_EUNKNOWN;
 }
 

@@ -14,7 +14,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "worker.h"
+#include "logs.h"
 
 #define REPAIR_WINDOW_BYTES (64u << 10)
 #define REPAIR_RETRY_NS     50000000u
@@ -24,12 +24,12 @@
 /* ---- asking ---- */
 
 /* Of what is being repaired storage tells the end; the others may be of segments that left. */
-static void repair_leave_trimmed(struct node_worker *worker)
+static void repair_leave_trimmed(struct log_table *logs)
 {
-    struct node_repair *repair = &worker->repair;
+    struct node_repair *repair = &logs->repair;
     uint32_t kept = repair->asking;
     for (uint32_t i = kept; i < repair->count; i++) {
-        const struct node_log *log = worker_log(worker, repair->queue[i].log_id);
+        const struct node_log *log = worker_log(logs, repair->queue[i].log_id);
         if (log && repair->queue[i].base_pos >= log->core.base_pos)
             repair->queue[kept++] = repair->queue[i];
     }
@@ -38,17 +38,17 @@ static void repair_leave_trimmed(struct node_worker *worker)
 
 void repair_note(struct node_log *log, uint64_t begin_pos, uint64_t end_pos)
 {
-    struct node_worker *worker = log->worker;
-    struct node_repair *repair = &worker->repair;
+    struct node_repair *repair = &log->table->repair;
     uint64_t base_pos = leat_segment_base(&log->shape, begin_pos);
-    const char *remedy = worker->peer_count > 0 ? "it is repaired from peers"
-                                                : "no peer has a copy; restore it from a backup";
+    const char *remedy = log->peers->count > 0 ? "it is repaired from peers"
+                                               : "no peer has a copy; restore it from a backup";
     char path[256];
-    if (leat_storage_segment_is_missing(worker->storage, log->index, base_pos, path, sizeof(path)))
-        logger_line(worker->out, LEAT_LOG_ERROR, "log %u: damaged: %s is missing or truncated: %s",
-                    log->id, path, remedy);
+    if (leat_storage_segment_is_missing(log->env->storage, log->index, base_pos, path,
+                                        sizeof(path)))
+        logger_line(log->env->out, LEAT_LOG_ERROR,
+                    "log %u: damaged: %s is missing or truncated: %s", log->id, path, remedy);
     else
-        logger_line(worker->out, LEAT_LOG_ERROR,
+        logger_line(log->env->out, LEAT_LOG_ERROR,
                     "log %u: damaged between %lu and %lu, in a sealed segment: %s", log->id,
                     (unsigned long)begin_pos, (unsigned long)end_pos, remedy);
     log->counters.damages++;
@@ -57,7 +57,7 @@ void repair_note(struct node_log *log, uint64_t begin_pos, uint64_t end_pos)
             return;
     }
     if (repair->count == NODE_REPAIRS_MAX)
-        repair_leave_trimmed(worker);
+        repair_leave_trimmed(log->table);
     if (repair->count == NODE_REPAIRS_MAX)
         return; /* storage knows of no more at one time, unless their logs are being deleted */
     repair->queue[repair->count++] = (struct node_repair_item){log->id, base_pos};
@@ -71,35 +71,35 @@ static void repair_drop_first(struct node_repair *repair)
 }
 
 /* To the back of the queue: another segment may be what it waits for. */
-static void repair_postpone(struct node_worker *worker)
+static void repair_postpone(struct log_table *logs)
 {
-    struct node_repair *repair = &worker->repair;
+    struct node_repair *repair = &logs->repair;
     struct node_repair_item item = repair->queue[0];
     repair_drop_first(repair);
     repair->queue[repair->count++] = item;
-    repair->pause_until_ns = worker->now_ns + REPAIR_PAUSE_NS;
+    repair->pause_until_ns = logs->env->now_ns + REPAIR_PAUSE_NS;
 }
 
-static void repair_next_peer(struct node_worker *worker, struct node_log *log)
+static void repair_next_peer(struct log_table *logs, struct node_log *log)
 {
-    struct node_repair *repair = &worker->repair;
-    leat_storage_repair_abandon(worker->storage, log->index);
+    struct node_repair *repair = &logs->repair;
+    leat_storage_repair_abandon(logs->env->storage, log->index);
     repair->asking = false;
     repair->tries = 0;
-    if (++repair->peer < worker->peer_count)
+    if (++repair->peer < logs->peers->count)
         return;
     repair->peer = 0;
-    repair_postpone(worker);
+    repair_postpone(logs);
 }
 
-static void repair_ask(struct node_worker *worker, struct node_log *log)
+static void repair_ask(struct log_table *logs, struct node_log *log)
 {
-    struct node_repair *repair = &worker->repair;
+    struct node_repair *repair = &logs->repair;
     uint64_t end_pos = repair->queue[0].base_pos + log->shape.segment_bytes;
-    if (repair->position == end_pos || worker->now_ns - repair->asked_ns < REPAIR_RETRY_NS)
+    if (repair->position == end_pos || logs->env->now_ns - repair->asked_ns < REPAIR_RETRY_NS)
         return; /* whole: storage is looking through it */
-    if (repair->tries++ == REPAIR_TRIES || !peers_link(worker, repair->peer, log->id)->known) {
-        repair_next_peer(worker, log);
+    if (repair->tries++ == REPAIR_TRIES || !peers_link(logs->peers, repair->peer, log->id)->known) {
+        repair_next_peer(logs, log);
         return;
     }
     struct leat_wire_repair body = {.begin_pos = repair->position,
@@ -107,24 +107,25 @@ static void repair_ask(struct node_worker *worker, struct node_log *log)
     if (body.end_pos > end_pos)
         body.end_pos = end_pos;
     repair->window_end = body.end_pos;
-    repair->asked_ns = worker->now_ns;
+    repair->asked_ns = logs->env->now_ns;
     peers_send(log, repair->peer, LEAT_WIRE_REPAIR, &body, sizeof(body), NULL, 0);
 }
 
-void repair_tick(struct node_worker *worker)
+void repair_tick(struct log_table *logs)
 {
-    struct node_repair *repair = &worker->repair;
-    if (repair->count == 0 || worker->now_ns < repair->pause_until_ns)
+    struct node_repair *repair = &logs->repair;
+    if (repair->count == 0 || logs->env->now_ns < repair->pause_until_ns)
         return;
-    struct node_log *log = worker_log(worker, repair->queue[0].log_id);
-    if (!log || worker->peer_count == 0) {
+    struct node_log *log = worker_log(logs, repair->queue[0].log_id);
+    if (!log || logs->peers->count == 0) {
         repair_drop_first(repair); /* deleted; or nobody has a copy: it is said, and stays */
         return;
     }
     if (!repair->asking) {
-        int rc = leat_storage_repair_begin(worker->storage, log->index, repair->queue[0].base_pos);
+        int rc =
+            leat_storage_repair_begin(logs->env->storage, log->index, repair->queue[0].base_pos);
         if (rc == LEAT_EAGAIN) {
-            repair_postpone(worker);
+            repair_postpone(logs);
             return;
         }
         if (rc != LEAT_OK) { /* trimmed meanwhile */
@@ -135,30 +136,30 @@ void repair_tick(struct node_worker *worker)
         repair->position = repair->queue[0].base_pos;
         repair->asked_ns = 0;
     }
-    repair_ask(worker, log);
+    repair_ask(logs, log);
 }
 
-void repair_take_data(struct node_worker *worker, struct node_log *log, unsigned peer,
+void repair_take_data(struct log_table *logs, struct node_log *log, unsigned peer,
                       const struct leat_wire_view *view)
 {
     const struct leat_wire_repair_data *data = view->body;
-    struct node_repair *repair = &worker->repair;
+    struct node_repair *repair = &logs->repair;
     history_take_data(log, view);
     if (!repair->asking || peer != repair->peer || log->id != repair->queue[0].log_id)
         return;
     if (data->error != LEAT_OK) {
-        repair_next_peer(worker, log);
+        repair_next_peer(logs, log);
         return;
     }
     if (data->begin_pos != repair->position ||
         view->payload_bytes > repair->window_end - repair->position)
         return; /* lost or late: asked for again */
-    int rc = leat_storage_repair_put(worker->storage, log->index, repair->position, view->payload,
-                                     view->payload_bytes);
+    int rc = leat_storage_repair_put(logs->env->storage, log->index, repair->position,
+                                     view->payload, view->payload_bytes);
     if (rc == LEAT_EAGAIN)
         return;
     if (rc != LEAT_OK) {
-        repair_next_peer(worker, log);
+        repair_next_peer(logs, log);
         return;
     }
     repair->position += view->payload_bytes;
@@ -169,22 +170,21 @@ void repair_take_data(struct node_worker *worker, struct node_log *log, unsigned
 
 void repair_done(struct node_log *log, uint64_t base_pos, int64_t result)
 {
-    struct node_worker *worker = log->worker;
-    struct node_repair *repair = &worker->repair;
+    struct node_repair *repair = &log->table->repair;
     if (!repair->asking || repair->queue[0].log_id != log->id ||
         repair->queue[0].base_pos != base_pos)
         return;
     repair->asking = false;
     if (result == LEAT_OK) {
-        logger_line(worker->out, LEAT_LOG_INFO, "log %u: the segment at %lu is repaired", log->id,
+        logger_line(log->env->out, LEAT_LOG_INFO, "log %u: the segment at %lu is repaired", log->id,
                     (unsigned long)base_pos);
         log->counters.repairs++;
         repair->peer = 0;
         repair_drop_first(repair);
     } else if (result == LEAT_ECHAIN) {
-        repair_next_peer(worker, log);
+        repair_next_peer(log->table, log);
     } else {
-        repair_postpone(worker); /* no space, or the next segment is to be repaired first */
+        repair_postpone(log->table); /* no space, or the next segment is to be repaired first */
     }
 }
 
@@ -196,11 +196,11 @@ static void repair_refuse(struct node_log *log, unsigned peer, uint64_t begin_po
     peers_send(log, peer, LEAT_WIRE_REPAIR_DATA, &body, sizeof(body), NULL, 0);
 }
 
-void repair_take(struct node_worker *worker, struct node_log *log, unsigned peer,
+void repair_take(struct log_table *logs, struct node_log *log, unsigned peer,
                  const struct leat_wire_view *view)
 {
     const struct leat_wire_repair *asked = view->body;
-    struct node_repair_serve *serve = &worker->repair_serve;
+    struct node_repair_serve *serve = &logs->repair_serve;
     uint64_t block_pos = asked->begin_pos & ~(uint64_t)(LEAT_BLOCK_BYTES - 1);
     uint64_t block_end =
         (asked->end_pos + LEAT_BLOCK_BYTES - 1) & ~(uint64_t)(LEAT_BLOCK_BYTES - 1);
@@ -212,13 +212,13 @@ void repair_take(struct node_worker *worker, struct node_log *log, unsigned peer
         repair_refuse(log, peer, asked->begin_pos, LEAT_ENOTFOUND);
         return;
     }
-    serve->buffer = worker_catchup_take(worker);
+    serve->buffer = worker_catchup_take(logs);
     if (!serve->buffer)
         return;
-    int rc = leat_storage_read(worker->storage, log->index, block_pos,
+    int rc = leat_storage_read(logs->env->storage, log->index, block_pos,
                                (uint32_t)(block_end - block_pos), serve->buffer, serve);
     if (rc != LEAT_OK) {
-        worker_catchup_give(worker, serve->buffer);
+        worker_catchup_give(logs, serve->buffer);
         serve->buffer = NULL;
         if (rc != LEAT_EAGAIN)
             repair_refuse(log, peer, asked->begin_pos, rc);
@@ -231,13 +231,13 @@ void repair_take(struct node_worker *worker, struct node_log *log, unsigned peer
     serve->end_pos = asked->end_pos;
 }
 
-void repair_read_done(struct node_worker *worker, int64_t result)
+void repair_read_done(struct log_table *logs, int64_t result)
 {
-    struct node_repair_serve *serve = &worker->repair_serve;
-    struct node_log *log = worker_log(worker, serve->log_id);
+    struct node_repair_serve *serve = &logs->repair_serve;
+    struct node_log *log = worker_log(logs, serve->log_id);
     uint32_t room = 0;
     if (log)
-        room = path_datagram_bytes(worker, serve->peer) -
+        room = path_datagram_bytes(logs->peers, serve->peer) -
                (uint32_t)sizeof(struct leat_wire_header) -
                (uint32_t)sizeof(struct leat_wire_repair_data);
     if (log && result < (int64_t)(serve->end_pos - serve->block_pos))
@@ -252,6 +252,6 @@ void repair_read_done(struct node_worker *worker, int64_t result)
             at += bytes;
         }
     }
-    worker_catchup_give(worker, serve->buffer);
+    worker_catchup_give(logs, serve->buffer);
     serve->buffer = NULL;
 }

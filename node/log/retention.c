@@ -14,7 +14,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "worker.h"
+#include "logs.h"
 
 #define RETENTION_LOOK_NS 100000000u
 #define RETENTION_ROLL_NS 5000000000u /* between early closes: each writes up to a segment */
@@ -25,10 +25,11 @@
  * of its frames commits: there one counts that a majority has in memory (ADR 0079). */
 static uint64_t retention_trimmed_to(const struct node_log *log)
 {
-    const struct node_trim *seen = &log->trim_seen;
-    bool counts = seen->trim_pos > log->trim_committed && seen->frame_pos < log->core.commit_r &&
-                  leat_storage_lacks_space(log->worker->storage, log->index);
-    return counts ? seen->trim_pos : log->trim_committed;
+    const struct node_trim *seen = &log->retention.trim_seen;
+    bool counts = seen->trim_pos > log->committed.trim_pos &&
+                  seen->frame_pos < log->core.commit_r &&
+                  leat_storage_lacks_space(log->env->storage, log->index);
+    return counts ? seen->trim_pos : log->committed.trim_pos;
 }
 
 void retention_let_go(struct node_log *log)
@@ -46,13 +47,13 @@ void retention_let_go(struct node_log *log)
         return;
     LEAT_ASSERT(trim_pos > core->base_pos && trim_pos < held_end);
     struct leat_core_input input = {
-        .kind = LEAT_INPUT_BASE, .now_ns = log->worker->now_ns, .position = trim_pos};
+        .kind = LEAT_INPUT_BASE, .now_ns = log->env->now_ns, .position = trim_pos};
     leat_core_step(&log->core, &input);
     /* release: pairs with readers' acquire, who find an empty file where it was trimmed */
     __atomic_store_n(&log->arena.header->base_pos.value, core->base_pos, __ATOMIC_RELEASE);
-    leat_storage_trim(log->worker->storage, log->index, trim_pos);
+    leat_storage_trim(log->env->storage, log->index, trim_pos);
     if (core->role != LEAT_LEADER)
-        logger_line(log->worker->out, LEAT_LOG_INFO,
+        logger_line(log->env->out, LEAT_LOG_INFO,
                     "log %u: dropping data below position %lu: its leader committed a trim",
                     log->id, (unsigned long)trim_pos);
 }
@@ -69,9 +70,9 @@ static uint64_t retention_limit(const struct node_log *log)
 static uint64_t retention_by_bytes(const struct node_log *log)
 {
     uint64_t held = log->core.commit_d - log->core.base_pos;
-    if (log->retention_bytes == 0 || held <= log->retention_bytes)
+    if (log->retention.bytes == 0 || held <= log->retention.bytes)
         return 0;
-    uint64_t excess = held - log->retention_bytes;
+    uint64_t excess = held - log->retention.bytes;
     return leat_segment_base(&log->shape,
                              log->core.base_pos + excess + log->shape.segment_bytes - 1);
 }
@@ -79,42 +80,43 @@ static uint64_t retention_by_bytes(const struct node_log *log)
 /* Asks for the BASE frame behind the oldest segment; the answer comes to retention_read_done(). */
 static void retention_read(struct node_log *log, uint64_t next_base)
 {
-    struct node_worker *worker = log->worker;
-    struct node_retention *retention = &worker->retention;
+    struct node_retention *retention = &log->table->retention;
     if (retention->log)
         return; /* one at a time per worker */
-    if (leat_storage_read(worker->storage, log->index, next_base, NODE_BASE_BLOCKS_BYTES,
+    if (leat_storage_read(log->env->storage, log->index, next_base, NODE_BASE_BLOCKS_BYTES,
                           retention->block, retention) != LEAT_OK)
         return;
     retention->log = log;
     retention->base_pos = next_base;
 }
 
-void retention_read_done(struct node_worker *worker, int64_t result)
+void retention_read_done(struct log_table *logs, int64_t result)
 {
-    struct node_retention *retention = &worker->retention;
+    struct node_retention *retention = &logs->retention;
     struct node_log *log = retention->log;
     struct leat_chain chain;
     retention->log = NULL;
-    if (!log || worker->logs[log->index] != log || result < (int64_t)LEAT_BLOCK_BYTES)
+    if (!log || logs->all[log->index] != log || result < (int64_t)LEAT_BLOCK_BYTES)
         return;
     if (leat_chain_at_base(&log->shape, retention->base_pos, retention->block, (uint64_t)result,
                            &chain) != LEAT_OK) {
-        leat_storage_suspect(worker->storage, log->index, retention->base_pos);
+        leat_storage_suspect(logs->env->storage, log->index, retention->base_pos);
         return; /* nothing is let go on the word of a damaged frame */
     }
-    log->oldest_end = chain;
-    log->retention_ns_looked = 0; /* at once */
+    log->retention.oldest_end = chain;
+    log->retention.looked_ns = 0; /* at once */
     worker_wake(log);
 }
 
 /* Notes the committed end, so that the ring of marks spans two retention ages. */
 static void retention_mark(struct node_log *log)
 {
-    uint64_t now_ns = log->worker->now_ns;
-    const struct node_mark *newest = &log->marks[(log->mark_count + NODE_MARKS - 1) % NODE_MARKS];
-    if (log->mark_count == 0 || now_ns - newest->ns >= log->retention_ns / (NODE_MARKS / 2))
-        log->marks[log->mark_count++ % NODE_MARKS] =
+    uint64_t now_ns = log->env->now_ns;
+    const struct node_mark *newest =
+        &log->retention.marks[(log->retention.mark_count + NODE_MARKS - 1) % NODE_MARKS];
+    if (log->retention.mark_count == 0 ||
+        now_ns - newest->ns >= log->retention.ns / (NODE_MARKS / 2))
+        log->retention.marks[log->retention.mark_count++ % NODE_MARKS] =
             (struct node_mark){now_ns, log->applied.next_offset, log->applied.last_time_ns};
 }
 
@@ -122,14 +124,13 @@ static void retention_mark(struct node_log *log)
 static bool retention_has_expired(const struct node_log *log, uint64_t next_offset,
                                   uint64_t time_ns)
 {
-    const struct node_worker *worker = log->worker;
-    if (time_ns <= worker->stamp_ns + LEAT_CLOCK_TOLERANCE_NS)
-        return leat_cluster_clock_age(&worker->clock, worker->stamp_ns, time_ns) >
-               log->retention_ns;
+    if (time_ns <= log->env->stamp_ns + LEAT_CLOCK_TOLERANCE_NS)
+        return leat_cluster_clock_age(&log->peers->clock, log->env->stamp_ns, time_ns) >
+               log->retention.ns;
     /* A timestamp in the future tells no age. The monotonic clock does. */
-    for (uint32_t i = 0; i < NODE_MARKS && i < log->mark_count; i++) {
-        const struct node_mark *mark = &log->marks[i];
-        if (mark->next_offset >= next_offset && worker->now_ns - mark->ns > log->retention_ns)
+    for (uint32_t i = 0; i < NODE_MARKS && i < log->retention.mark_count; i++) {
+        const struct node_mark *mark = &log->retention.marks[i];
+        if (mark->next_offset >= next_offset && log->env->now_ns - mark->ns > log->retention.ns)
             return true;
     }
     return false;
@@ -141,10 +142,11 @@ static uint64_t retention_by_age(struct node_log *log)
         leat_segment_base(&log->shape, log->core.base_pos) + log->shape.segment_bytes;
     if (next_base >= log->applied.position)
         return 0; /* the BASE frame behind the oldest segment is not committed */
-    if (log->newest_base.position == next_base)
-        log->oldest_end = log->newest_base;
-    if (log->oldest_end.position == next_base)
-        return retention_has_expired(log, log->oldest_end.next_offset, log->oldest_end.last_time_ns)
+    if (log->retention.newest_base.position == next_base)
+        log->retention.oldest_end = log->retention.newest_base;
+    if (log->retention.oldest_end.position == next_base)
+        return retention_has_expired(log, log->retention.oldest_end.next_offset,
+                                     log->retention.oldest_end.last_time_ns)
                    ? next_base
                    : 0;
     if (next_base <= retention_limit(log))
@@ -156,12 +158,13 @@ static uint64_t retention_by_age(struct node_log *log)
 static bool retention_wants_roll(const struct node_log *log, uint64_t active_pos)
 {
     /* after a cut across a BASE frame it is not known at which offset the segment begins */
-    uint64_t first_offset =
-        log->newest_base.position == active_pos ? log->newest_base.next_offset : 0;
+    uint64_t first_offset = log->retention.newest_base.position == active_pos
+                                ? log->retention.newest_base.next_offset
+                                : 0;
     if (log->applied.next_offset <= first_offset)
         return false;
-    for (uint32_t i = 0; i < NODE_MARKS && i < log->mark_count; i++) {
-        const struct node_mark *mark = &log->marks[i];
+    for (uint32_t i = 0; i < NODE_MARKS && i < log->retention.mark_count; i++) {
+        const struct node_mark *mark = &log->retention.marks[i];
         if (mark->next_offset > first_offset &&
             retention_has_expired(log, mark->next_offset, mark->time_ns))
             return true;
@@ -171,34 +174,34 @@ static bool retention_wants_roll(const struct node_log *log, uint64_t active_pos
 
 static void retention_begin_roll(struct node_log *log)
 {
-    struct node_worker *worker = log->worker;
     uint64_t active_pos = leat_segment_base(&log->shape, log->chain.position - 1);
-    if (log->roll_to_pos != 0 || leat_storage_is_full(worker->storage) ||
-        (log->rolled_ns != 0 && worker->now_ns - log->rolled_ns < RETENTION_ROLL_NS) ||
+    if (log->retention.roll_to_pos != 0 || leat_storage_is_full(log->env->storage) ||
+        (log->retention.rolled_ns != 0 &&
+         log->env->now_ns - log->retention.rolled_ns < RETENTION_ROLL_NS) ||
         !retention_wants_roll(log, active_pos))
         return;
-    log->rolled_ns = worker->now_ns;
-    log->roll_to_pos = active_pos + log->shape.segment_bytes;
+    log->retention.rolled_ns = log->env->now_ns;
+    log->retention.roll_to_pos = active_pos + log->shape.segment_bytes;
 }
 
 /* One PAD frame a pass, within half of the window: the rest is the clients'. Each commit brings
  * the next pass. */
 static void retention_roll(struct node_log *log)
 {
-    if (log->chain.position > log->roll_to_pos)
-        log->roll_to_pos = 0;
+    if (log->chain.position > log->retention.roll_to_pos)
+        log->retention.roll_to_pos = 0;
     else if (log->chain.position - log->core.commit_d < log->core.config.window_bytes / 2)
-        (void)log_pad_segment(log, log->roll_to_pos);
+        (void)log_pad_segment(log, log->retention.roll_to_pos);
 }
 
 static void retention_trim(struct node_log *log, uint64_t trim_pos, const char *key, uint64_t limit,
                            const char *unit)
 {
     struct leat_trim_payload trim = {.trim_pos = trim_pos};
-    if (trim_pos <= log->trim_tail || trim_pos <= log->core.base_pos ||
+    if (trim_pos <= log->tail.trim_pos || trim_pos <= log->core.base_pos ||
         log_append(log, LEAT_FRAME_TRIM, 0, 0, &trim, sizeof(trim)) != LEAT_OK)
         return;
-    logger_line(log->worker->out, LEAT_LOG_INFO,
+    logger_line(log->env->out, LEAT_LOG_INFO,
                 "log %u: trimmed to position %lu, by retention: the records below exceed its %s "
                 "of %lu %s",
                 log->id, (unsigned long)trim_pos, key, (unsigned long)limit, unit);
@@ -206,20 +209,19 @@ static void retention_trim(struct node_log *log, uint64_t trim_pos, const char *
 
 void retention_tick(struct node_log *log)
 {
-    struct node_worker *worker = log->worker;
-    if ((log->retention_bytes == 0 && log->retention_ns == 0) ||
+    if ((log->retention.bytes == 0 && log->retention.ns == 0) ||
         !leat_core_may_append(&log->core) || !log->tail_is_valid)
         return;
-    if (log->roll_to_pos != 0)
+    if (log->retention.roll_to_pos != 0)
         retention_roll(log);
-    if (worker->now_ns - log->retention_ns_looked < RETENTION_LOOK_NS)
+    if (log->env->now_ns - log->retention.looked_ns < RETENTION_LOOK_NS)
         return;
-    log->retention_ns_looked = worker->now_ns;
+    log->retention.looked_ns = log->env->now_ns;
     uint64_t by_bytes = retention_by_bytes(log), limit = retention_limit(log);
-    retention_trim(log, by_bytes < limit ? by_bytes : limit, "size", log->retention_bytes, "bytes");
-    if (log->retention_ns == 0 || worker->clock_is_pending)
+    retention_trim(log, by_bytes < limit ? by_bytes : limit, "size", log->retention.bytes, "bytes");
+    if (log->retention.ns == 0 || log->env->clock_is_pending)
         return;
     retention_mark(log);
-    retention_trim(log, retention_by_age(log), "age", log->retention_ns / 1000000u, "ms");
+    retention_trim(log, retention_by_age(log), "age", log->retention.ns / 1000000u, "ms");
     retention_begin_roll(log);
 }

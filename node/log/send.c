@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "worker.h"
+#include "logs.h"
 
 #define SEND_READ_RETRY_NS  500000000u
 #define SEND_PROOF_RETRY_NS 5000000u
@@ -28,19 +28,16 @@ static void send_datagram(struct node_log *log, const struct leat_message *messa
                           const void *payload, uint32_t payload_bytes, uint32_t arena,
                           uint64_t payload_pos)
 {
-    struct node_worker *worker = log->worker;
-    unsigned peer = worker->peer_of_member[message->to];
-    unsigned to_worker = peers_worker_of(&worker->peers[peer], log->id);
+    unsigned peer = log->peers->of_member[message->to];
+    unsigned to_worker = peers_worker_of(&log->peers->all[peer], log->id);
     struct datagram datagram;
-    peers_header(worker, peer, LEAT_WIRE_LOG, &datagram.header);
+    peers_header(log->peers, peer, LEAT_WIRE_LOG, &datagram.header);
     datagram.header.log_id = log->id;
     datagram.header.log_generation = log->generation;
     datagram.header.body_bytes = sizeof(*message);
     datagram.header.payload_bytes = payload_bytes;
     datagram.message = *message;
-    leat_wire_seal(&datagram.header, &datagram.message, payload);
-    leat_port_send(worker->port, peer, to_worker, &datagram, sizeof(datagram), payload,
-                   payload_bytes, arena, payload_pos);
+    peers_transmit(log->peers, peer, to_worker, &datagram.header, payload, arena, payload_pos);
 }
 
 void log_send_message(struct node_log *log, const struct leat_message *message)
@@ -94,7 +91,7 @@ static void send_release(struct node_log *log, struct node_send *send)
 {
     if (send->reading || !send->read_buffer)
         return;
-    worker_catchup_give(log->worker, send->read_buffer);
+    worker_catchup_give(log->table, send->read_buffer);
     send->read_buffer = NULL;
     send->read_begin = send->read_end = 0;
 }
@@ -150,7 +147,7 @@ static void send_doubt(struct node_log *log, unsigned member, uint64_t block)
     send->again_count = send->again_pos == peer_pos ? send->again_count + 1 : 1;
     send->again_pos = peer_pos;
     if (send->again_count >= SEND_DOUBT_READS && (send->again_count & (send->again_count - 1)) == 0)
-        leat_storage_suspect(log->worker->storage, log->index, peer_pos);
+        leat_storage_suspect(log->env->storage, log->index, peer_pos);
 }
 
 static void send_read_issue(struct node_log *log, unsigned member, uint64_t begin)
@@ -159,18 +156,18 @@ static void send_read_issue(struct node_log *log, unsigned member, uint64_t begi
     uint64_t block = begin & ~(uint64_t)(LEAT_BLOCK_BYTES - 1);
     uint64_t segment_end = leat_segment_base(&log->shape, begin) + log->shape.segment_bytes;
     uint64_t length = NODE_CATCHUP_BYTES;
-    if (leat_storage_prove(log->worker->storage, log->index, begin) != LEAT_OK) {
-        send->retry_ns = log->worker->now_ns + SEND_PROOF_RETRY_NS;
+    if (leat_storage_prove(log->env->storage, log->index, begin) != LEAT_OK) {
+        send->retry_ns = log->env->now_ns + SEND_PROOF_RETRY_NS;
         return;
     }
     if (block + length > segment_end)
         length = segment_end - block;
     if (!send->read_buffer)
-        send->read_buffer = worker_catchup_take(log->worker);
+        send->read_buffer = worker_catchup_take(log->table);
     if (!send->read_buffer)
         return; /* others are being caught up: their turn ends */
-    if (leat_storage_read(log->worker->storage, log->index, block, (uint32_t)length,
-                          send->read_buffer, send) != LEAT_OK)
+    if (leat_storage_read(log->env->storage, log->index, block, (uint32_t)length, send->read_buffer,
+                          send) != LEAT_OK)
         return;
     send->reading = true;
     send->read_begin = block;
@@ -191,11 +188,11 @@ void log_send_read_done(struct node_log *log, unsigned member,
     if (result < 0 && result != LEAT_ETRIMMED) { /* a peer that lacks these bytes waits for a leader
                                                     that can read them */
         static _Thread_local struct logger_rate rate;
-        logger_limited(log->worker->out, &rate, log->worker->now_ns, LEAT_LOG_ERROR,
+        logger_limited(log->env->out, &rate, log->env->now_ns, LEAT_LOG_ERROR,
                        "log %u: cannot read %lu for node %u's catch-up: %s", log->id,
-                       (unsigned long)send->read_begin, log->worker->config->nodes[member].id,
+                       (unsigned long)send->read_begin, log->env->config->nodes[member].id,
                        leat_error_text((int)result));
-        send->retry_ns = log->worker->now_ns + SEND_READ_RETRY_NS;
+        send->retry_ns = log->env->now_ns + SEND_READ_RETRY_NS;
         log->counters.catchup_errors++;
     }
     if (result > 0)
@@ -217,9 +214,8 @@ static bool send_from_buffer(const struct node_send *send, uint64_t position)
 /* Bytes of the log in a datagram. */
 static uint32_t send_room(const struct node_log *log, unsigned member)
 {
-    struct node_worker *worker = log->worker;
-    unsigned peer = worker->peer_of_member[member];
-    uint32_t bytes = path_datagram_bytes(worker, peer) - (uint32_t)sizeof(struct datagram);
+    unsigned peer = log->peers->of_member[member];
+    uint32_t bytes = path_datagram_bytes(log->peers, peer) - (uint32_t)sizeof(struct datagram);
     return bytes & ~(LEAT_FRAME_ALIGN - 1);
 }
 
@@ -228,18 +224,17 @@ static uint32_t send_room(const struct node_log *log, unsigned member)
  */
 static void send_head(struct node_log *log, unsigned member)
 {
-    struct node_worker *worker = log->worker;
     struct node_send *send = &log->sends[member];
     const struct leat_core_peer *peer = &log->core.peers[member];
-    unsigned index = worker->peer_of_member[member];
+    unsigned index = log->peers->of_member[member];
     if (send->head_pos != peer->memory_pos || send->head_count == 0)
         send->head_count = 0;
     else if (peer->heard_ns <= send->head_ns)
         return;
     send->head_pos = peer->memory_pos;
-    send->head_ns = worker->now_ns;
+    send->head_ns = log->env->now_ns;
     if (++send->head_count > SEND_STALLS)
-        path_stalls(worker, index, peers_worker_of(&worker->peers[index], log->id));
+        path_stalls(log->peers, index, peers_worker_of(&log->peers->all[index], log->id));
 }
 
 /* Sends from *range up to `burst` datagrams; moves its begin. While the port is full the rest
@@ -251,7 +246,7 @@ static unsigned send_range(struct node_log *log, unsigned member, struct node_in
     uint32_t room = send_room(log, member);
     unsigned sent = 0;
     while (range->begin < range->end && sent < burst &&
-           !leat_port_is_full(log->worker->port, log->worker->peer_of_member[member])) {
+           !leat_port_is_full(log->env->port, log->peers->of_member[member])) {
         struct leat_message message = send->header;
         const uint8_t *bytes = log_at(log, range->begin);
         uint64_t end = range->end;
@@ -259,7 +254,7 @@ static unsigned send_range(struct node_log *log, unsigned member, struct node_in
         uint64_t next;
         if (range->begin < node_arena_low(&log->arena)) {
             if (!send_from_buffer(send, range->begin)) {
-                if (!send->reading && log->worker->now_ns >= send->retry_ns)
+                if (!send->reading && log->env->now_ns >= send->retry_ns)
                     send_read_issue(log, member, range->begin);
                 break;
             }
@@ -270,11 +265,11 @@ static unsigned send_range(struct node_log *log, unsigned member, struct node_in
         uint64_t piece_end = send_piece_end(log, room, range->begin, end, &next);
         message.begin_pos = range->begin;
         message.end_pos = piece_end;
-        if (worker_awaits_memory(log->worker))
+        if (worker_awaits_memory(log->env))
             message.flags |= LEAT_MESSAGE_WAKEFUL;
         if (range->begin >= log->durable_wanted) {
             message.flags |= LEAT_MESSAGE_LAZY;
-            worker_expects(log->worker);
+            worker_expects(log->env);
         }
         if (piece_end > range->begin) {
             if (range->begin == log->core.peers[member].memory_pos)
@@ -299,9 +294,8 @@ static void send_give_up(struct node_log *log, struct node_send *send)
  * buffer. The core's timer begins again at what it had. */
 static bool send_is_stuck(const struct node_log *log, unsigned member)
 {
-    const struct node_worker *worker = log->worker;
-    return worker->now_ns - log->core.peers[member].heard_ns > log->core.config.election_max_ns &&
-           leat_port_is_full(worker->port, worker->peer_of_member[member]);
+    return log->env->now_ns - log->core.peers[member].heard_ns > log->core.config.election_max_ns &&
+           leat_port_is_full(log->env->port, log->peers->of_member[member]);
 }
 
 /* Members take turns at being the first where they share a queue that is full. */
@@ -311,7 +305,7 @@ unsigned log_send_burst(struct node_log *log)
     if (!log->may_send)
         return 0;
     for (unsigned i = 0; i < count; i++) {
-        unsigned member = log->worker->send_backwards ? count - 1 - i : i;
+        unsigned member = log->table->send_backwards ? count - 1 - i : i;
         struct node_send *send = &log->sends[member];
         if (member == log->core.config.self || send_is_empty(send))
             continue;

@@ -4,39 +4,40 @@
  * over (CM9). Where they cannot commit, an election would only wait too (ADR 0102). Worker's
  * thread. Tests: tests/node/test_slow_disk.c.
  */
-#include "worker.h"
+#include "logs.h"
 
 #define STUCK_NS_MIN    500000000u
 #define STUCK_OUTRUN_NS 100000000u /* disks that stood together do not go on in the same moment */
 
 /* Longer than any election takes, and than a slow disk's slowest writes. */
-void slow_disk_look(struct node_worker *worker)
+void slow_disk_look(struct log_table *logs)
 {
-    uint64_t limit_ns = 4 * worker->config->election_max_ns;
+    uint64_t limit_ns = 4 * logs->env->config->election_max_ns;
     if (limit_ns < STUCK_NS_MIN)
         limit_ns = STUCK_NS_MIN;
-    worker->disk_stuck = leat_storage_oldest_write_ns(worker->storage, worker->now_ns) > limit_ns;
+    logs->disk_stuck =
+        leat_storage_oldest_write_ns(logs->env->storage, logs->env->now_ns) > limit_ns;
 }
 
 /* The others committed all that the log had when its write was found stuck, a while ago. */
 static bool log_is_stuck_alone(struct node_log *log)
 {
     const struct leat_core *core = &log->core;
-    uint64_t now_ns = log->worker->now_ns;
-    if (!log->worker->disk_stuck || core->role != LEAT_LEADER ||
+    uint64_t now_ns = log->env->now_ns;
+    if (!log->table->disk_stuck || core->role != LEAT_LEADER ||
         core->memory_pos == core->durable_pos) {
-        log->stuck_pos = 0;
+        log->leading.stuck_pos = 0;
         return false;
     }
-    if (log->stuck_pos == 0) {
-        log->stuck_pos = core->memory_pos;
-        log->outrun_ns = 0;
+    if (log->leading.stuck_pos == 0) {
+        log->leading.stuck_pos = core->memory_pos;
+        log->leading.outrun_ns = 0;
     }
-    if (core->commit_d < log->stuck_pos)
+    if (core->commit_d < log->leading.stuck_pos)
         return false;
-    if (log->outrun_ns == 0)
-        log->outrun_ns = now_ns;
-    return now_ns - log->outrun_ns >= STUCK_OUTRUN_NS;
+    if (log->leading.outrun_ns == 0)
+        log->leading.outrun_ns = now_ns;
+    return now_ns - log->leading.outrun_ns >= STUCK_OUTRUN_NS;
 }
 
 void slow_disk_watch(struct node_log *log)
@@ -50,7 +51,7 @@ void slow_disk_watch(struct node_log *log)
     int best = log_best_follower(log);
     if (best < 0 || core->peers[best].durable_pos <= core->durable_pos)
         return;
-    logger_limited(log->worker->out, &rate, log->worker->now_ns, LEAT_LOG_WARNING,
+    logger_limited(log->env->out, &rate, log->env->now_ns, LEAT_LOG_WARNING,
                    "log %u: this node's disk is %lu KiB behind: hands leadership over", log->id,
                    (unsigned long)(behind_bytes >> 10));
     log_transfer(log, best);

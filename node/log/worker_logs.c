@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "worker.h"
+#include "logs.h"
 
 #define REST_BYTES_MIN   16384u /* on their way to disks; for less a worker keeps looking */
 #define REST_NS_PER_BYTE 4u
@@ -25,49 +25,49 @@ static uint32_t place_of(uint32_t log_id)
     return (log_id * 0x9e3779b1u >> 16) & (NODE_PLACES - 1);
 }
 
-static uint32_t place_find(const struct node_worker *worker, uint32_t log_id)
+static uint32_t place_find(const struct log_table *logs, uint32_t log_id)
 {
     uint32_t place = place_of(log_id);
-    while (worker->places[place] != 0 && worker->logs[worker->places[place] - 1]->id != log_id)
+    while (logs->places[place] != 0 && logs->all[logs->places[place] - 1]->id != log_id)
         place = (place + 1) & (NODE_PLACES - 1);
     return place;
 }
 
-struct node_log *worker_log(const struct node_worker *worker, uint32_t log_id)
+struct node_log *worker_log(const struct log_table *logs, uint32_t log_id)
 {
-    uint16_t index = worker->places[place_find(worker, log_id)];
-    return index ? worker->logs[index - 1] : NULL;
+    uint16_t index = logs->places[place_find(logs, log_id)];
+    return index ? logs->all[index - 1] : NULL;
 }
 
-void worker_add_log(struct node_worker *worker, struct node_log *log)
+void worker_add_log(struct log_table *logs, struct node_log *log)
 {
-    LEAT_ASSERT(log->index < NODE_LOGS_MAX && !worker->logs[log->index]);
-    LEAT_ASSERT(!worker_log(worker, log->id));
-    worker->logs[log->index] = log;
-    worker->places[place_find(worker, log->id)] = (uint16_t)(log->index + 1);
-    if (log->index >= worker->log_count)
-        worker->log_count = log->index + 1;
-    worker->due_ns[log->index] = UINT64_MAX;
-    worker->led_changed = true; /* peers may have named it in their sets already */
+    LEAT_ASSERT(log->index < NODE_LOGS_MAX && !logs->all[log->index]);
+    LEAT_ASSERT(!worker_log(logs, log->id));
+    logs->all[log->index] = log;
+    logs->places[place_find(logs, log->id)] = (uint16_t)(log->index + 1);
+    if (log->index >= logs->count)
+        logs->count = log->index + 1;
+    logs->due_ns[log->index] = UINT64_MAX;
+    logs->led_changed = true; /* peers may have named it in their sets already */
     worker_wake(log);
 }
 
-void worker_remove_log(struct node_worker *worker, struct node_log *log)
+void worker_remove_log(struct log_table *logs, struct node_log *log)
 {
-    LEAT_ASSERT(worker->logs[log->index] == log);
-    memset(worker->places, 0, sizeof(worker->places));
-    worker->logs[log->index] = NULL;
-    for (uint32_t i = 0; i < worker->log_count; i++) {
-        if (worker->logs[i])
-            worker->places[place_find(worker, worker->logs[i]->id)] = (uint16_t)(i + 1);
+    LEAT_ASSERT(logs->all[log->index] == log);
+    memset(logs->places, 0, sizeof(logs->places));
+    logs->all[log->index] = NULL;
+    for (uint32_t i = 0; i < logs->count; i++) {
+        if (logs->all[i])
+            logs->places[place_find(logs, logs->all[i]->id)] = (uint16_t)(i + 1);
     }
-    worker->due_ns[log->index] = UINT64_MAX;
-    for (uint32_t i = 0; i < worker->active_count; i++) {
-        if (worker->active[i] == log)
-            worker->active[i] = worker->active[--worker->active_count];
+    logs->due_ns[log->index] = UINT64_MAX;
+    for (uint32_t i = 0; i < logs->active_count; i++) {
+        if (logs->active[i] == log)
+            logs->active[i] = logs->active[--logs->active_count];
     }
     if (!log->active)
-        worker->awaited_bytes -= log->awaited_bytes;
+        logs->awaited_bytes -= log->awaited_bytes;
     log->awaited_bytes = 0;
     log->active = false;
 }
@@ -85,18 +85,18 @@ static uint64_t log_awaited_bytes(const struct node_log *log)
 
 /* Not where somebody waits for memory only, for whom a sleep is long; nor one of several workers,
  * which bring each other what clients wait for. */
-uint64_t worker_rest_ns(const struct node_worker *worker)
+uint64_t logs_rest_ns(const struct log_table *logs)
 {
-    if (worker->awaited_bytes < REST_BYTES_MIN || worker->active_count > 0 ||
-        worker->config->worker_count > 1 || worker_awaits_memory(worker) || worker->clients_answer)
+    if (logs->awaited_bytes < REST_BYTES_MIN || logs->active_count > 0 ||
+        logs->env->config->worker_count > 1 || worker_awaits_memory(logs->env))
         return 0;
-    if (worker->now_ns - worker->memory_ns < REST_MEMORY_NS)
+    if (logs->env->now_ns - logs->env->memory_ns < REST_MEMORY_NS)
         return REST_NS_MIN;
-    uint64_t rest_ns = worker->awaited_bytes * REST_NS_PER_BYTE;
+    uint64_t rest_ns = logs->awaited_bytes * REST_NS_PER_BYTE;
     if (rest_ns > REST_NS_MAX)
         rest_ns = REST_NS_MAX;
-    if (rest_ns > worker->config->heartbeat_ns / 4)
-        rest_ns = worker->config->heartbeat_ns / 4;
+    if (rest_ns > logs->env->config->heartbeat_ns / 4)
+        rest_ns = logs->env->config->heartbeat_ns / 4;
     return rest_ns > REST_NS_MIN ? rest_ns : REST_NS_MIN;
 }
 
@@ -104,44 +104,41 @@ uint64_t worker_rest_ns(const struct node_worker *worker)
 static bool log_looks_after_itself(const struct node_log *log)
 {
     return log->core.role == LEAT_LEADER &&
-           (log->tail->count > 0 || log->retention_bytes > 0 || log->retention_ns > 0);
+           (log->tail.sessions->count > 0 || log->retention.bytes > 0 || log->retention.ns > 0);
 }
 
 void worker_put_to_sleep(struct node_log *log, uint64_t due_ns)
 {
-    struct node_worker *worker = log->worker;
-    LEAT_DASSERT(log->active && worker->due_ns[log->index] == UINT64_MAX);
+    LEAT_DASSERT(log->active && log->table->due_ns[log->index] == UINT64_MAX);
     log->active = false;
     log->awaited_bytes = log_awaited_bytes(log);
-    worker->awaited_bytes += log->awaited_bytes;
-    if (log_looks_after_itself(log) && due_ns > worker->now_ns + NODE_LOOK_NS)
-        due_ns = worker->now_ns + NODE_LOOK_NS;
-    worker->due_ns[log->index] = due_ns;
-    worker->sleepers[log->index].known = false;
-    if (due_ns < worker->due_next_ns)
-        worker->due_next_ns = due_ns;
+    log->table->awaited_bytes += log->awaited_bytes;
+    if (log_looks_after_itself(log) && due_ns > log->env->now_ns + NODE_LOOK_NS)
+        due_ns = log->env->now_ns + NODE_LOOK_NS;
+    log->table->due_ns[log->index] = due_ns;
+    log->table->sleepers[log->index].known = false;
+    if (due_ns < log->table->due_next_ns)
+        log->table->due_next_ns = due_ns;
 }
 
 void worker_wake(struct node_log *log)
 {
-    struct node_worker *worker = log->worker;
     if (log->active)
         return;
-    LEAT_ASSERT(worker->active_count < NODE_LOGS_MAX);
-    LEAT_DASSERT(worker->awaited_bytes >= log->awaited_bytes);
-    if (worker->spoken_ns > log->core.now_ns)
+    LEAT_ASSERT(log->table->active_count < NODE_LOGS_MAX);
+    LEAT_DASSERT(log->table->awaited_bytes >= log->awaited_bytes);
+    if (log->table->spoken_ns > log->core.now_ns)
         heartbeat_catch_up(log);
     log->active = true;
-    worker->awaited_bytes -= log->awaited_bytes;
-    worker->active[worker->active_count++] = log;
-    worker->due_ns[log->index] = UINT64_MAX;
+    log->table->awaited_bytes -= log->awaited_bytes;
+    log->table->active[log->table->active_count++] = log;
+    log->table->due_ns[log->index] = UINT64_MAX;
     log->needed_from = log_needed_from(log);
-    log->append_limit = forward_share(log, true);
+    log->leading.append_limit = log_share(log, true);
 }
 
 static struct node_sleeper log_sleeper(const struct node_log *log)
 {
-    struct node_worker *worker = log->worker;
     const struct leat_core *core = &log->core;
     if (!leat_core_rests(core) || log_looks_after_itself(log))
         return (struct node_sleeper){.known = true};
@@ -149,69 +146,70 @@ static struct node_sleeper log_sleeper(const struct node_log *log)
         return (struct node_sleeper){.known = true,
                                      .leads = true,
                                      .log_id = log->id,
-                                     .wait_ns = worker->config->election_max_ns};
+                                     .wait_ns = log->env->config->election_max_ns};
     uint64_t wait_ns = core->election_deadline_ns - core->leader_heard_ns;
-    uint64_t least_ns = worker->config->election_min_ns, most_ns = worker->config->election_max_ns;
+    uint64_t least_ns = log->env->config->election_min_ns,
+             most_ns = log->env->config->election_max_ns;
     if (wait_ns > most_ns) /* an excuse or patience counts once; and each keeps a time of its own */
         wait_ns = least_ns + wait_ns % (most_ns - least_ns + 1);
     return (struct node_sleeper){
         .known = true,
-        .leader = peers_link(worker, worker->peer_of_member[core->leader], log->id),
+        .leader = peers_link(log->peers, log->peers->of_member[core->leader], log->id),
         .wait_ns = wait_ns};
 }
 
 /* How long the log may sleep on by what was heard meanwhile; 0: it has more to do than to listen.
  * The log itself is looked at once: a thousand that sleep are in no cache. */
-static uint64_t sleeps_until_ns(struct node_worker *worker, uint32_t index)
+static uint64_t sleeps_until_ns(struct log_table *logs, uint32_t index)
 {
-    struct node_sleeper *sleeper = &worker->sleepers[index];
+    struct node_sleeper *sleeper = &logs->sleepers[index];
     if (!sleeper->known)
-        *sleeper = log_sleeper(worker->logs[index]);
+        *sleeper = log_sleeper(logs->all[index]);
     if (sleeper->leader)
         return sleeper->leader->agreed ? sleeper->leader->agreed_ns + sleeper->wait_ns : 0;
     if (!sleeper->leads)
         return 0;
-    uint64_t heard_ns = worker->now_ns;
-    for (unsigned i = 0; i < worker->peer_count; i++) {
-        uint64_t answered_ns = peers_link(worker, i, sleeper->log_id)->answered_ns;
+    uint64_t heard_ns = logs->env->now_ns;
+    for (unsigned i = 0; i < logs->peers->count; i++) {
+        uint64_t answered_ns = peers_link(logs->peers, i, sleeper->log_id)->answered_ns;
         heard_ns = answered_ns < heard_ns ? answered_ns : heard_ns;
     }
     return heard_ns + sleeper->wait_ns;
 }
 
-void worker_wake_due(struct node_worker *worker)
+void worker_wake_due(struct log_table *logs)
 {
     uint64_t next_ns = UINT64_MAX;
-    if (worker->now_ns < worker->due_next_ns)
+    if (logs->env->now_ns < logs->due_next_ns)
         return;
-    for (uint32_t i = 0; i < worker->log_count; i++) {
-        if (worker->due_ns[i] <= worker->now_ns) {
-            uint64_t due_ns = sleeps_until_ns(worker, i);
-            worker->due_ns[i] = due_ns > worker->now_ns ? due_ns : UINT64_MAX;
-            if (due_ns <= worker->now_ns)
-                worker_wake(worker->logs[i]);
+    for (uint32_t i = 0; i < logs->count; i++) {
+        if (logs->due_ns[i] <= logs->env->now_ns) {
+            uint64_t due_ns = sleeps_until_ns(logs, i);
+            logs->due_ns[i] = due_ns > logs->env->now_ns ? due_ns : UINT64_MAX;
+            if (due_ns <= logs->env->now_ns)
+                worker_wake(logs->all[i]);
         }
-        if (worker->due_ns[i] < next_ns)
-            next_ns = worker->due_ns[i];
+        if (logs->due_ns[i] < next_ns)
+            next_ns = logs->due_ns[i];
     }
-    worker->due_next_ns = next_ns;
+    logs->due_next_ns = next_ns;
 }
 
 /* ---- catch-up buffers ---- */
 
-uint8_t *worker_catchup_take(struct node_worker *worker)
+uint8_t *worker_catchup_take(struct log_table *logs)
 {
-    uint32_t free_bits = ~worker->catchup_used & ((1u << NODE_CATCHUPS_MAX) - 1);
+    uint32_t free_bits = ~logs->catchup_used & ((1u << NODE_CATCHUPS_MAX) - 1);
     if (free_bits == 0)
         return NULL;
     unsigned i = (unsigned)__builtin_ctz(free_bits);
-    worker->catchup_used |= 1u << i;
-    return worker->catchup + (size_t)i * NODE_CATCHUP_BYTES;
+    logs->catchup_used |= 1u << i;
+    return logs->catchup + (size_t)i * NODE_CATCHUP_BYTES;
 }
 
-void worker_catchup_give(struct node_worker *worker, uint8_t *buffer)
+void worker_catchup_give(struct log_table *logs, uint8_t *buffer)
 {
-    size_t i = (size_t)(buffer - worker->catchup) / NODE_CATCHUP_BYTES;
-    LEAT_ASSERT(i < NODE_CATCHUPS_MAX && (worker->catchup_used & 1u << i));
-    worker->catchup_used &= ~(1u << i);
+    size_t i = (size_t)(buffer - logs->catchup) / NODE_CATCHUP_BYTES;
+    LEAT_ASSERT(i < NODE_CATCHUPS_MAX && (logs->catchup_used & 1u << i));
+    logs->catchup_used &= ~(1u << i);
 }

@@ -7,7 +7,7 @@
  * are tried again. Worker's thread.
  */
 #include "base/assert.h"
-#include "worker.h"
+#include "peers.h"
 
 #define PATH_SHORT_BYTES  548u         /* IPv4's 576, without its header and UDP's */
 #define PATH_SHORT_NS     10000000000u /* the first time; twice as long if long ones fail again */
@@ -15,35 +15,36 @@
 #define PATH_AGAIN_NS     5000000000u /* so soon after long ones were tried again */
 #define PATH_HEARTBEATS   4u /* a peer not heard for so many is away, not cut off from long ones */
 
-uint32_t path_datagram_bytes(struct node_worker *worker, unsigned index)
+uint32_t path_datagram_bytes(struct peer_table *peers, unsigned index)
 {
-    struct node_peer *peer = &worker->peers[index];
-    uint32_t most = leat_port_datagram_bytes_max(worker->port);
-    if (peer->is_short && worker->now_ns >= peer->short_until_ns) {
+    struct node_peer *peer = &peers->all[index];
+    uint32_t most = leat_port_datagram_bytes_max(peers->env->port);
+    if (peer->is_short && peers->env->now_ns >= peer->short_until_ns) {
         peer->is_short = false;
-        leat_port_bundle_limit(worker->port, index, UINT32_MAX);
+        leat_port_bundle_limit(peers->env->port, index, UINT32_MAX);
     }
     return peer->is_short && most > PATH_SHORT_BYTES ? PATH_SHORT_BYTES : most;
 }
 
-void path_stalls(struct node_worker *worker, unsigned index, unsigned other)
+void path_stalls(struct peer_table *peers, unsigned index, unsigned other)
 {
-    struct node_peer *peer = &worker->peers[index];
+    struct node_peer *peer = &peers->all[index];
     const struct node_link *link = &peer->links[other];
     static _Thread_local struct logger_rate rate;
     LEAT_ASSERT(other < LEAT_WORKERS_MAX);
     if (!link->known || peer->is_short ||
-        worker->now_ns - link->heard_ns > PATH_HEARTBEATS * worker->config->heartbeat_ns)
+        peers->env->now_ns - link->heard_ns > PATH_HEARTBEATS * peers->env->config->heartbeat_ns)
         return;
-    bool again = peer->short_until_ns != 0 && worker->now_ns - peer->short_until_ns < PATH_AGAIN_NS;
+    bool again =
+        peer->short_until_ns != 0 && peers->env->now_ns - peer->short_until_ns < PATH_AGAIN_NS;
     peer->short_ns = again ? 2 * peer->short_ns : PATH_SHORT_NS;
     if (peer->short_ns > PATH_SHORT_NS_MAX)
         peer->short_ns = PATH_SHORT_NS_MAX;
     peer->is_short = true;
-    peer->short_until_ns = worker->now_ns + peer->short_ns;
-    worker->short_paths++;
-    leat_port_bundle_limit(worker->port, index, PATH_SHORT_BYTES);
-    logger_limited(worker->out, &rate, worker->now_ns, LEAT_LOG_WARNING,
+    peer->short_until_ns = peers->env->now_ns + peer->short_ns;
+    peers->short_paths++;
+    leat_port_bundle_limit(peers->env->port, index, PATH_SHORT_BYTES);
+    logger_limited(peers->env->out, &rate, peers->env->now_ns, LEAT_LOG_WARNING,
                    "node %u is heard and what is sent to it does not arrive: datagrams of %u bytes "
                    "for %lu s; is its way's MTU as configured?",
                    peer->node_id, PATH_SHORT_BYTES, (unsigned long)(peer->short_ns / 1000000000u));

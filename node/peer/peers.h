@@ -2,12 +2,13 @@
  *
  * The other nodes as a worker knows them, and what it says to them beside its logs' messages:
  *
- *   peers.c       who is there: hello, pins; probes of clocks and attached clients
- *   heartbeats.c  which logs lead and who hears them, said for all at once (G4)
+ *   peers.c       links, and the way out for datagrams
+ *   hello.c       who is there: hello, pins
+ *   probe.c       clocks and attached clients
  *   marks.c       what shows an older copy of a disk
  *   path.c        what the way to a peer carries
  *
- * `peer` is an index of worker->peers, `other` a worker of that peer. Worker's thread.
+ * `peer` is an index of peer_table.all, `other` a worker of that peer. Worker's thread.
  */
 #ifndef LEAT_NODE_PEERS_H
 #define LEAT_NODE_PEERS_H
@@ -15,12 +16,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "dataplane/wire.h"
-#include "log.h"
-#include "node/config.h"
+#include "env.h"
 #include "replay.h"
+#include "replication/cluster_clock.h"
+#include "replication/leases.h"
 
-struct node_worker;
+#define NODE_HELLO_ANSWER 1u /* a flag of HELLO: the receiver shall answer with its own */
 
 /* This worker and one worker of a peer. Both speak in the name of their nodes' incarnations. */
 struct node_link {
@@ -65,69 +66,97 @@ struct node_peer {
     struct leat_presence presence; /* its attached clients */
 };
 
+struct peer_table {
+    struct node_env *env;
+    uint32_t count;
+    uint8_t of_member[LEAT_MEMBERS_MAX];
+    uint64_t probe_due_ns;
+    uint64_t probed_ns;
+    bool wall_is_off;     /* the wall clock disagrees with cluster time, as logged last */
+    uint64_t short_paths; /* how often long datagrams seemed not to arrive (path.c) */
+    struct leat_cluster_clock clock;
+    struct node_peer all[LEAT_MEMBERS_MAX]; /* as in the port's configuration */
+};
+
+/* What a hello says of logs 0 and 1, by id. */
+struct hello_logs {
+    bool is_here[2]; /* this worker hosts the log */
+    uint32_t genesis_crc[2];
+    uint64_t durable_high[2];
+};
+
+/* Do this worker and worker `other` of a peer host logs in common? */
+static inline bool link_is_needed(const struct peer_table *peers, const struct node_peer *peer,
+                                  unsigned other)
+{
+    unsigned a = peers->env->config->worker_count, b = peer->worker_count;
+    if (b == 0)
+        return other == 0;
+    if (a == 1 || b == 1) /* asked in every pass, and the rest divides */
+        return other < b;
+    while (b != 0) {
+        unsigned rest = a % b;
+        a = b;
+        b = rest;
+    }
+    return other < peer->worker_count && peers->env->number % a == other % a;
+}
+
 /* peers.c */
-void peers_tick(struct node_worker *worker);
-bool peers_take_hello(struct node_worker *worker, unsigned peer, const struct leat_wire_view *view);
-void peers_take_probe(struct node_worker *worker, unsigned peer, const struct leat_wire_view *view);
-/* Updates cluster time and probes the peers. Due at worker->probe_due_ns. */
-void peers_probe(struct node_worker *worker, uint64_t wall_ns);
-/* The clients that are attached to this node or to a reachable peer. */
-const struct leat_roll *peers_roll(struct node_worker *worker);
-/* Of a datagram of a life that this link does not know: counted, and asked about if it may be
- * newer. */
-void peers_hear_stranger(struct node_worker *worker, unsigned peer,
-                         const struct leat_wire_header *header);
 /* Header fields of a datagram to `peer`; kind, log and lengths are the caller's. */
-void peers_header(struct node_worker *worker, unsigned peer, unsigned kind,
+void peers_header(struct peer_table *peers, unsigned peer, unsigned kind,
                   struct leat_wire_header *header);
-void peers_send_link(struct node_worker *worker, unsigned peer, unsigned to_worker,
-                     struct leat_wire_header *header, const void *body, uint16_t body_bytes,
+/* Every datagram leaves through this function, which seals it. The body lies directly behind
+ * `header`. `arena` and `payload_pos` are leat_port_send()'s, and so is the result. */
+int peers_transmit(struct peer_table *peers, unsigned peer, unsigned to_worker,
+                   struct leat_wire_header *header, const void *payload, uint32_t arena,
+                   uint64_t payload_pos);
+void peers_send_link(struct peer_table *peers, unsigned peer, unsigned to_worker,
+                     const struct leat_wire_header *header, const void *body, uint16_t body_bytes,
                      const void *payload, uint32_t payload_bytes);
 /* The same count of starts with other random bits is another life of the same disk: a copy that
  * runs beside the first, or an old one restored. */
 bool peers_life_is_older(uint64_t known, uint64_t said);
 /* False, and counted: the message was taken before. To be asked last, of one that is well. */
-bool peers_take_once(struct node_worker *worker, struct node_link *link,
+bool peers_take_once(struct peer_table *peers, struct node_link *link,
                      const struct leat_wire_header *header);
 /* The worker of a peer that hosts a log (0 while its count is not known), and the link to it. */
 unsigned peers_worker_of(const struct node_peer *peer, uint32_t log_id);
-struct node_link *peers_link(struct node_worker *worker, unsigned peer, uint32_t log_id);
-/* Sends a datagram about a log to the worker of `peer` that hosts it: header fields but kind, log
- * and generation are filled here. */
-void peers_send(struct node_log *log, unsigned peer, unsigned kind, const void *body,
-                uint16_t body_bytes, const void *payload, uint32_t payload_bytes);
+struct node_link *peers_link(struct peer_table *peers, unsigned peer, uint32_t log_id);
 
-/* heartbeats.c */
-/* The set of logs that lead here, if some role changed. */
-void heartbeat_update_led(struct node_worker *worker);
-void heartbeat_send(struct node_worker *worker, unsigned peer, unsigned other, uint32_t flags,
-                    uint64_t sent_ns);
-void heartbeat_take(struct node_worker *worker, unsigned peer, const struct leat_wire_view *view);
-/* The log takes what peers said of all their logs at once since it was last gone over: before
- * anything else happens to one that slept. */
-void heartbeat_catch_up(struct node_log *log);
-/* Before what was said of all logs ends to hold for all. */
-void heartbeat_catch_up_all(struct node_worker *worker);
-/* The peer's worker lives anew, as it said: every log that it hosts too learns of it, since one
- * that is damaged and has no leader would ask for its vote by its former name for ever. */
-void heartbeat_new_life(struct node_worker *worker, unsigned peer, unsigned other,
-                        uint64_t incarnation);
+/* hello.c */
+void peers_send_hello(struct peer_table *peers, const struct hello_logs *own, unsigned peer,
+                      unsigned other, bool ask);
+/* False, and counted: the hello is malformed, replayed, or from a disk that is refused. */
+bool peers_judge_hello(struct peer_table *peers, const struct hello_logs *own, unsigned index,
+                       const struct leat_wire_view *view);
+/* A valid hello brings a link up, or announces a new incarnation: pins the peer's disk. */
+void peers_greet(struct peer_table *peers, unsigned index, const struct leat_wire_view *view);
+
+/* probe.c */
+/* Once, before the first probe. floor_ns: the newest timestamp in the worker's logs. */
+void peers_begin_clock(struct peer_table *peers, uint64_t floor_ns);
+/* Updates cluster time and probes the peers. Due at probe_due_ns. */
+void peers_probe(struct peer_table *peers, uint64_t wall_ns);
+/* `fingerprints` are those of this node's attached clients, for the answer. */
+void peers_take_probe(struct peer_table *peers, unsigned index, const struct leat_wire_view *view,
+                      const uint32_t *fingerprints, uint32_t fingerprint_count);
 
 /* marks.c */
 /* The newest mark of the peer's that is on this disk; 0: none. */
-uint32_t marks_held(const struct node_worker *worker, uint32_t node_id, unsigned other);
+uint32_t marks_held(const struct peer_table *peers, uint32_t node_id, unsigned other);
 /* The newest of this worker's that the peer's had on its disk, as both slots here say; 0: none. */
-uint32_t marks_kept(const struct node_worker *worker, uint32_t node_id, unsigned other);
+uint32_t marks_kept(const struct peer_table *peers, uint32_t node_id, unsigned other);
 /* To a new life of the peer, which said that it has `held`. */
-void marks_greet(struct node_worker *worker, unsigned peer, unsigned other, uint32_t held);
-void marks_say(const struct node_worker *worker, unsigned peer, unsigned other,
+void marks_greet(struct peer_table *peers, unsigned peer, unsigned other, uint32_t held);
+void marks_say(const struct peer_table *peers, unsigned peer, unsigned other,
                struct leat_wire_heartbeat *heartbeat);
-void marks_hear(struct node_worker *worker, unsigned peer, unsigned other,
+void marks_hear(struct peer_table *peers, unsigned peer, unsigned other,
                 const struct leat_wire_heartbeat *heartbeat);
 
 /* path.c: the longest datagram for the peer now; bytes for its worker `other` go again and again,
  * and do not arrive. */
-uint32_t path_datagram_bytes(struct node_worker *worker, unsigned peer);
-void path_stalls(struct node_worker *worker, unsigned peer, unsigned other);
+uint32_t path_datagram_bytes(struct peer_table *peers, unsigned peer);
+void path_stalls(struct peer_table *peers, unsigned peer, unsigned other);
 
 #endif

@@ -15,17 +15,17 @@
 
 #include "base/assert.h"
 #include "open_files.h"
-#include "worker.h"
+#include "requests.h"
 
 #define ADMIN_RETRY_NS    50000000u
 #define ADMIN_DEADLINE_NS 10000000000u
 #define ADMIN_BURST       64u
 #define ADMIN_PACE_NS     10000000000u
 
-static struct node_log *admin_log(struct node_worker *worker)
+static struct node_log *admin_log(struct request_table *requests)
 {
-    struct node_log *log = worker_log(worker, 0);
-    LEAT_ASSERT(log && worker->admin);
+    struct node_log *log = worker_log(requests->logs, 0);
+    LEAT_ASSERT(log && requests->admin);
     return log;
 }
 
@@ -40,41 +40,15 @@ static void admin_finish(struct node_admin_request *request, int error, const ch
     atomic_store_explicit(&command->done, true, memory_order_release);
 }
 
-/* Was it written already, in a frame that is applied or is on its way? */
-static bool admin_is_written(const struct node_admin *admin, uint32_t term,
-                             const struct leat_uuid *request)
-{
-    for (uint32_t i = 0; i < NODE_ADMIN_RECENT; i++) {
-        if ((admin->recent[i].applied || admin->recent[i].term == term) &&
-            leat_uuid_equal(&admin->recent[i].request, request))
-            return true;
-    }
-    return false;
-}
-
-static void admin_note(struct node_admin *admin, const struct leat_uuid *request, uint32_t term,
-                       bool applied)
-{
-    for (uint32_t i = 0; i < NODE_ADMIN_RECENT; i++) {
-        if (leat_uuid_equal(&admin->recent[i].request, request)) {
-            admin->recent[i].applied |= applied;
-            admin->recent[i].term = term;
-            return;
-        }
-    }
-    admin->recent[admin->recent_next++ % NODE_ADMIN_RECENT] =
-        (struct node_admin_recent){.request = *request, .term = term, .applied = applied};
-}
-
 /* A log's arena is memory of every node: the smallest budget counts, of those that were here since
  * this node started. */
-static void admin_least_budget(const struct node_worker *worker,
+static void admin_least_budget(const struct request_table *requests,
                                struct node_catalogue_limits *limits)
 {
-    limits->arena_budget_bytes = worker->arena_budget_bytes;
-    limits->budget_node = worker->config->node_id;
-    for (uint32_t i = 0; i < worker->peer_count; i++) {
-        const struct node_peer *peer = &worker->peers[i];
+    limits->arena_budget_bytes = requests->env->arena_budget_bytes;
+    limits->budget_node = requests->env->config->node_id;
+    for (uint32_t i = 0; i < requests->logs->peers->count; i++) {
+        const struct node_peer *peer = &requests->logs->peers->all[i];
         uint64_t bytes = (uint64_t)peer->budget_mib << 20;
         if (bytes != 0 && bytes < limits->arena_budget_bytes) {
             limits->arena_budget_bytes = bytes;
@@ -86,21 +60,21 @@ static void admin_least_budget(const struct node_worker *worker,
 /* Each change stays in log 0 for ever: a user may make many at once, and then one at a time (GCRA:
  * ITU-T I.371, annex A). What is deleted was made before. Of more users than there are places those
  * that share one wait for each other. */
-static struct node_admin_pace *admin_pace(struct node_worker *worker, uint32_t uid)
+static struct node_admin_pace *admin_pace(struct request_table *requests, uint32_t uid)
 {
-    struct node_admin_pace *pace = &worker->admin->paces[uid % NODE_ADMIN_PACES];
+    struct node_admin_pace *pace = &requests->admin->paces[uid % NODE_ADMIN_PACES];
     for (unsigned i = 0; i < NODE_ADMIN_PACES; i++) {
-        struct node_admin_pace *other = &worker->admin->paces[i];
-        if (other->uid == uid || (pace->uid != uid && other->until_ns <= worker->now_ns))
+        struct node_admin_pace *other = &requests->admin->paces[i];
+        if (other->uid == uid || (pace->uid != uid && other->until_ns <= requests->env->now_ns))
             pace = other;
     }
-    if (pace->until_ns < worker->now_ns)
-        pace->until_ns = worker->now_ns;
+    if (pace->until_ns < requests->env->now_ns)
+        pace->until_ns = requests->env->now_ns;
     return pace;
 }
 
 /* Who did it, for whoever asks later: a user is paced, so its lines are few. */
-static void admin_audit(const struct node_worker *worker,
+static void admin_audit(const struct request_table *requests,
                         const struct leat_catalogue_payload *payload, uint32_t uid)
 {
     static const char *const done[] = {[LEAT_CATALOGUE_CREATE] = "created",
@@ -108,13 +82,14 @@ static void admin_audit(const struct node_worker *worker,
                                        [LEAT_CATALOGUE_CONFIGURE] = "configured",
                                        [LEAT_CATALOGUE_ALLOW] = "given other grants"};
     char user[LOG_USER_NAME_BYTES];
-    logger_line(worker->out, LEAT_LOG_INFO, "log %" PRIu32 " (%s) is %s by %s", payload->row.log_id,
-                payload->row.name, done[payload->operation], log_user_name(uid, user));
+    logger_line(requests->env->out, LEAT_LOG_INFO, "log %" PRIu32 " (%s) is %s by %s",
+                payload->row.log_id, payload->row.name, done[payload->operation],
+                log_user_name(uid, user));
 }
 
 /* Whether this node has descriptors for the log that `change` creates, if it creates one. Both the
  * node that is asked and the leader check their own limits. */
-static bool admin_has_descriptors(struct node_worker *worker,
+static bool admin_has_descriptors(struct request_table *requests,
                                   const struct node_catalogue *catalogue,
                                   const struct leat_catalogue_payload *change, char *why,
                                   unsigned why_bytes)
@@ -126,41 +101,41 @@ static bool admin_has_descriptors(struct node_worker *worker,
     uint32_t count = 1;
     for (uint32_t i = 0; i < catalogue->count; i++)
         count += !(catalogue->rows[i].flags & LEAT_CATALOGUE_DELETED);
-    if (open_files_hold_logs(worker->config, count, why, why_bytes))
+    if (open_files_hold_logs(requests->env->config, count, why, why_bytes))
         return true;
-    logger_limited(worker->out, &rate, worker->now_ns, LEAT_LOG_WARNING,
+    logger_limited(requests->env->out, &rate, requests->env->now_ns, LEAT_LOG_WARNING,
                    "refusing to create a log: %s", why);
     return false;
 }
 
 /* At the leader. Returns 0 when it is written (or was), LEAT_EAGAIN to ask again, or a refusal. */
-static int admin_write(struct node_worker *worker, const struct leat_catalogue_payload *asked,
+static int admin_write(struct request_table *requests, const struct leat_catalogue_payload *asked,
                        uint32_t uid, char *why, unsigned why_bytes)
 {
-    struct node_log *log = admin_log(worker);
+    struct node_log *log = admin_log(requests);
     struct leat_catalogue_payload payload = *asked;
-    if (!log_rules(log) || !log->tail_is_valid || worker->draining)
+    if (!log_rules(log) || !log->tail_is_valid || requests->env->draining)
         return LEAT_EAGAIN; /* before its TERM frame is committed it does not know what was done */
-    if (admin_is_written(worker->admin, log->core.term, &asked->request))
+    if (catalogue_has_request(log->table->catalogue, log->core.term, &asked->request))
         return LEAT_OK;
     struct node_catalogue_limits limits = {
-        .window_bytes = worker->config->window_bytes,
-        .disk_room_bytes = leat_storage_room_bytes(worker->storage),
-        .logs_per_user = worker->config->quota_logs,
-        .disk_per_user_bytes = worker->config->quota_disk_bytes,
+        .window_bytes = requests->env->config->window_bytes,
+        .disk_room_bytes = leat_storage_room_bytes(requests->env->storage),
+        .logs_per_user = requests->env->config->quota.logs,
+        .disk_per_user_bytes = requests->env->config->quota.disk_bytes,
         .unlimited = uid == NODE_ADMIN_OPERATOR,
         .uid = uid == NODE_ADMIN_OPERATOR ? 0 : uid,
     };
-    admin_least_budget(worker, &limits);
-    int rc = catalogue_judge(worker->catalogue_tail, &limits, worker->realtime_ns, &payload, why,
-                             why_bytes);
+    admin_least_budget(requests, &limits);
+    int rc = catalogue_judge(requests->logs->catalogue->tail, &limits, requests->env->realtime_ns,
+                             &payload, why, why_bytes);
     if (rc != LEAT_OK)
         return rc;
-    if (!admin_has_descriptors(worker, worker->catalogue_tail, &payload, why, why_bytes))
+    if (!admin_has_descriptors(requests, requests->logs->catalogue->tail, &payload, why, why_bytes))
         return LEAT_EBUDGET;
     bool paced = uid != NODE_ADMIN_OPERATOR && payload.operation != LEAT_CATALOGUE_DELETE;
-    struct node_admin_pace *pace = paced ? admin_pace(worker, uid) : NULL;
-    if (pace && pace->until_ns - worker->now_ns >= ADMIN_BURST * ADMIN_PACE_NS) {
+    struct node_admin_pace *pace = paced ? admin_pace(requests, uid) : NULL;
+    if (pace && pace->until_ns - requests->env->now_ns >= ADMIN_BURST * ADMIN_PACE_NS) {
         snprintf(why, why_bytes,
                  "user %" PRIu32
                  " has made logs, or changed them, %u times: from now on one in %u s",
@@ -170,71 +145,55 @@ static int admin_write(struct node_worker *worker, const struct leat_catalogue_p
     rc = log_append(log, LEAT_FRAME_CATALOGUE, 0, 0, &payload, sizeof(payload));
     if (rc != LEAT_OK)
         return rc;
-    admin_audit(worker, &payload, uid);
+    admin_audit(requests, &payload, uid);
     if (pace) /* only what was written counts: who is told to ask again is not charged */
         *pace = (struct node_admin_pace){.uid = uid, .until_ns = pace->until_ns + ADMIN_PACE_NS};
     worker_wake(log);
     return LEAT_OK;
 }
 
-void admin_written(struct node_worker *worker, const struct leat_catalogue_payload *payload)
-{
-    admin_note(worker->admin, &payload->request, worker_log(worker, 0)->core.term, false);
-}
-
-void admin_recovering(struct node_worker *worker)
-{
-    memset(worker->admin->recent, 0, sizeof(worker->admin->recent));
-    worker->admin->recent_next = 0;
-}
-
-void admin_recovered(struct node_worker *worker, const struct leat_catalogue_payload *payload)
-{
-    admin_note(worker->admin, &payload->request, 0, true);
-}
-
 /* ---- who asks here ---- */
 
-int admin_begin(struct node_worker *worker, struct node_command *command)
+int admin_begin(struct request_table *requests, struct node_command *command)
 {
-    if (!worker->admin)
+    if (!requests->admin)
         return LEAT_EWORKER;
-    if (!admin_has_descriptors(worker, worker->catalogue, &command->change, command->text,
-                               command->text_bytes))
+    if (!admin_has_descriptors(requests, requests->logs->catalogue->committed, &command->change,
+                               command->text, command->text_bytes))
         return LEAT_EBUDGET;
     struct node_admin_request *room = NULL;
     uint32_t own = 0, left = 0;
     for (uint32_t i = 0; i < NODE_ADMIN_REQUESTS; i++) {
-        struct node_admin_request *request = &worker->admin->requests[i];
+        struct node_admin_request *request = &requests->admin->requests[i];
         own += request->command && request->command->uid == command->uid;
         left += !request->command;
         if (!request->command)
             room = request;
     }
     if (node_may_take_place(command->uid, own, left)) {
-        *room = (struct node_admin_request){.command = command, .began_ns = worker->now_ns};
-        worker->admin->waiting++;
+        *room = (struct node_admin_request){.command = command, .began_ns = requests->env->now_ns};
+        requests->admin->waiting++;
         return NODE_COMMAND_LATER;
     }
     snprintf(command->text, command->text_bytes, "other changes are being made: try again");
     return LEAT_EAGAIN;
 }
 
-static void admin_ask_leader(struct node_worker *worker, const struct node_command *command)
+static void admin_ask_leader(struct request_table *requests, const struct node_command *command)
 {
-    struct node_log *log = admin_log(worker);
+    struct node_log *log = admin_log(requests);
     if (log->core.role != LEAT_FOLLOWER || log->core.leader == LEAT_CORE_NOBODY)
         return;
     struct leat_wire_admin body = {.request = command->change.request, .uid = command->uid};
-    peers_send(log, worker->peer_of_member[log->core.leader], LEAT_WIRE_ADMIN, &body, sizeof(body),
-               &command->change, sizeof(command->change));
+    peers_send(log, requests->logs->peers->of_member[log->core.leader], LEAT_WIRE_ADMIN, &body,
+               sizeof(body), &command->change, sizeof(command->change));
 }
 
-static void admin_step(struct node_worker *worker, struct node_admin_request *request)
+static void admin_step(struct request_table *requests, struct node_admin_request *request)
 {
-    struct node_log *log = admin_log(worker);
+    struct node_log *log = admin_log(requests);
     char why[LEAT_WIRE_TEXT_BYTES_MAX] = "";
-    if (worker->now_ns - request->began_ns > ADMIN_DEADLINE_NS) {
+    if (requests->env->now_ns - request->began_ns > ADMIN_DEADLINE_NS) {
         admin_finish(request, LEAT_EDEADLINE,
                      log->core.leader == LEAT_CORE_NOBODY
                          ? "log 0 has no leader: is a majority of the nodes up?"
@@ -243,37 +202,35 @@ static void admin_step(struct node_worker *worker, struct node_admin_request *re
         return;
     }
     if (log->core.role != LEAT_LEADER) {
-        if (worker->now_ns - request->asked_ns < ADMIN_RETRY_NS)
+        if (requests->env->now_ns - request->asked_ns < ADMIN_RETRY_NS)
             return;
-        request->asked_ns = worker->now_ns;
-        admin_ask_leader(worker, request->command);
+        request->asked_ns = requests->env->now_ns;
+        admin_ask_leader(requests, request->command);
         return;
     }
     int rc =
-        admin_write(worker, &request->command->change, request->command->uid, why, sizeof(why));
+        admin_write(requests, &request->command->change, request->command->uid, why, sizeof(why));
     if (rc != LEAT_OK && rc != LEAT_EAGAIN)
         admin_finish(request, rc, why, 0);
 }
 
-unsigned admin_tick(struct node_worker *worker)
+void admin_tick(struct request_table *requests)
 {
-    struct node_admin *admin = worker->admin;
+    struct node_admin *admin = requests->admin;
     if (!admin || admin->waiting == 0)
-        return 0;
+        return;
     admin->waiting = 0;
     for (uint32_t i = 0; i < NODE_ADMIN_REQUESTS; i++) {
         if (!admin->requests[i].command)
             continue;
-        admin_step(worker, &admin->requests[i]);
+        admin_step(requests, &admin->requests[i]);
         admin->waiting += admin->requests[i].command != NULL;
     }
-    return 0;
 }
 
-void admin_applied(struct node_worker *worker, const struct leat_catalogue_payload *payload)
+void admin_applied(struct request_table *requests, const struct leat_catalogue_payload *payload)
 {
-    struct node_admin *admin = worker->admin;
-    admin_note(admin, &payload->request, worker_log(worker, 0)->core.term, true);
+    struct node_admin *admin = requests->admin;
     for (uint32_t i = 0; i < NODE_ADMIN_REQUESTS; i++) {
         struct node_command *command = admin->requests[i].command;
         if (command && leat_uuid_equal(&command->change.request, &payload->request))
@@ -283,7 +240,7 @@ void admin_applied(struct node_worker *worker, const struct leat_catalogue_paylo
 
 /* ---- from other nodes ---- */
 
-void admin_take(struct node_worker *worker, struct node_log *log, unsigned peer,
+void admin_take(struct request_table *requests, struct node_log *log, unsigned peer,
                 const struct leat_wire_view *view)
 {
     const struct leat_wire_admin *asked = view->body;
@@ -293,10 +250,10 @@ void admin_take(struct node_worker *worker, struct node_log *log, unsigned peer,
         return; /* it asks again */
     memcpy(&payload, view->payload, sizeof(payload));
     if (!leat_uuid_equal(&payload.request, &asked->request)) {
-        worker->drops[LEAT_WIRE_DROP_BODY]++;
+        requests->env->drops[LEAT_WIRE_DROP_BODY]++;
         return;
     }
-    int rc = admin_write(worker, &payload, asked->uid, why, sizeof(why));
+    int rc = admin_write(requests, &payload, asked->uid, why, sizeof(why));
     if (rc == LEAT_OK || rc == LEAT_EAGAIN)
         return;
     struct leat_wire_administered reply = {.request = asked->request, .error = rc};
@@ -304,16 +261,16 @@ void admin_take(struct node_worker *worker, struct node_log *log, unsigned peer,
                (uint32_t)strlen(why));
 }
 
-void admin_take_reply(struct node_worker *worker, struct node_log *log, unsigned peer,
+void admin_take_reply(struct request_table *requests, struct node_log *log, unsigned peer,
                       const struct leat_wire_view *view)
 {
     const struct leat_wire_administered *reply = view->body;
     const struct leat_core *core = &log->core;
     if (log->id != 0 || core->role != LEAT_FOLLOWER || core->leader == LEAT_CORE_NOBODY ||
-        worker->peer_of_member[core->leader] != peer)
+        requests->logs->peers->of_member[core->leader] != peer)
         return; /* only the present leader's word counts */
     for (uint32_t i = 0; i < NODE_ADMIN_REQUESTS; i++) {
-        struct node_admin_request *request = &worker->admin->requests[i];
+        struct node_admin_request *request = &requests->admin->requests[i];
         char why[LEAT_WIRE_TEXT_BYTES_MAX + 1];
         if (!request->command ||
             !leat_uuid_equal(&request->command->change.request, &reply->request))

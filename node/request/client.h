@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * What a worker knows of an attached client: the records that it took from its ring, by number, and
- * as a list for each log. Worker's thread: clients.c takes and ends them, submit.c hands them on.
+ * as a list for each log. Worker's thread: intake.c takes them, submit.c hands them on and
+ * complete.c ends them.
  */
 #ifndef LEAT_NODE_CLIENT_H
 #define LEAT_NODE_CLIENT_H

@@ -14,7 +14,8 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "worker.h"
+#include "clients.h"
+#include "requests.h"
 
 #define OPERATE_RETRY_NS    50000000u
 #define OPERATE_TRANSFERS   3u
@@ -30,16 +31,15 @@ static int operate_transfer(struct node_log *log, uint64_t request, uint32_t to_
     struct leat_core *core = &log->core;
     if (core->transfer_to != LEAT_CORE_NOBODY)
         return LEAT_EAGAIN;
-    if (log->transfer_request != request)
-        log->transfer_tries = 0;
-    log->transfer_request = request;
-    if (log->transfer_tries == OPERATE_TRANSFERS) {
+    if (log->leading.transfer_request != request)
+        log->leading.transfer_tries = 0;
+    log->leading.transfer_request = request;
+    if (log->leading.transfer_tries == OPERATE_TRANSFERS) {
         snprintf(text, text_bytes, "node %u leads log %u still: nobody took over",
-                 log->worker->config->node_id, log->id);
+                 log->env->config->node_id, log->id);
         return LEAT_ENOTLEADER;
     }
-    int to =
-        to_node ? leat_config_node_index(log->worker->config, to_node) : log_best_follower(log);
+    int to = to_node ? leat_config_node_index(log->env->config, to_node) : log_best_follower(log);
     if (to == core->config.self) {
         snprintf(text, text_bytes, "node %u leads log %u", to_node, log->id);
         return LEAT_OK;
@@ -52,7 +52,7 @@ static int operate_transfer(struct node_log *log, uint64_t request, uint32_t to_
         snprintf(text, text_bytes, "no such follower that is caught up");
         return LEAT_EINVAL;
     }
-    log->transfer_tries++;
+    log->leading.transfer_tries++;
     log_transfer(log, to);
     return LEAT_EAGAIN;
 }
@@ -73,15 +73,15 @@ static int operate_trim(struct node_log *log, const struct leat_wire_operate *as
     }
     *ret_position = trim.trim_pos;
     snprintf(text, text_bytes, "trims to position %lu", (unsigned long)trim.trim_pos);
-    if (trim.trim_pos > log->trim_tail) {
+    if (trim.trim_pos > log->tail.trim_pos) {
         int rc = log_append(log, LEAT_FRAME_TRIM, 0, 0, &trim, sizeof(trim));
         if (rc != LEAT_OK)
             return rc;
         char user[LOG_USER_NAME_BYTES];
-        logger_line(log->worker->out, LEAT_LOG_INFO, "log %u: trimmed to position %lu, by %s",
-                    log->id, (unsigned long)trim.trim_pos, log_user_name(asked->uid, user));
+        logger_line(log->env->out, LEAT_LOG_INFO, "log %u: trimmed to position %lu, by %s", log->id,
+                    (unsigned long)trim.trim_pos, log_user_name(asked->uid, user));
     }
-    return trim.trim_pos <= log->trim_committed ? LEAT_OK : LEAT_EAGAIN;
+    return trim.trim_pos <= log->committed.trim_pos ? LEAT_OK : LEAT_EAGAIN;
 }
 
 /* Done when the committed log has no session of the client, so a repeated request is harmless. */
@@ -92,12 +92,11 @@ static int operate_close(struct node_log *log, uint32_t uid, const struct leat_u
     if (!log_rules(log))
         return LEAT_EAGAIN;
     leat_uuid_format(client, name);
-    uint32_t session = leat_sessions_find(log->tail, client);
+    uint32_t session = leat_sessions_find(log->tail.sessions, client);
     if (session != 0 && session_close(log, session) == LEAT_OK)
-        logger_line(log->worker->out, LEAT_LOG_INFO,
-                    "log %u: closing session %u of client %s, by %s", log->id, session, name,
-                    log_user_name(uid, user));
-    if (session != 0 || leat_sessions_find(log->committed, client) != 0)
+        logger_line(log->env->out, LEAT_LOG_INFO, "log %u: closing session %u of client %s, by %s",
+                    log->id, session, name, log_user_name(uid, user));
+    if (session != 0 || leat_sessions_find(log->committed.sessions, client) != 0)
         return LEAT_EAGAIN;
     snprintf(text, text_bytes, "closed: client %s has no session in log %u", name, log->id);
     return LEAT_OK;
@@ -132,11 +131,12 @@ void operate_take(struct node_log *log, unsigned peer, const struct leat_wire_vi
 
 /* ---- who asks here ---- */
 
-static void operate_finish(struct node_worker *worker, struct node_operation *operation, int error)
+static void operate_finish(struct request_table *requests, struct node_operation *operation,
+                           int error)
 {
     struct node_command *command = operation->command;
     operation->command = NULL;
-    worker->operation_count--;
+    requests->operation_count--;
     command->error = error;
     atomic_store_explicit(&command->done, true, memory_order_release);
 }
@@ -151,33 +151,34 @@ static int operate_may_close(struct node_log *log, struct node_command *command)
         snprintf(command->text, command->text_bytes,
                  "user %u may close only its own sessions in log %u; ask the log's owner (user %u) "
                  "or an operator",
-                 command->uid, log->id, log->access.owner_uid);
+                 command->uid, log->id, log->access.rights.owner_uid);
     return rc;
 }
 
-int operate_begin(struct node_worker *worker, struct node_log *log, struct node_command *command)
+int operate_begin(struct request_table *requests, struct node_log *log,
+                  struct node_command *command)
 {
     bool transfers = command->kind == NODE_COMMAND_TRANSFER;
     bool closes = command->kind == NODE_COMMAND_SESSION_CLOSE;
     int rc = closes ? operate_may_close(log, command) : LEAT_OK;
     if (rc != LEAT_OK)
         return rc;
-    if (worker->operation_request == 0) /* answers to a former life are none to this one */
-        worker->operation_request = worker_first_request(worker);
+    if (requests->operation_request == 0) /* answers to a former life are none to this one */
+        requests->operation_request = worker_first_request(requests->env);
     if (transfers && command->node_id != 0 &&
-        leat_config_node_index(worker->config, command->node_id) < 0) {
+        leat_config_node_index(requests->env->config, command->node_id) < 0) {
         snprintf(command->text, command->text_bytes, "there is no node %u", command->node_id);
         return LEAT_EINVAL;
     }
     for (unsigned i = 0; i < NODE_OPERATIONS_MAX; i++) {
-        struct node_operation *operation = &worker->operations[i];
+        struct node_operation *operation = &requests->operations[i];
         if (operation->command)
             continue;
         *operation = (struct node_operation){
             .command = command,
             .log_id = log->id,
-            .began_ns = worker->now_ns,
-            .asked = {.request = ++worker->operation_request,
+            .began_ns = requests->env->now_ns,
+            .asked = {.request = ++requests->operation_request,
                       .operation = closes      ? LEAT_OPERATE_SESSION_CLOSE
                                    : transfers ? LEAT_OPERATE_TRANSFER
                                                : LEAT_OPERATE_TRIM,
@@ -186,14 +187,14 @@ int operate_begin(struct node_worker *worker, struct node_log *log, struct node_
                       .uid = command->uid},
             .client = command->client,
         };
-        worker->operation_count++;
+        requests->operation_count++;
         return NODE_COMMAND_LATER;
     }
     snprintf(command->text, command->text_bytes, "other operations are on their way: try again");
     return LEAT_EAGAIN;
 }
 
-static void operate_give_up(struct node_worker *worker, struct node_operation *operation,
+static void operate_give_up(struct request_table *requests, struct node_operation *operation,
                             const struct node_log *log)
 {
     uint8_t leader = log->core.leader;
@@ -206,28 +207,28 @@ static void operate_give_up(struct node_worker *worker, struct node_operation *o
         snprintf(operation->command->text, operation->command->text_bytes,
                  "node %u leads log %u and has not committed it yet: it may still be done; is a "
                  "majority of the nodes up, with room on their disks?",
-                 worker->config->nodes[leader].id, log->id);
+                 requests->env->config->nodes[leader].id, log->id);
     else if (known)
         snprintf(operation->command->text, operation->command->text_bytes,
                  "node %u leads log %u and did not answer: it may have been done",
-                 worker->config->nodes[leader].id, log->id);
+                 requests->env->config->nodes[leader].id, log->id);
     else
         snprintf(operation->command->text, operation->command->text_bytes,
                  "log %u has no leader now: is a majority of the nodes up?", log->id);
     known = known || (log->core.role == LEAT_LEADER && !commits);
-    operate_finish(worker, operation, known ? LEAT_EDEADLINE : LEAT_ENOTLEADER);
+    operate_finish(requests, operation, known ? LEAT_EDEADLINE : LEAT_ENOTLEADER);
 }
 
 /* Leadership moved since it was asked for: to where it should, or anywhere when that is as good. */
-static bool operate_has_moved(const struct node_worker *worker, struct node_operation *operation,
-                              const struct node_log *log)
+static bool operate_has_moved(const struct request_table *requests,
+                              struct node_operation *operation, const struct node_log *log)
 {
     const struct leat_core *core = &log->core;
     uint8_t leader = core->role == LEAT_LEADER ? core->config.self : core->leader;
     if (operation->asked.operation != LEAT_OPERATE_TRANSFER || operation->asked_ns == 0 ||
         core->term == operation->first_term || leader == LEAT_CORE_NOBODY)
         return false;
-    uint32_t node_id = worker->config->nodes[leader].id;
+    uint32_t node_id = requests->env->config->nodes[leader].id;
     if (operation->asked.to_node != 0 && operation->asked.to_node != node_id)
         return false;
     snprintf(operation->command->text, operation->command->text_bytes, "node %u leads log %u",
@@ -235,63 +236,64 @@ static bool operate_has_moved(const struct node_worker *worker, struct node_oper
     return true;
 }
 
-static void operate_step(struct node_worker *worker, struct node_operation *operation)
+static void operate_step(struct request_table *requests, struct node_operation *operation)
 {
     struct node_command *command = operation->command;
-    struct node_log *log = worker_log(worker, operation->log_id);
+    struct node_log *log = worker_log(requests->logs, operation->log_id);
     if (!log) {
-        operate_finish(worker, operation, LEAT_ENOLOG);
+        operate_finish(requests, operation, LEAT_ENOLOG);
         return;
     }
-    if (operate_has_moved(worker, operation, log)) {
-        operate_finish(worker, operation, LEAT_OK);
+    if (operate_has_moved(requests, operation, log)) {
+        operate_finish(requests, operation, LEAT_OK);
         return;
     }
-    if (worker->now_ns - operation->began_ns > OPERATE_DEADLINE_NS) {
-        operate_give_up(worker, operation, log);
+    if (requests->env->now_ns - operation->began_ns > OPERATE_DEADLINE_NS) {
+        operate_give_up(requests, operation, log);
         return;
     }
     operation->asked.term = log->core.term;
     if (operation->asked_ns == 0)
         operation->first_term = log->core.term;
     if (log->core.role == LEAT_LEADER) {
-        operation->asked_ns = worker->now_ns;
+        operation->asked_ns = requests->env->now_ns;
         int rc = operate_here(log, &operation->asked, &operation->client, &command->ret_position,
                               command->text, command->text_bytes);
         if (rc != LEAT_EAGAIN)
-            operate_finish(worker, operation, rc);
+            operate_finish(requests, operation, rc);
         return;
     }
     if (log->core.role != LEAT_FOLLOWER || log->core.leader == LEAT_CORE_NOBODY ||
-        (operation->asked_ns != 0 && worker->now_ns - operation->asked_ns < OPERATE_RETRY_NS))
+        (operation->asked_ns != 0 &&
+         requests->env->now_ns - operation->asked_ns < OPERATE_RETRY_NS))
         return;
-    operation->asked_ns = worker->now_ns;
+    operation->asked_ns = requests->env->now_ns;
     bool closes = operation->asked.operation == LEAT_OPERATE_SESSION_CLOSE;
-    peers_send(log, worker->peer_of_member[log->core.leader], LEAT_WIRE_OPERATE, &operation->asked,
-               sizeof(operation->asked), &operation->client,
+    peers_send(log, requests->logs->peers->of_member[log->core.leader], LEAT_WIRE_OPERATE,
+               &operation->asked, sizeof(operation->asked), &operation->client,
                closes ? sizeof(operation->client) : 0);
 }
 
-void operate_tick(struct node_worker *worker)
+void operate_tick(struct request_table *requests)
 {
-    for (unsigned i = 0; i < NODE_OPERATIONS_MAX && worker->operation_count > 0; i++) {
-        if (worker->operations[i].command)
-            operate_step(worker, &worker->operations[i]);
+    for (unsigned i = 0; i < NODE_OPERATIONS_MAX && requests->operation_count > 0; i++) {
+        if (requests->operations[i].command)
+            operate_step(requests, &requests->operations[i]);
     }
 }
 
-void operate_take_reply(struct node_log *log, const struct leat_wire_view *view)
+void operate_take_reply(struct request_table *requests, struct node_log *log,
+                        const struct leat_wire_view *view)
 {
     const struct leat_wire_operated *reply = view->body;
-    struct node_worker *worker = log->worker;
-    for (unsigned i = 0; i < NODE_OPERATIONS_MAX && worker->operation_count > 0; i++) {
-        struct node_operation *operation = &worker->operations[i];
+    for (unsigned i = 0; i < NODE_OPERATIONS_MAX && requests->operation_count > 0; i++) {
+        struct node_operation *operation = &requests->operations[i];
         if (!operation->command || operation->log_id != log->id ||
             operation->asked.request != reply->request)
             continue;
         snprintf(operation->command->text, operation->command->text_bytes, "%.*s",
                  (int)view->payload_bytes, (const char *)view->payload);
         operation->command->ret_position = reply->position;
-        operate_finish(worker, operation, reply->error);
+        operate_finish(requests, operation, reply->error);
     }
 }

@@ -8,7 +8,7 @@
 
 #include "base/assert.h"
 #include "shared.h"
-#include "worker.h"
+#include "clients.h"
 
 #define CLIENT_ANSWER_NS        400000u /* in which one that sleeps between its looks has looked */
 #define CLIENT_FORWARDS_MOST    50u /* a second without progress: its way may lose long datagrams */
@@ -37,7 +37,7 @@ struct node_append client_append(const struct node_client *client, const struct 
     };
 }
 
-static void client_end_recorded(struct node_worker *worker, struct node_client *client,
+static void client_end_recorded(struct client_table *clients, struct node_client *client,
                                 struct node_log *log, uint64_t number,
                                 const struct leat_session_row *row)
 {
@@ -57,13 +57,13 @@ static void client_end_recorded(struct node_worker *worker, struct node_client *
         else
             completion.detail = row->last_offset;
     }
-    client_end_slot(worker, client, number, &completion);
+    client_end_slot(clients, client, number, &completion);
 }
 
 /* The disk is full: what no leader can have sealed is refused, in order up to the newest; what a
  * former one may have waits for its outcome. The session has a gap then, so the library goes on
  * under another identity. */
-static void client_end_from(struct node_worker *worker, struct node_client *client,
+static void client_end_from(struct client_table *clients, struct node_client *client,
                             struct node_log *log, uint64_t number)
 {
     while (number != CLIENT_NO_SLOT) {
@@ -75,27 +75,27 @@ static void client_end_from(struct node_worker *worker, struct node_client *clie
                                              .offset = UINT64_MAX};
         if (!slot->ended && slot->sequence > client->logs[log->index].former_sequence) {
             log->counters.appends_no_space++;
-            client_end_slot(worker, client, number, &completion);
+            client_end_slot(clients, client, number, &completion);
         }
         number = next;
     }
 }
 
-void clients_refuse_from(struct node_worker *worker, uint32_t owner, struct node_log *log,
+void clients_refuse_from(struct client_table *clients, uint32_t owner, struct node_log *log,
                          uint64_t sequence)
 {
-    struct node_client *client = &worker->clients[owner];
+    struct node_client *client = &clients->all[owner];
     uint64_t number = client->busy[log->index / 64] & 1ull << log->index % 64
                           ? client->logs[log->index].first
                           : CLIENT_NO_SLOT;
     while (number != CLIENT_NO_SLOT && client_slot_at(client, number)->sequence < sequence)
         number = client_slot_at(client, number)->next_of_log;
-    client_end_from(worker, client, log, number);
+    client_end_from(clients, client, log, number);
 }
 
 /* Who never had access writes into its ring all the same, or it was withdrawn: nothing from
  * `number` on is handed on. What a former node may have handed on may have come to be. */
-static void client_deny(struct node_worker *worker, struct node_client *client,
+static void client_deny(struct client_table *clients, struct node_client *client,
                         struct node_log *log, uint64_t number)
 {
     client->logs[log->index].submit = CLIENT_NO_SLOT;
@@ -108,7 +108,7 @@ static void client_deny(struct node_worker *worker, struct node_client *client,
                                              .offset = UINT64_MAX};
         if (!slot->ended) {
             log->counters.appends_denied++;
-            client_end_slot(worker, client, number, &completion);
+            client_end_slot(clients, client, number, &completion);
         }
         number = next;
     }
@@ -127,8 +127,8 @@ static bool client_may_join(const struct node_log *log, const struct client_log 
                             const struct client_slot *slot)
 {
     return slot->kind == LEAT_RING_APPEND && !slot->conditional && !slot->again && !slot->ended &&
-           slot->sequence > of_log->former_sequence && slot->writer_epoch >= log->fence_tail &&
-           slot->payload_bytes <= UINT16_MAX;
+           slot->sequence > of_log->former_sequence &&
+           slot->writer_epoch >= log->tail.fence_epoch && slot->payload_bytes <= UINT16_MAX;
 }
 
 /* Joins the appends that follow the one at `number`, `most` in all: they go into one frame (ADR
@@ -176,34 +176,35 @@ static void client_note_judged(struct client_log *of_log, uint64_t sequence)
 
 /* Seals an append, of one slot or several, into a log led here. Returns how many of them the log
  * has now; 0: stop for this pass. */
-static uint32_t client_seal(struct node_worker *worker, uint32_t owner, struct node_log *log,
+static uint32_t client_seal(struct client_table *clients, uint32_t owner, struct node_log *log,
                             uint64_t number, const struct node_append *append, bool oldest)
 {
-    struct node_client *client = &worker->clients[owner];
+    struct node_client *client = &clients->all[owner];
     struct leat_session_row row;
     int error = LEAT_OK;
-    switch (session_append(log, &client->rings->client, append, log->applied.position, oldest, &row,
-                           &error)) {
+    switch (session_append(clients, log, &client->rings->client, append, log->applied.position,
+                           oldest, &row, &error)) {
     case APPEND_SEALED:
         return append->records;
     case APPEND_RECORDED: { /* completes with its commit, unless that has passed */
-        uint32_t session = leat_sessions_find(log->committed, &client->rings->client);
-        const struct leat_session_row *committed = leat_sessions_row(log->committed, session);
+        uint32_t session = leat_sessions_find(log->committed.sessions, &client->rings->client);
+        const struct leat_session_row *committed =
+            leat_sessions_row(log->committed.sessions, session);
         if (committed && append->sequence <= committed->last_sequence)
-            client_end_recorded(worker, client, log, number, committed);
+            client_end_recorded(clients, client, log, number, committed);
         return 1;
     }
     case APPEND_WAIT:
         if (error == LEAT_EAGAIN)
-            log->crowded_ns[true] = worker->now_ns;
+            log->leading.crowded_ns[true] = clients->env->now_ns;
         if (log_has_no_space(log))
-            client_end_from(worker, client, log, number);
+            client_end_from(clients, client, log, number);
         return 0;
     case APPEND_GAP:
-        clients_end_session(worker, owner, log, LEAT_ESESSION, row.last_sequence);
+        clients_end_session(clients, owner, log, LEAT_ESESSION, row.last_sequence);
         return 0;
     case APPEND_REFUSED:
-        clients_end_session(worker, owner, log, error, 0);
+        clients_end_session(clients, owner, log, error, 0);
         return 0;
     }
     return 0;
@@ -220,21 +221,22 @@ static void client_begin_again(struct client_log *of_log, uint32_t role_epoch)
 /* The oldest come again each time: the leader may have had no room for them, or says what it has.
  * All that it may lack comes the 1st, 2nd, 4th, 8th... time: it may still be on a long way, or wait
  * there for a processor. */
-static void client_forward_again(struct node_worker *worker, struct node_log *log,
+static void client_forward_again(struct client_table *clients, struct node_log *log,
                                  struct client_log *of_log)
 {
-    unsigned peer = worker->peer_of_member[log->core.leader];
+    unsigned peer = clients->logs->peers->of_member[log->core.leader];
     client_begin_again(of_log, log->role_epoch);
     of_log->forwards++;
     of_log->spares = (of_log->forwards & (of_log->forwards - 1)) != 0;
     if (of_log->forwards >= CLIENT_FORWARDS_MOST)
-        path_stalls(worker, peer, peers_worker_of(&worker->peers[peer], log->id));
+        path_stalls(clients->logs->peers, peer,
+                    peers_worker_of(&clients->logs->peers->all[peer], log->id));
 }
 
-void clients_are_taken(struct node_worker *worker, uint32_t owner, struct node_log *log,
+void clients_are_taken(struct client_table *clients, uint32_t owner, struct node_log *log,
                        uint64_t taken, uint64_t decided)
 {
-    struct client_log *of_log = &worker->clients[owner].logs[log->index];
+    struct client_log *of_log = &clients->all[owner].logs[log->index];
     of_log->decided_sequence = decided;
     if (taken > of_log->taken_sequence || taken >= of_log->sent_sequence)
         of_log->forwards = 0; /* nothing is wrong with the way */
@@ -281,10 +283,10 @@ static bool client_gathers(const struct node_client *client, const struct client
                LEAT_RECORDS_BYTES_MAX;
 }
 
-static void client_submit(struct node_worker *worker, uint32_t owner, struct node_log *log,
+static void client_submit(struct client_table *clients, uint32_t owner, struct node_log *log,
                           struct submit_budget *budget)
 {
-    struct node_client *client = &worker->clients[owner];
+    struct node_client *client = &clients->all[owner];
     struct client_log *of_log = &client->logs[log->index];
     bool leads = leat_core_may_append(&log->core);
     bool forwards = !leads && log->core.role == LEAT_FOLLOWER &&
@@ -296,21 +298,21 @@ static void client_submit(struct node_worker *worker, uint32_t owner, struct nod
         of_log->forwards = 0;
         client_begin_again(of_log, log->role_epoch);
     }
-    if ((!leads && !forwards) || worker->draining)
+    if ((!leads && !forwards) || clients->env->draining)
         return;
     /* what ends is progress and begins the wait for the rest anew; without one of the two a record
      * lost on the way would wait for the client's next one */
     if (forwards && of_log->submit != of_log->first) {
         if (of_log->forwarded_ns == 0)
-            of_log->forwarded_ns = worker->now_ns;
-        else if (worker->now_ns - of_log->forwarded_ns > CLIENT_FORWARD_RETRY_NS)
-            client_forward_again(worker, log, of_log);
+            of_log->forwarded_ns = clients->env->now_ns;
+        else if (clients->env->now_ns - of_log->forwarded_ns > CLIENT_FORWARD_RETRY_NS)
+            client_forward_again(clients, log, of_log);
     }
     if (of_log->submit == CLIENT_NO_SLOT)
         return;
     of_log->gathered = leads && client_gathers(client, of_log, budget);
     if (of_log->gathered) {
-        worker->clients_answer |= of_log->submit == of_log->first;
+        clients->answer |= of_log->submit == of_log->first;
         return;
     }
     int access = log_judge_access(log, &client->rings->user, LEAT_ACCESS_APPEND);
@@ -327,7 +329,7 @@ static void client_submit(struct node_worker *worker, uint32_t owner, struct nod
         }
         if (access != LEAT_OK && client_needs_access(of_log, slot)) {
             if (access == LEAT_EACCESS)
-                client_deny(worker, client, log, number);
+                client_deny(clients, client, log, number);
             break;
         }
         if (budget->bytes >= bytes_max || (forwards && of_log->submitted >= NODE_FORWARD_WINDOW))
@@ -338,11 +340,11 @@ static void client_submit(struct node_worker *worker, uint32_t owner, struct nod
         if (leads || slot->sequence > of_log->taken_sequence)
             budget->bytes += append.payload_bytes;
         if (oldest)
-            of_log->forwarded_ns = worker->now_ns;
+            of_log->forwarded_ns = clients->env->now_ns;
         if (!leads) /* some of it may leave, and not all */
             client_note_judged(of_log, append.sequence);
         of_log->submitted += append.records;
-        uint32_t done = leads ? client_seal(worker, owner, log, number, &append, oldest)
+        uint32_t done = leads ? client_seal(clients, owner, log, number, &append, oldest)
                               : client_forward(log, client, &append, oldest);
         uint32_t left = append.records - done; /* some may have ended in the call */
         of_log->submitted -= left < of_log->submitted ? left : of_log->submitted;
@@ -359,10 +361,10 @@ static void client_submit(struct node_worker *worker, uint32_t owner, struct nod
     }
 }
 
-void clients_doubt(struct node_worker *worker, struct node_log *log)
+void clients_doubt(struct client_table *clients, struct node_log *log)
 {
-    for (uint32_t i = 0; i < worker->clients_high; i++) {
-        struct node_client *client = &worker->clients[i];
+    for (uint32_t i = 0; i < clients->high; i++) {
+        struct node_client *client = &clients->all[i];
         struct client_log *of_log = &client->logs[log->index];
         if (!client->rings || !(client->busy[log->index / 64] & 1ull << log->index % 64))
             continue;
@@ -382,11 +384,11 @@ static bool client_is_idle(const struct node_client *client, uint32_t words)
 }
 
 /* Then the work per log and pass is what costs, and all wait for one journal's records anyway. */
-static bool client_spreads(const struct node_worker *worker, const struct node_client *client,
+static bool client_spreads(const struct client_table *clients, const struct node_client *client,
                            uint32_t words)
 {
     uint32_t busy = 0;
-    if (worker->log_count <= LEAT_BUSY_LOGS_FEW || worker->await_memory > 0)
+    if (clients->logs->count <= LEAT_BUSY_LOGS_FEW || clients->env->await_memory > 0)
         return false;
     for (uint32_t i = 0; i < words; i++)
         busy += (uint32_t)__builtin_popcountll(client->busy[i]);
@@ -395,29 +397,29 @@ static bool client_spreads(const struct node_worker *worker, const struct node_c
 
 /* It has not taken all completions yet. One that does not look for them is waited for once, and not
  * again until it has (ADR 0099). */
-static bool client_is_about_to_answer(struct node_worker *worker, struct node_client *client)
+static bool client_is_about_to_answer(struct client_table *clients, struct node_client *client)
 {
-    if (client->home != worker->number ||
+    if (client->home != clients->env->number ||
         shared_word(&client->rings->shared->completion_head) == client->completion_told) {
         client->answer_ns = 0;
         return false;
     }
     if (client->answer_ns == 0)
-        client->answer_ns = worker->now_ns + CLIENT_ANSWER_NS;
-    return worker->now_ns < client->answer_ns;
+        client->answer_ns = clients->env->now_ns + CLIENT_ANSWER_NS;
+    return clients->env->now_ns < client->answer_ns;
 }
 
 /* Its logs in order of their indexes, from the one whose turn it is; where the budget ends, the
  * next pass goes on. */
-unsigned client_submit_all(struct node_worker *worker, uint32_t owner)
+unsigned client_submit_all(struct client_table *clients, uint32_t owner)
 {
-    struct node_client *client = &worker->clients[owner];
-    uint32_t words = (worker->log_count + 63) / 64, first = client->submit_turn / 64;
+    struct node_client *client = &clients->all[owner];
+    uint32_t words = (clients->logs->count + 63) / 64, first = client->submit_turn / 64;
     if (client_is_idle(client, words))
         return 0;
-    struct submit_budget budget = {.records = worker->client_records,
-                                   .gathers = client_spreads(worker, client, words)};
-    budget.answers = budget.gathers && client_is_about_to_answer(worker, client);
+    struct submit_budget budget = {.records = clients->records,
+                                   .gathers = client_spreads(clients, client, words)};
+    budget.answers = budget.gathers && client_is_about_to_answer(clients, client);
     uint64_t behind = ~0ull << client->submit_turn % 64; /* of the first word, which is looked at */
     for (uint32_t i = 0; i <= words; i++) {              /* at the end once more, for the rest */
         uint32_t word = first + i < words ? first + i : first + i - words;
@@ -425,13 +427,13 @@ unsigned client_submit_all(struct node_worker *worker, uint32_t owner)
         while (bits != 0) {
             uint32_t index = word * 64 + (uint32_t)__builtin_ctzll(bits);
             bits &= bits - 1;
-            LEAT_DASSERT(worker->logs[index]);
-            client_submit(worker, owner, worker->logs[index], &budget);
+            LEAT_DASSERT(clients->logs->all[index]);
+            client_submit(clients, owner, clients->logs->all[index], &budget);
             if (budget.records > 0 && budget.bytes < NODE_SEAL_BYTES)
                 continue;
-            client->submit_turn = index + 1 < worker->log_count ? index + 1 : 0;
-            return worker->client_records - budget.records;
+            client->submit_turn = index + 1 < clients->logs->count ? index + 1 : 0;
+            return clients->records - budget.records;
         }
     }
-    return worker->client_records - budget.records;
+    return clients->records - budget.records;
 }

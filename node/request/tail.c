@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "worker.h"
+#include "requests.h"
 
 #define TAIL_RETRY_NS    20000000u
 #define TAIL_DEADLINE_NS 5000000000u
@@ -22,7 +22,7 @@
 
 static void tail_ask(struct node_log *log, unsigned member, uint64_t request)
 {
-    struct node_tail *tail = &log->tail_asked;
+    struct node_tail *tail = &log->leading.tail_asked;
     if (request <= tail->pending[member] || request <= tail->flying[member])
         return;
     tail->pending[member] = request;
@@ -31,12 +31,11 @@ static void tail_ask(struct node_log *log, unsigned member, uint64_t request)
 }
 
 /* This node's own questions up to `request` are answered. */
-static void tail_answered(struct node_log *log, uint64_t request, uint64_t commit_d,
-                          uint64_t commit_r)
+static void tail_answered(struct request_table *requests, struct node_log *log, uint64_t request,
+                          uint64_t commit_d, uint64_t commit_r)
 {
-    struct node_worker *worker = log->worker;
     for (unsigned i = 0; i < NODE_TAILS_MAX; i++) {
-        struct node_tail_question *question = &worker->tails[i];
+        struct node_tail_question *question = &requests->tails[i];
         if (!question->command || question->log_id != log->id || question->answered ||
             question->request > request)
             continue;
@@ -45,9 +44,9 @@ static void tail_answered(struct node_log *log, uint64_t request, uint64_t commi
     }
 }
 
-static void tail_land(struct node_log *log)
+static void tail_land(struct request_table *requests, struct node_log *log)
 {
-    struct node_tail *tail = &log->tail_asked;
+    struct node_tail *tail = &log->leading.tail_asked;
     const struct leat_core *core = &log->core;
     for (unsigned member = 0; member < core->config.member_count; member++) {
         uint64_t request = tail->flying[member];
@@ -55,22 +54,22 @@ static void tail_land(struct node_log *log)
         if (request == 0)
             continue;
         if (member == core->config.self) {
-            tail_answered(log, request, core->commit_d, core->commit_r);
+            tail_answered(requests, log, request, core->commit_d, core->commit_r);
             continue;
         }
         struct leat_wire_tail_reply reply = {
             .request = request, .commit_d = core->commit_d, .commit_r = core->commit_r};
-        peers_send(log, log->worker->peer_of_member[member], LEAT_WIRE_TAIL_REPLY, &reply,
-                   sizeof(reply), NULL, 0);
+        peers_send(log, log->peers->of_member[member], LEAT_WIRE_TAIL_REPLY, &reply, sizeof(reply),
+                   NULL, 0);
     }
     tail->round = 0;
 }
 
-void tail_lead(struct node_log *log)
+void tail_lead(struct request_table *requests, struct node_log *log)
 {
-    struct node_tail *tail = &log->tail_asked;
+    struct node_tail *tail = &log->leading.tail_asked;
     if (tail->round != 0 && leat_core_round_is_answered(&log->core, tail->round))
-        tail_land(log);
+        tail_land(requests, log);
     /* before its own TERM frame is committed a leader does not know what is (G2) */
     if (tail->round != 0 || tail->pending_count == 0 || log->core.term_end == 0 ||
         log->core.commit_d < log->core.term_end)
@@ -84,70 +83,72 @@ void tail_lead(struct node_log *log)
 
 void tail_clear(struct node_log *log)
 {
-    memset(&log->tail_asked, 0, sizeof(log->tail_asked)); /* the askers ask again */
+    memset(&log->leading.tail_asked, 0, sizeof(log->leading.tail_asked)); /* the askers ask again */
 }
 
 bool tail_is_busy(const struct node_log *log)
 {
-    return log->tail_asked.round != 0 || log->tail_asked.pending_count > 0;
+    return log->leading.tail_asked.round != 0 || log->leading.tail_asked.pending_count > 0;
 }
 
 void tail_take(struct node_log *log, unsigned peer, const struct leat_wire_view *view)
 {
     const struct leat_wire_tail *asked = view->body;
     if (log->core.role == LEAT_LEADER)
-        tail_ask(log, log->worker->peers[peer].member, asked->request);
+        tail_ask(log, log->peers->all[peer].member, asked->request);
 }
 
-void tail_take_reply(struct node_log *log, const struct leat_wire_view *view)
+void tail_take_reply(struct request_table *requests, struct node_log *log,
+                     const struct leat_wire_view *view)
 {
     const struct leat_wire_tail_reply *reply = view->body;
-    if (log->core.role == LEAT_FOLLOWER && reply->request <= log->worker->tail_request)
-        tail_answered(log, reply->request, reply->commit_d, reply->commit_r);
+    if (log->core.role == LEAT_FOLLOWER && reply->request <= requests->tail_request)
+        tail_answered(requests, log, reply->request, reply->commit_d, reply->commit_r);
 }
 
 /* ---- who asks here ---- */
 
-int tail_begin(struct node_worker *worker, struct node_log *log, struct node_command *command)
+int tail_begin(struct request_table *requests, struct node_log *log, struct node_command *command)
 {
-    if (worker->tail_request == 0) /* an answer to a former life answers nothing of this one */
-        worker->tail_request = worker_first_request(worker);
+    if (requests->tail_request == 0) /* an answer to a former life answers nothing of this one */
+        requests->tail_request = worker_first_request(requests->env);
     struct node_tail_question *room = NULL;
     uint32_t own = 0;
     for (unsigned i = 0; i < NODE_TAILS_MAX; i++) {
-        struct node_tail_question *question = &worker->tails[i];
+        struct node_tail_question *question = &requests->tails[i];
         own += question->command && question->command->uid == command->uid;
         if (!question->command)
             room = question;
     }
-    if (!node_may_take_place(command->uid, own, NODE_TAILS_MAX - worker->tail_count))
+    if (!node_may_take_place(command->uid, own, NODE_TAILS_MAX - requests->env->tail_count))
         return LEAT_EAGAIN;
     *room = (struct node_tail_question){
         .command = command,
         .log_id = log->id,
         .replicated = command->node_id == LEAT_LEVEL_REPLICATED,
-        .request = ++worker->tail_request,
-        .began_ns = worker->now_ns,
+        .request = ++requests->tail_request,
+        .began_ns = requests->env->now_ns,
     };
-    worker->tail_count++;
+    requests->env->tail_count++;
     log->counters.tail_questions++;
     return NODE_COMMAND_LATER;
 }
 
-static void tail_finish(struct node_worker *worker, struct node_tail_question *question, int error)
+static void tail_finish(struct request_table *requests, struct node_tail_question *question,
+                        int error)
 {
     struct node_command *command = question->command;
     question->command = NULL;
-    worker->tail_count--;
+    requests->env->tail_count--;
     command->error = error;
     atomic_store_explicit(&command->done, true, memory_order_release);
 }
 
-static void tail_step(struct node_worker *worker, struct node_tail_question *question)
+static void tail_step(struct request_table *requests, struct node_tail_question *question)
 {
-    struct node_log *log = worker_log(worker, question->log_id);
-    if (!log || worker->now_ns - question->began_ns > TAIL_DEADLINE_NS) {
-        tail_finish(worker, question,
+    struct node_log *log = worker_log(requests->logs, question->log_id);
+    if (!log || requests->env->now_ns - question->began_ns > TAIL_DEADLINE_NS) {
+        tail_finish(requests, question,
                     !log                                   ? LEAT_ENOLOG
                     : log->core.leader == LEAT_CORE_NOBODY ? LEAT_ENOLEADER
                                                            : LEAT_EDEADLINE);
@@ -161,27 +162,27 @@ static void tail_step(struct node_worker *worker, struct node_tail_question *que
         }
         question->command->ret_position = reached->position;
         question->command->ret_offset = reached->next_offset;
-        tail_finish(worker, question, LEAT_OK);
+        tail_finish(requests, question, LEAT_OK);
         return;
     }
-    if (question->asked_ns != 0 && worker->now_ns - question->asked_ns < TAIL_RETRY_NS)
+    if (question->asked_ns != 0 && requests->env->now_ns - question->asked_ns < TAIL_RETRY_NS)
         return;
-    question->asked_ns = worker->now_ns;
+    question->asked_ns = requests->env->now_ns;
     if (log->core.role == LEAT_LEADER) {
-        tail_ask(log, worker->self, question->request);
+        tail_ask(log, requests->env->self, question->request);
     } else if (log->core.role == LEAT_FOLLOWER && log->core.leader != LEAT_CORE_NOBODY) {
         struct leat_wire_tail body = {.request = question->request};
-        peers_send(log, worker->peer_of_member[log->core.leader], LEAT_WIRE_TAIL, &body,
+        peers_send(log, requests->logs->peers->of_member[log->core.leader], LEAT_WIRE_TAIL, &body,
                    sizeof(body), NULL, 0);
     }
 }
 
-void tail_tick(struct node_worker *worker)
+void tail_tick(struct request_table *requests)
 {
-    for (unsigned i = 0, left = worker->tail_count; i < NODE_TAILS_MAX && left > 0; i++) {
-        if (!worker->tails[i].command)
+    for (unsigned i = 0, left = requests->env->tail_count; i < NODE_TAILS_MAX && left > 0; i++) {
+        if (!requests->tails[i].command)
             continue;
         left--;
-        tail_step(worker, &worker->tails[i]);
+        tail_step(requests, &requests->tails[i]);
     }
 }

@@ -410,8 +410,8 @@ struct fake_node *fake_node_start(bool accepts_replicated)
     snprintf(node->config.socket, sizeof(node->config.socket), "%s/leat.sock", node->directory);
     node->config.node_id = 1;
     node->config.worker_count = 1;
-    node->config.quota_sessions = 16;
-    node->config.quota_memory_bytes = 256u << 20;
+    node->config.quota.sessions = 16;
+    node->config.quota.memory_bytes = 256u << 20;
     fake_log_open(&node->log, node->directory, 1, accepts_replicated);
     fake_log_open(&node->other, node->directory, 2, accepts_replicated);
     fake_node_come_up(node);

@@ -96,12 +96,12 @@ static void test_example_parses(void **state)
     assert_int_equal(config.nodes[1].mac[5], 2);
     assert_int_equal(config.election_min_ns, 150000000);
     assert_int_equal(config.session_ttl_ns, 600000000000);
-    assert_int_equal(config.segment_bytes, 16 << 20);
-    assert_int_equal(config.client_uid_count, 1);
-    assert_int_equal(config.client_uids[0], 1000);
-    assert_int_equal(config.client_gid_count, 0);
+    assert_int_equal(config.default_log.segment_bytes, 16 << 20);
+    assert_int_equal(config.client.uid_count, 1);
+    assert_int_equal(config.client.uids[0], 1000);
+    assert_int_equal(config.client.gid_count, 0);
     assert_int_equal(config.lcore, -1);
-    assert_int_equal(config.quota_disk_bytes, 16ull << 30);
+    assert_int_equal(config.quota.disk_bytes, 16ull << 30);
     assert_string_equal(config.socket, "/run/leat/leat.sock");
 }
 
@@ -122,7 +122,7 @@ static void test_defaults_and_relative_paths(void **state)
     assert_int_equal(config.idle, LEAT_IDLE_YIELD);
     assert_int_equal(config.log_severity, LEAT_LOG_INFO);
     assert_int_equal(config.log_file[0], 0);
-    assert_false(config.accepts_replicated);
+    assert_false(config.default_log.accepts_replicated);
 }
 
 static void test_rack_profile(void **state)
@@ -134,9 +134,9 @@ static void test_rack_profile(void **state)
     assert_int_equal(config.election_min_ns, 5000000);
     assert_int_equal(config.election_max_ns, 10000000);
     assert_int_equal(config.heartbeat_ns, 1000000);
-    assert_int_equal(config.segment_bytes, 64 << 20);
-    assert_int_equal(config.arena_bytes, 256 << 20);
-    assert_int_equal(config.entry_bytes_max, 4 << 20);
+    assert_int_equal(config.default_log.segment_bytes, 64 << 20);
+    assert_int_equal(config.default_log.arena_bytes, 256 << 20);
+    assert_int_equal(config.default_log.entry_bytes_max, 4 << 20);
     assert_int_equal(config.idle, LEAT_IDLE_SPIN);
     assert_int_equal(config.segments_ahead, 4);
     assert_true(config.huge_pages);
@@ -150,16 +150,16 @@ static void test_defaults_give_way(void **state)
     write_changed(10, "default_log: {segment: 1MiB, arena: 2MiB}");
     read_good(&config);
     assert_int_equal(config.window_bytes, 512 << 10);
-    assert_int_equal(config.entry_bytes_max, 128 << 10);
+    assert_int_equal(config.default_log.entry_bytes_max, 128 << 10);
     write_changed(10, "default_log: {segment: 64MiB}");
     read_good(&config);
-    assert_int_equal(config.arena_bytes, 128 << 20);
+    assert_int_equal(config.default_log.arena_bytes, 128 << 20);
     write_changed(10, "default_log: {arena: 8MiB}");
     read_good(&config);
-    assert_int_equal(config.segment_bytes, 4 << 20);
+    assert_int_equal(config.default_log.segment_bytes, 4 << 20);
     write_changed(11, "quotas: {disk: 0}"); /* no limit, not the default */
     read_good(&config);
-    assert_int_equal(config.quota_disk_bytes, 0);
+    assert_int_equal(config.quota.disk_bytes, 0);
     write_changed(11, "socket: ddd\nlog: {file: d.log}"); /* beside data_dir, not in it */
     read_good(&config);
     write_changed(9, "raft: {election_timeout: [6ms, 12ms]}");

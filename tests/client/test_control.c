@@ -355,10 +355,10 @@ static void test_other_users(void **state)
     assert_int_equal(status.st_mode & 0777, 0600); /* nobody else is configured */
     assert_int_equal(as_user(12345, 12345, stranger), 0);
     fake_node_go_down(node);
-    node->config.client_uids[0] = 12345;
-    node->config.client_uid_count = 1;
-    node->config.client_gids[0] = 23456;
-    node->config.client_gid_count = 1;
+    node->config.client.uids[0] = 12345;
+    node->config.client.uid_count = 1;
+    node->config.client.gids[0] = 23456;
+    node->config.client.gid_count = 1;
     fake_node_come_up(node);
     assert_int_equal(as_user(12345, 12345, reader_only), 0);
     assert_int_equal(as_user(999, 23456, reader_only), 0);

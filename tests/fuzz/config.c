@@ -30,10 +30,11 @@ static void config_accepted(const struct leat_config *config)
                 is_text(config->interface) && is_text(config->memif_dir));
     LEAT_ASSERT(config->worker_count >= 1 && config->worker_count <= LEAT_WORKERS_MAX);
     LEAT_ASSERT(config->lcore_count <= LEAT_CONFIG_IDS_MAX &&
-                config->client_uid_count <= LEAT_CONFIG_IDS_MAX &&
-                config->client_gid_count <= LEAT_CONFIG_IDS_MAX);
-    LEAT_ASSERT(leat_log_sizes_are_legal(config->segment_bytes, config->arena_bytes,
-                                         config->entry_bytes_max));
+                config->client.uid_count <= LEAT_CONFIG_IDS_MAX &&
+                config->client.gid_count <= LEAT_CONFIG_IDS_MAX);
+    LEAT_ASSERT(leat_log_sizes_are_legal(config->default_log.segment_bytes,
+                                         config->default_log.arena_bytes,
+                                         config->default_log.entry_bytes_max));
     LEAT_ASSERT(config->election_min_ns <= config->election_max_ns);
 }
 

@@ -21,8 +21,11 @@ fuzz_targets = {
 }
 fuzz_targets += {
   'control': {'deps': client_fake_dep, 'includes': include_directories('../client')},
-  'ring': {'sources': files('../../node/catalogue/access.c', '../../node/request/clients.c', '../../node/request/handover.c', '../../node/log/log_batch.c',
-                            '../../node/common/shared.c', '../../node/request/submit.c'),
+  'ring': {'sources': files('../../node/common/shared.c', '../../node/catalogue/access.c',
+                            '../../node/log/log_access.c', '../../node/log/log_batch.c',
+                            '../../node/request/clients.c', '../../node/request/complete.c',
+                            '../../node/request/handover.c', '../../node/request/inbox.c',
+                            '../../node/request/intake.c', '../../node/request/submit.c'),
            'deps': [base_dep, dataplane_headers, replication_dep, storage_dep, threads_dep],
            'includes': [fuzz_node_private, inc_node]},
   'journal': fuzz_storage,

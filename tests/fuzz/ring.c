@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A dishonest client and its ring. The code that takes records (node/request/clients.c, submit.c,
- * handover.c) is real, on two workers; the logs behind it are stubs that do as the input says. The
- * input writes words and records into the client's region between passes. Its memory ends at pages
- * that nobody may touch, the node has it for reading only, and the answers lie in memory of exactly
- * their size.
+ * A dishonest client and its ring. The code that takes records (node/request/) is real, on two
+ * workers; the logs behind it are stubs that do as the input says. The input writes words and
+ * records into the client's region between passes. Its memory ends at pages that nobody may touch,
+ * the node has it for reading only, and the answers lie in memory of exactly their size.
  *
  * While the client takes completions honestly, no completion is ever written over an unread one;
  * whatever it does, a client that is let go is looked at no more.
@@ -49,15 +48,15 @@ void logger_limited(struct node_logger *out, struct logger_rate *rate, uint64_t 
     (void)out, (void)rate, (void)now_ns, (void)severity, (void)format;
 }
 
-struct node_log *worker_log(const struct node_worker *worker, uint32_t log_id)
+struct node_log *worker_log(const struct log_table *logs, uint32_t log_id)
 {
-    LEAT_ASSERT(log_id % WORKERS == worker->number);
+    LEAT_ASSERT(log_id % WORKERS == logs->env->number);
     return log_id < LOGS ? &world->logs[log_id] : NULL;
 }
 
 void worker_wake(struct node_log *log)
 {
-    LEAT_ASSERT(log->worker == &world->workers[log->id % WORKERS]);
+    LEAT_ASSERT(log->table == &world->workers[log->id % WORKERS].logs);
 }
 
 bool leat_core_may_append(const struct leat_core *core)
@@ -121,12 +120,13 @@ static int read_payload(const struct node_log *log, const struct node_append *ap
     return rc;
 }
 
-enum append_verdict session_append(struct node_log *log, const struct leat_uuid *client,
-                                   const struct node_append *append, uint64_t applied_pos,
-                                   bool oldest, struct leat_session_row *ret_row, int *ret_error)
+enum append_verdict session_append(struct client_table *clients, struct node_log *log,
+                                   const struct leat_uuid *client, const struct node_append *append,
+                                   uint64_t applied_pos, bool oldest,
+                                   struct leat_session_row *ret_row, int *ret_error)
 {
-    struct leat_session_row *row = &log->tail->rows[0];
-    (void)applied_pos;
+    struct leat_session_row *row = &log->tail.sessions->rows[0];
+    (void)clients, (void)applied_pos;
     LEAT_ASSERT(leat_uuid_equal(client, &world->rings.client));
     if (read_payload(log, append) != LEAT_OK) {
         *ret_error = LEAT_EPROTO;
@@ -150,9 +150,9 @@ unsigned peers_worker_of(const struct node_peer *peer, uint32_t log_id)
     return 0;
 }
 
-void path_stalls(struct node_worker *worker, unsigned peer, unsigned other)
+void path_stalls(struct peer_table *peers, unsigned peer, unsigned other)
 {
-    (void)worker, (void)peer, (void)other;
+    (void)peers, (void)peer, (void)other;
 }
 
 bool forward_record(struct node_log *log, const struct leat_uuid *client,
@@ -211,8 +211,9 @@ static void world_make_once(void)
     rings_make_once();
     for (uint32_t i = 0; i < WORKERS; i++) {
         struct node_worker *worker = &world->workers[i];
-        worker->clients = calloc(CLIENTS, sizeof(*worker->clients));
-        LEAT_ASSERT(worker->clients);
+        worker_join_parts(worker);
+        worker->clients.all = calloc(CLIENTS, sizeof(*worker->clients.all));
+        LEAT_ASSERT(worker->clients.all);
     }
 }
 
@@ -222,7 +223,7 @@ static void attach(void)
     world->next_pos = 0;
     world->honest = true;
     memset(world->writable, 0, sizeof(struct leat_ring_client));
-    LEAT_ASSERT(clients_attach(&world->workers[0], &world->rings) == LEAT_OK);
+    LEAT_ASSERT(clients_attach(&world->workers[0].clients, &world->rings) == LEAT_OK);
 }
 
 static void world_begin(void)
@@ -231,22 +232,22 @@ static void world_begin(void)
         struct node_worker *worker = &world->workers[i];
         atomic_store(&world->queues[i].head, 0);
         atomic_store(&world->queues[i].tail, 0);
-        memset(worker->clients, 0, CLIENTS * sizeof(*worker->clients));
-        worker->config = &world->config;
-        worker->number = i;
-        worker->now_ns = 1;
-        worker->clients_high = 0;
-        worker->client_records = NODE_CLIENT_RECORDS;
-        worker->handed[1 - i] = 0;
-        worker->inbox[1 - i] = &world->queues[i];
-        worker->outbox[1 - i] = &world->queues[1 - i];
-        worker->log_count = LOGS / WORKERS;
+        memset(worker->clients.all, 0, CLIENTS * sizeof(*worker->clients.all));
+        worker->env.config = &world->config;
+        worker->env.number = i;
+        worker->env.now_ns = 1;
+        worker->clients.high = 0;
+        worker->clients.records = NODE_CLIENT_RECORDS;
+        worker->clients.handed[1 - i] = 0;
+        worker->clients.inbox[1 - i] = &world->queues[i];
+        worker->clients.outbox[1 - i] = &world->queues[1 - i];
+        worker->logs.count = LOGS / WORKERS;
     }
     for (uint32_t i = 0; i < LOGS; i++) {
         struct node_log *log = &world->logs[i];
-        log->worker = &world->workers[i % WORKERS];
-        log->committed = &world->committed[i];
-        log->tail = &world->tails[i];
+        log_bind(log, &world->workers[i % WORKERS].logs);
+        log->committed.sessions = &world->committed[i];
+        log->tail.sessions = &world->tails[i];
         log->index = i / WORKERS;
         log->id = i;
         log->shape.entry_bytes_max = LEAT_ENTRY_BYTES_MIN << i;
@@ -256,9 +257,9 @@ static void world_begin(void)
         log->core.reconciled = true;
         log->role_epoch = 0;
         log->installing = false;
-        log->tail->rows[0] = (struct leat_session_row){.session = 1};
-        leat_sessions_init(log->committed);
-        log->worker->logs[log->index] = log;
+        log->tail.sessions->rows[0] = (struct leat_session_row){.session = 1};
+        leat_sessions_init(log->committed.sessions);
+        log->table->all[log->index] = log;
     }
     memset(world->writable, 0, REGION);
     attach();
@@ -268,7 +269,7 @@ static void world_begin(void)
 
 static void client_holds(void)
 {
-    const struct node_client *home = &world->workers[0].clients[world->rings.slot];
+    const struct node_client *home = &world->workers[0].clients.all[world->rings.slot];
     const struct leat_ring_node *answers = world->rings.answers;
     if (home->rings != &world->rings)
         return;
@@ -283,6 +284,11 @@ static void client_holds(void)
 }
 
 /* ---- steps ---- */
+
+static struct client_table *clients_of(const struct node_log *log)
+{
+    return &world->workers[log->id % WORKERS].clients;
+}
 
 static void step_word(struct fuzz_input *input)
 {
@@ -339,13 +345,13 @@ static bool client_lies(const struct node_client *home)
 
 static void step_pass(void)
 {
-    const struct node_client *home = &world->workers[0].clients[world->rings.slot];
+    const struct node_client *home = &world->workers[0].clients.all[world->rings.slot];
     bool let_go = home->let_go, lies = false;
     uint64_t taken = home->taken;
     for (uint32_t i = 0; i < WORKERS; i++) {
-        handover_poll(&world->workers[i]);
+        handover_poll(&world->workers[i].clients);
         lies |= i == 0 && client_lies(home);
-        clients_poll(&world->workers[i]);
+        clients_poll(&world->workers[i].clients);
     }
     if (home->rings != &world->rings)
         return; /* detached meanwhile */
@@ -368,29 +374,29 @@ static void step_commit(struct fuzz_input *input)
         struct leat_refused_payload refused;
     } sealed = {{.type_flags = LEAT_FRAME_RECORD, .sequence = fuzz_u8(input)}, refused};
     uint8_t how = fuzz_u8(input);
-    uint32_t owner = clients_find(log->worker, &world->rings.client);
+    uint32_t owner = clients_find(clients_of(log), &world->rings.client);
     if (how & 2)
         sealed.frame.type_flags = LEAT_FRAME_REFUSED;
     if (owner != NODE_NO_CLIENT)
-        clients_complete(log->worker, owner, log, &sealed.frame, how >> 2 & 3, 64,
+        clients_complete(clients_of(log), owner, log, &sealed.frame, how >> 2 & 3, 64,
                          how & 1 ? LEAT_LEVEL_DURABLE : LEAT_LEVEL_REPLICATED);
 }
 
 static void step_session(struct fuzz_input *input)
 {
     struct node_log *log = draw_log(input);
-    uint32_t owner = clients_find(log->worker, &world->rings.client);
+    uint32_t owner = clients_find(clients_of(log), &world->rings.client);
     if (owner != NODE_NO_CLIENT)
-        clients_end_session(log->worker, owner, log, LEAT_ESESSION, fuzz_u8(input));
+        clients_end_session(clients_of(log), owner, log, LEAT_ESESSION, fuzz_u8(input));
 }
 
 static void step_space(struct fuzz_input *input)
 {
     struct node_log *log = draw_log(input);
-    uint32_t owner = clients_find(log->worker, &world->rings.client);
+    uint32_t owner = clients_find(clients_of(log), &world->rings.client);
     log->installing = !log->installing;
     if (owner != NODE_NO_CLIENT)
-        clients_refuse_from(log->worker, owner, log, fuzz_u8(input));
+        clients_refuse_from(clients_of(log), owner, log, fuzz_u8(input));
 }
 
 static void step_role(struct fuzz_input *input)
@@ -408,16 +414,17 @@ static void step_detach(void)
     memset(command, 0, sizeof(*command));
     command->kind = NODE_COMMAND_DETACH;
     command->rings = &world->rings;
-    bool done = clients_detach(&world->workers[0], command) == LEAT_OK;
+    bool done = clients_detach(&world->workers[0].clients, command) == LEAT_OK;
     for (unsigned i = 0; i < 64 && !done; i++) {
         step_pass();
         done = atomic_load(&command->done);
     }
     LEAT_ASSERT(done);
     for (uint32_t i = 0; i < WORKERS; i++) {
-        LEAT_ASSERT(clients_find(&world->workers[i], &world->rings.client) == NODE_NO_CLIENT);
-        LEAT_ASSERT(world->workers[i].handed[1 - i] == 0);
-        LEAT_ASSERT(world->workers[i].await_memory == 0);
+        LEAT_ASSERT(clients_find(&world->workers[i].clients, &world->rings.client) ==
+                    NODE_NO_CLIENT);
+        LEAT_ASSERT(world->workers[i].clients.handed[1 - i] == 0);
+        LEAT_ASSERT(world->workers[i].env.await_memory == 0);
     }
 }
 
@@ -453,8 +460,8 @@ static void step_one(struct fuzz_input *input)
         step_role(input);
         break;
     case STEP_TIME:
-        world->workers[0].now_ns += (uint64_t)fuzz_u16(input) << 10;
-        world->workers[1].now_ns = world->workers[0].now_ns;
+        world->workers[0].env.now_ns += (uint64_t)fuzz_u16(input) << 10;
+        world->workers[1].env.now_ns = world->workers[0].env.now_ns;
         break;
     case STEP_DETACH:
         step_detach();
@@ -475,7 +482,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length)
     for (unsigned i = 0; i < STEPS_MAX && input.left > 0; i++) {
         step_one(&input);
         for (uint32_t worker = 0; worker < WORKERS; worker++)
-            clients_tell(&world->workers[worker]);
+            clients_tell(&world->workers[worker].clients);
         client_holds();
     }
     step_detach();

@@ -43,19 +43,21 @@ static int setup(void **state)
     config = (struct leat_config){
         .idle = LEAT_IDLE_SPIN, .election_max_ns = 10 * MS, .patience_ns = 100 * MS};
     memset(&worker, 0, sizeof(worker));
-    worker.config = &config;
-    worker.now_ns = S;
-    worker.peer_of_member[2] = 1;
-    follower = (struct node_log){.worker = &worker, .core = {.role = LEAT_FOLLOWER, .leader = 2}};
+    worker.env.config = &config;
+    worker.env.now_ns = S;
+    worker.peers.of_member[2] = 1;
+    follower = (struct node_log){.core = {.role = LEAT_FOLLOWER, .leader = 2}};
+    worker_join_parts(&worker);
+    log_bind(&follower, &worker.logs);
     link_is_up = true;
     return 0;
 }
 
 static uint64_t after(uint64_t passed_ns, uint64_t absence_ns)
 {
-    worker.now_ns += passed_ns;
+    worker.env.now_ns += passed_ns;
     if (absence_ns > 0)
-        absence_note(&worker, absence_ns);
+        absence_note(&worker.logs, absence_ns);
     return absence_patience_ns(&follower);
 }
 

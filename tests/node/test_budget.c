@@ -35,16 +35,17 @@ static int setup(void **state)
     (void)state;
     worker = calloc(1, sizeof(*worker));
     assert_non_null(worker);
-    worker->config = &config;
-    worker->clients = calloc(NODE_CLIENTS_MAX, sizeof(worker->clients[0]));
-    assert_non_null(worker->clients);
+    worker_join_parts(worker);
+    worker->env.config = &config;
+    worker->clients.all = calloc(NODE_CLIENTS_MAX, sizeof(worker->clients.all[0]));
+    assert_non_null(worker->clients.all);
     return 0;
 }
 
 static int teardown(void **state)
 {
     (void)state;
-    free(worker->clients);
+    free(worker->clients.all);
     free(worker);
     return 0;
 }
@@ -76,7 +77,7 @@ static void attach(struct attached *client, uint8_t name)
     close(descriptors.client_region);
     close(descriptors.node_region);
     client->taken = 0;
-    assert_int_equal(clients_attach(worker, client->rings), LEAT_OK);
+    assert_int_equal(clients_attach(&worker->clients, client->rings), LEAT_OK);
     fill(client);
 }
 
@@ -90,7 +91,7 @@ static void detach(struct attached *client)
 static uint64_t taken(struct attached *client)
 {
     uint64_t before = client->taken;
-    client->taken = worker->clients[client->rings->slot].taken / leat_ring_extent(0);
+    client->taken = worker->clients.all[client->rings->slot].taken / leat_ring_extent(0);
     return client->taken - before;
 }
 
@@ -100,11 +101,11 @@ static void each_has_a_share(void **state)
     static struct attached clients[20];
     for (unsigned count = 1; count <= 20; count++) {
         attach(&clients[count - 1], (uint8_t)count);
-        clients_poll(worker); /* it is counted from the next pass on */
+        clients_poll(&worker->clients); /* it is counted from the next pass on */
         for (unsigned i = 0; i < count; i++)
             taken(&clients[i]);
         uint64_t share = count > 1 ? NODE_PASS_RECORDS / count : NODE_ALONE_RECORDS;
-        clients_poll(worker);
+        clients_poll(&worker->clients);
         for (unsigned i = 0; i < count; i++) {
             uint64_t now = taken(&clients[i]);
             assert_true(now == (share > NODE_CLIENT_RECORDS ? share : NODE_CLIENT_RECORDS) ||
@@ -112,7 +113,7 @@ static void each_has_a_share(void **state)
         }
         assert_true(clients[count - 1].taken < RECORDS);
     }
-    while (clients_poll(worker) > 0)
+    while (clients_poll(&worker->clients) > 0)
         ;
     for (unsigned i = 0; i < 20; i++) {
         taken(&clients[i]);

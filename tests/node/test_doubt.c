@@ -26,19 +26,20 @@ static int setup(void **state)
     (void)state;
     worker = calloc(1, sizeof(*worker));
     assert_non_null(worker);
-    worker->clients = calloc(CLIENTS, sizeof(*worker->clients));
-    assert_non_null(worker->clients);
-    worker->clients_high = CLIENTS;
+    worker_join_parts(worker);
+    worker->clients.all = calloc(CLIENTS, sizeof(*worker->clients.all));
+    assert_non_null(worker->clients.all);
+    worker->clients.high = CLIENTS;
     for (uint32_t i = 0; i < LOGS; i++) {
         logs[i] = calloc(1, sizeof(*logs[i]));
         assert_non_null(logs[i]);
         logs[i]->index = i;
     }
     for (uint32_t i = 0; i < CLIENTS; i++) {
-        worker->clients[i].rings = i == 1 ? NULL : &rings;
-        worker->clients[i].slot_mask = SLOTS - 1;
-        worker->clients[i].slots = calloc(SLOTS, sizeof(*worker->clients[i].slots));
-        assert_non_null(worker->clients[i].slots);
+        worker->clients.all[i].rings = i == 1 ? NULL : &rings;
+        worker->clients.all[i].slot_mask = SLOTS - 1;
+        worker->clients.all[i].slots = calloc(SLOTS, sizeof(*worker->clients.all[i].slots));
+        assert_non_null(worker->clients.all[i].slots);
     }
     return 0;
 }
@@ -47,10 +48,10 @@ static int teardown(void **state)
 {
     (void)state;
     for (uint32_t i = 0; i < CLIENTS; i++)
-        free(worker->clients[i].slots);
+        free(worker->clients.all[i].slots);
     for (uint32_t i = 0; i < LOGS; i++)
         free(logs[i]);
-    free(worker->clients);
+    free(worker->clients.all);
     free(worker);
     return 0;
 }
@@ -59,7 +60,7 @@ static int teardown(void **state)
  */
 static void unended(uint32_t owner, uint32_t log, uint64_t first, uint32_t count, uint64_t sent)
 {
-    struct node_client *client = &worker->clients[owner];
+    struct node_client *client = &worker->clients.all[owner];
     struct client_log *of_log = &client->logs[log];
     client->busy[log / 64] |= 1ull << log % 64;
     *of_log = (struct client_log){.first = first, .unended = count, .sent_sequence = sent};
@@ -74,7 +75,7 @@ static unsigned doubted(uint32_t owner)
 {
     unsigned count = 0;
     for (uint32_t i = 0; i < SLOTS; i++)
-        count += worker->clients[owner].slots[i].again;
+        count += worker->clients.all[owner].slots[i].again;
     return count;
 }
 
@@ -85,12 +86,12 @@ static void what_is_unended_of_the_log_is_doubted(void **state)
     unended(0, 1, 21, 4, 4);
     unended(1, 0, 0, 2, 2);
     unended(2, 0, 1, 1, 0);
-    clients_doubt(worker, logs[0]);
+    clients_doubt(&worker->clients, logs[0]);
     assert_int_equal(doubted(0), 5);
     for (uint64_t number = 20; number < 30; number += 2)
-        assert_true(client_slot_at(&worker->clients[0], number)->again);
-    assert_int_equal(worker->clients[0].logs[0].former_sequence, 3);
-    assert_int_equal(worker->clients[0].logs[1].former_sequence, 0); /* another log's */
+        assert_true(client_slot_at(&worker->clients.all[0], number)->again);
+    assert_int_equal(worker->clients.all[0].logs[0].former_sequence, 3);
+    assert_int_equal(worker->clients.all[0].logs[1].former_sequence, 0); /* another log's */
     assert_int_equal(doubted(1), 0);
     assert_int_equal(doubted(2), 1);
 }
@@ -99,8 +100,9 @@ static void what_is_idle_has_nothing_to_doubt(void **state)
 {
     (void)state;
     unended(0, 1, 0, 4, 4);
-    worker->clients[0].logs[0].first = 0; /* of long ago: holds only while something is unended */
-    clients_doubt(worker, logs[0]);
+    worker->clients.all[0].logs[0].first =
+        0; /* of long ago: holds only while something is unended */
+    clients_doubt(&worker->clients, logs[0]);
     assert_int_equal(doubted(0), 0);
 }
 

@@ -29,19 +29,20 @@ static int setup(void **state)
     worker = calloc(1, sizeof(*worker));
     the_log = calloc(1, sizeof(*the_log));
     assert_true(worker && the_log);
-    the_log->tail = calloc(1, sizeof(*the_log->tail));
-    the_log->committed = calloc(1, sizeof(*the_log->committed));
-    assert_true(the_log->tail && the_log->committed);
-    the_log->worker = worker;
+    worker_join_parts(worker);
+    the_log->tail.sessions = calloc(1, sizeof(*the_log->tail.sessions));
+    the_log->committed.sessions = calloc(1, sizeof(*the_log->committed.sessions));
+    assert_true(the_log->tail.sessions && the_log->committed.sessions);
+    log_bind(the_log, &worker->logs);
     the_log->id = 1;
     the_log->shape.entry_bytes_max = TOTAL;
     the_log->core.role = LEAT_LEADER;
     the_log->core.term_end = 1;
     the_log->core.transfer_to = LEAT_CORE_NOBODY;
-    worker->now_ns = 1000000000;
+    worker->env.now_ns = 1000000000;
     for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++) {
-        worker->reassembly[i].bytes = calloc(1, TOTAL);
-        assert_non_null(worker->reassembly[i].bytes);
+        worker->clients.reassembly[i].bytes = calloc(1, TOTAL);
+        assert_non_null(worker->clients.reassembly[i].bytes);
     }
     return 0;
 }
@@ -50,9 +51,9 @@ static int teardown(void **state)
 {
     (void)state;
     for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++)
-        free(worker->reassembly[i].bytes);
-    free(the_log->committed);
-    free(the_log->tail);
+        free(worker->clients.reassembly[i].bytes);
+    free(the_log->committed.sessions);
+    free(the_log->tail.sessions);
     free(the_log);
     free(worker);
     return 0;
@@ -65,13 +66,13 @@ static void take(uint8_t client, unsigned piece)
     struct leat_wire_forward forward = {
         .client = {{client}}, .sequence = 5, .total_bytes = TOTAL, .begin_byte = piece * PIECE};
     struct leat_wire_view view = {.body = &forward, .payload = payload, .payload_bytes = PIECE};
-    forward_take(worker, the_log, 1, &view);
+    forward_take(&worker->clients, the_log, 1, &view);
 }
 
 static bool is_whole(uint8_t client)
 {
     for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++) {
-        const struct node_reassembly *buffer = &worker->reassembly[i];
+        const struct node_reassembly *buffer = &worker->clients.reassembly[i];
         if (buffer->client.bytes[0] == client && buffer->filled_bytes == TOTAL)
             return true;
     }
@@ -97,7 +98,7 @@ static void who_never_ends_keeps_nobody_out(void **state)
             take(hostile, 0);
             take(hostile, 1); /* the last one is always torn */
         }
-        worker->now_ns += RETRY_NS;
+        worker->env.now_ns += RETRY_NS;
     }
     for (unsigned piece = 0; piece < 3; piece++)
         take(100, piece);
@@ -112,7 +113,7 @@ static enum append_verdict first_append(uint8_t name, int *ret_error)
     const struct node_append append = {.sequence = 1, .kind = LEAT_RING_APPEND, .payload = payload};
     struct leat_session_row row;
     node_client_stamp(&id, NODE_ADMIN_OPERATOR); /* who has no share of its own */
-    return session_append(the_log, &id, &append, 1, true, &row, ret_error);
+    return session_append(&worker->clients, the_log, &id, &append, 1, true, &row, ret_error);
 }
 
 /* Its client goes on under another identity: a place that falls free meanwhile is not for the
@@ -125,13 +126,13 @@ static void copies_of_what_was_refused_take_no_place(void **state)
     the_log->shape.segment_bytes = LEAT_SEGMENT_BYTES_MIN;
     the_log->core.commit_d = the_log->chain.position = 1;
     for (uint32_t i = 0; i < LEAT_SESSIONS_MAX; i++)
-        the_log->tail->rows[i].session = i + 1;
-    the_log->tail->count = LEAT_SESSIONS_MAX;
-    the_log->leases.scanned_ns = worker->now_ns; /* all their clients are attached */
+        the_log->tail.sessions->rows[i].session = i + 1;
+    the_log->tail.sessions->count = LEAT_SESSIONS_MAX;
+    the_log->admission.leases.scanned_ns = worker->env.now_ns; /* all their clients are attached */
     assert_int_equal(first_append(1, &error), APPEND_REFUSED);
     assert_int_equal(error, LEAT_ESESSIONS);
-    the_log->tail->rows[3].session = 0;
-    the_log->tail->count--;
+    the_log->tail.sessions->rows[3].session = 0;
+    the_log->tail.sessions->count--;
     assert_int_equal(first_append(1, &error), APPEND_REFUSED);
     assert_int_equal(error, LEAT_ESESSIONS);
     assert_int_equal(first_append(2, &error), APPEND_WAIT);
@@ -199,9 +200,9 @@ static void one_waits(struct leat_config *config, struct node_rings *rings)
                                  .completion_count = SLOTS,
                                  .slots = slots};
     slots[0] = (struct client_slot){.sequence = 5, .next_of_log = CLIENT_NO_SLOT};
-    worker->config = config;
-    worker->clients_high = 1;
-    worker->clients = &client;
+    worker->env.config = config;
+    worker->clients.high = 1;
+    worker->clients.all = &client;
     client = (struct node_client){.rings = rings, .slots = slots, .slot_mask = SLOTS - 1};
     client.slot_next = client.busy[0] = 1;
     client.logs[0] = none;
@@ -221,7 +222,7 @@ static void leader_says(int error, uint64_t position)
                                         .position = position,
                                         .error = error};
     struct leat_wire_view view = {.header = &header, .body = &reply};
-    forward_take_reply(worker, the_log, &view);
+    forward_take_reply(&worker->clients, the_log, &view);
 }
 
 static void what_the_own_copy_will_say_is_waited_for(void **state)
@@ -263,14 +264,14 @@ static void what_is_far_away_is_told_without_its_place(void **state)
 static void look(unsigned datagrams, uint64_t payload_bytes)
 {
     memset(&sent, 0, sizeof(sent));
-    (void)client_submit_all(worker, 0);
+    (void)client_submit_all(&worker->clients, 0);
     assert_int_equal(sent.count, datagrams);
     assert_int_equal(sent.payload_bytes, payload_bytes);
 }
 
 static void next_look(unsigned datagrams, uint64_t payload_bytes)
 {
-    worker->now_ns += RETRY_NS + 1;
+    worker->env.now_ns += RETRY_NS + 1;
     look(datagrams, payload_bytes);
 }
 
@@ -280,7 +281,7 @@ static void leader_has_below(uint64_t sequence)
     struct leat_wire_forwarded reply = {
         .client = {{7}}, .sequence = 5, .expected_sequence = sequence, .error = LEAT_EAGAIN};
     struct leat_wire_view view = {.header = &header, .body = &reply};
-    forward_take_reply(worker, the_log, &view);
+    forward_take_reply(&worker->clients, the_log, &view);
 }
 
 static void what_the_leader_has_is_not_sent_again(void **state)
@@ -300,9 +301,9 @@ static void what_the_leader_has_is_not_sent_again(void **state)
     client.slot_next = client.logs[0].unended = 3;
     client.logs[0].submit = 0;
     client.logs[0].last = 2;
-    worker->log_count = 1;
-    worker->logs[0] = the_log;
-    worker->client_records = NODE_PASS_RECORDS;
+    worker->logs.count = 1;
+    worker->logs.all[0] = the_log;
+    worker->clients.records = NODE_PASS_RECORDS;
     the_log->active = the_log->core.reconciled = true;
     next_look(3, 300);
     next_look(3, 300); /* the 1st time again, */
@@ -332,21 +333,21 @@ static void the_leader_says_what_it_has(void **state)
     const struct leat_frame frame = {.type_flags = LEAT_FRAME_SESSION_OPEN, .session = 1};
     const struct leat_config config = {.worker_count = 1};
     (void)state;
-    worker->config = &config;
-    assert_int_equal(leat_sessions_apply(the_log->tail, 0, &frame, &opened), LEAT_OK);
-    assert_int_equal(leat_sessions_apply(the_log->committed, 0, &frame, &opened), LEAT_OK);
-    the_log->tail->rows[0].last_sequence = 7;
-    the_log->committed->rows[0].last_sequence = 4;
-    forward_take(worker, the_log, 0, &view);
+    worker->env.config = &config;
+    assert_int_equal(leat_sessions_apply(the_log->tail.sessions, 0, &frame, &opened), LEAT_OK);
+    assert_int_equal(leat_sessions_apply(the_log->committed.sessions, 0, &frame, &opened), LEAT_OK);
+    the_log->tail.sessions->rows[0].last_sequence = 7;
+    the_log->committed.sessions->rows[0].last_sequence = 4;
+    forward_take(&worker->clients, the_log, 0, &view);
     assert_int_equal(sent.forwarded.error, LEAT_EAGAIN);
     assert_int_equal(sent.forwarded.expected_sequence, 8);
-    the_log->committed->rows[0].last_sequence = 5;
-    the_log->committed->rows[0].last_position = 1234;
-    forward_take(worker, the_log, 0, &view);
+    the_log->committed.sessions->rows[0].last_sequence = 5;
+    the_log->committed.sessions->rows[0].last_position = 1234;
+    forward_take(&worker->clients, the_log, 0, &view);
     assert_int_equal(sent.forwarded.error, LEAT_OK);
     assert_int_equal(sent.forwarded.position, 1234);
     forward.client.bytes[0] = 8; /* of whom it never heard */
-    forward_take(worker, the_log, 0, &view);
+    forward_take(&worker->clients, the_log, 0, &view);
     assert_int_equal(sent.forwarded.error, LEAT_EAGAIN);
     assert_int_equal(sent.forwarded.expected_sequence, 1);
 }
@@ -363,22 +364,21 @@ static void a_full_window_is_shared_by_turns(void **state)
     core->memory_pos = core->commit_d = 5000;
     core->config.window_bytes = 1000;
     unsigned halves[2] = {0}, both = 0;
-    for (unsigned i = 0; i < 40; i++, worker->now_ns += 10000000) {
-        assert_int_equal(forward_share(the_log, true), 6000);
-        assert_int_equal(forward_share(the_log, false), 6000);
+    for (unsigned i = 0; i < 40; i++, worker->env.now_ns += 10000000) {
+        assert_int_equal(log_share(the_log, true), 6000);
+        assert_int_equal(log_share(the_log, false), 6000);
     }
-    for (unsigned i = 0; i < 40; i++, worker->now_ns += 10000000) {
-        the_log->crowded_ns[true] = the_log->crowded_ns[false] = worker->now_ns;
-        bool here = forward_share(the_log, true) == 5500,
-             others = forward_share(the_log, false) == 5500;
+    for (unsigned i = 0; i < 40; i++, worker->env.now_ns += 10000000) {
+        the_log->leading.crowded_ns[true] = the_log->leading.crowded_ns[false] = worker->env.now_ns;
+        bool here = log_share(the_log, true) == 5500, others = log_share(the_log, false) == 5500;
         halves[here]++;
         both += here == others;
     }
     assert_int_equal(both, 0);
     assert_in_range(halves[true], 15, 25);
-    worker->now_ns += 1000000000; /* and nobody waits any more */
-    assert_int_equal(forward_share(the_log, true), 6000);
-    assert_int_equal(forward_share(the_log, false), 6000);
+    worker->env.now_ns += 1000000000; /* and nobody waits any more */
+    assert_int_equal(log_share(the_log, true), 6000);
+    assert_int_equal(log_share(the_log, false), 6000);
 }
 
 int main(void)

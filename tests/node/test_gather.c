@@ -33,12 +33,13 @@ static struct {
 } rig;
 
 __typeof__(session_append) __wrap_session_append;
-enum append_verdict __wrap_session_append(struct node_log *log, const struct leat_uuid *client,
+enum append_verdict __wrap_session_append(struct client_table *clients, struct node_log *log,
+                                          const struct leat_uuid *client,
                                           const struct node_append *append, uint64_t applied_pos,
                                           bool oldest, struct leat_session_row *ret_row,
                                           int *ret_error)
 {
-    (void)client, (void)applied_pos, (void)oldest, (void)ret_row, (void)ret_error;
+    (void)clients, (void)client, (void)applied_pos, (void)oldest, (void)ret_row, (void)ret_error;
     assert_int_equal(append->sequence, rig.sealed[log->index] + 1);
     rig.sealed[log->index] += append->records;
     rig.frames++;
@@ -60,9 +61,9 @@ static void append(unsigned index, unsigned count)
 static void commit(unsigned index)
 {
     while (rig.ended[index] < rig.sealed[index])
-        clients_end(&rig.worker, 0, index,
+        clients_end(&rig.worker.clients, 0, index,
                     &(struct leat_completion){.sequence = ++rig.ended[index]});
-    clients_tell(&rig.worker);
+    clients_tell(&rig.worker.clients);
 }
 
 static void take_completions(void)
@@ -72,9 +73,9 @@ static void take_completions(void)
 
 static unsigned frames_after(uint64_t passed_ns)
 {
-    rig.worker.now_ns += passed_ns;
+    rig.worker.env.now_ns += passed_ns;
     rig.frames = 0;
-    clients_poll(&rig.worker);
+    clients_poll(&rig.worker.clients);
     return rig.frames;
 }
 
@@ -83,10 +84,11 @@ static int setup(void **state)
 {
     (void)state;
     memset(&rig, 0, sizeof(rig));
+    worker_join_parts(&rig.worker);
     rig.config = (struct leat_config){.worker_count = 1};
-    rig.worker.config = &rig.config;
-    rig.worker.clients = &rig.client;
-    rig.worker.client_records = NODE_PASS_RECORDS;
+    rig.worker.env.config = &rig.config;
+    rig.worker.clients.all = &rig.client;
+    rig.worker.clients.records = NODE_PASS_RECORDS;
     rig.rings = (struct node_rings){.user.operates = true,
                                     .shared = &rig.shared,
                                     .answers = &rig.answers,
@@ -95,16 +97,16 @@ static int setup(void **state)
                                     .completions = rig.completions,
                                     .completion_count = SLOTS,
                                     .slots = rig.slots};
-    assert_int_equal(clients_attach(&rig.worker, &rig.rings), LEAT_OK);
+    assert_int_equal(clients_attach(&rig.worker.clients, &rig.rings), LEAT_OK);
     for (unsigned i = 0; i < LOGS; i++) {
         rig.logs[i] = (struct node_log){
-            .worker = &rig.worker,
             .index = i,
             .id = i + 1,
             .active = true,
             .shape.entry_bytes_max = LEAT_RECORDS_BYTES_MAX,
             .core = {.role = LEAT_LEADER, .term_end = 1, .transfer_to = LEAT_CORE_NOBODY}};
-        worker_add_log(&rig.worker, &rig.logs[i]);
+        log_bind(&rig.logs[i], &rig.worker.logs);
+        worker_add_log(&rig.worker.logs, &rig.logs[i]);
         append(i, 1);
     }
     assert_int_equal(frames_after(NODE_LOOK_NS), LOGS);
@@ -166,7 +168,7 @@ static void with_few_busy_logs_nothing_waits(void **state)
 static void the_worker_does_not_rest_meanwhile(void **state)
 {
     (void)state;
-    rig.worker.awaited_bytes = 1u << 20;
+    rig.worker.logs.awaited_bytes = 1u << 20;
     commit(1); /* behind which nothing waits */
     frames_after(1);
     assert_int_not_equal(worker_rest_ns(&rig.worker), 0);

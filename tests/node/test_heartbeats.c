@@ -34,11 +34,11 @@ unsigned peers_worker_of(const struct node_peer *peer, uint32_t log_id)
 {
     return node_worker_of(log_id, peer->worker_count);
 }
-struct node_link *peers_link(struct node_worker *of, unsigned peer, uint32_t log_id)
+struct node_link *peers_link(struct peer_table *of, unsigned peer, uint32_t log_id)
 {
-    return &of->peers[peer].links[peers_worker_of(&of->peers[peer], log_id)];
+    return &of->all[peer].links[peers_worker_of(&of->all[peer], log_id)];
 }
-bool peers_take_once(struct node_worker *of, struct node_link *link,
+bool peers_take_once(struct peer_table *of, struct node_link *link,
                      const struct leat_wire_header *header)
 {
     (void)of;
@@ -50,7 +50,7 @@ bool peers_life_is_older(uint64_t known, uint64_t said)
 {
     return said < known;
 }
-void peers_header(struct node_worker *of, unsigned peer, unsigned kind,
+void peers_header(struct peer_table *of, unsigned peer, unsigned kind,
                   struct leat_wire_header *header)
 {
     (void)of;
@@ -58,8 +58,8 @@ void peers_header(struct node_worker *of, unsigned peer, unsigned kind,
     (void)kind;
     memset(header, 0, sizeof(*header));
 }
-void peers_send_link(struct node_worker *of, unsigned peer, unsigned to_worker,
-                     struct leat_wire_header *header, const void *body, uint16_t body_bytes,
+void peers_send_link(struct peer_table *of, unsigned peer, unsigned to_worker,
+                     const struct leat_wire_header *header, const void *body, uint16_t body_bytes,
                      const void *payload, uint32_t payload_bytes)
 {
     (void)of;
@@ -71,7 +71,7 @@ void peers_send_link(struct node_worker *of, unsigned peer, unsigned to_worker,
     (void)payload;
     (void)payload_bytes;
 }
-void marks_say(const struct node_worker *of, unsigned peer, unsigned other,
+void marks_say(const struct peer_table *of, unsigned peer, unsigned other,
                struct leat_wire_heartbeat *heartbeat)
 {
     (void)of;
@@ -79,7 +79,7 @@ void marks_say(const struct node_worker *of, unsigned peer, unsigned other,
     (void)other;
     (void)heartbeat;
 }
-void marks_hear(struct node_worker *of, unsigned peer, unsigned other,
+void marks_hear(struct peer_table *of, unsigned peer, unsigned other,
                 const struct leat_wire_heartbeat *heartbeat)
 {
     (void)of;
@@ -87,13 +87,13 @@ void marks_hear(struct node_worker *of, unsigned peer, unsigned other,
     (void)other;
     (void)heartbeat;
 }
-void path_stalls(struct node_worker *of, unsigned peer, unsigned other)
+void path_stalls(struct peer_table *of, unsigned peer, unsigned other)
 {
     (void)of;
     (void)peer;
     (void)other;
 }
-uint32_t path_datagram_bytes(struct node_worker *of, unsigned peer)
+uint32_t path_datagram_bytes(struct peer_table *of, unsigned peer)
 {
     (void)of;
     (void)peer;
@@ -113,7 +113,7 @@ uint64_t log_needed_from(struct node_log *log)
     (void)log;
     return 0;
 }
-uint64_t forward_share(const struct node_log *log, bool begins)
+uint64_t log_share(const struct node_log *log, bool begins)
 {
     (void)log;
     (void)begins;
@@ -139,7 +139,7 @@ static void hear(uint32_t flags, uint32_t led_count)
         .set_hash = leat_crc32c(0, leader_set, led_count * sizeof(leader_set[0])),
         .led_count = led_count,
         .led_total = led_count,
-        .sent_ns = worker->now_ns,
+        .sent_ns = worker->env.now_ns,
         .flags = flags,
     };
     struct leat_wire_header header = {.from_node = 2};
@@ -147,7 +147,7 @@ static void hear(uint32_t flags, uint32_t led_count)
         .header = &header, .body = &heartbeat, .payload = (const uint8_t *)leader_set};
     if (flags & LEAT_HEARTBEAT_FULL)
         view.payload_bytes = led_count * (uint32_t)sizeof(leader_set[0]);
-    heartbeat_take(worker, 0, &view);
+    heartbeat_take(&worker->logs, 0, &view);
 }
 
 /* ---- this node: member 0 ---- */
@@ -159,20 +159,21 @@ static int setup(void **state)
     (void)state;
     worker = calloc(1, sizeof(*worker));
     assert_non_null(worker);
-    worker->config = &config;
-    worker->now_ns = 1000 * MS;
-    worker->due_next_ns = UINT64_MAX;
-    worker->peer_count = 2;
-    worker->peers[0].member = 1;
-    worker->peers[1].member = 2;
-    worker->peer_of_member[2] = 1;
+    worker_join_parts(worker);
+    worker->env.config = &config;
+    worker->env.now_ns = 1000 * MS;
+    worker->logs.due_next_ns = UINT64_MAX;
+    worker->peers.count = 2;
+    worker->peers.all[0].member = 1;
+    worker->peers.all[1].member = 2;
+    worker->peers.of_member[2] = 1;
     for (uint32_t i = 0; i < LOGS; i++) {
         struct leat_core_config core = {.member_count = 3,
                                         .election_min_ns = ELECTION_NS,
                                         .election_max_ns = 2 * ELECTION_NS,
                                         .retransmit_ns = BEAT_NS / 4,
                                         .seed = i};
-        struct leat_core_boot boot = {.now_ns = worker->now_ns,
+        struct leat_core_boot boot = {.now_ns = worker->env.now_ns,
                                       .incarnation = 1,
                                       .vote_term = 1,
                                       .voted_for = LEAT_CORE_NOBODY,
@@ -180,15 +181,15 @@ static int setup(void **state)
                                       .run_count = 1};
         logs[i] = calloc(1, sizeof(*logs[i]));
         assert_non_null(logs[i]);
-        logs[i]->worker = worker;
+        log_bind(logs[i], &worker->logs);
         logs[i]->id = logs[i]->index = i;
-        logs[i]->tail = &none;
+        logs[i]->tail.sessions = &none;
         leat_core_init(&logs[i]->core, &core, &boot);
-        worker_add_log(worker, logs[i]);
+        worker_add_log(&worker->logs, logs[i]);
         leader_set[i] = (struct leat_wire_led){i, TERM};
     }
     leader_set[LOGS] = (struct leat_wire_led){LOGS, TERM}; /* this node does not have it (yet) */
-    heartbeat_new_life(worker, 0, 0, LIFE);
+    heartbeat_new_life(&worker->logs, 0, 0, LIFE);
     return 0;
 }
 
@@ -211,13 +212,13 @@ static void follow_and_sleep(void)
         logs[i]->core.reconciled = true;
         worker_put_to_sleep(logs[i], leat_core_deadline_ns(&logs[i]->core));
     }
-    worker->active_count = 0;
+    worker->logs.active_count = 0;
 }
 
 static unsigned awake(void)
 {
-    worker_wake_due(worker);
-    return worker->active_count;
+    worker_wake_due(&worker->logs);
+    return worker->logs.active_count;
 }
 
 /* Over the logs whose time came. */
@@ -225,28 +226,28 @@ static void pass(void)
 {
     static struct leat_core_effects effects;
     (void)awake();
-    for (uint32_t i = 0; i < worker->active_count; i++) {
-        struct node_log *log = worker->active[i];
-        leat_core_poll(&log->core, worker->now_ns, &effects);
+    for (uint32_t i = 0; i < worker->logs.active_count; i++) {
+        struct node_log *log = worker->logs.active[i];
+        leat_core_poll(&log->core, worker->env.now_ns, &effects);
         worker_put_to_sleep(log, leat_core_deadline_ns(&log->core));
     }
-    worker->active_count = 0;
+    worker->logs.active_count = 0;
 }
 
 static void sleeping_logs_are_left_alone(void **state)
 {
     (void)state;
     follow_and_sleep();
-    uint64_t told_ns = worker->now_ns;
+    uint64_t told_ns = worker->env.now_ns;
     for (unsigned i = 0; i < 100; i++) {
-        worker->now_ns += BEAT_NS;
+        worker->env.now_ns += BEAT_NS;
         hear(0, LOGS);
         assert_int_equal(awake(), 0);
     }
     for (uint32_t i = 0; i < LOGS; i++)
         assert_int_equal(logs[i]->core.now_ns, told_ns);
-    uint64_t heard_ns = worker->now_ns;
-    worker->now_ns += BEAT_NS / 2;
+    uint64_t heard_ns = worker->env.now_ns;
+    worker->env.now_ns += BEAT_NS / 2;
     worker_wake(logs[1]);
     assert_int_equal(logs[1]->core.leader_heard_ns, heard_ns);
     assert_in_range(logs[1]->core.election_deadline_ns, heard_ns + ELECTION_NS,
@@ -258,13 +259,13 @@ static void silence_wakes_them(void **state)
     (void)state;
     follow_and_sleep();
     for (unsigned i = 0; i < 100; i++) {
-        worker->now_ns += BEAT_NS;
+        worker->env.now_ns += BEAT_NS;
         hear(0, LOGS);
         assert_int_equal(awake(), 0);
     }
-    worker->now_ns += ELECTION_NS - 1;
+    worker->env.now_ns += ELECTION_NS - 1;
     assert_int_equal(awake(), 0);
-    worker->now_ns += ELECTION_NS + 1;
+    worker->env.now_ns += ELECTION_NS + 1;
     assert_int_equal(awake(), LOGS);
 }
 
@@ -273,14 +274,14 @@ static void an_absence_is_excused_once(void **state)
 {
     (void)state;
     follow_and_sleep();
-    worker->now_ns += 1000 * MS;
+    worker->env.now_ns += 1000 * MS;
     for (uint32_t i = 0; i < LOGS; i++) {
         worker_wake(logs[i]);
-        leat_core_excuse(&logs[i]->core, worker->now_ns, 1000 * MS);
+        leat_core_excuse(&logs[i]->core, worker->env.now_ns, 1000 * MS);
     }
     pass();
     hear(0, LOGS);
-    worker->now_ns += 2 * ELECTION_NS + 1;
+    worker->env.now_ns += 2 * ELECTION_NS + 1;
     assert_int_equal(awake(), LOGS);
 }
 
@@ -290,9 +291,9 @@ static void a_log_that_is_not_here_disturbs_no_other(void **state)
     follow_and_sleep();
     hear(LEAT_HEARTBEAT_FULL, LOGS + 1);
     pass();
-    uint64_t told_ns = worker->now_ns;
+    uint64_t told_ns = worker->env.now_ns;
     for (unsigned i = 0; i < 100; i++) {
-        worker->now_ns += BEAT_NS;
+        worker->env.now_ns += BEAT_NS;
         hear(0, LOGS + 1);
         assert_int_equal(awake(), 0);
     }
@@ -304,10 +305,10 @@ static void a_log_that_is_no_longer_led_is_not_spoken_for(void **state)
 {
     (void)state;
     follow_and_sleep();
-    worker->now_ns += BEAT_NS;
+    worker->env.now_ns += BEAT_NS;
     hear(0, LOGS);
     for (unsigned i = 0; i < 2 * ELECTION_NS / BEAT_NS; i++) {
-        worker->now_ns += BEAT_NS;
+        worker->env.now_ns += BEAT_NS;
         hear(i == 0 ? LEAT_HEARTBEAT_FULL : 0, LOGS - 1);
         pass();
     }
@@ -329,18 +330,18 @@ static void a_log_that_went_its_own_way_is_told_again(void **state)
                                 .from_incarnation = 7,
                                 .to_incarnation = 1};
     struct leat_core_input input = {
-        .kind = LEAT_INPUT_MESSAGE, .now_ns = worker->now_ns, .message = &vote};
+        .kind = LEAT_INPUT_MESSAGE, .now_ns = worker->env.now_ns, .message = &vote};
     leat_core_step(&logs[0]->core, &input);
     assert_int_equal(logs[0]->core.leader, LEAT_CORE_NOBODY);
-    worker->led_changed = true; /* as a pass does when a core says that its role changed */
-    heartbeat_update_led(worker);
+    worker->logs.led_changed = true; /* as a pass does when a core says that its role changed */
+    heartbeat_update_led(&worker->logs);
     pass();
-    worker->now_ns += BEAT_NS;
+    worker->env.now_ns += BEAT_NS;
     hear(0, LOGS);
     assert_true(logs[0]->core.peers[1].owes_term); /* the old leader shall know, and so */
     assert_true(logs[0]->active);
     for (uint32_t i = 1; i < LOGS; i++)
-        assert_int_equal(logs[i]->core.leader_heard_ns, worker->now_ns);
+        assert_int_equal(logs[i]->core.leader_heard_ns, worker->env.now_ns);
 }
 
 static void a_leader_sleeps_while_it_is_answered(void **state)
@@ -350,19 +351,20 @@ static void a_leader_sleeps_while_it_is_answered(void **state)
     core->role = LEAT_LEADER;
     core->term_end = 1;
     for (uint32_t i = 0; i < 3; i++)
-        core->peers[i] = (struct leat_core_peer){
-            .matched = true, .heard_ns = worker->now_ns, .incarnation = core->peers[i].incarnation};
-    worker->peers[1].links[0].answered_ns = UINT64_MAX / 2; /* the third node is always there */
+        core->peers[i] = (struct leat_core_peer){.matched = true,
+                                                 .heard_ns = worker->env.now_ns,
+                                                 .incarnation = core->peers[i].incarnation};
+    worker->peers.all[1].links[0].answered_ns = UINT64_MAX / 2; /* the third node is always there */
     assert_true(leat_core_rests(core));
     worker_put_to_sleep(logs[0], leat_core_deadline_ns(core));
-    worker->active_count = 0;
+    worker->logs.active_count = 0;
     for (unsigned i = 0; i < 100; i++) {
-        worker->now_ns += BEAT_NS;
+        worker->env.now_ns += BEAT_NS;
         hear(LEAT_HEARTBEAT_REPLY, 0);
         assert_int_equal(awake(), 0);
     }
-    uint64_t heard_ns = worker->now_ns;
-    worker->now_ns += 2 * ELECTION_NS;
+    uint64_t heard_ns = worker->env.now_ns;
+    worker->env.now_ns += 2 * ELECTION_NS;
     assert_int_equal(awake(), 1);
     assert_int_equal(core->peers[1].heard_ns, heard_ns);
 }
@@ -376,16 +378,17 @@ static void a_rest_grows_with_the_backlog_and_ends_before_a_heartbeat(void **sta
                                        {4 << 20, BEAT_NS, MS},
                                        {4 << 20, MS, MS / 4}};
     static struct leat_config beating = {.worker_count = 1};
-    static struct node_worker resting = {.config = &beating, .now_ns = 1000 * MS};
+    static struct node_worker resting = {.env = {.config = &beating, .now_ns = 1000 * MS}};
     (void)state;
+    worker_join_parts(&resting);
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-        resting.awaited_bytes = rows[i][0];
+        resting.logs.awaited_bytes = rows[i][0];
         beating.heartbeat_ns = rows[i][1];
         assert_int_equal(worker_rest_ns(&resting), rows[i][2]);
     }
-    resting.memory_ns = resting.now_ns - 500 * MS;
+    resting.env.memory_ns = resting.env.now_ns - 500 * MS;
     assert_int_equal(worker_rest_ns(&resting), MS / 10);
-    resting.await_memory = 1;
+    resting.env.await_memory = 1;
     assert_int_equal(worker_rest_ns(&resting), 0);
 }
 

@@ -123,7 +123,7 @@ static void start(struct node_catalogue *catalogue, uint32_t last_id)
     worker = aligned_alloc(128, (sizeof(*worker) + 127) & ~(size_t)127);
     assert_non_null(worker);
     memset(worker, 0, sizeof(*worker));
-    worker->catalogue_version = 1;
+    worker->catalogue.version = 1;
     assert_int_equal(lifecycle_start(&config, NULL, &worker, &life), LEAT_OK);
 }
 

@@ -45,21 +45,22 @@ void logger_limited(struct node_logger *out, struct logger_rate *rate, uint64_t 
 static int setup(void **state)
 {
     (void)state;
-    worker.config = &config;
-    issued_ns = worker.now_ns;
+    worker.env.config = &config;
+    issued_ns = worker.env.now_ns;
     handed_over = false;
     leader =
-        (struct node_log){.worker = &worker,
-                          .arena.arena_bytes = 10000,
+        (struct node_log){.arena.arena_bytes = 10000,
                           .core = {.role = LEAT_LEADER, .durable_pos = 1000, .memory_pos = 3000}};
+    worker_join_parts(&worker);
+    log_bind(&leader, &worker.logs);
     return 0;
 }
 
 static bool hands_over(uint64_t passed_ns, uint64_t others_durable_pos)
 {
-    worker.now_ns += passed_ns;
+    worker.env.now_ns += passed_ns;
     leader.core.commit_d = leader.core.peers[1].durable_pos = others_durable_pos;
-    slow_disk_look(&worker);
+    slow_disk_look(&worker.logs);
     slow_disk_watch(&leader);
     return handed_over;
 }
@@ -87,7 +88,7 @@ static void not_when_the_others_go_on_a_moment_sooner(void **state)
         assert_false(hands_over(600 * MS, leader.core.durable_pos));
         assert_false(hands_over(600 * MS, leader.core.memory_pos));
         assert_false(hands_over(99 * MS, leader.core.memory_pos));
-        issued_ns = worker.now_ns;
+        issued_ns = worker.env.now_ns;
         leader.core.durable_pos = leader.core.memory_pos;
         leader.core.memory_pos += 1000;
         assert_false(hands_over(MS, leader.core.durable_pos));

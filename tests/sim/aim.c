@@ -24,7 +24,7 @@ bool aim_at_base(struct sim_node *node)
         &check_replicas[node->host.number][world_draw(STREAM_FAULTS, draw.logs + 1)];
     if (!replica->log)
         return false;
-    const struct leat_storage *storage = replica->log->worker->storage;
+    const struct leat_storage *storage = replica->log->env->storage;
     const struct log *log = &storage->logs[replica->log->index];
     if (log->noted_base == UINT64_MAX || log->noted_base <= log->start_pos)
         return false;
@@ -64,7 +64,7 @@ void aim_at_rest(unsigned number, const struct node_log *log)
     static uint8_t page[SIM_PAGE_BYTES];
     char path[LEAT_PATH_BYTES];
     struct sim_node *node = &cluster.nodes[number];
-    const struct leat_storage *storage = log->worker->storage;
+    const struct leat_storage *storage = log->env->storage;
     const struct log *stored = &storage->logs[log->index];
     uint64_t end_pos = log->chain.position, page_pos = end_pos - SIM_PAGE_BYTES;
     if (draw.aimed_power_ppm == 0 || !node->victim || end_pos % SIM_PAGE_BYTES != 0 ||
@@ -96,7 +96,7 @@ void aim_at_block(unsigned number, const struct node_log *log)
     if (draw.aimed_block_ppm == 0)
         return;
     uint64_t before = placed_pos[number][log->id];
-    const struct log *stored = &log->worker->storage->logs[log->index];
+    const struct log *stored = &log->env->storage->logs[log->index];
     placed_pos[number][log->id] = stored->placed_pos;
     if (log->core.role == LEAT_LEADER && stored->placed_pos > before && faults_are_on() &&
         cluster.nodes[number].victim && world_chance(STREAM_AMBUSH, draw.aimed_block_ppm))

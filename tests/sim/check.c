@@ -358,7 +358,7 @@ static void replica_look(unsigned node, struct node_log *log)
 static bool replica_slept(const struct replica *replica, const struct node_log *log)
 {
     const struct leat_core *core = &log->core;
-    return replica->log == log && !log->active && core->now_ns != log->worker->now_ns &&
+    return replica->log == log && !log->active && core->now_ns != log->env->now_ns &&
            !log->installing && replica->term == core->term && replica->role == core->role &&
            replica->memory_pos == core->memory_pos && replica->durable_pos == core->durable_pos &&
            replica->commit_d == core->commit_d && replica->commit_r == core->commit_r;
@@ -369,7 +369,7 @@ static void log_look(unsigned node, struct node_log *log)
     if (!replica_slept(&check_replicas[node][log->id], log))
         replica_look(node, log);
     if (log->id != 0 && draw.retention_ms > 0) /* the final audit needs a log that stands still */
-        log->retention_ns = faults_are_on() ? draw.retention_ms * SIM_MS : 0;
+        log->retention.ns = faults_are_on() ? draw.retention_ms * SIM_MS : 0;
     check_hearing(node, log);
     loss_check(node, log);
     aim_at_rest(node, log);
@@ -384,7 +384,7 @@ static void disks_look(const struct node_worker *worker, bool starts)
 {
     unsigned node = sim_current->process->host->number; /* a clone has another's id */
     for (unsigned i = 0; i < cluster.count; i++) {
-        const struct leat_peer_pin *pin = leat_storage_peer_pin(worker->storage, i + 1);
+        const struct leat_peer_pin *pin = leat_storage_peer_pin(worker->env.storage, i + 1);
         struct leat_uuid *met = &disks_met[node][i];
         struct leat_uuid now = pin ? pin->node : (struct leat_uuid){{0}};
         if (leat_uuid_equal(met, &now))
@@ -402,17 +402,17 @@ unsigned __wrap_node_pass(struct node_worker *worker);
 unsigned __wrap_node_pass(struct node_worker *worker)
 {
     unsigned node = sim_current->process->host->number;
-    check_workers[node][worker->number] = worker;
+    check_workers[node][worker->env.number] = worker;
     unsigned work = __real_node_pass(worker);
     check_flush_told(node, worker);
     if (worker->fatal)
         return work;
     check_links(node, worker);
     check_silence(node, worker);
-    if (draw.wipe_ms > 0 && worker->number == 0)
+    if (draw.wipe_ms > 0 && worker->env.number == 0)
         disks_look(worker, false);
-    for (uint32_t i = 0; i < worker->log_count && !world.failed; i++) {
-        struct node_log *log = worker->logs[i];
+    for (uint32_t i = 0; i < worker->logs.count && !world.failed; i++) {
+        struct node_log *log = worker->logs.all[i];
         if (log && ledger_follows(log->id))
             log_look(node, log);
     }
@@ -480,17 +480,17 @@ int __wrap_worker_boot(struct node_worker *worker, char *error, unsigned error_b
     if (starts_refusal(&cluster.nodes[node]) != LEAT_OK)
         world_fail("O1", "node %u runs, and its configuration is not what its disk was made for",
                    node + 1);
-    if (worker->number == 0)
+    if (worker->env.number == 0)
         disks_look(worker, true);
     check_life(node, worker);
-    for (uint32_t i = 0; i < worker->log_count; i++) {
-        const struct node_log *log = worker->logs[i];
+    for (uint32_t i = 0; i < worker->logs.count; i++) {
+        const struct node_log *log = worker->logs.all[i];
         if (log && ledger_follows(log->id))
-            boot_look(node, worker->number, log);
+            boot_look(node, worker->env.number, log);
     }
-    stopping_clean[node][worker->number] = false;
-    memory_is_back[node][worker->number] = true;
-    if (worker->number + 1 == worker->config->worker_count) {
+    stopping_clean[node][worker->env.number] = false;
+    memory_is_back[node][worker->env.number] = true;
+    if (worker->env.number + 1 == worker->env.config->worker_count) {
         for (uint32_t i = 0; i < LEDGER_LOGS_MAX; i++)
             memory_look(i);
         cluster.nodes[node].memory_lost = false;
@@ -506,7 +506,7 @@ int __wrap_leat_storage_clean_stop(struct leat_storage *storage)
     for (unsigned i = 0; i < SIM_HOSTS_MAX * LEAT_WORKERS_MAX; i++) {
         const struct node_worker *worker =
             check_workers[i / LEAT_WORKERS_MAX][i % LEAT_WORKERS_MAX];
-        if (worker && worker->storage == storage)
+        if (worker && worker->env.storage == storage)
             stopping_clean[i / LEAT_WORKERS_MAX][i % LEAT_WORKERS_MAX] = true;
     }
     return __real_leat_storage_clean_stop(storage);

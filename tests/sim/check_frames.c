@@ -43,7 +43,7 @@ bool check_close_asked(unsigned node, uint32_t log, uint64_t which, struct leat_
 {
     static struct leat_session_row rows[LEAT_SESSIONS_MAX];
     const struct node_log *replica = check_replicas[node][log].log;
-    uint32_t count = replica ? leat_sessions_list(replica->committed, rows) : 0;
+    uint32_t count = replica ? leat_sessions_list(replica->committed.sessions, rows) : 0;
     if (count == 0)
         return false;
     *ret_client = rows[which % count].client;
@@ -54,9 +54,10 @@ bool check_close_asked(unsigned node, uint32_t log, uint64_t which, struct leat_
 void check_silence(unsigned node, const struct node_worker *worker)
 {
     uint64_t limit_ns = (draw.session_s < 5 ? draw.session_s : 5) * SIM_S;
-    for (unsigned i = 0; i < worker->peer_count; i++) {
-        if (worker->peers[i].presence.silent_ns >= limit_ns)
-            times.silent_ns[node][worker->number][worker->peers[i].member] = worker->now_ns;
+    for (unsigned i = 0; i < worker->peers.count; i++) {
+        if (worker->peers.all[i].presence.silent_ns >= limit_ns)
+            times.silent_ns[node][worker->env.number][worker->peers.all[i].member] =
+                worker->env.now_ns;
     }
 }
 
@@ -64,7 +65,7 @@ void check_silence(unsigned node, const struct node_worker *worker)
  * since the pass read its clocks. */
 static uint64_t time_slack_ns(unsigned node, const struct node_log *log)
 {
-    uint64_t paused_ns = host_monotonic_ns(&cluster.nodes[node].host) - log->worker->now_ns;
+    uint64_t paused_ns = host_monotonic_ns(&cluster.nodes[node].host) - log->env->now_ns;
     return 2 * SIM_S + 2 * (world.now_ns / 1000000 * draw.drift_ppm + paused_ns);
 }
 
@@ -74,7 +75,7 @@ static void stamp_look(unsigned node, const struct node_log *log, const struct l
     uint64_t true_ns = world_realtime_ns(), slack_ns = time_slack_ns(node, log);
     if (frame->time_ns + slack_ns >= true_ns && frame->time_ns <= true_ns + slack_ns)
         return;
-    times.guessed |= log->worker->clock.state == LEAT_CLOCK_PROVISIONAL;
+    times.guessed |= log->peers->clock.state == LEAT_CLOCK_PROVISIONAL;
     if (!times.guessed)
         world_fail("K1", "node %u stamps a record of log %u %ld ms off the true time", node + 1,
                    log->id, (long)((int64_t)(frame->time_ns - true_ns) / (int64_t)SIM_MS));
@@ -103,8 +104,8 @@ static void close_look(unsigned node, const struct node_log *log, const struct l
     if (!clients_stayed(client, &home) || cluster.cloned ||
         map_get(&closes_asked, client_key(log->id, client), &asked))
         return;
-    uint64_t silent_ns = times.silent_ns[node][log->worker->number][home];
-    if (silent_ns == 0 || log->worker->now_ns - silent_ns > SIM_S)
+    uint64_t silent_ns = times.silent_ns[node][log->env->number][home];
+    if (silent_ns == 0 || log->env->now_ns - silent_ns > SIM_S)
         world_fail("LEASE",
                    "node %u closes a session of log %u whose client is attached to node %u",
                    node + 1, log->id, home + 1);
@@ -184,8 +185,8 @@ void check_frames(unsigned node, struct replica *replica, const struct node_log 
                           check_in_arena(log, log->applied.position) ? &log->applied : &log->chain);
     replica->cuts = cuts;
     uint64_t *forgets_pos = &ledger.logs[log->id].forgets_pos;
-    if (*forgets_pos < log->tail->closed_unknown_pos)
-        *forgets_pos = log->tail->closed_unknown_pos;
+    if (*forgets_pos < log->tail.sessions->closed_unknown_pos)
+        *forgets_pos = log->tail.sessions->closed_unknown_pos;
     while (replica->walked_pos < log->chain.position && !world.failed) {
         const struct leat_frame *frame =
             check_frame_at(log, replica->walked_pos, &replica->walked_pos);

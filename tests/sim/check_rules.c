@@ -103,10 +103,9 @@ void check_hearing(unsigned node, const struct node_log *log)
 static void trim_look(unsigned node, const struct node_log *log)
 {
     const struct leat_core *core = &log->core;
-    const struct node_trim *seen = &log->trim_seen;
+    const struct node_trim *seen = &log->retention.trim_seen;
     if (core->base_pos > rules[log->id].trim_pos && seen->trim_pos >= core->base_pos &&
-        seen->frame_pos < core->commit_r &&
-        leat_storage_lacks_space(log->worker->storage, log->index))
+        seen->frame_pos < core->commit_r && leat_storage_lacks_space(log->env->storage, log->index))
         check_trimmed(log->id, core->base_pos);
     if (core->base_pos > rules[log->id].trim_pos)
         world_fail("T1", "node %u let go of log %u below %lu, and the log was trimmed to %lu",
@@ -141,7 +140,7 @@ static void shown_look(unsigned node, const struct replica *before, const struct
 static void base_look(unsigned node, const struct replica *before, const struct node_log *log)
 {
     const struct leat_core *core = &log->core;
-    const struct log *stored = &log->worker->storage->logs[log->index];
+    const struct log *stored = &log->env->storage->logs[log->index];
     bool cut = before->log == log && core->counters.cuts != before->plain_cuts &&
                core->counters.resets == before->resets;
     if (cut && stored->cut_epoch == core->cut_epoch && /* or the storage takes nothing any more */
@@ -172,7 +171,7 @@ static void shared_look(unsigned node, const struct replica *before, const struc
 /* W6: a start leaves its storage, which refuses cuts below it, no higher commit than its core. */
 static void begun_look(unsigned node, const struct replica *before, const struct node_log *log)
 {
-    uint64_t stored_pos = log->worker->storage->logs[log->index].commit_d;
+    uint64_t stored_pos = log->env->storage->logs[log->index].commit_d;
     if (before->log != log && stored_pos > log->core.commit_d)
         world_fail("W6",
                    "node %u comes back with log %u committed to %lu, and its storage says %lu",
@@ -242,7 +241,7 @@ void check_rules(unsigned node, const struct replica *before, const struct node_
 /* R3: a vote is durable before it is spoken of, a candidate's own as well. */
 void check_vote_spoken(unsigned node, const struct node_log *log, uint32_t term)
 {
-    const struct log *kept = &log->worker->storage->logs[log->index];
+    const struct log *kept = &log->env->storage->logs[log->index];
     if (kept->vote_term == term && (kept->vote_wanted || kept->vote_flying))
         world_fail("R3",
                    "node %u speaks of its vote in term %u of log %u, which is not on its disk",

@@ -44,13 +44,14 @@ static void campaign_look(unsigned node, const struct node_log *log)
 /* W7: a new life is a new incarnation, a higher one. */
 void check_life(unsigned node, const struct node_worker *worker)
 {
-    uint64_t *highest = &incarnations[node][worker->number];
-    if (worker->incarnation <= *highest)
+    uint64_t *highest = &incarnations[node][worker->env.number];
+    if (worker->env.incarnation <= *highest)
         world_fail("W7", "node %u worker %u starts as incarnation %lu and has been %lu", node + 1,
-                   worker->number, (unsigned long)worker->incarnation, (unsigned long)*highest);
-    *highest = worker->incarnation;
-    memset(known[node][worker->number], 0, sizeof(known[node][worker->number]));
-    told[node][worker->number] = 0;
+                   worker->env.number, (unsigned long)worker->env.incarnation,
+                   (unsigned long)*highest);
+    *highest = worker->env.incarnation;
+    memset(known[node][worker->env.number], 0, sizeof(known[node][worker->env.number]));
+    told[node][worker->env.number] = 0;
 }
 
 /* J7: another thread than the worker's is told that a flush failed; the worker hears of it in one
@@ -60,10 +61,10 @@ void check_flush_told(unsigned node, const struct node_worker *worker)
     unsigned heard = 0;
     if (!sim_current->process->flush_fences)
         return;
-    told[node][worker->number]++;
-    for (unsigned i = 0; i < worker->config->worker_count; i++)
+    told[node][worker->env.number]++;
+    for (unsigned i = 0; i < worker->env.config->worker_count; i++)
         heard += told[node][i] > PASSES_TO_HEAR;
-    if (heard == worker->config->worker_count)
+    if (heard == worker->env.config->worker_count)
         check_disk_failed(sim_current->process);
 }
 
@@ -84,13 +85,13 @@ static void life_look(unsigned node, const struct leat_wire_header *wire)
 /* R15, W7: who was known in a newer life is not taken for an older one. */
 void check_links(unsigned node, const struct node_worker *worker)
 {
-    for (uint32_t i = 0; i < worker->peer_count; i++) {
-        for (uint32_t other = 0; other < worker->config->worker_count; other++) {
-            uint64_t now = worker->peers[i].links[other].incarnation;
-            uint64_t *newest = &known[node][worker->number][i][other];
+    for (uint32_t i = 0; i < worker->peers.count; i++) {
+        for (uint32_t other = 0; other < worker->env.config->worker_count; other++) {
+            uint64_t now = worker->peers.all[i].links[other].incarnation;
+            uint64_t *newest = &known[node][worker->env.number][i][other];
             if (now < *newest)
                 world_fail("W7", "node %u takes node %u for its incarnation %lu, and knew its %lu",
-                           node + 1, worker->peers[i].node_id, (unsigned long)now,
+                           node + 1, worker->peers.all[i].node_id, (unsigned long)now,
                            (unsigned long)*newest);
             *newest = now;
         }

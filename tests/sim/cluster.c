@@ -56,16 +56,16 @@ static void node_configure(struct sim_node *node, unsigned number)
     config->session_ttl_ns = draw.session_s * SIM_S;
     config->clock_step_after_ns = 2 * SIM_S;
     config->scrub_bytes_per_s = draw.scrub_kib_s << 10;
-    config->segment_bytes = draw.segment_kib << 10;
-    config->arena_bytes = draw.arena_kib << 10;
-    config->entry_bytes_max = (uint32_t)draw.entry_kib << 10;
-    config->accepts_replicated = draw.replicated_ppm > 0;
+    config->default_log.segment_bytes = draw.segment_kib << 10;
+    config->default_log.arena_bytes = draw.arena_kib << 10;
+    config->default_log.entry_bytes_max = (uint32_t)draw.entry_kib << 10;
+    config->default_log.accepts_replicated = draw.replicated_ppm > 0;
     config->arena_budget_bytes = 64u << 20;
-    config->client_uids[config->client_uid_count++] = GUEST_UID;
-    config->client_uids[config->client_uid_count++] = STRANGER_UID;
-    config->quota_sessions = 256;
-    config->quota_logs = 64;
-    config->quota_memory_bytes = 64u << 20;
+    config->client.uids[config->client.uid_count++] = GUEST_UID;
+    config->client.uids[config->client.uid_count++] = STRANGER_UID;
+    config->quota.sessions = 256;
+    config->quota.logs = 64;
+    config->quota.memory_bytes = 64u << 20;
 }
 
 /* ---- lives ---- */

@@ -41,8 +41,8 @@ void check_end(void)
             check_log_reached(log);
             reached.segments += log->core.memory_pos / log->shape.segment_bytes;
             reached.trimmed += log->core.base_pos / log->shape.segment_bytes;
-            if (log->worker->number == id) /* once a worker */
-                reached.ring_rounds += log->worker->storage->ring_head / draw_journal_bytes();
+            if (log->env->number == id) /* once a worker */
+                reached.ring_rounds += log->env->storage->ring_head / draw_journal_bytes();
         }
     }
 }
@@ -52,23 +52,23 @@ void check_end(void)
 static void worker_trace(const struct node_worker *worker)
 {
     for (unsigned drop = 0; drop < LEAT_WIRE_DROP_COUNT; drop++) {
-        if (worker->drops[drop] > 0)
-            world_trace("  %lu datagrams dropped: %s", (unsigned long)worker->drops[drop],
+        if (worker->env.drops[drop] > 0)
+            world_trace("  %lu datagrams dropped: %s", (unsigned long)worker->env.drops[drop],
                         leat_wire_drop_name((enum leat_wire_drop)drop));
     }
-    for (unsigned peer = 0; peer < worker->peer_count; peer++) {
-        for (unsigned i = 0; i < worker->config->worker_count; i++) {
-            const struct node_link *link = &worker->peers[peer].links[i];
+    for (unsigned peer = 0; peer < worker->peers.count; peer++) {
+        for (unsigned i = 0; i < worker->env.config->worker_count; i++) {
+            const struct node_link *link = &worker->peers.all[peer].links[i];
             world_trace("  node %u worker %u: %s, incarnation %lu, heard %.1f ms ago, holds %u of "
                         "%u led logs",
-                        worker->peers[peer].node_id, i, link->known ? "known" : "not known",
+                        worker->peers.all[peer].node_id, i, link->known ? "known" : "not known",
                         (unsigned long)link->incarnation,
-                        (double)(worker->now_ns - link->heard_ns) / 1e6, link->set_filled,
+                        (double)(worker->env.now_ns - link->heard_ns) / 1e6, link->set_filled,
                         link->set_count);
         }
     }
-    for (uint32_t i = 0; i < worker->log_count; i++) {
-        const struct node_log *log = worker->logs[i];
+    for (uint32_t i = 0; i < worker->logs.count; i++) {
+        const struct node_log *log = worker->logs.all[i];
         if (log)
             world_trace("  log %u: role %d, leader %u, term %u, M %lu, D %lu, commit %lu, %s%s%s%s",
                         log->id, log->core.role, log->core.leader, log->core.term,
@@ -87,7 +87,7 @@ void check_trace(void)
             if (!check_workers[node][i])
                 continue;
             world_trace("node %u worker %u, incarnation %lu:", node + 1, i,
-                        (unsigned long)check_workers[node][i]->incarnation);
+                        (unsigned long)check_workers[node][i]->env.incarnation);
             worker_trace(check_workers[node][i]);
         }
     }
@@ -331,7 +331,7 @@ bool check_converged(const char **ret_why)
 
 static bool awaits_repair(const struct node_log *log)
 {
-    const struct node_repair *repair = &log->worker->repair;
+    const struct node_repair *repair = &log->table->repair;
     bool awaits = log->core.damaged;
     for (uint32_t i = 0; i < repair->count; i++)
         awaits |= repair->queue[i].log_id == log->id;

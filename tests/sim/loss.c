@@ -29,7 +29,7 @@ bool loss_of_segment(struct sim_node *node)
         check_replicas[node->host.number][world_draw(STREAM_FAULTS, draw.logs + 1)].log;
     if (!log || log->installing)
         return false;
-    const struct leat_storage *storage = log->worker->storage;
+    const struct leat_storage *storage = log->env->storage;
     const struct log *stored = &storage->logs[log->index];
     uint64_t count = (stored->durable_pos - stored->start_pos) / log->shape.segment_bytes + 1;
     uint64_t base_pos =

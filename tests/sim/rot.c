@@ -71,7 +71,7 @@ static bool rot_journal(struct sim_node *node)
     const struct node_log *log = check_replicas[node->host.number][id].log;
     if (!log)
         return false;
-    snprintf(path, sizeof(path), "%s/w%u/journal", node->config.data_dir, log->worker->number);
+    snprintf(path, sizeof(path), "%s/w%u/journal", node->config.data_dir, log->env->number);
     struct sim_inode *journal = path_find(path);
     uint64_t end = journal ? journal_settled_end(journal) : 0;
     bool hurt =

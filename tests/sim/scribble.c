@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The dishonest client writes between two of a node's loads: before any load of a word or of a
- * record's header (node/common/shared.h), that very one; and where the node has taken the header and has
- * not copied the payload yet, anything. (Calls between files of the product; see wraps.txt.)
+ * record's header (node/common/shared.h), that very one; and where the node has taken the header
+ * and has not copied the payload yet, anything. (Calls between files of the product; see
+ * wraps.txt.)
  */
 #include "client.h"
 #include "draw.h"
@@ -44,19 +45,22 @@ uint32_t __wrap_leat_batch_parse(const void *payload, uint32_t bytes, uint32_t *
     return count;
 }
 
-typedef enum append_verdict session_append_call(struct node_log *log,
+typedef enum append_verdict session_append_call(struct client_table *clients, struct node_log *log,
                                                 const struct leat_uuid *client,
                                                 const struct node_append *append,
                                                 uint64_t applied_pos, bool oldest,
                                                 struct leat_session_row *ret_row, int *ret_error);
 session_append_call __real_session_append, __wrap_session_append;
-enum append_verdict __wrap_session_append(struct node_log *log, const struct leat_uuid *client,
+enum append_verdict __wrap_session_append(struct client_table *clients, struct node_log *log,
+                                          const struct leat_uuid *client,
                                           const struct node_append *append, uint64_t applied_pos,
                                           bool oldest, struct leat_session_row *ret_row,
                                           int *ret_error)
 {
-    scribble_now();
-    return __real_session_append(log, client, append, applied_pos, oldest, ret_row, ret_error);
+    if (clients_find(clients, client) != NODE_NO_CLIENT) /* a forwarded payload lies in no ring */
+        scribble_now();
+    return __real_session_append(clients, log, client, append, applied_pos, oldest, ret_row,
+                                 ret_error);
 }
 
 typedef bool forward_record_call(struct node_log *log, const struct leat_uuid *client,

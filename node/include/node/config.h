@@ -69,21 +69,28 @@ struct leat_config {
     uint64_t session_ttl_ns;
     uint64_t clock_step_after_ns;
 
-    uint64_t segment_bytes; /* of log 1, at format */
-    uint64_t arena_bytes;
-    uint32_t entry_bytes_max;
-    bool accepts_replicated;
-
     uint64_t arena_budget_bytes; /* of all logs' arenas together */
-    uint32_t quota_sessions;     /* per uid that is neither the node's nor root */
-    uint32_t quota_logs;
-    uint64_t quota_memory_bytes; /* of rings */
-    uint64_t quota_disk_bytes;   /* of what its logs keep; 0: no limit */
 
-    uint32_t client_uid_count;
-    uint32_t client_gid_count;
-    uid_t client_uids[LEAT_CONFIG_IDS_MAX]; /* beside the node's own uid and root */
-    gid_t client_gids[LEAT_CONFIG_IDS_MAX];
+    struct {
+        uint64_t segment_bytes;
+        uint64_t arena_bytes;
+        uint32_t entry_bytes_max;
+        bool accepts_replicated;
+    } default_log; /* log 1, at format */
+
+    struct {
+        uint32_t sessions;
+        uint32_t logs;
+        uint64_t memory_bytes; /* of rings */
+        uint64_t disk_bytes;   /* of what its logs keep; 0: no limit */
+    } quota;                   /* per uid that is neither the node's nor root */
+
+    struct {
+        uint32_t uid_count;
+        uint32_t gid_count;
+        uid_t uids[LEAT_CONFIG_IDS_MAX]; /* beside the node's own uid and root */
+        gid_t gids[LEAT_CONFIG_IDS_MAX];
+    } client;
 };
 
 /* Reads and checks a file. On failure `error` is one line: file, line, what was found and what was

@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Committed frames are dispatched here and nowhere else, while the node serves and while it
+ * recovers. log_apply_frame() changes the replicated state; log_complete() ends clients' appends. A
+ * new frame type gets its case in these two. Worker's thread. Tests: tests/system/, tests/sim/.
+ */
+#include <string.h>
+
+#include "worker.h"
+
+/* ---- what a frame does to the replicated state ---- */
+
+static void log_apply_trim(struct node_log *log, const void *payload)
+{
+    struct leat_trim_payload trim;
+    memcpy(&trim, payload, sizeof(trim));
+    /* B1: only when the next base is committed, which a base at or below this frame is */
+    if (trim.trim_pos <= log->committed.trim_pos || trim.trim_pos > log->applied.position ||
+        !at_segment_base(log, trim.trim_pos))
+        return;
+    log->committed.trim_pos = trim.trim_pos;
+}
+
+static bool log_apply_fence(struct node_log *log, const void *payload)
+{
+    struct leat_fence_payload fence;
+    memcpy(&fence, payload, sizeof(fence));
+    if (fence.epoch <= log->committed.fence_epoch)
+        return false; /* a leader refuses it */
+    log->committed.fence_epoch = fence.epoch;
+    return true;
+}
+
+static bool log_apply_catalogue(struct node_worker *worker, const struct node_log *log,
+                                const struct leat_catalogue_payload *payload)
+{
+    if (log->id != 0 || catalogue_apply(worker->catalogue.committed, payload) != LEAT_OK)
+        return false;
+    catalogue_changed(&worker->catalogue);
+    catalogue_note_request(&worker->catalogue, &payload->request, log->core.term, true);
+    admin_applied(&worker->requests, payload);
+    return true;
+}
+
+bool log_apply_frame(struct node_worker *worker, struct node_log *log, uint64_t position,
+                     const struct leat_frame *frame, const void *payload)
+{
+    if (leat_sessions_apply(log->committed.sessions, position, frame, payload) != LEAT_OK)
+        return false;
+    switch (leat_frame_type(frame)) {
+    case LEAT_FRAME_CATALOGUE:
+        return log_apply_catalogue(worker, log, payload);
+    case LEAT_FRAME_TRIM:
+        log_apply_trim(log, payload);
+        return true;
+    case LEAT_FRAME_FENCE:
+        return log_apply_fence(log, payload);
+    default:
+        return true;
+    }
+}
+
+/* ---- what a frame means to clients ---- */
+
+static void log_apply_session(struct node_worker *worker, struct node_log *log,
+                              const struct leat_frame *frame, const void *payload)
+{
+    struct leat_session_payload session;
+    memcpy(&session, payload, sizeof(session));
+    uint32_t owner = clients_find(&worker->clients, &session.client);
+    bool opened = leat_frame_type(frame) == LEAT_FRAME_SESSION_OPEN;
+    log->owners[session.session - 1] = opened ? owner : NODE_NO_CLIENT;
+    if (!opened && owner != NODE_NO_CLIENT) /* some may be in the log: never again */
+        clients_end_session(&worker->clients, owner, log, LEAT_ENOSESSION, 0);
+}
+
+static void log_complete(struct node_worker *worker, struct node_log *log, uint64_t position,
+                         const struct leat_frame *frame, enum leat_level level)
+{
+    unsigned type = leat_frame_type(frame);
+    bool behind = position < log->completed.position;
+    if (!behind && (type == LEAT_FRAME_SESSION_OPEN || type == LEAT_FRAME_SESSION_CLOSE))
+        log_apply_session(worker, log, frame, frame + 1);
+    bool ends = type == LEAT_FRAME_RECORD || type == LEAT_FRAME_FENCE || type == LEAT_FRAME_REFUSED;
+    if (frame->session == 0 || !ends || (frame->type_flags & LEAT_FRAME_FLAG_CONTINUES))
+        return;
+    uint32_t owner = clients_owner(&worker->clients, log, frame->session, behind);
+    for (uint32_t more = 0; owner != NODE_NO_CLIENT && more <= leat_frame_more(frame); more++)
+        clients_complete(&worker->clients, owner, log, frame, more, position, level);
+}
+
+/* ---- the walks ---- */
+
+/* What is committed in memory only is gone over when somebody waits for that; else the walk that
+ * follows the disk goes over it once. */
+static bool log_memory_is_awaited(const struct node_log *log)
+{
+    return log->completed.position < log->core.commit_r &&
+           (log->env->await_memory > 0 || log->env->tail_count > 0);
+}
+
+static void log_complete_memory(struct node_worker *worker, struct node_log *log)
+{
+    if (log->completed.position < log->applied.position)
+        log->completed = log->applied;
+    while (log_memory_is_awaited(log)) {
+        const struct leat_frame *frame = log_frame(log, log->completed.position);
+        log_complete(worker, log, log->completed.position, frame, LEAT_LEVEL_REPLICATED);
+        chain_step(log, &log->completed, frame);
+    }
+}
+
+/* Readers poll these words from other cores. */
+static void log_publish_commits(struct node_log *log)
+{
+    struct leat_arena_header *header = log->arena.header;
+    if (header->commit_d.value != log->core.commit_d)
+        store_release(&header->commit_d, log->core.commit_d);
+    if (header->commit_r.value != log->core.commit_r)
+        store_release(&header->commit_r, log->core.commit_r);
+    if (log->core.commit_r > log->told_commit_r)
+        log->told_commit_r = log->core.commit_r;
+}
+
+int log_apply_commits(struct node_worker *worker, struct node_log *log)
+{
+    uint64_t commit_r = log->core.commit_r;
+    uint64_t commit_d = log->core.commit_d;
+    if (log->applied.position < commit_d)
+        log->leading.commit_moved_ns = log->env->now_ns;
+    if (log->installing || (log->applied.position == commit_d && !log_memory_is_awaited(log) &&
+                            log->arena.header->commit_r.value == commit_r)) {
+        retention_let_go(log);
+        return LEAT_OK;
+    }
+    while (log->applied.position < commit_d) {
+        const struct leat_frame *frame = log_frame(log, log->applied.position);
+        if (leat_frame_type(frame) == LEAT_FRAME_BASE
+                ? !log_base_matches(log, frame)
+                : !log_apply_frame(worker, log, log->applied.position, frame, frame + 1))
+            return LEAT_ECORRUPT;
+        log_complete(worker, log, log->applied.position, frame, LEAT_LEVEL_DURABLE);
+        chain_step(log, &log->applied, frame);
+    }
+    if (log->core.role == LEAT_LEADER)
+        log->env->expect_ns = 0; /* what was awaited has come: a client may want this core */
+    log_complete_memory(worker, log);
+    leat_storage_commit(log->env->storage, log->index, commit_d);
+    log_publish_commits(log);
+    retention_let_go(log); /* here, not at a next pass: a log that falls idle now has none */
+    return LEAT_OK;
+}

@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What every part of a worker needs: its configuration and identity, the time of the current pass,
+ * its port and its storage. Worker's thread.
+ */
+#ifndef LEAT_NODE_ENV_H
+#define LEAT_NODE_ENV_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/lineage.h"
+#include "dataplane/clock.h"
+#include "dataplane/idle.h"
+#include "dataplane/port.h"
+#include "dataplane/wire.h"
+#include "logger.h"
+#include "node/config.h"
+#include "storage/storage.h"
+
+#define NODE_LOGS_MAX    LEAT_LOGS_MAX
+#define NODE_CLIENTS_MAX 256u     /* as many as control connections; of any home */
+#define NODE_MEMORY_NS   1000000u /* who waited for memory may again */
+
+struct node_env {
+    const struct leat_config *config;
+    uint64_t now_ns;
+    uint64_t realtime_ns; /* cluster time; the wall clock until that is set */
+    uint64_t stamp_ns;    /* cluster time; 0 until it is set */
+    struct leat_port *port;
+    struct leat_storage *storage;
+    struct node_logger *out; /* the log for people */
+    uint32_t number;         /* of the node's workers: it hosts the logs id % worker_count */
+    uint8_t self;            /* member index */
+    bool clock_is_pending;   /* cluster time is not set yet: appends wait */
+    bool draining;           /* SIGTERM: no new appends */
+    bool closing;            /* no packets taken any more */
+
+    uint32_t await_memory; /* unended appends here of clients that wait for memory's commit */
+    uint32_t tail_count;   /* questions where a log ends, which wait for it too */
+    uint64_t memory_ns;    /* when an append that waits for memory only last came or went */
+    uint64_t expect_ns;    /* what is waited for may come any moment, until then; 0: not */
+
+    struct leat_uuid instance;
+    struct leat_uuid cluster;
+    struct leat_uuid node;
+    uint64_t incarnation;
+    struct leat_node_lineage *lineage; /* worker 0's; constant once all workers have booted */
+    uint64_t arena_budget_bytes;       /* of all logs of the node */
+    uint64_t drops[LEAT_WIRE_DROP_COUNT];
+};
+
+/* The worker of a node with so many that hosts the log. */
+static inline uint32_t node_worker_of(uint32_t log_id, uint32_t worker_count)
+{
+    return worker_count <= 1 ? 0 : log_id % worker_count; /* no division where there is one */
+}
+
+/* Bytes that nobody awaits on disk came or went: what answers them may come any moment. */
+static inline void worker_expects(struct node_env *env)
+{
+    env->memory_ns = env->now_ns;
+    env->expect_ns = env->now_ns + LEAT_IDLE_EXPECT_NS;
+}
+
+/* Does anybody wait for what takes microseconds, or did until a moment ago? */
+static inline bool worker_awaits_memory(const struct node_env *env)
+{
+    return env->await_memory > 0 || env->tail_count > 0 ||
+           env->now_ns - env->memory_ns < NODE_MEMORY_NS;
+}
+
+/* Numbers of questions to leaders rise from here on: above those of all former lives. */
+static inline uint64_t worker_first_request(const struct node_env *env)
+{
+    return env->incarnation >> LEAT_INCARNATION_RANDOM_BITS << 32;
+}
+
+#endif

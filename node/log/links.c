@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What the links to peers need from the logs, and what a peer's arrival means to them: hellos, pins
+ * and the schedule of heartbeats. Worker's thread. Tests: tests/system/, tests/sim/.
+ */
+#include "logs.h"
+
+#define HELLO_INTERVAL_NS 100000000u
+#define PIN_INTERVAL_NS   5000000000u
+
+void peers_send(struct node_log *log, unsigned peer, unsigned kind, const void *body,
+                uint16_t body_bytes, const void *payload, uint32_t payload_bytes)
+{
+    struct leat_wire_header header;
+    peers_header(log->peers, peer, kind, &header);
+    header.log_id = log->id;
+    header.log_generation = log->generation;
+    peers_send_link(log->peers, peer, peers_worker_of(&log->peers->all[peer], log->id), &header,
+                    body, body_bytes, payload, payload_bytes);
+}
+
+static struct hello_logs links_own(const struct log_table *logs)
+{
+    struct hello_logs own = {.durable_high = {UINT64_MAX, UINT64_MAX}};
+    for (uint32_t id = 0; id < 2; id++) {
+        const struct node_log *log = worker_log(logs, id);
+        if (!log)
+            continue;
+        own.is_here[id] = true;
+        const struct leat_core *core = &log->core;
+        own.durable_high[id] = core->damaged ? core->claim_end : core->durable_pos;
+        own.genesis_crc[id] = logs->genesis_crc[id];
+    }
+    return own;
+}
+
+static void links_send_hello(struct log_table *logs, unsigned peer, unsigned other, bool ask)
+{
+    struct hello_logs own = links_own(logs);
+    peers_send_hello(logs->peers, &own, peer, other, ask);
+}
+
+bool peers_take_hello(struct log_table *logs, unsigned index, const struct leat_wire_view *view)
+{
+    const struct leat_wire_hello *hello = view->body;
+    struct node_peer *peer = &logs->peers->all[index];
+    unsigned other = view->header->worker;
+    struct node_link *link = &peer->links[other];
+    struct hello_logs own = links_own(logs);
+    if (!peers_judge_hello(logs->peers, &own, index, view))
+        return false;
+    if (peer->worker_count != view->header->worker_count)
+        heartbeat_catch_up_all(logs); /* logs look at other links from here on */
+    peer->worker_count = view->header->worker_count;
+    peer->budget_mib = hello->budget_mib;
+    if (!link_is_needed(logs->peers, peer, other)) {
+        /* it asks for the count of workers. No mark is between the two, so an old copy of a disk
+         * would pass here, and by its pin send the newest away */
+        if (hello->flags & NODE_HELLO_ANSWER)
+            links_send_hello(logs, index, other, false);
+        return true;
+    }
+    if (!link->known || link->incarnation != hello->incarnation) {
+        peers_greet(logs->peers, index, view);
+        heartbeat_new_life(logs, index, other, hello->incarnation);
+    }
+    link->known = true;
+    link->refused = false;
+    link->heard_ns = logs->env->now_ns;
+    if (hello->flags & NODE_HELLO_ANSWER)
+        links_send_hello(logs, index, other, false);
+    return true;
+}
+
+/* A new life says hello by itself, and anybody's datagram is not to mute the one that is known. But
+ * that hello may be lost, while this node's was heard; or both started anew and heard a late hello
+ * of the other's former life. Whoever knows the other says no more hellos, so one that may be newer
+ * is asked who it is. */
+void peers_hear_stranger(struct log_table *logs, unsigned index,
+                         const struct leat_wire_header *header)
+{
+    const struct node_link *link = &logs->peers->all[index].links[header->worker];
+    logs->env->drops[LEAT_WIRE_DROP_INCARNATION]++;
+    if (link->known && !peers_life_is_older(link->incarnation, header->from_incarnation) &&
+        logs->env->now_ns - link->hello_sent_ns >= HELLO_INTERVAL_NS)
+        links_send_hello(logs, index, header->worker, true);
+}
+
+/* What a peer acknowledged as durable below the commit it must still have when it comes back: kept
+ * with its pin, now and then on disk. */
+static void peers_raise_pins(struct log_table *logs, struct node_peer *peer, struct node_link *link)
+{
+    if (logs->env->now_ns - link->pinned_ns < PIN_INTERVAL_NS)
+        return;
+    const struct leat_peer_pin *known = leat_storage_peer_pin(logs->env->storage, peer->node_id);
+    if (!known)
+        return;
+    struct leat_peer_pin pin = *known;
+    bool raised = false;
+    link->pinned_ns = logs->env->now_ns;
+    for (uint32_t id = 0; id < 2; id++) {
+        const struct node_log *log = worker_log(logs, id);
+        if (!log || log->core.role != LEAT_LEADER || !log->core.peers[peer->member].matched)
+            continue;
+        uint64_t durable = log->core.peers[peer->member].durable_pos;
+        if (durable > log->core.commit_d)
+            durable = log->core.commit_d;
+        if (durable <= pin.durable_high[id])
+            continue;
+        pin.durable_high[id] = durable;
+        raised = true;
+    }
+    if (raised)
+        leat_storage_pin_peer(logs->env->storage, &pin);
+}
+
+static void peers_tick_link(struct log_table *logs, unsigned index, unsigned other)
+{
+    struct node_link *link = &logs->peers->all[index].links[other];
+    if (!link->known) {
+        if (logs->env->now_ns - link->hello_sent_ns >= HELLO_INTERVAL_NS)
+            links_send_hello(logs, index, other, true);
+        return;
+    }
+    peers_raise_pins(logs, &logs->peers->all[index], link);
+    uint64_t since_ns = logs->env->now_ns - link->heartbeat_sent_ns;
+    bool changed = logs->led_count > 0 && link->told_counter != logs->led_counter &&
+                   since_ns >= logs->env->config->heartbeat_ns / 8;
+    if (!changed && since_ns < logs->env->config->heartbeat_ns)
+        return;
+    link->heartbeat_sent_ns = logs->env->now_ns;
+    heartbeat_send(logs, index, other, 0, logs->env->now_ns);
+}
+
+void peers_tick(struct log_table *logs)
+{
+    heartbeat_update_led(logs);
+    for (unsigned i = 0; i < logs->peers->count; i++) {
+        unsigned count = logs->peers->all[i].worker_count ? logs->peers->all[i].worker_count : 1;
+        for (unsigned other = 0; other < count; other++) {
+            if (link_is_needed(logs->peers, &logs->peers->all[i], other))
+                peers_tick_link(logs, i, other);
+        }
+    }
+}
+
+static uint64_t links_newest_time(const struct log_table *logs)
+{
+    uint64_t floor_ns = 0;
+    for (uint32_t i = 0; i < logs->count; i++) {
+        if (logs->all[i] && logs->all[i]->chain.last_time_ns > floor_ns)
+            floor_ns = logs->all[i]->chain.last_time_ns;
+    }
+    return floor_ns;
+}
+
+void links_probe(struct log_table *logs, uint64_t wall_ns)
+{
+    if (logs->peers->clock.member_count == 0)
+        peers_begin_clock(logs->peers, links_newest_time(logs));
+    peers_probe(logs->peers, wall_ns);
+}

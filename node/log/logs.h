@@ -1,0 +1,201 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The logs of one worker, and the work that spans them. log.h has a single log.
+ *
+ *   worker_logs.c  its logs: by id, which are busy, which are due
+ *   links.c        what the links to peers need from the logs
+ *   heartbeats.c   which logs lead and who hears them, said for all at once (G4)
+ *   absence.c      what follows when a pass comes late
+ *   slow_disk.c    and when a leader's disk does
+ *   repair.c       damaged segments, fetched from peers
+ *   history.c      uncertain elections, diverged replicas
+ */
+#ifndef LEAT_NODE_LOGS_H
+#define LEAT_NODE_LOGS_H
+
+#include "catalogue_state.h"
+#include "log.h"
+#include "peers.h"
+
+#define NODE_PLACES        (2u * NODE_LOGS_MAX) /* power of two */
+#define NODE_CATCHUP_BYTES (256u << 10)
+#define NODE_CATCHUPS_MAX  16u  /* peers that are sent bytes from disk at one time, over all logs */
+#define NODE_SEND_BURST    256u /* datagrams per peer and pass */
+#define NODE_LOOK_NS       1000000000u /* a log that leads looks after its sessions as often */
+
+/* A BASE frame that is read to know how old a segment is (retention.c). */
+#define NODE_BASE_BLOCKS_BYTES                                                                     \
+    ((LEAT_FRAME_HEADER_BYTES + LEAT_BASE_PAYLOAD_BYTES_MAX + LEAT_BLOCK_BYTES - 1) &              \
+     ~(uint64_t)(LEAT_BLOCK_BYTES - 1))
+
+struct node_retention {
+    struct node_log *log; /* NULL: none */
+    uint64_t base_pos;
+    uint8_t *block;
+};
+
+/* Sealed segments that are repaired from peers (repair.c). */
+#define NODE_REPAIRS_MAX 64u
+
+struct node_repair_item {
+    uint32_t log_id;
+    uint64_t base_pos;
+};
+
+struct node_repair {
+    uint32_t count;
+    struct node_repair_item queue[NODE_REPAIRS_MAX]; /* the first is being repaired */
+    bool asking;
+    unsigned peer;
+    unsigned tries;
+    uint64_t position; /* of the next byte */
+    uint64_t window_end;
+    uint64_t asked_ns;
+    uint64_t pause_until_ns;
+};
+
+/* A peer's request that is being served; `buffer` NULL: none. */
+struct node_repair_serve {
+    uint8_t *buffer;
+    uint32_t log_id;
+    unsigned peer;
+    uint64_t block_pos, begin_pos, end_pos;
+};
+
+/* What a log that sleeps listens for; neither: it has more to do when it is due. */
+struct node_sleeper {
+    bool known;                     /* else it was not due since it went to sleep */
+    const struct node_link *leader; /* a follower: it campaigns wait_ns after it was last heard */
+    bool leads;                     /* it steps down wait_ns after it last heard its followers */
+    uint32_t log_id;
+    uint64_t wait_ns;
+};
+
+/* Passes that came late (absence.c). */
+struct node_absence {
+    uint64_t count; /* how often a pass came later than peers may wait to hear */
+    uint64_t max_ns;
+    uint64_t away_ns;          /* the end of the last of them, */
+    uint64_t excuse_ns;        /* and how long the next one may be excused */
+    uint64_t patience_ns;      /* with silent peers, as they taught it, */
+    uint64_t patient_until_ns; /* and when that is forgotten */
+};
+
+struct log_table {
+    struct node_env *env;
+    struct peer_table *peers;
+    struct catalogue_state *catalogue;
+    uint32_t count; /* the highest index ever used, plus one */
+    uint32_t active_count;
+    uint64_t awaited_bytes;  /* of all logs that are not active: wanted durable, and not yet */
+    uint64_t due_next_ns;    /* not above the lowest of due_ns */
+    uint64_t history_due_ns; /* for history_tick(); UINT64_MAX: it has no work */
+    uint64_t spoken_ns;      /* when a peer last spoke for all logs at once (heartbeats.c) */
+    bool send_backwards;     /* changes when the port was full: another member is the first */
+    bool disk_stuck;         /* a write is in flight for longer than a disk may take */
+    bool led_changed;
+    uint64_t led_counter; /* of the own set of led logs */
+    uint32_t led_hash;
+    uint32_t led_count;
+    struct node_absence absence;
+    uint32_t genesis_crc[2];
+    uint8_t *base_scratch; /* LEAT_BASE_PAYLOAD_BYTES_MAX */
+    uint8_t *catchup;      /* NODE_CATCHUPS_MAX buffers of NODE_CATCHUP_BYTES */
+    uint32_t catchup_used; /* one bit each */
+    struct node_retention retention;
+    struct node_repair_serve repair_serve;
+    struct node_repair repair;
+
+    /* by index in storage; NULL: none. Found by id through `places`, a hash (worker_logs.c). */
+    struct node_log *all[NODE_LOGS_MAX];
+    uint16_t places[NODE_PLACES];
+    /* what the pass goes over: logs with something to do; the others when their time comes */
+    struct node_log *active[NODE_LOGS_MAX];
+    uint64_t due_ns[NODE_LOGS_MAX];
+    struct node_sleeper sleepers[NODE_LOGS_MAX];
+    struct leat_wire_led led[NODE_LOGS_MAX];
+};
+
+/* Gives a new log its worker's state. */
+static inline void log_bind(struct node_log *log, struct log_table *logs)
+{
+    log->env = logs->env;
+    log->peers = logs->peers;
+    log->table = logs;
+}
+
+/* worker_logs.c */
+struct node_log *worker_log(const struct log_table *logs, uint32_t log_id);
+void worker_add_log(struct log_table *logs, struct node_log *log);
+void worker_remove_log(struct log_table *logs, struct node_log *log);
+/* The log shall be gone over in this pass; what depends on the pass is made anew for it. */
+void worker_wake(struct node_log *log);
+/* Until due_ns, if nothing wakes it before. The caller takes it off the list of active ones. */
+void worker_put_to_sleep(struct node_log *log, uint64_t due_ns);
+/* Wakes the logs whose time has come. */
+void worker_wake_due(struct log_table *logs);
+/* How long a worker without work may wait for its disk before it looks at packets and clients
+ * again: the more is on its way to disks, the longer (ADR 0094). 0: not at all. */
+uint64_t logs_rest_ns(const struct log_table *logs);
+uint8_t *worker_catchup_take(struct log_table *logs);
+void worker_catchup_give(struct log_table *logs, uint8_t *buffer);
+
+/* absence.c. This pass comes `absence_ns` after the last: long beside an election timeout. */
+void absence_note(struct log_table *logs, uint64_t absence_ns);
+/* For leat_core_be_patient(): 0 where the worker spins and no pass was late, or the link to the
+ * leader is down. */
+uint64_t absence_patience_ns(const struct node_log *log);
+
+/* slow_disk.c: once in a pass, then for each log that is gone over. */
+void slow_disk_look(struct log_table *logs);
+void slow_disk_watch(struct node_log *log);
+
+/* links.c */
+void peers_tick(struct log_table *logs);
+bool peers_take_hello(struct log_table *logs, unsigned index, const struct leat_wire_view *view);
+/* Of a datagram of a life that this link does not know: counted, and asked about if it may be
+ * newer. */
+void peers_hear_stranger(struct log_table *logs, unsigned index,
+                         const struct leat_wire_header *header);
+/* Sends a datagram about a log to the worker of `peer` that hosts it: header fields but kind, log
+ * and generation are filled here. */
+void peers_send(struct node_log *log, unsigned peer, unsigned kind, const void *body,
+                uint16_t body_bytes, const void *payload, uint32_t payload_bytes);
+/* peers_probe(); the first call starts cluster time at the logs' newest timestamp or later. */
+void links_probe(struct log_table *logs, uint64_t wall_ns);
+
+/* heartbeats.c */
+/* The set of logs that lead here, if some role changed. */
+void heartbeat_update_led(struct log_table *logs);
+void heartbeat_send(struct log_table *logs, unsigned peer, unsigned other, uint32_t flags,
+                    uint64_t sent_ns);
+void heartbeat_take(struct log_table *logs, unsigned peer, const struct leat_wire_view *view);
+/* The log takes what peers said of all their logs at once since it was last gone over: before
+ * anything else happens to one that slept. */
+void heartbeat_catch_up(struct node_log *log);
+/* Before what was said of all logs ends to hold for all. */
+void heartbeat_catch_up_all(struct log_table *logs);
+/* The peer's worker lives anew, as it said: every log that it hosts too learns of it, since one
+ * that is damaged and has no leader would ask for its vote by its former name for ever. */
+void heartbeat_new_life(struct log_table *logs, unsigned peer, unsigned other,
+                        uint64_t incarnation);
+
+/* retention.c */
+void retention_tick(struct node_log *log);
+/* What the log was trimmed of is let go only as far as it is all on this replica's own disk, and
+ * the BASE frame behind it: no log is without one. Others may have committed it long before, and
+ * what becomes durable later makes the log busy again. */
+void retention_let_go(struct node_log *log);
+void retention_read_done(struct log_table *logs, int64_t result);
+
+/* repair.c */
+void repair_note(struct node_log *log, uint64_t begin_pos, uint64_t end_pos);
+void repair_tick(struct log_table *logs);
+void repair_done(struct node_log *log, uint64_t base_pos, int64_t result);
+void repair_take(struct log_table *logs, struct node_log *log, unsigned peer,
+                 const struct leat_wire_view *view);
+void repair_take_data(struct log_table *logs, struct node_log *log, unsigned peer,
+                      const struct leat_wire_view *view);
+void repair_read_done(struct log_table *logs, int64_t result);
+
+#endif

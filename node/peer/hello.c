@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Who is there. A peer says hello with its identity; it is checked against what this node
+ * remembers of it (a cloned, wiped or rolled-back disk is refused) before anything else it says
+ * counts. Worker's thread. Tests: tests/system/, tests/sim/.
+ */
+#include <string.h>
+
+#include "peers.h"
+
+#define PEER_SILENT_NS 1000000000u
+
+void peers_send_hello(struct peer_table *peers, const struct hello_logs *own, unsigned peer,
+                      unsigned other, bool ask)
+{
+    struct leat_wire_header header;
+    struct leat_wire_hello hello = {
+        .node = peers->env->node,
+        .incarnation = peers->env->incarnation,
+        .flags = ask ? NODE_HELLO_ANSWER : 0,
+        .budget_mib = (uint32_t)(peers->env->arena_budget_bytes >> 20),
+        .mark_held = marks_held(peers, peers->all[peer].node_id, other),
+        .durable_high = {own->durable_high[0], own->durable_high[1]},
+        .genesis_crc = {own->genesis_crc[0], own->genesis_crc[1]},
+    };
+    peers_header(peers, peer, LEAT_WIRE_HELLO, &header);
+    peers_send_link(peers, peer, other, &header, &hello, sizeof(hello), NULL, 0);
+    peers->all[peer].links[other].hello_sent_ns = peers->env->now_ns;
+}
+
+static void peers_refuse(struct peer_table *peers, uint32_t node_id, struct node_link *link,
+                         enum leat_wire_drop drop, const char *why)
+{
+    static _Thread_local struct logger_rate rate;
+    peers->env->drops[drop]++;
+    /* one who is here is not sent away by a datagram that somebody else may have sent */
+    if (link->known && peers->env->now_ns - link->heard_ns <= PEER_SILENT_NS) {
+        logger_limited(peers->env->out, &rate, peers->env->now_ns, LEAT_LOG_WARNING,
+                       "node %u: a hello in its name is refused: %s", node_id, why);
+        return;
+    }
+    if (!link->refused)
+        logger_line(peers->env->out, LEAT_LOG_ERROR,
+                    "node %u is refused: %s (docs/operations.md, Replacing a node)", node_id, why);
+    link->refused = true;
+    link->known = false;
+}
+
+static bool genesis_differs(const struct hello_logs *own, const struct leat_wire_hello *hello)
+{
+    for (uint32_t id = 0; id < 2; id++) {
+        if (own->is_here[id] && hello->genesis_crc[id] != 0 &&
+            hello->genesis_crc[id] != own->genesis_crc[id])
+            return true;
+    }
+    return false;
+}
+
+/* Pinned: what this node remembers of the peer's disk; NULL: it never met it. */
+static const struct leat_peer_pin *peers_pinned(const struct peer_table *peers, uint32_t node_id)
+{
+    const struct leat_peer_pin *pin = leat_storage_peer_pin(peers->env->storage, node_id);
+    return pin && !leat_uuid_is_zero(&pin->node) ? pin : NULL;
+}
+
+/* A disk of this cluster, and the one that is known under this id. */
+static bool peers_disk_is_known(struct peer_table *peers, const struct hello_logs *own,
+                                uint32_t node_id, struct node_link *link,
+                                const struct leat_wire_hello *hello)
+{
+    const struct leat_peer_pin *pin = peers_pinned(peers, node_id);
+    if (genesis_differs(own, hello)) {
+        peers_refuse(
+            peers, node_id, link, LEAT_WIRE_DROP_IDENTITY,
+            "it was formatted with other members or log settings: format it as this node was");
+        return false;
+    }
+    if (pin && !leat_uuid_equal(&pin->node, &hello->node)) {
+        peers_refuse(peers, node_id, link, LEAT_WIRE_DROP_IDENTITY,
+                     "its data directory is not the one this node knows: give it the one it had");
+        return false;
+    }
+    return true;
+}
+
+/* The known disk, not behind what it was. */
+static bool peers_disk_is_current(struct peer_table *peers, uint32_t node_id, unsigned other,
+                                  struct node_link *link, const struct leat_wire_hello *hello)
+{
+    const struct leat_peer_pin *pin = peers_pinned(peers, node_id);
+    if (!pin)
+        return true;
+    if (peers_life_is_older(pin->incarnation, hello->incarnation) ||
+        hello->mark_held < pin->marks[other].kept ||
+        hello->durable_high[0] < pin->durable_high[0] ||
+        hello->durable_high[1] < pin->durable_high[1]) {
+        peers_refuse(peers, node_id, link, LEAT_WIRE_DROP_ROLLED_BACK,
+                     "its data directory went back in time: give it the newest, no older copy");
+        return false;
+    }
+    return true;
+}
+
+static void peers_pin(struct peer_table *peers, uint32_t node_id,
+                      const struct leat_wire_hello *hello)
+{
+    struct leat_peer_pin pin = {
+        .node = hello->node, .incarnation = hello->incarnation, .node_id = node_id};
+    /* what it says it has may not be committed and be cut yet: only what it acknowledged below
+     * a commit is held against it (peers_raise_pins) */
+    const struct leat_peer_pin *known = leat_storage_peer_pin(peers->env->storage, node_id);
+    if (known && leat_uuid_equal(&known->node, &hello->node) &&
+        known->incarnation == hello->incarnation)
+        return; /* another worker of the same life */
+    if (known) {
+        memcpy(pin.durable_high, known->durable_high, sizeof(pin.durable_high));
+        memcpy(pin.marks, known->marks, sizeof(pin.marks));
+    }
+    leat_storage_pin_peer(peers->env->storage, &pin);
+    logger_line(peers->env->out, LEAT_LOG_INFO, "node %u is here, incarnation %lu", node_id,
+                (unsigned long)hello->incarnation);
+}
+
+bool peers_judge_hello(struct peer_table *peers, const struct hello_logs *own, unsigned index,
+                       const struct leat_wire_view *view)
+{
+    const struct leat_wire_hello *hello = view->body;
+    struct node_peer *peer = &peers->all[index];
+    unsigned other = view->header->worker;
+    if (hello->incarnation != view->header->from_incarnation || hello->incarnation == 0 ||
+        view->header->worker_count > LEAT_WORKERS_MAX) {
+        peers->env->drops[LEAT_WIRE_DROP_BODY]++;
+        return false;
+    }
+    struct node_link *link = &peer->links[other];
+    if (!peers_disk_is_known(peers, own, peer->node_id, link, hello))
+        return false;
+    if (link->known && peers_life_is_older(link->incarnation, hello->incarnation)) {
+        static _Thread_local struct logger_rate rate; /* a late copy of an old one, or a clone */
+        peers->env->drops[LEAT_WIRE_DROP_ROLLED_BACK]++;
+        logger_limited(peers->env->out, &rate, peers->env->now_ns, LEAT_LOG_WARNING,
+                       "node %u: a hello of another life of its disk is ignored", peer->node_id);
+        return false;
+    }
+    if (!peers_disk_is_current(peers, peer->node_id, other, link, hello))
+        return false;
+    return !link->known || link->incarnation != hello->incarnation ||
+           peers_take_once(peers, link, view->header);
+}
+
+void peers_greet(struct peer_table *peers, unsigned index, const struct leat_wire_view *view)
+{
+    const struct leat_wire_hello *hello = view->body;
+    struct node_peer *peer = &peers->all[index];
+    unsigned other = view->header->worker;
+    struct node_link *link = &peer->links[other];
+    peers_pin(peers, peer->node_id, hello);
+    marks_greet(peers, index, other, hello->mark_held);
+    if (link->incarnation != hello->incarnation)
+        memset(&link->taken, 0, sizeof(link->taken));
+    (void)replay_take(&link->taken, view->header->number);
+    if (peers->env->clock_is_pending)
+        peers->probe_due_ns = 0;
+}

@@ -1,0 +1,188 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The clients of one worker and their appends, in the order in which an append meets the files:
+ *
+ *   intake.c    records out of rings
+ *   handover.c  records for logs of other workers; inbox.c takes theirs
+ *   submit.c    to the log's leader: session.c here, or forward.c if that is another node
+ *   session.c   exactly-once, at the leader
+ *   complete.c  completions into rings
+ *   clients.c   who is attached, and who owns which session
+ */
+#ifndef LEAT_NODE_CLIENTS_H
+#define LEAT_NODE_CLIENTS_H
+
+#include "client.h"
+#include "handover.h"
+#include "logs.h"
+
+#define NODE_REASSEMBLY_MAX  4u /* large forwarded records at one time */
+#define NODE_ENTRY_BYTES_MAX (LEAT_SEGMENT_BYTES_MAX / 4)
+/* Records that are taken in a pass: shared by the clients that are attached, each of which gets
+ * some. What one client costs the others is its share. */
+#define NODE_PASS_RECORDS   1024u
+#define NODE_CLIENT_RECORDS 64u
+/* Of the only client: over hundreds of logs they fill more of a frame. */
+#define NODE_ALONE_RECORDS  4096u
+#define NODE_FORWARD_WINDOW 1024u
+/* Per client and pass, over all logs, but for one record: forwarded, and sealed where it leads. */
+#define NODE_FORWARD_BYTES (256u << 10)
+#define NODE_SEAL_BYTES    (1u << 20)
+
+struct node_reassembly {
+    uint8_t peer; /* of the sender; NODE free: LEAT_CORE_NOBODY */
+    uint16_t log;
+    struct leat_uuid client;
+    uint64_t sequence;
+    uint32_t total_bytes;
+    uint32_t filled_bytes;
+    uint32_t begins; /* how often this record began anew */
+    uint64_t touched_ns;
+    uint8_t *bytes;
+};
+
+struct client_table {
+    struct node_env *env;
+    struct log_table *logs;
+    struct node_client *all; /* NODE_CLIENTS_MAX */
+    uint32_t high;           /* slots ever used */
+    uint32_t turn;           /* who is the first in this pass */
+    uint32_t records;        /* a client's share of NODE_PASS_RECORDS, as of the last pass */
+    uint32_t attached;       /* as of the last pass */
+    bool move;               /* this pass ended the last append of all: the next step is theirs */
+    bool answer;             /* in this pass appends waited for a client's next step */
+    uint64_t violations;
+    struct node_reassembly reassembly[NODE_REASSEMBLY_MAX];
+
+    /* between workers; of itself: NULL */
+    struct handover_queue *inbox[LEAT_WORKERS_MAX];
+    struct handover_queue *outbox[LEAT_WORKERS_MAX];
+    uint32_t handed[LEAT_WORKERS_MAX]; /* records that are out */
+    uint32_t announced_count;
+    const struct node_rings *announced[NODE_CLIENTS_MAX]; /* clients of the other workers */
+    uint64_t roll_ns;                                     /* when the roll was built */
+    struct leat_roll roll;
+};
+
+/* clients.c */
+uint32_t clients_find(const struct client_table *clients, const struct leat_uuid *client);
+/* Who of the attached clients owns which session of a log, anew from its committed table. */
+void clients_adopt(struct client_table *clients, struct node_log *log);
+/* Which attached client's session that is, or NODE_NO_CLIENT. The owners are as of the end of the
+ * walk over commits that is ahead; for the one behind it, which is at the durable level, the
+ * committed table is as of the frame. */
+uint32_t clients_owner(const struct client_table *clients, const struct node_log *log,
+                       uint32_t session, bool behind);
+/* A free place for a client, or for the guest of another worker's; the slots' memory is the control
+ * thread's (with the rings), so nothing is allocated here. */
+struct node_client *clients_enter(struct client_table *clients, struct node_rings *rings,
+                                  uint32_t home);
+int clients_attach(struct client_table *clients, struct node_rings *rings);
+/* OK or NODE_COMMAND_LATER. */
+int clients_detach(struct client_table *clients, struct node_command *command);
+/* One more worker has let go of the client's rings. */
+void clients_detached(struct client_table *clients, struct node_client *client);
+/* Records of these rings that are being worked on here. */
+uint32_t clients_unended(const struct client_table *clients, const struct node_rings *rings);
+/* Nothing of these rings is used here any more. */
+void clients_forget(struct client_table *clients, const struct node_rings *rings);
+
+/* intake.c */
+unsigned clients_poll(struct client_table *clients);
+/* A record of another worker's client for a log of this one. */
+void clients_take_guest(struct client_table *clients, uint32_t home, struct node_rings *rings,
+                        uint32_t log_id, uint64_t home_slot, const struct client_slot *record);
+
+/* complete.c */
+/* A record that was handed over has ended. */
+void clients_foreign_ended(struct client_table *clients, struct node_client *client,
+                           uint64_t number, const struct leat_completion *completion);
+void client_end_slot(struct client_table *clients, struct node_client *client, uint64_t number,
+                     const struct leat_completion *completion);
+/* Tells clients what ended since, and gives back their rings' room. */
+void clients_tell(struct client_table *clients);
+/* Ends the append whose frame is committed at `level`: of several in it, the one that is `more`
+ * behind the first. */
+void clients_complete(struct client_table *clients, uint32_t owner, struct node_log *log,
+                      const struct leat_frame *frame, uint32_t more, uint64_t position,
+                      enum leat_level level);
+/* Ends the append (log, sequence) of a client, if it has not ended. */
+void clients_end(struct client_table *clients, uint32_t owner, uint32_t log_index,
+                 const struct leat_completion *completion);
+/* Ends all of a client's appends to a log: the session is gone or lost appends (W8). */
+void clients_end_session(struct client_table *clients, uint32_t owner, struct node_log *log,
+                         int error, uint64_t last_sequence);
+/* The same for every client. */
+void clients_end_log(struct client_table *clients, struct node_log *log, int error);
+/* The log is deleted: its appends end, and its index is free for another. */
+void clients_drop_log(struct client_table *clients, struct node_log *log);
+/* Ends a record that got no slot. */
+void client_refuse(struct node_client *client, const struct leat_ring_record *record, int error);
+/* Tells the client why and looks at its ring no more; its connection's end detaches it. */
+void client_let_go(struct client_table *clients, struct node_client *client, int error);
+
+/* submit.c */
+/* What a slot asks for; its payload lies in the client's ring. */
+struct node_append client_append(const struct node_client *client, const struct client_slot *slot);
+/* The log begins anew, above frames that were not gone over: what is unended may be among them. */
+void clients_doubt(struct client_table *clients, struct node_log *log);
+/* The log's leader has no room for a client's appends from `sequence` on: they end. */
+void clients_refuse_from(struct client_table *clients, uint32_t owner, struct node_log *log,
+                         uint64_t sequence);
+/* The log's leader has a client's appends up to `taken`, and knows how those up to `decided` ended.
+ */
+void clients_are_taken(struct client_table *clients, uint32_t owner, struct node_log *log,
+                       uint64_t taken, uint64_t decided);
+unsigned client_submit_all(struct client_table *clients, uint32_t owner);
+
+/* session.c */
+enum append_verdict {
+    APPEND_SEALED,   /* in the log, or its refusal is: completes when that commits */
+    APPEND_RECORDED, /* was in the log already */
+    APPEND_WAIT,     /* no room now */
+    APPEND_GAP,      /* a sequence before it is missing */
+    APPEND_REFUSED,  /* ret_error says why */
+};
+/* A client's record at its leader. `oldest`: no unended append of this client to this log comes
+ * before it; only then can it be told that its session is unknown or has a gap. `applied_pos`: what
+ * the client's node had applied of the log when it handed the append over. */
+enum append_verdict session_append(struct client_table *clients, struct node_log *log,
+                                   const struct leat_uuid *client, const struct node_append *append,
+                                   uint64_t applied_pos, bool oldest,
+                                   struct leat_session_row *ret_row, int *ret_error);
+/* Leader only: ends a session of the tail's table. EAGAIN: no room now. */
+int session_close(struct node_log *log, uint32_t session);
+/* Leader only: closes the sessions whose clients have been gone for sessions.expire. */
+void session_expire(struct client_table *clients, struct node_log *log);
+
+/* forward.c */
+/* `oldest`: no unended append of this client to this log comes before it. False: the port takes no
+ * more now. */
+bool forward_record(struct node_log *log, const struct leat_uuid *client,
+                    const struct node_append *append, bool oldest);
+/* What became of it? The client's oldest is answered in any case, others once they are committed.
+ * Likewise. */
+bool forward_ask(struct node_log *log, const struct leat_uuid *client,
+                 const struct node_append *append, bool oldest);
+void forward_take(struct client_table *clients, struct node_log *log, unsigned peer,
+                  const struct leat_wire_view *view);
+void forward_take_reply(struct client_table *clients, struct node_log *log,
+                        const struct leat_wire_view *view);
+
+/* handover.c */
+bool handover_has_room(const struct client_table *clients, const struct node_client *client,
+                       uint32_t log_id);
+void handover_record(struct client_table *clients, struct node_client *client, uint32_t log_id,
+                     uint64_t slot, const struct client_slot *record);
+/* Tells the other workers of a new client: its sessions in their logs must not expire. */
+void handover_attach(struct client_table *clients, struct node_rings *rings);
+void handover_detach(struct client_table *clients, struct node_client *client);
+void handover_ended(struct client_table *clients, const struct node_client *guest, uint64_t slot,
+                    const struct leat_completion *completion);
+/* Of the clients of all workers; room for NODE_CLIENTS_MAX. Returns how many. */
+uint32_t handover_fingerprints(const struct client_table *clients, uint32_t *fingerprints);
+
+/* inbox.c */
+unsigned handover_poll(struct client_table *clients);
+
+#endif

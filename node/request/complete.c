@@ -1,0 +1,239 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Completions into clients' rings. Worker's thread. Tests: tests/fuzz/ring.c, tests/sim/.
+ */
+#include <string.h>
+
+#include "clients.h"
+
+#define CLIENT_TELL_EACH 16u /* of the completions of one pass */
+
+void client_let_go(struct client_table *clients, struct node_client *client, int error)
+{
+    static _Thread_local struct logger_rate rate;
+    clients->violations++;
+    client->let_go = true;
+    logger_limited(clients->env->out, &rate, clients->env->now_ns, LEAT_LOG_WARNING,
+                   "a client of uid %u broke the protocol of its ring at %lu and is let go",
+                   client->rings->user.uid, (unsigned long)client->taken);
+    __atomic_store_n(&client->rings->answers->closed.value, (uint64_t)(int64_t)error,
+                     __ATOMIC_RELEASE);
+}
+
+static void client_tell(struct node_client *client)
+{
+    client->completion_told = client->completion_tail;
+    __atomic_store_n(&client->rings->answers->completion_tail.value, client->completion_told,
+                     __ATOMIC_RELEASE); /* pairs with the client's acquire in its poll */
+}
+
+static void client_push(struct node_client *client, const struct leat_completion *completion)
+{
+    struct node_rings *rings = client->rings;
+    rings->completions[client->completion_tail & (rings->completion_count - 1)] = *completion;
+    client->completion_tail++;
+    if (client->completion_tail - client->completion_told >= CLIENT_TELL_EACH)
+        client_tell(client);
+}
+
+static void client_release(struct client_table *clients, struct node_client *client)
+{
+    uint64_t released = client->released;
+    while (client->slot_first < client->slot_next &&
+           client_slot_at(client, client->slot_first)->ended) {
+        released = client_slot_at(client, client->slot_first)->ring_end;
+        client->slot_first++;
+    }
+    if (client->home != clients->env->number)
+        return; /* its ring is given back at home */
+    if (client->slot_first == client->slot_next)
+        released = client->taken;
+    if (released == client->released)
+        return;
+    client->released = released;
+    __atomic_store_n(&client->rings->answers->head.value, released, __ATOMIC_RELEASE);
+}
+
+void clients_tell(struct client_table *clients)
+{
+    bool told = false, all_ended = true;
+    for (uint32_t i = 0; i < clients->high; i++) {
+        struct node_client *client = &clients->all[i];
+        if (!client->rings)
+            continue;
+        if (client->completion_told != client->completion_tail) {
+            client_tell(client);
+            told = true;
+        }
+        client_release(clients, client);
+        all_ended = all_ended && client->slot_first == client->slot_next;
+    }
+    clients->move = told && all_ended;
+}
+
+/* Ends the slot with number `number`, wherever its client is. */
+void client_end_slot(struct client_table *clients, struct node_client *client, uint64_t number,
+                     const struct leat_completion *completion)
+{
+    struct client_slot *slot = client_slot_at(client, number);
+    struct client_log *of_log = &client->logs[slot->log];
+    LEAT_ASSERT(!slot->ended && of_log->unended > 0);
+    slot->ended = true;
+    of_log->unended--;
+    clients->env->await_memory -= slot->level == LEAT_LEVEL_REPLICATED;
+    of_log->forwarded_ns = clients->env->now_ns; /* progress: the timer begins anew */
+    of_log->forwards = 0;
+    if (of_log->submitted > 0)
+        of_log->submitted--;
+    while (of_log->first != CLIENT_NO_SLOT && client_slot_at(client, of_log->first)->ended) {
+        if (of_log->submit == of_log->first)
+            of_log->submit = client_slot_at(client, of_log->first)->next_of_log;
+        of_log->first = client_slot_at(client, of_log->first)->next_of_log;
+    }
+    if (of_log->unended == 0)
+        client->busy[slot->log / 64] &= ~(1ull << slot->log % 64);
+    if (client->home != clients->env->number)
+        handover_ended(clients, client, slot->home_slot, completion);
+    else
+        client_push(client, completion);
+}
+
+/* A log's list from where the search for `sequence` may begin. Commits in memory run ahead of those
+ * on disk, which end the oldest: each walk finds its next one a step from its last. */
+static uint64_t client_find_from(const struct node_client *client, uint32_t log_index,
+                                 uint64_t sequence)
+{
+    const struct client_log *of_log = &client->logs[log_index];
+    const struct client_slot *found = client_slot_at(client, of_log->found);
+    bool is_listed = of_log->found >= of_log->first && of_log->found < client->slot_next &&
+                     found->log == log_index;
+    return is_listed && found->sequence <= sequence ? of_log->found : of_log->first;
+}
+
+/* The slot of (log, sequence) or none. */
+static uint64_t client_find_slot(struct node_client *client, uint32_t log_index, uint64_t sequence)
+{
+    if (!(client->busy[log_index / 64] & 1ull << log_index % 64))
+        return CLIENT_NO_SLOT;
+    struct client_log *of_log = &client->logs[log_index];
+    uint64_t number = client_find_from(client, log_index, sequence);
+    while (number != CLIENT_NO_SLOT && client_slot_at(client, number)->sequence < sequence)
+        number = client_slot_at(client, number)->next_of_log;
+    if (number != CLIENT_NO_SLOT && number > of_log->found)
+        of_log->found = number;
+    return number != CLIENT_NO_SLOT && client_slot_at(client, number)->sequence == sequence &&
+                   !client_slot_at(client, number)->ended
+               ? number
+               : CLIENT_NO_SLOT;
+}
+
+void clients_end(struct client_table *clients, uint32_t owner, uint32_t log_index,
+                 const struct leat_completion *completion)
+{
+    struct node_client *client = &clients->all[owner];
+    uint64_t number = client_find_slot(client, log_index, completion->sequence);
+    if (number == CLIENT_NO_SLOT)
+        return;
+    client_end_slot(clients, client, number, completion);
+}
+
+void clients_complete(struct client_table *clients, uint32_t owner, struct node_log *log,
+                      const struct leat_frame *frame, uint32_t more, uint64_t position,
+                      enum leat_level level)
+{
+    struct node_client *client = &clients->all[owner];
+    uint64_t number = client_find_slot(client, log->index, frame->sequence + more);
+    if (number == CLIENT_NO_SLOT ||
+        (level == LEAT_LEVEL_REPLICATED && client_slot_at(client, number)->level != level))
+        return;
+    struct leat_completion completion = {
+        .log_id = log->id,
+        .sequence = frame->sequence + more,
+        .position = position,
+        .offset = frame->offset + more,
+        .level = (uint8_t)level,
+    };
+    if (leat_frame_type(frame) == LEAT_FRAME_REFUSED) {
+        struct leat_refused_payload refused; /* sealed or verified here */
+        memcpy(&refused, frame + 1, sizeof(refused));
+        completion.error = refused.error;
+        completion.detail = refused.detail;
+        completion.offset = UINT64_MAX;
+    }
+    client_end_slot(clients, client, number, &completion);
+}
+
+void clients_end_session(struct client_table *clients, uint32_t owner, struct node_log *log,
+                         int error, uint64_t last_sequence)
+{
+    struct node_client *client = &clients->all[owner];
+    uint64_t number = client->busy[log->index / 64] & 1ull << log->index % 64
+                          ? client->logs[log->index].first
+                          : CLIENT_NO_SLOT;
+    while (number != CLIENT_NO_SLOT) {
+        const struct client_slot *slot = client_slot_at(client, number);
+        uint64_t next = slot->next_of_log;
+        struct leat_completion completion = {
+            .log_id = log->id,
+            .error = error,
+            .sequence = slot->sequence,
+            .last_sequence = last_sequence,
+            .offset = UINT64_MAX,
+        };
+        if (!slot->ended)
+            client_end_slot(clients, client, number, &completion);
+        number = next;
+    }
+    client->logs[log->index].next_sequence = 0;
+    client->logs[log->index].sent_sequence = client->logs[log->index].former_sequence = 0;
+    client->logs[log->index].judged_sequence = client->logs[log->index].taken_sequence = 0;
+    client->logs[log->index].decided_sequence = 0;
+}
+
+void client_refuse(struct node_client *client, const struct leat_ring_record *record, int error)
+{
+    struct leat_completion completion = {
+        .log_id = record->log_id,
+        .error = error,
+        .sequence = record->sequence,
+        .offset = UINT64_MAX,
+    };
+    client_push(client, &completion);
+}
+
+void clients_foreign_ended(struct client_table *clients, struct node_client *client,
+                           uint64_t number, const struct leat_completion *completion)
+{
+    struct client_slot *slot = client_slot_at(client, number);
+    if (client->detaching || client->let_go)
+        return;
+    LEAT_ASSERT(number >= client->slot_first && number < client->slot_next && !slot->ended);
+    if (completion->error == LEAT_EPROTO) {
+        client_let_go(clients, client, LEAT_EPROTO);
+        return;
+    }
+    slot->ended = true;
+    client_push(client, completion);
+}
+
+void clients_end_log(struct client_table *clients, struct node_log *log, int error)
+{
+    for (uint32_t i = 0; i < clients->high; i++) {
+        if (clients->all[i].rings)
+            clients_end_session(clients, i, log, error, 0);
+    }
+}
+
+void clients_drop_log(struct client_table *clients, struct node_log *log)
+{
+    for (uint32_t i = 0; i < clients->high; i++) {
+        if (!clients->all[i].rings)
+            continue;
+        clients_end_session(clients, i, log, LEAT_EDELETED, 0);
+        memset(&clients->all[i].logs[log->index], 0, sizeof(clients->all[i].logs[0]));
+    }
+    for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++) {
+        if (clients->reassembly[i].log == log->index)
+            clients->reassembly[i].total_bytes = 0;
+    }
+}

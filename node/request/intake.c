@@ -1,0 +1,219 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Records out of clients' rings. Worker's thread. Tests: tests/fuzz/ring.c, tests/sim/.
+ *
+ * A record is taken into a slot, submitted to the log's leader (sealed here, or forwarded) and
+ * ends when a commit at its level covers it, or with an error. It stays in the ring until then, so
+ * that after a change of leader all that has not ended is submitted again, in order; the session
+ * makes that exactly-once. Everything read from the ring is hostile (rule H1): each shared word is
+ * loaded once (shared.h), bounded, then used; a client that breaks the protocol is let go.
+ */
+#include "clients.h"
+#include "shared.h"
+
+static int record_error(const struct node_log *log, const struct client_slot *record)
+{
+    if (!log && record->again) /* a former node may have taken it */
+        return LEAT_EDELETED;
+    if (!log || log->id == 0)
+        return LEAT_ENOLOG; /* log 0 is the node's own */
+    if (log->core.diverged)
+        return LEAT_EDIVERGED;
+    if (record->payload_bytes > log->shape.entry_bytes_max)
+        return LEAT_ETOOBIG;
+    if (record->level == LEAT_LEVEL_REPLICATED && !log->accepts_replicated)
+        return LEAT_ELEVEL;
+    return LEAT_OK;
+}
+
+static bool record_keeps_protocol(const struct node_client *client,
+                                  const struct leat_ring_record *record, uint64_t extent,
+                                  uint64_t available)
+{
+    uint64_t room = client->rings->ring_bytes - (client->taken & (client->rings->ring_bytes - 1));
+    if (extent > room || extent > available)
+        return false;
+    if (record->kind == LEAT_RING_SKIP)
+        return true;
+    if ((record->level != LEAT_LEVEL_DURABLE && record->level != LEAT_LEVEL_REPLICATED) ||
+        record->sequence == 0 ||
+        (record->flags & ~(unsigned)(LEAT_RING_FLAG_CONDITION | LEAT_RING_FLAG_AGAIN)) != 0)
+        return false;
+    bool conditional = (record->flags & LEAT_RING_FLAG_CONDITION) != 0;
+    if (!conditional && record->condition != 0 && record->sequence != 1)
+        return false;
+    if (record->kind == LEAT_RING_CLOSE) /* an append opened what it is to close */
+        return !conditional && record->payload_bytes == 0 && record->writer_epoch == 0 &&
+               record->sequence > 1;
+    if (record->kind == LEAT_RING_FENCE)
+        return !conditional && record->payload_bytes == 0 && record->writer_epoch != 0;
+    return record->kind == LEAT_RING_APPEND || record->kind == LEAT_RING_BATCH;
+}
+
+/* What an honest library never writes is known at once; what comes later is judged when sealed. */
+static int batch_error(const struct node_client *client, const struct node_log *log,
+                       const struct client_slot *slot)
+{
+    uint32_t lengths[LEAT_BATCH_RECORDS_MAX], count;
+    uint64_t frames_bytes;
+    struct node_append append = client_append(client, slot);
+    return log_batch_parse(log, append.payload, append.payload_bytes, lengths, &count,
+                           &frames_bytes);
+}
+
+/* A record of a log of this worker gets its slot. An error that is the client's own breach of
+ * protocol is EPROTO. */
+static int client_admit(struct client_table *clients, struct node_client *client, uint32_t log_id,
+                        const struct client_slot *record)
+{
+    struct node_log *log = worker_log(clients->logs, log_id);
+    int error = record_error(log, record);
+    if (error != LEAT_OK)
+        return error;
+    struct client_log *of_log = &client->logs[log->index];
+    /* rising; not always by one: after a reconnect only what has not ended is handed over again */
+    if (record->sequence < of_log->next_sequence ||
+        (record->kind == LEAT_RING_BATCH && batch_error(client, log, record) != LEAT_OK))
+        return LEAT_EPROTO;
+    of_log->next_sequence = record->sequence + 1;
+    if (record->again)
+        of_log->former_sequence = of_log->sent_sequence = record->sequence;
+    uint64_t number = client->slot_next++;
+    struct client_slot *slot = client_slot_at(client, number);
+    *slot = *record;
+    slot->log = (uint16_t)log->index;
+    slot->next_of_log = CLIENT_NO_SLOT;
+    clients->env->await_memory += slot->level == LEAT_LEVEL_REPLICATED;
+    if (of_log->unended++ == 0) {
+        client->busy[log->index / 64] |= 1ull << log->index % 64;
+        of_log->first = of_log->submit = number;
+        of_log->submitted = 0;
+    } else {
+        client_slot_at(client, of_log->last)->next_of_log = number;
+        if (of_log->submit == CLIENT_NO_SLOT)
+            of_log->submit = number;
+    }
+    of_log->last = number;
+    return LEAT_OK;
+}
+
+/* Of a log of another worker: it keeps its place here, and is worked on there. */
+static void client_hand_over(struct client_table *clients, struct node_client *client,
+                             uint32_t log_id, const struct client_slot *record)
+{
+    uint64_t number = client->slot_next++;
+    struct client_slot *slot = client_slot_at(client, number);
+    *slot = *record;
+    slot->log = CLIENT_FOREIGN_LOG;
+    handover_record(clients, client, log_id, number, record);
+}
+
+static bool client_take(struct client_table *clients, struct node_client *client,
+                        const struct leat_ring_record *record, uint64_t extent)
+{
+    struct client_slot slot = {
+        .sequence = record->sequence,
+        .ring_pos = client->taken,
+        .ring_end = client->taken + extent,
+        .condition = record->condition,
+        .payload_bytes = record->payload_bytes,
+        .writer_epoch = record->writer_epoch,
+        .level = record->level,
+        .kind = record->kind,
+        .conditional = (record->flags & LEAT_RING_FLAG_CONDITION) != 0,
+        .again = (record->flags & LEAT_RING_FLAG_AGAIN) != 0,
+    };
+    client->taken += extent;
+    if (record->kind == LEAT_RING_SKIP)
+        return true;
+    if (node_worker_of(record->log_id, clients->env->config->worker_count) !=
+        clients->env->number) {
+        client_hand_over(clients, client, record->log_id, &slot);
+        return true;
+    }
+    int error = client_admit(clients, client, record->log_id, &slot);
+    if (error != LEAT_OK && error != LEAT_EPROTO)
+        client_refuse(client, record, error);
+    return error != LEAT_EPROTO;
+}
+
+void clients_take_guest(struct client_table *clients, uint32_t home, struct node_rings *rings,
+                        uint32_t log_id, uint64_t home_slot, const struct client_slot *record)
+{
+    struct node_client *guest = NULL;
+    struct client_slot slot = *record;
+    struct leat_completion completion = {
+        .log_id = log_id, .sequence = record->sequence, .offset = UINT64_MAX};
+    for (uint32_t i = 0; i < clients->high && !guest; i++)
+        guest = clients->all[i].rings == rings ? &clients->all[i] : NULL;
+    if (!guest)
+        guest = clients_enter(clients, rings, home);
+    LEAT_ASSERT(guest); /* as many places as connections */
+    slot.home_slot = home_slot;
+    completion.error = client_admit(clients, guest, log_id, &slot);
+    if (completion.error != LEAT_OK)
+        handover_ended(clients, guest, home_slot, &completion);
+}
+
+/* Takes what the client published. Returns how many, or -1 when it broke the protocol. */
+static int client_take_all(struct client_table *clients, struct node_client *client)
+{
+    struct node_rings *rings = client->rings;
+    uint64_t tail = shared_word(&rings->shared->tail);
+    if (tail == client->taken)
+        return 0;
+    uint64_t head = shared_word(&rings->shared->completion_head);
+    if (tail - client->released > rings->ring_bytes || tail % LEAT_RING_ALIGN != 0 ||
+        client->completion_tail - head > rings->completion_count)
+        return -1;
+    int taken = 0;
+    while (client->taken != tail && taken < (int)clients->records &&
+           client->slot_next - client->slot_first + (client->completion_tail - head) <
+               rings->completion_count) {
+        struct leat_ring_record record;
+        shared_record(rings->records + (client->taken & (rings->ring_bytes - 1)), &record);
+        uint64_t extent = leat_ring_extent(record.payload_bytes);
+        if (record.kind != LEAT_RING_SKIP && !handover_has_room(clients, client, record.log_id))
+            break; /* enough of it is on its way to that worker */
+        if (!record_keeps_protocol(client, &record, extent, tail - client->taken) ||
+            !client_take(clients, client, &record, extent))
+            return -1;
+        taken++;
+    }
+    return taken;
+}
+
+unsigned clients_poll(struct client_table *clients)
+{
+    unsigned work = 0;
+    uint32_t attached = 0;
+    uint32_t turn = clients->turn + 1 < clients->high ? clients->turn + 1 : 0;
+    clients->turn = turn;
+    clients->answer = false;
+    for (uint32_t n = 0; n < clients->high; n++) {
+        uint32_t i = turn + n < clients->high ? turn + n : turn + n - clients->high;
+        struct node_client *client = &clients->all[i];
+        if (!client->rings)
+            continue;
+        attached++;
+        if (client->detaching) {
+            handover_detach(clients, client);
+            continue;
+        }
+        if (client->let_go)
+            continue;
+        int taken = client->home == clients->env->number ? client_take_all(clients, client) : 0;
+        if (taken < 0) {
+            client_let_go(clients, client, LEAT_EPROTO);
+            continue;
+        }
+        work += (unsigned)taken + client_submit_all(clients, i);
+    }
+    if (attached != clients->attached) {
+        clients->attached = attached;
+        clients->records = attached > 1 ? NODE_PASS_RECORDS / attached : NODE_ALONE_RECORDS;
+        if (clients->records < NODE_CLIENT_RECORDS)
+            clients->records = NODE_CLIENT_RECORDS;
+    }
+    return work;
+}
