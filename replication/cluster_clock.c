@@ -5,6 +5,7 @@
 #include "replication/cluster_clock.h"
 
 #include "base/assert.h"
+#include "replication/quorum.h"
 
 /* The offsets that are fresh at one moment. */
 struct clock_view {
@@ -82,10 +83,11 @@ static struct clock_view clock_look(const struct leat_cluster_clock *clock, uint
  * unless it would be a step; then the one nearest to cluster time is. */
 static int clock_majority(const struct leat_cluster_clock *clock, const struct clock_view *view)
 {
+    unsigned quorum = leat_quorum_size(clock->member_count);
     int best = -1;
     for (uint32_t i = 0; i < view->wall_count; i++) {
         uint64_t offset_ns = view->walls[i];
-        if (count_agreeing(view->walls, view->wall_count, offset_ns) <= clock->member_count / 2)
+        if (count_agreeing(view->walls, view->wall_count, offset_ns) < quorum)
             continue;
         if (i == 0 &&
             (clock->state == LEAT_CLOCK_UNSET || leat_clocks_agree(offset_ns, clock->offset_ns)))
@@ -165,7 +167,7 @@ static int64_t clock_follow(struct leat_cluster_clock *clock, const struct clock
 static int64_t clock_coast(struct leat_cluster_clock *clock, const struct clock_view *view,
                            uint64_t now_ns)
 {
-    bool replied = view->wall_count > clock->member_count / 2;
+    bool replied = view->wall_count >= leat_quorum_size(clock->member_count);
     uint64_t wait_ns = replied ? LEAT_CLOCK_DISAGREE_NS : LEAT_CLOCK_UNANSWERED_NS;
     clock->candidate_since_ns = 0;
     if (clock->state != LEAT_CLOCK_CONFIRMED && view->confirmed_count > 0)

@@ -4,6 +4,7 @@
  *   core.c      init, step, poll, deadlines: the one way in and out
  *   runs.c      the list of runs: where two logs part
  *   disk.c      what was asked of the disk and what is durable (sequence numbers, clamped)
+ *   quorum.c    which sets of members are quorums, and what a quorum has
  *   election.c  timeouts, pre-vote, votes, who wins (W1, W5, W7)
  *   follower.c  the leader's messages: reconcile gate (G1), commit clamps (W2), amnesia cleared
  *   leader.c    acks, commits, sends, check-quorum, transfer
@@ -14,9 +15,10 @@
 #include "base/assert.h"
 #include "replication/core.h"
 
-static inline unsigned core_majority(const struct leat_core *core)
+/* A set of members is a bit mask by member index. */
+static inline uint32_t member_bit(unsigned member)
 {
-    return core->config.member_count / 2u + 1u;
+    return 1u << member;
 }
 
 static inline uint64_t min_u64(uint64_t a, uint64_t b)
@@ -71,6 +73,13 @@ void disk_issue(struct leat_core *core, struct leat_core_effects *effects);
 void disk_persisted(struct leat_core *core, uint64_t sequence);
 void disk_cut(struct leat_core *core, uint64_t end_pos);
 uint64_t disk_vote(struct leat_core *core);
+
+/* quorum.c */
+bool quorum_is_met(const struct leat_core *core, uint32_t members);
+/* The set holds every voter. */
+bool quorum_is_unanimous(const struct leat_core *core, uint32_t members);
+/* Leader only. The highest position that a quorum has, on disk or in memory. */
+uint64_t quorum_position(const struct leat_core *core, bool durable);
 
 /* election.c */
 void election_reset_timer(struct leat_core *core);

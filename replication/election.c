@@ -67,49 +67,50 @@ static void election_grant_self(struct leat_core *core)
     self->vote_uncertain = core->uncertain;
 }
 
-struct vote_count {
-    unsigned answered;
-    unsigned granted;
-    unsigned amnesiac;
-    unsigned uncertain;
+/* Sets of members. The last two are subsets of `granted`. */
+struct vote_sets {
+    uint32_t answered;
+    uint32_t granted;
+    uint32_t amnesiac;
+    uint32_t uncertain;
 };
 
-static struct vote_count election_count(const struct leat_core *core)
+static struct vote_sets election_votes(const struct leat_core *core)
 {
-    struct vote_count count = {0};
+    struct vote_sets votes = {0};
     for (unsigned i = 0; i < core->config.member_count; i++) {
         const struct leat_core_peer *peer = &core->peers[i];
-        count.answered += peer->vote_answered;
-        count.granted += peer->vote_granted;
-        count.amnesiac += peer->vote_granted && counts_as_amnesiac(core, peer->vote_amnesiac);
-        count.uncertain += peer->vote_granted && peer->vote_uncertain;
+        uint32_t granted = peer->vote_granted ? member_bit(i) : 0;
+        votes.answered |= peer->vote_answered ? member_bit(i) : 0;
+        votes.granted |= granted;
+        votes.amnesiac |= counts_as_amnesiac(core, peer->vote_amnesiac) ? granted : 0;
+        votes.uncertain |= peer->vote_uncertain ? granted : 0;
     }
-    return count;
+    return votes;
 }
 
 /* W5: (i) a majority of intact grants, or (ii) any majority when the amnesiac granters are one
  * by themselves; (ii) waits for intact replicas to answer first. */
 static bool election_is_won(const struct leat_core *core, bool *ret_by_amnesiacs)
 {
-    struct vote_count count = election_count(core);
-    unsigned majority = core_majority(core);
-    bool waited = count.answered == core->config.member_count ||
+    struct vote_sets votes = election_votes(core);
+    bool waited = quorum_is_unanimous(core, votes.answered) ||
                   core->now_ns >= core->candidacy_ns + core->config.election_min_ns;
 
     *ret_by_amnesiacs = false;
-    if (count.granted - count.amnesiac >= majority)
+    if (quorum_is_met(core, votes.granted & ~votes.amnesiac))
         return true;
     *ret_by_amnesiacs = true;
-    return count.amnesiac >= majority && waited;
+    return quorum_is_met(core, votes.amnesiac) && waited;
 }
 
 /* U1: the majority needs a voter that may have lost acknowledged appends, and some member has not
  * granted. That member may hold the only other copy. */
 static bool election_is_uncertain(const struct leat_core *core)
 {
-    struct vote_count count = election_count(core);
-    return count.granted - count.uncertain < core_majority(core) &&
-           count.granted < core->config.member_count;
+    struct vote_sets votes = election_votes(core);
+    return !quorum_is_met(core, votes.granted & ~votes.uncertain) &&
+           !quorum_is_unanimous(core, votes.granted);
 }
 
 static bool election_awaits_absent(struct leat_core *core)
@@ -188,7 +189,8 @@ void election_tick(struct leat_core *core)
 {
     if (core->role == LEAT_LEADER)
         return;
-    election_try_win(core);
+    if (core->role != LEAT_FOLLOWER) /* saves a call in every poll of a follower */
+        election_try_win(core);
     if (core->role == LEAT_LEADER || core->now_ns < core->election_deadline_ns ||
         election_waits_on(core))
         return;

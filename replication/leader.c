@@ -200,21 +200,20 @@ static void leader_retransmit(struct leat_core *core, struct leat_core_peer *pee
 
 void leader_tick(struct leat_core *core)
 {
-    unsigned heard = 0;
+    uint32_t heard = member_bit(core->config.self);
     if (core->role != LEAT_LEADER)
         return;
     for (unsigned i = 0; i < core->config.member_count; i++) {
         struct leat_core_peer *peer = &core->peers[i];
-        if (i == core->config.self) {
-            heard++;
+        if (i == core->config.self)
             continue;
-        }
-        heard += leader_hears(core, peer) || core->now_ns - peer->heard_ns < core->patience_ns;
+        if (leader_hears(core, peer) || core->now_ns - peer->heard_ns < core->patience_ns)
+            heard |= member_bit(i);
         leader_retransmit(core, peer);
     }
     if (core->transfer_to != LEAT_CORE_NOBODY && core->now_ns >= core->transfer_deadline_ns)
         core->transfer_to = LEAT_CORE_NOBODY;
-    if (heard < core_majority(core)) {
+    if (!quorum_is_met(core, heard)) {
         core->counters.stepped_down_quorum++;
         core_follow(core, core->term, LEAT_CORE_NOBODY, 0);
     }
@@ -261,39 +260,12 @@ bool leader_rests(const struct leat_core *core)
     return true;
 }
 
-static uint64_t member_position(const struct leat_core *core, unsigned member, bool durable)
-{
-    if (member == core->config.self)
-        return durable ? core->durable_pos : core->memory_pos;
-    return durable ? core->peers[member].durable_pos : core->peers[member].memory_pos;
-}
-
-/* The position that a majority has reached: the majority-th largest. */
-static uint64_t leader_quorum_position(const struct leat_core *core, bool durable)
-{
-    uint64_t sorted[LEAT_MEMBERS_MAX] = {0};
-    unsigned count = core->config.member_count;
-    if (count == 3) { /* at each poll of each log: the middle one */
-        uint64_t a = member_position(core, 0, durable), b = member_position(core, 1, durable);
-        uint64_t c = member_position(core, 2, durable);
-        return max_u64(min_u64(a, b), min_u64(max_u64(a, b), c));
-    }
-    for (unsigned i = 0; i < count; i++) {
-        uint64_t value = member_position(core, i, durable);
-        unsigned at = i;
-        for (; at > 0 && sorted[at - 1] < value; at--)
-            sorted[at] = sorted[at - 1];
-        sorted[at] = value;
-    }
-    return sorted[core_majority(core) - 1];
-}
-
 static bool leader_round_is_answered(const struct leat_core *core, uint64_t round)
 {
-    unsigned answered = 1;
+    uint32_t answered = member_bit(core->config.self);
     for (unsigned i = 0; i < core->config.member_count; i++)
-        answered += i != core->config.self && core->peers[i].round_acked >= round;
-    return answered >= core_majority(core);
+        answered |= core->peers[i].round_acked >= round ? member_bit(i) : 0;
+    return quorum_is_met(core, answered);
 }
 
 bool leat_core_round_is_answered(const struct leat_core *core, uint64_t round)
@@ -313,8 +285,8 @@ void leader_advance(struct leat_core *core)
 {
     if (core->role != LEAT_LEADER || core->term_end == 0)
         return;
-    uint64_t memory = leader_quorum_position(core, false);
-    uint64_t durable = leader_quorum_position(core, true);
+    uint64_t memory = quorum_position(core, false);
+    uint64_t durable = quorum_position(core, true);
     LEAT_ASSERT(durable <= memory && memory <= core->memory_pos);
     if (memory >= core->term_end) /* G2: nothing commits before the own TERM frame does */
         core->commit_r = max_u64(core->commit_r, memory);
