@@ -60,8 +60,9 @@ void history_reconciled(struct node_log *log)
     uint32_t first = 0;
     while (first + 1 < core->leader_run_count && !leat_run_is_known(&core->leader_runs[first]))
         first++;
-    log->search =
-        (struct node_term_search){.active = !core->installing, .run = core->leader_runs[first]};
+    log->search = (struct node_term_search){.active = !core->installing && core->commit_d > 0,
+                                            .commit_pos = core->commit_d,
+                                            .run = core->leader_runs[first]};
     if (log->table->history_due_ns == UINT64_MAX)
         log->table->history_due_ns = log->env->now_ns + SEARCH_INTERVAL_NS;
 }
@@ -72,13 +73,15 @@ static bool search_is_needed(const struct node_log *log)
 {
     const struct leat_core *core = &log->core;
     return log->search.active && core->role == LEAT_FOLLOWER && core->reconciled &&
-           !core->installing && log->chain.position == log->applied.position;
+           !core->installing && core->memory_pos == log->search.commit_pos;
 }
 
 static void search_step(struct node_log *log)
 {
     struct node_term_search *search = &log->search;
-    uint64_t commit_pos = log->applied.position;
+    uint64_t commit_pos = search->commit_pos;
+    if (log->applied.position != commit_pos)
+        return; /* the pass that reconciled has not applied its commits yet */
     if (search->run.first_pos >= commit_pos) {
         struct leat_wire_repair body = {.begin_pos = search->run.first_pos,
                                         .end_pos = search->run.first_pos + LEAT_TERM_FRAME_BYTES};
@@ -117,7 +120,7 @@ void history_take_data(struct node_log *log, const struct leat_wire_view *view)
     struct leat_run *run = &log->search.run;
     struct leat_frame frame;
     struct leat_term_payload term;
-    if (!search_is_needed(log) || run->first_pos < log->applied.position ||
+    if (!search_is_needed(log) || run->first_pos < log->search.commit_pos ||
         data->begin_pos != run->first_pos || view->payload_bytes != LEAT_TERM_FRAME_BYTES)
         return;
     memcpy(&frame, view->payload, sizeof(frame));

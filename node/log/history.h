@@ -18,6 +18,7 @@ struct log_table;
 /* A follower's search for the leader's term at the follower's commit position. */
 struct node_term_search {
     bool active;
+    uint64_t commit_pos; /* the follower's, when it reconciled */
     struct leat_run run; /* the leader's earliest known run; its TERM frame is asked for */
 };
 
