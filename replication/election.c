@@ -5,8 +5,9 @@
  */
 #include "core_private.h"
 
-#define LEADERLESS_TERMS_FREE 2u
-#define LEADERLESS_TERMS_MAX  (LEADERLESS_TERMS_FREE + 4u)
+#define LEADERLESS_TERMS_FREE   2u
+#define LEADERLESS_TERMS_MAX    (LEADERLESS_TERMS_FREE + 4u)
+#define RECOVERY_STALE_TIMEOUTS 64u /* more than the longest pause between two attempts */
 
 static uint64_t core_random(struct leat_core *core)
 {
@@ -117,7 +118,10 @@ static bool election_awaits_absent(struct leat_core *core)
 {
     if (!election_is_uncertain(core))
         return false;
-    if (core->recovery_deadline_ns == 0) {
+    /* A wait that ended long ago belonged to an earlier attempt, whose majority went away. */
+    uint64_t stale_ns =
+        core->recovery_deadline_ns + RECOVERY_STALE_TIMEOUTS * core->config.election_max_ns;
+    if (core->recovery_deadline_ns == 0 || core->now_ns > stale_ns) {
         core->recovery_deadline_ns = core->now_ns + core->config.recovery_wait_ns;
         core->notices |= LEAT_NOTICE_WAITING;
     }

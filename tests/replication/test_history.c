@@ -115,6 +115,15 @@ static void an_uncertain_majority_waits_and_then_warns(void **state)
     }
 }
 
+static void a_much_later_attempt_waits_again(void **state)
+{
+    (void)state;
+    boot(3, true);
+    assert_false(wins((const unsigned[]){GRANTS}, 1));
+    now_ns += 1000 * WAIT_NS;
+    assert_false(wins((const unsigned[]){GRANTS}, 1));
+}
+
 static void a_member_that_denies_does_not_end_the_wait(void **state)
 {
     (void)state;
@@ -222,6 +231,7 @@ int main(void)
         cmocka_unit_test(an_uncertain_majority_waits_and_then_warns),
         cmocka_unit_test(a_member_that_denies_does_not_end_the_wait),
         cmocka_unit_test(all_members_or_a_certain_majority_do_not_wait),
+        cmocka_unit_test(a_much_later_attempt_waits_again),
         cmocka_unit_test(a_leader_ends_the_uncertainty),
         cmocka_unit_test(a_leader_without_committed_data_is_not_followed),
         cmocka_unit_test(uncommitted_data_and_unknown_terms_are_no_contradiction),
