@@ -208,18 +208,19 @@ static int format_check_directory(const struct format *format)
 
 /* A file of zeros but for `head` at its front; flushed. */
 static int format_file(struct format *format, const char *path, uint64_t bytes, const void *head,
-                       uint64_t head_bytes)
+                       uint64_t head_bytes, uint8_t filler)
 {
     int rc = LEAT_OK;
     LEAT_ASSERT(head_bytes <= HELPER_WRITE_BYTES && bytes % LEAT_BLOCK_BYTES == 0);
     int fd = leat_file_create(path);
     if (fd < 0)
         return format_failed(format, path);
+    memset(format->buffer, filler, HELPER_WRITE_BYTES);
     if (head)
         memcpy(format->buffer, head, head_bytes);
     for (uint64_t at = 0; at < bytes && rc == LEAT_OK; at += HELPER_WRITE_BYTES) {
         rc = leat_file_write(fd, format->buffer, min_u64(HELPER_WRITE_BYTES, bytes - at), at);
-        memset(format->buffer, 0, head_bytes); /* all else is zeros */
+        memset(format->buffer, filler, head_bytes);
     }
     int saved = errno;
     close(fd);
@@ -297,7 +298,7 @@ static int format_log_files(struct format *format, const char *worker_path,
     snprintf(path, sizeof(path), "%s/%016x.segment", directory, 0);
     int rc = format_directory(format, directory);
     if (rc == LEAT_OK)
-        rc = format_file(format, path, log->segment_bytes, NULL, 0);
+        rc = format_file(format, path, log->segment_bytes, NULL, 0, 0);
     uint8_t genesis[LEAT_BLOCK_BYTES];
     uint64_t extent = leat_genesis_frame(format->config, log, genesis);
     if (rc == LEAT_OK && genesis_write(directory, genesis, extent) != LEAT_OK)
@@ -317,7 +318,8 @@ static int format_votes(struct format *format, const char *path)
         state->head.sequence = 1;
         votes_encode(slots, state, 0);
         votes_encode(slots + LEAT_VOTE_SLOT_BYTES, state, 1);
-        rc = format_file(format, path, 2 * LEAT_VOTE_SLOT_BYTES, slots, 2 * LEAT_VOTE_SLOT_BYTES);
+        rc =
+            format_file(format, path, 2 * LEAT_VOTE_SLOT_BYTES, slots, 2 * LEAT_VOTE_SLOT_BYTES, 0);
     }
     free(state);
     leat_block_free(slots);
@@ -345,7 +347,8 @@ static int format_worker(struct format *format, uint32_t worker)
     }
     snprintf(path, sizeof(path), "%s/journal", directory);
     if (rc == LEAT_OK)
-        rc = format_file(format, path, leat_journal_bytes(&format->identity), record, record_bytes);
+        rc = format_file(format, path, leat_journal_bytes(&format->identity), record, record_bytes,
+                         LEAT_JOURNAL_FILLER);
     if (rc == LEAT_OK && leat_path_flush(directory) != LEAT_OK)
         rc = format_failed(format, directory);
     leat_block_free(record);
@@ -359,7 +362,7 @@ static int format_identity(struct format *format)
     snprintf(path, sizeof(path), "%s/identity", config->directory);
     format->identity.crc = leat_crc32c(0, &format->identity, sizeof(format->identity));
     int rc =
-        format_file(format, path, LEAT_BLOCK_BYTES, &format->identity, sizeof(format->identity));
+        format_file(format, path, LEAT_BLOCK_BYTES, &format->identity, sizeof(format->identity), 0);
     if (rc == LEAT_OK && leat_path_flush(config->directory) != LEAT_OK)
         rc = format_failed(format, config->directory);
     return rc;

@@ -396,6 +396,7 @@ static int digest_log(struct leat_storage *storage, uint32_t index,
     ret_digest->crc = walk.crc;
     ret_digest->begin_pos = recovered.start_pos;
     ret_digest->end_pos = recovered.durable_pos;
+    ret_digest->uncertain = recovered.uncertain;
     ret_digest->commit_d = min_u64(commit_d, recovered.durable_pos);
     ret_digest->records = walk.records;
     return inspect_verdict(storage, log, &recovered, error, error_bytes);

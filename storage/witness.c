@@ -84,32 +84,51 @@ void witness_adopt(struct leat_storage *storage, const struct vote_state *newest
 
 /* ---- judging the journal ---- */
 
-/* True if the ring's place for offset `at` still holds what it held before a record was due there:
- * zeros on the first lap, the start of a valid older record on later laps. */
-static bool place_is_unwritten(struct leat_storage *storage, uint64_t at)
+static bool block_is_all(const uint8_t *block, uint8_t byte)
 {
-    const struct journal_image *image = &storage->image;
-    if (at >= image->ring_bytes) {
-        for (unsigned row = 0; row < image->row_count; row++) {
-            if (image->rows[row].at + image->ring_bytes == at)
-                return true;
-        }
-        return false;
+    return block[0] == byte && memcmp(block, block + 1, LEAT_BLOCK_BYTES - 1) == 0;
+}
+
+/* How far behind offset `at` the next valid record of the lap before begins; UINT64_MAX: none does.
+ */
+static uint64_t older_record_distance(const struct journal_image *image, uint64_t at)
+{
+    uint64_t distance = UINT64_MAX;
+    for (unsigned row = 0; row < image->row_count; row++) {
+        uint64_t lap_later = image->rows[row].at + image->ring_bytes;
+        if (lap_later >= at)
+            distance = min_u64(distance, lap_later - at);
     }
-    const uint8_t *bytes = image->bytes + at;
-    uint64_t length = min_u64(LEAT_JOURNAL_RECORD_BYTES_MAX, image->ring_bytes - at);
-    /* The image also shows zeros where the disk returned an error. */
-    return bytes[0] == 0 && memcmp(bytes, bytes + 1, length - 1) == 0 &&
-           leat_file_read(storage->journal_fd, storage->segment_buffer, LEAT_BLOCK_BYTES, at) ==
-               LEAT_OK;
+    return distance;
+}
+
+/* True if the block at offset `at` still holds what it held before a record was due there: the
+ * format's filler, or a part of an older record. Zeros never count. They are what a lost write
+ * leaves, and what the image shows where the disk returned an error. */
+static bool place_is_unwritten(const struct journal_image *image, uint64_t at)
+{
+    const uint8_t *block = image->bytes + at % image->ring_bytes;
+    struct leat_journal_record head;
+    if (block_is_all(block, LEAT_JOURNAL_FILLER))
+        return true;
+    if (at < image->ring_bytes || block_is_all(block, 0))
+        return false;
+    memcpy(&head, block, sizeof(head));
+    if (head.at == at || head.sequence == image->rows[image->row_count - 1].sequence + 1)
+        return false; /* the next record, corrupt */
+    /* The lap before may have skipped the ring's end. */
+    uint64_t left = image->ring_bytes - at % image->ring_bytes;
+    return older_record_distance(image, at) <= LEAT_JOURNAL_RECORD_BYTES_MAX ||
+           left < LEAT_JOURNAL_RECORD_BYTES_MAX;
 }
 
 /* A record does not wrap, so near the ring's end the next one has two possible places. */
 static bool next_record_is_unwritten(struct leat_storage *storage)
 {
     uint64_t at = storage->ring_head, left = storage->ring_bytes - at % storage->ring_bytes;
-    return place_is_unwritten(storage, at) &&
-           (left >= LEAT_JOURNAL_RECORD_BYTES_MAX || place_is_unwritten(storage, at + left));
+    return place_is_unwritten(&storage->image, at) &&
+           (left >= LEAT_JOURNAL_RECORD_BYTES_MAX ||
+            place_is_unwritten(&storage->image, at + left));
 }
 
 /* True if a segment holds a frame at the position where the journal says the log ends. */

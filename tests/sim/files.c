@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/mman.h>
 
+#include "loss.h"
 #include "window.h"
 
 /* A change of a directory's names that a power cut may undo, newest last. */
@@ -172,7 +173,7 @@ static void pages_write(struct sim_inode *inode, const uint8_t *from, uint64_t b
         struct sim_page *page = &inode->pages[number];
         if (!through)
             page_dirty(inode, number);
-        page_put(&page->now, from, count, at);
+        page_put(&page->now, loss_drops_filler(from, count, offset) ? zeros : from, count, at);
         if (through && page->dirty)
             page_put(&page->medium, from, count, at);
         from += count;

@@ -10,6 +10,7 @@
 #include "files.h"
 #include "state.h"
 
+#define FILLED_BYTES     (2u << 20)
 #define LOST_RECORDS_MAX 24u
 
 /* Ids of the arenas that outlived a restore. */
@@ -62,20 +63,10 @@ static struct leat_journal_record record_below(struct sim_inode *journal, uint64
     return newest;
 }
 
-/* The record that both vote slots vouch for. */
-static uint64_t witnessed_sequence(const char *directory, const struct leat_uuid *node)
+bool loss_drops_filler(const uint8_t *bytes, uint64_t length_bytes, uint64_t offset)
 {
-    static uint8_t bytes[LEAT_VOTE_SLOT_BYTES];
-    static struct vote_state state;
-    char path[LEAT_PATH_BYTES + 8];
-    uint64_t sequence = UINT64_MAX;
-    snprintf(path, sizeof(path), "%s/votes", directory);
-    for (uint32_t slot = 0; slot < 2; slot++) {
-        inode_read(path_find(path), bytes, sizeof(bytes), slot * sizeof(bytes));
-        bool valid = votes_decode(bytes, slot, node, &state);
-        sequence = min_u64(sequence, valid ? state.witness.journal_sequence : 0);
-    }
-    return sequence;
+    return offset >= FILLED_BYTES && length_bytes == SIM_PAGE_BYTES &&
+           bytes[0] == LEAT_JOURNAL_FILLER && memcmp(bytes, bytes + 1, length_bytes - 1) == 0;
 }
 
 static void record_lose(struct sim_inode *journal, const struct leat_journal_record *head,
@@ -111,8 +102,7 @@ bool loss_of_newest_records(struct sim_node *node)
     }
     if (count == 0)
         return false;
-    /* Zeros that nothing else on the disk reveals are outside the fault model. */
-    bool zeroes = witnessed_sequence(directory, &lost[0].node) >= sequence;
+    bool zeroes = world_draw(STREAM_FAULTS, 2) != 0;
     for (unsigned i = 0; i < count; i++)
         record_lose(journal, &lost[i], zeroes);
     world_trace("the journal records from %lu on of node %u are %s", (unsigned long)sequence,

@@ -17,6 +17,9 @@ void loss_begin(void);
 bool loss_of_segment(struct sim_node *node);
 /* Cuts the power, then corrupts or zeroes the newest records of one journal. */
 bool loss_of_newest_records(struct sim_node *node);
+/* Is this a page of a new journal's filler that is stored as zeros? Only the ring's start keeps its
+ * filler. The rest costs no memory, and is like a journal that release 0.1.0 formatted. */
+bool loss_drops_filler(const uint8_t *bytes, uint64_t length_bytes, uint64_t offset);
 
 /* Puts the node's disk image back. The host keeps running, so its arenas stay. */
 void loss_restore_under_arenas(struct sim_node *node);

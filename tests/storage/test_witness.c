@@ -141,6 +141,46 @@ static void a_clean_stop_is_certain_on_any_lap(void **state)
     assert_false(restart()->uncertain);
 }
 
+static void zeros_ahead_of_the_witness_are_uncertain(void **state)
+{
+    (void)state;
+    append(100);
+    run_for(SECOND_NS);
+    uint64_t lost = append(100);
+    zero_records(lost, crash());
+    const struct leat_recovered *found = restart();
+    assert_true(found->uncertain && !found->damaged);
+}
+
+/* Records of mixed sizes put the ring's head inside older records. */
+static void later_laps_tell_a_power_cut_from_a_loss(void **state)
+{
+    struct leat_journal_record head;
+    char path[600];
+    (void)state;
+    rig_path(&rig, "w0/journal", path);
+    while (rig.storage->ring_head < LEAT_JOURNAL_BYTES + LEAT_JOURNAL_BYTES / 4) {
+        append(5000 + (uint32_t)(rig.storage->record_sequence % 7) * 1000);
+        rig_prepare_all(&rig);
+    }
+    for (unsigned round = 0; round < 9; round++) {
+        append(100 + round * 1500);
+        run_for(SECOND_NS);
+        crash();
+        assert_false(restart()->uncertain);
+        uint64_t lost = append(100), end = crash();
+        if (round % 2 == 0)
+            zero_records(lost, end);
+        else
+            rig_file_flip(path, rig_find_record(&rig, end - 1, &head) + 8 * (uint64_t)round, 0);
+        assert_true(restart()->uncertain);
+        for (uint32_t i = 0; i < RIG_LOGS; i++)
+            leat_storage_drop_uncertainty(rig.storage, i);
+        for (unsigned i = 0; i < 4; i++) /* past what was destroyed */
+            append(9000);
+    }
+}
+
 static void rounds_are_paced(void **state)
 {
     (void)state;
@@ -165,6 +205,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(frames_beyond_the_end_are_uncertain, setup,
                                         fake_rig_remove),
         cmocka_unit_test_setup_teardown(a_clean_stop_is_certain_on_any_lap, setup, fake_rig_remove),
+        cmocka_unit_test_setup_teardown(zeros_ahead_of_the_witness_are_uncertain, setup,
+                                        fake_rig_remove),
+        cmocka_unit_test_setup_teardown(later_laps_tell_a_power_cut_from_a_loss, setup,
+                                        fake_rig_remove),
         cmocka_unit_test_setup_teardown(rounds_are_paced, setup, fake_rig_remove),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

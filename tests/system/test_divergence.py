@@ -133,6 +133,23 @@ def torn_record_waits_for_the_absent(cluster):
     check(not any(node.says("elected without") for node in cluster.nodes), "a warning without a cause")
 
 
+def zeros_without_a_witness_wait_for_the_absent(cluster):
+    a, b, c = cluster.nodes
+    early, late = append_on_two_and_cut_power(cluster, 50)  # too few to reach a segment
+    remove_witness(a)
+    records = journal_records(a)
+    zero_journal_from(a, records[len(records) // 2])
+    check(b"uncertain" in leat("verify", a.data).stderr, "verify does not warn")
+    for node in (a, c):
+        set_recovery_wait(node, "1h")
+        node.start()
+    wait_for(lambda: a.says("log 1: the election needs a replica"), "the election to wait")
+    check(cluster.find_leader() is None, "the election did not wait")
+    b.start()
+    for node in cluster.nodes:
+        wait_for_records(node, early + late)
+
+
 def intact_journal_does_not_wait(cluster):
     a, _, c = cluster.nodes
     early, late = append_on_two_and_cut_power(cluster, 3000)
@@ -233,6 +250,8 @@ if __name__ == "__main__":
         ("segments reveal lost journal records", segments_reveal_lost_records, SMALL),
         ("an arena that was kept covers lost journal records", kept_arena_covers_lost_records, {**SMALL, "count": 1}),
         ("an election that needs a torn journal waits for the absent node", torn_record_waits_for_the_absent, SMALL),
+        ("zeroed records that nothing reveals make the election wait", zeros_without_a_witness_wait_for_the_absent,
+         SMALL),
         ("an election after a plain power cut does not wait", intact_journal_does_not_wait, SMALL),
         ("a diverged replica stops serving and is rebuilt", diverged_replica_stops_and_is_rebuilt, SMALL),
         ("divergence is found below the runs that the leader knows", divergence_below_the_leaders_runs, SMALL),

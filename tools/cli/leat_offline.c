@@ -253,6 +253,11 @@ static void verify_intact(const struct verify *verify, const struct verify_log *
         printf(", intact from %" PRIu64 " to %" PRIu64 ", %" PRIu64
                " records, durable commit known %" PRIu64 "\n",
                digest->begin_pos, digest->end_pos, digest->records, digest->commit_d);
+        if (digest->uncertain)
+            fprintf(stderr,
+                    "leat verify: warning: %s: log %" PRIu32
+                    " is uncertain: the newest journal record may be torn or lost\n",
+                    verify->directory, digest->log_id);
         return;
     }
     cJSON *object = verify_object(verify, log);
@@ -260,6 +265,7 @@ static void verify_intact(const struct verify *verify, const struct verify_log *
     cli_add_number(object, "end", digest->end_pos);
     cli_add_number(object, "records", digest->records);
     cli_add_number(object, "commit_durable", digest->commit_d);
+    cJSON_AddBoolToObject(object, "uncertain", digest->uncertain);
     cli_put_json(object);
 }
 

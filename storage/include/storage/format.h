@@ -26,6 +26,7 @@
 
 #define LEAT_STORAGE_VERSION 8u
 #define LEAT_IDENTITY_MAGIC  0x314449544145544cULL
+#define LEAT_JOURNAL_FILLER  0xa5u /* every byte of the ring that no record has reached yet */
 #define LEAT_JOURNAL_MAGIC   0x4c4e524au
 #define LEAT_VOTES_MAGIC     0x45544f56u
 #define LEAT_WITNESS_MAGIC   0x4e544957u

@@ -55,6 +55,7 @@ struct leat_digest {
     uint64_t end_pos;   /* of the intact chain, journal tail included */
     uint64_t commit_d;  /* as journalled */
     uint64_t records;
+    bool uncertain; /* the journal's newest record may be torn or lost */
 };
 
 /* [begin_pos, end_pos) */
