@@ -206,9 +206,13 @@ static inline bool client_arena_is_deleted(const struct leat_arena_header *arena
     return __atomic_load_n(&arena->flags, __ATOMIC_ACQUIRE) & LEAT_ARENA_DELETED;
 }
 
-static inline bool client_arena_is_diverged(const struct leat_arena_header *arena)
+/* The error with which the arena's records are refused, or LEAT_OK. */
+static inline int client_arena_refusal(const struct leat_arena_header *arena)
 {
-    return __atomic_load_n(&arena->flags, __ATOMIC_ACQUIRE) & LEAT_ARENA_DIVERGED;
+    uint32_t flags = __atomic_load_n(&arena->flags, __ATOMIC_ACQUIRE);
+    if ((flags & (LEAT_ARENA_DIVERGED | LEAT_ARENA_RESTORED)) == 0)
+        return LEAT_OK;
+    return flags & LEAT_ARENA_RESTORED ? LEAT_ERESTORED : LEAT_EDIVERGED;
 }
 
 uint64_t client_now_ns(void);

@@ -16,9 +16,9 @@ static bool stamps_are_contained(const struct leat_client *client,
         const struct client_log *log = &client->logs[i];
         if (!log->header)
             continue;
-        /* A later incarnation that kept the arena has checked and replaced the stamp. */
+        /* The running incarnation's own stamp is not in the lineage that it found at its start. */
         struct leat_stamp stamp = leat_stamp_load(&log->header->stamp);
-        if (stamp.incarnation == attached.incarnation &&
+        if (stamp.incarnation != lineage->incarnation &&
             !leat_lineage_contains(&lineage->workers[log->log_id % lineage->worker_count], stamp))
             return false;
     }

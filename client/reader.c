@@ -361,8 +361,9 @@ static int reader_ready(struct leat_reader *reader)
         return LEAT_EFORK;
     if (reader->client->state == CLIENT_FAILED)
         return reader->client->error;
-    if (reader->arena && client_arena_is_diverged(reader->arena))
-        return LEAT_EDIVERGED;
+    int refusal = reader->arena ? client_arena_refusal(reader->arena) : LEAT_OK;
+    if (refusal != LEAT_OK)
+        return refusal;
     uint64_t attach_count = reader->attach_count;
     int rc = reader_map(reader);
     if (reader->attach_count != attach_count)

@@ -52,10 +52,11 @@ int leat_log_info(struct leat_client *client, uint32_t log_id, struct leat_log_i
         return rc;
     const struct client_log *log = &client->logs[place];
     const struct leat_arena_header *header = log->header;
+    rc = client_arena_refusal(header);
+    if (rc != LEAT_OK)
+        return rc;
     if (client_arena_is_deleted(header))
         return LEAT_ENOLOG;
-    if (client_arena_is_diverged(header))
-        return LEAT_EDIVERGED;
     if (!leadership_read(header, &now))
         now.leader_node = 0;
     *ret_info = (struct leat_log_info){
@@ -148,8 +149,9 @@ int leat_wait_position(struct leat_client *client, uint32_t log_id, uint64_t pos
             bool deleted = client_arena_is_deleted(header); /* before the commit: it is the last */
             const struct leat_arena_word *commit =
                 level == LEAT_ACK_DURABLE ? &header->commit_d : &header->commit_r;
-            if (client_arena_is_diverged(header))
-                return LEAT_EDIVERGED;
+            rc = client_arena_refusal(header);
+            if (rc != LEAT_OK)
+                return rc;
             if (client_load(&commit->value) > position)
                 return LEAT_OK;
             if (deleted)

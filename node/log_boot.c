@@ -264,10 +264,12 @@ static int boot_open_arena(struct node_log *log, const struct leat_storage_log_i
                              error_bytes);
     if (rc != LEAT_OK)
         return rc;
-    const struct leat_arena_header *header = log->arena.header;
+    struct leat_arena_header *header = log->arena.header;
     *ret_restored = !leat_lineage_contains(leat_storage_lineage(log->env->storage), header->stamp);
     if (!*ret_restored && (*ret_valid || !(header->flags & LEAT_ARENA_DIVERGED)))
         return LEAT_OK;
+    if (*ret_restored) /* release: pairs with client_arena_refusal() */
+        __atomic_fetch_or(&header->flags, LEAT_ARENA_RESTORED, __ATOMIC_RELEASE);
     node_arena_close(&log->arena);
     if (unlink(log->arena.path) != 0) {
         snprintf(error, error_bytes, "%s does not belong to %s and cannot be removed: %s",

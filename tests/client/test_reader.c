@@ -353,6 +353,22 @@ static void test_deleted_while_read(void **state)
     leat_reader_close(reader);
 }
 
+static void test_restored_while_read(void **state)
+{
+    (void)state;
+    struct leat_reader *reader;
+    write_records(3);
+    commit_all();
+    assert_int_equal(leat_reader_open(client, 1, LEAT_FROM_START, 0, LEAT_ACK_DURABLE, &reader),
+                     LEAT_OK);
+    expect(reader, 0, 1);
+    node->log.header->flags |= LEAT_ARENA_RESTORED;
+    expect_error(reader, LEAT_ERESTORED); /* and not the two records that are left */
+    assert_int_equal(leat_wait_position(client, 1, 0, LEAT_ACK_DURABLE, 1000000000u),
+                     LEAT_ERESTORED);
+    leat_reader_close(reader);
+}
+
 static void test_no_such_log(void **state)
 {
     (void)state;
@@ -383,6 +399,7 @@ int main(void)
         WITH_NODE(test_restart_of_the_node),
         WITH_NODE(test_overwritten_while_reading),
         WITH_NODE(test_deleted_while_read),
+        WITH_NODE(test_restored_while_read),
         WITH_NODE(test_no_such_log),
         WITH_JOINED(test_empty_log_then_live),
         WITH_JOINED(test_levels),

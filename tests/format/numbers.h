@@ -44,6 +44,9 @@
 #define RING_KINDS(N)                                                                              \
     N(LEAT_RING_APPEND) N(LEAT_RING_SKIP) N(LEAT_RING_BATCH) N(LEAT_RING_FENCE) N(LEAT_RING_CLOSE)
 #define RING_FLAGS(N) N(LEAT_RING_FLAG_CONDITION) N(LEAT_RING_FLAG_AGAIN)
+#define ARENA_FLAGS(N)                                                                             \
+    N(LEAT_ARENA_ACCEPTS_REPLICATED)                                                               \
+    N(LEAT_ARENA_DELETED) N(LEAT_ARENA_DIVERGED) N(LEAT_ARENA_RESTORED)
 #define CONTROL_KINDS(N)                                                                           \
     N(LEAT_CONTROL_ATTACH)                                                                         \
     N(LEAT_CONTROL_LOG)                                                                            \
@@ -113,6 +116,7 @@
     LISTED(leat_level, 0, "LEAT_LEVEL_", LEVELS, )                                                 \
     LISTED(leat_ring_kind, 0, "LEAT_RING_", RING_KINDS, )                                          \
     LISTED(leat_ring_flag, 0, "LEAT_RING_FLAG_", RING_FLAGS, )                                     \
+    LISTED(leat_arena_flag, 0, "LEAT_ARENA_", ARENA_FLAGS, )                                       \
     LISTED(leat_control_kind, 0, "LEAT_CONTROL_", CONTROL_KINDS, )                                 \
     LISTED(leat_wire_kind, 0, "LEAT_WIRE_", WIRE_KINDS, )                                          \
     LISTED(leat_wire_forward_flag, 0, "LEAT_FORWARD_", FORWARD_FLAGS, )                            \

@@ -4,6 +4,7 @@
 import json
 import os
 import shutil
+import signal
 import subprocess
 import sys
 
@@ -151,6 +152,30 @@ def clients_outlive_a_snapshot(cluster):
     clients.check_refused()
 
 
+def slow_reader_outlives_a_restore(cluster, remove_arenas=False):
+    """It sleeps through the incarnation that the restore undoes."""
+    node = cluster.start()
+    clients = Clients(cluster, node)
+    clients.write(b"one\n")
+    clients.reader.send_signal(signal.SIGSTOP)
+    node.stop()
+    copy(node)
+    node.start()
+    cluster.leader()
+    append(node, b"undone\n")
+    node.stop()
+    restore(node)
+    if remove_arenas:
+        shutil.rmtree(node.arena)
+    start_with_other_records(cluster, node)
+    clients.reader.send_signal(signal.SIGCONT)
+    error = clients.reader.communicate(timeout=20)[1]
+    check(b"restored or formatted" in error, f"{clients.reader.returncode}: {error}")
+    # The node cannot mark an arena that was removed.
+    allowed = (b"one\n", b"one\nundone\n") if remove_arenas else (b"one\n",)
+    check(clients.seen() in allowed, f"the reader was given {clients.seen()}")
+
+
 def clients_outlive_a_format(cluster):
     node = cluster.start()
     clients = Clients(cluster, node)
@@ -171,5 +196,8 @@ if __name__ == "__main__":
         ("clients are told of a restore without arenas",
          lambda cluster: clients_outlive_restarts_not_a_restore(cluster, True), {**ONE, "workers": 2}),
         ("clients are told of a restore from a snapshot", clients_outlive_a_snapshot, {**ONE, "workers": 2}),
+        ("a slow reader is told of a restore", slow_reader_outlives_a_restore, ONE),
+        ("a slow reader is told of a restore without arenas",
+         lambda cluster: slow_reader_outlives_a_restore(cluster, True), ONE),
         ("clients are told of a new format", clients_outlive_a_format, ONE),
     ]))

@@ -32,6 +32,7 @@ enum leat_arena_flag {
     LEAT_ARENA_ACCEPTS_REPLICATED = 1, /* the log takes appends at the replicated level */
     LEAT_ARENA_DELETED = 2,            /* set once, while others may look: nothing comes any more */
     LEAT_ARENA_DIVERGED = 4,           /* set once, likewise: its records are not to be read (U2) */
+    LEAT_ARENA_RESTORED = 8,           /* set once, likewise: a restore undid its records (U3) */
 };
 
 /* One writer, many readers: a cache line for itself. */
