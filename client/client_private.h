@@ -347,8 +347,9 @@ void client_resubmit(struct leat_client *client, const struct client_rings *from
  * are, or it took too long. */
 bool client_goodbye(struct leat_client *client, uint64_t now_ns);
 void client_goodbye_and_wait(struct leat_client *client);
-/* For a client with no append in its table. If it has been without a connection for so long that
- * its sessions may have expired, its identity is spent: the next append gets a new session. */
+/* For a client with no append in its table. Its identity is spent if the node says that one of
+ * its sessions was closed, or if it has been without a connection for so long that they may have
+ * expired. The next append then gets a new session. */
 void client_check_expiry(struct leat_client *client, uint64_t now_ns);
 
 /* ---- poll.c ---- */

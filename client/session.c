@@ -70,10 +70,16 @@ void client_goodbye_and_wait(struct leat_client *client)
 
 void client_check_expiry(struct leat_client *client, uint64_t now_ns)
 {
-    uint64_t seen_ns = client->looked_ns; /* the connection was up then */
+    uint64_t unseen_ns = now_ns - client->looked_ns; /* since the connection was last seen up */
     /* only the old session can tell that appends acknowledged from memory were lost */
-    if (client->expire_ns == 0 || now_ns - seen_ns < client->expire_ns ||
-        client->identity != CLIENT_ID_GOOD || client->acked_replicated || client->claimed)
+    if (unseen_ns < CLIENT_LOOK_NS || client->identity != CLIENT_ID_GOOD ||
+        client->acked_replicated || client->claimed)
+        return;
+    if (client->rings.answers && client_load(&client->rings.answers->session_closed) != 0) {
+        client->identity = CLIENT_ID_SPENT;
+        return;
+    }
+    if (client->expire_ns == 0 || unseen_ns < client->expire_ns)
         return;
     if (client->state == CLIENT_UP)
         client_look(client, now_ns);

@@ -70,8 +70,13 @@ static void log_apply_session(struct node_worker *worker, struct node_log *log,
     uint32_t owner = clients_find(&worker->clients, &session.client);
     bool opened = leat_frame_type(frame) == LEAT_FRAME_SESSION_OPEN;
     log->owners[session.session - 1] = opened ? owner : NODE_NO_CLIENT;
-    if (!opened && owner != NODE_NO_CLIENT) /* some may be in the log: never again */
-        clients_end_session(&worker->clients, owner, log, LEAT_ENOSESSION, 0);
+    if (opened || owner == NODE_NO_CLIENT)
+        return;
+    /* An idle client gets no completion. Release: pairs with client_check_expiry(). */
+    __atomic_store_n(&worker->clients.all[owner].rings->answers->session_closed, 1,
+                     __ATOMIC_RELEASE);
+    /* some may be in the log: never again */
+    clients_end_session(&worker->clients, owner, log, LEAT_ENOSESSION, 0);
 }
 
 static void log_complete(struct node_worker *worker, struct node_log *log, uint64_t position,

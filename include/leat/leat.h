@@ -132,8 +132,9 @@ LEAT_API void leat_claim_abort(struct leat_client *client);
  * as a result (access was withdrawn meanwhile), which end the append that was refused and those
  * started after it; those before it end by themselves.
  * An attached client keeps its sessions however long it is idle. One that was disconnected for the
- * node's sessions.expire takes a new identity in the same way, without a failed append, if it has
- * no append outstanding and had none acknowledged at the replicated level. */
+ * node's sessions.expire, or whose node has seen one of its sessions closed, takes a new identity
+ * in the same way, without a failed append, if it has no append outstanding and had none
+ * acknowledged at the replicated level. */
 
 /* Takes up to `max` results of appends that ended, in order per log; also keeps deadlines and
  * reconnects after a restart of the node (unended appends are then handed to it again: the
@@ -478,7 +479,8 @@ LEAT_API int leat_trim(const char *socket, uint32_t log, uint64_t position, char
 
 /* Closes the session of `client`, a UUID as in leat_status_log's "session_rows". Any node may be
  * asked. Returns 0 once the committed log has no such session, also if it had none. A client that
- * still runs gets LEAT_ENOSESSION for its unended and next appends; none is taken twice. Errors:
+ * still runs gets LEAT_ENOSESSION for its unended appends; none is taken twice. An idle one goes on
+ * in a new session (see above leat_poll). Errors:
  * EINVAL (not a UUID), EACCESS (another user's session, and the caller may not administer the
  * log), ENOLOG, and ENOTLEADER and EDEADLINE as for leat_trim. */
 LEAT_API int leat_session_close(const char *socket, uint32_t log, const char *client,

@@ -10,7 +10,7 @@ import sys
 from cluster import LEAT, check, library, run_tests, wait_for
 
 SESSIONS_MAX = 1024
-DURABLE = 1
+DURABLE, REPLICATED = 1, 2
 EXPIRE = {"more": "sessions: {expire: 1s}"}
 
 
@@ -32,10 +32,10 @@ class Client:
                           attach_timeout_ns=20 * 10**9)
         check(self.lib.leat_attach(ctypes.byref(options), ctypes.byref(self.handle)) == 0, "leat_attach")
 
-    def try_append(self, text, log=1):
+    def try_append(self, text, log=1, ack=DURABLE):
         """Returns (error name, sequence)."""
         result = (ctypes.c_uint64 * 16)()
-        error = self.lib.leat_append(self.handle, log, text.encode(), ctypes.c_size_t(len(text)), DURABLE,
+        error = self.lib.leat_append(self.handle, log, text.encode(), ctypes.c_size_t(len(text)), ack,
                                      ctypes.c_uint64(30 * 10**9), result)
         return self.lib.leat_error_name(error).decode(), result[0]
 
@@ -142,6 +142,24 @@ def idle_across_a_restart(cluster):
     check(contents(node) == "aone\n-btwo\n", contents(node))
 
 
+def idle_across_a_pause(cluster):
+    """Their sessions expire while their node is paused. Only an acknowledgement from memory is in doubt."""
+    leader = cluster.start()
+    follower = cluster.follower()
+    durable, replicated = Client(follower), Client(follower)
+    durable.append("a")
+    check(replicated.try_append("r", ack=REPLICATED)[0] == "LEAT_OK", "the replicated append")
+    cluster.level()
+    follower.pause()
+    wait_for(lambda: not sessions(leader), "the sessions to expire", every=0.1)
+    follower.go_on()
+    wait_for(lambda: not sessions(follower), "the follower to apply the closes", every=0.1)
+    check(durable.append("b") == 1, "no new session")
+    error, _ = replicated.try_append("lost")
+    check(error == "LEAT_ENOSESSION", f"after an acknowledgement from memory: {error}")
+    check(contents(follower) == "arb", contents(follower))
+
+
 def gone_clients_give_way(cluster):
     """The oldest sessions in the table are those of live clients, and they stay."""
     leader = cluster.start()
@@ -189,7 +207,6 @@ def sessions_are_closed_on_request(cluster):
         check(done.returncode == 0, f"session close {name}: {done.stderr}")
     cluster.level()
     check([row["client"] for row in sessions(leader)] == [rows[2]["client"]], str(sessions(leader)))
-    check(running.try_append("lost")[0] == "LEAT_ENOSESSION", "the running client was not told")
     check(running.append("b") == 1 and bystander.append("c") == 2, "the clients did not go on")
     check(contents(follower) == "aaabc", contents(follower))
     for name in "900", "nonsense", rows[0]["client"]:
@@ -204,6 +221,7 @@ if __name__ == "__main__":
         ("a reattached client keeps its sessions at all workers", reattached_client_keeps_sessions_of_all_workers,
          {"count": 1, "workers": 2, "more": "sessions: {expire: 3s}"}),
         ("clients that are idle across a restart go on", idle_across_a_restart, {"count": 1, **EXPIRE}),
+        ("clients that are idle across a pause of their node go on", idle_across_a_pause, EXPIRE),
         ("sessions of gone clients give way", gone_clients_give_way, {}),
         ("sessions of gone clients give way after a restart", gone_clients_give_way_after_a_restart, {"count": 1}),
         ("leat session close", sessions_are_closed_on_request, {}),

@@ -59,7 +59,8 @@ struct leat_ring_node {
     struct leat_uuid instance; /* of the node's process: a restart makes another */
     uint64_t ring_bytes;
     uint64_t completion_count;
-    uint64_t reserved[12];
+    uint64_t session_closed; /* 1: a session of this client was closed; set by any worker */
+    uint64_t reserved[11];
     struct leat_ring_word head;            /* record bytes given back; release by node */
     struct leat_ring_word completion_tail; /* release by node; acquire by client */
     struct leat_ring_word closed;          /* a negative enum leat_error: the node let go */
