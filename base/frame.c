@@ -48,8 +48,11 @@ static bool frame_body_is_hashed(const struct leat_frame *frame)
     return leat_frame_type(frame) != LEAT_FRAME_PAD;
 }
 
-uint32_t leat_frame_crc(const struct leat_log_shape *shape, uint64_t position,
-                        const struct leat_frame *frame, const void *payload)
+/* Inlined into leat_frame_check(), however many other callers it has. */
+__attribute__((always_inline)) inline uint32_t leat_frame_crc(const struct leat_log_shape *shape,
+                                                              uint64_t position,
+                                                              const struct leat_frame *frame,
+                                                              const void *payload)
 {
     uint32_t crc = frame_header_crc(shape, position, frame);
     if (frame_body_is_hashed(frame))

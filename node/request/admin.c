@@ -189,7 +189,9 @@ static void admin_ask_leader(struct request_table *requests, const struct node_c
                sizeof(body), &command->change, sizeof(command->change));
 }
 
-static void admin_step(struct request_table *requests, struct node_admin_request *request)
+/* Not inlined: its stack frame would be set up in every pass. */
+__attribute__((noinline)) static void admin_step(struct request_table *requests,
+                                                 struct node_admin_request *request)
 {
     struct node_log *log = admin_log(requests);
     char why[LEAT_WIRE_TEXT_BYTES_MAX] = "";
