@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+#include "replication/quorum.h"
+
 int report_lcore(const struct leat_config *config, uint32_t number)
 {
     if (number < config->lcore_count)
@@ -100,10 +102,10 @@ void report_start(const struct node_worker *first)
     static const char *const idles[] = {"spin", "yield", "sleep"};
     char lcores[LEAT_WORKERS_MAX * 8];
     lcores_text(config, lcores, sizeof(lcores));
-    logger_line(first->env.out, LEAT_LOG_INFO,
-                "mode: %s, %u of %u nodes make a majority, %u worker%s",
-                config->node_count == 1 ? "one node" : "replicated", config->node_count / 2 + 1,
-                config->node_count, config->worker_count, config->worker_count == 1 ? "" : "s");
+    logger_line(
+        first->env.out, LEAT_LOG_INFO, "mode: %s, %u of %u nodes make a majority, %u worker%s",
+        config->node_count == 1 ? "one node" : "replicated", leat_quorum_size(config->node_count),
+        config->node_count, config->worker_count, config->worker_count == 1 ? "" : "s");
     logger_line(first->env.out, LEAT_LOG_INFO, "port: %s", leat_port_describe(first->env.port));
     logger_line(first->env.out, LEAT_LOG_INFO, "huge pages: %s; arenas ask for transparent ones",
                 leat_dataplane_has_huge_pages() ? "hold the packet buffers"

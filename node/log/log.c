@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "logs.h"
+#include "replication/quorum.h"
 
 #define LOG_NO_SPACE_NS 500000000u
 #define TURN_NS         50000000u /* a follower sends again within it, more than once */
@@ -332,7 +333,7 @@ bool log_has_no_space(const struct node_log *log)
         full += hears && link->no_space;
         have_room += hears && !link->no_space;
     }
-    return full > 0 && have_room <= (log->peers->count + 1) / 2;
+    return full > 0 && have_room < leat_quorum_size(log->peers->count + 1);
 }
 
 /* ---- handing over ---- */

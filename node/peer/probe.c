@@ -5,6 +5,7 @@
  * Tests: tests/system/test_clock.py, tests/system/test_sessions.py, tests/sim/.
  */
 #include "peers.h"
+#include "replication/quorum.h"
 
 #define PROBE_INTERVAL_NS 250000000u
 #define PROBE_EAGER_NS    10000000u /* while cluster time is not set */
@@ -148,8 +149,9 @@ void peers_probe(struct peer_table *peers, uint64_t wall_ns)
         probe_send(peers, i, (unsigned)other, &request, NULL, 0);
     }
     enum leat_clock_state before = peers->clock.state;
-    int64_t step_ns = leat_cluster_clock_update(&peers->clock, peers->env->now_ns, wall_ns,
-                                                linked > peers->clock.member_count / 2);
+    int64_t step_ns =
+        leat_cluster_clock_update(&peers->clock, peers->env->now_ns, wall_ns,
+                                  linked >= leat_quorum_size(peers->clock.member_count));
     clock_report(peers, before, step_ns, wall_ns);
     peers->env->clock_is_pending = peers->clock.state == LEAT_CLOCK_UNSET;
     peers->probed_ns = peers->env->now_ns;
