@@ -17,7 +17,7 @@
  *   admin.c           status and operating; logs.c: the catalogue's logs
  *
  * Everything of a client belongs to one thread at a time. Words that the node writes are loaded
- * with acquire, those it reads are stored with release; the partner is node/request/clients.c.
+ * with acquire, those it reads are stored with release; the partner is node/request/.
  */
 #ifndef LEAT_CLIENT_PRIVATE_H
 #define LEAT_CLIENT_PRIVATE_H

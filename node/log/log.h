@@ -142,7 +142,7 @@ struct node_log_counters {
     uint64_t damages; /* segments found damaged */
     uint64_t repairs; /* and repaired from peers */
     uint64_t appends_no_space;
-    uint64_t appends_denied; /* by access.c */
+    uint64_t appends_denied; /* by log_access.c */
     uint64_t tail_questions; /* of clients here, */
     uint64_t tail_rounds;    /* and rounds that answered them and other nodes' */
 };

@@ -5,7 +5,7 @@
  * peer's worker writes it with its vote slots and says it back, and the one that gave it remembers
  * that with its own. A peer that comes without the newest mark that it said it had has the disk of
  * an earlier time, however often it was started since: what it acknowledged and voted meanwhile is
- * not there, so it is refused (peers.c; ADR 0080). Worker's thread. Tests: tests/node/, simulator.
+ * not there, so it is refused (hello.c; ADR 0080). Worker's thread. Tests: tests/node/, simulator.
  */
 #include "base/assert.h"
 #include "peers.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Clients of the simulated log: sessions with pipelined appends and retries, each attached to one
- * node, which seals the appends or forwards them to its leader, as node/request/clients.c and
- * node/request/forward.c do. Keeps the ledger of what was promised (C1-C5).
+ * node, which seals the appends or forwards them to its leader, as node/request/ and
+ * node/request/session.c do. Keeps the ledger of what was promised (C1-C5).
  */
 #ifndef LEAT_TESTS_CLIENTS_H
 #define LEAT_TESTS_CLIENTS_H
