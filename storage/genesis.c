@@ -5,7 +5,7 @@
  * the first segment and never written again. Where the segment's own does not hold, the copy counts
  * (docs/recovery.md, row S0) and goes in place when all else was accepted. Tests: test_genesis.c.
  */
-#include "scrub.h"
+#include "background/background.h"
 
 #include <errno.h>
 #include <stdio.h>

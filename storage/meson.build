@@ -3,8 +3,8 @@
 inc_storage = include_directories('include')
 storage_sources = files(
   'batch.c', 'files.c', 'format.c', 'genesis.c', 'inspect.c', 'journal.c', 'life.c', 'lock.c', 'log.c',
-  'making.c', 'missing.c', 'open.c', 'overlay.c', 'pass.c', 'prepare.c', 'probe.c', 'prove.c', 'read.c',
-  'rebuild.c', 'recover.c', 'repair.c', 'scrub.c', 'segment.c', 'start.c', 'tidy.c', 'votes.c', 'witness.c')
+  'background/making.c', 'missing.c', 'open.c', 'overlay.c', 'pass.c', 'background/prepare.c', 'probe.c', 'background/prove.c', 'read.c',
+  'rebuild.c', 'recover.c', 'repair.c', 'background/scrub.c', 'segment.c', 'start.c', 'tidy.c', 'votes.c', 'witness.c')
 storage_lib = static_library('leat_storage', storage_sources, c_args: whole_objects,
   include_directories: inc_storage, dependencies: base_dep, pic: true)
 storage_disk_lib = static_library('leat_storage_disk', 'disk_uring.c', c_args: whole_objects,

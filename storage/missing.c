@@ -7,7 +7,7 @@
  * Segments are reported from the top down, because a repair is verified against the next segment.
  * Tests: tests/storage/test_missing.c, tests/system/test_lost_files.py.
  */
-#include "scrub.h"
+#include "background/background.h"
 
 #include <errno.h>
 #include <stdio.h>

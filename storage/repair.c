@@ -5,7 +5,7 @@
  * no sector that holds a good byte is overwritten (V1), and a crash leaves the old file or the new.
  * States: enum repair_state. Tests: test_scrub.c.
  */
-#include "scrub.h"
+#include "background/background.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
  * Into service and out of it: begin, the first record of an incarnation, the clean stop.
  */
 #include "rebuild.h"
-#include "scrub.h"
+#include "background/background.h"
 
 #include "base/rng.h"
 

@@ -30,7 +30,7 @@
 #include "damage.h"
 #include "disk.h"
 #include "files.h"
-#include "helper.h"
+#include "shared.h"
 #include "image.h"
 #include "storage/storage.h"
 #include "witness.h"

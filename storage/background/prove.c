@@ -7,7 +7,7 @@
  * the top down: each segment that is read through says what the one below must end in. The helper's
  * side. Tests: test_before_cut.c, test_prove.c.
  */
-#include "scrub.h"
+#include "background.h"
 
 #include <unistd.h>
 

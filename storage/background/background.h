@@ -6,7 +6,7 @@
 #ifndef LEAT_STORAGE_SCRUB_H
 #define LEAT_STORAGE_SCRUB_H
 
-#include "state.h"
+#include "../state.h"
 
 /* scrub.c */
 enum leat_storage_step scrub_step(struct leat_storage *storage);

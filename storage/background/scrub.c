@@ -9,7 +9,7 @@
  * meanwhile raises sealed_epoch, and what was read is forgotten. Tests: test_scrub.c,
  * test_before_cut.c.
  */
-#include "scrub.h"
+#include "background.h"
 
 #include <errno.h>
 #include <fcntl.h>
