@@ -168,15 +168,6 @@ int client_start(struct leat_client *client, uint32_t log, const void *data, siz
     return LEAT_OK;
 }
 
-static struct client_wish wish_of_one(enum leat_ack ack, uint64_t timeout_ns, uint64_t user)
-{
-    return (struct client_wish){.kind = LEAT_RING_APPEND,
-                                .record_count = 1,
-                                .ack = ack,
-                                .timeout_ns = timeout_ns,
-                                .user = user};
-}
-
 int leat_append_start(struct leat_client *client, uint32_t log, const void *data, size_t length,
                       enum leat_ack ack, uint64_t timeout_ns, uint64_t user, uint64_t *ret_sequence)
 {
@@ -192,39 +183,6 @@ int leat_append_at(struct leat_client *client, uint32_t log, uint64_t offset, co
     wish.conditional = true;
     wish.condition = offset;
     return client_start(client, log, data, length, &wish, ret_sequence);
-}
-
-int leat_append(struct leat_client *client, uint32_t log, const void *data, size_t length,
-                enum leat_ack ack, uint64_t timeout_ns, struct leat_result *result)
-{
-    struct client_wish wish = wish_of_one(ack, timeout_ns, 0);
-    return client_start_and_wait(client, log, data, length, &wish, result);
-}
-
-int leat_append_if(struct leat_client *client, uint32_t log, uint64_t offset, const void *data,
-                   size_t length, enum leat_ack ack, uint64_t timeout_ns,
-                   struct leat_result *result)
-{
-    struct client_wish wish = wish_of_one(ack, timeout_ns, 0);
-    wish.conditional = true;
-    wish.condition = offset;
-    return client_start_and_wait(client, log, data, length, &wish, result);
-}
-
-int leat_fence(struct leat_client *client, uint32_t log, uint32_t epoch, uint64_t timeout_ns,
-               struct leat_result *result)
-{
-    struct client_wish wish = {
-        .kind = LEAT_RING_FENCE,
-        .fence_epoch = epoch,
-        .ack = LEAT_ACK_DURABLE,
-        .timeout_ns = timeout_ns,
-    };
-    if (epoch != 0) /* its completion sets the epoch that appends carry */
-        return client_start_and_wait(client, log, NULL, 0, &wish, result);
-    client_result_begin(result, log, &wish);
-    result->error = LEAT_EINVAL;
-    return LEAT_EINVAL;
 }
 
 int leat_writer_epoch(struct leat_client *client, uint32_t log, uint32_t epoch)

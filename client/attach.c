@@ -4,139 +4,18 @@
  * under a new one after a session's end (states: client_private.h). Nothing here blocks but
  * leat_attach, which drives the same machine.
  *
- * The end is noticed by the socket (looked at every CLIENT_LOOK_NS, no oftener: a system call) or
- * by the `closed` word. Appends that the old ring's node had not answered are put into the new ring
- * with their sequences, so that the session sorts out which of them it has.
+ * Appends that the old ring's node had not answered are put into the new ring with their sequences,
+ * so that the session sorts out which of them it has.
  */
-#include <poll.h>
-#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/socket.h>
-#include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/assert.h"
 #include "client_private.h"
 
-uint64_t client_now_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
-}
-
-uint64_t client_deadline(uint64_t now_ns, uint64_t timeout_ns)
-{
-    return timeout_ns > UINT64_MAX - now_ns ? UINT64_MAX : now_ns + timeout_ns;
-}
-
-void client_pause(struct client_pace *pace)
-{
-    if (++pace->looks < CLIENT_SPINS) {
-        __builtin_ia32_pause();
-        return;
-    }
-    uint64_t now_ns = client_now_ns();
-    if (pace->looks == CLIENT_SPINS)
-        pace->yields_until_ns = now_ns + CLIENT_YIELD_NS;
-    if (now_ns < pace->yields_until_ns)
-        sched_yield();
-    else
-        nanosleep(&(struct timespec){.tv_nsec = CLIENT_SLEEP_NS}, NULL);
-}
-
-/* ---- mappings ---- */
-
-static size_t client_region_bytes(const struct leat_client *client)
-{
-    return LEAT_RING_HEADER_BYTES + client->ring_bytes;
-}
-
-static size_t node_region_bytes(const struct leat_client *client)
-{
-    return LEAT_RING_HEADER_BYTES + client->table_count * sizeof(struct leat_completion);
-}
-
-void client_rings_unmap(const struct leat_client *client, struct client_rings *rings)
-{
-    if (rings->shared)
-        munmap(rings->shared, client_region_bytes(client));
-    if (rings->answers)
-        munmap((void *)rings->answers, node_region_bytes(client));
-    memset(rings, 0, sizeof(*rings));
-}
-
-static void *map_region(int descriptor, size_t bytes, int protection)
-{
-    struct stat status;
-    if (descriptor < 0 || fstat(descriptor, &status) != 0 || (size_t)status.st_size != bytes)
-        return NULL;
-    void *map = mmap(NULL, bytes, protection, MAP_SHARED | MAP_POPULATE, descriptor, 0);
-    return map == MAP_FAILED ? NULL : map;
-}
-
-static int map_rings(const struct leat_client *client, const int descriptors[2],
-                     struct client_rings *ret_rings)
-{
-    struct client_rings rings = {0};
-    rings.shared = map_region(descriptors[0], client_region_bytes(client), PROT_READ | PROT_WRITE);
-    rings.answers = map_region(descriptors[1], node_region_bytes(client), PROT_READ);
-    if (!rings.shared || !rings.answers || rings.answers->ring_bytes != client->ring_bytes ||
-        rings.answers->completion_count != client->table_count) {
-        client_rings_unmap(client, &rings);
-        return LEAT_EPROTO;
-    }
-    rings.records = (uint8_t *)rings.shared + LEAT_RING_HEADER_BYTES;
-    rings.completions = (const void *)((const uint8_t *)rings.answers + LEAT_RING_HEADER_BYTES);
-    *ret_rings = rings;
-    return LEAT_OK;
-}
-
 /* ---- the machine ---- */
-
-static bool is_final(int error)
-{
-    return error == LEAT_EPROTO || error == LEAT_EPERM || error == LEAT_EVERSION ||
-           error == LEAT_EINVAL || error == LEAT_ERESTORED;
-}
-
-/* A child that lives on holds the descriptor too, so closing ours is no end: the node would keep
- * this client's place. In the child it is the parent's connection. */
-static void socket_close(struct leat_client *client)
-{
-    if (client->socket >= 0 && !client_is_forked(client))
-        (void)shutdown(client->socket, SHUT_RDWR);
-    if (client->socket >= 0)
-        close(client->socket);
-    client->socket = -1;
-}
-
-static void let_go(struct leat_client *client)
-{
-    socket_close(client);
-    client_rings_unmap(client, &client->fresh);
-    client->state = CLIENT_DOWN;
-}
-
-void client_hang_up(struct leat_client *client, int error, uint64_t now_ns)
-{
-    if (client->state == CLIENT_FAILED)
-        return;
-    let_go(client);
-    client->error = error;
-    client->backoff_ns = client->backoff_ns == 0 ? CLIENT_BACKOFF_FIRST_NS : 2 * client->backoff_ns;
-    if (client->backoff_ns > CLIENT_BACKOFF_LAST_NS)
-        client->backoff_ns = CLIENT_BACKOFF_LAST_NS;
-    client->retry_ns = now_ns + client->backoff_ns;
-    if (is_final(error)) {
-        client->state = CLIENT_FAILED;
-        client_end_all(client, error, now_ns);
-    }
-}
 
 static void drive_down(struct leat_client *client, uint64_t now_ns)
 {
@@ -183,7 +62,7 @@ static void drive_asked(struct leat_client *client, uint64_t now_ns)
     struct client_reply reply;
     if (await_reply(client, LEAT_CONTROL_ATTACH, &reply, now_ns) != LEAT_OK)
         return;
-    int rc = map_rings(client, reply.descriptors, &client->fresh);
+    int rc = client_rings_map(client, reply.descriptors, &client->fresh);
     for (unsigned i = 0; i < 2; i++) {
         if (reply.descriptors[i] >= 0)
             close(reply.descriptors[i]);
@@ -229,27 +108,12 @@ static void drive_mapped(struct leat_client *client, uint64_t now_ns)
     client->looked_ns = now_ns;
 }
 
-void client_look(struct leat_client *client, uint64_t now_ns)
-{
-    int64_t closed = (int64_t)client_load(&client->rings.answers->closed.value);
-    if (closed < 0) {
-        client_hang_up(client, (int)closed, now_ns);
-        return;
-    }
-    if (now_ns - client->looked_ns < CLIENT_LOOK_NS)
-        return;
-    client->looked_ns = now_ns;
-    struct pollfd look = {.fd = client->socket, .events = POLLRDHUP};
-    if (poll(&look, 1, 0) > 0 && (look.revents & (POLLRDHUP | POLLHUP | POLLERR)))
-        client_hang_up(client, LEAT_ECLOSED, now_ns);
-}
-
 /* What the node has not answered is forgotten with the old identity, never resent. */
 static void identity_renew(struct leat_client *client)
 {
     if (leat_uuid_random(&client->id) != LEAT_OK)
         return; /* again at the next look */
-    let_go(client);
+    client_disconnect(client);
     client->first = client->next;
     client_logs_begin(client);
     client->acked_replicated = false;
@@ -362,7 +226,7 @@ void leat_detach(struct leat_client *client)
         return;
     if (!client_is_forked(client))
         client_goodbye_and_wait(client);
-    socket_close(client);
+    client_socket_close(client);
     client_wake_close(client);
     client_rings_unmap(client, &client->rings);
     client_rings_unmap(client, &client->fresh);

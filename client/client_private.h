@@ -3,12 +3,15 @@
  * libleat's rooms:
  *
  *   attach.c          the connection's state machine: attach, notice the end, attach again
+ *   connection.c      its rings and its end
+ *   clock.c           the time, deadlines, pauses
  *   request.c         one request and its reply on a control socket
  *   log.c             what is known of each log: limits, sequences
  *   append.c          claim and publish in the ring, the table of appends
  *   batch.c           batches, built in a claim
  *   watch.c           limits, positions, leaders: what a log's arena header says
- *   poll.c            completions, deadlines, results
+ *   results.c         completions, deadlines, results
+ *   poll.c            the calls that poll or wait for them
  *   session.c         an identity ends
  *   reader.c          the next record; reader_seek.c: where to begin; reader_bytes.c: arena, files
  *   wake.c            the descriptor for event loops
@@ -253,10 +256,22 @@ void client_wake_close(struct leat_client *client);
 
 /* Drives the connection; never blocks. */
 void client_drive(struct leat_client *client, uint64_t now_ns);
+
+/* ---- connection.c ---- */
+
+int client_rings_map(const struct leat_client *client, const int descriptors[2],
+                     struct client_rings *ret_rings);
+void client_socket_close(struct leat_client *client);
+/* Closes the socket and unmaps the rings that are not in use yet. The client is DOWN. */
+void client_disconnect(struct leat_client *client);
 void client_hang_up(struct leat_client *client, int error, uint64_t now_ns);
 /* UP: hangs up if the node went or let go. */
 void client_look(struct leat_client *client, uint64_t now_ns);
 void client_rings_unmap(const struct leat_client *client, struct client_rings *rings);
+/* For a client with no append in its table. Its identity is spent if the node says that one of
+ * its sessions was closed, or if it has been without a connection for so long that they may have
+ * expired. The next append then gets a new session. */
+void client_check_expiry(struct leat_client *client, uint64_t now_ns);
 
 /* ---- request.c ---- */
 
@@ -320,13 +335,18 @@ struct client_wish {
     uint64_t user;
 };
 
+static inline struct client_wish wish_of_one(enum leat_ack ack, uint64_t timeout_ns, uint64_t user)
+{
+    return (struct client_wish){.kind = LEAT_RING_APPEND,
+                                .record_count = 1,
+                                .ack = ack,
+                                .timeout_ns = timeout_ns,
+                                .user = user};
+}
+
 /* Copies a record into the ring and hands it over. */
 int client_start(struct leat_client *client, uint32_t log_id, const void *data, size_t length,
                  const struct client_wish *wish, uint64_t *ret_sequence);
-/* client_start until there is room, then until it ended. */
-int client_start_and_wait(struct leat_client *client, uint32_t log_id, const void *data,
-                          size_t length, const struct client_wish *wish,
-                          struct leat_result *result);
 int client_claim(struct leat_client *client, uint32_t log_id, size_t length);
 /* Where the open claim's bytes are. */
 uint8_t *client_claimed(const struct leat_client *client);
@@ -347,20 +367,31 @@ void client_resubmit(struct leat_client *client, const struct client_rings *from
  * are, or it took too long. */
 bool client_goodbye(struct leat_client *client, uint64_t now_ns);
 void client_goodbye_and_wait(struct leat_client *client);
-/* For a client with no append in its table. Its identity is spent if the node says that one of
- * its sessions was closed, or if it has been without a connection for so long that they may have
- * expired. The next append then gets a new session. */
-void client_check_expiry(struct leat_client *client, uint64_t now_ns);
 
 /* ---- poll.c ---- */
 
-/* Ends everything unended; the client is FAILED. */
-void client_end_all(struct leat_client *client, int error, uint64_t now_ns);
+/* client_start until there is room, then until it ended. */
+int client_start_and_wait(struct leat_client *client, uint32_t log_id, const void *data,
+                          size_t length, const struct client_wish *wish,
+                          struct leat_result *result);
 /* As of an append that never started: nothing is known. */
 void client_result_begin(struct leat_result *result, uint32_t log, const struct client_wish *wish);
+
+/* ---- results.c ---- */
+
+/* Ends everything unended; the client is FAILED. */
+void client_end_all(struct leat_client *client, int error, uint64_t now_ns);
 /* All appends ended and their results were taken. */
 bool client_all_taken(const struct leat_client *client);
 void client_take_completions(struct leat_client *client, uint64_t now_ns);
+/* NULL: the table does not hold that sequence of the log. */
+struct client_append *client_append_find(struct leat_client *client, const struct client_log *log,
+                                         uint64_t sequence);
+void client_append_take(struct leat_client *client, struct client_log *log,
+                        struct client_append *append);
+/* Ends the appends whose deadline has passed, and takes up to `max` results. */
+unsigned client_take_results(struct leat_client *client, struct leat_result *results, unsigned max,
+                             uint64_t now_ns);
 /* Gives back the places of what has all three ends. */
 void client_retire(struct leat_client *client);
 

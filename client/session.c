@@ -67,24 +67,3 @@ void client_goodbye_and_wait(struct leat_client *client)
         client_look(client, now_ns);
     }
 }
-
-void client_check_expiry(struct leat_client *client, uint64_t now_ns)
-{
-    uint64_t unseen_ns = now_ns - client->looked_ns; /* since the connection was last seen up */
-    /* only the old session can tell that appends acknowledged from memory were lost */
-    if (unseen_ns < CLIENT_LOOK_NS || client->identity != CLIENT_ID_GOOD ||
-        client->acked_replicated || client->claimed)
-        return;
-    if (client->rings.answers && client_load(&client->rings.answers->session_closed) != 0) {
-        client->identity = CLIENT_ID_SPENT;
-        return;
-    }
-    if (client->expire_ns == 0 || unseen_ns < client->expire_ns)
-        return;
-    if (client->state == CLIENT_UP)
-        client_look(client, now_ns);
-    for (uint32_t i = 0; client->state != CLIENT_UP && i < client->log_count; i++) {
-        if (client->logs[i].next_sequence > 1)
-            client->identity = CLIENT_ID_SPENT;
-    }
-}

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The monotonic clock, deadlines, and the pause of a loop that waits.
+ */
+#include <sched.h>
+#include <time.h>
+
+#include "client_private.h"
+
+uint64_t client_now_ns(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+}
+
+uint64_t client_deadline(uint64_t now_ns, uint64_t timeout_ns)
+{
+    return timeout_ns > UINT64_MAX - now_ns ? UINT64_MAX : now_ns + timeout_ns;
+}
+
+void client_pause(struct client_pace *pace)
+{
+    if (++pace->looks < CLIENT_SPINS) {
+        __builtin_ia32_pause();
+        return;
+    }
+    uint64_t now_ns = client_now_ns();
+    if (pace->looks == CLIENT_SPINS)
+        pace->yields_until_ns = now_ns + CLIENT_YIELD_NS;
+    if (now_ns < pace->yields_until_ns)
+        sched_yield();
+    else
+        nanosleep(&(struct timespec){.tv_nsec = CLIENT_SLEEP_NS}, NULL);
+}
