@@ -22,17 +22,17 @@ static uint32_t log_flags(const struct log *log)
 /* How far the log can go now: all that is wanted, or nothing while a segment is missing. */
 static uint64_t log_reach(struct leat_storage *storage, struct log *log)
 {
-    LEAT_ASSERT(log->issued_end <= log->want_end);
+    LEAT_ASSERT(log->issued_end <= log->want.end);
     bool waited = log_waits(log);
     bool waits =
-        log->want_end != log->issued_end && !segment_ready_below(log, block_of(log->want_end));
+        log->want.end != log->issued_end && !segment_ready_below(log, block_of(log->want.end));
     if (waits != waited)
         atomic_store_explicit(&log->helper.waited_for, waits, memory_order_relaxed);
     if (waits && !waited) {
         storage->counters.segment_waits++;
         helper_press(storage, (uint32_t)(log - storage->logs));
     }
-    return waits ? log->issued_end : log->want_end;
+    return waits ? log->issued_end : log->want.end;
 }
 
 /* Between an install's cut and its first write the journal goes on saying what the old log was. */
@@ -89,7 +89,7 @@ static bool log_has_to_begin_anew(const struct leat_storage *storage, const stru
     if ((log->issued_end & (log->shape.segment_bytes - 1)) < LEAT_BLOCK_BYTES)
         return true; /* nor does its BASE frame, without which there is no log: it is in each
                         record, then in place */
-    return log->whole_wanted ||
+    return log->want.whole ||
            block_of(reach) - log->placed_pos >= 2 * log_place_bytes(storage, log) ||
            reach - log->issued_end > min_u64(LEAT_JOURNAL_TAIL_BYTES_MAX, arena_left);
 }
@@ -98,7 +98,7 @@ static bool log_has_to_begin_anew(const struct leat_storage *storage, const stru
 static bool log_may_begin_anew(const struct leat_storage *storage, const struct log *log,
                                uint64_t reach)
 {
-    return storage->whole_left > 0 && storage->place_credit >= 0 &&
+    return storage->journal.whole_left > 0 && storage->journal.place_credit >= 0 &&
            block_of(reach) - log->placed_pos >= log_place_bytes(storage, log);
 }
 
@@ -109,16 +109,16 @@ static void batch_item_fill(struct log *log, uint32_t index, bool frozen, bool w
         .log_index = index,
         .frozen = frozen,
         .whole = whole,
-        .report_cut = log->cut_wanted,
+        .report_cut = log->want.cut,
         .cut_epoch = log->cut_epoch,
         .end_pos = entry->end_pos,
         .floor_pos = entry->floor_pos,
         .start_pos = entry->start_pos,
     };
-    if (log->cut_wanted)
+    if (log->want.cut)
         log->cuts_flying++;
-    log->cut_wanted = false;
-    log->say = false;
+    log->want.cut = false;
+    log->want.say = false;
     log->flying++;
     if (frozen) {
         item->place_pos = log->frozen.place_pos;
@@ -126,18 +126,18 @@ static void batch_item_fill(struct log *log, uint32_t index, bool frozen, bool w
         log->frozen.place_pos = log->frozen.place_end;
         return;
     }
-    LEAT_ASSERT(entry->end_pos == log->want_end || !log->want_report || log_waits(log));
-    item->start_moved = log->trim_wanted || log->installing;
-    item->report_write = log->want_report && entry->end_pos == log->want_end;
-    item->write_seq = log->want_seq;
+    LEAT_ASSERT(entry->end_pos == log->want.end || !log->want.report || log_waits(log));
+    item->start_moved = log->want.trim || log->installing;
+    item->report_write = log->want.report && entry->end_pos == log->want.end;
+    item->write_seq = log->want.seq;
     item->place_pos = log->placed_pos;
     item->place_end = whole ? block_of(entry->end_pos) : log->placed_pos;
-    if (entry->end_pos == log->want_end)
-        log->issued_crc = log->want_crc;
+    if (entry->end_pos == log->want.end)
+        log->issued_crc = log->want.crc;
     item->end_crc = log->issued_crc;
-    log->whole_wanted = log->whole_wanted && !whole;
-    log->want_report = log->want_report && !item->report_write;
-    log->trim_wanted = false;
+    log->want.whole = log->want.whole && !whole;
+    log->want.report = log->want.report && !item->report_write;
+    log->want.trim = false;
     log->issued_end = entry->end_pos;
     log->placed_pos = item->place_end;
     log->recorded_floor = entry->floor_pos;
@@ -146,8 +146,8 @@ static void batch_item_fill(struct log *log, uint32_t index, bool frozen, bool w
 void log_note_base(struct log *log, uint64_t base_pos, uint32_t crc)
 {
     uint64_t number = base_pos / log->shape.segment_bytes;
-    log->noted_base = base_pos;
-    log->noted_crc = crc;
+    log->segments.noted_base = base_pos;
+    log->segments.noted_crc = crc;
     /* release: pairs with scrub_next_crc() */
     atomic_store_explicit(&log->helper.bases[number % BASE_SLOTS], number << 32 | crc,
                           memory_order_release);
@@ -161,8 +161,8 @@ void log_look_for_base(struct log *log, uint64_t reach)
     uint64_t whole_pos = min_u64(min_u64(log->durable_pos, log->commit_d), log->placed_done);
     uint64_t base_pos =
         whole_pos > log->start_pos ? leat_segment_base(&log->shape, whole_pos - 1) : log->start_pos;
-    bool none = log->noted_base == UINT64_MAX;
-    if ((!none && base_pos <= log->noted_base) || base_pos >= reach ||
+    bool none = log->segments.noted_base == UINT64_MAX;
+    if ((!none && base_pos <= log->segments.noted_base) || base_pos >= reach ||
         reach - base_pos > log->arena_bytes)
         return;
     if (leat_chain_at_base(&log->shape, base_pos, log->arena + base_pos % log->arena_bytes,
@@ -176,7 +176,7 @@ static void log_entry_fill(struct log *log, uint64_t reach, bool whole, uint64_t
 {
     uint64_t tail_bytes = whole ? reach % LEAT_BLOCK_BYTES : reach - log->issued_end;
     uint32_t flags = log_flags(log) | (whole ? LEAT_JOURNAL_WHOLE : 0u);
-    if (log->noted_base == UINT64_MAX)
+    if (log->segments.noted_base == UINT64_MAX)
         log_look_for_base(log, reach);
     journal_entry_fill(log, reach, log->durable_pos, placed_pos, (uint32_t)tail_bytes, flags,
                        ret_entry);
@@ -190,12 +190,12 @@ static enum add_result batch_add(struct leat_storage *storage, struct batch *bat
     struct log *log = &storage->logs[index];
     struct leat_journal_entry entry;
 
-    if (log->in_batch == batch->sequence || !life_has_record(log->state))
+    if (log->journal.in_batch == batch->sequence || !life_has_record(log->state))
         return NOTHING_TO_SAY;
     uint64_t reach = log->begun ? log_reach(storage, log) : 0;
     bool frozen = log_is_frozen(log, reach);
-    if (why == HAS_NEWS && !log->say &&
-        (frozen || (reach == log->issued_end && !(log->want_report && reach == log->want_end))))
+    if (why == HAS_NEWS && !log->want.say &&
+        (frozen || (reach == log->issued_end && !(log->want.report && reach == log->want.end))))
         return NOTHING_TO_SAY;
     bool whole = frozen || log_has_to_begin_anew(storage, log, reach);
     bool early = !whole && (why == IS_OLDEST || log_may_begin_anew(storage, log, reach));
@@ -213,20 +213,20 @@ static enum add_result batch_add(struct leat_storage *storage, struct batch *bat
         batch_lay_frozen(log, batch->record + *used_bytes);
     else
         batch_lay_entry(log, &entry, batch->record + *used_bytes);
-    if (!log->lost_record)
-        batch->oldest_live_at = min_u64(batch->oldest_live_at, log->live_at);
+    if (!log->recovery.lost_record)
+        batch->oldest_live_at = min_u64(batch->oldest_live_at, log->journal.live_at);
     batch->place_first |= first;
     if (early)
-        storage->place_credit -= (int64_t)(block_of(reach) - log->placed_pos);
+        storage->journal.place_credit -= (int64_t)(block_of(reach) - log->placed_pos);
     LEAT_ASSERT(batch->item_count < storage->log_count);
     batch_item_fill(log, index, frozen, whole, &entry, &batch->items[batch->item_count++]);
     log->installing = log->installing && frozen;
-    log->in_batch = batch->sequence;
+    log->journal.in_batch = batch->sequence;
     if (whole) {
-        log->issued_at = storage->ring_head;
+        log->journal.issued_at = storage->journal.ring_head;
         log_age_touch(storage, index);
     }
-    storage->whole_left -= early && storage->whole_left > 0;
+    storage->journal.whole_left -= early && storage->journal.whole_left > 0;
     *used_bytes += bytes;
     return ADDED;
 }
@@ -236,7 +236,7 @@ static enum add_result batch_add(struct leat_storage *storage, struct batch *bat
  * start, and one skipped at the ring's end each time. */
 static uint64_t reemit_bytes(const struct leat_storage *storage)
 {
-    return storage->ring_bytes - 2 * JOURNAL_STATE_BYTES -
+    return storage->journal.ring_bytes - 2 * JOURNAL_STATE_BYTES -
            (IN_FLIGHT_MAX + 3) * LEAT_JOURNAL_RECORD_BYTES_MAX;
 }
 
@@ -246,12 +246,12 @@ static void batch_add_oldest(struct leat_storage *storage, struct batch *batch,
                              uint32_t *used_bytes)
 {
     for (;;) {
-        uint32_t index = storage->oldest;
+        uint32_t index = storage->queues.oldest;
         if (index == NO_LOG)
             return;
-        uint64_t age = storage->ring_head - storage->logs[index].issued_at;
-        if (age <=
-            (storage->whole_left > 0 ? reemit_bytes(storage) / 4 * 3 : reemit_bytes(storage)))
+        uint64_t age = storage->journal.ring_head - storage->logs[index].journal.issued_at;
+        if (age <= (storage->journal.whole_left > 0 ? reemit_bytes(storage) / 4 * 3
+                                                    : reemit_bytes(storage)))
             return;
         if (batch_add(storage, batch, index, used_bytes, IS_OLDEST) != ADDED)
             return;
@@ -262,8 +262,8 @@ static void batch_add_oldest(struct leat_storage *storage, struct batch *batch,
 static void batch_add_queued(struct leat_storage *storage, struct batch *batch,
                              uint32_t *used_bytes)
 {
-    uint32_t last = storage->queue_tail, index;
-    while ((index = storage->queue_head) != NO_LOG) {
+    uint32_t last = storage->queues.queue_tail, index;
+    while ((index = storage->queues.queue_head) != NO_LOG) {
         if (batch_add(storage, batch, index, used_bytes, HAS_NEWS) == NO_ROOM)
             return;
         log_unqueue(storage);
@@ -278,7 +278,7 @@ static void batch_add_floors(struct leat_storage *storage, struct batch *batch,
                              uint32_t *used_bytes)
 {
     uint32_t index;
-    while ((index = storage->floor_head) != NO_LOG) {
+    while ((index = storage->queues.floor_head) != NO_LOG) {
         const struct log *log = &storage->logs[index];
         if (log->begun && log->recorded_floor < log->durable_pos &&
             batch_add(storage, batch, index, used_bytes, FLOOR_IS_BEHIND) == NO_ROOM)
@@ -292,69 +292,73 @@ static void batch_add_floors(struct leat_storage *storage, struct batch *batch,
  * damaged (V6) and gets from its peers what it misses, until it has a whole entry again. */
 static void batch_assert_room(const struct leat_storage *storage, const struct batch *batch)
 {
-    uint32_t index = storage->oldest;
-    while (index != NO_LOG && storage->logs[index].lost_record)
-        index = storage->logs[index].younger;
+    uint32_t index = storage->queues.oldest;
+    while (index != NO_LOG && storage->logs[index].recovery.lost_record)
+        index = storage->logs[index].journal.younger;
     uint64_t oldest = batch->oldest_live_at;
     if (index != NO_LOG)
-        oldest = min_u64(oldest, storage->logs[index].live_at);
-    for (unsigned i = 0; i < storage->batch_count; i++) {
+        oldest = min_u64(oldest, storage->logs[index].journal.live_at);
+    for (unsigned i = 0; i < storage->journal.batch_count; i++) {
         const struct batch *flying =
-            &storage->batches[(storage->batch_first + i) % storage->batch_max];
+            &storage->journal
+                 .batches[(storage->journal.batch_first + i) % storage->journal.batch_max];
         oldest = min_u64(oldest, flying->oldest_live_at);
     }
     LEAT_ASSERT(oldest == UINT64_MAX ||
-                batch->at + batch->record_bytes <= oldest + storage->ring_bytes);
+                batch->at + batch->record_bytes <= oldest + storage->journal.ring_bytes);
 }
 
 /* Logs that grow alike have enough to place at the same time. They take turns, half as fast again
  * as the journal grows: all have had one before the last must. Nothing is saved up. */
 static void place_credit_earn(struct leat_storage *storage, uint32_t record_bytes)
 {
-    if (storage->place_credit > 0)
-        storage->place_credit = 0;
-    storage->place_credit += record_bytes * 3 / 2;
+    if (storage->journal.place_credit > 0)
+        storage->journal.place_credit = 0;
+    storage->journal.place_credit += record_bytes * 3 / 2;
 }
 
 static void batch_seal(struct leat_storage *storage, struct batch *batch, uint32_t used_bytes,
                        uint64_t now_ns)
 {
     batch->record_bytes = (uint32_t)block_end(used_bytes);
-    uint64_t left = storage->ring_bytes - (storage->ring_head & (storage->ring_bytes - 1));
+    uint64_t left = storage->journal.ring_bytes -
+                    (storage->journal.ring_head & (storage->journal.ring_bytes - 1));
     if (left < batch->record_bytes)
-        storage->ring_head += left; /* a record does not wrap */
-    batch->at = storage->ring_head;
+        storage->journal.ring_head += left; /* a record does not wrap */
+    batch->at = storage->journal.ring_head;
     batch->issued_ns = now_ns;
     batch_assert_room(storage, batch);
     for (unsigned i = 0; i < batch->item_count; i++) {
         if (batch->items[i].whole)
-            storage->logs[batch->items[i].log_index].issued_at = batch->at;
+            storage->logs[batch->items[i].log_index].journal.issued_at = batch->at;
     }
     journal_record_seal(storage, batch, used_bytes);
-    storage->ring_head += batch->record_bytes;
+    storage->journal.ring_head += batch->record_bytes;
     place_credit_earn(storage, batch->record_bytes);
-    storage->record_sequence++;
-    storage->batch_count++;
-    storage->exclusive = batch->place_first;
-    storage->active_ns = now_ns;
+    storage->journal.record_sequence++;
+    storage->journal.batch_count++;
+    storage->journal.exclusive = batch->place_first;
+    storage->journal.active_ns = now_ns;
     storage->counters.journal_writes++;
     storage->counters.journal_bytes += batch->record_bytes;
 }
 
 bool batch_build(struct leat_storage *storage, uint64_t now_ns, bool floors)
 {
-    LEAT_ASSERT(storage->batch_count < storage->batch_max && !storage->exclusive);
-    unsigned slot = (storage->batch_first + storage->batch_count) % storage->batch_max;
-    struct batch *batch = &storage->batches[slot];
+    LEAT_ASSERT(storage->journal.batch_count < storage->journal.batch_max &&
+                !storage->journal.exclusive);
+    unsigned slot =
+        (storage->journal.batch_first + storage->journal.batch_count) % storage->journal.batch_max;
+    struct batch *batch = &storage->journal.batches[slot];
     uint32_t used_bytes = (uint32_t)BATCH_HEAD_BYTES;
 
     *batch = (struct batch){
         .record = batch->record,
         .items = batch->items,
-        .sequence = storage->record_sequence,
+        .sequence = storage->journal.record_sequence,
         .oldest_live_at = UINT64_MAX,
     };
-    storage->whole_left = WHOLE_PER_RECORD;
+    storage->journal.whole_left = WHOLE_PER_RECORD;
     batch_add_oldest(storage, batch, &used_bytes);
     batch_add_queued(storage, batch, &used_bytes);
     if (floors)
@@ -374,7 +378,7 @@ static void batch_issue_record(struct leat_storage *storage, struct batch *batch
     operation->file = (struct leat_disk_file){storage->journal_fd, SLOT_JOURNAL};
     operation->bytes = batch->record;
     operation->left_bytes = batch->record_bytes;
-    operation->offset = batch->at & (storage->ring_bytes - 1);
+    operation->offset = batch->at & (storage->journal.ring_bytes - 1);
     operation->buffer = RECORD_BUFFERS;
     operation->batch = batch;
     batch->record_issued = true;
@@ -419,28 +423,30 @@ static bool batch_issue_piece(struct leat_storage *storage, struct batch *batch,
 static void batch_issue_one(struct leat_storage *storage, struct batch *batch, unsigned *pieces)
 {
     /* one request is kept back so that votes always get through */
-    if (!batch->record_issued && !batch->place_first && storage->operations_free > 1)
+    if (!batch->record_issued && !batch->place_first && storage->io.operations_free > 1)
         batch_issue_record(storage, batch);
     while (batch->placing < batch->item_count) {
         struct batch_item *item = &batch->items[batch->placing];
         if (item->place_pos >= item->place_end)
             batch->placing++;
-        else if (*pieces == 0 || storage->operations_free <= 1 ||
+        else if (*pieces == 0 || storage->io.operations_free <= 1 ||
                  !batch_issue_piece(storage, batch, item))
             return;
         else
             (*pieces)--;
     }
-    if (!batch->record_issued && batch->operations == 0 && storage->operations_free > 1)
+    if (!batch->record_issued && batch->operations == 0 && storage->io.operations_free > 1)
         batch_issue_record(storage, batch);
 }
 
 void batch_issue(struct leat_storage *storage)
 {
     unsigned pieces = PIECES_PER_SUBMIT;
-    LEAT_ASSERT(storage->batch_count <= storage->batch_max);
-    for (unsigned i = 0; i < storage->batch_count && !storage->fenced; i++)
-        batch_issue_one(storage, &storage->batches[(storage->batch_first + i) % storage->batch_max],
+    LEAT_ASSERT(storage->journal.batch_count <= storage->journal.batch_max);
+    for (unsigned i = 0; i < storage->journal.batch_count && !storage->fenced; i++)
+        batch_issue_one(storage,
+                        &storage->journal.batches[(storage->journal.batch_first + i) %
+                                                  storage->journal.batch_max],
                         &pieces);
 }
 
@@ -453,8 +459,10 @@ bool batch_is_complete(const struct batch *batch)
 void batch_clamp(struct leat_storage *storage, uint32_t index, uint64_t position, uint32_t crc)
 {
     LEAT_ASSERT(index < storage->log_count);
-    for (unsigned i = 0; i < storage->batch_count; i++) {
-        struct batch *batch = &storage->batches[(storage->batch_first + i) % storage->batch_max];
+    for (unsigned i = 0; i < storage->journal.batch_count; i++) {
+        struct batch *batch =
+            &storage->journal
+                 .batches[(storage->journal.batch_first + i) % storage->journal.batch_max];
         for (unsigned j = 0; j < batch->item_count; j++) {
             struct batch_item *item = &batch->items[j];
             if (item->log_index != index)

@@ -5,7 +5,7 @@
  * the first segment and never written again. Where the segment's own does not hold, the copy counts
  * (docs/recovery.md, row S0) and goes in place when all else was accepted. Tests: test_genesis.c.
  */
-#include "background/background.h"
+#include "state.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -65,7 +65,7 @@ void genesis_lay(const struct leat_storage *storage, struct log *log, uint8_t *b
     if (extent == 0 || extent > length)
         return;
     memcpy(bytes, block, extent);
-    log->genesis_damaged = true;
+    log->recovery.genesis_damaged = true;
 }
 
 /* A sector of the block may tear: what is not the frame's stays what it was, and the frame has its
@@ -94,13 +94,13 @@ int genesis_mend(struct leat_storage *storage, char *error, unsigned error_bytes
     char line[128];
     for (uint32_t i = 0; i < storage->log_count; i++) {
         struct log *log = &storage->logs[i];
-        if (!log->genesis_damaged || missing_segment(storage, log, 0))
+        if (!log->recovery.genesis_damaged || missing_segment(storage, log, 0))
             continue; /* a missing file is repaired as a whole */
         if (genesis_mend_log(storage, log) != LEAT_OK)
             return leat_refuse(error, error_bytes, LEAT_ESYSTEM,
                                "the first segment of log %u cannot be written: %s", log->log_id,
                                strerror(errno));
-        log->genesis_damaged = false;
+        log->recovery.genesis_damaged = false;
         snprintf(line, sizeof(line),
                  "log %u: its first frame was damaged and is restored from its copy", log->log_id);
         if (storage->config.progress)

@@ -64,19 +64,19 @@ static void inspect_identity(const struct inspection *inspection,
 
 static void inspect_votes(const struct inspection *inspection, const struct leat_storage *storage)
 {
-    say(inspection, "votes", NUMBER("round", storage->vote_sequence),
+    say(inspection, "votes", NUMBER("round", storage->votes.sequence),
         NUMBER("incarnation", storage->incarnation),
         NUMBER("journal_record", storage->witness.acknowledged));
-    for (unsigned i = 0; i < storage->pin_count; i++) {
+    for (unsigned i = 0; i < storage->votes.pin_count; i++) {
         char node[LEAT_UUID_TEXT_BYTES];
-        leat_uuid_format(&storage->pins[i].node, node);
-        say(inspection, "peer", NUMBER("node", storage->pins[i].node_id), TEXT("uuid", node),
-            NUMBER("incarnation", storage->pins[i].incarnation));
+        leat_uuid_format(&storage->votes.pins[i].node, node);
+        say(inspection, "peer", NUMBER("node", storage->votes.pins[i].node_id), TEXT("uuid", node),
+            NUMBER("incarnation", storage->votes.pins[i].incarnation));
     }
     for (uint32_t i = 0; i < storage->log_count; i++) {
         const struct log *log = &storage->logs[i];
-        uint32_t node_id = log->voted_for == LEAT_VOTED_NONE ? 0 : log->voted_for;
-        say(inspection, "vote", NUMBER("log", log->log_id), NUMBER("term", log->vote_term),
+        uint32_t node_id = log->vote.voted_for == LEAT_VOTED_NONE ? 0 : log->vote.voted_for;
+        say(inspection, "vote", NUMBER("log", log->log_id), NUMBER("term", log->vote.term),
             NUMBER("voted_for", node_id));
     }
 }
@@ -122,18 +122,19 @@ static void inspect_segments(const struct inspection *inspection,
         for (;; base += log->shape.segment_bytes) {
             segment_path(storage, log, base, path);
             int64_t size = leat_path_size(path);
-            if (size < 0 && base > min_u64(log->found.end_pos, log->highest_pos))
+            if (size < 0 && base > min_u64(log->recovery.found.end_pos, log->recovery.highest_pos))
                 break;
             say(inspection, "segment", NUMBER("log", log->log_id), NUMBER("base", base),
                 NUMBER("bytes", size < 0 ? 0 : (uint64_t)size),
                 TEXT("state", size < 0                                   ? "missing"
-                              : base > log->found.end_pos                ? "prepared"
+                              : base > log->recovery.found.end_pos       ? "prepared"
                               : size < (int64_t)log->shape.segment_bytes ? "short"
                                                                          : "held"));
         }
-        if (base < log->found.end_pos) /* in one, however far the journal says it goes */
+        if (base < log->recovery.found.end_pos) /* in one, however far the journal says it goes */
             say(inspection, "segment", NUMBER("log", log->log_id), NUMBER("base", base),
-                NUMBER("bytes", 0), TEXT("state", "missing"), NUMBER("to", log->found.end_pos));
+                NUMBER("bytes", 0), TEXT("state", "missing"),
+                NUMBER("to", log->recovery.found.end_pos));
     }
 }
 
@@ -199,7 +200,7 @@ static int inspect_missing(const struct leat_storage *storage, const struct log 
 {
     char path[LEAT_PATH_BYTES];
     segment_path(storage, log, leat_segment_base(&log->shape, position), path);
-    if (position >= log->found_placed || leat_path_size(path) >= 0)
+    if (position >= log->recovery.found_placed || leat_path_size(path) >= 0)
         return LEAT_OK;
     return leat_refuse(error, error_bytes, LEAT_ECORRUPT,
                        "log %u is damaged at position %" PRIu64 ": %s is missing", log->log_id,
@@ -215,8 +216,8 @@ static int inspect_walk(struct leat_storage *storage, uint32_t index, leat_frame
     struct leat_storage_arena none = {.bytes = NULL};
     if (inspect_missing(storage, log, log->start_pos, error, error_bytes) != LEAT_OK)
         return LEAT_ECORRUPT;
-    log->found.commit_d = 0; /* from the lowest base */
-    log->found.flags &= ~(uint32_t)LEAT_JOURNAL_BASE;
+    log->recovery.found.commit_d = 0; /* from the lowest base */
+    log->recovery.found.flags &= ~(uint32_t)LEAT_JOURNAL_BASE;
     return leat_storage_recover(storage, index, &none, visit, context, ret_recovered, error,
                                 error_bytes);
 }
@@ -242,7 +243,7 @@ static int inspect_verdict(const struct leat_storage *storage, const struct log 
         return leat_refuse(error, error_bytes, LEAT_ECORRUPT,
                            "log %u is damaged at position %" PRIu64 " (it had %" PRIu64 " bytes)",
                            log->log_id, recovered->durable_pos, recovered->claim_end);
-    if (log->genesis_damaged)
+    if (log->recovery.genesis_damaged)
         return leat_refuse(error, error_bytes, LEAT_ECORRUPT,
                            "log %u is damaged at position 0: the next start restores its first "
                            "frame from the copy",
@@ -386,7 +387,7 @@ static int digest_log(struct leat_storage *storage, uint32_t index,
                       char *error, unsigned error_bytes)
 {
     const struct log *log = &storage->logs[index];
-    uint64_t commit_d = log->found.commit_d;
+    uint64_t commit_d = log->recovery.found.commit_d;
     struct digest_walk walk = {.shape = &log->shape, .range = *range};
     struct leat_recovered recovered = {0};
     *ret_digest = (struct leat_digest){.log_id = log->log_id};
@@ -471,7 +472,7 @@ int leat_replica_rebuild(const char *directory, uint32_t log_id, char *error, un
     if (rc != LEAT_OK)
         return rc;
     const struct log *log = &storage->logs[index];
-    if (!(log->found.flags & LEAT_JOURNAL_DIVERGED))
+    if (!(log->recovery.found.flags & LEAT_JOURNAL_DIVERGED))
         rc = leat_refuse(error, error_bytes, LEAT_EINVAL,
                          "log %u in %s has not diverged: only a replica that leat status shows as "
                          "DIVERGED can be rebuilt",

@@ -29,7 +29,7 @@ void journal_entry_fill(const struct log *log, uint64_t end_pos, uint64_t floor_
                         struct leat_journal_entry *ret_entry)
 {
     LEAT_ASSERT(floor_pos <= end_pos && log->start_pos <= end_pos);
-    bool base_is_known = log->noted_base < end_pos;
+    bool base_is_known = log->segments.noted_base < end_pos;
     *ret_entry = (struct leat_journal_entry){
         .log = log->uuid,
         .log_id = log->log_id,
@@ -47,8 +47,8 @@ void journal_entry_fill(const struct log *log, uint64_t end_pos, uint64_t floor_
         .tail_bytes = tail_bytes,
         .segment_log2 = (uint32_t)__builtin_ctzll(log->shape.segment_bytes),
         .floor_crc = log->durable_crc,
-        .base_crc = base_is_known ? log->noted_crc : 0,
-        .base_pos = base_is_known ? log->noted_base : 0,
+        .base_crc = base_is_known ? log->segments.noted_crc : 0,
+        .base_pos = base_is_known ? log->segments.noted_base : 0,
     };
     LEAT_ASSERT(ret_entry->commit_d <= ret_entry->floor_pos);
 }
@@ -86,7 +86,7 @@ void journal_record_seal(const struct leat_storage *storage, struct batch *batch
         .sequence = batch->sequence,
         .at = batch->at,
         .entry_count = batch->item_count,
-        .in_flight = storage->batch_count,
+        .in_flight = storage->journal.batch_count,
     };
     journal_record_finish(head, &storage->identity, used_bytes);
 }

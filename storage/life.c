@@ -7,20 +7,15 @@
  * journal record, the files. So a directory of a log without a record is a damaged record, and a
  * leftover of a crash is named as one (docs/recovery.md, table J). Tests: test_life.c.
  */
-#include "background/background.h"
+#include "state.h"
 
 #include <string.h>
-
-bool leat_storage_log_exists(const struct leat_storage *storage, uint32_t index)
-{
-    return index < storage->log_count && storage->logs[index].state == LOG_LIVE;
-}
 
 uint64_t leat_storage_bytes_held(const struct leat_storage *storage, uint32_t index)
 {
     LEAT_ASSERT(leat_storage_log_exists(storage, index));
     const struct log *log = &storage->logs[index];
-    return log->ready_end > log->base_pos ? log->ready_end - log->base_pos : 0;
+    return log->segments.ready_end > log->base_pos ? log->segments.ready_end - log->base_pos : 0;
 }
 
 uint64_t leat_storage_placed_pos(const struct leat_storage *storage, uint32_t index)
@@ -33,47 +28,6 @@ bool leat_storage_lacks_space(const struct leat_storage *storage, uint32_t index
 {
     LEAT_ASSERT(index < storage->log_count);
     return log_waits(&storage->logs[index]) && leat_storage_is_full(storage);
-}
-
-bool leat_storage_is_full(const struct leat_storage *storage)
-{
-    return atomic_load_explicit(&storage->full, memory_order_relaxed);
-}
-
-uint64_t leat_storage_room_bytes(const struct leat_storage *storage)
-{
-    return atomic_load_explicit(&storage->room_bytes, memory_order_relaxed);
-}
-
-void helper_look_at(struct leat_storage *storage, uint32_t index)
-{
-    LEAT_ASSERT(index < LEAT_LOGS_MAX);
-    /* release: pairs with leat_storage_prepare_step() */
-    atomic_fetch_or_explicit(&storage->work[index / 64], 1ull << index % 64, memory_order_release);
-}
-
-void helper_press(struct leat_storage *storage, uint32_t index)
-{
-    LEAT_ASSERT(index < LEAT_LOGS_MAX);
-    /* release: pairs with pressing_step() */
-    atomic_fetch_or_explicit(&storage->pressing[index / 64], 1ull << index % 64,
-                             memory_order_release);
-}
-
-void helper_owe(struct leat_storage *storage, uint32_t index)
-{
-    LEAT_ASSERT(index < LEAT_LOGS_MAX);
-    /* release: pairs with scrub_choose_owed() */
-    atomic_fetch_or_explicit(&storage->owed[index / 64], 1ull << index % 64, memory_order_release);
-}
-
-bool leat_storage_is_pressed(const struct leat_storage *storage)
-{
-    uint64_t bits = 0;
-    for (uint32_t i = 0; i < LOG_WORDS; i++)
-        bits |= atomic_load_explicit(&storage->pressing[i], memory_order_relaxed) |
-                atomic_load_explicit(&storage->owed[i], memory_order_relaxed);
-    return bits != 0;
 }
 
 static void life_ask(struct leat_storage *storage, uint32_t index, enum helper_task task)
@@ -90,9 +44,9 @@ static uint64_t log_sealed_end(const struct log *log)
 {
     if (log->installing)
         return log->start_pos;
-    uint64_t end_pos = max_u64(log->start_pos, log->sealed_end);
-    if (log->noted_base != UINT64_MAX)
-        end_pos = max_u64(end_pos, log->noted_base);
+    uint64_t end_pos = max_u64(log->start_pos, log->segments.sealed_end);
+    if (log->segments.noted_base != UINT64_MAX)
+        end_pos = max_u64(end_pos, log->segments.noted_base);
     uint64_t whole_pos =
         min_u64(min_u64(block_of(log->durable_pos), log->placed_done), log->commit_d);
     return whole_pos <= end_pos + log->shape.segment_bytes
@@ -109,11 +63,11 @@ void life_publish_sealed(struct leat_storage *storage, uint32_t index)
         log_look_for_base(log, log->issued_end); /* the helper compares with it */
     uint64_t end_pos = log_sealed_end(log);
     uint64_t begin_pos = max_u64(log->base_pos, log->start_pos);
-    if (end_pos == log->sealed_end && begin_pos == log->sealed_begin)
+    if (end_pos == log->segments.sealed_end && begin_pos == log->segments.sealed_begin)
         return;
-    log->sealed_begin = begin_pos;
-    bool more = end_pos > log->sealed_end;
-    log->sealed_end = end_pos;
+    log->segments.sealed_begin = begin_pos;
+    bool more = end_pos > log->segments.sealed_end;
+    log->segments.sealed_end = end_pos;
     atomic_store_explicit(&log->helper.sealed_begin, begin_pos, memory_order_relaxed);
     atomic_store_explicit(&log->helper.sealed_end, end_pos, memory_order_release);
     if (more)
@@ -149,18 +103,18 @@ static void life_init(struct leat_storage *storage, struct log *log,
 {
     const struct leat_format_log *format = &create->log;
     struct leat_uuid uuid = leat_uuid_of_log(&storage->identity.cluster, format->log_id);
-    struct log before = {.queued = log->queued,
-                         .floor_queued = log->floor_queued,
-                         .next_queued = log->next_queued,
-                         .next_floor = log->next_floor};
+    struct log_journal before = {.queued = log->journal.queued,
+                                 .floor_queued = log->journal.floor_queued,
+                                 .next_queued = log->journal.next_queued,
+                                 .next_floor = log->journal.next_floor};
     /* what the helper still reports of the log that was here is told apart by the epoch */
     uint64_t epoch = atomic_load_explicit(&log->helper.sealed_epoch, memory_order_relaxed) + 1;
     memset(log, 0, sizeof(*log));
     atomic_store_explicit(&log->helper.sealed_epoch, epoch, memory_order_relaxed);
-    log->queued = before.queued; /* an index may lie in a queue still */
-    log->next_queued = before.next_queued;
-    log->floor_queued = before.floor_queued;
-    log->next_floor = before.next_floor;
+    log->journal.queued = before.queued; /* an index may lie in a queue still */
+    log->journal.next_queued = before.next_queued;
+    log->journal.floor_queued = before.floor_queued;
+    log->journal.next_floor = before.next_floor;
     log->state = LOG_MAKING;
     log->log_id = format->log_id;
     log->generation = generation;
@@ -174,8 +128,8 @@ static void life_init(struct leat_storage *storage, struct log *log,
     log->arena_buffer = LEAT_DISK_NO_BUFFER;
     log->arena_id = create->arena;
     log->boot = create->boot;
-    log->voted_for = LEAT_VOTED_NONE;
-    log->helper.preparing_fd = -1;
+    log->vote.voted_for = LEAT_VOTED_NONE;
+    log->background.preparing_fd = -1;
 }
 
 int leat_storage_log_create(struct leat_storage *storage, const struct leat_storage_create *create,
@@ -197,11 +151,12 @@ int leat_storage_log_create(struct leat_storage *storage, const struct leat_stor
     memcpy(config.member_ids, storage->identity.member_ids, sizeof(config.member_ids));
     life_init(storage, log, create, generation);
     log->durable_pos = leat_genesis_frame(&config, &create->log, create->arena_bytes);
-    log->issued_end = log->want_end = log->recorded_floor = log->commit_d = log->durable_pos;
-    log->durable_crc = log->issued_crc = log->want_crc = genesis_crc(create->arena_bytes);
-    log->ready_end = log->want_ready = log->shape.segment_bytes; /* the first is made with it */
-    atomic_store_explicit(&log->helper.want_begin, log->ready_end, memory_order_relaxed);
-    atomic_store_explicit(&log->helper.want_end, log->ready_end, memory_order_relaxed);
+    log->issued_end = log->want.end = log->recorded_floor = log->commit_d = log->durable_pos;
+    log->durable_crc = log->issued_crc = log->want.crc = genesis_crc(create->arena_bytes);
+    log->segments.ready_end = log->segments.want_ready =
+        log->shape.segment_bytes; /* the first is made with it */
+    atomic_store_explicit(&log->helper.want_begin, log->segments.ready_end, memory_order_relaxed);
+    atomic_store_explicit(&log->helper.want_end, log->segments.ready_end, memory_order_relaxed);
     storage->log_count = index >= storage->log_count ? index + 1 : storage->log_count;
     life_ask(storage, index, TASK_MAKE);
     *ret_index = index;
@@ -215,9 +170,9 @@ static void life_name(struct leat_storage *storage, uint32_t index)
     LEAT_ASSERT(log->state == LOG_MAKING && !log->begun);
     log->state = LOG_NAMING;
     log->begun = true;
-    log->whole_wanted = true;
-    log->issued_at = log->live_at = storage->ring_head;
-    log->say = true;
+    log->want.whole = true;
+    log->journal.issued_at = log->journal.live_at = storage->journal.ring_head;
+    log->want.say = true;
     log_age_insert(storage, index);
     log_queue(storage, index);
 }
@@ -226,9 +181,9 @@ static void life_name(struct leat_storage *storage, uint32_t index)
 
 static void life_forget_votes(struct leat_storage *storage, struct log *log)
 {
-    storage->votes_wanted -= log->vote_wanted;
-    storage->votes_to_report -= log->vote_report;
-    log->vote_wanted = log->vote_flying = log->vote_report = false;
+    storage->votes.wanted -= log->vote.wanted;
+    storage->votes.to_report -= log->vote.report;
+    log->vote.wanted = log->vote.flying = log->vote.report = false;
 }
 
 static void life_forget_damage(struct leat_storage *storage, uint32_t index)
@@ -252,8 +207,8 @@ void leat_storage_log_delete(struct leat_storage *storage, uint32_t index)
     life_forget_votes(storage, log);
     life_forget_damage(storage, index);
     log->state = LOG_ENDING;
-    log->want_end = log->issued_end;
-    log->want_report = log->cut_wanted = log->trim_wanted = false;
+    log->want.end = log->issued_end;
+    log->want.report = log->want.cut = log->want.trim = false;
     atomic_store_explicit(&log->helper.waited_for, false, memory_order_relaxed);
     life_settle(storage, index);
 }
@@ -278,7 +233,7 @@ static void life_unname(struct leat_storage *storage, uint32_t index)
         leat_disk_release_buffer(storage->disk, log->arena_buffer);
     log->arena_buffer = LEAT_DISK_NO_BUFFER;
     segment_close_of(storage, index);
-    log->say = true;
+    log->want.say = true;
     log_queue(storage, index);
 }
 
@@ -300,7 +255,7 @@ void life_settle(struct leat_storage *storage, uint32_t index)
         break;
     case LOG_REMOVED:
         if (log->flying == 0)
-            atomic_store_explicit(&storage->attention, 1, memory_order_relaxed);
+            atomic_store_explicit(&storage->shared.attention, 1, memory_order_relaxed);
         break;
     default:
         break;
@@ -350,7 +305,7 @@ static unsigned life_report_tasks(struct leat_storage *storage, struct leat_stor
     unsigned count = 0;
     for (uint32_t word = 0; word < LOG_WORDS; word++) {
         /* acquire: pairs with the helper's release of what it did */
-        uint64_t bits = atomic_load_explicit(&storage->done[word], memory_order_acquire);
+        uint64_t bits = atomic_load_explicit(&storage->shared.done[word], memory_order_acquire);
         for (; bits != 0; bits &= bits - 1) {
             unsigned bit = (unsigned)__builtin_ctzll(bits);
             if (count == max)
@@ -359,7 +314,8 @@ static unsigned life_report_tasks(struct leat_storage *storage, struct leat_stor
                 count++;
             else if (storage->logs[word * 64 + bit].state == LOG_REMOVED)
                 continue; /* looked at again when its last record is complete */
-            atomic_fetch_and_explicit(&storage->done[word], ~(1ull << bit), memory_order_relaxed);
+            atomic_fetch_and_explicit(&storage->shared.done[word], ~(1ull << bit),
+                                      memory_order_relaxed);
         }
     }
     return count;
@@ -373,6 +329,18 @@ bool life_damage_is_known(const struct leat_storage *storage, uint32_t index, ui
             return true;
     }
     return false;
+}
+
+void leat_storage_suspect(struct leat_storage *storage, uint32_t index, uint64_t position)
+{
+    LEAT_ASSERT(leat_storage_log_exists(storage, index));
+    struct log *log = &storage->logs[index];
+    uint64_t none = 0, base_pos = leat_segment_base(&log->shape, position);
+    if (life_damage_is_known(storage, index, base_pos))
+        return;
+    atomic_compare_exchange_strong_explicit(&log->helper.suspect, &none, base_pos + 1,
+                                            memory_order_relaxed, memory_order_relaxed);
+    helper_owe(storage, index); /* releases it */
 }
 
 /* One that is free, or of a segment that was trimmed before it was repaired. */
@@ -413,12 +381,12 @@ static unsigned life_report_damage(struct leat_storage *storage, struct leat_sto
                                    unsigned max)
 {
     unsigned count = 0;
-    uint32_t head = atomic_load_explicit(&storage->report_head, memory_order_relaxed);
+    uint32_t head = atomic_load_explicit(&storage->shared.report_head, memory_order_relaxed);
     /* acquire: pairs with report_damage() */
-    uint32_t tail = atomic_load_explicit(&storage->report_tail, memory_order_acquire);
+    uint32_t tail = atomic_load_explicit(&storage->shared.report_tail, memory_order_acquire);
     for (; head != tail; head++)
-        life_damage(storage, &storage->reports[head % REPORTS_MAX]);
-    atomic_store_explicit(&storage->report_head, head, memory_order_release);
+        life_damage(storage, &storage->shared.reports[head % REPORTS_MAX]);
+    atomic_store_explicit(&storage->shared.report_head, head, memory_order_release);
     for (unsigned i = 0; i < DAMAGES_MAX && storage->damage_count > 0 && count < max; i++) {
         struct damage *damage = &storage->damages[i];
         if (!damage->report)
@@ -435,20 +403,21 @@ static unsigned life_report_damage(struct leat_storage *storage, struct leat_sto
 
 unsigned life_report(struct leat_storage *storage, struct leat_storage_event *events, unsigned max)
 {
-    int error_number = atomic_load_explicit(&storage->helper_errno, memory_order_acquire);
+    int error_number = atomic_load_explicit(&storage->shared.helper_errno, memory_order_acquire);
     if (error_number != 0)
-        storage_fence(storage, storage->helper_what, error_number);
+        storage_fence(storage, storage->shared.helper_what, error_number);
     if (storage->fenced)
         return 0;
     /* taken before the look, so that what comes meanwhile is seen at the next */
-    atomic_store_explicit(&storage->attention, 0, memory_order_seq_cst);
+    atomic_store_explicit(&storage->shared.attention, 0, memory_order_seq_cst);
     unsigned count = life_report_tasks(storage, events, max);
     count += life_report_damage(storage, events + count, max - count);
     count += repair_report(storage, events + count, max - count);
     if (count == max)
-        atomic_store_explicit(&storage->attention, 1, memory_order_relaxed);
-    storage->counters.full_waits = atomic_load_explicit(&storage->full_waits, memory_order_relaxed);
+        atomic_store_explicit(&storage->shared.attention, 1, memory_order_relaxed);
+    storage->counters.full_waits =
+        atomic_load_explicit(&storage->shared.full_waits, memory_order_relaxed);
     storage->counters.scrubbed_bytes =
-        atomic_load_explicit(&storage->scrubbed_bytes, memory_order_relaxed);
+        atomic_load_explicit(&storage->shared.scrubbed_bytes, memory_order_relaxed);
     return count;
 }

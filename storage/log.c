@@ -7,94 +7,95 @@
 
 void log_queue(struct leat_storage *storage, uint32_t index)
 {
-    storage->urgent = true;
+    storage->queues.urgent = true;
     log_queue_lazily(storage, index);
 }
 
 void log_queue_lazily(struct leat_storage *storage, uint32_t index)
 {
     struct log *log = &storage->logs[index];
-    if (log->queued)
+    if (log->journal.queued)
         return;
-    log->queued = true;
-    storage->queue_length++;
-    log->next_queued = NO_LOG;
-    if (storage->queue_tail == NO_LOG)
-        storage->queue_head = index;
+    log->journal.queued = true;
+    storage->queues.queue_length++;
+    log->journal.next_queued = NO_LOG;
+    if (storage->queues.queue_tail == NO_LOG)
+        storage->queues.queue_head = index;
     else
-        storage->logs[storage->queue_tail].next_queued = index;
-    storage->queue_tail = index;
+        storage->logs[storage->queues.queue_tail].journal.next_queued = index;
+    storage->queues.queue_tail = index;
 }
 
 uint32_t log_unqueue(struct leat_storage *storage)
 {
-    uint32_t index = storage->queue_head;
+    uint32_t index = storage->queues.queue_head;
     if (index == NO_LOG)
         return NO_LOG;
     struct log *log = &storage->logs[index];
-    LEAT_ASSERT(log->queued);
-    log->queued = false;
-    storage->queue_length--;
-    storage->queue_head = log->next_queued;
-    if (storage->queue_head == NO_LOG)
-        storage->queue_tail = NO_LOG;
+    LEAT_ASSERT(log->journal.queued);
+    log->journal.queued = false;
+    storage->queues.queue_length--;
+    storage->queues.queue_head = log->journal.next_queued;
+    if (storage->queues.queue_head == NO_LOG)
+        storage->queues.queue_tail = NO_LOG;
     return index;
 }
 
 void log_floor_queue(struct leat_storage *storage, uint32_t index)
 {
     struct log *log = &storage->logs[index];
-    if (log->floor_queued)
+    if (log->journal.floor_queued)
         return;
-    log->floor_queued = true;
-    log->next_floor = NO_LOG;
-    if (storage->floor_tail == NO_LOG)
-        storage->floor_head = index;
+    log->journal.floor_queued = true;
+    log->journal.next_floor = NO_LOG;
+    if (storage->queues.floor_tail == NO_LOG)
+        storage->queues.floor_head = index;
     else
-        storage->logs[storage->floor_tail].next_floor = index;
-    storage->floor_tail = index;
+        storage->logs[storage->queues.floor_tail].journal.next_floor = index;
+    storage->queues.floor_tail = index;
 }
 
 uint32_t log_floor_unqueue(struct leat_storage *storage)
 {
-    uint32_t index = storage->floor_head;
+    uint32_t index = storage->queues.floor_head;
     if (index == NO_LOG)
         return NO_LOG;
     struct log *log = &storage->logs[index];
-    LEAT_ASSERT(log->floor_queued);
-    log->floor_queued = false;
-    storage->floor_head = log->next_floor;
-    if (storage->floor_head == NO_LOG)
-        storage->floor_tail = NO_LOG;
+    LEAT_ASSERT(log->journal.floor_queued);
+    log->journal.floor_queued = false;
+    storage->queues.floor_head = log->journal.next_floor;
+    if (storage->queues.floor_head == NO_LOG)
+        storage->queues.floor_tail = NO_LOG;
     return index;
 }
 
 void log_age_insert(struct leat_storage *storage, uint32_t index)
 {
     struct log *log = &storage->logs[index];
-    LEAT_ASSERT(storage->youngest == NO_LOG ||
-                storage->logs[storage->youngest].issued_at <= log->issued_at);
-    log->older = storage->youngest;
-    log->younger = NO_LOG;
-    if (storage->youngest == NO_LOG)
-        storage->oldest = index;
+    LEAT_ASSERT(storage->queues.youngest == NO_LOG ||
+                storage->logs[storage->queues.youngest].journal.issued_at <=
+                    log->journal.issued_at);
+    log->journal.older = storage->queues.youngest;
+    log->journal.younger = NO_LOG;
+    if (storage->queues.youngest == NO_LOG)
+        storage->queues.oldest = index;
     else
-        storage->logs[storage->youngest].younger = index;
-    storage->youngest = index;
+        storage->logs[storage->queues.youngest].journal.younger = index;
+    storage->queues.youngest = index;
 }
 
 void log_age_remove(struct leat_storage *storage, uint32_t index)
 {
     struct log *log = &storage->logs[index];
-    LEAT_ASSERT(storage->oldest != NO_LOG);
-    if (log->younger != NO_LOG)
-        storage->logs[log->younger].older = log->older;
+    LEAT_ASSERT(storage->queues.oldest != NO_LOG);
+    if (log->journal.younger != NO_LOG)
+        storage->logs[log->journal.younger].journal.older = log->journal.older;
     else
-        storage->youngest = log->older;
-    if (log->older != NO_LOG)
-        storage->logs[log->older].younger = log->younger;
+        storage->queues.youngest = log->journal.older;
+    if (log->journal.older != NO_LOG)
+        storage->logs[log->journal.older].journal.younger = log->journal.younger;
     else
-        storage->oldest = log->younger;
+        storage->queues.oldest = log->journal.younger;
 }
 
 void log_age_touch(struct leat_storage *storage, uint32_t index)
@@ -120,7 +121,7 @@ uint32_t log_find(const struct leat_storage *storage, uint32_t log_id)
 
 void log_say(struct leat_storage *storage, uint32_t index)
 {
-    storage->logs[index].say = true;
+    storage->logs[index].want.say = true;
     log_queue(storage, index);
 }
 
@@ -158,4 +159,9 @@ void leat_storage_set_diverged(struct leat_storage *storage, uint32_t index)
     LEAT_ASSERT(index < storage->log_count && storage->logs[index].begun);
     storage->logs[index].standing_flags |= LEAT_JOURNAL_DIVERGED;
     log_say(storage, index);
+}
+
+bool leat_storage_log_exists(const struct leat_storage *storage, uint32_t index)
+{
+    return index < storage->log_count && storage->logs[index].state == LOG_LIVE;
 }

@@ -2,9 +2,12 @@
 # The disk's ring is a library of its own: tests and the simulator link a fake in its place.
 inc_storage = include_directories('include')
 storage_sources = files(
-  'batch.c', 'files.c', 'format.c', 'genesis.c', 'inspect.c', 'journal.c', 'life.c', 'lock.c', 'log.c',
-  'background/making.c', 'missing.c', 'open.c', 'overlay.c', 'pass.c', 'background/prepare.c', 'probe.c', 'background/prove.c', 'read.c',
-  'rebuild.c', 'recover.c', 'repair.c', 'background/scrub.c', 'segment.c', 'start.c', 'tidy.c', 'votes.c', 'witness.c')
+  'batch.c', 'directory.c', 'files.c', 'format.c', 'genesis.c', 'inspect.c', 'io.c', 'journal.c',
+  'life.c', 'lock.c', 'log.c', 'missing.c', 'open.c', 'overlay.c', 'pass.c', 'probe.c', 'read.c',
+  'rebuild.c', 'recover.c', 'repair.c', 'segment.c', 'shared.c', 'start.c', 'tidy.c', 'votes.c',
+  'witness.c',
+  'background/check.c', 'background/making.c', 'background/prepare.c', 'background/prove.c',
+  'background/repair.c', 'background/scrub.c', 'background/thread.c')
 storage_lib = static_library('leat_storage', storage_sources, c_args: whole_objects,
   include_directories: inc_storage, dependencies: base_dep, pic: true)
 storage_disk_lib = static_library('leat_storage_disk', 'disk_uring.c', c_args: whole_objects,

@@ -4,7 +4,7 @@
  * slots. Until all of it was accepted nothing is written, not even the lock's signature.
  */
 #include "rebuild.h"
-#include "background/background.h"
+#include "state.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -107,8 +107,8 @@ static int open_files(struct leat_storage *storage, struct refusal refusal)
     char path[LEAT_PATH_BYTES];
     const char *const names[] = {"journal", "votes"};
     int *const fds[] = {&storage->journal_fd, &storage->votes_fd};
-    storage->ring_bytes = leat_journal_bytes(&storage->identity);
-    const int64_t sizes[] = {storage->ring_bytes, 2 * LEAT_VOTE_SLOT_BYTES};
+    storage->journal.ring_bytes = leat_journal_bytes(&storage->identity);
+    const int64_t sizes[] = {storage->journal.ring_bytes, 2 * LEAT_VOTE_SLOT_BYTES};
 
     for (unsigned i = 0; i < 2; i++) {
         int length = snprintf(path, sizeof(path), "%s/%s", storage->worker_path, names[i]);
@@ -142,19 +142,19 @@ static int open_files(struct leat_storage *storage, struct refusal refusal)
 static int open_journal(struct leat_storage *storage, struct refusal refusal)
 {
     struct journal_image *image = &storage->image;
-    image->bytes = leat_block_alloc(storage->ring_bytes);
+    image->bytes = leat_block_alloc(storage->journal.ring_bytes);
     if (!image->bytes)
         return leat_refuse(refusal.error, refusal.bytes, LEAT_ENOMEM, "out of memory");
     /* all of it is read next: one call instead of a page fault each; old kernels refuse */
-    madvise(image->bytes, storage->ring_bytes, MADV_POPULATE_WRITE);
-    leat_file_read_around(storage->journal_fd, image->bytes, storage->ring_bytes, 0);
+    madvise(image->bytes, storage->journal.ring_bytes, MADV_POPULATE_WRITE);
+    leat_file_read_around(storage->journal_fd, image->bytes, storage->journal.ring_bytes, 0);
     int rc = journal_scan(image, &storage->identity, refusal.error, refusal.bytes);
     if (rc != LEAT_OK)
         return rc;
     const struct journal_index_row *last = &image->rows[image->row_count - 1];
     storage->incarnation = last->incarnation;
-    storage->record_sequence = last->sequence + 1;
-    storage->ring_head = last->at + last->record_bytes;
+    storage->journal.record_sequence = last->sequence + 1;
+    storage->journal.ring_head = last->at + last->record_bytes;
     return LEAT_OK;
 }
 
@@ -171,11 +171,11 @@ static void log_init(struct leat_storage *storage, struct log *log,
         .uuid = entry->log,
         .shape = {.salt = leat_frame_salt(&entry->log, entry->generation),
                   .segment_bytes = 1ull << entry->segment_log2},
-        .found = *entry,
-        .newest_link = storage->image.link_count,
+        .recovery.found = *entry,
+        .recovery.newest_link = storage->image.link_count,
         .arena_buffer = LEAT_DISK_NO_BUFFER,
-        .lost_record = storage->image.gap_sequence > cursor->row->sequence,
-        .helper = {.preparing_fd = -1},
+        .recovery.lost_record = storage->image.gap_sequence > cursor->row->sequence,
+        .background = {.preparing_fd = -1},
     };
     log_directory_name(log->log_id, log->generation, log->directory);
     char path[LEAT_PATH_BYTES];
@@ -290,21 +290,22 @@ static int open_logs(struct leat_storage *storage, struct refusal refusal)
     qsort(storage->logs, storage->log_count, sizeof(*storage->logs), logs_by_id);
     for (uint32_t i = 0; i < storage->log_count; i++)
         overlay_find_live(&storage->image, &storage->logs[i]);
-    storage->queue_head = storage->queue_tail = NO_LOG;
-    storage->floor_head = storage->floor_tail = NO_LOG;
-    storage->oldest = storage->youngest = NO_LOG;
+    storage->queues.queue_head = storage->queues.queue_tail = NO_LOG;
+    storage->queues.floor_head = storage->queues.floor_tail = NO_LOG;
+    storage->queues.oldest = storage->queues.youngest = NO_LOG;
     for (uint32_t inserted = 0; inserted < storage->log_count; inserted++) {
         uint32_t next = NO_LOG; /* by age, stable */
         for (uint32_t i = 0; i < storage->log_count; i++) {
-            if (!storage->logs[i].queued &&
-                (next == NO_LOG || storage->logs[i].live_at < storage->logs[next].live_at))
+            if (!storage->logs[i].journal.queued &&
+                (next == NO_LOG ||
+                 storage->logs[i].journal.live_at < storage->logs[next].journal.live_at))
                 next = i;
         }
-        storage->logs[next].queued = true;
+        storage->logs[next].journal.queued = true;
         log_age_insert(storage, next);
     }
     for (uint32_t i = 0; i < storage->log_count; i++)
-        storage->logs[i].queued = false;
+        storage->logs[i].journal.queued = false;
     return LEAT_OK; /* a worker may have no log */
 }
 
@@ -337,9 +338,10 @@ static bool segment_list_one(void *context, const char *name)
 static uint64_t log_next_base(const struct leat_storage *storage, const struct log *log,
                               uint64_t base_pos)
 {
-    uint64_t end_pos = log->found.end_pos, next_pos = base_pos + log->shape.segment_bytes;
-    uint64_t tails_pos = end_pos > storage->ring_bytes ? end_pos - storage->ring_bytes : 0;
-    return next_pos > log->highest_pos
+    uint64_t end_pos = log->recovery.found.end_pos, next_pos = base_pos + log->shape.segment_bytes;
+    uint64_t tails_pos =
+        end_pos > storage->journal.ring_bytes ? end_pos - storage->journal.ring_bytes : 0;
+    return next_pos > log->recovery.highest_pos
                ? max_u64(next_pos, leat_segment_base(&log->shape, tails_pos))
                : next_pos;
 }
@@ -356,7 +358,7 @@ static int log_read_shape(struct leat_storage *storage, struct log *log, uint8_t
 {
     uint64_t missing_pos;
     struct leat_chain chain;
-    for (uint64_t base = log->base_pos; base <= log->found.end_pos;
+    for (uint64_t base = log->base_pos; base <= log->recovery.found.end_pos;
          base = log_next_base(storage, log, base)) {
         if (overlay_read(storage, log, buffer, base, base + BASE_READ_BYTES, &missing_pos) !=
                 LEAT_OK ||
@@ -371,8 +373,8 @@ static int log_read_shape(struct leat_storage *storage, struct log *log, uint8_t
 static int open_log_files(struct leat_storage *storage, struct log *log, struct refusal refusal)
 {
     char path[LEAT_PATH_BYTES];
-    uint64_t floor_base =
-        leat_segment_base(&log->shape, min_u64(log->found_placed, log->found.floor_pos));
+    uint64_t floor_base = leat_segment_base(
+        &log->shape, min_u64(log->recovery.found_placed, log->recovery.found.floor_pos));
     int length = snprintf(path, sizeof(path), "%s/%s", storage->worker_path, log->directory);
     LEAT_ASSERT(length > 0 && length < (int)sizeof(path));
     struct segment_list list = {.segment_bytes = log->shape.segment_bytes,
@@ -392,14 +394,15 @@ static int open_log_files(struct leat_storage *storage, struct log *log, struct 
      */
     bool none = list.held_pos == UINT64_MAX;
     log->base_pos = log->start_pos; /* a missing file is corruption, never a trim */
-    log->highest_pos = max_u64(list.highest_pos, log->base_pos);
-    log->lacks_files =
-        list.held_count <= (log->highest_pos - log->base_pos) / log->shape.segment_bytes;
-    log->helper.unlinked_pos = min_u64(list.lowest_pos, log->base_pos);
+    log->recovery.highest_pos = max_u64(list.highest_pos, log->base_pos);
+    log->recovery.lacks_files =
+        list.held_count <= (log->recovery.highest_pos - log->base_pos) / log->shape.segment_bytes;
+    log->background.unlinked_pos = min_u64(list.lowest_pos, log->base_pos);
     /* readers that the last life served may have them open */
-    segment_pass_below(log, log->highest_pos + log->shape.segment_bytes);
+    segment_pass_below(log, log->recovery.highest_pos + log->shape.segment_bytes);
     for (uint64_t base = max_u64(floor_base, log->base_pos);
-         base <= min_u64(log->found.end_pos, log->highest_pos); base += log->shape.segment_bytes) {
+         base <= min_u64(log->recovery.found.end_pos, log->recovery.highest_pos);
+         base += log->shape.segment_bytes) {
         segment_path(storage, log, base, path);
         if (leat_path_flush(path) != LEAT_OK && errno != ENOENT)
             return leat_refuse(refusal.error, refusal.bytes, LEAT_ESYSTEM, "cannot flush %s: %s",
@@ -443,24 +446,24 @@ static int open_segments(struct leat_storage *storage, struct refusal refusal)
 
 static int open_memory(struct leat_storage *storage, struct refusal refusal)
 {
-    uint64_t records_bytes = (uint64_t)storage->batch_max * LEAT_JOURNAL_RECORD_BYTES_MAX;
-    storage->vote_slot = leat_block_alloc(LEAT_VOTE_SLOT_BYTES);
+    uint64_t records_bytes = (uint64_t)storage->journal.batch_max * LEAT_JOURNAL_RECORD_BYTES_MAX;
+    storage->votes.slot = leat_block_alloc(LEAT_VOTE_SLOT_BYTES);
     uint8_t *records = leat_block_alloc(max_u64(records_bytes, LEAT_HUGE_PAGE_BYTES));
-    storage->batches[0].record = records; /* owned by the first */
-    if (!storage->vote_slot || !records)
+    storage->journal.batches[0].record = records; /* owned by the first */
+    if (!storage->votes.slot || !records)
         return leat_refuse(refusal.error, refusal.bytes, LEAT_ENOMEM, "out of memory");
-    for (unsigned i = 0; i < storage->batch_max; i++) {
-        struct batch *batch = &storage->batches[i];
+    for (unsigned i = 0; i < storage->journal.batch_max; i++) {
+        struct batch *batch = &storage->journal.batches[i];
         batch->record = records + (uint64_t)i * LEAT_JOURNAL_RECORD_BYTES_MAX;
         batch->items = calloc(LEAT_LOGS_MAX, sizeof(*batch->items));
         if (!batch->items)
             return leat_refuse(refusal.error, refusal.bytes, LEAT_ENOMEM, "out of memory");
     }
     for (unsigned i = 0; i < OPERATIONS_MAX; i++) {
-        storage->operations[i].next_free = storage->free_operations;
-        storage->free_operations = &storage->operations[i];
+        storage->io.operations[i].next_free = storage->io.free_operations;
+        storage->io.free_operations = &storage->io.operations[i];
     }
-    storage->operations_free = OPERATIONS_MAX;
+    storage->io.operations_free = OPERATIONS_MAX;
     return LEAT_OK;
 }
 
@@ -529,10 +532,10 @@ int storage_open(const struct leat_storage_config *config, bool read_only,
     snprintf(storage->worker_path, sizeof(storage->worker_path), "%s/w%u", config->directory,
              config->worker);
     storage->config.directory = storage->path;
-    storage->batch_max =
+    storage->journal.batch_max =
         config->writes_in_flight_max ? config->writes_in_flight_max : IN_FLIGHT_DEFAULT;
-    if (storage->batch_max > IN_FLIGHT_MAX)
-        storage->batch_max = IN_FLIGHT_MAX;
+    if (storage->journal.batch_max > IN_FLIGHT_MAX)
+        storage->journal.batch_max = IN_FLIGHT_MAX;
     if (storage->config.place_bytes == 0 || storage->config.place_bytes > LEAT_PLACE_BYTES_MAX)
         storage->config.place_bytes = LEAT_PLACE_BYTES_MAX;
     if (storage->config.segments_ahead == 0)
@@ -549,23 +552,23 @@ int storage_open(const struct leat_storage_config *config, bool read_only,
 
 void storage_free(struct leat_storage *storage)
 {
-    bool quiet = !storage->free_operations || storage->operations_free == OPERATIONS_MAX;
+    bool quiet = !storage->io.free_operations || storage->io.operations_free == OPERATIONS_MAX;
     leat_disk_close(storage->disk);
     if (quiet && storage->lock_fd >= 0)
         lock_release(storage->lock_fd);
     segment_close_all(storage);
     scrub_free(storage);
-    leat_block_free(storage->repair.bytes);
+    leat_block_free(storage->shared.repair.bytes);
     free(storage->deleted);
     for (uint32_t i = 0; i < storage->log_count; i++) {
-        if (storage->logs[i].helper.preparing_fd >= 0)
-            close(storage->logs[i].helper.preparing_fd);
+        if (storage->logs[i].background.preparing_fd >= 0)
+            close(storage->logs[i].background.preparing_fd);
         free(storage->logs[i].frozen.tail);
     }
     for (unsigned i = 0; i < IN_FLIGHT_MAX; i++)
-        free(storage->batches[i].items);
-    leat_block_free(storage->batches[0].record);
-    leat_block_free(storage->vote_slot);
+        free(storage->journal.batches[i].items);
+    leat_block_free(storage->journal.batches[0].record);
+    leat_block_free(storage->votes.slot);
     leat_block_free(storage->segment_buffer);
     leat_block_free(storage->image.bytes);
     free(storage->image.rows);
@@ -584,7 +587,7 @@ void leat_storage_close(struct leat_storage *storage)
     if (!storage)
         return;
     /* what the disk still reads must stay until it is done, also after a fence */
-    while (storage->operations_free < OPERATIONS_MAX) {
+    while (storage->io.operations_free < OPERATIONS_MAX) {
         if (leat_disk_wait(storage->disk, LEAT_DISK_FOREVER) < 0)
             break;
         pass_reap_and_drop(storage);

@@ -71,22 +71,23 @@ static bool overlay_next(struct overlay_walk *walk)
 
 void overlay_find_live(const struct journal_image *image, struct log *log)
 {
-    struct overlay_walk walk = {image, log->newest_link, log->found.placed_pos, UINT64_MAX, {0}};
+    struct overlay_walk walk = {
+        image, log->recovery.newest_link, log->recovery.found.placed_pos, UINT64_MAX, {0}};
     while (overlay_next(&walk))
-        log->live_at = walk.cursor.row->at;
-    log->issued_at = log->live_at;
-    log->found_placed = walk.placed_pos;
+        log->journal.live_at = walk.cursor.row->at;
+    log->journal.issued_at = log->journal.live_at;
+    log->recovery.found_placed = walk.placed_pos;
 }
 
 uint64_t overlay_apply(const struct leat_storage *storage, const struct log *log, uint8_t *bytes,
                        uint64_t begin_pos, uint64_t end_pos)
 {
-    uint64_t first_pos = max_u64(begin_pos, log->found_placed);
+    uint64_t first_pos = max_u64(begin_pos, log->recovery.found_placed);
     LEAT_ASSERT(storage->image.bytes && begin_pos % LEAT_BLOCK_BYTES == 0);
     if (end_pos <= first_pos)
         return end_pos;
     struct overlay_walk walk = {
-        &storage->image, log->newest_link, log->found_placed, UINT64_MAX, {0}};
+        &storage->image, log->recovery.newest_link, log->recovery.found_placed, UINT64_MAX, {0}};
     struct overlay_target target = {bytes + (first_pos - begin_pos), first_pos, end_pos, end_pos};
     while (overlay_next(&walk))
         overlay_lay(&target, &walk.cursor, walk.limit_pos);

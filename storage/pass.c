@@ -6,55 +6,10 @@
 #include "state.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* ---- requests ---- */
-
-void storage_fence(struct leat_storage *storage, const char *what, int error_number)
-{
-    if (storage->fenced)
-        return;
-    LEAT_ASSERT(what);
-    storage->fenced = true;
-    snprintf(storage->fence_reason, sizeof(storage->fence_reason), "%s in %.128s failed: %s", what,
-             storage->worker_path, strerror(error_number));
-}
-
-struct operation *operation_take(struct leat_storage *storage, enum operation_kind kind)
-{
-    struct operation *operation = storage->free_operations;
-    LEAT_ASSERT(operation && storage->operations_free > 0);
-    storage->free_operations = operation->next_free;
-    storage->operations_free--;
-    *operation = (struct operation){.kind = kind, .buffer = LEAT_DISK_NO_BUFFER};
-    return operation;
-}
-
-static void operation_give(struct leat_storage *storage, struct operation *operation)
-{
-    LEAT_ASSERT(storage->operations_free < OPERATIONS_MAX);
-    if (operation->segment)
-        operation->segment->users--;
-    operation->segment = NULL;
-    operation->next_free = storage->free_operations;
-    storage->free_operations = operation;
-    storage->operations_free++;
-}
-
-void operation_issue(struct leat_storage *storage, struct operation *operation)
-{
-    uint64_t tag = (uint64_t)(operation - storage->operations);
-    LEAT_ASSERT(tag < OPERATIONS_MAX && operation->left_bytes > 0);
-    storage->unsubmitted = true;
-    if (operation->kind == OPERATION_READ)
-        leat_disk_read(storage->disk, tag, operation->file, operation->bytes, operation->left_bytes,
-                       operation->offset);
-    else
-        leat_disk_write(storage->disk, tag, operation->file, operation->bytes,
-                        operation->left_bytes, operation->offset, operation->buffer);
-}
+/* ---- completions ---- */
 
 static const char *operation_name(const struct operation *operation)
 {
@@ -155,7 +110,8 @@ void pass_reap(struct leat_storage *storage, uint64_t now_ns)
         count = leat_disk_reap(storage->disk, done, 32);
         for (unsigned i = 0; i < count; i++) {
             LEAT_ASSERT(done[i].tag < OPERATIONS_MAX);
-            operation_completed(storage, &storage->operations[done[i].tag], done[i].result, now_ns);
+            operation_completed(storage, &storage->io.operations[done[i].tag], done[i].result,
+                                now_ns);
         }
     } while (count == 32);
 }
@@ -166,9 +122,9 @@ void pass_reap_and_drop(struct leat_storage *storage)
     unsigned count = leat_disk_reap(storage->disk, done, 32);
     for (unsigned i = 0; i < count; i++) {
         LEAT_ASSERT(done[i].tag < OPERATIONS_MAX);
-        operation_give(storage, &storage->operations[done[i].tag]);
+        operation_give(storage, &storage->io.operations[done[i].tag]);
     }
-    LEAT_ASSERT(storage->operations_free <= OPERATIONS_MAX);
+    LEAT_ASSERT(storage->io.operations_free <= OPERATIONS_MAX);
 }
 
 /* ---- what is asked for ---- */
@@ -182,22 +138,22 @@ static void write_want(struct leat_storage *storage, uint32_t index, uint64_t wr
     if (storage->fenced)
         return;
     LEAT_ASSERT(log->state == LOG_LIVE);
-    LEAT_ASSERT(log->begun && end_pos >= log->want_end && end_pos % LEAT_FRAME_ALIGN == 0);
-    LEAT_ASSERT((!log->cut_wanted && log->cuts_flying == 0) || end_pos <= log->cut_pos); /* V1 */
+    LEAT_ASSERT(log->begun && end_pos >= log->want.end && end_pos % LEAT_FRAME_ALIGN == 0);
+    LEAT_ASSERT((!log->want.cut && log->cuts_flying == 0) || end_pos <= log->want.cut_pos); /* V1 */
     LEAT_ASSERT(end_pos - log->placed_done <= log->arena_bytes);
-    storage->lazy_bytes += lazy ? end_pos - log->want_end : 0;
-    log->want_end = end_pos;
-    log->want_crc = end->crc;
-    log->want_seq = write_seq;
-    log->want_report = true;
+    storage->queues.lazy_bytes += lazy ? end_pos - log->want.end : 0;
+    log->want.end = end_pos;
+    log->want.crc = end->crc;
+    log->want.seq = write_seq;
+    log->want.report = true;
     log->last_term = end->term;
     segment_want(storage, index, end_pos);
     if (lazy && end_pos - log->issued_end <= log->arena_bytes / 8)
         log_queue_lazily(storage, index);
     else
         log_queue(storage, index);
-    if (lazy && storage->lazy_since_ns == 0)
-        storage->lazy_since_ns = storage->seen_ns;
+    if (lazy && storage->queues.lazy_since_ns == 0)
+        storage->queues.lazy_since_ns = storage->seen_ns;
 }
 
 void leat_storage_write(struct leat_storage *storage, uint32_t index, uint64_t write_seq,
@@ -215,8 +171,8 @@ void leat_storage_write_lazily(struct leat_storage *storage, uint32_t index, uin
 /* Else no further base is committed, whatever else became durable or went in place. */
 static bool log_may_seal_more(const struct log *log)
 {
-    return log->noted_base == UINT64_MAX ||
-           log->commit_d > log->noted_base + log->shape.segment_bytes;
+    return log->segments.noted_base == UINT64_MAX ||
+           log->commit_d > log->segments.noted_base + log->shape.segment_bytes;
 }
 
 void leat_storage_commit(struct leat_storage *storage, uint32_t index, uint64_t commit_d)
@@ -249,17 +205,17 @@ void leat_storage_cut(struct leat_storage *storage, uint32_t index, const struct
         return;
     LEAT_ASSERT(log->begun && cut_epoch > log->cut_epoch);
     LEAT_ASSERT(position > log->start_pos && position >= log->commit_d);
-    LEAT_ASSERT(log->want_end <= block_of(position) + log->arena_bytes); /* its tail is there */
+    LEAT_ASSERT(log->want.end <= block_of(position) + log->arena_bytes); /* its tail is there */
     batch_clamp(storage, index, position, end->crc);
     log->cut_epoch = cut_epoch;
-    log->cut_pos = position;
-    log->cut_wanted = true;
-    cut_end(end, &log->want_end, &log->want_crc);
+    log->want.cut_pos = position;
+    log->want.cut = true;
+    cut_end(end, &log->want.end, &log->want.crc);
     cut_end(end, &log->issued_end, &log->issued_crc);
     cut_end(end, &log->durable_pos, &log->durable_crc);
     log->placed_pos = min_u64(log->placed_pos, block_of(position));
     log->placed_done = min_u64(log->placed_done, block_of(position));
-    log->whole_wanted = true;
+    log->want.whole = true;
     if (!log->installing)
         log->installed_flag = false;
     atomic_store_explicit(&log->helper.was_cut, true, memory_order_relaxed);
@@ -329,16 +285,16 @@ void leat_storage_reset(struct leat_storage *storage, uint32_t index, uint64_t p
         reset_refreeze(log, position);
     log->installing = true;
     log->installed_flag = true;
-    log->cut_pos = position;
-    log->cut_wanted = true;
-    log->start_pos = log->commit_d = log->want_end = log->issued_end = position;
+    log->want.cut_pos = position;
+    log->want.cut = true;
+    log->start_pos = log->commit_d = log->want.end = log->issued_end = position;
     log->durable_pos = log->placed_pos = log->placed_done = log->recorded_floor = position;
-    log->durable_crc = log->want_crc = log->issued_crc = 0;
-    log->noted_base = UINT64_MAX;
-    log->noted_crc = 0;
-    log->whole_wanted = true;
-    log->ready_end = position;
-    log->want_ready = 0;
+    log->durable_crc = log->want.crc = log->issued_crc = 0;
+    log->segments.noted_base = UINT64_MAX;
+    log->segments.noted_crc = 0;
+    log->want.whole = true;
+    log->segments.ready_end = position;
+    log->segments.want_ready = 0;
     atomic_store_explicit(&log->helper.want_begin, position, memory_order_relaxed);
     atomic_store_explicit(&log->helper.was_cut, true, memory_order_relaxed);
     atomic_fetch_add_explicit(&log->helper.sealed_epoch, 1, memory_order_release);
@@ -356,8 +312,8 @@ void leat_storage_trim(struct leat_storage *storage, uint32_t index, uint64_t tr
     if (storage->fenced || trim_pos <= log->start_pos)
         return;
     log->start_pos = trim_pos;
-    log->trim_wanted = true;
-    log->whole_wanted = true; /* what is below goes in place before its file goes away */
+    log->want.trim = true;
+    log->want.whole = true; /* what is below goes in place before its file goes away */
     log_say(storage, index);
 }
 
@@ -365,33 +321,35 @@ void leat_storage_trim(struct leat_storage *storage, uint32_t index, uint64_t tr
 
 static bool floors_are_due(const struct leat_storage *storage, uint64_t now_ns)
 {
-    return storage->floor_head != NO_LOG && storage->batch_count == 0 &&
-           storage->queue_head == NO_LOG && now_ns - storage->active_ns >= IDLE_FLOOR_NS;
+    return storage->queues.floor_head != NO_LOG && storage->journal.batch_count == 0 &&
+           storage->queues.queue_head == NO_LOG &&
+           now_ns - storage->journal.active_ns >= IDLE_FLOOR_NS;
 }
 
 void leat_storage_hurry(struct leat_storage *storage)
 {
-    storage->urgent = storage->urgent || storage->queue_head != NO_LOG;
+    storage->queues.urgent = storage->queues.urgent || storage->queues.queue_head != NO_LOG;
 }
 
 static bool queue_is_due(const struct leat_storage *storage, uint64_t now_ns)
 {
-    LEAT_ASSERT((storage->queue_length > 0) == (storage->queue_head != NO_LOG));
-    if (storage->queue_length == 0)
+    LEAT_ASSERT((storage->queues.queue_length > 0) == (storage->queues.queue_head != NO_LOG));
+    if (storage->queues.queue_length == 0)
         return false;
-    if (storage->urgent)
+    if (storage->queues.urgent)
         return true;
-    uint64_t times = 1 + (storage->queue_length - 1) / LEAT_STORAGE_LAZY_LOGS;
+    uint64_t times = 1 + (storage->queues.queue_length - 1) / LEAT_STORAGE_LAZY_LOGS;
     uint64_t waits_ns = min_u64(times, LEAT_STORAGE_LAZY_MOST) * LEAT_STORAGE_LAZY_NS;
-    return storage->lazy_bytes >= times * LEAT_STORAGE_LAZY_BYTES ||
-           now_ns - storage->lazy_since_ns >= waits_ns;
+    return storage->queues.lazy_bytes >= times * LEAT_STORAGE_LAZY_BYTES ||
+           now_ns - storage->queues.lazy_since_ns >= waits_ns;
 }
 
 static void queue_was_built(struct leat_storage *storage)
 {
-    storage->urgent = storage->queue_head != NO_LOG; /* what did not fit waits no longer */
-    storage->lazy_since_ns = 0;
-    storage->lazy_bytes = 0;
+    storage->queues.urgent =
+        storage->queues.queue_head != NO_LOG; /* what did not fit waits no longer */
+    storage->queues.lazy_since_ns = 0;
+    storage->queues.lazy_bytes = 0;
 }
 
 void leat_storage_submit(struct leat_storage *storage, uint64_t now_ns)
@@ -400,20 +358,21 @@ void leat_storage_submit(struct leat_storage *storage, uint64_t now_ns)
     storage->seen_ns = now_ns;
     if (storage->fenced)
         return;
-    if (storage->votes_wanted > 0 || storage->pins_changed || now_ns >= storage->witness.due_ns)
+    if (storage->votes.wanted > 0 || storage->votes.pins_changed ||
+        now_ns >= storage->witness.due_ns)
         votes_issue(storage, now_ns);
-    if ((floors || queue_is_due(storage, now_ns)) && storage->batch_count < storage->batch_max &&
-        !storage->exclusive) {
+    if ((floors || queue_is_due(storage, now_ns)) &&
+        storage->journal.batch_count < storage->journal.batch_max && !storage->journal.exclusive) {
         bool built = batch_build(storage, now_ns, floors);
         queue_was_built(storage);
         storage->counters.floor_records += built && floors;
     }
-    if (storage->batch_count > 0)
+    if (storage->journal.batch_count > 0)
         batch_issue(storage);
-    if (storage->operations_free == OPERATIONS_MAX)
+    if (storage->io.operations_free == OPERATIONS_MAX)
         return;
-    storage->counters.submits += storage->unsubmitted;
-    storage->unsubmitted = false;
+    storage->counters.submits += storage->io.unsubmitted;
+    storage->io.unsubmitted = false;
     int rc = leat_disk_submit(storage->disk);
     if (rc < 0)
         storage_fence(storage, "io_uring_enter", -rc);
@@ -427,8 +386,8 @@ static void item_settle(struct leat_storage *storage, const struct batch *batch,
     struct log *log = &storage->logs[item->log_index];
     if (item->whole &&
         item->cut_epoch == log->cut_epoch) { /* a cut since may have left blocks out */
-        log->live_at = batch->at;
-        log->lost_record = false;
+        log->journal.live_at = batch->at;
+        log->recovery.lost_record = false;
     }
     if (item->report_cut) {
         LEAT_ASSERT(log->cuts_flying > 0);
@@ -479,8 +438,8 @@ unsigned pass_report(struct leat_storage *storage, uint64_t now_ns,
                      struct leat_storage_event *events, unsigned max)
 {
     unsigned count = 0;
-    while (storage->batch_count > 0) {
-        struct batch *batch = &storage->batches[storage->batch_first];
+    while (storage->journal.batch_count > 0) {
+        struct batch *batch = &storage->journal.batches[storage->journal.batch_first];
         if (!batch_is_complete(batch))
             break;
         unsigned before = count;
@@ -492,17 +451,18 @@ unsigned pass_report(struct leat_storage *storage, uint64_t now_ns,
         }
         if (batch->reporting < batch->item_count)
             return count;
-        storage->batch_first = (storage->batch_first + 1) % storage->batch_max;
-        storage->batch_count--;
-        storage->exclusive = storage->exclusive && storage->batch_count > 0;
-        storage->active_ns = now_ns;
+        storage->journal.batch_first =
+            (storage->journal.batch_first + 1) % storage->journal.batch_max;
+        storage->journal.batch_count--;
+        storage->journal.exclusive = storage->journal.exclusive && storage->journal.batch_count > 0;
+        storage->journal.active_ns = now_ns;
     }
-    if (storage->votes_to_report > 0)
+    if (storage->votes.to_report > 0)
         count += votes_report(storage, events + count, max - count);
-    if (storage->reads_busy > 0)
+    if (storage->io.reads_busy > 0)
         count += reads_report(storage, events + count, max - count);
     /* acquire: pairs with the helper's release after what it did */
-    if (atomic_load_explicit(&storage->attention, memory_order_acquire) ||
+    if (atomic_load_explicit(&storage->shared.attention, memory_order_acquire) ||
         storage->damage_count > 0)
         count += life_report(storage, events + count, max - count);
     return count;
@@ -514,9 +474,10 @@ int leat_storage_poll(struct leat_storage *storage, uint64_t now_ns,
     LEAT_ASSERT(max >= 2);
     if (storage->fenced)
         return LEAT_EFENCED;
-    if (storage->operations_free == OPERATIONS_MAX && storage->batch_count == 0 &&
-        storage->votes_to_report == 0 && storage->reads_busy == 0 && storage->damage_count == 0 &&
-        !atomic_load_explicit(&storage->attention, memory_order_relaxed))
+    if (storage->io.operations_free == OPERATIONS_MAX && storage->journal.batch_count == 0 &&
+        storage->votes.to_report == 0 && storage->io.reads_busy == 0 &&
+        storage->damage_count == 0 &&
+        !atomic_load_explicit(&storage->shared.attention, memory_order_relaxed))
         return 0;
     pass_reap(storage, now_ns);
     if (storage->fenced)
@@ -528,17 +489,18 @@ int leat_storage_poll(struct leat_storage *storage, uint64_t now_ns,
 uint64_t leat_storage_oldest_write_ns(const struct leat_storage *storage, uint64_t now_ns)
 {
     uint64_t oldest_ns = now_ns;
-    LEAT_ASSERT(storage->batch_count <= storage->batch_max);
-    if (storage->batch_count > 0)
-        oldest_ns = min_u64(oldest_ns, storage->batches[storage->batch_first].issued_ns);
-    if (storage->vote_stage != 0)
-        oldest_ns = min_u64(oldest_ns, storage->vote_issued_ns);
+    LEAT_ASSERT(storage->journal.batch_count <= storage->journal.batch_max);
+    if (storage->journal.batch_count > 0)
+        oldest_ns =
+            min_u64(oldest_ns, storage->journal.batches[storage->journal.batch_first].issued_ns);
+    if (storage->votes.stage != 0)
+        oldest_ns = min_u64(oldest_ns, storage->votes.issued_ns);
     return now_ns - oldest_ns;
 }
 
 static bool pass_is_idle(const struct leat_storage *storage)
 {
-    return storage->operations_free == OPERATIONS_MAX && storage->batch_count == 0;
+    return storage->io.operations_free == OPERATIONS_MAX && storage->journal.batch_count == 0;
 }
 
 int pass_drain(struct leat_storage *storage)
@@ -550,7 +512,7 @@ int pass_drain(struct leat_storage *storage)
         leat_storage_submit(storage, storage->seen_ns);
         if (was_idle && pass_is_idle(storage)) /* what is queued waits for a segment */
             return storage->fenced ? LEAT_EFENCED : LEAT_OK;
-        int rc = storage->operations_free < OPERATIONS_MAX
+        int rc = storage->io.operations_free < OPERATIONS_MAX
                      ? leat_disk_wait(storage->disk, LEAT_DISK_FOREVER)
                      : 0;
         if (rc < 0)
@@ -565,7 +527,7 @@ int pass_drain(struct leat_storage *storage)
 
 bool leat_storage_wait(struct leat_storage *storage, uint64_t longest_ns)
 {
-    if (storage->fenced || storage->operations_free == OPERATIONS_MAX)
+    if (storage->fenced || storage->io.operations_free == OPERATIONS_MAX)
         return false;
     int rc = leat_disk_wait(storage->disk, longest_ns);
     if (rc == -ENOSYS)

@@ -3,7 +3,7 @@
  * Catch-up reads and readers' descriptors. Blocks that are complete in place are read from their
  * segment; the partial last one lies in the journal only, so its bytes come from the arena.
  */
-#include "background/background.h"
+#include "state.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -33,7 +33,7 @@ int leat_storage_read(struct leat_storage *storage, uint32_t index, uint64_t pos
     LEAT_ASSERT(leat_storage_log_exists(storage, index) && length_bytes > 0);
     LEAT_ASSERT(position % LEAT_BLOCK_BYTES == 0 && length_bytes % LEAT_BLOCK_BYTES == 0);
     struct log *log = &storage->logs[index];
-    struct read_request *read = storage->reads;
+    struct read_request *read = storage->io.reads;
     uint64_t end_pos = position + length_bytes;
     uint64_t base_pos = leat_segment_base(&log->shape, position);
 
@@ -43,7 +43,7 @@ int leat_storage_read(struct leat_storage *storage, uint32_t index, uint64_t pos
         return LEAT_ETRIMMED;
     if (end_pos > base_pos + log->shape.segment_bytes)
         return LEAT_EINVAL;
-    if (storage->reads_busy == READS_MAX || storage->operations_free <= 1)
+    if (storage->io.reads_busy == READS_MAX || storage->io.operations_free <= 1)
         return LEAT_EAGAIN;
     while (read->busy)
         read++;
@@ -83,7 +83,7 @@ int leat_storage_read(struct leat_storage *storage, uint32_t index, uint64_t pos
     }
     read->done_bytes = length_bytes;
     log->reads_flying++;
-    storage->reads_busy++;
+    storage->io.reads_busy++;
     return LEAT_OK;
 }
 
@@ -107,7 +107,7 @@ unsigned reads_report(struct leat_storage *storage, struct leat_storage_event *e
 {
     unsigned count = 0;
     for (unsigned i = 0; i < READS_MAX && count < max; i++) {
-        struct read_request *read = &storage->reads[i];
+        struct read_request *read = &storage->io.reads[i];
         if (!read->busy || !read->finished)
             continue;
         bool whole = read->result >= (int64_t)read->length_bytes;
@@ -126,8 +126,8 @@ unsigned reads_report(struct leat_storage *storage, struct leat_storage_event *e
         life_settle(storage, read->log_index);
         read_close(read);
         read->busy = false;
-        LEAT_ASSERT(storage->reads_busy > 0);
-        storage->reads_busy--;
+        LEAT_ASSERT(storage->io.reads_busy > 0);
+        storage->io.reads_busy--;
     }
     return count;
 }
@@ -138,7 +138,7 @@ int leat_storage_prove(struct leat_storage *storage, uint32_t index, uint64_t po
     LEAT_ASSERT(leat_storage_log_exists(storage, index));
     struct log *log = &storage->logs[index];
     uint64_t base_pos = leat_segment_base(&log->shape, position);
-    if (log->cut_epoch == 0 || base_pos >= log->sealed_end)
+    if (log->cut_epoch == 0 || base_pos >= log->segments.sealed_end)
         return LEAT_OK;
     if (life_damage_is_known(storage, index, base_pos))
         return LEAT_ECORRUPT;
@@ -149,24 +149,12 @@ int leat_storage_prove(struct leat_storage *storage, uint32_t index, uint64_t po
     return LEAT_EVERIFYING;
 }
 
-void leat_storage_suspect(struct leat_storage *storage, uint32_t index, uint64_t position)
-{
-    LEAT_ASSERT(leat_storage_log_exists(storage, index));
-    struct log *log = &storage->logs[index];
-    uint64_t none = 0, base_pos = leat_segment_base(&log->shape, position);
-    if (life_damage_is_known(storage, index, base_pos))
-        return;
-    atomic_compare_exchange_strong_explicit(&log->helper.suspect, &none, base_pos + 1,
-                                            memory_order_relaxed, memory_order_relaxed);
-    helper_owe(storage, index); /* releases it */
-}
-
 int leat_storage_doubt(struct leat_storage *storage, uint32_t index, uint64_t position)
 {
     LEAT_ASSERT(leat_storage_log_exists(storage, index));
     struct log *log = &storage->logs[index];
     uint64_t base_pos = leat_segment_base(&log->shape, position);
-    if (base_pos < log->base_pos || base_pos >= log->sealed_end)
+    if (base_pos < log->base_pos || base_pos >= log->segments.sealed_end)
         return LEAT_EAGAIN;
     if (life_damage_is_known(storage, index, base_pos))
         return LEAT_ECORRUPT;
@@ -187,7 +175,7 @@ int leat_storage_segment_fd(struct leat_storage *storage, uint32_t index, uint64
     LEAT_ASSERT(position % log->shape.segment_bytes == 0);
     if (position < log->base_pos)
         return LEAT_ETRIMMED;
-    if (position >= log->sealed_end) /* what is committed is not cut, nor written again */
+    if (position >= log->segments.sealed_end) /* what is committed is not cut, nor written again */
         return LEAT_EAGAIN;
     int rc = leat_storage_prove(storage, index, position);
     if (rc != LEAT_OK)

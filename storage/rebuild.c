@@ -9,7 +9,7 @@
  * Tests: tests/storage/test_missing.c, tests/system/test_divergence.py.
  */
 #include "rebuild.h"
-#include "background/background.h"
+#include "state.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -49,7 +49,7 @@ int rebuild_request(const struct leat_storage *storage, const struct log *log)
 static bool rebuild_is_requested(const struct leat_storage *storage, const struct log *log)
 {
     char path[REBUILD_PATH_BYTES];
-    if (!(log->found.flags & LEAT_JOURNAL_DIVERGED))
+    if (!(log->recovery.found.flags & LEAT_JOURNAL_DIVERGED))
         return false;
     marker_path(storage, log, path);
     return leat_path_size(path) >= 0;
@@ -71,13 +71,14 @@ bool rebuild_plan(struct leat_storage *storage, struct log *log, bool has_shape)
     if (storage->read_only || storage->identity.member_count == 1)
         return false;
     bool requested = rebuild_is_requested(storage, log); /* R1 */
-    bool has_no_start = log->lacks_files && missing_segment(storage, log, log->start_pos) &&
+    bool has_no_start = log->recovery.lacks_files &&
+                        missing_segment(storage, log, log->start_pos) &&
                         (!has_shape || !recover_has_start(storage, log)); /* R2 */
     uint64_t extent = requested || has_no_start ? genesis_read(storage, log, genesis) : 0;
     if (extent == 0)
         return false;
     log_take_shape(log, genesis);
-    struct leat_journal_entry *found = &log->found;
+    struct leat_journal_entry *found = &log->recovery.found;
     log->frozen.claim = requested ? CLAIM_UNKNOWN : recover_claim(log);
     *found = (struct leat_journal_entry){
         .log = found->log,
@@ -93,11 +94,11 @@ bool rebuild_plan(struct leat_storage *storage, struct log *log, bool has_shape)
         .segment_log2 = found->segment_log2,
         .floor_crc = genesis_crc(genesis),
     };
-    log->newest_link = NO_LINK;
-    log->found_placed = log->start_pos = log->base_pos = log->highest_pos = 0;
-    log->helper.unlinked_pos = 0;
-    log->genesis_damaged = log->lacks_files = false;
-    log->rebuilds = true;
+    log->recovery.newest_link = NO_LINK;
+    log->recovery.found_placed = log->start_pos = log->base_pos = log->recovery.highest_pos = 0;
+    log->background.unlinked_pos = 0;
+    log->recovery.genesis_damaged = log->recovery.lacks_files = false;
+    log->recovery.rebuilds = true;
     return true;
 }
 
@@ -151,7 +152,7 @@ int rebuild_move_files(struct leat_storage *storage, char *error, unsigned error
 {
     for (uint32_t i = 0; i < storage->log_count; i++) {
         const struct log *log = &storage->logs[i];
-        if (!log->rebuilds)
+        if (!log->recovery.rebuilds)
             continue;
         struct keeping keeping = {.moved = 0};
         char line[REBUILD_PATH_BYTES];

@@ -73,8 +73,10 @@ static void walk_take(struct walk *walk, uint64_t position, uint64_t end_pos, co
 /* One at the very end has no BASE frame. */
 static bool base_is_noted(const struct log *log)
 {
-    return (log->found.flags & LEAT_JOURNAL_BASE) && log->found.base_pos >= log->base_pos &&
-           log->found.base_pos <= log->highest_pos && log->found.base_pos < log->found.end_pos;
+    return (log->recovery.found.flags & LEAT_JOURNAL_BASE) &&
+           log->recovery.found.base_pos >= log->base_pos &&
+           log->recovery.found.base_pos <= log->recovery.highest_pos &&
+           log->recovery.found.base_pos < log->recovery.found.end_pos;
 }
 
 static bool walk_passed(const struct walk *walk, uint64_t from_pos, uint64_t position)
@@ -86,7 +88,7 @@ static bool walk_passed(const struct walk *walk, uint64_t from_pos, uint64_t pos
  * CRC there stands for all that lies below. */
 static void walk_look(struct walk *walk, uint64_t from_pos)
 {
-    const struct leat_journal_entry *found = &walk->log->found;
+    const struct leat_journal_entry *found = &walk->log->recovery.found;
     const struct leat_chain *chain = &walk->chain;
     if (found->floor_crc != 0 && walk_passed(walk, from_pos, found->floor_pos))
         walk->is_other |= chain->position != found->floor_pos || chain->crc != found->floor_crc;
@@ -222,7 +224,7 @@ static bool start_holds(struct leat_storage *storage, struct log *log, uint64_t 
 static bool start_is_known(struct leat_storage *storage, const struct log *log,
                            const struct leat_chain *chain)
 {
-    const struct leat_journal_entry *found = &log->found;
+    const struct leat_journal_entry *found = &log->recovery.found;
     if (found->cut_epoch == 0 || chain->position == 0 || !base_is_noted(log))
         return true;
     if (chain->position == found->base_pos)
@@ -245,13 +247,14 @@ static bool start_choose(struct leat_storage *storage, struct log *log,
 {
     /* S1: the highest base below commit_d, or the one noted; S2: the next lower that holds and is
      * known; S3: the lowest held; S4: none */
-    uint64_t commit_d = min_u64(min_u64(log->found.commit_d, log->found.floor_pos),
-                                log->found_placed); /* what is not in place is to be found */
+    uint64_t commit_d =
+        min_u64(min_u64(log->recovery.found.commit_d, log->recovery.found.floor_pos),
+                log->recovery.found_placed); /* what is not in place is to be found */
     uint64_t base_pos =
         commit_d > log->base_pos ? leat_segment_base(&log->shape, commit_d - 1) : log->base_pos;
-    base_pos = min_u64(base_pos, log->highest_pos); /* what is in place has its file */
+    base_pos = min_u64(base_pos, log->recovery.highest_pos); /* what is in place has its file */
     if (base_is_noted(log))
-        base_pos = max_u64(base_pos, log->found.base_pos);
+        base_pos = max_u64(base_pos, log->recovery.found.base_pos);
     LEAT_ASSERT(base_pos >= log->base_pos);
     for (uint64_t at = base_pos;; at -= log->shape.segment_bytes) {
         if (start_holds(storage, log, at, ret_chain) && start_is_known(storage, log, ret_chain))
@@ -282,7 +285,8 @@ static int walk_disk_again(struct walk *walk, uint64_t end_pos)
 static bool arena_began_anew(const struct log *log, const struct leat_storage_arena *arena,
                              uint64_t start_pos)
 {
-    uint64_t commit_d = min_u64(max_u64(arena->commit_d, log->found.commit_d), log->found.end_pos);
+    uint64_t commit_d = min_u64(max_u64(arena->commit_d, log->recovery.found.commit_d),
+                                log->recovery.found.end_pos);
     return arena->horizon_pos > max_u64(start_pos, commit_d);
 }
 
@@ -304,7 +308,7 @@ static int arena_choose(struct leat_storage *storage, struct log *log,
         .storage = storage,
         .log = log,
         .chain = *start,
-        .limit_pos = min_u64(published_end, log->found.end_pos),
+        .limit_pos = min_u64(published_end, log->recovery.found.end_pos),
         .missing_pos = UINT64_MAX,
         .arena = arena->bytes,
         .arena_low_pos = low,
@@ -341,10 +345,11 @@ static bool claim_exceeds(const struct leat_journal_claim *claim, uint32_t term,
 
 struct leat_journal_claim recover_claim(const struct log *log)
 {
-    struct leat_journal_claim claim = {log->found.end_pos, log->found.last_term, 0};
-    if (log->lost_record) /* V6: what the missing record said is unknown */
+    struct leat_journal_claim claim = {log->recovery.found.end_pos, log->recovery.found.last_term,
+                                       0};
+    if (log->recovery.lost_record) /* V6: what the missing record said is unknown */
         return CLAIM_UNKNOWN;
-    if ((log->found.flags & LEAT_JOURNAL_DAMAGED) &&
+    if ((log->recovery.found.flags & LEAT_JOURNAL_DAMAGED) &&
         claim_exceeds(&log->frozen.claim, claim.term, claim.end_pos))
         claim = log->frozen.claim;
     return claim;
@@ -356,9 +361,9 @@ static void judge_damaged(const struct log *log, struct leat_recovered *recovere
     struct leat_journal_claim claim = recover_claim(log);
     const struct leat_chain *end = &recovered->chain;
     /* V9: an arena that was kept holds all that the lost records can have said. */
-    if (log->lost_newest && recovered->kind == LEAT_RECOVERED_DISK)
+    if (log->recovery.lost_newest && recovered->kind == LEAT_RECOVERED_DISK)
         claim = CLAIM_UNKNOWN;
-    else if (log->lost_newest && !claim_exceeds(&claim, end->term, end->position))
+    else if (log->recovery.lost_newest && !claim_exceeds(&claim, end->term, end->position))
         claim = (struct leat_journal_claim){end->position, end->term, 0};
     recovered->damaged = true;
     recovered->claim_term = claim.term;
@@ -369,14 +374,14 @@ static void judge_damaged(const struct log *log, struct leat_recovered *recovere
 static void judge(const struct log *log, uint64_t disk_end, bool is_other,
                   struct leat_recovered *recovered)
 {
-    const struct leat_journal_entry *found = &log->found;
+    const struct leat_journal_entry *found = &log->recovery.found;
     uint64_t claimed_pos = found->flags & LEAT_JOURNAL_CLEAN ? found->end_pos : found->floor_pos;
     LEAT_ASSERT(disk_end <= found->end_pos);
-    recovered->clean = (found->flags & LEAT_JOURNAL_CLEAN) != 0;            /* V1, V2 */
-    recovered->damaged = disk_end < claimed_pos || log->lost_record ||      /* V2, V4, V6 */
-                         is_other || (found->flags & LEAT_JOURNAL_DAMAGED); /* V8, V5 */
-    recovered->damaged |= log->lost_newest;                                 /* V9 */
-    recovered->torn = !recovered->damaged && disk_end < found->end_pos;     /* V3 */
+    recovered->clean = (found->flags & LEAT_JOURNAL_CLEAN) != 0;                /* V1, V2 */
+    recovered->damaged = disk_end < claimed_pos || log->recovery.lost_record || /* V2, V4, V6 */
+                         is_other || (found->flags & LEAT_JOURNAL_DAMAGED);     /* V8, V5 */
+    recovered->damaged |= log->recovery.lost_newest;                            /* V9 */
+    recovered->torn = !recovered->damaged && disk_end < found->end_pos;         /* V3 */
     if (recovered->torn) {
         recovered->torn_pos = disk_end;
         recovered->torn_end = found->end_pos;
@@ -391,8 +396,8 @@ static void judge(const struct log *log, uint64_t disk_end, bool is_other,
  * like what is written in a cut's. */
 static uint64_t recovered_epoch(const struct log *log, const struct leat_recovered *recovered)
 {
-    bool in_doubt = !recovered->clean || recovered->durable_pos < log->found.end_pos;
-    return log->found.cut_epoch + (in_doubt ? 1 : 0);
+    bool in_doubt = !recovered->clean || recovered->durable_pos < log->recovery.found.end_pos;
+    return log->recovery.found.cut_epoch + (in_doubt ? 1 : 0);
 }
 
 /* A disk that lost or misplaced a write shows, where the log was cut once, frames of before the
@@ -403,12 +408,13 @@ static uint64_t recovered_epoch(const struct log *log, const struct leat_recover
 static uint64_t recovered_commit(const struct walk *walk, const struct leat_recovered *recovered)
 {
     const struct log *log = walk->log;
-    uint64_t known_pos = min_u64(log->found.commit_d, recovered->durable_pos);
+    uint64_t known_pos = min_u64(log->recovery.found.commit_d, recovered->durable_pos);
     uint64_t position = recovered->start_pos;
-    if (!recovered->damaged || recovered->kind != LEAT_RECOVERED_DISK || log->found.cut_epoch == 0)
+    if (!recovered->damaged || recovered->kind != LEAT_RECOVERED_DISK ||
+        log->recovery.found.cut_epoch == 0)
         return known_pos;
     if (walk->base_is_met)
-        position = max_u64(position, log->found.base_pos);
+        position = max_u64(position, log->recovery.found.base_pos);
     while (position + log->shape.segment_bytes <= known_pos &&
            segment_index_holds(walk->storage, log, position))
         position += log->shape.segment_bytes;
@@ -423,8 +429,8 @@ static int recovered_limit(const struct walk *walk, uint64_t *ret_limit_pos, uin
     const struct log *log = walk->log;
     uint64_t start_pos = walk->chain.position;
     *ret_end_pos = UINT64_MAX;
-    *ret_limit_pos = max_u64(log->found.end_pos, start_pos);
-    if (!walk->fill_arena || log->found.cut_epoch == 0 ||
+    *ret_limit_pos = max_u64(log->recovery.found.end_pos, start_pos);
+    if (!walk->fill_arena || log->recovery.found.cut_epoch == 0 ||
         *ret_limit_pos - start_pos <= log->arena_bytes)
         return LEAT_OK;
     struct walk look = *walk;
@@ -434,7 +440,7 @@ static int recovered_limit(const struct walk *walk, uint64_t *ret_limit_pos, uin
     int rc = walk_disk(&look);
     struct leat_recovered found = {
         .kind = LEAT_RECOVERED_DISK, .start_pos = start_pos, .durable_pos = look.chain.position};
-    judge(log, min_u64(look.chain.position, log->found.end_pos), look.is_other, &found);
+    judge(log, min_u64(look.chain.position, log->recovery.found.end_pos), look.is_other, &found);
     *ret_end_pos = look.chain.position;
     if (found.damaged)
         *ret_limit_pos =
@@ -465,7 +471,8 @@ static int recover_from_disk(struct walk *walk, const struct leat_storage_arena 
     recovered->chain = walk->chain;
     recovered->horizon_pos =
         max_u64(start_pos, end_pos > walk->log->arena_bytes ? end_pos - walk->log->arena_bytes : 0);
-    judge(walk->log, min_u64(end_pos, walk->log->found.end_pos), walk->is_other, recovered);
+    judge(walk->log, min_u64(end_pos, walk->log->recovery.found.end_pos), walk->is_other,
+          recovered);
     return LEAT_OK;
 }
 
@@ -485,8 +492,9 @@ static int recover_from_arena(struct walk *walk, const struct walk *compared,
     recovered->chain = walk->chain;
     recovered->horizon_pos = compared->agree_begin_pos;
     /* a cut whose record never came lowered the published end: nothing is torn above it */
-    judge(walk->log, walk->log->found.end_pos, false, recovered);
-    if (compared->chain.position < min_u64(walk->log->found.floor_pos, *arena->published_end) ||
+    judge(walk->log, walk->log->recovery.found.end_pos, false, recovered);
+    if (compared->chain.position <
+            min_u64(walk->log->recovery.found.floor_pos, *arena->published_end) ||
         compared->is_other)
         judge_damaged(walk->log, recovered); /* A2 */
     return LEAT_OK;
@@ -518,7 +526,7 @@ int leat_storage_recover(struct leat_storage *storage, uint32_t index,
         .context = context,
         .arena = arena->bytes,
         .arena_low_pos = UINT64_MAX,
-        .base_is_met = base_is_noted(log) && start.position == log->found.base_pos,
+        .base_is_met = base_is_noted(log) && start.position == log->recovery.found.base_pos,
     };
     if (rc == LEAT_OK)
         rc = use_arena ? recover_from_arena(&walk, &compared, arena, &recovered)
@@ -544,12 +552,13 @@ int leat_storage_recover(struct leat_storage *storage, uint32_t index,
         recovered.commit_d =
             max_u64(recovered.commit_d, min_u64(arena->commit_d, recovered.durable_pos));
     recovered.cut_epoch = recovered_epoch(log, &recovered);
-    recovered.lost_newest = log->lost_newest;
-    recovered.uncertain = (log->found.flags & LEAT_JOURNAL_UNCERTAIN) || recovered.torn ||
-                          (log->newest_is_uncertain && recovered.kind == LEAT_RECOVERED_DISK);
-    recovered.diverged = (log->found.flags & LEAT_JOURNAL_DIVERGED) != 0;
+    recovered.lost_newest = log->recovery.lost_newest;
+    recovered.uncertain =
+        (log->recovery.found.flags & LEAT_JOURNAL_UNCERTAIN) || recovered.torn ||
+        (log->recovery.newest_is_uncertain && recovered.kind == LEAT_RECOVERED_DISK);
+    recovered.diverged = (log->recovery.found.flags & LEAT_JOURNAL_DIVERGED) != 0;
     log->arena = arena->bytes;
-    log->recovered_placed_pos = min_u64(walk.missing_pos, block_of(recovered.durable_pos));
+    log->recovery.recovered_placed_pos = min_u64(walk.missing_pos, block_of(recovered.durable_pos));
     *ret_recovered = recovered;
     return LEAT_OK;
 }

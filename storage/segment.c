@@ -2,7 +2,7 @@
  *
  * Segment files: names, descriptors, and what the worker knows of readiness. A segment is ready
  * when all of its space is its own, reserved, written with zeros (ADR 0086) or that of a segment
- * which was trimmed since, and flushed, file first, then directory (prepare.c).
+ * which was trimmed since, and flushed, file first, then directory (background/prepare.c).
  */
 #include "state.h"
 
@@ -13,16 +13,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/crc.h"
 #include "base/segment_index.h"
-
-void log_directory_name(uint32_t log_id, uint32_t generation, char name[64])
-{
-    snprintf(name, 64, "log-%" PRIu32 ".%" PRIu32, log_id, generation);
-}
 
 static void segment_file_path(const struct leat_storage *storage, const struct log *log,
                               uint64_t base_pos, const char *suffix, char path[LEAT_PATH_BYTES])
@@ -48,6 +42,27 @@ void segment_repair_path(const struct leat_storage *storage, const struct log *l
                          uint64_t base_pos, char path[LEAT_PATH_BYTES])
 {
     segment_file_path(storage, log, base_pos, "repair", path);
+}
+
+bool missing_segment(const struct leat_storage *storage, const struct log *log, uint64_t base_pos)
+{
+    char path[LEAT_PATH_BYTES];
+    segment_path(storage, log, base_pos, path);
+    int64_t bytes = leat_path_size(path);
+    return bytes < 0 ? errno == ENOENT : bytes < (int64_t)log->shape.segment_bytes;
+}
+
+struct helper_report missing_report(const struct leat_storage *storage, uint32_t index,
+                                    uint64_t base_pos)
+{
+    const struct log *log = &storage->logs[index];
+    return (struct helper_report){
+        .log_index = index,
+        .epoch = atomic_load_explicit(&log->helper.sealed_epoch, memory_order_acquire),
+        .base_pos = base_pos,
+        .begin_pos = base_pos,
+        .end_pos = base_pos + log->shape.segment_bytes,
+    };
 }
 
 bool segment_parse_name(const char *name, uint64_t *ret_base_pos)
@@ -108,7 +123,7 @@ struct segment_fd *segment_for_write(struct leat_storage *storage, uint32_t inde
                                      uint64_t base_pos)
 {
     struct log *log = &storage->logs[index];
-    struct segment_fd *segment = &storage->segment_fds[log->segment_hint];
+    struct segment_fd *segment = &storage->segment_fds[log->segments.hint];
     char path[LEAT_PATH_BYTES];
 
     LEAT_ASSERT(base_pos % log->shape.segment_bytes == 0);
@@ -131,7 +146,7 @@ struct segment_fd *segment_for_write(struct leat_storage *storage, uint32_t inde
         segment->base_pos = base_pos;
         segment->log_index = index;
     }
-    log->segment_hint = (unsigned)(segment - storage->segment_fds);
+    log->segments.hint = (unsigned)(segment - storage->segment_fds);
     segment->used_at = ++storage->segment_uses;
     return segment;
 }
@@ -205,52 +220,25 @@ void segment_close_all(struct leat_storage *storage)
     }
 }
 
-bool log_waits(const struct log *log)
-{
-    return atomic_load_explicit(&log->helper.waited_for, memory_order_relaxed);
-}
-
-uint64_t storage_room(const struct leat_storage *storage)
-{
-    struct statvfs fs;
-    if (statvfs(storage->worker_path, &fs) != 0)
-        return INT64_MAX;
-    return (uint64_t)(geteuid() == 0 ? fs.f_bfree : fs.f_bavail) * fs.f_frsize;
-}
-
-bool segment_reserve(const struct leat_storage *storage, struct log *log)
-{
-    struct log_helper *helper = &log->helper;
-    bool zeros = storage->config.zero_segments;
-    LEAT_ASSERT(helper->preparing_fd >= 0);
-    if (storage_room(storage) < log->shape.segment_bytes) { /* or it fills the disk for a moment */
-        errno = ENOSPC;
-        return false;
-    }
-    bool reserved = fallocate(helper->preparing_fd, zeros ? FALLOC_FL_KEEP_SIZE : 0, 0,
-                              (off_t)log->shape.segment_bytes) == 0;
-    helper->preparing_done = reserved && !zeros ? log->shape.segment_bytes : 0;
-    return reserved || errno == EOPNOTSUPP;
-}
-
 bool segment_ready_below(struct log *log, uint64_t end_pos)
 {
     uint64_t segment_bytes = log->shape.segment_bytes;
-    LEAT_ASSERT(log->ready_end % segment_bytes == 0);
-    if (log->ready_end >= end_pos)
+    LEAT_ASSERT(log->segments.ready_end % segment_bytes == 0);
+    if (log->segments.ready_end >= end_pos)
         return true;
-    uint64_t before = log->ready_end;
+    uint64_t before = log->segments.ready_end;
     for (;;) {
-        unsigned slot = (unsigned)(log->ready_end / segment_bytes % READY_SLOTS);
+        unsigned slot = (unsigned)(log->segments.ready_end / segment_bytes % READY_SLOTS);
         /* acquire: pairs with the helper's release after its flushes */
         uint64_t ready = atomic_load_explicit(&log->helper.ready[slot], memory_order_acquire);
-        if (ready != log->ready_end + 1)
+        if (ready != log->segments.ready_end + 1)
             break;
-        log->ready_end += segment_bytes;
+        log->segments.ready_end += segment_bytes;
     }
-    if (log->ready_end != before)
-        atomic_store_explicit(&log->helper.want_begin, log->ready_end, memory_order_relaxed);
-    return log->ready_end >= end_pos;
+    if (log->segments.ready_end != before)
+        atomic_store_explicit(&log->helper.want_begin, log->segments.ready_end,
+                              memory_order_relaxed);
+    return log->segments.ready_end >= end_pos;
 }
 
 /* Segments ahead only when the active one is over half full: a thousand idle logs hold one each. */
@@ -262,9 +250,9 @@ void segment_want(struct leat_storage *storage, uint32_t index, uint64_t end_pos
     bool ahead = end_pos - base_pos > segment_bytes / 2;
     uint64_t want = base_pos + (1 + (ahead ? storage->config.segments_ahead : 0)) * segment_bytes;
     LEAT_ASSERT(storage->config.segments_ahead <= AHEAD_MAX);
-    if (want <= log->want_ready)
+    if (want <= log->segments.want_ready)
         return;
-    log->want_ready = want;
+    log->segments.want_ready = want;
     atomic_store_explicit(&log->helper.want_end, want, memory_order_release);
     helper_look_at(storage, index);
 }

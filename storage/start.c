@@ -3,7 +3,7 @@
  * Into service and out of it: begin, the first record of an incarnation, the clean stop.
  */
 #include "rebuild.h"
-#include "background/background.h"
+#include "state.h"
 
 #include "base/rng.h"
 
@@ -33,9 +33,9 @@ int leat_storage_log_info(const struct leat_storage *storage, uint32_t index,
         .shape = log->shape,
         .arena_bytes = log->arena_bytes,
         .accepts_replicated = log->accepts_replicated,
-        .entry = log->found,
-        .vote_term = log->vote_term,
-        .voted_for = log->voted_for,
+        .entry = log->recovery.found,
+        .vote_term = log->vote.term,
+        .voted_for = log->vote.voted_for,
     };
     return LEAT_OK;
 }
@@ -75,18 +75,18 @@ int leat_storage_begin(struct leat_storage *storage, uint32_t index,
     log->cut_epoch = recovered->cut_epoch;
     atomic_store_explicit(&log->helper.was_cut, log->cut_epoch != 0, memory_order_relaxed);
     log->commit_d = recovered->commit_d;
-    log->durable_pos = log->issued_end = log->want_end = recovered->durable_pos;
-    log->durable_crc = log->issued_crc = log->want_crc = recovered->durable_crc;
+    log->durable_pos = log->issued_end = log->want.end = recovered->durable_pos;
+    log->durable_crc = log->issued_crc = log->want.crc = recovered->durable_crc;
     log_note_base(log, recovered->start_pos, recovered->start_crc);
     log->recorded_floor = recovered->durable_pos;
-    log->placed_pos = log->placed_done = log->recovered_placed_pos;
-    log->whole_wanted = true;
+    log->placed_pos = log->placed_done = log->recovery.recovered_placed_pos;
+    log->want.whole = true;
     log->last_term = recovered->chain.term;
-    log->installed_flag =
-        log->found.cut_epoch == recovered->cut_epoch && (log->found.flags & LEAT_JOURNAL_INSTALLED);
+    log->installed_flag = log->recovery.found.cut_epoch == recovered->cut_epoch &&
+                          (log->recovery.found.flags & LEAT_JOURNAL_INSTALLED);
     log->claims = recovered->damaged;
     log->claim = (struct leat_journal_claim){recovered->claim_end, recovered->claim_term, 0};
-    log->ready_end = leat_segment_base(&log->shape, log->placed_pos);
+    log->segments.ready_end = leat_segment_base(&log->shape, log->placed_pos);
     return LEAT_OK;
 }
 
@@ -95,21 +95,21 @@ static void begin_segments(struct leat_storage *storage, uint32_t index)
 {
     struct log *log = &storage->logs[index];
     char path[LEAT_PATH_BYTES];
-    LEAT_ASSERT(log->ready_end % log->shape.segment_bytes == 0);
+    LEAT_ASSERT(log->segments.ready_end % log->shape.segment_bytes == 0);
     for (;;) {
-        segment_path(storage, log, log->ready_end, path);
+        segment_path(storage, log, log->segments.ready_end, path);
         if (leat_path_size(path) < (int64_t)log->shape.segment_bytes)
             break;
         if (leat_path_flush(path) != LEAT_OK) { /* to try again proves nothing (V4) */
             storage_fence(storage, "a flush at the start", errno != 0 ? errno : EIO);
             break;
         }
-        log->ready_end += log->shape.segment_bytes;
+        log->segments.ready_end += log->shape.segment_bytes;
     }
-    atomic_store_explicit(&log->helper.want_begin, log->ready_end, memory_order_relaxed);
+    atomic_store_explicit(&log->helper.want_begin, log->segments.ready_end, memory_order_relaxed);
     helper_know(storage, log); /* no helper is running yet */
-    log->helper.indexed_pos = log->base_pos;
-    segment_want(storage, index, log->want_end);
+    log->background.indexed_pos = log->base_pos;
+    segment_want(storage, index, log->want.end);
     life_publish_sealed(storage, index);
     helper_look_at(storage, index);
 }
@@ -122,7 +122,8 @@ static void begin_serving(struct leat_storage *storage, uint32_t index)
     char path[LEAT_PATH_BYTES];
     segment_leave_below(storage, index, log->start_pos);
     for (uint64_t base_pos = leat_segment_base(&log->shape, log->durable_pos);
-         log->claims && base_pos <= log->highest_pos; base_pos += log->shape.segment_bytes) {
+         log->claims && base_pos <= log->recovery.highest_pos;
+         base_pos += log->shape.segment_bytes) {
         segment_index_path(storage, log, base_pos, path);
         unlink(path);
     }
@@ -137,8 +138,9 @@ static void register_buffers(struct leat_storage *storage)
     unsigned count = ARENA_BUFFERS;
     if (!buffers)
         return;
-    buffers[RECORD_BUFFERS] = (struct iovec){
-        storage->batches[0].record, (size_t)storage->batch_max * LEAT_JOURNAL_RECORD_BYTES_MAX};
+    buffers[RECORD_BUFFERS] =
+        (struct iovec){storage->journal.batches[0].record,
+                       (size_t)storage->journal.batch_max * LEAT_JOURNAL_RECORD_BYTES_MAX};
     for (uint32_t i = 0; i < storage->log_count; i++) {
         struct log *log = &storage->logs[i];
         if (log->begun)
@@ -156,9 +158,9 @@ static void register_buffers(struct leat_storage *storage)
 
 static int commit_votes(struct leat_storage *storage)
 {
-    LEAT_ASSERT(storage->vote_stage == 0);
-    storage->pins_changed = true; /* a round without a vote */
-    storage->pins_changed_ns = 0;
+    LEAT_ASSERT(storage->votes.stage == 0);
+    storage->votes.pins_changed = true; /* a round without a vote */
+    storage->votes.pins_changed_ns = 0;
     votes_issue(storage, PIN_WRITE_NS);
     return pass_drain(storage);
 }
@@ -189,15 +191,15 @@ int leat_storage_commit_begin(struct leat_storage *storage, uint64_t *io_incarna
         return LEAT_EFENCED;
     /* the oldest first: a start that dies, and the next one, do not write over what others wait
      * with */
-    for (uint32_t i = storage->oldest; i != NO_LOG; i = storage->logs[i].younger) {
-        storage->logs[i].say = true;
+    for (uint32_t i = storage->queues.oldest; i != NO_LOG; i = storage->logs[i].journal.younger) {
+        storage->logs[i].want.say = true;
         log_queue(storage, i);
     }
     if (pass_drain(storage) != LEAT_OK)
         return LEAT_EFENCED;
     for (uint32_t i = 0; i < storage->log_count; i++)
         begin_serving(storage, i);
-    storage->checked_ns = helper_now_ns();
+    storage->background.checked_ns = helper_now_ns();
     leat_block_free(storage->image.bytes);
     free(storage->image.rows);
     free(storage->image.links);
@@ -219,7 +221,7 @@ int leat_storage_clean_stop(struct leat_storage *storage)
         return LEAT_EFENCED;
     for (uint32_t i = 0; i < storage->log_count; i++) {
         struct log *log = &storage->logs[i];
-        if (log->begun && log->durable_pos != log->want_end)
+        if (log->begun && log->durable_pos != log->want.end)
             return LEAT_EAGAIN; /* it waits for a segment: nothing is written for any log */
     }
     for (uint32_t i = 0; i < storage->log_count; i++) {
@@ -228,8 +230,8 @@ int leat_storage_clean_stop(struct leat_storage *storage)
         if (!life_has_record(log->state))
             continue;
         log->clean = log->begun && !log->claims && !log->installing;
-        log->whole_wanted = true; /* what is stopped lies in its segments, where it is scrubbed */
-        log->say = true;
+        log->want.whole = true; /* what is stopped lies in its segments, where it is scrubbed */
+        log->want.say = true;
         log_queue(storage, i);
     }
     return pass_drain(storage);

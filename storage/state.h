@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The state of one worker's storage, private to storage/. Everything belongs to the worker's
- * thread but `struct log_helper`, whose words say who writes them.
+ * thread but what it shares with the background thread (shared.h) and that thread's own state
+ * (background/thread.h). The background thread also reads what does not change while it has a log
+ * in hand: configuration, paths, descriptors, and the log's names and sizes.
  *
  * Positions of a log, in order:
- *   start_pos <= durable_pos <= issued_end <= want_end
+ *   start_pos <= durable_pos <= issued_end <= want.end
  *   placed_done <= placed_pos <= block of issued_end
  * A batch is one journal record and the blocks that go in place with it. Batches are issued and
  * completed in order; durable_pos moves only when the oldest batch is complete.
@@ -26,8 +28,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "background/thread.h"
 #include "base/assert.h"
-#include "damage.h"
 #include "disk.h"
 #include "files.h"
 #include "shared.h"
@@ -41,11 +43,7 @@
 #define PIECE_BYTES_MAX    (1u << 20) /* of a write in place */
 #define WHOLE_PER_RECORD   16u        /* logs begun anew in a record before they have to be */
 #define PIECES_PER_SUBMIT  8u         /* with hundreds of logs a submit else takes milliseconds */
-#define WHOLE_EPOCH_BITS   20u
 #define SEGMENT_FDS_MAX    (LEAT_DISK_DEPTH + 64u) /* more than requests: one is always free to go */
-#define FULL_RETRY_NS      100000000ull
-#define CHECK_NS           1000000000ull /* between two looks at the files */
-#define LOG_WORDS          (LEAT_LOGS_MAX / 64)
 #define AHEAD_MAX          8u
 #define RECORD_BUFFERS     0 /* registered buffers: all records, then each arena */
 #define ARENA_BUFFERS      1
@@ -60,9 +58,6 @@
 #define BATCH_HEAD_BYTES   sizeof(struct leat_journal_record)
 
 enum disk_slot { SLOT_LOCK, SLOT_JOURNAL, SLOT_VOTES, SLOT_COUNT };
-
-/* Of prepare.c; written by nobody, so it is one page of zeros. */
-extern uint8_t helper_zeros[HELPER_WRITE_BYTES];
 
 static inline uint64_t block_of(uint64_t position)
 {
@@ -161,6 +156,69 @@ struct frozen_entry {
     uint64_t place_end;
 };
 
+/* What open and recovery found. */
+struct log_recovery {
+    bool lost_record;         /* a record that may have named this log is damaged */
+    bool lost_newest;         /* the journal's newest records are gone (witness.c) */
+    bool newest_is_uncertain; /* they may be gone */
+    bool lacks_files;         /* open did not find a file for each segment from the start on */
+    bool rebuilds;            /* this start rebuilds the replica (rebuild.c) */
+    struct leat_journal_entry found; /* as open found it */
+    uint32_t newest_link;            /* until commit_begin: that entry, and the older ones */
+    uint64_t found_placed;           /* blocks below are in place for certain */
+    uint64_t recovered_placed_pos;
+    bool genesis_damaged; /* the first frame was found damaged in its segment */
+    uint64_t highest_pos; /* as open found it: the base of the highest file */
+};
+
+/* What was asked for and is in no record yet. */
+struct log_want {
+    uint64_t end;
+    uint32_t crc;
+    bool whole; /* the next entry has to be whole */
+    uint64_t seq;
+    bool report; /* seq is to be reported */
+    bool say;    /* the next record shall name the log */
+    bool cut;    /* a cut waits for its record */
+    uint64_t cut_pos;
+    bool trim;
+};
+
+/* The log's place in the queues and in the journal's ring. */
+struct log_journal {
+    bool queued;       /* in the queue of logs with something to say */
+    bool floor_queued; /* in the queue of logs whose floor is behind */
+    uint32_t next_queued;
+    uint32_t next_floor;
+    uint32_t younger; /* list by issued_at */
+    uint32_t older;
+    uint64_t issued_at; /* virtual offset of the newest issued record with a whole entry */
+    uint64_t live_at;   /* of the newest completed one */
+    uint64_t in_batch;  /* sequence of the newest record that names the log */
+};
+
+/* What the worker knows of the log's segment files. */
+struct log_segments {
+    uint64_t noted_base;   /* the highest known to be committed and in place; UINT64_MAX: none */
+    uint32_t noted_crc;    /* of the last frame below it */
+    uint64_t sealed_begin; /* both as published to the helper */
+    uint64_t sealed_end;
+    uint64_t ready_end; /* worker: segments below are ready */
+    uint64_t want_ready;
+    unsigned hint; /* where its descriptor was last */
+};
+
+/* The log's row in the vote file. */
+struct log_vote {
+    uint32_t term;
+    uint32_t voted_for;
+    uint64_t seq; /* the highest asked for */
+    bool wanted;  /* waits for the next round */
+    bool flying;
+    bool report; /* round done, not reported yet */
+    uint64_t flying_seq;
+};
+
 struct log {
     enum log_state state;
     unsigned flying; /* items in batches that are not reported */
@@ -171,22 +229,12 @@ struct log {
     struct leat_log_shape shape;
     uint64_t arena_bytes;
     bool accepts_replicated;
-    bool lost_record;         /* a record that may have named this log is damaged */
-    bool lost_newest;         /* the journal's newest records are gone (witness.c) */
-    bool newest_is_uncertain; /* they may be gone */
-    bool lacks_files;         /* open did not find a file for each segment from the start on */
-    bool rebuilds;            /* this start rebuilds the replica (rebuild.c) */
-    char directory[64];       /* relative to the worker's */
-
-    struct leat_journal_entry found; /* as open found it */
-    uint32_t newest_link;            /* until commit_begin: that entry, and the older ones */
-    uint64_t found_placed;           /* blocks below are in place for certain */
+    char directory[64]; /* relative to the worker's */
 
     uint8_t *arena;
     int arena_buffer; /* registered buffer, or none */
     struct leat_uuid arena_id;
     struct leat_uuid boot;
-    uint64_t recovered_placed_pos;
 
     bool begun;
     bool clean;      /* the clean-stop record is being written */
@@ -194,63 +242,34 @@ struct log {
     bool amnesiac;
     uint32_t standing_flags; /* LEAT_JOURNAL_UNCERTAIN and LEAT_JOURNAL_DIVERGED */
     bool installed_flag;
-    bool genesis_damaged; /* the first frame was found damaged in its segment */
     bool claims;
     struct leat_journal_claim claim;
 
-    uint64_t base_pos;    /* the start, as of the newest complete record */
-    uint64_t highest_pos; /* as open found it: the base of the highest file */
+    uint64_t base_pos; /* the start, as of the newest complete record */
     uint64_t start_pos;
     uint64_t cut_epoch;
     uint64_t durable_pos;
     uint64_t issued_end;
-    uint64_t want_end;
-    uint32_t durable_crc; /* of the last frame below each of the three; 0: not known */
+    uint32_t durable_crc; /* of the last frame below each of the two; 0: not known */
     uint32_t issued_crc;
-    uint32_t want_crc;
     uint64_t placed_pos;  /* blocks below are in place or in an issued batch */
     uint64_t placed_done; /* blocks below are in place */
-    bool whole_wanted;    /* the next entry has to be whole */
-    uint64_t want_seq;
     uint64_t commit_d;
     uint64_t recorded_floor;
-    uint64_t noted_base; /* the highest known to be committed and in place; UINT64_MAX: none */
-    uint32_t noted_crc;  /* of the last frame below it */
     uint32_t last_term;
-    bool want_report; /* want_seq is to be reported */
-    bool say;         /* the next record shall name the log */
-    bool cut_wanted;  /* a cut waits for its record */
     unsigned cuts_flying;
-    uint64_t cut_pos;
-    bool trim_wanted;
 
-    bool queued;       /* in the queue of logs with something to say */
-    bool floor_queued; /* in the queue of logs whose floor is behind */
-    uint32_t next_queued;
-    uint32_t next_floor;
-    uint32_t younger; /* list by issued_at */
-    uint32_t older;
-    uint64_t issued_at; /* virtual offset of the newest issued record with a whole entry */
-    uint64_t live_at;   /* of the newest completed one */
-    uint64_t in_batch;  /* sequence of the newest record that names the log */
-
-    uint64_t sealed_begin; /* both as published to the helper */
-    uint64_t sealed_end;
-    uint64_t ready_end; /* worker: segments below are ready */
-    uint64_t want_ready;
-    unsigned segment_hint; /* where its descriptor was last */
-
-    uint32_t vote_term;
-    uint32_t voted_for;
-    uint64_t vote_seq; /* the highest asked for */
-    bool vote_wanted;  /* waits for the next round */
-    bool vote_flying;
-    bool vote_report; /* round done, not reported yet */
-    uint64_t vote_flying_seq;
     struct leat_stamp *stamp; /* leat_storage_stamp_at(); NULL: none */
 
+    struct log_want want;
+    struct log_journal journal;
+    struct log_segments segments;
+    struct log_vote vote;
+    struct log_recovery recovery;
     struct frozen_entry frozen;
-    struct log_helper helper;
+
+    struct log_helper helper;         /* shared with the background thread */
+    struct log_background background; /* that thread's own */
 };
 
 /* ---- a batch ---- */
@@ -290,6 +309,59 @@ struct batch {
 
 /* ---- the whole ---- */
 
+/* Requests to the disk. */
+struct storage_io {
+    struct operation operations[OPERATIONS_MAX];
+    struct operation *free_operations;
+    unsigned operations_free;
+    bool unsubmitted; /* something was issued since the last submit */
+    struct read_request reads[READS_MAX];
+    unsigned reads_busy;
+};
+
+/* The journal's ring and the batches in flight. */
+struct storage_journal {
+    uint32_t ring_bytes;
+    uint64_t ring_head;       /* virtual */
+    uint64_t record_sequence; /* of the next record */
+    struct batch batches[IN_FLIGHT_MAX];
+    unsigned batch_first;
+    unsigned batch_count;
+    unsigned batch_max;
+    bool exclusive;       /* a place_first batch is in flight */
+    unsigned whole_left;  /* of WHOLE_PER_RECORD, in the record that is being built */
+    int64_t place_credit; /* bytes that may go in place before they have to; below 0: owed */
+    uint64_t active_ns;   /* when a batch was last issued or completed */
+};
+
+/* The logs that wait for a record, and all logs by the age of theirs (log.c). */
+struct storage_queues {
+    uint32_t queue_head, queue_tail, queue_length;
+    bool urgent;            /* something in the queue does not wait */
+    uint64_t lazy_since_ns; /* when the oldest of what may wait was queued; 0: nothing */
+    uint64_t lazy_bytes;
+    uint32_t floor_head, floor_tail;
+    uint32_t oldest, youngest;
+};
+
+/* The vote file (votes.c). */
+struct storage_votes {
+    uint8_t *slot;  /* the image being written */
+    unsigned stage; /* 0: none in flight, 1: a round's first slot, 2: its second one */
+    uint32_t first; /* the slot that rounds begin with: not the one that was read at open */
+    uint32_t bytes;
+    uint64_t sequence;
+    unsigned wanted; /* logs that wait for a round */
+    unsigned to_report;
+    struct leat_peer_pin pins[LEAT_MEMBERS_MAX];
+    unsigned pin_count;
+    struct leat_peer_pin pins_written[LEAT_MEMBERS_MAX]; /* as in both slots */
+    unsigned pins_written_count;
+    bool pins_changed;
+    uint64_t pins_changed_ns;
+    uint64_t issued_ns;
+};
+
 struct leat_storage {
     char path[LEAT_PATH_BYTES]; /* the data directory */
     char worker_path[LEAT_PATH_BYTES];
@@ -317,83 +389,29 @@ struct leat_storage {
     uint8_t *segment_buffer; /* of the largest segment, two if read_only; until commit_begin */
     uint64_t segment_buffer_bytes;
 
-    struct operation operations[OPERATIONS_MAX];
-    struct operation *free_operations;
-    unsigned operations_free;
-    bool unsubmitted; /* something was issued since the last submit */
-    struct read_request reads[READS_MAX];
-    unsigned reads_busy;
+    struct storage_io io;
+    struct storage_journal journal;
+    struct storage_queues queues;
+    struct storage_votes votes;
+    uint64_t seen_ns; /* the clock of the last submit */
 
-    uint32_t ring_bytes;
-    uint64_t ring_head;       /* virtual */
-    uint64_t record_sequence; /* of the next record */
-    struct batch batches[IN_FLIGHT_MAX];
-    unsigned batch_first;
-    unsigned batch_count;
-    unsigned batch_max;
-    bool exclusive;       /* a place_first batch is in flight */
-    unsigned whole_left;  /* of WHOLE_PER_RECORD, in the record that is being built */
-    int64_t place_credit; /* bytes that may go in place before they have to; below 0: owed */
-    uint32_t queue_head, queue_tail, queue_length;
-    bool urgent;            /* something in the queue does not wait */
-    uint64_t lazy_since_ns; /* when the oldest of what may wait was queued; 0: nothing */
-    uint64_t lazy_bytes;
-    uint32_t floor_head, floor_tail;
-    uint32_t oldest, youngest;
-    uint64_t active_ns; /* when a batch was last issued or completed */
-    uint64_t seen_ns;   /* the clock of the last submit */
-
-    uint8_t *vote_slot;  /* the image being written */
-    unsigned vote_stage; /* 0: none in flight, 1: a round's first slot, 2: its second one */
-    uint32_t vote_first; /* the slot that rounds begin with: not the one that was read at open */
-    uint32_t vote_bytes;
-    uint64_t vote_sequence;
-    unsigned votes_wanted; /* logs that wait for a round */
-    unsigned votes_to_report;
-    struct leat_peer_pin pins[LEAT_MEMBERS_MAX];
-    unsigned pin_count;
-    struct leat_peer_pin pins_written[LEAT_MEMBERS_MAX]; /* as in both slots */
-    unsigned pins_written_count;
-    bool pins_changed;
-    uint64_t pins_changed_ns;
     struct witness witness;
 
-    uint64_t vote_issued_ns;
+    struct damage damages[DAMAGES_MAX]; /* known: reported, or to be */
+    unsigned damage_count;              /* to be reported */
 
-    /* between worker and helper: a bit for each log */
-    _Atomic uint64_t work[LOG_WORDS];     /* worker sets, helper takes: look at this log */
-    _Atomic uint64_t pressing[LOG_WORDS]; /* the same: something waits for it */
-    _Atomic uint64_t owed[LOG_WORDS];     /* both set: a segment has to be read, for who waits */
-    _Atomic uint64_t done[LOG_WORDS];     /* helper sets, worker takes: its task is done */
-    _Atomic uint32_t attention;           /* helper raises: something is done, or it fences */
-    _Atomic int helper_errno;             /* helper writes after helper_what: fence */
-    const char *helper_what;
-    _Atomic bool full;
-    _Atomic uint64_t full_waits;
-    _Atomic uint64_t room_bytes; /* free on the disk when the helper looked last; 0: it did not */
-    _Atomic uint64_t scrubbed_bytes;
-    struct damage damages[DAMAGES_MAX];        /* known: reported, or to be */
-    unsigned damage_count;                     /* to be reported */
-    struct helper_report reports[REPORTS_MAX]; /* helper writes, worker reads */
-    _Atomic uint32_t report_head;              /* worker writes */
-    _Atomic uint32_t report_tail;              /* helper writes */
-    struct repair repair;
-    struct scrub *scrub; /* the helper's, as are the rest */
-    uint64_t full_since_ns;
-    uint64_t checked_ns;
-    uint32_t checked_log;
-    uint32_t known_last;  /* the highest index of a log that the helper ever knew */
-    uint32_t helper_log;  /* where the helper goes on, of logs with work */
-    unsigned helper_turn; /* whose step comes first: leat_storage_prepare_step() */
-    uint32_t owed_log;    /* and of those whose segments somebody waits for */
+    struct storage_shared shared;         /* with the background thread */
+    struct storage_background background; /* that thread's own */
 
     struct leat_storage_counters counters;
     struct leat_histogram latency;
 };
 
+/* io.c */
 /* A failed write or flush: nothing leaves this node any more (V4). */
 void storage_fence(struct leat_storage *storage, const char *what, int error_number);
 struct operation *operation_take(struct leat_storage *storage, enum operation_kind kind);
+void operation_give(struct leat_storage *storage, struct operation *operation);
 void operation_issue(struct leat_storage *storage, struct operation *operation);
 
 /* lock.c */
@@ -445,7 +463,10 @@ bool segment_index_holds(const struct leat_storage *storage, const struct log *l
                          uint64_t base_pos);
 void segment_repair_path(const struct leat_storage *storage, const struct log *log,
                          uint64_t base_pos, char path[LEAT_PATH_BYTES]);
-void log_directory_name(uint32_t log_id, uint32_t generation, char name[64]);
+bool missing_segment(const struct leat_storage *storage, const struct log *log, uint64_t base_pos);
+/* Describes a missing segment as damaged from its first byte to its last. */
+struct helper_report missing_report(const struct leat_storage *storage, uint32_t index,
+                                    uint64_t base_pos);
 bool segment_parse_name(const char *name, uint64_t *ret_base_pos);
 /* NULL with errno set: the file cannot be opened. */
 struct segment_fd *segment_for_write(struct leat_storage *storage, uint32_t index,
@@ -453,19 +474,12 @@ struct segment_fd *segment_for_write(struct leat_storage *storage, uint32_t inde
 void segment_close_of(struct leat_storage *storage, uint32_t index);
 /* What lies below has left the log, durably: descriptors go, and the helper is told. */
 void segment_leave_below(struct leat_storage *storage, uint32_t index, uint64_t end_pos);
-bool log_waits(const struct log *log); /* for a segment; either thread */
 /* Somebody has files below open: they will not be used again. */
 void segment_hold_below(struct log *log, uint64_t end_pos);
 void segment_pass_below(struct log *log, uint64_t end_pos);
 int segment_open_for_read(const struct leat_storage *storage, const struct log *log,
                           uint64_t base_pos);
 void segment_close_all(struct leat_storage *storage);
-/* What the disk has free for this process, in bytes; INT64_MAX: it does not say. */
-uint64_t storage_room(const struct leat_storage *storage);
-/* Reserves all the space of the file that is being made, or none. The size follows what is written
- * with zeros, if that is configured or the file system cannot reserve; else there is nothing more
- * to be done. False with errno set. */
-bool segment_reserve(const struct leat_storage *storage, struct log *log);
 /* Takes note of segments that the helper has made ready; true when all below end_pos are. */
 bool segment_ready_below(struct log *log, uint64_t end_pos);
 void segment_want(struct leat_storage *storage, uint32_t index, uint64_t end_pos);
@@ -557,29 +571,20 @@ bool life_damage_is_known(const struct leat_storage *storage, uint32_t index, ui
 void life_publish_sealed(struct leat_storage *storage, uint32_t index);
 unsigned life_report(struct leat_storage *storage, struct leat_storage_event *events, unsigned max);
 
-/* prepare.c */
-uint64_t helper_now_ns(void);
-void helper_know(struct leat_storage *storage, struct log *log); /* it is looked after from now */
-/* A failure of the helper's that is the node's end. */
-void helper_fence(struct leat_storage *storage, const char *what, int error_number);
-void helper_look_at(struct leat_storage *storage, uint32_t index);
-void helper_press(struct leat_storage *storage, uint32_t index);
-void helper_owe(struct leat_storage *storage, uint32_t index);
-/* Has `look` look at each log whose bit is set, from `io_from` on and round, until it returns other
- * than 0, which is returned. The next time begins behind that one: no log waits for ever behind
- * another that always has more. */
-int helper_go_round(struct leat_storage *storage, _Atomic uint64_t *bits, uint32_t *io_from,
-                    int (*look)(struct leat_storage *, uint32_t));
-/* Is that error want of room, which may pass? Then what was trimmed is given back. */
-bool helper_wants_room(struct leat_storage *storage, int error_number);
-/* The same, of a log that is there: the disk counts as full. */
-bool helper_has_no_space(struct leat_storage *storage, int error_number);
-
-/* making.c: the helper's tasks of a log's life */
-bool making_step(struct leat_storage *storage, uint32_t index);
+/* directory.c */
+void log_directory_name(uint32_t log_id, uint32_t generation, char name[64]);
 void making_path(const struct leat_storage *storage, const struct log *log, const char *prefix,
                  char path[LEAT_PATH_BYTES]);
 int making_remove(const char *directory);
+
+/* missing.c */
+/* True if the segment is sealed and its file is missing: it is reported. */
+bool missing_note(struct leat_storage *storage, uint32_t index, uint64_t base_pos);
+void missing_note_all(struct leat_storage *storage, uint32_t index);
+
+/* repair.c */
+unsigned repair_report(struct leat_storage *storage, struct leat_storage_event *events,
+                       unsigned max);
 
 /* read.c */
 /* The block at `offset` of the segment that is being read cannot be. */

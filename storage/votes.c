@@ -89,32 +89,32 @@ static bool votes_name_members(const struct leat_identity *identity, const struc
 /* Of members, and of each one: there is room for those, whoever wrote the slot. */
 static void votes_adopt_pins(struct leat_storage *storage, const struct vote_state *state)
 {
-    storage->pin_count = 0;
+    storage->votes.pin_count = 0;
     for (uint32_t i = 0; i < state->head.peer_count; i++) {
         const struct leat_peer_pin *pin = &state->pins[i];
         if (votes_is_member(&storage->identity, pin->node_id) &&
             !leat_storage_peer_pin(storage, pin->node_id))
-            storage->pins[storage->pin_count++] = *pin;
+            storage->votes.pins[storage->votes.pin_count++] = *pin;
     }
     /* nothing is said before the first round of this life, which has them in both slots */
-    memcpy(storage->pins_written, storage->pins, sizeof(storage->pins));
-    storage->pins_written_count = storage->pin_count;
+    memcpy(storage->votes.pins_written, storage->votes.pins, sizeof(storage->votes.pins));
+    storage->votes.pins_written_count = storage->votes.pin_count;
 }
 
 static void votes_adopt(struct leat_storage *storage, const struct vote_state *state)
 {
-    storage->vote_sequence = state->head.sequence;
+    storage->votes.sequence = state->head.sequence;
     storage->incarnation = max_u64(storage->incarnation, state->head.incarnation);
     votes_adopt_pins(storage, state);
     for (uint32_t i = 0; i < storage->log_count; i++) {
         struct log *log = &storage->logs[i];
-        log->voted_for = LEAT_VOTED_NONE;
+        log->vote.voted_for = LEAT_VOTED_NONE;
         for (uint32_t j = 0; j < state->head.vote_count; j++) {
             const struct leat_vote *vote = &state->votes[j];
             if (vote->log_id != log->log_id || vote->generation != log->generation)
                 continue;
-            log->vote_term = vote->term;
-            log->voted_for = vote->voted_for;
+            log->vote.term = vote->term;
+            log->vote.voted_for = vote->voted_for;
         }
     }
 }
@@ -128,11 +128,11 @@ int votes_read(struct leat_storage *storage, char *error, unsigned error_bytes)
     if (!states)
         return leat_refuse(error, error_bytes, LEAT_ENOMEM, "out of memory");
     for (uint32_t slot = 0; slot < 2; slot++) {
-        memset(storage->vote_slot, 0, LEAT_VOTE_SLOT_BYTES);
+        memset(storage->votes.slot, 0, LEAT_VOTE_SLOT_BYTES);
         good[slot] =
-            leat_file_read(storage->votes_fd, storage->vote_slot, LEAT_VOTE_SLOT_BYTES,
+            leat_file_read(storage->votes_fd, storage->votes.slot, LEAT_VOTE_SLOT_BYTES,
                            (uint64_t)slot * LEAT_VOTE_SLOT_BYTES) == LEAT_OK &&
-            votes_decode(storage->vote_slot, slot, &storage->identity.node, &states[slot]) &&
+            votes_decode(storage->votes.slot, slot, &storage->identity.node, &states[slot]) &&
             votes_name_members(&storage->identity, &states[slot]);
     }
     /* K1: the newer; K2, K3: the good one; K4: neither */
@@ -143,7 +143,7 @@ int votes_read(struct leat_storage *storage, char *error, unsigned error_bytes)
         votes_adopt(storage, &states[first ? 0 : 1]);
         witness_adopt(storage, &states[first ? 0 : 1], &states[first ? 1 : 0]);
     }
-    storage->vote_first = first ? 1 : 0;
+    storage->votes.first = first ? 1 : 0;
     free(states);
     return good[0] || good[1] ? LEAT_OK : leat_refuse(error, error_bytes, LEAT_EVOTES, both_bad);
 }
@@ -159,59 +159,60 @@ static bool votes_are_kept(const struct log *log)
 static void votes_capture(struct leat_storage *storage, uint64_t now_ns)
 {
     /* straight into the slot's image, as votes_encode() lays it out */
-    struct leat_vote_slot *head = (void *)storage->vote_slot;
+    struct leat_vote_slot *head = (void *)storage->votes.slot;
     struct leat_peer_pin *pins = (void *)(head + 1);
-    struct leat_vote *votes = (void *)(pins + storage->pin_count);
+    struct leat_vote *votes = (void *)(pins + storage->votes.pin_count);
     uint32_t vote_count = 0, used;
     for (uint32_t i = 0; i < storage->log_count; i++)
         vote_count += votes_are_kept(&storage->logs[i]);
-    used = (uint32_t)((uint8_t *)(votes + vote_count) - storage->vote_slot);
+    used = (uint32_t)((uint8_t *)(votes + vote_count) - storage->votes.slot);
     used += sizeof(struct leat_vote_witness);
 
-    LEAT_ASSERT(storage->vote_stage == 0 && used <= LEAT_VOTE_SLOT_BYTES);
-    storage->vote_bytes = (uint32_t)block_end(used);
-    memset(storage->vote_slot, 0, storage->vote_bytes);
+    LEAT_ASSERT(storage->votes.stage == 0 && used <= LEAT_VOTE_SLOT_BYTES);
+    storage->votes.bytes = (uint32_t)block_end(used);
+    memset(storage->votes.slot, 0, storage->votes.bytes);
     *head = (struct leat_vote_slot){
         .magic = LEAT_VOTES_MAGIC,
         .version = LEAT_STORAGE_VERSION,
         .node = storage->identity.node,
-        .sequence = ++storage->vote_sequence,
+        .sequence = ++storage->votes.sequence,
         .incarnation = storage->incarnation,
         .vote_count = vote_count,
-        .peer_count = storage->pin_count,
+        .peer_count = storage->votes.pin_count,
     };
-    memcpy(pins, storage->pins, storage->pin_count * sizeof(*pins));
+    memcpy(pins, storage->votes.pins, storage->votes.pin_count * sizeof(*pins));
     for (uint32_t i = 0; i < storage->log_count; i++) {
         struct log *log = &storage->logs[i];
         if (!votes_are_kept(log))
             continue;
-        *votes++ = (struct leat_vote){log->log_id, log->generation, log->vote_term, log->voted_for};
-        LEAT_ASSERT(!log->vote_flying);
-        log->vote_flying = log->vote_wanted;
-        log->vote_flying_seq = log->vote_seq;
-        log->vote_wanted = false;
+        *votes++ =
+            (struct leat_vote){log->log_id, log->generation, log->vote.term, log->vote.voted_for};
+        LEAT_ASSERT(!log->vote.flying);
+        log->vote.flying = log->vote.wanted;
+        log->vote.flying_seq = log->vote.seq;
+        log->vote.wanted = false;
     }
     witness_capture(storage, (void *)votes, now_ns);
-    storage->votes_wanted = 0;
-    storage->pins_changed = false;
+    storage->votes.wanted = 0;
+    storage->votes.pins_changed = false;
 }
 
 static void votes_write_slot(struct leat_storage *storage, uint32_t slot)
 {
-    struct leat_vote_slot *head = (void *)storage->vote_slot;
+    struct leat_vote_slot *head = (void *)storage->votes.slot;
     uint32_t used = (uint32_t)(sizeof(*head) + head->peer_count * sizeof(struct leat_peer_pin) +
                                head->vote_count * sizeof(struct leat_vote));
     head->slot = slot;
     head->crc = 0;
-    head->crc = leat_crc32c(0, storage->vote_slot, used);
-    struct leat_vote_witness *witness = (void *)(storage->vote_slot + used);
+    head->crc = leat_crc32c(0, storage->votes.slot, used);
+    struct leat_vote_witness *witness = (void *)(storage->votes.slot + used);
     witness->crc = witness_crc(witness, head->crc);
     struct operation *operation = operation_take(storage, OPERATION_VOTE);
     operation->file = (struct leat_disk_file){storage->votes_fd, SLOT_VOTES};
-    operation->bytes = storage->vote_slot;
-    operation->left_bytes = storage->vote_bytes;
+    operation->bytes = storage->votes.slot;
+    operation->left_bytes = storage->votes.bytes;
     operation->offset = (uint64_t)slot * LEAT_VOTE_SLOT_BYTES;
-    storage->vote_stage++;
+    storage->votes.stage++;
     storage->counters.vote_writes++;
     operation_issue(storage, operation);
 }
@@ -219,53 +220,56 @@ static void votes_write_slot(struct leat_storage *storage, uint32_t slot)
 /* The second slot at once when the first is complete. */
 void votes_written(struct leat_storage *storage)
 {
-    LEAT_ASSERT(storage->vote_stage == 1 || storage->vote_stage == 2);
-    if (storage->vote_stage == 1) {
-        votes_write_slot(storage, 1 - storage->vote_first);
+    LEAT_ASSERT(storage->votes.stage == 1 || storage->votes.stage == 2);
+    if (storage->votes.stage == 1) {
+        votes_write_slot(storage, 1 - storage->votes.first);
         return;
     }
-    const struct leat_vote_slot *head = (void *)storage->vote_slot;
-    memcpy(storage->pins_written, head + 1, head->peer_count * sizeof(storage->pins_written[0]));
-    storage->pins_written_count = head->peer_count;
-    storage->vote_stage = 0;
+    const struct leat_vote_slot *head = (void *)storage->votes.slot;
+    memcpy(storage->votes.pins_written, head + 1,
+           head->peer_count * sizeof(storage->votes.pins_written[0]));
+    storage->votes.pins_written_count = head->peer_count;
+    storage->votes.stage = 0;
     storage->witness.stamp = (struct leat_stamp){head->incarnation, head->sequence};
     for (uint32_t i = 0; i < storage->log_count; i++) {
         struct log *log = &storage->logs[i];
         if (log->stamp && log->state == LOG_LIVE)
             leat_stamp_store(log->stamp, storage->witness.stamp);
-        if (!log->vote_flying)
+        if (!log->vote.flying)
             continue;
-        log->vote_flying = false;
-        if (!log->vote_report)
-            storage->votes_to_report++;
-        log->vote_report = true;
+        log->vote.flying = false;
+        if (!log->vote.report)
+            storage->votes.to_report++;
+        log->vote.report = true;
     }
 }
 
 void votes_issue(struct leat_storage *storage, uint64_t now_ns)
 {
-    bool pins_due = storage->pins_changed && now_ns - storage->pins_changed_ns >= PIN_WRITE_NS;
-    if (storage->vote_stage != 0 || storage->votes_to_report > 0 || storage->operations_free == 0 ||
-        (storage->votes_wanted == 0 && !pins_due && now_ns < storage->witness.due_ns))
+    bool pins_due =
+        storage->votes.pins_changed && now_ns - storage->votes.pins_changed_ns >= PIN_WRITE_NS;
+    if (storage->votes.stage != 0 || storage->votes.to_report > 0 ||
+        storage->io.operations_free == 0 ||
+        (storage->votes.wanted == 0 && !pins_due && now_ns < storage->witness.due_ns))
         return;
-    storage->vote_issued_ns = now_ns;
+    storage->votes.issued_ns = now_ns;
     votes_capture(storage, now_ns);
-    votes_write_slot(storage, storage->vote_first);
+    votes_write_slot(storage, storage->votes.first);
 }
 
 unsigned votes_report(struct leat_storage *storage, struct leat_storage_event *events, unsigned max)
 {
     unsigned count = 0;
-    for (uint32_t i = 0; i < storage->log_count && storage->votes_to_report > 0; i++) {
+    for (uint32_t i = 0; i < storage->log_count && storage->votes.to_report > 0; i++) {
         struct log *log = &storage->logs[i];
-        if (!log->vote_report)
+        if (!log->vote.report)
             continue;
         if (count == max)
             break;
         events[count++] = (struct leat_storage_event){
-            .kind = LEAT_STORAGE_VOTED, .log_index = i, .sequence = log->vote_flying_seq};
-        log->vote_report = false;
-        storage->votes_to_report--;
+            .kind = LEAT_STORAGE_VOTED, .log_index = i, .sequence = log->vote.flying_seq};
+        log->vote.report = false;
+        storage->votes.to_report--;
     }
     return count;
 }
@@ -279,31 +283,31 @@ void leat_storage_vote(struct leat_storage *storage, uint32_t index, uint32_t te
     struct log *log = &storage->logs[index];
     if (storage->fenced)
         return;
-    LEAT_ASSERT(term >= log->vote_term); /* R2 */
-    LEAT_ASSERT(term > log->vote_term || log->voted_for == LEAT_VOTED_NONE ||
-                log->voted_for == voted_for); /* R3 */
-    log->vote_term = term;
-    log->voted_for = voted_for;
-    log->vote_seq = vote_seq;
-    if (!log->vote_wanted)
-        storage->votes_wanted++;
-    log->vote_wanted = true;
+    LEAT_ASSERT(term >= log->vote.term); /* R2 */
+    LEAT_ASSERT(term > log->vote.term || log->vote.voted_for == LEAT_VOTED_NONE ||
+                log->vote.voted_for == voted_for); /* R3 */
+    log->vote.term = term;
+    log->vote.voted_for = voted_for;
+    log->vote.seq = vote_seq;
+    if (!log->vote.wanted)
+        storage->votes.wanted++;
+    log->vote.wanted = true;
 }
 
 void leat_storage_pin_peer(struct leat_storage *storage, const struct leat_peer_pin *pin)
 {
     unsigned i = 0;
-    while (i < storage->pin_count && storage->pins[i].node_id != pin->node_id)
+    while (i < storage->votes.pin_count && storage->votes.pins[i].node_id != pin->node_id)
         i++;
     LEAT_ASSERT(i < LEAT_MEMBERS_MAX);
-    if (i == storage->pin_count)
-        storage->pin_count++;
-    else if (memcmp(&storage->pins[i], pin, sizeof(*pin)) == 0)
+    if (i == storage->votes.pin_count)
+        storage->votes.pin_count++;
+    else if (memcmp(&storage->votes.pins[i], pin, sizeof(*pin)) == 0)
         return;
-    storage->pins[i] = *pin;
-    if (!storage->pins_changed)
-        storage->pins_changed_ns = storage->seen_ns;
-    storage->pins_changed = true;
+    storage->votes.pins[i] = *pin;
+    if (!storage->votes.pins_changed)
+        storage->votes.pins_changed_ns = storage->seen_ns;
+    storage->votes.pins_changed = true;
 }
 
 static const struct leat_peer_pin *pin_of(const struct leat_peer_pin *pins, unsigned count,
@@ -320,11 +324,11 @@ static const struct leat_peer_pin *pin_of(const struct leat_peer_pin *pins, unsi
 const struct leat_peer_pin *leat_storage_peer_pin(const struct leat_storage *storage,
                                                   uint32_t node_id)
 {
-    return pin_of(storage->pins, storage->pin_count, node_id);
+    return pin_of(storage->votes.pins, storage->votes.pin_count, node_id);
 }
 
 const struct leat_peer_pin *leat_storage_peer_pin_written(const struct leat_storage *storage,
                                                           uint32_t node_id)
 {
-    return pin_of(storage->pins_written, storage->pins_written_count, node_id);
+    return pin_of(storage->votes.pins_written, storage->votes.pins_written_count, node_id);
 }

@@ -125,7 +125,8 @@ static bool place_is_unwritten(const struct journal_image *image, uint64_t at)
 /* A record does not wrap, so near the ring's end the next one has two possible places. */
 static bool next_record_is_unwritten(struct leat_storage *storage)
 {
-    uint64_t at = storage->ring_head, left = storage->ring_bytes - at % storage->ring_bytes;
+    uint64_t at = storage->journal.ring_head,
+             left = storage->journal.ring_bytes - at % storage->journal.ring_bytes;
     return place_is_unwritten(&storage->image, at) &&
            (left >= LEAT_JOURNAL_RECORD_BYTES_MAX ||
             place_is_unwritten(&storage->image, at + left));
@@ -134,7 +135,7 @@ static bool next_record_is_unwritten(struct leat_storage *storage)
 /* True if a segment holds a frame at the position where the journal says the log ends. */
 static bool segment_continues(struct leat_storage *storage, struct log *log)
 {
-    const struct leat_journal_entry *found = &log->found;
+    const struct leat_journal_entry *found = &log->recovery.found;
     uint64_t begin_pos = block_of(found->end_pos), missing_pos;
     uint64_t room = leat_segment_room(&log->shape, found->end_pos);
     const struct leat_frame *frame =
@@ -163,24 +164,24 @@ void witness_judge(struct leat_storage *storage)
     for (uint32_t i = 0; i < storage->log_count && !lost; i++) {
         struct log *log = &storage->logs[i];
         /* Recovery leaves a damaged log shorter than its files. */
-        if ((log->found.flags & LEAT_JOURNAL_DAMAGED) || !segment_continues(storage, log))
+        if ((log->recovery.found.flags & LEAT_JOURNAL_DAMAGED) || !segment_continues(storage, log))
             continue;
         uncertain = true;                        /* E4 */
         lost = segment_index_holds(storage, log, /* E2 */
-                                   leat_segment_base(&log->shape, log->found.end_pos));
+                                   leat_segment_base(&log->shape, log->recovery.found.end_pos));
     }
     if (lost) {
         /* The gap in the sequence keeps the loss visible to a start that follows a crash of this
          * one (J3). */
         witness->acknowledged = max_u64(witness->acknowledged, newest->sequence + 1);
-        storage->record_sequence = witness->acknowledged + 1;
+        storage->journal.record_sequence = witness->acknowledged + 1;
     }
     /* Every start writes the vote slots before its first record. */
     bool started_since = storage->incarnation != newest->incarnation;
     for (uint32_t i = 0; i < storage->log_count; i++) {
         struct log *log = &storage->logs[i];
-        bool stopped = (log->found.flags & LEAT_JOURNAL_CLEAN) && !started_since;
-        log->lost_newest = lost;
-        log->newest_is_uncertain = uncertain && !stopped;
+        bool stopped = (log->recovery.found.flags & LEAT_JOURNAL_CLEAN) && !started_since;
+        log->recovery.lost_newest = lost;
+        log->recovery.newest_is_uncertain = uncertain && !stopped;
     }
 }

@@ -1,12 +1,46 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Sealed segments: read through, proved, indexed, repaired. The helper's, where nothing else is
- * said.
+ * Between the files of the background thread ("the helper"), and private to this folder:
+ *   prepare.c  the step, which gives each job its turn; segments to come and segments that have
+ * left making.c   the files of logs that are created or deleted check.c    the periodic check that
+ * files are still there scrub.c    sealed segments, read through and indexed prove.c    what a
+ * sealed segment must end in repair.c   a damaged segment replaced by a peer's bytes thread.c what
+ * all of them use; thread.h has the thread's state
  */
-#ifndef LEAT_STORAGE_SCRUB_H
-#define LEAT_STORAGE_SCRUB_H
+#ifndef LEAT_STORAGE_BACKGROUND_H
+#define LEAT_STORAGE_BACKGROUND_H
 
 #include "../state.h"
+
+#define FULL_RETRY_NS    100000000ull
+#define CHECK_NS         1000000000ull /* between two looks at the files */
+#define WHOLE_EPOCH_BITS 20u
+
+/* thread.c */
+/* Written by nobody, so it is one page of zeros. */
+extern uint8_t helper_zeros[HELPER_WRITE_BYTES];
+/* A failure of the helper's that is the node's end. */
+void helper_fence(struct leat_storage *storage, const char *what, int error_number);
+/* Has `look` look at each log whose bit is set, from `io_from` on and round, until it returns other
+ * than 0, which is returned. The next time begins behind that one: no log waits for ever behind
+ * another that always has more. */
+int helper_go_round(struct leat_storage *storage, _Atomic uint64_t *bits, uint32_t *io_from,
+                    int (*look)(struct leat_storage *, uint32_t));
+/* Is that error want of room, which may pass? Then what was trimmed is given back. */
+bool helper_wants_room(struct leat_storage *storage, int error_number);
+/* The same, of a log that is there: the disk counts as full. */
+bool helper_has_no_space(struct leat_storage *storage, int error_number);
+void helper_tell_room(struct leat_storage *storage);
+/* Reserves all the space of the file that is being made, or none. The size follows what is written
+ * with zeros, if that is configured or the file system cannot reserve; else there is nothing more
+ * to be done. False with errno set. */
+bool segment_reserve(const struct leat_storage *storage, struct log *log);
+
+/* check.c */
+void helper_check(struct leat_storage *storage);
+
+/* making.c: the helper's tasks of a log's life */
+bool making_step(struct leat_storage *storage, uint32_t index);
 
 /* scrub.c */
 enum leat_storage_step scrub_step(struct leat_storage *storage);
@@ -24,21 +58,9 @@ void scrub_report(struct leat_storage *storage, const struct helper_report *repo
 void scrub_drop(struct leat_storage *storage, uint32_t index);
 /* That segment's file becomes another's. */
 void scrub_leave(struct leat_storage *storage, uint32_t index, uint64_t base_pos);
-void scrub_free(struct leat_storage *storage);
-
-/* missing.c */
-bool missing_segment(const struct leat_storage *storage, const struct log *log, uint64_t base_pos);
-/* Worker's thread. True if the segment is sealed and its file is missing: it is reported. */
-bool missing_note(struct leat_storage *storage, uint32_t index, uint64_t base_pos);
-void missing_note_all(struct leat_storage *storage, uint32_t index);
-/* Background thread. Checks the log's next few files. */
-void missing_check(struct leat_storage *storage, uint32_t index);
 
 /* prove.c */
-/* All of the segment was read through since it was sealed, and held. The worker's too. */
-bool prove_found_whole(const struct leat_storage *storage, const struct log *log,
-                       uint64_t base_pos);
-/* That is so in this epoch, and no index says it. */
+/* The segment was read through in this epoch and held, and no index says so. */
 void prove_note_whole(struct log *log, uint64_t base_pos, uint64_t epoch);
 /* The CRC of the frame that the one behind the segment continues. False: nobody knows it. */
 bool prove_next_crc(const struct leat_storage *storage, const struct log *log, uint64_t base_pos,
@@ -55,8 +77,5 @@ int prove_read_base(const struct leat_storage *storage, const struct log *log, u
 /* The log is gone, and with it what was collected. */
 void repair_drop(struct leat_storage *storage, uint32_t index);
 bool repair_step(struct leat_storage *storage);
-/* The worker's. */
-unsigned repair_report(struct leat_storage *storage, struct leat_storage_event *events,
-                       unsigned max);
 
 #endif

@@ -6,7 +6,6 @@
 #include "background.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -14,42 +13,15 @@
 
 #define MAKING_MORE 1
 
-void making_path(const struct leat_storage *storage, const struct log *log, const char *prefix,
-                 char path[LEAT_PATH_BYTES])
-{
-    int length = snprintf(path, LEAT_PATH_BYTES, "%s/%s-%" PRIu32 ".%" PRIu32, storage->worker_path,
-                          prefix, log->log_id, log->generation);
-    LEAT_ASSERT(length > 0 && length < (int)LEAT_PATH_BYTES);
-}
-
-static bool making_remove_one(void *context, const char *name)
-{
-    const char *directory = context;
-    char path[LEAT_PATH_BYTES + 256];
-    snprintf(path, sizeof(path), "%s/%s", directory, name);
-    return unlink(path) == 0 || errno == ENOENT;
-}
-
-/* Returns LEAT_OK, also when there is none, or LEAT_ESYSTEM with errno set. */
-int making_remove(const char *directory)
-{
-    LEAT_ASSERT(directory[0]);
-    if (leat_directory_list(directory, making_remove_one, (void *)(uintptr_t)directory) !=
-            LEAT_OK &&
-        errno != ENOENT)
-        return LEAT_ESYSTEM;
-    return rmdir(directory) == 0 || errno == ENOENT ? LEAT_OK : LEAT_ESYSTEM;
-}
-
 static int making_begin(const struct leat_storage *storage, struct log *log, const char *directory)
 {
     char path[LEAT_PATH_BYTES + 64];
-    LEAT_ASSERT(log->helper.preparing_fd < 0);
+    LEAT_ASSERT(log->background.preparing_fd < 0);
     if (making_remove(directory) != LEAT_OK || mkdir(directory, 0700) != 0)
         return -errno;
     snprintf(path, sizeof(path), "%s/%016x.segment", directory, 0);
-    log->helper.preparing_fd = leat_file_create(path);
-    if (log->helper.preparing_fd < 0)
+    log->background.preparing_fd = leat_file_create(path);
+    if (log->background.preparing_fd < 0)
         return -errno;
     return segment_reserve(storage, log) ? MAKING_MORE : -errno;
 }
@@ -57,9 +29,9 @@ static int making_begin(const struct leat_storage *storage, struct log *log, con
 static int making_end(struct leat_storage *storage, struct log *log, const char *directory)
 {
     const struct leat_frame *genesis = (const void *)log->arena; /* sealed by life.c */
-    int rc = fsync(log->helper.preparing_fd) == 0 ? 0 : -errno;
-    close(log->helper.preparing_fd);
-    log->helper.preparing_fd = -1;
+    int rc = fsync(log->background.preparing_fd) == 0 ? 0 : -errno;
+    close(log->background.preparing_fd);
+    log->background.preparing_fd = -1;
     if (rc == 0 &&
         genesis_write(directory, genesis,
                       leat_frame_extent(&log->shape, 0, genesis->length_bytes)) != LEAT_OK)
@@ -75,14 +47,14 @@ static int making_files(struct leat_storage *storage, struct log *log)
 {
     char directory[LEAT_PATH_BYTES];
     making_path(storage, log, "new", directory);
-    if (log->helper.preparing_fd < 0)
+    if (log->background.preparing_fd < 0)
         return making_begin(storage, log, directory);
-    if (log->helper.preparing_done == log->shape.segment_bytes)
+    if (log->background.preparing_done == log->shape.segment_bytes)
         return making_end(storage, log, directory);
-    if (leat_file_write(log->helper.preparing_fd, helper_zeros, HELPER_WRITE_BYTES,
-                        log->helper.preparing_done) != LEAT_OK)
+    if (leat_file_write(log->background.preparing_fd, helper_zeros, HELPER_WRITE_BYTES,
+                        log->background.preparing_done) != LEAT_OK)
         return -errno;
-    log->helper.preparing_done += HELPER_WRITE_BYTES;
+    log->background.preparing_done += HELPER_WRITE_BYTES;
     return MAKING_MORE;
 }
 
@@ -91,9 +63,9 @@ static int making_give_up(struct leat_storage *storage, struct log *log, int err
 {
     char directory[LEAT_PATH_BYTES];
     making_path(storage, log, "new", directory);
-    if (log->helper.preparing_fd >= 0)
-        close(log->helper.preparing_fd);
-    log->helper.preparing_fd = -1;
+    if (log->background.preparing_fd >= 0)
+        close(log->background.preparing_fd);
+    log->background.preparing_fd = -1;
     if (error_number == EIO || error_number == EROFS || making_remove(directory) != LEAT_OK)
         helper_fence(storage, "making a log", error_number);
     return helper_wants_room(storage, error_number) ? LEAT_ENOSPACE : LEAT_ESYSTEM;
@@ -113,10 +85,10 @@ static void making_unmake(struct leat_storage *storage, struct log *log, uint32_
 {
     char directory[LEAT_PATH_BYTES];
     making_path(storage, log, "log", directory);
-    if (log->helper.preparing_fd >= 0)
-        close(log->helper.preparing_fd);
-    log->helper.preparing_fd = -1;
-    log->helper.known = false;
+    if (log->background.preparing_fd >= 0)
+        close(log->background.preparing_fd);
+    log->background.preparing_fd = -1;
+    log->background.known = false;
     scrub_drop(storage, index);
     repair_drop(storage, index);
     if (making_remove(directory) != LEAT_OK || leat_path_flush(storage->worker_path) != LEAT_OK)
@@ -144,7 +116,8 @@ bool making_step(struct leat_storage *storage, uint32_t index)
     atomic_store_explicit(&log->helper.task_result, result, memory_order_relaxed);
     atomic_store_explicit(&log->helper.task, TASK_NONE, memory_order_relaxed);
     /* release: pairs with life_report_tasks() */
-    atomic_fetch_or_explicit(&storage->done[index / 64], 1ull << index % 64, memory_order_release);
-    atomic_store_explicit(&storage->attention, 1, memory_order_release);
+    atomic_fetch_or_explicit(&storage->shared.done[index / 64], 1ull << index % 64,
+                             memory_order_release);
+    atomic_store_explicit(&storage->shared.attention, 1, memory_order_release);
     return true;
 }

@@ -74,8 +74,8 @@ static bool next_is_noted(const struct log *log, uint64_t next_pos, uint32_t *re
     uint64_t number = next_pos / log->shape.segment_bytes;
     uint64_t word = atomic_load_explicit(&helper->bases[number % BASE_SLOTS], memory_order_acquire);
     uint64_t epoch = atomic_load_explicit(&helper->sealed_epoch, memory_order_acquire);
-    bool was_read = helper->proved_pos == next_pos && helper->proved_epoch == epoch;
-    *ret_crc = word >> 32 == number ? (uint32_t)word : helper->proved_crc;
+    bool was_read = log->background.proved_pos == next_pos && log->background.proved_epoch == epoch;
+    *ret_crc = word >> 32 == number ? (uint32_t)word : log->background.proved_crc;
     return word >> 32 == number || was_read;
 }
 

@@ -70,43 +70,44 @@ static void scrub_end(struct scrub *scrub)
 
 void scrub_drop(struct leat_storage *storage, uint32_t index)
 {
-    struct scrub *scrub = storage->scrub;
+    struct scrub *scrub = storage->background.scrub;
     if (scrub && scrub->busy && scrub->log_index == index)
         scrub_end(scrub);
 }
 
 void scrub_leave(struct leat_storage *storage, uint32_t index, uint64_t base_pos)
 {
-    const struct scrub *scrub = storage->scrub;
+    const struct scrub *scrub = storage->background.scrub;
     if (scrub && scrub->busy && scrub->log_index == index && scrub->base_pos == base_pos)
         scrub_drop(storage, index);
 }
 
 void scrub_free(struct leat_storage *storage)
 {
-    if (storage->scrub && storage->scrub->busy)
-        scrub_end(storage->scrub);
-    if (storage->scrub)
-        leat_block_free(storage->scrub->bytes);
-    free(storage->scrub);
-    storage->scrub = NULL;
+    if (storage->background.scrub && storage->background.scrub->busy)
+        scrub_end(storage->background.scrub);
+    if (storage->background.scrub)
+        leat_block_free(storage->background.scrub->bytes);
+    free(storage->background.scrub);
+    storage->background.scrub = NULL;
 }
 
 /* Whoever reads waits until the worker has taken some. */
 static bool reports_are_full(struct leat_storage *storage)
 {
-    uint32_t tail = atomic_load_explicit(&storage->report_tail, memory_order_relaxed);
+    uint32_t tail = atomic_load_explicit(&storage->shared.report_tail, memory_order_relaxed);
     /* acquire: pairs with life_report_damage(), which has read the slot */
-    return tail - atomic_load_explicit(&storage->report_head, memory_order_acquire) == REPORTS_MAX;
+    return tail - atomic_load_explicit(&storage->shared.report_head, memory_order_acquire) ==
+           REPORTS_MAX;
 }
 
 static void report_damage(struct leat_storage *storage, const struct helper_report *report)
 {
-    uint32_t tail = atomic_load_explicit(&storage->report_tail, memory_order_relaxed);
+    uint32_t tail = atomic_load_explicit(&storage->shared.report_tail, memory_order_relaxed);
     LEAT_ASSERT(!reports_are_full(storage));
-    storage->reports[tail % REPORTS_MAX] = *report;
-    atomic_store_explicit(&storage->report_tail, tail + 1, memory_order_release);
-    atomic_store_explicit(&storage->attention, 1, memory_order_release);
+    storage->shared.reports[tail % REPORTS_MAX] = *report;
+    atomic_store_explicit(&storage->shared.report_tail, tail + 1, memory_order_release);
+    atomic_store_explicit(&storage->shared.attention, 1, memory_order_release);
 }
 
 void scrub_report(struct leat_storage *storage, const struct helper_report *report)
@@ -119,7 +120,7 @@ void scrub_report(struct leat_storage *storage, const struct helper_report *repo
 
 static bool scrub_begin(struct leat_storage *storage, uint32_t index, uint64_t base_pos, bool paced)
 {
-    struct scrub *scrub = storage->scrub;
+    struct scrub *scrub = storage->background.scrub;
     const struct log *log = &storage->logs[index];
     LEAT_ASSERT(!scrub->busy && base_pos % log->shape.segment_bytes == 0);
     uint64_t rows = log->shape.segment_bytes / LEAT_INDEX_STEP_BYTES;
@@ -159,8 +160,8 @@ static void scrub_read(struct leat_storage *storage, struct scrub *scrub, uint64
     if (scrub->fd >= 0)
         leat_file_read_around(scrub->fd, to, length, scrub->read_bytes);
     scrub->read_bytes += length;
-    atomic_fetch_add_explicit(&storage->scrubbed_bytes, length, memory_order_relaxed);
-    atomic_store_explicit(&storage->attention, 1, memory_order_release);
+    atomic_fetch_add_explicit(&storage->shared.scrubbed_bytes, length, memory_order_relaxed);
+    atomic_store_explicit(&storage->shared.attention, 1, memory_order_release);
 }
 
 static void scrub_row(struct scrub *scrub, uint64_t position, const struct leat_frame *frame)
@@ -255,7 +256,7 @@ static bool scrub_is_true(const struct scrub *scrub, const struct log *log)
     return scrub->epoch == atomic_load_explicit(&log->helper.sealed_epoch, memory_order_acquire) &&
            scrub->base_pos < atomic_load_explicit(&log->helper.sealed_end, memory_order_acquire) &&
            scrub->base_pos >=
-               max_u64(log->helper.unlinked_pos,
+               max_u64(log->background.unlinked_pos,
                        atomic_load_explicit(&log->helper.unlink_below, memory_order_acquire));
 }
 
@@ -269,29 +270,30 @@ static void scrub_look_below(struct leat_storage *storage, const struct scrub *s
     uint64_t below_pos = scrub->base_pos - log->shape.segment_bytes;
     if (segment_index_holds(storage, log, below_pos))
         return;
-    log->helper.indexed_pos = min_u64(log->helper.indexed_pos, below_pos);
+    log->background.indexed_pos = min_u64(log->background.indexed_pos, below_pos);
     helper_look_at(storage, scrub->log_index);
 }
 
 /* It does not hold, nobody knows what it must end in, or it was known to hold. Where that was read
  * for somebody who waits, all who wait for a segment of the log wait for longer: no more than a
  * fifth of the time goes into what is read in vain. */
-static void scrub_failed(const struct scrub *scrub, struct log_helper *helper)
+static void scrub_failed(const struct scrub *scrub, struct log *log)
 {
     if (!scrub->asked)
         return;
     uint64_t now_ns = helper_now_ns(), took_ns = now_ns - scrub->begin_ns;
-    helper->failed = scrub->base_pos + 1;
-    helper->rest_until_ns = now_ns + max_u64(SCRUB_PAUSE_NS, 4 * took_ns);
+    log->background.failed = scrub->base_pos + 1;
+    log->background.rest_until_ns = now_ns + max_u64(SCRUB_PAUSE_NS, 4 * took_ns);
 }
 
 static void scrub_proved(struct leat_storage *storage, struct scrub *scrub, struct log *log)
 {
     if (prove_found_whole(storage, log, scrub->base_pos))
-        scrub_failed(scrub, &log->helper); /* a reader's doubt that came to nothing */
-    log->helper.proved_pos = scrub->base_pos;
-    log->helper.proved_crc = ((const struct leat_frame *)(const void *)scrub->bytes)->previous_crc;
-    log->helper.proved_epoch = scrub->epoch;
+        scrub_failed(scrub, log); /* a reader's doubt that came to nothing */
+    log->background.proved_pos = scrub->base_pos;
+    log->background.proved_crc =
+        ((const struct leat_frame *)(const void *)scrub->bytes)->previous_crc;
+    log->background.proved_epoch = scrub->epoch;
     if (segment_index_holds(storage, log, scrub->base_pos))
         return;
     if (index_write(storage, scrub, log))
@@ -315,7 +317,7 @@ static void scrub_judge(struct leat_storage *storage, struct scrub *scrub)
         scrub_proved(storage, scrub, log);
         return;
     }
-    scrub_failed(scrub, &log->helper);
+    scrub_failed(scrub, log);
     if (whole && !next_is_known && prove_knows_next(storage, log, scrub->base_pos))
         scrub_doubt(storage, scrub->log_index, end_pos); /* its BASE frame cannot be read */
     if (scrub->unknown || (whole && !next_is_known))
@@ -340,14 +342,14 @@ static uint64_t scrub_step_bytes(const struct leat_storage *storage, const struc
 static void scrub_go_on(struct leat_storage *storage, struct scrub *scrub)
 {
     struct log *log = &storage->logs[scrub->log_index];
-    LEAT_ASSERT(log->helper.known && scrub->read_bytes < log->shape.segment_bytes);
+    LEAT_ASSERT(log->background.known && scrub->read_bytes < log->shape.segment_bytes);
     scrub_read(storage, scrub, scrub_step_bytes(storage, scrub));
     if (!scrub->stopped)
         scrub_verify(scrub, &log->shape);
     if (scrub->read_bytes < log->shape.segment_bytes)
         return;
     if (!scrub_is_true(scrub, log)) { /* cut meanwhile */
-        log->helper.indexed_pos = min_u64(log->helper.indexed_pos, scrub->base_pos);
+        log->background.indexed_pos = min_u64(log->background.indexed_pos, scrub->base_pos);
         helper_look_at(storage, scrub->log_index);
     }
     scrub_judge(storage, scrub);
@@ -358,10 +360,10 @@ static void scrub_go_on(struct leat_storage *storage, struct scrub *scrub)
 
 static bool scrub_make(struct leat_storage *storage)
 {
-    if (storage->scrub)
+    if (storage->background.scrub)
         return true;
-    storage->scrub = calloc(1, sizeof(*storage->scrub));
-    return storage->scrub != NULL;
+    storage->background.scrub = calloc(1, sizeof(*storage->background.scrub));
+    return storage->background.scrub != NULL;
 }
 
 /* Who paces itself makes room for what somebody waits for and begins with its segment again; once,
@@ -392,16 +394,16 @@ bool scrub_wants_index(struct leat_storage *storage, uint32_t index)
     struct log_helper *helper = &log->helper;
     uint64_t end_pos = atomic_load_explicit(&helper->sealed_end, memory_order_acquire);
     uint64_t begin_pos = atomic_load_explicit(&helper->sealed_begin, memory_order_relaxed);
-    helper->indexed_pos = max_u64(helper->indexed_pos, begin_pos);
-    if (helper->indexed_pos >= end_pos)
+    log->background.indexed_pos = max_u64(log->background.indexed_pos, begin_pos);
+    if (log->background.indexed_pos >= end_pos)
         return false;
-    uint64_t base_pos = helper->indexed_pos;
+    uint64_t base_pos = log->background.indexed_pos;
     if (!scrub_make(storage))
         return true;
-    struct scrub *scrub = storage->scrub;
+    struct scrub *scrub = storage->background.scrub;
     bool reads_for_it = scrub->busy && !scrub->paced && scrub->log_index == index;
     if (!reads_for_it && segment_index_holds(storage, log, base_pos)) {
-        helper->indexed_pos = base_pos + log->shape.segment_bytes;
+        log->background.indexed_pos = base_pos + log->shape.segment_bytes;
         return true;
     }
     if (scrub_is_behind(log) ? scrub_is_in_the_way(scrub) : scrub->busy)
@@ -410,19 +412,19 @@ bool scrub_wants_index(struct leat_storage *storage, uint32_t index)
      * are repaired, which writes the index too */
     uint64_t first_pos = prove_first(storage, log, base_pos);
     if (first_pos == UINT64_MAX)
-        helper->indexed_pos = end_pos;
+        log->background.indexed_pos = end_pos;
     else if (scrub_begin(storage, index, first_pos, false)) {
         scrub->wanted = scrub_is_behind(log);
-        helper->indexed_pos = first_pos + log->shape.segment_bytes;
+        log->background.indexed_pos = first_pos + log->shape.segment_bytes;
     }
     return true;
 }
 
 void scrub_doubt(struct leat_storage *storage, uint32_t index, uint64_t base_pos)
 {
-    struct log_helper *helper = &storage->logs[index].helper;
-    if (helper->doubted == 0)
-        helper->doubted = base_pos + 1;
+    struct log *log = &storage->logs[index];
+    if (log->background.doubted == 0)
+        log->background.doubted = base_pos + 1;
     helper_owe(storage, index);
 }
 
@@ -436,20 +438,23 @@ static bool is_sealed(const struct log_helper *helper, uint64_t base_pos)
 static void scrub_take_asked(const struct leat_storage *storage, struct log *log)
 {
     struct log_helper *helper = &log->helper;
-    bool rests = helper_now_ns() < helper->rest_until_ns;
+    bool rests = helper_now_ns() < log->background.rest_until_ns;
     uint64_t asked = atomic_exchange_explicit(&helper->asked, 0, memory_order_relaxed);
-    if (helper->doubted == 0) {
-        helper->doubted = atomic_exchange_explicit(&helper->suspect, 0, memory_order_relaxed);
-        if (helper->doubted != 0 && !prove_knows_next(storage, log, helper->doubted - 1))
-            asked = helper->doubted; /* it may be whole, and not the log's */
+    if (log->background.doubted == 0) {
+        log->background.doubted =
+            atomic_exchange_explicit(&helper->suspect, 0, memory_order_relaxed);
+        if (log->background.doubted != 0 &&
+            !prove_knows_next(storage, log, log->background.doubted - 1))
+            asked = log->background.doubted; /* it may be whole, and not the log's */
     }
-    if (helper->doubted != 0 &&
-        (!is_sealed(helper, helper->doubted - 1) || (rests && helper->failed == helper->doubted)))
-        helper->doubted = 0;
-    if (asked != 0 && (helper->sought == 0 || asked < helper->sought))
-        helper->sought = asked;
-    if (helper->sought != 0 && (rests || !is_sealed(helper, helper->sought - 1)))
-        helper->sought = 0;
+    if (log->background.doubted != 0 &&
+        (!is_sealed(helper, log->background.doubted - 1) ||
+         (rests && log->background.failed == log->background.doubted)))
+        log->background.doubted = 0;
+    if (asked != 0 && (log->background.sought == 0 || asked < log->background.sought))
+        log->background.sought = asked;
+    if (log->background.sought != 0 && (rests || !is_sealed(helper, log->background.sought - 1)))
+        log->background.sought = 0;
 }
 
 /* What is to be read for the one that is sought: what it must end in comes first, from above. */
@@ -458,28 +463,29 @@ static uint64_t scrub_next_sought(const struct leat_storage *storage, const stru
 {
     const struct log_helper *helper = &log->helper;
     uint64_t epoch = atomic_load_explicit(&helper->sealed_epoch, memory_order_acquire);
-    uint64_t first_pos = helper->proved_pos - log->shape.segment_bytes; /* it goes on from there */
+    uint64_t first_pos =
+        log->background.proved_pos - log->shape.segment_bytes; /* it goes on from there */
     if (prove_knows_next(storage, log, sought_pos))
         return sought_pos;
-    if (helper->proved_pos <= sought_pos || helper->proved_epoch != epoch ||
+    if (log->background.proved_pos <= sought_pos || log->background.proved_epoch != epoch ||
         prove_found_whole(storage, log, first_pos))
         first_pos = prove_first(storage, log, sought_pos);
     /* where that was in vain the last time, it is looked at by itself */
-    return first_pos == UINT64_MAX || first_pos + 1 == helper->failed ? sought_pos : first_pos;
+    return first_pos == UINT64_MAX || first_pos + 1 == log->background.failed ? sought_pos
+                                                                              : first_pos;
 }
 
 static uint64_t scrub_take_next(const struct leat_storage *storage, struct log *log)
 {
-    struct log_helper *helper = &log->helper;
-    if (helper->doubted != 0) {
-        uint64_t doubted_pos = helper->doubted - 1;
-        helper->doubted = 0;
+    if (log->background.doubted != 0) {
+        uint64_t doubted_pos = log->background.doubted - 1;
+        log->background.doubted = 0;
         return doubted_pos;
     }
-    uint64_t sought_pos = helper->sought - 1;
+    uint64_t sought_pos = log->background.sought - 1;
     uint64_t base_pos = scrub_next_sought(storage, log, sought_pos);
     if (base_pos == sought_pos)
-        helper->sought = 0;
+        log->background.sought = 0;
     return base_pos;
 }
 
@@ -488,11 +494,11 @@ static bool scrub_begin_asked(struct leat_storage *storage, uint32_t index)
 {
     struct log *log = &storage->logs[index];
     scrub_take_asked(storage, log);
-    if (log->helper.doubted == 0 && log->helper.sought == 0)
+    if (log->background.doubted == 0 && log->background.sought == 0)
         return false;
     if (!scrub_make(storage))
         return true;
-    struct scrub *scrub = storage->scrub;
+    struct scrub *scrub = storage->background.scrub;
     if (scrub_is_in_the_way(scrub))
         return true;
     uint64_t base_pos = scrub_take_next(storage, log);
@@ -504,7 +510,7 @@ bool scrub_is_behind(const struct log *log)
 {
     const struct log_helper *helper = &log->helper;
     uint64_t end_pos = atomic_load_explicit(&helper->sealed_end, memory_order_acquire);
-    uint64_t begin_pos = max_u64(helper->indexed_pos,
+    uint64_t begin_pos = max_u64(log->background.indexed_pos,
                                  atomic_load_explicit(&helper->sealed_begin, memory_order_relaxed));
     return end_pos > begin_pos + BASE_SLOTS / 2 * log->shape.segment_bytes;
 }
@@ -514,20 +520,23 @@ static int scrub_look_at_owed(struct leat_storage *storage, uint32_t index)
 {
     const struct log *log = &storage->logs[index];
     /* acquire: pairs with helper_owe() */
-    atomic_fetch_and_explicit(&storage->owed[index / 64], ~(1ull << index % 64),
+    atomic_fetch_and_explicit(&storage->shared.owed[index / 64], ~(1ull << index % 64),
                               memory_order_acq_rel);
-    if (!log->helper.known || (!scrub_begin_asked(storage, index) &&
-                               !(scrub_is_behind(log) && scrub_wants_index(storage, index))))
+    if (!log->background.known || (!scrub_begin_asked(storage, index) &&
+                                   !(scrub_is_behind(log) && scrub_wants_index(storage, index))))
         return false;
     helper_owe(storage, index); /* there may be more */
-    return storage->scrub && storage->scrub->busy && storage->scrub->wanted;
+    return storage->background.scrub && storage->background.scrub->busy &&
+           storage->background.scrub->wanted;
 }
 
 bool scrub_owed_step(struct leat_storage *storage)
 {
-    if (!storage->scrub || !storage->scrub->busy || !storage->scrub->wanted)
-        helper_go_round(storage, storage->owed, &storage->owed_log, scrub_look_at_owed);
-    struct scrub *scrub = storage->scrub;
+    if (!storage->background.scrub || !storage->background.scrub->busy ||
+        !storage->background.scrub->wanted)
+        helper_go_round(storage, storage->shared.owed, &storage->background.owed_log,
+                        scrub_look_at_owed);
+    struct scrub *scrub = storage->background.scrub;
     if (!scrub || !scrub->busy || !scrub->wanted || reports_are_full(storage))
         return false;
     scrub_go_on(storage, scrub);
@@ -538,9 +547,9 @@ bool scrub_owed_step(struct leat_storage *storage)
  * next: one that grows faster than the scrub reads would keep it for ever. */
 static bool scrub_choose(struct leat_storage *storage, struct scrub *scrub)
 {
-    for (uint32_t i = 0; i <= storage->known_last + 1; i++) {
+    for (uint32_t i = 0; i <= storage->background.known_last + 1; i++) {
         const struct log *log = &storage->logs[scrub->turn_log];
-        if (log->helper.known) {
+        if (log->background.known) {
             uint64_t end_pos = atomic_load_explicit(&log->helper.sealed_end, memory_order_acquire);
             uint64_t begin_pos =
                 max_u64(scrub->turn_pos,
@@ -552,7 +561,7 @@ static bool scrub_choose(struct leat_storage *storage, struct scrub *scrub)
                 return scrub_begin(storage, scrub->turn_log, begin_pos, true);
             }
         }
-        scrub->turn_log = (scrub->turn_log + 1) % (storage->known_last + 1);
+        scrub->turn_log = (scrub->turn_log + 1) % (storage->background.known_last + 1);
         scrub->turn_pos = 0;
     }
     return false;
@@ -576,11 +585,11 @@ static bool scrub_may_read(const struct leat_storage *storage, struct scrub *scr
 
 enum leat_storage_step scrub_step(struct leat_storage *storage)
 {
-    if (!storage->scrub && storage->config.scrub_bytes_per_s == 0)
+    if (!storage->background.scrub && storage->config.scrub_bytes_per_s == 0)
         return LEAT_STORAGE_IDLE;
     if (!scrub_make(storage))
         return LEAT_STORAGE_IDLE;
-    struct scrub *scrub = storage->scrub;
+    struct scrub *scrub = storage->background.scrub;
     if (!scrub->busy && (storage->config.scrub_bytes_per_s == 0 ||
                          helper_now_ns() - scrub->pause_ns < SCRUB_PAUSE_NS))
         return LEAT_STORAGE_IDLE;

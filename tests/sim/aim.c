@@ -26,12 +26,13 @@ bool aim_at_base(struct sim_node *node)
         return false;
     const struct leat_storage *storage = replica->log->env->storage;
     const struct log *log = &storage->logs[replica->log->index];
-    if (log->noted_base == UINT64_MAX || log->noted_base <= log->start_pos)
+    if (log->segments.noted_base == UINT64_MAX || log->segments.noted_base <= log->start_pos)
         return false;
-    segment_path(storage, log, log->noted_base, path);
+    segment_path(storage, log, log->segments.noted_base, path);
     if (!spoil(path, 0))
         return false;
-    for (uint64_t at = log->start_pos; at < log->noted_base; at += log->shape.segment_bytes) {
+    for (uint64_t at = log->start_pos; at < log->segments.noted_base;
+         at += log->shape.segment_bytes) {
         segment_index_path(storage, log, at, path);
         (void)spoil(path, 0);
     }
@@ -40,7 +41,7 @@ bool aim_at_base(struct sim_node *node)
         (void)spoil(path, world_draw(STREAM_FAULTS, log->shape.segment_bytes));
     }
     world_trace("node %u loses the base at %lu of log %u, and all indices below",
-                node->host.number + 1, (unsigned long)log->noted_base, log->log_id);
+                node->host.number + 1, (unsigned long)log->segments.noted_base, log->log_id);
     return true;
 }
 

@@ -17,7 +17,7 @@
 
 static void entry_look(unsigned node, const struct log *log, const struct leat_journal_entry *entry)
 {
-    const struct leat_journal_entry *found = &log->found;
+    const struct leat_journal_entry *found = &log->recovery.found;
     const struct node_log *serves =
         ledger_follows(log->log_id) ? check_replicas[node][log->log_id].log : NULL;
     if (entry->commit_d > entry->floor_pos || entry->floor_pos > entry->end_pos)
@@ -83,7 +83,7 @@ void check_vote_write(unsigned node, struct sim_inode *inode, const void *bytes,
 static void found_look(unsigned node, const struct log *log, const struct leat_recovered *recovered)
 {
     const struct leat_journal_claim *before = &log->frozen.claim;
-    if (!(log->found.flags & LEAT_JOURNAL_DAMAGED))
+    if (!(log->recovery.found.flags & LEAT_JOURNAL_DAMAGED))
         return;
     if (!recovered->damaged || recovered->claim_term < before->term ||
         (recovered->claim_term == before->term && recovered->claim_end < before->end_pos))
@@ -137,7 +137,7 @@ static void shown_visit(void *context, uint64_t position, const struct leat_fram
     struct shown *shown = context;
     const struct log *log = shown->log;
     if (position + leat_frame_extent(&log->shape, position, frame->length_bytes) ==
-        log->found.floor_pos)
+        log->recovery.found.floor_pos)
         shown->floor_crc = frame->crc;
     shown->visit(shown->context, position, frame, payload);
 }
@@ -147,7 +147,7 @@ static void shown_visit(void *context, uint64_t position, const struct leat_fram
 static void floor_look(unsigned node, const struct shown *shown,
                        const struct leat_recovered *recovered)
 {
-    const struct leat_journal_entry *found = &shown->log->found;
+    const struct leat_journal_entry *found = &shown->log->recovery.found;
     if (recovered->kind == LEAT_RECOVERED_DISK && !recovered->damaged && found->floor_crc != 0 &&
         found->floor_pos > recovered->start_pos && shown->floor_crc != found->floor_crc)
         world_fail(

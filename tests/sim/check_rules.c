@@ -144,9 +144,9 @@ static void base_look(unsigned node, const struct replica *before, const struct 
     bool cut = before->log == log && core->counters.cuts != before->plain_cuts &&
                core->counters.resets == before->resets;
     if (cut && stored->cut_epoch == core->cut_epoch && /* or the storage takes nothing any more */
-        stored->cut_pos == leat_segment_base(&log->shape, stored->cut_pos))
+        stored->want.cut_pos == leat_segment_base(&log->shape, stored->want.cut_pos))
         world_fail("B1", "node %u cuts log %u at %lu, and its disk loses the BASE frame there",
-                   node + 1, log->id, (unsigned long)stored->cut_pos);
+                   node + 1, log->id, (unsigned long)stored->want.cut_pos);
 }
 
 /* R7, F1: a term's first frame proves all below it: who has one of its leader's cuts nothing there.
@@ -242,7 +242,7 @@ void check_rules(unsigned node, const struct replica *before, const struct node_
 void check_vote_spoken(unsigned node, const struct node_log *log, uint32_t term)
 {
     const struct log *kept = &log->env->storage->logs[log->index];
-    if (kept->vote_term == term && (kept->vote_wanted || kept->vote_flying))
+    if (kept->vote.term == term && (kept->vote.wanted || kept->vote.flying))
         world_fail("R3",
                    "node %u speaks of its vote in term %u of log %u, which is not on its disk",
                    node + 1, term, log->id);

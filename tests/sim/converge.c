@@ -42,7 +42,7 @@ void check_end(void)
             reached.segments += log->core.memory_pos / log->shape.segment_bytes;
             reached.trimmed += log->core.base_pos / log->shape.segment_bytes;
             if (log->env->number == id) /* once a worker */
-                reached.ring_rounds += log->env->storage->ring_head / draw_journal_bytes();
+                reached.ring_rounds += log->env->storage->journal.ring_head / draw_journal_bytes();
         }
     }
 }

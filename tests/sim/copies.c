@@ -113,11 +113,12 @@ void copies_found(unsigned node, const struct leat_storage *storage, const struc
 {
     const struct journal_image *image = &storage->image;
     struct journal_cursor cursor;
-    if (!ledger_follows(log->log_id) || log->newest_link == NO_LINK)
+    if (!ledger_follows(log->log_id) || log->recovery.newest_link == NO_LINK)
         return;
     struct copies *copies = &all[node][log->log_id];
     uint32_t *links = sim_new(image->link_count * sizeof(links[0])), count = 0;
-    for (uint32_t link = log->newest_link; link != NO_LINK; link = image->links[link].older)
+    for (uint32_t link = log->recovery.newest_link; link != NO_LINK;
+         link = image->links[link].older)
         links[count++] = link;
     copies->first = copies->count = 0;
     copies->cut_epoch = 0;
@@ -227,7 +228,7 @@ static void ring_look(unsigned node, const struct leat_storage *storage, const s
 
 void copies_look(unsigned node, const struct leat_storage *storage, uint64_t tag)
 {
-    const struct operation *operation = &storage->operations[tag];
+    const struct operation *operation = &storage->io.operations[tag];
     if (operation->kind == OPERATION_PLACE) {
         const struct log *log = &storage->logs[operation->segment->log_index];
         uint64_t begin = operation->segment->base_pos + operation->offset;

@@ -30,7 +30,7 @@ static int setup(void **state)
 /* Of those issued; while the storage is open. */
 static uint64_t newest_sequence(void)
 {
-    return rig.storage->record_sequence - 1;
+    return rig.storage->journal.record_sequence - 1;
 }
 
 static void flip_record(uint64_t sequence, unsigned byte, unsigned bit)
@@ -107,20 +107,20 @@ static void what_is_left_lies_where_the_next_record_goes(void **state)
 {
     (void)state;
     const struct log *idle = &rig.storage->logs[0];
-    uint64_t first_at = idle->live_at;
-    while (idle->live_at == first_at)
+    uint64_t first_at = idle->journal.live_at;
+    while (idle->journal.live_at == first_at)
         rig_append_durably(&rig, 1, 100);
     uint64_t again = newest_sequence();
-    while (rig.storage->ring_head < first_at + ROUND)
+    while (rig.storage->journal.ring_head < first_at + ROUND)
         rig_append_durably(&rig, 1, 100);
-    assert_int_equal(rig.storage->ring_head, first_at + ROUND);
+    assert_int_equal(rig.storage->journal.ring_head, first_at + ROUND);
     uint64_t end = rig.logs[1].reported_end;
     rig_crash(&rig);
     flip_record(again, 70, 1);
     open_and_recover();
     assert_true(rig.logs[0].recovered.damaged);
     expect_whole(1, end);
-    assert_int_equal(rig.storage->logs[0].live_at, first_at);
+    assert_int_equal(rig.storage->logs[0].journal.live_at, first_at);
     rig_begin(&rig);
     rig_append_durably(&rig, 1, 100);
     end = rig.logs[1].reported_end;
@@ -265,9 +265,9 @@ static void a_record_that_was_in_flight_and_landed_may_not(void **state)
 /* Log 1 alone writes, until the next record lies at `at`, an offset that grows. */
 static void go_on_to(uint64_t at)
 {
-    while (rig.storage->ring_head < at)
+    while (rig.storage->journal.ring_head < at)
         rig_append_durably(&rig, 1, 16);
-    assert_int_equal(rig.storage->ring_head, at);
+    assert_int_equal(rig.storage->journal.ring_head, at);
 }
 
 /* Log 2 is made, used and deleted. Returns where the last record lies that knows it; right behind
@@ -282,13 +282,13 @@ static uint64_t a_log_comes_and_goes(void)
                                                  .arena_bytes = RIG_ARENA},
                                          .arena_bytes = arena};
     uint32_t index = rig_make(&rig, &create);
-    uint64_t at = rig.storage->ring_head - LEAT_BLOCK_BYTES;
+    uint64_t at = rig.storage->journal.ring_head - LEAT_BLOCK_BYTES;
     leat_storage_log_delete(rig.storage, index);
     while (rig.events[LEAT_STORAGE_DELETED] == 0) {
         leat_storage_prepare_step(rig.storage);
         assert_true(rig_turn(&rig) >= 0);
     }
-    assert_int_equal(rig.storage->ring_head, at + 2 * LEAT_BLOCK_BYTES);
+    assert_int_equal(rig.storage->journal.ring_head, at + 2 * LEAT_BLOCK_BYTES);
     free(arena);
     return at;
 }
@@ -384,7 +384,7 @@ static void a_payload_that_looks_like_a_record(void **state)
     const uint32_t payload_at = sizeof(struct leat_journal_record) +
                                 sizeof(struct leat_journal_entry) + LEAT_FRAME_HEADER_BYTES;
     rig_append_durably(&rig, 1, 6000); /* from the second block on entries continue */
-    uint64_t at = rig.storage->ring_head, forged_at = at + FORGED_BLOCK * LEAT_BLOCK_BYTES;
+    uint64_t at = rig.storage->journal.ring_head, forged_at = at + FORGED_BLOCK * LEAT_BLOCK_BYTES;
     forge_record(payload + FORGED_BLOCK * LEAT_BLOCK_BYTES - payload_at, forged_at);
     rig_append_payload(&rig, 1, payload, sizeof(payload));
     rig_write(&rig, 1);

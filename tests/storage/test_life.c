@@ -193,7 +193,7 @@ static void the_record_that_named_a_log_rots(void **state)
     struct leat_journal_record head;
     made_init(&made, 2);
     make(&made);
-    uint64_t naming = rig.storage->record_sequence - 1;
+    uint64_t naming = rig.storage->journal.record_sequence - 1;
     append_durably(&made, 100);
     append_durably(&made, 100);
     rig_append_durably(&rig, 0, 100);

@@ -356,11 +356,11 @@ static void a_waiting_write_comes_first(void **state)
     rig_segment_path(rig, 0, RIG_SEGMENT, path);
     assert_int_equal(leat_storage_prepare_step(rig->storage), LEAT_STORAGE_WORKED);
     assert_true(rig_file_exists(path));
-    assert_true(rig->storage->logs[1].helper.preparing_fd >= 0); /* it waits meanwhile */
+    assert_true(rig->storage->logs[1].background.preparing_fd >= 0); /* it waits meanwhile */
     rig_settle(rig);
     rig_prepare_all(rig);
     assert_false(leat_storage_is_pressed(rig->storage));
-    assert_true(rig->storage->logs[1].helper.preparing_fd < 0);
+    assert_true(rig->storage->logs[1].background.preparing_fd < 0);
     assert_true(inode_at(rig, 2) != 0);
 }
 

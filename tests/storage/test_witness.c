@@ -53,7 +53,7 @@ static void zero_records(uint64_t first, uint64_t end)
 /* Cuts the power. Returns the sequence of the record that would have come next. */
 static uint64_t crash(void)
 {
-    uint64_t end = rig.storage->record_sequence;
+    uint64_t end = rig.storage->journal.record_sequence;
     rig_crash(&rig);
     return end;
 }
@@ -132,8 +132,8 @@ static void frames_beyond_the_end_are_uncertain(void **state)
 static void a_clean_stop_is_certain_on_any_lap(void **state)
 {
     (void)state;
-    while (rig.storage->ring_head < 2ull * LEAT_JOURNAL_BYTES) {
-        append(5000 + (uint32_t)(rig.storage->record_sequence % 7) * 1000);
+    while (rig.storage->journal.ring_head < 2ull * LEAT_JOURNAL_BYTES) {
+        append(5000 + (uint32_t)(rig.storage->journal.record_sequence % 7) * 1000);
         rig_prepare_all(&rig);
     }
     assert_int_equal(leat_storage_clean_stop(rig.storage), LEAT_OK);
@@ -159,8 +159,8 @@ static void later_laps_tell_a_power_cut_from_a_loss(void **state)
     char path[600];
     (void)state;
     rig_path(&rig, "w0/journal", path);
-    while (rig.storage->ring_head < LEAT_JOURNAL_BYTES + LEAT_JOURNAL_BYTES / 4) {
-        append(5000 + (uint32_t)(rig.storage->record_sequence % 7) * 1000);
+    while (rig.storage->journal.ring_head < LEAT_JOURNAL_BYTES + LEAT_JOURNAL_BYTES / 4) {
+        append(5000 + (uint32_t)(rig.storage->journal.record_sequence % 7) * 1000);
         rig_prepare_all(&rig);
     }
     for (unsigned round = 0; round < 9; round++) {
@@ -184,13 +184,13 @@ static void later_laps_tell_a_power_cut_from_a_loss(void **state)
 static void rounds_are_paced(void **state)
 {
     (void)state;
-    uint64_t before = rig.storage->vote_sequence, began_ns = rig.now_ns;
+    uint64_t before = rig.storage->votes.sequence, began_ns = rig.now_ns;
     for (unsigned i = 0; i < 300; i++) {
         append(16);
         run_for(SECOND_NS / 100);
     }
     uint64_t seconds = (rig.now_ns - began_ns) / SECOND_NS;
-    assert_in_range(rig.storage->vote_sequence - before, seconds, seconds + 18);
+    assert_in_range(rig.storage->votes.sequence - before, seconds, seconds + 18);
 }
 
 int main(void)
