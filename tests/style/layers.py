@@ -1,0 +1,94 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Limits call cycles within a module (TAP). Usage: layers.py BUILD
+
+A file calls another when its object uses a symbol that the other's object defines. That includes
+calls through static inline functions. A cycle is a strongly connected component of this graph.
+"""
+import json
+import subprocess
+import sys
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+MODULES = ("storage", "client")
+CYCLE_FILES_MAX = 4
+
+Graph = dict[str, set[str]]
+
+
+def objects_of(build: Path, module: str) -> dict[str, Path]:
+    """The object of each source. Variants that only tests use are not always built."""
+    candidates: dict[str, list[Path]] = {}
+    for row in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
+        source = Path(row["directory"], row["file"]).resolve()
+        if source.is_relative_to(ROOT / module) and Path(row["output"]).parts[0] == module:
+            candidates.setdefault(str(source.relative_to(ROOT)), []).append(build / row["output"])
+    unbuilt = [source for source, paths in candidates.items() if not any(map(Path.exists, paths))]
+    if unbuilt or not candidates:
+        sys.exit(f"layers: {build} has no object for {', '.join(unbuilt) or module}; build it first")
+    return {source: max(filter(Path.exists, paths), key=lambda path: path.stat().st_mtime)
+            for source, paths in candidates.items()}
+
+
+def call_graph(objects: dict[str, Path]) -> Graph:
+    sources = {str(path): source for source, path in objects.items()}
+    # With a target, nm reads the machine code's symbols and not those of link-time optimization.
+    listing = subprocess.run(["nm", "--target=elf64-x86-64", "-A", "-P", "-g", *sources],
+                             capture_output=True, text=True, check=True).stdout
+    defined: dict[str, str] = {}
+    used: Graph = {source: set() for source in objects}
+    for line in listing.splitlines():
+        path, symbol = line.rsplit(": ", 1)
+        name, kind = symbol.split()[:2]
+        if kind == "U":
+            used[sources[path]].add(name)
+        else:
+            defined[name] = sources[path]
+    return {source: {defined[name] for name in names if name in defined} for source, names in used.items()}
+
+
+def folder_graph(files: Graph) -> Graph:
+    folders: Graph = {}
+    for source, callees in files.items():
+        folders.setdefault(str(Path(source).parent), set()).update(str(Path(name).parent) for name in callees)
+    return folders
+
+
+def reachable(graph: Graph, start: str) -> set[str]:
+    seen, pending = {start}, [start]
+    while pending:
+        found = graph[pending.pop()] - seen
+        seen |= found
+        pending.extend(found)
+    return seen
+
+
+def cycles(graph: Graph, longer_than: int) -> list[str]:
+    reach = {name: reachable(graph, name) for name in graph}
+    components = {frozenset(other for other in reach[name] if name in reach[other]) for name in graph}
+    return sorted("cycle: " + " ".join(sorted(names)) for names in components if len(names) > longer_than)
+
+
+def main() -> int:
+    if len(sys.argv) != 2:
+        sys.exit(__doc__)
+    ring = {"a": {"b"}, "b": {"c"}, "c": {"a", "d"}, "d": set[str]()}
+    finds_ring = cycles(ring, 2) == ["cycle: a b c"] and not cycles(ring, 3)
+    results = {"a known cycle is found": [] if finds_ring else ["wrong components"]}
+    for module in MODULES:
+        graph = call_graph(objects_of(Path(sys.argv[1]), module))
+        faults = cycles(graph, CYCLE_FILES_MAX) if any(graph.values()) else ["nm showed no calls"]
+        results[f"{module}: no call cycle spans more than {CYCLE_FILES_MAX} files"] = faults
+        if module == "node":
+            results["node: no call cycle crosses a folder"] = cycles(folder_graph(graph), 1)
+    print(f"1..{len(results)}")
+    for number, (name, faults) in enumerate(results.items(), 1):
+        for fault in faults:
+            print(f"# {fault}")
+        print(f"{'not ok' if faults else 'ok'} {number} - {name}")
+    return 1 if any(results.values()) else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
