@@ -99,6 +99,23 @@ static int clock_majority(const struct leat_cluster_clock *clock, const struct c
     return best;
 }
 
+/* A time that lies before a timestamp in the logs is refuted by it. */
+static bool clock_is_plausible(const struct leat_cluster_clock *clock, uint64_t time_ns)
+{
+    return time_ns + 2 * LEAT_CLOCK_TOLERANCE_NS >= clock->floor_ns;
+}
+
+/* May PROVISIONAL time move to this offset at once? A time that is too late spoils log time for
+ * good. So it moves forward only to where it has been, or away from a time that is refuted. */
+static bool clock_is_correction(const struct leat_cluster_clock *clock, uint64_t now_ns,
+                                uint64_t offset_ns)
+{
+    uint64_t time_ns = now_ns + offset_ns;
+    return clock->state == LEAT_CLOCK_PROVISIONAL && clock_is_plausible(clock, time_ns) &&
+           (time_ns <= now_ns + clock->ceiling_ns + LEAT_CLOCK_TOLERANCE_NS ||
+            !clock_is_plausible(clock, now_ns + clock->offset_ns));
+}
+
 /* Nothing tells which clock is right. Log time cannot go back, so a time that is too late does
  * lasting harm: take the earliest that the log's own timestamps do not refute. */
 static uint64_t clock_guess(const struct leat_cluster_clock *clock, const struct clock_view *view,
@@ -107,7 +124,7 @@ static uint64_t clock_guess(const struct leat_cluster_clock *clock, const struct
     uint64_t earliest_ns = UINT64_MAX, latest_ns = 0;
     for (uint32_t i = 0; i < view->wall_count; i++) {
         uint64_t time_ns = now_ns + view->walls[i];
-        if (time_ns + 2 * LEAT_CLOCK_TOLERANCE_NS >= clock->floor_ns && time_ns < earliest_ns)
+        if (clock_is_plausible(clock, time_ns) && time_ns < earliest_ns)
             earliest_ns = time_ns;
         if (time_ns > latest_ns)
             latest_ns = time_ns;
@@ -124,6 +141,9 @@ static int64_t clock_set(struct leat_cluster_clock *clock, uint64_t now_ns, uint
     uint64_t time_ns = now_ns + offset_ns;
     if (clock->state == LEAT_CLOCK_UNSET)
         clock->guessed_ns = time_ns;
+    clock->guessed_ns += (uint64_t)step_ns;
+    if (clock->state == LEAT_CLOCK_UNSET || (step_ns > 0 && time_ns > now_ns + clock->ceiling_ns))
+        clock->ceiling_ns = offset_ns;
     if (step_ns > 0)
         clock->step_sum_ns += (uint64_t)step_ns;
     if (step_ns > 0 || clock->step_to_ns > time_ns)
@@ -158,36 +178,55 @@ static int64_t clock_follow(struct leat_cluster_clock *clock, const struct clock
     }
     if (clock->state == LEAT_CLOCK_UNSET)
         return clock_set(clock, now_ns, offset_ns, LEAT_CLOCK_PROVISIONAL);
-    if (leat_clocks_agree(offset_ns, clock->offset_ns))
+    if (leat_clocks_agree(offset_ns, clock->offset_ns) ||
+        clock_is_correction(clock, now_ns, offset_ns))
         return clock_set(clock, now_ns, offset_ns, clock->state);
     return 0;
 }
 
 /* No majority of the wall clocks agrees. A time that is set runs on the monotonic clock. */
 static int64_t clock_coast(struct leat_cluster_clock *clock, const struct clock_view *view,
-                           uint64_t now_ns)
+                           uint64_t now_ns, enum leat_clock_reach reach)
 {
     bool replied = view->wall_count >= leat_quorum_size(clock->member_count);
     uint64_t wait_ns = replied ? LEAT_CLOCK_DISAGREE_NS : LEAT_CLOCK_UNANSWERED_NS;
     clock->candidate_since_ns = 0;
     if (clock->state != LEAT_CLOCK_CONFIRMED && view->confirmed_count > 0)
         return clock_set(clock, now_ns, view->confirmed[0], LEAT_CLOCK_CONFIRMED);
-    if (clock->state == LEAT_CLOCK_UNSET && clock->linked_ns != 0 &&
-        now_ns - clock->linked_ns >= wait_ns)
-        return clock_set(clock, now_ns, clock_guess(clock, view, now_ns), LEAT_CLOCK_PROVISIONAL);
+    uint64_t guess_ns = clock_guess(clock, view, now_ns);
+    bool waited = clock->linked_ns != 0 && now_ns - clock->linked_ns >= wait_ns;
+    if (clock->state == LEAT_CLOCK_UNSET ? waited || (reach == LEAT_CLOCK_MUTE && !replied)
+                                         : replied && clock_is_correction(clock, now_ns, guess_ns))
+        return clock_set(clock, now_ns, guess_ns, LEAT_CLOCK_PROVISIONAL);
     return 0;
 }
 
+/* Is PROVISIONAL time behind a wall clock, or behind an earlier guess? Either may be right. */
+static bool clock_may_be_early(const struct leat_cluster_clock *clock,
+                               const struct clock_view *view, uint64_t now_ns)
+{
+    uint64_t latest_ns = now_ns + clock->ceiling_ns;
+    for (uint32_t i = 0; i < view->wall_count; i++) {
+        if (now_ns + view->walls[i] > latest_ns)
+            latest_ns = now_ns + view->walls[i];
+    }
+    return latest_ns > now_ns + clock->offset_ns + LEAT_CLOCK_TOLERANCE_NS;
+}
+
 int64_t leat_cluster_clock_update(struct leat_cluster_clock *clock, uint64_t now_ns,
-                                  uint64_t wall_ns, bool linked)
+                                  uint64_t wall_ns, enum leat_clock_reach reach)
 {
     struct clock_view view = clock_look(clock, now_ns, wall_ns);
     int backed = clock_majority(clock, &view);
-    if (linked && clock->linked_ns == 0)
+    if (reach != LEAT_CLOCK_ALONE && clock->linked_ns == 0)
         clock->linked_ns = now_ns;
     int64_t step_ns = backed >= 0 ? clock_follow(clock, &view, now_ns, view.walls[backed])
-                                  : clock_coast(clock, &view, now_ns);
-    clock->follows_own = backed == 0 && clock->offset_ns == view.walls[0];
+                                  : clock_coast(clock, &view, now_ns, reach);
+    /* In a cluster the doubt stays, because the later clock may only have gone out of sight. */
+    clock->doubtful =
+        clock->state == LEAT_CLOCK_PROVISIONAL &&
+        ((clock->doubtful && clock->member_count > 1) || clock_may_be_early(clock, &view, now_ns));
+    clock->follows_own = backed == 0 && clock->offset_ns == view.walls[0] && !clock->doubtful;
     return step_ns;
 }
 

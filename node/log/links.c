@@ -158,5 +158,7 @@ void links_probe(struct log_table *logs, uint64_t wall_ns)
 {
     if (logs->peers->clock.member_count == 0)
         peers_begin_clock(logs->peers, links_newest_time(logs));
+    else if (logs->peers->count > 0 && logs->peers->clock.state != LEAT_CLOCK_CONFIRMED)
+        logs->peers->clock.floor_ns = links_newest_time(logs); /* the logs may have caught up */
     peers_probe(logs->peers, wall_ns);
 }

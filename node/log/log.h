@@ -184,7 +184,9 @@ struct log_retention {
     struct node_trim trim_seen;
     uint32_t mark_count;
     struct node_mark marks[NODE_MARKS];
-    struct leat_chain oldest_end;  /* before the BASE behind the oldest segment, once it was read */
+    struct leat_chain oldest_end; /* before the BASE behind the oldest segment, once it was read */
+    uint64_t later_pos; /* if that has a doubtful time: the base at which to look for a better, */
+    struct leat_chain later_end;   /* and the chain before it, once it was read */
     struct leat_chain newest_base; /* before the newest BASE frame in memory; a cut may pass it */
 };
 

@@ -77,7 +77,12 @@ static uint64_t retention_by_bytes(const struct node_log *log)
                              log->core.base_pos + excess + log->shape.segment_bytes - 1);
 }
 
-/* Asks for the BASE frame behind the oldest segment; the answer comes to retention_read_done(). */
+static uint64_t retention_oldest_end_pos(const struct node_log *log)
+{
+    return leat_segment_base(&log->shape, log->core.base_pos) + log->shape.segment_bytes;
+}
+
+/* Asks for the BASE frame behind a segment; the answer comes to retention_read_done(). */
 static void retention_read(struct node_log *log, uint64_t next_base)
 {
     struct node_retention *retention = &log->table->retention;
@@ -103,7 +108,10 @@ void retention_read_done(struct log_table *logs, int64_t result)
         leat_storage_suspect(logs->env->storage, log->index, retention->base_pos);
         return; /* nothing is let go on the word of a damaged frame */
     }
-    log->retention.oldest_end = chain;
+    if (chain.position == retention_oldest_end_pos(log))
+        log->retention.oldest_end = chain;
+    else
+        log->retention.later_end = chain;
     log->retention.looked_ns = 0; /* at once */
     worker_wake(log);
 }
@@ -124,10 +132,10 @@ static void retention_mark(struct node_log *log)
 static bool retention_has_expired(const struct node_log *log, uint64_t next_offset,
                                   uint64_t time_ns)
 {
-    if (time_ns <= log->env->stamp_ns + LEAT_CLOCK_TOLERANCE_NS)
+    if (time_ns <= log->env->stamp_ns + LEAT_CLOCK_TOLERANCE_NS && !leat_stamp_is_doubtful(time_ns))
         return leat_cluster_clock_age(&log->peers->clock, log->env->stamp_ns, time_ns) >
                log->retention.ns;
-    /* A timestamp in the future tells no age. The monotonic clock does. */
+    /* A timestamp that is doubtful or in the future tells no age. The monotonic clock does. */
     for (uint32_t i = 0; i < NODE_MARKS && i < log->retention.mark_count; i++) {
         const struct node_mark *mark = &log->retention.marks[i];
         if (mark->next_offset >= next_offset && log->env->now_ns - mark->ns > log->retention.ns)
@@ -136,22 +144,43 @@ static bool retention_has_expired(const struct node_log *log, uint64_t next_offs
     return false;
 }
 
+/* Is `end` the chain before the committed BASE frame at base_pos? If not, it may be later. */
+static bool retention_load_end(struct node_log *log, struct leat_chain *end, uint64_t base_pos)
+{
+    if (base_pos >= log->applied.position)
+        return false;
+    if (log->retention.newest_base.position == base_pos)
+        *end = log->retention.newest_base;
+    if (end->position != base_pos && base_pos <= retention_limit(log))
+        retention_read(log, base_pos);
+    return end->position == base_pos;
+}
+
+/* Records with doubtful timestamps are at least as old as the next segment that ends with a
+ * trusted one. Without this, a node that restarts often would never trim them. */
+static uint64_t retention_by_later_age(struct node_log *log, uint64_t oldest_end_pos)
+{
+    struct log_retention *retention = &log->retention;
+    const struct leat_chain *end = &retention->later_end;
+    if (retention->later_pos <= oldest_end_pos)
+        retention->later_pos = oldest_end_pos + log->shape.segment_bytes;
+    if (!retention_load_end(log, &retention->later_end, retention->later_pos))
+        return 0;
+    if (!leat_stamp_is_doubtful(end->last_time_ns))
+        return retention_has_expired(log, end->next_offset, end->last_time_ns) ? end->position : 0;
+    retention->later_pos += log->shape.segment_bytes;
+    return 0;
+}
+
 static uint64_t retention_by_age(struct node_log *log)
 {
-    uint64_t next_base =
-        leat_segment_base(&log->shape, log->core.base_pos) + log->shape.segment_bytes;
-    if (next_base >= log->applied.position)
-        return 0; /* the BASE frame behind the oldest segment is not committed */
-    if (log->retention.newest_base.position == next_base)
-        log->retention.oldest_end = log->retention.newest_base;
-    if (log->retention.oldest_end.position == next_base)
-        return retention_has_expired(log, log->retention.oldest_end.next_offset,
-                                     log->retention.oldest_end.last_time_ns)
-                   ? next_base
-                   : 0;
-    if (next_base <= retention_limit(log))
-        retention_read(log, next_base);
-    return 0;
+    const struct leat_chain *end = &log->retention.oldest_end;
+    uint64_t end_pos = retention_oldest_end_pos(log);
+    if (!retention_load_end(log, &log->retention.oldest_end, end_pos))
+        return 0;
+    if (retention_has_expired(log, end->next_offset, end->last_time_ns))
+        return end_pos;
+    return leat_stamp_is_doubtful(end->last_time_ns) ? retention_by_later_age(log, end_pos) : 0;
 }
 
 /* Does the active segment hold a record that has expired? */

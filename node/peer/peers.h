@@ -64,6 +64,9 @@ struct node_peer {
     uint64_t short_until_ns;       /* short ones go until then, or went */
     uint64_t short_ns;             /* for how long */
     struct leat_presence presence; /* its attached clients */
+    bool probes;                   /* it has sent a probe or a reply */
+    uint64_t mute_ns;              /* until then: for how long it has been heard (probe.c), */
+    uint64_t mute_heard_ns;        /* and when last */
 };
 
 struct peer_table {

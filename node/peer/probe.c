@@ -9,6 +9,8 @@
 
 #define PROBE_INTERVAL_NS 250000000u
 #define PROBE_EAGER_NS    10000000u /* while cluster time is not set */
+/* A peer that is heard for this long, and sends no probe or reply, ignores probes. */
+#define PROBE_MUTE_NS 750000000u
 _Static_assert(NODE_CLIENTS_MAX == LEAT_WIRE_CLIENTS_MAX, "a probe's reply lists all clients");
 _Static_assert(NODE_CLIENTS_MAX == LEAT_PRESENCE_MAX, "a peer's presence holds all its clients");
 
@@ -57,6 +59,7 @@ void peers_take_probe(struct peer_table *peers, unsigned index, const struct lea
     }
     if (!peers_take_once(peers, &peer->links[view->header->worker], view->header))
         return;
+    peer->probes = true;
     if ((probe->flags & LEAT_PROBE_REPLY) == 0) {
         probe_answer(peers, index, view->header->worker, probe->asked_ns, fingerprints,
                      fingerprint_count);
@@ -89,6 +92,30 @@ static int probe_target(const struct peer_table *peers, const struct node_peer *
     return -1;
 }
 
+/* Release 0.1.0 ignores probes, and no message tells a peer's release. A pause of either side
+ * counts as one interval at most, so that a slow peer is not taken for such a one. */
+static bool probe_is_ignored(struct node_peer *peer, const struct node_link *link)
+{
+    if (peer->probes)
+        return false;
+    if (link->heard_ns > peer->mute_heard_ns) {
+        uint64_t gap_ns = peer->mute_heard_ns != 0 ? link->heard_ns - peer->mute_heard_ns : 0;
+        peer->mute_ns += gap_ns < PROBE_INTERVAL_NS ? gap_ns : PROBE_INTERVAL_NS;
+        peer->mute_heard_ns = link->heard_ns;
+    }
+    return peer->mute_ns >= PROBE_MUTE_NS;
+}
+
+/* `linked` counts this node and its linked peers; `mute` those of them that ignore probes. */
+static enum leat_clock_reach probe_reach(const struct peer_table *peers, uint32_t linked,
+                                         uint32_t mute)
+{
+    uint32_t quorum = leat_quorum_size(peers->clock.member_count);
+    if (linked < quorum)
+        return LEAT_CLOCK_ALONE;
+    return linked - mute < quorum ? LEAT_CLOCK_MUTE : LEAT_CLOCK_LINKED;
+}
+
 void peers_begin_clock(struct peer_table *peers, uint64_t floor_ns)
 {
     leat_cluster_clock_init(&peers->clock, peers->count + 1,
@@ -101,19 +128,30 @@ static double clock_seconds(int64_t ns)
     return (ns < 0 ? -(double)ns : (double)ns) / 1e9;
 }
 
+static void clock_report_guess(struct peer_table *peers, enum leat_clock_reach reach)
+{
+    if (peers->env->number != 0 || peers->count == 0)
+        return;
+    if (reach == LEAT_CLOCK_MUTE)
+        logger_line(peers->env->out, LEAT_LOG_INFO,
+                    "clock: too few peers answer clock probes, as is normal while they run release "
+                    "0.1.0; timestamps are not checked against a majority until they do");
+    else
+        logger_line(
+            peers->env->out, LEAT_LOG_WARNING,
+            "clock: no majority of the nodes has reported wall clocks that agree; using the "
+            "earliest plausible one until it does. Check the network and time "
+            "synchronization on all nodes");
+}
+
 /* All workers see the same clocks, so only worker 0 reports. */
-static void clock_report(struct peer_table *peers, enum leat_clock_state before, int64_t step_ns,
-                         uint64_t wall_ns)
+static void clock_report(struct peer_table *peers, int64_t step_ns, uint64_t wall_ns)
 {
     static _Thread_local struct logger_rate rate;
     const struct leat_cluster_clock *clock = &peers->clock;
     uint64_t time_ns = peers->env->now_ns + clock->offset_ns;
     if (peers->env->number != 0 || clock->state == LEAT_CLOCK_UNSET)
         return;
-    if (before == LEAT_CLOCK_UNSET && clock->state == LEAT_CLOCK_PROVISIONAL && peers->count > 0)
-        logger_line(peers->env->out, LEAT_LOG_WARNING,
-                    "clock: no majority of the nodes' wall clocks agrees; using the earliest "
-                    "plausible one until a majority does. Check time synchronization on all nodes");
     if (step_ns != 0)
         logger_line(peers->env->out, LEAT_LOG_WARNING,
                     "clock: cluster time steps %s by %.1f s to follow the wall clocks",
@@ -137,7 +175,7 @@ void peers_probe(struct peer_table *peers, uint64_t wall_ns)
 {
     /* a stall of this worker is not the peers' silence */
     uint64_t waited_ns = peers->env->now_ns - peers->probed_ns;
-    uint32_t linked = 1;
+    uint32_t linked = 1, mute = 0;
     for (unsigned i = 0; i < peers->count; i++) {
         struct leat_wire_probe request = {.asked_ns = peers->env->now_ns};
         int other = probe_target(peers, &peers->all[i]);
@@ -146,13 +184,15 @@ void peers_probe(struct peer_table *peers, uint64_t wall_ns)
         if (other < 0)
             continue;
         linked++;
+        mute += probe_is_ignored(&peers->all[i], &peers->all[i].links[other]);
         probe_send(peers, i, (unsigned)other, &request, NULL, 0);
     }
     enum leat_clock_state before = peers->clock.state;
-    int64_t step_ns =
-        leat_cluster_clock_update(&peers->clock, peers->env->now_ns, wall_ns,
-                                  linked >= leat_quorum_size(peers->clock.member_count));
-    clock_report(peers, before, step_ns, wall_ns);
+    enum leat_clock_reach reach = probe_reach(peers, linked, mute);
+    int64_t step_ns = leat_cluster_clock_update(&peers->clock, peers->env->now_ns, wall_ns, reach);
+    if (before == LEAT_CLOCK_UNSET && peers->clock.state == LEAT_CLOCK_PROVISIONAL)
+        clock_report_guess(peers, reach);
+    clock_report(peers, step_ns, wall_ns);
     peers->env->clock_is_pending = peers->clock.state == LEAT_CLOCK_UNSET;
     peers->probed_ns = peers->env->now_ns;
     peers->probe_due_ns =

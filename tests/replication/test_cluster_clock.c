@@ -26,6 +26,7 @@ struct fake_peer {
 
 static struct leat_cluster_clock subject;
 static struct fake_peer peers[2];
+static enum leat_clock_reach reach;
 static int64_t now_ns, own_error_ns, stepped_ns;
 
 static uint64_t true_time(int64_t error_ns)
@@ -33,9 +34,15 @@ static uint64_t true_time(int64_t error_ns)
     return (uint64_t)(EPOCH_NS + now_ns + error_ns);
 }
 
+static uint64_t doubtful_time(int64_t error_ns)
+{
+    return true_time(error_ns) | LEAT_CLOCK_DOUBT_BITS;
+}
+
 static void begin(uint32_t member_count, uint64_t floor_ns)
 {
     now_ns = S;
+    reach = LEAT_CLOCK_LINKED;
     own_error_ns = stepped_ns = 0;
     peers[0] = peers[1] = (struct fake_peer){.answers = member_count > 1};
     leat_cluster_clock_init(&subject, member_count, STEP_AFTER_NS, floor_ns);
@@ -57,7 +64,7 @@ static void run(int64_t span_ns)
                 leat_cluster_clock_hear(&subject, i, (uint64_t)now_ns, (uint64_t)now_ns, &reading);
         }
         stepped_ns +=
-            leat_cluster_clock_update(&subject, (uint64_t)now_ns, true_time(own_error_ns), true);
+            leat_cluster_clock_update(&subject, (uint64_t)now_ns, true_time(own_error_ns), reach);
     }
 }
 
@@ -106,7 +113,7 @@ static void a_step_is_followed_only_when_it_lasts(void **state)
     (void)state;
     for (uint32_t members = 1; members <= 3; members += 2) {
         begin(members, 0);
-        run(S);
+        run(STEP_AFTER_NS + S);
         for (unsigned i = 0; i < 3; i++) { /* short ones do not add up */
             own_error_ns = peers[0].wall_error_ns = YEAR;
             run(STEP_AFTER_NS - S);
@@ -194,7 +201,7 @@ static void two_that_disagree_take_the_earliest_plausible_clock(void **state)
         assert_int_equal(subject.state, LEAT_CLOCK_UNSET);
         run(2 * S);
         assert_int_equal(subject.state, LEAT_CLOCK_PROVISIONAL);
-        assert_int_equal(cluster_time(), true_time(0));
+        assert_int_equal(cluster_time(), error_ns > 0 ? doubtful_time(0) : true_time(0));
         peers[1].answers = true;
         run(TICK_NS);
         assert_int_equal(subject.state, LEAT_CLOCK_CONFIRMED);
@@ -218,8 +225,76 @@ static void a_slow_reply_is_no_sample(void **state)
     begin(3, 0);
     const struct leat_clock_reading reading = {.wall_ns = true_time(0)};
     leat_cluster_clock_hear(&subject, 0, S / 4, S, &reading);
-    leat_cluster_clock_update(&subject, S, true_time(0), true);
+    leat_cluster_clock_update(&subject, S, true_time(0), reach);
     assert_int_equal(subject.state, LEAT_CLOCK_UNSET);
+}
+
+static void a_single_node_follows_a_correction_of_its_start(void **state)
+{
+    (void)state;
+    begin(1, EPOCH_NS - DAY);
+    own_error_ns = YEAR;
+    run(S);
+    own_error_ns = 0;
+    run(TICK_NS);
+    assert_int_equal(cluster_time(), doubtful_time(0));
+    assert_in_range(age(EPOCH_NS - DAY), S, S + LEAT_CLOCK_DOUBT_BITS);
+    run(STEP_AFTER_NS);
+    assert_int_equal(cluster_time(), true_time(0));
+
+    begin(1, EPOCH_NS - DAY); /* the logs refute the start */
+    own_error_ns = -YEAR;
+    run(S);
+    own_error_ns = 0;
+    run(TICK_NS);
+    assert_int_equal(cluster_time(), true_time(0));
+    assert_int_equal(age(true_time(-YEAR - S)), S);
+}
+
+static void a_brief_jump_after_a_right_start_leaves_no_trace(void **state)
+{
+    (void)state;
+    const int64_t errors_ns[] = {YEAR, -YEAR, -DAY};
+    const int64_t followed_ns[] = {0, 0, -DAY};
+    for (unsigned i = 0; i < 3; i++) {
+        begin(1, EPOCH_NS - 2 * DAY);
+        run(S);
+        own_error_ns = errors_ns[i];
+        run(2 * S);
+        assert_int_equal(cluster_time(),
+                         errors_ns[i] == -YEAR ? true_time(0) : doubtful_time(followed_ns[i]));
+        own_error_ns = 0;
+        run(TICK_NS);
+        assert_int_equal(cluster_time(), true_time(0));
+        assert_int_equal(age(EPOCH_NS - 2 * DAY), 3 * S);
+    }
+}
+
+static void a_guess_is_doubtful_until_it_is_confirmed_or_refuted(void **state)
+{
+    (void)state;
+    begin(3, EPOCH_NS - 2 * DAY);
+    peers[0].wall_error_ns = -DAY;
+    peers[1].answers = false;
+    run(3 * S);
+    assert_int_equal(cluster_time(), doubtful_time(-DAY));
+    assert_true(leat_stamp_is_doubtful(cluster_time()));
+    subject.floor_ns = EPOCH_NS - S; /* a log has caught up */
+    run(TICK_NS);
+    assert_int_equal(cluster_time(), doubtful_time(0));
+    peers[1].answers = true;
+    run(TICK_NS);
+    assert_int_equal(cluster_time(), true_time(0));
+}
+
+static void peers_that_ignore_probes_are_not_waited_for(void **state)
+{
+    (void)state;
+    begin(3, 0);
+    peers[0].answers = peers[1].answers = false;
+    reach = LEAT_CLOCK_MUTE;
+    run(TICK_NS);
+    assert_int_equal(cluster_time(), true_time(0));
 }
 
 int main(void)
@@ -235,6 +310,10 @@ int main(void)
         cmocka_unit_test(two_that_disagree_take_the_earliest_plausible_clock),
         cmocka_unit_test(peers_that_never_reply_block_nothing_for_long),
         cmocka_unit_test(a_slow_reply_is_no_sample),
+        cmocka_unit_test(a_single_node_follows_a_correction_of_its_start),
+        cmocka_unit_test(a_brief_jump_after_a_right_start_leaves_no_trace),
+        cmocka_unit_test(a_guess_is_doubtful_until_it_is_confirmed_or_refuted),
+        cmocka_unit_test(peers_that_ignore_probes_are_not_waited_for),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -156,6 +156,44 @@ def single_node_starts_ahead(cluster):
     stamps_are_right(node, "week")
 
 
+def doubtful_timestamps_age_nothing(cluster):
+    """Two nodes guess the time, and take the clock that is a day behind. Then all nodes restart."""
+    def restart(nodes):
+        for node in cluster.nodes:
+            if node.process:
+                node.stop()
+        for node in nodes:
+            node.start()
+        cluster.leader()
+
+    behind, right, _ = cluster.nodes
+    clocks = [WallClock(node, -2 * DAY) for node in cluster.nodes]
+    cluster.start()
+    hour, canary = create(right, "hour", "1h"), create(right, "canary", "200ms")
+    cluster.level()
+    for node in cluster.nodes:
+        node.stop()
+    for clock, shift in zip(clocks, (-DAY, 0, 0)):
+        clock.shift(shift)
+    restart([behind, right])
+    fill(right, "hour")
+    check(stamp_error_ns(right, "hour") < -SLACK_NS, "the guess was not the earlier clock")
+    restart(cluster.nodes)
+    lead(right, "hour", hour)
+    lead(right, "canary", canary)
+    retention_runs(right)
+    check(right.now(hour)["base"] == 0, "fresh records were trimmed")
+
+    # Later timestamps that have expired take the doubtful ones with them.
+    fill(right, "hour")
+    for node in cluster.nodes:
+        node.stop()
+    for clock in clocks:
+        clock.shift(DAY)
+    restart(cluster.nodes)
+    wait_for(lambda: right.state(hour) and right.now(hour)["base"] >= 6 << 20, "retention to go on")
+
+
 def correction_is_followed(cluster):
     """All clocks were a year behind. Records from before the correction are not a year old."""
     clocks = [WallClock(node, -YEAR) for node in cluster.nodes]
@@ -230,6 +268,7 @@ if __name__ == "__main__":
         ("one clock of three is ahead from the start", wrong_from_the_start(YEAR), QUICK),
         ("one clock of three is behind from the start", wrong_from_the_start(-YEAR), QUICK),
         ("a single node starts with its clock ahead", single_node_starts_ahead, {"count": 1}),
+        ("doubtful timestamps age nothing after a restart", doubtful_timestamps_age_nothing, {}),
         ("a correction of all clocks is followed", correction_is_followed, QUICK),
         ("a correction of a single node's clock is followed", correction_is_followed, {"count": 1, **QUICK}),
         ("records with future timestamps expire", future_timestamps_expire, {"count": 1}),

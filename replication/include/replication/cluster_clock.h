@@ -9,6 +9,9 @@
  *   UNSET -> PROVISIONAL       a single node at once; a cluster when its clocks keep disagreeing
  *   PROVISIONAL -> CONFIRMED   as from UNSET; a single node after step_after_ns without a step
  *
+ * PROVISIONAL time follows a correction at once. If it may be too early, it is *doubtful*, and its
+ * timestamps carry a mark that tells retention so.
+ *
  * Offsets are relative to this node's monotonic clock, modulo 2^64.
  */
 #ifndef LEAT_REPLICATION_CLUSTER_CLOCK_H
@@ -24,6 +27,16 @@
 #define LEAT_CLOCK_SAMPLE_NS     3000000000ull  /* a sample counts for this long */
 #define LEAT_CLOCK_DISAGREE_NS   2000000000ull  /* UNSET waits this long for a deciding clock, */
 #define LEAT_CLOCK_UNANSWERED_NS 10000000000ull /* and this long for a majority to reply at all */
+
+/* A doubtful timestamp has these bits set, which rounds it up by about a millisecond at most. */
+#define LEAT_CLOCK_DOUBT_BITS 0xfffffull
+
+/* What can be expected of the peers. */
+enum leat_clock_reach {
+    LEAT_CLOCK_ALONE,  /* no majority is linked */
+    LEAT_CLOCK_LINKED, /* a majority is linked and may reply to probes */
+    LEAT_CLOCK_MUTE,   /* a majority is linked, but only with peers that ignore probes */
+};
 
 enum leat_clock_state { LEAT_CLOCK_UNSET, LEAT_CLOCK_PROVISIONAL, LEAT_CLOCK_CONFIRMED };
 
@@ -44,10 +57,12 @@ struct leat_clock_sample {
 struct leat_cluster_clock {
     enum leat_clock_state state;
     bool follows_own; /* this node's wall clock is the reference */
+    bool doubtful;    /* PROVISIONAL, and a later wall clock has been seen */
     uint32_t member_count;
     uint64_t offset_ns;
+    uint64_t ceiling_ns; /* PROVISIONAL: the greatest offset that it has had */
     uint64_t step_after_ns;
-    uint64_t floor_ns;     /* the newest timestamp in this worker's logs at its start */
+    uint64_t floor_ns;     /* the newest timestamp in the logs; single node: at its start */
     uint64_t linked_ns;    /* UNSET: when a majority was first reachable; 0: not yet */
     uint64_t guessed_ns;   /* PROVISIONAL: the cluster time at which it began */
     uint64_t candidate_ns; /* the offset that the wall clocks propose, */
@@ -64,10 +79,10 @@ void leat_cluster_clock_init(struct leat_cluster_clock *clock, uint32_t member_c
 void leat_cluster_clock_hear(struct leat_cluster_clock *clock, unsigned peer, uint64_t asked_ns,
                              uint64_t now_ns, const struct leat_clock_reading *reading);
 
-/* Moves the offset. `linked`: a majority of the nodes is reachable. Returns the step that cluster
- * time took, or 0 if it moved by no more than the tolerance or was UNSET. */
+/* Moves the offset. Returns the step that cluster time took, or 0 if it moved by no more than the
+ * tolerance or was UNSET. */
 int64_t leat_cluster_clock_update(struct leat_cluster_clock *clock, uint64_t now_ns,
-                                  uint64_t wall_ns, bool linked);
+                                  uint64_t wall_ns, enum leat_clock_reach reach);
 
 /* A lower bound of the age of a timestamp at cluster time time_ns. A forward step ages nothing,
  * and neither does the downtime before an unconfirmed start. */
@@ -79,6 +94,13 @@ static inline bool leat_clocks_agree(uint64_t a_ns, uint64_t b_ns)
     return a_ns - b_ns + LEAT_CLOCK_TOLERANCE_NS <= 2 * LEAT_CLOCK_TOLERANCE_NS;
 }
 
+/* True: the record may be much younger than its timestamp. One in a million other timestamps looks
+ * the same, which only delays a trim. */
+static inline bool leat_stamp_is_doubtful(uint64_t stamp_ns)
+{
+    return (stamp_ns & LEAT_CLOCK_DOUBT_BITS) == LEAT_CLOCK_DOUBT_BITS;
+}
+
 /* Cluster time; 0 while UNSET. On a healthy node it is exactly the wall clock. */
 static inline uint64_t leat_cluster_clock_time(const struct leat_cluster_clock *clock,
                                                uint64_t now_ns, uint64_t wall_ns)
@@ -86,6 +108,8 @@ static inline uint64_t leat_cluster_clock_time(const struct leat_cluster_clock *
     uint64_t time_ns = now_ns + clock->offset_ns;
     if (clock->follows_own && leat_clocks_agree(wall_ns, time_ns))
         return wall_ns;
+    if (clock->doubtful)
+        return time_ns | LEAT_CLOCK_DOUBT_BITS;
     return clock->state == LEAT_CLOCK_UNSET ? 0 : time_ns;
 }
 
