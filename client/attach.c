@@ -88,6 +88,9 @@ static void drive_mapped(struct leat_client *client, uint64_t now_ns)
     if (client->state != CLIENT_MAPPED)
         return; /* its answers broke the protocol */
     int rc = client_check_lineage(client, &client->fresh.answers->lineage);
+    /* A node that answered and then ended does not know the stamps of its successors. */
+    if (rc == LEAT_ERESTORED && client_node_is_gone(client))
+        rc = LEAT_ECLOSED;
     if (rc != LEAT_OK) {
         client_hang_up(client, rc, now_ns);
         return;

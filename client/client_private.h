@@ -265,6 +265,8 @@ void client_socket_close(struct leat_client *client);
 /* Closes the socket and unmaps the rings that are not in use yet. The client is DOWN. */
 void client_disconnect(struct leat_client *client);
 void client_hang_up(struct leat_client *client, int error, uint64_t now_ns);
+/* Has the node closed the connection? One system call. */
+bool client_node_is_gone(const struct leat_client *client);
 /* UP: hangs up if the node went or let go. */
 void client_look(struct leat_client *client, uint64_t now_ns);
 void client_rings_unmap(const struct leat_client *client, struct client_rings *rings);

@@ -104,6 +104,12 @@ void client_hang_up(struct leat_client *client, int error, uint64_t now_ns)
     }
 }
 
+bool client_node_is_gone(const struct leat_client *client)
+{
+    struct pollfd look = {.fd = client->socket, .events = POLLRDHUP};
+    return poll(&look, 1, 0) > 0 && (look.revents & (POLLRDHUP | POLLHUP | POLLERR));
+}
+
 void client_look(struct leat_client *client, uint64_t now_ns)
 {
     int64_t closed = (int64_t)client_load(&client->rings.answers->closed.value);
@@ -114,8 +120,7 @@ void client_look(struct leat_client *client, uint64_t now_ns)
     if (now_ns - client->looked_ns < CLIENT_LOOK_NS)
         return;
     client->looked_ns = now_ns;
-    struct pollfd look = {.fd = client->socket, .events = POLLRDHUP};
-    if (poll(&look, 1, 0) > 0 && (look.revents & (POLLRDHUP | POLLHUP | POLLERR)))
+    if (client_node_is_gone(client))
         client_hang_up(client, LEAT_ECLOSED, now_ns);
 }
 
