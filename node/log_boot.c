@@ -309,9 +309,12 @@ static int boot_log(struct node_worker *worker, struct node_log *log, const stru
         return rc;
     log->chain = state->recovered.chain;
     log->completed = log->applied;
+    /* A later start may have followed the format or the clean stop that the journal ends with. */
+    bool may_have_run = state->recovered.uncertain || state->recovered.lost_newest;
+    state->recovered.clean &= !may_have_run;
     state->recovered.uncertain |= state->restored;
     state->recovered.diverged |= valid && (log->arena.header->flags & LEAT_ARENA_DIVERGED);
-    bool first_boot = leat_uuid_is_zero(&info->entry.arena);
+    bool first_boot = leat_uuid_is_zero(&info->entry.arena) && !may_have_run;
     bool lost = state->recovered.kind == LEAT_RECOVERED_DISK;
     state->amnesiac = log->accepts_replicated &&
                       (was_amnesiac || (lost && !first_boot && !state->recovered.clean));
