@@ -278,5 +278,5 @@ void follower_emit(struct leat_core *core, struct leat_core_effects *effects)
     struct leat_message *ack = core_message(core, effects, LEAT_MESSAGE_APPEND_ACK, core->leader);
     ack->round = core->round_seen;
     ack->flags = (uint8_t)((core->amnesiac ? LEAT_MESSAGE_AMNESIAC : 0) |
-                           (core->damaged | core->uncertain ? LEAT_MESSAGE_DAMAGED : 0));
+                           ((core->damaged | core->uncertain) ? LEAT_MESSAGE_DAMAGED : 0));
 }

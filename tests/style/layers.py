@@ -11,7 +11,7 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-MODULES = ("storage", "client")
+MODULES = ("node", "storage", "client")
 CYCLE_FILES_MAX = 4
 
 Graph = dict[str, set[str]]

@@ -5,4 +5,4 @@ test('lint', find_program('../../tools/lint.py'), args: ['--build', meson.projec
   timeout: 300, priority: 4, suite: 'unsanitized')
 test('lint itself', find_program('test_lint.py'), protocol: 'tap', timeout: 120, suite: 'unsanitized')
 test('layers', find_program('layers.py'), args: [meson.project_build_root()], protocol: 'tap',
-  depends: [storage_lib, storage_disk_lib, libleat.get_static_lib()], suite: 'unsanitized')
+  depends: [node_libs, storage_lib, storage_disk_lib, libleat.get_static_lib()], suite: 'unsanitized')
