@@ -154,7 +154,8 @@ static uint64_t links_newest_time(const struct log_table *logs)
     return floor_ns;
 }
 
-void links_probe(struct log_table *logs, uint64_t wall_ns)
+/* Not inlined: it is rare, and would make every pass longer. */
+__attribute__((noinline)) void links_probe(struct log_table *logs, uint64_t wall_ns)
 {
     if (logs->peers->clock.member_count == 0)
         peers_begin_clock(logs->peers, links_newest_time(logs));
