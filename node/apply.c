@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Committed frames are dispatched here and nowhere else, while the node serves and while it
- * recovers. log_apply_frame() changes the replicated state; log_complete() ends clients' appends. A
- * new frame type gets its case in these two. Worker's thread. Tests: tests/system/, tests/sim/.
+ * recovers. log_apply_frame() changes the replicated state; log_complete() ends clients' appends.
+ *
+ * A new frame type gets its case in these two. If it carries state, log/log.c needs it too: in the
+ * leader's tail (log_note_tail, log_rebuild_tail) and in BASE frames (base_payload, log_load_base).
+ * Worker's thread. Tests: tests/system/, tests/sim/.
  */
 #include <string.h>
 

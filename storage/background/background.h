@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Between the files of the background thread ("the helper"), and private to this folder:
- *   prepare.c  the step, which gives each job its turn; segments to come and segments that have
- * left making.c   the files of logs that are created or deleted check.c    the periodic check that
- * files are still there scrub.c    sealed segments, read through and indexed prove.c    what a
- * sealed segment must end in repair.c   a damaged segment replaced by a peer's bytes thread.c what
- * all of them use; thread.h has the thread's state
+ *   prepare.c  the step, which gives each job its turn; segments that come and go
+ *   making.c   the files of logs that are created or deleted
+ *   check.c    the periodic check that files are still there
+ *   scrub.c    sealed segments, read through and indexed
+ *   prove.c    what a sealed segment must end in
+ *   repair.c   a damaged segment replaced by a peer's bytes
+ *   thread.c   what all of them use; thread.h has the thread's state
  */
 #ifndef LEAT_STORAGE_BACKGROUND_H
 #define LEAT_STORAGE_BACKGROUND_H

@@ -17,7 +17,7 @@ result() { # result NAME OUTPUT: ok when there is none
   fi
 }
 failed=0
-echo 1..6
+echo 1..7
 result "clang-format" "$(clang-format --dry-run -Werror "${sources[@]}" 2>&1 | grep error: | grep -v tests/format/fields.h)"
 result "every source has an SPDX line" "$(grep -L 'SPDX-License-Identifier: Apache-2.0' "${sources[@]}")"
 result "rte_ headers in the port's files only" \
@@ -26,4 +26,5 @@ result "liburing in one file" \
   "$(grep -l 'liburing.h' "${sources[@]}" | grep -vxE 'storage/disk_uring.c|tests/chaos/faultcalls.c')"
 result "files under 620 lines" "$(wc -l "${sources[@]}" | awk '$2 != "total" && $1 > 620')"
 result "no include of a source file" "$(grep -nE '#include ".*\.c"' "${sources[@]}")"
+result "no include in node/ goes round the build's order" "$(grep -rnE '#include "[^"]*\.\./' node)"
 exit $failed
