@@ -148,7 +148,7 @@ def run_steps(guide, directory, report):
 
 
 def explained_keys():
-    with open(os.path.join(SOURCE, "node", "config.c"), encoding="utf-8") as text:
+    with open(os.path.join(SOURCE, "node", "config", "config.c"), encoding="utf-8") as text:
         keys = re.findall(r'^    \{"(\w*)", "(\w+)", CONFIG_', text.read(), flags=re.M)
     if len(keys) < 30:
         raise Failure(f"only {len(keys)} keys found")
