@@ -86,7 +86,9 @@ def segments_reveal_lost_records(cluster):
     cluster.nodes[2].stop()
     data += append(a, lines("late", 30000))
     cluster.level()
-    wait_for(lambda: len(glob.glob(f"{a.data}/w0/log-1.1/*.index")) == 3, "the indexes of the sealed segments")
+    sealed = (a.now()["commit_durable"] - 1) >> 20  # depends on how many appends shared a frame
+    check(sealed >= 3, f"only {sealed} segments are sealed")
+    wait_for(lambda: len(glob.glob(f"{a.data}/w0/log-1.1/*.index")) >= sealed, "the indexes of the sealed segments")
     a.power_cut()
     cluster.nodes[1].power_cut()
     remove_witness(a)
