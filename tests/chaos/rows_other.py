@@ -217,6 +217,7 @@ class Replaced(Row):
             return 0
         node = stage.rng.choice(left)
         self.harmed.append(node)
+        stage.stop_clients(node)  # a client that stays gets LEAT_ERESTORED: tests/system/test_restore.py
         self.other_data(stage, node)
         own = os.path.join(stage.base, f"own{node.id}")
         node.start()
@@ -233,6 +234,7 @@ class Replaced(Row):
         shutil.rmtree(own)
         node.start()
         stage.is_back(node)
+        stage.start_clients(node)
         return 1
 
 

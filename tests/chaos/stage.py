@@ -236,13 +236,25 @@ class Stage:
     # ---- load and audit ----
 
     def load(self):
+        for node in self.cluster.nodes:
+            self.start_clients(node)
+        self.load_began = time.monotonic()
+
+    def start_clients(self, node):
         nodes = self.cluster.nodes[:CLIENT_NODES]
-        for node, log in ((node, log) for node in nodes for log in self.row.logs):
+        for log in self.row.logs if node in nodes else ():
             ledger = self.cluster.ledger()
             ledger.start(node, ack=self.row.ack, threads=2, inflight=256, size=100, log=log, timeout_ms=60000,
                          rate=max(1, self.rate // len(nodes) // len(self.row.logs)))
             self.loads.append(ledger)
-        self.load_began = time.monotonic()
+
+    def stop_clients(self, node):
+        """Their ledgers are still counted and audited."""
+        for ledger in self.loads:
+            if node.socket in ledger.process.args:
+                wait_for(lambda: os.path.exists(ledger.path), f"ledger {ledger.run} to begin")
+                ledger.process.terminate()
+                ledger.process.wait(90 * PATIENCE)
 
     def left(self):
         """Seconds of the row's time under load."""
