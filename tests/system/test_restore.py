@@ -9,9 +9,11 @@ import subprocess
 import sys
 
 from cluster import LEAT, check, run_tests, wait_for
-from replicas import SMALL, append, lines, must, tail, wait_for_records
+from replicas import SMALL, append, lines, must, overwrite, tail, wait_for_records
 
 ONE = {**SMALL, "count": 1}
+ARENA_FLAGS_AT = 88
+ARENA_DELETED = 2
 
 
 def copy(node):
@@ -82,6 +84,17 @@ def snapshot_of_a_running_node(cluster):
     node.kill()
     restore(node)
     orders_are_back(cluster, data)
+
+
+def kept_arena_of_a_deleted_log(cluster):
+    """The log was deleted so soon after the snapshot that its arena's stamp is still the snapshot's."""
+    node = cluster.start()
+    data = create_orders(node)
+    node.kill()
+    arena = os.path.join(node.arena, os.listdir(node.arena)[0], "log-2.arena")
+    overwrite(arena, ARENA_FLAGS_AT, lambda old: bytes([old[0] | ARENA_DELETED]), 1)
+    node.start()
+    wait_for_records(node, data, "orders")
 
 
 class Clients:
@@ -192,6 +205,7 @@ if __name__ == "__main__":
         ("a deleted log is back after a restore of one node", copy_of_stopped_nodes, ONE),
         ("a deleted log is back after a restore of three nodes", copy_of_stopped_nodes, SMALL),
         ("a deleted log is back after a restore from a snapshot", snapshot_of_a_running_node, ONE),
+        ("a kept arena forgets a deletion that the disk lacks", kept_arena_of_a_deleted_log, ONE),
         ("clients outlive restarts and are told of a restore", clients_outlive_restarts_not_a_restore, ONE),
         ("clients are told of a restore without arenas",
          lambda cluster: clients_outlive_restarts_not_a_restore(cluster, True), {**ONE, "workers": 2}),
