@@ -229,7 +229,8 @@ static bool operate_has_moved(const struct request_table *requests,
         core->term == operation->first_term || leader == LEAT_CORE_NOBODY)
         return false;
     uint32_t node_id = requests->env->config->nodes[leader].id;
-    if (operation->asked.to_node != 0 && operation->asked.to_node != node_id)
+    if (operation->asked.to_node != 0 ? operation->asked.to_node != node_id
+                                      : leader == operation->first_leader)
         return false;
     snprintf(operation->command->text, operation->command->text_bytes, "node %u leads log %u",
              node_id, log->id);
@@ -253,8 +254,11 @@ static void operate_step(struct request_table *requests, struct node_operation *
         return;
     }
     operation->asked.term = log->core.term;
-    if (operation->asked_ns == 0)
+    if (operation->asked_ns == 0) {
         operation->first_term = log->core.term;
+        operation->first_leader =
+            log->core.role == LEAT_LEADER ? log->core.config.self : log->core.leader;
+    }
     if (log->core.role == LEAT_LEADER) {
         operation->asked_ns = requests->env->now_ns;
         int rc = operate_here(log, &operation->asked, &operation->client, &command->ret_position,

@@ -33,8 +33,9 @@ struct node_operation {
     struct node_command *command; /* NULL: free */
     uint32_t log_id;
     uint64_t began_ns;
-    uint64_t asked_ns;   /* 0: not yet */
-    uint32_t first_term; /* when it was asked for first */
+    uint64_t asked_ns;    /* 0: not yet */
+    uint32_t first_term;  /* when it was asked for first, */
+    uint8_t first_leader; /* and who led then */
     struct leat_wire_operate asked;
     struct leat_uuid client; /* SESSION_CLOSE */
 };
