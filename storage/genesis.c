@@ -3,7 +3,8 @@
  * A log's genesis frame, twice. Its sizes are in its BASE frames only, and until its second segment
  * that is one frame in one block: the file `genesis` beside the segments holds a copy, made with
  * the first segment and never written again. Where the segment's own does not hold, the copy counts
- * (docs/recovery.md, row S0) and goes in place when all else was accepted. Tests: test_genesis.c.
+ * (docs/internals/recovery.md, row S0) and goes in place when all else was accepted. Tests:
+ * test_genesis.c.
  */
 #include "state.h"
 

@@ -40,8 +40,8 @@ struct journal_image {
     uint64_t unknown_pos;
 };
 
-/* Reads image->bytes, the whole ring. Returns 0, or what the rows J0 to J3 of docs/recovery.md
- * say, with its reason in `error`. */
+/* Reads image->bytes, the whole ring. Returns 0, or what the rows J0 to J3 of
+ * docs/internals/recovery.md say, with its reason in `error`. */
 int journal_scan(struct journal_image *image, const struct leat_identity *identity, char *error,
                  unsigned error_bytes);
 const uint8_t *journal_record_at(const struct journal_image *image, unsigned row);

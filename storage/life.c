@@ -5,7 +5,7 @@
  *
  * Making: files under a name that is no log's, the journal record, the log's name. Deleting: the
  * journal record, the files. So a directory of a log without a record is a damaged record, and a
- * leftover of a crash is named as one (docs/recovery.md, table J). Tests: test_life.c.
+ * leftover of a crash is named as one (docs/internals/recovery.md, table J). Tests: test_life.c.
  */
 #include "state.h"
 

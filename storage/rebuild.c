@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Rebuilding a replica from its peers (docs/recovery.md, table R). At open, the log's files move to
- * a directory `kept-ID.GENERATION.N`, and the log restarts at its genesis frame, marked damaged. It
- * then votes only for what it had, and its leader fills it.
+ * Rebuilding a replica from its peers (docs/internals/recovery.md, table RB). At open, the log's
+ * files move to a directory `kept-ID.GENERATION.N`, and the log restarts at its genesis frame,
+ * marked damaged. It then votes only for what it had, and its leader fills it.
  *
  * The journal describes the old log until the start's first record. A crash before that record
  * leaves the same cause, so the next start rebuilds again.
@@ -70,10 +70,10 @@ bool rebuild_plan(struct leat_storage *storage, struct log *log, bool has_shape)
     _Alignas(LEAT_BLOCK_BYTES) uint8_t genesis[LEAT_BLOCK_BYTES];
     if (storage->read_only || storage->identity.member_count == 1)
         return false;
-    bool requested = rebuild_is_requested(storage, log); /* R1 */
+    bool requested = rebuild_is_requested(storage, log); /* RB1 */
     bool has_no_start = log->recovery.lacks_files &&
                         missing_segment(storage, log, log->start_pos) &&
-                        (!has_shape || !recover_has_start(storage, log)); /* R2 */
+                        (!has_shape || !recover_has_start(storage, log)); /* RB2 */
     uint64_t extent = requested || has_no_start ? genesis_read(storage, log, genesis) : 0;
     if (extent == 0)
         return false;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Recovery of one log: the decision tables of docs/recovery.md, in the same order and with the
- * same row names. Reads only. Segments are read whole, since no frame crosses one's end.
+ * Recovery of one log: the decision tables of docs/internals/recovery.md, with the same row
+ * names. Reads only. Segments are read whole, since no frame crosses one's end.
  *
  *   1. choose the base to begin at            (table S)
  *   2. with a valid arena: compare, then go on in the arena  (table A)
@@ -377,11 +377,11 @@ static void judge(const struct log *log, uint64_t disk_end, bool is_other,
     const struct leat_journal_entry *found = &log->recovery.found;
     uint64_t claimed_pos = found->flags & LEAT_JOURNAL_CLEAN ? found->end_pos : found->floor_pos;
     LEAT_ASSERT(disk_end <= found->end_pos);
-    recovered->clean = (found->flags & LEAT_JOURNAL_CLEAN) != 0;                /* V1, V2 */
-    recovered->damaged = disk_end < claimed_pos || log->recovery.lost_record || /* V2, V4, V6 */
+    recovered->clean = (found->flags & LEAT_JOURNAL_CLEAN) != 0;                /* V10, V11 */
+    recovered->damaged = disk_end < claimed_pos || log->recovery.lost_record || /* V6, V11, V13 */
                          is_other || (found->flags & LEAT_JOURNAL_DAMAGED);     /* V8, V5 */
     recovered->damaged |= log->recovery.lost_newest;                            /* V9 */
-    recovered->torn = !recovered->damaged && disk_end < found->end_pos;         /* V3 */
+    recovered->torn = !recovered->damaged && disk_end < found->end_pos;         /* V12 */
     if (recovered->torn) {
         recovered->torn_pos = disk_end;
         recovered->torn_end = found->end_pos;
@@ -391,9 +391,9 @@ static void judge(const struct log *log, uint64_t disk_end, bool is_other,
 }
 
 /* What was recovered ends below what some record says: from now on such records are of a past
- * epoch, or their tails would come back (docs/recovery.md). And a life that did not stop clean may
- * have left frames above its end, of which no record came to say: what is written in their place is
- * like what is written in a cut's. */
+ * epoch, or their tails would come back (docs/internals/recovery.md). And a life that did not stop
+ * clean may have left frames above its end, of which no record came to say: what is written in
+ * their place is like what is written in a cut's. */
 static uint64_t recovered_epoch(const struct log *log, const struct leat_recovered *recovered)
 {
     bool in_doubt = !recovered->clean || recovered->durable_pos < log->recovery.found.end_pos;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What a crash leaves of a log that was being made or deleted (docs/recovery.md, rows J5-J8). At
- * open, once all else was accepted; blocks. Tests: test_life.c.
+ * What a crash leaves of a log that was being made or deleted (docs/internals/recovery.md, rows
+ * J5-J8). At open, once all else was accepted; blocks. Tests: test_life.c.
  */
 #include "state.h"
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Evidence about the journal from outside the journal (docs/recovery.md, table E). The journal
- * alone cannot show that its newest records are gone. Each vote slot therefore ends in a witness:
- * the newest record that an acknowledgement rests on, and the directory's lineage. At open, the
- * witness and the segments are checked against the journal.
+ * Evidence about the journal from outside the journal (docs/internals/recovery.md, table E). The
+ * journal alone cannot show that its newest records are gone. Each vote slot therefore ends in a
+ * witness: the newest record that an acknowledgement rests on, and the directory's lineage. At
+ * open, the witness and the segments are checked against the journal.
  *
  * Worker's thread. Tests: tests/storage/test_witness.c.
  */

@@ -14,7 +14,7 @@ class Row:
     memif = False         # shared memory between the nodes in place of wires
     logs = (1,)           # that are appended to
     ack = "mixed"         # the levels that are asked for
-    least = 0.08          # of what was offered has to be acknowledged (docs/limits.md has what was seen)
+    least = 0.08          # of what was offered has to be acknowledged (docs/internals/faults.md)
     others_write = False  # clients without a ledger, whose records are nobody's to judge
     trimmed = False       # what is trimmed is not looked for
     settings = {}         # of the nodes (Cluster)

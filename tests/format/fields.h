@@ -1,16 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Every field of every format, with the meaning that docs/format.md gives it.
+ * Every field of every format, with the meaning that docs/internals/format.md gives it.
  */
 static const struct field leat_frame_fields[] = {
     F(leat_frame, length_bytes, "header and payload, unpadded"),
     F(leat_frame, type_flags,
-      "bits 0 to 7: enum leat_frame_type; 8 to 15: further records; 16 to 31: enum "
-      "leat_frame_flag"),
-    F(leat_frame, crc, "over salt, the header but this word, and payload (PAD: header only)"),
+      "bits 0 to 7: type; 8 to 15: number of additional records; 16 to 31: flags"),
+    F(leat_frame, crc, "see below"),
     F(leat_frame, previous_crc, "crc of the frame before; 0 at position 0"),
-    F(leat_frame, offset, "RECORD: its first one's; other types: the next record's"),
-    F(leat_frame, time_ns, "log time: nanoseconds since 1970, never going back"),
+    F(leat_frame, offset, "RECORD: offset of its first record; other types: the next offset"),
+    F(leat_frame, time_ns, "log time in nanoseconds since 1970; never decreases"),
     F(leat_frame, session, "session table index + 1; 0: none"),
     F(leat_frame, term, "term"),
     F(leat_frame, sequence, "per session and log, from 1; 0 without a session"),
@@ -36,7 +35,7 @@ static const struct field leat_trim_payload_fields[] = {
 };
 
 static const struct field leat_fence_payload_fields[] = {
-    F(leat_fence_payload, epoch, "above the one before"),
+    F(leat_fence_payload, epoch, "higher than the previous epoch"),
 };
 
 static const struct field leat_refused_payload_fields[] = {
@@ -64,14 +63,14 @@ static const struct field leat_catalogue_row_fields[] = {
     F(leat_catalogue_row, created_ns, "log time of log 0"),
     F(leat_catalogue_row, access.owner_uid, "owner uid"),
     F(leat_catalogue_row, access.grants,
-      "who (high) and what (low 4 bits): enum leat_access_who, leat_access_verb"),
+      "one byte per grant: enum leat_access_who (high 4 bits), leat_access_verb (low)"),
     F(leat_catalogue_row, access.ids, "each grant's uid or gid"),
 };
 
 static const struct field leat_catalogue_payload_fields[] = {
     F(leat_catalogue_payload, operation, "enum leat_catalogue_operation"),
     F(leat_catalogue_payload, reserved, "zero"),
-    F(leat_catalogue_payload, request, "of the administrator who asked: tells retries apart"),
+    F(leat_catalogue_payload, request, "request UUID; identifies retries"),
     F(leat_catalogue_payload, row, "as in a base frame"),
 };
 
@@ -82,22 +81,22 @@ static const struct field leat_base_head_fields[] = {
     F(leat_base_head, log, "log"),
     F(leat_base_head, log_id, "log id"),
     F(leat_base_head, generation, "generation"),
-    F(leat_base_head, position, "B"),
+    F(leat_base_head, position, "the segment's base, B"),
     F(leat_base_head, segment_bytes, "segment in bytes"),
     F(leat_base_head, arena_bytes, "arena in bytes"),
     F(leat_base_head, entry_bytes_max, "entry in bytes max"),
     F(leat_base_head, config_epoch, "config epoch"),
     F(leat_base_head, next_offset, "next offset"),
     F(leat_base_head, last_time_ns, "last time in ns"),
-    F(leat_base_head, run_first_pos, "the run that holds B - 1"),
+    F(leat_base_head, run_first_pos, "start of the run that contains B - 1"),
     F(leat_base_head, run_term, "run term"),
     F(leat_base_head, chain_crc, "of the frame before B"),
     F(leat_base_head, trim_pos, "as committed before B"),
     F(leat_base_head, member_count, "member count"),
     F(leat_base_head, session_count, "session count"),
     F(leat_base_head, catalogue_count, "log 0 only"),
-    F(leat_base_head, closed_count, "sessions that were closed last, at most 64"),
-    F(leat_base_head, fence_epoch, "writers below it are shut out; 0: none was ever set"),
+    F(leat_base_head, closed_count, "recently closed sessions, at most 64"),
+    F(leat_base_head, fence_epoch, "lower writer epochs are refused; 0: no fence"),
     F(leat_base_head, closed_unknown_pos,
       "of the newest SESSION_CLOSE that is not listed; 0: all are"),
     F(leat_base_head, reserved_words, "zero"),
@@ -130,8 +129,7 @@ static const struct field leat_identity_fields[] = {
     F(leat_identity, member_count, "member count"),
     F(leat_identity, member_ids, "sorted; as formatted"),
     F(leat_identity, created_ns, "created in ns"),
-    F(leat_identity, journal_secret,
-      "random, and told to nobody: the CRC of a journal record begins with it"),
+    F(leat_identity, journal_secret, "random seed for the CRCs of journal records"),
     F(leat_identity, journal_doublings,
       "0 to 4: each worker's journal has 32 MiB times two to this power"),
 };
@@ -140,33 +138,27 @@ static const struct field leat_journal_record_fields[] = {
     F(leat_journal_record, magic, "magic"),
     F(leat_journal_record, version, "version"),
     F(leat_journal_record, crc,
-      "of the whole record, `record_bytes`, with this word zero; begins with the identity's "
-      "secret"),
+      "of all `record_bytes` with this word zero; seeded with `journal_secret`"),
     F(leat_journal_record, record_bytes, "multiple of LEAT_BLOCK_BYTES"),
     F(leat_journal_record, node, "node"),
     F(leat_journal_record, incarnation, "incarnation"),
-    F(leat_journal_record, sequence, "counts up by one, for ever"),
+    F(leat_journal_record, sequence, "increases by one per record"),
     F(leat_journal_record, at,
-      "grows for ever; modulo the ring, where it was written: a misdirected one shows, and one of "
-      "an "
-      "older round"),
+      "byte offset that never wraps; modulo the ring size, the record's place"),
     F(leat_journal_record, entry_count, "entry count"),
     F(leat_journal_record, in_flight,
-      "records before this one that were not complete when it was issued: these may be missing "
-      "without being damage, until one says less of them"),
+      "earlier records that were incomplete when this one was issued (ADR 0021)"),
 };
 
 static const struct field leat_journal_entry_fields[] = {
     F(leat_journal_entry, log, "log"),
     F(leat_journal_entry, log_id, "log id"),
     F(leat_journal_entry, generation, "generation"),
-    F(leat_journal_entry, cut_epoch, "cut epoch"),
+    F(leat_journal_entry, cut_epoch, "truncation epoch"),
     F(leat_journal_entry, start_pos, "a segment base; files wholly below it are ignored"),
     F(leat_journal_entry, floor_pos, "contiguous durable position when issued"),
-    F(leat_journal_entry, placed_pos,
-      "all blocks below were in place when issued; of a block boundary"),
-    F(leat_journal_entry, end_pos,
-      "of what this record and all in-place writes below it make durable"),
+    F(leat_journal_entry, placed_pos, "all blocks below it were in their segments when issued"),
+    F(leat_journal_entry, end_pos, "durable once this record and its segment writes complete"),
     F(leat_journal_entry, commit_d, "as known, at most floor_pos (W6)"),
     F(leat_journal_entry, arena, "arena"),
     F(leat_journal_entry, boot, "the kernel's boot id under which the arena was made"),
@@ -188,7 +180,7 @@ static const struct field leat_index_head_fields[] = {
     F(leat_index_head, row_count, "at least 1"),
     F(leat_index_head, base_pos, "of the segment"),
     F(leat_index_head, segment_bytes, "segment in bytes"),
-    F(leat_index_head, end_offset, "the next offset behind the segment"),
+    F(leat_index_head, end_offset, "first offset after the segment"),
 };
 
 static const struct field leat_index_row_fields[] = {
@@ -215,12 +207,12 @@ static const struct field leat_peer_pin_fields[] = {
     F(leat_peer_pin, durable_high, "of logs 0 and 1: acknowledged as durable and committed"),
     F(leat_peer_pin, node_id, "node id"),
     F(leat_peer_pin, reserved, "zero"),
-    F(leat_peer_pin, marks, "by the peer's worker, 16 of them"),
+    F(leat_peer_pin, marks, "rollback tokens, one pair for each of the peer's 16 workers"),
 };
 
 static const struct field leat_peer_mark_fields[] = {
-    F(leat_peer_mark, kept, "this node's newest that the peer has on its disk"),
-    F(leat_peer_mark, held, "the peer's newest that is here"),
+    F(leat_peer_mark, kept, "newest rollback token of this node that the peer has stored"),
+    F(leat_peer_mark, held, "newest rollback token of the peer that is stored here"),
 };
 
 static const struct field leat_vote_fields[] = {
@@ -245,7 +237,7 @@ static const struct field leat_arena_header_fields[] = {
     F(leat_arena_header, log_id, "log id"),
     F(leat_arena_header, boot, "the kernel's boot id under which it was made"),
     F(leat_arena_header, log, "log"),
-    F(leat_arena_header, arena, "made anew with every new arena; the journal names it"),
+    F(leat_arena_header, arena, "UUID of this arena; the journal records it"),
     F(leat_arena_header, generation, "generation"),
     F(leat_arena_header, entry_bytes_max, "entry in bytes max"),
     F(leat_arena_header, arena_bytes, "arena in bytes"),
@@ -256,10 +248,10 @@ static const struct field leat_arena_header_fields[] = {
     F(leat_arena_header, stamp.round, "that round's sequence"),
     F(leat_arena_header, reserved, "zero"),
     F(leat_arena_header, published_end, "published end"),
-    F(leat_arena_header, horizon, "lowest position whose bytes are whole"),
+    F(leat_arena_header, horizon, "lowest position that has not been overwritten"),
     F(leat_arena_header, commit_d, "readers at the durable level stop here"),
     F(leat_arena_header, commit_r, "readers at the replicated level stop here"),
-    F(leat_arena_header, epoch, "counts cuts below a published commit_r (W6)"),
+    F(leat_arena_header, epoch, "counts truncations below a published commit_r (W6)"),
     F(leat_arena_header, base_pos, "lowest segment held; below: trimmed"),
     F(leat_arena_header, instance, "counts starts of the node; 0: it never served"),
     F(leat_arena_header, leadership, "struct leat_arena_leadership"),
@@ -283,9 +275,9 @@ static const struct field leat_trace_header_fields[] = {
 };
 
 static const struct field leat_trace_event_fields[] = {
-    F(leat_trace_event, number, "how many came before, plus one; 0: none, or being written"),
+    F(leat_trace_event, number, "event number, from 1; 0: empty or being written"),
     F(leat_trace_event, ns, "monotonic clock"),
-    F(leat_trace_event, position, "all below has come to the point"),
+    F(leat_trace_event, position, "everything below it has reached the stage"),
     F(leat_trace_event, log_id, "log id"),
     F(leat_trace_event, point, "enum leat_trace_point"),
 };
@@ -297,14 +289,15 @@ static const struct field leat_ring_client_fields[] = {
 };
 
 static const struct field leat_ring_node_fields[] = {
-    F(leat_ring_node, instance, "of the node's process: a restart makes another"),
+    F(leat_ring_node, instance, "UUID of the node's process"),
     F(leat_ring_node, ring_bytes, "ring in bytes"),
     F(leat_ring_node, completion_count, "completion count"),
     F(leat_ring_node, session_closed, "1: a session of this client was closed"),
     F(leat_ring_node, reserved, "zero"),
-    F(leat_ring_node, head, "record bytes given back; release by node"),
+    F(leat_ring_node, head, "record bytes consumed; release by node"),
     F(leat_ring_node, completion_tail, "release by node; acquire by client"),
-    F(leat_ring_node, closed, "a negative enum leat_error: the node let go"),
+    F(leat_ring_node, closed,
+      "a negative enum leat_error once the node has disconnected the client"),
     F(leat_ring_node, signaled, "`armed` as it was when the client was woken last"),
     F(leat_ring_node, lineage.node, "uuid of the node's data directory"),
     F(leat_ring_node, lineage.incarnation, "the running one; 0: the node publishes no lineage"),
@@ -323,8 +316,8 @@ static const struct field leat_ring_record_fields[] = {
       "refused when the log's fence epoch is above it; 0: none; FENCE: new"),
     F(leat_ring_record, sequence, "per client and log, from 1"),
     F(leat_ring_record, condition,
-      "FLAG_CONDITION: the offset; else of sequence 1 how far the log was committed, or less; else "
-      "zero"),
+      "FLAG_CONDITION: the offset; else for sequence 1, at most the commit position at its start; "
+      "else zero"),
 };
 
 static const struct field leat_batch_item_fields[] = {
@@ -369,8 +362,7 @@ static const struct field leat_control_reply_fields[] = {
     F(leat_control_reply, instance, "instance"),
     F(leat_control_reply, position, "position"),
     F(leat_control_reply, offset, "TAIL: the next record\'s"),
-    F(leat_control_reply, text_bytes,
-      "behind this struct, in the same packet; errors explain themselves"),
+    F(leat_control_reply, text_bytes, "length of the text after this struct"),
     F(leat_control_reply, descriptor_count, "descriptor count"),
 };
 
@@ -392,8 +384,8 @@ static const struct field leat_wire_header_fields[] = {
     F(leat_wire_header, worker, "the sender's"),
     F(leat_wire_header, worker_count, "of the sending node"),
     F(leat_wire_header, number,
-      "of the sender's messages to the node in its life: 1, 2, ...; the high 16 bits are reserved "
-      "for a key's epoch, and zero"),
+      "counts the sender's messages to this node in this incarnation; the high 16 bits are zero, "
+      "reserved for a key epoch"),
 };
 
 static const struct field leat_message_fields[] = {
@@ -413,7 +405,7 @@ static const struct field leat_message_fields[] = {
     F(leat_message, durable_pos, "D of the sender"),
     F(leat_message, commit_r, "as the leader knows it"),
     F(leat_message, commit_d, "commit d"),
-    F(leat_message, round, "the leader's nonce; ACK: the newest seen in this term (W5 c)"),
+    F(leat_message, round, "the leader's ReadIndex round; ACK: the newest seen in this term (W5c)"),
     F(leat_message, run_count, "RECONCILE_REPLY"),
     F(leat_message, reserved, "zero"),
 };
@@ -430,9 +422,10 @@ static const struct field leat_wire_hello_fields[] = {
     F(leat_wire_hello, durable_high,
       "the sender's highest D of logs 0 and 1 (rolled-back disks show)"),
     F(leat_wire_hello, genesis_crc, "of the genesis frames of logs 0 and 1"),
-    F(leat_wire_hello, flags, "1: please answer"),
+    F(leat_wire_hello, flags, "1: a reply is requested"),
     F(leat_wire_hello, budget_mib, "the sender's memory.budget, in MiB"),
-    F(leat_wire_hello, mark_held, "the receiver's newest mark on the sender's disk; 0: none"),
+    F(leat_wire_hello, mark_held,
+      "the receiver's newest rollback token on the sender's disk; 0: none"),
     F(leat_wire_hello, reserved, "zero"),
 };
 
@@ -444,12 +437,13 @@ static const struct field leat_wire_heartbeat_fields[] = {
     F(leat_wire_heartbeat, led_count, "led count"),
     F(leat_wire_heartbeat, heard_counter,
       "the newest set_counter of the receiver that the sender holds"),
-    F(leat_wire_heartbeat, sent_ns, "by the monotonic clock of who asks; a reply echoes it"),
+    F(leat_wire_heartbeat, sent_ns, "the requester's monotonic clock; a reply echoes it"),
     F(leat_wire_heartbeat, flags, "flags"),
     F(leat_wire_heartbeat, led_first, "FULL: place in the set of the first that follows"),
     F(leat_wire_heartbeat, led_total, "of the set"),
-    F(leat_wire_heartbeat, mark_given, "the sender's to the receiver, to be written; 0: none"),
-    F(leat_wire_heartbeat, mark_held, "the receiver's newest on the sender's disk; 0: none"),
+    F(leat_wire_heartbeat, mark_given, "rollback token for the receiver to store; 0: none"),
+    F(leat_wire_heartbeat, mark_held,
+      "the receiver's newest rollback token on the sender's disk; 0: none"),
     F(leat_wire_heartbeat, reserved, "zero"),
 };
 
@@ -472,7 +466,7 @@ static const struct field leat_wire_forward_fields[] = {
 static const struct field leat_wire_forwarded_fields[] = {
     F(leat_wire_forwarded, client, "client"),
     F(leat_wire_forwarded, sequence, "sequence"),
-    F(leat_wire_forwarded, expected_sequence, "the next that the session takes"),
+    F(leat_wire_forwarded, expected_sequence, "the next sequence that the session accepts"),
     F(leat_wire_forwarded, position, "position"),
     F(leat_wire_forwarded, offset, "ECONDITION, EFENCEDOUT: the detail"),
     F(leat_wire_forwarded, error, "enum leat_error"),
@@ -480,19 +474,19 @@ static const struct field leat_wire_forwarded_fields[] = {
 };
 
 static const struct field leat_wire_admin_fields[] = {
-    F(leat_wire_admin, request, "names the change; a repeated one is the same"),
-    F(leat_wire_admin, uid, "who asks; 2^32 - 1: the node's user or root"),
+    F(leat_wire_admin, request, "request UUID; identifies retries"),
+    F(leat_wire_admin, uid, "the requester; all ones: the node's user or root"),
     F(leat_wire_admin, reserved, "zero"),
 };
 
 static const struct field leat_wire_administered_fields[] = {
-    F(leat_wire_administered, request, "as asked"),
+    F(leat_wire_administered, request, "from the request"),
     F(leat_wire_administered, error, "enum leat_error, negative"),
     F(leat_wire_administered, reserved, "zero"),
 };
 
 static const struct field leat_wire_tail_fields[] = {
-    F(leat_wire_tail, request, "the asker's number; counts up"),
+    F(leat_wire_tail, request, "request number; increases"),
     F(leat_wire_tail, reserved, "zero"),
 };
 
@@ -505,27 +499,27 @@ static const struct field leat_wire_tail_reply_fields[] = {
 
 static const struct field leat_wire_repair_fields[] = {
     F(leat_wire_repair, begin_pos, "first byte asked for"),
-    F(leat_wire_repair, end_pos, "behind the last"),
+    F(leat_wire_repair, end_pos, "end of the range, exclusive"),
 };
 
 static const struct field leat_wire_repair_data_fields[] = {
     F(leat_wire_repair_data, begin_pos, "of the first byte that follows"),
-    F(leat_wire_repair_data, error, "enum leat_error: the sender has them not either"),
+    F(leat_wire_repair_data, error, "enum leat_error if the sender cannot supply the bytes"),
     F(leat_wire_repair_data, reserved, "zero"),
 };
 
 static const struct field leat_wire_operate_fields[] = {
-    F(leat_wire_operate, request, "the asker's number; a repeated one is the same"),
-    F(leat_wire_operate, position, "TRIM: what is below may go; else zero"),
+    F(leat_wire_operate, request, "request number; identifies retries"),
+    F(leat_wire_operate, position, "TRIM: trim below this position; else zero"),
     F(leat_wire_operate, operation, "1 TRIM, 2 TRANSFER, 3 SESSION_CLOSE"),
     F(leat_wire_operate, to_node,
-      "TRANSFER: to this node, 0: to the one that is furthest; else zero"),
+      "TRANSFER: the target, or 0 for the most up-to-date follower; else zero"),
     F(leat_wire_operate, term, "of the leader that is asked"),
-    F(leat_wire_operate, uid, "who wishes it; all ones: an operator"),
+    F(leat_wire_operate, uid, "the requester; all ones: the node's user or root"),
 };
 
 static const struct field leat_wire_operated_fields[] = {
-    F(leat_wire_operated, request, "as asked"),
+    F(leat_wire_operated, request, "from the request"),
     F(leat_wire_operated, position, "TRIM: the segment base that it trims to"),
     F(leat_wire_operated, error, "enum leat_error, 0: done"),
     F(leat_wire_operated, reserved, "zero"),

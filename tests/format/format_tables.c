@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The byte tables of docs/format.md, made from the structs. `format_tables FILE` compares (TAP: a
- * test per struct, and one for the numbers), `format_tables --rewrite FILE` puts them in. A table
- * stands between
+ * The byte tables of docs/internals/format.md, made from the structs. `format_tables FILE` compares
+ * (TAP: a test per struct, and one for the numbers), `format_tables --rewrite FILE` puts them in. A
+ * table stands between
  * `<!-- table NAME -->` and `<!-- end -->`. Fields must cover a struct without gap or overlap.
  */
 #include <stdbool.h>
@@ -267,7 +267,7 @@ int main(int argc, char **argv)
         return 0;
     }
     if (argc != 2) {
-        fprintf(stderr, "usage: format_tables [--rewrite] docs/format.md\n");
+        fprintf(stderr, "usage: format_tables [--rewrite] docs/internals/format.md\n");
         return 2;
     }
     return compare(file_read(argv[1]));

@@ -448,8 +448,8 @@ def text_of(*path):
 
 
 def the_fault_model_is_what_is_played(_folder):
-    """docs/reliability.md against the simulator's tables and the rows of chaos."""
-    table = re.findall(r"^\| ([PNDKMO]\d+) \|(?:[^|]*\|){2} ([^|]*) \| ([^|]*) \|$", text_of("docs", "reliability.md"), re.M)
+    """docs/internals/faults.md against the simulator's tables and the rows of chaos."""
+    table = re.findall(r"^\| ([PNDKMO]\d+) \|(?:[^|]*\|){2} ([^|]*) \| ([^|]*) \|$", text_of("docs/internals/faults.md"), re.M)
     simulated = {row: cell.split(", ") for row, cell, _ in table if cell != "-"}
     real = {row for _, _, cell in table if cell != "-" for row in cell.split(", ")}
     numbers = set(re.findall(r"X\((\w+),[\s\\]+\"", text_of("tests", "sim", "draw.h")))

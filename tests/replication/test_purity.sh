@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# The core is pure (DESIGN 3): what its archive needs from outside is memory moves, the assert
+# The core is pure: what its archive needs from outside is memory moves, the assert
 # handler and the stack protector. TAP.  usage: test_purity.sh ARCHIVE
 set -eu
 # bcmp: what clang makes of a memcmp whose order nobody looks at

@@ -169,7 +169,7 @@ void check_quiet_end(unsigned cut_off)
 }
 
 /* A replica here had so many leaders in a row who committed nothing that it may not lead any more
- * (G3; docs/limits.md). */
+ * (G3; docs/internals/consensus.md). */
 static bool runs_are_full(uint32_t id)
 {
     bool full = false;

@@ -233,7 +233,7 @@ void copies_look(unsigned node, const struct leat_storage *storage, uint64_t tag
         const struct log *log = &storage->logs[operation->segment->log_index];
         uint64_t begin = operation->segment->base_pos + operation->offset;
         /* A start completes a torn block, whose whole sectors are all that is left of a rotten
-         * record: the disk took the other copy (docs/limits.md). */
+         * record: the disk took the other copy (docs/internals/recovery.md). */
         bool salvages =
             !storage->serving && cluster.nodes[node].host.hurt && storage->image.gap_sequence != 0;
         if (ledger_follows(log->log_id) && !salvages)

@@ -18,7 +18,7 @@ struct sim_disk_faults {
 extern struct sim_disk_faults disk_faults;
 
 /* How often each fault was injected, for the report: what is counted, and the row of the fault
- * catalogue (docs/reliability.md) that it stands for, in the catalogue's order; "-": none. */
+ * catalogue (docs/internals/faults.md) that it stands for, in the catalogue's order; "-": none. */
 #define SIM_FAULTS(X)                                                                              \
     X(crash, P1)                                                                                   \
     X(mid_pass, P2)                                                                                \

@@ -3,7 +3,7 @@
  * What a journal's or a vote slot's place on the disk held before it was last written. A disk that
  * loses such a write shows that again, and nobody looks before the next start: so it is put back
  * later, when the write is none of the last, whose loss a replica alone cannot see
- * (docs/recovery.md, row J2).
+ * (docs/internals/recovery.md, row J2).
  */
 #ifndef LEAT_SIM_FORMER_H
 #define LEAT_SIM_FORMER_H

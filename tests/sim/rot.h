@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * What a disk changes by itself. Nothing of what it was given last: damage there cannot be told
- * from a torn write by the replica alone (window.h; docs/recovery.md, row J2).
+ * from a torn write by the replica alone (window.h; docs/internals/recovery.md, row J2).
  */
 #ifndef LEAT_SIM_ROT_H
 #define LEAT_SIM_ROT_H

@@ -2,9 +2,9 @@
  *
  * The last window of a disk: what was written of a segment, and no journal record says yet that it
  * was durable. Damage there cannot be told from a torn write by the replica alone
- * (docs/recovery.md, rows J2 and V3), so losing it counts as losing the node, which is more than
- * the atlas has. So nothing is hurt there while the window is open; what a disk loses silently is
- * lost, and found again if the power goes before a record says that it was there.
+ * (docs/internals/recovery.md, rows J2 and V12), so losing it counts as losing the node, which is
+ * more than the atlas has. So nothing is hurt there while the window is open; what a disk loses
+ * silently is lost, and found again if the power goes before a record says that it was there.
  */
 #ifndef LEAT_SIM_WINDOW_H
 #define LEAT_SIM_WINDOW_H

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A log was cut, the disk lost what was written in the cut's place, and shows there the frames of
- * before, which fit what lies below: they are not taken for the log's (docs/recovery.md, behind
- * table V).
+ * before, which fit what lies below: they are not taken for the log's (docs/internals/recovery.md,
+ * behind table V).
  */
 #include "support.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Damaged journal records (table J of docs/recovery.md) and inspection.
+ * Damaged journal records (table J of docs/internals/recovery.md) and inspection.
  */
 #include "support.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Missing segment files, and rebuilding a replica (docs/recovery.md, table R).
+ * Missing segment files, and rebuilding a replica (docs/internals/recovery.md, table RB).
  */
 #include "support.h"
 

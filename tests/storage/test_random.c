@@ -321,7 +321,7 @@ static void expect_log(uint32_t index, bool killed)
 {
     const struct rig_log *log = &rig.logs[index];
     expect_end(index, before[index].reported, before[index].end_pos);
-    /* above what was reported a cut range may come back: docs/recovery.md */
+    /* above what was reported a cut range may come back: docs/internals/recovery.md */
     expect_bytes(index, before[index].arena, before[index].reported);
     if (killed && (log->recovered.kind != LEAT_RECOVERED_ARENA ||
                    log->chain.position != before[index].end_pos))

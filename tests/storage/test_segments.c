@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Segments: rolling, the arena's wrap, install, trim, the clean stop, and recovery from a valid
- * arena (tables S and A of docs/recovery.md).
+ * arena (tables S and A of docs/internals/recovery.md).
  */
 #include "support.h"
 
@@ -119,7 +119,7 @@ static void a_damaged_base_gives_way_to_the_one_below(void **state)
     rig_crash(rig);
     rig_segment_path(rig, 1, 2 * RIG_SEGMENT, path);
     rig_file_flip(path, 70, 1);
-    rig_start(rig); /* S2 and V4 */
+    rig_start(rig); /* S2 and V13 */
     assert_int_equal(rig->logs[1].recovered.start_pos, RIG_SEGMENT);
     assert_int_equal(rig->logs[1].recovered.durable_pos, 2 * RIG_SEGMENT);
     assert_true(rig->logs[1].recovered.damaged);

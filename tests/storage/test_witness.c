@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Table E of docs/recovery.md: whether the journal's newest records are gone, or may be.
+ * Table E of docs/internals/recovery.md: whether the journal's newest records are gone, or may be.
  */
 #include "support.h"
 

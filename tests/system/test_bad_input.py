@@ -19,7 +19,7 @@ import uuid
 from cluster import BUILD, LEAT, LEATD, PATIENCE, Skip, check, run_tests, wait_for
 
 ABUSE = os.path.join(BUILD, "tests", "system", "abuse")
-IDENTITY = struct.Struct("<QII16s16sIII28sQII")  # docs/format.md
+IDENTITY = struct.Struct("<QII16s16sIII28sQII")  # docs/internals/format.md
 
 
 digests = {}  # by inode and time of change, which every write to a disk's file moves

@@ -16,7 +16,7 @@ from wires import Wires
 
 AF_PACKET = {"net": "{kind: af_packet, interface: leat0}"}
 UDP_PORT = 7400
-WIRE = struct.Struct("<IHHII16sIIQIIIHBBQ")  # docs/format.md, struct leat_wire_header
+WIRE = struct.Struct("<IHHII16sIIQIIIHBBQ")  # docs/internals/format.md, struct leat_wire_header
 HELLO, HEARTBEAT, FORWARD = 2, 3, 4
 with open(os.path.join(os.path.dirname(__file__), "../../dataplane/include/dataplane/wire.h"), encoding="utf-8") as header:
     VERSION = int(re.search(r"LEAT_WIRE_VERSION +(\d+)u", header.read()).group(1))

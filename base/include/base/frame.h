@@ -3,7 +3,8 @@
  * The frame: an entry as it lies in memory, on the wire, on disk and in a reader's mapping.
  * A log is a byte stream of frames; a position is the count of bytes since the log began.
  *
- * Layout (little-endian, 48-byte header, frames 8-byte aligned, padding zero): docs/format.md.
+ * Layout (little-endian, 48-byte header, frames 8-byte aligned, padding zero):
+ * docs/internals/format.md.
  *
  * Geometry. A frame never crosses a segment's end. After every frame boundary a segment has
  * either no room left or room for a TERM frame (LEAT_TERM_FRAME_BYTES): a frame that would leave

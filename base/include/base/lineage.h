@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Tells a restart from a restore (rule U3 of docs/consensus.md). A stamp names a moment in the
- * history of one worker's directory. Whatever outlives a process (arenas, attached clients)
+ * Tells a restart from a restore (rule U3 of docs/internals/consensus.md). A stamp names a moment
+ * in the history of one worker's directory. Whatever outlives a process (arenas, attached clients)
  * remembers a stamp. A directory that was restored from an older copy has a lineage without that
  * stamp. Pure; any thread. Tests: tests/unit/test_lineage.c.
  */

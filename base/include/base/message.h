@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * What replicas of one log say to each other. The consensus core takes and gives these values;
- * the wire carries the same bytes behind its header (docs/format.md). One flat struct for all
- * kinds: a field that a kind does not use is zero.
+ * the wire carries the same bytes behind its header (docs/internals/format.md). One flat struct for
+ * all kinds: a field that a kind does not use is zero.
  */
 #ifndef LEAT_BASE_MESSAGE_H
 #define LEAT_BASE_MESSAGE_H

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The datagrams between nodes: Ethernet / IPv4 / UDP / struct leat_wire_header / body / payload.
- * The UDP destination port is base + worker. Byte tables: docs/format.md. Little-endian behind
- * the UDP header.
+ * The UDP destination port is base + worker. Byte tables: docs/internals/format.md. Little-endian
+ * behind the UDP header.
  *
  *   kind        body                       payload
  *   LOG         struct leat_message        APPEND: bytes [begin_pos, end_pos) of the log, without

@@ -6,7 +6,7 @@
  * two logs agree up to the first point where their runs differ. Sources: Ongaro and Ousterhout,
  * "In Search of an Understandable Consensus Algorithm" (2014), figure 2 and section 5; Ongaro's
  * thesis (2014), 3.10 (transfer), 6.2 (check-quorum), 9.6 (pre-vote); the rules G1-G4 and W1-W8
- * of docs/consensus.md, which are where this departs from them.
+ * of docs/internals/consensus.md, which are where this departs from them.
  *
  * Pure: no I/O, no clock, no allocation, no logging; the same inputs give the same bits. One way
  * in, leat_core_step(); one way out, leat_core_poll(), called once per pass, so that a burst of

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What lies in a data directory beside the frames themselves (docs/format.md has the byte
+ * What lies in a data directory beside the frames themselves (docs/internals/format.md has the byte
  * tables). Little-endian, reserved bytes zero, every write 4 KiB-aligned.
  *
  *   DIR/identity                      struct leat_identity, one block, written once by format

@@ -182,10 +182,10 @@ struct leat_recovered {
 typedef void leat_frame_visit(void *context, uint64_t position, const struct leat_frame *frame,
                               const void *payload);
 
-/* Applies the decision tables of W4 and V2 (docs/recovery.md) to log `index`: flushes, chooses
- * the base to begin at (the highest committed one whose segment is held), verifies the chain,
- * fills the arena. Reads only; nothing is written to disk. An arena that is filled from the disk
- * says so from the first byte on (its published end is 0): neither a second call nor the start
+/* Applies the decision tables of W4 and V2 (docs/internals/recovery.md) to log `index`: flushes,
+ * chooses the base to begin at (the highest committed one whose segment is held), verifies the
+ * chain, fills the arena. Reads only; nothing is written to disk. An arena that is filled from the
+ * disk says so from the first byte on (its published end is 0): neither a second call nor the start
  * behind one that died takes it for memory that was kept. */
 int leat_storage_recover(struct leat_storage *storage, uint32_t index,
                          const struct leat_storage_arena *arena, leat_frame_visit *visit,
