@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Sizes, durations, points in time, booleans and suggestions, as tables of text and meaning.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <cmocka.h>
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/parse.h"
+#include "base/suggest.h"
+
+#define COUNT(rows) (sizeof(rows) / sizeof((rows)[0]))
+#define MIB         (1ULL << 20)
+#define GIB         (1ULL << 30)
+#define S           1000000000ULL
+#define HOUR        (3600 * S)
+#define DAY         (24 * HOUR)
+#define NOW         (1798247059 * S) /* 2026-12-26T01:04:19Z */
+#define TODAY       (1798243200 * S)
+#define UNTOUCHED   77
+
+struct row {
+    const char *text;
+    uint64_t value;
+};
+
+struct refusal {
+    const char *text;
+    enum leat_parse result;
+};
+
+typedef enum leat_parse parser(const char *text, uint64_t *ret_value);
+
+static void accepts(parser *parse, const struct row *rows, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        uint64_t value = UNTOUCHED;
+        enum leat_parse result = parse(rows[i].text, &value);
+        if (result != LEAT_PARSED || value != rows[i].value)
+            fail_msg("'%s': result %d, value %" PRIu64, rows[i].text, result, value);
+    }
+}
+
+static void refuses(parser *parse, const struct refusal *rows, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        uint64_t value = UNTOUCHED;
+        enum leat_parse result = parse(rows[i].text, &value);
+        if (result != rows[i].result || value != UNTOUCHED)
+            fail_msg("'%s': result %d, value %" PRIu64, rows[i].text, result, value);
+    }
+}
+
+static enum leat_parse size(const char *text, uint64_t *ret_value)
+{
+    return leat_parse_size(text, 1, ret_value);
+}
+
+static enum leat_parse duration(const char *text, uint64_t *ret_value)
+{
+    return leat_parse_duration(text, 0, ret_value);
+}
+
+static enum leat_parse seconds(const char *text, uint64_t *ret_value)
+{
+    return leat_parse_duration(text, S, ret_value);
+}
+
+static enum leat_parse instant(const char *text, uint64_t *ret_value)
+{
+    struct leat_instant found = {.ns = *ret_value};
+    enum leat_parse result = leat_parse_instant(text, NOW, &found);
+    *ret_value = found.ns;
+    return result;
+}
+
+/* clang-format off */
+static void test_sizes(void **state)
+{
+    static const struct row good[] = {
+        {"0", 0}, {"4096", 4096}, {"010", 10}, {"100B", 100}, {"64KiB", 65536}, {"64k", 65536},
+        {"16M", 16 * MIB}, {"16 MiB", 16 * MIB}, {"16mib", 16 * MIB}, {"16Mi", 16 * MIB},
+        {" 16\u00a0MB ", 16 * MIB}, {"30m", 30 * MIB}, {"10G", 10 * GIB}, {"10GB", 10 * GIB},
+        {"2 gigabytes", 2 * GIB}, {"1.5GiB", 1536 * MIB}, {".5G", 512 * MIB}, {"0.1K", 102},
+        {"1TiB", 1024 * GIB}, {"1GiB 512MiB", 1536 * MIB}, {"1_000_000", 1000000}, {"1e3", 1000},
+        {"0x1000", 4096}, {"18446744073709551615", UINT64_MAX}, {"16383PiB", 16383ULL << 50},
+    };
+    static const struct refusal bad[] = {
+        {"", LEAT_PARSE_SYNTAX}, {"MiB", LEAT_PARSE_SYNTAX}, {"-1", LEAT_PARSE_SYNTAX},
+        {"1,5G", LEAT_PARSE_SYNTAX}, {"1,000", LEAT_PARSE_SYNTAX}, {"1 000", LEAT_PARSE_SYNTAX},
+        {"1.2.3G", LEAT_PARSE_SYNTAX}, {"10Gbit", LEAT_PARSE_SYNTAX}, {"1M1G", LEAT_PARSE_SYNTAX},
+        {"1G1G", LEAT_PARSE_SYNTAX}, {"nan", LEAT_PARSE_SYNTAX}, {"1h", LEAT_PARSE_SYNTAX},
+        {"1G 5", LEAT_PARSE_NO_UNIT}, {"1.5", LEAT_PARSE_FRACTION}, {"1e-3", LEAT_PARSE_FRACTION},
+        {"0.0001K", LEAT_PARSE_FRACTION}, {"0.00000000000000000000001P", LEAT_PARSE_FRACTION},
+        {"18446744073709551616", LEAT_PARSE_TOO_LARGE}, {"16384PiB", LEAT_PARSE_TOO_LARGE},
+        {"16383P 1024T", LEAT_PARSE_TOO_LARGE}, {"1e30", LEAT_PARSE_TOO_LARGE},
+        {"340282366920938463463374607431768211457", LEAT_PARSE_TOO_LARGE},
+    };
+    (void)state;
+    accepts(size, good, COUNT(good));
+    refuses(size, bad, COUNT(bad));
+}
+
+static void test_durations(void **state)
+{
+    static const struct row good[] = {
+        {"0", 0}, {"7ns", 7}, {"5us", 5000}, {"5\u00b5s", 5000}, {"150MS", 150000000},
+        {"10min", 600 * S}, {"30m", 1800 * S}, {"30M", 1800 * S}, {"24h", DAY}, {"7d", 7 * DAY},
+        {"7 Days", 7 * DAY}, {"2w", 14 * DAY}, {"1y", 365 * DAY}, {"1.5h", 5400 * S},
+        {"1h30m", 5400 * S}, {"1h 30min", 5400 * S}, {"0.1s", S / 10}, {"1m0.5s", 60 * S + S / 2},
+    };
+    static const struct refusal bad[] = {
+        {"30", LEAT_PARSE_NO_UNIT}, {"1h30", LEAT_PARSE_NO_UNIT}, {"-1h", LEAT_PARSE_SYNTAX},
+        {"1:30", LEAT_PARSE_SYNTAX}, {"1h 1h", LEAT_PARSE_SYNTAX}, {"1MiB", LEAT_PARSE_SYNTAX},
+        {"1 month", LEAT_PARSE_MONTHS}, {"585y", LEAT_PARSE_TOO_LARGE},
+        {"0.5ns", LEAT_PARSE_FRACTION},
+    };
+    static const struct row bare[] = {
+        {"5", 5 * S}, {"0.05", S / 20}, {"5.", 5 * S}, {"1e-3", 1000000}, {"+2", 2 * S},
+        {"5ms", 5000000},
+    };
+    static const struct row ages[] = {{"6m", 360 * S}, {"6MIN", 360 * S}, {"1H30M", 5400 * S}};
+    static const struct refusal months[] = {{"6M", LEAT_PARSE_MONTHS}, {"1y 6 M", LEAT_PARSE_MONTHS}};
+    (void)state;
+    accepts(duration, good, COUNT(good));
+    refuses(duration, bad, COUNT(bad));
+    accepts(seconds, bare, COUNT(bare));
+    accepts(leat_parse_age, ages, COUNT(ages));
+    refuses(leat_parse_age, months, COUNT(months));
+}
+
+static void test_instants(void **state)
+{
+    static const struct row good[] = {
+        {"0", 0}, {"1798247059", NOW}, {"1798247059.5", NOW + S / 2}, {"1798247059000", NOW},
+        {"1798247059000000", NOW}, {"1798247059000000001", NOW + 1}, {"@5", 5 * S},
+        {"20261226", TODAY}, {"20261226010419", NOW}, {"202612260104", NOW - 19 * S},
+        {"20261226T010419Z", NOW}, {"2026-12-26", TODAY}, {"2026/12/26 1:04:19", NOW},
+        {"2026-12-26T01:04:19Z", NOW}, {"2026-12-26t01:04:19,25z", NOW + S / 4},
+        {"2026-12-26 01:04:19 UTC", NOW}, {"2026-12-26 10:04:19 +0900", NOW},
+        {"2026-12-25T19:34:19-05:30", NOW}, {"2026-12-26 03:04:19 GMT+2", NOW},
+        {"2026-12-26 10:04:19 local", NOW}, {"2026-12-26+01", TODAY - HOUR},
+        {"Sat, 26 Dec 2026 01:04:19 +0000", NOW}, {"2999-01-01", UINT64_MAX},
+        {"now", NOW}, {"Today", TODAY}, {"yesterday", TODAY - DAY}, {"today local", TODAY - 9 * HOUR},
+        {"today -05:00", TODAY - 19 * HOUR}, {"01:04:19", NOW}, {"yesterday 23:00", TODAY - HOUR},
+        {"-10m", NOW - 600 * S}, {"-1d", NOW - DAY}, {"1h ago", NOW - HOUR}, {"now-1h", NOW - HOUR},
+        {"2 Hours AGO", NOW - 2 * HOUR}, {"1h", NOW - HOUR}, {"-100y", 0},
+    };
+    static const struct refusal bad[] = {
+        {"", LEAT_PARSE_SYNTAX}, {"2026", LEAT_PARSE_SYNTAX}, {"20261332", LEAT_PARSE_SYNTAX},
+        {"17982470590", LEAT_PARSE_SYNTAX}, {"2026-02-30", LEAT_PARSE_SYNTAX},
+        {"01/02/2026", LEAT_PARSE_SYNTAX}, {"1969-12-31", LEAT_PARSE_SYNTAX},
+        {"2026-12-26 10:04 JST", LEAT_PARSE_SYNTAX}, {"2026-12-26 10:04 pm", LEAT_PARSE_SYNTAX},
+        {"2026-12-26 10:04+16", LEAT_PARSE_SYNTAX}, {"now 1h", LEAT_PARSE_SYNTAX},
+        {"soon", LEAT_PARSE_SYNTAX}, {"-10", LEAT_PARSE_NO_UNIT}, {"-6M", LEAT_PARSE_MONTHS},
+        {"99999999999999999999", LEAT_PARSE_TOO_LARGE},
+    };
+    struct leat_instant found;
+    (void)state;
+    assert_int_equal(setenv("TZ", "JST-9", 1), 0);
+    accepts(instant, good, COUNT(good));
+    refuses(instant, bad, COUNT(bad));
+    assert_true(leat_parse_instant("2026-12-26", NOW, &found) == LEAT_PARSED && found.assumed_utc);
+    assert_true(leat_parse_instant("10:00Z", NOW, &found) == LEAT_PARSED && !found.assumed_utc);
+}
+/* clang-format on */
+
+static void test_booleans(void **state)
+{
+    static const char *const words[] = {"FALSE", "True", "no", "yes", "Off", "ON", "n", "Y"};
+    bool value = false;
+    (void)state;
+    for (size_t i = 0; i < COUNT(words); i++)
+        assert_true(leat_parse_bool(words[i], &value) && value == (i % 2 == 1));
+    assert_false(leat_parse_bool("", &value));
+    assert_false(leat_parse_bool("tru", &value));
+    assert_false(leat_parse_bool("yes no", &value));
+}
+
+static void test_printed_amounts_read_back(void **state)
+{
+    char text[LEAT_AMOUNT_BYTES];
+    (void)state;
+    assert_string_equal(leat_size_text(1536 * MIB, text), "1536MiB");
+    assert_string_equal(leat_duration_text(DAY, text), "24h");
+    assert_string_equal(leat_duration_text(7 * DAY, text), "7d");
+    const uint64_t values[] = {0, 1, 1000, 1025, GIB, 90 * S, 365 * DAY, 1ULL << 63, UINT64_MAX};
+    for (size_t i = 0; i < COUNT(values); i++) {
+        accepts(size, &(struct row){leat_size_text(values[i], text), values[i]}, 1);
+        accepts(duration, &(struct row){leat_duration_text(values[i], text), values[i]}, 1);
+    }
+}
+
+static void test_suggestions(void **state)
+{
+    static const char *const known[] = {"append", "tail", "tail-position", "data_dir", "ls"};
+    static const char *const rows[][2] = {
+        {"apend", "append"},      {"tial", "tail"},        {"TAIL", "tail"}, {"app", "append"},
+        {"data-dir", "data_dir"}, {"datadir", "data_dir"}, {"sing", "-"},    {"x", "-"},
+    };
+    (void)state;
+    for (size_t i = 0; i < COUNT(rows); i++) {
+        struct leat_suggestion suggestion = {.typed = rows[i][0]};
+        for (size_t j = 0; j < COUNT(known); j++)
+            leat_suggest(&suggestion, known[j]);
+        assert_string_equal(suggestion.best ? suggestion.best : "-", rows[i][1]);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_sizes),
+        cmocka_unit_test(test_durations),
+        cmocka_unit_test(test_instants),
+        cmocka_unit_test(test_booleans),
+        cmocka_unit_test(test_printed_amounts_read_back),
+        cmocka_unit_test(test_suggestions),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
