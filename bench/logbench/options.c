@@ -4,22 +4,24 @@
  */
 #include "options.h"
 
-#include <errno.h>
 #include <getopt.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/suggest.h"
+#include "option_values.h"
+
 #define SUSTAIN_SECONDS 30
 #define OPEN_IN_FLIGHT  1024u
 #define OPEN_BYTES      (16u << 20) /* of payloads in flight */
 
 static const char usage[] =
-    "usage: logbench limits [--local NODES] [--size BYTES] [--directory DIR] [--json]\n"
+    "usage: logbench limits [--local NODES] [--size SIZE] [--directory DIR] [--json]\n"
     "       logbench append | tail   --local NODES | --attach SOCKET [options]\n"
     "       logbench breakdown [options]\n"
-    "       logbench sustain [--share PERCENT] [--retain MIB] [options]\n"
+    "       logbench sustain [--share PERCENT] [--retain SIZE] [options]\n"
     "       logbench failover [--fault kill|pause|transfer] [--runs N] [options]\n"
     "       logbench sweep | scale [options]\n"
     "\n"
@@ -62,23 +64,24 @@ static const char usage[] =
     "                    it; yield where there is no core for each]\n"
     "  --ack LEVEL       durable: on disk on a majority; replicated: in memory on one [durable;\n"
     "                    sweep: both]\n"
-    "  --size BYTES      of a record [64; sweep: 32,64,288,1024,4096,65536]\n"
-    "  --inflight N      appends not ended at one time, per client [1; with --rate or --share:\n"
+    "  --size SIZE       of a record, like 64 or 1KiB [64; sweep: 32,64,288,1024,4096,65536]\n"
+    "  --in-flight N     pending appends per client; also --inflight [1; with --rate or --share:\n"
     "                    1024; scale: 64; sweep: 1,64,1024]\n"
     "  --clients N       threads that append, each with its own rings [1; sweep: 1,4]\n"
     "  --readers N       threads that follow [1]\n"
     "  --logs N          the appends go round over N logs, all led by the clients' node [1]\n"
     "  --over WHAT       logs, nodes, clients or length alone [scale: all]\n"
-    "  --length GIB,...  of the log, on each of three nodes [scale: 1]\n"
+    "  --length SIZE,... of the log on each of three nodes, in whole GiB [scale: 1GiB]\n"
     "  --workers N       of each node [1]\n"
     "  --rate R          appends a second in all, open loop: latency counts from when each was\n"
     "                    meant to be sent [none: closed loop, as fast as the window lets]\n"
     "  --share PERCENT   of the top rate, measured first, is offered, open loop [none]\n"
-    "  --retain MIB      what the log keeps [64]\n"
+    "  --retain SIZE     the log's retention; a bare number is MiB [64MiB]\n"
     "  --fault KIND      kill, pause or transfer [kill]\n"
     "  --runs N          so many faults [10]\n"
-    "  --seconds S       measured time [3; sustain: 30; sweep, scale: 1 each]\n"
-    "  --warm S          time before it [0.5]\n"
+    "  --seconds TIME    measured time, like 3, 500ms or 2min [3; sustain: 30; sweep, scale: 1 "
+    "each]\n"
+    "  --warm TIME       warm-up before it [0.5]\n"
     "  --directory DIR   on a real disk; everything in it that is logbench's is removed "
     "[/var/tmp]\n"
     "  --no-pin          leaves it to the scheduler which node and client runs where [the\n"
@@ -91,7 +94,7 @@ static const char usage[] =
     "  --quiet           no progress line\n"
     "  --help\n"
     "\n"
-    "examples: logbench append --local 3 --ack durable --size 64 --inflight 1 --seconds 3\n"
+    "examples: logbench append --local 3 --ack durable --size 64 --in-flight 1 --seconds 3\n"
     "          logbench failover --fault transfer --runs 20 --profile rack\n"
     "exit codes: 0 measured, 1 failed, 2 usage\n";
 
@@ -137,6 +140,7 @@ static const struct option long_options[] = {
     {"readers", required_argument, NULL, OPTION_READERS},
     {"ack", required_argument, NULL, OPTION_ACK},
     {"size", required_argument, NULL, OPTION_SIZE},
+    {"in-flight", required_argument, NULL, OPTION_IN_FLIGHT},
     {"inflight", required_argument, NULL, OPTION_IN_FLIGHT},
     {"clients", required_argument, NULL, OPTION_CLIENTS},
     {"logs", required_argument, NULL, OPTION_LOGS},
@@ -173,80 +177,38 @@ int usage_error(const char *what, const char *value)
     return 2;
 }
 
-static bool parse_number(const char *text, double low, double high, double *ret_value)
+static const char *option_name(int code)
 {
-    char *end;
-    errno = 0;
-    double value = strtod(text, &end);
-    if (errno != 0 || end == text || *end != '\0' || !(value >= low && value <= high))
-        return false;
-    *ret_value = value;
-    return true;
-}
-
-static bool parse_whole(const char *text, double low, double high, unsigned *ret_value)
-{
-    double value;
-    if (!parse_number(text, low, high, &value) || value != (double)(unsigned)value)
-        return false;
-    *ret_value = (unsigned)value;
-    return true;
-}
-
-/* Whole numbers, separated by commas. */
-static bool parse_list(const char *text, double low, double high, struct bench_list *ret_list)
-{
-    char copy[256], *rest = copy, *word;
-    if ((size_t)snprintf(copy, sizeof(copy), "%s", text) >= sizeof(copy))
-        return false;
-    ret_list->count = 0;
-    while ((word = strsep(&rest, ",")) != NULL) {
-        unsigned value;
-        if (ret_list->count == BENCH_LIST_MAX || !parse_whole(word, low, high, &value))
-            return false;
-        ret_list->values[ret_list->count++] = value;
-    }
-    return true;
-}
-
-/* The place of a word among those that are allowed, or -1. */
-static int parse_word(const char *text, const char *const *words)
-{
-    for (int i = 0; words[i]; i++) {
-        if (strcmp(text, words[i]) == 0)
-            return i;
-    }
-    return -1;
-}
-
-static bool parse_levels(const char *text, struct bench_list *ret_list)
-{
-    static const char *const levels[] = {"durable", "replicated", "durable,replicated", NULL};
-    int level = parse_word(text, levels);
-    *ret_list =
-        level == 2 ? (struct bench_list){2, {0, 1}} : (struct bench_list){1, {(uint32_t)level}};
-    return level >= 0;
-}
-
-static bool parse_nodes(const char *text, struct bench_list *ret_list)
-{
-    if (!parse_list(text, 1, BENCH_NODES_MAX, ret_list))
-        return false;
-    for (unsigned i = 0; i < ret_list->count; i++) {
-        if (ret_list->values[i] % 2 == 0)
-            return false;
-    }
-    return true;
+    const struct option *option = long_options;
+    while (option->val != code)
+        option++;
+    return option->name;
 }
 
 static int refuse_value(int code, const char *value)
 {
-    const struct option *option = long_options;
-    char text[64];
-    while (option->val != code)
-        option++;
-    snprintf(text, sizeof(text), "--%s does not take", option->name);
-    return usage_error(text, value);
+    char text[320];
+    snprintf(text, sizeof(text), "--%s is '%.100s', expected", option_name(code), value);
+    return usage_error(text, parse_expected());
+}
+
+/* After getopt_long() returned '?' for `word`. */
+static int refuse_option(const char *word)
+{
+    char text[256], name[64];
+    struct leat_suggestion suggestion = {.typed = name};
+    const char *bare = word + strspn(word, "-");
+    snprintf(name, sizeof(name), "%.*s", (int)strcspn(bare, "="), bare);
+    for (const struct option *option = long_options; option->name; option++)
+        leat_suggest(&suggestion, option->name);
+    if (optopt >= OPTION_LOCAL)
+        snprintf(text, sizeof(text), "--%s takes no value", option_name(optopt));
+    else if (optopt != 0)
+        snprintf(text, sizeof(text), "unknown option '-%c'", optopt);
+    else
+        snprintf(text, sizeof(text), "unknown option '--%s'%s", name,
+                 leat_suggestion_text(&suggestion, "--"));
+    return usage_error(text, NULL);
 }
 
 /* Returns 0, or 2 after a line. */
@@ -261,6 +223,9 @@ static int take_option(struct arguments *arguments, int code, const char *value)
     struct bench_lists *lists = &arguments->lists;
     int word;
     bool good = true;
+    if (code >= OPTION_LOCAL && value && (arguments->given & BIT(code)))
+        fprintf(stderr, "logbench: warning: --%s is given more than once; using '%s'\n",
+                option_name(code), value);
     if (code >= OPTION_LOCAL)
         arguments->given |= BIT(code);
     switch (code) {
@@ -271,16 +236,13 @@ static int take_option(struct arguments *arguments, int code, const char *value)
         options->attach = value;
         break;
     case OPTION_NET:
-        good = parse_word(value, nets) >= 0;
-        options->net = value;
+        good = parse_choice(value, nets, &options->net);
         break;
     case OPTION_PROFILE:
-        good = parse_word(value, profiles) >= 0;
-        options->profile = value;
+        good = parse_choice(value, profiles, &options->profile);
         break;
     case OPTION_IDLE:
-        good = parse_word(value, idles) >= 0;
-        options->idle = value;
+        good = parse_choice(value, idles, &options->idle);
         break;
     case OPTION_FAULT:
         word = parse_word(value, faults);
@@ -297,7 +259,7 @@ static int take_option(struct arguments *arguments, int code, const char *value)
         good = parse_levels(value, &lists->levels);
         break;
     case OPTION_SIZE:
-        good = parse_list(value, 0, 1 << 20, &lists->sizes);
+        good = parse_amounts(value, 1, 0, 1 << 20, &lists->sizes);
         break;
     case OPTION_IN_FLIGHT:
         good = parse_list(value, 1, 65536, &lists->in_flights);
@@ -313,9 +275,7 @@ static int take_option(struct arguments *arguments, int code, const char *value)
         good = options->over >= 0;
         break;
     case OPTION_LENGTH:
-        good = parse_list(value, 1, 1000, &lists->lengths);
-        for (unsigned i = 1; i < lists->lengths.count; i++)
-            good = good && lists->lengths.values[i] > lists->lengths.values[i - 1];
+        good = parse_lengths(value, &lists->lengths);
         break;
     case OPTION_WORKERS:
         good = parse_whole(value, 1, 16, &options->workers);
@@ -324,10 +284,10 @@ static int take_option(struct arguments *arguments, int code, const char *value)
         good = parse_whole(value, 1, 1e9, &options->rate);
         break;
     case OPTION_SECONDS:
-        good = parse_number(value, 0.1, 86400, &options->seconds);
+        good = parse_seconds(value, 0.1, 86400, &options->seconds);
         break;
     case OPTION_WARM:
-        good = parse_number(value, 0, 3600, &options->warm_seconds);
+        good = parse_seconds(value, 0, 3600, &options->warm_seconds);
         break;
     case OPTION_DIRECTORY:
         options->directory = value;
@@ -336,7 +296,7 @@ static int take_option(struct arguments *arguments, int code, const char *value)
         good = parse_whole(value, 1, 100, &options->share);
         break;
     case OPTION_RETAIN:
-        good = parse_whole(value, 1, 1 << 20, &options->retain_mib);
+        good = parse_amount(value, 1 << 20, 1, 1 << 20, &options->retain_mib);
         break;
     case OPTION_NO_LIMITS:
         options->no_limits = true;
@@ -484,6 +444,17 @@ static bool command_of(const char *name, enum command_name *ret_command)
     return false;
 }
 
+static int refuse_command(const char *name)
+{
+    char text[256];
+    struct leat_suggestion suggestion = {.typed = name};
+    for (unsigned i = 0; i < sizeof(commands) / sizeof(commands[0]); i++)
+        leat_suggest(&suggestion, commands[i].name);
+    snprintf(text, sizeof(text), "unknown command '%.100s'%s", name,
+             leat_suggestion_text(&suggestion, ""));
+    return usage_error(text, NULL);
+}
+
 int arguments_read(int argc, char **argv, struct arguments *ret_arguments)
 {
     static const struct bench_options defaults = {
@@ -510,9 +481,10 @@ int arguments_read(int argc, char **argv, struct arguments *ret_arguments)
             fputs(usage, stdout);
             return ARGUMENTS_HELP;
         }
-        if (code == '?' || code == ':')
-            return usage_error(code == ':' ? "a value is missing after" : "not known:",
-                               argv[optind - 1]);
+        if (code == '?')
+            return refuse_option(argv[optind - 1]);
+        if (code == ':')
+            return usage_error("a value is missing after", argv[optind - 1]);
         int rc = take_option(arguments, code, optarg);
         if (rc != 0)
             return rc;
@@ -522,8 +494,9 @@ int arguments_read(int argc, char **argv, struct arguments *ret_arguments)
             "say what to do: limits, append, tail, breakdown, sustain, failover, sweep or scale",
             NULL);
     if (!command_of(argv[optind], &arguments->command))
-        return usage_error("not known:", argv[optind]);
+        return refuse_command(argv[optind]);
     if (optind + 1 != argc)
-        return usage_error("one command at a time, not also", argv[optind + 1]);
+        return usage_error("expected one command, but there is also the argument",
+                           argv[optind + 1]);
     return settle(arguments);
 }

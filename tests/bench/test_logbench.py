@@ -363,7 +363,12 @@ def refused(folder):
                           (["append", "--logs", "1022"], "--local"), (["append", "--logs", "1023"], "1023"),
                           (["breakdown", "--workers", "2"], "--workers"), (["append", "--local", "1", "--length", "1"], "--length"),
                           (["scale", "--length", "4,2"], "4,2"), (["scale", "--over", "the moon"], "the moon"), (["breakdown", "--attach", "x"], "--attach"),
-                          (["append", "--attach", "x", "--logs", "4"], "--logs")):
+                          (["append", "--attach", "x", "--logs", "4"], "--logs"),
+                          (["append", "--size", "2MiB"], "--size is '2MiB', expected a size from 0 to 1MiB"),
+                          (["append", "--seconds", "2d"], "expected a duration from 0.1s to 86400s"),
+                          (["sustain", "--retain", "1500K"], "in steps of 1MiB"), (["apend"], "did you mean 'append'"),
+                          (["append", "--secnds", "1"], "did you mean '--seconds'"), (["append", "--json=1"], "takes no value"),
+                          (["append", "--size", "1", "KiB"], "argument KiB"), (["append", "-x1"], "unknown option '-x'")):
         done = run(folder, *words, code=(2,))
         check(reason in done.stderr and "--help" in done.stderr and done.stderr.count("\n") == 1,
               f"{words}: {done.stderr}")
@@ -384,7 +389,7 @@ def refused(folder):
 def unused(folder):
     """What a command does not use it refuses, lest its figures be taken for what they are not."""
     always = ("--net memif", "--json")
-    nodes = (*always, "--profile rack", "--idle sleep", "--no-pin", "--ack replicated", "--size 8", "--inflight 1")
+    nodes = (*always, "--profile rack", "--idle sleep", "--no-pin", "--ack replicated", "--size 8", "--in-flight 1")
     load = (*nodes, "--clients 1", "--rate 9", "--seconds 1", "--warm 0")
     local, attach = ("--local 3", "--workers 2"), "--attach x"
     own = ("--readers 2", "--share 50", "--retain 64", "--fault kill", "--runs 1", "--logs 2", "--over logs", "--length 1", "--no-limits", "--html x")
@@ -402,7 +407,8 @@ def unused(folder):
             words = [*command.split(), *option.split()]
             done = run(folder, *words, code=(2,)) if option not in used else None
             check(not done or f"{option.split()[0]} is not for" in done.stderr, f"{words}: {done and done.stderr}")
-    run(folder, "append", "--local", "1", "--workers", "2", "--logs", "1", "--no-pin", "--no-limits", *MEMORY, "--seconds", "0.2",
+    run(folder, "append", "--local", "1", "--workers", "2", "--logs", "1", "--no-pin", "--no-limits", *MEMORY, "--seconds", "200ms",
+        "--size", "1KiB", "--in-flight", "4",
         "--warm", "0", "--rate", "100", "--clients", "1")
 
 
