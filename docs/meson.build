@@ -4,6 +4,7 @@
 scdoc = find_program('scdoc')
 man_pages = {
   'leat.1': [],
+  'leat-cluster.1': [],
   'leat.yaml.5': [],
   'leat_append.3': ['append_at', 'append_if', 'append_start', 'claim', 'claim_abort', 'flush', 'in_flight',
     'outcome', 'poll', 'publish', 'wait'],
@@ -32,3 +33,4 @@ endforeach
 # What the messages of leatd and the man pages send people to.
 install_data('leat.example.yaml', 'leat.single.yaml', 'leat.rack.yaml', 'guide.md', 'operations.md', 'cli.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
+install_data('../examples/hello.c', install_dir: get_option('datadir') / 'doc' / 'leat' / 'examples')

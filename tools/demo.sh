@@ -53,12 +53,10 @@ fi
 
 started=${LEAT_DEMO_STARTED:-$EPOCHSECONDS}
 place=${LEAT_DEMO_DIR:-/var/tmp}
-work=${LEAT_DEMO_WORK:-} pids=(0 0 0 0) job=0 made_build='' step='starting' said=false stops=false kept=false
+work=${LEAT_DEMO_WORK:-} leat='' job=0 made_build='' step='starting' said=false kept=false
 
 say() { printf '[%3ds] %s\n' $((EPOCHSECONDS - started)) "$*"; }
 fail() {
-  # Ctrl-C goes to the nodes too, and bash forgets one that came while it waited for a command that lived on
-  if ! $stops && grep -qs 'stopping: hands leadership over' "$work"/node?.log; then exit 130; fi
   said=true
   printf 'demo.sh: %s\n' "$1" >&2
   exit 1
@@ -75,14 +73,15 @@ clean_up() {
   if $kept; then exit "$code"; fi
   exec {tell}>&2 2>/dev/null # bash reports each job that it kills
   for pid in $(jobs -p); do # also one that a signal kept from being written down
-    if [ "$step" = 'running logbench' ] && [[ " ${pids[*]} " != *" $pid "* ]]; then # it has nodes of its own
+    if [ "$step" = 'running logbench' ]; then # it has nodes of its own
       kill "$pid"
       for ((n = 0; n < 200; n++)); do kill -0 "$pid" && sleep 0.05 || break; done
     fi
     kill -9 "$pid" || true
   done
   wait || true
-  if [ -n "$work" ]; then rm -rf "$work" "/dev/shm/${work##*/}"; fi
+  if [ -n "$leat" ]; then "$leat" cluster down --purge --dir "$work" >/dev/null; fi
+  if [ -n "$work" ]; then rm -rf "$work"; fi
   if [ -n "$made_build" ]; then rm -rf "$made_build"; fi
   if [ "$code" -ne 0 ] && ! $said; then
     case $code in
@@ -102,9 +101,7 @@ run() {
   local code=0 out=$1 err=$2
   shift 2
   "$@" >"$out" 2>"$err" &
-  job=$!
-  wait $job || code=$?
-  job=0
+  wait $! || code=$?
   return $code
 }
 
@@ -197,30 +194,21 @@ memory=$(df -Pk /dev/shm | awk 'END { print int($4 / 1024) }')
 [ "$memory" -ge 250 ] ||
   fail "/dev/shm has $memory MB left and this takes 250: mount -o remount,size=1g /dev/shm (in a container: --shm-size=1g)"
 
+# cluster COMMAND...: leat cluster, on the demo's directory
+cluster() {
+  run "$work/cluster.out" "$work/cluster.err" "$leat" cluster "$@" --dir "$work" ||
+    fail "$(last_line "$work/cluster.err")"
+}
+
 step='configuring three nodes'
-cluster=$(cat /proc/sys/kernel/random/uuid)
-for n in 1 2 3; do
-  {
-    echo "cluster: $cluster"
-    echo "node: $n"
-    echo 'nodes:'
-    for m in 1 2 3; do echo "  - {id: $m, ip: 10.77.0.$m}"; done
-    echo "socket: node$n.sock"
-    if [ $net = memif ]; then echo 'net: {kind: memif, memif_dir: memif}'
-    else echo 'net: {kind: af_packet, interface: leat0}'; fi
-    echo "storage: {data_dir: data$n}"
-    echo "memory: {arena_dir: /dev/shm/${work##*/}}"
-    echo 'default_log: {replicated: true}'
-  } >"$work/node$n.yaml"
-  "$leat" format --config "$work/node$n.yaml" >"$work/node$n.log" 2>&1 ||
-    fail "$(last_line "$work/node$n.log") (LEAT_DEMO_DIR names another directory)"
-done
+cluster up --replicated --no-start
+mapfile -t sockets < <(echo none; "$leat" cluster status --dir "$work" --json |
+  python3 -c 'import json, sys; print(*(node["socket"] for node in json.load(sys.stdin)["nodes"]), sep="\n")')
 
 # One network per node, joined by a bridge in this script's own.
 if [ $net = af_packet ]; then
   step='making network namespaces'
   {
-    exec 9</proc/self/ns/net      # the nodes inherit it: with --keep the bridge outlives this script
     mount -t tmpfs leat-demo /run # for ip netns; in this mount namespace only
     ip link add br0 type bridge
     ip link set br0 addrgenmode none
@@ -235,27 +223,22 @@ if [ $net = af_packet ]; then
     done
   } 2>"$work/net.err" ||
     fail "no bridge of network namespaces here ($(last_line "$work/net.err")): use --net memif"
+  sed -i 's/^net: .*/net: {kind: af_packet, interface: leat0}/' "$work"/node?.yaml
+  cat >"$work/in-namespace" <<'WRAPPER'
+#!/bin/bash
+exec 9</proc/self/ns/net # the node keeps it open, so with --keep the bridge outlives the demo
+exec ip netns exec "$(basename "$2" .yaml)" "$LEAT_DEMO_LEATD" "$@"
+WRAPPER
+  chmod +x "$work/in-namespace"
+  LEAT_DEMO_LEATD=$(realpath "$leatd")
+  export LEAT_LEATD=$work/in-namespace LEAT_DEMO_LEATD
 fi
-
-start_node() {
-  local n=$1 enter=()
-  [ $net = memif ] || enter=(ip netns exec "node$n")
-  "${enter[@]}" "$leatd" --config "$work/node$n.yaml" >>"$work/node$n.log" 2>&1 &
-  pids[n]=$!
-}
 
 # ask NODE: what it says of log 1, or nothing
 ask() {
   local json
-  json=$("$leat" status --socket "$work/node$1.sock" --json 2>/dev/null) || return 1
+  json=$("$leat" status --socket "${sockets[$1]}" --json 2>/dev/null) || return 1
   printf '%s' "${json#*\"log\":1,}"
-}
-# role NODE: of log 1; nothing while it cannot say
-role() {
-  local json
-  json=$(ask "$1") || return 0
-  json=${json#*\"role\":\"}
-  echo "${json%%\"*}"
 }
 # field NODE NAME: a number of log 1's status; -1 while it cannot say
 field() {
@@ -266,28 +249,20 @@ field() {
 }
 # wait_leader: sets `leader`
 wait_leader() {
-  local n i
+  local json i
   for ((i = 0; i < 1000; i++)); do
-    for n in 1 2 3; do
-      [ "${pids[n]}" -ne 0 ] || continue
-      kill -0 "${pids[n]}" 2>/dev/null || fail "node $n ended: $(last_line "$work/node$n.log"): mend what it says, or run again with --keep and report this"
-      if [ "$(role "$n")" = leader ]; then
-        leader=$n
-        return
-      fi
-    done
+    if json=$("$leat" cluster status --dir "$work" --json); then
+      json=${json#*\"leader\":}
+      leader=${json%%[!0-9]*}
+      return
+    fi
     sleep 0.02
   done
   fail "no leader within 20 s (node 1 said last: $(last_line "$work/node1.log")): run it again when the machine is less busy"
 }
-stop_hard() {
-  kill -9 "${pids[$1]}"
-  wait "${pids[$1]}" 2>/dev/null || true
-  pids[$1]=0
-}
 
 step='starting three nodes'
-for n in 1 2 3; do start_node $n; done
+cluster up
 wait_leader
 first=$leader
 say "three nodes over $net, node $first leads; appending $lines lines, $bytes bytes, acknowledged $ack"
@@ -306,7 +281,7 @@ with open(sys.argv[1], "rb") as text:
         time.sleep(2 / pieces)
 PYTHON
 append() {
-  exec "$leat" append --socket "$work/node$host.sock" --ack "$ack" --timeout 30 - \
+  exec "$leat" append --socket "${sockets[host]}" --ack "$ack" --timeout 30 - \
     < <(exec python3 "$work/stream.py" "$file" "$bytes" 2>/dev/null) 2>"$work/append.err"
 }
 append &
@@ -317,14 +292,14 @@ while kill -0 $job 2>/dev/null; do
   [ ! -t 1 ] || printf '\r[%3ds] %s of %s lines\033[K' $((EPOCHSECONDS - started)) "$at" "$lines"
   if [ $second -eq 0 ] && [ "$at" -ge "$third" ]; then
     [ ! -t 1 ] || printf '\r\033[K'
-    stop_hard "$first"
+    cluster kill "$first"
     killed=${EPOCHREALTIME/[.,]/}
     say "killed the leader, node $first, at $at of $lines lines"
     step='waiting for a new leader'
     wait_leader
     second=$leader took=$(((${EPOCHREALTIME/[.,]/} - killed) / 1000))
     say "node $second leads after $took ms"
-    start_node "$first"
+    cluster start "$first"
     say "started node $first again"
     step='appending after the death of the leader'
   fi
@@ -353,7 +328,7 @@ done
 
 step='reading back'
 for n in 1 2 3; do
-  "$leat" tail --socket "$work/node$n.sock" --from start 2>"$work/tail.err" | cmp -s - <(text) ||
+  "$leat" tail --socket "${sockets[n]}" --from start 2>"$work/tail.err" | cmp -s - <(text) ||
     fail "node $n gave back other bytes than it got ($(last_line "$work/tail.err")): run again with --keep and report this"
   say "node $n gave back $bytes bytes, all the same"
 done
@@ -370,13 +345,13 @@ measure() {
 }
 own=true # its own nodes, which are over memif
 if [ $net = af_packet ] && ! $keep; then own=false; fi
-$own || measure --attach "$work/node$second.sock"
+$own || measure --attach "${sockets[second]}"
 
-step='stopping the nodes' stops=true
-for n in 1 2 3; do kill "${pids[n]}"; done
+step='stopping the nodes'
+cluster down
 for n in 1 2 3; do
-  wait "${pids[n]}" || fail "node $n did not stop clean ($(last_line "$work/node$n.log")): run again with --keep and report this"
-  pids[n]=0
+  [[ $(last_line "$work/node$n.log") == *stopped ]] ||
+    fail "node $n did not stop clean ($(last_line "$work/node$n.log")): run again with --keep and report this"
 done
 step='comparing digests'
 "$leat" verify --digest "$work/data1" "$work/data2" "$work/data3" >"$work/digests" 2>&1 ||
@@ -404,20 +379,14 @@ if ! $keep; then
 fi
 
 step='starting the nodes again'
-for n in 1 2 3; do start_node $n; done
+cluster up
 wait_leader
-for n in 1 2 3; do # two of them suffice for a leader: the third may still be reading its disk
-  for ((i = 0; i < 1000; i++)); do
-    [ -z "$(role $n)" ] || break
-    sleep 0.02
-  done
-  [ "$i" -lt 1000 ] || fail "node $n does not answer after 20 s (it said last: $(last_line "$work/node$n.log")): run it again when the machine is less busy"
-done
 kept=true
 say "the cluster goes on running, node $leader leads:"
-for n in 1 2 3; do echo "  node $n: process ${pids[n]}, log $work/node$n.log"; done
-echo "  $leat status --socket $work/node1.sock"
-echo "  echo hello | $leat append --socket $work/node1.sock"
-echo "  $leat tail --socket $work/node2.sock --from end --follow"
+printf '  %q cluster status --dir %q\n' "$leat" "$work"
+printf '  echo hello | %q append --socket %q\n' "$leat" "${sockets[1]}"
+printf '  %q tail --socket %q --from end --follow\n' "$leat" "${sockets[2]}"
 echo "to end it and leave nothing:"
-echo "  kill -9 ${pids[*]:1}; rm -rf $work /dev/shm/${work##*/}${made_build:+ $made_build}"
+printf '  %q cluster down --purge --dir %q && rm -rf %q' "$leat" "$work" "$work"
+[ -z "$made_build" ] || printf ' %q' "$made_build"
+echo

@@ -50,6 +50,7 @@ export CCACHE_NOHASHDIR=1   # share compiled objects with clones in other folder
 export ASAN_OPTIONS=detect_leaks=0:detect_stack_use_after_return=0 UBSAN_OPTIONS=halt_on_error=1
 build_root=$(realpath -m "${LEAT_BUILD_ROOT:-build-test}")
 results=$build_root/results
+export XDG_STATE_HOME=$build_root/state # tests must not find the developer's own `leat cluster`
 reports=() floors=() failures=() background=''
 
 wanted() { [[ " ${stages[*]} " == *" $1 "* ]]; }

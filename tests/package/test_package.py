@@ -109,9 +109,32 @@ def example(prefix):
 def installed(prefix):
     for name in ("bin/leat", "bin/leatd", "include/leat/leat.h", f"{LIBDIR}/libleat.a",
                  "share/bash-completion/completions/leat", "share/man/man1/leat.1", "share/man/man8/leatd.8",
-                 "share/man/man5/leat.yaml.5", "share/man/man3/libleat.3", "share/doc/leat/leat.example.yaml"):
+                 "share/man/man5/leat.yaml.5", "share/man/man3/libleat.3", "share/doc/leat/leat.example.yaml",
+                 "share/man/man1/leat-cluster.1", "share/doc/leat/examples/hello.c"):
         check(os.path.exists(os.path.join(prefix, name)), f"{name} is not installed")
     check(run("pkg-config", "--modversion", "leat", env=environment(prefix)).strip(), "no version")
+
+
+def three_commands(prefix):
+    """A user without privileges gets from the installed programs to three nodes, an append and a tail."""
+    with tempfile.TemporaryDirectory(prefix="leat-home ", dir=os.environ.get("LEAT_TEST_DIR", "/var/tmp")) as home:
+        user = []
+        if os.geteuid() == 0:
+            user = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
+            os.chown(home, 65534, 65534)
+            os.chmod(os.path.dirname(prefix), 0o755)
+
+        def shell(command):
+            return run(*user, "sh", "-c", command, cwd="/", timeout=120,
+                       env={"HOME": home, "PATH": f"{prefix}/bin:/usr/bin:/bin"})
+        try:
+            check("3 of 3 nodes running" in shell("leat cluster up"), "not three nodes")
+            shell("echo hello | leat append")
+            check(shell("leat tail") == "hello\n", "the record was not read back")
+        finally:
+            subprocess.run([*user, f"{prefix}/bin/leat", "cluster", "down", "--purge"], env={"HOME": home},
+                           capture_output=True, timeout=120, check=False)
+        check(os.listdir(os.path.join(home, ".local", "state", "leat")) == [], "--purge left files")
 
 
 def prototypes():
@@ -150,7 +173,7 @@ def every_function_has_a_man_page(prefix):
         check("hello\\\\n" in text.read(), "the example's newline lost its backslash")
 
 
-TESTS = [installed, every_function_has_a_man_page, man_pages_are_whole, archive_exports, exports, map_names_every_function_once, headers_alone, example]
+TESTS = [installed, three_commands, every_function_has_a_man_page, man_pages_are_whole, archive_exports, exports, map_names_every_function_once, headers_alone, example]
 
 
 def main():

@@ -15,7 +15,7 @@ ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
 DEMO = os.path.join(ROOT, "tools", "demo.sh")
 UNPRIVILEGED = 65534
 PLACES = ("/dev/shm", "/run", "/run/netns", "/tmp", "/var/tmp")
-OURS = re.compile(r"leat-demo|leat-build|logbench|dpdk|rte_|^node[123]$|^netns$")
+OURS = re.compile(r"leat-demo|leat-cluster|leat-build|logbench|dpdk|rte_|^node[123]$|^netns$")
 
 
 def files_left():
@@ -133,7 +133,7 @@ def kept(cluster, *arguments):
     commands = [line.strip() for line in out.split("goes on running", 1)[1].splitlines() if line.startswith("  ")]
     status = next(c for c in commands if " status " in c)
     append = next(c for c in commands if " append " in c)
-    end = next(c for c in commands if c.startswith("kill "))
+    end = next(c for c in commands if " cluster down " in c)
     tail = next(c for c in commands if " tail " in c).replace("--from end --follow", "--from start --count 2")
     try:
         subprocess.run(status, shell=True, check=True, capture_output=True, timeout=20)

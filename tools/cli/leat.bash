@@ -30,14 +30,15 @@ _leat() {
   command=${COMP_WORDS[at]-} place=$((at + 1))
   if [ "$COMP_CWORD" -eq "$at" ]; then
     mapfile -t COMPREPLY < <(compgen -W 'append tail tail-position fence log status session counters transfer
-      amnesia damage format inspect verify replica help --help --version --socket --config --json' -- "$word")
+      amnesia damage format inspect verify replica cluster help --help --version --socket --config --json' -- "$word")
     return
   fi
-  if [ "$command" = log ] || [ "$command" = session ] || [ "$command" = replica ]; then
+  if [ "$command" = log ] || [ "$command" = session ] || [ "$command" = replica ] || [ "$command" = cluster ]; then
     if [ "$COMP_CWORD" -eq "$place" ]; then
       local words='ls close'
       [ "$command" = session ] || words='create ls info configure allow trim rm'
       [ "$command" != replica ] || words='export rebuild'
+      [ "$command" != cluster ] || words='up status stop kill start down'
       mapfile -t COMPREPLY < <(compgen -W "$words" -- "$word")
       return
     fi
@@ -63,6 +64,10 @@ _leat() {
     counters) options=--all ;;
     transfer) options=--to logs=true ;;
     amnesia | damage) place=$((place + 1)) logs=true ;;
+    'cluster up') options='--dir --nodes --net --replicated --no-start --timeout' common='--json --help' ;;
+    'cluster start') options='--dir --timeout' common='--json --help' ;;
+    'cluster down') options='--dir --purge' common='--json --help' ;;
+    cluster\ *) options=--dir common='--json --help' ;;
     format) options=--config common='--json --help' ;;
     inspect) options='--identity --logs --votes --journal --segments --frames' common='--json --help' ;;
     'replica export') options='--from --length-prefix' common=--help ;;
@@ -73,6 +78,9 @@ _leat() {
     --log) mapfile -t COMPREPLY < <(compgen -W "$(_leat_logs "${COMP_WORDS[@]}")" -- "$word"); return ;;
     --ack | --level) mapfile -t COMPREPLY < <(compgen -W 'durable replicated' -- "$word"); return ;;
     --from) mapfile -t COMPREPLY < <(compgen -W 'start end time:-10min' -- "$word"); return ;;
+    --net) mapfile -t COMPREPLY < <(compgen -W 'memif udp' -- "$word"); return ;;
+    --nodes) mapfile -t COMPREPLY < <(compgen -W '1 3 5 7' -- "$word"); return ;;
+    --dir) mapfile -t COMPREPLY < <(compgen -d -- "$word"); return ;;
     --socket | --config) mapfile -t COMPREPLY < <(compgen -f -- "$word"); return ;;
   esac
   if [[ $word == -* ]]; then

@@ -52,6 +52,13 @@ static const char usage[] =
     "  amnesia        let a log go on after a majority lost its memory\n"
     "  damage         let a damaged replica vote and lead again\n"
     "\n"
+    "  cluster up     create or restart a cluster on this host\n"
+    "  cluster status list its nodes\n"
+    "  cluster stop   stop one of its nodes\n"
+    "  cluster kill   crash one of its nodes\n"
+    "  cluster start  start one of its nodes\n"
+    "  cluster down   stop all of its nodes; --purge deletes it\n"
+    "\n"
     "  format         make a node's data directory\n"
     "  inspect        show what a stopped node's data directory holds\n"
     "  verify         check every frame of a stopped node's data directory\n"
@@ -91,6 +98,12 @@ static const struct command {
     {"amnesia", cli_amnesia},
     {"damage", cli_damage},
     {"trim", cli_trim}, /* the name it had first */
+    {"cluster up", cli_cluster_up},
+    {"cluster status", cli_cluster_status},
+    {"cluster stop", cli_cluster_stop},
+    {"cluster kill", cli_cluster_kill},
+    {"cluster start", cli_cluster_start},
+    {"cluster down", cli_cluster_down},
     {"format", cli_format},
     {"inspect", cli_inspect},
     {"verify", cli_verify},
@@ -188,7 +201,7 @@ static int fail_with(const struct cli_common *common, int error, int exit_code)
     if (error == LEAT_ENONODE)
         return cli_fail(CLI_UNREACHABLE, error,
                         "%s: no node answers at %s: start leatd, or name the socket of one that "
-                        "runs (--socket, --config, $LEAT_SOCKET)",
+                        "runs (--socket, --config, $LEAT_SOCKET), or run leat cluster up",
                         common->name, path);
     return cli_fail(exit_code, error, "%s: %s%s", common->name, leat_error_text(error),
                     advice_for(error));
@@ -238,7 +251,8 @@ static const struct command *command_find(int count, char **arguments, int *ret_
 /* Does a second word belong to the command? */
 static bool is_group(const char *word)
 {
-    return strcmp(word, "log") == 0 || strcmp(word, "session") == 0 || strcmp(word, "replica") == 0;
+    return strcmp(word, "log") == 0 || strcmp(word, "session") == 0 ||
+           strcmp(word, "replica") == 0 || strcmp(word, "cluster") == 0;
 }
 
 /* The lines of the usage that are of "log ..." or "session ...". */

@@ -88,6 +88,7 @@ struct cli_common {
     const char *name; /* of the command, for messages */
     const char *help;
     bool json;
+    bool local;         /* it manages a local cluster itself: no node is looked for */
     const char *config; /* --config's file; NULL: none */
     const char *socket; /* resolved; NULL: the library's default */
     char **operands;    /* what is not an option, in order */
@@ -196,6 +197,16 @@ int cli_inspect(int count, char **arguments);
 int cli_verify(int count, char **arguments);
 int cli_replica_export(int count, char **arguments);
 int cli_replica_rebuild(int count, char **arguments);
+int cli_cluster_up(int count, char **arguments);
+int cli_cluster_status(int count, char **arguments);
+int cli_cluster_stop(int count, char **arguments);
+int cli_cluster_kill(int count, char **arguments);
+int cli_cluster_start(int count, char **arguments);
+int cli_cluster_down(int count, char **arguments);
+
+/* The socket of a running node of the default local cluster. False: there is none, or $LEAT_SOCKET
+ * or the default socket takes precedence. */
+bool cli_cluster_socket(char path[256]);
 
 /* What an operation answered: its line, or why not. */
 int cli_operated(const struct cli_common *common, int rc, const char *explanation);

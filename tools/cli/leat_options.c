@@ -158,6 +158,8 @@ static int common_read(struct cli_common *common, const struct cli_option *optio
     common->operand_count = count - optind;
     if (exit_code == CLI_OK && common->config && !common->socket)
         exit_code = socket_of_config(common, common->config);
+    if (!common->config && !common->socket && !common->local && cli_cluster_socket(common->buffer))
+        common->socket = common->buffer;
     return exit_code;
 }
 

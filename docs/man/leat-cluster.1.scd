@@ -1,0 +1,125 @@
+leat-cluster(1)
+
+; SPDX-License-Identifier: Apache-2.0
+
+# NAME
+
+leat-cluster - run a Leat cluster on this host
+
+# SYNOPSIS
+
+*leat cluster up* [*--nodes* _N_] [*--net* *memif*|*udp*] [*--replicated*] [*--no-start*]++
+*leat cluster status*++
+*leat cluster start*|*stop*|*kill* _NODE_++
+*leat cluster down* [*--purge*]
+
+# DESCRIPTION
+
+These commands create and manage several nodes on one host, for development and tests. They need no
+root. All nodes share the host's disk and memory, so the cluster does not survive the loss of the
+host. Nothing restarts the nodes after a crash or a reboot: run *leat cluster up* again.
+
+With the default directory, other *leat*(1) commands use the running node with the lowest number.
+*--socket*, *--config*, *$LEAT_SOCKET* and an existing _/run/leat/leat.sock_ take precedence.
+Programs that use *libleat*(3) need a socket's path, which *leat cluster status* prints.
+
+# COMMANDS
+
+*up*
+	Writes the configurations, formats the data directories and starts the nodes in the background.
+	Then waits until every log has a leader and every node has caught up. If the directory already
+	holds a cluster, starts its stopped nodes; an option that contradicts the cluster is refused.
+	If a node fails to start, prints its error and stops the nodes that this command started.
+
+*status*
+	Lists each node's state, process, role in the default log and socket.
+
+*start* _NODE_
+	Starts one node. If a majority then runs, waits as *up* does.
+
+*stop* _NODE_
+	Sends SIGTERM and waits for the node to end. Sends SIGKILL after 30 seconds.
+
+*kill* _NODE_
+	Sends SIGKILL and waits for the node to end.
+
+*down*
+	Stops all nodes and keeps their records.
+
+The commands signal only processes that *up* or *start* started. They refuse to stop or delete a
+node that was started in another way.
+
+# OPTIONS
+
+*--dir* _DIR_
+	The cluster's directory, for every command. The default is _$XDG_STATE_HOME/leat/cluster_, or
+	_~/.local/state/leat/cluster_. Its file system must support O_DIRECT. Its absolute path may
+	have 223 bytes. Clusters in different directories can run at the same time.
+
+*--json*
+	Prints one JSON object, for every command. That of *up* and *status* has *dir*, *leader* (0 if
+	there is none) and *nodes*. Each node has *node*, *state* (running, unresponsive or stopped),
+	*socket*, *config* and *log_file*, and if known *pid*, *role* and *next_offset*.
+
+*--nodes* _N_
+	1, 3, 5 or 7. The default is 3.
+
+*--net* *memif*|*udp*
+	*memif*, the default, is DPDK over shared memory. Its IP addresses are only labels and need no
+	setup. *udp* uses kernel sockets, on loopback addresses that are chosen for each cluster.
+
+*--replicated*
+	Lets the default log accept appends with *--ack replicated*.
+
+*--no-start*
+	Writes and formats the nodes without starting them.
+
+*--timeout* _TIME_
+	How long *up* and *start* wait for the nodes to answer, and then for a leader. The default is
+	60 seconds. Nodes that answer but elect no leader keep running, so that you can examine them.
+
+*--purge*
+	Makes *down* delete all records and the files listed below. Other files in _DIR_ are kept.
+	_DIR_ itself is removed if *up* created it and it is empty.
+
+# FILES
+
+_DIR/cluster.json_
+	What *up* created.
+
+_DIR/nodeN.yaml_
+	The configuration of node N; see *leat.yaml*(5). You may edit it and restart the node.
+
+_DIR/dataN_, _DIR/nodeN.log_, _DIR/nodeN.pid_
+	Its data directory, its output and its process id.
+
+_DIR/nodeN.sock_
+	Its control socket. If this path is too long for a socket, the socket is in the next directory.
+
+_/dev/shm/leat-cluster-UUID_
+	The in-memory part of the logs, and the memif sockets.
+
+# ENVIRONMENT
+
+*LEAT_LEATD*
+	The program that runs a node. The default is the *leatd*(8) beside *leat*, or else on *$PATH*.
+	A wrapper script must *exec* leatd with its arguments.
+
+# EXIT STATUS
+
+0 success; 1 failure; 2 wrong usage; 3 there is no cluster in _DIR_, or *status* found no leader.
+
+# EXAMPLES
+
+```
+leat cluster up
+echo hello | leat append
+leat cluster kill 1
+leat tail
+leat cluster start 1
+leat cluster down --purge
+```
+
+# SEE ALSO
+
+*leat*(1), *leatd*(8), *leat.yaml*(5)

@@ -1,0 +1,236 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""leat cluster: a local cluster's life, what it refuses, and what it must leave alone.
+
+tests/package runs it from an installed build, as a user without privileges.
+"""
+import contextlib
+import json
+import os
+import shutil
+import subprocess
+import sys
+
+from cluster import LEAT, LEATD, PATIENCE, check, run_tests, wait_for
+
+
+class Local:
+    """A cluster in the default directory of a private home, or in `name`."""
+
+    def __init__(self, scratch, name=None):
+        self.home = os.path.join(scratch.dir, "home")
+        self.dir = os.path.join(scratch.dir, name) if name else os.path.join(self.home, ".local/state/leat/cluster")
+        self.options = ["--dir", self.dir] if name else []
+        self.environment = {"PATH": os.environ["PATH"], "HOME": self.home}
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.cluster("down", "--purge", code=None)
+
+    def run(self, *command, code=0, text="", **variables):
+        done = subprocess.run(command, input=text, capture_output=True, text=True, timeout=120 * PATIENCE,
+                              env={**self.environment, **variables}, check=False)
+        check(code in (None, done.returncode), f"{command}: exit {done.returncode}: {done.stdout}{done.stderr}")
+        return done.stdout + done.stderr if code else done.stdout
+
+    def leat(self, *arguments, **options):
+        return self.run(LEAT, *arguments, **options)
+
+    def cluster(self, *arguments, **options):
+        return self.leat("cluster", *arguments, *self.options, **options)
+
+    def nodes(self, field):
+        return [node.get(field) for node in json.loads(self.cluster("status", "--json", code=None))["nodes"]]
+
+    def path(self, name):
+        return os.path.join(self.dir, name)
+
+    def runtime(self):
+        with open(self.path("cluster.json"), encoding="utf-8") as file:
+            return "/dev/shm/leat-cluster-" + json.load(file)["cluster"]
+
+    def processes(self):
+        found = []
+        for pid in filter(str.isdigit, os.listdir("/proc")):
+            with contextlib.suppress(OSError), open(f"/proc/{pid}/cmdline", "rb") as line:
+                if self.path("node").encode() in line.read():
+                    found.append(int(pid))
+        return sorted(found)
+
+
+def says(text, *words):
+    for word in words:
+        check(word in text, f"'{word}' is missing: {text}")
+
+
+def write(path, text, mode="w"):
+    with open(path, mode, encoding="utf-8") as file:
+        file.write(text)
+
+
+def life(scratch):
+    with Local(scratch) as local:
+        says(local.cluster("up"), "3 of 3 nodes running", "  echo hello | leat append\n")
+        pids, runtime = local.nodes("pid"), local.runtime()
+        check(sorted(pids) == local.processes(), f"{pids} are not the nodes' processes")
+        local.leat("append", text="one\n")
+        local.cluster("up", "--nodes", "3")
+        check(local.nodes("pid") == pids, "a second up restarted nodes")
+
+        says(local.cluster("kill", "1"), "node 1 killed")
+        check(local.nodes("state") == ["stopped", "running", "running"], local.nodes("state"))
+        local.leat("append", text="two\n")  # node 1's socket file is still there
+        check(local.leat("tail") == "one\ntwo\n", "without node 1")
+        says(local.cluster("start", "1"), "node 1 started")
+        check(local.leat("tail") == "one\ntwo\n", "start returned before node 1 had caught up")
+        says(local.cluster("start", "1"), "already running")
+
+        elsewhere = os.path.join(scratch.dir, "nowhere.sock")
+        says(local.leat("status", code=3, LEAT_SOCKET=elsewhere), elsewhere)
+        says(local.leat("status", "--socket", elsewhere, code=3), elsewhere)
+        says(local.cluster("up", LEAT_SOCKET=elsewhere), "leat append --socket ")
+
+        local.cluster("stop", "2")
+        local.cluster("stop", "3")
+        says(local.cluster("stop", "3"), "already stopped")
+        says(local.cluster("status", code=3), "1 of 3 nodes running, no quorum")
+        local.cluster("down")
+        check(local.processes() == [], "down left a process")
+
+        shutil.rmtree(runtime)  # as a reboot does
+        local.cluster("up")
+        check(local.leat("tail") == "one\ntwo\n", "after a restart")
+        local.cluster("down", "--purge")
+        check(local.processes() == [] and not os.path.exists(local.dir) and not os.path.exists(runtime), "left over")
+        says(local.cluster("status", code=3), "no cluster in", "leat cluster up")
+
+
+def side_by_side(scratch, *options):
+    """One directory has characters that YAML, DPDK and a shell treat specially; one is too long for a socket."""
+    with Local(scratch, "it's a, [dir]: #1") as odd, Local(scratch, "long" * 35) as long:
+        printed = [local.cluster("up", *options).split("Try:\n")[1].splitlines() for local in (odd, long)]
+        path = f"{os.path.dirname(os.path.abspath(LEAT))}:{os.environ['PATH']}"
+        for local, (append, tail, status, _) in zip((odd, long), printed):
+            local.run("sh", "-c", append, PATH=path)
+            check(local.run("sh", "-c", tail, PATH=path) == "hello\n", f"{tail} read another cluster's records")
+            says(local.run("sh", "-c", status, PATH=path), "3 of 3")
+        odd.run("sh", "-c", printed[0][3], PATH=path)
+        check(odd.processes() == [] and long.nodes("state") == ["running"] * 3, "down stopped the wrong nodes")
+
+
+def foreign_processes(scratch):
+    """A pid file names another process, as after a reboot; then a node is started by hand."""
+    with Local(scratch, "cluster") as local:
+        local.cluster("up", "--nodes", "1", "--no-start")
+        other = subprocess.Popen(["sleep", "600"])
+        scratch.helpers.append(other)
+        write(local.path("node1.pid"), f"{other.pid}\n")
+        says(local.cluster("kill", "1"), "already stopped")
+        local.cluster("down")
+        local.cluster("up")
+        local.cluster("stop", "1")
+        check(other.poll() is None, "another process was signalled")
+
+        by_hand = subprocess.Popen([LEATD, "--config", local.path("node1.yaml")], stderr=subprocess.DEVNULL)
+        scratch.helpers.append(by_hand)
+        wait_for(lambda: local.nodes("state") == ["running"], "the node to answer", every=0.05)
+        says(local.cluster("down", "--purge", code=1), "did not start")
+        check(by_hand.poll() is None and os.path.exists(local.path("data1/identity")), "it was purged while in use")
+        by_hand.kill()
+        by_hand.wait()
+
+
+def failed_start(scratch):
+    with Local(scratch, "cluster") as local:
+        local.cluster("up", "--no-start")
+        says(local.cluster("up", code=1, LEAT_LEATD=local.path("absent")), "cannot run", "absent", "LEAT_LEATD")
+        write(local.path("node3.yaml"), "colour: blue\n", "a")
+        says(local.cluster("up", code=1), "node 3 did not start", "colour", "node3.log")
+        check(local.processes() == [], "a failed up left a process")
+
+
+def only_its_own_files(scratch):
+    with Local(scratch, "cluster") as local:
+        outside = os.path.join(scratch.dir, "outside")
+        os.makedirs(local.path("data2"))
+        os.mkdir(outside)
+        write(os.path.join(outside, "file"), "kept")
+        says(local.cluster("up", code=1), "data2 exists")
+        says(local.cluster("down", "--purge", code=3), "no cluster")
+        check(os.listdir(local.dir) == ["data2"], f"a refused up changed the directory: {os.listdir(local.dir)}")
+
+        local.cluster("up", "--nodes", "1", "--no-start")
+        runtime = local.runtime()
+        with Local(scratch, "copy") as copy:
+            shutil.copytree(local.dir, copy.dir)
+            says(copy.cluster("up", code=1), "is a copy of", local.dir)
+        check(os.path.exists(runtime), "purging a copy removed the original's arenas")
+
+        os.symlink(outside, local.path("data1/link"))
+        write(local.path("notes"), "kept")
+        local.cluster("down", "--purge")
+        check(sorted(os.listdir(local.dir)) == ["data2", "notes"], f"after --purge: {os.listdir(local.dir)}")
+        check(os.listdir(outside) == ["file"], "--purge followed a link")
+
+
+def interrupted_creation(scratch):
+    with Local(scratch, "cluster") as local:
+        local.cluster("up", "--nodes", "1", "--no-start")
+        with open(local.path("cluster.json"), encoding="utf-8") as file:
+            state = json.load(file)
+        write(local.path("cluster.json"), json.dumps({**state, "complete": False}))
+        os.remove(local.path("data1/identity"))
+        says(local.cluster("start", "1", code=1), "incomplete")
+        says(local.cluster("up", "--nodes", "1"), "1 of 1 nodes running")
+
+
+def refusals(scratch):
+    with Local(scratch, "cluster") as local:
+        says(local.cluster("up", "--nodes", "2", code=2), "1, 3, 5 or 7")
+        says(local.cluster("up", "--nodes", "0", code=2), "1, 3, 5 or 7")
+        says(local.cluster("up", "--net", "tcp", code=2), "'tcp'", "memif or udp")
+        says(local.cluster("up", "5", code=2), "'5'")
+        says(local.cluster("up", "--socket", "x", code=2), "--dir")
+        says(local.leat("cluster", "up", "--dir", local.path("x" * 230), code=2), "shorter --dir")
+        check(not os.path.exists(local.dir), "a refused up made its directory")
+        local.cluster("up", "--nodes", "1", "--no-start")
+        says(local.cluster("up", "--nodes", "3", code=2), "with --nodes 1", "--purge")
+        says(local.cluster("up", "--net", "udp", code=2), "with --net memif")
+        says(local.cluster("up", "--replicated", code=2), "without --replicated")
+        says(local.cluster("stop", "2", code=2), "no node '2'")
+        says(local.cluster("kill", code=2), "NODE")
+        check(local.processes() == [], "a refused command started a node")
+
+
+def help_and_completion(scratch):
+    local = Local(scratch)
+    script = os.path.join(os.path.dirname(__file__), "..", "..", "tools", "cli", "leat.bash")
+
+    def complete(*words):
+        return local.run("bash", "-c", '. "$0"; COMP_WORDS=(leat "$@"); COMP_CWORD=$#; _leat; echo "${COMPREPLY[@]}"',
+                         script, *words).split()
+    commands = complete("cluster", "")
+    check(sorted(commands) == ["down", "kill", "start", "status", "stop", "up"], commands)
+    for command in commands:
+        says(local.leat("cluster", "--help"), f"cluster {command} ")
+        options = complete("cluster", command, "--")
+        says(local.leat("cluster", command, "--help"), "example", "--dir", *set(options) - {"--help"})
+    check(complete("cluster", "up", "--net", "") == ["memif", "udp"], "the values of --net")
+
+
+NO_NODES = {"count": 0}
+TESTS = [
+    ("cluster: up, kill, start, stop, down, restart and purge", life, NO_NODES),
+    ("cluster: two side by side, in awkward directories", side_by_side, NO_NODES),
+    ("cluster: signals no process that it did not start", foreign_processes, NO_NODES),
+    ("cluster: a failed start shows the error and leaves nothing running", failed_start, NO_NODES),
+    ("cluster: --purge deletes only what up made", only_its_own_files, NO_NODES),
+    ("cluster: up finishes an interrupted creation", interrupted_creation, NO_NODES),
+    ("cluster: wrong and contradicting options", refusals, NO_NODES),
+    ("cluster: help and completion", help_and_completion, NO_NODES),
+]
+
+if __name__ == "__main__":
+    sys.exit(run_tests(TESTS))

@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Asks the nodes of a local cluster for their state: for `leat cluster status`, and to wait until
+ * they serve. See cluster.h.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "cluster.h"
+#include "dataplane/clock.h"
+
+#define POLL_NS         10000000
+#define GOAL_MAX_AGE_NS 1000000000u /* a new leader may drop the end that an old one had */
+
+/* Each node's status; NULL where it did not answer. */
+struct snapshot {
+    cJSON *nodes[LEAT_MEMBERS_MAX];
+};
+
+static cJSON *status_ask(const struct cluster *cluster, unsigned index)
+{
+    char socket[CLUSTER_PATH_BYTES], *text = NULL;
+    if (!cluster_socket(cluster, index, socket)[0] || leat_status(socket, &text) != LEAT_OK)
+        return NULL;
+    cJSON *root = cli_parse_json(text);
+    free(text);
+    return root;
+}
+
+static void snapshot_take(struct snapshot *snapshot, const struct cluster *cluster, unsigned nodes)
+{
+    for (unsigned i = 0; i < LEAT_MEMBERS_MAX; i++)
+        snapshot->nodes[i] = nodes >> i & 1 ? status_ask(cluster, i) : NULL;
+}
+
+static void snapshot_clear(struct snapshot *snapshot)
+{
+    for (unsigned i = 0; i < LEAT_MEMBERS_MAX; i++) {
+        cJSON_Delete(snapshot->nodes[i]);
+        snapshot->nodes[i] = NULL;
+    }
+}
+
+static const cJSON *status_logs(const cJSON *node)
+{
+    return cJSON_GetObjectItemCaseSensitive(node, "logs");
+}
+
+static const cJSON *status_log(const cJSON *node, uint64_t id)
+{
+    const cJSON *log;
+    cJSON_ArrayForEach(log, status_logs(node))
+    {
+        if (cli_json_number(log, "log") == id)
+            return log;
+    }
+    return NULL;
+}
+
+/* The log's state on its leader; NULL if no node leads it. */
+static const cJSON *snapshot_leader(const struct snapshot *snapshot, uint64_t id)
+{
+    const cJSON *leader = NULL;
+    for (unsigned i = 0; i < LEAT_MEMBERS_MAX; i++) {
+        const cJSON *log = status_log(snapshot->nodes[i], id);
+        if (log && strcmp(cli_json_string(log, "role"), "leader") == 0 &&
+            (!leader || cli_json_number(log, "term") > cli_json_number(leader, "term")))
+            leader = log;
+    }
+    return leader;
+}
+
+/* ---- waiting ---- */
+
+static int wait_step(const struct cluster *cluster)
+{
+    const struct timespec pause = {.tv_nsec = POLL_NS};
+    nanosleep(&pause, NULL);
+    if (cli_interrupted)
+        return cli_fail(CLI_INTERRUPTED, LEAT_ECLOSED, "%s: interrupted", cluster->command);
+    return CLI_OK;
+}
+
+int cluster_wait_started(const struct cluster *cluster, unsigned nodes, uint64_t timeout_ns)
+{
+    uint64_t begin_ns = leat_clock_monotonic_ns();
+    int exit_code = CLI_OK;
+    while (exit_code == CLI_OK) {
+        for (unsigned i = 0; i < cluster->node_count; i++) {
+            if (!(nodes >> i & 1))
+                continue;
+            cJSON *status = status_ask(cluster, i);
+            if (status)
+                nodes &= ~(1u << i);
+            cJSON_Delete(status);
+            if (cluster_pid(cluster, i) == 0)
+                return cluster_fail_start(cluster, i);
+        }
+        if (nodes == 0)
+            return CLI_OK;
+        if (leat_clock_monotonic_ns() - begin_ns > timeout_ns) {
+            char path[CLUSTER_PATH_BYTES];
+            unsigned late = (unsigned)__builtin_ctz(nodes);
+            return cli_fail(CLI_FAILED, LEAT_EDEADLINE,
+                            "%s: node %" PRIu32 " did not answer in time: see %s, or raise "
+                            "--timeout",
+                            cluster->command, cluster->node_ids[late],
+                            cluster_node_path(cluster, late, ".log", path));
+        }
+        exit_code = wait_step(cluster);
+    }
+    return exit_code;
+}
+
+/* Has the node committed, of each of its logs, all that the log's leader held at `goal`? */
+static bool node_reached(const cJSON *node, const struct snapshot *goal)
+{
+    const cJSON *log;
+    cJSON_ArrayForEach(log, status_logs(node))
+    {
+        const cJSON *leader = snapshot_leader(goal, cli_json_number(log, "log"));
+        if (!leader || cli_json_number(log, "leader") == 0 ||
+            cli_json_number(log, "commit_durable") < cli_json_number(leader, "memory"))
+            return false;
+    }
+    return node != NULL;
+}
+
+static bool snapshot_has_leaders(const struct snapshot *snapshot)
+{
+    return snapshot_leader(snapshot, 0) && snapshot_leader(snapshot, LEAT_DEFAULT_LOG);
+}
+
+/* A busy log's end keeps moving, so the nodes are compared with an earlier snapshot too. */
+static bool cluster_serves(const struct cluster *cluster, struct snapshot *goal)
+{
+    struct snapshot now;
+    unsigned running = cluster_running(cluster);
+    bool serves = running != 0;
+    snapshot_take(&now, cluster, running);
+    for (unsigned i = 0; i < cluster->node_count && serves; i++)
+        serves = !(running >> i & 1) || node_reached(now.nodes[i], &now) ||
+                 node_reached(now.nodes[i], goal);
+    if (snapshot_has_leaders(goal)) {
+        snapshot_clear(&now);
+    } else {
+        snapshot_clear(goal);
+        *goal = now;
+    }
+    return serves;
+}
+
+int cluster_wait_serving(const struct cluster *cluster, uint64_t timeout_ns)
+{
+    struct snapshot goal = {{NULL}};
+    uint64_t begin_ns = leat_clock_monotonic_ns(), goal_ns = begin_ns;
+    int exit_code = CLI_OK;
+    while (exit_code == CLI_OK && !cluster_serves(cluster, &goal)) {
+        uint64_t now_ns = leat_clock_monotonic_ns();
+        if (now_ns - goal_ns > GOAL_MAX_AGE_NS) {
+            snapshot_clear(&goal);
+            goal_ns = now_ns;
+        }
+        if (now_ns - begin_ns > timeout_ns)
+            exit_code = cli_fail(CLI_FAILED, LEAT_ENOLEADER,
+                                 "%s: a log has no leader or a node has not caught up. The nodes "
+                                 "keep running: see leat status and %s/node*.log",
+                                 cluster->command, cluster->dir);
+        else
+            exit_code = wait_step(cluster);
+    }
+    snapshot_clear(&goal);
+    return exit_code;
+}
+
+/* ---- printing ---- */
+
+static cJSON *status_row(const struct cluster *cluster, unsigned index, bool runs,
+                         const cJSON *status)
+{
+    char path[CLUSTER_PATH_BYTES];
+    const cJSON *log = status_log(status, LEAT_DEFAULT_LOG);
+    pid_t pid = cluster_pid(cluster, index);
+    cJSON *row = cJSON_CreateObject();
+    cli_add_number(row, "node", cluster->node_ids[index]);
+    cJSON_AddStringToObject(row, "state", status ? "running" : runs ? "unresponsive" : "stopped");
+    if (pid > 0)
+        cli_add_number(row, "pid", (uint64_t)pid);
+    if (log) {
+        cJSON_AddStringToObject(row, "role", cli_json_string(log, "role"));
+        cli_add_number(row, "next_offset", cli_json_number(log, "next_offset"));
+    }
+    cJSON_AddStringToObject(row, "socket", cluster_socket(cluster, index, path));
+    cJSON_AddStringToObject(row, "config", cluster_node_path(cluster, index, ".yaml", path));
+    cJSON_AddStringToObject(row, "log_file", cluster_node_path(cluster, index, ".log", path));
+    return row;
+}
+
+static const char *row_number(const cJSON *row, const char *name, char text[24])
+{
+    if (!cJSON_HasObjectItem(row, name))
+        return "-";
+    snprintf(text, 24, "%" PRIu64, cli_json_number(row, name));
+    return text;
+}
+
+static void status_put_table(const cJSON *root)
+{
+    const cJSON *row;
+    char pid[24], offset[24];
+    printf("%-5s %-12s %-8s %-13s %-11s %s\n", "NODE", "STATE", "PID", "ROLE", "NEXT OFFSET",
+           "SOCKET");
+    cJSON_ArrayForEach(row, cJSON_GetObjectItemCaseSensitive(root, "nodes"))
+    {
+        const char *role = cli_json_string(row, "role");
+        printf("%-5" PRIu64 " %-12s %-8s %-13s %-11s %s\n", cli_json_number(row, "node"),
+               cli_json_string(row, "state"), row_number(row, "pid", pid), role[0] ? role : "-",
+               row_number(row, "next_offset", offset), cli_json_string(row, "socket"));
+    }
+}
+
+bool cluster_put_status(const struct cluster *cluster, bool json)
+{
+    struct snapshot now;
+    unsigned running = cluster_running(cluster);
+    snapshot_take(&now, cluster, running);
+    const cJSON *led = snapshot_leader(&now, LEAT_DEFAULT_LOG);
+    uint64_t leader = led ? cli_json_number(led, "leader") : 0;
+    unsigned count = (unsigned)__builtin_popcount(running);
+    if (count <= cluster->node_count / 2)
+        leader = 0; /* it has not noticed yet that it lost its majority */
+    cJSON *root = cJSON_CreateObject();
+    cJSON_AddStringToObject(root, "dir", cluster->dir);
+    cli_add_number(root, "leader", leader);
+    cJSON *rows = cJSON_AddArrayToObject(root, "nodes");
+    for (unsigned i = 0; i < cluster->node_count; i++)
+        cJSON_AddItemToArray(rows, status_row(cluster, i, running >> i & 1, now.nodes[i]));
+    snapshot_clear(&now);
+    if (json) {
+        cli_put_json(root);
+        return leader != 0;
+    }
+    printf("Cluster in %s: %u of %u nodes running, ", cluster->dir, count, cluster->node_count);
+    if (leader != 0)
+        printf("node %" PRIu64 " leads the default log.\n\n", leader);
+    else if (count <= cluster->node_count / 2)
+        printf("no quorum (%u needed).\n\n", cluster->node_count / 2 + 1);
+    else
+        printf("no leader.\n\n");
+    status_put_table(root);
+    cJSON_Delete(root);
+    return leader != 0;
+}
