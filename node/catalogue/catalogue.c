@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/parse.h"
 
 #define ENTRY_BYTES_UNASKED (1u << 20) /* at most, of a log whose creator does not say */
 
@@ -145,6 +146,62 @@ static uint64_t entry_bytes_that_fit(uint64_t window)
     return window > LEAT_BASE_PAYLOAD_BYTES_MAX ? (window - LEAT_BASE_PAYLOAD_BYTES_MAX) / 2 : 0;
 }
 
+/* For sizes that leat_log_sizes_are_legal() refuses: names the first option that is wrong. */
+static void explain_sizes(const struct leat_catalogue_row *row, char *why, unsigned why_bytes)
+{
+    const struct {
+        const char *option, *kind, *note;
+        uint64_t bytes, low, high;
+    } rules[] = {
+        {"segment", "a power of two", "", row->segment_bytes, LEAT_SEGMENT_BYTES_MIN,
+         LEAT_SEGMENT_BYTES_MAX},
+        {"arena", "a power of two", " (at least two segments)", row->arena_bytes,
+         2 * row->segment_bytes, LEAT_ARENA_BYTES_MAX},
+        {"largest-entry", "a size", " (a quarter of --segment)", row->entry_bytes_max,
+         LEAT_ENTRY_BYTES_MIN, row->segment_bytes / 4},
+    };
+    char given[LEAT_AMOUNT_BYTES], low[LEAT_AMOUNT_BYTES], high[LEAT_AMOUNT_BYTES];
+    unsigned i = 0;
+    while (i < 2 && rules[i].bytes >= rules[i].low && rules[i].bytes <= rules[i].high &&
+           (rules[i].bytes & (rules[i].bytes - 1)) == 0)
+        i++;
+    snprintf(why, why_bytes, "--%s is %s, expected %s from %s to %s%s", rules[i].option,
+             leat_size_text(rules[i].bytes, given), rules[i].kind,
+             leat_size_text(rules[i].low, low), leat_size_text(rules[i].high, high), rules[i].note);
+}
+
+static void explain_window(const struct leat_catalogue_row *row, uint64_t window_bytes, char *why,
+                           unsigned why_bytes)
+{
+    char given[LEAT_AMOUNT_BYTES], arena_text[LEAT_AMOUNT_BYTES], window_text[LEAT_AMOUNT_BYTES];
+    uint64_t needed = 2 * (uint64_t)row->entry_bytes_max + LEAT_BASE_PAYLOAD_BYTES_MAX;
+    uint64_t arena = row->arena_bytes;
+    while (arena / 4 < needed)
+        arena *= 2;
+    bool by_arena = arena > row->arena_bytes, by_window = window_bytes < needed;
+    snprintf(why, why_bytes,
+             "--largest-entry %s is above this log's maximum of %" PRIu64
+             " bytes: lower it, or %s%s%s%s%s",
+             leat_size_text(row->entry_bytes_max, given),
+             entry_bytes_that_fit(least(row->arena_bytes / 4, window_bytes)),
+             by_arena ? "use --arena " : "", by_arena ? leat_size_text(arena, arena_text) : "",
+             by_arena && by_window ? " and " : "",
+             by_window ? "set raft.window on every node to at least " : "",
+             by_window ? leat_size_text((needed + 1023) & ~(uint64_t)1023, window_text) : "");
+}
+
+static int judge_retention(const struct leat_catalogue_row *row, char *why, unsigned why_bytes)
+{
+    char given[LEAT_AMOUNT_BYTES], low[LEAT_AMOUNT_BYTES];
+    if (row->retention_bytes == 0 || row->retention_bytes >= 2 * row->segment_bytes)
+        return LEAT_OK;
+    snprintf(why, why_bytes,
+             "--retention-bytes %s is below the minimum of %s (two segments); 0 means no limit",
+             leat_size_text(row->retention_bytes, given),
+             leat_size_text(2 * row->segment_bytes, low));
+    return LEAT_EINVAL;
+}
+
 static int judge_sizes(struct leat_catalogue_row *row, const struct node_catalogue_limits *limits,
                        char *why, unsigned why_bytes)
 {
@@ -153,26 +210,15 @@ static int judge_sizes(struct leat_catalogue_row *row, const struct node_catalog
         row->entry_bytes_max = (uint32_t)least(least(row->segment_bytes / 4, ENTRY_BYTES_UNASKED),
                                                entry_bytes_that_fit(window) & ~(uint64_t)1023);
     if (!leat_log_sizes_are_legal(row->segment_bytes, row->arena_bytes, row->entry_bytes_max)) {
-        snprintf(why, why_bytes,
-                 "segment %" PRIu64 ", arena %" PRIu64 ", largest entry %" PRIu32 ": "
-                 "expected powers of two, %uMiB to %lluGiB and two segments to %lluGiB; "
-                 "and %u bytes to a quarter of a segment",
-                 row->segment_bytes, row->arena_bytes, row->entry_bytes_max,
-                 LEAT_SEGMENT_BYTES_MIN >> 20, LEAT_SEGMENT_BYTES_MAX >> 30,
-                 LEAT_ARENA_BYTES_MAX >> 30, LEAT_ENTRY_BYTES_MIN);
+        explain_sizes(row, why, why_bytes);
         return LEAT_EINVAL;
     }
     if (row->entry_bytes_max > entry_bytes_that_fit(window)) {
-        snprintf(why, why_bytes,
-                 "the replication window of %" PRIu64 " bytes (a quarter of the arena at most) "
-                 "takes entries of %" PRIu64 " bytes at most",
-                 window, entry_bytes_that_fit(window));
+        explain_window(row, limits->window_bytes, why, why_bytes);
         return LEAT_EINVAL;
     }
-    if (row->retention_bytes != 0 && row->retention_bytes < 2 * row->segment_bytes) {
-        snprintf(why, why_bytes, "a retention of bytes is two segments at least");
+    if (judge_retention(row, why, why_bytes) != LEAT_OK)
         return LEAT_EINVAL;
-    }
     if (limits->disk_room_bytes != 0 && 2 * row->segment_bytes > limits->disk_room_bytes) {
         snprintf(why, why_bytes,
                  "a log takes two segments, %" PRIu64 " MiB, and the leader's disk has %" PRIu64
@@ -277,7 +323,8 @@ static int judge_create(const struct node_catalogue *catalogue,
 {
     if (!name_is_legal(row->name)) {
         snprintf(why, why_bytes,
-                 "a name is a letter, then letters, digits, '-', '.', '_', %u at most",
+                 "invalid NAME: expected a letter, then letters, digits, '-', '.' or '_', at most "
+                 "%u in all",
                  LEAT_CATALOGUE_NAME_BYTES - 1);
         return LEAT_EINVAL;
     }
@@ -334,12 +381,13 @@ int catalogue_judge(const struct node_catalogue *catalogue,
         snprintf(why, why_bytes, "logs 0 and 1 are the cluster's own");
         return LEAT_EINVAL;
     }
-    if (row.log_id == 0 ||
-        (row.retention_bytes != 0 && row.retention_bytes < 2 * row.segment_bytes)) {
-        snprintf(why, why_bytes, "a log keeps two segments at least, and log 0 all");
+    if (row.log_id == 0) {
+        snprintf(why, why_bytes, "log 0 is the cluster's catalogue and cannot be changed");
         return LEAT_EINVAL;
     }
-    int rc = judge_access(&row.access, why, why_bytes);
+    int rc = judge_retention(&row, why, why_bytes);
+    if (rc == LEAT_OK)
+        rc = judge_access(&row.access, why, why_bytes);
     if (rc == LEAT_OK && payload->operation == LEAT_CATALOGUE_CONFIGURE)
         rc = judge_disk(catalogue, known, &row, limits, why, why_bytes);
     if (rc == LEAT_OK)

@@ -134,17 +134,17 @@ def log_settings(cluster):
     for words, named in (
             (("n" * 48, *small), "47"), (("9lives", *small), "letter"),
             (("a", "--segment", "512KiB"), "1MiB"), (("a", "--segment", "2GiB"), "1GiB"),
-            (("a", "--segment", "3MiB"), "powers of two"),
+            (("a", "--segment", "3MiB"), "power of two"),
             (("a", *small, "--arena", "1MiB"), "two segments"),
             (("a", *small, "--arena", "128GiB"), "64GiB"),
-            (("a", *small, "--largest-entry", 1023), "1024"),
+            (("a", *small, "--largest-entry", 1023), "1KiB"),
             (("a", *small, "--arena", "4MiB", "--largest-entry", 256 * KIB + 1), "quarter"),
             (("a", *small, "--retention-bytes", 2 * MIB - 1), "two segments"),
             (("a", *small, "--allow", ",".join(f"user:{u}:read" for u in range(1, 6))), "4")):
         said = leat(node, "log", "create", *words, code=2).stderr.decode()
         check(named in said, f"{words}: '{named}' is not in: {said}")
     said = leat(node, "log", "create", "a", *small, "--largest-entry", 256 * KIB, code=2).stderr
-    most = int(said.split(b"takes entries of ")[1].split()[0])
+    most = int(said.split(b"maximum of ")[1].split()[0])
     leat(node, "log", "create", "a", *small, "--largest-entry", most + 1, code=2)
     leat(node, "log", "create", "a", *small, "--largest-entry", most)
     appends(node, "a", [most] * 6)
