@@ -4,7 +4,8 @@
  * it lies in the file, what it may hold, where it goes and what holds without it; what the table
  * does not name is an error with its line. Nothing but the file is touched.
  *
- * Values: config_yaml.c. Scalars: config_values.c. Rules over several keys: config_check.c.
+ * Loading: config_file.c. Values: config_yaml.c. Scalars: config_values.c. Rules over several keys:
+ * config_check.c.
  * Called once at start, any thread. Tests: tests/client/test_config.c.
  */
 #include <errno.h>
@@ -17,6 +18,7 @@
 
 #include "base/assert.h"
 #include "base/limits.h"
+#include "base/suggest.h"
 #include "config_private.h"
 #include "dataplane/port.h"
 #include "leat/leat.h"
@@ -68,7 +70,7 @@ static const struct config_key config_keys[] = {
     {"storage", "zero_segments", CONFIG_BOOL, false, FIELD(zero_segments), DEFAULTS(false, true)},
 
     {"storage", "scrub", CONFIG_SIZE, false, FIELD(scrub_bytes_per_s), BOUNDS(0, 64 * GIB),
-     DEFAULTS(10 * MIB, 100 * MIB)},
+     DEFAULTS(10 * MIB, 100 * MIB), .bare_low = 4 * KIB, .per_second = true},
 
     {"memory", "arena_dir", CONFIG_PATH, false, FIELD(arena_dir)},
     {"memory", "budget", CONFIG_SIZE, false, FIELD(arena_budget_bytes), BOUNDS(4 * MIB, 1024 * GIB),
@@ -85,7 +87,8 @@ static const struct config_key config_keys[] = {
      DEFAULTS(UINT64_MAX, UINT64_MAX)},
     {"worker", "lcores", CONFIG_IDS, false, FIELD(lcore_count),
      .at_2 = offsetof(struct leat_config, lcores), BOUNDS(0, 1023)},
-    {"worker", "trace", CONFIG_SIZE, false, FIELD(trace_bytes), BOUNDS(0, 1 * GIB)},
+    {"worker", "trace", CONFIG_SIZE, false, FIELD(trace_bytes), BOUNDS(0, 1 * GIB),
+     .bare_low = 4 * KIB},
 
     {"raft", "election_timeout", CONFIG_RANGE, false, FIELD(election_min_ns),
      .at_2 = offsetof(struct leat_config, election_max_ns), BOUNDS(1 * MS, 60 * S),
@@ -119,7 +122,7 @@ static const struct config_key config_keys[] = {
      DEFAULTS(256 * MIB, 256 * MIB)},
     {"quotas", "logs", CONFIG_UNSIGNED, false, FIELD(quota.logs), BOUNDS(0, 1024), DEFAULTS(16, 16)},
     {"quotas", "disk", CONFIG_SIZE, false, FIELD(quota.disk_bytes), BOUNDS(0, 1 * PIB),
-     DEFAULTS(16 * GIB, 16 * GIB)},
+     DEFAULTS(16 * GIB, 16 * GIB), .bare_low = 1 * MIB},
 
     {"clients", "uids", CONFIG_IDS, false, FIELD(client.uid_count),
      .at_2 = offsetof(struct leat_config, client.uids), BOUNDS(0, UINT32_MAX - 1)},
@@ -188,8 +191,10 @@ static int read_section(struct config_reader *reader, yaml_document_t *document,
         if (config_node_is_text(before) &&
             strcmp(config_node_text(before), config_node_text(name)) == 0)
             return config_fail(reader, config_node_line(name),
-                               "%s a second time, expected each key once", config_node_text(name));
+                               "%s appears twice, expected each key once", config_node_text(name));
     }
+    if (config_node_is_null(value))
+        return LEAT_OK; /* all of its keys are commented out */
     return read_mapping(reader, document, value, config_node_text(name));
 }
 
@@ -209,12 +214,42 @@ static void section_names(const char *section, char *text, size_t text_bytes)
     }
 }
 
+/* Looks for a similar name at this level, and then for a key that belongs to another level. */
+static void unknown_hint(const char *typed, const char *section, char *text, size_t text_bytes)
+{
+    const char *dot = strrchr(typed, '.');
+    struct leat_suggestion here = {.typed = typed}, elsewhere = {.typed = dot ? dot + 1 : typed};
+    const struct config_key *moved = NULL;
+    for (size_t i = 0; i < KEY_COUNT; i++) {
+        const struct config_key *key = &config_keys[i];
+        if (strcmp(key->section, section) == 0)
+            leat_suggest(&here, key->name);
+        else if (leat_suggest(&elsewhere, key->name))
+            moved = key;
+        if (section[0] == 0 && key->section[0])
+            leat_suggest(&here, key->section);
+    }
+    bool is_typo = here.best && here.distance <= 1;
+    if (!is_typo && section[0] && section_exists(typed))
+        snprintf(text, text_bytes, " ('%s' belongs at the top level: check the indentation)",
+                 typed);
+    else if (!is_typo && moved && elsewhere.distance == 0)
+        snprintf(text, text_bytes, " ('%s' belongs %s%s%s: check the indentation)", moved->name,
+                 moved->section[0] ? "under '" : "at the top level", moved->section,
+                 moved->section[0] ? ":'" : "");
+    else
+        snprintf(text, text_bytes, "%s", leat_suggestion_text(&here, ""));
+}
+
 static int fail_unknown(struct config_reader *reader, const yaml_node_t *name, const char *section)
 {
-    char found[48], names[256];
+    char found[48], names[256], hint[128] = "";
     section_names(section, names, sizeof(names));
-    return config_fail(reader, config_node_line(name), "unknown key %s%s%s, expected one of %s",
-                       config_node_found(name, found), section[0] ? " in " : "", section, names);
+    if (config_node_is_text(name))
+        unknown_hint(config_node_text(name), section, hint, sizeof(hint));
+    return config_fail(reader, config_node_line(name), "unknown key %s%s%s%s, expected one of %s",
+                       config_node_found(name, found), section[0] ? " in " : "", section, hint,
+                       names);
 }
 
 static int read_key(struct config_reader *reader, yaml_document_t *document,
@@ -231,7 +266,7 @@ static int read_key(struct config_reader *reader, yaml_document_t *document,
     size_t *line = &reader->lines[key - config_keys];
     if (*line != 0)
         return config_fail(reader, config_node_line(name),
-                           "%s a second time, expected each key once", key->name);
+                           "%s appears twice, expected each key once", key->name);
     *line = config_node_line(name);
     return config_read_value(reader, document, value, key);
 }
@@ -346,69 +381,14 @@ static int read_document(struct config_reader *reader, yaml_document_t *document
     return rc;
 }
 
-/* The parser's time grows with the square of their depth. */
-#define BRACKETS_MAX 4096u
-
-struct input {
-    FILE *file;
-    unsigned brackets;
-    size_t newlines;
-};
-
-static int read_bytes(void *context, unsigned char *buffer, size_t bytes, size_t *ret_bytes)
-{
-    struct input *input = context;
-    *ret_bytes = fread(buffer, 1, bytes, input->file);
-    for (size_t i = 0; i < *ret_bytes; i++) {
-        input->brackets += buffer[i] == '[' || buffer[i] == '{';
-        input->newlines += buffer[i] == '\n';
-    }
-    return !ferror(input->file) && input->brackets <= BRACKETS_MAX;
-}
-
-/* Of bytes that are no text libyaml gives no line: it stopped before what it has not decoded. */
-static size_t undecoded_line(const yaml_parser_t *parser, const struct input *input)
-{
-    size_t newlines = input->newlines;
-    for (const unsigned char *at = parser->raw_buffer.pointer; at < parser->raw_buffer.last; at++)
-        newlines -= *at == '\n';
-    return newlines + 1;
-}
-
-static int fail_yaml(struct config_reader *reader, const yaml_parser_t *parser,
-                     const struct input *input)
-{
-    if (input->brackets > BRACKETS_MAX)
-        return config_fail(reader, 1, "over %u brackets, expected a configuration", BRACKETS_MAX);
-    size_t line = parser->error == YAML_READER_ERROR ? undecoded_line(parser, input)
-                                                     : parser->problem_mark.line + 1;
-    return config_fail(reader, line, "not YAML (%s), expected YAML 1.1 in UTF-8",
-                       parser->problem ? parser->problem : "unreadable");
-}
-
 static int read_file(struct config_reader *reader, FILE *file)
 {
-    yaml_parser_t parser;
-    yaml_document_t document, second;
-    if (!yaml_parser_initialize(&parser))
-        return config_fail(reader, 1, "out of memory");
-    struct input input = {.file = file};
-    yaml_parser_set_input(&parser, read_bytes, &input);
-    if (!yaml_parser_load(&parser, &document)) {
-        int rc = fail_yaml(reader, &parser, &input);
-        yaml_parser_delete(&parser);
+    yaml_document_t document;
+    int rc = config_load(reader, file, &document);
+    if (rc != LEAT_OK)
         return rc;
-    }
-    int rc = read_document(reader, &document);
+    rc = read_document(reader, &document);
     yaml_document_delete(&document);
-    if (rc == LEAT_OK && !yaml_parser_load(&parser, &second)) {
-        rc = fail_yaml(reader, &parser, &input);
-    } else if (rc == LEAT_OK) {
-        if (yaml_document_get_root_node(&second))
-            rc = config_fail(reader, second.start_mark.line + 1, "a second document, expected one");
-        yaml_document_delete(&second);
-    }
-    yaml_parser_delete(&parser);
     return rc;
 }
 
@@ -453,7 +433,7 @@ int leat_config_read(const char *path, struct leat_config *ret_config, char *err
     else
         rc = read_file(&reader, file);
     if (ferror(file)) {
-        snprintf(error, error_bytes, "%s: it cannot be read (is it a file?)", path);
+        snprintf(error, error_bytes, "%s: cannot read it, expected a configuration file", path);
         rc = LEAT_ESYSTEM;
     }
     fclose(file);

@@ -63,18 +63,18 @@ static int check_node_ids(struct config_reader *reader)
         for (uint32_t j = 0; j < i; j++) {
             if (config->nodes[i].id == config->nodes[j].id)
                 return config_fail(reader, reader->node_lines[i],
-                                   "node id %" PRIu32 " a second time, expected each id once",
+                                   "node id %" PRIu32 " appears twice, expected each id once",
                                    config->nodes[i].id);
             if (config->nodes[i].ipv4 == config->nodes[j].ipv4)
                 return config_fail(reader, reader->node_lines[i],
                                    "the ip of node %" PRIu32
-                                   " a second time, expected one per node",
+                                   " appears twice, expected one per node",
                                    config->nodes[j].id);
             if (memcmp(config->nodes[i].mac, no_mac, sizeof(no_mac)) != 0 &&
                 memcmp(config->nodes[i].mac, config->nodes[j].mac, sizeof(no_mac)) == 0)
                 return config_fail(reader, reader->node_lines[i],
                                    "the mac of node %" PRIu32
-                                   " a second time, expected one per node",
+                                   " appears twice, expected one per node",
                                    config->nodes[j].id);
         }
     }
@@ -90,7 +90,8 @@ static int check_nodes(struct config_reader *reader)
     int rc = check_node_ids(reader);
     if (rc == LEAT_OK && leat_config_node_index(config, config->node_id) < 0)
         rc = config_fail(reader, config_line(reader, "", "node", 1),
-                         "node %" PRIu32 " is not in the list, expected an entry with its id",
+                         "node %" PRIu32
+                         " is not in the list of nodes, expected an entry with this id",
                          config->node_id);
     return rc;
 }
@@ -100,63 +101,76 @@ static bool is_power_of_two(uint64_t value)
     return value != 0 && (value & (value - 1)) == 0;
 }
 
+static int check_power_of_two(struct config_reader *reader, const char *section, const char *name,
+                              uint64_t bytes)
+{
+    char given_text[LEAT_AMOUNT_BYTES], below[LEAT_AMOUNT_BYTES], above[LEAT_AMOUNT_BYTES];
+    if (is_power_of_two(bytes))
+        return LEAT_OK;
+    uint64_t lower = 1ull << (63 - __builtin_clzll(bytes));
+    return config_fail(reader, config_line(reader, section, name, 1),
+                       "%s.%s is %s, expected a power of two like %s or %s", section, name,
+                       leat_size_text(bytes, given_text), leat_size_text(lower, below),
+                       leat_size_text(2 * lower, above));
+}
+
+static int fail_size(struct config_reader *reader, size_t line, const char *key, uint64_t bytes,
+                     const char *rule, uint64_t bound)
+{
+    char given_text[LEAT_AMOUNT_BYTES], bound_text[LEAT_AMOUNT_BYTES];
+    return config_fail(reader, line, "%s is %s, expected %s (%s)", key,
+                       leat_size_text(bytes, given_text), rule, leat_size_text(bound, bound_text));
+}
+
 static int check_log_geometry(struct config_reader *reader)
 {
     const struct leat_config *config = reader->config;
+    uint64_t segment = config->default_log.segment_bytes, arena = config->default_log.arena_bytes;
+    uint64_t entry = config->default_log.entry_bytes_max, window = config->window_bytes;
     size_t segment_line = config_line(reader, "default_log", "segment", 1);
     size_t arena_line = config_line(reader, "default_log", "arena", segment_line);
-    if (!is_power_of_two(config->default_log.segment_bytes))
-        return config_fail(reader, segment_line,
-                           "segment is %" PRIu64 " bytes, expected a power of two",
-                           config->default_log.segment_bytes);
-    if (!is_power_of_two(config->default_log.arena_bytes))
-        return config_fail(reader, arena_line,
-                           "arena is %" PRIu64 " bytes, expected a power of two",
-                           config->default_log.arena_bytes);
-    if (!is_power_of_two(config->journal_bytes))
-        return config_fail(reader, config_line(reader, "storage", "journal", 1),
-                           "journal is %" PRIu64 " bytes, expected a power of two",
-                           config->journal_bytes);
-    if (config->default_log.arena_bytes < 2 * config->default_log.segment_bytes)
-        return config_fail(reader, arena_line,
-                           "arena is %" PRIu64 " bytes, expected at least two segments (%" PRIu64
-                           ")",
-                           config->default_log.arena_bytes, 2 * config->default_log.segment_bytes);
-    if (config->window_bytes > config->default_log.arena_bytes / 4)
-        return config_fail(reader, config_line(reader, "raft", "window", arena_line),
-                           "window is %" PRIu64
-                           " bytes, expected at most a quarter of the arena (%" PRIu64 ")",
-                           config->window_bytes, config->default_log.arena_bytes / 4);
     size_t entry_line = config_line(reader, "default_log", "largest_entry", segment_line);
-    if (config->default_log.entry_bytes_max > config->default_log.segment_bytes / 4)
-        return config_fail(reader, entry_line,
-                           "largest_entry is %" PRIu32
-                           " bytes, expected at most a quarter of the segment (%" PRIu64 ")",
-                           config->default_log.entry_bytes_max,
-                           config->default_log.segment_bytes / 4);
-    if (2 * (uint64_t)config->default_log.entry_bytes_max + ENTRY_BESIDE_BYTES >
-        config->window_bytes)
-        return config_fail(reader, config_line(reader, "raft", "window", entry_line),
-                           "largest_entry is %" PRIu32 " bytes and window %" PRIu64
-                           ", expected a window of twice the largest entry and 256KiB, or more",
-                           config->default_log.entry_bytes_max, config->window_bytes);
+    int rc = LEAT_OK;
+    if (given(reader, "default_log", "segment")) /* otherwise it follows the arena */
+        rc = check_power_of_two(reader, "default_log", "segment", segment);
+    if (rc == LEAT_OK)
+        rc = check_power_of_two(reader, "default_log", "arena", arena);
+    if (rc == LEAT_OK)
+        rc = check_power_of_two(reader, "storage", "journal", config->journal_bytes);
+    if (rc != LEAT_OK)
+        return rc;
+    if (arena < 2 * segment)
+        return fail_size(reader, arena_line, "default_log.arena", arena, "at least two segments",
+                         2 * segment);
+    if (window > arena / 4)
+        return fail_size(reader, config_line(reader, "raft", "window", arena_line), "raft.window",
+                         window, "at most a quarter of default_log.arena", arena / 4);
+    if (entry > segment / 4)
+        return fail_size(reader, entry_line, "default_log.largest_entry", entry,
+                         "at most a quarter of default_log.segment", segment / 4);
+    if (2 * entry + ENTRY_BESIDE_BYTES > window)
+        return fail_size(reader, config_line(reader, "raft", "window", entry_line), "raft.window",
+                         window, "at least twice default_log.largest_entry plus 256KiB",
+                         2 * entry + ENTRY_BESIDE_BYTES);
     return LEAT_OK;
 }
 
 static int check_timers(struct config_reader *reader)
 {
     const struct leat_config *config = reader->config;
+    char first[LEAT_AMOUNT_BYTES], second[LEAT_AMOUNT_BYTES];
     size_t line = config_line(reader, "raft", "election_timeout", 1);
+    leat_duration_text(config->election_min_ns, first);
     if (config->election_min_ns >= config->election_max_ns)
         return config_fail(reader, line,
-                           "election_timeout's first is not below its second, expected a range "
-                           "[least, most] to draw from");
+                           "raft.election_timeout is [%s, %s], expected a range whose minimum is "
+                           "below its maximum",
+                           first, leat_duration_text(config->election_max_ns, second));
     if (config->heartbeat_ns > config->election_min_ns / 3)
         return config_fail(reader, config_line(reader, "raft", "heartbeat", line),
-                           "heartbeat is %" PRIu64
-                           " ns, expected at most a third of election_timeout's first (%" PRIu64
-                           ")",
-                           config->heartbeat_ns, config->election_min_ns / 3);
+                           "raft.heartbeat is %s, expected at most a third of the minimum "
+                           "raft.election_timeout (%s)",
+                           leat_duration_text(config->heartbeat_ns, second), first);
     return LEAT_OK;
 }
 
@@ -175,23 +189,23 @@ static int check_workers(struct config_reader *reader)
                            "workers of this node is %u, expected worker.count (%" PRIu32 ")",
                            config->nodes[self].worker_count, config->worker_count);
     if (given(reader, "worker", "lcore") && config->lcore_count != 0)
-        return config_fail(reader, line, "lcore and lcores, expected one of them");
+        return config_fail(reader, line, "worker has both lcore and lcores, expected one of them");
     return LEAT_OK;
 }
 
 static int check_budget(struct config_reader *reader)
 {
     const struct leat_config *config = reader->config;
-    char budget[CONFIG_AMOUNT_BYTES], arena[CONFIG_AMOUNT_BYTES], other[CONFIG_AMOUNT_BYTES];
+    char budget[LEAT_AMOUNT_BYTES], arena[LEAT_AMOUNT_BYTES], other[LEAT_AMOUNT_BYTES];
     if (config->default_log.arena_bytes + LEAT_ARENA_BYTES_MIN <= config->arena_budget_bytes)
         return LEAT_OK;
-    config_put_size(config->arena_budget_bytes, budget);
-    config_put_size(config->default_log.arena_bytes, arena);
-    config_put_size(LEAT_ARENA_BYTES_MIN, other);
+    leat_size_text(config->arena_budget_bytes, budget);
+    leat_size_text(config->default_log.arena_bytes, arena);
+    leat_size_text(LEAT_ARENA_BYTES_MIN, other);
     size_t line = config_line(reader, "default_log", "arena", 1);
     return config_fail(reader, config_line(reader, "memory", "budget", line),
-                       "memory.budget is %s, expected room for default_log.arena (%s) and the "
-                       "catalogue's (%s)",
+                       "memory.budget is %s, expected at least default_log.arena (%s) plus the "
+                       "catalogue's arena (%s)",
                        budget, arena, other);
 }
 
@@ -300,10 +314,10 @@ static int check_places(struct config_reader *reader)
         size_t line = config_line(reader, places[i].section, places[i].name, data_line);
         plain_path(places[i].path, path);
         if (places[i].path[0] && strcmp(path, data) == 0)
-            return config_fail(reader, line, "%s is data_dir, expected a place of its own",
+            return config_fail(reader, line, "%s is data_dir, expected a different path",
                                places[i].name);
         if (places[i].written && strncmp(path, data, bytes) == 0 && path[bytes] == '/')
-            return config_fail(reader, line, "%s lies in data_dir, expected a place outside of it",
+            return config_fail(reader, line, "%s is inside data_dir, expected a path outside it",
                                places[i].name);
     }
     return LEAT_OK;

@@ -9,9 +9,12 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include <yaml.h>
 
+#include "base/parse.h"
+#include "leat/error.h"
 #include "node/config.h"
 
 #define CONFIG_NO_FIELD SIZE_MAX /* the profile: it goes nowhere itself */
@@ -43,6 +46,8 @@ struct config_key {
     uint64_t development, rack; /* defaults */
     uint64_t development_2, rack_2;
     const char *const *choices;
+    uint64_t bare_low; /* a smaller size without a unit, other than 0, is taken for a mistake */
+    bool per_second;   /* the size may end with "/s" */
 };
 
 /* Where a key of the file was found; line 0: it was not, and its default holds. */
@@ -58,7 +63,6 @@ struct config_reader {
     size_t node_lines[LEAT_MEMBERS_MAX];
 };
 
-#define CONFIG_AMOUNT_BYTES   32u
 #define CONFIG_EXPECTED_BYTES 96u
 
 /* Writes "FILE:LINE: ...", or "FILE: ..." for line 0, and returns LEAT_ECONFIG. */
@@ -69,11 +73,15 @@ int config_fail(struct config_reader *reader, size_t line, const char *format, .
 size_t config_line(const struct config_reader *reader, const char *section, const char *name,
                    size_t otherwise);
 
+/* config_file.c. Returns 0, with a document that the caller deletes, or LEAT_ECONFIG. */
+int config_load(struct config_reader *reader, FILE *file, yaml_document_t *ret_document);
+
 /* What a YAML node is. */
 size_t config_node_line(const yaml_node_t *node);
 const char *config_node_text(const yaml_node_t *node);
 bool config_node_is_text(const yaml_node_t *node);
 bool config_node_is_quoted(const yaml_node_t *node);
+bool config_node_is_null(const yaml_node_t *node);
 const char *config_node_found(const yaml_node_t *node, char buffer[48]);
 int config_fail_found(struct config_reader *reader, const yaml_node_t *node, const char *name,
                       const char *expected);
@@ -88,13 +96,8 @@ int config_read_value(struct config_reader *reader, yaml_document_t *document,
 /* Each reads the whole text or returns false and writes nothing. */
 bool config_value_unsigned(const char *text, uint64_t *ret_value);
 bool config_value_signed(const char *text, int64_t *ret_value);
-bool config_value_bool(const char *text, bool *ret_value); /* true, false */
 bool config_value_ipv4(const char *text, uint32_t *ret_ipv4);
 bool config_value_mac(const char *text, uint8_t ret_mac[6]);
-
-/* As one would write it: in the largest unit that gives a whole number. */
-void config_put_size(uint64_t bytes, char ret_text[CONFIG_AMOUNT_BYTES]);
-void config_put_time(uint64_t ns, char ret_text[CONFIG_AMOUNT_BYTES]);
 
 /* Defaults that do not fit what the file says give way to it. */
 void config_fit(struct config_reader *reader);

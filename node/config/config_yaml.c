@@ -4,10 +4,13 @@
  * Every refusal says with its line what was found and what was expected.
  * Tests: tests/client/test_config.c.
  */
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "base/suggest.h"
 #include "config_private.h"
 #include "dataplane/port.h"
 
@@ -39,10 +42,12 @@ bool config_node_is_quoted(const yaml_node_t *node)
 }
 
 /* What YAML has for nothing. */
-static bool node_is_null(const yaml_node_t *node)
+bool config_node_is_null(const yaml_node_t *node)
 {
     static const char *const words[] = {"", "~", "null", "Null", "NULL"};
     bool is_null = false;
+    if (node->type != YAML_SCALAR_NODE)
+        return false;
     for (size_t i = 0; i < sizeof(words) / sizeof(words[0]) && !config_node_is_quoted(node); i++)
         is_null |= strcmp(config_node_text(node), words[i]) == 0;
     return is_null;
@@ -56,7 +61,7 @@ const char *config_node_found(const yaml_node_t *node, char buffer[48])
     if (node->type == YAML_SEQUENCE_NODE)
         return "a list";
     if (node->type != YAML_SCALAR_NODE || node->data.scalar.length == 0)
-        return "nothing";
+        return "empty";
     size_t length = node->data.scalar.length < 40 ? node->data.scalar.length : 40;
     buffer[0] = '\'';
     for (size_t i = 0; i < length; i++) {
@@ -78,6 +83,15 @@ int config_fail_found(struct config_reader *reader, const yaml_node_t *node, con
 
 /* ---- values ---- */
 
+static int fail_key(struct config_reader *reader, const yaml_node_t *node,
+                    const struct config_key *key, const char *expected)
+{
+    char name[64];
+    const char *section = key->section ? key->section : "";
+    snprintf(name, sizeof(name), "%s%s%s", section, section[0] ? "." : "", key->name);
+    return config_fail_found(reader, node, name, expected);
+}
+
 static const char *type_expected(enum config_type type)
 {
     switch (type) {
@@ -87,11 +101,11 @@ static const char *type_expected(enum config_type type)
     case CONFIG_SIGNED:
         return "a whole number";
     case CONFIG_SIZE:
-        return "a size like 4096, 64KiB or 16MiB";
+        return LEAT_SIZE_EXAMPLES;
     case CONFIG_TIME:
-        return "a time like 5us, 150ms, 1s or 10min";
+        return LEAT_DURATION_EXAMPLES;
     case CONFIG_RANGE:
-        return "a list of two times like [150ms, 300ms]";
+        return "a list of two durations like [150ms, 300ms]";
     case CONFIG_BOOL:
         return "true or false";
     case CONFIG_IDS:
@@ -128,19 +142,50 @@ _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "put_number");
 static int fail_bounds(struct config_reader *reader, const yaml_node_t *node,
                        const struct config_key *key)
 {
-    char expected[96], low[CONFIG_AMOUNT_BYTES], high[CONFIG_AMOUNT_BYTES];
+    char expected[96], low[LEAT_AMOUNT_BYTES], high[LEAT_AMOUNT_BYTES];
     if (key->type == CONFIG_SIZE) {
-        config_put_size(key->low, low);
-        config_put_size(key->high, high);
+        leat_size_text(key->low, low);
+        leat_size_text(key->high, high);
     } else if (key->type == CONFIG_TIME || key->type == CONFIG_RANGE) {
-        config_put_time(key->low, low);
-        config_put_time(key->high, high);
+        leat_duration_text(key->low, low);
+        leat_duration_text(key->high, high);
     } else {
         snprintf(low, sizeof(low), "%" PRId64, (int64_t)key->low);
         snprintf(high, sizeof(high), "%" PRId64, (int64_t)key->high);
     }
     snprintf(expected, sizeof(expected), "%s to %s", low, high);
-    return config_fail_found(reader, node, key->name, expected);
+    return fail_key(reader, node, key, expected);
+}
+
+/* A size or a duration. */
+static int read_amount(struct config_reader *reader, const yaml_node_t *node,
+                       const struct config_key *key, uint64_t *ret_value)
+{
+    char text[128] = "", expected[192];
+    uint64_t value = 0, bare = 0;
+    if (config_node_is_text(node) && node->data.scalar.length < sizeof(text))
+        memcpy(text, config_node_text(node), node->data.scalar.length);
+    char *slash = strchr(text, '/');
+    if (key->per_second && slash && leat_same_word(slash, "/s"))
+        *slash = 0;
+    bool is_size = key->type == CONFIG_SIZE;
+    enum leat_parse result =
+        is_size ? leat_parse_size(text, 1, &value) : leat_parse_duration(text, 0, &value);
+    if (result != LEAT_PARSED) {
+        snprintf(expected, sizeof(expected), "%s%s",
+                 is_size ? LEAT_SIZE_EXAMPLES : LEAT_DURATION_EXAMPLES, leat_parse_reason(result));
+        return fail_key(reader, node, key, expected);
+    }
+    if (value != 0 && value < key->bare_low && leat_parse_size(text, 0, &bare) != LEAT_PARSED) {
+        snprintf(expected, sizeof(expected),
+                 "a unit, like %" PRIu64 "MiB or %" PRIu64 "GiB (%" PRIu64 "B for bytes)", value,
+                 value, value);
+        return fail_key(reader, node, key, expected);
+    }
+    if (value < key->low || value > key->high)
+        return fail_bounds(reader, node, key);
+    *ret_value = value;
+    return LEAT_OK;
 }
 
 static int read_number(struct config_reader *reader, const yaml_node_t *node,
@@ -148,21 +193,17 @@ static int read_number(struct config_reader *reader, const yaml_node_t *node,
 {
     uint64_t value = 0;
     int64_t number = 0;
-    bool has_unit =
-        key->type == CONFIG_SIZE || key->type == CONFIG_TIME || key->type == CONFIG_RANGE;
+    if (key->type == CONFIG_SIZE || key->type == CONFIG_TIME || key->type == CONFIG_RANGE)
+        return read_amount(reader, node, key, ret_value);
     bool ok = config_node_is_text(node);
-    if (ok && !has_unit && config_node_is_quoted(node))
-        return config_fail_found(reader, node, key->name, "a whole number without quotes");
+    if (ok && config_node_is_quoted(node))
+        return fail_key(reader, node, key, "a whole number without quotes");
     if (key->type == CONFIG_SIGNED)
         ok = ok && config_value_signed(config_node_text(node), &number);
-    else if (key->type == CONFIG_SIZE)
-        ok = ok && leat_config_size(config_node_text(node), &value);
-    else if (key->type == CONFIG_TIME || key->type == CONFIG_RANGE)
-        ok = ok && leat_config_time(config_node_text(node), &value);
     else
         ok = ok && config_value_unsigned(config_node_text(node), &value);
     if (!ok)
-        return config_fail_found(reader, node, key->name, type_expected(key->type));
+        return fail_key(reader, node, key, type_expected(key->type));
     if (key->type == CONFIG_SIGNED) {
         if (number < (int64_t)key->low || number > (int64_t)key->high)
             return fail_bounds(reader, node, key);
@@ -177,24 +218,46 @@ static int read_number(struct config_reader *reader, const yaml_node_t *node,
 static int read_choice(struct config_reader *reader, const yaml_node_t *node,
                        const struct config_key *key, uint64_t *ret_value)
 {
-    char expected[CONFIG_EXPECTED_BYTES];
+    char choices[CONFIG_EXPECTED_BYTES], expected[2 * CONFIG_EXPECTED_BYTES];
+    const char *typed = config_node_is_text(node) ? config_node_text(node) : "";
+    struct leat_suggestion suggestion = {.typed = typed};
     for (uint64_t i = 0; key->choices[i]; i++) {
-        if (config_node_is_text(node) && strcmp(config_node_text(node), key->choices[i]) == 0) {
+        if (leat_same_word(leat_same_word(typed, "warn") ? "warning" : typed, key->choices[i])) {
             *ret_value = i;
             return LEAT_OK;
         }
+        leat_suggest(&suggestion, key->choices[i]);
     }
-    return config_fail_found(reader, node, key->name, config_expected(key, expected));
+    snprintf(expected, sizeof(expected), "%s%s", config_expected(key, choices),
+             leat_suggestion_text(&suggestion, ""));
+    return fail_key(reader, node, key, expected);
+}
+
+/* Is there a $NAME, ${NAME} or $(COMMAND) in `path`, from byte `from` on? A file or directory that
+ * exists under that very name is accepted: it may hold a node's data. */
+static bool has_variable(char *path, size_t from)
+{
+    for (char *at = strchr(path + from, '$'); at; at = strchr(at + 1, '$')) {
+        if (!isalpha((unsigned char)at[1]) && at[1] != '_' && at[1] != '{' && at[1] != '(')
+            continue;
+        char *end = at + strcspn(at, "/"), kept = *end;
+        *end = 0;
+        bool exists = access(path, F_OK) == 0;
+        *end = kept;
+        if (!exists)
+            return true;
+    }
+    return false;
 }
 
 static int read_text(struct config_reader *reader, const yaml_node_t *node,
                      const struct config_key *key)
 {
     bool is_path = key->type == CONFIG_PATH;
-    if (!config_node_is_text(node) || node->data.scalar.length == 0 || node_is_null(node))
-        return config_fail_found(reader, node, key->name, type_expected(key->type));
+    if (!config_node_is_text(node) || node->data.scalar.length == 0 || config_node_is_null(node))
+        return fail_key(reader, node, key, type_expected(key->type));
     if (is_path && config_node_text(node)[0] == '~')
-        return config_fail_found(reader, node, key->name, "a path without ~: it is not expanded");
+        return fail_key(reader, node, key, "a path without ~: it is not expanded");
     bool relative = is_path && config_node_text(node)[0] != '/';
     char text[2 * LEAT_CONFIG_TEXT_BYTES];
     int length = snprintf(text, sizeof(text), "%s%s%s", relative ? reader->directory : "",
@@ -202,6 +265,8 @@ static int read_text(struct config_reader *reader, const yaml_node_t *node,
     if (length < 0 || length >= (int)LEAT_CONFIG_TEXT_BYTES)
         return config_fail(reader, config_node_line(node), "%s is %d bytes, expected at most %u",
                            key->name, length, LEAT_CONFIG_TEXT_BYTES - 1);
+    if (is_path && has_variable(text, (size_t)length - node->data.scalar.length))
+        return fail_key(reader, node, key, "a path without $: variables are not expanded");
     memcpy((char *)reader->config + key->at, text, (size_t)length + 1);
     return LEAT_OK;
 }
@@ -212,7 +277,7 @@ static int read_range(struct config_reader *reader, yaml_document_t *document,
     uint64_t values[2] = {0, 0};
     if (node->type != YAML_SEQUENCE_NODE ||
         node->data.sequence.items.top - node->data.sequence.items.start != 2)
-        return config_fail_found(reader, node, key->name, type_expected(key->type));
+        return fail_key(reader, node, key, type_expected(key->type));
     for (unsigned i = 0; i < 2; i++) {
         const yaml_node_t *item =
             yaml_document_get_node(document, node->data.sequence.items.start[i]);
@@ -236,8 +301,10 @@ static uint32_t get_id(const struct leat_config *config, const struct config_key
 static int read_ids(struct config_reader *reader, yaml_document_t *document,
                     const yaml_node_t *node, const struct config_key *key)
 {
+    if (config_node_is_null(node))
+        return LEAT_OK; /* all of its items are commented out */
     if (node->type != YAML_SEQUENCE_NODE)
-        return config_fail_found(reader, node, key->name, type_expected(key->type));
+        return fail_key(reader, node, key, type_expected(key->type));
     uint32_t count = 0;
     for (const yaml_node_item_t *item = node->data.sequence.items.start;
          item < node->data.sequence.items.top; item++) {
@@ -245,14 +312,14 @@ static int read_ids(struct config_reader *reader, yaml_document_t *document,
         const yaml_node_t *entry = yaml_document_get_node(document, *item);
         if (count == LEAT_CONFIG_IDS_MAX)
             return config_fail(reader, config_node_line(entry),
-                               "%s has more, expected at most %u ids", key->name,
+                               "%s is too long, expected at most %u ids", key->name,
                                LEAT_CONFIG_IDS_MAX);
         int rc = read_number(reader, entry, key, &value);
         for (uint32_t i = 0; rc == LEAT_OK && i < count; i++) {
             if (get_id(reader->config, key, i) == value)
-                rc = config_fail(reader, config_node_line(entry),
-                                 "%s names %" PRIu64 " a second time, expected each once",
-                                 key->name, value);
+                rc =
+                    config_fail(reader, config_node_line(entry),
+                                "%s names %" PRIu64 " twice, expected each once", key->name, value);
         }
         if (rc != LEAT_OK)
             return rc;
@@ -286,7 +353,7 @@ static int read_node_key(struct config_reader *reader, const yaml_node_t *name,
                            config_node_found(name, buffer));
     if (*seen & which)
         return config_fail(reader, config_node_line(name),
-                           "%s a second time, expected each key once", text);
+                           "%s appears twice, expected each key once", text);
     *seen |= which;
     if (which == NODE_ID) {
         uint64_t id = 0;
@@ -306,7 +373,7 @@ static int read_node_key(struct config_reader *reader, const yaml_node_t *name,
     if (which == NODE_MAC &&
         (!config_node_is_text(value) || !config_value_mac(config_node_text(value), node->mac)))
         return config_fail_found(reader, value, "mac",
-                                 "a station's address like 02:00:00:00:00:01");
+                                 "a unicast MAC address like 02:00:00:00:00:01");
     return LEAT_OK;
 }
 
@@ -344,7 +411,7 @@ static int read_nodes(struct config_reader *reader, yaml_document_t *document,
         const yaml_node_t *entry = yaml_document_get_node(document, *item);
         if (config->node_count == LEAT_MEMBERS_MAX)
             return config_fail(reader, config_node_line(entry),
-                               "nodes has more, expected at most %u", LEAT_MEMBERS_MAX);
+                               "too many nodes, expected at most %u", LEAT_MEMBERS_MAX);
         reader->node_lines[config->node_count] = config_node_line(entry);
         int rc = read_node(reader, document, entry, &config->nodes[config->node_count]);
         if (rc != LEAT_OK)
@@ -374,14 +441,14 @@ int config_read_value(struct config_reader *reader, yaml_document_t *document,
     case CONFIG_UUID:
         if (!config_node_is_text(node) ||
             leat_uuid_parse(config_node_text(node), &uuid) != LEAT_OK || leat_uuid_is_zero(&uuid))
-            return config_fail_found(reader, node, key->name, type_expected(key->type));
+            return fail_key(reader, node, key, type_expected(key->type));
         memcpy((char *)reader->config + key->at, &uuid, sizeof(uuid));
         return LEAT_OK;
     case CONFIG_BOOL:
-        if (!config_node_is_text(node) || !config_value_bool(config_node_text(node), &yes))
-            return config_fail_found(reader, node, key->name, type_expected(key->type));
+        if (!config_node_is_text(node) || !leat_parse_bool(config_node_text(node), &yes))
+            return fail_key(reader, node, key, type_expected(key->type));
         if (config_node_is_quoted(node))
-            return config_fail_found(reader, node, key->name, "true or false without quotes");
+            return fail_key(reader, node, key, "true or false without quotes");
         value = yes;
         break;
     case CONFIG_CHOICE:

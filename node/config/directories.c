@@ -105,8 +105,8 @@ static int directories_go_over(const struct leat_config *config, bool makes, cha
                                         : directory_could_be(directory)))
             continue;
         snprintf(error, error_bytes,
-                 "%s: the directory %s cannot be made: %s: make it for this user, or name another "
-                 "place",
+                 "%s: the directory %s cannot be created: %s: create it for this user, or choose "
+                 "another path",
                  places[i].key, directory, strerror(errno));
         return LEAT_ESYSTEM;
     }

@@ -263,12 +263,12 @@ expect "format, bad file" 2 "$leat" format --config "$dir/lines"
 expect "trim, no position" 2 "$leat" trim 1
 expect "trim, two ways" 2 "$leat" trim 1 --position 0 --keep-bytes 1MiB
 expect "option of another command" 2 "$leat" trim 1 --position 0 --follow
-for value in '--segment 3' '--segment -1MiB' '--segment 1MB' '--retention-age 5' '--retention-age forever'; do
+for value in '--segment 3' '--segment -1MiB' '--segment 1XB' '--retention-age 5' '--retention-age forever'; do
     # shellcheck disable=SC2086
     expect "log create $value" 2 "$leat" log create x --yes $value
 done
-expect "a size" 2 "$leat" log create x --segment 1MB
-contains "a size" "--segment: '1MB' is not a size like" "$dir/err"
+expect "a size" 2 "$leat" log create x --segment 1XB
+contains "a size" "--segment: '1XB' is not a size like" "$dir/err"
 expect "fence 0" 2 "$leat" fence 1 0
 expect "batch 0" 2 "$leat" append --batch 0
 expect "batch too large" 2 "$leat" append --batch=1025

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "node/config.h"
@@ -167,6 +168,78 @@ static void test_defaults_give_way(void **state)
     assert_int_equal(config.heartbeat_ns, 2000000);
 }
 
+static void test_usual_spellings(void **state)
+{
+    (void)state;
+    struct leat_config config;
+    write_changed(11,
+                  "quotas: {disk: 1TiB, memory: 16 mib}\nmemory: {budget: 1.5GiB}\n"
+                  "sessions: {expire: 1h30m}\nclock: {step_after: 1.5h}\nlog: {level: DEBUG}\n---");
+    read_good(&config);
+    assert_int_equal(config.quota.disk_bytes, 1ull << 40);
+    assert_int_equal(config.quota.memory_bytes, 16 << 20);
+    assert_int_equal(config.arena_budget_bytes, 1536 << 20);
+    assert_int_equal(config.session_ttl_ns, 5400000000000);
+    assert_int_equal(config.clock_step_after_ns, 5400000000000);
+    assert_int_equal(config.log_severity, LEAT_LOG_DEBUG);
+    write_changed(8, "storage: {data_dir: cost$5, scrub: 20MB/s, zero_segments: Yes}\n"
+                     "log:\n  # level: debug\nclients:\n  uids:\nquotas: {disk: 100B}");
+    read_good(&config);
+    assert_int_equal(config.scrub_bytes_per_s, 20 << 20);
+    assert_true(config.zero_segments);
+    assert_int_equal(config.log_severity, LEAT_LOG_INFO);
+    assert_int_equal(config.quota.disk_bytes, 100);
+    write_changed(8, "storage: {data_dir: d, scrub: 65536}\nquotas: {disk: 1000000000}");
+    read_good(&config);
+    assert_int_equal(config.scrub_bytes_per_s, 65536);
+    assert_int_equal(config.quota.disk_bytes, 1000000000);
+}
+
+/* Release 0.1 formatted such directories. Their data must stay reachable. */
+static void test_existing_path_with_a_dollar(void **state)
+{
+    (void)state;
+    struct leat_config config;
+    char path[128];
+    snprintf(path, sizeof(path), "%s/$HOME", directory);
+    assert_int_equal(mkdir(path, 0700), 0);
+    write_changed(8, "storage: {data_dir: $HOME/leat}");
+    read_good(&config);
+    assert_int_equal(rmdir(path), 0);
+}
+
+static void test_limits(void **state)
+{
+    static const struct {
+        const char *head, *repeated;
+        unsigned count;
+        const char *found;
+    } rows[] = {
+        {"", "#", (1 << 20) + 1, "larger than 1MiB"},
+        {"", "#", 1 << 20, "the file is empty"},
+        {"", "- ", 500000, "too many levels of nesting, expected at most 16"},
+        {"", "{a: ", 200000, "too many levels of nesting"},
+        {"", "- &a 1\n", 100000, "too many anchors, expected at most 256"},
+        {"- &a 1\n", "- *a\n", 100000, "too many aliases, expected at most 256"},
+        {"", "- 1\n", 200000, "too many YAML tokens"},
+        {"", "%TAG !a! b\n", 90000, "too many YAML tokens"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        struct leat_config config;
+        char error[512] = "";
+        FILE *out = fopen(file, "w");
+        assert_non_null(out);
+        fputs(rows[i].head, out);
+        for (unsigned j = 0; j < rows[i].count; j++)
+            fputs(rows[i].repeated, out);
+        assert_int_equal(fclose(out), 0);
+        int rc = leat_config_read(file, &config, error, sizeof(error));
+        if (rc != LEAT_ECONFIG || !strstr(error, rows[i].found))
+            fail_msg("row %zu: %d \"%s\"", i, rc, error);
+    }
+}
+
 struct mistake {
     unsigned line;
     const char *text;
@@ -178,12 +251,13 @@ static const struct mistake mistakes[] = {
     {11, "nonsense: 1", 0,
      "unknown key 'nonsense', expected one of cluster, node, profile, nodes, socket, net, storage"},
     {9, "raft: {hartbeat: 30ms}", 0,
-     "unknown key 'hartbeat' in raft, expected one of election_timeout, heartbeat, patience, "
+     "unknown key 'hartbeat' in raft (did you mean 'heartbeat'?), expected one of "
+     "election_timeout, heartbeat, patience, "
      "recovery_wait, window"},
     {11, "[a, b]: 1", 0, "unknown key a list"},
     {2, "node: two", 0, "node is 'two', expected a whole number"},
     {2, "node: [2]", 0, "node is a list, expected a whole number"},
-    {2, "node:", 0, "node is nothing"},
+    {2, "node:", 0, "node is empty"},
     {2, "node: 0", 0, "expected 1 to"},
     {2, "node: 99999999999999999999999", 0, "expected a whole number"},
     {2, "node: 7", 0, "node 7 is not in the list"},
@@ -200,25 +274,25 @@ static const struct mistake mistakes[] = {
     {6, "  - {id: '2', ip: 10.0.0.2}", 0, "id is '2', expected a whole number without quotes"},
     {11, "clients: {uids: ['1000']}", 0, "expected a whole number without quotes"},
     {11, "worker: {lcore: '-1'}", 0, "expected a whole number without quotes"},
-    {11, "node: 2", 0, "node a second time"},
-    {11, "raft: {}", 0, "raft a second time"},
-    {9, "raft: {heartbeat: 1ms, heartbeat: 1ms}", 0, "heartbeat a second time"},
+    {11, "node: 2", 0, "node appears twice"},
+    {11, "raft: {}", 0, "raft appears twice"},
+    {9, "raft: {heartbeat: 1ms, heartbeat: 1ms}", 0, "heartbeat appears twice"},
     {9, "raft: 3", 0, "raft is '3', expected keys and values"},
-    {6, "  - {id: 3, ip: 10.0.0.2}", 0, "node id 3 a second time"},
-    {6, "  - {id: 2, ip: 10.0.0.1}", 0, "ip of node 1 a second time"},
+    {6, "  - {id: 3, ip: 10.0.0.2}", 0, "node id 3 appears twice"},
+    {6, "  - {id: 2, ip: 10.0.0.1}", 0, "ip of node 1 appears twice"},
     {6, "  - {id: 2, ip: 10.0.0}", 0, "ip is '10.0.0', expected a host's IPv4"},
     {6, "  - {id: 2, ip: 255.255.255.255}", 0, "expected a host's IPv4"},
     {6, "  - {id: 2}", 0, "without ip"},
     {6, "  - {ip: 10.0.0.2}", 0, "without id"},
     {6, "  - {id: 2, ip: 10.0.0.2, port: 3}", 0, "unknown key 'port' in nodes"},
-    {6, "  - {id: 2, id: 2, ip: 10.0.0.2}", 0, "id a second time"},
+    {6, "  - {id: 2, id: 2, ip: 10.0.0.2}", 0, "id appears twice"},
     {6, "  - {id: 2, ip: 10.0.0.2, mac: 02:00}", 0, "mac is '02:00', expected"},
     {6, "  - {id: 2, ip: 10.0.0.2, mac: '01:00:00:00:00:01'}", 0, "mac is"},
-    {6, "  - {id: 2, ip: 10.0.0.2, mac: '00:00:00:00:00:00'}", 0, "expected a station's address"},
+    {6, "  - {id: 2, ip: 10.0.0.2, mac: '00:00:00:00:00:00'}", 0, "expected a unicast MAC address"},
     {5,
      "  - {id: 1, ip: 10.0.0.1, mac: '02:00:00:00:00:01'}\n"
      "  - {id: 4, ip: 10.0.0.4}\n  - {id: 5, ip: 10.0.0.5, mac: '02:00:00:00:00:01'}",
-     7, "the mac of node 1 a second time"},
+     7, "the mac of node 1 appears twice"},
     {6, "  - 2", 0, "an entry of nodes is '2'"},
     {5, "#", 4, "2 nodes, expected 1, 3, 5 or 7"},
     {1, "cluster: 5f0c1d52", 0, "cluster is '5f0c1d52', expected a uuid"},
@@ -228,31 +302,31 @@ static const struct mistake mistakes[] = {
     {7, "net: {kind: af_packet, interface: ~}", 0, "interface is '~', expected a name"},
     {7, "net: {kind: af_packet, interface: abcdefghijklmnop}", 0, "at most 15 bytes"},
     {7, "net: {kind: memif}", 0, "no net.memif_dir"},
-    {7, "net: {kind: memif, memif_dir: ''}", 0, "memif_dir is nothing, expected a path"},
+    {7, "net: {kind: memif, memif_dir: ''}", 0, "memif_dir is empty, expected a path"},
     {7, "net: {kind: memif, memif_dir: m, mtu: 20}", 0, "mtu is '20', expected 1280 to 9000"},
     {7, "net:\n  kind: af_xdp\n  interface: x\n  mtu: 9000", 10,
      "mtu is 9000, expected at most 1500"},
-    {7, "net: {kind: memif, memif_dir: m, huge_pages: yes}", 0, "expected true or false"},
-    {10, "default_log: {segment: 3MB}", 0, "segment is '3MB', expected a size"},
-    {10, "default_log: {segment: 3MiB}", 0, "expected a power of two"},
+    {7, "net: {kind: memif, memif_dir: m, huge_pages: maybe}", 0, "expected true or false"},
+    {10, "default_log: {segment: 3XB}", 0, "default_log.segment is '3XB', expected a size"},
+    {10, "default_log: {segment: 3MiB}", 0, "is 3MiB, expected a power of two like 2MiB or 4MiB"},
     {8, "storage: {data_dir: d, journal: 48MiB}", 0, "expected a power of two"},
     {8, "storage: {data_dir: d, journal: 16MiB}", 0, "expected 32MiB to 512MiB"},
     {10, "default_log: {segment: 512KiB}", 0, "expected 1MiB to 1GiB"},
     {10, "default_log: {arena: 48MiB}", 0, "expected a power of two"},
     {10, "default_log: {segment: 16MiB, arena: 16MiB}", 0, "at least two segments"},
-    {10, "default_log: {largest_entry: 5MiB}", 0, "a quarter of the segment"},
-    {10, "default_log: {largest_entry: 4MiB}", 0, "a window of twice the largest entry"},
-    {9, "raft: {window: 16MiB}", 0, "a quarter of the arena"},
+    {10, "default_log: {largest_entry: 5MiB}", 0, "a quarter of default_log.segment"},
+    {10, "default_log: {largest_entry: 4MiB}", 0, "twice default_log.largest_entry"},
+    {9, "raft: {window: 16MiB}", 0, "a quarter of default_log.arena"},
     {9, "raft: {window: -1}", 0, "window is '-1', expected a size"},
-    {9, "raft: {heartbeat: 30}", 0, "heartbeat is '30', expected a time"},
+    {9, "raft: {heartbeat: 30}", 0, "heartbeat is '30', expected a duration"},
     {9, "raft: {heartbeat: 100ms}", 0, "at most a third"},
-    {9, "raft: {election_timeout: 150ms}", 0, "expected a list of two times"},
+    {9, "raft: {election_timeout: 150ms}", 0, "expected a list of two durations"},
     {9, "raft: {election_timeout: [1s, 1s]}", 0, "expected a range"},
     {11, "worker: {lcore: -2}", 0, "lcore is '-2', expected -1 to 1023"},
     {11, "worker: {count: 17}", 0, "expected 1 to 16"},
-    {11, "worker: {count: 2, lcores: [1, 1]}", 0, "lcores names 1 a second time"},
+    {11, "worker: {count: 2, lcores: [1, 1]}", 0, "lcores names 1 twice"},
     {11, "worker: {lcore: 1, lcores: [1]}", 0, "lcore and lcores, expected one of them"},
-    {10, "default_log: {arena: 8GiB}", 0, "budget is 4GiB, expected room for default_log.arena"},
+    {10, "default_log: {arena: 8GiB}", 0, "budget is 4GiB, expected at least default_log.arena"},
     {9, "raft: {heartbeat: 11s}", 0, "heartbeat is '11s', expected 100us to 10s"},
     {11, "clients: {uids: root}", 0, "uids is 'root', expected a list"},
     {11, "clients: {gids: [wheel]}", 0, "gids is 'wheel'"},
@@ -267,10 +341,25 @@ static const struct mistake mistakes[] = {
      "aaa}",
      0, "paths of 108 bytes, expected at most 107: /aaa"},
     {7, "net: {kind: memif, memif_dir: 'a,b'}", 0, "memif_dir has a ','"},
-    {11, "memory: {arena_dir: ./d/}", 0, "arena_dir is data_dir, expected a place of its own"},
+    {11, "memory: {arena_dir: ./d/}", 0, "arena_dir is data_dir, expected a different path"},
     {11, "socket: x/..//d", 0, "socket is data_dir"},
-    {11, "log: {file: d/identity}", 0, "file lies in data_dir, expected a place outside of it"},
-    {11, "quotas: {disk: 16GB}", 0, "disk is '16GB', expected a size"},
+    {11, "log: {file: d/identity}", 0, "file is inside data_dir, expected a path outside it"},
+    {11, "quotas: {disk: 100}", 0, "quotas.disk is '100', expected a unit, like 100MiB"},
+    {8, "storage: {data_dir: d, scrub: 10}", 0, "storage.scrub is '10', expected a unit"},
+    {11, "worker: {trace: 1}", 0, "expected a unit"},
+    {11, "quotas: {disk: 99999999TiB}", 0, "(it is too large)"},
+    {11, "quotas: {disk: 1GiB/s}", 0, "expected a size"},
+    {11, "sessions: {expire: 10}", 0, "(a unit is missing)"},
+    {8, "storage: {data_dir: $HOME/leat}", 0, "is '$HOME/leat', expected a path without $"},
+    {11, "socket: /tmp/leat-${USER}.sock", 0, "variables are not expanded"},
+    {11, "log:\n\tlevel: info", 12, "indented with a tab, expected spaces"},
+    {11, "log:\n  level: info\n\tfile: f", 13, "indented with a tab"},
+    {11, "log: {level: inof}", 0, "(did you mean 'info'?)"},
+    {11, "Quotas: {}", 0, "(did you mean 'quotas'?)"},
+    {11, "log:\nlevel: info", 12, "('level' belongs under 'log:'"},
+    {11, "log.level: info", 0, "('level' belongs under 'log:'"},
+    {11, "log:\n  socket: s", 12, "('socket' belongs at the top level"},
+    {11, "log:\n  quotas: {}", 12, "('quotas' belongs at the top level"},
     {11, "log: {level: loud}", 0, "expected error, warning, info or debug"},
     {10, "default_log: {replicated: \"true\"}", 0, "expected true or false without quotes"},
     {8, "storage: {data_dir: d, zero_segments: 'true'}", 0, "zero_segments is 'true', expected"},
@@ -280,7 +369,7 @@ static const struct mistake mistakes[] = {
     {9, "raft: {} # caf\xe9", 0, "not YAML (invalid trailing UTF-8 octet), expected"},
     {9, "raft: {}\n# a bell\a", 10, "not YAML (control characters are not allowed)"},
     {11, "---\nmore: 1", 11, "a second document"},
-    {11, "storage: {data_dir: \"x\\0y\"}", 0, "storage a second time"},
+    {11, "storage: {data_dir: \"x\\0y\"}", 0, "storage appears twice"},
     {8, "storage: {data_dir: \"x\\0y\"}", 0, "data_dir is 'x?y', expected a path"},
     {8, "storage: {data_dir: \"x\\ny\"}", 0, "data_dir is 'x?y', expected a path"},
 };
@@ -326,7 +415,7 @@ static void test_files(void **state)
     memset(deep, '[', sizeof(deep) - 1);
     write_file(deep);
     assert_int_equal(leat_config_read(file, &config, error, sizeof(error)), LEAT_ECONFIG);
-    assert_non_null(strstr(error, "over 4096 brackets"));
+    assert_non_null(strstr(error, "too many levels of nesting"));
     static char far[40000]; /* more than is read at once */
     memset(far, '\n', sizeof(far) - 1);
     far[30000] = '\xe9';
@@ -342,9 +431,11 @@ static void test_files(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_example_parses), cmocka_unit_test(test_defaults_and_relative_paths),
-        cmocka_unit_test(test_rack_profile),   cmocka_unit_test(test_defaults_give_way),
-        cmocka_unit_test(test_mistakes),       cmocka_unit_test(test_files),
+        cmocka_unit_test(test_example_parses),  cmocka_unit_test(test_defaults_and_relative_paths),
+        cmocka_unit_test(test_rack_profile),    cmocka_unit_test(test_defaults_give_way),
+        cmocka_unit_test(test_mistakes),        cmocka_unit_test(test_files),
+        cmocka_unit_test(test_usual_spellings), cmocka_unit_test(test_existing_path_with_a_dollar),
+        cmocka_unit_test(test_limits),
     };
     return cmocka_run_group_tests(tests, make_directory, remove_directory);
 }

@@ -7,6 +7,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/parse.h"
 #include "dataplane/port.h"
 #include "fuzz.h"
 #include "leat/error.h"
@@ -38,6 +39,29 @@ static void config_accepted(const struct leat_config *config)
     LEAT_ASSERT(config->election_min_ns <= config->election_max_ns);
 }
 
+/* The text after each colon also goes to the value parsers. What they accept reads back. */
+static void parse_values(const uint8_t *bytes, size_t length)
+{
+    for (size_t i = 0; i < length; i++) {
+        char text[160], printed[LEAT_AMOUNT_BYTES];
+        struct leat_instant instant;
+        uint64_t value, again;
+        if (bytes[i] != ':')
+            continue;
+        size_t left = length - i - 1 < sizeof(text) ? length - i - 1 : sizeof(text) - 1;
+        memcpy(text, bytes + i + 1, left);
+        text[left] = 0;
+        text[strcspn(text, "\n")] = 0;
+        (void)leat_parse_instant(text, 1800000000000000000, &instant);
+        if (leat_parse_size(text, 1, &value) == LEAT_PARSED)
+            LEAT_ASSERT(leat_parse_size(leat_size_text(value, printed), 1, &again) == LEAT_PARSED &&
+                        again == value);
+        if (leat_parse_duration(text, 1000000000, &value) == LEAT_PARSED)
+            LEAT_ASSERT(leat_parse_age(leat_duration_text(value, printed), &again) == LEAT_PARSED &&
+                        again == value);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length)
 {
     static struct leat_config config;
@@ -54,5 +78,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length)
         LEAT_ASSERT(!strpbrk(error, "\r\n"));
     }
     close(descriptor);
+    parse_values(bytes, length < 512 ? length : 512);
     return 0;
 }

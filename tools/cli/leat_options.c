@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/parse.h"
 #include "leat_cli.h"
 #include "node/config.h"
 
@@ -72,11 +73,13 @@ static const char *option_take(const struct cli_option *option, const char *text
     case CLI_NUMBER:
         return cli_number(text, UINT64_MAX - 1, option->to) ? NULL : "a number";
     case CLI_SIZE:
-        return leat_config_size(text, option->to) ? NULL : "a size like 64KiB or 16MiB";
+        return leat_parse_size(text, 1, option->to) == LEAT_PARSED ? NULL
+                                                                   : "a size like 64KiB or 16MiB";
     case CLI_TIME:
         if (strcmp(text, "0") == 0)
             text = "0s";
-        return leat_config_time(text, option->to) ? NULL : "a time like 150ms, 10min or 24h";
+        return leat_parse_age(text, option->to) == LEAT_PARSED ? NULL
+                                                               : "a time like 150ms, 10min or 24h";
     case CLI_SECONDS:
         return cli_seconds(text, option->to) ? NULL : "a number of seconds";
     case CLI_LEVEL:

@@ -8,8 +8,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/parse.h"
 #include "leat_cli.h"
-#include "node/config.h"
 
 static const char help[] =
     "usage: leat tail [OPTION...]\n"
@@ -155,7 +155,7 @@ static bool read_time(const char *text, uint64_t *ret_ns)
 {
     uint64_t back_ns, now = now_ns(CLOCK_REALTIME);
     if (text[0] == '-') {
-        if (!leat_config_time(text + 1, &back_ns))
+        if (leat_parse_age(text + 1, &back_ns) != LEAT_PARSED)
             return false;
         *ret_ns = now > back_ns ? now - back_ns : 0;
         return true;

@@ -98,10 +98,6 @@ struct leat_config {
 int leat_config_read(const char *path, struct leat_config *ret_config, char *error,
                      unsigned error_bytes);
 
-/* Sizes and times as the file has them: 4096, 64KiB, 16MiB, 1GiB; 5us, 150ms, 1s, 10min, 24h. */
-bool leat_config_size(const char *text, uint64_t *ret_bytes);
-bool leat_config_time(const char *text, uint64_t *ret_ns);
-
 /* As the file calls it. */
 const char *leat_config_net_name(enum leat_config_net net);
 
