@@ -4,7 +4,7 @@ page = custom_target('page', input: 'logbench/page.html', output: 'page.c', capt
   command: [find_program('logbench/embed.py'), 'html_page', '@INPUT@'])
 logbench = executable('logbench', page, 'cpu.c', 'logbench/breakdown.c', 'logbench/cluster.c', 'logbench/failover.c',
   'logbench/html.c', 'logbench/length.c', 'logbench/limits.c', 'logbench/load.c', 'logbench/logbench.c',
-  'logbench/logs.c', 'logbench/option_values.c', 'logbench/options.c', 'logbench/parts.c', 'logbench/place.c', 'logbench/report.c',
+  'logbench/logs.c', 'logbench/network.c', 'logbench/option_values.c', 'logbench/options.c', 'logbench/parts.c', 'logbench/place.c', 'logbench/report.c',
   'logbench/scratch.c', 'logbench/sustain.c', 'logbench/sweep.c', 'logbench/tail.c',
   dependencies: [client_dep, base_dep, dataplane_dep, storage_dep, cjson_dep, threads_dep],
   c_args: whole_objects, link_args: whole_program, install: true)

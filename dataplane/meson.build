@@ -6,6 +6,10 @@ dataplane_pure_lib = static_library('leat_dataplane_pure',
   'clock.c', 'idle.c', 'net.c', 'wire.c', c_args: whole_objects,
   include_directories: inc_dataplane, dependencies: base_dep, pic: true)
 
+dataplane_udp_lib = static_library('leat_dataplane_udp',
+  'udp_flow.c', 'udp_names.c', 'udp_open.c', 'udp_receive.c', 'udp_send.c', c_args: whole_objects,
+  include_directories: inc_dataplane, dependencies: [base_dep, threads_dep], pic: true)
+
 dpdk_dep = dependency('libdpdk', version: '>=22.11')
 dpdk_compile_dep = dpdk_dep.partial_dependency(compile_args: true, includes: true).as_system('system')
 dataplane_port_lib = static_library('leat_dataplane_port',
@@ -39,5 +43,5 @@ dpdk_link_args = ['-L' + dpdk_dep.get_variable('libdir'),
 dataplane_pure_dep = declare_dependency(link_with: dataplane_pure_lib,
   include_directories: inc_dataplane, dependencies: base_dep)
 # recvmsg, sendmsg, epoll_wait and connect of port_memif.c must win over libc's: they are in the program.
-dataplane_dep = declare_dependency(link_with: dataplane_port_lib, link_args: dpdk_link_args,
+dataplane_dep = declare_dependency(link_with: [dataplane_port_lib, dataplane_udp_lib], link_args: dpdk_link_args,
   dependencies: [dataplane_pure_dep, threads_dep])

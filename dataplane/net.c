@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "udp_flow.h"
 
 enum {
     NET_ETHERTYPE_IPV4 = 0x0800,
@@ -95,6 +96,10 @@ void leat_net_init(struct leat_net *net, const struct leat_port_config *config,
     for (unsigned i = 0; i < config->peer_count; i++) {
         struct leat_net_peer *peer = &net->peers[i];
         peer->ipv4 = config->peers[i].ipv4;
+        peer->udp_port_base = config->peers[i].udp_port_base != 0 ? config->peers[i].udp_port_base
+                                                                  : config->udp_port_base;
+        for (unsigned j = 0; j < i; j++)
+            net->shared_addresses |= net->peers[j].ipv4 == peer->ipv4;
         memcpy(peer->mac, config->peers[i].mac, sizeof(peer->mac));
         peer->state = net_mac_is_zero(peer->mac) ? LEAT_NET_ARP_ASKING : LEAT_NET_ARP_FIXED;
         net->learnable_count += peer->state == LEAT_NET_ARP_ASKING;
@@ -109,15 +114,32 @@ static unsigned net_peer_of(const struct leat_net *net, uint32_t ipv4)
     return peer;
 }
 
+/* Of the peers at an address, the one whose ports begin closest below `udp_port`. */
+static unsigned net_peer_of_port(const struct leat_net *net, uint32_t ipv4, uint32_t udp_port)
+{
+    unsigned peer = net->peer_count;
+    uint32_t closest = LEAT_WORKERS_MAX;
+    for (unsigned i = 0; i < net->peer_count; i++) {
+        uint32_t worker = udp_port - net->peers[i].udp_port_base; /* below: wraps */
+        if (net->peers[i].ipv4 == ipv4 && worker < closest) {
+            closest = worker;
+            peer = i;
+        }
+    }
+    return peer;
+}
+
 void leat_net_learn(struct leat_net *net, unsigned index, const uint8_t mac[6])
 {
     LEAT_ASSERT(index < net->peer_count);
-    struct leat_net_peer *peer = &net->peers[index];
-    if (peer->state == LEAT_NET_ARP_FIXED)
-        return;
-    peer->state = LEAT_NET_ARP_LEARNED;
-    peer->heard_ns = net->now_ns;
-    memcpy(peer->mac, mac, sizeof(peer->mac));
+    for (unsigned i = 0; i < net->peer_count; i++) {
+        struct leat_net_peer *peer = &net->peers[i];
+        if (peer->state == LEAT_NET_ARP_FIXED || peer->ipv4 != net->peers[index].ipv4)
+            continue;
+        peer->state = LEAT_NET_ARP_LEARNED;
+        peer->heard_ns = net->now_ns;
+        memcpy(peer->mac, mac, sizeof(peer->mac));
+    }
 }
 
 /* Only what a peer says of itself is learned, and only unicast addresses. */
@@ -206,11 +228,15 @@ net_receive_udp(struct leat_net *net, struct leat_port_counters *counters, const
         counters->rx_drop_port++;
         return LEAT_NET_NOTHING;
     }
-    unsigned peer = net_peer_of(net, net_get32(frame + NET_AT_IP_SOURCE));
+    uint32_t source = net_get32(frame + NET_AT_IP_SOURCE);
+    unsigned peer = net->shared_addresses ? net_peer_of_port(net, source, net_get16(udp))
+                                          : net_peer_of(net, source);
     if (peer == net->peer_count) {
         counters->rx_drop_source++;
         return LEAT_NET_NOTHING;
     }
+    if (udp_flow_is_message(udp + LEAT_NET_UDP_BYTES, udp_bytes - LEAT_NET_UDP_BYTES))
+        return LEAT_NET_NOTHING; /* a kernel UDP node asks whether this is one too */
     /* last, since it reads the whole payload; 0 says that the sender computed none */
     if (net_get16(udp + 6) != 0 && checksum != LEAT_NET_CHECKSUM_GOOD &&
         !net_udp_sum_is_good(frame, udp_bytes)) {
@@ -310,7 +336,7 @@ void leat_net_write_headers(const struct leat_net *net, unsigned peer, unsigned 
     net_put16(headers + NET_AT_IP_SUM, leat_net_fold(sum));
     uint8_t *udp = headers + NET_AT_L4;
     net_put16(udp, (uint32_t)net->udp_port_base + net->worker);
-    net_put16(udp + 2, net->udp_port_base + worker);
+    net_put16(udp + 2, net->peers[peer].udp_port_base + worker);
     net_put16(udp + 4, LEAT_NET_UDP_BYTES + payload_bytes);
     /* no UDP checksum: the datagram's own CRC32C (wire.h) is stronger */
 }

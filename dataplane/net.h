@@ -36,6 +36,7 @@ enum leat_net_arp_state { LEAT_NET_ARP_FIXED, LEAT_NET_ARP_ASKING, LEAT_NET_ARP_
 
 struct leat_net_peer {
     uint32_t ipv4; /* host byte order */
+    uint16_t udp_port_base;
     uint8_t mac[6];
     uint8_t state; /* enum leat_net_arp_state */
     bool was_asked;
@@ -53,6 +54,7 @@ struct leat_net {
                               sets it to 0 */
     uint64_t now_ns;       /* the caller's clock, of this pass */
     unsigned peer_count;
+    bool shared_addresses;    /* some peers differ only by their UDP ports */
     unsigned learnable_count; /* peers not FIXED: 0 makes leat_net_arp_due a compare */
     struct leat_net_peer peers[LEAT_PORT_PEERS_MAX];
 };

@@ -13,8 +13,12 @@
  */
 #include "port_dpdk.h"
 
+#include <errno.h>
+#include <net/if.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include <rte_bus_vdev.h>
 #include <rte_dev.h>
@@ -54,6 +58,12 @@ const char *const port_device_drivers[] = {
 
 /* --- what is asked for */
 
+static unsigned device_peer_port(const struct leat_port_config *config, unsigned peer)
+{
+    unsigned own = config->peers[peer].udp_port_base;
+    return own != 0 ? own : config->udp_port_base;
+}
+
 static const char *device_peers_fault(const struct leat_port_config *config)
 {
     for (unsigned i = 0; i < config->peer_count; i++) {
@@ -63,7 +73,8 @@ static const char *device_peers_fault(const struct leat_port_config *config)
             return "a peer has too many workers";
         for (unsigned j = 0; j < i; j++) {
             if (config->peers[i].node_id == config->peers[j].node_id ||
-                config->peers[i].ipv4 == config->peers[j].ipv4)
+                (config->peers[i].ipv4 == config->peers[j].ipv4 &&
+                 device_peer_port(config, i) == device_peer_port(config, j)))
                 return "two peers have the same id or address";
         }
     }
@@ -249,6 +260,34 @@ static int device_arguments(const struct port_host *host, const struct leat_port
     return 0;
 }
 
+/* The drivers' own errors name neither a missing interface nor a missing privilege. */
+static int device_check_interface(const struct leat_port_config *config, char *error,
+                                  unsigned error_bytes)
+{
+    bool xdp = config->kind == LEAT_PORT_AF_XDP;
+    if (config->kind != LEAT_PORT_AF_PACKET && !xdp)
+        return 0;
+    if (if_nametoindex(config->interface) == 0 && errno == ENODEV) {
+        snprintf(error, error_bytes,
+                 "net.interface: there is no interface '%.40s': name one that `ip link` lists",
+                 config->interface);
+        return LEAT_EINVAL;
+    }
+    int fd = socket(xdp ? AF_XDP : AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
+    if (fd >= 0) {
+        close(fd);
+        return 0;
+    }
+    if (errno != EPERM && errno != EACCES && errno != EAFNOSUPPORT)
+        return 0; /* the driver says what is wrong */
+    snprintf(error, error_bytes, "net.kind %s %s, or use net.kind udp",
+             xdp ? "af_xdp" : "af_packet",
+             errno == EAFNOSUPPORT ? "is missing from this kernel: use another kernel"
+             : xdp                 ? "needs root: run leatd as root"
+                                   : "needs root or CAP_NET_RAW: give leatd one of them");
+    return LEAT_ESYSTEM;
+}
+
 /* A kernel interface must carry what is sent: it would be dropped, later and silently. */
 static int device_check_mtu(const struct leat_port_config *config, char *error,
                             unsigned error_bytes)
@@ -399,7 +438,9 @@ int port_device_open_all(struct port_host *host, const struct leat_port_config *
                                            [LEAT_PORT_AF_XDP] = "by interface queue, handed over",
                                            [LEAT_PORT_PCI] = ""};
     unsigned count = host->kind == LEAT_PORT_MEMIF ? config->peer_count : 1;
-    int rc = device_check_mtu(config, error, error_bytes);
+    int rc = device_check_interface(config, error, error_bytes);
+    if (rc == 0)
+        rc = device_check_mtu(config, error, error_bytes);
     host->steering = steering[host->kind];
     for (unsigned i = 0; i < count && rc == 0; i++)
         rc = device_device(host, config, i, error, error_bytes);

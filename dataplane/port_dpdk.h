@@ -27,6 +27,7 @@
 
 #include "dataplane/port.h"
 #include "net.h"
+#include "udp.h"
 
 #define PORT_COUNT_MAX      64u /* ports of one process: its workers */
 #define PORT_NAME_BYTES     64u
@@ -131,6 +132,7 @@ struct port_host {
 };
 
 struct leat_port {
+    struct udp_port *udp; /* kind UDP: it does the work, and there is no host, lane or pool */
     struct leat_port_config config; /* its strings are not kept */
     unsigned slot;                  /* of the process's ports: names, memif gate */
     struct port_host *host;

@@ -211,6 +211,8 @@ int leat_dataplane_start(const struct leat_dataplane_config *config, char *error
     static struct eal_arguments arguments; /* the EAL keeps pointers into it */
     struct port_log_capture capture;
     cpu_set_t cpus;
+    if (config->without_dpdk)
+        return 0;
     if (tried)
         return port_error(error, error_bytes, "starting DPDK", NULL,
                           "it was started before in this process", LEAT_EINVAL);

@@ -225,9 +225,28 @@ static void open_finish(struct leat_port *port)
     port_watch_add(host);
 }
 
+static int open_udp(const struct leat_port_config *config, struct leat_port **ret_port, char *error,
+                    unsigned error_bytes)
+{
+    struct leat_port *port = open_allocate(config);
+    if (port == NULL)
+        return port_error(error, error_bytes, "port", NULL, "too many ports, or no memory",
+                          LEAT_ENOMEM);
+    int rc = udp_open(config, &port->counters, &port->udp, error, error_bytes);
+    if (rc != 0) {
+        close_port(port);
+        return rc;
+    }
+    udp_describe(port->udp, port->describe, sizeof(port->describe));
+    *ret_port = port;
+    return 0;
+}
+
 int leat_port_open(const struct leat_port_config *config, struct leat_port **ret_port, char *error,
                    unsigned error_bytes)
 {
+    if (config->kind == LEAT_PORT_UDP)
+        return open_udp(config, ret_port, error, error_bytes);
     const char *fault = port_device_fault(config);
     if (fault != NULL)
         return port_error(error, error_bytes, "port", NULL, fault, LEAT_EINVAL);
@@ -259,6 +278,8 @@ int leat_port_open(const struct leat_port_config *config, struct leat_port **ret
 
 void leat_port_close(struct leat_port *port)
 {
+    if (port->udp)
+        udp_close(port->udp);
     close_port(port);
 }
 
@@ -266,7 +287,7 @@ void leat_port_close(struct leat_port *port)
 
 void leat_port_thread_begin(struct leat_port *port)
 {
-    if (rte_lcore_id() == LCORE_ID_ANY)
+    if (!port->udp && rte_lcore_id() == LCORE_ID_ANY)
         port->registered = rte_thread_register() == 0; /* if not: no cache, no harm */
 }
 

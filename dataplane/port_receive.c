@@ -186,6 +186,8 @@ unsigned leat_port_receive(struct leat_port *port, uint64_t now_ns, struct leat_
                            unsigned max)
 {
     LEAT_ASSERT(max <= LEAT_PORT_BURST_MAX);
+    if (port->udp)
+        return udp_receive(port->udp, now_ns, packets, max);
     unsigned taken = 0;
     port->net.now_ns = now_ns;
     receive_note_links(port);
@@ -204,7 +206,10 @@ unsigned leat_port_receive(struct leat_port *port, uint64_t now_ns, struct leat_
 
 void leat_port_release(struct leat_port *port, const struct leat_packet *packets, unsigned count)
 {
-    (void)port;
+    if (port->udp) {
+        udp_release(port->udp, count);
+        return;
+    }
     for (unsigned i = 0; i < count; i++)
         rte_pktmbuf_free(packets[i].cookie);
 }
@@ -212,6 +217,8 @@ void leat_port_release(struct leat_port *port, const struct leat_packet *packets
 bool leat_port_peer_is_up(const struct leat_port *port, unsigned peer)
 {
     LEAT_ASSERT(peer < port->config.peer_count);
+    if (port->udp)
+        return udp_peer_is_up(port->udp, peer);
     const struct port_device *device = port->lanes[port_is_memif(port) ? peer : 0].device;
     return atomic_load_explicit(&device->up, memory_order_acquire) &&
            leat_net_peer_is_known(&port->net, peer);

@@ -219,6 +219,8 @@ static bool send_try_flush(struct leat_port *port, struct port_lane *lane)
 
 void leat_port_flush(struct leat_port *port)
 {
+    if (port->udp)
+        udp_flush(port->udp);
     for (unsigned i = 0; i < port->device_count; i++) {
         if (port->lanes[i].queued > 0)
             send_try_flush(port, &port->lanes[i]);
@@ -260,6 +262,8 @@ static bool send_make_room(struct leat_port *port, struct port_lane *lane)
 bool leat_port_is_full(struct leat_port *port, unsigned peer)
 {
     LEAT_ASSERT(peer < port->config.peer_count);
+    if (port->udp)
+        return udp_is_full(port->udp, peer);
     struct port_lane *lane = port_lane_of(port, peer);
     bool full = lane->queued >= SEND_PATIENT_MAX &&
                 (!send_try_flush(port, lane) || lane->queued >= SEND_PATIENT_MAX);
@@ -401,6 +405,8 @@ void leat_port_bundle_limit(struct leat_port *port, unsigned peer, uint32_t byte
 {
     LEAT_ASSERT(peer < port->config.peer_count);
     port->bundle_max[peer] = bytes_max;
+    if (port->udp)
+        port->udp->peers[peer].bundle_max = bytes_max;
 }
 
 static bool send_refers(const struct port_device *device, uint32_t payload_bytes, uint32_t arena)
@@ -416,6 +422,8 @@ int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const
     uint64_t bytes = (uint64_t)header_bytes + payload_bytes;
     LEAT_ASSERT(peer < port->config.peer_count && worker < LEAT_WORKERS_MAX);
     LEAT_ASSERT(arena < LEAT_PORT_ARENAS_MAX || arena == LEAT_PORT_NO_ARENA);
+    if (port->udp)
+        return udp_send(port->udp, peer, worker, header, header_bytes, payload, payload_bytes);
     struct port_lane *lane = port_lane_of(port, peer);
     struct port_device *device = lane->device;
     uint32_t bytes_max = atomic_load_explicit(&device->datagram_bytes_max, memory_order_relaxed);

@@ -19,7 +19,8 @@ profile: development
 
 # Required. All nodes of the cluster, this one included: 1, 3, 5 or 7, the same list on every node.
 # mac is optional: without it the address is asked for by ARP. workers: that node's worker count, where
-# it differs from this one's.
+# it differs from this one's. port: that node's udp_port, where it differs. With net.kind udp, `host: NAME`
+# may replace ip, and nodes with different ports may share an address.
 nodes:
   - {id: 1, ip: 10.77.0.1}
   - {id: 2, ip: 10.77.0.2, mac: "02:00:0a:4d:00:02"}
@@ -29,7 +30,8 @@ nodes:
 socket: /run/leat/leat.sock
 
 net:
-  # Required. memif: shared memory between nodes of one host, needs no root, one trust domain, not
+  # Required. udp: kernel sockets, needs no root, works across routers. The others use DPDK.
+  # memif: shared memory between nodes of one host, needs no root, one trust domain, not
   # for production. af_packet, af_xdp: a kernel interface. pci: a card bound to vfio-pci.
   kind: memif
   # af_packet and af_xdp: the interface's name; pci: the card's address, like 0000:3b:00.0.
@@ -40,6 +42,9 @@ net:
   udp_port: 7400
   # Bytes of an IP packet, 1280 to 9000 (af_xdp: to 1500): what the whole path takes, tunnels included.
   mtu: 1500
+  # udp: the socket buffer to ask for, as the kernel counts it. Without root the kernel grants at most
+  # twice net.core.rmem_max. Senders of kind udp keep within what was granted. [32MiB]
+  socket_buffer: 8MiB
   # Packet memory in huge pages. [true]
   huge_pages: false
 

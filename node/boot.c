@@ -106,10 +106,9 @@ void worker_port_config(const struct leat_config *config, uint32_t number,
                         struct leat_port_config *ret_port)
 {
     static const enum leat_port_kind kinds[] = {
-        [LEAT_NET_MEMIF] = LEAT_PORT_MEMIF,
-        [LEAT_NET_AF_PACKET] = LEAT_PORT_AF_PACKET,
-        [LEAT_NET_AF_XDP] = LEAT_PORT_AF_XDP,
-        [LEAT_NET_PCI] = LEAT_PORT_PCI,
+        [LEAT_NET_MEMIF] = LEAT_PORT_MEMIF,   [LEAT_NET_AF_PACKET] = LEAT_PORT_AF_PACKET,
+        [LEAT_NET_AF_XDP] = LEAT_PORT_AF_XDP, [LEAT_NET_PCI] = LEAT_PORT_PCI,
+        [LEAT_NET_UDP] = LEAT_PORT_UDP,
     };
     *ret_port = (struct leat_port_config){
         .kind = kinds[config->net],
@@ -118,6 +117,7 @@ void worker_port_config(const struct leat_config *config, uint32_t number,
         .worker = (uint16_t)number,
         .worker_count = (uint16_t)config->worker_count,
         .mtu_bytes = config->mtu_bytes,
+        .socket_buffer_bytes = config->socket_buffer_bytes,
         .bundles = true,
         .interface = config->interface,
         .memif_dir = config->memif_dir,
@@ -126,11 +126,15 @@ void worker_port_config(const struct leat_config *config, uint32_t number,
         const struct leat_config_node *node = &config->nodes[i];
         if (node->id == config->node_id) {
             ret_port->ipv4 = node->ipv4;
+            ret_port->host = node->host[0] ? node->host : NULL;
+            ret_port->udp_port_base = leat_config_node_port(config, i);
             continue;
         }
         struct leat_port_peer *peer = &ret_port->peers[ret_port->peer_count++];
         peer->node_id = node->id;
         peer->ipv4 = node->ipv4;
+        peer->host = node->host[0] ? node->host : NULL;
+        peer->udp_port_base = leat_config_node_port(config, i);
         peer->worker_count = node->worker_count;
         memcpy(peer->mac, node->mac, sizeof(peer->mac));
     }

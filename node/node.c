@@ -471,6 +471,7 @@ static int node_start_dataplane(struct node *node)
     struct leat_port_config port;
     worker_port_config(node->config, 0, &port);
     struct leat_dataplane_config dataplane = {.huge_pages = node->config->huge_pages,
+                                              .without_dpdk = port.kind == LEAT_PORT_UDP,
                                               .pci = node->config->net == LEAT_NET_PCI,
                                               .memory_mib = leat_port_memory_mib(&port)};
     int rc = leat_dataplane_start(&dataplane, error, sizeof(error));

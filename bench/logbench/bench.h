@@ -115,7 +115,20 @@ struct bench_limits {
 
 struct leat_client;
 
+/* network.c: the namespaces of the nodes' interfaces, with af_packet and af_xdp. */
+struct bench_network {
+    bool exists;
+    int net, user; /* descriptors; user is -1 for root */
+};
+
+/* Makes interfaces leat1, leat2, ... if options->net needs them. Returns 0, or 1 after its line. */
+int network_make(const struct bench_options *options, struct bench_network *network);
+/* In a child process. False: errno says why. */
+bool network_enter(const struct bench_network *network);
+void network_close(struct bench_network *network);
+
 struct bench_cluster {
+    struct bench_network network;
     unsigned count;
     char directory[BENCH_PATH_BYTES]; /* empty: there is none */
     char uuid[LEAT_UUID_TEXT_BYTES];

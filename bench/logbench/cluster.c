@@ -50,7 +50,8 @@ static void program_path(const char *name, char *path, size_t path_bytes)
 }
 
 /* Until the child has given up our signal handlers, a signal to it waits: ours would swallow it. */
-static pid_t spawn(const char *const *arguments, const char *log_path)
+static pid_t spawn(const char *const *arguments, const char *log_path,
+                   const struct bench_network *network)
 {
     sigset_t all, before;
     sigfillset(&all);
@@ -65,11 +66,17 @@ static pid_t spawn(const char *const *arguments, const char *log_path)
     sigprocmask(SIG_SETMASK, &before, NULL);
     if (pid != 0)
         return pid;
+    bool entered = !network || network_enter(network);
+    int reason = errno;
     prctl(PR_SET_PDEATHSIG, SIGTERM); /* no node outlives a logbench that was killed */
     int fd = open(log_path, O_WRONLY | O_CREAT | O_APPEND, 0600);
     if (fd >= 0) {
         dup2(fd, STDOUT_FILENO);
         dup2(fd, STDERR_FILENO);
+    }
+    if (!entered) {
+        dprintf(STDERR_FILENO, "cannot enter the network namespace: %s\n", strerror(reason));
+        _exit(1);
     }
     execvp(arguments[0], (char *const *)(uintptr_t)arguments);
     _exit(127);
@@ -95,6 +102,27 @@ static unsigned journal_mib(const struct bench_options *options)
     return mib;
 }
 
+/* With udp, each run has loopback addresses of its own, so that two runs need no ports of their
+ * own. */
+static void write_network(FILE *file, const struct bench_options *options,
+                          const struct bench_cluster *cluster, unsigned index)
+{
+    unsigned long random = strtoul(cluster->uuid, NULL, 16);
+    bool udp = strcmp(options->net, "udp") == 0;
+    fputs("nodes:\n", file);
+    for (unsigned id = 1; id <= cluster->count; id++) {
+        if (udp)
+            fprintf(file, "  - {id: %u, ip: 127.%lu.%lu.%u}\n", id, 1 + (random >> 8) % 254,
+                    random & 255, id);
+        else
+            fprintf(file, "  - {id: %u, ip: 10.77.0.%u}\n", id, id);
+    }
+    if (cluster->network.exists)
+        fprintf(file, "net: {kind: %s, interface: leat%u}\n", options->net, index + 1);
+    else
+        fprintf(file, "net: {kind: %s}\n", udp ? "udp" : "memif, memif_dir: memif");
+}
+
 static int write_config(const struct bench_options *options, const struct bench_cluster *cluster,
                         unsigned index)
 {
@@ -104,18 +132,16 @@ static int write_config(const struct bench_options *options, const struct bench_
     FILE *file = fopen(path, "w");
     if (!file)
         return 1;
-    fprintf(file, "cluster: %s\nnode: %u\nnodes:\n", cluster->uuid, index + 1);
-    for (unsigned i = 0; i < cluster->count; i++)
-        fprintf(file, "  - {id: %u, ip: 10.77.0.%u}\n", i + 1, i + 1);
+    fprintf(file, "cluster: %s\nnode: %u\n", cluster->uuid, index + 1);
+    write_network(file, options, cluster, index);
     fprintf(file,
             "socket: %s\n"
-            "net: {kind: %s, memif_dir: memif}\n"
             "storage: {data_dir: data%u, journal: %uMiB%s}\n"
             "memory: {arena_dir: %s, budget: 16GiB}\n"
             "worker: {count: %u, lcore: %d, trace: %s, idle: %s}\n"
             "default_log: {replicated: true}\n"
             "profile: %s\n",
-            cluster->sockets[index], options->net, index + 1, journal_mib(options),
+            cluster->sockets[index], index + 1, journal_mib(options),
             options->scrub_hurries ? ", scrub: 64GiB" : "", memory, options->workers,
             place_node(options, index), options->trace ? "64MiB" : "0", place_idle(options),
             options->profile);
@@ -129,7 +155,7 @@ static int format_node(const struct bench_cluster *cluster, unsigned index)
     snprintf(config, sizeof(config), "%s/node%u.yaml", cluster->directory, index + 1);
     snprintf(log, sizeof(log), "%s/node%u.log", cluster->directory, index + 1);
     const char *arguments[] = {program, "format", "--config", config, NULL};
-    return wait_for_end(spawn(arguments, log)) != 0;
+    return wait_for_end(spawn(arguments, log, NULL)) != 0;
 }
 
 int cluster_start_node(struct bench_cluster *cluster, unsigned index)
@@ -139,7 +165,7 @@ int cluster_start_node(struct bench_cluster *cluster, unsigned index)
     snprintf(config, sizeof(config), "%s/node%u.yaml", cluster->directory, index + 1);
     snprintf(log, sizeof(log), "%s/node%u.log", cluster->directory, index + 1);
     const char *arguments[] = {program, "--config", config, NULL};
-    cluster->pids[index] = spawn(arguments, log);
+    cluster->pids[index] = spawn(arguments, log, &cluster->network);
     return cluster->pids[index] < 0;
 }
 
@@ -393,7 +419,7 @@ double cluster_verify(struct bench_cluster *cluster, unsigned index, uint64_t lo
     snprintf(log, sizeof(log), "%s/verify.log", cluster->directory);
     const char *arguments[] = {program, "verify", data, NULL};
     uint64_t begin_ns = leat_clock_monotonic_ns();
-    int status = wait_for_end(spawn(arguments, log));
+    int status = wait_for_end(spawn(arguments, log, NULL));
     double seconds = (double)(leat_clock_monotonic_ns() - begin_ns) / 1e9;
     if (status != 0 && !bench_interrupted)
         fprintf(stderr, "logbench: leat verify failed: status %d\n", status);
@@ -453,6 +479,10 @@ int cluster_start(const struct bench_options *options, struct bench_cluster *clu
         return 1;
     }
     cluster->count = options->nodes;
+    if (network_make(options, &cluster->network)) {
+        cluster_stop(cluster);
+        return 1;
+    }
     int failed = 0;
     for (unsigned i = 0; i < cluster->count && !failed && !bench_interrupted; i++) {
         snprintf(cluster->sockets[i], sizeof(cluster->sockets[i]), "%s/node%u.sock",
@@ -475,6 +505,7 @@ int cluster_start(const struct bench_options *options, struct bench_cluster *clu
 void cluster_stop(struct bench_cluster *cluster)
 {
     cluster_stop_nodes(cluster);
+    network_close(&cluster->network);
     if (cluster->directory[0] == '\0')
         return;
     scratch_remove(cluster->directory, cluster->lock);

@@ -55,7 +55,7 @@ static const char usage[] =
     "  --attach SOCKET   a running node's control socket instead: its log `default` takes the "
     "records\n"
     "                    and keeps them; --directory says on which disk the limits are measured\n"
-    "  --net KIND        memif; with --attach what the node has [memif]\n"
+    "  --net KIND        memif, udp, af_packet or af_xdp; with --attach what the node has [memif]\n"
     "  --profile NAME    of the nodes' settings: development, or rack: short timeouts, workers "
     "that\n"
     "                    spin (here only if there is a core for each) [development]\n"
@@ -218,7 +218,7 @@ static int take_option(struct arguments *arguments, int code, const char *value)
     static const char *const overs[] = {"logs", "nodes", "clients", "length", NULL};
     static const char *const profiles[] = {"development", "rack", NULL};
     static const char *const idles[] = {"yield", "sleep", "spin", NULL};
-    static const char *const nets[] = {"memif", "af_packet", "af_xdp", "pci", NULL};
+    static const char *const nets[] = {"memif", "af_packet", "af_xdp", "pci", "udp", NULL};
     struct bench_options *options = &arguments->options;
     struct bench_lists *lists = &arguments->lists;
     int word;
@@ -418,10 +418,10 @@ static int settle(struct arguments *arguments)
         options->seconds = 1;
     if (!(arguments->given & BIT(OPTION_SECONDS)) && arguments->command == COMMAND_SUSTAIN)
         options->seconds = SUSTAIN_SECONDS;
-    if (!options->attach && options->net && strcmp(options->net, "memif") != 0)
-        return usage_error("--local runs nodes over memif; for others --attach to one:",
+    if (!options->attach && options->net && strcmp(options->net, "pci") == 0)
+        return usage_error("--local takes --net memif, udp, af_packet or af_xdp; use --attach for",
                            options->net);
-    if (!options->attach)
+    if (!options->attach && !options->net)
         options->net = "memif";
     if (options->share > 0 && options->rate > 0)
         return usage_error("one of --share and --rate", NULL);

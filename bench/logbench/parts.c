@@ -92,7 +92,7 @@ cJSON *host_json(const struct bench_options *options)
     disk_of(options->directory, text, sizeof(text));
     cJSON_AddStringToObject(host, "disk", text);
     snprintf(text, sizeof(text), "net_%s", options->net);
-    cJSON_AddStringToObject(host, "pmd", text);
+    cJSON_AddStringToObject(host, "pmd", strcmp(options->net, "udp") == 0 ? "none" : text);
     return host;
 }
 

@@ -17,8 +17,9 @@ docs/leat.single.yaml is a single node that runs as it is copied, docs/leat.rack
 # KEYS
 
 *cluster*, *node*, *nodes*
-	Required. The cluster's uuid and its nodes (_id_, _ip_, optionally _mac_ and _workers_: its worker
-	count), the same on all; this node's id.
+	Required. The cluster's uuid and its nodes (_id_, _ip_ or _host_, optionally _port_, _mac_ and _workers_: its worker
+	count), the same on all; this node's id. _host_ is a name, which only kind udp resolves. _port_ replaces
+	*net.udp_port* for that node; worker w uses _port_ + w. Nodes of kind udp may share an address if their ports differ.
 
 *profile*
 	*development* or *rack*: the defaults of what follows.
@@ -27,8 +28,10 @@ docs/leat.single.yaml is a single node that runs as it is copied, docs/leat.rack
 	Where clients on this host attach.
 
 *net*
-	*kind* (required: memif, af_packet, af_xdp or pci), *interface*, *memif_dir*, *udp_port*, *mtu*
-	(1280 to 9000, with af_xdp to 1500: what the whole path takes), *huge_pages*.
+	*kind* (required: memif, af_packet, af_xdp, pci or udp), *interface*, *memif_dir*, *udp_port*, *mtu*
+	(1280 to 9000, with af_xdp to 1500: what the whole path takes), *huge_pages*, *socket_buffer* (udp: 128KiB to 1GiB).
+	Kind udp uses kernel sockets and needs no root. The other kinds use DPDK. One cluster may mix udp, af_packet,
+	af_xdp and pci.
 
 *storage*
 	*data_dir* (required), *journal* (32MiB to 512MiB, taken at format: half a MiB for each busy log of a worker),

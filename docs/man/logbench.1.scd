@@ -18,6 +18,9 @@ logbench - measures a Leat cluster, and in the same run the limits of the host
 All but *limits* and *--attach* start a private cluster of this build's *leatd*(8) in a temporary directory below
 *--directory*, and leave nothing of it; what is appended with *--attach* stays in that node's log *default*. *--help* lists the options; one that a command does not use is refused.
 
+*--net* chooses the private cluster's network: *memif*, *udp* (on loopback), *af_packet* or *af_xdp*. The last two use
+veth pairs and a bridge in a private network namespace. *af_xdp* needs root, and *af_packet* needs root or user namespaces.
+
 *limits*
 	What the machine can do: round trips over shared words and over the raw port, the durable write of 4 KiB, alone and
 	of as many writers as nodes, bytes a second that the disk takes and gives, and how long a thread that spins is kept

@@ -32,7 +32,7 @@
 #define S   1000000000ull
 
 static const char *const profile_choices[] = {"development", "rack", NULL};
-static const char *const net_choices[] = {"memif", "af_packet", "af_xdp", "pci", NULL};
+static const char *const net_choices[] = {"memif", "af_packet", "af_xdp", "pci", "udp", NULL};
 static const char *const idle_choices[] = {"spin", "yield", "sleep", NULL};
 static const char *const level_choices[] = {"error", "warning", "info", "debug", NULL};
 
@@ -57,6 +57,8 @@ static const struct config_key config_keys[] = {
      BOUNDS(1024, 65000), DEFAULTS(7400, 7400)},
     {"net", "mtu", CONFIG_UNSIGNED, false, FIELD(mtu_bytes),
      BOUNDS(LEAT_PORT_MTU_MIN, LEAT_PORT_MTU_MAX), DEFAULTS(1500, 1500)},
+    {"net", "socket_buffer", CONFIG_SIZE, false, FIELD(socket_buffer_bytes),
+     BOUNDS(128 * KIB, 1 * GIB), DEFAULTS(8 * MIB, 32 * MIB)},
     {"net", "huge_pages", CONFIG_BOOL, false, FIELD(huge_pages), DEFAULTS(false, true)},
 
     {"storage", "data_dir", CONFIG_PATH, true, FIELD(data_dir)},

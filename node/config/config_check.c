@@ -65,12 +65,8 @@ static int check_node_ids(struct config_reader *reader)
                 return config_fail(reader, reader->node_lines[i],
                                    "node id %" PRIu32 " appears twice, expected each id once",
                                    config->nodes[i].id);
-            if (config->nodes[i].ipv4 == config->nodes[j].ipv4)
-                return config_fail(reader, reader->node_lines[i],
-                                   "the ip of node %" PRIu32
-                                   " appears twice, expected one per node",
-                                   config->nodes[j].id);
-            if (memcmp(config->nodes[i].mac, no_mac, sizeof(no_mac)) != 0 &&
+            if (!config_same_address(&config->nodes[i], &config->nodes[j]) &&
+                memcmp(config->nodes[i].mac, no_mac, sizeof(no_mac)) != 0 &&
                 memcmp(config->nodes[i].mac, config->nodes[j].mac, sizeof(no_mac)) == 0)
                 return config_fail(reader, reader->node_lines[i],
                                    "the mac of node %" PRIu32
@@ -88,6 +84,8 @@ static int check_nodes(struct config_reader *reader)
         return config_fail(reader, reader->nodes_line, "%" PRIu32 " nodes, expected 1, 3, 5 or 7",
                            config->node_count);
     int rc = check_node_ids(reader);
+    if (rc == LEAT_OK)
+        rc = config_check_addresses(reader);
     if (rc == LEAT_OK && leat_config_node_index(config, config->node_id) < 0)
         rc = config_fail(reader, config_line(reader, "", "node", 1),
                          "node %" PRIu32
@@ -249,7 +247,7 @@ static int check_net(struct config_reader *reader)
 {
     const struct leat_config *config = reader->config;
     size_t line = config_line(reader, "net", "kind", 1);
-    if (config->net != LEAT_NET_MEMIF && config->interface[0] == 0)
+    if (config->net != LEAT_NET_MEMIF && config->net != LEAT_NET_UDP && config->interface[0] == 0)
         return config_fail(reader, line, "no net.interface, expected one with this kind");
     if (config->net != LEAT_NET_MEMIF && config->net != LEAT_NET_PCI &&
         strlen(config->interface) >= IFNAMSIZ)

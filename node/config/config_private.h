@@ -104,4 +104,11 @@ void config_fit(struct config_reader *reader);
 /* Rules over several keys. Returns 0 or LEAT_ECONFIG. */
 int config_check(struct config_reader *reader);
 
+/* ---- config_addresses.c ---- */
+
+/* Sets the node's `host`, or its `ipv4` if the text is an address. */
+bool config_value_host(const char *text, struct leat_config_node *node);
+bool config_same_address(const struct leat_config_node *one, const struct leat_config_node *other);
+int config_check_addresses(struct config_reader *reader);
+
 #endif

@@ -331,7 +331,30 @@ static int read_ids(struct config_reader *reader, yaml_document_t *document,
 
 /* ---- the list of nodes ---- */
 
-enum { NODE_ID = 1, NODE_IP = 2, NODE_MAC = 4, NODE_WORKERS = 8 };
+enum { NODE_ID = 1, NODE_IP = 2, NODE_MAC = 4, NODE_WORKERS = 8, NODE_HOST = 16, NODE_PORT = 32 };
+
+static int read_node_address(struct config_reader *reader, const yaml_node_t *value, unsigned which,
+                             struct leat_config_node *node)
+{
+    static const struct config_key port_key = {
+        .name = "port", .type = CONFIG_UNSIGNED, .low = 1024, .high = 65000};
+    if (which == NODE_PORT) {
+        uint64_t port = 0;
+        int rc = read_number(reader, value, &port_key, &port);
+        node->udp_port_base = (uint16_t)port;
+        return rc;
+    }
+    const char *text =
+        config_node_is_text(value) && !config_node_is_null(value) ? config_node_text(value) : "";
+    if (which == NODE_IP && !config_value_ipv4(text, &node->ipv4))
+        return config_fail_found(
+            reader, value, "ip",
+            "a host's IPv4 address like 10.0.0.1 (the key for a name is host)");
+    if (which == NODE_HOST && !config_value_host(text, node))
+        return config_fail_found(reader, value, "host",
+                                 "a host name or IPv4 address (the key for a port is port)");
+    return LEAT_OK;
+}
 
 static int read_node_key(struct config_reader *reader, const yaml_node_t *name,
                          const yaml_node_t *value, struct leat_config_node *node, unsigned *seen)
@@ -345,11 +368,13 @@ static int read_node_key(struct config_reader *reader, const yaml_node_t *name,
                      : strcmp(text, "ip") == 0      ? NODE_IP
                      : strcmp(text, "mac") == 0     ? NODE_MAC
                      : strcmp(text, "workers") == 0 ? NODE_WORKERS
+                     : strcmp(text, "host") == 0    ? NODE_HOST
+                     : strcmp(text, "port") == 0    ? NODE_PORT
                                                     : 0;
     char buffer[48];
     if (which == 0)
         return config_fail(reader, config_node_line(name),
-                           "unknown key %s in nodes, expected id, ip, mac or workers",
+                           "unknown key %s in nodes, expected id, ip, host, port, mac or workers",
                            config_node_found(name, buffer));
     if (*seen & which)
         return config_fail(reader, config_node_line(name),
@@ -367,11 +392,9 @@ static int read_node_key(struct config_reader *reader, const yaml_node_t *name,
         node->worker_count = (uint16_t)count;
         return rc;
     }
-    if (which == NODE_IP &&
-        (!config_node_is_text(value) || !config_value_ipv4(config_node_text(value), &node->ipv4)))
-        return config_fail_found(reader, value, "ip", "a host's IPv4 address like 10.0.0.1");
-    if (which == NODE_MAC &&
-        (!config_node_is_text(value) || !config_value_mac(config_node_text(value), node->mac)))
+    if (which != NODE_MAC)
+        return read_node_address(reader, value, which, node);
+    if (!config_node_is_text(value) || !config_value_mac(config_node_text(value), node->mac))
         return config_fail_found(reader, value, "mac",
                                  "a unicast MAC address like 02:00:00:00:00:01");
     return LEAT_OK;
@@ -390,10 +413,13 @@ static int read_node(struct config_reader *reader, yaml_document_t *document,
         if (rc != LEAT_OK)
             return rc;
     }
-    if ((seen & (NODE_ID | NODE_IP)) != (NODE_ID | NODE_IP))
+    if ((seen & NODE_IP) && (seen & NODE_HOST))
+        return config_fail(reader, config_node_line(entry),
+                           "an entry of nodes with ip and host, expected one of them");
+    if (!(seen & NODE_ID) || !(seen & (NODE_IP | NODE_HOST)))
         return config_fail(reader, config_node_line(entry),
                            "an entry of nodes without %s, expected one",
-                           seen & NODE_ID ? "ip" : "id");
+                           seen & NODE_ID ? "ip or host" : "id");
     return LEAT_OK;
 }
 

@@ -46,6 +46,15 @@ def appends(folder):
     check("appends/s" in text and "the slowest 100 ms" in text, f"for people: {text}")
 
 
+def networks(folder):
+    """Appends go through each kind of port that --local can set up."""
+    for net in ("udp", "af_packet", "af_xdp") if os.geteuid() == 0 else ("udp",):
+        seen = measured(folder, "append", "--local", "3", "--net", net, "--seconds", "0.5", "--no-limits", *MEMORY)
+        latency_is_sane(seen["latency_us"])
+        check(seen["net"] == net and seen["errors"] == 0, f"over {net}: {seen}")
+    check("--attach" in run(folder, "append", "--local", "3", "--net", "pci", code=(2,)).stderr, "pci is not refused")
+
+
 def accounted(seen, rate, seconds):
     """Each append that was due has its latency, whatever became of it."""
     due, told = rate * seconds, seen["latency_us"]["count"]
@@ -518,7 +527,7 @@ def page(folder):
         check(os.listdir(place) == ["page.html"], f"left: {os.listdir(place)}")
 
 
-TESTS = [appends, open_loop, stall_within, stall_at_the_end, lost_at_the_end, tail, counted_by_the_log, replay_of_files, breakdown, sustain,
+TESTS = [appends, networks, open_loop, stall_within, stall_at_the_end, lost_at_the_end, tail, counted_by_the_log, replay_of_files, breakdown, sustain,
          sustain_sees_a_stall, sustain_counts_what_is_written, elections_are_marked, failover, sweep, sweep_outlasts_a_stall, scale, page,
          refused, unused, interrupted, interrupted_in_its_load, unread, killed]
 

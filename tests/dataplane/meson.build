@@ -14,6 +14,11 @@ test('dataplane-steer',
     include_directories: inc_dataplane_private, dependencies: [dataplane_pure_dep, dpdk_compile_dep, cmocka_dep]),
   protocol: 'tap', env: dataplane_test_env)
 
+test('dataplane-udp',
+  executable('test_dataplane_udp', 'test_udp.c', link_with: dataplane_udp_lib, link_args: '-Wl,--wrap=sendmmsg',
+    include_directories: inc_dataplane_private, dependencies: [dataplane_pure_dep, threads_dep, cmocka_dep]),
+  protocol: 'tap', env: dataplane_test_env)
+
 port_echo_exe = executable('port_echo', 'port_echo.c', dependencies: [dataplane_dep, threads_dep])
 
 foreach name : ['memif', 'veth']

@@ -153,6 +153,33 @@ static void what_is_written_is_received(void **state)
     assert_int_equal(b.datagram.worker, 4);
 }
 
+static void peers_at_one_address_are_told_apart_by_port(void **state)
+{
+    struct bench bench = {.bytes = 0};
+    struct leat_port_config config = {.ipv4 = SELF_IP,
+                                      .udp_port_base = PORT,
+                                      .peer_count = 2,
+                                      .peers = {{.ipv4 = PEER_IP, .udp_port_base = 9002},
+                                                {.ipv4 = PEER_IP, .udp_port_base = 9000}}};
+    (void)state;
+    leat_net_init(&bench.net, &config, self_mac);
+    leat_net_learn(&bench.net, 0, peer_mac);
+    assert_true(leat_net_peer_is_known(&bench.net, 1));
+    leat_net_write_headers(&bench.net, 1, 1, 100, bench.frame);
+    assert_int_equal(get32(bench.frame + 34), PORT << 16 | 9001);
+    for (unsigned source = 8999; source < 9004; source++) {
+        make_udp(&bench, 100);
+        put32(bench.frame + 34, source << 16 | PORT);
+        finish_udp(&bench);
+        enum leat_net_action action =
+            leat_net_receive(&bench.net, &bench.counters, bench.frame, bench.bytes,
+                             LEAT_NET_CHECKSUM_UNKNOWN, &bench.datagram);
+        assert_int_equal(action, source < 9000 ? LEAT_NET_NOTHING : LEAT_NET_DATAGRAM);
+        assert_true(source < 9000 || bench.datagram.peer == (source < 9002 ? 1 : 0));
+    }
+    assert_int_equal(bench.counters.rx_drop_source, 1);
+}
+
 static void udp_checksum_is_verified_when_there_is_one(void **state)
 {
     (void)state;
@@ -436,6 +463,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_written_is_received),
+        cmocka_unit_test(peers_at_one_address_are_told_apart_by_port),
         cmocka_unit_test(udp_checksum_is_verified_when_there_is_one),
         cmocka_unit_test(padding_of_short_frames_is_not_payload),
         cmocka_unit_test(each_fault_is_counted_by_its_reason),

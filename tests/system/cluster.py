@@ -339,7 +339,8 @@ class Cluster:
             out.write(f"cluster: {settings.get('cluster', self.uuid)}\nnode: {settings.get('node', node.id)}\n"
                       "nodes:\n")
             for other in self.nodes:
-                out.write(f"  - {{id: {other.id}, ip: 10.77.0.{other.id}}}\n")
+                address = settings["addresses"][other.id - 1] if "addresses" in settings else f"ip: 10.77.0.{other.id}"
+                out.write(f"  - {{id: {other.id}, {address}}}\n")
             out.write(f"socket: {node.socket}\n"
                       f"net: {settings.get('net', memif)}\n"
                       f"storage: {{data_dir: {settings.get('data', node.data)}, scrub: {settings.get('scrub', '10MiB')}, "

@@ -224,6 +224,7 @@ NO_NODES = {"count": 0}
 TESTS = [
     ("cluster: up, kill, start, stop, down, restart and purge", life, NO_NODES),
     ("cluster: two side by side, in awkward directories", side_by_side, NO_NODES),
+    ("cluster: two side by side over udp", lambda scratch: side_by_side(scratch, "--net", "udp"), NO_NODES),
     ("cluster: signals no process that it did not start", foreign_processes, NO_NODES),
     ("cluster: a failed start shows the error and leaves nothing running", failed_start, NO_NODES),
     ("cluster: --purge deletes only what up made", only_its_own_files, NO_NODES),

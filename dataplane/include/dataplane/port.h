@@ -35,6 +35,7 @@ enum leat_port_kind {
     LEAT_PORT_AF_PACKET, /* any kernel interface */
     LEAT_PORT_AF_XDP,    /* any kernel interface with an XDP program */
     LEAT_PORT_PCI,       /* a device bound to vfio-pci */
+    LEAT_PORT_UDP,       /* kernel sockets, without DPDK (dataplane/udp.h) */
 };
 
 struct leat_port_peer {
@@ -44,6 +45,8 @@ struct leat_port_peer {
     /* 0: as many as this node has. memif makes as many queue pairs as the larger of both nodes'
      * counts: two nodes that were told different things do not connect (the link stays down). */
     uint16_t worker_count;
+    uint16_t udp_port_base; /* 0: the same as this node's */
+    const char *host;       /* UDP: a name to resolve instead of `ipv4`; NULL: none */
 };
 
 /* What mtu_bytes may be. A frame of af_xdp's memory is a page at most. */
@@ -65,9 +68,11 @@ struct leat_port_config {
     uint16_t peer_count;
     uint16_t tx_buffer_count; /* packet buffers for sending; 0: the default (tests) */
     bool bundles; /* what goes to one worker in one burst shares datagrams: leat_port_send() */
-    bool reference_payloads; /* MEMIF: send from the arena though a copy is faster (tests) */
-    const char *interface;   /* AF_PACKET, AF_XDP: kernel interface; PCI: device address */
-    const char *memif_dir;   /* MEMIF: directory of the links' sockets, shared by all nodes */
+    bool reference_payloads;      /* MEMIF: send from the arena though a copy is faster (tests) */
+    const char *interface;        /* AF_PACKET, AF_XDP: kernel interface; PCI: device address */
+    const char *memif_dir;        /* MEMIF: directory of the links' sockets, shared by all nodes */
+    const char *host;             /* UDP: this node's name, instead of `ipv4`; NULL: none */
+    uint32_t socket_buffer_bytes; /* UDP: asked of the kernel, each way; 0: the default */
     struct leat_port_peer peers[LEAT_PORT_PEERS_MAX];
 };
 
@@ -127,6 +132,7 @@ struct leat_port_counters {
 };
 
 struct leat_dataplane_config {
+    bool without_dpdk;       /* only ports of kind LEAT_PORT_UDP will be opened: no EAL */
     bool pci;                /* a port of kind LEAT_PORT_PCI will be opened */
     bool huge_pages;         /* take them when the system has some; else always without */
     const char *file_prefix; /* distinguishes processes; NULL: made from the process id */

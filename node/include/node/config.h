@@ -17,14 +17,22 @@
 #define LEAT_CONFIG_TEXT_BYTES 256u
 #define LEAT_CONFIG_IDS_MAX    16u
 
-enum leat_config_net { LEAT_NET_MEMIF, LEAT_NET_AF_PACKET, LEAT_NET_AF_XDP, LEAT_NET_PCI };
+enum leat_config_net {
+    LEAT_NET_MEMIF,
+    LEAT_NET_AF_PACKET,
+    LEAT_NET_AF_XDP,
+    LEAT_NET_PCI,
+    LEAT_NET_UDP
+};
 enum leat_config_severity { LEAT_LOG_ERROR, LEAT_LOG_WARNING, LEAT_LOG_INFO, LEAT_LOG_DEBUG };
 
 struct leat_config_node {
-    uint32_t id;           /* from 1 */
-    uint32_t ipv4;         /* host byte order */
-    uint8_t mac[6];        /* zero: asked for by ARP */
-    uint16_t worker_count; /* 0: as many as this node */
+    uint32_t id;                       /* from 1 */
+    uint32_t ipv4;                     /* host byte order */
+    uint8_t mac[6];                    /* zero: asked for by ARP */
+    uint16_t worker_count;             /* 0: as many as this node */
+    uint16_t udp_port_base;            /* 0: net.udp_port */
+    char host[LEAT_CONFIG_TEXT_BYTES]; /* a name instead of `ipv4`; empty: none */
 };
 
 struct leat_config {
@@ -46,6 +54,7 @@ struct leat_config {
     char memif_dir[LEAT_CONFIG_TEXT_BYTES];
     uint16_t udp_port_base;
     uint16_t mtu_bytes;
+    uint32_t socket_buffer_bytes; /* udp */
     bool huge_pages;
 
     uint32_t worker_count; /* fixed at format */
@@ -100,6 +109,9 @@ int leat_config_read(const char *path, struct leat_config *ret_config, char *err
 
 /* As the file calls it. */
 const char *leat_config_net_name(enum leat_config_net net);
+
+/* The UDP port of worker 0 of nodes[index]. */
+uint16_t leat_config_node_port(const struct leat_config *config, uint32_t index);
 
 /* Place of `node_id` in nodes[], or -1. */
 int leat_config_node_index(const struct leat_config *config, uint32_t node_id);

@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The port of kind LEAT_PORT_UDP: the datagrams of the DPDK ports, through kernel sockets. Each
+ * udp_x() does what port.h says of leat_port_x(), which calls it. Private to dataplane/.
+ *
+ *   udp_open.c     the sockets
+ *   udp_names.c    host names, resolved in the background
+ *   udp_send.c     a queue for each peer, sent with sendmmsg and segmentation offload (GSO)
+ *   udp_receive.c  recvmmsg, and the splitting of coalesced datagrams (GRO)
+ *   udp_flow.c     keeps a sender from overflowing the receiver's socket buffer
+ *
+ * Worker w has one receiving socket at the node's port + w, so workers share nothing. It sends
+ * through a further socket for each peer, bound to the same port. The kernel charges a socket for
+ * datagrams that wait for ARP, so with one socket a dead peer would hold up the living ones.
+ *
+ * GSO is used only to a peer that takes part in flow control, which shows that it is a kernel
+ * socket too. On a veth, a DPDK node would get the unsegmented packet and an unfinished checksum.
+ * Other peers get single datagrams without a UDP checksum, as from a DPDK node.
+ *
+ * Threads: the worker. Tests: tests/dataplane/test_udp.c, tests/system/test_udp.py.
+ */
+#ifndef LEAT_DATAPLANE_UDP_H
+#define LEAT_DATAPLANE_UDP_H
+
+#include <netinet/in.h>
+#include <stdatomic.h>
+#include <sys/socket.h>
+
+#include "dataplane/port.h"
+#include "udp_flow.h"
+
+#define UDP_HEADERS_BYTES 28u    /* IPv4 and UDP */
+#define UDP_PAYLOAD_MAX   65507u /* of one packet before segmentation */
+#define UDP_SEGMENTS_MAX  64u    /* the least limit of any kernel with GSO */
+/* Two full packets of 44 datagrams for senders who can wait, and 16 places for those who cannot. */
+#define UDP_QUEUE_PATIENT 88u
+#define UDP_QUEUE_MAX     (UDP_QUEUE_PATIENT + 16u)
+#define UDP_RECEIVE_MAX   32u /* packets of one recvmmsg */
+#define UDP_RECEIVE_BYTES 65536u
+
+/* A host name and its current address. It lasts as long as the process. */
+struct udp_name {
+    struct udp_name *next;
+    _Atomic uint32_t ipv4; /* host byte order; 0: not resolved yet */
+    atomic_bool tried;
+    char text[];
+};
+
+struct udp_datagram {
+    uint8_t *bytes; /* its own slot of the port's memory */
+    uint16_t length_bytes;
+    uint8_t worker;
+    bool is_flow; /* a message of udp_flow.h */
+};
+
+struct udp_peer {
+    uint32_t ipv4; /* host byte order; 0: not resolved yet */
+    uint16_t port_base;
+    const struct udp_name *name; /* NULL: the address is fixed */
+    int fd;                      /* for sending; the port's own if the kernel refused another */
+    bool offloads;               /* `fd` is set up for GSO */
+    bool unreachable;            /* the last send failed for lack of a route */
+    uint64_t gso_retry_ns;       /* the kernel refused GSO: none until then */
+    uint64_t busy_ns;            /* when it last sent much */
+    uint32_t bundle_max;
+    unsigned worker_end; /* flows[] from here on were never sent on */
+    unsigned queued;
+    struct udp_datagram queue[UDP_QUEUE_MAX];
+    struct udp_flow flows[LEAT_WORKERS_MAX];
+    uint32_t received_bytes; /* since the last look */
+};
+
+/* What the last recvmmsg returned, and how much of it was handed out. */
+struct udp_inbox {
+    unsigned count, next;
+    uint32_t offset;  /* in packet `next` */
+    unsigned held;    /* datagrams handed out and not released; they pin the buffers */
+    uint8_t *buffers; /* UDP_RECEIVE_MAX of UDP_RECEIVE_BYTES */
+    uint8_t *aligned; /* LEAT_PORT_BURST_MAX slots, for datagrams that lie at an odd address */
+    unsigned aligned_count;
+    struct mmsghdr messages[UDP_RECEIVE_MAX];
+    struct iovec vectors[UDP_RECEIVE_MAX];
+    struct sockaddr_in sources[UDP_RECEIVE_MAX];
+    _Alignas(struct cmsghdr) char controls[UDP_RECEIVE_MAX][2 * CMSG_SPACE(sizeof(uint32_t))];
+};
+
+/* The largest datagram of any peer, whatever this node's MTU. */
+#define UDP_ALIGNED_BYTES LEAT_PORT_MTU_MAX
+
+struct udp_port {
+    int fd;
+    struct leat_port_counters *counters;
+    uint64_t now_ns, look_ns;
+    uint32_t datagram_bytes_max;
+    uint32_t buffer_bytes; /* for receiving, as the kernel counts */
+    uint32_t budget_bytes; /* of it for one sender */
+    bool bundles, gso, gro;
+    void *memory;
+    size_t memory_bytes;
+    unsigned peer_count;
+    struct udp_peer peers[LEAT_PORT_PEERS_MAX];
+    struct udp_inbox inbox;
+};
+
+/* ---- udp_open.c ---- */
+
+int udp_open(const struct leat_port_config *config, struct leat_port_counters *counters,
+             struct udp_port **ret_port, char *error, unsigned error_bytes);
+void udp_close(struct udp_port *port);
+void udp_describe(const struct udp_port *port, char *text, size_t text_bytes);
+
+/* ---- udp_names.c ---- */
+
+/* Blocks. Returns 0 or getaddrinfo's error. */
+int udp_name_resolve(const char *text, uint32_t *ret_ipv4);
+/* Keeps resolving a name in the background. NULL: out of memory or threads. Opening thread. */
+const struct udp_name *udp_name_follow(const char *text);
+
+/* ---- udp_send.c ---- */
+
+int udp_send(struct udp_port *port, unsigned peer, unsigned worker, const void *header,
+             uint32_t header_bytes, const void *payload, uint32_t payload_bytes);
+bool udp_is_full(struct udp_port *port, unsigned peer);
+void udp_flush(struct udp_port *port);
+bool udp_has_unsent(const struct udp_port *port);
+void udp_send_flow(struct udp_port *port, struct udp_peer *peer, unsigned worker,
+                   const struct udp_flow_message *message);
+
+static inline bool udp_peer_is_up(const struct udp_port *port, unsigned peer)
+{
+    return port->peers[peer].ipv4 != 0 && !port->peers[peer].unreachable;
+}
+
+/* ---- udp_receive.c ---- */
+
+void udp_receive_init(struct udp_port *port);
+unsigned udp_receive(struct udp_port *port, uint64_t now_ns, struct leat_packet *packets,
+                     unsigned max);
+void udp_release(struct udp_port *port, unsigned count);
+
+static inline bool udp_has_received(const struct udp_port *port)
+{
+    return port->inbox.next < port->inbox.count;
+}
+
+#endif
