@@ -36,19 +36,29 @@ if cc.get_id() == 'gcc' and get_option('b_sanitize') == 'none' and get_option('o
   whole_program = ['-flto', '-flto=auto'] # the first takes -fno-lto back
 endif
 
+with_tests = get_option('tests') or get_option('fuzz')
+
 isal_dep = dependency('libisal')
 uring_dep = dependency('liburing')
 yaml_dep = dependency('yaml-0.1')
 cjson_dep = dependency('libcjson')
-cmocka_dep = dependency('cmocka')
 threads_dep = dependency('threads')
 
 inc_leat = include_directories('include')
 
 subdir('base')
 fs = import('fs')
-foreach folder : ['dataplane', 'replication', 'storage', 'client', 'node', 'tools', 'bench', 'docs', 'tests']
+foreach folder : ['dataplane', 'replication', 'storage', 'client', 'node', 'tools', 'bench', 'docs']
   if fs.is_file(folder / 'meson.build')
     subdir(folder)
   endif
 endforeach
+
+# An option, because meson before 1.7 builds every test that it knows by default.
+if with_tests
+  cmocka_dep = dependency('cmocka')
+  subdir('tests')
+else
+  test('tests are not configured', find_program('sh'),
+    args: ['-c', 'echo "run tools/test.sh, or: meson configure -Dtests=true" >&2; exit 1'], verbose: true)
+endif

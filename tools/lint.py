@@ -96,7 +96,7 @@ def compiler_flags(build: Path) -> dict[Path, list[str]]:
     """The flags that decide how each source of the build is parsed."""
     database = build / "compile_commands.json"
     if not database.exists():
-        raise LintError(f"clang-tidy needs {database}; run `meson setup {build}` or give --build")
+        raise LintError(f"clang-tidy needs {database}; run `meson setup {build} -Dtests=true` or give --build")
     flags: dict[Path, list[str]] = {}
     for row in json.loads(database.read_text(encoding="utf-8")):
         words, kept = shlex.split(row["command"]), []

@@ -175,7 +175,9 @@ def build_all(root, only):
         targets = ["tests/sim/leat-sim"] if name == "dassert" else []
         commands = [["ninja", "-C", folder, *targets]]
         if not os.path.exists(os.path.join(folder, "build.ninja")):
-            commands.insert(0, ["meson", "setup", folder, ROOT, *BUILDS[name]])
+            commands.insert(0, ["meson", "setup", folder, ROOT, "-Dtests=true", *BUILDS[name]])
+        else:
+            commands[:0] = [["ninja", "-C", folder, "build.ninja"], ["meson", "configure", folder, "-Dtests=true"]]
         for command in commands:
             print(f"soak: {shlex.join(command)}", flush=True)
             done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)

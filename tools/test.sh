@@ -60,7 +60,9 @@ progress() { echo "[$SECONDS s] $1"; }
 configure() {
   local folder=$build_root/$1
   shift
-  { [ -f "$folder/build.ninja" ] || meson setup "$folder" "$@"; } >"$folder.setup.log" 2>&1 &&
+  { [ -f "$folder/build.ninja" ] || meson setup "$folder" -Dtests=true "$@"; } >"$folder.setup.log" 2>&1 &&
+    ninja -C "$folder" build.ninja >>"$folder.setup.log" 2>&1 &&
+    meson configure "$folder" -Dtests=true >>"$folder.setup.log" 2>&1 && # of a folder that was made without
     ninja -C "$folder" build.ninja >>"$folder.setup.log" 2>&1 && return
   tail -20 "$folder.setup.log" >&2
   echo "test.sh: configuring failed, see $folder.setup.log" >&2

@@ -69,7 +69,7 @@ class Program:
     def __init__(self, build: Path, name: str, rebuild: bool) -> None:
         self.build = build.resolve()
         if not (self.build / "build.ninja").exists():
-            raise BugError(f"{build} is not a build folder; run: meson setup {build}")
+            raise BugError(f"{build} is not a build folder; run: meson setup {build} -Dtests=true")
         targets = json.loads((self.build / "meson-info/intro-targets.json").read_text(encoding="utf-8"))
         paths = [Path(target["filename"][0]).resolve() for target in targets
                  if target["name"] == name and target["type"] == "executable"]
