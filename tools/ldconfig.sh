@@ -6,5 +6,7 @@
 PATH=$PATH:/usr/sbin:/sbin
 command -v ldconfig >/dev/null || exit 0
 [ "$(id -u)" -ne 0 ] || ldconfig
-ldconfig -p | grep -q "=> $1/libleat.so.0$" ||
-  echo "The loader does not look into $1: programs that use libleat start with LD_LIBRARY_PATH=$1"
+ldconfig -p | grep -q "=> $1/libleat.so.0$" && exit 0
+hint="The loader does not search $1: start programs that use libleat with LD_LIBRARY_PATH=$1"
+# meson hides the output of a script that succeeds
+(echo "$hint" >/dev/tty) 2>/dev/null || echo "$hint"
