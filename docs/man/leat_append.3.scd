@@ -34,47 +34,62 @@ enum leat_end leat_outcome(int error);
 
 # DESCRIPTION
 
-An append ends in one of three ways within its deadline: ok, in the log; no, certainly not in the log;
-unknown. *leat_outcome* tells which an error is. A record is in the log at most once.
+An append has one of three outcomes within its deadline: ok (in the log), no (certainly not in the
+log) or unknown. *leat_outcome* maps an error to its outcome. A record is in the log at most once.
 
-The result has position and offset. When a leader changed while several appends were on their way, all that is
-learned of one may be that it is in the log: both are UINT64_MAX then. Those of an append that was alone on its way are known.
+The result has the record's position and offset. If the leader changed while several appends were in
+flight, both can be UINT64_MAX: the record is in the log, at an unknown place. They are always known
+for an append that was the only one in flight.
 
-*leat_append* waits, and gives its own result; those of others stay to be taken. *leat_append_start* does not
-wait; *leat_poll* and *leat_wait* give results, in order per log. *leat_flush* waits until every append has
-ended, and leaves the results; *leat_in_flight* says how many have not ended. *leat_claim* gives room in the
-ring to write into, *leat_publish* hands it over, *leat_claim_abort* gives it back.
+*leat_append* blocks and returns its own result. The results of other appends stay queued.
 
-*leat_append_if* and *leat_append_at* are *leat_append* and *leat_append_start* under a condition: the record is
-appended only if it gets that _offset_; else LEAT_ECONDITION, and _detail_ is the next offset.
+*leat_append_start* does not block. *leat_poll* and *leat_wait* return results, in order for each
+log. *leat_flush* waits until every append has completed, and leaves the results queued.
+*leat_in_flight* returns the number of pending appends.
+
+*leat_claim* reserves space in the ring for a record. *leat_publish* submits the record, and
+*leat_claim_abort* releases the space.
+
+*leat_append_if* and *leat_append_at* are the conditional forms of *leat_append* and
+*leat_append_start*. The record is appended only if it gets _offset_. Otherwise the error is
+LEAT_ECONDITION, and _detail_ is the log's next offset.
 
 # ERRORS
 
-Of a start (*leat_append_start*, *leat_append_at*, *leat_claim*, *leat_publish*), which then appended nothing:
+*leat_append_start*, *leat_append_at*, *leat_claim* and *leat_publish* append nothing if they fail:
 
 LEAT_EAGAIN
-	The ring or the table of appends is full, the node is away and the log was not used before, or a new identity
-	is due after a session's end: take results (*leat_poll*), try again.
+	The ring or the table of appends is full. Or the node is unavailable and the log was not used
+	before. Or the client must take a new identity because its session ended. Call *leat_poll* and
+	try again.
 
 LEAT_EACCESS
-	The log is another user's, who has not let this one append (*leat_log_allow*(3)). Of a result too, when that was
-	withdrawn meanwhile: certainly not appended.
+	The log's owner has not allowed this user to append (*leat_log_allow*(3)). A result has this
+	error if access was revoked meanwhile. The record was not appended.
 
-LEAT_ETOOBIG, LEAT_ENOLOG, LEAT_ELEVEL, LEAT_EINVAL
-	The record is larger than the log takes; there is no such log; it refuses replicated appends; an argument is
-	not valid, or a claim or a batch is open.
+LEAT_ETOOBIG
+	The record is larger than the log's largest entry.
 
-Of a result, beside these:
+LEAT_ENOLOG
+	There is no such log.
+
+LEAT_ELEVEL
+	The log does not accept replicated appends.
+
+LEAT_EINVAL
+	An argument is invalid, or a claim or a batch is open.
+
+A result can also have these errors:
 
 LEAT_ECONDITION, LEAT_EFENCEDOUT
-	Certainly not appended: the log's next offset, or its fence epoch, is _detail_.
+	The record was not appended. _detail_ is the log's next offset or its fence epoch.
 
 LEAT_EDEADLINE, LEAT_ECLOSED, LEAT_ESESSION, LEAT_ENOSESSION, LEAT_ESESSIONS, LEAT_ENOSPACE, LEAT_EDELETED, LEAT_ENOLEADER, LEAT_EPROTO, LEAT_ERESTORED, LEAT_EDIVERGED
-	Unknown: it may be in the log. With LEAT_ESESSION, what was acknowledged before, in the same session and log,
-	with a sequence above _last_sequence_ is lost, and nothing else.
+	The outcome is unknown. LEAT_ESESSION also means that the acknowledged appends of this session
+	and log with a sequence above _last_sequence_ are lost. No others are.
 
-Of *leat_wait* and *leat_flush*: LEAT_EDEADLINE, nothing or not everything ended in time. Of all, in a child after
-*fork*: LEAT_EFORK.
+*leat_wait* and *leat_flush* return LEAT_EDEADLINE if they time out. In a child after *fork*(2), all
+functions return LEAT_EFORK.
 
 # SEE ALSO
 

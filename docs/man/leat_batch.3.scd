@@ -4,7 +4,7 @@ leat_batch(3)
 
 # NAME
 
-leat_batch - records that are appended all or not at all
+leat_batch - append several records atomically
 
 # SYNOPSIS
 
@@ -24,24 +24,27 @@ void leat_batch_abort(struct leat_client *client);
 
 # DESCRIPTION
 
-Up to LEAT_BATCH_RECORDS records with consecutive offsets, built in the client's own ring, handed over by
-commit under one sequence: one result, the last record's. With 48 bytes for each record a batch is at most
-one largest entry and 48 bytes. It takes at most a quarter of the ring, unless _bytes_max_ is given
-and fits the ring.
+A batch is up to LEAT_BATCH_RECORDS records that get consecutive offsets. All of them are appended,
+or none. A batch has one sequence and one result, which describes its last record.
 
-*leat_batch_begin* opens one, *leat_batch_add* copies a record into it, *leat_batch_reserve* gives room for one to be
-written, *leat_batch_commit* hands the batch over, *leat_batch_commit_at* under the condition that its first record
-gets _offset_. *leat_batch_abort* gives it back.
+Counting 48 bytes for each record, a batch is at most the log's largest entry plus 48 bytes. It
+takes at most a quarter of the client's ring, unless _bytes_max_ is given and fits the ring.
+
+*leat_batch_begin* opens a batch in the ring. *leat_batch_add* copies a record into it.
+*leat_batch_reserve* adds a record and returns the space to write it into.
+
+*leat_batch_commit* submits the batch. *leat_batch_commit_at* submits it on the condition that its
+first record gets _offset_. *leat_batch_abort* discards it.
 
 # ERRORS
 
-As of *leat_append_start*(3); and
+The errors of *leat_append_start*(3), and:
 
 LEAT_ETOOBIG
-	The record does not fit: the batch is as it was.
+	The record does not fit. The batch is unchanged.
 
 LEAT_EINVAL
-	A batch without a record, or none is open, or another claim is.
+	The batch is empty, no batch is open, or another claim is open.
 
 # SEE ALSO
 

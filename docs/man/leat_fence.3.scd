@@ -4,7 +4,7 @@ leat_fence(3)
 
 # NAME
 
-leat_fence - shut older writers out of a log
+leat_fence - exclude older writers from a log
 
 # SYNOPSIS
 
@@ -18,9 +18,11 @@ int leat_writer_epoch(struct leat_client *client, uint32_t log, uint32_t epoch);
 
 # DESCRIPTION
 
-After *leat_fence* no append of a lower epoch gets into the log: it ends with LEAT_EFENCEDOUT, _detail_ the
-log's epoch. This client's appends carry _epoch_ from then on. *leat_writer_epoch* sets what they carry
-without a fence, for a writer that comes back.
+After *leat_fence*, the log refuses appends with a writer epoch below _epoch_. They fail with
+LEAT_EFENCEDOUT, and _detail_ is the log's epoch. This client's appends carry _epoch_ from then on.
+
+*leat_writer_epoch* sets the epoch that this client's appends carry, without setting a fence. Use it
+when the current writer reconnects.
 
 # ERRORS
 
@@ -28,12 +30,13 @@ LEAT_EFENCEDOUT
 	The log's epoch, _detail_, is not below _epoch_.
 
 LEAT_EINVAL
-	The epoch is 0.
+	_epoch_ is 0.
 
 LEAT_EPERM
-	The log is another user's, and this one is neither the node's nor root. Log 1 is theirs.
+	The log belongs to another user, and the caller is neither the node's user nor root. Log 1
+	belongs to those two.
 
-Others as of *leat_append*(3): *leat_outcome* says which of them leave open whether the fence is in the log.
+The other errors are those of *leat_append*(3). *leat_outcome* tells whether the fence may be set.
 
 # SEE ALSO
 

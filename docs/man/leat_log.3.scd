@@ -26,29 +26,48 @@ int leat_log_info(struct leat_client *client, uint32_t log, struct leat_log_info
 
 # DESCRIPTION
 
-A log is known by its number, which is never reused; *leat_log_find* finds it by name. Creating returns
-when the log takes appends at this node. These calls block and need no client, but for *leat_log_info*.
+A log is identified by its number, which is never reused. These functions block. Only
+*leat_log_info* needs a client.
 
-*leat_log_create* makes a log, *leat_log_delete* deletes one with all its records, *leat_log_configure* sets its
-retention, *leat_log_allow* who may use it beside its owner, on every node. *leat_logs* lists what there is. *leat_log_info* says what a log is and who leads it.
+*leat_log_create* creates a log on every node, and returns when it accepts appends at this node.
+*leat_log_delete* deletes a log with all its records. *leat_log_configure* sets its retention.
+*leat_log_allow* sets who may use it besides its owner.
+
+*leat_logs* lists the logs. *leat_log_find* finds one by name. *leat_log_info* returns a log's
+settings and its leader.
 
 # ERRORS
 
 LEAT_EDEADLINE, LEAT_ECLOSED
-	Of a change: it may have been made, or be made later: look at *leat_logs*. Else: no answer in time.
+	There was no answer in time. A change may have taken effect, or may do so later. Check with
+	*leat_logs*.
 
-LEAT_ENOLOG, LEAT_EEXISTS
-	There is no such log; there is one of that name.
+LEAT_ENOLOG
+	There is no such log.
 
-LEAT_EBUDGET, LEAT_EQUOTA, LEAT_EPERM
-	A node's *memory.budget* does not hold it; this user has as many logs as it may, or they
-	would keep more than *quotas.disk* (a log without _retention_bytes_ keeps everything); the log is another user's.
+LEAT_EEXISTS
+	A log with that name exists.
+
+LEAT_EBUDGET
+	The log would exceed a node's *memory.budget* or limit of open files, or the maximum number of
+	logs.
+
+LEAT_EQUOTA
+	This user has too many logs, or they would keep more than *quotas.disk*. A log without
+	_retention_bytes_ keeps everything.
+
+LEAT_EPERM
+	The log belongs to another user.
 
 LEAT_EINVAL
-	A name, a size or a retention is not valid; logs 0 and 1 stay. _explanation_ says which.
+	A name, size or retention is invalid, or the log is 0 or 1 and cannot be deleted. _explanation_
+	has the details.
 
-LEAT_EAGAIN, LEAT_ENONODE
-	The node is busy or makes other changes: try again; no node answers at the socket.
+LEAT_EAGAIN
+	The node is busy with other changes. Try again.
+
+LEAT_ENONODE
+	No node answers at the socket.
 
 # SEE ALSO
 

@@ -16,15 +16,20 @@ int leat_poll_fd(struct leat_client *client);
 
 # DESCRIPTION
 
-*leat_poll_fd* gives a descriptor for *poll*(2) and *epoll*(7): readable when there may be results, when a log that is watched
-or read here moved, when a deadline passed, when the node went or is back. It is armed by looking and
-finding nothing: after it woke, call *leat_poll* until it returns 0, *leat_reader_next* until
-LEAT_EAGAIN or LEAT_ENONODE, *leat_events* until it returns 0. The node looks every millisecond for whom to wake.
+*leat_poll_fd* returns a descriptor for *poll*(2) or *epoll*(7). It becomes readable when results may
+be available, a log that the client watches or reads has changed, a deadline has passed, or the node
+has stopped or returned.
+
+After each wake-up, drain everything to arm the descriptor again. Call *leat_poll* until it returns
+0, *leat_reader_next* until it returns LEAT_EAGAIN or LEAT_ENONODE, and *leat_events* until it
+returns 0.
+
+The node checks every millisecond for clients to wake.
 
 # ERRORS
 
 LEAT_ESYSTEM
-	A system call failed: no more descriptors, as a rule.
+	A system call failed, usually because the process has no free descriptors.
 
 # SEE ALSO
 

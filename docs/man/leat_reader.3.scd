@@ -26,46 +26,53 @@ int leat_tail(struct leat_client *client, uint32_t log, enum leat_ack level,
 
 # DESCRIPTION
 
-A reader gives what is committed at _level_, in order, without gaps, from LEAT_FROM_OFFSET, LEAT_FROM_TIME
-(nanoseconds since 1970: the first record whose log time is not below), LEAT_FROM_START or LEAT_FROM_END.
-Seeking halves segments and their indexes.
+A reader returns the records that are committed at _level_, in order and without gaps. It starts at
+LEAT_FROM_START, LEAT_FROM_END, LEAT_FROM_OFFSET or LEAT_FROM_TIME. With LEAT_FROM_TIME, _value_ is
+in nanoseconds since 1970, and the reader starts at the first record with that log time or a later
+one. Seeking is a binary search.
 
-*leat_reader_next* gives the next record, *leat_reader_wait* waits for it at the end. *leat_reader_offset* is the offset of
-the record that comes next. *leat_reader_close* is called before *leat_detach* of the client.
+*leat_reader_next* returns the next record. *leat_reader_wait* blocks until there is one.
+*leat_reader_offset* returns the offset of the next record. Call *leat_reader_close* before
+*leat_detach*.
 
-*leat_wait_position* waits until this node knows that the record at _position_ is committed: its readers see it then.
-*leat_tail* asks the leader and a majority, and waits up to 5 s for them: not below any append acknowledged before
-the call.
+*leat_wait_position* waits until this node knows that the record at _position_ is committed. Readers
+on this node then see it.
+
+*leat_tail* returns the end of the log, confirmed by the leader and a majority. The result covers
+every append that was acknowledged before the call. It waits for up to 5 s.
 
 # ERRORS
 
 LEAT_EAGAIN
-	Of *leat_reader_next*: at the end, nothing new. Of *leat_reader_open* and *leat_tail*: the node is away or too slow
-	to answer; *leat_poll*, and try again.
+	From *leat_reader_next*: the reader is at the end. From *leat_reader_open* and *leat_tail*: the
+	node is unavailable or slow. Call *leat_poll* and try again.
 
 LEAT_ENONODE
-	There is more, but the node is away, starts again, or does not answer. A later call goes on when it does.
+	There are more records, but the node is unavailable. A later call continues when it is back.
 
 LEAT_EVERIFYING
-	There is more: the node reads the segment through before it gives it away, for more than two seconds now. Call
+	There are more records, but the node has been verifying their segment for over two seconds. Call
 	again.
 
 LEAT_ETRIMMED, LEAT_EROLLBACK
-	What came next was trimmed; records that were read at the replicated level were rolled back. Told once: the
-	reader goes on where it can, and *leat_reader_offset* says where.
+	The next records were trimmed, or records that were read at the replicated level were rolled
+	back. This is reported once. *leat_reader_offset* says where the reader continues.
 
 LEAT_ECORRUPT, LEAT_EIO
-	The node's disk is damaged there, and not repaired from its peers within two seconds. A later call goes on when
-	it is.
+	The node's copy is corrupt and was not repaired within two seconds. A later call continues when
+	it has been repaired.
 
 LEAT_EDEADLINE
-	Of *leat_reader_wait*: nothing came in time. Of *leat_wait_position* and *leat_tail*: no answer in time.
+	The call timed out.
 
 LEAT_EACCESS
-	The log is another user's, who has not let this one read (*leat_log_allow*(3)).
+	The log's owner has not allowed this user to read (*leat_log_allow*(3)).
 
-LEAT_ENOLEADER, LEAT_ENOLOG, LEAT_EINVAL, LEAT_ENOMEM
-	No leader in time (*leat_tail*); no such log, or it was deleted; an argument is not valid; no memory.
+LEAT_ENOLEADER
+	*leat_tail* found no leader in time.
+
+LEAT_ENOLOG, LEAT_EINVAL, LEAT_ENOMEM
+	The log does not exist, an argument is invalid, or memory ran out.
 
 # SEE ALSO
 

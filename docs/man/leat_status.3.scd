@@ -4,7 +4,7 @@ leat_status(3)
 
 # NAME
 
-leat_status - look at a node, operate it
+leat_status - inspect and operate a node
 
 # SYNOPSIS
 
@@ -27,34 +27,45 @@ int leat_damage_accept(const char *socket, uint32_t log, char *explanation,
 
 # DESCRIPTION
 
-*leat_status* gives the state as a JSON object, to be freed by the caller; *leat_status_log* that of one log, with its
-sessions. The others ask for something to be done to a log, and take the node's user or root; a trim, its owner too. Any node may be asked for
-*leat_trim*, which lets go of whole segments below _position_, and for *leat_transfer*, which hands leadership to
-_to_node_ (0: to the follower that is furthest): they go on to the log's leader, whose word is waited for 3 s at most.
+*leat_status* returns the node's state as a JSON object, which the caller frees. *leat_status_log*
+returns the state of one log, with its sessions.
+
+*leat_trim* removes the whole segments below _position_. *leat_transfer* transfers leadership to
+_to_node_, or to the most up-to-date follower if that is 0. Any node forwards these requests to the
+log's leader, and waits for up to 3 s.
 
 *leat_session_close* closes the session of _client_, a UUID from *leat_status_log*. Any node may be
-asked. It returns 0 once the committed log has no such session. Users may close their own sessions;
-another user's takes the right to administer the log (LEAT_EACCESS).
+asked. It returns 0 once the committed log has no such session. Users may close their own sessions.
+Closing another user's needs the right to administer the log.
 
-*leat_amnesia_accept* lets a log go on after a majority lost its memory; *leat_damage_accept* lets a replica that lost
-what it had acknowledged vote and lead again: both may give records up.
+*leat_amnesia_accept* lets a log continue although replicas lost their memory.
+*leat_damage_accept* lets a replica that lost acknowledged data vote and lead again. Both can lose
+records.
+
+Transfers and both accept functions need the node's user or root. A log's owner may also trim it.
 
 # ERRORS
 
 LEAT_EPERM, LEAT_EACCESS
-	This takes the node's user or root, or this user may not ask at all; it may not trim this log.
+	This user may not use the node, or may not do this to the log.
 
 LEAT_ENOTLEADER
-	There is no leader, or nobody took over.
+	The log has no leader, or no follower took over.
 
 LEAT_EDEADLINE, LEAT_ECLOSED
-	It may have been done, or be done later; of a status: no answer in time.
+	There was no answer in time. An operation may have taken effect, or may do so later.
 
 LEAT_EINVAL
-	A trim's _position_ is not committed yet; a loss is to be accepted of a replica that has none.
+	The _position_ of a trim is not committed yet, or the replica has no loss to accept.
 
-LEAT_ENOLOG, LEAT_EAGAIN, LEAT_ENONODE
-	No such log here; the node is busy: try again; no node answers at the socket.
+LEAT_ENOLOG
+	This node has no such log.
+
+LEAT_EAGAIN
+	The node is busy. Try again.
+
+LEAT_ENONODE
+	No node answers at the socket.
 
 # SEE ALSO
 

@@ -4,7 +4,7 @@ leat_watch(3)
 
 # NAME
 
-leat_watch - who leads a log
+leat_watch - watch the leadership of a log
 
 # SYNOPSIS
 
@@ -17,14 +17,20 @@ int leat_events(struct leat_client *client, struct leat_event *events, unsigned 
 
 # DESCRIPTION
 
-*leat_watch* has a log watched. *leat_events* tells what changed of the watched logs since the last call: leader, this node's role,
-rollbacks; first what holds now. It looks at shared memory only, but for a log's first look after the node was
-started anew.
+*leat_watch* adds a log to the client's watched logs. *leat_events* reports their changes since the
+last call: the leader, this node's role, and rollbacks. The first event describes the current state.
+*leat_events* reads only shared memory, except for its first check of a log after the node restarts.
 
 # ERRORS
 
-LEAT_ENOLOG, LEAT_EAGAIN, LEAT_ECLOSED
-	No such log; not attached just now, and the log was not used before; the node let this client go.
+LEAT_ENOLOG
+	There is no such log.
+
+LEAT_EAGAIN
+	The client is reconnecting, and the log was not used before.
+
+LEAT_ECLOSED
+	The node has disconnected this client.
 
 # SEE ALSO
 

@@ -14,8 +14,8 @@ cc ... $(pkg-config --cflags --libs leat)
 
 # DESCRIPTION
 
-Appends to and reads from the logs of the node on this host, through shared memory. leat/leat.h
-documents every function, its units, errors and thread rules; these pages group them:
+libleat appends to and reads from logs through shared memory with the node on this host. leat/leat.h
+documents each function's units, errors and thread rules. These pages group the functions:
 
 *leat_attach*(3)
 	Connect to the node on this host.
@@ -24,10 +24,10 @@ documents every function, its units, errors and thread rules; these pages group 
 	Append records to a log.
 
 *leat_batch*(3)
-	Records that are appended all or not at all.
+	Append several records atomically.
 
 *leat_fence*(3)
-	Shut older writers out of a log.
+	Exclude older writers from a log.
 
 *leat_reader*(3)
 	Read and follow a log.
@@ -36,13 +36,13 @@ documents every function, its units, errors and thread rules; these pages group 
 	Create, delete, configure and list logs.
 
 *leat_watch*(3)
-	Who leads a log.
+	Watch the leadership of a log.
 
 *leat_poll_fd*(3)
 	Wait for a client in an event loop.
 
 *leat_status*(3)
-	Look at a node, operate it.
+	Inspect and operate a node.
 
 # EXAMPLE
 
