@@ -25,7 +25,7 @@ static const struct error_row *error_find(int error)
 const char *leat_error_text(int error)
 {
     const struct error_row *row = error_find(error);
-    return row ? row->text : "an error without a name";
+    return row ? row->text : "unknown error";
 }
 
 const char *leat_error_name(int error)

@@ -45,8 +45,9 @@ static int boot_logs(struct node_worker *worker, char *error, unsigned error_byt
         rc = leat_storage_commit_begin(worker->env.storage, &worker->env.incarnation);
         if (rc != LEAT_OK)
             snprintf(error, error_bytes, "worker %u: %s", worker->env.number,
-                     rc == LEAT_ECORRUPT ? "its directory is of another time than worker 0's"
-                                         : leat_storage_fence_reason(worker->env.storage));
+                     rc == LEAT_ECORRUPT
+                         ? "its directory and worker 0's are from different copies of the node"
+                         : leat_storage_fence_reason(worker->env.storage));
     }
     worker->env.now_ns = leat_clock_monotonic_ns(); /* what was read took its time */
     for (uint32_t i = 0; i < count; i++) {
@@ -154,7 +155,7 @@ static int boot_port(struct node_worker *worker, char *error, unsigned error_byt
     }
     if (config->net == LEAT_NET_MEMIF && config->memif_dir[0] != 0 &&
         !directory_make(config->memif_dir, DIRECTORY_OF_NODE)) {
-        snprintf(error, error_bytes, "net.memif_dir: %.200s cannot be made: %s", config->memif_dir,
+        snprintf(error, error_bytes, "net.memif_dir: cannot create %.200s: %s", config->memif_dir,
                  strerror(errno));
         return LEAT_ESYSTEM;
     }

@@ -57,7 +57,8 @@ static int command_amnesia(struct node_worker *worker, struct node_command *comm
 {
     if (!log->core.amnesiac) {
         snprintf(command->text, command->text_bytes,
-                 "log %u of this node is not amnesiac: ask a node whose leat status says so",
+                 "log %u is not amnesiac on this node: use a node whose 'leat status' shows it as "
+                 "amnesiac",
                  log->id);
         return LEAT_EINVAL;
     }
@@ -80,7 +81,8 @@ static int command_damage(struct node_worker *worker, struct node_command *comma
     const struct leat_core *core = &log->core;
     if (!core->damaged) {
         snprintf(command->text, command->text_bytes,
-                 "log %u of this node is not damaged: ask a node whose leat status says so",
+                 "log %u is not damaged on this node: use a node whose 'leat status' shows it as "
+                 "damaged",
                  log->id);
         return LEAT_EINVAL;
     }

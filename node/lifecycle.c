@@ -232,7 +232,7 @@ static int life_prepare(struct node_lifecycle *life, struct node_log *log,
     if (row->access.owner_uid == 0 || held_bytes(&life->held, row->access.owner_uid) <=
                                           life->config->arena_budget_bytes / LIFE_HELD_SHARE)
         return log_prepare(log, worker, &life->boot, row, error, error_bytes);
-    snprintf(error, error_bytes, "clients still map deleted logs of user %u, its owner",
+    snprintf(error, error_bytes, "clients still map too many deleted logs of its owner, user %u",
              row->access.owner_uid);
     return LEAT_EQUOTA;
 }
@@ -247,7 +247,7 @@ static void life_create_log(struct node_lifecycle *life, const struct leat_catal
     if (rc != LEAT_OK) {
         static struct logger_rate rate;
         logger_limited(life->out, &rate, leat_clock_monotonic_ns(), LEAT_LOG_ERROR,
-                       "log %u (%s) cannot be made here: %s; it is tried again", row->log_id,
+                       "log %u (%s) cannot be created on this node: %s; will retry", row->log_id,
                        row->name, log ? error : "out of memory");
         log_free(log);
         retry_later(&life->creating, row->log_id);
@@ -301,8 +301,8 @@ static void life_finish(struct node_lifecycle *life, struct life_slot *slot)
     if (command->kind == NODE_COMMAND_LOG_CREATE && command->error != LEAT_OK) {
         static struct logger_rate rate;
         logger_limited(life->out, &rate, leat_clock_monotonic_ns(), LEAT_LOG_ERROR,
-                       "log %u (%s) cannot be made here: %s; it is tried again", command->log_id,
-                       command->change.row.name, leat_error_text(command->error));
+                       "log %u (%s) cannot be created on this node: %s; will retry",
+                       command->log_id, command->change.row.name, leat_error_text(command->error));
         retry_later(&life->creating, command->log_id);
         removed_forget_arena(life->removed, command->log->arena.path);
         unlink(command->log->arena.path);

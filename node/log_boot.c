@@ -164,7 +164,7 @@ static void boot_report(struct node_log *log, const struct leat_recovered *recov
                 recovered->clean ? "clean stop" : "no clean stop",
                 log->accepts_replicated ? "durable and replicated" : "durable only");
     if (recovered->torn)
-        logger_line(out, LEAT_LOG_INFO, "log %u: cut a torn tail [%lu, %lu)", log->id,
+        logger_line(out, LEAT_LOG_INFO, "log %u: truncated a torn tail [%lu, %lu)", log->id,
                     (unsigned long)recovered->torn_pos, (unsigned long)recovered->torn_end);
     if (recovered->lost_newest)
         logger_line(out, LEAT_LOG_ERROR,
@@ -176,13 +176,14 @@ static void boot_report(struct node_log *log, const struct leat_recovered *recov
                     log->id, (unsigned long)recovered->chain.next_offset);
     if (recovered->damaged)
         logger_line(out, LEAT_LOG_ERROR,
-                    "log %u: damaged at %lu, below what was durable (to %lu in term %u): waits "
-                    "for repair from its peers",
+                    "log %u: damaged at %lu, but was durable to %lu in term %u: waiting for repair "
+                    "from its peers",
                     log->id, (unsigned long)recovered->chain.position,
                     (unsigned long)recovered->claim_end, recovered->claim_term);
     if (amnesiac)
         logger_line(out, LEAT_LOG_WARNING,
-                    "log %u: memory was lost: votes are marked until the leader clears it",
+                    "log %u: memory was lost: this replica is amnesiac until it has caught up with "
+                    "a leader",
                     log->id);
 }
 
@@ -206,15 +207,15 @@ static int boot_recover(struct node_worker *worker, struct node_log *log,
         bool misfit = state->walk.misfit;
         if (misfit && state->walk.misfit_pos < state->recovered.commit_d) {
             snprintf(error, error_bytes,
-                     "log %u: the committed frame at %lu does not fit what came before it: replace "
+                     "log %u: the committed frame at %lu contradicts the preceding log: replace "
                      "the node",
                      log->id, (unsigned long)state->walk.misfit_pos);
             return LEAT_ECORRUPT;
         }
         if (!state->walk.begun) { /* small-ring seeds 910000202 and 910000938 at cfb7e7d */
             snprintf(error, error_bytes,
-                     "log %u: no record of the journal is left that says how far it goes, or its "
-                     "segment at %lu cannot be read: replace the node",
+                     "log %u: the journal has no record of its end, or its segment at %lu is "
+                     "unreadable: replace the node",
                      log->id, (unsigned long)state->recovered.start_pos);
             return LEAT_ECORRUPT;
         }
@@ -225,7 +226,7 @@ static int boot_recover(struct node_worker *worker, struct node_log *log,
             return LEAT_OK;
         }
     }
-    snprintf(error, error_bytes, "log %u: committed to %lu but recovered to %lu only", log->id,
+    snprintf(error, error_bytes, "log %u: committed to %lu but recovered only to %lu", log->id,
              (unsigned long)log->applied.position, (unsigned long)commit_d);
     return LEAT_ECORRUPT;
 }

@@ -240,7 +240,8 @@ static void node_advance_phase(struct node *node)
 {
     int phase = atomic_load_explicit(&node->phase, memory_order_relaxed);
     if (phase == NODE_SERVING && atomic_load_explicit(&node->stop_wanted, memory_order_relaxed)) {
-        logger_line(&node->out, LEAT_LOG_INFO, "stopping: hands leadership over and drains");
+        logger_line(&node->out, LEAT_LOG_INFO,
+                    "stopping: transferring leadership and draining writes");
         atomic_store(&node->phase, NODE_DRAINING);
     } else if (phase == NODE_DRAINING && node_all_reached(node, NODE_DRAINING)) {
         atomic_store(&node->phase, NODE_CLOSING);
@@ -369,7 +370,7 @@ static int lane_stop_clean(const struct node_lane *lane)
     if (atomic_load(&lane->durable))
         return leat_storage_clean_stop(lane->worker->env.storage);
     logger_line(&lane->node->out, LEAT_LOG_WARNING,
-                "worker %u: the disk did not take in time all that is in memory",
+                "worker %u: timed out writing the remaining data to disk",
                 lane->worker->env.number);
     return LEAT_EDEADLINE;
 }
@@ -495,8 +496,7 @@ static int node_try_lcores(struct node *node)
         if (lcore < 0 || sched_setaffinity(0, sizeof(set), &set) == 0)
             continue;
         logger_line(&node->out, LEAT_LOG_ERROR,
-                    "worker %u: lcore %d cannot be used: %s; name another in worker.lcore or "
-                    "worker.lcores",
+                    "worker %u: lcore %d cannot be used: %s; change worker.lcore or worker.lcores",
                     i, lcore, strerror(errno));
         rc = LEAT_ESYSTEM;
     }
@@ -525,7 +525,8 @@ static int node_open(struct node *node, const struct leat_config *config)
     int rc = logger_open(&node->out, config);
     if (rc != LEAT_OK) {
         fprintf(stderr, "leatd: log.file: cannot open %s: %s%s\n", config->log_file,
-                strerror(errno), errno == ENOENT ? ": make its directory (leat format does)" : "");
+                strerror(errno),
+                errno == ENOENT ? ": create its directory, or run 'leat format'" : "");
         return rc;
     }
     signal(SIGPIPE, SIG_IGN);

@@ -330,7 +330,8 @@ static void pass_cut(struct node_worker *worker, struct node_log *log,
                      const struct leat_core_effects *effects)
 {
     logger_line(worker->env.out, LEAT_LOG_INFO, "log %u: %s at %lu", log->id,
-                effects->reset ? "begins anew" : "cut", (unsigned long)effects->cut_pos);
+                effects->reset ? "restarts from the leader's base" : "truncated",
+                (unsigned long)effects->cut_pos);
     enum log_cut_result result = log_cut(log, effects);
     if (result == LOG_CUT_RESET)
         clients_doubt(&worker->clients, log);
@@ -387,8 +388,8 @@ static void pass_tell_space(struct node_worker *worker)
         worker->full_changed_ns = 0;
         if (full)
             logger_line(worker->env.out, LEAT_LOG_WARNING,
-                        "no space left in %s: this node takes no more records until there is; "
-                        "trim logs or free some",
+                        "no space left in %s: this node cannot store more records; trim logs or "
+                        "free some space",
                         worker->env.config->data_dir);
         else
             logger_line(worker->env.out, LEAT_LOG_INFO, "there is space in %s again",
@@ -413,7 +414,7 @@ static void pass_watch_space(struct node_worker *worker)
     if (worker->segment_wait_began_ns != 0 &&
         worker->env.now_ns - worker->segment_wait_began_ns > PASS_WAIT_NS)
         logger_limited(worker->env.out, &rate, worker->env.now_ns, LEAT_LOG_WARNING,
-                       "appends wait for a segment to be prepared: is there space left in %s?",
+                       "appends are waiting for a new segment: check the free space in %s",
                        worker->env.config->data_dir);
 }
 

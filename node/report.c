@@ -21,8 +21,8 @@ static void warn_of_floating(const struct node_worker *first)
         floating += report_lcore(config, i) < 0;
     if (config->idle == LEAT_IDLE_SPIN && floating > 0)
         logger_line(first->env.out, LEAT_LOG_WARNING,
-                    "%u of %u workers spin without a core of their own: give each one "
-                    "(worker.lcore, worker.lcores), and nothing else to do",
+                    "%u of %u workers spin without a core of their own: pin each to a dedicated "
+                    "core (worker.lcore, worker.lcores)",
                     floating, config->worker_count);
 }
 
@@ -69,8 +69,8 @@ static void warn_of_default_log(const struct node_worker *first)
                                  row->arena_bytes != config->default_log.arena_bytes ||
                                  replicated != config->default_log.accepts_replicated))
             logger_line(first->env.out, LEAT_LOG_WARNING,
-                        "default_log is for 'leat format' alone, and differs from the log "
-                        "`default` as it was made, which stays so: see leat log info default");
+                        "default_log differs from the existing log `default` and is ignored: it "
+                        "applies only to 'leat format'; see 'leat log info default'");
     }
 }
 
@@ -79,7 +79,7 @@ static void warn_of_journal(const struct node_worker *first)
     uint32_t bytes = leat_journal_bytes(leat_storage_identity(first->env.storage));
     if (bytes != first->env.config->journal_bytes)
         logger_line(first->env.out, LEAT_LOG_WARNING,
-                    "storage.journal is for 'leat format' alone: the journal keeps its %u MiB",
+                    "storage.journal applies only to 'leat format': the journal keeps its %u MiB",
                     bytes >> 20);
 }
 
@@ -87,7 +87,7 @@ static void limits_report(const struct node_worker *first, const struct logs *lo
 {
     const struct leat_config *config = first->env.config;
     logger_line(first->env.out, LEAT_LOG_INFO,
-                "limits: largest entry %u bytes, window %lu KiB, all arenas %lu MiB; of a user %u "
+                "limits: largest entry %u bytes, window %lu KiB, all arenas %lu MiB; per user %u "
                 "sessions, %u logs, rings of %lu MiB, %lu MiB on disk%s",
                 logs->entry_bytes_max, (unsigned long)(config->window_bytes >> 10),
                 (unsigned long)(config->arena_budget_bytes >> 20), config->quota.sessions,
@@ -107,9 +107,9 @@ void report_start(const struct node_worker *first)
         config->node_count == 1 ? "one node" : "replicated", leat_quorum_size(config->node_count),
         config->node_count, config->worker_count, config->worker_count == 1 ? "" : "s");
     logger_line(first->env.out, LEAT_LOG_INFO, "port: %s", leat_port_describe(first->env.port));
-    logger_line(first->env.out, LEAT_LOG_INFO, "huge pages: %s; arenas ask for transparent ones",
-                leat_dataplane_has_huge_pages() ? "hold the packet buffers"
-                                                : "none for packet buffers");
+    logger_line(
+        first->env.out, LEAT_LOG_INFO, "huge pages: %s; arenas request transparent huge pages",
+        leat_dataplane_has_huge_pages() ? "used for packet buffers" : "none for packet buffers");
     logger_line(first->env.out, LEAT_LOG_INFO, "disk: %s", config->data_dir);
     logger_line(first->env.out, LEAT_LOG_INFO, "buffers: %s",
                 leat_storage_buffers_registered(first->env.storage)

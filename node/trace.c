@@ -98,8 +98,8 @@ int trace_open(struct node_worker *worker, char *error, unsigned error_bytes)
     if (fd >= 0 && (errno = posix_fallocate(fd, 0, (off_t)bytes)) == 0)
         map = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_POPULATE, fd, 0);
     if (map == MAP_FAILED)
-        snprintf(error, error_bytes, "%s: %s (worker: trace asks for %zu KiB)", path,
-                 strerror(errno), bytes >> 10);
+        snprintf(error, error_bytes, "%s: %s (worker.trace needs %zu KiB)", path, strerror(errno),
+                 bytes >> 10);
     if (fd >= 0)
         close(fd);
     if (map == MAP_FAILED) {

@@ -103,7 +103,7 @@ static int format_failed(const struct format *format, const char *path)
 {
     if (errno == EINVAL)
         return leat_refuse(format->error, format->error_bytes, LEAT_ESYSTEM,
-                           "%s refuses O_DIRECT: use a file system that takes it (ext4, xfs)",
+                           "%s does not support O_DIRECT: use a file system that does (ext4, xfs)",
                            path);
     if (errno == ENOSPC || errno == EDQUOT)
         return leat_refuse(format->error, format->error_bytes, LEAT_ENOSPACE,
@@ -190,17 +190,18 @@ static int format_check_directory(const struct format *format)
     if (seen[0] && lock_look_for_loss(directory, format->error, format->error_bytes) != LEAT_OK)
         return LEAT_ECORRUPT;
     if (seen[0])
-        return leat_refuse(
-            format->error, format->error_bytes, LEAT_EINVAL,
-            "%s is not empty (it holds %s%s): empty it or name another", directory, seen,
-            strcmp(seen, "lock") == 0 ? ", perhaps of a format that was broken off" : "");
+        return leat_refuse(format->error, format->error_bytes, LEAT_EINVAL,
+                           "%s is not empty (it holds %s%s): empty it or change storage.data_dir",
+                           directory, seen,
+                           strcmp(seen, "lock") == 0 ? ", perhaps from an interrupted format" : "");
     bool in_memory =
         statfs(directory, &fs) == 0 && (fs.f_type == TMPFS_MAGIC || fs.f_type == RAMFS_MAGIC);
     if (in_memory && made)
         rmdir(directory);
     if (in_memory)
         return leat_refuse(format->error, format->error_bytes, LEAT_ESYSTEM,
-                           "%s lies in memory (tmpfs): name a directory on a disk", directory);
+                           "%s is in memory (tmpfs): set storage.data_dir to a directory on a disk",
+                           directory);
     return LEAT_OK;
 }
 
@@ -400,7 +401,8 @@ int leat_storage_format(const struct leat_format_config *config, char *error, un
     if (!format.buffer || leat_uuid_random(&format.identity.node) != LEAT_OK ||
         leat_rng_seed_from_system(&random) != LEAT_OK) {
         leat_block_free(format.buffer);
-        return leat_refuse(error, error_bytes, LEAT_ESYSTEM, "no memory or no randomness");
+        return leat_refuse(error, error_bytes, LEAT_ESYSTEM,
+                           "out of memory, or no random numbers are available");
     }
     format.identity.journal_secret = (uint32_t)leat_rng_next(&random);
     rc = format_lock(&format, config->directory);

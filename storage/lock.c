@@ -70,8 +70,8 @@ int lock_look_for_loss(const char *directory, char *error, unsigned error_bytes)
     if (leat_path_size(logs) < 0 || leat_path_size(lock) == 0)
         return LEAT_OK;
     return leat_refuse(error, error_bytes, LEAT_ECORRUPT,
-                       "%s is damaged: it holds a node's logs and no identity; do not format or "
-                       "empty it, replace the node",
+                       "%s is damaged: it holds a node's logs and no identity file; do not format "
+                       "or empty it; replace the node",
                        directory);
 }
 
@@ -82,8 +82,8 @@ static int lock_is_missing(const char *path, const char *directory, char *error,
     snprintf(identity, sizeof(identity), "%s/identity", directory);
     if (leat_path_size(identity) >= 0)
         return leat_refuse(error, error_bytes, LEAT_ECORRUPT,
-                           "%s is missing: if nothing else is, and no leatd runs here, make it "
-                           "again, empty",
+                           "%s is missing: if no other file is missing and leatd is not running, "
+                           "create it as an empty file",
                            path);
     if (lock_look_for_loss(directory, error, error_bytes) != LEAT_OK)
         return LEAT_ECORRUPT;
@@ -108,10 +108,11 @@ int lock_take(const char *path, const struct leat_storage_config *config, int *r
         bool lives = lock_owner_lives(fd, &pid);
         if (lives || waited_ms >= config->lock_wait_ms) {
             close(fd);
-            return leat_refuse(error, error_bytes, LEAT_EINUSE,
-                               lives ? "%s is in use by process %ld: stop it first"
-                                     : "%s is locked by the last writes of process %ld: wait",
-                               config->directory, pid);
+            return leat_refuse(
+                error, error_bytes, LEAT_EINUSE,
+                lives ? "%s is in use by process %ld: stop it first"
+                      : "%s is locked until the last writes of process %ld complete: try again",
+                config->directory, pid);
         }
         if (config->progress && waited_ms % 1000 == 0) {
             snprintf(line, sizeof(line), "waiting for the last writes of process %ld (%u s)", pid,

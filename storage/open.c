@@ -45,13 +45,13 @@ int identity_read(const char *directory, struct leat_identity *ret_identity, cha
     if (fd < 0)
         return leat_refuse(error, error_bytes, LEAT_ESYSTEM, "cannot read %s: %s%s", path,
                            strerror(errno),
-                           errno == EACCES ? ": it is for the user who formatted it" : "");
+                           errno == EACCES ? ": run this as the user who formatted it" : "");
     ssize_t got = pread(fd, &identity, sizeof(identity), 0);
     close(fd);
     blank = identity;
     blank.crc = 0;
     if (got != (ssize_t)sizeof(identity) || identity.magic != LEAT_IDENTITY_MAGIC)
-        return leat_refuse(error, error_bytes, LEAT_ECORRUPT, "%s is not an identity", path);
+        return leat_refuse(error, error_bytes, LEAT_ECORRUPT, "%s is not an identity file", path);
     if (identity.version != LEAT_STORAGE_VERSION)
         return leat_refuse(error, error_bytes, LEAT_EVERSION,
                            "%s has format %u, this build reads %u: run the build that wrote it",
@@ -61,10 +61,11 @@ int identity_read(const char *directory, struct leat_identity *ret_identity, cha
     if (identity.member_count < 1 || identity.member_count > LEAT_MEMBERS_MAX ||
         identity.worker_count < 1 || identity.worker_count > LEAT_WORKERS_MAX)
         return leat_refuse(error, error_bytes, LEAT_ECORRUPT,
-                           "%s names %u members and %u workers: that cannot be", path,
+                           "%s is invalid: it lists %u members and %u workers", path,
                            identity.member_count, identity.worker_count);
     if (identity.journal_doublings > LEAT_JOURNAL_DOUBLINGS_MAX)
-        return leat_refuse(error, error_bytes, LEAT_ECORRUPT, "%s names too large a journal", path);
+        return leat_refuse(error, error_bytes, LEAT_ECORRUPT,
+                           "%s is invalid: its journal size is too large", path);
     *ret_identity = identity;
     return LEAT_OK;
 }
@@ -115,9 +116,9 @@ static int open_files(struct leat_storage *storage, struct refusal refusal)
         LEAT_ASSERT(length > 0 && length < (int)sizeof(path));
         *fds[i] = leat_file_open(path, true);
         if (*fds[i] < 0 && errno == EINVAL)
-            return leat_refuse(refusal.error, refusal.bytes, LEAT_ESYSTEM,
-                               "%s refuses O_DIRECT: use a file system that takes it (ext4, xfs)",
-                               path);
+            return leat_refuse(
+                refusal.error, refusal.bytes, LEAT_ESYSTEM,
+                "%s does not support O_DIRECT: use a file system that does (ext4, xfs)", path);
         if (*fds[i] < 0 && errno == ENOENT)
             return leat_refuse(refusal.error, refusal.bytes, LEAT_ECORRUPT,
                                "%s is missing: replace the node", path);
@@ -126,7 +127,8 @@ static int open_files(struct leat_storage *storage, struct refusal refusal)
                                path, strerror(errno));
         if (leat_path_size(path) != sizes[i])
             return leat_refuse(refusal.error, refusal.bytes, LEAT_ECORRUPT,
-                               "%s has not the size it was formatted with: replace the node", path);
+                               "%s does not have the size it was formatted with: replace the node",
+                               path);
         if (leat_path_flush(path) != LEAT_OK)
             return leat_refuse(refusal.error, refusal.bytes, LEAT_ESYSTEM, "cannot flush %s: %s",
                                path, strerror(errno));
@@ -134,7 +136,7 @@ static int open_files(struct leat_storage *storage, struct refusal refusal)
     int table[SLOT_COUNT] = {storage->lock_fd, storage->journal_fd, storage->votes_fd};
     if (leat_disk_open(&storage->disk) != LEAT_OK ||
         leat_disk_register_files(storage->disk, table, SLOT_COUNT) != LEAT_OK)
-        return leat_refuse(refusal.error, refusal.bytes, LEAT_ESYSTEM, "cannot set io_uring up: %s",
+        return leat_refuse(refusal.error, refusal.bytes, LEAT_ESYSTEM, "cannot set up io_uring: %s",
                            strerror(errno));
     return LEAT_OK;
 }
@@ -385,7 +387,7 @@ static int open_log_files(struct leat_storage *storage, struct log *log, struct 
                   leat_path_flush(path) == LEAT_OK;
     if (!listed && errno == ENOENT) /* or the disk lost the record that let go of the log */
         return leat_refuse(refusal.error, refusal.bytes, LEAT_ECORRUPT,
-                           "%s is gone, and the journal names log %u: replace the node", path,
+                           "%s is missing, but the journal lists log %u: replace the node", path,
                            log->log_id);
     if (!listed)
         return leat_refuse(refusal.error, refusal.bytes, LEAT_ESYSTEM, "cannot read %s: %s", path,

@@ -274,7 +274,7 @@ void leat_storage_reset(struct leat_storage *storage, uint32_t index, uint64_t p
     if (!log->frozen.tail)
         log->frozen.tail = malloc(LEAT_BLOCK_BYTES);
     if (!log->frozen.tail) {
-        storage_fence(storage, "beginning a log anew", ENOMEM);
+        storage_fence(storage, "installing a log's new base", ENOMEM);
         return;
     }
     batch_clamp(storage, index, position, 0);

@@ -533,8 +533,8 @@ int leat_storage_recover(struct leat_storage *storage, uint32_t index,
                        : recover_from_disk(&walk, arena, &recovered);
     if (rc == LEAT_ESYSTEM)
         return leat_refuse(error, error_bytes, rc,
-                           "log %u reads otherwise than a moment before: its disk fails; start the "
-                           "node again, or replace the disk",
+                           "log %u returned different data when read twice: the disk is failing; "
+                           "restart the node, or replace the disk",
                            log->log_id);
     if (rc != LEAT_OK)
         return leat_refuse(error, error_bytes, rc,

@@ -72,7 +72,7 @@ int tidy_check(struct leat_storage *storage, char *error, unsigned error_bytes)
                            storage->worker_path);
     if (tidying.found[0])
         return leat_refuse(error, error_bytes, LEAT_ECORRUPT,
-                           "the journal says nothing of %s: replace the node", tidying.found);
+                           "the journal has no record of %s: replace the node", tidying.found);
     return LEAT_OK;
 }
 
@@ -110,7 +110,7 @@ int tidy(struct leat_storage *storage, char *error, unsigned error_bytes)
         else if (rc == LEAT_OK && changed)
             rc = leat_path_flush(storage->worker_path);
         if (rc != LEAT_OK)
-            return leat_refuse(error, error_bytes, LEAT_ESYSTEM, "cannot tidy %s up: %s",
+            return leat_refuse(error, error_bytes, LEAT_ESYSTEM, "cannot clean up %s: %s",
                                storage->worker_path, strerror(errno));
         if (!tidying.found[0])
             break;

@@ -121,8 +121,8 @@ static void votes_adopt(struct leat_storage *storage, const struct vote_state *s
 
 int votes_read(struct leat_storage *storage, char *error, unsigned error_bytes)
 {
-    static const char both_bad[] =
-        "both vote slots are damaged: the node may have voted and stays down; replace the node";
+    static const char both_bad[] = "both vote slots are damaged: the node cannot start because it "
+                                   "may have voted; replace the node";
     struct vote_state *states = calloc(2, sizeof(*states));
     bool good[2] = {false, false};
     if (!states)

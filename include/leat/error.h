@@ -13,21 +13,21 @@ extern "C" {
 /* X(name, value, sentence) */
 #define LEAT_ERRORS(X)                                                                             \
     X(LEAT_OK, 0, "success")                                                                       \
-    X(LEAT_EINVAL, -1, "an argument is not valid")                                                 \
-    X(LEAT_EAGAIN, -2, "not just now: no room, or the node is away or slow; try again")            \
-    X(LEAT_ETOOBIG, -3, "larger than the log's largest entry, or than the batch has room for")     \
+    X(LEAT_EINVAL, -1, "invalid argument")                                                         \
+    X(LEAT_EAGAIN, -2, "a queue is full, or the node is unavailable or slow; try again")           \
+    X(LEAT_ETOOBIG, -3, "larger than the log's largest entry or the batch's remaining space")      \
     X(LEAT_ENOLOG, -4, "no such log")                                                              \
     X(LEAT_ENOLEADER, -5, "no leader within the deadline")                                         \
     X(LEAT_EDEADLINE, -6, "the deadline passed: the outcome is unknown")                           \
-    X(LEAT_ESESSION, -7, "replicated appends of this session were lost with a majority's memory")  \
+    X(LEAT_ESESSION, -7, "replicated appends of this session were lost: a majority lost memory")   \
     X(LEAT_ENOSESSION, -8, "session unknown: it expired or was never opened")                      \
     X(LEAT_ESESSIONS, -9, "the log's session table is full")                                       \
     X(LEAT_EROLLBACK, -10, "records read at the replicated level were rolled back")                \
     X(LEAT_ETRIMMED, -11, "the position was trimmed")                                              \
     X(LEAT_ELEVEL, -12, "the log refuses appends at the replicated level")                         \
     X(LEAT_ECLOSED, -13, "the connection to the node is closed")                                   \
-    X(LEAT_EPERM, -14, "this user may not do this")                                                \
-    X(LEAT_EPROTO, -15, "the other side broke the protocol")                                       \
+    X(LEAT_EPERM, -14, "permission denied for this user")                                          \
+    X(LEAT_EPROTO, -15, "protocol violation by the other side")                                    \
     X(LEAT_EVERSION, -16, "the format or protocol version is not supported")                       \
     X(LEAT_EIO, -17, "a read or write failed")                                                     \
     X(LEAT_ENOMEM, -18, "out of memory or address space")                                          \
@@ -38,7 +38,7 @@ extern "C" {
     X(LEAT_ENODE, -23, "the data directory belongs to another node")                               \
     X(LEAT_EWORKERS, -24, "the data directory was formatted for another worker count")             \
     X(LEAT_EINUSE, -25, "the data directory is in use by another process")                         \
-    X(LEAT_EEXISTS, -26, "it exists already")                                                      \
+    X(LEAT_EEXISTS, -26, "already exists")                                                         \
     X(LEAT_ENOTLEADER, -27, "this node does not lead the log")                                     \
     X(LEAT_ENOSPACE, -28, "no space left for the log")                                             \
     X(LEAT_EDAMAGED, -29, "the replica is damaged and waits for repair from its peers")            \
@@ -50,15 +50,14 @@ extern "C" {
     X(LEAT_EVOTES, -35, "both vote slots are damaged")                                             \
     X(LEAT_ECONDITION, -36, "the log's next offset is not the one the append asked for")           \
     X(LEAT_EFENCEDOUT, -37, "a writer with a higher epoch has fenced this one out of the log")     \
-    X(LEAT_EQUOTA, -38, "this user's quota is used up")                                            \
-    X(LEAT_EBUDGET, -39, "the node's budget for logs does not hold another of this size")          \
-    X(LEAT_EWORKER, -40, "the log lives on another worker of this node")                           \
+    X(LEAT_EQUOTA, -38, "this user's quota is exceeded")                                           \
+    X(LEAT_EBUDGET, -39, "the log would exceed a node's resource limits")                          \
+    X(LEAT_EWORKER, -40, "the log is hosted by another worker of this node")                       \
     X(LEAT_EFORK, -41, "the client was attached before a fork: attach again in the child")         \
     X(LEAT_EDELETED, -42, "the log was deleted: the append may have been in it")                   \
-    X(LEAT_EVERIFYING, -43,                                                                        \
-      "the node reads the segment through before it gives it away: ask again")                     \
+    X(LEAT_EVERIFYING, -43, "segment verification in progress; retry")                             \
     X(LEAT_ENONODE, -44, "no node answers at the socket: is leatd running?")                       \
-    X(LEAT_EACCESS, -45, "the log is another user's, who has not allowed this (leat log allow)")   \
+    X(LEAT_EACCESS, -45, "the log's owner has not granted this access (leat log allow)")           \
     X(LEAT_EDIVERGED, -46, "this node's replica has diverged from the cluster: use another node")  \
     X(LEAT_ERESTORED, -47,                                                                         \
       "the node's data was restored or formatted since this client attached: attach again")

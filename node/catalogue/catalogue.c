@@ -246,28 +246,30 @@ static int judge_budget(const struct node_catalogue *catalogue,
         count++;
     }
     if (count >= LEAT_LOGS_MAX) {
-        snprintf(why, why_bytes, "there are %u logs, as many as a cluster can have", count);
+        snprintf(why, why_bytes, "the cluster already has the maximum of %u logs", count);
         return LEAT_EBUDGET;
     }
     if (bytes + row->arena_bytes > limits->arena_budget_bytes) {
-        snprintf(why, why_bytes,
-                 "the arenas take %" PRIu64 " MiB and node %u has %" PRIu64
-                 " MiB for them (memory.budget, or all of its memory.arena_dir): one of %" PRIu64
-                 " MiB does not fit; delete a log or give it a smaller --arena",
-                 bytes >> 20, limits->budget_node, limits->arena_budget_bytes >> 20,
-                 row->arena_bytes >> 20);
+        snprintf(
+            why, why_bytes,
+            "the existing arenas use %" PRIu64 " MiB and node %u has %" PRIu64
+            " MiB for arenas (memory.budget, or the size of memory.arena_dir): an arena of %" PRIu64
+            " MiB does not fit; delete a log or use a smaller --arena",
+            bytes >> 20, limits->budget_node, limits->arena_budget_bytes >> 20,
+            row->arena_bytes >> 20);
         return LEAT_EBUDGET;
     }
     if (!limits->unlimited && own >= limits->logs_per_user) {
-        snprintf(why, why_bytes, "user %u has %u logs, as many as quotas.logs allows", limits->uid,
-                 own);
+        snprintf(why, why_bytes, "user %u has %u logs, the most that quotas.logs allows",
+                 limits->uid, own);
         return LEAT_EQUOTA;
     }
     uint64_t left_bytes = limits->arena_budget_bytes - bytes - row->arena_bytes;
     if (!limits->unlimited && own_bytes > left_bytes) { /* the next user has a share too */
         snprintf(why, why_bytes,
                  "user %u would have arenas of %" PRIu64 " MiB and leave %" PRIu64
-                 " MiB of memory.budget to others: it is to leave as much as it has",
+                 " MiB of memory.budget free; a user must leave as much as it uses: use a smaller "
+                 "--arena",
                  limits->uid, own_bytes >> 20, left_bytes >> 20);
         return LEAT_EQUOTA;
     }
@@ -296,13 +298,13 @@ static int judge_disk(const struct node_catalogue *catalogue,
     if (left_bytes < 2 * row->segment_bytes)
         snprintf(why, why_bytes,
                  "user %u has %" PRIu64
-                 " MiB of quotas.disk left and a log keeps two segments, %" PRIu64
-                 " MiB, at least: delete a log%s",
+                 " MiB of quotas.disk left, and a log needs two segments, %" PRIu64
+                 " MiB: delete a log%s",
                  owner_uid, left_bytes >> 20, 2 * row->segment_bytes >> 20,
-                 known ? " or let one keep less" : ", or give this one a smaller --segment");
+                 known ? " or lower a retention" : ", or use a smaller --segment");
     else
         snprintf(why, why_bytes,
-                 "say how much the log keeps: --retention-bytes of at most %" PRIu64
+                 "the log needs --retention-bytes of at most %" PRIu64
                  "MiB, which user %u has left of quotas.disk",
                  left_bytes >> 20, owner_uid);
     return LEAT_EQUOTA;
@@ -313,7 +315,8 @@ static int judge_access(const struct leat_access *access, char *why, unsigned wh
     if (leat_access_is_legal(access))
         return LEAT_OK;
     snprintf(why, why_bytes,
-             "groups and everyone may read, append and trim, only users administer");
+             "only a user can be granted admin; groups and everyone can be granted read, append "
+             "and trim");
     return LEAT_EINVAL;
 }
 

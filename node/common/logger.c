@@ -36,7 +36,7 @@ bool logger_reopen(struct node_logger *out, const struct leat_config *config)
         return false;
     int fd = open(config->log_file, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640);
     if (fd < 0 || dup3(fd, out->descriptor, O_CLOEXEC) < 0)
-        logger_line(out, LEAT_LOG_ERROR, "%s cannot be opened anew", config->log_file);
+        logger_line(out, LEAT_LOG_ERROR, "cannot reopen %s", config->log_file);
     if (fd >= 0)
         close(fd);
     return true;
@@ -126,8 +126,8 @@ static void logger_write(struct node_logger *out, enum leat_config_severity seve
     if (used > sizeof(line) - 40)
         used = sizeof(line) - 40;
     if (suppressed > 0)
-        used += (size_t)snprintf(line + used, sizeof(line) - used, " (and %lu alike before)",
-                                 (unsigned long)suppressed);
+        used += (size_t)snprintf(line + used, sizeof(line) - used,
+                                 " (%lu similar lines suppressed)", (unsigned long)suppressed);
     line[used++] = '\n';
     logger_put(out, severity, line, used);
 }

@@ -136,22 +136,22 @@ static bool serve_attach(struct node_control *control, struct control_connection
                                          control->config->worker_count);
     bool limited = !connection->user.operates;
     if (connection->rings)
-        return refuse(control, connection, LEAT_EEXISTS, "this connection has its rings");
+        return refuse(control, connection, LEAT_EEXISTS, "this connection is already attached");
     if (leat_uuid_is_zero(&request->client))
-        return refuse(control, connection, LEAT_EINVAL, "a zero client id");
+        return refuse(control, connection, LEAT_EINVAL, "the client id is zero");
     if (memory == 0)
         return refuse(control, connection, LEAT_EINVAL,
-                      "ring sizes are powers of two within the limits");
+                      "ring sizes must be powers of two within the limits");
     left_look_now(&control->left);
     if (ring_memory_of(control, connection->user.uid) + memory >
         (limited ? control->config->quota.memory_bytes : CONTROL_RING_BYTES_PER_UID_MAX))
         return refuse(control, connection, LEAT_EQUOTA,
                       limited
                           ? "this user's rings would take more memory than quotas.memory allows"
-                          : "an operator's rings take 1 GiB at most: give clients smaller ones");
+                          : "an operator's rings are limited to 1 GiB in total: use smaller rings");
     if (limited && sessions_of(control, connection->user.uid) >= control->config->quota.sessions)
         return refuse(control, connection, LEAT_EQUOTA,
-                      "this user has as many sessions as quotas.sessions allows");
+                      "this user has the most sessions that quotas.sessions allows");
     if (!limit_allows_rings(control))
         return reply_error(control, connection, LEAT_EAGAIN,
                            "the node's limit of open files (RLIMIT_NOFILE) allows no more clients");
@@ -162,7 +162,7 @@ static bool serve_attach(struct node_control *control, struct control_connection
                         request->completion_count, control->config->worker_count,
                         &connection->rings, &descriptors);
     if (rc != LEAT_OK)
-        return reply_error(control, connection, rc, "the rings could not be made");
+        return reply_error(control, connection, rc, "the rings could not be created");
     connection->client_region = descriptors.client_region;
     connection->ring_memory_bytes = memory;
     connection->worker = request->log_id % control->config->worker_count;
@@ -217,7 +217,7 @@ static bool serve_ready(struct node_control *control, struct control_connection 
                         const struct leat_control_request *request)
 {
     if (!connection->rings || connection->attached)
-        return refuse(control, connection, LEAT_EINVAL, "nothing waits to become ready");
+        return refuse(control, connection, LEAT_EINVAL, "no attach is in progress");
     if (connection->client_region >= 0) {
         int rc = rings_seal(connection->rings, connection->client_region);
         if (rc != LEAT_OK)
@@ -275,7 +275,8 @@ static bool serve_events(struct node_control *control, struct control_connection
                          const struct leat_control_request *request)
 {
     if (!connection->attached)
-        return refuse(control, connection, LEAT_EINVAL, "only attached clients are woken");
+        return refuse(control, connection, LEAT_EINVAL,
+                      "the client must attach before it asks for wake-ups");
     if (!connection->events)
         connection->events = events_new();
     if (!connection->events)
@@ -324,7 +325,7 @@ static bool serve_checked(struct node_control *control, struct control_connectio
     if (request->kind == LEAT_CONTROL_TRIM) /* a log's owner may as well */
         return push_command(control, connection, NODE_COMMAND_TRIM, request);
     if (!connection->user.operates)
-        return refuse(control, connection, LEAT_EPERM, "this takes the node's user or root");
+        return refuse(control, connection, LEAT_EPERM, "only the node's user or root may do this");
     if (request->kind == LEAT_CONTROL_TRANSFER)
         return push_command(control, connection, NODE_COMMAND_TRANSFER, request);
     if (request->kind == LEAT_CONTROL_AMNESIA_ACCEPT)
@@ -352,7 +353,7 @@ bool serve_request(struct node_control *control, struct control_connection *conn
     bool whole = length == (ssize_t)sizeof(*request) && request->magic == LEAT_CONTROL_MAGIC;
     connection->kind = whole ? request->kind : 0;
     if (!whole) {
-        refuse(control, connection, LEAT_EPROTO, "not a request");
+        refuse(control, connection, LEAT_EPROTO, "malformed request");
         return false;
     }
     if (request->version != LEAT_CONTROL_VERSION) {
@@ -360,7 +361,7 @@ bool serve_request(struct node_control *control, struct control_connection *conn
         return false;
     }
     if (request->kind == 0 || request->kind > LEAT_CONTROL_KIND_LAST)
-        return refuse(control, connection, LEAT_EINVAL, "no such kind of request");
+        return refuse(control, connection, LEAT_EINVAL, "unknown request kind");
     return serve_checked(control, connection, request);
 }
 

@@ -46,8 +46,9 @@ static int socket_refused(const struct leat_config *config, int reason, char *er
                           unsigned error_bytes)
 {
     (void)snprintf(error, error_bytes, "socket: %s: %s", config->socket,
-                   reason == EADDRINUSE ? "another node listens here, or it is not a socket"
-                                        : strerror(reason));
+                   reason == EADDRINUSE
+                       ? "another node is listening on this path, or it is not a socket"
+                       : strerror(reason));
     return reason == EADDRINUSE ? LEAT_EINUSE : LEAT_ESYSTEM;
 }
 

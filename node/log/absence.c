@@ -61,9 +61,10 @@ void absence_note(struct log_table *logs, uint64_t absence_ns)
     logs->absence.count++;
     if (absence_ns > logs->absence.max_ns)
         logs->absence.max_ns = absence_ns;
-    logger_limited(logs->env->out, &rate, logs->env->now_ns, LEAT_LOG_WARNING,
-                   "worker %u was away for %lu ms: another task had its core, or the process stood",
-                   logs->env->number, (unsigned long)(absence_ns / 1000000));
+    logger_limited(
+        logs->env->out, &rate, logs->env->now_ns, LEAT_LOG_WARNING,
+        "worker %u stalled for %lu ms: another task had its core, or the process was paused",
+        logs->env->number, (unsigned long)(absence_ns / 1000000));
 }
 
 /* Who shares its core need not learn it: the first long absence may be the leader's (ADR 0100). */

@@ -55,7 +55,7 @@ int node_arena_place(const char *directory, char *error, unsigned error_bytes)
         return LEAT_OK;
     snprintf(
         error, error_bytes,
-        "memory.arena_dir: %s lies on a disk, expected a directory on tmpfs like /dev/shm/leat",
+        "memory.arena_dir: %s is on a disk; expected a directory on tmpfs, such as /dev/shm/leat",
         directory);
     return LEAT_ESYSTEM;
 }
@@ -76,8 +76,8 @@ int node_arena_directory(const char *directory, const struct leat_uuid *node, ch
     if (rc != LEAT_OK || arena_directory(directory, node, path, path_bytes))
         return rc;
     snprintf(error, error_bytes,
-             "memory.arena_dir: %s: cannot be made or is not this user's directory: %s", directory,
-             strerror(errno));
+             "memory.arena_dir: %s cannot be created, or is not a directory of this user: %s",
+             directory, strerror(errno));
     return LEAT_ESYSTEM;
 }
 
@@ -161,7 +161,7 @@ failed:
     else
         snprintf(error, error_bytes, "%s: %s: it needs %lu MiB%s", arena->path, strerror(errno),
                  (unsigned long)(bytes >> 20),
-                 errno == ENOSPC ? " (make room there, or name a larger tmpfs in memory.arena_dir)"
+                 errno == ENOSPC ? " (free space there, or set memory.arena_dir to a larger tmpfs)"
                                  : "");
     if (fd >= 0)
         close(fd);

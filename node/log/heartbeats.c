@@ -239,9 +239,10 @@ static void heartbeat_look_for_clone(struct log_table *logs, const struct leat_w
     const struct leat_wire_heartbeat *heartbeat = view->body;
     if (heartbeat->to_incarnation != 0 &&
         peers_life_is_older(heartbeat->to_incarnation, logs->env->incarnation))
-        logger_limited(logs->env->out, &rate, logs->env->now_ns, LEAT_LOG_ERROR,
-                       "node %u hears another life of this node: does a copy of %s run elsewhere?",
-                       view->header->from_node, logs->env->config->data_dir);
+        logger_limited(
+            logs->env->out, &rate, logs->env->now_ns, LEAT_LOG_ERROR,
+            "node %u reports another incarnation of this node: is a copy of %s running elsewhere?",
+            view->header->from_node, logs->env->config->data_dir);
 }
 
 void heartbeat_take(struct log_table *logs, unsigned index, const struct leat_wire_view *view)

@@ -48,7 +48,7 @@ int command_judge_access(struct node_log *log, struct node_command *command)
     int rc = log_judge_access(log, command->user, needs[command->kind].verb);
     if (rc == LEAT_EACCESS)
         snprintf(command->text, command->text_bytes,
-                 "user %u may not %s log %u, which is user %u's", command->user->uid,
+                 "user %u may not %s log %u, which belongs to user %u", command->user->uid,
                  needs[command->kind].name, log->id, log->access.rights.owner_uid);
     return rc;
 }

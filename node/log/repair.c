@@ -40,7 +40,7 @@ void repair_note(struct node_log *log, uint64_t begin_pos, uint64_t end_pos)
 {
     struct node_repair *repair = &log->table->repair;
     uint64_t base_pos = leat_segment_base(&log->shape, begin_pos);
-    const char *remedy = log->peers->count > 0 ? "it is repaired from peers"
+    const char *remedy = log->peers->count > 0 ? "repairing it from peers"
                                                : "no peer has a copy; restore it from a backup";
     char path[256];
     if (leat_storage_segment_is_missing(log->env->storage, log->index, base_pos, path,
@@ -49,8 +49,8 @@ void repair_note(struct node_log *log, uint64_t begin_pos, uint64_t end_pos)
                     "log %u: damaged: %s is missing or truncated: %s", log->id, path, remedy);
     else
         logger_line(log->env->out, LEAT_LOG_ERROR,
-                    "log %u: damaged between %lu and %lu, in a sealed segment: %s", log->id,
-                    (unsigned long)begin_pos, (unsigned long)end_pos, remedy);
+                    "log %u: damaged between positions %lu and %lu, in a sealed segment: %s",
+                    log->id, (unsigned long)begin_pos, (unsigned long)end_pos, remedy);
     log->counters.damages++;
     for (uint32_t i = 0; i < repair->count; i++) {
         if (repair->queue[i].log_id == log->id && repair->queue[i].base_pos == base_pos)

@@ -189,7 +189,7 @@ void log_send_read_done(struct node_log *log, unsigned member,
                                                     that can read them */
         static _Thread_local struct logger_rate rate;
         logger_limited(log->env->out, &rate, log->env->now_ns, LEAT_LOG_ERROR,
-                       "log %u: cannot read %lu for node %u's catch-up: %s", log->id,
+                       "log %u: cannot read position %lu for node %u's catch-up: %s", log->id,
                        (unsigned long)send->read_begin, log->env->config->nodes[member].id,
                        leat_error_text((int)result));
         send->retry_ns = log->env->now_ns + SEND_READ_RETRY_NS;

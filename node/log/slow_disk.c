@@ -52,7 +52,7 @@ void slow_disk_watch(struct node_log *log)
     if (best < 0 || core->peers[best].durable_pos <= core->durable_pos)
         return;
     logger_limited(log->env->out, &rate, log->env->now_ns, LEAT_LOG_WARNING,
-                   "log %u: this node's disk is %lu KiB behind: hands leadership over", log->id,
+                   "log %u: this node's disk is %lu KiB behind: transferring leadership", log->id,
                    (unsigned long)(behind_bytes >> 10));
     log_transfer(log, best);
 }

@@ -36,7 +36,7 @@ static void peers_refuse(struct peer_table *peers, uint32_t node_id, struct node
     /* one who is here is not sent away by a datagram that somebody else may have sent */
     if (link->known && peers->env->now_ns - link->heard_ns <= PEER_SILENT_NS) {
         logger_limited(peers->env->out, &rate, peers->env->now_ns, LEAT_LOG_WARNING,
-                       "node %u: a hello in its name is refused: %s", node_id, why);
+                       "node %u: ignoring a HELLO that claims its id: %s", node_id, why);
         return;
     }
     if (!link->refused)
@@ -70,14 +70,14 @@ static bool peers_disk_is_known(struct peer_table *peers, const struct hello_log
 {
     const struct leat_peer_pin *pin = peers_pinned(peers, node_id);
     if (genesis_differs(own, hello)) {
-        peers_refuse(
-            peers, node_id, link, LEAT_WIRE_DROP_IDENTITY,
-            "it was formatted with other members or log settings: format it as this node was");
+        peers_refuse(peers, node_id, link, LEAT_WIRE_DROP_IDENTITY,
+                     "it was formatted with other members or log settings: format it with this "
+                     "node's settings");
         return false;
     }
     if (pin && !leat_uuid_equal(&pin->node, &hello->node)) {
         peers_refuse(peers, node_id, link, LEAT_WIRE_DROP_IDENTITY,
-                     "its data directory is not the one this node knows: give it the one it had");
+                     "its data directory was replaced or reformatted: put the original back");
         return false;
     }
     return true;
@@ -95,7 +95,7 @@ static bool peers_disk_is_current(struct peer_table *peers, uint32_t node_id, un
         hello->durable_high[0] < pin->durable_high[0] ||
         hello->durable_high[1] < pin->durable_high[1]) {
         peers_refuse(peers, node_id, link, LEAT_WIRE_DROP_ROLLED_BACK,
-                     "its data directory went back in time: give it the newest, no older copy");
+                     "its data directory was restored from an older copy: put the newest one back");
         return false;
     }
     return true;
@@ -117,7 +117,7 @@ static void peers_pin(struct peer_table *peers, uint32_t node_id,
         memcpy(pin.marks, known->marks, sizeof(pin.marks));
     }
     leat_storage_pin_peer(peers->env->storage, &pin);
-    logger_line(peers->env->out, LEAT_LOG_INFO, "node %u is here, incarnation %lu", node_id,
+    logger_line(peers->env->out, LEAT_LOG_INFO, "node %u connected, incarnation %lu", node_id,
                 (unsigned long)hello->incarnation);
 }
 
@@ -139,7 +139,7 @@ bool peers_judge_hello(struct peer_table *peers, const struct hello_logs *own, u
         static _Thread_local struct logger_rate rate; /* a late copy of an old one, or a clone */
         peers->env->drops[LEAT_WIRE_DROP_ROLLED_BACK]++;
         logger_limited(peers->env->out, &rate, peers->env->now_ns, LEAT_LOG_WARNING,
-                       "node %u: a hello of another life of its disk is ignored", peer->node_id);
+                       "node %u: ignoring HELLO from a stale or cloned incarnation", peer->node_id);
         return false;
     }
     if (!peers_disk_is_current(peers, peer->node_id, other, link, hello))

@@ -45,7 +45,7 @@ void path_stalls(struct peer_table *peers, unsigned index, unsigned other)
     peers->short_paths++;
     leat_port_bundle_limit(peers->env->port, index, PATH_SHORT_BYTES);
     logger_limited(peers->env->out, &rate, peers->env->now_ns, LEAT_LOG_WARNING,
-                   "node %u is heard and what is sent to it does not arrive: datagrams of %u bytes "
-                   "for %lu s; is its way's MTU as configured?",
+                   "node %u is reachable but large datagrams are lost: sending at most %u bytes "
+                   "for %lu s; check the path's MTU against net.mtu",
                    peer->node_id, PATH_SHORT_BYTES, (unsigned long)(peer->short_ns / 1000000000u));
 }

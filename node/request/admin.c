@@ -80,7 +80,7 @@ static void admin_audit(const struct request_table *requests,
     static const char *const done[] = {[LEAT_CATALOGUE_CREATE] = "created",
                                        [LEAT_CATALOGUE_DELETE] = "deleted",
                                        [LEAT_CATALOGUE_CONFIGURE] = "configured",
-                                       [LEAT_CATALOGUE_ALLOW] = "given other grants"};
+                                       [LEAT_CATALOGUE_ALLOW] = "given new grants"};
     char user[LOG_USER_NAME_BYTES];
     logger_line(requests->env->out, LEAT_LOG_INFO, "log %" PRIu32 " (%s) is %s by %s",
                 payload->row.log_id, payload->row.name, done[payload->operation],
@@ -136,10 +136,11 @@ static int admin_write(struct request_table *requests, const struct leat_catalog
     bool paced = uid != NODE_ADMIN_OPERATOR && payload.operation != LEAT_CATALOGUE_DELETE;
     struct node_admin_pace *pace = paced ? admin_pace(requests, uid) : NULL;
     if (pace && pace->until_ns - requests->env->now_ns >= ADMIN_BURST * ADMIN_PACE_NS) {
-        snprintf(why, why_bytes,
-                 "user %" PRIu32
-                 " has made logs, or changed them, %u times: from now on one in %u s",
-                 uid, ADMIN_BURST, (unsigned)(ADMIN_PACE_NS / 1000000000u));
+        snprintf(
+            why, why_bytes,
+            "user %" PRIu32
+            " has created or changed logs %u times and is now limited to one change every %u s",
+            uid, ADMIN_BURST, (unsigned)(ADMIN_PACE_NS / 1000000000u));
         return LEAT_EQUOTA;
     }
     rc = log_append(log, LEAT_FRAME_CATALOGUE, 0, 0, &payload, sizeof(payload));
@@ -175,7 +176,7 @@ int admin_begin(struct request_table *requests, struct node_command *command)
         requests->admin->waiting++;
         return NODE_COMMAND_LATER;
     }
-    snprintf(command->text, command->text_bytes, "other changes are being made: try again");
+    snprintf(command->text, command->text_bytes, "other changes are in progress: try again");
     return LEAT_EAGAIN;
 }
 
@@ -199,7 +200,7 @@ __attribute__((noinline)) static void admin_step(struct request_table *requests,
         admin_finish(request, LEAT_EDEADLINE,
                      log->core.leader == LEAT_CORE_NOBODY
                          ? "log 0 has no leader: is a majority of the nodes up?"
-                         : "the change was not seen to be made in time: look at the list of logs",
+                         : "timed out; the change may still take effect: check 'leat log ls'",
                      0);
         return;
     }

@@ -14,7 +14,7 @@ void client_let_go(struct client_table *clients, struct node_client *client, int
     clients->violations++;
     client->let_go = true;
     logger_limited(clients->env->out, &rate, clients->env->now_ns, LEAT_LOG_WARNING,
-                   "a client of uid %u broke the protocol of its ring at %lu and is let go",
+                   "disconnecting a client of uid %u: it broke the protocol of its ring at %lu",
                    client->rings->user.uid, (unsigned long)client->taken);
     __atomic_store_n(&client->rings->answers->closed.value, (uint64_t)(int64_t)error,
                      __ATOMIC_RELEASE);

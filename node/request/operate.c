@@ -35,7 +35,7 @@ static int operate_transfer(struct node_log *log, uint64_t request, uint32_t to_
         log->leading.transfer_tries = 0;
     log->leading.transfer_request = request;
     if (log->leading.transfer_tries == OPERATE_TRANSFERS) {
-        snprintf(text, text_bytes, "node %u leads log %u still: nobody took over",
+        snprintf(text, text_bytes, "node %u still leads log %u: no follower took over",
                  log->env->config->node_id, log->id);
         return LEAT_ENOTLEADER;
     }
@@ -45,11 +45,11 @@ static int operate_transfer(struct node_log *log, uint64_t request, uint32_t to_
         return LEAT_OK;
     }
     if (core->config.member_count == 1) {
-        snprintf(text, text_bytes, "log %u has no node but this one", log->id);
+        snprintf(text, text_bytes, "log %u has no other replica", log->id);
         return LEAT_EINVAL;
     }
     if (to < 0 || !core->peers[to].matched) {
-        snprintf(text, text_bytes, "no such follower that is caught up");
+        snprintf(text, text_bytes, "the target is not a follower that has caught up");
         return LEAT_EINVAL;
     }
     log->leading.transfer_tries++;
@@ -190,7 +190,7 @@ int operate_begin(struct request_table *requests, struct node_log *log,
         requests->operation_count++;
         return NODE_COMMAND_LATER;
     }
-    snprintf(command->text, command->text_bytes, "other operations are on their way: try again");
+    snprintf(command->text, command->text_bytes, "other operations are in progress: try again");
     return LEAT_EAGAIN;
 }
 
@@ -202,15 +202,15 @@ static void operate_give_up(struct request_table *requests, struct node_operatio
     bool known = leader != LEAT_CORE_NOBODY && (commits || leader != log->core.config.self);
     if (log->core.role == LEAT_LEADER && !commits)
         snprintf(operation->command->text, operation->command->text_bytes,
-                 "this node leads log %u still, and is handing it over", log->id);
+                 "this node still leads log %u; the transfer is in progress", log->id);
     else if (known && commits)
         snprintf(operation->command->text, operation->command->text_bytes,
-                 "node %u leads log %u and has not committed it yet: it may still be done; is a "
-                 "majority of the nodes up, with room on their disks?",
+                 "node %u leads log %u and has not committed the operation, which may still take "
+                 "effect; is a majority of the nodes up, with free disk space?",
                  requests->env->config->nodes[leader].id, log->id);
     else if (known)
         snprintf(operation->command->text, operation->command->text_bytes,
-                 "node %u leads log %u and did not answer: it may have been done",
+                 "node %u leads log %u and did not answer: the operation may have taken effect",
                  requests->env->config->nodes[leader].id, log->id);
     else
         snprintf(operation->command->text, operation->command->text_bytes,

@@ -45,7 +45,7 @@ static void check_active(struct leat_storage *storage, struct log *log)
         epoch != atomic_load_explicit(&helper->sealed_epoch, memory_order_acquire))
         return;
     if (!there || !same)
-        helper_fence(storage, "looking at a segment (truncated, deleted or replaced)", ESTALE);
+        helper_fence(storage, "checking a segment (truncated, deleted or replaced)", ESTALE);
 }
 
 /* Checks the log's next few files. */
@@ -78,9 +78,9 @@ void helper_check(struct leat_storage *storage)
         return;
     storage->background.checked_ns = now_ns;
     check_file(storage, storage->journal_fd, "journal", storage->journal.ring_bytes,
-               "looking at the journal (truncated, deleted or replaced)");
+               "checking the journal (truncated, deleted or replaced)");
     check_file(storage, storage->votes_fd, "votes", 2 * LEAT_VOTE_SLOT_BYTES,
-               "looking at the votes (truncated, deleted or replaced)");
+               "checking the votes (truncated, deleted or replaced)");
     if (statvfs(storage->worker_path, &fs) == 0 && (fs.f_flag & ST_RDONLY))
         helper_fence(storage, "writing", EROFS);
     helper_tell_room(storage);

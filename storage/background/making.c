@@ -67,7 +67,7 @@ static int making_give_up(struct leat_storage *storage, struct log *log, int err
         close(log->background.preparing_fd);
     log->background.preparing_fd = -1;
     if (error_number == EIO || error_number == EROFS || making_remove(directory) != LEAT_OK)
-        helper_fence(storage, "making a log", error_number);
+        helper_fence(storage, "creating a log", error_number);
     return helper_wants_room(storage, error_number) ? LEAT_ENOSPACE : LEAT_ESYSTEM;
 }
 
@@ -77,7 +77,7 @@ static void making_place(struct leat_storage *storage, struct log *log)
     making_path(storage, log, "new", from);
     making_path(storage, log, "log", to);
     if (rename(from, to) != 0 || leat_path_flush(storage->worker_path) != LEAT_OK)
-        helper_fence(storage, "naming a log", errno);
+        helper_fence(storage, "renaming a log's directory", errno);
     helper_know(storage, log);
 }
 

@@ -177,7 +177,7 @@ class Lies(Faulty):
 
         def refused():
             return node.ended(REPLACE) or any(
-                n.says(f"node {node.id}: a hello in its name is refused") for n in stage.others(node))
+                n.says(f"node {node.id}: ignoring a HELLO that claims its id") for n in stage.others(node))
 
         wait_for(lambda: refused() or stage.has(node, want), f"node {node.id} to be refused or taken back", 40)
         if refused():

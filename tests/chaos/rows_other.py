@@ -196,7 +196,7 @@ def copied(source, to):
 
 def is_refused(by, node):
     return any(by.says(f"node {node.id}{text}")
-               for text in (" is refused", ": a hello in its name is refused", ": a hello of another life"))
+               for text in (" is refused", ": ignoring a HELLO that claims its id", ": ignoring HELLO from a stale"))
 
 
 class Replaced(Row):

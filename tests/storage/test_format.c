@@ -202,7 +202,7 @@ static void too_large_a_journal_is_refused(void **state)
     identity.crc = 0;
     identity.crc = leat_crc32c(0, &identity, sizeof(identity));
     rig_file_write(path, 0, &identity, sizeof(identity));
-    expect_refusal(rig, LEAT_ECORRUPT, "too large a journal");
+    expect_refusal(rig, LEAT_ECORRUPT, "journal size is too large");
 }
 
 static void a_newer_version_is_refused(void **state)
@@ -257,7 +257,7 @@ static void a_log_whose_directory_is_gone_is_refused(void **state)
     rig_path(rig, "w0/log-1.1", path);
     rig_path(rig, "away", away);
     assert_int_equal(rename(path, away), 0);
-    expect_refusal(rig, LEAT_ECORRUPT, "log-1.1 is gone");
+    expect_refusal(rig, LEAT_ECORRUPT, "log-1.1 is missing");
     assert_int_equal(rename(away, path), 0);
 }
 

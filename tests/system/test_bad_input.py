@@ -197,7 +197,7 @@ def directories(cluster):
     with open(os.path.join(first.data, "w0", "journal"), "r+b") as file:
         size = os.path.getsize(file.name)
         file.truncate(size // 2)
-    refused_start(cluster, first, "journal has not the size")
+    refused_start(cluster, first, "journal does not have the size")
     shutil.rmtree(first.data)
     cluster.start()
 
@@ -225,7 +225,7 @@ def refused_aloud(cluster):
     node = cluster.nodes[0]
     file = os.path.join(cluster.dir, "log", "of-node")
     cluster.write_config(node, more=f"log: {{file: {file}}}\n")
-    call(LEATD, "--config", node.config, code=1, words=("log.file", file, "make its directory"))
+    call(LEATD, "--config", node.config, code=1, words=("log.file", file, "create its directory"))
     os.mkdir(os.path.dirname(file))
     call(LEATD, "--config", node.config, code=1, words=("not formatted",))
     with open(file, encoding="utf-8") as log:
@@ -305,7 +305,7 @@ def refused_by_the_host(cluster):
         before = snapshot(cluster.dir, cluster.arena)
         for command in ([LEATD], [LEATD, "--check"], [LEAT, "format"]):
             call(*command, "--config", node.config, code=2,
-                 words=(f"{node.config}:{line}: memory.arena_dir", "lies on a disk", "tmpfs"))
+                 words=(f"{node.config}:{line}: memory.arena_dir", "is on a disk", "tmpfs"))
         untouched(before, cluster.dir, cluster.arena)
     node.arena = in_memory
     with open(node.config, "w", encoding="utf-8") as file:
@@ -346,7 +346,7 @@ def said_at_start(cluster):
     node.start()
     wait_for(node.state, "the node")
     for line in ("acknowledgement: durable, and replicated in 1 of 1 logs", "limits: largest entry 262144 bytes",
-                 "default_log is for 'leat format' alone", "the journal keeps its 32 MiB"):
+                 "default_log differs from the existing log", "the journal keeps its 32 MiB"):
         check(node.says(line), f"not said: {line}")
 
 
@@ -382,14 +382,14 @@ def in_use(cluster):
     with open(os.path.join(node.data, "lock"), "r+b") as lock:  # in vain: once, not for each part that is looked at
         fcntl.flock(lock, fcntl.LOCK_EX)
         done = subprocess.run([LEAT, "verify", node.data], capture_output=True, text=True, timeout=60)
-        check(done.returncode == 1 and "locked by the last writes" in done.stderr, done.stderr)
+        check(done.returncode == 1 and "locked until the last writes" in done.stderr, done.stderr)
         check(done.stderr.count("waiting for") == 10, f"waited otherwise than 10 s, once: {done.stderr}")
     with open(os.path.join(node.data, "lock"), "r+b") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         begin = time.monotonic()
         done = subprocess.run([LEATD, "--config", node.config], capture_output=True, text=True, timeout=30)
         took = time.monotonic() - begin
-        check(done.returncode == 1 and "locked by the last writes" in done.stderr, done.stderr)
+        check(done.returncode == 1 and "locked until the last writes" in done.stderr, done.stderr)
         check(took > 9, f"waited {took:.1f} s, not 10")  # the run's own bound is the most, on cores that others use too
 
 

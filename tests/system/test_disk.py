@@ -158,7 +158,7 @@ def one_cannot_make(cluster):
         vast = library.must_create(asked, "vast", segment_bytes=64 * MIB, arena_bytes=128 * MIB)
         big = library.must_create(asked, "big", **sizes)
         wait_for(lambda: node.state(big), "a log made after one that cannot be")
-        wait_for(lambda: node.says("cannot be made here"), "the node to say so")
+        wait_for(lambda: node.says("cannot be created on this node"), "the node to say so")
         for _ in range(10):
             check(append(node)[0] == 0, "an append at the node that lacks room for another log")
             time.sleep(0.2)  # the making is tried again each second

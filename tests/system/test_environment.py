@@ -121,7 +121,7 @@ def lower_limit_on_one_node(cluster):
     error, _, why = create(poor, "extra")
     check(error == EBUDGET and "node 3's limit of 96" in why, f"{error} {why}")
     extra = library().must_create(rich, "extra", segment_bytes=MIB)
-    said = wait_for(lambda: lines(poor, "(extra) cannot be made here"), "the follower's error")
+    said = wait_for(lambda: lines(poor, "(extra) cannot be created on this node"), "the follower's error")
     check("limit of 96 open files" in said[0], said[0])
     serves(rich, extra)
     serves(poor, logs[-1])

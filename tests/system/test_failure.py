@@ -123,7 +123,7 @@ def leader_paused(cluster):
     leader.go_on()
     under_load(cluster, others[0])
     told = wait_for(leader.status, "status")
-    check(told["absences"] > 0 and told["absence_max_ns"] > 0 and leader.says("was away for"), "a pause was not told")
+    check(told["absences"] > 0 and told["absence_max_ns"] > 0 and leader.says("stalled for"), "a pause was not told")
     for ledger in ledgers:
         ledger.stop()
     settle(cluster)

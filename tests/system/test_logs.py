@@ -210,7 +210,7 @@ def asked_anywhere(cluster):
     away.pause()
     for asker in stays, other:
         done = ask(asker, "transfer", "moved", "--to", str(away.id))
-        check(done.returncode == 1 and "nobody took over" in done.stderr, f"to a node that stands: {done}")
+        check(done.returncode == 1 and "no follower took over" in done.stderr, f"to a node that stands: {done}")
     away.go_on()
     done = ask(cluster.nodes[0], "transfer", "moved", "--to", "9")
     check(done.returncode != 0 and "no node 9" in done.stderr, f"a node that is none: {done}")
@@ -234,7 +234,7 @@ def least_budget(cluster):
     start(cluster)
     for node in cluster.nodes:
         error, _, why = library.create(node, "vast", segment_bytes=MIB, arena_bytes=32 * MIB)
-        check(error == EBUDGET and "node 3 has 32 MiB for them (memory.budget" in why, f"asked of node {node.id}: {error} {why}")
+        check(error == EBUDGET and "node 3 has 32 MiB for arenas (memory.budget" in why, f"asked of node {node.id}: {error} {why}")
         subprocess.run([LEAT, "transfer", "0", "--socket", node.socket], capture_output=True, timeout=30)
     everywhere(cluster, make(library, cluster.nodes[0], "fits"))
 

@@ -31,7 +31,7 @@ def thousand(cluster):
         check(there == f"only in {i}\n", f"log-{i} at node {reader.id}: {there!r}")
     error, _, why = Library().create(cluster.nodes[0], "one-more", segment_bytes=MIB, arena_bytes=2 * MIB,
                                      entry_bytes_max=65536)
-    check(error == EBUDGET and "as many as a cluster can have" in why, f"one more: {error} {why}")
+    check(error == EBUDGET and "the maximum of 1024 logs" in why, f"one more: {error} {why}")
     used = [memory_mib(node.process.pid)["VmRSS"] for node in cluster.nodes]
     print(f"# memory: {', '.join(f'{mib:.0f}' for mib in used)} MiB", flush=True)
     check(max(used) <= LOGS * LOG_MIB + NODE_MIB, f"a node has {max(used):.0f} MiB, not {LOGS * LOG_MIB + NODE_MIB:.0f}")

@@ -89,12 +89,12 @@ struct leat_packet {
 
 /* Why a packet never reached the worker, and what became of those sent. One writer: the worker. */
 #define LEAT_PORT_COUNTERS(X)                                                                      \
-    X(rx_packets, "datagrams handed to the worker")                                                \
-    X(rx_handed_over, "datagrams for another worker, handed to it")                                \
-    X(rx_taken_over, "datagrams got from another worker, among rx_packets")                        \
-    X(rx_drop_handover, "not handed over: the other worker's ring was full")                       \
+    X(rx_packets, "datagrams delivered to the worker")                                             \
+    X(rx_handed_over, "datagrams passed to another worker")                                        \
+    X(rx_taken_over, "datagrams received from another worker; included in rx_packets")             \
+    X(rx_drop_handover, "not passed on: the other worker's ring was full")                         \
     X(rx_bytes, "their bytes")                                                                     \
-    X(rx_arp, "ARP packets taken")                                                                 \
+    X(rx_arp, "ARP packets received")                                                              \
     X(rx_icmp, "ICMP echo requests answered")                                                      \
     X(rx_drop_runt, "shorter than its headers")                                                    \
     X(rx_drop_segmented, "in more than one buffer")                                                \
@@ -106,22 +106,22 @@ struct leat_packet {
     X(rx_drop_port, "for another UDP port")                                                        \
     X(rx_drop_source, "from an address that is not a peer's")                                      \
     X(rx_no_buffer, "not received: no packet buffer (all workers; worker 0 counts)")               \
-    X(rx_pool_empty, "tenths of a second at which the receive buffers were used up")               \
+    X(rx_pool_empty, "100 ms intervals in which no receive buffer was free")                       \
     X(rx_missed, "not received: the device dropped it (all workers; worker 0 counts)")             \
     X(tx_packets, "datagrams sent")                                                                \
-    X(tx_bundled, "messages put into a datagram that was queued already")                          \
+    X(tx_bundled, "messages added to an already queued datagram")                                  \
     X(tx_bytes, "their bytes")                                                                     \
     X(tx_arp, "ARP requests sent")                                                                 \
     X(tx_handed_over, "datagrams sent through another worker's queue")                             \
     X(tx_drop_handover, "not sent: the other worker's ring was full")                              \
     X(tx_drop_size, "not sent: larger than the path's MTU")                                        \
     X(tx_drop_full, "not sent: the device's queue was full")                                       \
-    X(tx_full, "times a sender that can wait was told that the device's queue is full")            \
+    X(tx_full, "times a sender waited because the device's queue was full")                        \
     X(tx_drop_no_buffer, "not sent: no packet buffer")                                             \
     X(tx_drop_no_link, "not sent: no link to the peer")                                            \
     X(tx_drop_no_mac, "not sent: the peer's hardware address is not known yet")                    \
     X(tx_gathered, "payloads copied into the packet buffer")                                       \
-    X(tx_referenced, "payloads sent from where they lie")                                          \
+    X(tx_referenced, "payloads sent by reference")                                                 \
     X(link_up, "times a link came up")                                                             \
     X(link_down, "times a link went down")
 

@@ -268,22 +268,22 @@ void leat_wire_seal(struct leat_wire_header *header, const void *body, const voi
     X(SHORT, "shorter than its header says")                                                       \
     X(LONG, "longer than its header says")                                                         \
     X(MAGIC, "not a Leat datagram")                                                                \
-    X(VERSION, "another protocol version")                                                         \
-    X(KIND, "unknown kind or wrong body length")                                                   \
-    X(CRC, "damaged header or body")                                                               \
-    X(PAYLOAD_CRC, "damaged payload")                                                              \
-    X(CLUSTER, "another cluster")                                                                  \
+    X(VERSION, "of another protocol version")                                                      \
+    X(KIND, "of an unknown kind or the wrong length")                                              \
+    X(CRC, "corrupt in its header or body")                                                        \
+    X(PAYLOAD_CRC, "corrupt in its payload")                                                       \
+    X(CLUSTER, "from another cluster")                                                             \
     X(TO, "for another node")                                                                      \
     X(FROM, "from a node that is not a member or not at this address")                             \
     X(WORKER, "from a worker out of range")                                                        \
     X(INCARNATION, "from or to a past incarnation")                                                \
     X(IDENTITY, "from another node under a member's id")                                           \
     X(ROLLED_BACK, "from a node whose disk was rolled back")                                       \
-    X(REPLAYED, "that came before, or too late to tell")                                           \
+    X(REPLAYED, "a duplicate, or too old to check")                                                \
     X(LOG, "for an unknown log or generation")                                                     \
-    X(BODY, "field out of range")                                                                  \
-    X(UNRECONCILED, "before runs were reconciled (G1)")                                            \
-    X(WINDOW, "outside the window")
+    X(BODY, "invalid: a field is out of range")                                                    \
+    X(UNRECONCILED, "log data that arrived before reconciliation")                                 \
+    X(WINDOW, "outside the replication window")
 
 enum leat_wire_drop {
 #define LEAT_WIRE_DROP_ENUM(name, text) LEAT_WIRE_DROP_##name,
