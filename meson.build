@@ -26,7 +26,7 @@ if get_option('fuzz')
 endif
 
 # What is installed is optimized as a whole when it is linked, which saves an append an eighth of its instructions
-# (docs/benchmarks.md). Tests and the simulator link the same objects as they are, and so can replace single calls.
+# (docs/performance.md). Tests and the simulator link the same objects as they are, and so can replace single calls.
 whole_objects = []
 whole_program = []
 if cc.get_id() == 'gcc' and get_option('b_sanitize') == 'none' and get_option('optimization') in ['2', '3']

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 test('style', find_program('style.sh'), args: [meson.project_source_root()], protocol: 'tap',
   suite: 'unsanitized')
+test('docs', find_program('docs.py'), protocol: 'tap', suite: 'unsanitized')
 test('lint', find_program('../../tools/lint.py'), args: ['--build', meson.project_build_root()], protocol: 'tap',
   timeout: 300, priority: 4, suite: 'unsanitized')
 test('lint itself', find_program('test_lint.py'), protocol: 'tap', timeout: 120, suite: 'unsanitized')

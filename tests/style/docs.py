@@ -1,0 +1,90 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Checks that what the sources and docs cite exists: rule names, ADRs, docs/ paths and links."""
+import re
+import sys
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests"))
+import tap  # noqa: E402
+
+FOLDERS = ("base", "bench", "client", "dataplane", "docs", "examples", "include", "node",
+           "replication", "storage", "tests", "tools")
+SUFFIXES = (".c", ".h", ".py", ".sh", ".md", ".scd", ".toml", ".trace", ".yaml", ".build")
+FROZEN = "tests/compat/b7d519a/"  # a release's files, which never change
+RULE = re.compile(r"(?<![\w%-])((?:CE|CM|PR|RB|[ABCDEFGHJKLMNOPRSTUVWX])[0-9]{1,2}[abc]?)\b")
+NOT_RULES = {"C11"}  # the language standard
+
+
+def read_tree():
+    paths = [*ROOT.glob("*"), *(path for name in FOLDERS for path in (ROOT / name).rglob("*"))]
+    names = (path.relative_to(ROOT).as_posix() for path in paths if path.suffix in SUFFIXES)
+    return {name: (ROOT / name).read_text(encoding="utf-8", errors="replace")
+            for name in sorted(names) if not name.startswith(FROZEN) and name != "tests/style/docs.py"}
+
+
+def undefined_rules(files):
+    """A page defines a name in the first column of a table, or in bold at the start of a list item."""
+    pages = "".join(text for name, text in files.items()
+                    if name.startswith("docs/internals/") or name == "docs/concepts.md")
+    defined = set(re.findall(r"^(?:\| (?=\w+ \|)| *- \*\*)(\w+)", pages, re.M)) | NOT_RULES
+    return [f"{name}: {rule}" for name, text in files.items()
+            for rule in sorted(set(RULE.findall(text)) - defined)]
+
+
+def unknown_adrs(files):
+    known = set(re.findall(r"\b0\d{3}\b", files["docs/adr/README.md"]))
+    return [f"{name}: ADR {number}" for name, text in files.items()
+            for cited in re.findall(r"(?:ADRs?[\s*#]+|adr/)(\d{4}(?:(?:,| and) \d{4})*)", text)
+            for number in re.findall(r"\d{4}", cited) if number not in known]
+
+
+def unlisted_adrs(files):
+    return [name for name in files if re.match(r"docs/adr/\d", name)
+            and f"({Path(name).name})" not in files["docs/adr/README.md"]]
+
+
+def missing_paths(files):
+    return [f"{name}: {path}" for name, text in files.items()
+            for path in re.findall(r"(?<![\w/])docs/[\w./-]+\.(?:md|yaml|scd|svg|png)\b", text)
+            if not (ROOT / path).exists()]
+
+
+def anchors(text):
+    return {re.sub(r"[^\w -]", "", title).lower().replace(" ", "-")
+            for title in re.findall(r"^#+ (.*)", text, re.M)}
+
+
+def broken_links(files):
+    broken = []
+    for name, text in files.items():
+        links = re.findall(r"\]\(([^)#:]*)(?:#([^)]*))?\)", text) if name.endswith(".md") else []
+        for path, anchor in links:
+            target = (ROOT / name).parent / path if path else ROOT / name
+            if not target.exists() or anchor and anchor not in anchors(target.read_text(encoding="utf-8")):
+                broken.append(f"{name}: {path}#{anchor}")
+    return broken
+
+
+CHECKS = (undefined_rules, unknown_adrs, unlisted_adrs, missing_paths, broken_links)
+
+
+def every_citation_resolves(_folder):
+    files = read_tree()
+    problems = [f"{check.__name__}: {problem}" for check in CHECKS for problem in check(files)]
+    assert not problems, "\n".join(problems)
+
+
+def each_kind_of_bad_citation_is_found(_folder):
+    files = {"docs/adr/README.md": "0002", "docs/adr/0003-b.md": "",
+             "docs/internals/rules.md": "- **W1** Votes compare (last term, M).",
+             "a.c": "/* W1, W99; ADRs 0002 and 0999; docs/none.md */",
+             "README.md": "[a](none.md) [b](README.md#none) [c](README.md#leat)"}
+    assert [check(files) for check in CHECKS] == [
+        ["a.c: W99"], ["a.c: ADR 0999"], ["docs/adr/0003-b.md"], ["a.c: docs/none.md"],
+        ["README.md: none.md#", "README.md: README.md#none"]]
+
+
+if __name__ == "__main__":
+    sys.exit(tap.run_tests([every_citation_resolves, each_kind_of_bad_citation_is_found]))
