@@ -8,6 +8,7 @@ leatd = executable('leatd', 'daemon/leatd.c', c_args: version_args + whole_objec
 leat = executable('leat', 'cli/leat.c', 'cli/leat_admin.c', 'cli/leat_allow.c', 'cli/leat_append.c', 'cli/leat_input.c',
   'cli/leat_log.c', 'cli/leat_look.c', 'cli/leat_offline.c', 'cli/leat_options.c', 'cli/leat_replica.c',
   'cli/leat_status.c', 'cli/leat_tail.c', 'cli/leat_text.c',
+  'cli/leat_arguments.c', 'cli/leat_quorum.c', 'cli/leat_tail_start.c',
   'cli/cluster.c', 'cli/cluster_dir.c', 'cli/cluster_files.c', 'cli/cluster_process.c', 'cli/cluster_status.c',
   c_args: version_args + whole_objects, include_directories: [inc_leat, inc_base, inc_dataplane, inc_node, inc_storage],
   dependencies: [client_dep, node_links, cjson_dep], link_args: whole_program, install: true)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# The leat tool against a fake node: what goes in comes out, exit codes as docs/cli.md says.
+# The leat tool against a fake node: what goes in comes out, exit codes as leat(1) says.
 set -u
 leat=$1
 fake=$2
@@ -130,7 +130,7 @@ expect "a read that fails" 1 "$leat" append --json --raw --size 4096 /proc/self/
 contains "a read that fails" 'Input/output error; 0 appended' "$dir/err"
 contains "a read that fails" '"error":"LEAT_EIO"' "$dir/out"
 expect "a long batch" 1 sh -c "seq 3000 | \"$leat\" append --batch"
-contains "a long batch" 'record 1024 of the input: a batch has 1024 records at most: --batch N' "$dir/err"
+contains "a long batch" 'record 1024 of the input: a batch holds at most 1024 records: use --batch N' "$dir/err"
 expect "a large batch" 1 sh -c "head -c 70000 /dev/zero | \"$leat\" append --raw --size 10000 --batch 9"
 contains "a large batch" 'record 6 of the input: with it the batch is larger than the log' "$dir/err"
 expect "level" 1 "$leat" append --ack replicated "$dir/lines"
@@ -150,7 +150,7 @@ for error in -5 -8 -9 -15 -28; do # no leader, no session, no room for one, a br
 done
 order "lose -14"
 failure "another user's" 1 LEAT_EPERM "$leat" fence default 3
-contains "another user's" "the log is another user's: its owner" "$dir/err"
+contains "another user's" "the log belongs to another user: only its owner" "$dir/err"
 order "go on"
 
 # Recorded, but where is not known (leaders changed): what is said of offsets is true.
@@ -251,7 +251,7 @@ done
 expect "log sing" 2 "$leat" log sing
 expect "log" 2 "$leat" log
 contains "log" 'see leat log --help' "$dir/err"
-expect "tail, wrong value" 2 "$leat" tail --from yesterday
+expect "tail, wrong value" 2 "$leat" tail --from soon
 for day in 2026-02-30 2026-02-29T10:00:00Z 2026-04-31T23:59 2026-13-01 2026-01-00; do
     expect "no day, $day" 2 "$leat" tail --from "time:$day"
 done

@@ -14,7 +14,7 @@ alone = {'short': ['demo', 'namespaces'], 'slow': ['demo', 'hostile', 'failure',
 yields = ['hostile', 'failure']
 system_depends = [leatd, leat, logbench, ledger, abuse, hostile, sequencer, tails, libleat.get_shared_lib()]
 foreach name, bound : {'disk': 600, 'namespaces': 300, 'repair': 400, 'failure': 600, 'storage': 300, 'packets': 300,
-    'bad_input': 240, 'tail': 240, 'append': 240, 'logs': 400, 'cli': 240, 'hostile': 300,
+    'bad_input': 240, 'typed_input': 240, 'tail': 240, 'append': 240, 'logs': 400, 'cli': 240, 'hostile': 300,
     'demo': 300, 'access': 240, 'sessions': 240, 'clock': 240, 'environment': 240, 'limits': 240,
     'lost_files': 300, 'divergence': 300, 'restore': 240, 'cluster': 240, 'udp': 300}
   foreach stage : slow_tests.contains('test_' + name + '.py: ') ? ['short', 'slow'] : ['short']

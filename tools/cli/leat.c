@@ -5,7 +5,6 @@
  */
 #include "leat_cli.h"
 
-#include <getopt.h>
 #include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -16,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/descriptors.h"
+#include "base/suggest.h"
 
 #define SOCKET_PATH_MAX (sizeof(((struct sockaddr_un *)NULL)->sun_path) - 1)
 
@@ -33,24 +33,24 @@ static const char usage[] =
     "\n"
     "  append         append records from a file or stdin to a log\n"
     "  tail           print a log's records\n"
-    "  tail-position  where a log ends now, asked of its leader and a majority\n"
-    "  fence          shut older writers out of a log\n"
+    "  tail-position  print where a log ends, confirmed by a quorum\n"
+    "  fence          reject appends from writers with an older epoch\n"
     "\n"
-    "  log create     make a log on every node\n"
+    "  log create     create a log on every node\n"
     "  log ls         list the logs\n"
-    "  log info       one log: sizes, retention, where it stands\n"
+    "  log info       show a log's settings and state\n"
     "  log configure  set a log's retention\n"
-    "  log allow      say who may use a log beside its owner\n"
-    "  log trim       let go of a log's oldest records\n"
+    "  log allow      set who may use a log besides its owner\n"
+    "  log trim       delete a log's oldest records\n"
     "  log rm         delete a log and all its records\n"
     "\n"
-    "  status         what the node on this host does and knows; --watch follows it\n"
-    "  session ls     a log's sessions: who appends to it\n"
-    "  session close  close one of them\n"
-    "  counters       every counter and drop reason, one a line\n"
-    "  transfer       hand a log's leadership over\n"
-    "  amnesia        let a log go on after a majority lost its memory\n"
-    "  damage         let a damaged replica vote and lead again\n"
+    "  status         show the local node's logs, links and disk\n"
+    "  session ls     list a log's client sessions\n"
+    "  session close  close a session\n"
+    "  counters       print the node's counters\n"
+    "  transfer       transfer a log's leadership\n"
+    "  amnesia        accept data loss after a majority lost its memory\n"
+    "  damage         accept data loss and let a corrupt replica vote again\n"
     "\n"
     "  cluster up     create or restart a cluster on this host\n"
     "  cluster status list its nodes\n"
@@ -59,20 +59,20 @@ static const char usage[] =
     "  cluster start  start one of its nodes\n"
     "  cluster down   stop all of its nodes; --purge deletes it\n"
     "\n"
-    "  format         make a node's data directory\n"
+    "  format         create a node's data directory\n"
     "  inspect        show what a stopped node's data directory holds\n"
     "  verify         check every frame of a stopped node's data directory\n"
     "  replica export   print a log's records from a stopped node's data directory\n"
     "  replica rebuild  replace a diverged replica by a copy from its leader\n"
     "\n"
-    "leat COMMAND --help explains each, with examples. All take --socket PATH or --config FILE to\n"
-    "find the node (else $LEAT_SOCKET, else " LEAT_DEFAULT_SOCKET ") and --json. LOG is a\n"
-    "log's name or number.\n"
+    "leat COMMAND --help explains a command, with examples. LOG is a log's name or number.\n"
+    "--socket PATH or --config FILE selects the node. The default is $LEAT_SOCKET, "
+    "then\n" LEAT_DEFAULT_SOCKET ", then the default local cluster. --json prints JSON.\n"
     "\n"
     "examples:\n"
     "  printf 'hello\\n' | leat append\n"
-    "  leat log create orders --retention-age 24h\n"
-    "  leat tail --log orders --from time:-10min --follow\n"
+    "  leat log create orders --retention-age 7d\n"
+    "  leat tail orders -n 10 -f\n"
     "  leat status --watch\n";
 
 static const struct command {
@@ -112,6 +112,35 @@ static const struct command {
 };
 
 #define COMMAND_COUNT (sizeof(commands) / sizeof(commands[0]))
+
+/* Other names for commands. */
+static const struct command aliases[] = {
+    {"log list", cli_log_ls},
+    {"logs", cli_log_ls},
+    {"ls", cli_log_ls},
+    {"log delete", cli_log_rm},
+    {"log remove", cli_log_rm},
+    {"log add", cli_log_create},
+    {"log new", cli_log_create},
+    {"log show", cli_log_info},
+    {"log describe", cli_log_info},
+    {"log set", cli_log_configure},
+    {"log config", cli_log_configure},
+    {"log tail", cli_tail},
+    {"log append", cli_append},
+    {"session list", cli_session_ls},
+    {"sessions", cli_session_ls},
+};
+
+/* What other tools call a command. These are only suggested, because their arguments differ. */
+static const struct {
+    const char *word, *command;
+} synonyms[] = {
+    {"pub", "append"},    {"publish", "append"}, {"produce", "append"},   {"put", "append"},
+    {"write", "append"},  {"sub", "tail"},       {"consume", "tail"},     {"read", "tail"},
+    {"cat", "tail"},      {"get", "tail"},       {"list", "log ls"},      {"delete", "log rm"},
+    {"health", "status"}, {"init", "format"},    {"metrics", "counters"},
+};
 
 int cli_say(int exit_code, const char *format, ...)
 {
@@ -165,19 +194,20 @@ int cli_exit_for(int error)
     }
 }
 
-static const char *advice_for(int error)
+const char *cli_advice(int error)
 {
     switch (error) {
     case LEAT_EPERM:
-        return " (the node's user, root, and whom clients.uids and gids name may attach)";
+        return " (only the node's user, root, and those in clients.uids or clients.gids may "
+               "attach)";
     case LEAT_ENOLOG:
         return " (leat log ls lists them)";
     case LEAT_ENOLEADER:
-        return " (is a majority of the nodes up? leat status says what this one sees)";
+        return " (check with leat status that a majority of the nodes is running)";
     case LEAT_ESYSTEM:
         return " (is this process or the node out of open files? see ulimit -n)";
     case LEAT_ELEVEL:
-        return " (a log takes them when it was created with --replicated)";
+        return " (use --ack durable, or a log that was created with --replicated)";
     default:
         return "";
     }
@@ -195,16 +225,19 @@ static int fail_with(const struct cli_common *common, int error, int exit_code)
     const char *path = socket_path(common);
     if (error == LEAT_EINVAL && strlen(path) > SOCKET_PATH_MAX)
         return cli_fail(CLI_USAGE, error,
-                        "%s: the socket's path has %zu bytes, a Unix socket's at most %zu: name it "
-                        "by a shorter one: %s",
+                        "%s: the socket's path has %zu bytes, expected at most %zu: %s",
                         common->name, strlen(path), SOCKET_PATH_MAX, path);
     if (error == LEAT_ENONODE)
         return cli_fail(CLI_UNREACHABLE, error,
                         "%s: no node answers at %s: start leatd, or name the socket of one that "
                         "runs (--socket, --config, $LEAT_SOCKET), or run leat cluster up",
                         common->name, path);
+    const char *cause = cli_timeout_cause(common, error);
+    if (cause)
+        return cli_fail(exit_code, error, "%s: %s (%s)", common->name, leat_error_text(error),
+                        cause);
     return cli_fail(exit_code, error, "%s: %s%s", common->name, leat_error_text(error),
-                    advice_for(error));
+                    cli_advice(error));
 }
 
 int cli_fail_error(const struct cli_common *common, int error)
@@ -239,11 +272,13 @@ static const struct command *command_find(int count, char **arguments, int *ret_
     char two[64] = "";
     if (count > 2)
         snprintf(two, sizeof(two), "%s %s", arguments[1], arguments[2]);
-    for (size_t i = 0; i < COMMAND_COUNT; i++) {
-        bool one = strcmp(arguments[1], commands[i].name) == 0;
+    for (size_t i = 0; i < COMMAND_COUNT + sizeof(aliases) / sizeof(aliases[0]); i++) {
+        const struct command *command =
+            i < COMMAND_COUNT ? &commands[i] : &aliases[i - COMMAND_COUNT];
+        bool one = strcmp(arguments[1], command->name) == 0;
         *ret_words = one ? 1 : 2;
-        if (one || strcmp(two, commands[i].name) == 0)
-            return &commands[i];
+        if (one || strcmp(two, command->name) == 0)
+            return command;
     }
     return NULL;
 }
@@ -265,23 +300,56 @@ static void put_group(const char *group)
             line[2 + length] == ' ')
             printf("%.*s", (int)(strchr(line, '\n') + 1 - line), line);
     }
-    printf("\nleat %s COMMAND --help explains each, with examples.\n", group);
+    printf("\nleat %s COMMAND --help explains a command, with examples.\n", group);
+}
+
+/* Compares `word` with the subcommands of `group`, or without one with both words of every name. */
+static const char *command_suggestion(const char *group, const char *word)
+{
+    static char text[96];
+    char groups[COMMAND_COUNT][16];
+    struct leat_suggestion suggestion = {.typed = word};
+    const char *best = NULL;
+    for (size_t i = 0; i < COMMAND_COUNT; i++) {
+        const char *name = commands[i].name, *space = strchr(name, ' ');
+        snprintf(groups[i], sizeof(groups[i]), "%.*s", (int)strcspn(name, " "), name);
+        if (!group && leat_suggest(&suggestion, groups[i]))
+            best = groups[i];
+        if (space && (!group || strcmp(group, groups[i]) == 0) &&
+            leat_suggest(&suggestion, space + 1))
+            best = name;
+    }
+    for (size_t i = 0; i < sizeof(synonyms) / sizeof(synonyms[0]) && !group; i++) {
+        if (leat_same_word(word, synonyms[i].word))
+            best = synonyms[i].command;
+    }
+    if (!best)
+        return "";
+    snprintf(text, sizeof(text), " (did you mean '%.64s'?)", best);
+    return text;
 }
 
 static int command_unknown(int count, char **arguments)
 {
     const char *group = arguments[1];
+    if (group[0] == '-')
+        return cli_fail(CLI_USAGE, LEAT_EINVAL,
+                        "expected a command before %s: only --socket, --config and --json may come "
+                        "first, and they need a command: see leat --help",
+                        group);
     if (!is_group(group))
-        return cli_fail(CLI_USAGE, LEAT_EINVAL, "no command '%s': see leat --help", group);
-    if (count > 2 && (strcmp(arguments[2], "--help") == 0 || strcmp(arguments[2], "-h") == 0)) {
+        return cli_fail(CLI_USAGE, LEAT_EINVAL, "no command '%s'%s: see leat --help", group,
+                        command_suggestion(NULL, group));
+    if (count > 2 && (strcmp(arguments[2], "--help") == 0 || strcmp(arguments[2], "-h") == 0 ||
+                      strcmp(arguments[2], "help") == 0)) {
         put_group(group);
         return CLI_OK;
     }
     if (count < 3 || strncmp(arguments[2], "--", 2) == 0)
         return cli_fail(CLI_USAGE, LEAT_EINVAL, "%s: a command is missing: see leat %s --help",
                         group, group);
-    return cli_fail(CLI_USAGE, LEAT_EINVAL, "no command '%s %s': see leat %s --help", group,
-                    arguments[2], group);
+    return cli_fail(CLI_USAGE, LEAT_EINVAL, "no command '%s %s'%s: see leat %s --help", group,
+                    arguments[2], command_suggestion(group, arguments[2]), group);
 }
 
 /* The words of the common options that stand before the command. */
@@ -315,12 +383,17 @@ static void options_behind(int count, char **arguments)
     }
 }
 
+static bool is_help(const char *word)
+{
+    return strcmp(word, "help") == 0 || strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0;
+}
+
 /* "leat help log ls" becomes "leat log ls --help"; options stay behind that. */
 static void help_behind(int count, char **arguments)
 {
     static char option[] = "--help";
     int end = 2;
-    if (count < 3 || strcmp(arguments[1], "help") != 0)
+    if (count < 3 || !is_help(arguments[1]))
         return;
     while (end < count && arguments[end][0] != '-')
         end++;
@@ -337,12 +410,14 @@ static int command_run(int count, char **arguments)
     help_behind(count, arguments);
     if (count < 2)
         return cli_fail(CLI_USAGE, LEAT_EINVAL, "no command: see leat --help");
-    if (strcmp(arguments[1], "--help") == 0 || strcmp(arguments[1], "-h") == 0 ||
-        strcmp(arguments[1], "help") == 0) {
+    if (is_help(arguments[1])) {
         fputs(usage, stdout);
         return CLI_OK;
     }
-    if (strcmp(arguments[1], "--version") == 0) {
+    if (strcmp(arguments[1], "--version") == 0 || strcmp(arguments[1], "version") == 0 ||
+        strcmp(arguments[1], "-V") == 0) {
+        if (count > 2)
+            cli_say(CLI_OK, "warning: version: '%s' has no effect", arguments[2]);
         puts("leat " LEAT_VERSION);
         return CLI_OK;
     }
@@ -382,12 +457,11 @@ int main(int count, char **arguments)
     sigaction(SIGTERM, &action, NULL);
     sigaction(SIGALRM, &action, NULL);
     signal(SIGPIPE, SIG_IGN);
-    opterr = 0; /* an error is one line, ours */
     int exit_code = command_run(count, arguments);
     if (exit_code != CLI_OK && failure.text[0] && cli_asks_for("--json", NULL, count, arguments))
         put_failure();
     if (exit_code == CLI_OK && output_is_lost())
         return cli_say(CLI_FAILED,
-                       "stdout: not all of it could be written: is it closed, or its disk full?");
+                       "stdout: the output is incomplete: stdout is closed or its disk is full");
     return exit_code;
 }

@@ -13,9 +13,8 @@
 static const char transfer_help[] =
     "usage: leat transfer LOG [--to NODE] [--json] [--socket PATH | --config FILE]\n"
     "\n"
-    "Has LOG's leader hand leadership over: to NODE, or to the follower that is furthest. Any "
-    "node\n"
-    "may be asked.\n"
+    "Transfers the leadership of LOG to NODE, or to the most up-to-date follower. Any node\n"
+    "accepts the request.\n"
     "\n"
     "example:\n"
     "  leat transfer orders --to 2\n";
@@ -23,9 +22,9 @@ static const char transfer_help[] =
 static const char amnesia_help[] =
     "usage: leat amnesia accept LOG [--json] [--socket PATH | --config FILE]\n"
     "\n"
-    "Lets LOG elect a leader though replicas that lost their memory are needed for it: appends\n"
-    "that were acknowledged as replicated, and not as durable, may be lost by it. It is counted\n"
-    "and told in the status. Asked of a node where leat status calls the log amnesiac.\n"
+    "Lets LOG elect a leader with the votes of replicas that lost their memory. Appends that\n"
+    "were acknowledged as replicated, but not as durable, may be lost. The node counts the\n"
+    "event and shows it in its status. Run this on a node where leat status shows AMNESIAC.\n"
     "\n"
     "example:\n"
     "  leat amnesia accept orders\n";
@@ -33,20 +32,20 @@ static const char amnesia_help[] =
 static const char damage_help[] =
     "usage: leat damage accept LOG [--json] [--socket PATH | --config FILE]\n"
     "\n"
-    "Lets the replica of LOG on this node vote and lead again though it is damaged (leat status):\n"
-    "what it had acknowledged, also as durable, and has no more may be lost by it. For a log that\n"
-    "has no leader because of it, when no other replica can repair it. It is counted and logged.\n"
+    "Lets this node's corrupt replica of LOG (DAMAGED in leat status) vote and lead again.\n"
+    "Records that the replica acknowledged and no longer has may be lost, even durable ones.\n"
+    "Use it only if the log has no leader and no other replica can repair this one. The node\n"
+    "counts and logs the event.\n"
     "\n"
     "example:\n"
     "  leat damage accept orders\n";
 
 static const char fence_help[] =
-    "usage: leat fence LOG EPOCH [--timeout SECONDS] [--json] [--socket PATH | --config FILE]\n"
+    "usage: leat fence LOG EPOCH [--timeout TIME] [--json] [--socket PATH | --config FILE]\n"
     "\n"
-    "Shuts older writers out of LOG: from now on it takes appends only of writers with EPOCH or a\n"
-    "higher one (leat append --writer-epoch, leat_fence, leat_writer_epoch). EPOCH has to be "
-    "above\n"
-    "the log's; then exactly one of any number of writers that ask for it gets it.\n"
+    "Raises the writer epoch of LOG. The log then accepts appends only from writers with EPOCH\n"
+    "or a higher one (leat append --writer-epoch). EPOCH must be above the log's current\n"
+    "epoch. If several writers request the same epoch, exactly one succeeds.\n"
     "\n"
     "example:\n"
     "  leat fence orders 7 && leat append --log orders --writer-epoch 7 orders.txt\n";
@@ -54,9 +53,8 @@ static const char fence_help[] =
 static const char format_help[] =
     "usage: leat format --config FILE [--json]\n"
     "\n"
-    "Makes the data directory of the node that FILE describes, and what other directories FILE\n"
-    "names and are missing (the socket's, the log's, ...). A data directory that is formatted\n"
-    "already is refused.\n"
+    "Creates the data directory of the node that FILE describes. Also creates the other\n"
+    "directories that FILE names, if they are missing. Refuses a formatted data directory.\n"
     "\n"
     "example:\n"
     "  leat format --config node1.yaml\n";
@@ -74,12 +72,16 @@ int cli_operated(const struct cli_common *common, int rc, const char *explanatio
         printf("%s\n", explanation[0] ? explanation : "done");
         return CLI_OK;
     }
+    const char *cause = cli_timeout_cause(common, rc);
+    if (cause)
+        return cli_fail(cli_exit_for(rc), rc, "%s: %s%s", common->name, cause,
+                        rc == LEAT_EDEADLINE ? " (the request may still take effect)" : "");
     if ((rc == LEAT_ECLOSED || rc == LEAT_EDEADLINE) && explanation[0] == 0)
-        return cli_fail(CLI_UNKNOWN, rc, "%s: the node did not answer: it may have been done",
-                        common->name);
+        return cli_fail(CLI_UNKNOWN, rc, "%s: %s: the request may still take effect", common->name,
+                        rc == LEAT_ECLOSED ? "the node closed the connection" : "timed out");
     if (explanation[0] == 0)
         return cli_fail_error(common, rc);
-    if (rc == LEAT_ENOTLEADER) /* it says who does, or that nobody does */
+    if (rc == LEAT_ENOTLEADER || rc == LEAT_EINVAL) /* the explanation is complete */
         return cli_fail(cli_exit_for(rc), rc, "%s: %s", common->name, explanation);
     return cli_fail(cli_exit_for(rc), rc, "%s: %s (%s)", common->name, leat_error_text(rc),
                     explanation);
@@ -100,10 +102,8 @@ int cli_transfer(int count, char **arguments)
     if (common.done)
         return exit_code;
     if (to_node >= UINT32_MAX)
-        return cli_usage(&common, "--to: no such node");
-    exit_code = cli_log_operand(&common, option, &log);
-    if (exit_code == CLI_OK && common.operand_count != 0)
-        exit_code = cli_usage(&common, "one LOG at a time");
+        return cli_usage(&common, "--to is %" PRIu64 ", expected the id of a node", to_node);
+    exit_code = cli_only_log(&common, option, false, &log);
     if (exit_code != CLI_OK)
         return exit_code;
     int rc = leat_transfer(common.socket, log, (uint32_t)to_node, explanation, sizeof(explanation));
@@ -123,12 +123,10 @@ static int accept_loss(const char *name, const char *help, int count, char **arg
     if (common.done)
         return exit_code;
     if (common.operand_count == 0 || strcmp(common.operands[0], "accept") != 0)
-        return cli_usage(&common, "the word accept and one LOG");
+        return cli_usage(&common, "expected 'accept LOG'");
     common.operands++;
     common.operand_count--;
-    exit_code = cli_log_operand(&common, option, &log);
-    if (exit_code == CLI_OK && common.operand_count != 0)
-        exit_code = cli_usage(&common, "one LOG at a time");
+    exit_code = cli_only_log(&common, option, false, &log);
     if (exit_code != CLI_OK)
         return exit_code;
     int rc = accept(common.socket, log, explanation, sizeof(explanation));
@@ -152,12 +150,13 @@ static int fence_told(const struct cli_common *common, uint64_t epoch,
 {
     if (result->error == LEAT_EFENCEDOUT)
         return cli_fail(CLI_FAILED, result->error,
-                        "fence: the log's epoch is %" PRIu64 ": a fence has to be above it",
-                        result->detail);
+                        "fence: the log's epoch is %" PRIu64
+                        ": EPOCH must be higher, but is %" PRIu64,
+                        result->detail, epoch);
     if (result->error == LEAT_EPERM)
         return cli_fail(CLI_FAILED, result->error,
-                        "fence: the log is another user's: its owner (see leat log ls), the node's "
-                        "user and root may shut writers out of it");
+                        "fence: the log belongs to another user: only its owner (see leat log ls), "
+                        "its administrators, the node's user and root may fence it");
     if (result->error != LEAT_OK)
         return cli_fail_append(common, result->error);
     if (common->json)
@@ -184,9 +183,14 @@ int cli_fence(int count, char **arguments)
     int exit_code = cli_read(&common, options, 2, count, arguments);
     if (common.done)
         return exit_code;
-    if (common.operand_count != (option ? 1 : 2) ||
-        !cli_number(common.operands[option ? 0 : 1], UINT32_MAX, &epoch) || epoch == 0)
-        return cli_usage(&common, "LOG, and an EPOCH from 1 to %" PRIu32, UINT32_MAX);
+    int wanted = option ? 1 : 2;
+    if (common.operand_count > wanted)
+        return cli_operands_at_most(&common, wanted, "LOG and EPOCH");
+    if (common.operand_count < wanted)
+        return cli_usage(&common, "an argument is missing, expected LOG and EPOCH");
+    if (!cli_number(common.operands[wanted - 1], UINT32_MAX, &epoch) || epoch == 0)
+        return cli_usage(&common, "EPOCH is '%s', expected a number from 1 to %" PRIu32,
+                         common.operands[wanted - 1], UINT32_MAX);
     exit_code = cli_log_operand(&common, option, &log);
     if (exit_code == CLI_OK)
         exit_code = cli_attach(&common, &client);
@@ -208,8 +212,10 @@ int cli_format(int count, char **arguments)
     int exit_code = cli_read(&common, NULL, 0, count, arguments);
     if (common.done)
         return exit_code;
-    if (!common.config || common.operand_count != 0)
-        return cli_usage(&common, "--config FILE, and nothing else");
+    if (common.operand_count != 0)
+        return cli_operands_at_most(&common, 0, "only --config FILE");
+    if (!common.config)
+        return cli_usage(&common, "--config FILE is missing");
     if (leat_config_read(common.config, &config, error, sizeof(error)) != LEAT_OK ||
         leat_node_check(&config, common.config, error, sizeof(error)) != LEAT_OK)
         return cli_fail(CLI_USAGE, LEAT_ECONFIG, "%s", error);

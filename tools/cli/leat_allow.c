@@ -15,12 +15,12 @@
 static const char allow_help[] =
     "usage: leat log allow LOG GRANT... [--json] [--socket PATH | --config FILE]\n"
     "\n"
-    "Says who may use a log beside its owner, the nodes' user and root: these grants, four at\n"
-    "most, in the place of all that there were. 'nobody' takes them away.\n"
+    "Sets who may use a log besides its owner, the nodes' user and root. The grants, at most\n"
+    "four, replace all earlier ones. 'nobody' removes all grants.\n"
     "\n"
-    "  GRANT  WHO:WHAT, where WHO is user:NAME, group:NAME or everyone (whom the nodes let\n"
-    "         attach: clients in leat.yaml), and WHAT one or more of these, with + between:\n"
-    "         read, append (and read), trim, admin (all that the owner may; for users)\n"
+    "  GRANT  WHO:RIGHT[+RIGHT...]\n"
+    "  WHO    user:NAME, group:NAME, or everyone (all users who may attach to a node)\n"
+    "  RIGHT  read, append (includes read), trim, or admin (the owner's rights; users only)\n"
     "\n"
     "examples:\n"
     "  leat log allow orders user:trader:append group:audit:read\n"
@@ -93,16 +93,18 @@ int cli_grants(const struct cli_common *common, const char *text, struct leat_gr
     if (strcmp(text, "nobody") == 0)
         return CLI_OK;
     if ((size_t)snprintf(copy, sizeof(copy), "%s", text) >= sizeof(copy))
-        return cli_usage(common, "a GRANT of %zu bytes at most", sizeof(copy) - 1);
+        return cli_usage(common, "GRANT has %zu bytes, expected at most %zu", strlen(text),
+                         sizeof(copy) - 1);
     for (char *word = strtok_r(copy, ",", &rest); word; word = strtok_r(NULL, ",", &rest)) {
         strcpy(word_text, word); /* a part of `copy` */
         if (*count == LEAT_LOG_GRANTS)
-            return cli_usage(common, "%u grants at most: a group may hold several users",
+            return cli_usage(common,
+                             "too many grants, expected at most %u: put several users in a group",
                              LEAT_LOG_GRANTS);
         if (!read_grant(word, &grants[*count]))
             return cli_usage(common,
-                             "'%s' is no grant: a known user:NAME, group:NAME or everyone, then "
-                             ":read, :append, :trim or :admin",
+                             "'%s' is not a grant, expected user:NAME, group:NAME (a name on this "
+                             "host) or everyone, then :read, :append, :trim or :admin",
                              word_text);
         (*count)++;
     }
@@ -132,7 +134,7 @@ const char *cli_grant_text(const struct leat_grant *grant, char buffer[96])
 
 int cli_log_allow(int count, char **arguments)
 {
-    struct cli_common common = {.name = "log allow", .help = allow_help};
+    struct cli_common common = {.name = "log allow", .help = allow_help, .changes_catalogue = true};
     const char *option = NULL;
     char explanation[512] = "";
     struct leat_grant grants[LEAT_LOG_GRANTS];
@@ -144,9 +146,13 @@ int cli_log_allow(int count, char **arguments)
         return exit_code;
     exit_code = cli_log_operand(&common, option, &log);
     if (exit_code == CLI_OK && common.operand_count == 0)
-        exit_code = cli_usage(&common, "GRANT is missing: who may do what, or 'nobody'");
-    for (int i = 0; i < common.operand_count && exit_code == CLI_OK; i++)
+        exit_code =
+            cli_usage(&common, "GRANT is missing, expected one like user:ann:read, or 'nobody'");
+    for (int i = 0; i < common.operand_count && exit_code == CLI_OK; i++) {
+        if (common.operand_count > 1 && strcmp(common.operands[i], "nobody") == 0)
+            cli_warn(&common, "'nobody' has no effect together with other grants");
         exit_code = cli_grants(&common, common.operands[i], grants, &grant_count);
+    }
     if (exit_code != CLI_OK)
         return exit_code;
     int rc =

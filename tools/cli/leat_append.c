@@ -22,31 +22,30 @@
 #define RING_RECORD 32u          /* bytes that a record takes in the ring beside its own */
 #define LOOK_MS     1000         /* a signal may come just before the sleep */
 
-_Static_assert(LEAT_BATCH_RECORDS == 1024, "as error_text() says");
+_Static_assert(LEAT_BATCH_RECORDS == 1024, "as explain_too_big() says");
 
 static const char help[] =
     "usage: leat append [OPTION...] [FILE|-]\n"
     "\n"
     "Appends the records of FILE or stdin to a log.\n"
     "\n"
-    "  --log LOG          the log, by name or number [1]\n"
-    "  --ack LEVEL        durable (on disk on a majority) or replicated (in its memory) [durable]\n"
-    "  --lines            one record a line, its newline included; the last may lack one "
-    "[default]\n"
-    "  --length-prefix    each record behind its length, 4 bytes little-endian\n"
-    "  --raw              the input in pieces of --size bytes\n"
-    "  --size SIZE        [64KiB]\n"
-    "  --batch [N]        all or nothing: N records a batch; without N the lines between empty\n"
-    "                     lines, which are not appended themselves\n"
-    "  --if-offset N      only if the first record gets offset N, the next N+1, and so on: one\n"
-    "                     append (with --batch, one batch) at a time, up to the first refused\n"
-    "  --writer-epoch N   as a writer of epoch N (leat fence)\n"
-    "  --timeout SECONDS  for each record or batch, from its start [10]\n"
-    "  --in-flight N      appends on the way at one time [1024]\n"
-    "  --quiet            no progress and no final line\n"
-    "  --json             the final line as an object on stdout\n"
-    "  --socket PATH      the node's control socket\n"
-    "  --config FILE      take the socket from a node's configuration\n"
+    "  --log LOG         the log, by name or number [1]\n"
+    "  --ack LEVEL       durable (on a majority's disks) or replicated (in memory) [durable]\n"
+    "  --lines           one record per line, including its line ending [default]\n"
+    "  --length-prefix   each record follows its length (4 bytes, little-endian)\n"
+    "  --raw             one record per --size bytes of input\n"
+    "  --size SIZE       the record size for --raw [64KiB]\n"
+    "  --batch [N]       append atomic batches of N records; without N, empty lines separate\n"
+    "                    the batches and are not appended\n"
+    "  --if-offset N     append only if the first record gets offset N, the next N+1, and so\n"
+    "                    on; sends one record or batch at a time\n"
+    "  --writer-epoch N  append as a writer of epoch N (see leat fence)\n"
+    "  --timeout TIME    for each record or batch [10s]\n"
+    "  --in-flight N     the most appends that are pending at once [1024]\n"
+    "  -q, --quiet       print no progress and no summary\n"
+    "  --json            print the summary as a JSON object on stdout\n"
+    "  --socket PATH     the node's control socket\n"
+    "  --config FILE     take the socket from a node's configuration\n"
     "\n"
     "examples:\n"
     "  printf 'hello\\n' | leat append\n"
@@ -87,6 +86,7 @@ struct append_run {
     uint64_t lost, lost_from; /* of `done`, from which record of the input on */
     int error;                /* the first */
     uint64_t error_record, error_detail;
+    char explanation[448]; /* of `error` */
 };
 
 static uint64_t now_ns(void)
@@ -214,10 +214,15 @@ static int commit_batch(struct append_run *run)
     return rc;
 }
 
+static bool is_empty_line(const char *record, size_t bytes)
+{
+    return (bytes == 1 || (bytes == 2 && record[0] == '\r')) && record[bytes - 1] == '\n';
+}
+
 static int batch_record(struct append_run *run, size_t bytes)
 {
     int rc = LEAT_OK;
-    if (run->batch_count == 0 && bytes == 1 && run->input.record[0] == '\n')
+    if (run->batch_count == 0 && is_empty_line(run->input.record, bytes))
         return commit_batch(run);
     if (run->batch_open == 0) {
         do
@@ -360,49 +365,68 @@ static void report_done(const struct append_run *run, double seconds)
 }
 
 /* A batch that did not fit was left open. */
-static const char *error_text(const struct append_run *run)
+static void explain_too_big(struct append_run *run, char *text, size_t text_bytes)
 {
-    if (run->error != LEAT_ETOOBIG)
-        return leat_error_text(run->error);
+    struct cli_input *input = &run->input;
+    char record[96], line[32] = "the record";
+    bool exact = cli_input_measure(input);
+    if (input->cut == CLI_LINES)
+        snprintf(line, sizeof(line), "line %" PRIu64, input->record_count);
+    snprintf(record, sizeof(record), "%s has %s%" PRIu64 " bytes", line, exact ? "" : "at least ",
+             input->last_bytes);
     if (run->batch_open > LEAT_BATCH_RECORDS)
-        return "a batch has 1024 records at most: --batch N begins another after N";
-    if (run->input.record_max + RING_RECORD > run->ring_bytes)
-        return "the record or batch is larger than the log's largest entry or the client's ring";
-    return run->batch_open > 1 ? "with it the batch is larger than the log's largest entry"
-                               : "the record is larger than the log's largest entry";
+        snprintf(text, text_bytes, "a batch holds at most 1024 records: use --batch N");
+    else if (input->record_max + RING_RECORD > run->ring_bytes)
+        snprintf(text, text_bytes,
+                 "%s; the record or batch is larger than the log's largest entry (%zu bytes) or "
+                 "the client's ring (%zu bytes: see quotas.memory)",
+                 record, input->record_max, run->ring_bytes - RING_RECORD);
+    else if (run->batch_open > 1 && input->last_bytes <= input->record_max)
+        snprintf(text, text_bytes,
+                 "with it the batch is larger than the log's largest entry (%zu bytes; each record "
+                 "after the first counts 48 bytes more): use smaller batches",
+                 input->record_max);
+    else
+        snprintf(
+            text, text_bytes,
+            "%s and is larger than the log's largest entry (%zu bytes): split it, or use a log "
+            "created with a higher --largest-entry",
+            record, input->record_max);
 }
 
-/* What an error adds to its sentence. */
-static void error_detail(const struct append_run *run, char *text, size_t text_bytes)
+static void explain_error(struct append_run *run, const struct cli_common *common)
 {
-    text[0] = 0;
-    if (run->error == LEAT_ECONDITION)
-        snprintf(text, text_bytes, " (it is %" PRIu64 ")", run->error_detail);
+    char *text = run->explanation;
+    size_t bytes = sizeof(run->explanation);
+    const char *error = leat_error_text(run->error), *cause = cli_timeout_cause(common, run->error);
+    if (run->error == LEAT_ETOOBIG)
+        explain_too_big(run, text, bytes);
+    else if (run->error == LEAT_ECONDITION)
+        snprintf(text, bytes, "%s (it is %" PRIu64 ")", error, run->error_detail);
     else if (run->error == LEAT_EFENCEDOUT)
-        snprintf(text, text_bytes, " (its epoch is %" PRIu64 ")", run->error_detail);
-    else if (run->error == LEAT_ETOOBIG && run->input.record_max + RING_RECORD > run->ring_bytes)
-        snprintf(text, text_bytes, " (the ring holds %zu bytes: see quotas.memory)",
-                 run->ring_bytes - RING_RECORD);
-    else if (run->error == LEAT_ETOOBIG && run->batch_open <= LEAT_BATCH_RECORDS)
-        snprintf(text, text_bytes, " (%zu bytes%s)", run->input.record_max,
-                 run->batch_open > 1 ? "; each record after the first counts 48 bytes more" : "");
+        snprintf(text, bytes, "%s (its epoch is %" PRIu64 ")", error, run->error_detail);
     else if (run->error == LEAT_ENOSESSION && run->acked && run->done > 0)
-        snprintf(text, text_bytes,
-                 " (if a majority lost its memory, so may be what is counted as appended: leat "
-                 "tail shows it)");
+        snprintf(text, bytes,
+                 "%s (if a majority lost its memory, records counted as appended may be lost: "
+                 "check with leat tail)",
+                 error);
+    else if (cause || cli_advice(run->error)[0])
+        snprintf(text, bytes, cause ? "%s (%s)" : "%s%s", error,
+                 cause ? cause : cli_advice(run->error));
+    else
+        snprintf(text, bytes, "%s", error);
 }
 
 /* One line has it all; it is empty when all went well. */
 static void failure_text(const struct append_run *run, char *text, size_t text_bytes)
 {
-    char cause[768], detail[160], lost[128] = "";
+    char cause[768], lost[128] = "";
     text[0] = 0;
     if (run->error == LEAT_OK && !run->input.broken[0] && run->given_up == 0)
         return;
-    error_detail(run, detail, sizeof(detail));
     if (run->error != LEAT_OK)
-        snprintf(cause, sizeof(cause), "record %" PRIu64 " of the input: %s%s", run->error_record,
-                 error_text(run), detail);
+        snprintf(cause, sizeof(cause), "record %" PRIu64 " of the input: %s", run->error_record,
+                 run->explanation);
     else
         snprintf(cause, sizeof(cause), "%s",
                  run->input.broken[0] ? run->input.broken : "interrupted");
@@ -490,6 +514,7 @@ static int append_run(struct append_run *run, const struct cli_common *common, u
     else
         append_all(run);
     leat_detach(run->client);
+    explain_error(run, common);
     return exit_code == CLI_OK ? report(run) : exit_code;
 }
 
@@ -497,22 +522,26 @@ static int append_run(struct append_run *run, const struct cli_common *common, u
 static int append_check(struct append_run *run, const struct cli_common *common, const char *batch,
                         uint64_t epoch)
 {
+    char size[LEAT_AMOUNT_BYTES];
     if (common->operand_count > 1)
-        return cli_usage(common, "one FILE at most");
+        return cli_operands_at_most(common, 1, "one FILE; --log LOG selects the log");
     if (run->input.piece_bytes == 0 || run->input.piece_bytes > RECORD_MAX)
-        return cli_usage(common, "--size: from 1 to %u", RECORD_MAX);
+        return cli_usage(common, "--size is %s, expected 1 to 256MiB",
+                         leat_size_text(run->input.piece_bytes, size));
     if (run->in_flight == 0 || run->in_flight > 65536)
-        return cli_usage(common, "--in-flight: from 1 to 65536");
+        return cli_usage(common, "--in-flight is %" PRIu64 ", expected 1 to 65536", run->in_flight);
     if (epoch > UINT32_MAX)
-        return cli_usage(common, "--writer-epoch: at most %" PRIu32, UINT32_MAX);
+        return cli_usage(common, "--writer-epoch is %" PRIu64 ", expected at most %" PRIu32, epoch,
+                         UINT32_MAX);
     if (run->conditional)
         run->in_flight = 1; /* behind a refused one the next one's condition may hold */
     run->batches = batch != NULL;
     if (batch && batch[0] &&
         (!cli_number(batch, LEAT_BATCH_RECORDS, &run->batch_count) || run->batch_count == 0))
-        return cli_usage(common, "--batch: from 1 to %u records", LEAT_BATCH_RECORDS);
+        return cli_usage(common, "--batch is '%s', expected 1 to %u records", batch,
+                         LEAT_BATCH_RECORDS);
     if (batch && !batch[0] && run->input.cut != CLI_LINES)
-        return cli_usage(common, "--batch takes a number unless records are lines");
+        return cli_usage(common, "--batch needs a number of records with --raw or --length-prefix");
     return CLI_OK;
 }
 
@@ -522,9 +551,13 @@ static int append_open(struct append_run *run, const struct cli_common *common)
         return CLI_OK;
     run->input.name = common->operands[0];
     run->input.descriptor = open(run->input.name, O_RDONLY | O_CLOEXEC);
-    return run->input.descriptor >= 0
-               ? CLI_OK
-               : cli_fail(CLI_FAILED, LEAT_EIO, "%s: %s", run->input.name, strerror(errno));
+    if (run->input.descriptor >= 0)
+        return CLI_OK;
+    return cli_fail(CLI_FAILED, LEAT_EIO, "append: cannot open the input file '%s': %s%s",
+                    run->input.name, strerror(errno),
+                    errno != ENOENT ? ""
+                                    : " (to select a log, use --log LOG; to append text, pipe it "
+                                      "to stdin: echo TEXT | leat append)");
 }
 
 int cli_append(int count, char **arguments)
@@ -539,7 +572,7 @@ int cli_append(int count, char **arguments)
         .last_offset = UINT64_MAX,
     };
     const char *log = CLI_DEFAULT_LOG, *batch = NULL;
-    bool lines = false, prefix = false, raw = false, sized = false;
+    bool lines = false, prefix = false, raw = false, sized = false, windowed = false;
     uint64_t epoch = 0;
     const struct cli_option options[] = {
         {"log", CLI_TEXT, &log, NULL},
@@ -552,7 +585,7 @@ int cli_append(int count, char **arguments)
         {"if-offset", CLI_NUMBER, &run.first_condition, &run.conditional},
         {"writer-epoch", CLI_NUMBER, &epoch, NULL},
         {"timeout", CLI_SECONDS, &run.timeout_ns, NULL},
-        {"in-flight", CLI_NUMBER, &run.in_flight, NULL},
+        {"in-flight", CLI_NUMBER, &run.in_flight, &windowed},
         {"quiet", CLI_FLAG, &run.quiet, NULL},
     };
     int exit_code =
@@ -560,17 +593,20 @@ int cli_append(int count, char **arguments)
     if (common.done)
         return exit_code;
     if (lines + prefix + raw > 1)
-        return cli_usage(&common, "one of --lines, --length-prefix and --raw");
+        return cli_usage(&common, "expected at most one of --lines, --length-prefix and --raw");
     if (sized && !raw)
-        return cli_usage(&common, "--size is of the pieces of --raw");
+        return cli_usage(&common, "--size requires --raw");
+    if (windowed && run.conditional && run.in_flight > 1)
+        cli_warn(&common, "--in-flight has no effect together with --if-offset");
     run.input.cut = prefix ? CLI_LENGTH_PREFIX : raw ? CLI_PIECES : CLI_LINES;
     run.json = common.json;
     exit_code = append_check(&run, &common, batch, epoch);
     if (exit_code == CLI_OK)
         exit_code = cli_log(&common, log, &run.log);
     if (exit_code == CLI_OK && run.log == 0)
-        exit_code = cli_fail(CLI_FAILED, LEAT_EINVAL,
-                             "append: log 0 is the cluster's own: see leat log ls");
+        exit_code = cli_fail(
+            CLI_FAILED, LEAT_EINVAL,
+            "append: log 0 is the cluster's catalogue, expected another log: see leat log ls");
     if (exit_code == CLI_OK)
         exit_code = append_open(&run, &common);
     if (exit_code == CLI_OK)

@@ -17,9 +17,10 @@
 
 #include <cjson/cJSON.h>
 
+#include "base/parse.h"
 #include "leat/leat.h"
 
-/* docs/cli.md explains them. */
+/* leat(1) explains them. */
 enum cli_exit {
     CLI_OK = 0,
     CLI_FAILED = 1,
@@ -56,20 +57,33 @@ int cli_fail_append(const struct cli_common *common, int error);
 /* For what only looks: without an answer the node could not be reached, nothing is in doubt. */
 int cli_fail_look(const struct cli_common *common, int error);
 
+/* What to do about an error, as " (...)", or "". */
+const char *cli_advice(int error);
+
 /* The exit code that an error of the library has when something was asked to be done. */
 int cli_exit_for(int error);
 
 /* ---- leat_options.c ---- */
 
 enum cli_kind {
-    CLI_FLAG,    /* bool */
-    CLI_TEXT,    /* const char * */
-    CLI_NUMBER,  /* uint64_t */
-    CLI_SIZE,    /* uint64_t: 4096, 64KiB, 16MiB, 1GiB */
-    CLI_TIME,    /* uint64_t ns: 150ms, 1s, 10min, 24h; 0 */
-    CLI_SECONDS, /* uint64_t ns, given in seconds */
-    CLI_LEVEL,   /* enum leat_ack */
-    CLI_MAYBE,   /* const char *: a number may follow, else "" */
+    CLI_FLAG,          /* bool */
+    CLI_TEXT,          /* const char * */
+    CLI_NUMBER,        /* uint64_t */
+    CLI_SIZE,          /* uint64_t: leat_parse_size() */
+    CLI_TIME,          /* uint64_t ns: leat_parse_age() */
+    CLI_SECONDS,       /* uint64_t ns: a duration, in seconds if it has no unit */
+    CLI_LEVEL,         /* enum leat_ack */
+    CLI_MAYBE,         /* const char *: a number may follow, else "" */
+    CLI_MAYBE_SECONDS, /* const char *: a duration may follow, else "" */
+    CLI_LIST,          /* struct cli_list: the option may be repeated */
+};
+
+#define CLI_LIST_MAX  8u
+#define CLI_SECOND_NS 1000000000ull
+
+struct cli_list {
+    const char *items[CLI_LIST_MAX];
+    unsigned count;
 };
 
 /* One option of a command. */
@@ -88,10 +102,13 @@ struct cli_common {
     const char *name; /* of the command, for messages */
     const char *help;
     bool json;
-    bool local;         /* it manages a local cluster itself: no node is looked for */
-    const char *config; /* --config's file; NULL: none */
-    const char *socket; /* resolved; NULL: the library's default */
-    char **operands;    /* what is not an option, in order */
+    bool local;             /* it manages a local cluster itself: no node is looked for */
+    bool offline;           /* it works on a data directory and has no use for a socket */
+    bool changes_catalogue; /* it needs the leader of log 0 */
+    char split_hint[160];   /* for an error: an option's value seems to be split in two arguments */
+    const char *config;     /* --config's file; NULL: none */
+    const char *socket;     /* resolved; NULL: the library's default */
+    char **operands;        /* what is not an option, in order */
     int operand_count;
     bool done;        /* nothing is left to do: exit_code is the end */
     char buffer[256]; /* of `socket` */
@@ -106,6 +123,12 @@ bool cli_asks_for(const char *option, const char *other, int count, char **argum
 int cli_usage(const struct cli_common *common, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
+/* "leat: warning: ..." on stderr, for an argument that has no effect or may be misunderstood. */
+void cli_warn(const struct cli_common *common, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+/* Refuses the operands after the first `most`. `expected` describes those that are allowed. */
+int cli_operands_at_most(const struct cli_common *common, int most, const char *expected);
+
 bool cli_number(const char *text, uint64_t high, uint64_t *ret_value);
 bool cli_seconds(const char *text, uint64_t *ret_ns);
 /* A log by number or name; asks the node for a name. CLI_OK or an exit code after its line. */
@@ -113,8 +136,50 @@ int cli_log(const struct cli_common *common, const char *text, uint32_t *ret_log
 /* The log that --log or the only operand names. */
 int cli_log_operand(struct cli_common *common, const char *option, uint32_t *ret_log);
 
+/* As above, and refuses any other operand. With `optional`, the default is log 1. */
+int cli_only_log(struct cli_common *common, const char *option, bool optional, uint32_t *ret_log);
+/* " (did you mean 'orders'?)" if the node has a log with a similar name, else "". */
+const char *cli_log_suggestion(const struct cli_common *common, const char *name);
+
 /* Attaches with a small ring, for what appends little or nothing. */
 int cli_attach(const struct cli_common *common, struct leat_client **ret_client);
+
+/* ---- leat_arguments.c ---- */
+
+/* Stores the options' values and sets the operands. CLI_OK, or an exit code after its message. */
+int cli_arguments(struct cli_common *common, const struct cli_option *options, size_t option_count,
+                  int count, char **arguments);
+
+/* ---- leat_quorum.c ---- */
+
+#define CLI_QUORUM_BYTES 256u
+
+/* Does the node with this status reach too few nodes? If so, `text` says which are missing. */
+bool cli_lacks_quorum(const cJSON *root, char text[CLI_QUORUM_BYTES]);
+/* Asks the node whether the log lacks a quorum or a leader. If so, `text` says that. */
+bool cli_quorum_problem(const struct cli_common *common, uint32_t log, char text[CLI_QUORUM_BYTES]);
+/* The text of cli_quorum_problem() if it can explain `error`, else NULL. */
+const char *cli_timeout_cause(const struct cli_common *common, int error);
+
+/* ---- leat_tail_start.c ---- */
+
+enum cli_start_kind {
+    CLI_START_OLDEST,
+    CLI_START_END,
+    CLI_START_OFFSET,
+    CLI_START_TIME, /* value: nanoseconds since 1970 */
+    CLI_START_LAST, /* value: records before the end */
+    CLI_START_SKIP, /* value: records after the oldest */
+};
+
+struct cli_start {
+    enum cli_start_kind kind;
+    uint64_t value;
+};
+
+/* The values of --from and of -n. CLI_OK, or an exit code after its message. */
+int cli_start_from(const struct cli_common *common, const char *text, struct cli_start *ret_start);
+int cli_start_last(const struct cli_common *common, const char *text, struct cli_start *ret_start);
 
 /* ---- leat_input.c ---- */
 
@@ -131,7 +196,8 @@ struct cli_input {
 
     char *record;
     uint64_t record_count;
-    char broken[512]; /* what is wrong; empty: nothing */
+    uint64_t last_bytes; /* of the last record; of an oversized line, as far as it was read */
+    char broken[512];    /* what is wrong; empty: nothing */
     char *buffer;
     size_t begin, end; /* in it: not yet taken */
     bool ended;
@@ -142,6 +208,9 @@ bool cli_input_begin(struct cli_input *input);
 void cli_input_end(struct cli_input *input);
 /* 1: `record` has one of *ret_bytes; 0: there is none any more; -1: nor is that right: `broken`. */
 int cli_input_next(struct cli_input *input, size_t *ret_bytes);
+/* Reads on, for at most a second, to learn the size of an oversized line. False: its end was not
+ * found, and `last_bytes` is a lower bound. */
+bool cli_input_measure(struct cli_input *input);
 
 /* ---- leat_text.c ---- */
 
@@ -156,10 +225,6 @@ cJSON *cli_parse_json(const char *text);
 bool cli_json_value(const cJSON *item, uint64_t *ret_value);
 /* Prints and deletes an object, on one line. */
 void cli_put_json(cJSON *object);
-/* 16MiB, 1GiB, 4097; as --segment and the configuration take them. */
-const char *cli_size_text(uint64_t bytes, char buffer[32]);
-/* 10min, 150ms. */
-const char *cli_time_text(uint64_t ns, char buffer[32]);
 /* About so much: 1.5 MiB, 3.2 ms. For people. */
 const char *cli_about_bytes(uint64_t bytes, char buffer[32]);
 const char *cli_about_ns(uint64_t ns, char buffer[32]);

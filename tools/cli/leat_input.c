@@ -6,10 +6,12 @@
  */
 #include <errno.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "leat_cli.h"
@@ -97,8 +99,10 @@ static int next_length(struct cli_input *input, size_t *ret_bytes)
     *ret_bytes = (size_t)prefix[0] | (size_t)prefix[1] << 8 | (size_t)prefix[2] << 16 |
                  (size_t)prefix[3] << 24;
     if (*ret_bytes > LENGTH_MAX)
-        return input_broken(input, "record %" PRIu64 " has no sound length before it",
-                            input->record_count);
+        return input_broken(input,
+                            "the length prefix of record %" PRIu64
+                            " is %zu, expected at most %u: is the input length-prefixed?",
+                            input->record_count, *ret_bytes, LENGTH_MAX);
     return 1;
 }
 
@@ -125,7 +129,41 @@ int cli_input_next(struct cli_input *input, size_t *ret_bytes)
     if (more > 0 && input->cut != CLI_LINES)
         more = next_bytes(input, wanted, ret_bytes);
     input->record_count += more > 0;
+    if (more > 0)
+        input->last_bytes =
+            input->cut != CLI_LINES && *ret_bytes > input->record_max ? wanted : *ret_bytes;
     return more;
+}
+
+static bool wait_until(void *context, int descriptor)
+{
+    const struct timespec *end = context;
+    struct timespec now;
+    struct pollfd look = {.fd = descriptor, .events = POLLIN};
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    long left_ms = (end->tv_sec - now.tv_sec) * 1000 + (end->tv_nsec - now.tv_nsec) / 1000000;
+    return left_ms > 0 && poll(&look, 1, (int)left_ms) > 0;
+}
+
+bool cli_input_measure(struct cli_input *input)
+{
+    struct timespec end;
+    if (input->cut != CLI_LINES || input->last_bytes <= input->record_max ||
+        input->record[input->record_max] == '\n')
+        return true;
+    clock_gettime(CLOCK_MONOTONIC, &end);
+    end.tv_sec++;
+    input->wait = wait_until;
+    input->context = &end;
+    const char *newline = NULL;
+    while (!newline && input_fill(input)) {
+        const char *from = input->buffer + input->begin;
+        newline = memchr(from, '\n', input->end - input->begin);
+        input->last_bytes += newline ? (size_t)(newline + 1 - from) : input->end - input->begin;
+        input->begin = input->end;
+    }
+    input->context = NULL;
+    return newline || input->ended;
 }
 
 bool cli_input_begin(struct cli_input *input)

@@ -16,30 +16,33 @@
 static const char create_help[] =
     "usage: leat log create NAME [OPTION...]\n"
     "\n"
-    "Makes a log on every node; when it returns the log takes appends here.\n"
+    "Creates a log on every node, and returns when it accepts appends on this node.\n"
     "\n"
-    "  --segment SIZE          its files' size, a power of two, at least 1MiB [16MiB]\n"
-    "  --arena SIZE            memory it takes of each node, at least two segments [two segments]\n"
-    "  --largest-entry SIZE    largest record: a quarter of a segment and half of the nodes'\n"
-    "                          raft.window, less 96KiB, at most [as much as fits, up to 1MiB]\n"
-    "  --replicated            takes appends acknowledged from the memory of a majority\n"
-    "  --retention-bytes SIZE  what exceeds it is trimmed; 0: keeps everything [0]\n"
-    "  --retention-age TIME    what is older is trimmed; 0: keeps everything [0]\n"
-    "  --allow GRANT,...       who may use it beside its owner: see leat log allow [nobody]\n"
-    "  --timeout SECONDS       [10]\n"
-    "  --json                  the log as an object\n"
-    "  --socket PATH, --config FILE\n"
+    "  --segment SIZE          size of its files: a power of two, 1MiB to 1GiB [16MiB]\n"
+    "  --arena SIZE            its memory on each node: a power of two [two segments]\n"
+    "  --largest-entry SIZE    largest record or batch: at most a quarter of a segment, and\n"
+    "                          limited by --arena and raft.window [what fits, up to 1MiB]\n"
+    "  --replicated            also accept appends with --ack replicated\n"
+    "  --retention-bytes SIZE  trim the oldest records above this size; 0: no limit [0]\n"
+    "  --retention-age TIME    trim records older than this; 0: no limit [0]\n"
+    "  --allow GRANT,...       who else may use it: see leat log allow [nobody]\n"
+    "  --timeout TIME          [10s]\n"
+    "  --json                  print the log's settings as a JSON object\n"
+    "  --socket PATH           the node's control socket\n"
+    "  --config FILE           take the socket from a node's configuration\n"
+    "\n"
+    "SIZE is like 64KiB, 16M or 1.5GB, in powers of 1024. TIME is like 30m, 1h30m or 7d.\n"
     "\n"
     "examples:\n"
     "  leat log create orders\n"
-    "  leat log create audit --retention-age 24h --segment 1MiB --arena 2MiB\n";
+    "  leat log create audit --retention-age 7d --segment 1MiB\n";
 
 static const char ls_help[] =
     "usage: leat log ls [--names] [--json] [--socket PATH | --config FILE]\n"
     "\n"
     "Lists the cluster's logs.\n"
     "\n"
-    "  --names  names only, one a line\n"
+    "  --names  print only the names, one per line\n"
     "  --json   {\"logs\": [...]}, sizes in bytes, times in nanoseconds\n"
     "\n"
     "examples:\n"
@@ -49,7 +52,7 @@ static const char ls_help[] =
 static const char info_help[] =
     "usage: leat log info LOG [--json] [--socket PATH | --config FILE]\n"
     "\n"
-    "One log: its settings, and where it stands on the node of this host.\n"
+    "Shows a log's settings and its state on the local node.\n"
     "\n"
     "examples:\n"
     "  leat log info orders\n"
@@ -59,18 +62,18 @@ static const char configure_help[] =
     "usage: leat log configure LOG [--retention-bytes SIZE] [--retention-age TIME] [--json]\n"
     "                          [--socket PATH | --config FILE]\n"
     "\n"
-    "Sets a log's retention; what is not named stays. 0 keeps everything.\n"
+    "Sets a log's retention. A limit that is not given keeps its value. 0 removes a limit.\n"
+    "SIZE is like 16M or 1.5GB, in powers of 1024. TIME is like 30m, 1h30m or 7d.\n"
     "\n"
     "examples:\n"
-    "  leat log configure orders --retention-bytes 10GiB\n"
+    "  leat log configure orders --retention-bytes 10GiB --retention-age 7d\n"
     "  leat log configure orders --retention-age 0\n";
 
 static const char rm_help[] =
-    "usage: leat log rm LOG [--yes] [--json] [--socket PATH | --config FILE]\n"
+    "usage: leat log rm LOG [-y | --yes] [--json] [--socket PATH | --config FILE]\n"
     "\n"
-    "Deletes a log and all its records, on every node, for good. Asks first on a terminal; "
-    "elsewhere\n"
-    "--yes has to say so.\n"
+    "Permanently deletes a log and all its records on every node. On a terminal it asks for\n"
+    "confirmation. Elsewhere --yes is required.\n"
     "\n"
     "example:\n"
     "  leat log rm orders --yes\n";
@@ -79,11 +82,12 @@ static const char trim_help[] =
     "usage: leat log trim LOG (--position P | --offset N | --keep-bytes SIZE) [--json]\n"
     "                     [--socket PATH | --config FILE]\n"
     "\n"
-    "Lets go of LOG's oldest records on all nodes, by whole segments. Any node may be asked.\n"
+    "Deletes the oldest records of LOG on all nodes, in whole segments. Any node accepts the\n"
+    "request.\n"
     "\n"
-    "  --position P       what lies below the segment that holds position P (of leat tail --json)\n"
-    "  --offset N         what lies below the segment that holds record N\n"
-    "  --keep-bytes SIZE  all but the newest SIZE bytes\n"
+    "  --position P       the segments before the one with position P (see leat tail --json)\n"
+    "  --offset N         the segments before the one with record N\n"
+    "  --keep-bytes SIZE  the segments before the newest SIZE bytes\n"
     "\n"
     "examples:\n"
     "  leat log trim orders --offset 1000000\n"
@@ -166,6 +170,11 @@ static int create_run(const struct cli_common *common, const struct leat_log_ent
     uint32_t log;
     int rc = leat_log_create(common->socket, settings, timeout_ns, &log, explanation,
                              sizeof(explanation));
+    if (rc == LEAT_EEXISTS)
+        return cli_fail(CLI_FAILED, rc, "log create: a log named '%s' exists already",
+                        settings->name);
+    if (rc == LEAT_EINVAL && strncmp(explanation, "invalid NAME:", 13) == 0)
+        return cli_usage(common, "NAME is '%s',%s", settings->name, explanation + 13);
     if (rc != LEAT_OK)
         return cli_settled(common, rc, explanation);
     if (!common->json) {
@@ -181,16 +190,33 @@ static int create_run(const struct cli_common *common, const struct leat_log_ent
     return CLI_OK;
 }
 
+static int create_check(const struct cli_common *common, uint64_t entry_bytes)
+{
+    char size[LEAT_AMOUNT_BYTES];
+    if (common->operand_count == 0)
+        return cli_usage(common, "NAME is missing");
+    if (common->operand_count > 1)
+        return cli_operands_at_most(common, 1, "one NAME");
+    if (strlen(common->operands[0]) >= LEAT_LOG_NAME_BYTES)
+        return cli_usage(common, "NAME has %zu bytes, expected at most %u",
+                         strlen(common->operands[0]), LEAT_LOG_NAME_BYTES - 1);
+    if (entry_bytes > UINT32_MAX)
+        return cli_usage(common, "--largest-entry is %s, expected at most a quarter of --segment",
+                         leat_size_text(entry_bytes, size));
+    return CLI_OK;
+}
+
 int cli_log_create(int count, char **arguments)
 {
-    struct cli_common common = {.name = "log create", .help = create_help};
+    struct cli_common common = {
+        .name = "log create", .help = create_help, .changes_catalogue = true};
     struct leat_log_entry settings = {0};
     uint64_t entry_bytes = 0, timeout_ns = 10000000000;
     bool replicated = false;
-    const char *allow = "";
+    struct cli_list allow = {0};
     unsigned grant_count = 0;
     const struct cli_option options[] = {
-        {"allow", CLI_TEXT, &allow, NULL},
+        {"allow", CLI_LIST, &allow, NULL},
         {"segment", CLI_SIZE, &settings.segment_bytes, NULL},
         {"arena", CLI_SIZE, &settings.arena_bytes, NULL},
         {"largest-entry", CLI_SIZE, &entry_bytes, NULL},
@@ -203,11 +229,9 @@ int cli_log_create(int count, char **arguments)
         cli_read(&common, options, sizeof(options) / sizeof(options[0]), count, arguments);
     if (common.done)
         return exit_code;
-    if (common.operand_count != 1 || strlen(common.operands[0]) >= sizeof(settings.name))
-        return cli_usage(&common, "one NAME of at most %u bytes", LEAT_LOG_NAME_BYTES - 1);
-    if (entry_bytes > UINT32_MAX)
-        return cli_usage(&common, "--largest-entry: at most a quarter of a segment");
-    exit_code = cli_grants(&common, allow, settings.grants, &grant_count);
+    exit_code = create_check(&common, entry_bytes);
+    for (unsigned i = 0; i < allow.count && exit_code == CLI_OK; i++)
+        exit_code = cli_grants(&common, allow.items[i], settings.grants, &grant_count);
     if (exit_code != CLI_OK)
         return exit_code;
     strcpy(settings.name, common.operands[0]); /* its length was looked at */
@@ -222,11 +246,11 @@ static const char *retention_text(const struct leat_log_entry *entry, char buffe
 {
     char bytes[32], age[32];
     if (entry->retention_bytes == 0 && entry->retention_ns == 0)
-        return "all";
+        return "unlimited";
     snprintf(buffer, 80, "%s%s%s",
-             entry->retention_bytes ? cli_size_text(entry->retention_bytes, bytes) : "",
+             entry->retention_bytes ? leat_size_text(entry->retention_bytes, bytes) : "",
              entry->retention_bytes && entry->retention_ns ? " " : "",
-             entry->retention_ns ? cli_time_text(entry->retention_ns, age) : "");
+             entry->retention_ns ? leat_duration_text(entry->retention_ns, age) : "");
     return buffer;
 }
 
@@ -237,13 +261,13 @@ static void ls_table(const struct leat_log_entry *entries, size_t count)
     for (size_t i = 0; i < count; i++)
         width = (int)strlen(entries[i].name) > width ? (int)strlen(entries[i].name) : width;
     printf("%5s  %-*s  %8s  %8s  %13s  %-10s  %5s  %s\n", "LOG", width, "NAME", "SEGMENT", "ARENA",
-           "LARGEST ENTRY", "REPLICATED", "OWNER", "KEEPS");
+           "LARGEST ENTRY", "REPLICATED", "OWNER", "RETENTION");
     for (size_t i = 0; i < count; i++) {
         const struct leat_log_entry *entry = &entries[i];
         printf("%5" PRIu32 "  %-*s  %8s  %8s  %13s  %-10s  %5" PRIu32 "  %s\n", entry->log, width,
-               entry->name, cli_size_text(entry->segment_bytes, segment),
-               cli_size_text(entry->arena_bytes, arena),
-               cli_size_text(entry->entry_bytes_max, largest),
+               entry->name, leat_size_text(entry->segment_bytes, segment),
+               leat_size_text(entry->arena_bytes, arena),
+               leat_size_text(entry->entry_bytes_max, largest),
                entry->accepts_replicated ? "yes" : "no", entry->owner_uid,
                retention_text(entry, retention));
     }
@@ -260,7 +284,9 @@ int cli_log_ls(int count, char **arguments)
     if (common.done)
         return exit_code;
     if (common.operand_count != 0)
-        return cli_usage(&common, "'%s' is too much", common.operands[0]);
+        return cli_operands_at_most(&common, 0, "only options");
+    if (names && common.json)
+        cli_warn(&common, "--names has no effect together with --json");
     exit_code = logs_read(&common, &entries, &log_count);
     if (exit_code != CLI_OK)
         return exit_code;
@@ -294,11 +320,11 @@ static void info_print(const struct leat_log_entry *entry, const cJSON *state)
     else
         printf("created        %s, by uid %" PRIu32 "\n", cli_date_text(entry->created_ns, text),
                entry->owner_uid);
-    printf("segment        %s\n", cli_size_text(entry->segment_bytes, text));
-    printf("arena          %s\n", cli_size_text(entry->arena_bytes, text));
-    printf("largest entry  %s\n", cli_size_text(entry->entry_bytes_max, text));
+    printf("segment        %s\n", leat_size_text(entry->segment_bytes, text));
+    printf("arena          %s\n", leat_size_text(entry->arena_bytes, text));
+    printf("largest entry  %s\n", leat_size_text(entry->entry_bytes_max, text));
     printf("replicated     %s\n", entry->accepts_replicated ? "yes" : "no");
-    printf("keeps          %s\n", retention_text(entry, text));
+    printf("retention      %s\n", retention_text(entry, text));
     for (unsigned i = 0; i < LEAT_LOG_GRANTS; i++) {
         if (entry->grants[i].grantee != LEAT_GRANT_NOBODY)
             printf("allowed        %s\n", cli_grant_text(&entry->grants[i], text));
@@ -309,7 +335,7 @@ static void info_print(const struct leat_log_entry *entry, const cJSON *state)
     if (cli_json_number(state, "leader") != 0)
         printf("leader         node %" PRIu64 "\n", cli_json_number(state, "leader"));
     else
-        printf("leader         none is known\n");
+        printf("leader         none\n");
     printf("holds          %s, positions %" PRIu64 " to %" PRIu64 "\n",
            cli_about_bytes(commit_d > base_pos ? commit_d - base_pos : 0, text), base_pos,
            commit_d);
@@ -328,9 +354,7 @@ int cli_log_info(int count, char **arguments)
     int exit_code = cli_read(&common, options, 1, count, arguments);
     if (common.done)
         return exit_code;
-    exit_code = cli_log_operand(&common, option, &log);
-    if (exit_code == CLI_OK && common.operand_count != 0)
-        exit_code = cli_usage(&common, "'%s' is too much", common.operands[0]);
+    exit_code = cli_only_log(&common, option, false, &log);
     if (exit_code == CLI_OK)
         exit_code = log_entry(&common, log, &entry);
     if (exit_code == CLI_OK)
@@ -356,7 +380,8 @@ int cli_log_info(int count, char **arguments)
 
 int cli_log_configure(int count, char **arguments)
 {
-    struct cli_common common = {.name = "log configure", .help = configure_help};
+    struct cli_common common = {
+        .name = "log configure", .help = configure_help, .changes_catalogue = true};
     const char *option = NULL;
     char explanation[512] = "";
     uint64_t bytes = 0, age_ns = 0;
@@ -373,14 +398,19 @@ int cli_log_configure(int count, char **arguments)
         return exit_code;
     if (!has_bytes && !has_age)
         return cli_usage(&common, "--retention-bytes or --retention-age is missing");
-    exit_code = cli_log_operand(&common, option, &log);
+    exit_code = cli_only_log(&common, option, false, &log);
     if (exit_code == CLI_OK)
         exit_code = log_entry(&common, log, &entry);
     if (exit_code != CLI_OK)
         return exit_code;
-    int rc =
-        leat_log_configure(common.socket, log, has_bytes ? bytes : entry.retention_bytes,
-                           has_age ? age_ns : entry.retention_ns, explanation, sizeof(explanation));
+    entry.retention_bytes = has_bytes ? bytes : entry.retention_bytes;
+    entry.retention_ns = has_age ? age_ns : entry.retention_ns;
+    int rc = leat_log_configure(common.socket, log, entry.retention_bytes, entry.retention_ns,
+                                explanation, sizeof(explanation));
+    char retention[80];
+    if (rc == LEAT_OK)
+        snprintf(explanation, sizeof(explanation), "log %s: retention %s", entry.name,
+                 retention_text(&entry, retention));
     return cli_settled(&common, rc, explanation);
 }
 
@@ -399,7 +429,7 @@ static int rm_confirm(const struct cli_common *common, const struct leat_log_ent
 
 int cli_log_rm(int count, char **arguments)
 {
-    struct cli_common common = {.name = "log rm", .help = rm_help};
+    struct cli_common common = {.name = "log rm", .help = rm_help, .changes_catalogue = true};
     const char *option = NULL;
     char explanation[512] = "";
     bool yes = false;
@@ -412,9 +442,7 @@ int cli_log_rm(int count, char **arguments)
     int exit_code = cli_read(&common, options, 2, count, arguments);
     if (common.done)
         return exit_code;
-    exit_code = cli_log_operand(&common, option, &log);
-    if (exit_code == CLI_OK && common.operand_count != 0)
-        exit_code = cli_usage(&common, "one LOG at a time");
+    exit_code = cli_only_log(&common, option, false, &log);
     if (exit_code == CLI_OK)
         exit_code = log_entry(&common, log, &entry);
     if (exit_code == CLI_OK && !yes)
@@ -461,7 +489,9 @@ static int trim_by_offset(struct cli_common *common, uint32_t log, uint64_t offs
         return trim_is_done(common, offset);
     if (rc == LEAT_EAGAIN)
         return cli_fail(CLI_FAILED, LEAT_ENOTFOUND,
-                        "log trim: no record %" PRIu64 " is committed yet", offset);
+                        "log trim: --offset %" PRIu64
+                        " is beyond the last committed record: see leat log info",
+                        offset);
     if (rc != LEAT_OK)
         return cli_fail_look(common, rc);
     *ret_position = record.position;
@@ -500,10 +530,8 @@ int cli_trim(int count, char **arguments)
     if (common.done)
         return exit_code;
     if (by_position + by_offset + by_size != 1)
-        return cli_usage(&common, "one of --position, --offset and --keep-bytes");
-    exit_code = cli_log_operand(&common, option, &log);
-    if (exit_code == CLI_OK && common.operand_count != 0)
-        exit_code = cli_usage(&common, "one LOG at a time");
+        return cli_usage(&common, "expected exactly one of --position, --offset and --keep-bytes");
+    exit_code = cli_only_log(&common, option, false, &log);
     if (exit_code == CLI_OK && by_offset)
         exit_code = trim_by_offset(&common, log, offset, &position);
     if (exit_code == CLI_OK && by_size)

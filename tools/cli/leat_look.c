@@ -10,24 +10,24 @@
 #include "leat_cli.h"
 
 static const char session_help[] =
-    "usage: leat session ls [--log LOG] [--json] [--socket PATH | --config FILE]\n"
+    "usage: leat session ls [LOG] [--log LOG] [--json] [--socket PATH | --config FILE]\n"
     "\n"
-    "The sessions of a log [1]: which clients append to it, and what each appended last, as far\n"
-    "as it is durable (an append acknowledged as replicated may be missing for a moment).\n"
-    "HERE: the client is attached to the node of this host now.\n"
+    "Lists the client sessions of a log [1], each with its last durable append. An append that\n"
+    "was acknowledged as replicated may be missing for a moment. The column HERE shows whether\n"
+    "the client is attached to the local node.\n"
     "\n"
     "examples:\n"
     "  leat session ls\n"
-    "  leat session ls --log orders --json\n";
+    "  leat session ls orders --json\n";
 
 static const char close_help[] =
-    "usage: leat session close [LOG] SESSION [--log LOG] [--json] [--socket PATH | --config FILE]\n"
+    "usage: leat session close [LOG] SESSION [--log LOG] [--json]\n"
+    "                          [--socket PATH | --config FILE]\n"
     "\n"
-    "Closes a session of a log [1]. SESSION is its number or its CLIENT, as leat session ls "
-    "prints\n"
-    "them. Numbers are reused, so scripts should give the CLIENT. Any node may be asked. A client\n"
-    "that still runs gets LEAT_ENOSESSION; none of its appends is taken twice. Users may close\n"
-    "their own sessions. Closing another user's takes the right to administer the log.\n"
+    "Closes a session of a log [1]. SESSION is its number or its CLIENT, as leat session ls\n"
+    "prints them. Numbers are reused, so scripts should give the CLIENT. Any node accepts the\n"
+    "request. A running client gets LEAT_ENOSESSION; none of its appends is applied twice.\n"
+    "Closing another user's session requires the admin right on the log.\n"
     "\n"
     "examples:\n"
     "  leat session close 7\n"
@@ -36,14 +36,12 @@ static const char close_help[] =
 static const char counters_help[] =
     "usage: leat counters [--all] [--json] [--socket PATH | --config FILE]\n"
     "\n"
-    "Every counter of the node, one `name value` a line: what was received, sent, written, and "
-    "each\n"
-    "reason for which something was dropped or refused. Sums over all workers; with several "
-    "workers\n"
-    "also each one's (workers.N.); of each log (logs.N.).\n"
+    "Prints the node's counters as `name value` lines: what it received, sent and wrote, and\n"
+    "why it dropped or refused anything. Values are sums over all workers. Names that begin\n"
+    "with workers.N. or logs.N. belong to one worker or one log.\n"
     "\n"
-    "  --all   also those that are zero\n"
-    "  --json  one JSON object of the same names\n"
+    "  -a, --all  include counters that are zero\n"
+    "  --json     print one JSON object with the same names\n"
     "\n"
     "examples:\n"
     "  leat counters\n"
@@ -52,8 +50,10 @@ static const char counters_help[] =
 static const char position_help[] =
     "usage: leat tail-position LOG [--level LEVEL] [--json] [--socket PATH | --config FILE]\n"
     "\n"
-    "Where LOG ends, linearizable: not below any append that was acknowledged at LEVEL (durable,\n"
-    "replicated) [durable] by whichever node before. Its leader asks a majority.\n"
+    "Prints where LOG ends. The leader confirms this with a quorum, so the result is\n"
+    "linearizable: it covers every append that any node has acknowledged at LEVEL.\n"
+    "\n"
+    "  --level LEVEL  durable or replicated [durable]\n"
     "\n"
     "example:\n"
     "  leat tail-position orders\n";
@@ -83,10 +83,7 @@ int cli_session_ls(int count, char **arguments)
     int exit_code = cli_read(&common, options, 1, count, arguments);
     if (common.done)
         return exit_code;
-    if (option || common.operand_count > 0)
-        exit_code = cli_log_operand(&common, option, &log);
-    if (exit_code == CLI_OK && common.operand_count != 0)
-        exit_code = cli_usage(&common, "one LOG at a time");
+    exit_code = cli_only_log(&common, option, true, &log);
     if (exit_code == CLI_OK)
         exit_code = cli_state(&common, &log, &root, NULL);
     if (exit_code != CLI_OK)
@@ -135,8 +132,11 @@ int cli_session_close(int count, char **arguments)
     int exit_code = cli_read(&common, options, 1, count, arguments);
     if (common.done)
         return exit_code;
-    if (common.operand_count < 1 || common.operand_count > (option ? 1 : 2))
-        return cli_usage(&common, "one SESSION: a number or a CLIENT from leat session ls");
+    if (common.operand_count == 0)
+        return cli_usage(&common,
+                         "SESSION is missing, expected a number or a CLIENT from leat session ls");
+    if (common.operand_count > (option ? 1 : 2))
+        return cli_operands_at_most(&common, option ? 1 : 2, "one LOG and one SESSION");
     if (option || common.operand_count == 2)
         exit_code = cli_log_operand(&common, option, &log);
     if (exit_code == CLI_OK)
@@ -227,7 +227,7 @@ int cli_counters(int count, char **arguments)
     if (common.done)
         return exit_code;
     if (common.operand_count != 0)
-        return cli_usage(&common, "'%s' is too much", common.operands[0]);
+        return cli_operands_at_most(&common, 0, "only options");
     exit_code = cli_state(&common, NULL, &root, NULL);
     if (exit_code != CLI_OK)
         return exit_code;
@@ -257,9 +257,7 @@ int cli_tail_position(int count, char **arguments)
     int exit_code = cli_read(&common, options, 3, count, arguments);
     if (common.done)
         return exit_code;
-    exit_code = cli_log_operand(&common, option, &log);
-    if (exit_code == CLI_OK && common.operand_count != 0)
-        exit_code = cli_usage(&common, "one LOG at a time");
+    exit_code = cli_only_log(&common, option, false, &log);
     if (exit_code == CLI_OK)
         exit_code = cli_attach(&common, &client);
     if (exit_code != CLI_OK)

@@ -13,14 +13,14 @@
 #include "storage/inspect.h"
 
 static const char inspect_help[] =
-    "usage: leat inspect DIR [--identity] [--logs] [--votes] [--journal] [--segments] [--frames]\n"
-    "                    [--json]\n"
+    "usage: leat inspect DIR [--identity] [--logs] [--votes] [--journal] [--segments]\n"
+    "                    [--frames] [--json]\n"
     "\n"
-    "Shows what a stopped node's data directory holds, valid or not; all but the frames when\n"
-    "nothing is chosen. Each line is a kind and its fields.\n"
+    "Shows the contents of a stopped node's data directory, valid or not. Without a selection\n"
+    "it shows everything except frames. Each line has a kind and its fields.\n"
     "\n"
-    "  --logs  number and name of each log that the catalogue has or had\n"
-    "  --json  each line as an object of the same fields\n"
+    "  --logs  the number and name of each log, including deleted ones\n"
+    "  --json  print each line as a JSON object with the same fields\n"
     "\n"
     "examples:\n"
     "  leat inspect data/node1 --journal\n"
@@ -29,17 +29,14 @@ static const char inspect_help[] =
 static const char verify_help[] =
     "usage: leat verify [--log LOG [--begin P] [--end P]] [--digest] [--json] DIR...\n"
     "\n"
-    "Checks every frame of all logs in each stopped node's data directory and says where the "
-    "intact\n"
-    "chains end. With --digest also prints the CRC32C of each log's bytes that are committed in "
-    "all\n"
-    "directories, and says whether they are equal.\n"
-    "Exit code 5: damage, digests that differ, or a log that some of the directories lack.\n"
+    "Checks every frame in the data directories of stopped nodes, and prints the intact range\n"
+    "of each log. The exit code is 5 for corruption, for digests that differ, and for a log\n"
+    "that some directories lack.\n"
     "\n"
+    "  --digest            compare the CRC32C of the range that is committed in every DIR\n"
     "  --log LOG           only this log, by name or number\n"
-    "  --begin P, --end P  positions from and up to which it is digested\n"
-    "  --json              an object for each log and directory; of damage it has `error` and "
-    "`text`\n"
+    "  --begin P, --end P  the range of positions to digest\n"
+    "  --json              print a JSON object for each log and directory\n"
     "\n"
     "examples:\n"
     "  leat verify data/node1\n"
@@ -90,7 +87,7 @@ static void put_finding_json(void *context, const struct leat_finding *finding)
 
 int cli_inspect(int count, char **arguments)
 {
-    struct cli_common common = {.name = "inspect", .help = inspect_help};
+    struct cli_common common = {.name = "inspect", .help = inspect_help, .offline = true};
     bool parts[6] = {false};
     static const unsigned flags[6] = {LEAT_INSPECT_IDENTITY, LEAT_INSPECT_LOGS,
                                       LEAT_INSPECT_VOTES,    LEAT_INSPECT_JOURNAL,
@@ -105,8 +102,10 @@ int cli_inspect(int count, char **arguments)
     int exit_code = cli_read(&common, options, 6, count, arguments);
     if (common.done)
         return exit_code;
-    if (common.operand_count != 1)
-        return cli_usage(&common, "one DIR");
+    if (common.operand_count == 0)
+        return cli_usage(&common, "DIR is missing, expected a node's data directory");
+    if (common.operand_count > 1)
+        return cli_operands_at_most(&common, 1, "one DIR");
     for (unsigned i = 0; i < 6; i++)
         what |= parts[i] ? flags[i] : 0;
     if (what == 0)
@@ -334,10 +333,12 @@ static void verify_range(struct verify *verify, struct verify_log *log)
     bool outside = (verify->has_begin && verify->begin_pos < log->begin_pos) ||
                    (verify->has_end && verify->end_pos > log->end_pos);
     if (outside)
-        verify_fail(verify, log, CLI_FAILED, LEAT_EINVAL,
-                    "log %" PRIu32 ": what is committed in all directories is [%" PRIu64
-                    ", %" PRIu64 ")",
-                    log->log_id, log->begin_pos, log->end_pos);
+        verify_fail(
+            verify, log, CLI_FAILED, LEAT_EINVAL,
+            "log %" PRIu32
+            ": --begin and --end must lie in the range committed in all directories, [%" PRIu64
+            ", %" PRIu64 ")",
+            log->log_id, log->begin_pos, log->end_pos);
     log->begin_pos = verify->has_begin ? verify->begin_pos : log->begin_pos;
     log->end_pos = verify->has_end ? verify->end_pos : log->end_pos;
     log->left_out = outside || log->begin_pos > log->end_pos;
@@ -370,8 +371,8 @@ static void verify_digests(struct verify *verify, char **directories, int count)
         const struct verify_log *log = &verify->logs[i];
         if (log->digest_count > 0 && log->holder_count < (unsigned)count)
             verify_fail(verify, log, CLI_DAMAGE, LEAT_ENOLOG,
-                        "log %" PRIu32 ": %u of %d directories hold it: was it made or deleted "
-                        "while the others' nodes were down?",
+                        "log %" PRIu32 ": %u of %d directories hold it: was it created or deleted "
+                        "while the other nodes were down?",
                         log->log_id, log->holder_count, count);
         if (log->differs)
             verify_fail(verify, log, CLI_DAMAGE, LEAT_ECORRUPT,
@@ -390,7 +391,7 @@ static int verify_twice(char **directories, int count)
             if (stat(directories[j], &first) == 0 && stat(directories[i], &second) == 0 &&
                 first.st_dev == second.st_dev && first.st_ino == second.st_ino)
                 return cli_fail(CLI_USAGE, LEAT_EINVAL,
-                                "%s and %s are the same directory: name each replica's once",
+                                "%s and %s are the same directory: give each replica once",
                                 directories[j], directories[i]);
         }
     }
@@ -411,15 +412,15 @@ static int verify_look(struct verify *verify, char **directories, int count)
         else if (verify->digest && first[0] && verify->cluster[0] &&
                  strcmp(first, verify->cluster) != 0)
             return cli_fail(CLI_FAILED, LEAT_ECLUSTER,
-                            "%s is of cluster %s and %s of %s: name the same one's", directories[0],
-                            first, directories[i], verify->cluster);
+                            "%s belongs to cluster %s and %s to cluster %s, expected one cluster",
+                            directories[0], first, directories[i], verify->cluster);
     }
     return CLI_OK;
 }
 
 int cli_verify(int count, char **arguments)
 {
-    struct cli_common common = {.name = "verify", .help = verify_help};
+    struct cli_common common = {.name = "verify", .help = verify_help, .offline = true};
     struct verify verify = {.exit_code = CLI_OK};
     const struct cli_option options[] = {
         {"log", CLI_TEXT, &verify.log, NULL},
@@ -431,9 +432,9 @@ int cli_verify(int count, char **arguments)
     if (common.done)
         return exit_code;
     if (common.operand_count == 0)
-        return cli_usage(&common, "one DIR at least");
+        return cli_usage(&common, "DIR is missing, expected one or more data directories");
     if ((verify.has_begin || verify.has_end) && !(verify.log && verify.digest))
-        return cli_usage(&common, "--begin and --end are of the digest of one --log");
+        return cli_usage(&common, "--begin and --end require --digest and --log");
     verify.json = common.json;
     if (verify.digest)
         exit_code = verify_twice(common.operands, common.operand_count);

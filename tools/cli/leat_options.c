@@ -4,13 +4,12 @@
  * and --help, and a wrong value is told by its option. One thread. Tests: tests/client/test_cli.sh.
  */
 #include <errno.h>
-#include <getopt.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/parse.h"
+#include "base/suggest.h"
 #include "leat_cli.h"
 #include "node/config.h"
 
@@ -23,6 +22,24 @@ int cli_usage(const struct cli_common *common, const char *format, ...)
     va_end(arguments);
     return cli_fail(CLI_USAGE, LEAT_EINVAL, "%s: %s: see leat %s --help", common->name, line,
                     common->name);
+}
+
+void cli_warn(const struct cli_common *common, const char *format, ...)
+{
+    char line[512];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(line, sizeof(line), format, arguments);
+    va_end(arguments);
+    cli_say(CLI_OK, "warning: %s: %s", common->name, line);
+}
+
+int cli_operands_at_most(const struct cli_common *common, int most, const char *expected)
+{
+    if (common->operand_count <= most)
+        return CLI_OK;
+    return cli_usage(common, "unexpected argument '%s', expected %s%s", common->operands[most],
+                     expected, common->split_hint);
 }
 
 bool cli_number(const char *text, uint64_t high, uint64_t *ret_value)
@@ -40,63 +57,7 @@ bool cli_number(const char *text, uint64_t high, uint64_t *ret_value)
 
 bool cli_seconds(const char *text, uint64_t *ret_ns)
 {
-    char *end;
-    double seconds = strtod(text, &end);
-    if (end == text || *end != 0 || !(seconds >= 0) || seconds > 1e9)
-        return false;
-    *ret_ns = (uint64_t)(seconds * 1e9);
-    return true;
-}
-
-static bool value_level(const char *text, enum leat_ack *ret_level)
-{
-    bool durable = strcmp(text, "durable") == 0;
-    if (!durable && strcmp(text, "replicated") != 0)
-        return false;
-    *ret_level = durable ? LEAT_ACK_DURABLE : LEAT_ACK_REPLICATED;
-    return true;
-}
-
-/* NULL when it is good, else what was expected. */
-static const char *option_take(const struct cli_option *option, const char *text)
-{
-    if (option->given)
-        *option->given = true;
-    switch (option->kind) {
-    case CLI_FLAG:
-        *(bool *)option->to = true;
-        return NULL;
-    case CLI_TEXT:
-    case CLI_MAYBE:
-        *(const char **)option->to = text ? text : "";
-        return NULL;
-    case CLI_NUMBER:
-        return cli_number(text, UINT64_MAX - 1, option->to) ? NULL : "a number";
-    case CLI_SIZE:
-        return leat_parse_size(text, 1, option->to) == LEAT_PARSED ? NULL
-                                                                   : "a size like 64KiB or 16MiB";
-    case CLI_TIME:
-        if (strcmp(text, "0") == 0)
-            text = "0s";
-        return leat_parse_age(text, option->to) == LEAT_PARSED ? NULL
-                                                               : "a time like 150ms, 10min or 24h";
-    case CLI_SECONDS:
-        return cli_seconds(text, option->to) ? NULL : "a number of seconds";
-    case CLI_LEVEL:
-        return value_level(text, option->to) ? NULL : "durable or replicated";
-    }
-    return "another kind of option";
-}
-
-/* "--batch 16" is taken like "--batch=16" when what follows is a number. */
-static const char *maybe_number(int count, char **arguments)
-{
-    uint64_t number;
-    if (optarg)
-        return optarg;
-    if (optind < count && cli_seconds(arguments[optind], &number))
-        return arguments[optind++];
-    return "";
+    return leat_parse_duration(text, CLI_SECOND_NS, ret_ns) == LEAT_PARSED;
 }
 
 static int socket_of_config(struct cli_common *common, const char *path)
@@ -110,31 +71,6 @@ static int socket_of_config(struct cli_common *common, const char *path)
     return CLI_OK;
 }
 
-static int options_read(struct cli_common *common, const struct cli_option *options,
-                        size_t option_count, int count, char **arguments)
-{
-    struct option table[CLI_OPTIONS_MAX + 1];
-    int which;
-    memset(table, 0, sizeof(table));
-    for (size_t i = 0; i < option_count; i++) {
-        int takes = options[i].kind == CLI_FLAG    ? no_argument
-                    : options[i].kind == CLI_MAYBE ? optional_argument
-                                                   : required_argument;
-        table[i] = (struct option){options[i].name, takes, NULL, (int)(1000 + i)};
-    }
-    while ((which = getopt_long(count, arguments, "h", table, NULL)) >= 0) {
-        if (which < 1000)
-            return cli_usage(common, "%s is not an option, or lacks its value",
-                             optind > 1 ? arguments[optind - 1] : "this");
-        const struct cli_option *option = &options[which - 1000];
-        const char *text = option->kind == CLI_MAYBE ? maybe_number(count, arguments) : optarg;
-        const char *expected = option_take(option, text);
-        if (expected)
-            return cli_usage(common, "--%s: '%s' is not %s", option->name, text, expected);
-    }
-    return CLI_OK;
-}
-
 bool cli_asks_for(const char *option, const char *other, int count, char **arguments)
 {
     for (int i = 1; i < count && strcmp(arguments[i], "--") != 0; i++) {
@@ -142,6 +78,18 @@ bool cli_asks_for(const char *option, const char *other, int count, char **argum
             return true;
     }
     return false;
+}
+
+/* Every command accepts --socket and --config, so that a wrapper script can always pass them. */
+static void warn_of_unused(const struct cli_common *common)
+{
+    bool formats = strcmp(common->name, "format") == 0;
+    if (common->socket && (common->offline || formats))
+        cli_warn(common, "--socket has no effect: this command does not contact a node");
+    else if (common->config && common->offline)
+        cli_warn(common, "--config has no effect: this command reads only DIR");
+    else if (common->config && common->socket && !common->local)
+        cli_warn(common, "--config has no effect together with --socket");
 }
 
 static int common_read(struct cli_common *common, const struct cli_option *options,
@@ -156,9 +104,9 @@ static int common_read(struct cli_common *common, const struct cli_option *optio
         abort();
     if (option_count > 0)
         memcpy(all + 3, options, option_count * sizeof(*options));
-    int exit_code = options_read(common, all, option_count + 3, count, arguments);
-    common->operands = arguments + optind;
-    common->operand_count = count - optind;
+    int exit_code = cli_arguments(common, all, option_count + 3, count, arguments);
+    if (exit_code == CLI_OK)
+        warn_of_unused(common);
     if (exit_code == CLI_OK && common->config && !common->socket)
         exit_code = socket_of_config(common, common->config);
     if (!common->config && !common->socket && !common->local && cli_cluster_socket(common->buffer))
@@ -182,6 +130,21 @@ int cli_read(struct cli_common *common, const struct cli_option *options, size_t
 
 /* ---- logs ---- */
 
+const char *cli_log_suggestion(const struct cli_common *common, const char *name)
+{
+    static struct leat_suggestion suggestion;
+    size_t count = 0, most = leat_limits()->logs_max;
+    struct leat_log_entry *entries = calloc(most, sizeof(*entries));
+    suggestion = (struct leat_suggestion){.typed = name};
+    if (entries && leat_logs(common->socket, entries, most, &count) == LEAT_OK) {
+        for (size_t i = 0; i < count && i < most; i++)
+            leat_suggest(&suggestion, entries[i].name);
+    }
+    const char *text = leat_suggestion_text(&suggestion, "");
+    free(entries);
+    return text;
+}
+
 int cli_log(const struct cli_common *common, const char *text, uint32_t *ret_log)
 {
     uint64_t number;
@@ -192,11 +155,12 @@ int cli_log(const struct cli_common *common, const char *text, uint32_t *ret_log
         return CLI_OK;
     }
     if (strlen(text) >= LEAT_LOG_NAME_BYTES)
-        return cli_usage(common, "'%s' is no log's name: too long", text);
+        return cli_usage(common, "'%s' is too long for a log name, expected at most %u bytes", text,
+                         LEAT_LOG_NAME_BYTES - 1);
     int rc = leat_log_find(common->socket, text, &entry);
     if (rc == LEAT_ENOLOG)
-        return cli_fail(CLI_FAILED, rc, "%s: no log is named '%s': see leat log ls", common->name,
-                        text);
+        return cli_fail(CLI_FAILED, rc, "%s: no log is named '%s'%s: see leat log ls", common->name,
+                        text, cli_log_suggestion(common, text));
     if (rc != LEAT_OK)
         return cli_fail_look(common, rc);
     *ret_log = entry.log;
@@ -212,8 +176,17 @@ int cli_log_operand(struct cli_common *common, const char *option, uint32_t *ret
         common->operand_count--;
     }
     if (!option)
-        return cli_usage(common, "LOG is missing: its name or number");
+        return cli_usage(common, "LOG is missing, expected a log's name or number");
     return cli_log(common, option, ret_log);
+}
+
+int cli_only_log(struct cli_common *common, const char *option, bool optional, uint32_t *ret_log)
+{
+    int exit_code =
+        cli_operands_at_most(common, option ? 0 : 1, option ? "no LOG besides --log" : "one LOG");
+    if (optional && !option && common->operand_count == 0)
+        option = CLI_DEFAULT_LOG;
+    return exit_code == CLI_OK ? cli_log_operand(common, option, ret_log) : exit_code;
 }
 
 int cli_attach(const struct cli_common *common, struct leat_client **ret_client)

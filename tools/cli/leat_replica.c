@@ -68,8 +68,10 @@ static int replica_fail(const struct cli_common *common, int rc, const char *err
 static int replica_operands(const struct cli_common *common, uint32_t *ret_log)
 {
     char error[512] = "";
-    if (common->operand_count != 2)
-        return cli_usage(common, "expected LOG and DIR");
+    if (common->operand_count > 2)
+        return cli_operands_at_most(common, 2, "LOG and DIR");
+    if (common->operand_count < 2)
+        return cli_usage(common, "an argument is missing, expected LOG and DIR");
     const char *directory = common->operands[1];
     struct lookup lookup = {.name = common->operands[0], .log_id = UINT64_MAX};
     int rc = LEAT_OK;
@@ -115,7 +117,7 @@ static void export_frame(void *context, uint64_t position, const struct leat_fra
 
 int cli_replica_export(int count, char **arguments)
 {
-    struct cli_common common = {.name = "replica export", .help = export_help};
+    struct cli_common common = {.name = "replica export", .help = export_help, .offline = true};
     struct export_options chosen = {0};
     const struct cli_option options[] = {
         {"from", CLI_NUMBER, &chosen.from_offset, NULL},
@@ -140,7 +142,7 @@ int cli_replica_export(int count, char **arguments)
 
 int cli_replica_rebuild(int count, char **arguments)
 {
-    struct cli_common common = {.name = "replica rebuild", .help = rebuild_help};
+    struct cli_common common = {.name = "replica rebuild", .help = rebuild_help, .offline = true};
     char text[512] = "";
     uint32_t log = 0;
     int exit_code = cli_read(&common, NULL, 0, count, arguments);

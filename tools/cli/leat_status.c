@@ -14,20 +14,25 @@
 #include "leat_cli.h"
 
 static const char help[] =
-    "usage: leat status [--log LOG] [--watch [SECONDS]] [--json] [--socket PATH | --config FILE]\n"
+    "usage: leat status [LOG] [--watch [TIME]] [--json] [--socket PATH | --config FILE]\n"
     "\n"
-    "What the node on this host does and knows: who leads each log, the ends in memory (M) and on\n"
-    "disk (D), the commits, how far its followers are behind, the health of disk and network.\n"
+    "Shows the local node: its disk, its links to other nodes, and for each log the leader,\n"
+    "the followers' lag and four byte positions:\n"
     "\n"
-    "  --log LOG          only this log\n"
-    "  --watch [SECONDS]  again every SECONDS [1], in place on a terminal, until interrupted\n"
-    "  --json             one JSON object a line, for programs\n"
-    "  --socket PATH      the node's control socket\n"
-    "  --config FILE      take the socket from a node's configuration\n"
+    "  END IN MEMORY   where the log ends in this node's memory\n"
+    "  END ON DISK     where the log ends on this node's disk\n"
+    "  REPLICATED END  up to here the log is in the memory of a majority\n"
+    "  DURABLE END     up to here the log is on the disks of a majority\n"
+    "\n"
+    "  --log LOG           only this log, like the argument LOG\n"
+    "  -w, --watch [TIME]  repeat every TIME [1s] until interrupted\n"
+    "  --json              print one JSON object per line\n"
+    "  --socket PATH       the node's control socket\n"
+    "  --config FILE       take the socket from a node's configuration\n"
     "\n"
     "examples:\n"
     "  leat status\n"
-    "  leat status --watch 0.5 --log orders\n"
+    "  leat status orders --watch 500ms\n"
     "  leat status --json --config node1.yaml\n";
 
 static const cJSON *member(const cJSON *object, const char *name)
@@ -78,10 +83,46 @@ static void put_links(FILE *out, const cJSON *root)
             fprintf(out, ", heard %s ago",
                     cli_about_ns(cli_json_number(peer, "heard_ms_ago") * 1000000, heard));
         else
-            fprintf(out, ", not heard of yet");
+            fprintf(out, ", no contact yet");
         fprintf(out, "%s\n",
-                cli_json_number(peer, "refused") ? ", REFUSED (see its log line)" : "");
+                cli_json_number(peer, "refused") ? ", REFUSED (see this node's log)" : "");
     }
+}
+
+/* The name of a counter in words, or NULL. `leat counters` has the names. */
+static const char *drop_text(const char *name)
+{
+    static const struct {
+        const char *name, *text;
+    } texts[] = {
+        {"SHORT", "truncated packets"},
+        {"LONG", "overlong packets"},
+        {"MAGIC", "packets of another protocol"},
+        {"VERSION", "packets of another version"},
+        {"KIND", "packets of an unknown kind"},
+        {"CRC", "packets with a corrupt header"},
+        {"PAYLOAD_CRC", "packets with a corrupt payload"},
+        {"CLUSTER", "packets of another cluster"},
+        {"TO", "packets for another node"},
+        {"FROM", "packets from an unknown node"},
+        {"WORKER", "packets from an unknown worker"},
+        {"INCARNATION", "packets from before a restart"},
+        {"IDENTITY", "packets from a replaced node"},
+        {"ROLLED_BACK", "packets from a rolled-back node"},
+        {"REPLAYED", "duplicate or late packets"},
+        {"LOG", "packets for a log not open here"},
+        {"BODY", "packets with an invalid field"},
+        {"UNRECONCILED", "packets before reconciliation"},
+        {"WINDOW", "packets outside the window"},
+        {"client_violations", "client protocol violations"},
+        {"short_paths", "fallbacks to a smaller MTU"},
+        {"absences", "worker stalls"},
+    };
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        if (strcmp(name, texts[i].name) == 0)
+            return texts[i].text;
+    }
+    return NULL;
 }
 
 /* Counters of what was dropped or refused, when there are any. */
@@ -94,7 +135,9 @@ static void put_drops_of(FILE *out, const cJSON *counters, const char *group, co
         uint64_t value;
         if (!cli_json_value(item, &value) || value == 0 || !strstr(item->string, needle))
             continue;
-        fprintf(out, "%s%s%s %" PRIu64, *any ? ", " : "drops  ", group, item->string, value);
+        const char *text = drop_text(item->string);
+        fprintf(out, "%s%s%s: %" PRIu64, *any ? ", " : "drops  ", group, text ? text : item->string,
+                value);
         *any = true;
     }
 }
@@ -172,15 +215,16 @@ static void put_logs(FILE *out, const cJSON *root, unsigned shown)
         int length = (int)strlen(cli_json_string(log, "name"));
         width = length > width ? length : width;
     }
-    fprintf(out, "\n%5s  %-*s  %-13s %6s %6s %12s %12s %12s %12s %10s %8s\n", "LOG", width, "NAME",
-            "ROLE", "TERM", "LEADER", "M", "D", "COMMIT R", "COMMIT D", "NEXT", "SESSIONS");
+    fprintf(out, "\n%5s  %-*s  %-13s %6s %6s %14s %12s %15s %12s %12s %9s\n", "LOG", width, "NAME",
+            "ROLE", "TERM", "LEADER", "END IN MEMORY", "END ON DISK", "REPLICATED END",
+            "DURABLE END", "NEXT OFFSET", "SESSIONS");
     cJSON_ArrayForEach(log, member(root, "logs"))
     {
         if (seen++ >= shown)
             continue;
         fprintf(out,
-                "%5" PRIu64 "  %-*s  %-13s %6" PRIu64 " %6" PRIu64 " %12" PRIu64 " %12" PRIu64
-                " %12" PRIu64 " %12" PRIu64 " %10" PRIu64 " %8" PRIu64,
+                "%5" PRIu64 "  %-*s  %-13s %6" PRIu64 " %6" PRIu64 " %14" PRIu64 " %12" PRIu64
+                " %15" PRIu64 " %12" PRIu64 " %12" PRIu64 " %9" PRIu64,
                 cli_json_number(log, "log"), width, cli_json_string(log, "name"),
                 cli_json_string(log, "role"), cli_json_number(log, "term"),
                 cli_json_number(log, "leader"), cli_json_number(log, "memory"),
@@ -197,10 +241,13 @@ static void put_logs(FILE *out, const cJSON *root, unsigned shown)
 
 static void put_table(FILE *out, const cJSON *root, unsigned shown)
 {
+    char quorum[CLI_QUORUM_BYTES];
     put_node(out, root);
     put_disk(out, root);
     put_links(out, root);
     put_drops(out, root);
+    if (cli_lacks_quorum(root, quorum))
+        fprintf(out, "%s\n", quorum);
     put_logs(out, root, shown);
 }
 
@@ -283,19 +330,19 @@ int cli_status(int count, char **arguments)
     uint64_t pause_ns = 1000000000;
     const struct cli_option options[] = {
         {"log", CLI_TEXT, &log_text, NULL},
-        {"watch", CLI_MAYBE, &watch, NULL},
+        {"watch", CLI_MAYBE_SECONDS, &watch, NULL},
     };
     int exit_code = cli_read(&common, options, 2, count, arguments);
     if (common.done)
         return exit_code;
-    if (common.operand_count != 0)
-        return cli_usage(&common, "'%s' is too much", common.operands[0]);
     if (watch && watch[0] && (!cli_seconds(watch, &pause_ns) || pause_ns < 10000000))
-        return cli_usage(&common, "--watch: '%s' is not a number of seconds from 0.01 on", watch);
-    if (log_text)
-        exit_code = cli_log(&common, log_text, &log);
+        return cli_usage(&common, "--watch: '%s' is not a duration of at least 10ms, like 2s",
+                         watch);
+    bool one_log = log_text || common.operand_count > 0;
+    if (one_log)
+        exit_code = cli_only_log(&common, log_text, false, &log);
     if (exit_code != CLI_OK)
         return exit_code;
-    return watch ? status_watch(&common, log_text ? &log : NULL, pause_ns)
-                 : status_once(&common, log_text ? &log : NULL, false);
+    return watch ? status_watch(&common, one_log ? &log : NULL, pause_ns)
+                 : status_once(&common, one_log ? &log : NULL, false);
 }

@@ -8,44 +8,47 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/parse.h"
 #include "leat_cli.h"
 
 static const char help[] =
-    "usage: leat tail [OPTION...]\n"
+    "usage: leat tail [LOG] [OPTION...]\n"
     "\n"
-    "Prints a log's records, as far as they are committed now. A node that goes away meanwhile is\n"
-    "waited for: for 10 s, with --follow for ever.\n"
+    "Prints the committed records of LOG [1]. Without -n or --from it prints all of them.\n"
+    "If the node is unavailable, it waits for 10 s, or with --follow indefinitely.\n"
     "\n"
-    "  --log LOG        the log, by name or number [1]\n"
-    "  --from WHERE     start (the oldest held), end (what comes next), an offset, or\n"
-    "                   time:WHEN, the first record that is not older: a date like\n"
-    "                   2026-11-24T15:50:04Z, or -10min for ten minutes ago [start]\n"
+    "  -n, --last N     the last N records; +N starts at the Nth oldest record\n"
+    "  -f, --follow     keep waiting for new records\n"
+    "  --from WHERE     start, end, an offset, -N (the last N records), or a time [start]\n"
     "  --count N        stop after N records\n"
-    "  --follow         wait for more at the end\n"
-    "  --level LEVEL    durable or replicated: what counts as committed [durable]\n"
-    "  --raw            the records' bytes, one after the other [default]\n"
-    "  --lines          each record, and a newline where it does not end with one\n"
-    "  --length-prefix  each record behind its length, 4 bytes little-endian\n"
-    "  --json           one JSON object a line: offset, position, time_ns, and data as text, or\n"
-    "                   data_base64 when it is not UTF-8\n"
+    "  --log LOG        the log, like the argument LOG\n"
+    "  --level LEVEL    what counts as committed: durable or replicated [durable]\n"
+    "  --raw            print the records' bytes unchanged [default]\n"
+    "  --lines [N]      add a newline to records that lack one; N is like -n N\n"
+    "  --length-prefix  print each record's length before it (4 bytes, little-endian)\n"
+    "  --json           print one JSON object per record: offset, position, time_ns, and data\n"
+    "                   (or data_base64 if it is not UTF-8)\n"
     "  --socket PATH    the node's control socket\n"
     "  --config FILE    take the socket from a node's configuration\n"
     "\n"
+    "A time is like '2026-11-24 15:50:04', today, -10m, '1h ago', or time:1795535404 (Unix\n"
+    "seconds, ms, us or ns). It is in UTC unless a zone (+09:00) or the word local follows.\n"
+    "\n"
     "examples:\n"
-    "  leat tail --from start --count 10\n"
-    "  leat tail --log orders --from time:-10min --follow --json\n";
+    "  leat tail orders -n 10 -f\n"
+    "  leat tail orders --from -10m --json\n"
+    "  leat tail --from 100 --count 10\n";
 
 #define AWAY_NS 10000000000u /* for a node that is started again */
 
 enum form { FORM_RAW, FORM_LINES, FORM_LENGTH_PREFIX, FORM_JSON };
 
 struct tail_run {
+    struct leat_client *client;
     uint32_t log;
-    enum leat_from from;
-    uint64_t value; /* OFFSET, TIME */
+    struct cli_start start;
+    uint64_t end_offset; /* -n stops here, unless it follows */
     uint64_t count, printed;
-    bool follow;
+    bool follow, reached_end;
     enum leat_ack level;
     enum form form;
     bool torn; /* what was printed is not what the log is: some is missing, or was taken back */
@@ -75,104 +78,13 @@ static void put_record(const struct leat_record *record, enum form form)
         putchar('\n');
 }
 
-/* ---- where to begin ---- */
+/* ---- reading ---- */
 
 static uint64_t now_ns(clockid_t clock)
 {
     struct timespec now;
     clock_gettime(clock, &now);
     return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
-}
-
-/* Digits behind the seconds: .5, .123456789. Moves *io_text past them. */
-static uint64_t fraction_ns(const char **io_text)
-{
-    uint64_t ns = 0, place = 100000000;
-    if (**io_text != '.' && **io_text != ',')
-        return 0;
-    for ((*io_text)++; **io_text >= '0' && **io_text <= '9'; (*io_text)++, place /= 10)
-        ns += (uint64_t)(**io_text - '0') * place;
-    return ns;
-}
-
-/* Seconds east of UTC: Z, +02:00, +0200, +02; nothing: UTC. */
-static bool zone_seconds(const char *text, int64_t *ret_seconds)
-{
-    int hours = 0, minutes = 0, used = 0;
-    if (text[0] == 0 || strcmp(text, "Z") == 0) {
-        *ret_seconds = 0;
-        return true;
-    }
-    if (text[0] != '+' && text[0] != '-')
-        return false;
-    const char *digits = text + 1;
-    if (sscanf(digits, "%2d:%2d%n", &hours, &minutes, &used) != 2 || digits[used] != 0) {
-        minutes = used = 0;
-        if ((sscanf(digits, "%2d%2d%n", &hours, &minutes, &used) != 2 || digits[used] != 0) &&
-            (sscanf(digits, "%2d%n", &hours, &used) != 1 || digits[used] != 0))
-            return false;
-    }
-    if (hours < 0 || hours > 15 || minutes < 0 || minutes > 59)
-        return false;
-    *ret_seconds = (text[0] == '-' ? -1 : 1) * (hours * 3600 + minutes * 60);
-    return true;
-}
-
-/* The 30th of February is none: timegm() would make it the 2nd of March. */
-static bool is_day(const struct tm *parts)
-{
-    struct tm day = {.tm_year = parts->tm_year, .tm_mon = parts->tm_mon, .tm_mday = parts->tm_mday};
-    (void)timegm(&day);
-    return day.tm_mday == parts->tm_mday;
-}
-
-/* 2026-11-24, 2026-11-24T15:50, 2026-11-24T15:50:04.5+02:00; a blank may stand for the T. */
-static bool read_date(const char *text, uint64_t *ret_ns)
-{
-    static const char *const forms[] = {"%Y-%m-%dT%H:%M:%S", "%Y-%m-%d %H:%M:%S", "%Y-%m-%dT%H:%M",
-                                        "%Y-%m-%d %H:%M", "%Y-%m-%d"};
-    for (size_t i = 0; i < sizeof(forms) / sizeof(forms[0]); i++) {
-        struct tm parts = {0};
-        int64_t zone;
-        const char *rest = strptime(text, forms[i], &parts);
-        uint64_t ns = rest && i < 2 ? fraction_ns(&rest) : 0;
-        if (!rest || !zone_seconds(rest, &zone))
-            continue;
-        if (!is_day(&parts))
-            return false;
-        int64_t seconds = (int64_t)timegm(&parts) - zone;
-        if (seconds < 0)
-            return false;
-        bool fits = (uint64_t)seconds < UINT64_MAX / 1000000000u; /* 2554 and later: never */
-        *ret_ns = fits ? (uint64_t)seconds * 1000000000u + ns : UINT64_MAX;
-        return true;
-    }
-    return false;
-}
-
-/* An ISO 8601 date, -10min (before now), or nanoseconds since 1970. */
-static bool read_time(const char *text, uint64_t *ret_ns)
-{
-    uint64_t back_ns, now = now_ns(CLOCK_REALTIME);
-    if (text[0] == '-') {
-        if (leat_parse_age(text + 1, &back_ns) != LEAT_PARSED)
-            return false;
-        *ret_ns = now > back_ns ? now - back_ns : 0;
-        return true;
-    }
-    return cli_number(text, UINT64_MAX, ret_ns) || read_date(text, ret_ns);
-}
-
-static bool read_from(struct tail_run *run, const char *text)
-{
-    if (strncmp(text, "time:", 5) == 0) {
-        run->from = LEAT_FROM_TIME;
-        return read_time(text + 5, &run->value);
-    }
-    run->from = strcmp(text, "start") == 0 ? LEAT_FROM_START
-                : strcmp(text, "end") == 0 ? LEAT_FROM_END
-                                           : LEAT_FROM_OFFSET;
-    return run->from != LEAT_FROM_OFFSET || cli_number(text, UINT64_MAX - 1, &run->value);
 }
 
 /* There is more, but no node that gives it. CLI_OK to go on. */
@@ -185,8 +97,8 @@ static int tail_away(struct tail_run *run, const struct leat_reader *reader)
     if (run->follow || now - run->away_ns < AWAY_NS)
         return CLI_OK;
     return cli_fail(CLI_UNREACHABLE, LEAT_ENONODE,
-                    "tail: the node went away, or is too busy to answer: the record at offset "
-                    "%" PRIu64 " and what follows are missing",
+                    "tail: the node stopped answering: the records from offset "
+                    "%" PRIu64 " on were not printed",
                     leat_reader_offset(reader));
 }
 
@@ -197,14 +109,69 @@ static void tail_moved(struct tail_run *run, const struct leat_reader *reader, i
     fflush(stdout);
     snprintf(text, sizeof(text), "%s; going on at offset %" PRIu64, leat_error_text(rc),
              leat_reader_offset(reader));
-    /* only --from start is content with whichever record is the oldest */
-    bool skipped = rc == LEAT_ETRIMMED && run->from != LEAT_FROM_START;
+    /* --from start and -n accept whichever record is the oldest */
+    bool counts = run->start.kind == CLI_START_LAST || run->start.kind == CLI_START_SKIP;
+    bool skipped = rc == LEAT_ETRIMMED && run->start.kind != CLI_START_OLDEST && !counts;
+    if (rc == LEAT_ETRIMMED && counts && run->printed == 0)
+        return;
     if (rc == LEAT_EVERIFYING || (run->printed == 0 && !skipped)) {
         cli_say(CLI_OK, "%s", text);
         return;
     }
     run->torn = true;
     cli_fail(CLI_FAILED, rc, "%s", text);
+}
+
+/* The offset of the oldest record, or of the next one to be appended. */
+static int tail_edge(const struct cli_common *common, struct tail_run *run, enum leat_from from,
+                     uint64_t *ret_offset)
+{
+    struct leat_reader *reader;
+    struct leat_record record;
+    int exit_code = CLI_OK;
+    int rc = leat_reader_open(run->client, run->log, from, 0, run->level, &reader);
+    if (rc != LEAT_OK)
+        return cli_fail_look(common, rc);
+    do {
+        rc = leat_reader_wait(reader, rc == LEAT_ENONODE ? 100000000 : 0, &record);
+        if (rc == LEAT_ENONODE)
+            exit_code = tail_away(run, reader);
+    } while (exit_code == CLI_OK && !cli_interrupted &&
+             (rc == LEAT_ENONODE || rc == LEAT_EVERIFYING || rc == LEAT_ETRIMMED ||
+              rc == LEAT_EROLLBACK));
+    *ret_offset = rc == LEAT_OK ? record.offset : leat_reader_offset(reader);
+    leat_reader_close(reader);
+    run->away_ns = 0;
+    if (exit_code != CLI_OK || cli_interrupted || rc == LEAT_OK || rc == LEAT_EDEADLINE)
+        return exit_code;
+    return cli_fail_look(common, rc);
+}
+
+/* Called when the reader first reaches the end. Says why records may be missing from the output. */
+static void tail_explain_end(const struct cli_common *common, struct tail_run *run)
+{
+    char text[CLI_QUORUM_BYTES];
+    struct leat_log_info info;
+    struct leat_reader *reader;
+    if (leat_log_info(run->client, run->log, &info) == LEAT_OK && info.leader_node == 0 &&
+        cli_quorum_problem(common, run->log, text))
+        cli_warn(common, "newer records may be missing (%s)", text);
+    if (run->printed > 0)
+        return;
+    if (run->start.kind == CLI_START_TIME && !run->follow)
+        cli_say(CLI_OK, "tail: the log has no record from %s or later",
+                cli_date_text(run->start.value, text));
+    if (run->start.kind != CLI_START_OFFSET || run->start.value == 0 ||
+        leat_reader_open(run->client, run->log, LEAT_FROM_END, 0, run->level, &reader) != LEAT_OK)
+        return;
+    struct leat_record record;
+    if (leat_reader_next(reader, &record) == LEAT_EAGAIN &&
+        leat_reader_offset(reader) < run->start.value)
+        cli_say(CLI_OK,
+                "tail: --from %" PRIu64
+                " is beyond the end of the log: its next offset is %" PRIu64,
+                run->start.value, leat_reader_offset(reader));
+    leat_reader_close(reader);
 }
 
 /* CLI_OK to go on. */
@@ -217,6 +184,9 @@ static int tail_error(const struct cli_common *common, struct tail_run *run,
     run->away_ns = 0;
     if (rc == LEAT_EDEADLINE || rc == LEAT_EAGAIN) {
         fflush(stdout);
+        if (!run->reached_end)
+            tail_explain_end(common, run);
+        run->reached_end = true;
         *ret_end = !run->follow;
         return CLI_OK;
     }
@@ -238,6 +208,8 @@ static int tail_all(const struct cli_common *common, struct tail_run *run,
             fflush(stdout);
             rc = leat_reader_wait(reader, 100000000, &record);
         }
+        if (rc == LEAT_OK && record.offset >= run->end_offset)
+            break;
         if (rc == LEAT_OK) {
             put_record(&record, run->form);
             run->printed++;
@@ -253,57 +225,103 @@ static int tail_all(const struct cli_common *common, struct tail_run *run,
     return run->torn ? CLI_FAILED : CLI_OK;
 }
 
-static int tail_run(const struct cli_common *common, struct tail_run *run)
+/* Turns `start` into the arguments of leat_reader_open(). */
+static int tail_place(const struct cli_common *common, struct tail_run *run,
+                      enum leat_from *ret_from, uint64_t *ret_value)
 {
-    struct leat_client *client;
+    static const enum leat_from froms[] = {
+        [CLI_START_OLDEST] = LEAT_FROM_START,  [CLI_START_END] = LEAT_FROM_END,
+        [CLI_START_OFFSET] = LEAT_FROM_OFFSET, [CLI_START_TIME] = LEAT_FROM_TIME,
+        [CLI_START_LAST] = LEAT_FROM_OFFSET,   [CLI_START_SKIP] = LEAT_FROM_OFFSET,
+    };
+    uint64_t edge = 0, value = run->start.value;
+    int exit_code = CLI_OK;
+    if (run->start.kind == CLI_START_LAST) {
+        exit_code = tail_edge(common, run, LEAT_FROM_END, &edge);
+        value = edge > value ? edge - value : 0;
+        run->end_offset = run->follow ? UINT64_MAX : edge;
+    } else if (run->start.kind == CLI_START_SKIP) {
+        exit_code = tail_edge(common, run, LEAT_FROM_START, &edge);
+        value += edge;
+    }
+    *ret_from = froms[run->start.kind];
+    *ret_value = value;
+    return exit_code;
+}
+
+static int tail_read(const struct cli_common *common, struct tail_run *run)
+{
     struct leat_reader *reader;
-    int exit_code = cli_attach(common, &client);
+    enum leat_from from;
+    uint64_t value;
+    int exit_code = tail_place(common, run, &from, &value);
     if (exit_code != CLI_OK)
         return exit_code;
-    int rc = leat_reader_open(client, run->log, run->from, run->value, run->level, &reader);
-    if (rc == LEAT_OK) {
-        exit_code = tail_all(common, run, reader);
-        leat_reader_close(reader);
-    } else {
-        exit_code = cli_fail_look(common, rc);
-    }
-    leat_detach(client);
+    int rc = leat_reader_open(run->client, run->log, from, value, run->level, &reader);
+    if (rc != LEAT_OK)
+        return cli_fail_look(common, rc);
+    exit_code = tail_all(common, run, reader);
+    leat_reader_close(reader);
     return exit_code;
+}
+
+/* `lines` is the value of --lines, which tail(1) uses for -n. */
+static int tail_start(const struct cli_common *common, const char *from, const char *last,
+                      const char *lines, struct cli_start *ret_start)
+{
+    bool lines_count = lines && lines[0];
+    if ((from != NULL) + (last != NULL) + lines_count > 1)
+        return cli_usage(common, "expected at most one of --from, -n and --lines N; "
+                                 "--count N limits the number of records after --from");
+    if (last || lines_count)
+        return cli_start_last(common, last ? last : lines, ret_start);
+    return cli_start_from(common, from ? from : "start", ret_start);
 }
 
 int cli_tail(int count, char **arguments)
 {
     struct cli_common common = {.name = "tail", .help = help};
-    struct tail_run run = {.from = LEAT_FROM_START, .count = UINT64_MAX, .level = LEAT_ACK_DURABLE};
-    const char *log = CLI_DEFAULT_LOG, *from = "start";
-    bool lines = false, prefix = false, raw = false;
+    struct tail_run run = {
+        .count = UINT64_MAX, .end_offset = UINT64_MAX, .level = LEAT_ACK_DURABLE};
+    const char *log = NULL, *from = NULL, *last = NULL, *lines = NULL;
+    bool prefix = false, raw = false;
     const struct cli_option options[] = {
         {"log", CLI_TEXT, &log, NULL},
         {"from", CLI_TEXT, &from, NULL},
+        {"last", CLI_TEXT, &last, NULL},
         {"count", CLI_NUMBER, &run.count, NULL},
         {"follow", CLI_FLAG, &run.follow, NULL},
         {"level", CLI_LEVEL, &run.level, NULL},
         {"ack", CLI_LEVEL, &run.level, NULL}, /* the name it had first */
         {"raw", CLI_FLAG, &raw, NULL},
-        {"lines", CLI_FLAG, &lines, NULL},
+        {"lines", CLI_MAYBE, &lines, NULL},
         {"length-prefix", CLI_FLAG, &prefix, NULL},
     };
     int exit_code =
         cli_read(&common, options, sizeof(options) / sizeof(options[0]), count, arguments);
     if (common.done)
         return exit_code;
-    if (common.operand_count != 0)
-        return cli_usage(&common, "'%s' is too much", common.operands[0]);
-    if (common.json + lines + prefix + raw > 1)
-        return cli_usage(&common, "one of --raw, --lines, --length-prefix and --json");
-    if (!read_from(&run, from))
+    if (common.json + (lines && !lines[0]) + prefix + raw > 1)
         return cli_usage(&common,
-                         "--from: '%s' is not start, end, an offset, or time: and a date or -10min",
-                         from);
-    run.form = common.json ? FORM_JSON
-               : prefix    ? FORM_LENGTH_PREFIX
-               : lines     ? FORM_LINES
-                           : FORM_RAW;
-    exit_code = cli_log(&common, log, &run.log);
-    return exit_code == CLI_OK ? tail_run(&common, &run) : exit_code;
+                         "expected at most one of --raw, --lines, --length-prefix and --json");
+    run.form = common.json     ? FORM_JSON
+               : prefix        ? FORM_LENGTH_PREFIX
+               : lines && !raw ? FORM_LINES
+                               : FORM_RAW;
+    if (from && common.operand_count > 0)
+        snprintf(common.split_hint, sizeof(common.split_hint),
+                 " (quote a time that contains a space)");
+    exit_code =
+        cli_operands_at_most(&common, log ? 0 : 1, log ? "no LOG besides --log" : "one LOG");
+    if (exit_code == CLI_OK)
+        exit_code = tail_start(&common, from, last, lines, &run.start);
+    if (exit_code == CLI_OK)
+        exit_code = cli_only_log(&common, log, true, &run.log);
+    if (exit_code == CLI_OK)
+        exit_code = cli_attach(&common, &run.client);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    exit_code = tail_read(&common, &run);
+    leat_detach(run.client);
+    return exit_code;
 }

@@ -161,17 +161,6 @@ struct text_unit {
     uint64_t factor;
 };
 
-/* The largest unit that divides it. */
-static const char *text_exact(uint64_t value, const struct text_unit *units, const char *smallest,
-                              char buffer[32])
-{
-    while (units->factor > 1 && (value == 0 || value % units->factor != 0))
-        units++;
-    const char *name = units->factor > 1 ? units->name : smallest;
-    snprintf(buffer, 32, "%" PRIu64 "%s", value / units->factor, name);
-    return buffer;
-}
-
 /* The largest unit that it has at least one of. */
 static const char *text_about(uint64_t value, const struct text_unit *units, char buffer[32])
 {
@@ -188,16 +177,6 @@ static const struct text_unit byte_units[] = {
 static const struct text_unit time_units[] = {{"h", 3600000000000}, {"min", 60000000000},
                                               {"s", 1000000000},    {"ms", 1000000},
                                               {"us", 1000},         {"ns", 1}};
-
-const char *cli_size_text(uint64_t bytes, char buffer[32])
-{
-    return text_exact(bytes, byte_units, "", buffer);
-}
-
-const char *cli_time_text(uint64_t ns, char buffer[32])
-{
-    return text_exact(ns, time_units, "ns", buffer);
-}
 
 const char *cli_about_bytes(uint64_t bytes, char buffer[32])
 {

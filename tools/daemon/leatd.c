@@ -4,12 +4,14 @@
  */
 #include <errno.h>
 #include <getopt.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/descriptors.h"
+#include "base/suggest.h"
 #include "leat/error.h"
 #include "node/node.h"
 
@@ -19,17 +21,17 @@ enum leatd_exit { EXIT_DONE = 0, EXIT_FAILED = 1, EXIT_USAGE = 2, EXIT_FENCED = 
 static const char usage[] =
     "usage: leatd --config FILE [--check]\n"
     "\n"
-    "Runs one node of a Leat cluster until SIGTERM or SIGINT; then it hands leadership\n"
-    "over, waits for its disk and stops clean.\n"
+    "Runs one node of a Leat cluster. On SIGTERM or SIGINT it transfers leadership, flushes\n"
+    "its disk and exits.\n"
     "\n"
-    "  -c, --config FILE  the node's configuration (docs/leat.example.yaml explains every key)\n"
-    "      --check        read and check the configuration, touch nothing, exit\n"
-    "  -h, --help         this text\n"
-    "  -V, --version      the version\n"
+    "  -c, --config FILE  the node's configuration (see man leat.yaml)\n"
+    "      --check        validate the configuration and exit; changes nothing\n"
+    "  -h, --help         print this text\n"
+    "  -V, --version      print the version\n"
     "\n"
-    "Make the data directory once with: leat format --config FILE\n"
-    "Exit codes: 0 stopped clean, 1 failed, 2 configuration or usage, 6 fenced after a failed\n"
-    "write or flush.\n";
+    "Create the data directory once with: leat format --config FILE\n"
+    "Exit codes: 0 clean shutdown, 1 failure, 2 invalid configuration or usage, 6 fail-stop\n"
+    "after a failed write or flush.\n";
 
 static const struct option options[] = {
     {"config", required_argument, NULL, 'c'},
@@ -48,10 +50,30 @@ static int output_done(void)
     return EXIT_FAILED;
 }
 
-static int usage_error(const char *what)
+__attribute__((format(printf, 1, 2))) static int usage_error(const char *format, ...)
 {
-    fprintf(stderr, "leatd: %s; see leatd --help\n", what);
+    va_list arguments;
+    fputs("leatd: ", stderr);
+    va_start(arguments, format);
+    vfprintf(stderr, format, arguments);
+    va_end(arguments);
+    fputs("; see leatd --help\n", stderr);
     return EXIT_USAGE;
+}
+
+/* After getopt_long() returned '?'. `word` is the last argument that it finished. */
+static int option_error(const char *word)
+{
+    char name[64];
+    struct leat_suggestion suggestion = {.typed = name};
+    if (optopt != 0 && !(strncmp(word, "--", 2) == 0 && strchr(word, '=')))
+        return usage_error("unknown option -%c", optopt);
+    if (optopt != 0)
+        return usage_error("%s: this option takes no value", word);
+    snprintf(name, sizeof(name), "%.*s", (int)strcspn(word + 2, "="), word + 2);
+    for (const struct option *option = options; option->name; option++)
+        leat_suggest(&suggestion, option->name);
+    return usage_error("unknown option %s%s", word, leat_suggestion_text(&suggestion, "--"));
 }
 
 int main(int argc, char **argv)
@@ -63,9 +85,12 @@ int main(int argc, char **argv)
     int option;
     leat_descriptors_fill();
     opterr = 0; /* an error is one line, ours */
-    while ((option = getopt_long(argc, argv, "c:hV", options, NULL)) != -1) {
+    while ((option = getopt_long(argc, argv, ":c:hV", options, NULL)) != -1) {
         switch (option) {
         case 'c':
+            if (path && strcmp(path, optarg) != 0)
+                fprintf(stderr, "leatd: warning: --config is given twice: using '%s', not '%s'\n",
+                        optarg, path);
             path = optarg;
             break;
         case 'k':
@@ -77,13 +102,17 @@ int main(int argc, char **argv)
         case 'V':
             puts("leatd " LEAT_VERSION);
             return output_done();
+        case ':':
+            return usage_error("--config needs a value");
         default:
-            snprintf(error, sizeof(error), "%s is not known, or lacks its value", argv[optind - 1]);
-            return usage_error(error);
+            return option_error(argv[optind - 1]);
         }
     }
-    if (!path || optind != argc)
-        return usage_error("--config FILE is needed, and nothing else");
+    if (optind != argc)
+        return usage_error("unexpected argument '%s', expected only --config FILE and --check",
+                           argv[optind]);
+    if (!path)
+        return usage_error("--config FILE is missing");
     if (leat_config_read(path, &config, error, sizeof(error)) != LEAT_OK ||
         leat_node_check(&config, path, error, sizeof(error)) != LEAT_OK) {
         fprintf(stderr, "leatd: %s\n", error);

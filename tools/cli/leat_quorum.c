@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Explains a request that timed out, from the local node's status: too few nodes are reachable, or
+ * the log has no leader. One thread. Tests: tests/system/test_typed_input.py.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "leat_cli.h"
+
+#define SILENT_MS 2500 /* nodes greet a peer that has been silent for a second */
+
+static bool is_reachable(const cJSON *peer)
+{
+    return cli_json_number(peer, "link") && cli_json_number(peer, "known") &&
+           !cli_json_number(peer, "refused") && cli_json_number(peer, "heard_ms_ago") < SILENT_MS;
+}
+
+bool cli_lacks_quorum(const cJSON *root, char text[CLI_QUORUM_BYTES])
+{
+    char missing[96] = "";
+    unsigned count = 1;
+    unsigned reached = 1;
+    const cJSON *peer;
+    cJSON_ArrayForEach(peer, cJSON_GetObjectItemCaseSensitive(root, "peers"))
+    {
+        size_t length = strlen(missing);
+        count++;
+        if (is_reachable(peer))
+            reached++;
+        else
+            (void)snprintf(missing + length, sizeof(missing) - length, "%s%" PRIu64,
+                           length ? ", " : "", cli_json_number(peer, "node"));
+    }
+    if (reached > count / 2)
+        return false;
+    (void)snprintf(text, CLI_QUORUM_BYTES,
+                   "no quorum: node %" PRIu64 " reaches %u of %u nodes and needs %u; start or "
+                   "reconnect nodes %s",
+                   cli_json_number(root, "node"), reached, count, count / 2 + 1, missing);
+    return true;
+}
+
+bool cli_quorum_problem(const struct cli_common *common, uint32_t log, char text[CLI_QUORUM_BYTES])
+{
+    char *json;
+    if (leat_status_log(common->socket, log, &json) != LEAT_OK)
+        return false;
+    cJSON *root = cli_parse_json(json);
+    free(json);
+    const cJSON *state = cJSON_GetArrayItem(cJSON_GetObjectItemCaseSensitive(root, "logs"), 0);
+    uint64_t leader = cli_json_number(state, "leader");
+    bool follows = leader != 0 && leader != cli_json_number(root, "node");
+    bool found = state && !follows && cli_lacks_quorum(root, text);
+    if (state && !found && leader == 0) {
+        (void)snprintf(text, CLI_QUORUM_BYTES,
+                       "log %" PRIu32 " has no leader although a majority of the nodes is "
+                       "reachable: see leat status",
+                       log);
+        found = true;
+    }
+    cJSON_Delete(root);
+    return found;
+}
+
+const char *cli_timeout_cause(const struct cli_common *common, int error)
+{
+    static char text[CLI_QUORUM_BYTES];
+    bool needs_leader =
+        error == LEAT_EDEADLINE || error == LEAT_ENOLEADER || error == LEAT_ENOTLEADER;
+    uint32_t log = common->changes_catalogue || cli_about_log < 0 ? 0 : (uint32_t)cli_about_log;
+    return needs_leader && !cli_interrupted && cli_quorum_problem(common, log, text) ? text : NULL;
+}
