@@ -137,6 +137,19 @@ bool leat_storage_is_locked(const char *directory)
     return locked;
 }
 
+bool leat_storage_is_in_use(const char *directory)
+{
+    char path[PATH_MAX];
+    long pid;
+    snprintf(path, sizeof(path), "%s/lock", directory);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    bool lives = lock_owner_lives(fd, &pid);
+    close(fd);
+    return lives && leat_storage_is_locked(directory);
+}
+
 void lock_release(int fd)
 {
     LEAT_ASSERT(fd >= 0);

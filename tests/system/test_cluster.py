@@ -5,6 +5,7 @@
 tests/package runs it from an installed build, as a user without privileges.
 """
 import contextlib
+import fcntl
 import json
 import os
 import shutil
@@ -142,6 +143,18 @@ def foreign_processes(scratch):
         by_hand.wait()
 
 
+def lingering_lock(scratch):
+    """The last writes of a killed node hold its data directory's lock for a moment."""
+    with Local(scratch, "cluster") as local:
+        local.cluster("up", "--nodes", "1")
+        local.cluster("kill", "1")
+        with open(local.path("data1/lock"), "rb") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            check(local.nodes("state") == ["stopped"], local.nodes("state"))
+            local.cluster("down")
+        says(local.cluster("start", "1"), "node 1 started")
+
+
 def failed_start(scratch):
     with Local(scratch, "cluster") as local:
         local.cluster("up", "--no-start")
@@ -226,6 +239,7 @@ TESTS = [
     ("cluster: two side by side, in awkward directories", side_by_side, NO_NODES),
     ("cluster: two side by side over udp", lambda scratch: side_by_side(scratch, "--net", "udp"), NO_NODES),
     ("cluster: signals no process that it did not start", foreign_processes, NO_NODES),
+    ("cluster: a killed node is stopped while its lock lingers", lingering_lock, NO_NODES),
     ("cluster: a failed start shows the error and leaves nothing running", failed_start, NO_NODES),
     ("cluster: --purge deletes only what up made", only_its_own_files, NO_NODES),
     ("cluster: up finishes an interrupted creation", interrupted_creation, NO_NODES),

@@ -45,7 +45,7 @@ bool cluster_is_unmanaged(const struct cluster *cluster, unsigned index)
 {
     char path[CLUSTER_PATH_BYTES];
     pid_t pid = cluster_pid(cluster, index);
-    return pid < 0 || (pid == 0 && leat_storage_is_locked(cluster_data_path(cluster, index, path)));
+    return pid < 0 || (pid == 0 && leat_storage_is_in_use(cluster_data_path(cluster, index, path)));
 }
 
 unsigned cluster_running(const struct cluster *cluster)

@@ -93,6 +93,8 @@ struct leat_storage_config {
 
 /* Does a process hold the directory's lock, alive or by its last writes? Changes nothing. */
 bool leat_storage_is_locked(const char *directory);
+/* As above, but false while only the last writes of a dead process hold the lock. */
+bool leat_storage_is_in_use(const char *directory);
 
 /* Locks (V3), checks the identity, flushes, reads vote slots and journal. Everything that is
  * refused is refused before a byte is changed. Errors: LEAT_EUNFORMATTED, ECLUSTER, ENODE,
