@@ -4,98 +4,313 @@ leat(1)
 
 # NAME
 
-leat - append to and read from Leat's logs, look at a node, operate it
+leat - append to, read and administer Leat logs
 
 # SYNOPSIS
 
-*leat* _COMMAND_ [_OPTION_...]
+*leat* _COMMAND_ [_ARGUMENT_...] [_OPTION_...]
 
 # DESCRIPTION
 
 Leat is a replicated log. *leat* talks to the node on this host, *leatd*(8), through its control
-socket and shared memory. _LOG_ is a log's name or its number; without one it is log 1, *default*, for
-*append*, *tail* and *session*. *leat* _COMMAND_ *--help* has each command's options with examples.
+socket and shared memory. *leat* _COMMAND_ *--help*, or *leat help* _COMMAND_, lists a command's
+options with examples. *leat version* prints the version. bash completes commands, options and log
+names.
 
-# COMMANDS
+_LOG_ is a log's name or number. It may also be given as *--log* _LOG_. The default for *append*,
+*tail* and *session* is log 1, *default*.
 
-*append* [_FILE_]
-	Appends records: lines, length-prefixed (*--length-prefix*) or pieces (*--raw*). *--batch* [_N_]
-	makes batches that are all or nothing, *--if-offset* _N_ appends only at that offset,
-	*--writer-epoch* _N_ as a writer of that epoch, *--ack* *durable* or *replicated* says when a
-	record counts as appended. Replicated records that were acknowledged and lost with the memory of a
-	majority are counted as such.
+# COMMON OPTIONS
 
-*tail*
-	Prints records, from *--from* *start*, *end*, an offset, or *time:*_WHEN_ (a date, or *-10min*);
-	*--follow* waits for more, *--level* says what counts as committed. *--lines* ends each record with a newline,
-	*--length-prefix* begins it with its length. A node that goes away meanwhile is waited for.
-
-*tail-position* _LOG_
-	Where the log ends, linearizable.
-
-*fence* _LOG_ _EPOCH_
-	Shuts writers of a lower epoch out.
-
-*log create* _NAME_, *log ls*, *log info* _LOG_, *log configure* _LOG_, *log trim* _LOG_, *log rm* _LOG_
-	The cluster's logs. Sizes and times are written as in *leat.yaml*(5): 16MiB, 10min.
-
-*log allow* _LOG_ _GRANT_...
-	Who may use a log beside its owner, the nodes' user and root: *user:ann:append*, *group:ops:read+trim*,
-	*everyone:read*, or *nobody*.
-
-*status* [*--watch* [_SECONDS_]]
-	Leaders, terms, ends in memory and on disk, commits, followers' lag, health of disk and network.
-
-*session ls*, *counters*
-	Who appends to a log; every counter and drop reason.
-
-*session close* [_LOG_] _SESSION_
-	Closes a session, given by its number or its client. A client that still runs gets
-	LEAT_ENOSESSION.
-
-*transfer* _LOG_, *amnesia accept* _LOG_, *damage accept* _LOG_
-	Hands leadership over; lets a log go on after a majority lost its memory; lets a damaged replica
-	vote and lead again.
-
-*format*, *inspect* _DIR_, *verify* [*--log* _LOG_] [*--digest*] _DIR_...
-	Makes, shows and checks the data directory of a node that does not run. *verify* checks every log.
-
-*replica export* _LOG_ _DIR_ [*--from* _OFFSET_] [*--length-prefix*]
-	Prints the records of _LOG_ from the data directory of a stopped node.
-
-*replica rebuild* _LOG_ _DIR_
-	Marks a diverged replica on a stopped node. The next start moves its files aside and copies the
-	log from its leader.
-
-# OPTIONS
+These may also come before the command.
 
 *--socket* _PATH_, *--config* _FILE_
-	The node: its socket, or the configuration that names it. May also stand before the command.
+	The node's control socket, or the configuration that names it. Without them *leat* uses
+	*$LEAT_SOCKET*, then /run/leat/leat.sock, then the default cluster of *leat-cluster*(1).
 
 *--json*
-	Output for programs: one object a line. A failure's has _error_ and _text_.
+	Prints one JSON object per line. See *OUTPUT*.
 
-*--help*, *--version*
+An option may be shortened to a unique prefix. An unknown option, a surplus argument and two
+different values of *--log* are errors. If another option is repeated, its last value is used and
+*leat* prints a warning. It also warns about an option that has no effect.
+
+# VALUES
+
+Letter case does not matter. Quote a value that contains a space.
+
+_SIZE_
+	Bytes, or a number and a unit: *4096*, *64KiB*, *16M*, *1.5GB*. K, KB and KiB all mean 1024
+	bytes, and likewise M, G, T and P. See *leat.yaml*(5).
+
+_TIME_
+	A duration: *150ms*, *30m*, *1.5h*, *1h30m*, *7d*. See *leat.yaml*(5). *--timeout* and *--watch*
+	also take a number of seconds. *--retention-age* and *--from* refuse *6M*, which could mean
+	minutes or months.
+
+_WHEN_
+	A point in time, in one of these forms:
+
+	- A date: *2026-11-24*, *"2026-11-24 15:50"*, *2026-11-24T15:50:04.5Z*, *20261124*.
+	- *now*, *today*, *yesterday*, *15:50* (today), *"yesterday 15:50"*.
+	- A time before now: *-10m*, *"1h ago"*, *now-1d*.
+	- A Unix time in seconds (9 or 10 digits, or after *@*), milliseconds (13 digits), microseconds
+	  (16) or nanoseconds (18 or more).
+
+	Dates and times of day are in UTC, unless a zone follows: *Z*, *UTC*, *+09:00*, or *local* for
+	this host's zone. Without one, *leat* prints a warning on a host whose zone is not UTC.
+
+# APPENDING
+
+*append* [_FILE_]
+
+Appends the records of _FILE_ or stdin. Records that arrive slowly are appended as they arrive, also
+across a restart of the node.
+
+*--lines*, *--length-prefix*, *--raw* [*--size* _SIZE_]
+	A record is a line with its line ending (the default), follows a 4-byte little-endian length, or
+	is a piece of _SIZE_ bytes. The bytes are stored unchanged.
+
+*--ack* *durable*|*replicated*
+	A record counts as appended when it is on the disks of a majority (the default), or in their
+	memory.
+
+*--batch* [_N_]
+	Appends atomic batches of _N_ records; the last may be smaller. Without _N_, empty lines (LF or
+	CRLF) separate the batches and are not appended. A batch that an interruption leaves open is not
+	appended.
+
+*--if-offset* _N_
+	Appends only at the offsets _N_, _N_+1 and so on, one record or batch at a time. The appended
+	records are a prefix of the input.
+
+*--writer-epoch* _N_
+	Appends as a writer of epoch _N_. See *fence*.
+
+*--timeout* _TIME_, *--in-flight* _N_, *-q*, *--quiet*
+	The deadline of each append (10s); the most pending appends (1024); no progress or summary.
+
+*append* stops at the first record that fails. The message names the record by its index in the
+input, from 0. It counts the records that were appended, that were certainly not appended, and whose
+outcome is unknown. Records after an unknown one may be in the log. Input that cannot be read, or
+that ends inside a record, stops it with exit code 1 and *LEAT_EIO*. To report the size of a line
+that is too large, *append* reads on for at most a second.
+
+With *--json* the summary has _appended_, _first_offset_, _last_offset_, _seconds_, _refused_,
+_unknown_ and _error_, which is *LEAT_OK* on success. An offset is omitted if a leader change left
+it unknown. If the command fails before it starts to append, the object has only _error_, _text_ and
+_log_.
+
+Records acknowledged with *--ack replicated* are lost if a majority of the nodes loses its memory
+before they reach disk. The next record then fails with *LEAT_ESESSION* and exit code 4. _appended_
+counts the surviving records, _lost_ counts the lost ones, _lost_from_ is the index of the first
+lost one, and _last_offset_ is omitted. The last 524,288 appends are tracked for this. If the
+session was lost too, or had expired, the error is *LEAT_ENOSESSION*, and only *tail* can show which
+records survive.
+
+*fence* _LOG_ _EPOCH_ [*--timeout* _TIME_]
+
+Raises the log's writer epoch. The log then rejects writers with a lower epoch.
+
+# READING
+
+*tail* [_LOG_]
+
+Prints the records that the local node knows to be committed. Without *-n* or *--from* it starts at
+the oldest record, also with *-f*. A node that has just started may not know of any record yet.
+
+*-n* _N_, *--last* _N_
+	Prints the last _N_ records, or all if the log holds fewer. *-n +*_N_ starts at record _N_,
+	counted from 1 at the oldest record that the log holds.
+
+*-f*, *--follow*
+	Keeps waiting for new records.
+
+*--from* *start*|*end*|_OFFSET_|*-*_N_|[*time:*]_WHEN_
+	Where to start. *-*_N_ means *-n* _N_. _WHEN_ selects the first record that is not older. A plain
+	number is an offset, so a Unix time needs *time:*. If the start is beyond the end of the log, a
+	note on stderr says so. *--since* is an alias.
+
+*--count* _N_
+	Stops after _N_ records.
+
+*--level* *durable*|*replicated*
+	What counts as committed.
+
+*--raw*, *--lines* [_N_], *--length-prefix*, *--json*
+	Prints records unchanged (the default), each ending with a newline, each after its length, or as
+	objects. *--lines* _N_ also means *-n* _N_, as in *tail*(1). An object has _offset_, _position_,
+	_time_ns_, and _data_ or, if that is not UTF-8, _data_base64_. Records that share a frame have
+	the same _position_, so resume and deduplicate by _offset_.
+
+If the node stops answering, *tail* waits for 10 s and then exits with 3, naming the first missing
+offset. With *-f* it waits indefinitely. If records are trimmed before *tail* reaches them, or
+printed records are rolled back, it reports that, continues where it can, and exits with 1. An
+_OFFSET_ that was trimmed is reported in the same way, as *LEAT_ETRIMMED*.
+
+*tail-position* _LOG_ [*--level* _LEVEL_]
+
+Prints where the log ends. It waits for a leader, and the result is linearizable.
+
+# MANAGING LOGS
+
+Any node accepts these commands.
+
+*log create* _NAME_
+	Creates a log, and returns when it accepts appends on this node. After exit code 4, check *log
+	ls*. The options are *--segment*, *--arena*, *--largest-entry*, *--replicated*,
+	*--retention-bytes*, *--retention-age*, *--allow* (may be repeated) and *--timeout*. Users with a
+	disk quota (*quotas.disk*) must give *--retention-bytes*. Aliases: *log add*, *log new*.
+
+*log ls* [*--names*]
+	Lists the logs, or only their names. Aliases: *log list*, *logs*, *ls*.
+
+*log info* _LOG_
+	Shows a log's settings and state. Aliases: *log show*, *log describe*.
+
+*log configure* _LOG_ [*--retention-bytes* _SIZE_] [*--retention-age* _TIME_]
+	Sets the retention and prints it. 0 removes a limit. Aliases: *log set*, *log config*.
+
+*log allow* _LOG_ _GRANT_...
+	Sets who may use a log besides its owner, the nodes' user and root: *user:ann:append*,
+	*group:ops:read+trim*, *everyone:read*, or *nobody*. The grants replace all earlier ones. The
+	field _allowed_ of *log info --json* and *log ls --json* has the same form.
+
+*log trim* _LOG_ *--position* _P_|*--offset* _N_|*--keep-bytes* _SIZE_
+	Deletes the whole segments before that point. It succeeds if they are deleted already.
+
+*log rm* _LOG_ [*-y*|*--yes*]
+	Deletes a log and its records. It asks on a terminal, and requires *--yes* elsewhere. Aliases:
+	*log delete*, *log remove*.
+
+# OPERATING A NODE
+
+*cluster* ...
+	Runs a cluster on this host. See *leat-cluster*(1).
+
+*status* [_LOG_] [*-w*|*--watch* [_TIME_]]
+	Shows the node's disk, links and dropped packets, and says if it has no quorum. For each log it
+	shows the leader (0 if there is none), the followers' lag and four byte positions. END IN MEMORY
+	and END ON DISK are this node's. REPLICATED END is in the memory of a majority, and DURABLE END
+	is on their disks. With _LOG_, *--json* includes _session_rows_.
+
+	*--watch* continues across a restart of the node. On a terminal it refreshes in place and shows
+	as many logs as fit.
+
+*counters* [*-a*|*--all*]
+	Prints the counters that are not zero, or all. Names are stable and nested by dots:
+	_port.rx_drop_udp_, _workers.1.passes_, _logs.2.elections_.
+
+*session ls* [_LOG_]
+	Lists a log's client sessions. Aliases: *session list*, *sessions*.
+
+*session close* [_LOG_] _SESSION_
+	Closes a session, given by its number or its client. Numbers are reused, so scripts should give
+	the client. Any node accepts the request. It exits with 0 when the close is committed, and with 1
+	if there is no such session. Closing another user's session requires the admin right on the log.
+	A running client gets *LEAT_ENOSESSION* for its pending appends and continues in a new session.
+
+*transfer* _LOG_ [*--to* _NODE_]
+	Transfers the log's leadership.
+
+*amnesia accept* _LOG_, *damage accept* _LOG_
+	Lets a log elect a leader after a majority lost its memory, or lets a corrupt replica vote and
+	lead again. Run them on the replica's node, as the node's user or root. They print the position
+	from which records may be lost, and exit with 1 if the replica has lost nothing. operations.md
+	says when to use them.
+
+# DATA DIRECTORIES
+
+These commands work on the data directory of a stopped node.
+
+*format* *--config* _FILE_
+	Creates the data directory.
+
+*inspect* _DIR_ [*--identity*] [*--logs*] [*--votes*] [*--journal*] [*--segments*] [*--frames*]
+	Prints each item as a line, or with *--json* as an object with the same fields. The field _kind_
+	is one of:
+
+	- *identity*: node, uuid, cluster, format, workers, members.
+	- *catalogue*: log, name, segment, arena, created_ns. Deleted logs are included.
+	- *votes*: round, incarnation, journal_record (the newest that an acknowledgement depends on).
+	- *peer*: node, uuid, incarnation.
+	- *vote*: log, term, voted_for (0 for nobody).
+	- *journal*: record, at, bytes, in_flight, or missing.
+	- *entry*: one log's positions, term and flags in a journal record.
+	- *segment*: log, base, bytes, state (held, short, missing or prepared).
+	- *frame*: log, position, type, bytes, offset, records, term, session, sequence, time_ns, crc,
+	  batch, conditional.
+
+*verify* [*--log* _LOG_ [*--begin* _P_] [*--end* _P_]] [*--digest*] _DIR_...
+	Checks every frame of all logs, or of _LOG_. A JSON object has _directory_, _log_ and _name_. For
+	an intact log it adds _begin_, _end_, _records_ and _commit_durable_. For a problem it adds
+	_error_ and _text_, and there is a line on stderr. *--digest* then prints the _crc32c_ of the
+	range that is committed in every directory, and whether the digests are _equal_.
+
+*replica export* _LOG_ _DIR_ [*--from* _OFFSET_] [*--length-prefix*]
+	Prints the replica's records as *tail* does, including uncommitted ones. If the replica is
+	corrupt, it prints the intact records and exits with 5.
+
+*replica rebuild* _LOG_ _DIR_
+	Marks a diverged replica. The next start moves its files aside and copies the log from the
+	leader. It exits with 1 if the replica has not diverged. operations.md has the procedure.
+
+# OUTPUT
+
+stdout has only the requested data. An error is one line on stderr that begins with *leat:*.
+*verify* prints one line for each problem. Warnings begin with *leat: warning:* and do not change
+the exit code. A request that fails because too few nodes are reachable says *no quorum* and names
+the missing nodes.
+
+With *--json*, an error is also the last object on stdout. It has _error_ (a name from
+leat/error.h), _text_ and, if it is known, the number of the _log_. Integers are exact. Nanoseconds
+since 1970 do not fit a double, so *jq* before 1.7 rounds them.
+
+If stdout is closed or its disk is full, the exit code is 1. If its reader exits (*leat tail |
+head*), the command ends quietly with 0. So do *tail* and *status --watch* on SIGINT.
+
+# EXIT STATUS
+
+*0*
+	Success.
+
+*1*
+	The request certainly failed, wholly or in part. Fix the cause and retry.
+
+*2*
+	Wrong usage, or an invalid name, size or configuration. Nothing was changed.
+
+*3*
+	The node cannot be reached. Nothing was changed; the output of *tail* is incomplete. Retry later.
+
+*4*
+	The outcome is unknown. Check, for example with *tail*, before you retry.
+
+*5*
+	Corruption was found, or replicas differ. Keep the directory and repair it.
+
+*130*
+	*append* was interrupted. Pending appends had a second to finish, and the summary counts those
+	whose outcome is unknown.
 
 # ENVIRONMENT
 
 *LEAT_SOCKET*
 	The node's socket, unless an option names one.
 
-# EXIT STATUS
-
-0 done; 1 failed, certainly not done; 2 wrong usage, name, size or configuration; 3 the node cannot be reached;
-4 the outcome is unknown; 5 damage, or replicas differ; 130 interrupted.
+*TZ*
+	The zone that *local* means in a _WHEN_.
 
 # EXAMPLES
 
 ```
 printf 'hello\\n' | leat append
-leat log create orders --retention-age 24h
-leat tail --log orders --from time:-10min --follow --json
+leat log create orders --retention-age 7d
+leat tail orders -n 10 -f
+leat tail orders --from -10m --json
 leat status --watch
 ```
 
 # SEE ALSO
 
-*leatd*(8), *leat.yaml*(5), *libleat*(3), *logbench*(1)
+*leat-cluster*(1), *leatd*(8), *leat.yaml*(5), *libleat*(3), *logbench*(1)

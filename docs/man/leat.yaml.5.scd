@@ -8,11 +8,37 @@ leat.yaml - configuration of a Leat node
 
 # DESCRIPTION
 
-A node reads one YAML file at start. Sizes: 4096, 64KiB, 16MiB, 1GiB. Times: 5us, 150ms, 1s, 10min, 24h.
+A node reads one YAML file at start.
 Relative paths begin at the file's directory. An unknown, misspelled or repeated key is an error that
 names its line. docs/leat.example.yaml has every key with its default for both profiles;
 docs/leat.single.yaml is a single node that runs as it is copied, docs/leat.rack.yaml a node in a rack.
 *leat format* makes the directories that are named and missing.
+
+# VALUES
+
+Letter case does not matter in sizes, durations, booleans and choices such as *log.level*. A section
+without keys takes its defaults.
+
+Sizes
+	Bytes, or a number and a unit: 4096, 64KiB, 16M, 16 MiB, 1.5GB. All units are powers of 1024: K,
+	KB, Ki and KiB are the same, and likewise M, G, T and P. A fraction of a byte is rounded down.
+	Other than 0, a number without a unit is refused if it is below 4096 for *storage.scrub* and
+	*worker.trace*, or below 1MiB for *quotas.disk*.
+
+Durations
+	A number and a unit: ns, us, ms, s, m or min, h, d, w, y (365 days), or their full names. Examples
+	are 150ms, 1.5h and 7 days. Several terms add up, with the larger unit first: 1h30m. Only 0 needs
+	no unit.
+
+Booleans
+	true, yes or on; false, no or off.
+
+Paths
+	Neither ~ nor variables are expanded. A path that begins with ~ is refused. A path with $NAME is
+	refused unless a file or directory of that literal name exists.
+
+The file may have at most 1MiB, 16 levels of nesting, 256 anchors, 256 aliases and 10,000 YAML
+tokens.
 
 # KEYS
 

@@ -13,25 +13,49 @@ leatd - a node of a Leat cluster
 
 # DESCRIPTION
 
-Runs one node: workers, pinned to cores where *worker.lcore* says so, that poll the network port, the rings of local clients and the disk, and
-run Raft between them. The data directory has to be made once by *leat format* *--config* _FILE_.
+Runs one node in the foreground. Its worker threads serve the network port, the disk and the clients
+on this host, and replicate the logs with Raft. *worker.lcore* pins them to cores. Create the data
+directory once with *leat format* *--config* _FILE_.
 
-*--check* reads and checks the configuration, touches nothing, and exits.
+# OPTIONS
 
-SIGTERM and SIGINT stop it clean: it takes no new appends, hands leadership over, lets its disk catch
-up. SIGHUP opens *log.file* anew; a node without one stops by it as well. Killed, it loses nothing that
-was acknowledged.
+*-c*, *--config* _FILE_
+	The node's configuration. See *leat.yaml*(5).
+
+*--check*
+	Validates the configuration and exits. Changes nothing.
+
+*-h*, *--help*, *-V*, *--version*
+	Prints the usage or the version.
+
+# SIGNALS
+
+*SIGTERM*, *SIGINT*
+	Clean shutdown: the node refuses new appends, transfers leadership and flushes its disk.
+
+*SIGHUP*
+	Reopens *log.file*. A node without a log file shuts down.
+
+Killing the process loses no acknowledged record.
 
 # FILES
 
-The configuration is described in *leat.yaml*(5). Logs lie in *storage.data_dir*, their newest bytes in
-*memory.arena_dir* on tmpfs.
+Logs are stored in *storage.data_dir*. Their newest bytes are also in *memory.arena_dir*, on tmpfs.
 
 # EXIT STATUS
 
-0 stopped clean; 1 could not start, or not clean; 2 configuration or usage; 6 fenced: a write or flush
-failed, and the node stopped itself.
+*0*
+	Clean shutdown.
+
+*1*
+	The node could not start, or did not shut down cleanly.
+
+*2*
+	Invalid configuration or usage.
+
+*6*
+	Fail-stop: a write or flush failed, and the node stopped itself.
 
 # SEE ALSO
 
-*leat*(1), *leat.yaml*(5), *logbench*(1)
+*leat*(1), *leat-cluster*(1), *leat.yaml*(5), *logbench*(1)

@@ -72,9 +72,9 @@ needs nothing else. Times in the objects are in the unit that their name ends wi
 
 # EXAMPLES
 
-logbench append --local 3 --ack durable --size 64 --inflight 1 --seconds 3++
-logbench sustain --size 1024 --inflight 256 --seconds 60++
-logbench sustain --share 50 --inflight 256 --seconds 300 --html stalls.html++
+logbench append --local 3 --ack durable --size 64 --in-flight 1 --seconds 3++
+logbench sustain --size 1024 --in-flight 256 --seconds 60++
+logbench sustain --share 50 --in-flight 256 --seconds 300 --html stalls.html++
 logbench failover --fault transfer --runs 20 --profile rack
 
 # SEE ALSO

@@ -383,6 +383,7 @@ def completed(cluster):
     check(complete("help", "tail", "") == set() == complete("help", "log", "rm", ""), "help of a whole command")
     check(complete("log", "") == {"create", "ls", "info", "configure", "allow", "trim", "rm"}, "a command of two words")
     check("--writer-epoch" in complete("append", "--w"), "an option")
+    check(complete(*before, "tail", "o") == {"orders"} == complete(*before, "log", "delete", "o"), "a log as an operand")
     check(complete("tail", "--level", "r") == {"replicated"}, "a level")
     check(complete("tail", "--socket", node.socket, "--log", "o") == {"orders"}, "a log")
     check({"orders", "default"} <= complete("log", "info", "--socket", node.socket, "--log", ""), "all logs")

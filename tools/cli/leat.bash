@@ -30,7 +30,7 @@ _leat() {
   command=${COMP_WORDS[at]-} place=$((at + 1))
   if [ "$COMP_CWORD" -eq "$at" ]; then
     mapfile -t COMPREPLY < <(compgen -W 'append tail tail-position fence log status session counters transfer
-      amnesia damage format inspect verify replica cluster help --help --version --socket --config --json' -- "$word")
+      amnesia damage format inspect verify replica cluster help version --help --version --socket --config --json' -- "$word")
     return
   fi
   if [ "$command" = log ] || [ "$command" = session ] || [ "$command" = replica ] || [ "$command" = cluster ]; then
@@ -48,18 +48,18 @@ _leat() {
   case $command in
     append) options='--log --ack --lines --length-prefix --raw --size --batch --if-offset --writer-epoch --timeout
       --in-flight --quiet' ;;
-    tail) options='--log --from --count --follow --level --raw --lines --length-prefix' ;;
+    tail) options='--log --from --last --count --follow --level --raw --lines --length-prefix' logs=true ;;
     tail-position) options=--level logs=true ;;
     fence) options=--timeout logs=true ;;
-    'log create') options='--segment --arena --largest-entry --replicated --retention-bytes --retention-age --allow --timeout' ;;
-    'log ls') options=--names ;;
-    'log info') logs=true ;;
-    'log configure') options='--retention-bytes --retention-age' logs=true ;;
+    'log create' | 'log add' | 'log new') options='--segment --arena --largest-entry --replicated --retention-bytes --retention-age --allow --timeout' ;;
+    'log ls' | 'log list' | logs | ls) options=--names ;;
+    'log info' | 'log show' | 'log describe') logs=true ;;
+    'log configure' | 'log set' | 'log config') options='--retention-bytes --retention-age' logs=true ;;
     'log allow') logs=true ;;
     'log trim') options='--position --offset --keep-bytes' logs=true ;;
-    'log rm') options=--yes logs=true ;;
-    status) options='--log --watch' ;;
-    'session ls') options=--log logs=true ;;
+    'log rm' | 'log delete' | 'log remove') options=--yes logs=true ;;
+    status) options='--log --watch' logs=true ;;
+    'session ls' | 'session list' | sessions) options=--log logs=true ;;
     'session close') options=--log ;;
     counters) options=--all ;;
     transfer) options=--to logs=true ;;
@@ -77,10 +77,11 @@ _leat() {
   case $previous in
     --log) mapfile -t COMPREPLY < <(compgen -W "$(_leat_logs "${COMP_WORDS[@]}")" -- "$word"); return ;;
     --ack | --level) mapfile -t COMPREPLY < <(compgen -W 'durable replicated' -- "$word"); return ;;
-    --from) mapfile -t COMPREPLY < <(compgen -W 'start end time:-10min' -- "$word"); return ;;
+    --from) mapfile -t COMPREPLY < <(compgen -W 'start end today yesterday -10m -1h' -- "$word"); return ;;
     --net) mapfile -t COMPREPLY < <(compgen -W 'memif udp' -- "$word"); return ;;
     --nodes) mapfile -t COMPREPLY < <(compgen -W '1 3 5 7' -- "$word"); return ;;
     --dir) mapfile -t COMPREPLY < <(compgen -d -- "$word"); return ;;
+    -n | --last | --count | --timeout | --size | --segment | --arena | --largest-entry | --retention-* | --keep-bytes) return ;;
     --socket | --config) mapfile -t COMPREPLY < <(compgen -f -- "$word"); return ;;
   esac
   if [[ $word == -* ]]; then
