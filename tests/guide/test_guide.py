@@ -15,6 +15,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from pathlib import Path
 
 SOURCE, BUILD = os.environ["LEAT_SOURCE"], os.environ["LEAT_BUILD"]
 PATIENCE = float(os.environ.get("LEAT_TEST_PATIENCE", "1"))
@@ -61,13 +62,25 @@ def matches(expected, got):
 BARE = "#include <leat/leat.h>\nint main(void) {\n/* here */\nreturn 0; }\n"  # for snippets that are compiled only
 
 
+def environment(directory):
+    """The default cluster of `leat cluster` is inside the test's directory."""
+    hidden = ("PKG_CONFIG_PATH", "LD_LIBRARY_PATH", "LEAT_SOCKET")
+    known = {name: value for name, value in os.environ.items() if name not in hidden}
+    return {**known, "LC_ALL": "C", "XDG_STATE_HOME": os.path.join(directory, ".state")}
+
+
+def arena_folders(directory):
+    """The folders in /dev/shm that the default cluster's configuration names, if it exists."""
+    config = Path(directory, ".state/leat/cluster/node1.yaml")
+    return set(re.findall(r"/dev/shm/[\w-]+", config.read_text(encoding="utf-8"))) if config.exists() else set()
+
+
 class Shell:
     def __init__(self, directory):
         self.directory = directory
-        known = {name: value for name, value in os.environ.items() if name not in ("PKG_CONFIG_PATH", "LD_LIBRARY_PATH")}
         self.errors = open(os.path.join(directory, ".errors"), "w+", encoding="utf-8", errors="replace")
         self.bash = subprocess.Popen(["bash", "--norc"], cwd=directory, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                     stderr=self.errors, env={**known, "LC_ALL": "C"},
+                                     stderr=self.errors, env=environment(directory),
                                      start_new_session=True)
 
     def run(self, script, seconds=60):
@@ -96,7 +109,7 @@ class Shell:
         return self.errors.read()[-600:]
 
     def close(self):
-        os.killpg(self.bash.pid, signal.SIGKILL)  # this shell and the nodes that it started
+        os.killpg(self.bash.pid, signal.SIGKILL)
         self.bash.wait()
         self.errors.close()
 
@@ -185,24 +198,30 @@ def steps_of(name):
 def run_document(document, found, report):
     """In a directory of its own; reports each step, and whether it cleared up behind itself."""
     directory = tempfile.mkdtemp(prefix="leat-guide-", dir=os.environ.get("LEAT_TEST_DIR", "/var/tmp"))
-    arenas = os.path.join("/dev/shm", os.path.basename(directory))
+    arenas = set()
     runs, count = [step for step in found if step[1] != "c frame"], 0
 
     def step_ended(line, language, failure):
         nonlocal count
         count += 1
+        arenas.update(arena_folders(directory))
         report(f"{document}:{line} {language}", failure)
     try:
         run_steps(found, directory, step_ended)
         for line, language, _, _ in runs[count:]:
             step_ended(line, language, "not run: an earlier block failed")
-        report(f"{document} leaves no memory behind", f"{arenas} is there" if os.path.exists(arenas) else None)
+        left = [path for path in (*arenas, os.path.join(directory, ".state/leat/cluster")) if os.path.exists(path)]
+        report(f"{document} leaves nothing behind", f"still there: {left}" if left else None)
     finally:
+        subprocess.run([os.path.join(BUILD, "tools", "leat"), "cluster", "down", "--purge"],
+                       env=environment(directory), capture_output=True, check=False)
         shutil.rmtree(directory, ignore_errors=True)
-        shutil.rmtree(arenas, ignore_errors=True)
 
 
 def main():
+    if os.path.exists("/run/leat/leat.sock"):  # README's commands would append to that node
+        print("1..0 # SKIP a node is installed at /run/leat/leat.sock")
+        return 77
     documents = {name: steps_of(name) for name in ("docs/guide.md", "README.md")}
     runs = sum(step[1] != "c frame" for found in documents.values() for step in found)
     print(f"1..{runs + len(documents) + 2}", flush=True)
