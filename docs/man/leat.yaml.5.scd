@@ -43,12 +43,12 @@ tokens.
 # KEYS
 
 *cluster*, *node*, *nodes*
-	Required. The cluster's uuid and its nodes (_id_, _ip_ or _host_, optionally _port_, _mac_ and _workers_: its worker
-	count), the same on all; this node's id. _host_ is a name, which only kind udp resolves. _port_ replaces
+	Required. *cluster* is the cluster's UUID and *node* this node's id. *nodes* is the same on all nodes. Each
+	entry has an _id_ and an _ip_ or _host_, and may have a _port_, a _mac_ and a count of _workers_. _host_ is a name, which only kind udp resolves. _port_ replaces
 	*net.udp_port* for that node; worker w uses _port_ + w. Nodes of kind udp may share an address if their ports differ.
 
 *profile*
-	*development* or *rack*: the defaults of what follows.
+	*development* or *rack*: selects the defaults of the other keys.
 
 *socket*
 	Where clients on this host attach.
@@ -60,25 +60,31 @@ tokens.
 	af_xdp and pci.
 
 *storage*
-	*data_dir* (required), *journal* (32MiB to 512MiB, taken at format: half a MiB for each busy log of a worker),
-	*writes_in_flight*, *segments_ahead*, *zero_segments* (segments to come are written
-	with zeros, not only reserved: for a disk with bandwidth to spare), *scrub*.
+	*data_dir* (required): the data directory.++
+*journal*: the size of each worker's journal, 32MiB to 512MiB, fixed at format. Allow half a MiB for each busy log.++
+*writes_in_flight*: concurrent journal writes, 1 to 4.++
+*segments_ahead*: segment files to prepare in advance, 1 to 8.++
+*zero_segments*: fill new segments with zeros. Use it only on a disk with spare bandwidth.++
+*scrub*: bytes per second at which sealed segments are verified; 0 turns this off.
 
 *memory*
-	*arena_dir*, on tmpfs; *budget*: what all logs' arenas may take together.
+	*arena_dir*: a directory on tmpfs for the logs' arenas.++
+*budget*: the total size of all arenas.
 
 *log*
-	*file*, *level*: the node's own log. Why it does not start is said on stderr as well.
+	*file*, *level*: the node's own log. A failure to start is also printed on stderr.
 
 *worker*
 	*count* (1 to 16, fixed by format), *idle* (spin, yield or sleep), *lcore* (of worker 0) or *lcores*
-	(one for each worker), *trace* (memory in arena_dir, of each worker, for notes when its logs got how far:
-	*logbench breakdown*; 0: off)
+	(one for each worker), *trace* (the size of each worker's trace buffer for
+	*logbench breakdown*; 0 turns tracing off).
 
 *raft*
-	*election_timeout*, *heartbeat*, *patience* (the longest that a worker waits for a silent peer when it does not
-	spin, or was itself kept from its core of late), *recovery_wait* (how long an election waits for
-	absent nodes when it needs a replica that may have lost its newest appends), *window*.
+	*election_timeout*: the range from which a follower draws its timeout.++
+*heartbeat*: the heartbeat interval.++
+*patience*: the election grace period, for a worker that does not spin or has recently stalled.++
+*recovery_wait*: how long an election waits for absent nodes if it needs a replica that may have lost its newest appends.++
+*window*: the bytes that a leader may have in flight to a follower.
 
 *sessions*
 	*expire*: how long a session outlives its client's connection, by the leader's monotonic clock.
@@ -89,14 +95,14 @@ tokens.
 	of the nodes, before timestamps and retention follow it.
 
 *default_log*
-	*segment*, *arena*, *largest_entry*, *replicated*: log 1, taken at format.
+	*segment*, *arena*, *largest_entry*, *replicated*: the settings of log 1, fixed at format.
 
 *quotas*
-	*sessions*, *memory*, *logs*, *disk*: of each user that is neither the node's nor root. With *disk* (16GiB; 0: no
-	limit) each of its logs has a retention in bytes, and their sum is within it.
+	*sessions*, *memory*, *logs*, *disk*: limits for each user other than root and the node's user. Unless
+	*disk* is 0, each of the user's logs needs a retention in bytes, and their sum must fit.
 
 *clients*
-	*uids*, *gids*: who may attach beside the node's user and root. What they may do with others' logs *leat log allow* says.
+	*uids*, *gids*: who may attach, besides root and the node's user. *leat log allow* grants access to logs.
 
 # SEE ALSO
 
