@@ -4,7 +4,7 @@ logbench(1)
 
 # NAME
 
-logbench - measures a Leat cluster, and in the same run the limits of the host
+logbench - measure a Leat cluster and the limits of its host
 
 # SYNOPSIS
 
@@ -15,60 +15,63 @@ logbench - measures a Leat cluster, and in the same run the limits of the host
 
 # DESCRIPTION
 
-All but *limits* and *--attach* start a private cluster of this build's *leatd*(8) in a temporary directory below
-*--directory*, and leave nothing of it; what is appended with *--attach* stays in that node's log *default*. *--help* lists the options; one that a command does not use is refused.
+Except with *limits* and *--attach*, logbench starts a private cluster of this build's *leatd*(8) in
+a temporary directory below *--directory*, and removes it afterwards. With *--attach*, the records
+stay in that node's log *default*. *--help* lists the options. An option that a command does not use
+is refused.
 
 *--net* chooses the private cluster's network: *memif*, *udp* (on loopback), *af_packet* or *af_xdp*. The last two use
 veth pairs and a bridge in a private network namespace. *af_xdp* needs root, and *af_packet* needs root or user namespaces.
 
 *limits*
-	What the machine can do: round trips over shared words and over the raw port, the durable write of 4 KiB, alone and
-	of as many writers as nodes, bytes a second that the disk takes and gives, and how long a thread that spins is kept
-	from its core. Where there are more writers than cores, those that spin share a process on each core.
+	Measures the host without Leat: round trips over shared memory and over the raw port, a durable
+	4 KiB write alone and with one writer per node, disk bandwidth, and the pauses of a spinning
+	thread.
 
 *append*
-	Clients append: latency, rate, and a time line by 100 ms in which segments' rolls, trims and elections are marked.
+	Measures the latency and rate of appends. A timeline in steps of 100 ms marks new segments, trims
+	and elections.
 
 *tail*
-	Readers follow while clients append, then one replays the log.
+	Measures readers that follow the log during appends, and then one that replays it.
 
 *breakdown*
-	The median of each stage of an append's way.
+	Prints the median time of each stage of an append.
 
 *sustain*
-	The log keeps little (*--retain*), so that its segments roll, are trimmed, unlinked and made anew; with *--share* an open loop
-	of so much of the top rate, which is measured first. Bytes a second that the nodes wrote, each by its own count, beside the disk's; the longest wait beside the
-	longest write of a disk and, in an open loop, the longest hiccup of a thread that spins; and the campaigns in any log,
-	with what the nodes said of them on standard error.
+	Appends to a log with a small retention (*--retain*), so that segments are trimmed and recycled.
+	*--share* first measures the top rate, then offers that percentage of it. The result compares
+	the bytes written with the disk's bandwidth, and the longest append with the longest disk write
+	and pause. It also counts elections, and prints their log lines on stderr.
 
 *failover*
-	The leader is killed, stopped or asked to hand over, again and again: how long a client at another node waits.
-	Appends that failed are counted, and so is the wait of a transfer that began and failed. Its time line has the runs one behind the other.
+	Repeatedly kills or pauses the leader, or transfers leadership. Measures how long a client at
+	another node waits, and counts failed appends.
 
 *sweep*
-	append, over all combinations of lists of sizes, windows, clients, levels, logs and nodes. A point in which nothing ended
-	is measured again for four times as long, and said.
+	Runs *append* for every combination of the given sizes, appends in flight, clients, levels, logs
+	and nodes. A point at which no append completed is repeated for four times as long.
 
 *scale*
-	append, one thing at a time: logs, nodes, clients, and the length of the log with the time of a restart and the speed
-	of *leat verify*, of a scrub without a rate, and of bare reads of another replica.
+	Runs *append* while varying one of logs, nodes, clients and the log's length. For the length it
+	also measures a restart, *leat verify*, an unthrottled scrub and bare reads of a replica.
 
-# HOW IT COUNTS
+# METHOD
 
-Latency is of the appends that were meant to be sent within the measured window, whenever they end: those in flight at
-the stop are waited for, and in an open loop (*--rate*, *--share*) those that were due and could not be started count with
-their age. An interval of the time line has the longest wait that was under way in it.
+Latency covers every append that was due within the measured time. Appends that are in flight at the
+end are awaited. With *--rate* or *--share*, an append that was due but never started counts with
+its age. Each step of the timeline shows the longest wait that overlapped it.
 
-For more than 64 logs a worker the nodes get a larger journal, as *leat.yaml*(5) advises.
+With more than 64 logs per worker, the nodes get a larger journal, as *leat.yaml*(5) advises.
 
 # OUTPUT
 
-A table; with *--json* one object on stdout, of *sweep* and *scale* one a line; with *--html* _FILE_ also a page of charts that
-needs nothing else. Times in the objects are in the unit that their name ends with.
+The default is a table. *--json* prints one object, or one per line for *sweep* and *scale*. A
+field's name ends in its unit. *--html* _FILE_ also writes a self-contained page of charts.
 
 # EXIT STATUS
 
-0 measured; 1 failed or interrupted; 2 usage.
+0 success; 1 failed or interrupted; 2 wrong usage.
 
 # EXAMPLES
 
