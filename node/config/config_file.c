@@ -85,6 +85,38 @@ static size_t line_of_offset(const struct source *source, size_t offset)
     return line;
 }
 
+/* Text that is pasted from a web page brings these along. YAML would report some other error, or
+ * take them as the first character of a path. They are looked for where a key or value begins. */
+static int check_pasted(struct config_reader *reader, const struct source *source)
+{
+    static const struct {
+        const char *bytes, *problem;
+    } marks[] = {
+        {"\u00a0", "a no-break space (U+00A0), expected an ordinary space"},
+        {"\u201c", "a typographic quote, expected \" or '"},
+        {"\u2018", "a typographic quote, expected \" or '"},
+        {"```", "a Markdown code fence, expected only the YAML inside it"},
+    };
+    bool in_comment = false;
+    bool may_begin = false; /* only spaces since the start of the line or a colon */
+    for (size_t at = 0; at < source->length; at++) {
+        unsigned char before = at > 0 ? source->bytes[at - 1] : '\n';
+        in_comment = source->bytes[at] == '#' || (in_comment && before != '\n');
+        bool begins = before == '\n' || before == ':' || (before == ' ' && may_begin);
+        may_begin = begins && source->bytes[at] == ' ';
+        if (in_comment || !begins)
+            continue;
+        for (size_t i = 0; i < sizeof(marks) / sizeof(marks[0]); i++) {
+            size_t length = strlen(marks[i].bytes);
+            if (length <= source->length - at &&
+                memcmp(source->bytes + at, marks[i].bytes, length) == 0)
+                return config_fail(reader, line_of_offset(source, at), "the line has %s",
+                                   marks[i].problem);
+        }
+    }
+    return LEAT_OK;
+}
+
 static bool is_indented_by_tab(const struct source *source, size_t line)
 {
     size_t at = 0;
@@ -157,6 +189,8 @@ int config_load(struct config_reader *reader, FILE *file, yaml_document_t *ret_d
                                "the file is larger than 1MiB, expected a configuration of at most "
                                "that size")
                  : check_limits(reader, &source);
+    if (rc == LEAT_OK)
+        rc = check_pasted(reader, &source);
     if (rc == LEAT_OK)
         rc = load_document(reader, &source, ret_document);
     free(source.bytes);

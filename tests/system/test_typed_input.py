@@ -49,7 +49,8 @@ def with_orders(cluster):
 
 def amounts(cluster):
     node = with_orders(cluster)
-    for text, size in (("10G", 10 * GIB), ("10GB", 10 * GIB), ("16M", 16 * MIB), ("16 MiB", 16 * MIB), ("16mib", 16 * MIB),
+    for text, size in (("10G", 10 * GIB), ("10GB", 10 * GIB), ("16M", 16 * MIB), ("16 MiB", 16 * MIB),
+                       ("16mib", 16 * MIB),
                        ("1.5GiB", 1536 * MIB), ("1TiB", 1024 * GIB), ("4000000", 4000000), ("0", 0)):
         leat(node, f"log configure orders --retention-bytes '{text}'")
         check(info(node, "orders")["retention_bytes"] == size, text)
@@ -116,7 +117,8 @@ def trimmed_tails(cluster):
         return [json.loads(line)["offset"] for line in leat(node, f"tail orders --json {options}").splitlines()]
     held = offsets("")
     check(held[0] > 0 and held[-1] == 127, str(held))
-    for options, expected in (("-n 1000", held), ("-n 127", held), ("-n +1", held), ("-n +3", held[2:]), ("-n 2", held[-2:])):
+    for options, expected in (("-n 1000", held), ("-n 127", held), ("-n +1", held), ("-n +3", held[2:]),
+                              ("-n 2", held[-2:])):
         check(offsets(options) == expected, options)
 
 
@@ -129,7 +131,8 @@ def line_endings(cluster):
     check(leat(node, "tail") == "a\nb\nc\nd\na\r\nb\r\nc\r\nd\r\ne\r\n\r\n", "the records' bytes changed")
     node.stop()
     frames = [json.loads(line) for line in leat(node, f"inspect {node.data} --frames --json").splitlines()]
-    batches = [frame["sequence"] for frame in frames if frame["type"] == "record" and frame["log"] == 1 and frame["offset"] < 8]
+    batches = [frame["sequence"] for frame in frames
+               if frame["type"] == "record" and frame["log"] == 1 and frame["offset"] < 8]
     check(batches == [1, 1, 2, 2] * 2, f"each input is two batches of two: {batches}")
 
 
@@ -140,7 +143,8 @@ REFUSED = [  # (command line, exit code, parts of the message)
     ("log configure orders --retention-age 7 days", 2, ["a unit is missing", "'--retention-age 7days'"]),
     ("log configure orders --retention-age 6M", 2, ["'6M'", "months"]),
     ("log configure orders --retention-bytes 100", 2, ["--retention-bytes 100 is below the minimum of 2MiB"]),
-    ("log create big --segment 1MiB --largest-entry 256KiB", 2, ["--largest-entry 256KiB", "167060 bytes", "--arena 4MiB"]),
+    ("log create big --segment 1MiB --largest-entry 256KiB", 2,
+     ["--largest-entry 256KiB", "167060 bytes", "--arena 4MiB"]),
     ("log create big --largest-entry 4MiB", 2, ["raft.window"]),
     ("log create x --retention-bytes 10 GiB", 2, ["'GiB'", "did you mean '--retention-bytes 10GiB'"]),
     ("log create x --segment 3M", 2, ["--segment is 3MiB", "a power of two"]),
@@ -170,9 +174,11 @@ REFUSED = [  # (command line, exit code, parts of the message)
 ]
 
 # Complete command lines: one more operand is refused.
-COMPLETE = ["append -", "tail orders", "tail-position orders", "fence orders 9", "log create x", "log ls", "log info orders",
+COMPLETE = ["append -", "tail orders", "tail-position orders", "fence orders 9", "log create x", "log ls",
+            "log info orders",
             "log configure orders --retention-age 1h", "log allow orders everyone:read", "log trim orders --offset 0",
-            "log rm orders -y", "status orders", "session ls orders", "session close orders 1", "counters", "transfer orders",
+            "log rm orders -y", "status orders", "session ls orders", "session close orders 1", "counters",
+            "transfer orders",
             "amnesia accept orders", "damage accept orders", "format --config node1.yaml", "inspect data1",
             "replica export orders data1", "replica rebuild orders data1"]
 
@@ -183,7 +189,8 @@ def refusals(cluster):
     for line, code, says in REFUSED + [(f"{line} surplus", 2, ["'surplus'"]) for line in COMPLETE]:
         check(leat(node, line, code, says) == "", line)
     check(leat(node, "log ls --json") == before, "a refused command changed a log")
-    leat(node, "append -q --log orders", 1, ["line 2 has 3000001 bytes", "(166912 bytes)", "--largest-entry", "1 appended"],
+    leat(node, "append -q --log orders", 1,
+         ["line 2 has 3000001 bytes", "(166912 bytes)", "--largest-entry", "1 appended"],
          data=b"fits\n" + b"x" * 3000000 + b"\nlast\n")
     for words, part in ((["node1.yaml"], "'node1.yaml'"), (["--confg", "x"], "did you mean '--config'"),
                         (["--config"], "needs a value"), (["-xc", "x"], "-x"), (["--check=1"], "takes no value")):
@@ -193,21 +200,24 @@ def refusals(cluster):
 
 def aliases_and_warnings(cluster):
     node = with_orders(cluster)
-    for alias, line in (("log list", "log ls"), ("logs", "log ls"), ("version", "--version"), ("--help tail", "tail --help"),
+    for alias, line in (("log list", "log ls"), ("logs", "log ls"), ("version", "--version"),
+                        ("--help tail", "tail --help"),
                         ("log show orders --help", "log info --help"), ("session list --help", "session ls --help")):
         check(leat(node, alias) == leat(node, line) != "", alias)
     leat(node, f"log add extra {SMALL} --allow user:1:read --allow everyone:read")
     check(len(info(node, "extra")["allowed"]) == 2, "--allow is not cumulative")
     leat(node, "log delete extra -y")
     check("extra" not in leat(node, "log ls --names"), "log delete")
-    check(leat(node, "tail orders --count 9 --count 2", says=["warning", "using '2', not '9'"]) == numbers(0, 2), "--count")
+    check(leat(node, "tail orders --count 9 --count 2", says=["warning", "using '2', not '9'"]) == numbers(0, 2),
+          "--count")
     leat(node, "tail --log orders --log orders")
     for line, part in (("log ls --names --json", "--names"), ("append -q --if-offset 0 --in-flight 8", "--in-flight"),
                        (f"status --socket {node.socket} --config {node.config}", "--config"),
                        ("log allow orders nobody everyone:read", "'nobody'"), ("version now", "'now'")):
         leat(node, line, says=["warning", f"{part} has no effect"])
     table = leat(node, "status orders")
-    check("END IN MEMORY  END ON DISK  REPLICATED END  DURABLE END  NEXT OFFSET" in table and "default" not in table, table)
+    check("END IN MEMORY  END ON DISK  REPLICATED END  DURABLE END  NEXT OFFSET" in table and "default" not in table,
+          table)
     node.stop()
     leat(node, f"inspect data1 --socket {node.socket}", says=["--socket has no effect"])
 
@@ -219,12 +229,14 @@ def configurations(cluster):
             ({"replicated": "True", "more": "log: {level: INFO}\nsessions: {expire: 1h30m}\n"}, None),
             ({"replicated": "FALSE", "more": "log:\n  # level: info\n"}, None),
             ({"replicated": "yes", "segment": "16 MiB", "budget": "10GB"}, None),
-            ({"data": "$HOME/leat"}, "not expanded"), ({"scrub": "10"}, "a unit"), ({"more": "quotas: {disk: 100}\n"}, "a unit"),
+            ({"data": "$HOME/leat"}, "not expanded"), ({"scrub": "10"}, "a unit"),
+            ({"more": "quotas: {disk: 100}\n"}, "a unit"),
             ({"more": "log:\n\tlevel: info\n"}, "tab"), ({"more": "x:\n" + "- 1\n" * 300000}, "larger than 1MiB"),
             ({"more": "x:\n" + "- &a 1\n" * 100000}, "anchors"), ({"more": "x:\n" + "- " * 300000}, "nesting")):
         cluster.write_config(node, **settings)
         done = subprocess.run([LEATD, "--check", "--config", node.config], capture_output=True, text=True, timeout=30)
-        check(done.returncode == (2 if part else 0) and (part or "") in done.stderr, f"{str(settings)[:80]}: {done.stderr}")
+        check(done.returncode == (2 if part else 0) and (part or "") in done.stderr,
+              f"{str(settings)[:80]}: {done.stderr}")
 
 
 def without_quorum(cluster):
@@ -237,7 +249,8 @@ def without_quorum(cluster):
     wait_for(lambda: cause in leat(node, "status") and all(log["leader"] == 0 for log in node.answer()["logs"]),
              "status to show it", every=0.1)
     rows = [("append --timeout 100ms", 4), ("log create x --timeout 100ms", 4), ("fence orders 1 --timeout 100ms", 4),
-            ("tail orders", 0), ("tail-position orders", 1), ("transfer orders", 1), ("log trim orders --position 0", 1),
+            ("tail orders", 0), ("tail-position orders", 1), ("transfer orders", 1),
+            ("log trim orders --position 0", 1),
             ("log configure orders --retention-age 1h", 4), ("log rm orders -y", 4), ("log allow orders nobody", 4)]
     running = [start(node, line) for line, _ in rows]  # side by side: some wait for ten seconds
     cluster.helpers += running

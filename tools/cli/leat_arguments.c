@@ -74,12 +74,13 @@ static const struct cli_option *option_find(const struct scan *scan, const char 
 {
     char names[256] = "";
     unsigned matches = 0;
-    const struct cli_option *found = option_named(scan, word + 2);
+    const char *prefix = word + 2;
+    const struct cli_option *found = option_named(scan, prefix);
     found = found ? found : option_aliased(scan, word);
     if (found)
         return found;
     for (size_t i = 0; i < scan->option_count; i++) {
-        if (strncmp(scan->options[i].name, word + 2, strlen(word + 2)) != 0)
+        if (strncmp(scan->options[i].name, prefix, strlen(prefix)) != 0)
             continue;
         found = &scan->options[i];
         size_t length = strlen(names);
