@@ -178,7 +178,8 @@ static int check_workers(struct config_reader *reader)
     size_t line = config_line(reader, "worker", "lcores", 1);
     if (config->lcore_count != 0 && config->lcore_count != config->worker_count)
         return config_fail(reader, line,
-                           "lcores names %" PRIu32 " cores, expected one per worker (%" PRIu32 ")",
+                           "worker.lcores lists %" PRIu32
+                           " cores, expected one per worker (%" PRIu32 ")",
                            config->lcore_count, config->worker_count);
     int self = leat_config_node_index(config, config->node_id);
     if (config->nodes[self].worker_count != 0 &&

@@ -356,6 +356,18 @@ static int read_node_address(struct config_reader *reader, const yaml_node_t *va
     return LEAT_OK;
 }
 
+static int fail_node_key(struct config_reader *reader, const yaml_node_t *name, const char *text)
+{
+    static const char *const known[] = {"id", "ip", "host", "port", "mac", "workers"};
+    struct leat_suggestion suggestion = {.typed = text};
+    char buffer[48];
+    for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)
+        leat_suggest(&suggestion, known[i]);
+    return config_fail(reader, config_node_line(name),
+                       "unknown key %s in nodes%s, expected id, ip, host, port, mac or workers",
+                       config_node_found(name, buffer), leat_suggestion_text(&suggestion, ""));
+}
+
 static int read_node_key(struct config_reader *reader, const yaml_node_t *name,
                          const yaml_node_t *value, struct leat_config_node *node, unsigned *seen)
 {
@@ -371,11 +383,8 @@ static int read_node_key(struct config_reader *reader, const yaml_node_t *name,
                      : strcmp(text, "host") == 0    ? NODE_HOST
                      : strcmp(text, "port") == 0    ? NODE_PORT
                                                     : 0;
-    char buffer[48];
     if (which == 0)
-        return config_fail(reader, config_node_line(name),
-                           "unknown key %s in nodes, expected id, ip, host, port, mac or workers",
-                           config_node_found(name, buffer));
+        return fail_node_key(reader, name, text);
     if (*seen & which)
         return config_fail(reader, config_node_line(name),
                            "%s appears twice, expected each key once", text);

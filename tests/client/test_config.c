@@ -369,6 +369,7 @@ static const struct mistake mistakes[] = {
     {2, "node:\u00a02", 0, "a no-break space"},
     {11, "log: # \u201cfine\u201d\n  file: \u201c/var/log/leat\u201d", 12, "a typographic quote"},
     {11, "```", 0, "a Markdown code fence"},
+    {6, "  - {id: 2, IP: 10.0.0.2}", 0, "(did you mean 'ip'?)"},
     {11, "log: {level: inof}", 0, "(did you mean 'info'?)"},
     {11, "Quotas: {}", 0, "(did you mean 'quotas'?)"},
     {11, "log:\nlevel: info", 12, "('level' belongs under 'log:'"},

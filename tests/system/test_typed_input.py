@@ -162,6 +162,8 @@ REFUSED = [  # (command line, exit code, parts of the message)
     ("log craete x", 2, ["did you mean 'log create'"]),
     ("tail --log Orders", 1, ["did you mean 'orders'"]),
     ("log info odrers", 1, ["did you mean 'orders'"]),
+    ("tail 7", 1, ["no such log: 7"]),
+    ("--follow tail", 2, ["before --follow"]),
     ("tail --folow", 2, ["did you mean '--follow'"]),
     ("tail -follow", 2, ["did you mean '--follow'"]),
     ("tail --log orders -x10", 2, ["-x10 is not an option"]),

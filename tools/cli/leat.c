@@ -5,6 +5,7 @@
  */
 #include "leat_cli.h"
 
+#include <inttypes.h>
 #include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -232,6 +233,9 @@ static int fail_with(const struct cli_common *common, int error, int exit_code)
                         "%s: no node answers at %s: start leatd, or name the socket of one that "
                         "runs (--socket, --config, $LEAT_SOCKET), or run leat cluster up",
                         common->name, path);
+    if (error == LEAT_ENOLOG && cli_about_log >= 0)
+        return cli_fail(exit_code, error, "%s: no such log: %" PRId64 "%s", common->name,
+                        cli_about_log, cli_advice(error));
     const char *cause = cli_timeout_cause(common, error);
     if (cause)
         return cli_fail(exit_code, error, "%s: %s (%s)", common->name, leat_error_text(error),
@@ -334,8 +338,7 @@ static int command_unknown(int count, char **arguments)
     const char *group = arguments[1];
     if (group[0] == '-')
         return cli_fail(CLI_USAGE, LEAT_EINVAL,
-                        "expected a command before %s: only --socket, --config and --json may come "
-                        "first, and they need a command: see leat --help",
+                        "no command before %s, expected leat COMMAND [OPTION...]: see leat --help",
                         group);
     if (!is_group(group))
         return cli_fail(CLI_USAGE, LEAT_EINVAL, "no command '%s'%s: see leat --help", group,

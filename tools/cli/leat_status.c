@@ -114,6 +114,9 @@ static const char *drop_text(const char *name)
         {"BODY", "packets with an invalid field"},
         {"UNRECONCILED", "packets before reconciliation"},
         {"WINDOW", "packets outside the window"},
+        {"tx_drop_no_link", "packets not sent over a link that was down"},
+        {"rx_no_buffer", "receives without a free buffer"},
+        {"rx_missed", "packets missed by the device"},
         {"client_violations", "client protocol violations"},
         {"short_paths", "fallbacks to a smaller MTU"},
         {"absences", "worker stalls"},
@@ -136,8 +139,8 @@ static void put_drops_of(FILE *out, const cJSON *counters, const char *group, co
         if (!cli_json_value(item, &value) || value == 0 || !strstr(item->string, needle))
             continue;
         const char *text = drop_text(item->string);
-        fprintf(out, "%s%s%s: %" PRIu64, *any ? ", " : "drops  ", group, text ? text : item->string,
-                value);
+        fprintf(out, "%s%s%s: %" PRIu64, *any ? ", " : "drops  ", text ? "" : group,
+                text ? text : item->string, value);
         *any = true;
     }
 }
