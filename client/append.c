@@ -19,10 +19,12 @@ static uint8_t *ring_at(const struct leat_client *client, const struct client_ri
     return rings->records + (position & (client->ring_bytes - 1));
 }
 
-static void ring_publish(struct client_rings *rings, uint64_t tail)
+static void ring_publish(struct client_rings *rings, uint64_t tail, bool durable)
 {
     rings->tail = tail;
     __atomic_store_n(&rings->shared->tail.value, tail, __ATOMIC_RELEASE); /* the records first */
+    if (rings->doorbells.are_open)
+        client_ring_doorbell(rings, durable);
 }
 
 /* Room for `extent` contiguous bytes. What is left at the ring's end becomes a SKIP at once, so
@@ -46,7 +48,7 @@ static int ring_reserve(struct leat_client *client, uint64_t extent, uint64_t *r
             .payload_bytes = (uint32_t)(room - sizeof(skip)),
         };
         memcpy(ring_at(client, rings, rings->tail), &skip, sizeof(skip));
-        ring_publish(rings, rings->tail + room);
+        ring_publish(rings, rings->tail + room, false);
         available -= room;
     }
     if (extent > available)
@@ -141,7 +143,8 @@ static uint64_t append_enter(struct leat_client *client, uint32_t place, uint64_
     client->next++;
     client->in_flight++;
     memcpy(ring_at(client, &client->rings, position), &record, sizeof(record));
-    ring_publish(&client->rings, position + leat_ring_extent(payload_bytes));
+    ring_publish(&client->rings, position + leat_ring_extent(payload_bytes),
+                 wish->ack == LEAT_ACK_DURABLE);
     return log->next_sequence++;
 }
 
@@ -325,5 +328,5 @@ void client_resubmit(struct leat_client *client, const struct client_rings *from
         append->ring_pos = tail;
         tail += leat_ring_extent(append->payload_bytes);
     }
-    ring_publish(&client->rings, tail);
+    ring_publish(&client->rings, tail, false);
 }

@@ -68,6 +68,7 @@ static void drive_asked(struct leat_client *client, uint64_t now_ns)
             close(reply.descriptors[i]);
     }
     struct leat_control_request request = client_request(LEAT_CONTROL_READY, 0);
+    request.position = LEAT_CONTROL_DOORBELLS;
     if (rc == LEAT_OK)
         rc = client_send(client->socket, &request);
     if (rc != LEAT_OK) {
@@ -82,6 +83,11 @@ static void drive_mapped(struct leat_client *client, uint64_t now_ns)
     struct client_reply reply;
     if (await_reply(client, LEAT_CONTROL_READY, &reply, now_ns) != LEAT_OK)
         return;
+    if (reply.descriptors[1] >= 0)
+        client->fresh.doorbells = (struct client_doorbells){
+            .are_open = true, .worker_fd = reply.descriptors[0], .own_fd = reply.descriptors[1]};
+    else if (reply.descriptors[0] >= 0)
+        close(reply.descriptors[0]);
     struct client_rings before = client->rings;
     if (before.shared)
         client_take_completions(client, now_ns); /* what the old node answered stands */

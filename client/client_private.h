@@ -14,6 +14,7 @@
  *   poll.c            the calls that poll or wait for them
  *   session.c         an identity ends
  *   reader.c          the next record; reader_seek.c: where to begin; reader_bytes.c: arena, files
+ *   sleep.c           doorbells: waking a sleeping worker, and sleeping until woken
  *   wake.c            the descriptor for event loops
  *   lineage.c         notices that the node's data was restored or formatted
  *   fork.c            a child's copy of a client is none
@@ -34,6 +35,7 @@
 #include "base/control.h"
 #include "base/frame.h"
 #include "base/ring.h"
+#include "base/spin.h"
 #include "leat/leat.h"
 
 #define CLIENT_MS               1000000ull
@@ -73,6 +75,15 @@ enum client_state { CLIENT_DOWN, CLIENT_ASKED, CLIENT_MAPPED, CLIENT_UP, CLIENT_
  */
 enum client_identity { CLIENT_ID_GOOD, CLIENT_ID_SPENT, CLIENT_ID_FRESH };
 
+/* Of a node whose workers sleep (base/ring.h). */
+struct client_doorbells {
+    bool are_open;
+    int worker_fd;
+    int own_fd;
+    uint64_t worker_ticket; /* the last one that was rung */
+    uint64_t drained;       /* bytes read from own_fd */
+};
+
 struct client_rings {
     struct leat_ring_client *shared;
     uint8_t *records;
@@ -81,6 +92,7 @@ struct client_rings {
     uint64_t tail;            /* ours; the shared word is for the node */
     uint64_t head;            /* the node's, as of the last look: its line is on the node's core */
     uint64_t completion_head; /* ours */
+    struct client_doorbells doorbells;
 };
 
 /* An append from start until the node answered it and its result was taken. An append that ended
@@ -116,6 +128,7 @@ struct client_log {
     uint32_t writer_epoch;                  /* that appends carry */
     const struct leat_arena_header *header; /* one page, of the newest attach; NULL: never */
     struct leat_event told;                 /* the last event; kinds 0: none yet */
+    uint64_t seen_version;                  /* client_arena_version() at the last leat_events */
     uint64_t next_sequence;
     uint64_t deliver;     /* the sequence whose result comes next */
     uint32_t held;        /* appends of this log in the table */
@@ -180,6 +193,10 @@ struct leat_client {
     uint64_t wake_timer_ns;     /* it is set to; 0: not set */
     uint64_t wake_attach_count; /* that wake_event is of */
     uint64_t wake_armed;
+    struct leat_spin spin;
+    uint64_t wake_follows;       /* leat_ring_log_bit() of the logs that are watched or read */
+    uint64_t wake_unread_ns;     /* since when a log has news that no call has seen; 0: none has */
+    struct leat_reader *readers; /* the open ones, as a list */
 };
 
 static inline struct client_append *client_at(const struct leat_client *client, uint64_t count)
@@ -209,6 +226,13 @@ static inline bool client_arena_is_deleted(const struct leat_arena_header *arena
     return __atomic_load_n(&arena->flags, __ATOMIC_ACQUIRE) & LEAT_ARENA_DELETED;
 }
 
+/* Changes when a commit position, the leadership or the count of rollbacks does. */
+static inline uint64_t client_arena_version(const struct leat_arena_header *arena)
+{
+    return client_load(&arena->commit_d.value) + client_load(&arena->commit_r.value) +
+           client_load(&arena->leadership.counter) + client_load(&arena->epoch.value);
+}
+
 /* The error with which the arena's records are refused, or LEAT_OK. */
 static inline int client_arena_refusal(const struct leat_arena_header *arena)
 {
@@ -228,8 +252,28 @@ uint64_t client_deadline(uint64_t now_ns, uint64_t timeout_ns);
 struct client_pace {
     unsigned looks;
     uint64_t yields_until_ns;
+    uint64_t spins_since_ns;       /* client_await() */
+    uint64_t ticket, attach_count; /* of the last client_await() */
 };
 void client_pause(struct client_pace *pace);
+
+/* ---- sleep.c ---- */
+
+/* After the ring's tail was stored, if the doorbells are open. */
+void client_ring_doorbell(struct client_rings *rings, bool durable);
+/* Asks to be woken by results and by the logs in `follows`. Returns the ticket. The caller must
+ * check for news afterwards. */
+uint64_t client_sleep_arm(struct leat_client *client, uint64_t follows);
+/* client_pause() for a loop that waits for results or for the logs in `follows`. With doorbells it
+ * sleeps until the node has such news, or `until_ns` at most. */
+void client_await(struct leat_client *client, struct client_pace *pace, uint64_t follows,
+                  uint64_t until_ns);
+
+/* For client_await() in a loop that calls leat_poll(), which has deadlines to keep. */
+static inline uint64_t client_next_deadline(const struct leat_client *client, uint64_t deadline_ns)
+{
+    return client->deadline_next_ns < deadline_ns ? client->deadline_next_ns : deadline_ns;
+}
 
 /* ---- fork.c ---- */
 

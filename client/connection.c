@@ -33,6 +33,10 @@ void client_rings_unmap(const struct leat_client *client, struct client_rings *r
         munmap(rings->shared, client_region_bytes(client));
     if (rings->answers)
         munmap((void *)rings->answers, node_region_bytes(client));
+    if (rings->doorbells.are_open) {
+        close(rings->doorbells.worker_fd);
+        close(rings->doorbells.own_fd);
+    }
     memset(rings, 0, sizeof(*rings));
 }
 

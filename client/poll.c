@@ -33,7 +33,7 @@ int leat_wait(struct leat_client *client, struct leat_result *results, unsigned 
             return count;
         if (client_now_ns() >= deadline_ns)
             return LEAT_EDEADLINE;
-        client_pause(&pace);
+        client_await(client, &pace, 0, client_next_deadline(client, deadline_ns));
     }
 }
 
@@ -66,15 +66,16 @@ int client_start_and_wait(struct leat_client *client, uint32_t log, const void *
         result->latency_ns = now_ns - start_ns;
         if (rc != LEAT_EAGAIN || left.timeout_ns == 0 || client->claimed)
             return rc;
-        client_pause(&pace);
+        client_await(client, &pace, 0, now_ns + CLIENT_MS); /* or the node was busy */
         (void)leat_poll(client, NULL, 0);
     }
     /* Its own deadline ends it. Others' results stay to be taken. */
     struct client_log *own = client_log_find(client, log);
     struct client_append *append = client_append_find(client, own, result->sequence);
     LEAT_ASSERT(append && !append->taken);
+    pace.ticket = pace.spins_since_ns = 0;
     while (!append->ended) {
-        client_pause(&pace);
+        client_await(client, &pace, 0, client_next_deadline(client, deadline_ns));
         (void)leat_poll(client, NULL, 0);
     }
     *result = append->result;

@@ -338,6 +338,8 @@ int leat_reader_open(struct leat_client *client, uint32_t log, enum leat_from fr
         client->logs[place].readers++;
         reader->is_counted = true;
     }
+    reader->next_open = client->readers;
+    client->readers = reader;
     *ret_reader = reader;
     return LEAT_OK;
 }
@@ -348,6 +350,11 @@ void leat_reader_close(struct leat_reader *reader)
         return;
     for (uint32_t i = 0; i < reader->client->log_count && reader->is_counted; i++)
         reader->client->logs[i].readers -= reader->client->logs[i].log_id == reader->log_id;
+    struct leat_reader **link = &reader->client->readers;
+    while (*link && *link != reader)
+        link = &(*link)->next_open;
+    if (*link)
+        *link = reader->next_open;
     reader_unmap(reader);
     free(reader->piece);
     free(reader->buffer);
@@ -404,6 +411,7 @@ static bool give_record(struct leat_reader *reader, struct leat_record *ret_reco
 static int reader_next(struct leat_reader *reader, struct leat_record *ret_record)
 {
     struct leat_frame frame;
+    reader->is_at_end = false;
     int rc = reader_ready(reader);
     bool deleted = reader->arena && client_arena_is_deleted(reader->arena); /* before the commit */
     while (rc == LEAT_OK) {
@@ -430,6 +438,8 @@ static int reader_next(struct leat_reader *reader, struct leat_record *ret_recor
     if (rc == LEAT_EAGAIN || rc == LEAT_ENONODE) {
         if (reader->placed)
             note_durable(reader);
+        reader->is_at_end = rc == LEAT_EAGAIN && reader->arena &&
+                            reader->attach_count == reader->client->attach_count;
         look_after_node(reader);
     }
     if (!reader->arena)
@@ -464,7 +474,10 @@ int leat_reader_wait(struct leat_reader *reader, uint64_t timeout_ns,
             return rc;
         if (client_now_ns() >= deadline_ns)
             return rc == LEAT_EAGAIN ? LEAT_EDEADLINE : rc;
-        client_pause(&pace);
+        if (reader->is_at_end)
+            client_await(reader->client, &pace, leat_ring_log_bit(reader->log_id), deadline_ns);
+        else
+            client_pause(&pace);
     }
 }
 

@@ -26,6 +26,8 @@ struct leat_reader {
     struct leat_client *client;
     uint32_t log_id;
     bool is_counted; /* in the client's log */
+    bool is_at_end;  /* the last call read all that was committed; `arena` is mapped */
+    struct leat_reader *next_open; /* of the client */
     enum leat_ack level;
 
     const struct leat_arena_header *arena; /* NULL: not mapped */

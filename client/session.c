@@ -61,7 +61,7 @@ void client_goodbye_and_wait(struct leat_client *client)
         results_forget(client);
         if (client_goodbye(client, now_ns))
             return;
-        client_pause(&pace);
+        client_await(client, &pace, 0, client->goodbye_ns);
         now_ns = client_now_ns();
         client_take_completions(client, now_ns);
         client_look(client, now_ns);

@@ -5,11 +5,15 @@
  * or a reader found nothing: a store, and system calls only for what changed since the last time.
  * Protocol: base/ring.h. Tests: tests/client/test_wake.c.
  */
+#include <fcntl.h>
 #include <sys/epoll.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
-#include "client_private.h"
+#include "reader_private.h"
+
+#define WAKE_UNREAD_NS     20000u
+#define WAKE_UNREAD_MAX_NS (1000 * CLIENT_MS)
 
 static bool wake_add(const struct leat_client *client, int descriptor, uint32_t events)
 {
@@ -22,6 +26,18 @@ static void drain(int descriptor)
     uint64_t count;
     ssize_t bytes = read(descriptor, &count, sizeof(count)); /* EAGAIN: nothing to be taken */
     (void)bytes;
+}
+
+/* The node holds the eventfd too, and the rings the pipe: closing alone would not remove it. */
+static void wake_forget_node(struct leat_client *client)
+{
+    if (client->wake_event >= 0) {
+        (void)epoll_ctl(client->wake, EPOLL_CTL_DEL, client->wake_event, NULL);
+        close(client->wake_event);
+    }
+    client->wake_event = -1;
+    client->wake_attach_count = 0;
+    client->wake_armed = 0;
 }
 
 void client_wake_close(struct leat_client *client)
@@ -39,11 +55,11 @@ static void wake_ask(struct leat_client *client)
 {
     struct client_reply reply;
     struct leat_control_request request = client_request(LEAT_CONTROL_EVENTS, 0);
-    if (client->wake_event >= 0)
-        close(client->wake_event);
-    client->wake_event = -1;
-    client->wake_armed = 0;
-    if (client_ask(client, &request, &reply) != LEAT_OK)
+    wake_forget_node(client);
+    if (client->rings.doorbells.are_open)
+        reply = (struct client_reply){
+            .descriptors = {fcntl(client->rings.doorbells.own_fd, F_DUPFD_CLOEXEC, 0), -1}};
+    else if (client_ask(client, &request, &reply) != LEAT_OK)
         return; /* not UP any more, or a node that cannot: the timer wakes */
     client->wake_attach_count = client->attach_count;
     client->wake_event = reply.descriptors[0];
@@ -56,22 +72,73 @@ static void wake_ask(struct leat_client *client)
 
 static void wake_ask_for_logs(struct leat_client *client)
 {
+    client->wake_follows = 0;
     for (uint32_t i = 0; i < client->log_count && client->state == CLIENT_UP; i++) {
         struct client_log *log = &client->logs[i];
         struct client_reply reply;
         struct leat_control_request request = client_request(LEAT_CONTROL_EVENTS, log->log_id);
-        if ((!log->watched && log->readers == 0) || log->wake_attach_count == client->attach_count)
+        if (!log->watched && log->readers == 0)
+            continue;
+        client->wake_follows |= leat_ring_log_bit(log->log_id);
+        if (client->rings.doorbells.are_open || log->wake_attach_count == client->attach_count)
             continue;
         log->wake_attach_count = client->attach_count;
         (void)client_ask(client, &request, &reply);
     }
 }
 
+static bool reader_has_news(const struct leat_reader *reader)
+{
+    return reader->is_at_end && (reader_commit(reader) > reader->chain.position ||
+                                 client_load(&reader->arena->epoch.value) != reader->epoch ||
+                                 client_arena_is_deleted(reader->arena) ||
+                                 client_arena_refusal(reader->arena) != LEAT_OK);
+}
+
+static bool wake_has_unread(const struct leat_client *client)
+{
+    for (const struct leat_reader *reader = client->readers; reader; reader = reader->next_open) {
+        if (reader_has_news(reader))
+            return true;
+    }
+    for (uint32_t i = 0; i < client->log_count; i++) {
+        const struct client_log *log = &client->logs[i];
+        if (log->watched && log->header && client_arena_version(log->header) != log->seen_version)
+            return true;
+    }
+    return false;
+}
+
+/* Arming consumes the wake-up for all readers, also for one that the application has asked just
+ * before its log moved. The timer then wakes it. An application may also leave a reader unread on
+ * purpose, so each such wake-up waits twice as long as the one before. */
+static uint64_t wake_unread_due_ns(struct leat_client *client, uint64_t now_ns)
+{
+    if (client->state != CLIENT_UP || !wake_has_unread(client)) {
+        client->wake_unread_ns = 0;
+        return UINT64_MAX;
+    }
+    if (client->wake_unread_ns == 0)
+        client->wake_unread_ns = now_ns;
+    uint64_t wait_ns = now_ns - client->wake_unread_ns + WAKE_UNREAD_NS;
+    uint64_t due_ns = now_ns + (wait_ns < WAKE_UNREAD_MAX_NS ? wait_ns : WAKE_UNREAD_MAX_NS);
+    bool is_set = client->wake_timer_ns > now_ns && client->wake_timer_ns < due_ns;
+    return is_set ? client->wake_timer_ns : due_ns;
+}
+
+static bool wake_has_results(const struct leat_client *client)
+{
+    const struct client_rings *rings = &client->rings;
+    return client->state == CLIENT_UP && rings->doorbells.are_open &&
+           (client_load(&rings->answers->completion_tail.value) != rings->completion_head ||
+            client_load(&rings->answers->closed.value) != 0);
+}
+
 /* When something is due that the node does not know of. */
 static void wake_set_timer(struct leat_client *client, uint64_t now_ns)
 {
-    uint64_t due_ns = client->deadline_next_ns;
-    if (client->ready_first != 0)
+    uint64_t due_ns = client_next_deadline(client, wake_unread_due_ns(client, now_ns));
+    if (client->ready_first != 0 || wake_has_results(client))
         due_ns = now_ns; /* leat_append and leat_flush left results to be taken */
     if (client->state == CLIENT_DOWN && client->retry_ns < due_ns)
         due_ns = client->retry_ns;
@@ -94,6 +161,21 @@ static void wake_set_timer(struct leat_client *client, uint64_t now_ns)
     client->wake_timer_ns = wanted_ns;
 }
 
+static void wake_arm_node(struct leat_client *client)
+{
+    if (client->rings.doorbells.are_open) {
+        (void)client_sleep_arm(client, 0);
+        return;
+    }
+    uint64_t signaled = client_load(&client->rings.answers->signaled.value);
+    if (client->wake_armed != 0 && signaled != client->wake_armed)
+        return; /* still armed */
+    if (client->wake_armed != 0)
+        drain(client->wake_event);
+    client->wake_armed = signaled + 1;
+    __atomic_store_n(&client->rings.shared->armed.value, client->wake_armed, __ATOMIC_RELEASE);
+}
+
 void client_arm(struct leat_client *client, uint64_t now_ns)
 {
     if (client->wake < 0)
@@ -103,21 +185,11 @@ void client_arm(struct leat_client *client, uint64_t now_ns)
             wake_ask(client);
         wake_ask_for_logs(client);
     }
-    wake_set_timer(client, now_ns);
-    if (client->state != CLIENT_UP && client->wake_event >= 0) {
-        close(client->wake_event); /* of a node that went: it may be readable for ever */
-        client->wake_event = -1;
-        client->wake_attach_count = 0;
-    }
-    if (client->state != CLIENT_UP || client->wake_event < 0)
-        return;
-    uint64_t signaled = client_load(&client->rings.answers->signaled.value);
-    if (client->wake_armed != 0 && signaled != client->wake_armed)
-        return; /* still armed */
-    if (client->wake_armed != 0)
-        drain(client->wake_event);
-    client->wake_armed = signaled + 1;
-    __atomic_store_n(&client->rings.shared->armed.value, client->wake_armed, __ATOMIC_RELEASE);
+    if (client->state != CLIENT_UP)
+        wake_forget_node(client); /* the descriptor of a node that went may stay readable */
+    else if (client->wake_event >= 0)
+        wake_arm_node(client);
+    wake_set_timer(client, now_ns); /* after arming: it covers what came before */
 }
 
 int leat_poll_fd(struct leat_client *client)

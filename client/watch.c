@@ -86,6 +86,7 @@ int leat_watch(struct leat_client *client, uint32_t log_id)
     if (rc != LEAT_OK)
         return rc;
     client->logs[place].watched = true;
+    client->logs[place].seen_version = 0;
     memset(&client->logs[place].told, 0, sizeof(client->logs[place].told));
     return LEAT_OK;
 }
@@ -93,6 +94,7 @@ int leat_watch(struct leat_client *client, uint32_t log_id)
 static bool event_look(struct client_log *log, struct leat_event *ret_event)
 {
     const struct leat_event *told = &log->told;
+    log->seen_version = client_arena_version(log->header);
     struct leat_event now = {
         .log = log->log_id,
         .rollbacks = client_load(&log->header->epoch.value),
@@ -162,7 +164,9 @@ int leat_wait_position(struct leat_client *client, uint32_t log_id, uint64_t pos
         if (client_now_ns() >= deadline_ns)
             return LEAT_EDEADLINE;
         (void)leat_poll(client, NULL, 0);
-        client_pause(&pace);
+        client_await(client, &pace, leat_ring_log_bit(log_id),
+                     rc == LEAT_OK ? client_next_deadline(client, deadline_ns)
+                                   : client_now_ns() + CLIENT_MS);
     }
 }
 
@@ -177,6 +181,6 @@ int leat_flush(struct leat_client *client, uint64_t timeout_ns)
             return LEAT_OK;
         if (client_now_ns() >= deadline_ns)
             return LEAT_EDEADLINE;
-        client_pause(&pace);
+        client_await(client, &pace, 0, client_next_deadline(client, deadline_ns));
     }
 }

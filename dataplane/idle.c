@@ -18,7 +18,7 @@ static void idle_pause(void)
 void leat_idle_init(struct leat_idle *idle, enum leat_idle_strategy strategy, uint32_t sleep_ns,
                     uint32_t longest_ns)
 {
-    LEAT_ASSERT(strategy <= LEAT_IDLE_SLEEP && sleep_ns <= longest_ns);
+    LEAT_ASSERT(strategy <= LEAT_IDLE_BLOCK && sleep_ns <= longest_ns);
     LEAT_ASSERT(sleep_ns > 0 && longest_ns <= LEAT_IDLE_SLEEP_NS_MAX);
     *idle =
         (struct leat_idle){.strategy = strategy, .sleep_ns = sleep_ns, .longest_ns = longest_ns};
@@ -44,7 +44,7 @@ void leat_idle_sleep(struct leat_idle *idle)
 
 void leat_idle_give_way(struct leat_idle *idle)
 {
-    if (idle->strategy != LEAT_IDLE_SPIN)
+    if (idle->strategy == LEAT_IDLE_YIELD || idle->strategy == LEAT_IDLE_SLEEP)
         idle_yield(idle);
 }
 
@@ -73,25 +73,52 @@ static bool idle_expects(struct leat_idle *idle, uint64_t now_ns, uint64_t until
     return false;
 }
 
-void leat_idle_step(struct leat_idle *idle, uint64_t now_ns, unsigned work_count,
-                    uint64_t expected_until_ns)
+/* False: the pass did work, or the caller spins for an answer. */
+static bool idle_counts(struct leat_idle *idle, uint64_t now_ns, unsigned work_count,
+                        uint64_t expected_until_ns)
 {
     if (work_count > 0) {
         idle->idle_passes = 0;
         if (idle->expecting)
             idle->distrust = 0;
         idle->expecting = false;
-        return;
+        return false;
     }
     if (idle_expects(idle, now_ns, expected_until_ns)) {
         idle_pause();
-        return;
+        return false;
     }
     if (idle->idle_passes < UINT32_MAX)
         idle->idle_passes++;
     if (idle->idle_passes == 1)
         idle->awake_ns = now_ns;
+    return true;
+}
+
+bool leat_idle_blocks(struct leat_idle *idle, uint64_t now_ns, unsigned work_count,
+                      uint64_t expected_until_ns, bool may_spin)
+{
+    if (idle->yielded_ns != 0)
+        leat_spin_note_yield(&idle->spin, idle->yielded_ns, now_ns);
+    idle->yielded_ns = 0;
+    if (work_count > 0)
+        idle->worked_ns = now_ns;
+    if (!idle_counts(idle, now_ns, work_count, expected_until_ns))
+        return false;
+    if (!may_spin || !leat_spin_goes_on(&idle->spin, idle->worked_ns, now_ns))
+        return true;
+    idle->yielded_ns = now_ns;
+    idle_yield(idle);
+    return false;
+}
+
+void leat_idle_step(struct leat_idle *idle, uint64_t now_ns, unsigned work_count,
+                    uint64_t expected_until_ns)
+{
+    if (!idle_counts(idle, now_ns, work_count, expected_until_ns))
+        return;
     switch (idle->strategy) {
+    case LEAT_IDLE_BLOCK:
     case LEAT_IDLE_SPIN:
         idle_pause();
         break;

@@ -3,7 +3,7 @@
 inc_dataplane = include_directories('include')
 
 dataplane_pure_lib = static_library('leat_dataplane_pure',
-  'clock.c', 'idle.c', 'net.c', 'wire.c', c_args: whole_objects,
+  'clock.c', 'doorbell.c', 'idle.c', 'net.c', 'waitset.c', 'wire.c', c_args: whole_objects,
   include_directories: inc_dataplane, dependencies: base_dep, pic: true)
 
 dataplane_udp_lib = static_library('leat_dataplane_udp',
@@ -13,7 +13,7 @@ dataplane_udp_lib = static_library('leat_dataplane_udp',
 dpdk_dep = dependency('libdpdk', version: '>=22.11')
 dpdk_compile_dep = dpdk_dep.partial_dependency(compile_args: true, includes: true).as_system('system')
 dataplane_port_lib = static_library('leat_dataplane_port',
-  'port_device.c', 'port_eal.c', 'port_handover.c', 'port_memif.c', 'port_open.c',
+  'port_bell.c', 'port_device.c', 'port_eal.c', 'port_handover.c', 'port_memif.c', 'port_open.c',
   'port_receive.c', 'port_send.c', 'port_steer.c', 'port_watch.c', c_args: whole_objects,
   include_directories: inc_dataplane,
   dependencies: [base_dep, dpdk_compile_dep],

@@ -11,6 +11,7 @@
  *   port_send.c    the sending side, and what datagrams still reference
  *   port_handover.c what one worker's port gives to another's
  *   port_memif.c   memif's links: exclusion of control path and bursts, reconnection (rule X2)
+ *   port_bell.c    doorbells between sleeping nodes of memif links
  *   port_watch.c   what is looked at now and then, off the workers: links, MTUs, the device's drops
  */
 #ifndef LEAT_DATAPLANE_PORT_DPDK_H
@@ -25,6 +26,7 @@
 #include <rte_flow.h>
 #include <rte_mbuf.h>
 
+#include "dataplane/doorbell.h"
 #include "dataplane/port.h"
 #include "net.h"
 #include "udp.h"
@@ -66,6 +68,7 @@ struct port_device {
     char path[PORT_PATH_BYTES]; /* of the link's socket */
     atomic_bool running;        /* bursts are allowed */
     atomic_bool up;             /* memif: the peer is connected; else: the link is up */
+    atomic_uint connections;    /* memif: how often the link came up */
     /* written by port_watch.c */
     atomic_uint datagram_bytes_max; /* behind UDP, by the interface's MTU and the configured */
     _Atomic uint64_t rx_no_buffer, rx_missed;
@@ -79,7 +82,10 @@ struct port_lane {
     unsigned queued;
     struct rte_mbuf *queue[LEAT_PORT_BURST_MAX];
     uint32_t queued_bytes[LEAT_PORT_BURST_MAX]; /* behind UDP; 0: a frame of ours, not a datagram */
-    uint64_t flushes; /* what was queued before the last one is the device's */
+    uint64_t flushes;             /* what was queued before the last one is the device's */
+    struct port_bell_page *bells; /* the peer's; NULL: it has none */
+    struct leat_doorbell bell;    /* of the peer's worker that receives from this one */
+    unsigned bells_of;            /* the device's `connections` when they were opened */
 };
 
 /* The newest datagram to a peer: while it is queued, more may be put into it. */
@@ -129,6 +135,7 @@ struct port_host {
     const char *steering;            /* several workers: how datagrams find theirs */
     struct port_ring *rings;         /* [to][from]; NULL with one worker */
     struct leat_port *ports[LEAT_WORKERS_MAX];
+    struct port_bell_page *bells; /* memif */
 };
 
 struct leat_port {
@@ -152,6 +159,10 @@ struct leat_port {
     unsigned chunk_count; /* in use */
     unsigned chunk_last;  /* found last: the next datagram is mostly of the same chunk */
     struct port_chunk chunks[PORT_CHUNKS_MAX];
+    bool may_hold_more;  /* the last receive may have left datagrams in a queue */
+    unsigned bell_rings; /* that are still to be read from the FIFO */
+    unsigned bell_sleeps;
+    struct leat_doorbell bell;
     char describe[PORT_DESCRIBE_BYTES];
 };
 
@@ -256,6 +267,22 @@ void port_memif_remove(struct port_host *host);
  * the links now and the burst is to be skipped. */
 bool port_memif_enter(const struct leat_port *port);
 void port_memif_leave(const struct leat_port *port);
+
+/* --- port_bell.c */
+
+/* Worker 0's call creates the files of all workers. */
+int port_bell_open(struct leat_port *port, char *error, unsigned error_bytes);
+void port_bell_close(struct leat_port *port);
+void port_bell_remove(struct port_host *host);
+
+/* Opens the peer's doorbell after its link came up. */
+void port_bell_connect(struct leat_port *port, struct port_lane *lane);
+
+static inline void port_bell_follow_link(struct leat_port *port, struct port_lane *lane)
+{
+    if (lane->bells_of != atomic_load_explicit(&lane->device->connections, memory_order_relaxed))
+        port_bell_connect(port, lane);
+}
 
 /* --- port_send.c */
 

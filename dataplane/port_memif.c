@@ -188,8 +188,10 @@ static bool link_publish(struct link *link)
 {
     bool running = atomic_load_explicit(&link->device->running, memory_order_relaxed);
     bool up = running && link_is_connected(link);
-    if (atomic_load_explicit(&link->device->up, memory_order_relaxed) != up)
+    if (atomic_load_explicit(&link->device->up, memory_order_relaxed) != up) {
+        atomic_fetch_add_explicit(&link->device->connections, up, memory_order_release);
         atomic_store_explicit(&link->device->up, up, memory_order_release);
+    }
     return link->device->client && !up;
 }
 

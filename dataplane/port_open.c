@@ -70,6 +70,7 @@ static void close_host(struct port_host *host)
     port_handover_close(host);
     if (host->kind == LEAT_PORT_MEMIF)
         port_memif_remove(host);
+    port_bell_remove(host);
     port_device_close_all(host);
     for (unsigned i = 0; i < host->worker_count; i++)
         rte_mempool_free(host->tx_pools[i]); /* the devices held buffers of all */
@@ -182,6 +183,7 @@ static void close_port(struct leat_port *port)
 {
     struct port_host *host = port->host;
     port_send_drop_all(port);
+    port_bell_close(port);
     if (host != NULL && port->worker == 0) {
         for (unsigned i = 1; i < host->worker_count; i++)
             LEAT_ASSERT(host->ports[i] == NULL); /* closed in the reverse order */
@@ -264,6 +266,8 @@ int leat_port_open(const struct leat_port_config *config, struct leat_port **ret
             port_error(error, error_bytes, "packet buffers", &capture,
                        "no memory: raise the dataplane's memory", rc);
     }
+    if (rc == 0)
+        rc = port_bell_open(port, error, error_bytes);
     if (rc != 0) {
         close_port(port);
         return rc;

@@ -97,6 +97,7 @@ static unsigned receive_queue(struct leat_port *port, struct port_lane *lane, ui
     struct rte_mbuf *burst[LEAT_PORT_BURST_MAX];
     unsigned taken = 0;
     unsigned received = rte_eth_rx_burst(lane->device->ethdev, queue, burst, (uint16_t)max);
+    port->may_hold_more |= received == max;
     for (unsigned i = 0; i < received; i++) {
         enum receive_fate fate = receive_one(port, lane, burst[i], &packets[taken]);
         if (fate == RECEIVE_TAKEN)
@@ -134,6 +135,7 @@ static void receive_note_links(struct leat_port *port)
         if (up == lane->was_up)
             continue;
         lane->was_up = up;
+        port_bell_follow_link(port, lane);
         if (up)
             port->counters.link_up++;
         else
@@ -167,8 +169,12 @@ static void receive_look(struct leat_port *port, uint64_t now_ns)
 static unsigned receive_lanes(struct leat_port *port, struct leat_packet *packets, unsigned max)
 {
     unsigned taken = 0, count = port->device_count;
-    if (count == 0 || (port_is_memif(port) && !port_memif_enter(port)))
+    if (count == 0)
         return 0;
+    if (port_is_memif(port) && !port_memif_enter(port)) {
+        port->may_hold_more = true;
+        return 0;
+    }
     if (++port->first_device >= count) /* a busy link must not starve the others */
         port->first_device = 0;
     for (unsigned i = 0; i < count && taken < max; i++) {
@@ -195,6 +201,7 @@ unsigned leat_port_receive(struct leat_port *port, uint64_t now_ns, struct leat_
         receive_look(port, now_ns);
     if (port->worker_count > 1) /* half at most, or busy rings would starve the devices */
         taken = port_handover_take(port, packets, (max + 1) / 2);
+    port->may_hold_more = taken > 0;
     taken += receive_lanes(port, packets + taken, max - taken);
     if (port->net.spoke != 0) {
         if (port->worker_count > 1)

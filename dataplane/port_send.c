@@ -201,6 +201,8 @@ static void send_flush_device(struct leat_port *port, struct port_lane *lane)
     }
     for (unsigned i = 0; i < SEND_ATTEMPTS_MAX && lane->queued > 0; i++)
         send_sent(port, lane, send_burst(port, lane));
+    port_bell_follow_link(port, lane);
+    leat_doorbell_ring(&lane->bell);
 }
 
 /* False: the control path has the links, and the queue stays as it is. */

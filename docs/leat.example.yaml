@@ -82,9 +82,9 @@ worker:
   # 1 to 16, each with a thread, a queue and a journal of its own; log N lives on worker N modulo count.
   # Fixed at format.
   count: 1
-  # What a pass without work does: spin (a core of its own), yield (and sleep 50 us after half a millisecond without
-  # work), sleep (up to 4 ms, and a quarter of the heartbeat). [spin]
-  idle: yield
+  # What an idle worker does. block: sleep until it is woken; for shared hosts. spin: poll; needs a core of its own.
+  # yield: poll, and let other tasks run. sleep: poll, with sleeps of up to 4 ms. [spin]
+  idle: block
   # The core that worker 0 is pinned to; -1: it floats.
   lcore: -1
   # Or a core for each worker:

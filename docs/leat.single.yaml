@@ -30,5 +30,5 @@ storage:
   data_dir: data
 
 worker:
-  # Lets the cores sleep when there is nothing to do, for some tens of microseconds an append.
-  idle: sleep
+  # An idle worker sleeps until it is woken.
+  idle: block

@@ -126,6 +126,7 @@ static void log_publish_commits(struct node_log *log)
         store_release(&header->commit_d, log->core.commit_d);
     if (header->commit_r.value != log->core.commit_r)
         store_release(&header->commit_r, log->core.commit_r);
+    log_wake_readers(log);
     if (log->core.commit_r > log->told_commit_r)
         log->told_commit_r = log->core.commit_r;
 }

@@ -120,6 +120,7 @@ void worker_port_config(const struct leat_config *config, uint32_t number,
         .mtu_bytes = config->mtu_bytes,
         .socket_buffer_bytes = config->socket_buffer_bytes,
         .bundles = true,
+        .sleeps = config->idle == LEAT_IDLE_BLOCK,
         .interface = config->interface,
         .memif_dir = config->memif_dir,
     };

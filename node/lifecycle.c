@@ -49,6 +49,7 @@ struct node_lifecycle {
     struct node_worker *workers[LEAT_WORKERS_MAX];
     struct leat_uuid boot;
     pthread_t thread;
+    struct node_pause *pause;
     atomic_bool stop;
     struct node_catalogue catalogue;
     uint64_t version; /* of it */
@@ -404,7 +405,7 @@ static bool life_is_busy(const struct node_lifecycle *life)
 static void *lifecycle_thread(void *context)
 {
     struct node_lifecycle *life = context;
-    struct node_pause pause = {.pause_ns = LIFE_PAUSE_NS};
+    life->pause->pause_ns = LIFE_PAUSE_NS;
     if (!life_catch_up(life))
         return NULL;
     life->left = true;
@@ -419,13 +420,14 @@ static void *lifecycle_thread(void *context)
         }
         if (life->left || leat_clock_monotonic_ns() >= life->next_ns)
             life->left = life_start_some(life);
-        node_pause(&pause, life->left || life_is_busy(life));
+        node_pause(life->pause, life->left || life_is_busy(life));
     }
     return NULL;
 }
 
 int lifecycle_start(const struct leat_config *config, struct node_logger *out,
-                    struct node_worker *const *workers, struct node_lifecycle **ret_lifecycle)
+                    struct node_worker *const *workers, struct node_pause *pause,
+                    struct node_lifecycle **ret_lifecycle)
 {
     struct node_lifecycle *life = calloc(1, sizeof(*life));
     if (!life || node_boot_id(&life->boot) != LEAT_OK) {
@@ -434,6 +436,7 @@ int lifecycle_start(const struct leat_config *config, struct node_logger *out,
     }
     life->config = config;
     life->out = out;
+    life->pause = pause;
     life->removed = removed_new(config, life_warn, life);
     if (!life->removed) {
         free(life);
@@ -461,6 +464,7 @@ int lifecycle_start(const struct leat_config *config, struct node_logger *out,
 void lifecycle_stop(struct node_lifecycle *lifecycle)
 {
     atomic_store(&lifecycle->stop, true);
+    leat_doorbell_ring(&lifecycle->pause->bell);
     pthread_join(lifecycle->thread, NULL);
 }
 

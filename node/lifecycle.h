@@ -8,13 +8,15 @@
 #ifndef LEAT_NODE_LIFECYCLE_H
 #define LEAT_NODE_LIFECYCLE_H
 
+#include "pause.h"
 #include "worker.h"
 
 struct node_lifecycle;
 
 /* `workers`: one per worker of the configuration, all booted. */
 int lifecycle_start(const struct leat_config *config, struct node_logger *out,
-                    struct node_worker *const *workers, struct node_lifecycle **ret_lifecycle);
+                    struct node_worker *const *workers, struct node_pause *pause,
+                    struct node_lifecycle **ret_lifecycle);
 /* The workers must still run. */
 void lifecycle_stop(struct node_lifecycle *lifecycle);
 /* NULL is fine. */

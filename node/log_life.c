@@ -71,6 +71,7 @@ int life_delete(struct node_worker *worker, struct node_command *command)
     __atomic_fetch_or(&log->arena.header->flags, LEAT_ARENA_DELETED, __ATOMIC_RELEASE);
     /* whoever watches is woken: nobody leads it */
     node_arena_leadership(&log->arena, log->core.term, 0, LEAT_ARENA_FOLLOWER);
+    log_wake_readers(log);
     log_assembler_clear(log);
     log_send_clear(log);
     worker_remove_log(&worker->logs, log);

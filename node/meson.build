@@ -5,18 +5,18 @@
 node_folders = {
   'config': ['config.c', 'config_addresses.c', 'config_check.c', 'config_file.c', 'config_values.c', 'config_yaml.c',
              'directories.c', 'open_files.c'],
-  'common': ['held.c', 'logger.c', 'shared.c'],
+  'common': ['held.c', 'logger.c', 'pause.c', 'shared.c'],
   'catalogue': ['access.c', 'catalogue.c', 'catalogue_state.c'],
   'peer': ['hello.c', 'marks.c', 'path.c', 'peers.c', 'probe.c', 'replay.c'],
   'log': ['absence.c', 'arena.c', 'assemble.c', 'cut.c', 'heartbeats.c', 'history.c', 'links.c', 'log.c',
           'log_access.c', 'log_batch.c', 'log_client.c', 'repair.c', 'retention.c', 'send.c', 'slow_disk.c',
           'worker_logs.c'],
-  'request': ['admin.c', 'clients.c', 'complete.c', 'forward.c', 'handover.c', 'inbox.c', 'intake.c', 'operate.c',
+  'request': ['admin.c', 'clients.c', 'complete.c', 'doorbells.c', 'forward.c', 'handover.c', 'inbox.c', 'intake.c', 'operate.c',
               'session.c', 'submit.c', 'tail.c'],
   'control': ['control.c', 'control_events.c', 'control_limit.c', 'control_serve.c', 'control_socket.c', 'left.c',
               'rings.c', 'status_json.c'],
-  '.': ['apply.c', 'boot.c', 'commands.c', 'lifecycle.c', 'log_boot.c', 'log_life.c', 'node.c', 'pass.c', 'removed.c',
-        'report.c', 'status.c', 'trace.c'],
+  '.': ['apply.c', 'boot.c', 'commands.c', 'format.c', 'lifecycle.c', 'log_boot.c', 'log_life.c', 'node.c', 'pass.c', 'removed.c',
+        'report.c', 'sleep.c', 'status.c', 'trace.c'],
 }
 inc_node = include_directories('include')
 dataplane_headers = dataplane_dep.partial_dependency(compile_args: true, includes: true)

@@ -19,16 +19,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <time.h>
 
 #include "base/assert.h"
 #include "control.h"
-#include "directories.h"
 #include "lifecycle.h"
 #include "open_files.h"
 #include "pause.h"
 #include "report.h"
+#include "sleep.h"
 #include "worker.h"
 
 #define NODE_DRAIN_NS        5000000000u
@@ -49,6 +48,7 @@ struct node_lane {
     struct node *node;
     struct node_worker *worker;
     struct leat_idle idle;
+    struct node_sleep sleep;
     uint64_t restless_ns; /* it could rest since then; 0: it could not */
     pthread_t thread;
     int phase; /* as this worker has taken it */
@@ -72,7 +72,14 @@ struct node {
     atomic_bool control_gone; /* by the supervisor: every client is detached */
     atomic_bool helper_stop;
     pthread_t supervisor, helper;
+    struct node_pause background[NODE_BACKGROUND_THREADS];
 };
+
+static void node_wake_workers(const struct node *node)
+{
+    for (uint32_t i = 0; i < node->lane_count; i++)
+        leat_doorbell_ring(&node->lanes[i].sleep.bell);
+}
 
 /* ---- the threads beside the workers ---- */
 
@@ -82,6 +89,8 @@ static enum leat_storage_step helper_step(struct node *node)
     enum leat_storage_step did = LEAT_STORAGE_IDLE;
     for (uint32_t i = 0; i < node->lane_count; i++) {
         enum leat_storage_step step = leat_storage_prepare_step(node->lanes[i].worker->env.storage);
+        if (step != LEAT_STORAGE_IDLE)
+            leat_doorbell_ring(&node->lanes[i].sleep.bell);
         if (did == LEAT_STORAGE_IDLE || step == LEAT_STORAGE_WORKED)
             did = step;
     }
@@ -106,16 +115,17 @@ static void helper_rest(const struct node *node, uint64_t rest_ns)
 static void *node_helper(void *context)
 {
     struct node *node = context;
-    struct node_pause pause = {.pause_ns = NODE_PREPARE_IDLE_NS};
+    struct node_pause *pause = &node->background[NODE_BACKGROUND_STORAGE];
+    pause->pause_ns = NODE_PREPARE_IDLE_NS;
     while (!atomic_load(&node->helper_stop)) {
         uint64_t begin_ns = leat_clock_monotonic_ns();
         logger_flush(&node->out);
         enum leat_storage_step did = helper_step(node);
         if (did == LEAT_STORAGE_IDLE) {
-            node_pause(&pause, false);
+            node_pause(pause, false);
             continue;
         }
-        pause.rounds = 0;
+        pause->rounds = 0;
         if (did == LEAT_STORAGE_AHEAD)
             helper_rest(node, 3 * (leat_clock_monotonic_ns() - begin_ns));
     }
@@ -144,6 +154,7 @@ static void *node_supervise(void *context)
         sigwait(&set, &signal_number);
     while (signal_number == SIGHUP && logger_reopen(&node->out, node->config));
     atomic_store(&node->stop_wanted, true);
+    node_wake_workers(node);
     while (atomic_load(&node->phase) < NODE_CLOSING) {
         struct timespec pause = {.tv_nsec = 1000000};
         nanosleep(&pause, NULL);
@@ -243,6 +254,7 @@ static void node_advance_phase(struct node *node)
         logger_line(&node->out, LEAT_LOG_INFO,
                     "stopping: transferring leadership and draining writes");
         atomic_store(&node->phase, NODE_DRAINING);
+        node_wake_workers(node);
     } else if (phase == NODE_DRAINING && node_all_reached(node, NODE_DRAINING)) {
         atomic_store(&node->phase, NODE_CLOSING);
     } else if (phase == NODE_CLOSING && node_all_reached(node, NODE_CLOSING) &&
@@ -282,11 +294,16 @@ static void lane_loop(struct node_lane *lane)
         unsigned work = node_pass(worker);
         if (worker->fatal) {
             atomic_store(&node->fatal, worker->fatal);
+            node_wake_workers(node);
             return;
         }
         if (worker->env.number == 0)
             node_advance_phase(node);
         lane_follow_phase(lane);
+        if (worker->env.waitset) {
+            sleep_after_pass(&lane->sleep, work);
+            continue;
+        }
         if (!lane_rests(lane, work))
             leat_idle_step(&lane->idle, worker->env.now_ns, work, worker->env.expect_ns);
         if (worker->clients.move && work > 0)
@@ -348,7 +365,8 @@ static int node_start_front(struct node *node)
         return rc;
     }
     node_control_warn_by(node->control, node_warn, &node->out);
-    return lifecycle_start(node->config, &node->out, workers, &node->lifecycle);
+    return lifecycle_start(node->config, &node->out, workers,
+                           &node->background[NODE_BACKGROUND_LIFECYCLE], &node->lifecycle);
 }
 
 static int node_start_threads(struct node *node)
@@ -382,6 +400,7 @@ static int node_stop_clean(struct node *node)
         pthread_join(node->lanes[i].thread, NULL);
     pthread_join(node->supervisor, NULL);
     atomic_store(&node->helper_stop, true);
+    leat_doorbell_ring(&node->background[NODE_BACKGROUND_STORAGE].bell);
     pthread_join(node->helper, NULL);
     logger_defer(&node->out, false);
     for (uint32_t i = 0; i < node->lane_count; i++) {
@@ -394,6 +413,8 @@ static int node_stop_clean(struct node *node)
 
 static int node_serve(struct node *node)
 {
+    for (unsigned i = 0; i < NODE_BACKGROUND_THREADS && node->config->idle == LEAT_IDLE_BLOCK; i++)
+        (void)node_pause_open_doorbell(&node->background[i]); /* without one the thread polls */
     int rc = node_start_front(node);
     if (rc == LEAT_OK)
         rc = node_start_threads(node);
@@ -421,6 +442,8 @@ static int node_make_queues(struct node *node, uint32_t number)
             queues[q].head = queues[q].tail = 0;
         worker->clients.outbox[i] = other->clients.inbox[number] = &queues[0];
         worker->clients.inbox[i] = other->clients.outbox[number] = &queues[1];
+        node->lanes[number].sleep.others[i] = &node->lanes[i].sleep.bell;
+        node->lanes[i].sleep.others[number] = &node->lanes[number].sleep.bell;
     }
     return LEAT_OK;
 }
@@ -461,6 +484,12 @@ static int node_make_lane(struct node *node, uint32_t number)
                    node_longest_sleep(node->config));
     node->lane_count = number + 1;
     int rc = worker_boot(worker, error, sizeof(error));
+    if (rc == LEAT_OK && node->config->idle == LEAT_IDLE_BLOCK) {
+        lane->sleep.background = node->background;
+        rc = sleep_open(&lane->sleep, worker, &lane->idle);
+        snprintf(error, sizeof(error), "worker %u cannot set up `idle: block`: %s", number,
+                 rc == LEAT_ENOMEM ? "out of memory" : strerror(errno));
+    }
     if (rc != LEAT_OK)
         logger_line(&node->out, LEAT_LOG_ERROR, "%s", error);
     return rc;
@@ -543,7 +572,7 @@ static int node_open(struct node *node, const struct leat_config *config)
 
 int leat_node_run(const struct leat_config *config)
 {
-    struct node *node = aligned_alloc(64, (sizeof(*node) + 63) & ~63ul);
+    struct node *node = aligned_alloc(_Alignof(struct node), sizeof(*node));
     if (!node) {
         fprintf(stderr, "leatd: out of memory\n");
         return LEAT_ENOMEM;
@@ -558,57 +587,15 @@ int leat_node_run(const struct leat_config *config)
         rc = node_serve(node);
     if (atomic_load(&node->fatal)) /* nothing is taken down: the caller ends the process at once */
         return LEAT_EFENCED;
-    for (uint32_t i = node->lane_count; i-- > 0;)
+    for (uint32_t i = node->lane_count; i-- > 0;) {
+        sleep_close(&node->lanes[i].sleep);
         worker_shut(node->lanes[i].worker);
+    }
     lifecycle_free(node->lifecycle);
+    for (unsigned i = 0; i < NODE_BACKGROUND_THREADS; i++)
+        node_pause_close(&node->background[i]);
     leat_dataplane_stop();
     logger_close(&node->out);
     free(node);
     return rc;
-}
-
-int leat_node_check(const struct leat_config *config, const char *path, char *error,
-                    unsigned error_bytes)
-{
-    char line[16] = "", why[LEAT_CONFIG_TEXT_BYTES + 128];
-    if (node_arena_place(config->arena_dir, why, sizeof(why)) == LEAT_OK)
-        return LEAT_OK;
-    if (config->arena_dir_line != 0)
-        snprintf(line, sizeof(line), ":%u", config->arena_dir_line);
-    snprintf(error, error_bytes, "%s%s: %s", path, line, why);
-    return LEAT_ECONFIG;
-}
-
-int leat_node_format(const struct leat_config *config, char *error, unsigned error_bytes)
-{
-    struct leat_format_config format = {
-        .directory = config->data_dir,
-        .cluster = config->cluster,
-        .node_id = config->node_id,
-        .worker_count = config->worker_count,
-        .member_count = config->node_count,
-        .journal_bytes = config->journal_bytes,
-        .log_count = 2,
-        .logs = {{.log_id = 0,
-                  .entry_bytes_max = LEAT_SEGMENT_BYTES_MIN / 4 - LEAT_FRAME_HEADER_BYTES,
-                  .segment_bytes = LEAT_SEGMENT_BYTES_MIN,
-                  .arena_bytes = LEAT_ARENA_BYTES_MIN},
-                 {.log_id = 1,
-                  .entry_bytes_max = config->default_log.entry_bytes_max,
-                  .segment_bytes = config->default_log.segment_bytes,
-                  .arena_bytes = config->default_log.arena_bytes,
-                  .accepts_replicated = config->default_log.accepts_replicated}},
-    };
-    for (uint32_t i = 0; i < config->node_count; i++)
-        format.member_ids[i] = config->nodes[i].id;
-    char identity[LEAT_CONFIG_TEXT_BYTES + 16];
-    snprintf(identity, sizeof(identity), "%s/identity", config->data_dir);
-    struct stat status;
-    bool refused = stat(identity, &status) == 0; /* formatted already: nothing is changed */
-    int rc = refused ? LEAT_OK : directories_look(config, error, error_bytes);
-    if (rc == LEAT_OK && !refused)
-        (void)directory_make_parent(config->data_dir);
-    if (rc == LEAT_OK)
-        rc = leat_storage_format(&format, error, error_bytes);
-    return rc == LEAT_OK ? directories_make(config, error, error_bytes) : rc;
 }

@@ -71,6 +71,7 @@ static void status_fill_worker(struct node_worker *worker, struct node_status_wo
     out->passes = worker->passes;
     out->busy_passes = worker->busy_passes;
     out->rests = worker->rests;
+    out->sleeps = worker->sleeps;
     out->client_violations = worker->clients.violations;
     out->short_paths = worker->peers.short_paths;
     out->absences = worker->logs.absence.count;

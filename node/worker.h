@@ -10,6 +10,7 @@
  *   commands.c  what the control and lifecycle threads ask for
  *   boot.c      from a data directory to a running worker; log_boot.c: to a running log
  *   log_life.c  a log that comes or goes while its worker runs
+ *   sleep.c     a worker that blocks when it is idle
  *   status.c    the worker's part of `leat status`
  *   trace.c     when a log got how far, for who measures
  */
@@ -31,7 +32,8 @@ struct node_worker {
     int fatal; /* a negative enum leat_error: stop now, let nothing leave */
     uint64_t passes;
     uint64_t busy_passes;
-    uint64_t rests; /* how often it slept until a disk was done, and did not poll */
+    uint64_t rests;  /* how often it slept until a disk was done, and did not poll */
+    uint64_t sleeps; /* how often it slept until it was woken (sleep.c) */
     uint64_t started_ns;
     uint64_t full_seen; /* the port's tx_full at the last pass */
     uint32_t send_turn; /* moves on when the port was full: another log is the first to send */

@@ -64,4 +64,7 @@ unsigned leat_disk_reap(struct leat_disk *disk, struct leat_disk_done *done, uns
 #define LEAT_DISK_FOREVER UINT64_MAX
 int leat_disk_wait(struct leat_disk *disk, uint64_t longest_ns);
 
+/* A descriptor that is readable while a completion waits. */
+int leat_disk_wait_fd(const struct leat_disk *disk);
+
 #endif

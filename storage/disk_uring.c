@@ -151,6 +151,11 @@ unsigned leat_disk_reap(struct leat_disk *disk, struct leat_disk_done *done, uns
     return count;
 }
 
+int leat_disk_wait_fd(const struct leat_disk *disk)
+{
+    return disk->ring.ring_fd;
+}
+
 int leat_disk_wait(struct leat_disk *disk, uint64_t longest_ns)
 {
     struct io_uring_cqe *cqe;

@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define RETRY_NS 50000u
+
 /* ---- completions ---- */
 
 static const char *operation_name(const struct operation *operation)
@@ -331,6 +333,17 @@ void leat_storage_hurry(struct leat_storage *storage)
     storage->queues.urgent = storage->queues.urgent || storage->queues.queue_head != NO_LOG;
 }
 
+/* By how much a queue of many logs may wait longer, and for more bytes. */
+static uint64_t queue_lazy_times(const struct leat_storage *storage)
+{
+    return 1 + (storage->queues.queue_length - 1) / LEAT_STORAGE_LAZY_LOGS;
+}
+
+static uint64_t queue_lazy_ns(const struct leat_storage *storage)
+{
+    return min_u64(queue_lazy_times(storage), LEAT_STORAGE_LAZY_MOST) * LEAT_STORAGE_LAZY_NS;
+}
+
 static bool queue_is_due(const struct leat_storage *storage, uint64_t now_ns)
 {
     LEAT_ASSERT((storage->queues.queue_length > 0) == (storage->queues.queue_head != NO_LOG));
@@ -338,10 +351,8 @@ static bool queue_is_due(const struct leat_storage *storage, uint64_t now_ns)
         return false;
     if (storage->queues.urgent)
         return true;
-    uint64_t times = 1 + (storage->queues.queue_length - 1) / LEAT_STORAGE_LAZY_LOGS;
-    uint64_t waits_ns = min_u64(times, LEAT_STORAGE_LAZY_MOST) * LEAT_STORAGE_LAZY_NS;
-    return storage->queues.lazy_bytes >= times * LEAT_STORAGE_LAZY_BYTES ||
-           now_ns - storage->queues.lazy_since_ns >= waits_ns;
+    return storage->queues.lazy_bytes >= queue_lazy_times(storage) * LEAT_STORAGE_LAZY_BYTES ||
+           now_ns - storage->queues.lazy_since_ns >= queue_lazy_ns(storage);
 }
 
 static void queue_was_built(struct leat_storage *storage)
@@ -535,6 +546,43 @@ bool leat_storage_wait(struct leat_storage *storage, uint64_t longest_ns)
     if (rc < 0)
         storage_fence(storage, "waiting for the disk", -rc);
     return true;
+}
+
+/* ---- for a worker that sleeps ---- */
+
+int leat_storage_wait_fd(const struct leat_storage *storage)
+{
+    return leat_disk_wait_fd(storage->disk);
+}
+
+bool leat_storage_is_writing(const struct leat_storage *storage)
+{
+    return storage->journal.batch_count == storage->journal.batch_max;
+}
+
+static uint64_t journal_deadline_ns(const struct leat_storage *storage)
+{
+    if (leat_storage_is_writing(storage) || storage->journal.exclusive)
+        return UINT64_MAX; /* a completion comes first */
+    if (storage->queues.queue_length > 0)
+        return storage->queues.urgent ? 0 : storage->queues.lazy_since_ns + queue_lazy_ns(storage);
+    if (storage->queues.floor_head != NO_LOG && storage->journal.batch_count == 0)
+        return storage->journal.active_ns + IDLE_FLOOR_NS;
+    return UINT64_MAX;
+}
+
+uint64_t leat_storage_deadline_ns(const struct leat_storage *storage)
+{
+    uint64_t due_ns = journal_deadline_ns(storage);
+    if (storage->votes.stage == 0)
+        due_ns = min_u64(due_ns, storage->votes.wanted > 0 ? 0 : storage->witness.due_ns);
+    if (storage->votes.stage == 0 && storage->votes.pins_changed)
+        due_ns = min_u64(due_ns, storage->votes.pins_changed_ns + PIN_WRITE_NS);
+    if (storage->votes.to_report > 0 || storage->damage_count > 0 ||
+        atomic_load_explicit(&storage->shared.attention, memory_order_relaxed))
+        due_ns = 0;
+    /* What was due at the last submit waits for something else, such as a segment. */
+    return max_u64(due_ns, storage->seen_ns + RETRY_NS);
 }
 
 const char *leat_storage_fence_reason(const struct leat_storage *storage)

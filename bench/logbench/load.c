@@ -22,6 +22,7 @@
 #include "leat/leat.h"
 
 #define LOAD_SLEEP_NS   50000u
+#define LOAD_WAIT_NS    10000000u
 #define LOAD_MANY       256u /* appends in flight: who has so many need not look all the time */
 #define LOAD_TIMEOUT_NS 10000000000u
 #define LOAD_DRAIN_NS   (LOAD_TIMEOUT_NS + 1000000000u) /* each ends by then, well or not */
@@ -220,6 +221,18 @@ static void load_count_behind(struct load_client *load)
     }
 }
 
+/* How long a client of nodes that block may wait for a result: until its next append is due. */
+static uint64_t load_wait_ns(const struct load_client *load, const struct leat_client *client,
+                             uint64_t now_ns, bool stopping)
+{
+    if (stopping || load->options->rate == 0 || leat_in_flight(client) >= load->options->in_flight)
+        return LOAD_WAIT_NS;
+    uint64_t due_ns = load_due_ns(load, load->started);
+    if (due_ns <= now_ns)
+        return 0;
+    return due_ns - now_ns < LOAD_WAIT_NS ? due_ns - now_ns : LOAD_WAIT_NS;
+}
+
 static int load_loop(struct load_client *load, struct leat_client *client, uint8_t *bytes)
 {
     struct leat_result results[LOAD_BATCH];
@@ -227,6 +240,7 @@ static int load_loop(struct load_client *load, struct leat_client *client, uint8
     int count = 0;
     struct leat_idle idle;
     load->base_ns = leat_clock_monotonic_ns();
+    bool blocks = strcmp(place_idle(load->options), "block") == 0;
     bool many = load->options->in_flight >= LOAD_MANY && load->options->rate == 0;
     leat_idle_init(&idle, many ? LEAT_IDLE_SLEEP : LEAT_IDLE_YIELD, LOAD_SLEEP_NS, LOAD_SLEEP_NS);
     while (!bench_interrupted && (!stopping || leat_in_flight(client) > 0 || count > 0)) {
@@ -240,10 +254,16 @@ static int load_loop(struct load_client *load, struct leat_client *client, uint8
         int started = stopping ? 0 : load_start(load, client, bytes, now_ns);
         if (started < 0)
             return started;
-        count = leat_poll(client, results, LOAD_BATCH);
+        bool waits =
+            blocks && started < (int)LOAD_BATCH && (!stopping || leat_in_flight(client) > 0);
+        count = waits ? leat_wait(client, results, LOAD_BATCH,
+                                  load_wait_ns(load, client, now_ns, stopping))
+                      : leat_poll(client, results, LOAD_BATCH);
         now_ns = leat_clock_monotonic_ns();
         for (int i = 0; i < count; i++)
             load_take(load, &results[i], now_ns);
+        if (blocks)
+            continue;
         leat_idle_step(&idle, now_ns, count > 0 || started > 0, 0);
         if (started > 0 && count == 0 && leat_in_flight(client) == load->options->in_flight)
             leat_idle_give_way(&idle);

@@ -59,9 +59,8 @@ static const char usage[] =
     "  --profile NAME    of the nodes' settings: development, or rack: short timeouts, workers "
     "that\n"
     "                    spin (here only if there is a core for each) [development]\n"
-    "  --idle KIND       what a node does that finds nothing: yield, sleep or spin [as the profile "
-    "has\n"
-    "                    it; yield where there is no core for each]\n"
+    "  --idle KIND       what an idle node does: block, yield, sleep or spin [as in the profile;\n"
+    "                    block unless each node has a core]\n"
     "  --ack LEVEL       durable: on disk on a majority; replicated: in memory on one [durable;\n"
     "                    sweep: both]\n"
     "  --size SIZE       of a record, like 64 or 1KiB [64; sweep: 32,64,288,1024,4096,65536]\n"
@@ -217,7 +216,7 @@ static int take_option(struct arguments *arguments, int code, const char *value)
     static const char *const faults[] = {"kill", "pause", "transfer", NULL};
     static const char *const overs[] = {"logs", "nodes", "clients", "length", NULL};
     static const char *const profiles[] = {"development", "rack", NULL};
-    static const char *const idles[] = {"yield", "sleep", "spin", NULL};
+    static const char *const idles[] = {"yield", "sleep", "spin", "block", NULL};
     static const char *const nets[] = {"memif", "af_packet", "af_xdp", "pci", "udp", NULL};
     struct bench_options *options = &arguments->options;
     struct bench_lists *lists = &arguments->lists;

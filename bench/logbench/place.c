@@ -71,7 +71,7 @@ const char *place_idle(const struct bench_options *options)
 {
     if (options->idle)
         return options->idle;
-    return !place_shares(options) && strcmp(options->profile, "rack") == 0 ? "spin" : "yield";
+    return !place_shares(options) && strcmp(options->profile, "rack") == 0 ? "spin" : "block";
 }
 
 void place_pin_this_thread(int core)

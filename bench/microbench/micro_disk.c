@@ -95,6 +95,12 @@ unsigned leat_disk_reap(struct leat_disk *disk, struct leat_disk_done *done, uns
     return count;
 }
 
+int leat_disk_wait_fd(const struct leat_disk *disk)
+{
+    (void)disk;
+    return -1;
+}
+
 int leat_disk_wait(struct leat_disk *disk, uint64_t longest_ns)
 {
     (void)longest_ns;

@@ -162,6 +162,29 @@ bool leat_port_is_full(struct leat_port *port, unsigned peer)
     return false;
 }
 
+unsigned leat_port_wait_fds(const struct leat_port *port, int *fds, unsigned max)
+{
+    (void)port, (void)fds, (void)max;
+    return 0;
+}
+
+bool leat_port_wakes(const struct leat_port *port)
+{
+    (void)port;
+    return false;
+}
+
+bool leat_port_sleep_begin(struct leat_port *port, bool wake)
+{
+    (void)port, (void)wake;
+    return false;
+}
+
+void leat_port_sleep_end(struct leat_port *port, bool wake)
+{
+    (void)port, (void)wake;
+}
+
 void leat_port_flush(struct leat_port *port)
 {
     for (unsigned peer = 0; peer < port->config.peer_count; peer++) {

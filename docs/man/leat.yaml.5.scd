@@ -75,7 +75,7 @@ tokens.
 	*file*, *level*: the node's own log. A failure to start is also printed on stderr.
 
 *worker*
-	*count* (1 to 16, fixed by format), *idle* (spin, yield or sleep), *lcore* (of worker 0) or *lcores*
+	*count* (1 to 16, fixed by format), *idle* (block, spin, yield or sleep), *lcore* (of worker 0) or *lcores*
 	(one for each worker), *trace* (the size of each worker's trace buffer for
 	*logbench breakdown*; 0 turns tracing off).
 

@@ -144,7 +144,7 @@ LEAT_API void leat_claim_abort(struct leat_client *client);
 LEAT_API int leat_poll(struct leat_client *client, struct leat_result *results, unsigned max);
 
 /* leat_poll until there is one result at least; LEAT_EDEADLINE when there is none in time. Spins
- * a little, then yields, then sleeps. */
+ * briefly, then sleeps. A node with `worker.idle: block` wakes it; with others it polls. */
 LEAT_API int leat_wait(struct leat_client *client, struct leat_result *results, unsigned max,
                        uint64_t timeout_ns);
 
@@ -160,9 +160,9 @@ LEAT_API int leat_append(struct leat_client *client, uint32_t log, const void *d
  * watched (leat_watch) or read here moved, when a deadline passed, when the node went or is back.
  * It is the client's: not to be read or closed. It is armed by looking and finding nothing, so
  * after it woke call leat_poll until it returns 0, leat_reader_next until LEAT_EAGAIN or
- * LEAT_ENONODE, leat_events until it returns 0, whichever are used; it may wake for nothing. The
- * node's control thread looks every millisecond for whom to wake (a half more on average than a
- * client that spins sees); the append path has no part in it. Errors: ESYSTEM. */
+ * LEAT_ENONODE, leat_events until it returns 0, whichever are used; it may wake for nothing. A
+ * node with `worker.idle: block` makes it readable at once. Other nodes check every millisecond.
+ * Errors: ESYSTEM. */
 LEAT_API int leat_poll_fd(struct leat_client *client);
 
 /* ---- conditions ----

@@ -15,6 +15,7 @@
 #include "base/base_frame.h"
 #include "base/control.h"
 #include "base/ring.h"
+#include "dataplane/doorbell.h"
 
 #define NODE_COMMANDS_MAX 64u /* power of two; of a queue */
 /* A worker's queues, by who fills them. */
@@ -62,6 +63,9 @@ struct node_rings {
     struct leat_completion *completions;
     struct client_slot *slots; /* completion_count many for each worker, by its number: what it
                                   took */
+    bool has_doorbells;
+    int ring_fd; /* an eventfd that the client writes to */
+    int wake_fd; /* a pipe's write end, so that the client cannot make a write block */
 };
 
 /* A client's identity belongs to its user: the node puts the uid (NODE_ADMIN_OPERATOR: root or the
@@ -153,6 +157,7 @@ struct node_commands {
     _Alignas(64) _Atomic uint32_t tail;
     _Alignas(64) _Atomic uint32_t head;
     struct node_command *slots[NODE_COMMANDS_MAX];
+    struct leat_doorbell bell; /* the worker's */
 };
 
 /* Control thread. False: full. */
@@ -165,6 +170,7 @@ static inline bool node_commands_push(struct node_commands *commands, struct nod
     atomic_store_explicit(&command->done, false, memory_order_relaxed);
     commands->slots[tail % NODE_COMMANDS_MAX] = command;
     atomic_store_explicit(&commands->tail, tail + 1, memory_order_release);
+    leat_doorbell_ring(&commands->bell);
     return true;
 }
 

@@ -13,6 +13,7 @@
 #include "dataplane/clock.h"
 #include "dataplane/idle.h"
 #include "dataplane/port.h"
+#include "dataplane/waitset.h"
 #include "dataplane/wire.h"
 #include "logger.h"
 #include "node/config.h"
@@ -40,6 +41,8 @@ struct node_env {
     uint32_t tail_count;   /* questions where a log ends, which wait for it too */
     uint64_t memory_ns;    /* when an append that waits for memory only last came or went */
     uint64_t expect_ns;    /* what is waited for may come any moment, until then; 0: not */
+    uint64_t moved_logs;   /* leat_ring_log_bit() of logs whose readers have news */
+    struct leat_waitset *waitset; /* NULL: the worker does not block */
 
     struct leat_uuid instance;
     struct leat_uuid cluster;

@@ -33,7 +33,7 @@
 
 static const char *const profile_choices[] = {"development", "rack", NULL};
 static const char *const net_choices[] = {"memif", "af_packet", "af_xdp", "pci", "udp", NULL};
-static const char *const idle_choices[] = {"spin", "yield", "sleep", NULL};
+static const char *const idle_choices[] = {"spin", "yield", "sleep", "block", NULL};
 static const char *const level_choices[] = {"error", "warning", "info", "debug", NULL};
 
 #define FIELD(name)                                                                                \
@@ -84,7 +84,7 @@ static const struct config_key config_keys[] = {
 
     {"worker", "count", CONFIG_UNSIGNED, false, FIELD(worker_count), BOUNDS(1, LEAT_WORKERS_MAX), DEFAULTS(1, 1)},
     {"worker", "idle", CONFIG_CHOICE, false, FIELD(idle), .choices = idle_choices,
-     DEFAULTS(LEAT_IDLE_YIELD, LEAT_IDLE_SPIN)},
+     DEFAULTS(LEAT_IDLE_BLOCK, LEAT_IDLE_SPIN)},
     {"worker", "lcore", CONFIG_SIGNED, false, FIELD(lcore), BOUNDS(-1, 1023),
      DEFAULTS(UINT64_MAX, UINT64_MAX)},
     {"worker", "lcores", CONFIG_IDS, false, FIELD(lcore_count),

@@ -27,14 +27,16 @@ static uint32_t least(uint32_t a, uint32_t b)
     return a < b ? a : b;
 }
 
-/* A memif link opens a socket, a region and two eventfds for each queue when its peer connects. */
+/* A memif link opens a socket, a region and two eventfds for each queue when its peer connects.
+ * Each worker opens the peer's doorbell. */
 static uint32_t link_descriptors(const struct leat_config *config)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < config->node_count && config->net == LEAT_NET_MEMIF; i++) {
         uint32_t other = config->nodes[i].worker_count;
         if (config->nodes[i].id != config->node_id)
-            count += 2 + 2 * (other > config->worker_count ? other : config->worker_count);
+            count += config->worker_count + 2 +
+                     2 * (other > config->worker_count ? other : config->worker_count);
     }
     return count;
 }

@@ -17,8 +17,9 @@
 
 /* The most descriptors that a client of the control socket needs at one time. */
 #define OPEN_FILES_CONNECTION 2u /* its socket and the descriptor of one reply */
-#define OPEN_FILES_RINGS      3u /* both regions, and the unsealed region or the eventfd */
-#define OPEN_FILES_LEFT       2u /* both regions, while a client that has left still maps them */
+#define OPEN_FILES_RINGS                                                                           \
+    4u                     /* both regions, and the unsealed region, the eventfd or two doorbells */
+#define OPEN_FILES_LEFT 2u /* both regions, while a client that has left still maps them */
 
 #define OPEN_FILES_REMEDY "raise it (LimitNOFILE=, ulimit -n, prlimit)"
 

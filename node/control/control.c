@@ -152,6 +152,7 @@ static void connection_accept(struct node_control *control)
         .allowed = allowed,
         .heard_ns = control->now_ns,
         .client_region = -1,
+        .client_doorbell = -1,
         .watched = {-1, -1},
     };
 }
@@ -167,6 +168,8 @@ static void connection_free(struct node_control *control, struct control_connect
         rings_free(connection->rings);
     if (connection->client_region >= 0)
         close(connection->client_region);
+    if (connection->client_doorbell >= 0)
+        close(connection->client_doorbell);
     memcpy(left.regions, connection->watched, sizeof(left.regions));
     left_keep(&control->left, &left);
     close(connection->descriptor);

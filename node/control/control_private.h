@@ -50,6 +50,7 @@ struct control_connection {
     uint64_t ring_memory_bytes;
     struct node_rings *rings;
     int client_region;                /* until sealed; -1 */
+    int client_doorbell;              /* until sent; -1 */
     int watched[2];                   /* of the rings' regions; -1: none (left.h) */
     uint16_t kind;                    /* of the request being served */
     uint32_t worker;                  /* that has, or will have, the rings */

@@ -225,6 +225,10 @@ static bool serve_ready(struct node_control *control, struct control_connection 
         close(connection->client_region);
         connection->client_region = -1;
     }
+    if (control->config->idle == LEAT_IDLE_BLOCK && request->position == LEAT_CONTROL_DOORBELLS &&
+        !connection->rings->has_doorbells &&
+        rings_make_doorbells(connection->rings, &connection->client_doorbell) != LEAT_OK)
+        return reply_error(control, connection, LEAT_EAGAIN, "the doorbells could not be created");
     return push_command(control, connection, NODE_COMMAND_ATTACH, request);
 }
 
@@ -488,6 +492,21 @@ static bool status_done(struct node_control *control, struct control_connection 
     return stays;
 }
 
+static bool ready_done(struct node_control *control, struct control_connection *connection)
+{
+    struct reply reply = {.offset = connection->command.ret_offset};
+    connection->attached = true;
+    if (connection->client_doorbell >= 0) {
+        reply.descriptors[reply.descriptor_count++] = connection->rings->ring_fd;
+        reply.descriptors[reply.descriptor_count++] = connection->client_doorbell;
+    }
+    bool sent = !connection->hung_up && reply_send(control, connection, &reply);
+    if (connection->client_doorbell >= 0)
+        close(connection->client_doorbell);
+    connection->client_doorbell = -1;
+    return sent;
+}
+
 bool serve_done(struct node_control *control, struct control_connection *connection)
 {
     struct node_command *command = &connection->command;
@@ -497,7 +516,7 @@ bool serve_done(struct node_control *control, struct control_connection *connect
     if (command->kind == NODE_COMMAND_CATALOGUE)
         return logs_done(control, connection);
     if (command->kind == NODE_COMMAND_ATTACH && command->error == LEAT_OK)
-        connection->attached = true;
+        return ready_done(control, connection);
     if (connection->kind == LEAT_CONTROL_EVENTS && command->descriptor >= 0) {
         command->error = events_watch(connection->events, command->log_id, command->descriptor);
         close(command->descriptor);

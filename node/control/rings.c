@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -171,8 +172,29 @@ int rings_seal(const struct node_rings *rings, int client_region)
     return rc;
 }
 
+int rings_make_doorbells(struct node_rings *rings, int *ret_client_end)
+{
+    int ends[2];
+    LEAT_ASSERT(!rings->has_doorbells);
+    rings->ring_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (rings->ring_fd < 0)
+        return LEAT_ESYSTEM;
+    if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0) {
+        close(rings->ring_fd);
+        return LEAT_ESYSTEM;
+    }
+    *ret_client_end = ends[0];
+    rings->wake_fd = ends[1];
+    rings->has_doorbells = true;
+    return LEAT_OK;
+}
+
 void rings_free(struct node_rings *rings)
 {
+    if (rings->has_doorbells) {
+        close(rings->ring_fd);
+        close(rings->wake_fd);
+    }
     if (rings->shared)
         munmap(rings->shared, client_region_bytes(rings->ring_bytes));
     if (rings->answers)

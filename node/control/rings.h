@@ -32,6 +32,10 @@ int rings_seal(const struct node_rings *rings, int client_region);
 /* Memory that rings of these sizes take; 0 when ring.h does not allow them. */
 uint64_t rings_memory_bytes(uint64_t ring_bytes, uint64_t completion_count, uint32_t worker_count);
 
+/* For a node whose workers sleep. The caller sends `ring_fd` and `ret_client_end` to the client,
+ * and closes the latter. */
+int rings_make_doorbells(struct node_rings *rings, int *ret_client_end);
+
 void rings_free(struct node_rings *rings);
 
 #endif

@@ -43,7 +43,7 @@ struct node_status_session {
 
 struct node_status_worker {
     uint32_t clients, log_count;
-    uint64_t passes, busy_passes, rests, client_violations, short_paths;
+    uint64_t passes, busy_passes, rests, sleeps, client_violations, short_paths;
     uint64_t absences, absence_max_ns;
     uint64_t drops[LEAT_WIRE_DROP_COUNT];
     struct leat_port_counters port;

@@ -199,6 +199,7 @@ static void status_counters_json(cJSON *root, const struct node_status_worker *w
     add(root, "passes", worker->passes);
     add(root, "busy_passes", worker->busy_passes);
     add(root, "rests", worker->rests);
+    add(root, "sleeps", worker->sleeps);
     add(root, "clients", worker->clients);
     add(root, "client_violations", worker->client_violations);
     add(root, "short_paths", worker->short_paths);
@@ -222,6 +223,7 @@ static void status_sum(const struct node_status *status, struct node_status_work
         sum->passes += one->passes;
         sum->busy_passes += one->busy_passes;
         sum->rests += one->rests;
+        sum->sleeps += one->sleeps;
         sum->clients += one->clients;
         sum->client_violations += one->client_violations;
         sum->short_paths += one->short_paths;

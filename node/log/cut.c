@@ -23,6 +23,7 @@ static void log_cut_published(struct node_log *log, uint64_t position, uint64_t 
     }
     store_release(&header->published_end, position);
     atomic_thread_fence(memory_order_seq_cst);
+    log_wake_readers(log);
 }
 
 enum log_cut_result log_cut(struct node_log *log, const struct leat_core_effects *effects)

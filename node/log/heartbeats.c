@@ -271,6 +271,8 @@ void heartbeat_take(struct log_table *logs, unsigned index, const struct leat_wi
         }
         return;
     }
+    if (logs->env->config->idle == LEAT_IDLE_BLOCK)
+        logs->prompted_ns = logs->env->now_ns;
     bool held = heartbeat_take_set(logs, link, view);
     if (held)
         heartbeat_spread(logs, index, other);

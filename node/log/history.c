@@ -23,6 +23,7 @@ void history_withdraw(struct node_log *log)
 {
     /* release: pairs with client_arena_refusal() */
     __atomic_fetch_or(&log->arena.header->flags, LEAT_ARENA_DIVERGED, __ATOMIC_RELEASE);
+    log_wake_readers(log);
     logger_line(log->env->out, LEAT_LOG_ERROR,
                 "log %u: this replica has diverged: its leader lacks data that is committed here, "
                 "below offset %" PRIu64 ". The node keeps the files and does not serve this log. "

@@ -114,6 +114,29 @@ static void peers_raise_pins(struct log_table *logs, struct node_peer *peer, str
         leat_storage_pin_peer(logs->env->storage, &pin);
 }
 
+/* When the next hello or heartbeat is due. A peer that lacks the set of led logs gets it sooner. */
+static uint64_t link_deadline_ns(const struct log_table *logs, const struct node_link *link)
+{
+    if (!link->known)
+        return link->hello_sent_ns + HELLO_INTERVAL_NS;
+    bool changed = logs->led_count > 0 && link->told_counter != logs->led_counter;
+    return link->heartbeat_sent_ns + logs->env->config->heartbeat_ns / (changed ? 8 : 1);
+}
+
+uint64_t links_deadline_ns(const struct log_table *logs)
+{
+    uint64_t due_ns = logs->led_changed ? 0 : UINT64_MAX;
+    for (unsigned i = 0; i < logs->peers->count; i++) {
+        const struct node_peer *peer = &logs->peers->all[i];
+        for (unsigned other = 0; other == 0 || other < peer->worker_count; other++) {
+            uint64_t link_ns = link_deadline_ns(logs, &peer->links[other]);
+            if (link_ns < due_ns && link_is_needed(logs->peers, peer, other))
+                due_ns = link_ns;
+        }
+    }
+    return due_ns;
+}
+
 static void peers_tick_link(struct log_table *logs, unsigned index, unsigned other)
 {
     struct node_link *link = &logs->peers->all[index].links[other];
@@ -126,7 +149,10 @@ static void peers_tick_link(struct log_table *logs, unsigned index, unsigned oth
     uint64_t since_ns = logs->env->now_ns - link->heartbeat_sent_ns;
     bool changed = logs->led_count > 0 && link->told_counter != logs->led_counter &&
                    since_ns >= logs->env->config->heartbeat_ns / 8;
-    if (!changed && since_ns < logs->env->config->heartbeat_ns)
+    /* Nodes that sleep send their heartbeats in step, so that one wake-up serves several. */
+    bool joins =
+        logs->prompted_ns == logs->env->now_ns && since_ns >= logs->env->config->heartbeat_ns / 2;
+    if (!changed && !joins && since_ns < logs->env->config->heartbeat_ns)
         return;
     link->heartbeat_sent_ns = logs->env->now_ns;
     heartbeat_send(logs, index, other, 0, logs->env->now_ns);

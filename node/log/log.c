@@ -249,6 +249,7 @@ void log_tell_leadership(struct node_log *log)
                                 : core->role == LEAT_FOLLOWER ? LEAT_ARENA_FOLLOWER
                                                               : LEAT_ARENA_CANDIDATE;
     node_arena_leadership(&log->arena, core->term, leader, role);
+    log_wake_readers(log);
 }
 
 void log_publish(struct node_log *log)

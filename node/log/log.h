@@ -373,6 +373,11 @@ int log_pad_segment(struct node_log *log, uint64_t end_pos);
 void log_append_term(struct node_log *log);
 /* Tells clients who leads now. */
 void log_tell_leadership(struct node_log *log);
+/* The arena's header has changed: clients that sleep on the log are woken after this pass. */
+static inline void log_wake_readers(struct node_log *log)
+{
+    log->env->moved_logs |= leat_ring_log_bit(log->id);
+}
 /* Publishes what was sealed in this pass and tells the core. */
 void log_publish(struct node_log *log);
 /* Takes over what a BASE frame says: sessions, trim, the chains at its position. No session has an

@@ -91,6 +91,7 @@ struct log_table {
     uint64_t due_next_ns;    /* not above the lowest of due_ns */
     uint64_t history_due_ns; /* for history_tick(); UINT64_MAX: it has no work */
     uint64_t spoken_ns;      /* when a peer last spoke for all logs at once (heartbeats.c) */
+    uint64_t prompted_ns;    /* when a worker that blocks last received a heartbeat */
     bool send_backwards;     /* changes when the port was full: another member is the first */
     bool disk_stuck;         /* a write is in flight for longer than a disk may take */
     bool led_changed;
@@ -152,6 +153,8 @@ void slow_disk_watch(struct node_log *log);
 
 /* links.c */
 void peers_tick(struct log_table *logs);
+/* When peers_tick() next has something to send. */
+uint64_t links_deadline_ns(const struct log_table *logs);
 bool peers_take_hello(struct log_table *logs, unsigned index, const struct leat_wire_view *view);
 /* Of a datagram of a life that this link does not know: counted, and asked about if it may be
  * newer. */

@@ -111,6 +111,11 @@ int clients_attach(struct client_table *clients, struct node_rings *rings)
     struct node_client *client = clients_enter(clients, rings, clients->env->number);
     if (!client)
         return LEAT_EAGAIN;
+    if (rings->has_doorbells &&
+        leat_waitset_add(clients->env->waitset, rings->ring_fd, LEAT_WAIT_WRITTEN) != LEAT_OK) {
+        clients_forget(clients, rings);
+        return LEAT_EAGAIN;
+    }
     rings->slot = (uint32_t)(client - clients->all);
     handover_attach(clients, rings);
     if (clients->env->lineage)
@@ -158,6 +163,8 @@ int clients_detach(struct client_table *clients, struct node_command *command)
 {
     struct node_client *client = &clients->all[command->rings->slot];
     LEAT_ASSERT(client->rings == command->rings && !client->detaching);
+    if (command->rings->has_doorbells)
+        leat_waitset_remove(clients->env->waitset, command->rings->ring_fd);
     if (clients->env->config->worker_count == 1) {
         clients_forget(clients, command->rings);
         return LEAT_OK;

@@ -7,6 +7,7 @@
  *   submit.c    to the log's leader: session.c here, or forward.c if that is another node
  *   session.c   exactly-once, at the leader
  *   complete.c  completions into rings
+ *   doorbells.c wakes sleeping clients, and lets them wake the worker
  *   clients.c   who is attached, and who owns which session
  */
 #ifndef LEAT_NODE_CLIENTS_H
@@ -52,6 +53,7 @@ struct client_table {
     bool move;               /* this pass ended the last append of all: the next step is theirs */
     bool answer;             /* in this pass appends waited for a client's next step */
     uint64_t violations;
+    uint64_t sleep_count; /* of the worker: its tickets */
     struct node_reassembly reassembly[NODE_REASSEMBLY_MAX];
 
     /* between workers; of itself: NULL */
@@ -120,6 +122,22 @@ void clients_drop_log(struct client_table *clients, struct node_log *log);
 void client_refuse(struct node_client *client, const struct leat_ring_record *record, int error);
 /* Tells the client why and looks at its ring no more; its connection's end detaches it. */
 void client_let_go(struct client_table *clients, struct node_client *client, int error);
+
+/* doorbells.c */
+/* Wakes the client if it sleeps. */
+void doorbells_wake(const struct node_rings *rings);
+/* Wakes the sleeping clients that this pass had news for. */
+void doorbells_wake_clients(struct client_table *clients);
+/* False: a client has published a record, and the worker stays awake. Without `for_durable`,
+ * durable appends do not wake the worker. */
+bool doorbells_sleep_begin(struct client_table *clients, bool for_durable);
+void doorbells_sleep_end(struct client_table *clients);
+enum clients_need {
+    CLIENTS_NEED_NOTHING,
+    CLIENTS_NEED_TICKS,   /* appends are in flight, and may have to be sent again */
+    CLIENTS_NEED_POLLING, /* a client's next step will ring no doorbell */
+};
+enum clients_need doorbells_need(const struct client_table *clients);
 
 /* submit.c */
 /* What a slot asks for; its payload lies in the client's ring. */

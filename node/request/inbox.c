@@ -50,6 +50,7 @@ static bool handover_take(struct client_table *clients, uint32_t other,
     case HANDOVER_ATTACH:
         LEAT_ASSERT(clients->announced_count < NODE_CLIENTS_MAX);
         clients->announced[clients->announced_count++] = message->rings;
+        doorbells_wake(message->rings); /* a log that it follows may have moved meanwhile */
         return true;
     case HANDOVER_DETACH:
         return handover_take_detach(clients, other, message);

@@ -275,7 +275,7 @@ def elections_are_marked(folder):
         time.sleep(0.05)
     seen = json.loads(process.communicate(timeout=120)[0])
     check(process.returncode == 0 and moved, f"not handed over: {process.returncode}")
-    check(seen["idle"] == "yield", f"how nodes idle by default: {seen['idle']}")
+    check(seen["idle"] == "block", f"how nodes idle by default: {seen['idle']}")
     check(seen["timeline"]["elections"], f"no election on the line: {seen['timeline']}")
 
 

@@ -120,7 +120,7 @@ static void test_defaults_and_relative_paths(void **state)
     assert_int_equal(leat_config_node_index(&config, 3), 2);
     assert_int_equal(leat_config_node_index(&config, 4), -1);
     assert_int_equal(config.window_bytes, 4 << 20);
-    assert_int_equal(config.idle, LEAT_IDLE_YIELD);
+    assert_int_equal(config.idle, LEAT_IDLE_BLOCK);
     assert_int_equal(config.log_severity, LEAT_LOG_INFO);
     assert_int_equal(config.log_file[0], 0);
     assert_false(config.default_log.accepts_replicated);

@@ -2,10 +2,10 @@
 dataplane_test_env = ['CMOCKA_MESSAGE_OUTPUT=TAP']
 inc_dataplane_private = include_directories('../../dataplane')
 
-foreach name : ['wire', 'net']
+foreach name : ['wire', 'net', 'doorbell']
   test('dataplane-' + name,
     executable('test_dataplane_' + name, 'test_@0@.c'.format(name),
-      include_directories: inc_dataplane_private, dependencies: [dataplane_pure_dep, cmocka_dep]),
+      include_directories: inc_dataplane_private, dependencies: [dataplane_pure_dep, threads_dep, cmocka_dep]),
     protocol: 'tap', env: dataplane_test_env)
 endforeach
 

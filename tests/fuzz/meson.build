@@ -24,6 +24,7 @@ fuzz_targets += {
   'ring': {'sources': files('../../node/common/shared.c', '../../node/catalogue/access.c',
                             '../../node/log/log_access.c', '../../node/log/log_batch.c',
                             '../../node/request/clients.c', '../../node/request/complete.c',
+                            '../../node/request/doorbells.c', '../../dataplane/waitset.c',
                             '../../node/request/handover.c', '../../node/request/inbox.c',
                             '../../node/request/intake.c', '../../node/request/submit.c'),
            'deps': [base_dep, dataplane_headers, replication_dep, storage_dep, threads_dep],

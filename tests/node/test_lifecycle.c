@@ -124,7 +124,9 @@ static void start(struct node_catalogue *catalogue, uint32_t last_id)
     assert_non_null(worker);
     memset(worker, 0, sizeof(*worker));
     worker->catalogue.version = 1;
-    assert_int_equal(lifecycle_start(&config, NULL, &worker, &life), LEAT_OK);
+    static struct node_pause pause;
+    pause.rounds = 0;
+    assert_int_equal(lifecycle_start(&config, NULL, &worker, &pause, &life), LEAT_OK);
 }
 
 static void stop(void)

@@ -245,6 +245,11 @@ ssize_t __wrap_read(int fd, void *to, size_t bytes)
     if (open->kind == OPEN_EVENT) {
         if (open->count == 0)
             return refuse(EAGAIN);
+        if (open->is_pipe) {
+            bytes = bytes < open->count ? bytes : open->count;
+            open->count -= bytes;
+            return (ssize_t)bytes;
+        }
         memcpy(to, &open->count, sizeof(open->count));
         open->count = 0;
         return sizeof(open->count);

@@ -10,6 +10,7 @@
 #include "loss.h"
 #include "map.h"
 #include "starts.h"
+#include "sleep.h"
 
 #define DRAIN_NS (4 * SIM_S) /* a node takes five before it stops with something in memory only */
 
@@ -405,6 +406,7 @@ unsigned __wrap_node_pass(struct node_worker *worker)
     check_workers[node][worker->env.number] = worker;
     unsigned work = __real_node_pass(worker);
     check_flush_told(node, worker);
+    sleep_check_pass(worker, work);
     if (worker->fatal)
         return work;
     check_links(node, worker);

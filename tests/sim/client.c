@@ -13,6 +13,7 @@
 #include "ledger.h"
 #include "leat/leat.h"
 #include "reader.h"
+#include "sleep.h"
 
 #define CLIENTS_MAX     8u
 #define RESULTS_MAX     64u
@@ -21,6 +22,7 @@
 #define RING_BYTES      (256u << 10)
 #define SMALL_BYTES     LEAT_RING_BYTES_MIN /* a dishonest one's: it comes round soon */
 #define DISHONEST_DEPTH 64u
+#define WAIT_POLLS      4u /* a client that blocks wakes by itself so much less often */
 #define POLL_NS         (150 * SIM_US)
 #define ATTACH_NS       (300 * SIM_MS)
 #define AWAY_NS         (20 * SIM_MS) /* between looks whether the node listens */
@@ -51,6 +53,13 @@ static void actor_poll(struct sim_client *self)
         for (int i = 0; i < count; i++)
             answers_take(self, &results[i]);
     }
+}
+
+static void actor_wait(struct sim_client *self, uint64_t timeout_ns)
+{
+    struct leat_result result;
+    if (sleep_wait(self->client, &result, 1, timeout_ns) > 0)
+        answers_take(self, &result);
 }
 
 static uint32_t actor_choose_log(void)
@@ -364,7 +373,10 @@ static void *actor_main(void *context)
         uint64_t until_ns = world.now_ns + POLL_NS + world_draw(STREAM_CLIENTS, POLL_NS);
         if (!waits && (self->left == 0 || due_ns > until_ns))
             until_ns = self->left == 0 ? world.now_ns + 5 * SIM_MS : due_ns;
-        thread_wait(until_ns);
+        if (waits && draw_blocks() && self->number % 2 == 0)
+            actor_wait(self, WAIT_POLLS * (until_ns - world.now_ns));
+        else
+            thread_wait(until_ns);
     }
     leat_detach(self->client);
     return NULL;

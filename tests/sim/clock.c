@@ -9,10 +9,12 @@
 
 #include "dataplane/clock.h"
 #include "dataplane/idle.h"
-#include "system.h"
+#include "sleep.h"
 
 /* A pass that found work costs this much; one that found none waits at most for longest_ns. */
 #define PASS_NS 2000u
+
+#define CLIENT_PREEMPT_PPM 100000u /* at each reading of the clock, in a call that blocks */
 
 #define REALTIME_BASE_NS (1760000000ull * SIM_S)
 
@@ -65,6 +67,8 @@ int __wrap_clock_gettime(clockid_t clock, struct timespec *ret_time)
 {
     if (!sim_current)
         return __real_clock_gettime(clock, ret_time);
+    if (sim_current->sleep.client)
+        sleep_preempt(CLIENT_PREEMPT_PPM);
     uint64_t ns = clock == CLOCK_REALTIME ? leat_clock_realtime_ns() : leat_clock_monotonic_ns();
     *ret_time = (struct timespec){.tv_sec = (time_t)(ns / SIM_S), .tv_nsec = (long)(ns % SIM_S)};
     return 0;

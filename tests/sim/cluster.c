@@ -40,7 +40,7 @@ static void node_configure(struct sim_node *node, unsigned number)
     config->udp_port_base = 7000;
     config->mtu_bytes = (uint16_t)draw.mtu;
     config->worker_count = (uint32_t)draw.workers;
-    config->idle = draw.yields ? LEAT_IDLE_YIELD : LEAT_IDLE_SPIN;
+    config->idle = draw_blocks() ? LEAT_IDLE_BLOCK : draw.yields ? LEAT_IDLE_YIELD : LEAT_IDLE_SPIN;
     config->lcore = -1;
     config->writes_in_flight_max = (uint32_t)draw.writes_in_flight;
     config->journal_bytes = draw_journal_bytes();

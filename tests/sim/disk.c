@@ -40,6 +40,7 @@ struct leat_disk {
     struct sim_process *process; /* NULL: killed */
     struct leat_disk *next;      /* of the process; or of all that are orphans */
     struct sim_host *host;
+    struct sim_thread *worker;          /* that submitted last */
     struct sim_thread *waiter;          /* in leat_disk_wait() */
     const struct leat_storage *storage; /* whose requests these are; NULL: not known yet */
     struct sim_open *files[FILES_MAX];
@@ -337,6 +338,7 @@ static void request_event(void *context, uint64_t due_ns)
     if (disk->waiter)
         thread_wake(disk->waiter);
     process_wake_workers(disk->process);
+    thread_wake_poller(disk->worker);
 }
 
 /* J2: no sector is the target of two writes at one time. */
@@ -361,6 +363,7 @@ static void overlap_look(const struct leat_disk *disk, const struct request *req
 
 int leat_disk_submit(struct leat_disk *disk)
 {
+    disk->worker = sim_current;
     for (unsigned i = 0; i < disk->queued; i++) {
         struct request *request = &disk->requests[disk->queue[i]];
         overlap_look(disk, request);
@@ -391,6 +394,21 @@ unsigned leat_disk_reap(struct leat_disk *disk, struct leat_disk_done *done, uns
     if (disk->write_failed && disk->done_count == 0)
         check_disk_failed(disk->process);
     return count;
+}
+
+bool disk_has_completions(const struct sim_thread *worker)
+{
+    for (const struct leat_disk *disk = worker->process->disks; disk; disk = disk->next) {
+        if (disk->worker == worker && disk->done_count > 0)
+            return true;
+    }
+    return false;
+}
+
+int leat_disk_wait_fd(const struct leat_disk *disk)
+{
+    (void)disk;
+    return -1;
 }
 
 int leat_disk_wait(struct leat_disk *disk, uint64_t longest_ns)

@@ -80,6 +80,8 @@ static void draw_cluster(void)
     draw.workers = 1 + (world_draw(STREAM_DRAW, 4) == 0);
     draw.logs = 1 + pick(1, 4);
     draw.yields = world_draw(STREAM_DRAW, 2);
+    if (world_draw(STREAM_SLEEP, 3) == 0)
+        draw.yields = 2;
     draw.clients = world_between(STREAM_DRAW, 1, 4);
     draw.appends = pick(1000, 1400);
     draw.payload_bytes = pick(16, 65536);

@@ -31,7 +31,7 @@
     X(journal_doublings, "of the ring, and of what waits in it")                                   \
     X(writes_in_flight, "journal records at one time")                                             \
     X(zero_segments, "segments are written with zeros ahead of need")                              \
-    X(yields, "workers share their cores: they rest, and are patient from the start")              \
+    X(yields, "idle workers spin (0), yield (1) or block (2)")                                     \
     X(election_ms, "least election timeout; the most is twice that")                               \
     X(heartbeat_ms, "time between heartbeats")                                                     \
     X(session_s, "sessions expire")                                                                \
@@ -174,5 +174,10 @@ uint64_t draw_append_ns(void);
 void draw_print(FILE *to);
 
 uint64_t draw_journal_bytes(void);
+
+static inline bool draw_blocks(void)
+{
+    return draw.yields == 2;
+}
 
 #endif

@@ -16,6 +16,7 @@
 #include "faults.h"
 #include "leat/error.h"
 #include "network.h"
+#include "sleep.h"
 
 #define RING_MAX     1024u /* datagrams that wait for a worker: more are dropped */
 #define REPLAYS_MAX  64u
@@ -51,6 +52,7 @@ struct leat_port {
     unsigned host;
     struct datagram *first, *last;
     unsigned waiting;
+    struct sim_thread *sleeper; /* that a datagram wakes */
     unsigned pending_count;
     struct pending pending[LEAT_PORT_PEERS_MAX * 2];
     uint32_t bundle_max[LEAT_PORT_PEERS_MAX];
@@ -138,6 +140,7 @@ static void deliver(void *context, uint64_t argument)
     port->last = datagram;
     port->waiting++;
     process_wake_workers(port->process);
+    sleep_trigger(port->sleeper);
 }
 
 /* A queue on the way that fills: what is sent at one rate arrives at half of it. */
@@ -517,6 +520,30 @@ void leat_port_flush(struct leat_port *port)
     }
     port->pending_count = 0;
     thread_yield_point();
+}
+
+unsigned leat_port_wait_fds(const struct leat_port *port, int *fds, unsigned max)
+{
+    (void)port, (void)fds, (void)max;
+    return 0;
+}
+
+bool leat_port_wakes(const struct leat_port *port)
+{
+    (void)port;
+    return true;
+}
+
+bool leat_port_sleep_begin(struct leat_port *port, bool wake)
+{
+    port->sleeper = wake && !port->first ? sim_current : NULL;
+    return !wake || !port->first;
+}
+
+void leat_port_sleep_end(struct leat_port *port, bool wake)
+{
+    (void)wake;
+    port->sleeper = NULL;
 }
 
 uint64_t leat_port_lowest_referenced(struct leat_port *port, uint32_t arena)

@@ -15,6 +15,7 @@
 #include "ledger.h"
 #include "leat/leat.h"
 #include "reader_private.h"
+#include "sleep.h"
 
 #define FOLLOWERS_MAX 4u
 #define ATTACH_NS     (300 * SIM_MS)
@@ -152,6 +153,9 @@ static bool follow_once(struct follower *self, struct leat_reader *reader)
 {
     struct leat_record record;
     int rc = leat_reader_next(reader, &record);
+    if (rc == LEAT_EAGAIN && draw_blocks())
+        rc = sleep_reader_wait(reader, world_exponential(STREAM_SLEEP, 10 * SIM_MS), &record);
+    rc = rc == LEAT_EDEADLINE ? LEAT_EAGAIN : rc;
     if (rc == LEAT_OK) {
         record_look(self, &record);
         retreat_look(self, reader, record.offset);

@@ -15,6 +15,7 @@
 
 #include "check.h"
 #include "files.h"
+#include "sleep.h"
 
 #define PASSED_MAX 2u
 
@@ -113,6 +114,17 @@ int __wrap_eventfd(unsigned count, int flags)
     struct sim_open *open = open_new(OPEN_EVENT);
     open->count = count;
     return fd_new(open);
+}
+
+int __wrap_pipe2(int *ends, int flags);
+int __wrap_pipe2(int *ends, int flags)
+{
+    (void)flags;
+    struct sim_open *open = open_new(OPEN_EVENT);
+    open->is_pipe = true;
+    ends[0] = fd_new(open_hold(open));
+    ends[1] = fd_new(open);
+    return 0;
 }
 
 int __wrap_bind(int fd, const struct sockaddr_un *address, socklen_t bytes);
@@ -355,7 +367,9 @@ int __wrap_ppoll(struct pollfd *polls, nfds_t count, const struct timespec *time
     (void)mask;
     if (timeout->tv_sec == 0 && check_commands_wait(sim_current->process->host->number))
         process_wake_workers(sim_current->process); /* real ones spin, and see it at once */
-    return poll_until(polls, count,
-                      world.now_ns + (uint64_t)timeout->tv_sec * SIM_S +
-                          (uint64_t)timeout->tv_nsec);
+    uint64_t timeout_ns = (uint64_t)timeout->tv_sec * SIM_S + (uint64_t)timeout->tv_nsec;
+    int ready = poll_until(polls, count, world.now_ns + timeout_ns);
+    if (ready == 0 && sim_current->sleep.client && poll_look(polls, count) == 0)
+        sleep_check_client();
+    return ready;
 }

@@ -59,6 +59,17 @@ bool host_is_hit(struct sim_host *host, uint32_t ppm);
 #define SIM_FDS_MAX  512
 #define SIM_FD_FIRST 1000
 
+/* sleep.c */
+struct sim_sleep {
+    const struct node_worker *worker; /* that the thread runs */
+    const struct leat_client *client; /* that the thread waits on */
+    const struct leat_reader *reader;
+    bool is_triggered;       /* by its port */
+    bool has_waited;         /* time has passed since its last pass */
+    uint64_t quiet_until_ns; /* it woke before this deadline, for no reason */
+    uint64_t output_count;
+};
+
 struct sim_thread {
     struct sim_process *process;
     struct sim_thread *next; /* of the process */
@@ -76,6 +87,7 @@ struct sim_thread {
     uint64_t stalled_until_ns;
     uint64_t until_ns; /* it waits at most so long */
     uint64_t timer_ns; /* when its timer comes, which is not later */
+    struct sim_sleep sleep;
 };
 
 struct sim_allocation;
@@ -172,6 +184,7 @@ struct sim_open {
     struct sim_socket *socket;     /* SOCKET */
     struct sim_listener *listener; /* LISTENER */
     uint64_t count;                /* EVENT */
+    bool is_pipe;                  /* EVENT: both ends of a pipe of single bytes */
     struct sim_thread *poller;     /* EVENT: who waited for it last */
 };
 
@@ -192,6 +205,7 @@ short socket_ready(const struct sim_open *open);
 
 /* ---- disk.c, port.c: what a killed process leaves in the kernel's hands ---- */
 
+bool disk_has_completions(const struct sim_thread *worker);
 void disk_orphan(struct sim_process *process);
 void port_orphan(struct sim_process *process);
 

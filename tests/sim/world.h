@@ -34,6 +34,7 @@ enum sim_stream {
     STREAM_GUESTS,  /* who is let in to logs that pass */
     STREAM_RESTS,   /* who reads slowly */
     STREAM_GARBLE,  /* requests that no library would make */
+    STREAM_SLEEP,   /* who is preempted on its way to sleep, or wakes early */
     STREAM_COUNT,
 };
 

@@ -27,7 +27,7 @@ LEDGER = os.path.join(BUILD, "tests", "system", "ledger")
 # sanitized nodes on two shared cores are several times slower: bounds, not conditions, grow
 PATIENCE = float(os.environ.get("LEAT_TEST_PATIENCE", "1"))
 # nodes that sleep when idle: several tests run side by side
-IDLE = os.environ.get("LEAT_TEST_IDLE", "sleep")
+IDLE = os.environ.get("LEAT_TEST_IDLE", "block")
 
 LIBC = ctypes.CDLL(None)
 FAILED, FENCED = 1, 6  # exit codes of leatd (docs/operations.md): it could not start; a write or flush failed

@@ -4,6 +4,7 @@ abuse = executable('abuse', 'abuse.c', dependencies: [client_dep])
 hostile = executable('hostile', 'hostile.c', 'hostile_socket.c', dependencies: [client_dep, base_dep, threads_dep])
 sequencer = executable('sequencer', 'sequencer.c', dependencies: [client_dep, base_dep])
 tails = executable('tails', 'tails.c', dependencies: [client_dep, threads_dep])
+event_loop = executable('event_loop', 'event_loop.c', dependencies: [client_dep])
 python = import('python').find_installation('python3')
 # meson would have malloc write to all that it gives, and thousands of nodes are started: the tests without nodes do that
 system_env = environment({'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'})
@@ -11,17 +12,18 @@ system_env = environment({'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERT
 # run side by side. Alone: what polls (af_xdp's queues do in the kernel). Quiet: what measures.
 slow_tests = fs.read('slow.txt')
 alone = {'short': ['demo', 'namespaces'], 'slow': ['demo', 'hostile', 'failure', 'namespaces']}
-yields = ['hostile', 'failure']
-system_depends = [leatd, leat, logbench, ledger, abuse, hostile, sequencer, tails, libleat.get_shared_lib()]
+# Most nodes block when idle. These files cover the strategies that poll.
+idle_of = {'failure': 'yield', 'packets': 'sleep', 'clock': 'sleep'}
+system_depends = [leatd, leat, logbench, ledger, abuse, hostile, sequencer, tails, event_loop, libleat.get_shared_lib()]
 foreach name, bound : {'disk': 600, 'namespaces': 300, 'repair': 400, 'failure': 600, 'storage': 300, 'packets': 300,
     'bad_input': 240, 'typed_input': 240, 'tail': 240, 'append': 240, 'logs': 400, 'cli': 240, 'hostile': 300,
     'demo': 300, 'access': 240, 'sessions': 240, 'clock': 240, 'environment': 240, 'limits': 240,
-    'lost_files': 300, 'divergence': 300, 'restore': 240, 'cluster': 240, 'udp': 300}
+    'lost_files': 300, 'divergence': 300, 'restore': 240, 'cluster': 240, 'udp': 300, 'block': 240}
   foreach stage : slow_tests.contains('test_' + name + '.py: ') ? ['short', 'slow'] : ['short']
     test('system ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),
       depends: system_depends, protocol: 'tap', timeout: bound, is_parallel: name not in alone[stage], priority: 5,
       env: {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0', 'LEAT_TEST_STAGE': stage,
-            'LEAT_TEST_IDLE': name in yields ? 'yield' : 'sleep'},
+            'LEAT_TEST_IDLE': idle_of.get(name, 'block')},
       suite: ['system', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
   endforeach
 endforeach

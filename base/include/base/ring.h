@@ -23,6 +23,16 @@
  * `signaled`; the node's control thread looks every millisecond, and when there is something to be
  * seen makes the descriptor readable and then sets `signaled` to it. The worker has no part in it.
  *
+ * A node with `worker.idle: block` gives a client that asks for them (LEAT_CONTROL_DOORBELLS) two
+ * doorbells, which replace `armed` (docs/adr/0113-doorbells.md). Each sleeper stores a ticket and
+ * checks for work once more. Each waker publishes its work and then loads the ticket. Both have a
+ * full fence between the two steps, so at least one sees the other.
+ *
+ *   the worker sleeps: `worker_sleeps` is its ticket. The client writes to an eventfd, once for
+ *     each ticket.
+ *   the client sleeps: `sleeps` is `woken` + 1. A worker that has results for it, or a change in a
+ *     log that it `follows`, raises `woken` to that ticket and writes one byte to a pipe.
+ *
  * The node trusts nothing in the client region: each shared word is loaded once, bounded, then
  * used; payload is copied once into the arena and that copy is what is hashed, sent and written.
  */
@@ -53,7 +63,19 @@ struct leat_ring_client {
     struct leat_ring_word tail;            /* release by client; acquire by node */
     struct leat_ring_word completion_head; /* completions taken; release by client */
     struct leat_ring_word armed;           /* EVENTS: asks to be woken; release by client */
+    struct leat_ring_word sleeps;          /* doorbells: the client's ticket */
+    struct leat_ring_word follows;         /* doorbells: leat_ring_log_bit() of each log */
 };
+
+/* Logs whose ids are equal modulo 64 share a bit. That costs only needless wake-ups. */
+static inline uint64_t leat_ring_log_bit(uint32_t log_id)
+{
+    return 1ull << log_id % 64;
+}
+
+/* In the worker's ticket: a journal write will wake it, so a durable append need not. */
+#define LEAT_RING_TICKET_WRITING 1u
+#define LEAT_RING_TICKET_STEP    2u
 
 struct leat_ring_node {
     struct leat_uuid instance; /* of the node's process: a restart makes another */
@@ -66,6 +88,8 @@ struct leat_ring_node {
     struct leat_ring_word closed;          /* a negative enum leat_error: the node let go */
     struct leat_ring_word signaled;        /* `armed` as it was when the client was woken last */
     struct leat_node_lineage lineage;      /* written before the answer to READY */
+    _Alignas(128) struct leat_ring_word worker_sleeps; /* doorbells: its ticket; 0: it is awake */
+    struct leat_ring_word woken; /* doorbells: the client's last ticket that was served */
 };
 _Static_assert(offsetof(struct leat_ring_node, head) == 128, "own cache lines");
 _Static_assert(sizeof(struct leat_ring_node) <= LEAT_RING_HEADER_BYTES, "one page");

@@ -12,12 +12,15 @@
  *          LEAT_IDLE_SLEEPS_BEFORE_LONGER such sleeps in a row twice as long each time, up to
  *          `longest_ns`: the bound on what it adds to the next packet's latency (plus the kernel's
  *          timer slack)
+ *   BLOCK  spins briefly (base/spin.h), then sleeps until it is woken (node/sleep.c)
  */
 #ifndef LEAT_DATAPLANE_IDLE_H
 #define LEAT_DATAPLANE_IDLE_H
 
 #include <stdbool.h>
 #include <stdint.h>
+
+#include "base/spin.h"
 
 /* How long a worker spins for what answers soon: about the time of two switches to another task and
  * back on a shared core. Spinning for as long as the alternative would cost is never worse than
@@ -34,6 +37,7 @@ enum leat_idle_strategy {
     LEAT_IDLE_SPIN,
     LEAT_IDLE_YIELD,
     LEAT_IDLE_SLEEP,
+    LEAT_IDLE_BLOCK,
 };
 
 struct leat_idle {
@@ -46,6 +50,9 @@ struct leat_idle {
     bool expecting;          /* it keeps the core for what was said to come */
     uint32_t distrust;       /* how often in a row that did not come, up to a limit */
     uint64_t trusted_ns;     /* nothing is expected before */
+    struct leat_spin spin;   /* BLOCK */
+    uint64_t worked_ns;      /* BLOCK: the last pass that did work */
+    uint64_t yielded_ns;     /* BLOCK: when the last step yielded; 0: it did not */
 };
 
 /* `longest_ns`: at least `sleep_ns`, at most LEAT_IDLE_SLEEP_NS_MAX. */
@@ -59,6 +66,11 @@ void leat_idle_init(struct leat_idle *idle, enum leat_idle_strategy strategy, ui
  * the next for four times, and so on (ADR 0078). */
 void leat_idle_step(struct leat_idle *idle, uint64_t now_ns, unsigned work_count,
                     uint64_t expected_until_ns);
+
+/* BLOCK's counterpart of leat_idle_step(). True: the caller has spun for long enough and sleeps.
+ * Without `may_spin` that is at once. */
+bool leat_idle_blocks(struct leat_idle *idle, uint64_t now_ns, unsigned work_count,
+                      uint64_t expected_until_ns, bool may_spin);
 
 /* One sleep of `sleep_ns`, whatever the strategy: nothing is to be done sooner. */
 void leat_idle_sleep(struct leat_idle *idle);

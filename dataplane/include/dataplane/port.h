@@ -68,6 +68,7 @@ struct leat_port_config {
     uint16_t peer_count;
     uint16_t tx_buffer_count; /* packet buffers for sending; 0: the default (tests) */
     bool bundles; /* what goes to one worker in one burst shares datagrams: leat_port_send() */
+    bool sleeps;  /* the worker sleeps until the port wakes it: leat_port_sleep_begin() */
     bool reference_payloads;      /* MEMIF: send from the arena though a copy is faster (tests) */
     const char *interface;        /* AF_PACKET, AF_XDP: kernel interface; PCI: device address */
     const char *memif_dir;        /* MEMIF: directory of the links' sockets, shared by all nodes */
@@ -94,6 +95,7 @@ struct leat_packet {
     X(rx_taken_over, "datagrams received from another worker; included in rx_packets")             \
     X(rx_drop_handover, "not passed on: the other worker's ring was full")                         \
     X(rx_bytes, "their bytes")                                                                     \
+    X(rx_doorbells, "sleeps that a memif peer ended")                                              \
     X(rx_arp, "ARP packets received")                                                              \
     X(rx_icmp, "ICMP echo requests answered")                                                      \
     X(rx_drop_runt, "shorter than its headers")                                                    \
@@ -216,6 +218,22 @@ uint64_t leat_port_lowest_referenced(struct leat_port *port, uint32_t arena);
 
 /* True when a datagram can reach the peer's host now (link up, hardware address known). */
 bool leat_port_peer_is_up(const struct leat_port *port, unsigned peer);
+
+/* --- a worker that sleeps (`worker.idle: block`) */
+
+/* The descriptors that become readable when a datagram arrives for this worker. Returns how many.
+ */
+unsigned leat_port_wait_fds(const struct leat_port *port, int *fds, unsigned max);
+
+/* False: the worker must poll. A datagram may arrive without making one of them readable, or one
+ * waits to be sent. */
+bool leat_port_wakes(const struct leat_port *port);
+
+/* False: the port may hold received datagrams, so the worker must run another pass.
+ * With `wake` false the worker returns soon by itself, and the port need not wake it. A call that
+ * returned true is followed by leat_port_sleep_end() with the same `wake`. */
+bool leat_port_sleep_begin(struct leat_port *port, bool wake);
+void leat_port_sleep_end(struct leat_port *port, bool wake);
 
 const struct leat_port_counters *leat_port_counters(const struct leat_port *port);
 

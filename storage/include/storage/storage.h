@@ -347,6 +347,14 @@ const char *leat_storage_fence_reason(const struct leat_storage *storage);
  * once, when none is in flight. */
 bool leat_storage_wait(struct leat_storage *storage, uint64_t longest_ns);
 
+/* For a worker that sleeps. The descriptor is readable while a completion waits. The deadline is
+ * the time of the next submit that has work without a completion. */
+int leat_storage_wait_fd(const struct leat_storage *storage);
+uint64_t leat_storage_deadline_ns(const struct leat_storage *storage);
+
+/* True while no further journal write can start before one completes. */
+bool leat_storage_is_writing(const struct leat_storage *storage);
+
 /* How long the oldest write in flight has been so; 0: none is. */
 uint64_t leat_storage_oldest_write_ns(const struct leat_storage *storage, uint64_t now_ns);
 

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What is done with a configuration while its node does not run: checking it, and formatting its
+ * data directory.
+ */
+#include "node/node.h"
+
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include "directories.h"
+#include "worker.h"
+
+int leat_node_check(const struct leat_config *config, const char *path, char *error,
+                    unsigned error_bytes)
+{
+    char line[16] = "", why[LEAT_CONFIG_TEXT_BYTES + 128];
+    if (node_arena_place(config->arena_dir, why, sizeof(why)) == LEAT_OK)
+        return LEAT_OK;
+    if (config->arena_dir_line != 0)
+        snprintf(line, sizeof(line), ":%u", config->arena_dir_line);
+    snprintf(error, error_bytes, "%s%s: %s", path, line, why);
+    return LEAT_ECONFIG;
+}
+
+int leat_node_format(const struct leat_config *config, char *error, unsigned error_bytes)
+{
+    struct leat_format_config format = {
+        .directory = config->data_dir,
+        .cluster = config->cluster,
+        .node_id = config->node_id,
+        .worker_count = config->worker_count,
+        .member_count = config->node_count,
+        .journal_bytes = config->journal_bytes,
+        .log_count = 2,
+        .logs = {{.log_id = 0,
+                  .entry_bytes_max = LEAT_SEGMENT_BYTES_MIN / 4 - LEAT_FRAME_HEADER_BYTES,
+                  .segment_bytes = LEAT_SEGMENT_BYTES_MIN,
+                  .arena_bytes = LEAT_ARENA_BYTES_MIN},
+                 {.log_id = 1,
+                  .entry_bytes_max = config->default_log.entry_bytes_max,
+                  .segment_bytes = config->default_log.segment_bytes,
+                  .arena_bytes = config->default_log.arena_bytes,
+                  .accepts_replicated = config->default_log.accepts_replicated}},
+    };
+    for (uint32_t i = 0; i < config->node_count; i++)
+        format.member_ids[i] = config->nodes[i].id;
+    char identity[LEAT_CONFIG_TEXT_BYTES + 16];
+    snprintf(identity, sizeof(identity), "%s/identity", config->data_dir);
+    struct stat status;
+    bool refused = stat(identity, &status) == 0; /* formatted already: nothing is changed */
+    int rc = refused ? LEAT_OK : directories_look(config, error, error_bytes);
+    if (rc == LEAT_OK && !refused)
+        (void)directory_make_parent(config->data_dir);
+    if (rc == LEAT_OK)
+        rc = leat_storage_format(&format, error, error_bytes);
+    return rc == LEAT_OK ? directories_make(config, error, error_bytes) : rc;
+}

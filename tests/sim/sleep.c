@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See sleep.h. A thread is preempted between its last check for work and its announcement, and
+ * between the announcement and its wait. A lost wake-up would only cost time, because every sleep
+ * has a deadline. So each sleep that nothing triggered is checked:
+ *
+ *   WK1  no command and no message of another worker waits
+ *   WK2  no client has published a record that had to wake the worker
+ *   WK3  no result and no committed record waits for a client
+ *   WK4  a worker that wakes before its deadline has nothing to send or write
+ */
+#include "sleep.h"
+
+#include <stdlib.h>
+
+#include "check_private.h"
+#include "dataplane/waitset.h"
+
+#define SOURCES_MAX    (NODE_CLIENTS_MAX + 1u)
+#define PASS_NS        2000u
+#define PREEMPT_NS     100000u
+#define PREEMPT_PPM    100000u
+#define EARLY_PPM      200000u
+#define EARLY_AFTER_NS (5 * SIM_MS) /* a longer sleep than any worker's that polls or ticks */
+
+struct leat_waitset {
+    unsigned count;
+    int fds[SOURCES_MAX];
+};
+
+/* ---- the checks ---- */
+
+static void check_queues(const struct node_worker *worker, unsigned node)
+{
+    for (unsigned i = 0; i < NODE_COMMAND_QUEUES; i++) {
+        if (worker->commands[i].head != worker->commands[i].tail)
+            world_fail("WK1", "a worker of node %u sleeps while a command waits", node + 1);
+    }
+    for (unsigned i = 0; i < LEAT_WORKERS_MAX; i++) {
+        const struct handover_queue *inbox = worker->clients.inbox[i];
+        if (inbox && inbox->head != inbox->tail)
+            world_fail("WK1", "a worker of node %u sleeps on a message of worker %u", node + 1, i);
+    }
+}
+
+static void check_rings(const struct node_worker *worker, unsigned node)
+{
+    for (uint32_t i = 0; i < worker->clients.high; i++) {
+        const struct node_client *client = &worker->clients.all[i];
+        const struct node_rings *rings = client->rings;
+        if (!rings || !rings->has_doorbells || client->home != worker->env.number ||
+            client->let_go || client->detaching || rings->shared->tail.value == client->taken ||
+            rings->shared->tail.value == client->tail_seen)
+            continue;
+        if (draw.scribble_ms > 0 && rings->ring_bytes == LEAT_RING_BYTES_MIN)
+            continue; /* the dishonest client moves its tail without ringing */
+        const struct leat_ring_record *record =
+            (const void *)(rings->records + (client->taken & (rings->ring_bytes - 1)));
+        if (record->level == LEAT_LEVEL_REPLICATED || !leat_storage_is_writing(worker->env.storage))
+            world_fail("WK2", "a worker of node %u sleeps while a client's record waits", node + 1);
+    }
+}
+
+static uint64_t output_count(const struct node_worker *worker)
+{
+    return leat_port_counters(worker->env.port)->tx_packets +
+           leat_storage_counters(worker->env.storage)->submits;
+}
+
+void sleep_check_pass(const struct node_worker *worker, unsigned work)
+{
+    struct sim_thread *thread = sim_current;
+    if (worker->env.now_ns < thread->sleep.quiet_until_ns && !worker->fatal &&
+        (work > 0 || output_count(worker) != thread->sleep.output_count))
+        world_fail("WK4", "a worker of node %u has work %lu us before its deadline",
+                   thread->process->host->number + 1,
+                   (unsigned long)(thread->sleep.quiet_until_ns - worker->env.now_ns) / 1000);
+    thread->sleep.quiet_until_ns = 0;
+    thread->sleep.worker = worker;
+}
+
+/* ---- preemption ---- */
+
+void sleep_preempt(uint32_t ppm)
+{
+    if (world_chance(STREAM_SLEEP, ppm))
+        thread_sleep(world_exponential(STREAM_SLEEP, PREEMPT_NS));
+}
+
+/* ---- dataplane/idle.h ---- */
+
+bool leat_idle_blocks(struct leat_idle *idle, uint64_t now_ns, unsigned work_count,
+                      uint64_t expected_until_ns, bool may_spin)
+{
+    (void)expected_until_ns, (void)may_spin;
+    if (work_count > 0)
+        idle->worked_ns = now_ns;
+    sim_current->works = true;
+    if (work_count > 0 || !sim_current->sleep.has_waited)
+        thread_sleep(PASS_NS);
+    sim_current->sleep.has_waited = false;
+    if (work_count == 0)
+        sleep_preempt(PREEMPT_PPM);
+    return work_count == 0;
+}
+
+/* ---- dataplane/waitset.h: eventfds; the port and the disk know their threads ---- */
+
+int leat_waitset_open(struct leat_waitset **ret_set)
+{
+    *ret_set = calloc(1, sizeof(**ret_set));
+    return *ret_set ? LEAT_OK : LEAT_ENOMEM;
+}
+
+void leat_waitset_close(struct leat_waitset *set)
+{
+    free(set);
+}
+
+int leat_waitset_add(struct leat_waitset *set, int fd, enum leat_wait_trigger trigger)
+{
+    if (trigger == LEAT_WAIT_READABLE)
+        return LEAT_OK;
+    LEAT_ASSERT(set->count < SOURCES_MAX && open_of(fd));
+    set->fds[set->count++] = fd;
+    return LEAT_OK;
+}
+
+void leat_waitset_remove(struct leat_waitset *set, int fd)
+{
+    for (unsigned i = 0; i < set->count; i++) {
+        if (set->fds[i] == fd)
+            set->fds[i] = set->fds[--set->count];
+    }
+}
+
+void sleep_trigger(struct sim_thread *thread)
+{
+    if (!thread)
+        return;
+    thread->sleep.is_triggered = true;
+    thread_wake_poller(thread);
+}
+
+static bool waitset_take(const struct leat_waitset *set)
+{
+    bool triggered = sim_current->sleep.is_triggered || disk_has_completions(sim_current);
+    sim_current->sleep.is_triggered = false;
+    for (unsigned i = 0; i < set->count; i++) {
+        struct sim_open *open = open_of(set->fds[i]);
+        triggered |= open->count > 0;
+        open->count = 0;
+        open->poller = sim_current;
+    }
+    return triggered;
+}
+
+void leat_waitset_wait(struct leat_waitset *set, uint64_t now_ns, uint64_t until_ns)
+{
+    struct sim_thread *thread = sim_current;
+    const struct node_worker *worker = thread->sleep.worker;
+    sleep_preempt(PREEMPT_PPM);
+    uint64_t host_ns = host_monotonic_ns(thread->process->host);
+    uint64_t sleep_ns = until_ns > host_ns ? until_ns - host_ns : 0;
+    bool early = until_ns - now_ns > EARLY_AFTER_NS && world_chance(STREAM_SLEEP, EARLY_PPM);
+    bool triggered = waitset_take(set);
+    if (!triggered) {
+        thread_poll_wait(world.now_ns +
+                         (early ? world_draw(STREAM_SLEEP, sleep_ns + 1) : sleep_ns));
+        triggered = waitset_take(set);
+    }
+    thread->sleep.has_waited = !triggered && sleep_ns >= PASS_NS;
+    if (triggered)
+        return;
+    check_queues(worker, thread->process->host->number);
+    check_rings(worker, thread->process->host->number);
+    if (early && !thread->process->signaled) {
+        thread->sleep.quiet_until_ns = until_ns;
+        thread->sleep.output_count = output_count(worker);
+    }
+}
