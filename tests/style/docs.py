@@ -13,7 +13,7 @@ FOLDERS = ("base", "bench", "client", "dataplane", "docs", "examples", "include"
            "replication", "storage", "tests", "tools")
 SUFFIXES = (".c", ".h", ".py", ".sh", ".md", ".scd", ".toml", ".trace", ".yaml", ".build")
 FROZEN = "tests/compat/b7d519a/"  # a release's files, which never change
-RULE = re.compile(r"(?<![\w%-])((?:CE|CM|PR|RB|[ABCDEFGHJKLMNOPRSTUVWX])[0-9]{1,2}[abc]?)\b")
+RULE = re.compile(r"(?<![\w%-])((?:CE|CM|PR|RB|WK|[ABCDEFGHJKLMNOPRSTUVWX])[0-9]{1,2}[abc]?)\b")
 NOT_RULES = {"C11"}  # the language standard
 
 
@@ -26,8 +26,8 @@ def read_tree():
 
 def undefined_rules(files):
     """A page defines a name in the first column of a table, or in bold at the start of a list item."""
-    pages = "".join(text for name, text in files.items()
-                    if name.startswith("docs/internals/") or name == "docs/concepts.md")
+    pages = "\n".join(text for name, text in files.items()
+                      if name.startswith(("docs/internals/", "docs/adr/", "docs/concepts.md")))
     defined = set(re.findall(r"^(?:\| (?=\w+ \|)| *- \*\*)(\w+)", pages, re.M)) | NOT_RULES
     return [f"{name}: {rule}" for name, text in files.items()
             for rule in sorted(set(RULE.findall(text)) - defined)]
