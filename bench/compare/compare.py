@@ -21,8 +21,9 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+from busy import busy_processes  # noqa: E402
 from chart import draw  # noqa: E402
-from systems import SYSTEMS, VERSIONS, Failed, NotUp  # noqa: E402
+from systems import SYSTEMS, VARIANTS, VERSIONS, Failed, NotUp  # noqa: E402
 
 FIGURES = ("appends_per_s", "p50_us", "p99_us", "cpu_s_per_million", "client_cpu_share", "appends_per_s_client_free")
 PATIENCE = 3  # starts of a system for one measurement: its ports may be taken from under it. What was up and fails, fails
@@ -34,7 +35,8 @@ def measure(kind, build, directory, point):
         folder = tempfile.mkdtemp(prefix="leat-compare-", dir=directory)
         system = kind(build, folder)
         try:
-            seen = system.measure(point)
+            with busy_processes(point["busy"]):
+                seen = system.measure(point)
         except subprocess.TimeoutExpired as error:
             raise Failed(f"{kind.name}: the load does not end: {error}") from error
         except NotUp as error:
@@ -158,7 +160,10 @@ def arguments():
     parser.add_argument("--warm", type=float, default=1, metavar="S", help="before it [1]")
     parser.add_argument("--size", type=numbers, default=[64], metavar="B,...", help="payloads in bytes [64]")
     parser.add_argument("--inflight", type=numbers, default=[1, 4096], metavar="N,...", help="appends not ended at one time [1,4096]")
-    parser.add_argument("--systems", default=",".join(names), metavar="NAME,...", help="[all]")
+    parser.add_argument("--systems", default=",".join(names), metavar="NAME,...",
+                        help=f"[all but {', '.join(kind.name for kind in VARIANTS)}]")
+    names += [kind.name for kind in VARIANTS]
+    parser.add_argument("--busy", type=int, default=0, metavar="N", help="CPU-bound processes beside each system [0]")
     parser.add_argument("--directory", default="/var/tmp", metavar="DIR", help="on a real disk [/var/tmp]")
     parser.add_argument("--json", metavar="FILE", help="all figures, of each round too")
     parser.add_argument("--chart", metavar="FILE", help="the medians as an SVG")
@@ -170,6 +175,8 @@ def arguments():
         parser.error(f"not known: {', '.join(sorted(unknown))}; there are {', '.join(names)}")
     if options.rounds < 1 or options.seconds <= 0 or options.warm < 0:
         parser.error("--rounds, --seconds and --warm are positive")
+    if not 0 <= options.busy <= 64:
+        parser.error(f"--busy {options.busy}: expected 0 to 64")
     if not os.path.isdir(options.directory):
         parser.error(f"{options.directory} is not a directory")
     options.directory = os.path.realpath(options.directory)
@@ -179,7 +186,7 @@ def arguments():
                 pass
         except OSError as error:
             parser.error(str(error))
-    options.kinds = [kind for kind in SYSTEMS if kind.name in chosen]
+    options.kinds = [kind for kind in SYSTEMS + VARIANTS if kind.name in chosen]
     return options
 
 
@@ -212,7 +219,7 @@ def main():
         print(f"{kind.name:16} {versions[kind.program]:24} {kind.durability}")
     if options.list:
         return 0
-    points = [{"size": size, "inflight": inflight, "seconds": options.seconds, "warm": options.warm}
+    points = [{"size": size, "inflight": inflight, "seconds": options.seconds, "warm": options.warm, "busy": options.busy}
               for size in options.size for inflight in options.inflight]
     rows, orders, limits, failure = rounds_of(options, points)
     if not rows:
@@ -226,7 +233,7 @@ def main():
     if options.json:
         with open(options.json, "w", encoding="utf-8") as file:
             json.dump({"bench": "compare", "host": host(options.directory), "versions": versions, "seconds": options.seconds,
-                       "orders": orders, "limits": limits, "cells": cells, "ended_by": str(failure) if failure else None,
+                       "busy": options.busy, "orders": orders, "limits": limits, "cells": cells, "ended_by": str(failure) if failure else None,
                        "ratios": found, "rounds": [{"system": kind.name, "size": size, "inflight": inflight, "rows": seen}
                                                    for (kind, size, inflight), seen in rows.items()]}, file, indent=1)
     if options.chart:

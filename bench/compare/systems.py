@@ -258,11 +258,13 @@ class RedisMemory(Redis):
 
 class Leat(System):
     program = "leat"
+    options = ()  # of logbench
 
     def measure(self, point):
         words = [os.path.join(self.build, "bench", "logbench"), "append", "--local", "3", "--ack", self.mode, "--size",
                  point["size"], "--inflight", point["inflight"], "--warm", point["warm"], "--seconds", point["seconds"],
                  "--directory", self.folder, "--json", "--quiet", "--no-limits", "--no-pin"]  # the others' are not pinned either
+        words += self.options
         done = subprocess.run([str(word) for word in words], capture_output=True, text=True, timeout=120 + point["seconds"])
         if done.returncode != 0:
             raise Failed(f"{self.name}: logbench ended with {done.returncode}: {done.stderr.strip()[-300:]}")
@@ -277,12 +279,21 @@ class LeatDurable(Leat):
     durability = "O_DIRECT and fdatasync (or FUA) on a majority before the acknowledgement"
 
 
+class LeatYield(LeatDurable):
+    name, options = "leat-yield", ("--idle", "yield")
+
+
+class LeatUdp(LeatDurable):
+    name, options = "leat-udp", ("--net", "udp")
+
+
 class LeatReplicated(Leat):
     name, level, mode = "leat-replicated", "memory", "replicated"
     durability = "verified in memory of a majority, which outlives the processes"
 
 
 SYSTEMS = [LeatDurable, Etcd, Raft, RaftBatched, RedisAlways, LeatReplicated, NatsFile, NatsMemory, RedisMemory]
+VARIANTS = [LeatYield, LeatUdp]  # measured only when they are named
 VERSIONS = {"etcd": lambda: package_version("etcd-server"), "nats": lambda: package_version("nats-server"),
             "raft": lambda: package_version("libraft-dev"), "redis": lambda: package_version("redis-server"),
             "leat": lambda: version_of("git", "-C", os.path.dirname(__file__), "rev-parse", "--short=12", "HEAD")}
