@@ -5,6 +5,7 @@
 #include "client_private.h"
 #include "cluster.h"
 #include "draw.h"
+#include "sleep.h"
 
 uint64_t answers_close_ns;
 
@@ -99,4 +100,11 @@ bool answers_stayed(const struct sim_client *self, const struct leat_uuid *id)
     return client->state == CLIENT_UP && client->identity == CLIENT_ID_GOOD &&
            client->attach_count == self->first_attach && node->life == self->first_life &&
            node->process && !node->stopping;
+}
+
+void answers_wait(struct sim_client *self, uint64_t timeout_ns)
+{
+    struct leat_result result;
+    if (sleep_wait(self->client, &result, 1, timeout_ns) > 0)
+        answers_take(self, &result);
 }

@@ -38,6 +38,8 @@ struct sim_client {
 extern uint64_t answers_close_ns;
 
 void answers_take(struct sim_client *self, const struct leat_result *result);
+/* Blocks in libleat for one result. */
+void answers_wait(struct sim_client *self, uint64_t timeout_ns);
 
 /* Before it appends: notes the connection over which a new identity will open its sessions. */
 void answers_note_connection(struct sim_client *self);

@@ -13,7 +13,6 @@
 #include "ledger.h"
 #include "leat/leat.h"
 #include "reader.h"
-#include "sleep.h"
 
 #define CLIENTS_MAX     8u
 #define RESULTS_MAX     64u
@@ -53,13 +52,6 @@ static void actor_poll(struct sim_client *self)
         for (int i = 0; i < count; i++)
             answers_take(self, &results[i]);
     }
-}
-
-static void actor_wait(struct sim_client *self, uint64_t timeout_ns)
-{
-    struct leat_result result;
-    if (sleep_wait(self->client, &result, 1, timeout_ns) > 0)
-        answers_take(self, &result);
 }
 
 static uint32_t actor_choose_log(void)
@@ -374,7 +366,7 @@ static void *actor_main(void *context)
         if (!waits && (self->left == 0 || due_ns > until_ns))
             until_ns = self->left == 0 ? world.now_ns + 5 * SIM_MS : due_ns;
         if (waits && draw_blocks() && self->number % 2 == 0)
-            actor_wait(self, WAIT_POLLS * (until_ns - world.now_ns));
+            answers_wait(self, WAIT_POLLS * (until_ns - world.now_ns));
         else
             thread_wait(until_ns);
     }
