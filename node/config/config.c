@@ -136,21 +136,6 @@ static const struct config_key config_keys[] = {
 #define KEY_COUNT (sizeof(config_keys) / sizeof(config_keys[0]))
 _Static_assert(sizeof(uid_t) == 4 && sizeof(gid_t) == 4, "CONFIG_IDS writes 32-bit ids");
 
-int config_fail(struct config_reader *reader, size_t line, const char *format, ...)
-{
-    va_list arguments;
-    char at_line[24] = "";
-    if (line != 0)
-        snprintf(at_line, sizeof(at_line), ":%zu", line);
-    int at = snprintf(reader->error, reader->error_bytes, "%s%s: ", reader->path, at_line);
-    if (at >= 0 && (unsigned)at < reader->error_bytes) {
-        va_start(arguments, format);
-        vsnprintf(reader->error + at, reader->error_bytes - (unsigned)at, format, arguments);
-        va_end(arguments);
-    }
-    return LEAT_ECONFIG;
-}
-
 static const struct config_key *key_find(const char *section, const char *name)
 {
     for (size_t i = 0; i < KEY_COUNT; i++) {
