@@ -14,7 +14,7 @@ dpdk_dep = dependency('libdpdk', version: '>=22.11')
 dpdk_compile_dep = dpdk_dep.partial_dependency(compile_args: true, includes: true).as_system('system')
 dataplane_port_lib = static_library('leat_dataplane_port',
   'port_bell.c', 'port_device.c', 'port_eal.c', 'port_handover.c', 'port_memif.c', 'port_open.c',
-  'port_receive.c', 'port_send.c', 'port_steer.c', 'port_watch.c', c_args: whole_objects,
+  'port_receive.c', 'port_send.c', 'port_sockets.c', 'port_steer.c', 'port_watch.c', c_args: whole_objects,
   include_directories: inc_dataplane,
   dependencies: [base_dep, dpdk_compile_dep],
   pic: true)

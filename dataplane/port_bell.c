@@ -22,6 +22,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "leat/error.h"
 
 #define BELL_PATH_BYTES   (PORT_PATH_BYTES + 32u)
@@ -165,6 +166,12 @@ void port_bell_close(struct leat_port *port)
 
 unsigned leat_port_wait_fds(const struct leat_port *port, int *fds, unsigned max)
 {
+    if (!port->udp && !port_is_memif(port)) {
+        const struct port_sockets *sockets = &port->host->sockets;
+        LEAT_ASSERT(sockets->count <= max);
+        memcpy(fds, sockets->fds, sockets->count * sizeof(*fds));
+        return sockets->count;
+    }
     if ((!port->udp && !port->bell.state) || max == 0)
         return 0;
     fds[0] = port->udp ? port->udp->fd : port->bell.fd;
@@ -175,6 +182,8 @@ bool leat_port_wakes(const struct leat_port *port)
 {
     if (port->udp)
         return !udp_has_unsent(port->udp);
+    if (!port_is_memif(port))
+        return port->host->sockets.count > 0 && port->lanes[0].queued == 0;
     for (unsigned i = 0; i < port->device_count; i++) {
         const struct port_lane *lane = &port->lanes[i];
         if (!port->bell.state || (lane->was_up && !lane->bells) || lane->queued > 0)

@@ -12,6 +12,7 @@
  *   port_handover.c what one worker's port gives to another's
  *   port_memif.c   memif's links: exclusion of control path and bursts, reconnection (rule X2)
  *   port_bell.c    doorbells between sleeping nodes of memif links
+ *   port_sockets.c the kernel sockets of af_packet and af_xdp, for a sleeping worker
  *   port_watch.c   what is looked at now and then, off the workers: links, MTUs, the device's drops
  */
 #ifndef LEAT_DATAPLANE_PORT_DPDK_H
@@ -118,6 +119,13 @@ struct port_ring {
     _Alignas(64) struct port_item items[LEAT_PORT_HANDOVER_MAX];
 };
 
+#define PORT_SOCKETS_MAX PORT_COUNT_MAX
+
+struct port_sockets {
+    unsigned count;
+    int fds[PORT_SOCKETS_MAX];
+};
+
 /* What the ports of one node's workers share. */
 struct port_host {
     struct port_host *next; /* of the process */
@@ -135,6 +143,7 @@ struct port_host {
     const char *steering;            /* several workers: how datagrams find theirs */
     struct port_ring *rings;         /* [to][from]; NULL with one worker */
     struct leat_port *ports[LEAT_WORKERS_MAX];
+    struct port_sockets sockets;  /* af_packet and af_xdp with one sleeping worker; else none */
     struct port_bell_page *bells; /* memif */
 };
 
@@ -219,6 +228,15 @@ void port_steer_configure(struct port_device *device, const struct rte_eth_dev_i
  */
 const char *port_steer_start(const struct port_device *device,
                              const struct leat_port_config *config, uint16_t worker_count);
+
+/* --- port_sockets.c */
+
+/* The process's sockets of the kind's address family, without those of `except` (or NULL). */
+void port_sockets_list(enum leat_port_kind kind, const struct port_sockets *except,
+                       struct port_sockets *ret_sockets);
+
+/* An interface that goes down leaves an error on its sockets, which would end every wait. */
+void port_sockets_clear_errors(const struct port_sockets *sockets);
 
 /* --- port_watch.c */
 

@@ -96,7 +96,14 @@ static int open_host(struct leat_port *port, const struct leat_port_config *conf
     if (port_handover_open(host) != 0)
         return port_error(error, error_bytes, "rings between workers", NULL, "no memory",
                           LEAT_ENOMEM);
-    return port_device_open_all(host, config, error, error_bytes);
+    struct port_sockets before;
+    port_sockets_list(host->kind, NULL, &before);
+    int rc = port_device_open_all(host, config, error, error_bytes);
+    if (rc == 0 && config->sleeps && host->worker_count == 1)
+        port_sockets_list(host->kind, &before, &host->sockets);
+    if (host->sockets.count != host->devices[0].rx_queue_count)
+        host->sockets.count = 0;
+    return rc;
 }
 
 /* Worker 0's host is made, the others' is there. */

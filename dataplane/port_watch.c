@@ -65,6 +65,7 @@ static void watch_interface(const struct port_host *host, struct port_device *de
     struct ifreq request = {.ifr_flags = 0};
     bool up = watch_ask(host->where, SIOCGIFFLAGS, &request) && (request.ifr_flags & IFF_UP) != 0 &&
               (request.ifr_flags & IFF_RUNNING) != 0;
+    port_sockets_clear_errors(&host->sockets);
     unsigned mtu = port_watch_mtu(host->where);
     if (mtu > host->mtu_bytes)
         mtu = host->mtu_bytes;

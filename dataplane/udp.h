@@ -35,7 +35,7 @@
 /* Two full packets of 44 datagrams for senders who can wait, and 16 places for those who cannot. */
 #define UDP_QUEUE_PATIENT 88u
 #define UDP_QUEUE_MAX     (UDP_QUEUE_PATIENT + 16u)
-#define UDP_RECEIVE_MAX   32u /* packets of one recvmmsg */
+#define UDP_RECEIVE_MAX   LEAT_PORT_BURST_MAX /* packets of one recvmmsg */
 #define UDP_RECEIVE_BYTES 65536u
 
 /* A host name and its current address. It lasts as long as the process. */

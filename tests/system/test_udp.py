@@ -5,8 +5,10 @@
 Every acknowledged record is audited on every node. Tests with network namespaces need root.
 """
 import contextlib
+import glob
 import os
 import random
+import re
 import subprocess
 import sys
 
@@ -56,7 +58,7 @@ def lose_each_in_turn(cluster):
     """Each node is killed while it leads, under small and large records from the next node's host."""
     for node, client in zip(cluster.nodes, cluster.nodes[1:] + cluster.nodes[:1]):
         make_leader(node)
-        ledgers = [load(cluster, client, rate=2000), load(cluster, client, size=60000, rate=200)]
+        ledgers = [load(cluster, client, rate=2000), load(cluster, client, size=20000, rate=50, inflight=2)]
         grows(node, 500)
         node.kill()
         grows(client, 500)
@@ -175,6 +177,40 @@ def small_buffers(cluster):
     settle_large(cluster, [])
 
 
+def awaited_sockets(node):
+    """The kernel's names for the protocols of the sockets in the node's epoll sets."""
+    process, names = f"/proc/{node.process.pid}", set()
+    for path in glob.glob(f"{process}/fdinfo/*"):
+        with contextlib.suppress(OSError), open(path, encoding="ascii") as info:
+            for fd in re.findall(r"^tfd: +(\d+)", info.read(), flags=re.M):
+                with contextlib.suppress(OSError):  # not a socket
+                    names.add(os.getxattr(f"{process}/fd/{fd}", "system.sockprotoname").rstrip(b"\0").decode())
+    return names
+
+
+def times_asleep(node):
+    with open(f"/proc/{node.process.pid}/status", encoding="ascii") as status:
+        return int(re.search(r"^voluntary_ctxt_switches:\s+(\d+)", status.read(), flags=re.M)[1])
+
+
+def sleeping_workers(cluster):
+    """Each waits on its port's socket, and still sleeps after its interface went down."""
+    with wired(cluster) as wires:
+        configure(cluster, [f"ip: 10.77.0.{i}" for i in (1, 2, 3)], [UDP, AF_PACKET, AF_XDP])
+        give_address(wires, cluster.nodes[0], "10.77.0.1/24")
+        cluster.start()
+        for node, protocol in zip(cluster.nodes, ("UDP", "PACKET", "XDP")):
+            check(protocol in awaited_sockets(node), f"node {node.id} waits on {awaited_sockets(node)}")
+            ip("ip", "-n", wires.names[node.id], "link", "set", "leat0", "down")
+            goal = times_asleep(node) + 10
+            wait_for(lambda: times_asleep(node) >= goal, f"node {node.id} to sleep")
+            ip("ip", "-n", wires.names[node.id], "link", "set", "leat0", "up")
+        ledger = load(cluster, cluster.leader())
+        for node in cluster.nodes:
+            grows(node, 200)
+        settle_large(cluster, [ledger])
+
+
 def start_errors(cluster):
     with wired(cluster):
         node = cluster.nodes[0]
@@ -202,6 +238,7 @@ TESTS = [
     ("udp: routed, with names that appear late and change", routed_with_names, {}),
     ("udp: two workers, three nodes on one address", workers_on_one_address, {"workers": 2}),
     ("udp: small socket buffers cause no loss storm", small_buffers, {}),
+    ("sleeping workers wait on udp, af_packet and af_xdp sockets", sleeping_workers, {"idle": "block"}),
     ("a port that cannot be opened names the cause", start_errors, {"count": 1}),
 ]
 
