@@ -137,6 +137,16 @@ def three_commands(prefix):
         check(os.listdir(os.path.join(home, ".local", "state", "leat")) == [], "--purge left files")
 
 
+def default_build(prefix):
+    """It does not look for cmocka, and every program that it builds is installed."""
+    build = os.path.join(os.path.dirname(prefix), "default-build")
+    check("cmocka" not in run("meson", "setup", build, SOURCE), "a default build looks for cmocka")
+    targets = json.loads(run("meson", "introspect", build, "--targets"))
+    programs = {target["name"]: target["installed"] for target in targets
+                if target["type"] == "executable" and target["build_by_default"]}
+    check(programs == {"leat": True, "leatd": True, "logbench": True}, f"built by default: {programs}")
+
+
 def prototypes():
     with open(os.path.join(SOURCE, "include", "leat", "leat.h"), encoding="utf-8") as text:
         code = re.sub(r"/\*.*?\*/", "", text.read(), flags=re.S)
@@ -173,7 +183,7 @@ def every_function_has_a_man_page(prefix):
         check("hello\\\\n" in text.read(), "the example's newline lost its backslash")
 
 
-TESTS = [installed, three_commands, every_function_has_a_man_page, man_pages_are_whole, archive_exports, exports, map_names_every_function_once, headers_alone, example]
+TESTS = [installed, default_build, three_commands, every_function_has_a_man_page, man_pages_are_whole, archive_exports, exports, map_names_every_function_once, headers_alone, example]
 
 
 def main():
