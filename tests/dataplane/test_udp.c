@@ -206,8 +206,9 @@ static void refused_gso_loses_nothing_and_is_tried_again(void **state)
     static const int errors[] = {EIO, EINVAL, EMSGSIZE};
     (void)state;
     for (unsigned i = 0; i < 3; i++) {
+        rig.gso_error = 0;
         meet(1);
-        for (rig.gso_error = 0; rig.segmented == 0; deliver(1)) {
+        for (; rig.segmented == 0; deliver(1)) {
             assert_true(rig.packets < 10);
             send_numbered(1, FULL_BYTES);
             send_numbered(1, FULL_BYTES);
