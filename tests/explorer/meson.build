@@ -2,8 +2,19 @@
 # Optimised in every build type: the self-test visits some ten million states.
 explorer = executable('leat-explorer',
   'election.c', 'events.c', 'invariants.c', 'main.c', 'reduce.c', 'replicate.c', 'rules.c', 'scripts.c',
-  'search.c', 'selftest.c', 'storage.c', 'walk.c',
+  'search.c', 'selftest.c', 'storage.c', 'store.c', 'walk.c',
   override_options: ['optimization=3'])
 
 test('explorer', explorer, args: ['--selftest'], protocol: 'tap', timeout: 300, priority: 7,
   suite: ['unsanitized', 'slow'])
+
+membership_explorer = executable('leat-membership',
+  'membership/apply.c', 'membership/enabled.c', 'membership/invariants.c', 'membership/main.c',
+  'membership/options.c', 'membership/print.c', 'membership/quorum.c', 'membership/search.c',
+  'membership/selftest.c', 'store.c',
+  override_options: ['optimization=3'])
+
+test('explorer-membership', membership_explorer, args: ['--selftest'], protocol: 'tap', timeout: 120,
+  suite: ['unsanitized'])
+test('explorer-membership-deep', membership_explorer, args: ['--selftest-deep'], protocol: 'tap',
+  timeout: 300, priority: 7, suite: ['unsanitized', 'slow'])

@@ -29,6 +29,8 @@
 #ifndef LEAT_EXPLORER_MODEL_H
 #define LEAT_EXPLORER_MODEL_H
 
+#include "store.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -184,14 +186,6 @@ enum event_kind {
     EVENT_POWER,
     EVENT_ACCEPT,
     EVENT_KINDS
-};
-
-/* other: the second node. choice: a term, a position or the outcome of each write in flight. */
-struct event {
-    uint8_t kind;
-    uint8_t node;
-    uint8_t other;
-    uint8_t choice;
 };
 
 /* One row per event kind: its word in scripts, and its guard and effect. */

@@ -32,8 +32,6 @@ struct search_result {
     struct path path;            /* from the start state to the violation */
 };
 
-double clock_seconds(void);
-
 /* search.c: breadth first, so the schedule it finds is a shortest one. */
 void search_exhaustive(const struct model *model, const struct state *start,
                        const struct search_limits *limits, struct search_result *result);
