@@ -342,8 +342,10 @@ static void leader_emit_sends(struct leat_core *core, struct leat_core_effects *
                                peer->resend_end);
         peer->resend_end = peer->resend_begin;
         if (peer->next_pos < limit) {
+            bool retransmits = peer->asked;
             leader_emit_append(core, effects, to, peer->next_pos, limit);
-            if (peer->next_pos == peer->memory_pos) { /* a wait for durability alone ends here */
+            /* a wait for durability alone ends here; a retransmission keeps its backoff */
+            if (peer->next_pos == peer->memory_pos && !retransmits) {
                 peer->progress_ns = core->now_ns;
                 peer->backoff = 0;
             }

@@ -9,7 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define RETRY_NS 50000u
+#define RETRY_NS      50000u
+#define FULL_RETRY_NS 4000000u /* the background thread wakes the worker when it finds space */
 
 /* ---- completions ---- */
 
@@ -582,7 +583,8 @@ uint64_t leat_storage_deadline_ns(const struct leat_storage *storage)
         atomic_load_explicit(&storage->shared.attention, memory_order_relaxed))
         due_ns = 0;
     /* What was due at the last submit waits for something else, such as a segment. */
-    return max_u64(due_ns, storage->seen_ns + RETRY_NS);
+    return max_u64(due_ns,
+                   storage->seen_ns + (leat_storage_is_full(storage) ? FULL_RETRY_NS : RETRY_NS));
 }
 
 const char *leat_storage_fence_reason(const struct leat_storage *storage)

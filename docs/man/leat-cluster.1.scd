@@ -72,7 +72,8 @@ node that was started in another way.
 	Lets the default log accept appends with *--ack replicated*.
 
 *--no-start*
-	Writes and formats the nodes without starting them.
+	Writes and formats the nodes without starting them. You can then edit the configuration files,
+	except for what the format has fixed: *nodes*, *worker.count*, *storage.journal* and *default_log*.
 
 *--timeout* _TIME_
 	How long *up* and *start* wait for the nodes to answer, and then for a leader. The default is

@@ -255,6 +255,10 @@ static int check_net(struct config_reader *reader)
         return config_fail(reader, config_line(reader, "net", "interface", line),
                            "interface is '%.40s', expected a name of at most %d bytes",
                            config->interface, IFNAMSIZ - 1);
+    if (config->net == LEAT_NET_UDP && config->interface[0] != 0)
+        return config_fail(reader, config_line(reader, "net", "interface", line),
+                           "interface has no effect with kind udp: remove it; the node binds the "
+                           "address of its entry in nodes");
     if (config->net == LEAT_NET_PCI && !is_pci_address(config->interface))
         return config_fail(reader, config_line(reader, "net", "interface", line),
                            "interface is '%.40s', expected a card's address like 0000:3b:00.0",

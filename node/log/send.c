@@ -71,7 +71,11 @@ void log_send_append(struct node_log *log, const struct leat_message *message)
     send->header.flags &= (uint8_t)~LEAT_MESSAGE_CLEARS;
     struct node_interval *range = &send->range;
     bool waits = range->begin < range->end;
-    if (waits && message->begin_pos == range->end)
+    /* A retransmission does not rewind a range that is still leaving. A frame that takes longer to
+     * send than the timer runs would never arrive. */
+    bool overtakes = message->request != 0 && message->end_pos >= range->end;
+    if (waits &&
+        (message->begin_pos == range->end || (overtakes && message->begin_pos <= range->begin)))
         range->end = message->end_pos;
     else if (!waits || (message->begin_pos < range->begin && message->end_pos >= range->end))
         *range = (struct node_interval){message->begin_pos, message->end_pos};

@@ -53,6 +53,16 @@ struct node_link {
     bool asked;
 };
 
+/* The large record whose pieces are being forwarded to a peer. One at a time, because the leader
+ * reassembles only a few. */
+struct node_forwarding {
+    struct leat_uuid client;
+    uint64_t sequence;
+    uint32_t log_id;
+    uint32_t sent_bytes; /* 0: there is none */
+    uint64_t tried_ns;
+};
+
 struct node_peer {
     uint32_t node_id;
     uint64_t sent_count;                      /* messages to it */
@@ -60,9 +70,10 @@ struct node_peer {
     uint8_t worker_count;                     /* 0: not known yet */
     uint32_t budget_mib;                      /* likewise; of its memory.budget */
     struct node_link links[LEAT_WORKERS_MAX]; /* by its worker */
-    bool is_short;                 /* the way there seems to lose long datagrams (path.c) */
-    uint64_t short_until_ns;       /* short ones go until then, or went */
-    uint64_t short_ns;             /* for how long */
+    bool is_short;           /* the way there seems to lose long datagrams (path.c) */
+    uint64_t short_until_ns; /* short ones go until then, or went */
+    uint64_t short_ns;       /* for how long */
+    struct node_forwarding forwarding;
     struct leat_presence presence; /* its attached clients */
     bool probes;                   /* it has sent a probe or a reply */
     uint64_t mute_ns;              /* until then: for how long it has been heard (probe.c), */

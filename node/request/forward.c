@@ -16,6 +16,9 @@
 
 /* ---- at the follower ---- */
 
+#define FORWARD_ABANDONED_NS 20000000u /* a record that is partly sent, and not tried for so long  \
+                                        */
+
 struct forward_datagram {
     struct leat_wire_header header;
     struct leat_wire_forward body;
@@ -84,19 +87,40 @@ static bool forward_piece(struct node_log *log, const struct leat_uuid *client,
                           &datagram.header, payload, LEAT_PORT_NO_ARENA, 0) == LEAT_OK;
 }
 
+/* Goes on where the port was last full. */
+static bool forward_pieces(struct node_log *log, const struct leat_uuid *client,
+                           const struct node_append *append, bool oldest, uint32_t room)
+{
+    unsigned peer = log->peers->of_member[log->core.leader];
+    struct node_forwarding *now = &log->peers->all[peer].forwarding;
+    bool is_own = now->log_id == log->id && leat_uuid_equal(&now->client, client);
+    bool is_fresh = now->sent_bytes > 0 && log->env->now_ns - now->tried_ns < FORWARD_ABANDONED_NS;
+    if (is_fresh && !is_own)
+        return false;
+    if (!is_own || now->sequence != append->sequence)
+        *now = (struct node_forwarding){*client, append->sequence, log->id, 0, 0};
+    now->tried_ns = log->env->now_ns;
+    while (now->sent_bytes < append->payload_bytes) {
+        uint32_t left = append->payload_bytes - now->sent_bytes, bytes = left < room ? left : room;
+        if (leat_port_is_full(log->env->port, peer) ||
+            !forward_piece(log, client, append, oldest, now->sent_bytes, bytes))
+            return false;
+        now->sent_bytes += bytes;
+    }
+    now->sent_bytes = 0;
+    return true;
+}
+
 bool forward_record(struct node_log *log, const struct leat_uuid *client,
                     const struct node_append *append, bool oldest)
 {
-    uint32_t room = path_datagram_bytes(log->peers, log->peers->of_member[log->core.leader]) -
-                    (uint32_t)sizeof(struct forward_datagram);
-    uint32_t begin = 0;
-    do {
-        uint32_t left = append->payload_bytes - begin, bytes = left < room ? left : room;
-        if (!forward_piece(log, client, append, oldest, begin, bytes))
-            return false;
-        begin += bytes;
-    } while (begin < append->payload_bytes);
-    return true;
+    unsigned peer = log->peers->of_member[log->core.leader];
+    uint32_t room =
+        path_datagram_bytes(log->peers, peer) - (uint32_t)sizeof(struct forward_datagram);
+    if (append->payload_bytes > room)
+        return forward_pieces(log, client, append, oldest, room);
+    return !leat_port_is_full(log->env->port, peer) &&
+           forward_piece(log, client, append, oldest, 0, append->payload_bytes);
 }
 
 bool forward_ask(struct node_log *log, const struct leat_uuid *client,

@@ -349,6 +349,8 @@ static void client_submit(struct client_table *clients, uint32_t owner, struct n
         uint32_t left = append.records - done; /* some may have ended in the call */
         of_log->submitted -= left < of_log->submitted ? left : of_log->submitted;
         oldest = false;
+        if (done == 0 && !leads) /* time in front of a full port is no reason to begin again */
+            of_log->forwarded_ns = clients->env->now_ns;
         if (done == 0)
             break;
         client_note_judged(of_log, append.sequence + done - 1);

@@ -286,6 +286,8 @@ static const struct field leat_ring_client_fields[] = {
     F(leat_ring_client, tail, "release by client; acquire by node"),
     F(leat_ring_client, completion_head, "completions taken; release by client"),
     F(leat_ring_client, armed, "EVENTS: asks to be woken; release by client"),
+    F(leat_ring_client, sleeps, "doorbells: the client's ticket"),
+    F(leat_ring_client, follows, "doorbells: a bit for each log id modulo 64 that wakes the client"),
 };
 
 static const struct field leat_ring_node_fields[] = {
@@ -304,6 +306,9 @@ static const struct field leat_ring_node_fields[] = {
     F(leat_ring_node, lineage.worker_count, "worker count"),
     F(leat_ring_node, lineage.reserved, "zero"),
     F(leat_ring_node, lineage.workers, "each worker's lineage, as in its vote witness"),
+    F(leat_ring_node, padding, "zero"),
+    F(leat_ring_node, worker_sleeps, "doorbells: the worker's ticket; 0: it is awake"),
+    F(leat_ring_node, woken, "doorbells: the client's last ticket that was served"),
 };
 
 static const struct field leat_ring_record_fields[] = {

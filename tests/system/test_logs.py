@@ -223,7 +223,8 @@ def asked_anywhere(cluster):
     wait_for(lambda: not cluster.nodes[0].state(log)["leader"], "no leader", 20)
     for words in (["log", "trim", "moved", "--position", "0"], ["transfer", "moved"]):
         done = ask(cluster.nodes[0], *words)
-        check(done.returncode != 0 and "no leader" in done.stderr, f"{words} without a leader: {done}")
+        check(done.returncode != 0 and ("no leader" in done.stderr or "no quorum" in done.stderr),
+              f"{words} without a leader: {done}")
 
 
 def least_budget(cluster):

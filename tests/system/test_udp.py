@@ -177,6 +177,20 @@ def small_buffers(cluster):
     settle_large(cluster, [])
 
 
+def large_records_through_small_buffers(cluster):
+    """Records that exceed the buffer, forwarded by a follower, are sent about once."""
+    configure(cluster, one_address(1), ["{kind: udp, socket_buffer: 416KiB}"] * 3)
+    cluster.start()
+    follower, total = cluster.follower(), 16 << 20
+    done = subprocess.run([LEAT, "append", "--socket", follower.socket, "--raw", "--size", "1MiB", "--timeout", "60s"],
+                          input=bytes(total), capture_output=True, timeout=120)
+    check(done.returncode == 0, done.stderr)
+    cluster.level()
+    sent = sum(counted(node, "tx_bytes") for node in cluster.nodes)
+    # Three copies are needed. A node that was descheduled may cause a few more.
+    check(sent < 12 * total, f"{sent} bytes were sent for {total}")
+
+
 def awaited_sockets(node):
     """The kernel's names for the protocols of the sockets in the node's epoll sets."""
     process, names = f"/proc/{node.process.pid}", set()
@@ -238,6 +252,7 @@ TESTS = [
     ("udp: routed, with names that appear late and change", routed_with_names, {}),
     ("udp: two workers, three nodes on one address", workers_on_one_address, {"workers": 2}),
     ("udp: small socket buffers cause no loss storm", small_buffers, {}),
+    ("udp: large records pass through small buffers", large_records_through_small_buffers, {"largest_entry": "1MiB"}),
     ("sleeping workers wait on udp, af_packet and af_xdp sockets", sleeping_workers, {"idle": "block"}),
     ("a port that cannot be opened names the cause", start_errors, {"count": 1}),
 ]

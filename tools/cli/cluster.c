@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #define TIMEOUT_NS 60000000000u
@@ -29,8 +30,9 @@ static const char up_help[] =
     "  --nodes N       1, 3, 5 or 7 [3]\n" DIR_HELP
     "  --net KIND      memif: DPDK over shared memory; udp: kernel sockets on loopback [memif]\n"
     "  --replicated    let the default log accept appends with --ack replicated\n"
-    "  --no-start      only write and format the nodes, so that you can edit "
-    "DIR/nodeN.yaml\n" TIMEOUT_HELP "\n"
+    "  --no-start      only write and format the nodes, so that you can edit DIR/nodeN.yaml;\n"
+    "                  nodes, worker.count, storage.journal and default_log are fixed by "
+    "then\n" TIMEOUT_HELP "\n"
     "example:\n"
     "  leat cluster up && echo hello | leat append && leat tail\n";
 
@@ -197,7 +199,7 @@ static int wish_check(const struct cli_common *common, const struct wish *wish)
     if (wish->node_count_given &&
         (wish->node_count % 2 == 0 || wish->node_count > LEAT_MEMBERS_MAX))
         return cli_usage(common, "--nodes is %" PRIu64 ", expected 1, 3, 5 or 7", wish->node_count);
-    if (wish->net && strcmp(wish->net, "memif") != 0 && strcmp(wish->net, "udp") != 0)
+    if (wish->net && strcasecmp(wish->net, "memif") != 0 && strcasecmp(wish->net, "udp") != 0)
         return cli_usage(common, "--net is '%s', expected memif or udp", wish->net);
     return CLI_OK;
 }
@@ -207,7 +209,7 @@ static int wish_compare(const struct cluster *cluster, const struct wish *wish)
     char made[48] = "";
     if (wish->node_count_given && wish->node_count != cluster->node_count)
         snprintf(made, sizeof(made), "with --nodes %u", cluster->node_count);
-    else if (wish->net && strcmp(wish->net, cluster->net) != 0)
+    else if (wish->net && strcasecmp(wish->net, cluster->net) != 0)
         snprintf(made, sizeof(made), "with --net %s", cluster->net);
     else if (wish->replicated && !cluster->replicated)
         snprintf(made, sizeof(made), "without --replicated");
@@ -215,8 +217,8 @@ static int wish_compare(const struct cluster *cluster, const struct wish *wish)
         return CLI_OK;
     return cli_fail(CLI_USAGE, LEAT_EINVAL,
                     "%s: the cluster in %s was created %s: omit the option, give another --dir, or "
-                    "delete the cluster with leat cluster down --purge",
-                    cluster->command, cluster->dir, made);
+                    "delete the cluster with leat cluster down --purge --dir '%s'",
+                    cluster->command, cluster->dir, made, cluster->dir);
 }
 
 static int up_create(struct cluster *cluster, const struct wish *wish)
@@ -224,7 +226,8 @@ static int up_create(struct cluster *cluster, const struct wish *wish)
     cluster->node_count = wish->node_count_given ? (unsigned)wish->node_count : 3;
     for (unsigned i = 0; i < cluster->node_count; i++)
         cluster->node_ids[i] = i + 1;
-    snprintf(cluster->net, sizeof(cluster->net), "%s", wish->net ? wish->net : "memif");
+    snprintf(cluster->net, sizeof(cluster->net), "%s",
+             wish->net && strcasecmp(wish->net, "udp") == 0 ? "udp" : "memif");
     cluster->replicated = wish->replicated;
     int exit_code = cluster_create(cluster);
     if (exit_code != CLI_OK && cluster->made_dir)
@@ -356,9 +359,10 @@ int cli_cluster_start(int count, char **arguments)
     if (exit_code != CLI_OK)
         return exit_code;
     if (!request.cluster.complete)
-        return cli_fail(CLI_FAILED, LEAT_ECONFIG,
-                        "cluster start: the cluster in %s is incomplete: run leat cluster up",
-                        request.cluster.dir);
+        return cli_fail(
+            CLI_FAILED, LEAT_ECONFIG,
+            "cluster start: the cluster in %s is incomplete: run leat cluster up with this --dir",
+            request.cluster.dir);
     if (cluster_running(&request.cluster) >> index & 1)
         return put_node_result(&request, index, "is already running");
     exit_code = nodes_start(&request, 1u << index);

@@ -88,8 +88,9 @@ struct leat_ring_node {
     struct leat_ring_word closed;          /* a negative enum leat_error: the node let go */
     struct leat_ring_word signaled;        /* `armed` as it was when the client was woken last */
     struct leat_node_lineage lineage;      /* written before the answer to READY */
-    _Alignas(128) struct leat_ring_word worker_sleeps; /* doorbells: its ticket; 0: it is awake */
-    struct leat_ring_word woken; /* doorbells: the client's last ticket that was served */
+    uint8_t padding[128 - sizeof(struct leat_node_lineage) % 128];
+    struct leat_ring_word worker_sleeps; /* doorbells: its ticket; 0: it is awake */
+    struct leat_ring_word woken;         /* doorbells: the client's last ticket that was served */
 };
 _Static_assert(offsetof(struct leat_ring_node, head) == 128, "own cache lines");
 _Static_assert(sizeof(struct leat_ring_node) <= LEAT_RING_HEADER_BYTES, "one page");
