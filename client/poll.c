@@ -75,7 +75,7 @@ int client_start_and_wait(struct leat_client *client, uint32_t log, const void *
     LEAT_ASSERT(append && !append->taken);
     pace.ticket = pace.spins_since_ns = 0;
     while (!append->ended) {
-        client_await(client, &pace, 0, client_next_deadline(client, deadline_ns));
+        client_await(client, &pace, 0, client->deadline_next_ns);
         (void)leat_poll(client, NULL, 0);
     }
     *result = append->result;
