@@ -12,7 +12,7 @@
 #define SLEEP_POLL_MAX_NS   4000000u /* and the longest */
 #define SLEEP_TICK_NS       1000000u /* while a request with a retry timer is in flight */
 #define SLEEP_MAX_NS        100000000u /* warnings about disk space have no deadline of their own */
-#define SLEEP_WRITING_BYTES 1024u      /* sleep_is_writing() */
+#define SLEEP_AWAITED_BYTES 1024u
 
 static uint64_t earlier(uint64_t a, uint64_t b)
 {
@@ -115,12 +115,11 @@ static uint64_t sleep_deadline_ns(const struct node_sleep *sleep)
     return earlier(until_ns, leat_storage_deadline_ns(env->storage));
 }
 
-/* Under load, a durable append that arrives during a journal write waits for that write anyway.
- * The worker then sleeps until the write completes, and takes all such appends in one pass. */
-static bool sleep_is_writing(const struct node_worker *worker)
+/* Many durable appends wait for disks, and nobody for memory. A spin would gain them little. */
+static bool sleep_awaits_disks(const struct node_worker *worker)
 {
-    return worker->logs.awaited_bytes >= SLEEP_WRITING_BYTES && worker->logs.active_count == 0 &&
-           !worker_awaits_memory(&worker->env) && leat_storage_is_writing(worker->env.storage);
+    return worker->logs.awaited_bytes >= SLEEP_AWAITED_BYTES && worker->logs.active_count == 0 &&
+           !worker_awaits_memory(&worker->env);
 }
 
 /* ---- sleeping ---- */
@@ -151,9 +150,12 @@ void sleep_after_pass(struct node_sleep *sleep, unsigned work)
         sleep_wake_workers(sleep);
     if (work > 0)
         sleep_wake_background(sleep);
-    bool writing = work == 0 && sleep_is_writing(worker);
-    if (!leat_idle_blocks(sleep->idle, now_ns, work, worker->env.expect_ns, !writing))
+    bool awaits_disks = work == 0 && sleep_awaits_disks(worker);
+    if (!leat_idle_blocks(sleep->idle, now_ns, work, worker->env.expect_ns, !awaits_disks))
         return;
+    /* A durable append that arrives during a journal write waits for that write anyway. The worker
+     * sleeps until the write completes, and takes all such appends in one pass. */
+    bool writing = awaits_disks && leat_storage_is_writing(worker->env.storage);
     uint64_t until_ns = sleep_deadline_ns(sleep);
     if (writing)
         until_ns = earlier(until_ns, now_ns + SLEEP_TICK_NS);
