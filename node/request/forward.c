@@ -16,8 +16,8 @@
 
 /* ---- at the follower ---- */
 
-#define FORWARD_ABANDONED_NS 20000000u /* a record that is partly sent, and not tried for so long  \
-                                        */
+/* A partly sent record is abandoned after this long without another attempt. */
+#define FORWARD_ABANDONED_NS 20000000u
 
 struct forward_datagram {
     struct leat_wire_header header;

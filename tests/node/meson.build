@@ -4,7 +4,8 @@ alone = {'catalogue': ['catalogue/catalogue'], 'replay': ['peer/replay'], 'held'
   'lifecycle': ['lifecycle', 'catalogue/catalogue', 'common/held'], 'heartbeats': ['log/heartbeats', 'log/worker_logs'],
   'absence': ['log/absence'], 'slow_disk': ['log/slow_disk'], 'pages': [], 'probe': ['peer/probe']}
 # What leaves the node, the test takes.
-wraps = {'forward': ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=leat_port_datagram_bytes_max'],
+wraps = {'forward': ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=leat_port_datagram_bytes_max',
+    '-Wl,--wrap=leat_port_is_full'],
   'gather': ['-Wl,--wrap=session_append']}
 with_core = [node_dep.partial_dependency(compile_args: true, includes: true), replication_dep, base_dep]
 needs = {'lifecycle': node_dep, 'heartbeats': with_core, 'absence': with_core, 'slow_disk': with_core,

@@ -155,6 +155,14 @@ uint32_t __wrap_leat_port_datagram_bytes_max(const struct leat_port *port)
     return 9000;
 }
 
+bool __wrap_leat_port_is_full(struct leat_port *port, unsigned peer);
+bool __wrap_leat_port_is_full(struct leat_port *port, unsigned peer)
+{
+    (void)port;
+    (void)peer;
+    return false;
+}
+
 int __wrap_leat_port_send(struct leat_port *port, unsigned peer, unsigned to_worker,
                           const void *header, uint32_t header_bytes, const void *range,
                           uint32_t payload_bytes, uint32_t arena, uint64_t position);
