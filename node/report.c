@@ -99,7 +99,7 @@ static void limits_report(const struct node_worker *first, const struct logs *lo
 void report_start(const struct node_worker *first)
 {
     const struct leat_config *config = first->env.config;
-    static const char *const idles[] = {"spin", "yield", "sleep"};
+    static const char *const idles[] = {"spin", "yield", "sleep", "block"};
     char lcores[LEAT_WORKERS_MAX * 8];
     lcores_text(config, lcores, sizeof(lcores));
     logger_line(
