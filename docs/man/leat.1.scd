@@ -88,7 +88,8 @@ across a restart of the node.
 	Appends as a writer of epoch _N_. See *fence*.
 
 *--timeout* _TIME_, *--in-flight* _N_, *-q*, *--quiet*
-	The deadline of each append (10s); the most pending appends (1024); no progress or summary.
+	The deadline of each append, and of a busy node's first answer (10s); the most pending appends
+	(1024); no progress or summary.
 
 *append* stops at the first record that fails. The message names the record by its index in the
 input, from 0. It counts the records that were appended, that were certainly not appended, and whose

@@ -17,6 +17,7 @@ import subprocess
 import sys
 import termios
 import threading
+import time
 
 from cluster import LEAT, LEATD, PATIENCE, check, run_tests, wait_for
 
@@ -358,6 +359,15 @@ def many_sessions(cluster):
     check(len(lines) == 151 and lines[0].split()[0] == "SESSION", f"{len(lines)} lines")
 
 
+def waits_for_a_busy_node(cluster):
+    node = cluster.start()
+    node.pause()
+    began = time.monotonic()
+    run("append", "--socket", node.socket, "--timeout", "2500ms", "-", data=b"one\n", code=3)
+    check(time.monotonic() - began >= 2.5, "append gave up before its timeout")
+    node.go_on()
+
+
 COMPLETE = """source "$1"; shift; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _leat; printf '%s\\n' "${COMPREPLY[@]}" """
 
 
@@ -575,6 +585,7 @@ TESTS = [
     ("a node is watched", watched, {"count": 1}),
     ("a node with many logs is watched on a terminal", watched_on_a_terminal, {"count": 1}),
     ("many sessions", many_sessions, {"count": 1}),
+    ("append waits for a busy node", waits_for_a_busy_node, {"count": 1}),
     ("bash completes", completed, {"count": 1}),
     ("round trips in every form, from each node", round_trips, {}),
     ("a log is followed", followed, {}),

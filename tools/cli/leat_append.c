@@ -495,9 +495,8 @@ static int append_run(struct append_run *run, const struct cli_common *common, u
 {
     struct leat_options attach = {.socket = common->socket,
                                   .ring_bytes = RING_BYTES,
-                                  .in_flight_max = (uint32_t)run->in_flight,
-                                  .attach_timeout_ns = 2000000000};
-    int rc = leat_attach(&attach, &run->client);
+                                  .in_flight_max = (uint32_t)run->in_flight};
+    int rc = cli_attach_within(&attach, run->timeout_ns, &run->client);
     if (rc != LEAT_OK)
         return cli_fail_look(common, rc); /* nothing was appended */
     int exit_code = CLI_OK;

@@ -144,6 +144,11 @@ const char *cli_log_suggestion(const struct cli_common *common, const char *name
 /* Attaches with a small ring, for what appends little or nothing. */
 int cli_attach(const struct cli_common *common, struct leat_client **ret_client);
 
+/* leat_attach(). A missing node is reported after two seconds. A node that accepts the connection
+ * gets all of `timeout_ns`, because it allocates the rings of new clients one after another. */
+int cli_attach_within(struct leat_options *options, uint64_t timeout_ns,
+                      struct leat_client **ret_client);
+
 /* ---- leat_arguments.c ---- */
 
 /* Stores the options' values and sets the operands. CLI_OK, or an exit code after its message. */

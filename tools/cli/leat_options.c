@@ -189,12 +189,25 @@ int cli_only_log(struct cli_common *common, const char *option, bool optional, u
     return exit_code == CLI_OK ? cli_log_operand(common, option, ret_log) : exit_code;
 }
 
+#define ATTACH_NS 2000000000u
+
 int cli_attach(const struct cli_common *common, struct leat_client **ret_client)
 {
     struct leat_options options = {.socket = common->socket,
                                    .ring_bytes = 64u << 10,
                                    .in_flight_max = 64,
-                                   .attach_timeout_ns = 2000000000};
+                                   .attach_timeout_ns = ATTACH_NS};
     int rc = leat_attach(&options, ret_client);
     return rc == LEAT_OK ? CLI_OK : cli_fail_look(common, rc);
+}
+
+int cli_attach_within(struct leat_options *options, uint64_t timeout_ns,
+                      struct leat_client **ret_client)
+{
+    options->attach_timeout_ns = ATTACH_NS;
+    int rc = leat_attach(options, ret_client);
+    if (rc != LEAT_EDEADLINE || timeout_ns <= ATTACH_NS)
+        return rc;
+    options->attach_timeout_ns = timeout_ns - ATTACH_NS;
+    return leat_attach(options, ret_client);
 }
