@@ -320,7 +320,8 @@ class Strangers(Row):
         twin.format()
         twin.start()
         self.double = twin
-        wait_for(lambda: any(n.says("is refused") for n in stage.cluster.nodes[1:]), "the twin to be refused", 30)
+        texts = (f"node {first.id} is refused", f"node {first.id}: ignoring a HELLO")
+        wait_for(lambda: any(n.says(text) for n in stage.cluster.nodes[1:] for text in texts), "the twin to be refused", 30)
         stage.note(f"a second node {first.id} is refused")
 
     def inject(self, stage):

@@ -243,7 +243,8 @@ def twin(cluster, wires, twins):
     double.format()
     double.start()
     twins.append(double)
-    wait_for(lambda: any(node.says("is refused") for node in cluster.nodes[1:]), "the second node 1 to be refused", 30)
+    wait_for(lambda: any(node.says(text) for node in cluster.nodes[1:] for text in ("node 1 is refused", "node 1: ignoring a HELLO")),
+             "the second node 1 to be refused", 30)
     grows(cluster.nodes[1], 4000, 60)
     refused = sum(wait_for(node.status, "status")["drops"]["IDENTITY"] for node in cluster.nodes[1:])
     check(refused > 0, "no foreign identity was counted")
