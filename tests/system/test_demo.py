@@ -141,7 +141,7 @@ def kept(cluster, *arguments):
         read = subprocess.run(tail, shell=True, check=True, capture_output=True, timeout=20).stdout
         check(read == b"one line onlyhello\n", f"read back {read}")
     finally:
-        subprocess.run(end, shell=True, check=True, timeout=20)
+        subprocess.run(end, shell=True, check=True, capture_output=True, timeout=20)
     demo.nothing_is_left()
 
 
