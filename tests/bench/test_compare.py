@@ -23,7 +23,7 @@ import compare  # noqa: E402
 from chart import draw  # noqa: E402
 from systems import SYSTEMS, Failed, NotUp, System  # noqa: E402
 
-POINT = {"size": 64, "inflight": 4, "seconds": 0.4, "warm": 0.1}
+POINT = {"size": 64, "inflight": 4, "seconds": 0.4, "warm": 0.1, "busy": 0}
 
 
 def check(condition, text):
