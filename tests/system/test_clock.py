@@ -103,10 +103,18 @@ def clock_jumps(cluster):
     clock.shift(-YEAR)
     stamps_are_right(node, "week")
     clock.shift(0)
+    restored = time.time_ns()
+
+    def newest_after_append():
+        leat(node, "append", "--log", "week", "--quiet", data=b"later\n")
+        end = json.loads(leat(node, "tail-position", "week", "--json"))["next_offset"]
+        return records(node, "week", "--from", str(end - 1))[0]
+    # A single node may have followed its clock back. Its timestamps then stand still until it reads the clock again.
+    wait_for(lambda: newest_after_append()["time_ns"] > restored, "timestamps to advance again", every=0.1)
     since = time.time_ns()
-    leat(node, "append", "--log", "week", "--quiet", data=b"later\n")
+    later = newest_after_append()
     found = records(node, "week", "--from", f"time:{since}")
-    check(found and found[-1]["offset"] == 3502 and len(found) <= 3, f"a time seek finds {len(found)} records")
+    check(found and found[-1]["offset"] == later["offset"] and len(found) <= 3, f"a time seek finds {len(found)} records")
     cluster.level()
     check(all(other.now(week)["base"] == 0 for other in cluster.nodes), "fresh records were trimmed")
 
