@@ -109,7 +109,7 @@ def clock_jumps(cluster):
         leat(node, "append", "--log", "week", "--quiet", data=b"later\n")
         end = json.loads(leat(node, "tail-position", "week", "--json"))["next_offset"]
         return records(node, "week", "--from", str(end - 1))[0]
-    # A single node may have followed its clock back. Its timestamps then stand still until it reads the clock again.
+    # A single node may have followed its clock back. Its timestamps then stand still until its next reading.
     wait_for(lambda: newest_after_append()["time_ns"] > restored, "timestamps to advance again", every=0.1)
     since = time.time_ns()
     later = newest_after_append()
