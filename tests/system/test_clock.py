@@ -114,7 +114,8 @@ def clock_jumps(cluster):
     since = time.time_ns()
     later = newest_after_append()
     found = records(node, "week", "--from", f"time:{since}")
-    check(found and found[-1]["offset"] == later["offset"] and len(found) <= 3, f"a time seek finds {len(found)} records")
+    check(found and found[-1]["offset"] == later["offset"] and len(found) <= 3,
+          f"a time seek finds {len(found)} records")
     cluster.level()
     check(all(other.now(week)["base"] == 0 for other in cluster.nodes), "fresh records were trimmed")
 
