@@ -19,6 +19,15 @@ void peers_send(struct node_log *log, unsigned peer, unsigned kind, const void *
                     body, body_bytes, payload, payload_bytes);
 }
 
+/* How far the replica answers for its disk. An uncertain one may have lost its newest journal
+ * records and admits it (U1), so a peer must not take it for a restored copy. */
+static uint64_t links_durable_high(const struct leat_core *core)
+{
+    if (core->uncertain)
+        return UINT64_MAX;
+    return core->damaged ? core->claim_end : core->durable_pos;
+}
+
 static struct hello_logs links_own(const struct log_table *logs)
 {
     struct hello_logs own = {.durable_high = {UINT64_MAX, UINT64_MAX}};
@@ -27,8 +36,7 @@ static struct hello_logs links_own(const struct log_table *logs)
         if (!log)
             continue;
         own.is_here[id] = true;
-        const struct leat_core *core = &log->core;
-        own.durable_high[id] = core->damaged ? core->claim_end : core->durable_pos;
+        own.durable_high[id] = links_durable_high(&log->core);
         own.genesis_crc[id] = logs->genesis_crc[id];
     }
     return own;
