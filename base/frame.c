@@ -132,6 +132,10 @@ static bool frame_length_is_legal(const struct leat_log_shape *shape, uint64_t p
         return payload_bytes == sizeof(struct leat_trim_payload);
     case LEAT_FRAME_CATALOGUE:
         return payload_bytes == sizeof(struct leat_catalogue_payload);
+    case LEAT_FRAME_CONFIG:
+        return payload_bytes == sizeof(struct leat_log_config);
+    case LEAT_FRAME_CLUSTER:
+        return payload_bytes == sizeof(struct leat_cluster_payload);
     case LEAT_FRAME_FENCE:
         return payload_bytes == sizeof(struct leat_fence_payload);
     case LEAT_FRAME_REFUSED:
@@ -167,8 +171,11 @@ static bool frame_keeps_rules(const struct leat_log_shape *shape, const struct l
         return false;
     if (leat_frame_more(frame) > 0 && !frame_may_hold_several(frame, payload))
         return false;
-    if (leat_frame_type(frame) != LEAT_FRAME_TERM)
+    if (leat_frame_type(frame) == LEAT_FRAME_RECORD)
         return frame->term == chain->term;
+    if (leat_frame_type(frame) != LEAT_FRAME_TERM)
+        return frame->term == chain->term &&
+               (leat_frame_type(frame) != LEAT_FRAME_CONFIG || leat_log_config_is_sane(payload));
     struct leat_term_payload term;
     memcpy(&term, payload, sizeof(term));
     return frame->term > chain->term && term.term == frame->term &&
@@ -311,17 +318,42 @@ static bool base_catalogue_is_sane(const struct leat_base *base)
     return true;
 }
 
+/* A placement is all zeros below feature level 2, and beside the row of a deleted log. */
+static bool base_membership_is_sane(const struct leat_base *base)
+{
+    if (base->config && !leat_log_config_is_sane(base->config))
+        return false;
+    if (!base->nodes)
+        return true;
+    for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
+        if (!leat_node_row_is_sane(&base->nodes[i]) ||
+            base->nodes[i].node_id > base->head->last_node_id)
+            return false;
+    }
+    if (base->head->feature_level < LEAT_FEATURE_LEVEL_MEMBERSHIP)
+        return true;
+    for (unsigned i = 0; i < base->head->catalogue_count; i++) {
+        if (!(base->catalogue[i].flags & LEAT_CATALOGUE_DELETED) &&
+            (base->placements[i].log_id != base->catalogue[i].log_id ||
+             !leat_placement_is_sane(&base->placements[i], base->nodes)))
+            return false;
+    }
+    return true;
+}
+
 int leat_base_parse(const void *payload, uint32_t length_bytes, struct leat_base *ret_base)
 {
     const struct leat_base_head *head = payload;
     if (length_bytes < sizeof(*head))
         return LEAT_ECORRUPT;
-    if (head->version != LEAT_BASE_VERSION)
+    if (head->version != LEAT_BASE_VERSION && (head->version != LEAT_BASE_VERSION_MEMBERSHIP ||
+                                               head->feature_level > LEAT_FEATURE_LEVEL_MAX))
         return LEAT_EVERSION;
     if (!base_head_is_sane(head) || leat_base_payload_bytes(head) != length_bytes)
         return LEAT_ECORRUPT;
     *ret_base = leat_base_parts(payload);
     bool is_sane = base_members_are_sane(ret_base) && base_sessions_are_sane(ret_base) &&
-                   base_closed_are_sane(ret_base) && base_catalogue_is_sane(ret_base);
+                   base_closed_are_sane(ret_base) && base_catalogue_is_sane(ret_base) &&
+                   base_membership_is_sane(ret_base);
     return is_sane ? LEAT_OK : LEAT_ECORRUPT;
 }

@@ -143,7 +143,7 @@ static uint64_t least(uint64_t a, uint64_t b)
  * fit a window. */
 static uint64_t entry_bytes_that_fit(uint64_t window)
 {
-    return window > LEAT_BASE_PAYLOAD_BYTES_MAX ? (window - LEAT_BASE_PAYLOAD_BYTES_MAX) / 2 : 0;
+    return window > LEAT_BASE_WINDOW_BYTES ? (window - LEAT_BASE_WINDOW_BYTES) / 2 : 0;
 }
 
 /* For sizes that leat_log_sizes_are_legal() refuses: names the first option that is wrong. */
@@ -174,7 +174,7 @@ static void explain_window(const struct leat_catalogue_row *row, uint64_t window
                            unsigned why_bytes)
 {
     char given[LEAT_AMOUNT_BYTES], arena_text[LEAT_AMOUNT_BYTES], window_text[LEAT_AMOUNT_BYTES];
-    uint64_t needed = 2 * (uint64_t)row->entry_bytes_max + LEAT_BASE_PAYLOAD_BYTES_MAX;
+    uint64_t needed = 2 * (uint64_t)row->entry_bytes_max + LEAT_BASE_WINDOW_BYTES;
     uint64_t arena = row->arena_bytes;
     while (arena / 4 < needed)
         arena *= 2;

@@ -5,6 +5,8 @@
  * follower needs to go on from B.
  *
  * payload = struct leat_base_head, then members, sessions, closed sessions, catalogue entries.
+ * Version 5 continues with the log's configuration and, in log 0, the node table and a placement
+ * for each catalogue entry. A log uses it from its first CONFIG or CLUSTER frame on.
  */
 #ifndef LEAT_BASE_BASE_FRAME_H
 #define LEAT_BASE_BASE_FRAME_H
@@ -15,10 +17,11 @@
 #include "base/access.h"
 #include "base/frame.h"
 #include "base/limits.h"
+#include "base/membership.h"
 
-#define LEAT_BASE_VERSION 4u
-#define LEAT_MEMBERS_MAX  7u
-#define LEAT_LOGS_MAX     1024u
+#define LEAT_BASE_VERSION            4u
+#define LEAT_BASE_VERSION_MEMBERSHIP 5u
+#define LEAT_LOGS_MAX                1024u
 
 enum leat_base_flag {
     LEAT_BASE_ACCEPTS_REPLICATED = 1, /* the log accepts appends at the replicated level (W5) */
@@ -48,13 +51,16 @@ struct leat_base_head {
     uint16_t closed_count;
     uint64_t fence_epoch;        /* writers below it are shut out; 0: none was ever set */
     uint64_t closed_unknown_pos; /* of the newest SESSION_CLOSE that is not listed; 0: all are */
-    uint64_t reserved_words[2];
+    uint32_t feature_level;      /* version 5 of log 0; else 0 */
+    uint32_t last_node_id;       /* likewise: the highest that was ever given */
+    uint64_t reserved;
 };
 _Static_assert(sizeof(struct leat_base_head) == 160, "no padding");
 
+/* A founder of the log (MB11). */
 struct leat_base_member {
     uint32_t node_id;
-    uint32_t flags; /* reserved: learner */
+    uint32_t flags; /* reserved */
 };
 _Static_assert(sizeof(struct leat_base_member) == 8, "no padding");
 
@@ -115,17 +121,51 @@ struct leat_catalogue_payload {
 };
 _Static_assert(sizeof(struct leat_catalogue_payload) == 152, "no padding");
 
-#define LEAT_BASE_PAYLOAD_BYTES_MAX                                                                \
+enum leat_cluster_effect {
+    LEAT_EFFECT_NODE = 1,   /* `node` replaces row `index` of the node table */
+    LEAT_EFFECT_LEVEL = 2,  /* the feature level becomes `result`; the node table takes effect */
+    LEAT_EFFECT_PLACE = 3,  /* `placement` replaces its log's */
+    LEAT_EFFECT_CREATE = 4, /* a new log: `row` and `placement` */
+};
+
+/* The payload of a CLUSTER frame (log 0 only). What an effect does not use is zero. */
+struct leat_cluster_payload {
+    uint16_t effect; /* enum leat_cluster_effect */
+    uint16_t index;
+    uint32_t result;          /* for the request's answer */
+    struct leat_uuid request; /* zero: the leader's own decision */
+    struct leat_node_row node;
+    struct leat_placement_row placement;
+    struct leat_catalogue_row row;
+};
+_Static_assert(sizeof(struct leat_cluster_payload) == 456, "no padding");
+
+/* A log's window keeps this much for a BASE frame beside the largest entry. */
+#define LEAT_BASE_WINDOW_BYTES                                                                     \
     (sizeof(struct leat_base_head) + LEAT_MEMBERS_MAX * sizeof(struct leat_base_member) +          \
      LEAT_SESSIONS_MAX * sizeof(struct leat_session_row) +                                         \
      LEAT_SESSIONS_CLOSED * sizeof(struct leat_session_closed) +                                   \
      LEAT_LOGS_MAX * LEAT_CATALOGUE_ROW_BYTES)
+/* Log 0's is the largest, although it has no sessions. */
+#define LEAT_BASE_PAYLOAD_BYTES_MAX                                                                \
+    (sizeof(struct leat_base_head) + LEAT_MEMBERS_MAX * sizeof(struct leat_base_member) +          \
+     sizeof(struct leat_log_config) + LEAT_NODES_MAX * sizeof(struct leat_node_row) +              \
+     LEAT_LOGS_MAX * (LEAT_CATALOGUE_ROW_BYTES + sizeof(struct leat_placement_row)))
+_Static_assert(LEAT_BASE_WINDOW_BYTES + sizeof(struct leat_log_config) <=
+                   LEAT_BASE_PAYLOAD_BYTES_MAX,
+               "no other log's is larger");
 _Static_assert(LEAT_BASE_PAYLOAD_BYTES_MAX + LEAT_FRAME_HEADER_BYTES < LEAT_SEGMENT_BYTES_MIN / 4,
                "a base frame leaves the smallest segment its room");
 
 static inline uint32_t leat_base_payload_bytes(const struct leat_base_head *head)
 {
-    return (uint32_t)(sizeof(*head) + head->member_count * sizeof(struct leat_base_member) +
+    size_t membership_bytes = 0;
+    if (head->version == LEAT_BASE_VERSION_MEMBERSHIP)
+        membership_bytes = sizeof(struct leat_log_config) +
+                           (head->log_id == 0 ? LEAT_NODES_MAX * sizeof(struct leat_node_row) : 0) +
+                           head->catalogue_count * sizeof(struct leat_placement_row);
+    return (uint32_t)(sizeof(*head) + membership_bytes +
+                      head->member_count * sizeof(struct leat_base_member) +
                       head->session_count * sizeof(struct leat_session_row) +
                       head->closed_count * sizeof(struct leat_session_closed) +
                       head->catalogue_count * LEAT_CATALOGUE_ROW_BYTES);
@@ -138,6 +178,9 @@ struct leat_base {
     const struct leat_session_row *sessions;
     const struct leat_session_closed *closed;
     const struct leat_catalogue_row *catalogue;
+    const struct leat_log_config *config;        /* NULL in version 4 */
+    const struct leat_node_row *nodes;           /* likewise, and in other logs than 0 */
+    const struct leat_placement_row *placements; /* likewise */
 };
 
 /* Of a payload that leat_base_parse accepted. */
@@ -148,6 +191,12 @@ static inline struct leat_base leat_base_parts(const void *payload)
     base.sessions = (const void *)(base.members + base.head->member_count);
     base.closed = (const void *)(base.sessions + base.head->session_count);
     base.catalogue = (const void *)(base.closed + base.head->closed_count);
+    if (base.head->version == LEAT_BASE_VERSION_MEMBERSHIP)
+        base.config = (const void *)(base.catalogue + base.head->catalogue_count);
+    if (base.config && base.head->log_id == 0) {
+        base.nodes = (const void *)(base.config + 1);
+        base.placements = (const void *)(base.nodes + LEAT_NODES_MAX);
+    }
     return base;
 }
 

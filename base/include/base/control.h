@@ -49,9 +49,14 @@ enum leat_control_kind {
                                  are there (base/ring.h); else: also when this log moved */
     LEAT_CONTROL_DAMAGE_ACCEPT = 14, /* log_id */
     LEAT_CONTROL_SESSION_CLOSE = 15, /* log_id, client */
-    LEAT_CONTROL_KIND_LAST = LEAT_CONTROL_SESSION_CLOSE,
+    LEAT_CONTROL_CLUSTER = 16,       /* a struct leat_control_cluster; change.request names it ->
+                                        position: the result. Done when this node has applied it */
+    LEAT_CONTROL_KIND_LAST = LEAT_CONTROL_CLUSTER,
 };
 
+#define LEAT_CONTROL_STATUS_ONE 1u
+#define LEAT_CONTROL_STATUS_CLUSTER                                                                \
+    2u /* as STATUS's position: the nodes, and where each log lives */
 #define LEAT_CONTROL_DOUBT     1u
 #define LEAT_CONTROL_DOORBELLS 1u
 
@@ -68,6 +73,13 @@ struct leat_control_request {
     struct leat_catalogue_payload change; /* CHANGE; else zero */
 };
 _Static_assert(sizeof(struct leat_control_request) == 208, "no padding");
+
+/* The one request that is longer. */
+struct leat_control_cluster {
+    struct leat_control_request head;
+    struct leat_cluster_request cluster;
+};
+_Static_assert(sizeof(struct leat_control_cluster) == 448, "no padding");
 
 struct leat_control_reply {
     uint32_t magic;

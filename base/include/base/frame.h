@@ -47,18 +47,19 @@ enum leat_frame_type {
     LEAT_FRAME_SESSION_CLOSE = 6, /* struct leat_session_payload */
     LEAT_FRAME_TRIM = 7,          /* struct leat_trim_payload */
     LEAT_FRAME_CATALOGUE = 8,     /* log 0's changes: struct leat_catalogue_payload */
-    LEAT_FRAME_CONFIG = 9,        /* reserved: membership */
+    LEAT_FRAME_CONFIG = 9,        /* who votes: struct leat_log_config */
     LEAT_FRAME_FENCE = 10,        /* struct leat_fence_payload */
     LEAT_FRAME_PREPARE = 11,      /* reserved: transactions over logs */
     LEAT_FRAME_DECIDE = 12,       /* reserved: transactions over logs */
     LEAT_FRAME_REFUSED = 13,      /* struct leat_refused_payload: an append that did not hold */
+    LEAT_FRAME_CLUSTER = 14,      /* log 0's nodes and placements: struct leat_cluster_payload */
 };
 
 #define LEAT_FRAME_TYPES_BUILT                                                                     \
     (1u << LEAT_FRAME_RECORD | 1u << LEAT_FRAME_PAD | 1u << LEAT_FRAME_TERM |                      \
      1u << LEAT_FRAME_BASE | 1u << LEAT_FRAME_SESSION_OPEN | 1u << LEAT_FRAME_SESSION_CLOSE |      \
      1u << LEAT_FRAME_TRIM | 1u << LEAT_FRAME_CATALOGUE | 1u << LEAT_FRAME_FENCE |                 \
-     1u << LEAT_FRAME_REFUSED)
+     1u << LEAT_FRAME_REFUSED | 1u << LEAT_FRAME_CONFIG | 1u << LEAT_FRAME_CLUSTER)
 
 enum leat_frame_flag {
     LEAT_FRAME_FLAG_CONTINUES = 1 << 16,   /* RECORD: its batch goes on in the next frame; no

@@ -24,7 +24,8 @@
 #include <stdint.h>
 
 #define LEAT_WORKERS_MAX    16u
-#define LEAT_PORT_PEERS_MAX 7u
+#define LEAT_PORT_PEERS_MAX 63u
+#define LEAT_PORT_STRANGER  UINT16_MAX /* as a packet's peer: leat_port_admit_strangers() */
 #define LEAT_PORT_BURST_MAX 64u
 #define LEAT_WORKERS_MAX    16u /* of one process */
 /* Datagrams, or ARP news, that wait for one worker from one other: four bursts. */
@@ -178,6 +179,20 @@ uint32_t leat_port_datagram_bytes_max(const struct leat_port *port);
  * ARP). Answers ARP and ICMP echo on the way. Never blocks. */
 unsigned leat_port_receive(struct leat_port *port, uint64_t now_ns, struct leat_packet *packets,
                            unsigned max);
+
+/* Makes `index` (below LEAT_PORT_PEERS_MAX) stand for this peer, or for none if `peer` is NULL.
+ * Drops what is queued for the former one. Copies `peer->host`. Each worker calls it for its own
+ * port. Returns 0, or LEAT_EINVAL if the port cannot reach such a peer: memif reaches only the node
+ * that had this index when the port was opened, and only UDP resolves names. */
+int leat_port_set_peer(struct leat_port *port, unsigned index, const struct leat_port_peer *peer);
+
+/* While set, a datagram from an unknown address is delivered if it begins with a HELLO. Its peer is
+ * LEAT_PORT_STRANGER. */
+void leat_port_admit_strangers(struct leat_port *port, bool admit);
+
+/* The address and UDP port that a stranger's packet came from. Before the packet is released. */
+void leat_port_source(const struct leat_port *port, const struct leat_packet *packet,
+                      uint32_t *ret_ipv4, uint16_t *ret_udp_port);
 
 /* Gives packets back. */
 void leat_port_release(struct leat_port *port, const struct leat_packet *packets, unsigned count);

@@ -33,14 +33,15 @@ struct leat_config_node {
     uint16_t worker_count;             /* 0: as many as this node */
     uint16_t udp_port_base;            /* 0: net.udp_port */
     char host[LEAT_CONFIG_TEXT_BYTES]; /* a name instead of `ipv4`; empty: none */
+    char rack[LEAT_RACK_BYTES];        /* empty: none */
 };
 
 struct leat_config {
     char path[LEAT_CONFIG_TEXT_BYTES]; /* of the file itself */
     struct leat_uuid cluster;
     uint32_t node_id;
-    uint32_t node_count; /* 1, 3, 5 or 7, this node included, sorted by id */
-    struct leat_config_node nodes[LEAT_MEMBERS_MAX];
+    uint32_t node_count; /* this node included, sorted by id */
+    struct leat_config_node nodes[LEAT_NODES_MAX];
 
     char data_dir[LEAT_CONFIG_TEXT_BYTES];
     char arena_dir[LEAT_CONFIG_TEXT_BYTES]; /* on tmpfs; default /dev/shm/leat-<uid> */
@@ -77,6 +78,13 @@ struct leat_config {
     uint64_t window_bytes;
     uint64_t session_ttl_ns;
     uint64_t clock_step_after_ns;
+
+    struct {
+        uint64_t dead_after_ns;       /* a silent node's replicas are rebuilt elsewhere; 0: never */
+        uint64_t rebuild_bytes_per_s; /* of each new replica's catch-up; 0: no limit */
+        uint64_t balance_after_ns;    /* a preferred leader is intact for so long first; 0: off */
+        uint64_t mirror_idle_ns;      /* a mirror without clients is deleted */
+    } placement;
 
     uint64_t arena_budget_bytes; /* of all logs' arenas together */
 
