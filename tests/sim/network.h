@@ -48,6 +48,11 @@ extern struct sim_network network;
 
 /* The port of a worker that is up; NULL: none. */
 void network_attach(unsigned host, unsigned worker, struct leat_port *port);
+struct datagram;
+/* Puts a datagram on its link, which takes it over. */
+void network_transmit(struct datagram *datagram);
+/* port.c: the event of its arrival. `context` is the datagram. */
+void port_deliver(void *context, uint64_t argument);
 /* No link is cut any more. */
 void network_join(void);
 /* Nothing comes to the host or from it until then. */

@@ -13,6 +13,7 @@
 #include "check.h"
 #include "cluster.h"
 #include "datagram.h"
+#include "dataplane/wire.h"
 #include "faults.h"
 #include "leat/error.h"
 #include "network.h"
@@ -50,6 +51,7 @@ struct leat_port {
     struct leat_port *next;
     struct leat_port_config config;
     unsigned host;
+    bool admits_strangers;
     struct datagram *first, *last;
     unsigned waiting;
     struct sim_thread *sleeper; /* that a datagram wakes */
@@ -60,39 +62,14 @@ struct leat_port {
     struct leat_port_counters counters;
 };
 
-struct sim_network network;
 static struct leat_port *attached[SIM_HOSTS_MAX][LEAT_WORKERS_MAX];
 static unsigned addresses[SIM_HOSTS_MAX]; /* whose a host has: its own, or a clone's */
 
-/* ---- links ---- */
+/* ---- addresses and arrivals ---- */
 
 void network_attach(unsigned host, unsigned worker, struct leat_port *port)
 {
     attached[host][worker] = port;
-}
-
-void network_join(void)
-{
-    for (unsigned i = 0; i < SIM_HOSTS_MAX; i++) {
-        for (unsigned j = 0; j < SIM_HOSTS_MAX; j++)
-            network.links[i][j].cut = false;
-    }
-}
-
-void network_cut_off(unsigned host)
-{
-    for (unsigned i = 0; i < SIM_HOSTS_MAX; i++)
-        network.links[host][i].cut = network.links[i][host].cut = true;
-}
-
-void network_heal(void)
-{
-    struct sim_network healed = {.delay_ns = network.delay_ns,
-                                 .jitter_ns = network.jitter_ns,
-                                 .sent = network.sent,
-                                 .delivered = network.delivered,
-                                 .lost = network.lost};
-    network = healed;
 }
 
 /* Where the port's node believes a peer to be. */
@@ -114,7 +91,7 @@ static bool never_left(const struct datagram *datagram)
     return network.power_cut_ns[datagram->from] - datagram->sent_ns < CARD_NS;
 }
 
-static void deliver(void *context, uint64_t argument)
+void port_deliver(void *context, uint64_t argument)
 {
     struct datagram *datagram = context;
     struct leat_port *port = attached[datagram->to][datagram->worker];
@@ -143,86 +120,6 @@ static void deliver(void *context, uint64_t argument)
     sleep_trigger(port->sleeper);
 }
 
-/* A queue on the way that fills: what is sent at one rate arrives at half of it. */
-static uint64_t link_lag(const struct sim_link *link)
-{
-    if (world.now_ns >= link->lag_to_ns)
-        return 0;
-    uint64_t grown_ns = world.now_ns - link->lag_from_ns;
-    return grown_ns < link->lag_ns ? grown_ns : link->lag_ns;
-}
-
-static uint64_t link_delay(struct sim_link *link, uint32_t bytes)
-{
-    uint64_t at_ns = world.now_ns;
-    if (network.bytes_per_ms > 0) {
-        if (link->free_ns < at_ns)
-            link->free_ns = at_ns;
-        link->free_ns += bytes * SIM_MS / network.bytes_per_ms;
-        at_ns = link->free_ns;
-    }
-    at_ns +=
-        network.delay_ns + world_exponential(STREAM_NETWORK, network.jitter_ns) + link_lag(link);
-    if (link->clogged_until_ns > at_ns)
-        at_ns = link->clogged_until_ns;
-    if (link->last_ns > at_ns)
-        at_ns = link->last_ns;
-    link->last_ns = at_ns;
-    if (world_chance(STREAM_NETWORK, network.reorder_ppm)) {
-        fault_counts.reorder++;
-        at_ns += world_draw(STREAM_NETWORK, network.reorder_ns + 1);
-    }
-    return at_ns;
-}
-
-static bool link_loses(struct sim_link *link, uint32_t bytes)
-{
-    if (link->cut || link->burst_until_ns > world.now_ns)
-        return true;
-    if (link->bytes_max > 0 && bytes > link->bytes_max)
-        return ++fault_counts.too_long;
-    if (world_chance(STREAM_NETWORK, network.burst_ppm)) {
-        fault_counts.burst++;
-        link->burst_until_ns = world.now_ns + world_exponential(STREAM_NETWORK, network.burst_ns);
-        return true;
-    }
-    if (link->free_ns > world.now_ns + 100 * SIM_MS) /* its buffer is full */
-        return ++fault_counts.overflow;
-    if (world_chance(STREAM_NETWORK, network.loss_ppm))
-        return ++fault_counts.loss;
-    if (link->bad_until_ns > world.now_ns && world_chance(STREAM_LINKS, link->loss_ppm))
-        return ++fault_counts.bad_link;
-    return bytes > 600 && world_chance(STREAM_NETWORK, network.mtu_ppm) && ++fault_counts.too_long;
-}
-
-static void repeat(const struct datagram *datagram, uint64_t at_ns, uint32_t *counts)
-{
-    struct datagram *copy = datagram_copy(datagram);
-    copy->counts = counts;
-    world_at(at_ns, deliver, copy, 0);
-}
-
-static void transmit(struct datagram *datagram)
-{
-    struct sim_link *link = &network.links[datagram->from][datagram->to];
-    network.sent++;
-    if (world_chance(STREAM_NETWORK, network.replay_ppm))
-        repeat(datagram, world.now_ns + world_draw(STREAM_NETWORK, network.replay_ns + 1),
-               &fault_counts.replay);
-    if (link_loses(link, datagram->length_bytes)) {
-        network.lost++;
-        datagram_free(datagram);
-        return;
-    }
-    if (world_chance(STREAM_NETWORK, network.twice_ppm))
-        repeat(datagram, link_delay(link, datagram->length_bytes), &fault_counts.twice);
-    if (world_chance(STREAM_NETWORK, network.stray_ppm))
-        world_at(world.now_ns + network.delay_ns, deliver, datagram_of_strangers(datagram), 0);
-    if (world_chance(STREAM_NETWORK, network.damage_ppm))
-        datagram_damage(datagram);
-    world_at(link_delay(link, datagram->length_bytes), deliver, datagram, 0);
-}
-
 /* ---- what a card reads late ---- */
 
 static void queue_event(void *context, uint64_t argument)
@@ -238,7 +135,7 @@ static void queue_event(void *context, uint64_t argument)
             queue->stale |= 1u << datagram->ranges.list[i].arena;
         datagram_read(datagram);
         datagram->sent_ns = world.now_ns;
-        transmit(datagram);
+        network_transmit(datagram);
     }
 }
 
@@ -329,6 +226,8 @@ int leat_port_open(const struct leat_port_config *config, struct leat_port **ret
     port->next = process->ports;
     process->ports = port;
     port->config = *config;
+    for (unsigned i = config->peer_count; i < LEAT_PORT_PEERS_MAX; i++)
+        port->config.peers[i] = (struct leat_port_peer){0};
     port->host = process->host->number;
     addresses[port->host] = config->ipv4 - SIM_IPV4_FIRST;
     for (unsigned i = 0; i < LEAT_PORT_PEERS_MAX; i++)
@@ -396,6 +295,48 @@ uint32_t leat_port_datagram_bytes_max(const struct leat_port *port)
     return port->config.mtu_bytes - UDP_IP_BYTES;
 }
 
+int leat_port_set_peer(struct leat_port *port, unsigned index, const struct leat_port_peer *peer)
+{
+    if (peer && (peer->host || peer->ipv4 - SIM_IPV4_FIRST >= SIM_HOSTS_MAX))
+        return LEAT_EINVAL;
+    for (unsigned i = 0; i < port->pending_count; i++) {
+        if (port->pending[i].peer == index)
+            port->pending[i].length_bytes = port->pending[i].ranges.count = 0;
+    }
+    port->config.peers[index] = peer ? *peer : (struct leat_port_peer){0};
+    port->bundle_max[index] = UINT32_MAX;
+    return LEAT_OK;
+}
+
+void leat_port_admit_strangers(struct leat_port *port, bool admit)
+{
+    port->admits_strangers = admit;
+}
+
+void leat_port_source(const struct leat_port *port, const struct leat_packet *packet,
+                      uint32_t *ret_ipv4, uint16_t *ret_udp_port)
+{
+    const struct datagram *datagram = packet->cookie;
+    const struct leat_wire_header *header = packet->data;
+    *ret_ipv4 = SIM_IPV4_FIRST + addresses[datagram->from];
+    *ret_udp_port = (uint16_t)(port->config.udp_port_base + header->worker);
+}
+
+static uint16_t peer_of(const struct leat_port *port, const struct datagram *datagram)
+{
+    for (uint16_t peer = 0; peer < LEAT_PORT_PEERS_MAX; peer++) {
+        if (address_of(port, peer) == addresses[datagram->from])
+            return peer;
+    }
+    return LEAT_PORT_STRANGER;
+}
+
+static bool is_hello(const struct datagram *datagram)
+{
+    const struct leat_wire_header *header = (const void *)datagram->bytes;
+    return datagram->length_bytes >= sizeof(*header) && header->kind == LEAT_WIRE_HELLO;
+}
+
 unsigned leat_port_receive(struct leat_port *port, uint64_t now_ns, struct leat_packet *packets,
                            unsigned max)
 {
@@ -405,9 +346,12 @@ unsigned leat_port_receive(struct leat_port *port, uint64_t now_ns, struct leat_
         struct datagram *datagram = port->first;
         port->first = datagram->next;
         port->waiting--;
-        uint16_t peer = 0;
-        while (address_of(port, peer) != addresses[datagram->from])
-            peer++;
+        uint16_t peer = peer_of(port, datagram);
+        if (peer == LEAT_PORT_STRANGER && !(port->admits_strangers && is_hello(datagram))) {
+            port->counters.rx_drop_source++;
+            datagram_free(datagram);
+            continue;
+        }
         packets[count++] = (struct leat_packet){.data = datagram->bytes,
                                                 .length_bytes = datagram->length_bytes,
                                                 .peer = peer,
@@ -444,7 +388,7 @@ static void pending_send(struct leat_port *port, struct pending *pending)
     if (datagram->ranges.count > 0 || queue->first)
         queue_take(queue, datagram);
     else
-        transmit(datagram);
+        network_transmit(datagram);
 }
 
 static struct pending *pending_for(struct leat_port *port, unsigned peer, unsigned worker)
@@ -470,6 +414,10 @@ int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const
     uint32_t bytes = header_bytes + payload_bytes, most = leat_port_datagram_bytes_max(port);
     if (bytes > most) {
         port->counters.tx_drop_size++;
+        return LEAT_EAGAIN;
+    }
+    if (address_of(port, peer) >= SIM_HOSTS_MAX) {
+        port->counters.tx_drop_no_link++;
         return LEAT_EAGAIN;
     }
     check_sent(port->host, port->process, header, header_bytes);

@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The links between hosts: what they delay, lose, repeat and damage.
+ */
+#include "network.h"
+
+#include "datagram.h"
+#include "faults.h"
+
+struct sim_network network;
+
+void network_join(void)
+{
+    for (unsigned i = 0; i < SIM_HOSTS_MAX; i++) {
+        for (unsigned j = 0; j < SIM_HOSTS_MAX; j++)
+            network.links[i][j].cut = false;
+    }
+}
+
+void network_cut_off(unsigned host)
+{
+    for (unsigned i = 0; i < SIM_HOSTS_MAX; i++)
+        network.links[host][i].cut = network.links[i][host].cut = true;
+}
+
+void network_heal(void)
+{
+    struct sim_network healed = {.delay_ns = network.delay_ns,
+                                 .jitter_ns = network.jitter_ns,
+                                 .sent = network.sent,
+                                 .delivered = network.delivered,
+                                 .lost = network.lost};
+    network = healed;
+}
+
+/* A queue on the way that fills: what is sent at one rate arrives at half of it. */
+static uint64_t link_lag(const struct sim_link *link)
+{
+    if (world.now_ns >= link->lag_to_ns)
+        return 0;
+    uint64_t grown_ns = world.now_ns - link->lag_from_ns;
+    return grown_ns < link->lag_ns ? grown_ns : link->lag_ns;
+}
+
+static uint64_t link_delay(struct sim_link *link, uint32_t bytes)
+{
+    uint64_t at_ns = world.now_ns;
+    if (network.bytes_per_ms > 0) {
+        if (link->free_ns < at_ns)
+            link->free_ns = at_ns;
+        link->free_ns += bytes * SIM_MS / network.bytes_per_ms;
+        at_ns = link->free_ns;
+    }
+    at_ns +=
+        network.delay_ns + world_exponential(STREAM_NETWORK, network.jitter_ns) + link_lag(link);
+    if (link->clogged_until_ns > at_ns)
+        at_ns = link->clogged_until_ns;
+    if (link->last_ns > at_ns)
+        at_ns = link->last_ns;
+    link->last_ns = at_ns;
+    if (world_chance(STREAM_NETWORK, network.reorder_ppm)) {
+        fault_counts.reorder++;
+        at_ns += world_draw(STREAM_NETWORK, network.reorder_ns + 1);
+    }
+    return at_ns;
+}
+
+static bool link_loses(struct sim_link *link, uint32_t bytes)
+{
+    if (link->cut || link->burst_until_ns > world.now_ns)
+        return true;
+    if (link->bytes_max > 0 && bytes > link->bytes_max)
+        return ++fault_counts.too_long;
+    if (world_chance(STREAM_NETWORK, network.burst_ppm)) {
+        fault_counts.burst++;
+        link->burst_until_ns = world.now_ns + world_exponential(STREAM_NETWORK, network.burst_ns);
+        return true;
+    }
+    if (link->free_ns > world.now_ns + 100 * SIM_MS) /* its buffer is full */
+        return ++fault_counts.overflow;
+    if (world_chance(STREAM_NETWORK, network.loss_ppm))
+        return ++fault_counts.loss;
+    if (link->bad_until_ns > world.now_ns && world_chance(STREAM_LINKS, link->loss_ppm))
+        return ++fault_counts.bad_link;
+    return bytes > 600 && world_chance(STREAM_NETWORK, network.mtu_ppm) && ++fault_counts.too_long;
+}
+
+static void repeat(const struct datagram *datagram, uint64_t at_ns, uint32_t *counts)
+{
+    struct datagram *copy = datagram_copy(datagram);
+    copy->counts = counts;
+    world_at(at_ns, port_deliver, copy, 0);
+}
+
+void network_transmit(struct datagram *datagram)
+{
+    struct sim_link *link = &network.links[datagram->from][datagram->to];
+    network.sent++;
+    if (world_chance(STREAM_NETWORK, network.replay_ppm))
+        repeat(datagram, world.now_ns + world_draw(STREAM_NETWORK, network.replay_ns + 1),
+               &fault_counts.replay);
+    if (link_loses(link, datagram->length_bytes)) {
+        network.lost++;
+        datagram_free(datagram);
+        return;
+    }
+    if (world_chance(STREAM_NETWORK, network.twice_ppm))
+        repeat(datagram, link_delay(link, datagram->length_bytes), &fault_counts.twice);
+    if (world_chance(STREAM_NETWORK, network.stray_ppm))
+        world_at(world.now_ns + network.delay_ns, port_deliver, datagram_of_strangers(datagram), 0);
+    if (world_chance(STREAM_NETWORK, network.damage_ppm))
+        datagram_damage(datagram);
+    world_at(link_delay(link, datagram->length_bytes), port_deliver, datagram, 0);
+}
