@@ -342,6 +342,17 @@ int client_receive(int socket, unsigned kind, struct client_reply *ret_reply, ch
 /* Send and receive, waiting. Also EDEADLINE. */
 int client_exchange(int socket, const struct leat_control_request *request,
                     struct client_reply *ret_reply, char *text, uint64_t timeout_ns);
+int client_exchange_cluster(int socket, const struct leat_control_cluster *request,
+                            struct client_reply *ret_reply, char *text, uint64_t timeout_ns);
+
+/* cluster.c: gives the request a fresh uuid and sends it over a connection of its own. Returns the
+ * reply's error. `ret_result` and `explanation` may be NULL. */
+int client_cluster_ask(const char *socket, struct leat_control_cluster *request,
+                       uint64_t timeout_ns, uint32_t *ret_result, char *explanation,
+                       size_t explanation_bytes);
+/* Writes the explanation, if there is room for one, and returns LEAT_EINVAL. */
+int client_refuse(char *explanation, size_t explanation_bytes, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 
 struct leat_control_request client_request(enum leat_control_kind kind, uint32_t log_id);
 

@@ -109,8 +109,33 @@ static int log_await(const char *socket, uint32_t log, uint64_t deadline_ns)
     }
 }
 
+/* A log without a replica count needs no new feature level, so it is a plain catalogue change. */
+static int logs_create(const char *socket, struct leat_catalogue_payload *change, uint32_t replicas,
+                       uint64_t timeout_ns, uint32_t *ret_log, char *explanation,
+                       size_t explanation_bytes)
+{
+    if (replicas == 0)
+        return logs_change(socket, change, timeout_ns, ret_log, explanation, explanation_bytes);
+    if (replicas % 2 == 0 || replicas > LEAT_REPLICAS_MAX)
+        return client_refuse(explanation, explanation_bytes,
+                             "the number of replicas is %u, expected 1, 3, 5 or 7", replicas);
+    struct leat_control_cluster request = {client_request(LEAT_CONTROL_CLUSTER, 0),
+                                           {.operation = LEAT_CLUSTER_CREATE, .count = replicas}};
+    request.head.change = *change;
+    return client_cluster_ask(socket, &request, timeout_ns, ret_log, explanation,
+                              explanation_bytes);
+}
+
 int leat_log_create(const char *socket, const struct leat_log_entry *settings, uint64_t timeout_ns,
                     uint32_t *ret_log, char *explanation, size_t explanation_bytes)
+{
+    return leat_log_create_replicas(socket, settings, 0, timeout_ns, ret_log, explanation,
+                                    explanation_bytes);
+}
+
+int leat_log_create_replicas(const char *socket, const struct leat_log_entry *settings,
+                             uint32_t replicas, uint64_t timeout_ns, uint32_t *ret_log,
+                             char *explanation, size_t explanation_bytes)
 {
     struct leat_catalogue_payload change = {.operation = LEAT_CATALOGUE_CREATE};
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
@@ -121,7 +146,8 @@ int leat_log_create(const char *socket, const struct leat_log_entry *settings, u
     row_fill(settings, &change.row);
     int rc = access_fill(settings->grants, LEAT_LOG_GRANTS, &change.row.access);
     if (rc == LEAT_OK)
-        rc = logs_change(socket, &change, timeout_ns, &log, explanation, explanation_bytes);
+        rc = logs_create(socket, &change, replicas, timeout_ns, &log, explanation,
+                         explanation_bytes);
     if (rc == LEAT_OK)
         rc = log_await(socket, log, deadline_ns);
     if (rc == LEAT_OK)

@@ -40,12 +40,17 @@ int client_connect(const char *path)
     return error == EAGAIN ? LEAT_EAGAIN : LEAT_ENONODE;
 }
 
-int client_send(int descriptor, const struct leat_control_request *request)
+static int send_packet(int descriptor, const void *packet, size_t bytes)
 {
-    ssize_t sent = send(descriptor, request, sizeof(*request), MSG_DONTWAIT | MSG_NOSIGNAL);
-    if (sent == (ssize_t)sizeof(*request))
+    ssize_t sent = send(descriptor, packet, bytes, MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (sent == (ssize_t)bytes)
         return LEAT_OK;
     return sent < 0 && (errno == EAGAIN || errno == EINTR) ? LEAT_EAGAIN : LEAT_ECLOSED;
+}
+
+int client_send(int descriptor, const struct leat_control_request *request)
+{
+    return send_packet(descriptor, request, sizeof(*request));
 }
 
 /* Takes the descriptors out of a message; more than expected are closed. */
@@ -111,15 +116,12 @@ int client_receive(int descriptor, unsigned kind, struct client_reply *ret_reply
     return message.msg_flags & MSG_CTRUNC && count < 2 ? LEAT_ESYSTEM : LEAT_EPROTO;
 }
 
-int client_exchange(int descriptor, const struct leat_control_request *request,
-                    struct client_reply *ret_reply, char *text, uint64_t timeout_ns)
+static int reply_await(int descriptor, unsigned kind, struct client_reply *ret_reply, char *text,
+                       uint64_t timeout_ns)
 {
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
-    int rc = client_send(descriptor, request);
-    if (rc != LEAT_OK)
-        return rc;
     for (;;) {
-        rc = client_receive(descriptor, request->kind, ret_reply, text);
+        int rc = client_receive(descriptor, kind, ret_reply, text);
         if (rc != LEAT_EAGAIN)
             return rc;
         uint64_t now_ns = client_now_ns();
@@ -128,6 +130,21 @@ int client_exchange(int descriptor, const struct leat_control_request *request,
         struct pollfd wait = {.fd = descriptor, .events = POLLIN};
         (void)poll(&wait, 1, (int)((deadline_ns - now_ns) / CLIENT_MS) + 1);
     }
+}
+
+int client_exchange(int descriptor, const struct leat_control_request *request,
+                    struct client_reply *ret_reply, char *text, uint64_t timeout_ns)
+{
+    int rc = client_send(descriptor, request);
+    return rc != LEAT_OK ? rc : reply_await(descriptor, request->kind, ret_reply, text, timeout_ns);
+}
+
+int client_exchange_cluster(int descriptor, const struct leat_control_cluster *request,
+                            struct client_reply *ret_reply, char *text, uint64_t timeout_ns)
+{
+    int rc = send_packet(descriptor, request, sizeof(*request));
+    return rc != LEAT_OK ? rc
+                         : reply_await(descriptor, request->head.kind, ret_reply, text, timeout_ns);
 }
 
 struct leat_control_request client_request(enum leat_control_kind kind, uint32_t log_id)

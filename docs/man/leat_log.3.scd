@@ -13,6 +13,9 @@ leat_log - create, delete, configure and list logs
 ```
 int leat_log_create(const char *socket, const struct leat_log_entry *settings,
         uint64_t timeout_ns, uint32_t *ret_log, char *explanation, size_t explanation_bytes);
+int leat_log_create_replicas(const char *socket, const struct leat_log_entry *settings,
+        uint32_t replicas, uint64_t timeout_ns, uint32_t *ret_log, char *explanation,
+        size_t explanation_bytes);
 int leat_log_delete(const char *socket, uint32_t log, char *explanation,
         size_t explanation_bytes);
 int leat_log_configure(const char *socket, uint32_t log, uint64_t retention_bytes,
@@ -29,7 +32,10 @@ int leat_log_info(struct leat_client *client, uint32_t log, struct leat_log_info
 A log is identified by its number, which is never reused. These functions block. Only
 *leat_log_info* needs a client.
 
-*leat_log_create* creates a log on every node, and returns when it accepts appends at this node.
+*leat_log_create* creates a log on every node, or on three if the cluster has more than seven. It
+returns when the log accepts appends at this node. *leat_log_create_replicas* creates one with 1, 3,
+5 or 7 replicas, which are spread over racks and by load. Clients on every node can use any log.
+
 *leat_log_delete* deletes a log with all its records. *leat_log_configure* sets its retention.
 *leat_log_allow* sets who may use it besides its owner.
 
@@ -71,4 +77,4 @@ LEAT_ENONODE
 
 # SEE ALSO
 
-*leat_reader*(3), *leat_status*(3)
+*leat_cluster*(3), *leat_reader*(3), *leat_status*(3)

@@ -44,6 +44,9 @@ documents each function's units, errors and thread rules. These pages group the 
 *leat_status*(3)
 	Inspect and operate a node.
 
+*leat_cluster*(3)
+	Add and remove nodes, and move logs between them.
+
 # EXAMPLE
 
 ```

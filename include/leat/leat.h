@@ -341,15 +341,24 @@ struct leat_log_entry {
     struct leat_grant grants[LEAT_LOG_GRANTS]; /* beside its owner, the nodes' user and root */
 };
 
-/* Creates a log on every node. Fields of `settings` that are 0 take defaults (segment 16 MiB, arena
- * two segments, largest entry: what they allow up to 1 MiB); name is required: a letter, then
- * letters, digits, '-', '.', '_'. Returns when the log takes appends at this node, or with
- * EDEADLINE or ECLOSED (it may come to be: look at leat_logs), EEXISTS, EBUDGET (memory.budget),
- * EQUOTA, ENOSPACE (the leader's disk), EINVAL, EAGAIN (other changes are being made), ENONODE,
- * EPERM; `explanation` (may be NULL) receives a line. */
+/* Creates a log on every node, or on three if the cluster has more than seven. Fields of `settings`
+ * that are 0 take defaults (segment 16 MiB, arena two segments, largest entry: what they allow up
+ * to 1 MiB); name is required: a letter, then letters, digits, '-', '.', '_'. Returns when the log
+ * takes appends at this node, or with EDEADLINE or ECLOSED (it may come to be: look at leat_logs),
+ * EEXISTS, EBUDGET (memory.budget), EQUOTA, ENOSPACE (the leader's disk), EINVAL, EAGAIN (other
+ * changes are being made), ENONODE, EPERM; `explanation` (may be NULL) receives a line. */
 LEAT_API int leat_log_create(const char *socket, const struct leat_log_entry *settings,
                              uint64_t timeout_ns, uint32_t *ret_log, char *explanation,
                              size_t explanation_bytes);
+
+#define LEAT_REPLICAS_MAX 7u
+
+/* leat_log_create with 1, 3, 5 or 7 replicas (0: the default), spread over racks and by load. A
+ * cluster with fewer nodes adds the missing replicas when it grows. Clients on every node can use
+ * the log. A count other than 0 raises the feature level (see leat_cluster_upgrade). */
+LEAT_API int leat_log_create_replicas(const char *socket, const struct leat_log_entry *settings,
+                                      uint32_t replicas, uint64_t timeout_ns, uint32_t *ret_log,
+                                      char *explanation, size_t explanation_bytes);
 
 /* Deletes a log and all its records, on every node, for good. Logs 0 and 1 stay (EINVAL). Each node
  * lets go of it as soon as it hears: an append of a moment later may still be acknowledged, and is
@@ -490,6 +499,57 @@ LEAT_API int leat_session_close(const char *socket, uint32_t log, const char *cl
  * lead again, though that may be lost by it: for a log that no other replica can bring back. */
 LEAT_API int leat_damage_accept(const char *socket, uint32_t log, char *explanation,
                                 size_t explanation_bytes);
+
+/* ---- nodes and placement ----
+ *
+ * Any node accepts these requests. A change needs the node's user or root (EPERM). It returns when
+ * log 0 has committed it; the data moves afterwards. After EDEADLINE (12 s) or ECLOSED it may still
+ * take effect. Every other error is a refusal that changed nothing; `explanation` (may be NULL)
+ * receives the reason. */
+
+/* The cluster view: the nodes, and the replicas and leader of every log, as one JSON object that
+ * the caller frees. leat_cluster(3) lists the fields. Errors: as of leat_logs. */
+LEAT_API int leat_cluster_status(const char *socket, char **ret_json);
+
+struct leat_new_node {
+    const char *address;   /* an IPv4 address or a host name */
+    const char *rack;      /* NULL: none */
+    uint32_t node;         /* its id, above all that were ever used; 0: the next one */
+    uint32_t replaces;     /* the node that it takes over from, which then leaves; 0: none */
+    uint16_t port;         /* UDP port of its first worker; 0: 7400 */
+    uint16_t worker_count; /* 0: the node reports it when it joins */
+    uint32_t reserved_word;
+    uint64_t reserved[4]; /* for later settings; not zero: EINVAL */
+};
+
+/* Registers a node. Its "token" in the cluster view is the argument of leat format --join. */
+LEAT_API int leat_cluster_add(const char *socket, const struct leat_new_node *node,
+                              uint32_t *ret_node, char *explanation, size_t explanation_bytes);
+
+/* Moves a node's replicas to other nodes. The node then disappears from the cluster view. */
+LEAT_API int leat_cluster_remove(const char *socket, uint32_t node, char *explanation,
+                                 size_t explanation_bytes);
+
+/* Cancels a node's join, replacement or removal. */
+LEAT_API int leat_cluster_cancel(const char *socket, uint32_t node, char *explanation,
+                                 size_t explanation_bytes);
+
+/* A drained node transfers the leadership of its logs and keeps its replicas. 0 ends the drain. */
+LEAT_API int leat_cluster_drain(const char *socket, uint32_t node, int drained, char *explanation,
+                                size_t explanation_bytes);
+
+/* Raises the feature level to the highest that this node supports, if all nodes support it. Every
+ * other change does that first. Older versions of leatd cannot run in the cluster afterwards. */
+LEAT_API int leat_cluster_upgrade(const char *socket, uint32_t *ret_level, char *explanation,
+                                  size_t explanation_bytes);
+
+/* Makes `count` nodes (at most LEAT_REPLICAS_MAX) the log's replicas. */
+LEAT_API int leat_log_move(const char *socket, uint32_t log, const uint32_t *nodes, unsigned count,
+                           char *explanation, size_t explanation_bytes);
+
+/* Returns a moving log to the replicas that it had before. */
+LEAT_API int leat_log_move_cancel(const char *socket, uint32_t log, char *explanation,
+                                  size_t explanation_bytes);
 
 #ifdef __cplusplus
 }

@@ -1,0 +1,81 @@
+leat_cluster(3)
+
+; SPDX-License-Identifier: Apache-2.0
+
+# NAME
+
+leat_cluster - add and remove nodes, and move logs between them
+
+# SYNOPSIS
+
+*#include <leat/leat.h>*
+
+```
+int leat_cluster_status(const char *socket, char **ret_json);
+int leat_cluster_add(const char *socket, const struct leat_new_node *node, uint32_t *ret_node,
+        char *explanation, size_t explanation_bytes);
+int leat_cluster_remove(const char *socket, uint32_t node, char *explanation,
+        size_t explanation_bytes);
+int leat_cluster_cancel(const char *socket, uint32_t node, char *explanation,
+        size_t explanation_bytes);
+int leat_cluster_drain(const char *socket, uint32_t node, int drained, char *explanation,
+        size_t explanation_bytes);
+int leat_cluster_upgrade(const char *socket, uint32_t *ret_level, char *explanation,
+        size_t explanation_bytes);
+int leat_log_move(const char *socket, uint32_t log, const uint32_t *nodes, unsigned count,
+        char *explanation, size_t explanation_bytes);
+int leat_log_move_cancel(const char *socket, uint32_t log, char *explanation,
+        size_t explanation_bytes);
+```
+
+# DESCRIPTION
+
+Any node accepts these requests. A change needs the node's user or root. It returns when log 0 has
+committed it, or after 12 s. The data moves afterwards, and *leat_cluster_status* shows the progress.
+The first change raises the cluster's feature level to 2, which release 0.1.0 cannot read.
+*leat_cluster_upgrade* does only that.
+
+*leat_cluster_add* registers a node and returns its id. The node's *token* in the cluster view is the
+argument of *leat format --join*. If _replaces_ is set, the new node takes over that node's replicas,
+and that node leaves.
+
+*leat_cluster_remove* moves a node's replicas to other nodes and then removes it. Its id is never
+used again. *leat_cluster_cancel* cancels a node's join, replacement or removal.
+
+*leat_cluster_drain* makes a node transfer the leadership of its logs. It keeps its replicas. The
+drain lasts until a call with _drained_ 0.
+
+*leat_log_move* makes the _count_ nodes in _nodes_ the log's replicas. *leat_log_move_cancel* returns
+a moving log to its previous replicas.
+
+# THE CLUSTER VIEW
+
+*leat_cluster_status* returns a JSON object, which the caller frees. It has *node_id* (the node that
+answered), *feature_level*, and two arrays.
+
+*nodes*
+	*id*, *state* (joining, active or leaving), *drained*, *up*, *address*, *port*, *rack*,
+	*feature_level* (the highest that it supports; 0 if unknown), *replaces*, the numbers of
+	*replicas* and *leaders*, and the *token* of a joining node.
+
+*logs*
+	*id*, *name*, *replication_factor*, *version* (of its placement), *moving*, *leader* (0 if there
+	is none) and *preferred_leader*. *replicas*, *target* and *damaged* are arrays of node ids.
+	*rebuilding* has *node*, *done_bytes* and *total_bytes* for each replica that is being copied.
+
+# ERRORS
+
+LEAT_EDEADLINE, LEAT_ECLOSED
+	There was no answer in time. The change may have taken effect, or may do so later.
+
+LEAT_EPERM
+	The caller is neither the node's user nor root.
+
+LEAT_ENONODE
+	No node answers at the socket.
+
+Any other error is a refusal: nothing has changed, and _explanation_ says why.
+
+# SEE ALSO
+
+*leat*(1), *leat_log*(3), *leat_status*(3)
