@@ -16,14 +16,17 @@ node: 1
 # timeouts, and workers that spin on dedicated cores (worker.lcores).
 profile: development
 
-# Required. All 1, 3, 5 or 7 nodes, in the same list on every node. Optional fields: mac (default:
-# found by ARP), workers (if that node's worker.count differs) and port (if its udp_port differs).
-# With net.kind udp, `host: NAME` may replace ip, and nodes with different ports may share an
-# address.
+# Required. 1 to 64 entries, including this node's. A new cluster is formatted with the same 1, 3, 5
+# or 7 nodes in every file. After that, the cluster keeps its own node table, and the entries of other
+# nodes are only address hints. A node that joins needs only its own entry. With net.kind memif a
+# node reaches only the nodes in this list, which has at most 8 entries.
+# Optional fields: rack (a log's replicas are spread over racks), mac (default: found by ARP),
+# workers (if that node's worker.count differs) and port (if its udp_port differs). With net.kind
+# udp, `host: NAME` may replace ip, and nodes with different ports may share an address.
 nodes:
-  - {id: 1, ip: 10.77.0.1}
-  - {id: 2, ip: 10.77.0.2, mac: "02:00:0a:4d:00:02"}
-  - {id: 3, ip: 10.77.0.3}
+  - {id: 1, ip: 10.77.0.1, rack: a}
+  - {id: 2, ip: 10.77.0.2, rack: b, mac: "02:00:0a:4d:00:02"}
+  - {id: 3, ip: 10.77.0.3, rack: c}
 
 # Where clients on this host attach. At most 107 bytes as an absolute path.
 socket: /run/leat/leat.sock
@@ -115,6 +118,19 @@ clock:
   # How long a step of the wall clocks (of a majority of the nodes) must last before timestamps and
   # retention follow it. Raise it if a wrong time can last longer before it is corrected.
   step_after: 60s
+
+# Use the same values on every node.
+placement:
+  # The replicas of a node that is silent for this long are rebuilt on other nodes. 0 means never.
+  dead_after: 10min
+  # Bytes per second at which each new replica catches up. 0 means no limit.
+  rebuild_rate: 100MiB
+  # A leader hands over to the log's preferred node once that node's replica has been intact for this
+  # long. 0 turns leader balancing off.
+  balance_after: 30s
+  # A node mirrors a log that it does not hold while its clients use that log. The mirror is deleted
+  # after this long without a client.
+  mirror_idle: 10min
 
 # The settings of log 1, `default`. They are the same on every node, and fixed at format.
 default_log:

@@ -25,6 +25,13 @@ int leat_node_check(const struct leat_config *config, const char *path, char *er
 
 int leat_node_format(const struct leat_config *config, char *error, unsigned error_bytes)
 {
+    if (config->node_count % 2 == 0 || config->node_count > LEAT_MEMBERS_MAX) {
+        snprintf(error, error_bytes,
+                 "%s: %u nodes, expected 1, 3, 5 or 7 in a new cluster: a further node joins with "
+                 "`leat node add` and `leat format --join TOKEN`",
+                 config->path, config->node_count);
+        return LEAT_ECONFIG;
+    }
     struct leat_format_config format = {
         .directory = config->data_dir,
         .cluster = config->cluster,

@@ -22,8 +22,8 @@ without keys takes its defaults.
 Sizes
 	Bytes, or a number and a unit: 4096, 64KiB, 16M, 16 MiB, 1.5GB. All units are powers of 1024: K,
 	KB, Ki and KiB are the same, and likewise M, G, T and P. A fraction of a byte is rounded down.
-	Other than 0, a number without a unit is refused if it is below 4096 for *storage.scrub* and
-	*worker.trace*, or below 1MiB for *quotas.disk*.
+	Other than 0, a number without a unit is refused if it is below 4096 for *storage.scrub*,
+	*placement.rebuild_rate* and *worker.trace*, or below 1MiB for *quotas.disk*.
 
 Durations
 	A number and a unit: ns, us, ms, s, m or min, h, d, w, y (365 days), or their full names. Examples
@@ -43,9 +43,15 @@ tokens.
 # KEYS
 
 *cluster*, *node*, *nodes*
-	Required. *cluster* is the cluster's UUID and *node* this node's id. *nodes* is the same on all nodes. Each
-	entry has an _id_ and an _ip_ or _host_, and may have a _port_, a _mac_ and a count of _workers_. _host_ is a name, which only kind udp resolves. _port_ replaces
+	Required. *cluster* is the cluster's UUID and *node* this node's id. *nodes* has 1 to 64 entries. Each
+	entry has an _id_ and an _ip_ or _host_, and may have a _rack_, a _port_, a _mac_ and a count of _workers_. _host_ is a name, which only kind udp resolves. _port_ replaces
 	*net.udp_port* for that node; worker w uses _port_ + w. Nodes of kind udp may share an address if their ports differ.
+	_rack_ is a name of 1 to 31 letters, digits or .-\_/: characters. A log's replicas are spread over racks.
+
+	A new cluster is formatted with the same 1, 3, 5 or 7 nodes in every file. After that, the cluster keeps its
+	own node table, and the entries of other nodes are only address hints. A node that joins needs only its own
+	entry. With kind memif, a node reaches only the nodes that *nodes* listed at its start, and *nodes* has at
+	most 8 entries.
 
 *profile*
 	*development* or *rack*: selects the defaults of the other keys.
@@ -93,6 +99,12 @@ tokens.
 *clock*
 	*step_after*: how long a step of more than a second must last, in the wall clocks of a majority
 	of the nodes, before timestamps and retention follow it.
+
+*placement*
+	*dead_after*: how long a node may be silent before its replicas are rebuilt on other nodes; 0 means never.++
+*rebuild_rate*: bytes per second at which each new replica catches up; 0 means no limit.++
+*balance_after*: how long a log's preferred leader must be intact before it takes over; 0 turns balancing off.++
+*mirror_idle*: how long a node keeps its mirror of a log that none of its clients uses.
 
 *default_log*
 	*segment*, *arena*, *largest_entry*, *replicated*: the settings of log 1, fixed at format.

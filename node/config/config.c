@@ -30,6 +30,7 @@
 #define US  1000ull
 #define MS  1000000ull
 #define S   1000000000ull
+#define DAY (86400 * S)
 
 static const char *const profile_choices[] = {"development", "rack", NULL};
 static const char *const net_choices[] = {"memif", "af_packet", "af_xdp", "pci", "udp", NULL};
@@ -109,6 +110,15 @@ static const struct config_key config_keys[] = {
 
     {"clock", "step_after", CONFIG_TIME, false, FIELD(clock_step_after_ns), BOUNDS(1 * S, 86400 * S),
      DEFAULTS(60 * S, 60 * S)},
+
+    {"placement", "dead_after", CONFIG_TIME, false, FIELD(placement.dead_after_ns),
+     BOUNDS(0, 365 * DAY), DEFAULTS(600 * S, 600 * S)},
+    {"placement", "rebuild_rate", CONFIG_SIZE, false, FIELD(placement.rebuild_bytes_per_s),
+     BOUNDS(0, 64 * GIB), DEFAULTS(100 * MIB, 100 * MIB), .bare_low = 4 * KIB, .per_second = true},
+    {"placement", "balance_after", CONFIG_TIME, false, FIELD(placement.balance_after_ns),
+     BOUNDS(0, 365 * DAY), DEFAULTS(30 * S, 30 * S)},
+    {"placement", "mirror_idle", CONFIG_TIME, false, FIELD(placement.mirror_idle_ns),
+     BOUNDS(100 * MS, 365 * DAY), DEFAULTS(600 * S, 600 * S)},
 
     {"default_log", "segment", CONFIG_SIZE, false, FIELD(default_log.segment_bytes),
      BOUNDS(LEAT_SEGMENT_BYTES_MIN, 1 * GIB), DEFAULTS(16 * MIB, 64 * MIB)},

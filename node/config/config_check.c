@@ -80,9 +80,10 @@ static int check_node_ids(struct config_reader *reader)
 static int check_nodes(struct config_reader *reader)
 {
     const struct leat_config *config = reader->config;
-    if (config->node_count % 2 == 0)
-        return config_fail(reader, reader->nodes_line, "%" PRIu32 " nodes, expected 1, 3, 5 or 7",
-                           config->node_count);
+    if (config->net == LEAT_NET_MEMIF && config->node_count > LEAT_PORT_MEMIF_PEERS_MAX + 1)
+        return config_fail(reader, reader->nodes_line,
+                           "%" PRIu32 " nodes, expected at most %u with net.kind memif: use udp",
+                           config->node_count, LEAT_PORT_MEMIF_PEERS_MAX + 1);
     int rc = check_node_ids(reader);
     if (rc == LEAT_OK)
         rc = config_check_addresses(reader);

@@ -60,7 +60,7 @@ struct config_reader {
     size_t *lines;    /* by place in the table of keys */
     uint64_t profile; /* place in its choices */
     size_t nodes_line;
-    size_t node_lines[LEAT_MEMBERS_MAX];
+    size_t node_lines[LEAT_NODES_MAX];
 };
 
 #define CONFIG_EXPECTED_BYTES 96u
@@ -98,6 +98,7 @@ bool config_value_unsigned(const char *text, uint64_t *ret_value);
 bool config_value_signed(const char *text, int64_t *ret_value);
 bool config_value_ipv4(const char *text, uint32_t *ret_ipv4);
 bool config_value_mac(const char *text, uint8_t ret_mac[6]);
+bool config_value_rack(const char *text, char ret_rack[LEAT_RACK_BYTES]);
 
 /* Defaults that do not fit what the file says give way to it. */
 void config_fit(struct config_reader *reader);

@@ -37,6 +37,18 @@ bool config_value_ipv4(const char *text, uint32_t *ret_ipv4)
     return true;
 }
 
+bool config_value_rack(const char *text, char ret_rack[LEAT_RACK_BYTES])
+{
+    static const char allowed[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_/:";
+    size_t length = strlen(text);
+    if (length == 0 || length >= LEAT_RACK_BYTES || strspn(text, allowed) != length)
+        return false;
+    memset(ret_rack, 0, LEAT_RACK_BYTES);
+    memcpy(ret_rack, text, length);
+    return true;
+}
+
 static int value_hex_digit(char c)
 {
     if (c >= '0' && c <= '9')

@@ -331,7 +331,15 @@ static int read_ids(struct config_reader *reader, yaml_document_t *document,
 
 /* ---- the list of nodes ---- */
 
-enum { NODE_ID = 1, NODE_IP = 2, NODE_MAC = 4, NODE_WORKERS = 8, NODE_HOST = 16, NODE_PORT = 32 };
+enum {
+    NODE_ID = 1,
+    NODE_IP = 2,
+    NODE_MAC = 4,
+    NODE_WORKERS = 8,
+    NODE_HOST = 16,
+    NODE_PORT = 32,
+    NODE_RACK = 64,
+};
 
 static int read_node_address(struct config_reader *reader, const yaml_node_t *value, unsigned which,
                              struct leat_config_node *node)
@@ -356,16 +364,28 @@ static int read_node_address(struct config_reader *reader, const yaml_node_t *va
     return LEAT_OK;
 }
 
+static int read_node_rack(struct config_reader *reader, const yaml_node_t *value,
+                          struct leat_config_node *node)
+{
+    _Static_assert(LEAT_RACK_BYTES == 32, "the message names the limit");
+    if (config_node_is_text(value) && !config_node_is_null(value) &&
+        config_value_rack(config_node_text(value), node->rack))
+        return LEAT_OK;
+    return config_fail_found(reader, value, "rack",
+                             "a name of 1 to 31 letters, digits or .-_/: like row2-r7");
+}
+
 static int fail_node_key(struct config_reader *reader, const yaml_node_t *name, const char *text)
 {
-    static const char *const known[] = {"id", "ip", "host", "port", "mac", "workers"};
+    static const char *const known[] = {"id", "ip", "host", "port", "mac", "workers", "rack"};
     struct leat_suggestion suggestion = {.typed = text};
     char buffer[48];
     for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)
         leat_suggest(&suggestion, known[i]);
-    return config_fail(reader, config_node_line(name),
-                       "unknown key %s in nodes%s, expected id, ip, host, port, mac or workers",
-                       config_node_found(name, buffer), leat_suggestion_text(&suggestion, ""));
+    return config_fail(
+        reader, config_node_line(name),
+        "unknown key %s in nodes%s, expected id, ip, host, port, mac, workers or rack",
+        config_node_found(name, buffer), leat_suggestion_text(&suggestion, ""));
 }
 
 static int read_node_key(struct config_reader *reader, const yaml_node_t *name,
@@ -382,6 +402,7 @@ static int read_node_key(struct config_reader *reader, const yaml_node_t *name,
                      : strcmp(text, "workers") == 0 ? NODE_WORKERS
                      : strcmp(text, "host") == 0    ? NODE_HOST
                      : strcmp(text, "port") == 0    ? NODE_PORT
+                     : strcmp(text, "rack") == 0    ? NODE_RACK
                                                     : 0;
     if (which == 0)
         return fail_node_key(reader, name, text);
@@ -401,6 +422,8 @@ static int read_node_key(struct config_reader *reader, const yaml_node_t *name,
         node->worker_count = (uint16_t)count;
         return rc;
     }
+    if (which == NODE_RACK)
+        return read_node_rack(reader, value, node);
     if (which != NODE_MAC)
         return read_node_address(reader, value, which, node);
     if (!config_node_is_text(value) || !config_value_mac(config_node_text(value), node->mac))
@@ -440,13 +463,14 @@ static int read_nodes(struct config_reader *reader, yaml_document_t *document,
     if (list->type != YAML_SEQUENCE_NODE)
         return config_fail_found(reader, list, "nodes", type_expected(CONFIG_NODES));
     if (list->data.sequence.items.top == list->data.sequence.items.start)
-        return config_fail(reader, reader->nodes_line, "nodes is empty, expected 1, 3, 5 or 7");
+        return config_fail(reader, reader->nodes_line, "nodes is empty, expected 1 to %u entries",
+                           LEAT_NODES_MAX);
     for (const yaml_node_item_t *item = list->data.sequence.items.start;
          item < list->data.sequence.items.top; item++) {
         const yaml_node_t *entry = yaml_document_get_node(document, *item);
-        if (config->node_count == LEAT_MEMBERS_MAX)
+        if (config->node_count == LEAT_NODES_MAX)
             return config_fail(reader, config_node_line(entry),
-                               "too many nodes, expected at most %u", LEAT_MEMBERS_MAX);
+                               "too many nodes, expected at most %u", LEAT_NODES_MAX);
         reader->node_lines[config->node_count] = config_node_line(entry);
         int rc = read_node(reader, document, entry, &config->nodes[config->node_count]);
         if (rc != LEAT_OK)

@@ -195,6 +195,60 @@ static void test_usual_spellings(void **state)
     assert_int_equal(config.quota.disk_bytes, 1000000000);
 }
 
+static void test_placement(void **state)
+{
+    (void)state;
+    struct leat_config config;
+    write_changed(6, "  - {id: 2, ip: 10.0.0.2, rack: eu-1/r7}");
+    read_good(&config);
+    assert_string_equal(config.nodes[0].rack, "");
+    assert_string_equal(config.nodes[1].rack, "eu-1/r7");
+    assert_int_equal(config.placement.dead_after_ns, 600000000000);
+    assert_int_equal(config.placement.rebuild_bytes_per_s, 100 << 20);
+    assert_int_equal(config.placement.balance_after_ns, 30000000000);
+    assert_int_equal(config.placement.mirror_idle_ns, 600000000000);
+    write_changed(11, "placement: {dead_after: 0, rebuild_rate: 0, balance_after: 0}");
+    read_good(&config);
+    assert_int_equal(config.placement.dead_after_ns, 0);
+    assert_int_equal(config.placement.rebuild_bytes_per_s, 0);
+    assert_int_equal(config.placement.balance_after_ns, 0);
+    write_changed(11, "placement: {rebuild_rate: 8MiB/s, mirror_idle: 2s}");
+    read_good(&config);
+    assert_int_equal(config.placement.rebuild_bytes_per_s, 8 << 20);
+    assert_int_equal(config.placement.mirror_idle_ns, 2000000000);
+}
+
+static int read_with_nodes(const char *net, unsigned count, char error[512])
+{
+    struct leat_config config;
+    FILE *out = fopen(file, "w");
+    assert_non_null(out);
+    fprintf(out, "%s\nnode: 1\nnet: %s\nstorage: {data_dir: d}\nnodes:\n", good_lines[0], net);
+    for (unsigned id = count; id > 0; id--)
+        fprintf(out, "  - {id: %u, ip: 10.0.0.%u, port: 7400, workers: 1, rack: r%u}\n", id, id,
+                id);
+    assert_int_equal(fclose(out), 0);
+    int rc = leat_config_read(file, &config, error, 512);
+    if (rc == LEAT_OK) {
+        assert_int_equal(config.node_count, count);
+        assert_int_equal(config.nodes[count - 1].id, count);
+    }
+    return rc;
+}
+
+static void test_node_counts(void **state)
+{
+    (void)state;
+    char error[512];
+    for (unsigned count = 1; count <= LEAT_NODES_MAX; count++)
+        assert_int_equal(read_with_nodes("{kind: udp}", count, error), LEAT_OK);
+    assert_int_equal(read_with_nodes("{kind: udp}", 65, error), LEAT_ECONFIG);
+    assert_non_null(strstr(error, "yaml:70: too many nodes, expected at most 64"));
+    assert_int_equal(read_with_nodes("{kind: memif, memif_dir: m}", 8, error), LEAT_OK);
+    assert_int_equal(read_with_nodes("{kind: memif, memif_dir: m}", 9, error), LEAT_ECONFIG);
+    assert_non_null(strstr(error, "9 nodes, expected at most 8 with net.kind memif"));
+}
+
 /* Release 0.1 formatted such directories. Their data must stay reachable. */
 static void test_existing_path_with_a_dollar(void **state)
 {
@@ -306,7 +360,14 @@ static const struct mistake mistakes[] = {
      "  - {id: 4, ip: 10.0.0.4}\n  - {id: 5, ip: 10.0.0.5, mac: '02:00:00:00:00:01'}",
      7, "the mac of node 1 appears twice"},
     {6, "  - 2", 0, "an entry of nodes is '2'"},
-    {5, "#", 4, "2 nodes, expected 1, 3, 5 or 7"},
+    {6, "  - {id: 2, ip: 10.0.0.2, rack: 'row 2'}", 0, "rack is 'row 2', expected a name of 1 to"},
+    {6, "  - {id: 2, ip: 10.0.0.2, rack: abcdefghijklmnopqrstuvwxyz012345}", 0, "1 to 31 letters"},
+    {6, "  - {id: 2, ip: 10.0.0.2, rack: }", 0, "rack is empty"},
+    {6, "  - {id: 2, ip: 10.0.0.2, rack: [a]}", 0, "rack is a list"},
+    {6, "  - {id: 2, ip: 10.0.0.2, rak: a}", 0, "(did you mean 'rack'?)"},
+    {11, "placement: {dead_after: 10}", 0, "(a unit is missing)"},
+    {11, "placement: {rebuild_rate: 100}", 0, "rebuild_rate is '100', expected a unit"},
+    {11, "placement: {mirror_idle: 0}", 0, "mirror_idle is '0', expected 100ms to"},
     {1, "cluster: 5f0c1d52", 0, "cluster is '5f0c1d52', expected a uuid"},
     {1, "cluster: 00000000-0000-0000-0000-000000000000", 0, "expected a uuid"},
     {7, "net: {kind: carrier_pigeon}", 0, "expected memif, af_packet, af_xdp, pci or udp"},
@@ -451,7 +512,8 @@ int main(void)
         cmocka_unit_test(test_rack_profile),    cmocka_unit_test(test_defaults_give_way),
         cmocka_unit_test(test_mistakes),        cmocka_unit_test(test_files),
         cmocka_unit_test(test_usual_spellings), cmocka_unit_test(test_existing_path_with_a_dollar),
-        cmocka_unit_test(test_limits),
+        cmocka_unit_test(test_limits),          cmocka_unit_test(test_placement),
+        cmocka_unit_test(test_node_counts),
     };
     return cmocka_run_group_tests(tests, make_directory, remove_directory);
 }

@@ -20,8 +20,11 @@ static bool is_text(const char *text)
 
 static void config_accepted(const struct leat_config *config)
 {
-    LEAT_ASSERT(config->node_count >= 1 && config->node_count <= LEAT_MEMBERS_MAX &&
-                config->node_count % 2 == 1);
+    LEAT_ASSERT(config->node_count >= 1 && config->node_count <= LEAT_NODES_MAX);
+    LEAT_ASSERT(config->net != LEAT_NET_MEMIF ||
+                config->node_count <= LEAT_PORT_MEMIF_PEERS_MAX + 1);
+    for (uint32_t i = 0; i < config->node_count; i++)
+        LEAT_ASSERT(config->nodes[i].rack[LEAT_RACK_BYTES - 1] == 0);
     for (uint32_t i = 1; i < config->node_count; i++)
         LEAT_ASSERT(config->nodes[i].id > config->nodes[i - 1].id);
     LEAT_ASSERT(leat_config_node_index(config, config->node_id) >= 0);

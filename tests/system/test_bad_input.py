@@ -117,7 +117,7 @@ def configurations(cluster):
         ("  - {id: 2", "  - {id: 2}", ("without ip",)),
         ("  - {id: 2", "  - {id: 2, ip: 10.77.0.256}", ("10.77.0.256", "IPv4")),
         ("  - {id: 2", "  - {id: 2, ip: 10.77.0.2, mac: 02:00}", ("mac",)),
-        ("  - {id: 2", "", ("2 nodes", "1, 3, 5 or 7")),
+        ("  - {id: 2", "  - {id: 2, ip: 10.77.0.2, rack: a b}", ("rack", "'a b'")),
         ("net:", "net: {kind: token_ring}", ("token_ring", "memif")),
         ("net:", "net: {kind: memif}", ("memif_dir",)),
         ("net:", "net: {kind: af_packet}", ("interface",)),
@@ -149,6 +149,11 @@ def configurations(cluster):
             for word in words:
                 check(word in done.stderr, f"{replacement}: '{word}' is missing: {done.stderr}")
         untouched(before, cluster.dir, cluster.arena)
+    with open(bad, "w", encoding="utf-8") as file:  # a cluster may have two nodes, but is not founded by two
+        file.write("\n".join(line for line in good if not line.startswith("  - {id: 2")) + "\n")
+    before = snapshot(cluster.dir, cluster.arena)
+    call(LEAT, "format", "--config", bad, code=2, words=("2 nodes", "1, 3, 5 or 7", "leat node add", "--join"))
+    untouched(before, cluster.dir, cluster.arena)
     call(LEATD, "--config", bad + ".none", code=2, words=("No such file",))
     call(LEATD, "--config", cluster.dir, code=2, words=(cluster.dir,))
     call(LEATD, code=2)

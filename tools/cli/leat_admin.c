@@ -221,7 +221,8 @@ int cli_format(int count, char **arguments)
         return cli_fail(CLI_USAGE, LEAT_ECONFIG, "%s", error);
     int rc = leat_node_format(&config, error, sizeof(error));
     if (rc != LEAT_OK)
-        return cli_fail(CLI_FAILED, rc, "%s", error[0] ? error : leat_error_text(rc));
+        return cli_fail(rc == LEAT_ECONFIG ? CLI_USAGE : CLI_FAILED, rc, "%s",
+                        error[0] ? error : leat_error_text(rc));
     if (common.json) {
         cJSON *object = cJSON_CreateObject();
         cli_add_number(object, "node", config.node_id);

@@ -23,11 +23,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define LEAT_WORKERS_MAX    16u
-#define LEAT_PORT_PEERS_MAX 63u
-#define LEAT_PORT_STRANGER  UINT16_MAX /* as a packet's peer: leat_port_admit_strangers() */
-#define LEAT_PORT_BURST_MAX 64u
-#define LEAT_WORKERS_MAX    16u /* of one process */
+#define LEAT_WORKERS_MAX          16u
+#define LEAT_PORT_PEERS_MAX       63u
+#define LEAT_PORT_MEMIF_PEERS_MAX 7u         /* each is a device that every pass polls */
+#define LEAT_PORT_STRANGER        UINT16_MAX /* as a packet's peer: leat_port_admit_strangers() */
+#define LEAT_PORT_BURST_MAX       64u
+#define LEAT_WORKERS_MAX          16u /* of one process */
 /* Datagrams, or ARP news, that wait for one worker from one other: four bursts. */
 #define LEAT_PORT_HANDOVER_MAX 256u
 
