@@ -3,18 +3,18 @@
 inc_dataplane = include_directories('include')
 
 dataplane_pure_lib = static_library('leat_dataplane_pure',
-  'clock.c', 'doorbell.c', 'idle.c', 'net.c', 'waitset.c', 'wire.c', c_args: whole_objects,
+  'clock.c', 'doorbell.c', 'idle.c', 'net.c', 'sources.c', 'waitset.c', 'wire.c', c_args: whole_objects,
   include_directories: inc_dataplane, dependencies: base_dep, pic: true)
 
 dataplane_udp_lib = static_library('leat_dataplane_udp',
-  'udp_flow.c', 'udp_names.c', 'udp_open.c', 'udp_receive.c', 'udp_send.c', c_args: whole_objects,
+  'udp_flow.c', 'udp_names.c', 'udp_open.c', 'udp_peers.c', 'udp_receive.c', 'udp_send.c', c_args: whole_objects,
   include_directories: inc_dataplane, dependencies: [base_dep, threads_dep], pic: true)
 
 dpdk_dep = dependency('libdpdk', version: '>=22.11')
 dpdk_compile_dep = dpdk_dep.partial_dependency(compile_args: true, includes: true).as_system('system')
 dataplane_port_lib = static_library('leat_dataplane_port',
   'port_bell.c', 'port_device.c', 'port_eal.c', 'port_handover.c', 'port_memif.c', 'port_open.c',
-  'port_receive.c', 'port_send.c', 'port_sockets.c', 'port_steer.c', 'port_watch.c', c_args: whole_objects,
+  'port_peers.c', 'port_receive.c', 'port_send.c', 'port_sockets.c', 'port_steer.c', 'port_watch.c', c_args: whole_objects,
   include_directories: inc_dataplane,
   dependencies: [base_dep, dpdk_compile_dep],
   pic: true)

@@ -90,66 +90,76 @@ void leat_net_init(struct leat_net *net, const struct leat_port_config *config,
         .udp_port_base = config->udp_port_base,
         .worker = config->worker,
         .worker_count = config->worker_count > 0 ? config->worker_count : 1,
-        .peer_count = config->peer_count,
+        .sources.ports_optional = true,
     };
     memcpy(net->mac, mac, sizeof(net->mac));
-    for (unsigned i = 0; i < config->peer_count; i++) {
-        struct leat_net_peer *peer = &net->peers[i];
-        peer->ipv4 = config->peers[i].ipv4;
-        peer->udp_port_base = config->peers[i].udp_port_base != 0 ? config->peers[i].udp_port_base
-                                                                  : config->udp_port_base;
-        for (unsigned j = 0; j < i; j++)
-            net->shared_addresses |= net->peers[j].ipv4 == peer->ipv4;
-        memcpy(peer->mac, config->peers[i].mac, sizeof(peer->mac));
-        peer->state = net_mac_is_zero(peer->mac) ? LEAT_NET_ARP_ASKING : LEAT_NET_ARP_FIXED;
-        net->learnable_count += peer->state == LEAT_NET_ARP_ASKING;
+    for (unsigned i = 0; i < config->peer_count; i++)
+        leat_net_set_peer(net, i, &config->peers[i]);
+}
+
+static uint16_t net_port_base(const struct leat_net *net, const struct leat_port_peer *given)
+{
+    return given->udp_port_base != 0 ? given->udp_port_base : net->udp_port_base;
+}
+
+void leat_net_set_peer(struct leat_net *net, unsigned index, const struct leat_port_peer *given)
+{
+    LEAT_ASSERT(index < LEAT_PORT_PEERS_MAX);
+    struct leat_net_peer *peer = &net->peers[index];
+    *peer = (struct leat_net_peer){.state = LEAT_NET_ARP_UNUSED};
+    net->learnable &= ~(1ull << index);
+    if (!given) {
+        sources_remove(&net->sources, index);
+        return;
     }
+    peer->ipv4 = given->ipv4;
+    peer->udp_port_base = net_port_base(net, given);
+    memcpy(peer->mac, given->mac, sizeof(peer->mac));
+    peer->state = net_mac_is_zero(peer->mac) ? LEAT_NET_ARP_ASKING : LEAT_NET_ARP_FIXED;
+    net->learnable |= (uint64_t)(peer->state == LEAT_NET_ARP_ASKING) << index;
+    sources_set(&net->sources, index, given->node_id,
+                (struct source){peer->ipv4, peer->udp_port_base});
 }
 
-static unsigned net_peer_of(const struct leat_net *net, uint32_t ipv4)
+bool leat_net_has_peer(const struct leat_net *net, unsigned index,
+                       const struct leat_port_peer *given)
 {
-    unsigned peer = 0;
-    while (peer < net->peer_count && net->peers[peer].ipv4 != ipv4)
-        peer++;
-    return peer;
+    const struct leat_net_peer *peer = &net->peers[index];
+    if (peer->state == LEAT_NET_ARP_UNUSED || net->sources.node_ids[index] != given->node_id ||
+        peer->ipv4 != given->ipv4 || peer->udp_port_base != net_port_base(net, given))
+        return false;
+    return peer->state == LEAT_NET_ARP_FIXED ? memcmp(peer->mac, given->mac, 6) == 0
+                                             : net_mac_is_zero(given->mac);
 }
 
-/* Of the peers at an address, the one whose ports begin closest below `udp_port`. */
-static unsigned net_peer_of_port(const struct leat_net *net, uint32_t ipv4, uint32_t udp_port)
+/* Returns 1 + a peer that learned it, or 0. */
+static uint16_t net_learn(struct leat_net *net, uint32_t ipv4, const uint8_t mac[6])
 {
-    unsigned peer = net->peer_count;
-    uint32_t closest = LEAT_WORKERS_MAX;
-    for (unsigned i = 0; i < net->peer_count; i++) {
-        uint32_t worker = udp_port - net->peers[i].udp_port_base; /* below: wraps */
-        if (net->peers[i].ipv4 == ipv4 && worker < closest) {
-            closest = worker;
-            peer = i;
-        }
-    }
-    return peer;
-}
-
-void leat_net_learn(struct leat_net *net, unsigned index, const uint8_t mac[6])
-{
-    LEAT_ASSERT(index < net->peer_count);
-    for (unsigned i = 0; i < net->peer_count; i++) {
-        struct leat_net_peer *peer = &net->peers[i];
-        if (peer->state == LEAT_NET_ARP_FIXED || peer->ipv4 != net->peers[index].ipv4)
+    uint16_t learner = 0;
+    for (uint64_t left = net->learnable; left != 0;) {
+        unsigned index = sources_take_first(&left);
+        struct leat_net_peer *peer = &net->peers[index];
+        if (peer->ipv4 != ipv4)
             continue;
         peer->state = LEAT_NET_ARP_LEARNED;
         peer->heard_ns = net->now_ns;
         memcpy(peer->mac, mac, sizeof(peer->mac));
+        learner = (uint16_t)(index + 1);
     }
+    return learner;
+}
+
+void leat_net_learn(struct leat_net *net, uint32_t ipv4, const uint8_t mac[6])
+{
+    (void)net_learn(net, ipv4, mac);
 }
 
 /* Only what a peer says of itself is learned, and only unicast addresses. */
 static void net_arp_learn(struct leat_net *net, uint32_t ipv4, const uint8_t mac[6])
 {
-    unsigned index = net_peer_of(net, ipv4);
-    if (index == net->peer_count || (mac[0] & 1) != 0 || net_mac_is_zero(mac))
-        return;
-    leat_net_learn(net, index, mac);
-    net->spoke = (uint16_t)(index + 1);
+    uint16_t learner = (mac[0] & 1) != 0 || net_mac_is_zero(mac) ? 0 : net_learn(net, ipv4, mac);
+    if (learner != 0)
+        net->spoke = learner;
 }
 
 static enum leat_net_action net_receive_arp(struct leat_net *net,
@@ -228,14 +238,16 @@ net_receive_udp(struct leat_net *net, struct leat_port_counters *counters, const
         counters->rx_drop_port++;
         return LEAT_NET_NOTHING;
     }
-    uint32_t source = net_get32(frame + NET_AT_IP_SOURCE);
-    unsigned peer = net->shared_addresses ? net_peer_of_port(net, source, net_get16(udp))
-                                          : net_peer_of(net, source);
-    if (peer == net->peer_count) {
+    const uint8_t *payload = udp + LEAT_NET_UDP_BYTES;
+    uint32_t payload_bytes = udp_bytes - LEAT_NET_UDP_BYTES;
+    struct source source = {net_get32(frame + NET_AT_IP_SOURCE), net_get16(udp)};
+    unsigned peer = sources_find(&net->sources, source, payload, payload_bytes);
+    if (peer == SOURCES_NONE &&
+        (worker == net->worker || !sources_is_hello(payload, payload_bytes))) {
         counters->rx_drop_source++;
         return LEAT_NET_NOTHING;
     }
-    if (udp_flow_is_message(udp + LEAT_NET_UDP_BYTES, udp_bytes - LEAT_NET_UDP_BYTES))
+    if (udp_flow_is_message(payload, payload_bytes))
         return LEAT_NET_NOTHING; /* a kernel UDP node asks whether this is one too */
     /* last, since it reads the whole payload; 0 says that the sender computed none */
     if (net_get16(udp + 6) != 0 && checksum != LEAT_NET_CHECKSUM_GOOD &&
@@ -243,9 +255,11 @@ net_receive_udp(struct leat_net *net, struct leat_port_counters *counters, const
         counters->rx_drop_udp++;
         return LEAT_NET_NOTHING;
     }
-    net->peers[peer].heard_ns = net->now_ns;
+    if (peer < LEAT_PORT_PEERS_MAX)
+        net->peers[peer].heard_ns = net->now_ns;
     *ret = (struct leat_net_datagram){.payload_offset = LEAT_NET_HEADERS_BYTES,
-                                      .length_bytes = udp_bytes - LEAT_NET_UDP_BYTES,
+                                      .length_bytes = payload_bytes,
+                                      .source = source,
                                       .peer = peer,
                                       .worker = worker};
     return LEAT_NET_DATAGRAM;
@@ -315,7 +329,7 @@ enum leat_net_action leat_net_receive(struct leat_net *net, struct leat_port_cou
 void leat_net_write_headers(const struct leat_net *net, unsigned peer, unsigned worker,
                             uint32_t payload_bytes, uint8_t headers[LEAT_NET_HEADERS_BYTES])
 {
-    LEAT_DASSERT(peer < net->peer_count && leat_net_peer_is_known(net, peer));
+    LEAT_DASSERT(peer < LEAT_PORT_PEERS_MAX && leat_net_peer_is_known(net, peer));
     uint32_t ip_bytes = LEAT_NET_IPV4_BYTES + LEAT_NET_UDP_BYTES + payload_bytes;
     uint32_t from = net->ipv4, to = net->peers[peer].ipv4;
     /* of the values: to read the bytes back would wait until they are stored */
@@ -339,6 +353,14 @@ void leat_net_write_headers(const struct leat_net *net, unsigned peer, unsigned 
     net_put16(udp + 2, net->peers[peer].udp_port_base + worker);
     net_put16(udp + 4, LEAT_NET_UDP_BYTES + payload_bytes);
     /* no UDP checksum: the datagram's own CRC32C (wire.h) is stronger */
+}
+
+bool leat_net_headers_are_to(const struct leat_net *net, unsigned peer,
+                             const uint8_t headers[LEAT_NET_HEADERS_BYTES])
+{
+    uint32_t worker = net_get16(headers + NET_AT_L4 + 2) - (uint32_t)net->peers[peer].udp_port_base;
+    return net_get32(headers + NET_AT_IP_TARGET) == net->peers[peer].ipv4 &&
+           worker < LEAT_WORKERS_MAX;
 }
 
 static void net_write_arp_request(const struct leat_net *net, uint32_t target_ipv4,
@@ -370,8 +392,8 @@ static bool net_arp_peer_is_due(const struct leat_net_peer *peer, uint64_t now_n
 
 bool leat_net_arp_due(struct leat_net *net, uint64_t now_ns, uint8_t frame[LEAT_NET_ARP_BYTES])
 {
-    for (unsigned i = 0; net->learnable_count > 0 && i < net->peer_count; i++) {
-        struct leat_net_peer *peer = &net->peers[i];
+    for (uint64_t left = net->learnable; left != 0;) {
+        struct leat_net_peer *peer = &net->peers[sources_take_first(&left)];
         if (!net_arp_peer_is_due(peer, now_ns))
             continue;
         peer->was_asked = true;

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Ethernet, IPv4, UDP, ARP and ICMP echo, as much as a port between a handful of known peers
- * needs. Pure: no device, no clock (now_ns comes in), no allocation. Private to dataplane/.
+ * Ethernet, IPv4, UDP, ARP and ICMP echo, as much as a port between known peers needs.
+ * Pure: no device, no clock (now_ns comes in), no allocation. Private to dataplane/.
  *
  * Threads: the worker that owns the port. State: one ARP entry per peer,
  *
+ *   UNUSED   the index stands for no peer
  *   FIXED    the configuration names the address; never overwritten
  *   ASKING   not known; a request goes out every LEAT_NET_ARP_RETRY_NS until an answer came
  *   LEARNED  an ARP packet of the peer named it; a later one replaces it (the peer was replaced).
@@ -21,6 +22,7 @@
 
 #include "dataplane/port.h"
 #include "dataplane/wire.h"
+#include "sources.h"
 
 #define LEAT_NET_ETHERNET_BYTES 14u
 #define LEAT_NET_IPV4_BYTES     20u
@@ -32,7 +34,12 @@ _Static_assert(LEAT_NET_ETHERNET_BYTES + LEAT_NET_IPV4_BYTES + LEAT_NET_UDP_BYTE
                    LEAT_NET_HEADERS_BYTES,
                "headers");
 
-enum leat_net_arp_state { LEAT_NET_ARP_FIXED, LEAT_NET_ARP_ASKING, LEAT_NET_ARP_LEARNED };
+enum leat_net_arp_state {
+    LEAT_NET_ARP_UNUSED,
+    LEAT_NET_ARP_ASKING,
+    LEAT_NET_ARP_FIXED,
+    LEAT_NET_ARP_LEARNED,
+};
 
 struct leat_net_peer {
     uint32_t ipv4; /* host byte order */
@@ -53,9 +60,8 @@ struct leat_net {
     uint16_t spoke;        /* 1 + the peer that the ARP packet taken last spoke for; who reads it
                               sets it to 0 */
     uint64_t now_ns;       /* the caller's clock, of this pass */
-    unsigned peer_count;
-    bool shared_addresses;    /* some peers differ only by their UDP ports */
-    unsigned learnable_count; /* peers not FIXED: 0 makes leat_net_arp_due a compare */
+    uint64_t learnable;    /* a bit for each peer that is ASKING or LEARNED */
+    struct sources sources;
     struct leat_net_peer peers[LEAT_PORT_PEERS_MAX];
 };
 
@@ -68,6 +74,9 @@ enum leat_net_action {
 struct leat_net_datagram {
     uint32_t payload_offset; /* DATAGRAM: in the frame */
     uint32_t length_bytes;   /* DATAGRAM: of the payload; REPLY: of the frame */
+    struct source source;
+    /* An index or LEAT_PORT_STRANGER. SOURCES_NONE only for a HELLO to another worker, which may
+     * admit it. */
     unsigned peer;
     unsigned worker; /* DATAGRAM: whose UDP port it came to; under worker_count */
 };
@@ -78,6 +87,12 @@ enum leat_net_checksum { LEAT_NET_CHECKSUM_UNKNOWN, LEAT_NET_CHECKSUM_GOOD };
 void leat_net_init(struct leat_net *net, const struct leat_port_config *config,
                    const uint8_t mac[6]);
 
+/* As leat_port_set_peer(), for a peer that has an `ipv4`. */
+void leat_net_set_peer(struct leat_net *net, unsigned index, const struct leat_port_peer *given);
+/* True if `index` stands for exactly this peer. */
+bool leat_net_has_peer(const struct leat_net *net, unsigned index,
+                       const struct leat_port_peer *given);
+
 /* Judges one frame, hostile until proven otherwise. May rewrite it in place (REPLY); a reply is
  * never longer than what it answers, but an ARP packet's padding is dropped. */
 enum leat_net_action leat_net_receive(struct leat_net *net, struct leat_port_counters *counters,
@@ -87,11 +102,16 @@ enum leat_net_action leat_net_receive(struct leat_net *net, struct leat_port_cou
 
 static inline bool leat_net_peer_is_known(const struct leat_net *net, unsigned peer)
 {
-    return net->peers[peer].state != LEAT_NET_ARP_ASKING;
+    return net->peers[peer].state >= LEAT_NET_ARP_FIXED;
 }
 
-/* What another worker of this process learned of a peer. */
-void leat_net_learn(struct leat_net *net, unsigned peer, const uint8_t mac[6]);
+/* What another worker of this process learned of an address. */
+void leat_net_learn(struct leat_net *net, uint32_t ipv4, const uint8_t mac[6]);
+
+/* True if leat_net_write_headers() addressed `headers` to `peer`, or to a node at a port just above
+ * its own. */
+bool leat_net_headers_are_to(const struct leat_net *net, unsigned peer,
+                             const uint8_t headers[LEAT_NET_HEADERS_BYTES]);
 
 /* The 42 bytes in front of a payload of `payload_bytes` to worker `worker` of `peer`, whose
  * hardware address is known. */

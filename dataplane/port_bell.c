@@ -195,8 +195,10 @@ bool leat_port_wakes(const struct leat_port *port)
 bool leat_port_sleep_begin(struct leat_port *port, bool wake)
 {
     uint64_t rings[8];
-    if (port->udp)
+    if (port->udp) {
+        port->udp->slept = true;
         return !udp_has_received(port->udp);
+    }
     /* A ring's write may arrive after this read. It ends the next wait and is read after it. Bytes
      * that no ring accounts for are read too, now and then. */
     if (port->bell.state &&

@@ -91,7 +91,8 @@ const char *port_device_fault(const struct leat_port_config *config)
         return "mtu_bytes is not 1280 to 9000";
     if (config->kind == LEAT_PORT_AF_XDP && config->mtu_bytes > LEAT_PORT_MTU_AF_XDP_MAX)
         return "mtu_bytes is over 1500, the most that af_xdp takes";
-    if (config->peer_count > LEAT_PORT_PEERS_MAX)
+    if (config->peer_count >
+        (config->kind == LEAT_PORT_MEMIF ? LEAT_PORT_MEMIF_PEERS_MAX : LEAT_PORT_PEERS_MAX))
         return "too many peers";
     if (config->worker_count > LEAT_WORKERS_MAX)
         return "too many workers";

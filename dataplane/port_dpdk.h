@@ -7,6 +7,7 @@
  *   port_open.c    opens and closes a worker's port, and the host of all workers' ports
  *   port_device.c  makes the host's devices, their queues and buffer pools
  *   port_steer.c   a PCI device's queues: flow rules, RSS, or one queue
+ *   port_peers.c   changes the peers of an open port
  *   port_receive.c the receiving side of a pass
  *   port_send.c    the sending side, and what datagrams still reference
  *   port_handover.c what one worker's port gives to another's
@@ -96,7 +97,8 @@ struct port_bundle {
     uint64_t flushes; /* of its lane, when it was queued; UINT64_MAX: none yet */
 };
 
-/* What goes from one worker's port to another's. */
+/* What goes from one worker's port to another's. It names no peer, because each worker changes its
+ * peers at its own time. */
 enum port_item_kind { PORT_ITEM_DATAGRAM, PORT_ITEM_SEND, PORT_ITEM_ARP };
 struct port_item {
     struct rte_mbuf *mbuf;
@@ -105,9 +107,11 @@ struct port_item {
         uint8_t mac[6];   /* ARP */
         uint64_t device;  /* SEND: index */
     };
-    uint32_t length_bytes; /* behind UDP */
-    uint16_t peer;         /* DATAGRAM, ARP */
-    uint16_t kind;         /* enum port_item_kind */
+    union {
+        uint32_t length_bytes; /* behind UDP */
+        uint32_t ipv4;         /* ARP */
+    };
+    uint16_t kind; /* enum port_item_kind */
 };
 
 /* One producer, one consumer. Positions count on for ever; each end keeps a copy of the other's. */
@@ -136,7 +140,7 @@ struct port_host {
     char where[PORT_PATH_BYTES]; /* interface or directory */
     unsigned slot;               /* worker 0's, for names */
     unsigned device_count;
-    struct port_device devices[LEAT_PORT_PEERS_MAX];
+    struct port_device devices[LEAT_PORT_MEMIF_PEERS_MAX];
     struct rte_mempool *rx_pools[PORT_QUEUES_MAX]; /* by queue number, of all devices */
     struct rte_mempool
         *tx_pools[LEAT_WORKERS_MAX]; /* outlive a worker's port: devices hold buffers */
@@ -162,7 +166,7 @@ struct leat_port {
     unsigned device_count; /* the host's */
     unsigned first_device; /* whose turn it is to be asked first */
     uint64_t look_ns;      /* when to look at what is not looked at per pass */
-    struct port_lane lanes[LEAT_PORT_PEERS_MAX];
+    struct port_lane lanes[LEAT_PORT_MEMIF_PEERS_MAX];
     struct port_bundle bundles[LEAT_PORT_PEERS_MAX];
     uint32_t bundle_max[LEAT_PORT_PEERS_MAX];
     unsigned chunk_count; /* in use */
@@ -183,6 +187,18 @@ static inline struct port_lane *port_lane_of(struct leat_port *port, unsigned pe
 static inline bool port_is_memif(const struct leat_port *port)
 {
     return port->config.kind == LEAT_PORT_MEMIF;
+}
+
+/* A received mbuf keeps its source here, since aligning the payload overwrites the UDP header. */
+static inline void port_keep_source(struct rte_mbuf *mbuf, struct source source)
+{
+    mbuf->hash.fdir.hi = source.ipv4;
+    mbuf->hash.fdir.lo = source.udp_port;
+}
+
+static inline struct source port_source(const struct rte_mbuf *mbuf)
+{
+    return (struct source){mbuf->hash.fdir.hi, (uint16_t)mbuf->hash.fdir.lo};
 }
 
 /* --- port_eal.c */
@@ -315,5 +331,6 @@ void port_send_for_other(struct leat_port *port, const struct port_item *item);
 
 /* Frees what is still queued. */
 void port_send_drop_all(struct leat_port *port);
+void port_send_drop_peer(struct leat_port *port, unsigned peer);
 
 #endif

@@ -83,7 +83,7 @@ bool port_handover_push(struct leat_port *port, unsigned to, const struct port_i
 
 void port_handover_learned(struct leat_port *port, unsigned peer)
 {
-    struct port_item item = {.peer = (uint16_t)peer, .kind = PORT_ITEM_ARP};
+    struct port_item item = {.ipv4 = port->net.peers[peer].ipv4, .kind = PORT_ITEM_ARP};
     memcpy(item.mac, port->net.peers[peer].mac, sizeof(item.mac));
     for (unsigned to = 0; to < port->worker_count; to++) {
         if (to != port->worker)
@@ -97,7 +97,7 @@ static bool handover_take_one(struct leat_port *port, const struct port_item *it
 {
     switch ((enum port_item_kind)item->kind) {
     case PORT_ITEM_ARP:
-        leat_net_learn(&port->net, item->peer, item->mac);
+        leat_net_learn(&port->net, item->ipv4, item->mac);
         return false;
     case PORT_ITEM_SEND:
         port_send_for_other(port, item);
@@ -105,13 +105,21 @@ static bool handover_take_one(struct leat_port *port, const struct port_item *it
     case PORT_ITEM_DATAGRAM:
         break;
     }
-    port->net.peers[item->peer].heard_ns = port->net.now_ns;
+    unsigned peer =
+        sources_find(&port->net.sources, port_source(item->mbuf), item->data, item->length_bytes);
+    if (peer == SOURCES_NONE) {
+        port->counters.rx_drop_source++;
+        rte_pktmbuf_free(item->mbuf);
+        return false;
+    }
+    if (peer != LEAT_PORT_STRANGER)
+        port->net.peers[peer].heard_ns = port->net.now_ns;
     port->counters.rx_taken_over++;
     port->counters.rx_packets++;
     port->counters.rx_bytes += item->length_bytes;
     *packet = (struct leat_packet){.data = item->data,
                                    .length_bytes = item->length_bytes,
-                                   .peer = item->peer,
+                                   .peer = (uint16_t)peer,
                                    .cookie = item->mbuf};
     return true;
 }

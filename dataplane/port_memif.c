@@ -56,7 +56,7 @@
 
 #define MEMIF_RING_LOG2          10u /* 1024 slots: 16 bursts */
 #define MEMIF_BUFFER_ALIGN       64u
-#define MEMIF_LINKS_MAX          (PORT_COUNT_MAX * LEAT_PORT_PEERS_MAX)
+#define MEMIF_LINKS_MAX          (PORT_COUNT_MAX * LEAT_PORT_MEMIF_PEERS_MAX)
 #define MEMIF_MESSAGE_DISCONNECT 8u /* of the memif protocol; the type leads each message */
 #define LINK_RETRY_US            10000u
 #define LINK_HANDSHAKE_NS        500000000u /* a dozen messages between threads of busy CPUs */

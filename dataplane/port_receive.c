@@ -39,7 +39,6 @@ static bool receive_hand_over(struct leat_port *port, const struct leat_net_data
     struct port_item item = {.mbuf = mbuf,
                              .data = receive_align(payload, datagram->length_bytes),
                              .length_bytes = datagram->length_bytes,
-                             .peer = (uint16_t)datagram->peer,
                              .kind = PORT_ITEM_DATAGRAM};
     if (port_handover_push(port, datagram->worker, &item)) {
         port->counters.rx_handed_over++;
@@ -47,6 +46,15 @@ static bool receive_hand_over(struct leat_port *port, const struct leat_net_data
     }
     port->counters.rx_drop_handover++;
     return false;
+}
+
+/* A memif link speaks for one peer. That peer is a stranger while it is muted. */
+static bool receive_fits_link(const struct leat_port *port, const struct port_lane *lane,
+                              const struct leat_net_datagram *datagram)
+{
+    unsigned peer = lane->device->peer;
+    return datagram->peer == peer || (datagram->peer >= LEAT_PORT_PEERS_MAX &&
+                                      datagram->source.ipv4 == port->config.peers[peer].ipv4);
 }
 
 enum receive_fate {
@@ -74,10 +82,11 @@ static enum receive_fate receive_one(struct leat_port *port, struct port_lane *l
     case LEAT_NET_DATAGRAM:
         break;
     }
-    if (port_is_memif(port) && datagram.peer != lane->device->peer) {
-        port->counters.rx_drop_source++; /* a link speaks for one peer */
+    if (port_is_memif(port) && !receive_fits_link(port, lane, &datagram)) {
+        port->counters.rx_drop_source++;
         return RECEIVE_DONE;
     }
+    port_keep_source(mbuf, datagram.source);
     if (datagram.worker != port->worker)
         return receive_hand_over(port, &datagram, mbuf) ? RECEIVE_HANDED_OVER : RECEIVE_DONE;
     *packet = (struct leat_packet){
@@ -223,12 +232,13 @@ void leat_port_release(struct leat_port *port, const struct leat_packet *packets
 
 bool leat_port_peer_is_up(const struct leat_port *port, unsigned peer)
 {
-    LEAT_ASSERT(peer < port->config.peer_count);
+    LEAT_ASSERT(peer < LEAT_PORT_PEERS_MAX);
     if (port->udp)
         return udp_peer_is_up(port->udp, peer);
+    if (!leat_net_peer_is_known(&port->net, peer))
+        return false;
     const struct port_device *device = port->lanes[port_is_memif(port) ? peer : 0].device;
-    return atomic_load_explicit(&device->up, memory_order_acquire) &&
-           leat_net_peer_is_known(&port->net, peer);
+    return atomic_load_explicit(&device->up, memory_order_acquire);
 }
 
 const struct leat_port_counters *leat_port_counters(const struct leat_port *port)

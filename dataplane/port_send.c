@@ -235,6 +235,25 @@ void port_send_drop_all(struct leat_port *port)
         send_drop(&port->lanes[i], 0, &port->counters.tx_drop_no_link);
 }
 
+void port_send_drop_peer(struct leat_port *port, unsigned peer)
+{
+    struct port_lane *lane = port_lane_of(port, peer);
+    unsigned kept = 0;
+    for (unsigned i = 0; i < lane->queued; i++) {
+        if (lane->queued_bytes[i] > 0 &&
+            leat_net_headers_are_to(&port->net, peer,
+                                    rte_pktmbuf_mtod(lane->queue[i], uint8_t *))) {
+            port->counters.tx_drop_no_link++;
+            rte_pktmbuf_free(lane->queue[i]);
+        } else {
+            lane->queue[kept] = lane->queue[i];
+            lane->queued_bytes[kept++] = lane->queued_bytes[i];
+        }
+    }
+    lane->queued = kept;
+    lane->flushes++; /* the places have moved: nothing more is bundled into them */
+}
+
 /* --- queue */
 
 static struct rte_mbuf *send_buffer(struct leat_port *port)
@@ -263,9 +282,11 @@ static bool send_make_room(struct leat_port *port, struct port_lane *lane)
 
 bool leat_port_is_full(struct leat_port *port, unsigned peer)
 {
-    LEAT_ASSERT(peer < port->config.peer_count);
+    LEAT_ASSERT(peer < LEAT_PORT_PEERS_MAX);
     if (port->udp)
         return udp_is_full(port->udp, peer);
+    if (!sources_have(&port->net.sources, peer))
+        return false;
     struct port_lane *lane = port_lane_of(port, peer);
     bool full = lane->queued >= SEND_PATIENT_MAX &&
                 (!send_try_flush(port, lane) || lane->queued >= SEND_PATIENT_MAX);
@@ -405,7 +426,7 @@ static bool send_bundled(struct leat_port *port, struct port_lane *lane, unsigne
 
 void leat_port_bundle_limit(struct leat_port *port, unsigned peer, uint32_t bytes_max)
 {
-    LEAT_ASSERT(peer < port->config.peer_count);
+    LEAT_ASSERT(peer < LEAT_PORT_PEERS_MAX);
     port->bundle_max[peer] = bytes_max;
     if (port->udp)
         port->udp->peers[peer].bundle_max = bytes_max;
@@ -422,10 +443,12 @@ int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const
                    uint32_t arena, uint64_t payload_pos)
 {
     uint64_t bytes = (uint64_t)header_bytes + payload_bytes;
-    LEAT_ASSERT(peer < port->config.peer_count && worker < LEAT_WORKERS_MAX);
+    LEAT_ASSERT(peer < LEAT_PORT_PEERS_MAX && worker < LEAT_WORKERS_MAX);
     LEAT_ASSERT(arena < LEAT_PORT_ARENAS_MAX || arena == LEAT_PORT_NO_ARENA);
     if (port->udp)
         return udp_send(port->udp, peer, worker, header, header_bytes, payload, payload_bytes);
+    if (!sources_have(&port->net.sources, peer))
+        return send_refuse(&port->counters.tx_drop_no_link);
     struct port_lane *lane = port_lane_of(port, peer);
     struct port_device *device = lane->device;
     uint32_t bytes_max = atomic_load_explicit(&device->datagram_bytes_max, memory_order_relaxed);

@@ -4,6 +4,7 @@
  * udp_x() does what port.h says of leat_port_x(), which calls it. Private to dataplane/.
  *
  *   udp_open.c     the sockets
+ *   udp_peers.c    adds, changes and removes peers
  *   udp_names.c    host names, resolved in the background
  *   udp_send.c     a queue for each peer, sent with sendmmsg and segmentation offload (GSO)
  *   udp_receive.c  recvmmsg, and the splitting of coalesced datagrams (GRO)
@@ -27,6 +28,7 @@
 #include <sys/socket.h>
 
 #include "dataplane/port.h"
+#include "sources.h"
 #include "udp_flow.h"
 
 #define UDP_HEADERS_BYTES 28u    /* IPv4 and UDP */
@@ -38,9 +40,10 @@
 #define UDP_RECEIVE_MAX   LEAT_PORT_BURST_MAX /* packets of one recvmmsg */
 #define UDP_RECEIVE_BYTES 65536u
 
-/* A host name and its current address. It lasts as long as the process. */
+/* A host name and its current address. */
 struct udp_name {
-    struct udp_name *next;
+    struct udp_name *next; /* with `users`, under udp_names.c's lock */
+    unsigned users;
     _Atomic uint32_t ipv4; /* host byte order; 0: not resolved yet */
     atomic_bool tried;
     char text[];
@@ -56,12 +59,12 @@ struct udp_datagram {
 struct udp_peer {
     uint32_t ipv4; /* host byte order; 0: not resolved yet */
     uint16_t port_base;
-    const struct udp_name *name; /* NULL: the address is fixed */
-    int fd;                      /* for sending; the port's own if the kernel refused another */
-    bool offloads;               /* `fd` is set up for GSO */
-    bool unreachable;            /* the last send failed for lack of a route */
-    uint64_t gso_retry_ns;       /* the kernel refused GSO: none until then */
-    uint64_t busy_ns;            /* when it last sent much */
+    struct udp_name *name; /* NULL: the address is fixed */
+    int fd;                /* for sending; the port's own if the kernel refused another */
+    bool offloads;         /* `fd` is set up for GSO */
+    bool unreachable;      /* the last send failed for lack of a route */
+    uint64_t gso_retry_ns; /* the kernel refused GSO: none until then */
+    uint64_t busy_ns;      /* when it last sent much */
     uint32_t bundle_max;
     unsigned worker_end; /* flows[] from here on were never sent on */
     unsigned queued;
@@ -97,7 +100,15 @@ struct udp_port {
     bool bundles, gso, gro;
     void *memory;
     size_t memory_bytes;
-    unsigned peer_count;
+    uint8_t *slots; /* in `memory`: UDP_QUEUE_MAX for each index, touched when first used */
+    size_t slot_bytes;
+    struct sockaddr_in address; /* that the sockets are bound to */
+    uint16_t port_base;
+    uint32_t asked_buffer_bytes;
+    bool shares;            /* the kernel lets further sockets join the port */
+    bool slept;             /* since the last recvmmsg */
+    uint64_t unsent;        /* a bit for each peer whose queue may hold something */
+    struct sources sources; /* also says which entries of `peers` are valid */
     struct udp_peer peers[LEAT_PORT_PEERS_MAX];
     struct udp_inbox inbox;
 };
@@ -109,12 +120,25 @@ int udp_open(const struct leat_port_config *config, struct leat_port_counters *c
 void udp_close(struct udp_port *port);
 void udp_describe(const struct udp_port *port, char *text, size_t text_bytes);
 
+/* A socket for one more peer; the port's own where the kernel refuses another. */
+int udp_open_sender(const struct udp_port *port);
+
+/* ---- udp_peers.c ---- */
+
+int udp_set_peer(struct udp_port *port, unsigned index, const struct leat_port_peer *given);
+/* Takes the newest address of a peer that has a name. */
+void udp_peer_follow_name(struct udp_port *port, unsigned index);
+
 /* ---- udp_names.c ---- */
 
 /* Blocks. Returns 0 or getaddrinfo's error. */
 int udp_name_resolve(const char *text, uint32_t *ret_ipv4);
-/* Keeps resolving a name in the background. NULL: out of memory or threads. Opening thread. */
-const struct udp_name *udp_name_follow(const char *text);
+/* The resolving threads will run on the CPUs of the caller, not on a worker's. Opening thread. */
+void udp_names_prepare(void);
+/* Keeps resolving a name in the background until its last user releases it. Neither waits for a
+ * lookup. NULL: out of memory or threads. Any thread. */
+struct udp_name *udp_name_follow(const char *text);
+void udp_name_release(struct udp_name *name);
 
 /* ---- udp_send.c ---- */
 
@@ -128,7 +152,8 @@ void udp_send_flow(struct udp_port *port, struct udp_peer *peer, unsigned worker
 
 static inline bool udp_peer_is_up(const struct udp_port *port, unsigned peer)
 {
-    return port->peers[peer].ipv4 != 0 && !port->peers[peer].unreachable;
+    return sources_have(&port->sources, peer) && port->peers[peer].ipv4 != 0 &&
+           !port->peers[peer].unreachable;
 }
 
 /* ---- udp_receive.c ---- */
@@ -137,6 +162,12 @@ void udp_receive_init(struct udp_port *port);
 unsigned udp_receive(struct udp_port *port, uint64_t now_ns, struct leat_packet *packets,
                      unsigned max);
 void udp_release(struct udp_port *port, unsigned count);
+
+/* A packet's cookie is its entry of the inbox's `sources`. */
+static inline struct source udp_source(const struct sockaddr_in *address)
+{
+    return (struct source){ntohl(address->sin_addr.s_addr), ntohs(address->sin_port)};
+}
 
 static inline bool udp_has_received(const struct udp_port *port)
 {

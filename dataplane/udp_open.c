@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Opens and closes a worker's kernel UDP port. See udp.h. Opening thread.
+ * Opens and closes a worker's kernel UDP port. See udp.h. Opening thread; udp_open_sender() also on
+ * the worker.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -26,9 +27,9 @@ static bool socket_set(int fd, int level, int option, int value)
 }
 
 /* The kernel doubles the size for its own bookkeeping, and limits it for the unprivileged. */
-static int socket_make(const struct leat_port_config *config)
+static int socket_make(const struct udp_port *port)
 {
-    uint32_t bytes = config->socket_buffer_bytes ? config->socket_buffer_bytes : OPEN_BUFFER_BYTES;
+    uint32_t bytes = port->asked_buffer_bytes ? port->asked_buffer_bytes : OPEN_BUFFER_BYTES;
     int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0)
         return -1;
@@ -83,20 +84,20 @@ static int open_fail_bind(const struct sockaddr_in *address, char *error, unsign
 }
 
 /* Joins the receiving socket's port. The program gives every datagram to the group's first socket,
- * which is the receiving one. Returns -1 where the kernel refuses. */
-static int open_sender(const struct leat_port_config *config, const struct sockaddr_in *address)
+ * which is the receiving one. */
+int udp_open_sender(const struct udp_port *port)
 {
     struct sock_filter first = BPF_STMT(BPF_RET | BPF_K, 0);
     const struct sock_fprog program = {.len = 1, .filter = &first};
-    int fd = socket_make(config);
+    int fd = port->shares ? socket_make(port) : -1;
     if (fd < 0)
-        return -1;
+        return port->fd;
     if (socket_set(fd, SOL_SOCKET, SO_REUSEPORT, 1) &&
-        bind(fd, (const struct sockaddr *)address, sizeof(*address)) == 0 &&
+        bind(fd, (const struct sockaddr *)&port->address, sizeof(port->address)) == 0 &&
         setsockopt(fd, SOL_SOCKET, SO_ATTACH_REUSEPORT_CBPF, &program, sizeof(program)) == 0)
         return fd;
     close(fd);
-    return -1;
+    return port->fd;
 }
 
 static int open_sockets(struct udp_port *port, const struct leat_port_config *config, char *error,
@@ -107,7 +108,8 @@ static int open_sockets(struct udp_port *port, const struct leat_port_config *co
     int rc = open_address(config, &address, error, error_bytes);
     if (rc != LEAT_OK)
         return rc;
-    port->fd = socket_make(config);
+    port->address = address;
+    port->fd = socket_make(port);
     /* Without SO_REUSEPORT so far: a port that is in use must fail. */
     if (port->fd < 0 || bind(port->fd, (struct sockaddr *)&address, sizeof(address)) != 0 ||
         getsockopt(port->fd, SOL_SOCKET, SO_RCVBUF, &port->buffer_bytes, &bytes) != 0)
@@ -115,60 +117,41 @@ static int open_sockets(struct udp_port *port, const struct leat_port_config *co
     socket_set(port->fd, SOL_SOCKET, SO_RXQ_OVFL, 1);
     port->gro = socket_set(port->fd, SOL_UDP, UDP_GRO, 1);
     port->gso = socket_set(port->fd, SOL_UDP, UDP_SEGMENT, 0);
-    bool shares = socket_set(port->fd, SOL_SOCKET, SO_REUSEPORT, 1);
-    for (unsigned i = 0; i < port->peer_count; i++) {
-        int fd = shares ? open_sender(config, &address) : -1;
-        port->peers[i].fd = fd >= 0 ? fd : port->fd;
-        port->gso &= fd >= 0; /* a shared socket cannot have checksums for some peers only */
-    }
+    port->shares = socket_set(port->fd, SOL_SOCKET, SO_REUSEPORT, 1);
+    port->gso &= port->shares;
     return LEAT_OK;
 }
 
 static bool open_memory(struct udp_port *port)
 {
-    size_t slot_bytes = (port->datagram_bytes_max + 63u) & ~63u;
+    port->slot_bytes = (port->datagram_bytes_max + 63u) & ~63u;
     size_t receive_bytes = (size_t)UDP_RECEIVE_MAX * UDP_RECEIVE_BYTES;
     size_t aligned_bytes = (size_t)LEAT_PORT_BURST_MAX * UDP_ALIGNED_BYTES;
-    size_t bytes = receive_bytes + aligned_bytes + slot_bytes * UDP_QUEUE_MAX * port->peer_count;
+    size_t queue_bytes = port->slot_bytes * UDP_QUEUE_MAX * LEAT_PORT_PEERS_MAX;
+    size_t bytes = receive_bytes + aligned_bytes + queue_bytes;
     uint8_t *at = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (at == MAP_FAILED)
         return false;
+    /* A huge page would make a dozen unused queues resident. */
+    (void)madvise(at + receive_bytes, aligned_bytes + queue_bytes, MADV_NOHUGEPAGE);
     port->memory = port->inbox.buffers = at;
     port->memory_bytes = bytes;
     port->inbox.aligned = at + receive_bytes;
-    at += receive_bytes + aligned_bytes;
-    for (unsigned i = 0; i < port->peer_count; i++) {
-        for (unsigned slot = 0; slot < UDP_QUEUE_MAX; slot++, at += slot_bytes)
-            port->peers[i].queue[slot].bytes = at;
-    }
-    return true;
-}
-
-static bool open_peers(struct udp_port *port, const struct leat_port_config *config)
-{
-    for (unsigned i = 0; i < port->peer_count; i++) {
-        const struct leat_port_peer *given = &config->peers[i];
-        struct udp_peer *peer = &port->peers[i];
-        peer->ipv4 = given->ipv4;
-        peer->port_base = given->udp_port_base ? given->udp_port_base : config->udp_port_base;
-        peer->bundle_max = UINT32_MAX;
-        peer->name = given->host ? udp_name_follow(given->host) : NULL;
-        if (given->host && !peer->name)
-            return false;
-    }
+    port->slots = at + receive_bytes + aligned_bytes;
     return true;
 }
 
 /* Waits briefly for the first lookups, so that the start line can name those that failed. */
 static void open_names(struct udp_port *port, unsigned wait_ms)
 {
-    for (unsigned i = 0; i < port->peer_count; i++) {
-        struct udp_peer *peer = &port->peers[i];
-        if (!peer->name)
+    for (uint64_t left = port->sources.used; left != 0;) {
+        unsigned index = sources_take_first(&left);
+        const struct udp_name *name = port->peers[index].name;
+        if (!name)
             continue;
-        for (; wait_ms > 0 && !atomic_load(&peer->name->tried); wait_ms--)
+        for (; wait_ms > 0 && !atomic_load(&name->tried); wait_ms--)
             usleep(1000);
-        peer->ipv4 = atomic_load(&peer->name->ipv4);
+        udp_peer_follow_name(port, index);
     }
 }
 
@@ -185,12 +168,12 @@ int udp_open(const struct leat_port_config *config, struct leat_port_counters *c
     port->counters = counters;
     port->datagram_bytes_max = config->mtu_bytes - UDP_HEADERS_BYTES;
     port->bundles = config->bundles;
-    port->peer_count = config->peer_count;
-    for (unsigned i = 0; i < port->peer_count; i++)
-        port->peers[i].fd = -1;
-    int rc = open_memory(port) && open_peers(port, config) ? LEAT_OK : LEAT_ENOMEM;
-    if (rc == LEAT_OK)
-        rc = open_sockets(port, config, error, error_bytes);
+    port->port_base = config->udp_port_base;
+    port->asked_buffer_bytes = config->socket_buffer_bytes;
+    udp_names_prepare();
+    int rc = open_memory(port) ? open_sockets(port, config, error, error_bytes) : LEAT_ENOMEM;
+    for (unsigned i = 0; i < config->peer_count && rc == LEAT_OK; i++)
+        rc = udp_set_peer(port, i, &config->peers[i]);
     if (rc != LEAT_OK) {
         udp_close(port);
         return rc;
@@ -203,10 +186,8 @@ int udp_open(const struct leat_port_config *config, struct leat_port_counters *c
 
 void udp_close(struct udp_port *port)
 {
-    for (unsigned i = 0; i < port->peer_count; i++) {
-        if (port->peers[i].fd >= 0 && port->peers[i].fd != port->fd)
-            close(port->peers[i].fd);
-    }
+    for (uint64_t left = port->sources.used; left != 0;)
+        udp_set_peer(port, sources_take_first(&left), NULL);
     if (port->fd >= 0)
         close(port->fd);
     if (port->memory)
@@ -221,7 +202,8 @@ void udp_describe(const struct udp_port *port, char *text, size_t text_bytes)
                                    "kernel UDP, %u bytes, GSO %s, GRO %s, receive buffer %u KiB",
                                    port->datagram_bytes_max, port->gso ? "on" : "off",
                                    port->gro ? "on" : "off", port->buffer_bytes >> 10);
-    for (unsigned i = 0; i < port->peer_count && used < text_bytes; i++) {
+    for (uint64_t left = port->sources.used; left != 0 && used < text_bytes;) {
+        unsigned i = sources_take_first(&left);
         if (port->peers[i].ipv4 != 0 || !port->peers[i].name)
             continue;
         used += (size_t)snprintf(text + used, text_bytes - used, "%s%s", before,

@@ -17,8 +17,7 @@
 struct receive_packet {
     uint8_t *bytes;
     uint32_t length_bytes, segment_bytes;
-    unsigned peer;   /* peer_count: none */
-    unsigned worker; /* of the peer, by the source port */
+    struct source source;
 };
 
 /* Busy senders share three quarters of the buffer. The rest is for acknowledgements and heartbeats,
@@ -26,8 +25,8 @@ struct receive_packet {
 static void receive_share_buffer(struct udp_port *port)
 {
     unsigned senders = 0;
-    for (unsigned i = 0; i < port->peer_count; i++) {
-        struct udp_peer *peer = &port->peers[i];
+    for (uint64_t left = port->sources.used; left != 0;) {
+        struct udp_peer *peer = &port->peers[sources_take_first(&left)];
         if (peer->received_bytes >= port->buffer_bytes / 8)
             peer->busy_ns = port->now_ns;
         peer->received_bytes = 0;
@@ -42,10 +41,10 @@ static void receive_share_buffer(struct udp_port *port)
 static void receive_look(struct udp_port *port)
 {
     port->look_ns = port->now_ns + RECEIVE_LOOK_NS;
-    for (unsigned i = 0; i < port->peer_count; i++) {
-        struct udp_peer *peer = &port->peers[i];
-        if (peer->name)
-            peer->ipv4 = atomic_load_explicit(&peer->name->ipv4, memory_order_relaxed);
+    for (uint64_t left = port->sources.used; left != 0;) {
+        unsigned index = sources_take_first(&left);
+        if (port->peers[index].name)
+            udp_peer_follow_name(port, index);
     }
     receive_share_buffer(port);
 }
@@ -81,22 +80,14 @@ static void receive_fill(struct udp_port *port)
     int count = recvmmsg(port->fd, inbox->messages, UDP_RECEIVE_MAX, MSG_DONTWAIT, NULL);
     inbox->count = count > 0 ? (unsigned)count : 0;
     inbox->next = inbox->offset = 0;
+    port->slept = false;
 }
 
-/* Of the peers at the source address, the one whose ports begin closest below the source port. */
-static void receive_find_source(const struct udp_port *port, const struct sockaddr_in *source,
-                                struct receive_packet *packet)
+/* A node without peers saves the system call in most passes. It reads after each sleep, or a stray
+ * datagram would end all further sleeps. */
+static bool receive_is_due(const struct udp_port *port, bool looked)
 {
-    uint32_t ipv4 = ntohl(source->sin_addr.s_addr);
-    packet->peer = port->peer_count;
-    packet->worker = LEAT_WORKERS_MAX;
-    for (unsigned i = 0; i < port->peer_count && ipv4 != 0; i++) {
-        unsigned worker = ntohs(source->sin_port) - (unsigned)port->peers[i].port_base; /* wraps */
-        if (port->peers[i].ipv4 == ipv4 && worker < packet->worker) {
-            packet->peer = i;
-            packet->worker = worker;
-        }
-    }
+    return port->sources.used != 0 || looked || port->slept;
 }
 
 static struct receive_packet receive_next_packet(struct udp_port *port)
@@ -115,19 +106,21 @@ static struct receive_packet receive_next_packet(struct udp_port *port)
         else if (control->cmsg_level == SOL_SOCKET && control->cmsg_type == SO_RXQ_OVFL)
             port->counters->rx_missed = value;
     }
-    receive_find_source(port, &inbox->sources[inbox->next], &packet);
+    packet.source = udp_source(&inbox->sources[inbox->next]);
     return packet;
 }
 
-static void receive_flow(struct udp_port *port, const struct receive_packet *packet,
+static void receive_flow(struct udp_port *port, const struct receive_packet *packet, unsigned index,
                          const uint8_t *data)
 {
-    struct udp_peer *peer = &port->peers[packet->peer];
+    struct udp_peer *peer = &port->peers[index];
+    unsigned worker = packet->source.udp_port - peer->port_base;
+    LEAT_DASSERT(worker < LEAT_WORKERS_MAX);
     struct udp_flow_message echo;
     enum udp_flow_result result =
-        udp_flow_take(&peer->flows[packet->worker], data, port->now_ns, port->budget_bytes, &echo);
+        udp_flow_take(&peer->flows[worker], data, port->now_ns, port->budget_bytes, &echo);
     if (result == UDP_FLOW_ANSWER)
-        udp_send_flow(port, peer, packet->worker, &echo);
+        udp_send_flow(port, peer, worker, &echo);
     port->counters->rx_drop_udp += result == UDP_FLOW_INVALID;
 }
 
@@ -136,7 +129,8 @@ static bool receive_datagram(struct udp_port *port, const struct receive_packet 
                              const uint8_t *data, uint32_t length_bytes, struct leat_packet *ret)
 {
     struct udp_inbox *inbox = &port->inbox;
-    if (packet->peer == port->peer_count) {
+    unsigned peer = sources_find(&port->sources, packet->source, data, length_bytes);
+    if (peer == SOURCES_NONE) {
         port->counters->rx_drop_source++;
         return false;
     }
@@ -145,7 +139,7 @@ static bool receive_datagram(struct udp_port *port, const struct receive_packet 
         return false;
     }
     if (udp_flow_is_message(data, length_bytes)) {
-        receive_flow(port, packet, data);
+        receive_flow(port, packet, peer, data);
         return false;
     }
     if ((uintptr_t)data % LEAT_PORT_BUNDLE_ALIGN != 0) {
@@ -153,9 +147,12 @@ static bool receive_datagram(struct udp_port *port, const struct receive_packet 
         data = memcpy(inbox->aligned + (size_t)inbox->aligned_count++ * UDP_ALIGNED_BYTES, data,
                       length_bytes);
     }
-    *ret = (struct leat_packet){
-        .data = data, .length_bytes = length_bytes, .peer = (uint16_t)packet->peer};
-    port->peers[packet->peer].received_bytes += length_bytes;
+    *ret = (struct leat_packet){.data = data,
+                                .length_bytes = length_bytes,
+                                .peer = (uint16_t)peer,
+                                .cookie = &inbox->sources[inbox->next]};
+    if (peer != LEAT_PORT_STRANGER)
+        port->peers[peer].received_bytes += length_bytes;
     port->counters->rx_packets++;
     port->counters->rx_bytes += length_bytes;
     return true;
@@ -167,9 +164,10 @@ unsigned udp_receive(struct udp_port *port, uint64_t now_ns, struct leat_packet 
     struct udp_inbox *inbox = &port->inbox;
     unsigned taken = 0;
     port->now_ns = now_ns;
-    if (now_ns >= port->look_ns)
+    bool looks = now_ns >= port->look_ns;
+    if (looks)
         receive_look(port);
-    if (inbox->held == 0 && !udp_has_received(port) && port->peer_count > 0)
+    if (inbox->held == 0 && !udp_has_received(port) && receive_is_due(port, looks))
         receive_fill(port);
     if (max > LEAT_PORT_BURST_MAX - inbox->aligned_count)
         max = LEAT_PORT_BURST_MAX - inbox->aligned_count;

@@ -27,7 +27,8 @@ struct send_batch {
 /* GSO needs UDP checksums, and a DPDK peer on a veth cannot use them. */
 static void flush_choose_offloads(const struct udp_port *port, struct udp_peer *peer)
 {
-    bool offloads = port->gso && port->now_ns >= peer->gso_retry_ns &&
+    /* a shared socket cannot have checksums for some peers only */
+    bool offloads = port->gso && peer->fd != port->fd && port->now_ns >= peer->gso_retry_ns &&
                     udp_flow_is_known(&peer->flows[peer->queue[0].worker], port->now_ns);
     int no_check = !offloads;
     if (offloads != peer->offloads &&
@@ -148,16 +149,19 @@ static void flush_peer(struct udp_port *port, struct udp_peer *peer)
 
 void udp_flush(struct udp_port *port)
 {
-    for (unsigned i = 0; i < port->peer_count; i++) {
-        if (port->peers[i].queued > 0)
-            flush_peer(port, &port->peers[i]);
+    for (uint64_t left = port->unsent; left != 0;) {
+        unsigned index = sources_take_first(&left);
+        if (port->peers[index].queued > 0)
+            flush_peer(port, &port->peers[index]);
+        if (port->peers[index].queued == 0)
+            port->unsent &= ~(1ull << index);
     }
 }
 
 bool udp_has_unsent(const struct udp_port *port)
 {
-    for (unsigned i = 0; i < port->peer_count; i++) {
-        if (port->peers[i].queued > 0)
+    for (uint64_t left = port->unsent; left != 0;) {
+        if (port->peers[sources_take_first(&left)].queued > 0)
             return true;
     }
     return false;
@@ -173,6 +177,7 @@ static struct udp_datagram *queue_add(struct udp_port *port, struct udp_peer *pe
     if (peer->queued == UDP_QUEUE_MAX)
         return NULL;
     struct udp_datagram *datagram = &peer->queue[peer->queued++];
+    port->unsent |= 1ull << (peer - port->peers);
     *datagram = (struct udp_datagram){.bytes = datagram->bytes, .worker = (uint8_t)worker};
     return datagram;
 }
@@ -200,6 +205,8 @@ static void queue_mark_if_due(struct udp_port *port, struct udp_peer *peer, unsi
 bool udp_is_full(struct udp_port *port, unsigned index)
 {
     struct udp_peer *peer = &port->peers[index];
+    if (!sources_have(&port->sources, index))
+        return false;
     if (peer->queued >= UDP_QUEUE_PATIENT)
         flush_peer(port, peer);
     bool full = peer->queued >= UDP_QUEUE_PATIENT;
@@ -242,7 +249,7 @@ int udp_send(struct udp_port *port, unsigned index, unsigned worker, const void 
     struct leat_port_counters *counters = port->counters;
     if ((uint64_t)header_bytes + payload_bytes > port->datagram_bytes_max)
         return send_refuse(&counters->tx_drop_size);
-    if (peer->ipv4 == 0)
+    if (!sources_have(&port->sources, index) || peer->ipv4 == 0)
         return send_refuse(&counters->tx_drop_no_link);
     uint32_t bytes = header_bytes + payload_bytes;
     struct udp_datagram *datagram = queue_bundle(port, peer, worker, bytes);

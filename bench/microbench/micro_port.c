@@ -26,6 +26,7 @@ struct leat_port {
     uint32_t head, tail; /* of what comes in */
     struct datagram queue[QUEUE_MAX];
     struct datagram pending[LEAT_PORT_PEERS_MAX]; /* what goes to a peer, until the flush */
+    uint16_t index_of[NODES_MAX + 1];             /* by node id; LEAT_PORT_STRANGER: no peer */
 };
 
 static struct leat_port *ports[NODES_MAX + 1]; /* by node id */
@@ -57,8 +58,47 @@ int leat_port_open(const struct leat_port_config *config, struct leat_port **ret
         return LEAT_ENOMEM;
     memset(port, 0, sizeof(*port));
     port->config = *config;
+    port->config.peer_count = 0;
+    for (unsigned id = 0; id <= NODES_MAX; id++)
+        port->index_of[id] = LEAT_PORT_STRANGER;
+    for (unsigned i = 0; i < config->peer_count; i++)
+        leat_port_set_peer(port, i, &config->peers[i]);
     *ret_port = ports[config->node_id] = port;
     return LEAT_OK;
+}
+
+/* The configuration's peer_count stays above every index that was used. */
+int leat_port_set_peer(struct leat_port *port, unsigned index, const struct leat_port_peer *peer)
+{
+    LEAT_ASSERT(index < LEAT_PORT_PEERS_MAX && (!peer || peer->node_id <= NODES_MAX));
+    if (peer && port->index_of[peer->node_id] == index)
+        return LEAT_OK;
+    for (unsigned id = 0; id <= NODES_MAX; id++) {
+        if (port->index_of[id] == index)
+            port->index_of[id] = LEAT_PORT_STRANGER;
+    }
+    port->pending[index].length_bytes = 0;
+    port->config.peers[index].node_id = peer ? peer->node_id : 0;
+    if (!peer)
+        return LEAT_OK;
+    port->index_of[peer->node_id] = (uint16_t)index;
+    if (index >= port->config.peer_count)
+        port->config.peer_count = (uint16_t)(index + 1);
+    return LEAT_OK;
+}
+
+/* The benchmark's nodes all know each other, so this port delivers nothing from a stranger. */
+void leat_port_admit_strangers(struct leat_port *port, bool admit)
+{
+    (void)port, (void)admit;
+}
+
+void leat_port_source(const struct leat_port *port, const struct leat_packet *packet,
+                      uint32_t *ret_ipv4, uint16_t *ret_udp_port)
+{
+    (void)port, (void)packet;
+    *ret_ipv4 = 0;
+    *ret_udp_port = 0;
 }
 
 void leat_port_close(struct leat_port *port)
@@ -101,9 +141,9 @@ unsigned leat_port_receive(struct leat_port *port, uint64_t now_ns, struct leat_
     (void)now_ns;
     for (; port->head != port->tail && count < max; port->head++) {
         struct datagram *datagram = &port->queue[port->head & (QUEUE_MAX - 1)];
-        uint16_t peer = 0;
-        while (port->config.peers[peer].node_id != datagram->from)
-            peer++;
+        uint16_t peer = port->index_of[datagram->from];
+        if (peer == LEAT_PORT_STRANGER)
+            continue;
         packets[count++] = (struct leat_packet){
             .data = datagram->bytes, .length_bytes = datagram->length_bytes, .peer = peer};
     }

@@ -19,6 +19,10 @@ test('dataplane-udp',
     include_directories: inc_dataplane_private, dependencies: [dataplane_pure_dep, threads_dep, cmocka_dep]),
   protocol: 'tap', env: dataplane_test_env)
 
+test('dataplane-peers',
+  executable('test_dataplane_peers', 'test_peers.c', dependencies: [dataplane_dep, cmocka_dep]),
+  protocol: 'tap', env: dataplane_test_env, timeout: 120)
+
 port_echo_exe = executable('port_echo', 'port_echo.c', dependencies: [dataplane_dep, threads_dep])
 
 foreach name : ['memif', 'veth']

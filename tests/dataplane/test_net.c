@@ -136,7 +136,7 @@ static void what_is_written_is_received(void **state)
     set_up(&a, peer_mac);
     set_up(&b, peer_mac);
     b.net.ipv4 = PEER_IP; /* b is the peer; a is b's peer */
-    b.net.peers[0].ipv4 = SELF_IP;
+    leat_net_set_peer(&b.net, 0, &(struct leat_port_peer){.ipv4 = SELF_IP});
     leat_net_write_headers(&a.net, 0, 3, 100, headers);
     memcpy(b.frame, headers, sizeof(headers));
     b.bytes = 142;
@@ -163,7 +163,7 @@ static void peers_at_one_address_are_told_apart_by_port(void **state)
                                                 {.ipv4 = PEER_IP, .udp_port_base = 9000}}};
     (void)state;
     leat_net_init(&bench.net, &config, self_mac);
-    leat_net_learn(&bench.net, 0, peer_mac);
+    leat_net_learn(&bench.net, PEER_IP, peer_mac);
     assert_true(leat_net_peer_is_known(&bench.net, 1));
     leat_net_write_headers(&bench.net, 1, 1, 100, bench.frame);
     assert_int_equal(get32(bench.frame + 34), PORT << 16 | 9001);

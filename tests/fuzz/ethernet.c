@@ -37,7 +37,12 @@ static void receive(struct leat_net *net, uint8_t *frame, uint32_t length)
     struct leat_net_datagram datagram;
     switch (leat_net_receive(net, &counters, frame, length, LEAT_NET_CHECKSUM_UNKNOWN, &datagram)) {
     case LEAT_NET_DATAGRAM:
-        LEAT_ASSERT(datagram.peer < net->peer_count && datagram.worker < net->worker_count);
+        LEAT_ASSERT(datagram.worker < net->worker_count);
+        if (datagram.peer < LEAT_PORT_PEERS_MAX)
+            LEAT_ASSERT(sources_have(&net->sources, datagram.peer));
+        else /* the worker that it is for decides */
+            LEAT_ASSERT(datagram.peer == SOURCES_NONE && datagram.worker != net->worker &&
+                        sources_is_hello(frame + datagram.payload_offset, datagram.length_bytes));
         LEAT_ASSERT(datagram.payload_offset <= length &&
                     datagram.length_bytes <= length - datagram.payload_offset);
         fuzz_touch(frame + datagram.payload_offset, datagram.length_bytes);

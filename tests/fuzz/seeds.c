@@ -110,7 +110,7 @@ void seeds_ethernet(void)
     seed_u8(FUZZ_FIT);
     LEAT_ASSERT(leat_net_arp_due(&net, 1, arp));
     put_packet(arp, sizeof(arp));
-    leat_net_learn(&net, 0, other);
+    leat_net_learn(&net, config.peers[0].ipv4, other);
     leat_net_write_headers(&net, 0, 1, 16, udp);
     put_packet(udp, sizeof(udp));
     udp[LEAT_NET_ETHERNET_BYTES + 9] = 1; /* ICMP */

@@ -85,7 +85,7 @@ struct leat_port;
 struct leat_packet {
     const void *data;
     uint32_t length_bytes;
-    uint16_t peer; /* index into the config's peers, by source address */
+    uint16_t peer; /* its index, by source address; or LEAT_PORT_STRANGER */
     uint16_t reserved;
     void *cookie; /* the port's */
 };
@@ -184,11 +184,14 @@ unsigned leat_port_receive(struct leat_port *port, uint64_t now_ns, struct leat_
 /* Makes `index` (below LEAT_PORT_PEERS_MAX) stand for this peer, or for none if `peer` is NULL.
  * Drops what is queued for the former one. Copies `peer->host`. Each worker calls it for its own
  * port. Returns 0, or LEAT_EINVAL if the port cannot reach such a peer: memif reaches only the node
- * that had this index when the port was opened, and only UDP resolves names. */
+ * that had this index when the port was opened, and only UDP resolves names. LEAT_ENOMEM: no thread
+ * for a name. After an error, or if the index stands for the same peer already, nothing changes.
+ * Two peers may have one address: a datagram's first message then says whose it is. Sending to an
+ * index without a peer drops the message. */
 int leat_port_set_peer(struct leat_port *port, unsigned index, const struct leat_port_peer *peer);
 
 /* While set, a datagram from an unknown address is delivered if it begins with a HELLO. Its peer is
- * LEAT_PORT_STRANGER. */
+ * LEAT_PORT_STRANGER. So is that of a HELLO from a peer's address that names another node. */
 void leat_port_admit_strangers(struct leat_port *port, bool admit);
 
 /* The address and UDP port that a stranger's packet came from. Before the packet is released. */
