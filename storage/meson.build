@@ -2,8 +2,8 @@
 # The disk's ring is a library of its own: tests and the simulator link a fake in its place.
 inc_storage = include_directories('include')
 storage_sources = files(
-  'batch.c', 'directory.c', 'files.c', 'format.c', 'genesis.c', 'inspect.c', 'io.c', 'journal.c',
-  'life.c', 'lock.c', 'log.c', 'missing.c', 'open.c', 'overlay.c', 'pass.c', 'probe.c', 'read.c',
+  'batch.c', 'directory.c', 'files.c', 'format.c', 'genesis.c', 'inspect.c', 'io.c', 'join.c',
+  'journal.c', 'life.c', 'lock.c', 'log.c', 'missing.c', 'open.c', 'overlay.c', 'pass.c', 'probe.c', 'read.c',
   'rebuild.c', 'recover.c', 'repair.c', 'segment.c', 'shared.c', 'start.c', 'tidy.c', 'votes.c',
   'witness.c',
   'background/check.c', 'background/making.c', 'background/prepare.c', 'background/prove.c',

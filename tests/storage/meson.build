@@ -18,7 +18,8 @@ storage_test_args = {'genesis': '-DRIG_LOGS=3', 'random_ring': '-DRIG_LOGS=10', 
   'large': '-DRIG_SEGMENT=0x1000000ull'}
 
 foreach name : ['format', 'write', 'segments', 'votes', 'journal', 'life', 'space', 'scrub', 'images', 'random',
-    'random_ring', 'again', 'many', 'genesis', 'arena', 'reuse', 'before_cut', 'prove', 'large', 'witness', 'missing']
+    'random_ring', 'again', 'many', 'genesis', 'arena', 'reuse', 'before_cut', 'prove', 'large', 'witness', 'missing',
+    'join']
   test('storage_' + name,
     executable('test_storage_' + name, 'test_' + (name == 'random_ring' ? 'random' : name) + '.c',
       storage_test_sources, c_args: storage_test_args.get(name, []),

@@ -16,6 +16,11 @@ int leat_node_check(const struct leat_config *config, const char *path, char *er
 /* Makes the node's data directory and logs (leat format). One line on failure. */
 int leat_node_format(const struct leat_config *config, char *error, unsigned error_bytes);
 
+/* The same for a node that joins a running cluster (leat format --join). LEAT_EINVAL, LEAT_ECLUSTER
+ * or LEAT_ENODE: the token is damaged, of another cluster or for another node; nothing is made. */
+int leat_node_format_join(const struct leat_config *config, const char *token, char *error,
+                          unsigned error_bytes);
+
 /* Opens, recovers, serves until SIGTERM or SIGINT (or SIGHUP without a log file), hands leadership
  * over, drains, stops clean. Returns 0 after a clean stop; LEAT_EFENCED after a failed write; else
  * the error that kept it from starting, explained on the log. */

@@ -52,6 +52,7 @@ struct leat_format_config {
     uint64_t
         journal_bytes; /* of each worker, rounded up to a size that there is; 0: the smallest */
     uint32_t log_count;
+    bool joins;                     /* the node is no founder: it gets only a mirror of log 0 */
     struct leat_format_log logs[2]; /* 0: catalogue, 1: default */
 };
 
