@@ -68,10 +68,10 @@ int client_refuse(char *explanation, size_t explanation_bytes, const char *forma
 
 /* ---- a new node's row ---- */
 
-static bool name_copy(const char *name, char *to, size_t to_bytes)
+static bool name_copy(const char *name, const char *allowed, char *to, size_t to_bytes)
 {
     size_t length = strlen(name);
-    if (length >= to_bytes || strspn(name, NAME_LETTERS) != length)
+    if (length >= to_bytes || strspn(name, allowed) != length)
         return false;
     memcpy(to, name, length + 1);
     return true;
@@ -82,7 +82,7 @@ static bool address_read(const char *text, struct leat_node_address *address)
 {
     struct in_addr parsed;
     if (text[strspn(text, "0123456789.")] != 0)
-        return name_copy(text, address->host, sizeof(address->host));
+        return name_copy(text, NAME_LETTERS, address->host, sizeof(address->host));
     if (inet_pton(AF_INET, text, &parsed) != 1)
         return false;
     address->ipv4 = ntohl(parsed.s_addr);
@@ -101,10 +101,9 @@ static int row_fill(const struct leat_new_node *node, struct leat_node_row *row,
                              "the address is '%.120s', expected a host's IPv4 address, or a host "
                              "name of at most %u bytes",
                              address, LEAT_HOST_BYTES - 1);
-    if (node->rack && !name_copy(node->rack, row->rack, sizeof(row->rack)))
+    if (node->rack && !name_copy(node->rack, NAME_LETTERS "/:", row->rack, sizeof(row->rack)))
         return client_refuse(explanation, explanation_bytes,
-                             "the rack is '%.64s', expected at most %u letters, digits, '.', '-' "
-                             "or '_'",
+                             "the rack is '%.64s', expected at most %u letters, digits or .-_/:",
                              node->rack, LEAT_RACK_BYTES - 1);
     row->node_id = node->node;
     row->replaces = node->replaces;

@@ -9,6 +9,8 @@ leat = executable('leat', 'cli/leat.c', 'cli/leat_admin.c', 'cli/leat_allow.c', 
   'cli/leat_log.c', 'cli/leat_look.c', 'cli/leat_offline.c', 'cli/leat_options.c', 'cli/leat_replica.c',
   'cli/leat_status.c', 'cli/leat_tail.c', 'cli/leat_text.c',
   'cli/leat_arguments.c', 'cli/leat_quorum.c', 'cli/leat_tail_start.c',
+  'cli/leat_health.c', 'cli/leat_join.c', 'cli/leat_move.c', 'cli/leat_node.c', 'cli/leat_view.c', 'cli/leat_wait.c',
+  'cli/cluster_change.c', 'cli/cluster_config.c',
   'cli/cluster.c', 'cli/cluster_dir.c', 'cli/cluster_files.c', 'cli/cluster_process.c', 'cli/cluster_status.c',
   c_args: version_args + whole_objects, include_directories: [inc_leat, inc_base, inc_dataplane, inc_node, inc_storage],
   dependencies: [client_dep, node_links, cjson_dep], link_args: whole_program, install: true)

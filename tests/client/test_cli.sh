@@ -222,7 +222,8 @@ contains "no such log" '"log":7}' "$dir/out"
 failure "an append" 1 LEAT_ETOOBIG "$leat" append --raw --size 70000 "$dir/random"
 contains "an append" '^{"appended":0,.*"log":1}' "$dir/out"
 for command in append tail tail-position fence status 'session ls' counters transfer amnesia trim format \
-    'log create' 'log ls' 'log info' 'log configure' 'log trim' 'log rm' inspect verify; do
+    'log create' 'log ls' 'log info' 'log configure' 'log trim' 'log rm' inspect verify health 'log move' \
+    'node ls' 'node add' 'node replace' 'node remove' 'node cancel' 'node wait' 'node drain' 'node upgrade'; do
     # shellcheck disable=SC2086 # a command is one word or two
     expect "$command --help" 0 "$leat" $command --help
     contains "$command --help" 'example' "$dir/out"
@@ -234,7 +235,7 @@ for command in append tail tail-position fence status 'session ls' counters tran
 done
 expect "log --help" 0 "$leat" log --help
 contains "log --help" '^  log rm  *delete a log' "$dir/out"
-[ "$(grep -c '^  ' "$dir/out")" -eq 7 ] || { echo "FAILED: log --help"; failures=$((failures + 1)); }
+[ "$(grep -c '^  ' "$dir/out")" -eq 8 ] || { echo "FAILED: log --help"; failures=$((failures + 1)); }
 expect "session --help" 0 "$leat" session -h
 contains "session --help" '^  session ls  ' "$dir/out"
 expect "help log rm" 0 "$leat" help log rm

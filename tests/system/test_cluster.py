@@ -225,7 +225,7 @@ def help_and_completion(scratch):
         return local.run("bash", "-c", '. "$0"; COMP_WORDS=(leat "$@"); COMP_CWORD=$#; _leat; echo "${COMPREPLY[@]}"',
                          script, *words).split()
     commands = complete("cluster", "")
-    check(sorted(commands) == ["down", "kill", "start", "status", "stop", "up"], commands)
+    check(sorted(commands) == ["add", "down", "kill", "remove", "replace", "start", "status", "stop", "up"], commands)
     for command in commands:
         says(local.leat("cluster", "--help"), f"cluster {command} ")
         options = complete("cluster", command, "--")

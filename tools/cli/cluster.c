@@ -13,9 +13,6 @@
 
 #define TIMEOUT_NS 60000000000u
 
-#define DIR_HELP                                                                                   \
-    "  --dir DIR       the cluster's directory; default: $XDG_STATE_HOME/leat/cluster, or\n"       \
-    "                  ~/.local/state/leat/cluster\n"
 #define TIMEOUT_HELP                                                                               \
     "  --timeout TIME  how long to wait for the nodes, and then for a leader [60s]\n"
 
@@ -27,11 +24,12 @@ static const char up_help[] =
     "Needs no root. If DIR already holds a cluster, starts those of its nodes that are stopped.\n"
     "With the default DIR, other leat commands find the cluster without options.\n"
     "\n"
-    "  --nodes N       1, 3, 5 or 7 [3]\n" DIR_HELP
-    "  --net KIND      memif: DPDK over shared memory; udp: kernel sockets on loopback [memif]\n"
+    "  --nodes N       1, 3, 5 or 7; with udp also 8 to 64 [3]\n" CLUSTER_DIR_HELP
+    "  --net KIND      memif: DPDK over shared memory; udp: kernel sockets on loopback\n"
+    "                  [memif, or udp for more than 7 nodes]\n"
     "  --replicated    let the default log accept appends with --ack replicated\n"
     "  --no-start      only write and format the nodes, so that you can edit DIR/nodeN.yaml;\n"
-    "                  nodes, worker.count, storage.journal and default_log are fixed by "
+    "                  worker.count, storage.journal and default_log are fixed by "
     "then\n" TIMEOUT_HELP "\n"
     "example:\n"
     "  leat cluster up && echo hello | leat append && leat tail\n";
@@ -41,7 +39,7 @@ static const char status_help[] =
     "\n"
     "Lists the nodes of a local cluster: state, process, role in the default log and socket.\n"
     "Exit code 0 if the default log has a leader, else 3.\n"
-    "\n" DIR_HELP "\n"
+    "\n" CLUSTER_DIR_HELP "\n"
     "example:\n"
     "  leat cluster status --json\n";
 
@@ -50,7 +48,7 @@ static const char start_help[] =
     "\n"
     "Starts one node of a local cluster. If a majority then runs, waits until there is a leader\n"
     "and the node has caught up.\n"
-    "\n" DIR_HELP TIMEOUT_HELP "\n"
+    "\n" CLUSTER_DIR_HELP TIMEOUT_HELP "\n"
     "example:\n"
     "  leat cluster start 2\n";
 
@@ -59,7 +57,7 @@ static const char stop_help[] =
     "\n"
     "Stops one node of a local cluster with SIGTERM and waits until it has ended. The node first\n"
     "transfers its leadership. It is killed if it takes more than 30 seconds.\n"
-    "\n" DIR_HELP "\n"
+    "\n" CLUSTER_DIR_HELP "\n"
     "example:\n"
     "  leat cluster stop 2\n";
 
@@ -67,7 +65,7 @@ static const char kill_help[] =
     "usage: leat cluster kill NODE [--dir DIR] [--json]\n"
     "\n"
     "Ends one node of a local cluster with SIGKILL, to try out a crash.\n"
-    "\n" DIR_HELP "\n"
+    "\n" CLUSTER_DIR_HELP "\n"
     "example:\n"
     "  leat cluster kill 1 && echo still here | leat append && leat cluster start 1\n";
 
@@ -76,23 +74,15 @@ static const char down_help[] =
     "\n"
     "Stops all nodes of a local cluster. The records are kept, and leat cluster up restarts it.\n"
     "\n"
-    "  --purge         also delete all records, and every file that leat cluster up made\n" DIR_HELP
-    "\n"
+    "  --purge         also delete all records, and every file that leat cluster up "
+    "made\n" CLUSTER_DIR_HELP "\n"
     "example:\n"
     "  leat cluster down --purge\n";
 
 /* ---- what the commands share ---- */
 
-struct request {
-    struct cli_common common;
-    struct cluster cluster;
-    const char *dir;
-    uint64_t timeout_ns;
-};
-
-/* Reads the options and locates DIR. If `common.done` is set, the command ends with the result. */
-static int request_read(struct request *request, const struct cli_option *options,
-                        size_t option_count, int operand_count, int count, char **arguments)
+int cluster_request_read(struct cluster_request *request, const struct cli_option *options,
+                         size_t option_count, int operand_count, int count, char **arguments)
 {
     struct cli_common *common = &request->common;
     request->timeout_ns = TIMEOUT_NS;
@@ -113,23 +103,21 @@ static int request_read(struct request *request, const struct cli_option *option
     return exit_code;
 }
 
-/* Loads an existing cluster in order to change it. */
-static int request_open(struct request *request)
+int cluster_request_open(struct cluster_request *request)
 {
     struct cluster *cluster = &request->cluster;
     int exit_code = cluster_exists(cluster) ? cluster_lock(cluster) : CLI_OK;
     return exit_code == CLI_OK ? cluster_load(cluster) : exit_code;
 }
 
-/* As above, for a command whose operand is a node. */
-static int request_open_node(struct request *request, unsigned *ret_index)
+int cluster_request_open_node(struct cluster_request *request, unsigned *ret_index)
 {
     const struct cluster *cluster = &request->cluster;
     const char *text = request->common.operands[0];
-    char ids[LEAT_MEMBERS_MAX * 12 + 1] = "";
+    char ids[LEAT_NODES_MAX * 12 + 1] = "";
     size_t length = 0;
     uint64_t id = 0;
-    int exit_code = request_open(request);
+    int exit_code = cluster_request_open(request);
     if (exit_code != CLI_OK)
         return exit_code;
     bool is_number = cli_number(strncmp(text, "node", 4) == 0 ? text + 4 : text, UINT32_MAX, &id);
@@ -143,7 +131,7 @@ static int request_open_node(struct request *request, unsigned *ret_index)
     return cli_usage(&request->common, "no node '%s', expected one of %s", text, ids);
 }
 
-static int refuse_unmanaged(const struct cluster *cluster, unsigned nodes)
+int cluster_refuse_unmanaged(const struct cluster *cluster, uint64_t nodes)
 {
     char path[CLUSTER_PATH_BYTES];
     for (unsigned i = 0; i < cluster->node_count; i++) {
@@ -156,8 +144,7 @@ static int refuse_unmanaged(const struct cluster *cluster, unsigned nodes)
     return CLI_OK;
 }
 
-/* Starts the stopped nodes of a set. If one of them fails, they are all stopped again. */
-static int nodes_start(const struct request *request, unsigned nodes)
+int cluster_request_start(const struct cluster_request *request, uint64_t nodes)
 {
     const struct cluster *cluster = &request->cluster;
     nodes &= ~cluster_running(cluster);
@@ -172,12 +159,11 @@ static int nodes_start(const struct request *request, unsigned nodes)
         cluster_stop(cluster, nodes, SIGTERM);
         return exit_code;
     }
-    if ((unsigned)__builtin_popcount(cluster_running(cluster)) <= cluster->node_count / 2)
-        return CLI_OK;
     return cluster_wait_serving(cluster, request->timeout_ns);
 }
 
-static int put_node_result(const struct request *request, unsigned index, const char *result)
+static int put_node_result(const struct cluster_request *request, unsigned index,
+                           const char *result)
 {
     char text[64];
     snprintf(text, sizeof(text), "node %" PRIu32 " %s", request->cluster.node_ids[index], result);
@@ -196,9 +182,15 @@ struct wish {
 
 static int wish_check(const struct cli_common *common, const struct wish *wish)
 {
+    bool is_large = wish->node_count > LEAT_MEMBERS_MAX;
     if (wish->node_count_given &&
-        (wish->node_count % 2 == 0 || wish->node_count > LEAT_MEMBERS_MAX))
-        return cli_usage(common, "--nodes is %" PRIu64 ", expected 1, 3, 5 or 7", wish->node_count);
+        (is_large ? wish->node_count > LEAT_NODES_MAX : wish->node_count % 2 == 0))
+        return cli_usage(common, "--nodes is %" PRIu64 ", expected 1, 3, 5 or 7, or 8 to %u",
+                         wish->node_count, LEAT_NODES_MAX);
+    if (is_large && wish->net && strcasecmp(wish->net, "memif") == 0)
+        return cli_usage(
+            common, "--nodes is %" PRIu64 ", expected at most 7 with --net memif: use --net udp",
+            wish->node_count);
     if (wish->net && strcasecmp(wish->net, "memif") != 0 && strcasecmp(wish->net, "udp") != 0)
         return cli_usage(common, "--net is '%s', expected memif or udp", wish->net);
     return CLI_OK;
@@ -207,8 +199,9 @@ static int wish_check(const struct cli_common *common, const struct wish *wish)
 static int wish_compare(const struct cluster *cluster, const struct wish *wish)
 {
     char made[48] = "";
-    if (wish->node_count_given && wish->node_count != cluster->node_count)
-        snprintf(made, sizeof(made), "with --nodes %u", cluster->node_count);
+    unsigned node_count = cluster->grow_to != 0 ? cluster->grow_to : cluster->node_count;
+    if (wish->node_count_given && wish->node_count != node_count)
+        snprintf(made, sizeof(made), "with --nodes %u", node_count);
     else if (wish->net && strcasecmp(wish->net, cluster->net) != 0)
         snprintf(made, sizeof(made), "with --net %s", cluster->net);
     else if (wish->replicated && !cluster->replicated)
@@ -216,18 +209,22 @@ static int wish_compare(const struct cluster *cluster, const struct wish *wish)
     if (!made[0])
         return CLI_OK;
     return cli_fail(CLI_USAGE, LEAT_EINVAL,
-                    "%s: the cluster in %s was created %s: omit the option, give another --dir, or "
+                    "%s: the cluster in %s was set up %s: omit the option, give another --dir, or "
                     "delete the cluster with leat cluster down --purge --dir '%s'",
                     cluster->command, cluster->dir, made, cluster->dir);
 }
 
 static int up_create(struct cluster *cluster, const struct wish *wish)
 {
-    cluster->node_count = wish->node_count_given ? (unsigned)wish->node_count : 3;
+    unsigned count = wish->node_count_given ? (unsigned)wish->node_count : 3;
+    bool is_large = count > LEAT_MEMBERS_MAX;
+    cluster->node_count = is_large ? LEAT_MEMBERS_MAX : count;
+    cluster->grow_to = is_large ? count : 0;
+    cluster->change = (struct cluster_change){.joining = 0};
     for (unsigned i = 0; i < cluster->node_count; i++)
         cluster->node_ids[i] = i + 1;
     snprintf(cluster->net, sizeof(cluster->net), "%s",
-             wish->net && strcasecmp(wish->net, "udp") == 0 ? "udp" : "memif");
+             is_large || (wish->net && strcasecmp(wish->net, "udp") == 0) ? "udp" : "memif");
     cluster->replicated = wish->replicated;
     int exit_code = cluster_create(cluster);
     if (exit_code != CLI_OK && cluster->made_dir)
@@ -235,7 +232,7 @@ static int up_create(struct cluster *cluster, const struct wish *wish)
     return exit_code;
 }
 
-static int up_open(struct request *request, const struct wish *wish)
+static int up_open(struct cluster_request *request, const struct wish *wish)
 {
     struct cluster *cluster = &request->cluster;
     int exit_code = cluster_make_dir(cluster);
@@ -252,10 +249,33 @@ static int up_open(struct request *request, const struct wish *wish)
         return exit_code;
     if (cluster->complete)
         return wish_compare(cluster, wish);
-    exit_code = refuse_unmanaged(cluster, cluster_all(cluster)); /* an earlier up or purge died */
+    exit_code =
+        cluster_refuse_unmanaged(cluster, cluster_all(cluster)); /* an earlier up or purge died */
     if (exit_code == CLI_OK)
         exit_code = cluster_remove_files(cluster);
     return exit_code == CLI_OK ? up_create(cluster, wish) : exit_code;
+}
+
+/* Seven nodes found a larger cluster, and the others join it. A node whose join was interrupted
+ * is left to the command that resumes the join. */
+static int up_start(struct cluster_request *request)
+{
+    struct cluster *cluster = &request->cluster;
+    int joining = cluster_node_index(cluster, cluster->change.joining);
+    uint64_t nodes = cluster_all(cluster);
+    uint32_t id;
+    if (joining >= 0 && !cluster_is_formatted(cluster, (unsigned)joining))
+        nodes &= ~(UINT64_C(1) << joining);
+    int exit_code = cluster_request_start(request, nodes);
+    if (cluster->grow_to == 0)
+        return exit_code;
+    while (exit_code == CLI_OK &&
+           (cluster->node_count < cluster->grow_to || cluster->change.joining != 0))
+        exit_code = cluster_join(request, cluster->change.replaces, NULL, &id);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    cluster->grow_to = 0;
+    return cluster_save(cluster);
 }
 
 /* " OPTION VALUE", quoted for a shell where needed. */
@@ -304,7 +324,7 @@ static void up_put_next(const struct cluster *cluster, bool started)
 
 int cli_cluster_up(int count, char **arguments)
 {
-    struct request request = {.common = {.name = "cluster up", .help = up_help}};
+    struct cluster_request request = {.common = {.name = "cluster up", .help = up_help}};
     struct wish wish = {.net = NULL};
     bool no_start = false;
     const struct cli_option options[] = {
@@ -315,14 +335,14 @@ int cli_cluster_up(int count, char **arguments)
         {"no-start", CLI_FLAG, &no_start, NULL},
         {"timeout", CLI_SECONDS, &request.timeout_ns, NULL},
     };
-    int exit_code = request_read(&request, options, 6, 0, count, arguments);
+    int exit_code = cluster_request_read(&request, options, 6, 0, count, arguments);
     if (request.common.done)
         return exit_code;
     exit_code = wish_check(&request.common, &wish);
     if (exit_code == CLI_OK)
         exit_code = up_open(&request, &wish);
     if (exit_code == CLI_OK && !no_start)
-        exit_code = nodes_start(&request, cluster_all(&request.cluster));
+        exit_code = up_start(&request);
     if (exit_code != CLI_OK)
         return exit_code;
     cluster_put_status(&request.cluster, request.common.json);
@@ -335,9 +355,9 @@ int cli_cluster_up(int count, char **arguments)
 
 int cli_cluster_status(int count, char **arguments)
 {
-    struct request request = {.common = {.name = "cluster status", .help = status_help}};
+    struct cluster_request request = {.common = {.name = "cluster status", .help = status_help}};
     const struct cli_option options[] = {{"dir", CLI_TEXT, &request.dir, NULL}};
-    int exit_code = request_read(&request, options, 1, 0, count, arguments);
+    int exit_code = cluster_request_read(&request, options, 1, 0, count, arguments);
     if (request.common.done)
         return exit_code;
     exit_code = cluster_load(&request.cluster);
@@ -348,14 +368,14 @@ int cli_cluster_status(int count, char **arguments)
 
 int cli_cluster_start(int count, char **arguments)
 {
-    struct request request = {.common = {.name = "cluster start", .help = start_help}};
+    struct cluster_request request = {.common = {.name = "cluster start", .help = start_help}};
     const struct cli_option options[] = {{"dir", CLI_TEXT, &request.dir, NULL},
                                          {"timeout", CLI_SECONDS, &request.timeout_ns, NULL}};
     unsigned index = 0;
-    int exit_code = request_read(&request, options, 2, 1, count, arguments);
+    int exit_code = cluster_request_read(&request, options, 2, 1, count, arguments);
     if (request.common.done)
         return exit_code;
-    exit_code = request_open_node(&request, &index);
+    exit_code = cluster_request_open_node(&request, &index);
     if (exit_code != CLI_OK)
         return exit_code;
     if (!request.cluster.complete)
@@ -365,25 +385,25 @@ int cli_cluster_start(int count, char **arguments)
             request.cluster.dir);
     if (cluster_running(&request.cluster) >> index & 1)
         return put_node_result(&request, index, "is already running");
-    exit_code = nodes_start(&request, 1u << index);
+    exit_code = cluster_request_start(&request, UINT64_C(1) << index);
     return exit_code == CLI_OK ? put_node_result(&request, index, "started") : exit_code;
 }
 
-static int node_end(struct request *request, int signal_number, int count, char **arguments)
+static int node_end(struct cluster_request *request, int signal_number, int count, char **arguments)
 {
     const struct cli_option options[] = {{"dir", CLI_TEXT, &request->dir, NULL}};
     unsigned index = 0;
-    int exit_code = request_read(request, options, 1, 1, count, arguments);
+    int exit_code = cluster_request_read(request, options, 1, 1, count, arguments);
     if (request->common.done)
         return exit_code;
-    exit_code = request_open_node(request, &index);
+    exit_code = cluster_request_open_node(request, &index);
     if (exit_code == CLI_OK)
-        exit_code = refuse_unmanaged(&request->cluster, 1u << index);
+        exit_code = cluster_refuse_unmanaged(&request->cluster, UINT64_C(1) << index);
     if (exit_code != CLI_OK)
         return exit_code;
     if (cluster_pid(&request->cluster, index) == 0)
         return put_node_result(request, index, "is already stopped");
-    exit_code = cluster_stop(&request->cluster, 1u << index, signal_number);
+    exit_code = cluster_stop(&request->cluster, UINT64_C(1) << index, signal_number);
     if (exit_code != CLI_OK)
         return exit_code;
     return put_node_result(request, index, signal_number == SIGKILL ? "killed" : "stopped");
@@ -391,13 +411,13 @@ static int node_end(struct request *request, int signal_number, int count, char 
 
 int cli_cluster_stop(int count, char **arguments)
 {
-    struct request request = {.common = {.name = "cluster stop", .help = stop_help}};
+    struct cluster_request request = {.common = {.name = "cluster stop", .help = stop_help}};
     return node_end(&request, SIGTERM, count, arguments);
 }
 
 int cli_cluster_kill(int count, char **arguments)
 {
-    struct request request = {.common = {.name = "cluster kill", .help = kill_help}};
+    struct cluster_request request = {.common = {.name = "cluster kill", .help = kill_help}};
     return node_end(&request, SIGKILL, count, arguments);
 }
 
@@ -415,18 +435,18 @@ static int down_purge(struct cluster *cluster)
 
 int cli_cluster_down(int count, char **arguments)
 {
-    struct request request = {.common = {.name = "cluster down", .help = down_help}};
+    struct cluster_request request = {.common = {.name = "cluster down", .help = down_help}};
     struct cluster *cluster = &request.cluster;
     char text[CLUSTER_DIR_BYTES + 64];
     bool purge = false;
     const struct cli_option options[] = {{"dir", CLI_TEXT, &request.dir, NULL},
                                          {"purge", CLI_FLAG, &purge, NULL}};
-    int exit_code = request_read(&request, options, 2, 0, count, arguments);
+    int exit_code = cluster_request_read(&request, options, 2, 0, count, arguments);
     if (request.common.done)
         return exit_code;
-    exit_code = request_open(&request);
+    exit_code = cluster_request_open(&request);
     if (exit_code == CLI_OK)
-        exit_code = refuse_unmanaged(cluster, cluster_all(cluster));
+        exit_code = cluster_refuse_unmanaged(cluster, cluster_all(cluster));
     if (exit_code == CLI_OK)
         exit_code = cluster_stop(cluster, cluster_all(cluster), purge ? SIGKILL : SIGTERM);
     if (exit_code == CLI_OK && purge)

@@ -22,6 +22,28 @@
 #define STATE_VERSION   1u
 #define STATE_BYTES_MAX 4096u
 
+/* ---- nodes ---- */
+
+bool cluster_uses_udp(const struct cluster *cluster)
+{
+    return strcmp(cluster->net, "udp") == 0;
+}
+
+int cluster_node_index(const struct cluster *cluster, uint32_t id)
+{
+    for (unsigned i = 0; i < cluster->node_count; i++) {
+        if (cluster->node_ids[i] == id)
+            return (int)i;
+    }
+    return -1;
+}
+
+uint64_t cluster_node_set(const struct cluster *cluster, uint32_t id)
+{
+    int index = cluster_node_index(cluster, id);
+    return index < 0 ? 0 : UINT64_C(1) << index;
+}
+
 /* ---- paths ---- */
 
 const char *cluster_node_path(const struct cluster *cluster, unsigned index, const char *suffix,
@@ -112,13 +134,21 @@ int cluster_locate(struct cluster *cluster, const char *given)
     return CLI_OK;
 }
 
-int cluster_lock(const struct cluster *cluster)
+int cluster_lock(struct cluster *cluster)
 {
     int fd = open(cluster->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    cluster->lock = fd;
     if (fd >= 0 && flock(fd, LOCK_EX) == 0)
         return CLI_OK;
     return cli_fail(cli_interrupted ? CLI_INTERRUPTED : CLI_FAILED, LEAT_ESYSTEM,
                     "%s: cannot lock %s: %s", cluster->command, cluster->dir, strerror(errno));
+}
+
+void cluster_unlock(struct cluster *cluster)
+{
+    if (cluster->lock > 0)
+        close(cluster->lock);
+    cluster->lock = 0;
 }
 
 /* ---- cluster.json ---- */
@@ -127,6 +157,17 @@ bool cluster_exists(const struct cluster *cluster)
 {
     char path[CLUSTER_PATH_BYTES];
     return access(cluster_state_path(cluster, path), F_OK) == 0 || errno == EACCES;
+}
+
+static bool change_parse(struct cluster *cluster, const cJSON *object)
+{
+    struct cluster_change *change = &cluster->change;
+    *change =
+        (struct cluster_change){.joining = (uint32_t)cli_json_number(object, "joining"),
+                                .replaces = (uint32_t)cli_json_number(object, "replaces"),
+                                .restarting = (uint32_t)cli_json_number(object, "restarting")};
+    (void)snprintf(change->rack, sizeof(change->rack), "%s", cli_json_string(object, "rack"));
+    return change->joining == 0 || cluster_node_index(cluster, change->joining) >= 0;
 }
 
 static bool state_parse(struct cluster *cluster, const cJSON *root)
@@ -140,7 +181,7 @@ static bool state_parse(struct cluster *cluster, const cJSON *root)
     cJSON_ArrayForEach(node, nodes)
     {
         uint64_t id;
-        if (cluster->node_count == LEAT_MEMBERS_MAX || !cli_json_value(node, &id) || id == 0 ||
+        if (cluster->node_count == LEAT_NODES_MAX || !cli_json_value(node, &id) || id == 0 ||
             id >= UINT32_MAX)
             return false;
         cluster->node_ids[cluster->node_count++] = (uint32_t)id;
@@ -149,7 +190,9 @@ static bool state_parse(struct cluster *cluster, const cJSON *root)
     cluster->replicated = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(root, "replicated"));
     cluster->made_dir = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(root, "made_dir"));
     cluster->complete = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(root, "complete"));
-    return cluster->node_count > 0;
+    cluster->grow_to = (unsigned)cli_json_number(root, "grow_to");
+    return cluster->node_count > 0 &&
+           change_parse(cluster, cJSON_GetObjectItemCaseSensitive(root, "change"));
 }
 
 /* NULL, or why the file cannot be used. Another user's file is refused, because it says what to
@@ -200,6 +243,12 @@ static char *state_print(const struct cluster *cluster)
     cJSON_AddBoolToObject(root, "replicated", cluster->replicated);
     cJSON_AddBoolToObject(root, "made_dir", cluster->made_dir);
     cJSON_AddBoolToObject(root, "complete", cluster->complete);
+    cli_add_number(root, "grow_to", cluster->grow_to);
+    cJSON *change = cJSON_AddObjectToObject(root, "change");
+    cli_add_number(change, "joining", cluster->change.joining);
+    cli_add_number(change, "replaces", cluster->change.replaces);
+    cli_add_number(change, "restarting", cluster->change.restarting);
+    cJSON_AddStringToObject(change, "rack", cluster->change.rack);
     char *text = cJSON_PrintUnformatted(root);
     cJSON_Delete(root);
     return text;

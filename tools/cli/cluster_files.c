@@ -11,15 +11,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "cluster.h"
 #include "node/node.h"
 
-#define RUNTIME_BYTES 64u
-
-static const char *const node_suffixes[] = {".yaml", ".log", ".pid", ".sock"};
+static const char *const node_suffixes[] = {".log", ".pid", ".sock", ".new", ".yaml"};
 #define NODE_SUFFIX_COUNT (sizeof(node_suffixes) / sizeof(node_suffixes[0]))
 
 static int files_fail(const struct cluster *cluster, const char *action, const char *path)
@@ -30,11 +27,11 @@ static int files_fail(const struct cluster *cluster, const char *action, const c
 
 /* ---- the runtime directory ---- */
 
-static const char *runtime_path(const struct cluster *cluster, char path[RUNTIME_BYTES])
+const char *cluster_runtime_path(const struct cluster *cluster, char path[CLUSTER_RUNTIME_BYTES])
 {
     char uuid[LEAT_UUID_TEXT_BYTES];
     leat_uuid_format(&cluster->uuid, uuid);
-    snprintf(path, RUNTIME_BYTES, "/dev/shm/leat-cluster-%s", uuid);
+    snprintf(path, CLUSTER_RUNTIME_BYTES, "/dev/shm/leat-cluster-%s", uuid);
     return path;
 }
 
@@ -48,9 +45,9 @@ static bool runtime_is_private(const char *path)
  * "owner" names the DIR that uses it. Returns true if that is another DIR that still exists. */
 static bool runtime_has_other_owner(const struct cluster *cluster, char owner[CLUSTER_DIR_BYTES])
 {
-    char runtime[RUNTIME_BYTES], path[CLUSTER_PATH_BYTES];
+    char runtime[CLUSTER_RUNTIME_BYTES], path[CLUSTER_PATH_BYTES];
     struct stat own, other;
-    snprintf(path, sizeof(path), "%s/owner", runtime_path(cluster, runtime));
+    snprintf(path, sizeof(path), "%s/owner", cluster_runtime_path(cluster, runtime));
     ssize_t length = readlink(path, owner, CLUSTER_DIR_BYTES - 1);
     if (length <= 0)
         return false;
@@ -62,8 +59,8 @@ static bool runtime_has_other_owner(const struct cluster *cluster, char owner[CL
 
 int cluster_prepare_runtime(const struct cluster *cluster)
 {
-    char runtime[RUNTIME_BYTES], owner[CLUSTER_DIR_BYTES], link[CLUSTER_PATH_BYTES];
-    if (mkdir(runtime_path(cluster, runtime), 0700) != 0 && errno != EEXIST)
+    char runtime[CLUSTER_RUNTIME_BYTES], owner[CLUSTER_DIR_BYTES], link[CLUSTER_PATH_BYTES];
+    if (mkdir(cluster_runtime_path(cluster, runtime), 0700) != 0 && errno != EEXIST)
         return files_fail(cluster, "create", runtime);
     if (!runtime_is_private(runtime))
         return cli_fail(CLI_FAILED, LEAT_EPERM, "%s: %s is not this user's directory: remove it",
@@ -107,13 +104,26 @@ static int remove_node(const struct cluster *cluster, unsigned index)
     return exit_code;
 }
 
+int cluster_remove_node(const struct cluster *cluster, unsigned index)
+{
+    char runtime[CLUSTER_RUNTIME_BYTES];
+    char owner[CLUSTER_DIR_BYTES];
+    char path[CLUSTER_PATH_BYTES];
+    int exit_code = CLI_OK;
+    (void)snprintf(path, sizeof(path), "%s/node%" PRIu32, cluster_runtime_path(cluster, runtime),
+                   cluster->node_ids[index]);
+    if (runtime_is_private(runtime) && !runtime_has_other_owner(cluster, owner))
+        exit_code = remove_tree(cluster, path);
+    return exit_code == CLI_OK ? remove_node(cluster, index) : exit_code;
+}
+
 int cluster_remove_files(const struct cluster *cluster)
 {
-    char runtime[RUNTIME_BYTES], owner[CLUSTER_DIR_BYTES], path[CLUSTER_PATH_BYTES];
+    char runtime[CLUSTER_RUNTIME_BYTES], owner[CLUSTER_DIR_BYTES], path[CLUSTER_PATH_BYTES];
     int exit_code = CLI_OK;
     for (unsigned i = 0; i < cluster->node_count && exit_code == CLI_OK; i++)
         exit_code = remove_node(cluster, i);
-    if (exit_code == CLI_OK && runtime_is_private(runtime_path(cluster, runtime)) &&
+    if (exit_code == CLI_OK && runtime_is_private(cluster_runtime_path(cluster, runtime)) &&
         !runtime_has_other_owner(cluster, owner))
         exit_code = remove_tree(cluster, runtime);
     if (exit_code == CLI_OK)
@@ -140,7 +150,7 @@ int cluster_make_dir(struct cluster *cluster)
                     cluster->command, path, strerror(errno));
 }
 
-static int create_check_names(const struct cluster *cluster, unsigned index)
+int cluster_check_names(const struct cluster *cluster, unsigned index)
 {
     char path[CLUSTER_PATH_BYTES];
     struct stat status;
@@ -155,64 +165,25 @@ static int create_check_names(const struct cluster *cluster, unsigned index)
                     cluster->command, path);
 }
 
-/* With udp each cluster has its own loopback addresses, taken from its UUID. Two clusters
- * therefore need no agreement on ports, even if one of them is stopped when the other is made. */
-static void config_put_nodes(FILE *file, const struct cluster *cluster)
+bool cluster_is_formatted(const struct cluster *cluster, unsigned index)
 {
-    const uint8_t *random = cluster->uuid.bytes;
-    fputs("nodes:\n", file);
-    for (unsigned i = 0; i < cluster->node_count; i++) {
-        uint32_t id = cluster->node_ids[i];
-        if (strcmp(cluster->net, "udp") == 0)
-            fprintf(file, "  - {id: %" PRIu32 ", ip: 127.%u.%u.%" PRIu32 "}\n", id,
-                    1u + random[0] % 254u, random[1], random[2] % 15u * 16u + id);
-        else
-            fprintf(file, "  - {id: %" PRIu32 ", ip: 10.77.0.%" PRIu32 "}\n", id, id);
-    }
+    char data[CLUSTER_PATH_BYTES];
+    char path[CLUSTER_PATH_BYTES + 16];
+    (void)snprintf(path, sizeof(path), "%s/identity", cluster_data_path(cluster, index, data));
+    return access(path, F_OK) == 0;
 }
 
-/* Paths in DIR are relative, so they need no quoting and DIR can be moved. */
-static void config_put(FILE *file, const struct cluster *cluster, unsigned index)
+int cluster_format_node(const struct cluster *cluster, unsigned index, const char *token)
 {
-    char uuid[LEAT_UUID_TEXT_BYTES], runtime[RUNTIME_BYTES], socket[CLUSTER_PATH_BYTES];
-    struct sockaddr_un address;
-    uint32_t id = cluster->node_ids[index];
-    leat_uuid_format(&cluster->uuid, uuid);
-    runtime_path(cluster, runtime);
-    fputs("# Written by leat cluster up. leat.yaml(5) explains the keys.\n"
-          "# A change takes effect at the node's next start.\n",
-          file);
-    fprintf(file, "cluster: %s\nnode: %" PRIu32 "\n", uuid, id);
-    config_put_nodes(file, cluster);
-    if (strlen(cluster_node_path(cluster, index, ".sock", socket)) < sizeof(address.sun_path))
-        fprintf(file, "socket: node%" PRIu32 ".sock\n", id);
-    else
-        fprintf(file, "socket: %s/node%" PRIu32 ".sock\n", runtime, id);
-    if (strcmp(cluster->net, "udp") == 0)
-        fputs("net: {kind: udp}\n", file);
-    else
-        fprintf(file, "net: {kind: memif, memif_dir: %s/memif}\n", runtime);
-    fprintf(file, "storage: {data_dir: data%" PRIu32 "}\n", id);
-    fprintf(file, "memory: {arena_dir: %s}\n", runtime);
-    fprintf(file, "default_log: {replicated: %s}\n", cluster->replicated ? "true" : "false");
-}
-
-static int create_node(const struct cluster *cluster, unsigned index)
-{
-    char path[CLUSTER_PATH_BYTES], error[512] = "";
+    char error[512] = "";
     struct leat_config config;
-    FILE *file = fopen(cluster_node_path(cluster, index, ".yaml", path), "wxe");
-    if (!file)
-        return files_fail(cluster, "create", path);
-    config_put(file, cluster, index);
-    bool written = fflush(file) == 0 && fsync(fileno(file)) == 0;
-    if (fclose(file) != 0 || !written)
-        return files_fail(cluster, "write", path);
-    int rc = leat_config_read(path, &config, error, sizeof(error));
+    int exit_code = cluster_config_read(cluster, index, &config);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    int rc = leat_node_check(&config, config.path, error, sizeof(error));
     if (rc == LEAT_OK)
-        rc = leat_node_check(&config, path, error, sizeof(error));
-    if (rc == LEAT_OK)
-        rc = leat_node_format(&config, error, sizeof(error));
+        rc = token ? leat_node_format_join(&config, token, error, sizeof(error))
+                   : leat_node_format(&config, error, sizeof(error));
     if (rc != LEAT_OK)
         return cli_fail(CLI_FAILED, rc, "%s: %s", cluster->command,
                         error[0] ? error : leat_error_text(rc));
@@ -221,11 +192,17 @@ static int create_node(const struct cluster *cluster, unsigned index)
     return CLI_OK;
 }
 
+static int create_node(const struct cluster *cluster, unsigned index)
+{
+    int exit_code = cluster_config_create(cluster, index, NULL);
+    return exit_code == CLI_OK ? cluster_format_node(cluster, index, NULL) : exit_code;
+}
+
 int cluster_create(struct cluster *cluster)
 {
     int exit_code = CLI_OK;
     for (unsigned i = 0; i < cluster->node_count && exit_code == CLI_OK; i++)
-        exit_code = create_check_names(cluster, i);
+        exit_code = cluster_check_names(cluster, i);
     if (exit_code != CLI_OK)
         return exit_code;
     if (leat_uuid_random(&cluster->uuid) != LEAT_OK)

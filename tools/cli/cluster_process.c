@@ -48,12 +48,12 @@ bool cluster_is_unmanaged(const struct cluster *cluster, unsigned index)
     return pid < 0 || (pid == 0 && leat_storage_is_in_use(cluster_data_path(cluster, index, path)));
 }
 
-unsigned cluster_running(const struct cluster *cluster)
+uint64_t cluster_running(const struct cluster *cluster)
 {
-    unsigned nodes = 0;
+    uint64_t nodes = 0;
     for (unsigned i = 0; i < cluster->node_count; i++) {
         if (cluster_pid(cluster, i) != 0 || cluster_is_unmanaged(cluster, i))
-            nodes |= 1u << i;
+            nodes |= UINT64_C(1) << i;
     }
     return nodes;
 }
@@ -213,9 +213,9 @@ static int process_wait(const struct cluster *cluster, unsigned index, int pidfd
                     cluster->command, cluster->node_ids[index], cluster->dir);
 }
 
-int cluster_stop(const struct cluster *cluster, unsigned nodes, int signal_number)
+int cluster_stop(const struct cluster *cluster, uint64_t nodes, int signal_number)
 {
-    int pidfds[LEAT_MEMBERS_MAX], exit_code = CLI_OK;
+    int pidfds[LEAT_NODES_MAX], exit_code = CLI_OK;
     unsigned count = cluster->node_count;
     for (unsigned i = 0; i < count; i++) {
         bool chosen = (nodes >> i & 1) != 0;

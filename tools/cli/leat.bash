@@ -29,16 +29,18 @@ _leat() {
   done
   command=${COMP_WORDS[at]-} place=$((at + 1))
   if [ "$COMP_CWORD" -eq "$at" ]; then
-    mapfile -t COMPREPLY < <(compgen -W 'append tail tail-position fence log status session counters transfer
+    mapfile -t COMPREPLY < <(compgen -W 'append tail tail-position fence log node health status session counters transfer
       amnesia damage format inspect verify replica cluster help version --help --version --socket --config --json' -- "$word")
     return
   fi
-  if [ "$command" = log ] || [ "$command" = session ] || [ "$command" = replica ] || [ "$command" = cluster ]; then
+  if [ "$command" = log ] || [ "$command" = session ] || [ "$command" = replica ] || [ "$command" = cluster ] ||
+    [ "$command" = node ]; then
     if [ "$COMP_CWORD" -eq "$place" ]; then
       local words='ls close'
-      [ "$command" = session ] || words='create ls info configure allow trim rm'
+      [ "$command" = session ] || words='create ls info configure allow trim move rm'
       [ "$command" != replica ] || words='export rebuild'
-      [ "$command" != cluster ] || words='up status stop kill start down'
+      [ "$command" != cluster ] || words='up status stop kill start add remove replace down'
+      [ "$command" != node ] || words='ls add replace remove cancel wait drain upgrade'
       mapfile -t COMPREPLY < <(compgen -W "$words" -- "$word")
       return
     fi
@@ -51,13 +53,18 @@ _leat() {
     tail) options='--log --from --last --count --follow --level --raw --lines --length-prefix' logs=true ;;
     tail-position) options=--level logs=true ;;
     fence) options=--timeout logs=true ;;
-    'log create' | 'log add' | 'log new') options='--segment --arena --largest-entry --replicated --retention-bytes --retention-age --allow --timeout' ;;
+    'log create' | 'log add' | 'log new') options='--replicas --segment --arena --largest-entry --replicated --retention-bytes --retention-age --allow --timeout' ;;
     'log ls' | 'log list' | logs | ls) options=--names ;;
     'log info' | 'log show' | 'log describe') logs=true ;;
     'log configure' | 'log set' | 'log config') options='--retention-bytes --retention-age' logs=true ;;
     'log allow') logs=true ;;
     'log trim') options='--position --offset --keep-bytes' logs=true ;;
     'log rm' | 'log delete' | 'log remove') options=--yes logs=true ;;
+    'log move') options='--to --from --cancel --no-wait --timeout' logs=true ;;
+    'node add' | 'node replace') options='--rack --id' ;;
+    'node remove' | 'node rm') options='--no-wait --timeout' ;;
+    'node drain') options='--end --no-wait --timeout' ;;
+    'node wait') options=--timeout ;;
     status) options='--log --watch' logs=true ;;
     'session ls' | 'session list' | sessions) options=--log logs=true ;;
     'session close') options=--log ;;
@@ -65,10 +72,11 @@ _leat() {
     transfer) options=--to logs=true ;;
     amnesia | damage) place=$((place + 1)) logs=true ;;
     'cluster up') options='--dir --nodes --net --replicated --no-start --timeout' common='--json --help' ;;
-    'cluster start') options='--dir --timeout' common='--json --help' ;;
+    'cluster add' | 'cluster replace') options='--dir --rack --timeout' common='--json --help' ;;
+    'cluster start' | 'cluster remove') options='--dir --timeout' common='--json --help' ;;
     'cluster down') options='--dir --purge' common='--json --help' ;;
     cluster\ *) options=--dir common='--json --help' ;;
-    format) options=--config common='--json --help' ;;
+    format) options='--config --join' common='--json --help' ;;
     inspect) options='--identity --logs --votes --journal --segments --frames' common='--json --help' ;;
     'replica export') options='--from --length-prefix' common=--help ;;
     'replica rebuild') common='--json --help' ;;
@@ -77,7 +85,10 @@ _leat() {
   case $previous in
     --log) mapfile -t COMPREPLY < <(compgen -W "$(_leat_logs "${COMP_WORDS[@]}")" -- "$word"); return ;;
     --ack | --level) mapfile -t COMPREPLY < <(compgen -W 'durable replicated' -- "$word"); return ;;
-    --from) mapfile -t COMPREPLY < <(compgen -W 'start end today yesterday -10m -1h' -- "$word"); return ;;
+    --replicas) mapfile -t COMPREPLY < <(compgen -W '1 3 5 7' -- "$word"); return ;;
+    --to | --rack | --id | --join) return ;;
+    --from) [ "$command" != 'log move' ] || return
+      mapfile -t COMPREPLY < <(compgen -W 'start end today yesterday -10m -1h' -- "$word"); return ;;
     --net) mapfile -t COMPREPLY < <(compgen -W 'memif udp' -- "$word"); return ;;
     --nodes) mapfile -t COMPREPLY < <(compgen -W '1 3 5 7' -- "$word"); return ;;
     --dir) mapfile -t COMPREPLY < <(compgen -d -- "$word"); return ;;

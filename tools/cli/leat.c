@@ -17,6 +17,7 @@
 
 #include "base/descriptors.h"
 #include "base/suggest.h"
+#include "leat_view.h"
 
 #define SOCKET_PATH_MAX (sizeof(((struct sockaddr_un *)NULL)->sun_path) - 1)
 
@@ -37,14 +38,25 @@ static const char usage[] =
     "  tail-position  print where a log ends, confirmed by a quorum\n"
     "  fence          reject appends from writers with an older epoch\n"
     "\n"
-    "  log create     create a log on every node\n"
+    "  log create     create a log\n"
     "  log ls         list the logs\n"
     "  log info       show a log's settings and state\n"
     "  log configure  set a log's retention\n"
     "  log allow      set who may use a log besides its owner\n"
     "  log trim       delete a log's oldest records\n"
+    "  log move       move a log's replicas to other nodes\n"
     "  log rm         delete a log and all its records\n"
     "\n"
+    "  node ls        list the cluster's nodes\n"
+    "  node add       register a new node and print its token\n"
+    "  node replace   register a node that takes over from another\n"
+    "  node remove    move a node's replicas away and remove it\n"
+    "  node cancel    cancel a node's join, replacement or removal\n"
+    "  node wait      wait until such a change is complete\n"
+    "  node drain     move leadership away from a node\n"
+    "  node upgrade   raise the cluster's feature level\n"
+    "\n"
+    "  health         list nodes that are down and logs that are at risk\n"
     "  status         show the local node's logs, links and disk\n"
     "  session ls     list a log's client sessions\n"
     "  session close  close a session\n"
@@ -58,6 +70,9 @@ static const char usage[] =
     "  cluster stop   stop one of its nodes\n"
     "  cluster kill   crash one of its nodes\n"
     "  cluster start  start one of its nodes\n"
+    "  cluster add    add a node to it\n"
+    "  cluster remove   remove one of its nodes\n"
+    "  cluster replace  replace one of its nodes by a new one\n"
     "  cluster down   stop all of its nodes; --purge deletes it\n"
     "\n"
     "  format         create a node's data directory\n"
@@ -91,6 +106,16 @@ static const struct command {
     {"log allow", cli_log_allow},
     {"log trim", cli_trim},
     {"log rm", cli_log_rm},
+    {"log move", cli_log_move},
+    {"node ls", cli_node_ls},
+    {"node add", cli_node_add},
+    {"node replace", cli_node_replace},
+    {"node remove", cli_node_remove},
+    {"node cancel", cli_node_cancel},
+    {"node wait", cli_node_wait},
+    {"node drain", cli_node_drain},
+    {"node upgrade", cli_node_upgrade},
+    {"health", cli_health},
     {"status", cli_status},
     {"session ls", cli_session_ls},
     {"session close", cli_session_close},
@@ -105,6 +130,9 @@ static const struct command {
     {"cluster kill", cli_cluster_kill},
     {"cluster start", cli_cluster_start},
     {"cluster down", cli_cluster_down},
+    {"cluster add", cli_cluster_add},
+    {"cluster remove", cli_cluster_remove},
+    {"cluster replace", cli_cluster_replace},
     {"format", cli_format},
     {"inspect", cli_inspect},
     {"verify", cli_verify},
@@ -131,16 +159,20 @@ static const struct command aliases[] = {
     {"log append", cli_append},
     {"session list", cli_session_ls},
     {"sessions", cli_session_ls},
+    {"node list", cli_node_ls},
+    {"nodes", cli_node_ls},
+    {"node rm", cli_node_remove},
+    {"cluster rm", cli_cluster_remove},
 };
 
 /* What other tools call a command. These are only suggested, because their arguments differ. */
 static const struct {
     const char *word, *command;
 } synonyms[] = {
-    {"pub", "append"},    {"publish", "append"}, {"produce", "append"},   {"put", "append"},
-    {"write", "append"},  {"sub", "tail"},       {"consume", "tail"},     {"read", "tail"},
-    {"cat", "tail"},      {"get", "tail"},       {"list", "log ls"},      {"delete", "log rm"},
-    {"health", "status"}, {"init", "format"},    {"metrics", "counters"},
+    {"pub", "append"},   {"publish", "append"},   {"produce", "append"}, {"put", "append"},
+    {"write", "append"}, {"sub", "tail"},         {"consume", "tail"},   {"read", "tail"},
+    {"cat", "tail"},     {"get", "tail"},         {"list", "log ls"},    {"delete", "log rm"},
+    {"init", "format"},  {"metrics", "counters"},
 };
 
 int cli_say(int exit_code, const char *format, ...)
@@ -233,6 +265,9 @@ static int fail_with(const struct cli_common *common, int error, int exit_code)
                         "%s: no node answers at %s: start leatd, or name the socket of one that "
                         "runs (--socket, --config, $LEAT_SOCKET), or run leat cluster up",
                         common->name, path);
+    if (error == LEAT_ENOLOG && cli_about_log >= 0 &&
+        cli_fail_if_elsewhere(common, (uint32_t)cli_about_log) != CLI_OK)
+        return exit_code;
     if (error == LEAT_ENOLOG && cli_about_log >= 0)
         return cli_fail(exit_code, error, "%s: no such log: %" PRId64 "%s", common->name,
                         cli_about_log, cli_advice(error));
@@ -291,7 +326,8 @@ static const struct command *command_find(int count, char **arguments, int *ret_
 static bool is_group(const char *word)
 {
     return strcmp(word, "log") == 0 || strcmp(word, "session") == 0 ||
-           strcmp(word, "replica") == 0 || strcmp(word, "cluster") == 0;
+           strcmp(word, "replica") == 0 || strcmp(word, "cluster") == 0 ||
+           strcmp(word, "node") == 0;
 }
 
 /* The lines of the usage that are of "log ..." or "session ...". */

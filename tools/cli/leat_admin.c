@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "leat_cli.h"
+#include "leat_view.h"
 #include "node/node.h"
 
 static const char transfer_help[] =
@@ -51,13 +51,17 @@ static const char fence_help[] =
     "  leat fence orders 7 && leat append --log orders --writer-epoch 7 orders.txt\n";
 
 static const char format_help[] =
-    "usage: leat format --config FILE [--json]\n"
+    "usage: leat format --config FILE [--join TOKEN] [--json]\n"
     "\n"
     "Creates the data directory of the node that FILE describes. Also creates the other\n"
     "directories that FILE names, if they are missing. Refuses a formatted data directory.\n"
     "\n"
-    "example:\n"
-    "  leat format --config node1.yaml\n";
+    "  --join TOKEN  format a new node of an existing cluster. leat node add and leat node\n"
+    "                replace print the token. Without it, the nodes in FILE found a new cluster.\n"
+    "\n"
+    "examples:\n"
+    "  leat format --config node1.yaml\n"
+    "  leat format --config node4.yaml --join \"$TOKEN\"\n";
 
 int cli_operated(const struct cli_common *common, int rc, const char *explanation)
 {
@@ -79,6 +83,9 @@ int cli_operated(const struct cli_common *common, int rc, const char *explanatio
     if ((rc == LEAT_ECLOSED || rc == LEAT_EDEADLINE) && explanation[0] == 0)
         return cli_fail(CLI_UNKNOWN, rc, "%s: %s: the request may still take effect", common->name,
                         rc == LEAT_ECLOSED ? "the node closed the connection" : "timed out");
+    if (rc == LEAT_ENOLOG && cli_about_log >= 0 && explanation[0] != 0 &&
+        cli_fail_if_elsewhere(common, (uint32_t)cli_about_log) != CLI_OK)
+        return CLI_FAILED;
     if (explanation[0] == 0)
         return cli_fail_error(common, rc);
     if (rc == LEAT_ENOTLEADER || rc == LEAT_EINVAL) /* the explanation is complete */
@@ -209,7 +216,9 @@ int cli_format(int count, char **arguments)
     struct cli_common common = {.name = "format", .help = format_help};
     struct leat_config config;
     char error[512] = "";
-    int exit_code = cli_read(&common, NULL, 0, count, arguments);
+    const char *token = NULL;
+    const struct cli_option options[] = {{"join", CLI_TEXT, &token, NULL}};
+    int exit_code = cli_read(&common, options, 1, count, arguments);
     if (common.done)
         return exit_code;
     if (common.operand_count != 0)
@@ -219,7 +228,8 @@ int cli_format(int count, char **arguments)
     if (leat_config_read(common.config, &config, error, sizeof(error)) != LEAT_OK ||
         leat_node_check(&config, common.config, error, sizeof(error)) != LEAT_OK)
         return cli_fail(CLI_USAGE, LEAT_ECONFIG, "%s", error);
-    int rc = leat_node_format(&config, error, sizeof(error));
+    int rc = token ? leat_node_format_join(&config, token, error, sizeof(error))
+                   : leat_node_format(&config, error, sizeof(error));
     if (rc != LEAT_OK)
         return cli_fail(rc == LEAT_ECONFIG ? CLI_USAGE : CLI_FAILED, rc, "%s",
                         error[0] ? error : leat_error_text(rc));

@@ -159,7 +159,9 @@ int cli_arguments(struct cli_common *common, const struct cli_option *options, s
 
 #define CLI_QUORUM_BYTES 256u
 
-/* Does the node with this status reach too few nodes? If so, `text` says which are missing. */
+/* Adds the ids of the log's replicas to a node's status, for cli_lacks_quorum(). */
+void cli_note_voters(const struct cli_common *common, uint32_t log, cJSON *root);
+/* Does the node with this status reach too few voters? If so, `text` says which are missing. */
 bool cli_lacks_quorum(const cJSON *root, char text[CLI_QUORUM_BYTES]);
 /* Asks the node whether the log lacks a quorum or a leader. If so, `text` says that. */
 bool cli_quorum_problem(const struct cli_common *common, uint32_t log, char text[CLI_QUORUM_BYTES]);
@@ -257,6 +259,16 @@ int cli_log_info(int count, char **arguments);
 int cli_log_rm(int count, char **arguments);
 int cli_log_configure(int count, char **arguments);
 int cli_log_allow(int count, char **arguments);
+int cli_log_move(int count, char **arguments);
+int cli_node_ls(int count, char **arguments);
+int cli_node_add(int count, char **arguments);
+int cli_node_replace(int count, char **arguments);
+int cli_node_remove(int count, char **arguments);
+int cli_node_cancel(int count, char **arguments);
+int cli_node_drain(int count, char **arguments);
+int cli_node_upgrade(int count, char **arguments);
+int cli_node_wait(int count, char **arguments);
+int cli_health(int count, char **arguments);
 int cli_trim(int count, char **arguments);
 int cli_fence(int count, char **arguments);
 int cli_format(int count, char **arguments);
@@ -273,6 +285,9 @@ int cli_cluster_stop(int count, char **arguments);
 int cli_cluster_kill(int count, char **arguments);
 int cli_cluster_start(int count, char **arguments);
 int cli_cluster_down(int count, char **arguments);
+int cli_cluster_add(int count, char **arguments);
+int cli_cluster_remove(int count, char **arguments);
+int cli_cluster_replace(int count, char **arguments);
 
 /* The socket of a running node of the default local cluster. False: there is none, or $LEAT_SOCKET
  * or the default socket takes precedence. */

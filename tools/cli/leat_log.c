@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "leat_cli.h"
+#include "leat_view.h"
 
 #define LOGS_MAX   1024u /* as leat_limits() has it */
 #define TRIM_LOOKS 5u    /* of two seconds, while the node reads the segment through */
@@ -16,10 +16,12 @@
 static const char create_help[] =
     "usage: leat log create NAME [OPTION...]\n"
     "\n"
-    "Creates a log on every node, and returns when it accepts appends on this node.\n"
+    "Creates a log, and returns when it accepts appends. Clients on every node can use it.\n"
     "\n"
+    "  --replicas N            1, 3, 5 or 7, spread over racks and by load [every node, up to 7;\n"
+    "                          3 in a cluster of more than 7 nodes]\n"
     "  --segment SIZE          size of its files: a power of two, 1MiB to 1GiB [16MiB]\n"
-    "  --arena SIZE            its memory on each node: a power of two [two segments]\n"
+    "  --arena SIZE            memory of each replica: a power of two [two segments]\n"
     "  --largest-entry SIZE    largest record or batch: at most a quarter of a segment, and\n"
     "                          limited by --arena and raft.window [what fits, up to 1MiB]\n"
     "  --replicated            also accept appends with --ack replicated\n"
@@ -34,13 +36,13 @@ static const char create_help[] =
     "SIZE is like 64KiB, 16M or 1.5GB, in powers of 1024. TIME is like 30m, 1h30m or 7d.\n"
     "\n"
     "examples:\n"
-    "  leat log create orders\n"
+    "  leat log create orders --replicas 3\n"
     "  leat log create audit --retention-age 7d --segment 1MiB\n";
 
 static const char ls_help[] =
     "usage: leat log ls [--names] [--json] [--socket PATH | --config FILE]\n"
     "\n"
-    "Lists the cluster's logs.\n"
+    "Lists the cluster's logs. REPLICAS are the ids of the nodes that hold a log.\n"
     "\n"
     "  --names  print only the names, one per line\n"
     "  --json   {\"logs\": [...]}, sizes in bytes, times in nanoseconds\n"
@@ -52,7 +54,7 @@ static const char ls_help[] =
 static const char info_help[] =
     "usage: leat log info LOG [--json] [--socket PATH | --config FILE]\n"
     "\n"
-    "Shows a log's settings and its state on the local node.\n"
+    "Shows a log's settings, its replicas, and its state on the local node if that has a copy.\n"
     "\n"
     "examples:\n"
     "  leat log info orders\n"
@@ -104,7 +106,7 @@ static void log_allowed_json(cJSON *object, const struct leat_log_entry *entry)
     }
 }
 
-static void log_json(cJSON *object, const struct leat_log_entry *entry)
+static void log_json(cJSON *object, const struct leat_log_entry *entry, const cJSON *view)
 {
     cli_add_number(object, "log", entry->log);
     cJSON_AddStringToObject(object, "name", entry->name);
@@ -117,6 +119,7 @@ static void log_json(cJSON *object, const struct leat_log_entry *entry)
     cli_add_number(object, "created_ns", entry->created_ns);
     cli_add_number(object, "owner", entry->owner_uid);
     log_allowed_json(object, entry);
+    cli_placement_put(object, cli_view_log(view, entry->log));
 }
 
 /* CLI_OK, or an exit code after its line. */
@@ -163,13 +166,13 @@ int cli_settled(const struct cli_common *common, int rc, const char *explanation
 /* ---- create ---- */
 
 static int create_run(const struct cli_common *common, const struct leat_log_entry *settings,
-                      uint64_t timeout_ns)
+                      uint32_t replicas, uint64_t timeout_ns)
 {
     char explanation[512] = "";
     struct leat_log_entry made;
     uint32_t log;
-    int rc = leat_log_create(common->socket, settings, timeout_ns, &log, explanation,
-                             sizeof(explanation));
+    int rc = leat_log_create_replicas(common->socket, settings, replicas, timeout_ns, &log,
+                                      explanation, sizeof(explanation));
     if (rc == LEAT_EEXISTS)
         return cli_fail(CLI_FAILED, rc, "log create: a log named '%s' exists already",
                         settings->name);
@@ -185,7 +188,9 @@ static int create_run(const struct cli_common *common, const struct leat_log_ent
     if (exit_code != CLI_OK)
         return exit_code;
     cJSON *object = cJSON_CreateObject();
-    log_json(object, &made);
+    cJSON *view = cli_view_try(common->socket);
+    log_json(object, &made, view);
+    cJSON_Delete(view);
     cli_put_json(object);
     return CLI_OK;
 }
@@ -212,7 +217,9 @@ int cli_log_create(int count, char **arguments)
         .name = "log create", .help = create_help, .changes_catalogue = true};
     struct leat_log_entry settings = {0};
     uint64_t entry_bytes = 0, timeout_ns = 10000000000;
+    uint64_t replicas = 0;
     bool replicated = false;
+    bool has_replicas = false;
     struct cli_list allow = {0};
     unsigned grant_count = 0;
     const struct cli_option options[] = {
@@ -220,6 +227,7 @@ int cli_log_create(int count, char **arguments)
         {"segment", CLI_SIZE, &settings.segment_bytes, NULL},
         {"arena", CLI_SIZE, &settings.arena_bytes, NULL},
         {"largest-entry", CLI_SIZE, &entry_bytes, NULL},
+        {"replicas", CLI_NUMBER, &replicas, &has_replicas},
         {"replicated", CLI_FLAG, &replicated, NULL},
         {"retention-bytes", CLI_SIZE, &settings.retention_bytes, NULL},
         {"retention-age", CLI_TIME, &settings.retention_ns, NULL},
@@ -229,6 +237,8 @@ int cli_log_create(int count, char **arguments)
         cli_read(&common, options, sizeof(options) / sizeof(options[0]), count, arguments);
     if (common.done)
         return exit_code;
+    if (has_replicas && (replicas % 2 == 0 || replicas > LEAT_REPLICAS_MAX))
+        return cli_usage(&common, "--replicas is %" PRIu64 ", expected 1, 3, 5 or 7", replicas);
     exit_code = create_check(&common, entry_bytes);
     for (unsigned i = 0; i < allow.count && exit_code == CLI_OK; i++)
         exit_code = cli_grants(&common, allow.items[i], settings.grants, &grant_count);
@@ -237,7 +247,7 @@ int cli_log_create(int count, char **arguments)
     strcpy(settings.name, common.operands[0]); /* its length was looked at */
     settings.entry_bytes_max = (uint32_t)entry_bytes;
     settings.accepts_replicated = replicated;
-    return create_run(&common, &settings, timeout_ns);
+    return create_run(&common, &settings, (uint32_t)replicas, timeout_ns);
 }
 
 /* ---- ls, info ---- */
@@ -254,22 +264,24 @@ static const char *retention_text(const struct leat_log_entry *entry, char buffe
     return buffer;
 }
 
-static void ls_table(const struct leat_log_entry *entries, size_t count)
+static void ls_table(const struct leat_log_entry *entries, size_t count, const cJSON *view)
 {
+    char nodes[CLI_IDS_TEXT_BYTES];
     char segment[32], arena[32], largest[32], retention[80];
     int width = 4;
     for (size_t i = 0; i < count; i++)
         width = (int)strlen(entries[i].name) > width ? (int)strlen(entries[i].name) : width;
-    printf("%5s  %-*s  %8s  %8s  %13s  %-10s  %5s  %s\n", "LOG", width, "NAME", "SEGMENT", "ARENA",
-           "LARGEST ENTRY", "REPLICATED", "OWNER", "RETENTION");
+    printf("%5s  %-*s  %8s  %8s  %13s  %-10s  %5s  %-13s  %s\n", "LOG", width, "NAME", "SEGMENT",
+           "ARENA", "LARGEST ENTRY", "REPLICATED", "OWNER", "RETENTION", "REPLICAS");
     for (size_t i = 0; i < count; i++) {
         const struct leat_log_entry *entry = &entries[i];
-        printf("%5" PRIu32 "  %-*s  %8s  %8s  %13s  %-10s  %5" PRIu32 "  %s\n", entry->log, width,
-               entry->name, leat_size_text(entry->segment_bytes, segment),
+        struct cli_ids replicas = cli_ids_of(cli_view_log(view, entry->log), "replicas");
+        printf("%5" PRIu32 "  %-*s  %8s  %8s  %13s  %-10s  %5" PRIu32 "  %-13s  %s\n", entry->log,
+               width, entry->name, leat_size_text(entry->segment_bytes, segment),
                leat_size_text(entry->arena_bytes, arena),
                leat_size_text(entry->entry_bytes_max, largest),
                entry->accepts_replicated ? "yes" : "no", entry->owner_uid,
-               retention_text(entry, retention));
+               retention_text(entry, retention), cli_ids_text(&replicas, nodes));
     }
 }
 
@@ -290,12 +302,13 @@ int cli_log_ls(int count, char **arguments)
     exit_code = logs_read(&common, &entries, &log_count);
     if (exit_code != CLI_OK)
         return exit_code;
+    cJSON *view = names && !common.json ? NULL : cli_view_try(common.socket);
     if (common.json) {
         cJSON *object = cJSON_CreateObject();
         cJSON *logs = cJSON_AddArrayToObject(object, "logs");
         for (size_t i = 0; i < log_count; i++) {
             cJSON *one = cJSON_CreateObject();
-            log_json(one, &entries[i]);
+            log_json(one, &entries[i], view);
             cJSON_AddItemToArray(logs, one);
         }
         cli_put_json(object);
@@ -303,13 +316,15 @@ int cli_log_ls(int count, char **arguments)
         for (size_t i = 0; i < log_count; i++)
             puts(entries[i].name);
     } else {
-        ls_table(entries, log_count);
+        ls_table(entries, log_count, view);
     }
+    cJSON_Delete(view);
     free(entries);
     return CLI_OK;
 }
 
-static void info_print(const struct leat_log_entry *entry, const cJSON *state)
+static void info_print(const struct leat_log_entry *entry, const cJSON *state,
+                       const cJSON *placement)
 {
     char text[96];
     uint64_t base_pos = cli_json_number(state, "base");
@@ -329,18 +344,42 @@ static void info_print(const struct leat_log_entry *entry, const cJSON *state)
         if (entry->grants[i].grantee != LEAT_GRANT_NOBODY)
             printf("allowed        %s\n", cli_grant_text(&entry->grants[i], text));
     }
-    printf("role here      %s, term %" PRIu64 ", worker %" PRIu64 "\n",
-           cli_json_string(state, "role"), cli_json_number(state, "term"),
-           cli_json_number(state, "worker"));
-    if (cli_json_number(state, "leader") != 0)
-        printf("leader         node %" PRIu64 "\n", cli_json_number(state, "leader"));
+    cli_placement_print(placement);
+    if (state)
+        printf("role here      %s, term %" PRIu64 ", worker %" PRIu64 "\n", cli_role(state),
+               cli_json_number(state, "term"), cli_json_number(state, "worker"));
+    else
+        puts("role here      none: this node has no copy");
+    uint64_t leader = cli_json_number(state ? state : placement, "leader");
+    if (leader != 0)
+        printf("leader         node %" PRIu64 "\n", leader);
     else
         printf("leader         none\n");
+    if (!state)
+        return;
     printf("holds          %s, positions %" PRIu64 " to %" PRIu64 "\n",
            cli_about_bytes(commit_d > base_pos ? commit_d - base_pos : 0, text), base_pos,
            commit_d);
     printf("next offset    %" PRIu64 "\n", cli_json_number(state, "next_offset"));
     printf("sessions       %" PRIu64 "\n", cli_json_number(state, "sessions"));
+}
+
+/* `state` is NULL for a log without a copy on this node. */
+static void info_json(const struct leat_log_entry *entry, const cJSON *state, const cJSON *view)
+{
+    const cJSON *placement = cli_view_log(view, entry->log);
+    cJSON *object = state ? cJSON_Duplicate(state, true) : cJSON_CreateObject();
+    if (state) {
+        cJSON_DeleteItemFromObjectCaseSensitive(object, "session_rows");
+        cli_add_number(object, "created_ns", entry->created_ns);
+        log_allowed_json(object, entry);
+        cli_placement_put(object, placement);
+    } else {
+        log_json(object, entry, view);
+        cJSON_AddStringToObject(object, "role", "none");
+        cli_add_number(object, "leader", cli_json_number(placement, "leader"));
+    }
+    cli_put_json(object);
 }
 
 int cli_log_info(int count, char **arguments)
@@ -349,7 +388,7 @@ int cli_log_info(int count, char **arguments)
     const char *option = NULL;
     const struct cli_option options[] = {{"log", CLI_TEXT, &option, NULL}};
     struct leat_log_entry entry;
-    cJSON *root;
+    cJSON *state = NULL;
     uint32_t log;
     int exit_code = cli_read(&common, options, 1, count, arguments);
     if (common.done)
@@ -358,21 +397,16 @@ int cli_log_info(int count, char **arguments)
     if (exit_code == CLI_OK)
         exit_code = log_entry(&common, log, &entry);
     if (exit_code == CLI_OK)
-        exit_code = cli_state(&common, &log, &root, NULL);
+        exit_code = cli_copy_state(&common, log, &state);
     if (exit_code != CLI_OK)
         return exit_code;
-    cJSON *logs = cJSON_GetObjectItemCaseSensitive(root, "logs");
-    cJSON *state = cJSON_DetachItemFromArray(logs, 0);
-    cJSON_Delete(root);
-    if (!common.json) {
-        info_print(&entry, state);
-        cJSON_Delete(state);
-        return CLI_OK;
-    }
-    cJSON_DeleteItemFromObjectCaseSensitive(state, "session_rows");
-    cli_add_number(state, "created_ns", entry.created_ns);
-    log_allowed_json(state, &entry);
-    cli_put_json(state);
+    cJSON *view = cli_view_try(common.socket);
+    if (common.json)
+        info_json(&entry, state, view);
+    else
+        info_print(&entry, state, cli_view_log(view, log));
+    cJSON_Delete(view);
+    cJSON_Delete(state);
     return CLI_OK;
 }
 
@@ -501,15 +535,15 @@ static int trim_by_offset(struct cli_common *common, uint32_t log, uint64_t offs
 static int trim_by_size(const struct cli_common *common, uint32_t log, uint64_t keep_bytes,
                         uint64_t *ret_position)
 {
-    cJSON *root;
-    int exit_code = cli_state(common, &log, &root, NULL);
-    if (exit_code != CLI_OK)
-        return exit_code;
-    const cJSON *state = cJSON_GetArrayItem(cJSON_GetObjectItemCaseSensitive(root, "logs"), 0);
+    cJSON *state = NULL;
+    int exit_code = cli_copy_state(common, log, &state);
     uint64_t commit_d = cli_json_number(state, "commit_durable");
-    *ret_position = commit_d > keep_bytes ? commit_d - keep_bytes : 0;
-    cJSON_Delete(root);
-    return CLI_OK;
+    if (exit_code == CLI_OK && !state)
+        exit_code = cli_log_end(common, log, &commit_d);
+    cJSON_Delete(state);
+    if (exit_code == CLI_OK)
+        *ret_position = commit_d > keep_bytes ? commit_d - keep_bytes : 0;
+    return exit_code;
 }
 
 int cli_trim(int count, char **arguments)

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "leat_cli.h"
+#include "leat_view.h"
 
 #define SILENT_MS 2500 /* nodes greet a peer that has been silent for a second */
 
@@ -18,15 +18,29 @@ static bool is_reachable(const cJSON *peer)
            !cli_json_number(peer, "refused") && cli_json_number(peer, "heard_ms_ago") < SILENT_MS;
 }
 
+void cli_note_voters(const struct cli_common *common, uint32_t log, cJSON *root)
+{
+    cJSON *view = cli_view_try(common->socket);
+    struct cli_ids voters = cli_ids_of(cli_view_log(view, log), "replicas");
+    cJSON_Delete(view);
+    if (root)
+        cli_ids_put(root, "voters", &voters);
+}
+
+/* Without a cluster view, every node votes. */
 bool cli_lacks_quorum(const cJSON *root, char text[CLI_QUORUM_BYTES])
 {
     char missing[96] = "";
-    unsigned count = 1;
-    unsigned reached = 1;
+    struct cli_ids voters = cli_ids_of(root, "voters");
+    unsigned count =
+        voters.count == 0 || cli_ids_has(&voters, (uint32_t)cli_json_number(root, "node"));
+    unsigned reached = count;
     const cJSON *peer;
     cJSON_ArrayForEach(peer, cJSON_GetObjectItemCaseSensitive(root, "peers"))
     {
         size_t length = strlen(missing);
+        if (voters.count > 0 && !cli_ids_has(&voters, (uint32_t)cli_json_number(peer, "node")))
+            continue;
         count++;
         if (is_reachable(peer))
             reached++;
@@ -50,6 +64,7 @@ bool cli_quorum_problem(const struct cli_common *common, uint32_t log, char text
         return false;
     cJSON *root = cli_parse_json(json);
     free(json);
+    cli_note_voters(common, log, root);
     const cJSON *state = cJSON_GetArrayItem(cJSON_GetObjectItemCaseSensitive(root, "logs"), 0);
     uint64_t leader = cli_json_number(state, "leader");
     bool follows = leader != 0 && leader != cli_json_number(root, "node");

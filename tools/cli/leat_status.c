@@ -11,7 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "leat_cli.h"
+#include "leat_view.h"
 
 static const char help[] =
     "usage: leat status [LOG] [--watch [TIME]] [--json] [--socket PATH | --config FILE]\n"
@@ -228,12 +228,11 @@ static void put_logs(FILE *out, const cJSON *root, unsigned shown)
         fprintf(out,
                 "%5" PRIu64 "  %-*s  %-13s %6" PRIu64 " %6" PRIu64 " %14" PRIu64 " %12" PRIu64
                 " %15" PRIu64 " %12" PRIu64 " %12" PRIu64 " %9" PRIu64,
-                cli_json_number(log, "log"), width, cli_json_string(log, "name"),
-                cli_json_string(log, "role"), cli_json_number(log, "term"),
-                cli_json_number(log, "leader"), cli_json_number(log, "memory"),
-                cli_json_number(log, "durable"), cli_json_number(log, "commit_replicated"),
-                cli_json_number(log, "commit_durable"), cli_json_number(log, "next_offset"),
-                cli_json_number(log, "sessions"));
+                cli_json_number(log, "log"), width, cli_json_string(log, "name"), cli_role(log),
+                cli_json_number(log, "term"), cli_json_number(log, "leader"),
+                cli_json_number(log, "memory"), cli_json_number(log, "durable"),
+                cli_json_number(log, "commit_replicated"), cli_json_number(log, "commit_durable"),
+                cli_json_number(log, "next_offset"), cli_json_number(log, "sessions"));
         put_log_notes(out, log);
         fputc('\n', out);
         put_followers(out, log);
@@ -294,6 +293,8 @@ static int status_once(const struct cli_common *common, const uint32_t *log, boo
     int exit_code = cli_state(common, log, &root, &text);
     if (exit_code != CLI_OK)
         return exit_code;
+    if (!common->json)
+        cli_note_voters(common, log ? *log : 0, root);
     if (common->json)
         puts(text);
     else if (in_place)

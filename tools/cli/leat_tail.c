@@ -8,7 +8,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "leat_cli.h"
+#include "leat_view.h"
 
 static const char help[] =
     "usage: leat tail [LOG] [OPTION...]\n"
@@ -321,7 +321,9 @@ int cli_tail(int count, char **arguments)
         exit_code = cli_attach(&common, &run.client);
     if (exit_code != CLI_OK)
         return exit_code;
-    exit_code = tail_read(&common, &run);
+    exit_code = cli_mirror_await(&common, run.client, run.log);
+    if (exit_code == CLI_OK)
+        exit_code = tail_read(&common, &run);
     leat_detach(run.client);
     return exit_code;
 }

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "leat_cli.h"
+#include "leat_view.h"
 
 /* Length of the UTF-8 sequence at `at`; 0: none (RFC 3629: no overlong forms, no surrogates). */
 static size_t utf8_length(const uint8_t *at, size_t left)
@@ -227,6 +227,8 @@ int cli_state(const struct cli_common *common, const uint32_t *log, cJSON **ret_
     if (!root)
         exit_code =
             cli_fail(CLI_FAILED, LEAT_EPROTO, "%s: the node's answer is not JSON", common->name);
+    else if (log && cJSON_GetArraySize(logs) == 0 && cli_fail_if_elsewhere(common, *log) != CLI_OK)
+        exit_code = CLI_FAILED;
     else if (log && cJSON_GetArraySize(logs) == 0)
         exit_code =
             cli_fail(CLI_FAILED, LEAT_ENOLOG,
