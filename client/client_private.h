@@ -351,7 +351,7 @@ int client_cluster_ask(const char *socket, struct leat_control_cluster *request,
                        uint64_t timeout_ns, uint32_t *ret_result, char *explanation,
                        size_t explanation_bytes);
 /* Writes the explanation, if there is room for one, and returns LEAT_EINVAL. */
-int client_refuse(char *explanation, size_t explanation_bytes, const char *format, ...)
+int client_invalid(char *explanation, size_t explanation_bytes, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
 struct leat_control_request client_request(enum leat_control_kind kind, uint32_t log_id);

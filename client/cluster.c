@@ -56,7 +56,7 @@ static int operate(const char *socket, const struct leat_cluster_request *cluste
                               explanation_bytes);
 }
 
-int client_refuse(char *explanation, size_t explanation_bytes, const char *format, ...)
+int client_invalid(char *explanation, size_t explanation_bytes, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
@@ -95,16 +95,16 @@ static int row_fill(const struct leat_new_node *node, struct leat_node_row *row,
     static const uint64_t zeros[4];
     const char *address = node->address ? node->address : "";
     if (node->reserved_word != 0 || memcmp(node->reserved, zeros, sizeof(zeros)) != 0)
-        return client_refuse(explanation, explanation_bytes, "reserved fields must be zero");
+        return client_invalid(explanation, explanation_bytes, "reserved fields must be zero");
     if (!address_read(address, &row->address))
-        return client_refuse(explanation, explanation_bytes,
-                             "the address is '%.120s', expected a host's IPv4 address, or a host "
-                             "name of at most %u bytes",
-                             address, LEAT_HOST_BYTES - 1);
+        return client_invalid(explanation, explanation_bytes,
+                              "the address is '%.120s', expected a host's IPv4 address, or a host "
+                              "name of at most %u bytes",
+                              address, LEAT_HOST_BYTES - 1);
     if (node->rack && !name_copy(node->rack, NAME_LETTERS "/:", row->rack, sizeof(row->rack)))
-        return client_refuse(explanation, explanation_bytes,
-                             "the rack is '%.64s', expected at most %u letters, digits or .-_/:",
-                             node->rack, LEAT_RACK_BYTES - 1);
+        return client_invalid(explanation, explanation_bytes,
+                              "the rack is '%.64s', expected at most %u letters, digits or .-_/:",
+                              node->rack, LEAT_RACK_BYTES - 1);
     row->node_id = node->node;
     row->replaces = node->replaces;
     row->worker_count = node->worker_count;
@@ -128,8 +128,8 @@ static int operate_on_node(const char *socket, enum leat_cluster_operation opera
     struct leat_cluster_request request = {.operation = operation,
                                            .node = {.node_id = node, .flags = flags}};
     if (node == 0)
-        return client_refuse(explanation, explanation_bytes,
-                             "the node is 0, expected an id from 1");
+        return client_invalid(explanation, explanation_bytes,
+                              "the node is 0, expected an id from 1");
     return operate(socket, &request, NULL, explanation, explanation_bytes);
 }
 
@@ -167,8 +167,8 @@ int leat_log_move(const char *socket, uint32_t log, const uint32_t *nodes, unsig
     struct leat_cluster_request request = {
         .operation = LEAT_CLUSTER_MOVE, .log_id = log, .count = count};
     if (count == 0 || count > LEAT_REPLICAS_MAX)
-        return client_refuse(explanation, explanation_bytes, "%u nodes are given, expected 1 to %u",
-                             count, LEAT_REPLICAS_MAX);
+        return client_invalid(explanation, explanation_bytes,
+                              "%u nodes are given, expected 1 to %u", count, LEAT_REPLICAS_MAX);
     memcpy(request.node_ids, nodes, count * sizeof(*nodes));
     return operate(socket, &request, NULL, explanation, explanation_bytes);
 }

@@ -86,14 +86,15 @@ static void row_fill(const struct leat_log_entry *settings, struct leat_catalogu
     row->flags = settings->accepts_replicated ? LEAT_BASE_ACCEPTS_REPLICATED : 0;
 }
 
-/* The log runs here and a leader answers for it. It is in the catalogue: whatever is in the way, it
- * may come to be. */
+/* The log has a leader, which answers for the copy here if there is one. It is in the catalogue:
+ * whatever is in the way, it may come to be. */
 static int log_await(const char *socket, uint32_t log, uint64_t deadline_ns)
 {
     for (;;) {
         struct client_reply reply;
         struct leat_control_request request = client_request(LEAT_CONTROL_TAIL, log);
         request.node_id = LEAT_ACK_DURABLE;
+        request.position = LEAT_CONTROL_TAIL_ANY;
         uint64_t now_ns = client_now_ns();
         if (now_ns >= deadline_ns)
             return LEAT_EDEADLINE;
@@ -117,8 +118,8 @@ static int logs_create(const char *socket, struct leat_catalogue_payload *change
     if (replicas == 0)
         return logs_change(socket, change, timeout_ns, ret_log, explanation, explanation_bytes);
     if (replicas % 2 == 0 || replicas > LEAT_REPLICAS_MAX)
-        return client_refuse(explanation, explanation_bytes,
-                             "the number of replicas is %u, expected 1, 3, 5 or 7", replicas);
+        return client_invalid(explanation, explanation_bytes,
+                              "the number of replicas is %u, expected 1, 3, 5 or 7", replicas);
     struct leat_control_cluster request = {client_request(LEAT_CONTROL_CLUSTER, 0),
                                            {.operation = LEAT_CLUSTER_CREATE, .count = replicas}};
     request.head.change = *change;

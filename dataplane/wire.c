@@ -60,14 +60,15 @@ void leat_wire_seal(struct leat_wire_header *header, const void *body, const voi
     LEAT_ASSERT(header->kind >= 1 && header->kind <= LEAT_WIRE_KIND_LAST);
     LEAT_ASSERT(header->body_bytes == wire_body_bytes[header->kind]);
     header->magic = LEAT_WIRE_MAGIC;
-    header->version = LEAT_WIRE_VERSION;
+    if (header->version == 0)
+        header->version = LEAT_WIRE_VERSION;
     header->payload_crc = wire_payload_crc(header, body, payload);
     header->crc = wire_header_crc(header, body);
 }
 
 static bool wire_log_is_valid(const struct leat_message *message, uint32_t payload_bytes)
 {
-    if (message->kind < 1 || message->kind > LEAT_MESSAGE_KIND_LAST || message->reserved != 0 ||
+    if (message->kind < 1 || message->kind > LEAT_MESSAGE_KIND_LAST ||
         message->begin_pos > message->end_pos) /* every flag has a meaning */
         return false;
     switch (message->kind) {
@@ -129,7 +130,9 @@ static bool wire_forwarded_is_valid(const struct leat_wire_forwarded *forwarded,
 
 static bool wire_admin_is_valid(const struct leat_wire_admin *admin, uint32_t payload_bytes)
 {
-    return admin->reserved == 0 && payload_bytes == sizeof(struct leat_catalogue_payload);
+    return admin->reserved == 0 && (payload_bytes == sizeof(struct leat_catalogue_payload) ||
+                                    payload_bytes == sizeof(struct leat_catalogue_payload) +
+                                                         sizeof(struct leat_cluster_request));
 }
 
 static bool wire_administered_is_valid(const struct leat_wire_administered *administered,
@@ -232,7 +235,7 @@ static int wire_check_shape(const struct leat_wire_header *header, uint32_t leng
         return LEAT_WIRE_DROP_SHORT;
     if (header->magic != LEAT_WIRE_MAGIC)
         return LEAT_WIRE_DROP_MAGIC;
-    if (header->version != LEAT_WIRE_VERSION)
+    if (header->version < LEAT_WIRE_VERSION || header->version > LEAT_WIRE_VERSION_MAX)
         return LEAT_WIRE_DROP_VERSION;
     if (header->kind < 1 || header->kind > LEAT_WIRE_KIND_LAST ||
         header->body_bytes != wire_body_bytes[header->kind])

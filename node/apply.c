@@ -41,8 +41,32 @@ static bool log_apply_catalogue(struct node_worker *worker, const struct node_lo
         return false;
     catalogue_changed(&worker->catalogue);
     catalogue_note_request(&worker->catalogue, &payload->request, log->core.term, true);
-    admin_applied(&worker->requests, payload);
+    admin_applied(&worker->requests, &payload->request, payload->row.log_id);
     return true;
+}
+
+static bool log_apply_cluster(struct node_worker *worker, const struct node_log *log,
+                              const struct leat_cluster_payload *payload)
+{
+    if (log->id != 0 || catalogue_apply_cluster(worker->catalogue.committed, payload) != LEAT_OK)
+        return false;
+    catalogue_changed(&worker->catalogue);
+    if (payload->effect == LEAT_EFFECT_NODE || payload->effect == LEAT_EFFECT_LEVEL)
+        worker->peers.probe_due_ns = 0; /* the peers follow the table then */
+    if (leat_uuid_is_zero(&payload->request))
+        return true;
+    catalogue_note_request(&worker->catalogue, &payload->request, log->core.term, true);
+    admin_applied(&worker->requests, &payload->request, payload->result);
+    return true;
+}
+
+static bool log_apply_config(struct node_log *log, const void *payload)
+{
+    uint32_t epoch = log->committed.config.epoch;
+    memcpy(&log->committed.config, payload, sizeof(log->committed.config));
+    if (log->group.changes && log->core.role == LEAT_LEADER)
+        log_report_settled(log);
+    return log->committed.config.epoch > epoch;
 }
 
 bool log_apply_frame(struct node_worker *worker, struct node_log *log, uint64_t position,
@@ -53,6 +77,10 @@ bool log_apply_frame(struct node_worker *worker, struct node_log *log, uint64_t 
     switch (leat_frame_type(frame)) {
     case LEAT_FRAME_CATALOGUE:
         return log_apply_catalogue(worker, log, payload);
+    case LEAT_FRAME_CLUSTER:
+        return log_apply_cluster(worker, log, payload);
+    case LEAT_FRAME_CONFIG:
+        return log_apply_config(log, payload);
     case LEAT_FRAME_TRIM:
         log_apply_trim(log, payload);
         return true;

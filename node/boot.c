@@ -11,23 +11,40 @@
 #include <sys/mman.h>
 
 #include "base/assert.h"
-#include "base/crc.h"
 #include "directories.h"
 #include "worker.h"
 
-/* What a log's genesis frame is a function of, for the hello: clusters that were formatted with
- * other members or settings are told apart. */
-static uint32_t boot_genesis_crc(const struct node_log *log)
+/* Until there is a node table, the file must list the founders. It may list later nodes too. */
+static int boot_check_founders(const struct node_worker *worker, const struct node_log *first,
+                               char *error, unsigned error_bytes)
 {
-    const struct leat_base_head *head = &log->genesis.head;
-    uint32_t crc = leat_crc32c(0, &head->cluster, sizeof(head->cluster));
-    crc = leat_crc32c(crc, &head->log, sizeof(head->log));
-    const uint64_t words[] = {head->flags,         head->log_id,      head->generation,
-                              head->segment_bytes, head->arena_bytes, head->entry_bytes_max,
-                              head->member_count};
-    crc = leat_crc32c(crc, words, sizeof(words));
-    return leat_crc32c(crc, log->genesis.members,
-                       head->member_count * sizeof(log->genesis.members[0]));
+    const struct leat_config *config = worker->env.config;
+    const struct leat_identity *identity = leat_storage_identity(worker->env.storage);
+    bool listed = config->node_count >= identity->member_count;
+    for (uint32_t i = 0; i < identity->member_count && listed; i++)
+        listed = config->nodes[i].id == identity->member_ids[i];
+    if (listed || catalogue_has_nodes(worker->catalogue.committed) || log_boot_knows_changes(first))
+        return LEAT_OK;
+    for (uint32_t i = 0; i < identity->member_count; i++) {
+        if (identity->member_ids[i] != config->node_id)
+            continue;
+        snprintf(
+            error, error_bytes,
+            "%s was formatted for other members than the configuration's nodes: check the "
+            "configuration; it must list the founders until this node has seen a membership change",
+            config->data_dir);
+        return LEAT_ECONFIG;
+    }
+    return LEAT_OK;
+}
+
+/* The peers must be known before the logs' cores begin. */
+static void boot_peers(struct node_worker *worker)
+{
+    if (worker->env.number == 0)
+        catalogue_changed(&worker->catalogue);
+    peers_follow_table(&worker->peers, &worker->catalogue.access->nodes, true);
+    logs_follow_peers(&worker->logs);
 }
 
 static int boot_logs(struct node_worker *worker, char *error, unsigned error_bytes)
@@ -41,6 +58,8 @@ static int boot_logs(struct node_worker *worker, char *error, unsigned error_byt
     LEAT_ASSERT(count <= NODE_LOGS_MAX);
     for (uint32_t i = 0; i < count && rc == LEAT_OK; i++)
         rc = log_boot(worker, i, &boot, &logs[i], error, error_bytes);
+    for (uint32_t i = 0; i < count && rc == LEAT_OK; i++)
+        rc = logs[i]->id == 0 ? boot_check_founders(worker, logs[i], error, error_bytes) : LEAT_OK;
     if (rc == LEAT_OK) {
         rc = leat_storage_commit_begin(worker->env.storage, &worker->env.incarnation);
         if (rc != LEAT_OK)
@@ -50,13 +69,13 @@ static int boot_logs(struct node_worker *worker, char *error, unsigned error_byt
                          : leat_storage_fence_reason(worker->env.storage));
     }
     worker->env.now_ns = leat_clock_monotonic_ns(); /* what was read took its time */
+    if (rc == LEAT_OK)
+        boot_peers(worker);
     for (uint32_t i = 0; i < count; i++) {
         if (rc != LEAT_OK) {
             log_free(logs[i]);
             continue;
         }
-        if (logs[i]->id < 2)
-            worker->logs.genesis_crc[logs[i]->id] = boot_genesis_crc(logs[i]);
         log_boot_serve(logs[i]);
     }
     return rc;
@@ -74,6 +93,11 @@ static void boot_unmap(void *map, size_t bytes)
 {
     if (map)
         munmap(map, bytes);
+}
+
+struct node_worker *worker_new(void)
+{
+    return boot_map(sizeof(struct node_worker));
 }
 
 static int boot_memory(struct node_worker *worker)
@@ -132,13 +156,7 @@ void worker_port_config(const struct leat_config *config, uint32_t number,
             ret_port->udp_port_base = leat_config_node_port(config, i);
             continue;
         }
-        struct leat_port_peer *peer = &ret_port->peers[ret_port->peer_count++];
-        peer->node_id = node->id;
-        peer->ipv4 = node->ipv4;
-        peer->host = node->host[0] ? node->host : NULL;
-        peer->udp_port_base = leat_config_node_port(config, i);
-        peer->worker_count = node->worker_count;
-        memcpy(peer->mac, node->mac, sizeof(peer->mac));
+        peers_port_peer(config, i, &ret_port->peers[ret_port->peer_count++]);
     }
 }
 
@@ -147,13 +165,7 @@ static int boot_port(struct node_worker *worker, char *error, unsigned error_byt
     const struct leat_config *config = worker->env.config;
     struct leat_port_config port;
     worker_port_config(config, worker->env.number, &port);
-    for (uint8_t i = 0; i < config->node_count; i++) {
-        if (config->nodes[i].id == config->node_id)
-            continue;
-        worker->peers.all[worker->peers.count].node_id = config->nodes[i].id;
-        worker->peers.all[worker->peers.count].member = i;
-        worker->peers.of_member[i] = (uint8_t)worker->peers.count++;
-    }
+    peers_open(&worker->peers);
     if (config->net == LEAT_NET_MEMIF && config->memif_dir[0] != 0 &&
         !directory_make(config->memif_dir, DIRECTORY_OF_NODE)) {
         snprintf(error, error_bytes, "net.memif_dir: cannot create %.200s: %s", config->memif_dir,
@@ -176,7 +188,7 @@ static int boot_storage(struct node_worker *worker, char *error, unsigned error_
         .directory = config->data_dir,
         .cluster = config->cluster,
         .node_id = config->node_id,
-        .member_count = config->node_count,
+        .has_peers = config->node_count > 1,
         .worker = worker->env.number,
         .worker_count = config->worker_count,
         .writes_in_flight_max = config->writes_in_flight_max,
@@ -188,8 +200,6 @@ static int boot_storage(struct node_worker *worker, char *error, unsigned error_
         .progress = boot_progress,
         .progress_context = worker,
     };
-    for (uint32_t i = 0; i < config->node_count; i++)
-        storage.member_ids[i] = config->nodes[i].id;
     int rc = leat_storage_open(&storage, &worker->env.storage, error, error_bytes);
     if (rc != LEAT_OK)
         return rc;
@@ -225,8 +235,6 @@ int worker_boot(struct node_worker *worker, char *error, unsigned error_bytes)
         rc = boot_logs(worker, error, error_bytes);
     if (rc == LEAT_OK)
         boot_lineage(worker);
-    if (rc == LEAT_OK && worker->env.number == 0)
-        access_publish(worker->catalogue.access, worker->catalogue.committed);
     worker->env.arena_budget_bytes =
         node_arena_budget(worker->env.config); /* its directory is there now */
     worker->started_ns = leat_clock_monotonic_ns();
@@ -256,5 +264,5 @@ void worker_shut(struct node_worker *worker)
     free(worker->catalogue.committed);
     free(worker->catalogue.tail);
     free(worker->requests.admin);
-    free(worker);
+    boot_unmap(worker, sizeof(*worker));
 }

@@ -86,6 +86,16 @@ static int command_damage(struct node_worker *worker, struct node_command *comma
                  log->id);
         return LEAT_EINVAL;
     }
+    /* It may have lost CONFIG frames, and would then elect with voters that have long left. */
+    const struct log_placement *placement = &log->group.placement;
+    if (worker->peers.directory.feature_level != 0 &&
+        log->group.config.version < placement->version) {
+        snprintf(command->text, command->text_bytes,
+                 "this replica of log %u lacks the log's newest membership: use another replica, "
+                 "or 'leat recover'",
+                 log->id);
+        return LEAT_EINVAL;
+    }
     struct leat_core_input input = {.kind = LEAT_INPUT_DAMAGE_ACCEPT, .now_ns = worker->env.now_ns};
     leat_core_step(&log->core, &input);
     logger_line(worker->env.out, LEAT_LOG_WARNING,
@@ -103,7 +113,7 @@ static int command_catalogue(struct node_worker *worker, struct node_command *co
 {
     if (!worker->catalogue.committed)
         return LEAT_EWORKER;
-    *command->catalogue = *worker->catalogue.committed;
+    catalogue_copy(command->catalogue, worker->catalogue.committed);
     return LEAT_OK;
 }
 
@@ -127,18 +137,22 @@ static int command_run(struct node_worker *worker, struct node_command *command)
     case NODE_COMMAND_LOG_CREATE:
         return life_create(worker, command);
     case NODE_COMMAND_LOG_DELETE:
+    case NODE_COMMAND_MIRROR_DELETE:
         return life_delete(worker, command);
     default:
         break;
     }
     if (!log)
-        return LEAT_ENOLOG;
+        return mirrors_park(worker, command);
     if (log->core.diverged && command->kind != NODE_COMMAND_LOG_CONFIGURE)
         return LEAT_EDIVERGED;
     int rc = command_judge_access(log, command);
     if (rc != LEAT_OK)
         return rc;
     worker_wake(log);
+    if (command->user &&
+        !(command->kind == NODE_COMMAND_TAIL && command->position == LEAT_CONTROL_TAIL_ANY))
+        clients_use_log(log, command->rings);
     switch (command->kind) {
     case NODE_COMMAND_LOG:
         return command_log_fd(command, log);
@@ -159,10 +173,19 @@ static int command_run(struct node_worker *worker, struct node_command *command)
     case NODE_COMMAND_LOG_CONFIGURE:
         log->retention.bytes = command->change.row.retention_bytes;
         log->retention.ns = command->change.row.retention_ns;
+        log_place(log, command->placement);
         return LEAT_OK;
     default:
         return LEAT_EINVAL;
     }
+}
+
+static void command_end(struct node_command *command, int rc)
+{
+    if (rc == NODE_COMMAND_LATER)
+        return;
+    command->error = rc;
+    atomic_store_explicit(&command->done, true, memory_order_release);
 }
 
 static unsigned commands_run_one(struct node_worker *worker, struct node_commands *commands)
@@ -171,17 +194,22 @@ static unsigned commands_run_one(struct node_worker *worker, struct node_command
     if (!command)
         return 0;
     command->descriptor = -1;
-    int rc = command_run(worker, command);
-    if (rc != NODE_COMMAND_LATER) {
-        command->error = rc;
-        atomic_store_explicit(&command->done, true, memory_order_release);
-    }
+    command_end(command, command_run(worker, command));
     return 1;
+}
+
+static unsigned commands_run_parked(struct node_worker *worker)
+{
+    int rc = LEAT_OK;
+    struct node_command *command = mirrors_release(worker, &rc);
+    if (command)
+        command_end(command, rc == LEAT_OK ? command_run(worker, command) : rc);
+    return command != NULL;
 }
 
 unsigned commands_run(struct node_worker *worker)
 {
-    unsigned work = 0;
+    unsigned work = worker->parking.count > 0 ? commands_run_parked(worker) : 0;
     for (unsigned i = 0; i < NODE_COMMAND_QUEUES; i++)
         work += commands_run_one(worker, &worker->commands[i]);
     return work;

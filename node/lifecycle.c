@@ -9,7 +9,7 @@
  * least as high: a catalogue that was recovered short of its commit knows less than the disk.
  * Tests: tests/node/test_lifecycle.c, tests/system/test_logs.py, test_disk.py.
  */
-#include "lifecycle.h"
+#include "lifecycle_private.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -31,47 +31,10 @@
 #define LIFE_CHECK_NS   1000000000u
 #define LIFE_HELD_SHARE 4u /* of memory.budget, that a user may hold of deleted logs */
 
-struct life_slot {
-    struct node_command command;
-    bool busy;
-};
-
-/* Those that failed are tried again one after another, after a pause each time that one fails: the
- * others need not wait for them, and when the cause is gone all follow at once. */
-struct life_retries {
-    bool failed[NODE_LOGS_MAX]; /* by log id; ids that share a place are tried a little later */
-    uint64_t next_ns;
-};
-
-struct node_lifecycle {
-    const struct leat_config *config;
-    struct node_logger *out;
-    struct node_worker *workers[LEAT_WORKERS_MAX];
-    struct leat_uuid boot;
-    pthread_t thread;
-    struct node_pause *pause;
-    atomic_bool stop;
-    struct node_catalogue catalogue;
-    uint64_t version; /* of it */
-    uint32_t running_count;
-    struct {
-        uint32_t log_id;
-        uint32_t worker;
-        uint32_t owner_uid;
-        uint64_t retention_bytes, retention_ns; /* as the worker was told */
-    } running[2 * NODE_LOGS_MAX];               /* created, being created or being deleted here */
-    struct life_retries creating, deleting;
-    struct node_held held;
-    struct node_removed *removed;
-    uint64_t checked_ns;    /* when the environment was checked last */
-    uint32_t checked_limit; /* of open files, at that time */
-    uint32_t create_from;   /* the row after the last one that was tried */
-    uint64_t next_ns;       /* when there is something to try again */
-    bool left;              /* something may be left to be done */
-    struct node_command
-        command; /* of this thread: a worker may hold it still when the node stops */
-    struct life_slot slots[LEAT_WORKERS_MAX];
-};
+static uint64_t earlier(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
 
 static void life_pause(void)
 {
@@ -125,13 +88,16 @@ static uint32_t running_find(const struct node_lifecycle *life, uint32_t log_id)
     return UINT32_MAX;
 }
 
-static void running_add(struct node_lifecycle *life, uint32_t log_id, uint32_t worker)
+static void running_add(struct node_lifecycle *life, const struct node_log *log, uint32_t log_id,
+                        uint32_t worker)
 {
     LEAT_ASSERT(life->running_count < 2 * NODE_LOGS_MAX);
     uint32_t at = life->running_count++;
     memset(&life->running[at], 0, sizeof(life->running[at]));
     life->running[at].log_id = log_id;
     life->running[at].worker = worker;
+    life->running[at].log = log;
+    life->running[at].arena_bytes = log->arena.arena_bytes;
 }
 
 static void running_told(struct node_lifecycle *life, uint32_t at,
@@ -139,7 +105,11 @@ static void running_told(struct node_lifecycle *life, uint32_t at,
 {
     life->running[at].owner_uid = row->access.owner_uid;
     life->running[at].retention_bytes = row->retention_bytes;
+    struct life_slot *slot = &life->slots[life->running[at].worker];
     life->running[at].retention_ns = row->retention_ns;
+    life->running[at].placement = life_placement(life, (uint32_t)(row - life->catalogue.rows));
+    slot->placement = life->running[at].placement;
+    slot->command.placement = &slot->placement;
 }
 
 static void running_remove(struct node_lifecycle *life, uint32_t log_id)
@@ -260,18 +230,24 @@ static void life_create_log(struct node_lifecycle *life, const struct leat_catal
     slot->command.change.row = *row;
     slot->command.log = log;
     removed_watch_arena(life->removed, log->arena.path, log->arena.descriptor);
-    running_add(life, row->log_id, worker);
+    slot->founding = life->catalogue.placements[row - life->catalogue.rows];
+    slot->command.founding = catalogue_has_nodes(&life->catalogue) ? &slot->founding : NULL;
+    running_add(life, log, row->log_id, worker);
     running_told(life, life->running_count - 1, row);
     slot_start(life, worker);
 }
 
-/* Tells the worker of a running log what retention it has now. False: it has it already. */
+/* Tells the worker of a running log what retention and placement it has now. False: it has it
+ * already. */
 static bool life_configure_log(struct node_lifecycle *life, uint32_t at,
                                const struct leat_catalogue_row *row)
 {
     struct life_slot *slot = &life->slots[life->running[at].worker];
+    const struct log_placement placement =
+        life_placement(life, (uint32_t)(row - life->catalogue.rows));
     life->running[at].owner_uid = row->access.owner_uid;
     if (life->running[at].retention_bytes == row->retention_bytes &&
+        memcmp(&life->running[at].placement, &placement, sizeof(placement)) == 0 &&
         life->running[at].retention_ns == row->retention_ns)
         return false;
     if (slot->busy)
@@ -285,11 +261,12 @@ static bool life_configure_log(struct node_lifecycle *life, uint32_t at,
     return true;
 }
 
-static void life_delete_log(struct node_lifecycle *life, uint32_t log_id, uint32_t worker)
+static void life_delete_log(struct node_lifecycle *life, uint32_t log_id, uint32_t worker,
+                            enum node_command_kind kind)
 {
     struct life_slot *slot = &life->slots[worker];
     memset(&slot->command, 0, sizeof(slot->command));
-    slot->command.kind = NODE_COMMAND_LOG_DELETE;
+    slot->command.kind = kind;
     slot->command.log_id = log_id;
     slot_start(life, worker);
 }
@@ -297,6 +274,8 @@ static void life_delete_log(struct node_lifecycle *life, uint32_t log_id, uint32
 static void life_finish(struct node_lifecycle *life, struct life_slot *slot)
 {
     struct node_command *command = &slot->command;
+    bool deletes =
+        command->kind == NODE_COMMAND_LOG_DELETE || command->kind == NODE_COMMAND_MIRROR_DELETE;
     slot->busy = false;
     life->left = true;
     if (command->kind == NODE_COMMAND_LOG_CREATE && command->error != LEAT_OK) {
@@ -309,7 +288,7 @@ static void life_finish(struct node_lifecycle *life, struct life_slot *slot)
         unlink(command->log->arena.path);
         log_free(command->log);
         running_remove(life, command->log_id);
-    } else if (command->kind == NODE_COMMAND_LOG_DELETE && command->log) {
+    } else if (deletes && command->log) {
         held_keep(&life->held, command->log->arena.path,
                   life->running[running_find(life, command->log_id)].owner_uid,
                   leat_clock_monotonic_ns());
@@ -317,7 +296,7 @@ static void life_finish(struct node_lifecycle *life, struct life_slot *slot)
         unlink(command->log->arena.path);
         log_free(command->log);
         running_remove(life, command->log_id);
-    } else if (command->kind == NODE_COMMAND_LOG_DELETE) {
+    } else if (deletes) {
         retry_later(&life->deleting, command->log_id);
     } else if (command->kind == NODE_COMMAND_LOG_CREATE) {
         life->creating.failed[command->log_id % NODE_LOGS_MAX] = false;
@@ -339,13 +318,17 @@ static void life_settle(struct node_lifecycle *life)
 static bool life_delete_some(struct node_lifecycle *life)
 {
     bool left = false;
+    uint64_t now_ns = leat_clock_monotonic_ns();
     for (uint32_t i = 0; i < life->running_count; i++) {
         uint32_t id = life->running[i].log_id, worker = life->running[i].worker;
-        if (id < 2 || id > catalogue_last_id(&life->catalogue) ||
-            catalogue_find(&life->catalogue, id) || life_waits(life, &life->deleting, id))
+        bool is_gone = id >= 2 && id <= catalogue_last_id(&life->catalogue) &&
+                       !catalogue_find(&life->catalogue, id);
+        if ((!is_gone && !life_is_idle_mirror(life, &life->running[i], now_ns)) ||
+            life_waits(life, &life->deleting, id))
             continue;
         if (!life->slots[worker].busy)
-            life_delete_log(life, id, worker);
+            life_delete_log(life, id, worker,
+                            is_gone ? NODE_COMMAND_LOG_DELETE : NODE_COMMAND_MIRROR_DELETE);
         left = true;
     }
     return left;
@@ -370,7 +353,7 @@ static bool life_create_some(struct node_lifecycle *life)
     for (uint32_t i = 0; i < count; i++) {
         uint32_t at = (from + i) % count;
         const struct leat_catalogue_row *row = &life->catalogue.rows[at];
-        if (row->log_id < 2 || (row->flags & LEAT_CATALOGUE_DELETED) ||
+        if (row->log_id == 0 || (row->flags & LEAT_CATALOGUE_DELETED) || !life_wants(life, at) ||
             running_find(life, row->log_id) != UINT32_MAX ||
             life_waits(life, &life->creating, row->log_id))
             continue;
@@ -388,8 +371,12 @@ static bool life_start_some(struct node_lifecycle *life)
 {
     life->next_ns = UINT64_MAX;
     bool left = life_delete_some(life);
+    if (!life_is_member(life))
+        return left;
     left |= life_configure_some(life);
     left |= life_create_some(life);
+    if (catalogue_has_nodes(&life->catalogue)) /* mirrors fall idle without any event */
+        life->next_ns = earlier(life->next_ns, leat_clock_monotonic_ns() + LIFE_CHECK_NS);
     return left;
 }
 
@@ -418,9 +405,11 @@ static void *lifecycle_thread(void *context)
                 break;
             life->left = true;
         }
-        if (life->left || leat_clock_monotonic_ns() >= life->next_ns)
+        life_tell_leader(life);
+        life->has_waiters = life_has_waiters(life);
+        if (life->left || life->has_waiters || leat_clock_monotonic_ns() >= life->next_ns)
             life->left = life_start_some(life);
-        node_pause(life->pause, life->left || life_is_busy(life));
+        node_pause(life->pause, life->left || life->reports || life_is_busy(life));
     }
     return NULL;
 }
@@ -448,7 +437,7 @@ int lifecycle_start(const struct leat_config *config, struct node_logger *out,
             const struct node_log *log = workers[w]->logs.all[i];
             if (!log)
                 continue;
-            running_add(life, log->id, w);
+            running_add(life, log, log->id, w);
             removed_watch_arena(life->removed, log->arena.path, log->arena.descriptor);
         }
     }

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/crc.h"
 #include "worker.h"
 
 int node_boot_id(struct leat_uuid *ret_boot)
@@ -91,13 +92,27 @@ static void boot_visit(void *context, uint64_t position, const struct leat_frame
                        leat_frame_extent(&log->shape, position, frame->length_bytes));
 }
 
+/* What a log's genesis frame is a function of, for the hello: clusters that were formatted with
+ * other members or settings are told apart. */
+static uint32_t log_genesis_crc(const struct node_log *log)
+{
+    const struct leat_base_head *head = &log->genesis.head;
+    uint32_t crc = leat_crc32c(0, &head->cluster, sizeof(head->cluster));
+    crc = leat_crc32c(crc, &head->log, sizeof(head->log));
+    const uint64_t words[] = {head->flags,         head->log_id,      head->generation,
+                              head->segment_bytes, head->arena_bytes, head->entry_bytes_max,
+                              head->member_count};
+    crc = leat_crc32c(crc, words, sizeof(words));
+    return leat_crc32c(crc, log->genesis.members,
+                       head->member_count * sizeof(log->genesis.members[0]));
+}
+
 static void boot_core(struct node_log *log, const struct boot_walk *walk,
                       const struct leat_storage_log_info *info,
                       const struct leat_recovered *recovered, bool amnesiac)
 {
     const struct leat_config *config = log->env->config;
     struct leat_core_config core_config = {
-        .member_count = (uint8_t)config->node_count,
         .self = log->env->self,
         .accepts_replicated = log->accepts_replicated,
         .election_min_ns = config->election_min_ns,
@@ -108,14 +123,15 @@ static void boot_core(struct node_log *log, const struct boot_walk *walk,
                             : log->arena.arena_bytes / 4,
         .seed = ((uint64_t)config->node_id << 32 | log->id) * 0x9e3779b97f4a7c15ULL,
         .recovery_wait_ns = config->recovery_wait_ns,
+        .rebuild_bytes_per_s = config->placement.rebuild_bytes_per_s,
     };
-    int voted =
-        info->voted_for == LEAT_VOTED_NONE ? -1 : leat_config_node_index(config, info->voted_for);
+    int voted = peers_member_of(log->peers, info->voted_for);
+    uint8_t unlisted = info->voted_for == LEAT_VOTED_NONE ? LEAT_CORE_NOBODY : LEAT_CORE_FORGOTTEN;
     struct leat_core_boot boot = {
         .now_ns = log->env->now_ns,
         .incarnation = log->env->incarnation,
         .vote_term = info->vote_term,
-        .voted_for = voted < 0 ? LEAT_CORE_NOBODY : (uint8_t)voted,
+        .voted_for = voted < 0 ? unlisted : (uint8_t)voted,
         .amnesiac = amnesiac,
         .damaged = recovered->damaged,
         .uncertain = recovered->uncertain,
@@ -129,8 +145,16 @@ static void boot_core(struct node_log *log, const struct boot_walk *walk,
         .durable_pos = recovered->durable_pos,
         .commit_d = log->applied.position,
         .cut_epoch = recovered->cut_epoch,
+        .name = info->replica.name,
+        .floor_term = info->replica.floor_term,
+        .floor_pos = info->replica.floor_pos,
     };
     leat_core_init(&log->core, &core_config, &boot);
+    log_set_members(log);
+    /* a mirror's clients get time to return; a replica that loses its name unused goes at once */
+    log->group.unused_ns = boot.name == LEAT_NAME_MIRROR ? log->env->now_ns : 1;
+    if (log->id < 2)
+        log->table->genesis_crc[log->id] = log_genesis_crc(log);
     if (log->env->closing)
         leat_core_retire(&log->core);
 }
@@ -348,6 +372,13 @@ int log_boot(struct node_worker *worker, uint32_t index, const struct leat_uuid 
     return rc;
 }
 
+bool log_boot_knows_changes(const struct node_log *log)
+{
+    return log->boot->recovered.damaged || log->group.config.epoch > 1 ||
+           log->boot->info.replica.name != LEAT_NAME_FOUNDER ||
+           log->boot->info.replica.floor_pos != 0;
+}
+
 void log_boot_serve(struct node_log *log)
 {
     struct boot_log *state = log->boot;
@@ -366,10 +397,14 @@ void log_boot_serve(struct node_log *log)
     worker_add_log(log->table, log);
 }
 
-void log_begin_created(struct node_worker *worker, struct node_log *log, uint64_t genesis_end)
+void log_begin_created(struct node_worker *worker, struct node_log *log, uint64_t genesis_end,
+                       const struct log_placement *placement)
 {
     const uint8_t *genesis = log_at(log, 0);
     struct leat_storage_log_info info = {.vote_term = 0, .voted_for = LEAT_VOTED_NONE};
+    uint32_t node_id = log->env->config->node_id;
+    info.replica.name =
+        placement->leader_id != 0 ? placement_name(placement, node_id) : LEAT_NAME_FOUNDER;
     struct leat_recovered recovered = {.kind = LEAT_RECOVERED_DISK, .durable_pos = genesis_end};
     struct boot_walk walk = {.worker = worker, .log = log, .commit_d = genesis_end};
     uint64_t extent;
@@ -380,7 +415,11 @@ void log_begin_created(struct node_worker *worker, struct node_log *log, uint64_
     log->completed = log->applied;
     boot_core(log, &walk, &info, &recovered, false);
     boot_publish(log, &recovered);
-    if (log->env->self == log->id % log->core.config.member_count)
+    log_place(log, placement);
+    const struct leat_log_config *first = &log->group.config;
+    uint32_t leader_id = placement->leader_id ? placement->leader_id
+                                              : first->replicas[log->id % first->count].node_id;
+    if (leader_id == node_id)
         leat_core_campaign_soon(&log->core); /* so that leaders of many logs are spread */
     worker_add_log(log->table, log);
 }

@@ -32,6 +32,11 @@ int life_create(struct node_worker *worker, struct node_command *command)
         .arena = log->arena.header->arena,
         .boot = log->arena.header->boot,
     };
+    if (command->founding) {
+        create.name = placement_name(command->placement, worker->env.config->node_id);
+        create.founder_count = command->founding->founder_count;
+        memcpy(create.founders, command->founding->founders, sizeof(create.founders));
+    }
     if (worker->creation)
         return LEAT_EAGAIN;
     int rc = leat_storage_log_create(worker->env.storage, &create, &log->index);
@@ -51,21 +56,32 @@ void life_created(struct node_worker *worker, uint64_t genesis_end, int64_t resu
         const struct leat_catalogue_row *row = &command->change.row;
         command->log->retention.bytes = row->retention_bytes;
         command->log->retention.ns = row->retention_ns;
-        log_begin_created(worker, command->log, genesis_end);
-        logger_line(worker->env.out, LEAT_LOG_INFO, "log %u (%s): created on worker %u",
-                    row->log_id, row->name, worker->env.number);
+        log_begin_created(worker, command->log, genesis_end, command->placement);
+        logger_line(worker->env.out, LEAT_LOG_INFO, "log %u (%s): created on worker %u%s",
+                    row->log_id, row->name, worker->env.number,
+                    command->log->core.name == LEAT_NAME_MIRROR ? ", as a mirror" : "");
     }
     atomic_store_explicit(&command->done, true, memory_order_release);
 }
 
 /* ---- deleting ---- */
 
+static bool life_is_idle_mirror(const struct node_worker *worker, const struct node_log *log)
+{
+    uint64_t unused_ns = atomic_load_explicit(&log->group.unused_ns, memory_order_relaxed);
+    return log->core.name == LEAT_NAME_MIRROR && log->core.name_wanted == LEAT_NAME_MIRROR &&
+           log->core.role != LEAT_LEADER &&
+           log_is_unused(unused_ns, worker->env.now_ns, worker->env.config) &&
+           !clients_have_appended(&worker->clients, log);
+}
+
 int life_delete(struct node_worker *worker, struct node_command *command)
 {
     struct node_log *log = worker_log(&worker->logs, command->log_id);
     if (!log)
         return LEAT_ENOLOG;
-    if (worker->deletion)
+    if (worker->deletion ||
+        (command->kind == NODE_COMMAND_MIRROR_DELETE && !life_is_idle_mirror(worker, log)))
         return LEAT_EAGAIN;
     clients_drop_log(&worker->clients, log);
     __atomic_fetch_or(&log->arena.header->flags, LEAT_ARENA_DELETED, __ATOMIC_RELEASE);
@@ -79,7 +95,9 @@ int life_delete(struct node_worker *worker, struct node_command *command)
     worker->deletion = command;
     worker->deletion_asked = false;
     command->log = log;
-    logger_line(worker->env.out, LEAT_LOG_INFO, "log %u: deleted", log->id);
+    logger_line(worker->env.out, LEAT_LOG_INFO, "log %u: %s", log->id,
+                command->kind == NODE_COMMAND_MIRROR_DELETE ? "this node's unused copy is deleted"
+                                                            : "deleted");
     return NODE_COMMAND_LATER;
 }
 

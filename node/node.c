@@ -170,7 +170,8 @@ static void *node_supervise(void *context)
 static bool lane_leads(const struct node_worker *worker)
 {
     for (uint32_t i = 0; i < worker->logs.count; i++) {
-        if (worker->logs.all[i] && worker->logs.all[i]->core.role == LEAT_LEADER)
+        const struct node_log *log = worker->logs.all[i];
+        if (log && log->core.role == LEAT_LEADER && (log->core.voters.mask & log->core.followers))
             return true;
     }
     return false;
@@ -226,8 +227,7 @@ static void lane_follow_phase(struct node_lane *lane)
     if (phase != lane->phase)
         lane_enter_phase(lane, phase);
     bool late = worker->env.now_ns > lane->deadline_ns;
-    if (phase == NODE_DRAINING && worker->env.config->node_count > 1 && !late &&
-        lane_leads(worker)) {
+    if (phase == NODE_DRAINING && !late && lane_leads(worker)) {
         lane_hand_over(lane);
         return;
     }
@@ -466,10 +466,9 @@ static int node_make_lane(struct node *node, uint32_t number)
 {
     char error[512];
     struct node_lane *lane = &node->lanes[number];
-    struct node_worker *worker = aligned_alloc(128, (sizeof(*worker) + 127) & ~127ul);
+    struct node_worker *worker = worker_new();
     if (!worker)
         return lane_without_memory(node, number);
-    memset(worker, 0, sizeof(*worker));
     *lane = (struct node_lane){.node = node, .worker = worker};
     worker->env.number = number;
     worker->env.config = node->config;

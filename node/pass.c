@@ -124,163 +124,6 @@ static void pass_settle_cut(struct node_log *log)
     log->cut_settled = 0;
 }
 
-/* ---- packets ---- */
-
-static void pass_take_log(struct node_worker *worker, struct node_log *log, unsigned peer,
-                          const struct leat_wire_view *view)
-{
-    const struct leat_message *message = view->body;
-    const struct node_peer *from = &worker->peers.all[peer];
-    const struct node_link *link = &from->links[view->header->worker];
-    bool carries = message->kind == LEAT_MESSAGE_APPEND && message->begin_pos < message->end_pos;
-    if (message->from != from->member || message->to != worker->env.self ||
-        message->from_incarnation != link->incarnation || message->term >= LEAT_TERM_MAX ||
-        message->memory_pos < message->durable_pos ||
-        (carries && message->end_pos - message->begin_pos != view->payload_bytes) ||
-        (message->kind == LEAT_MESSAGE_RECONCILE_REPLY &&
-         message->begin_pos % log->shape.segment_bytes != 0)) {
-        worker->env.drops[LEAT_WIRE_DROP_BODY]++;
-        return;
-    }
-    if (log->core.role == LEAT_LEADER)
-        log_publish(
-            log); /* what was sealed in this burst is the log's, should this end the reign */
-    struct leat_core_input input = {
-        .kind = LEAT_INPUT_MESSAGE,
-        .now_ns = worker->env.now_ns,
-        .message = message,
-        .runs = (const struct leat_run *)(const void *)view->payload,
-    };
-    leat_core_step(&log->core, &input);
-    if (!carries) {
-        if (message->kind == LEAT_MESSAGE_RECONCILE_REPLY && log->core.reconciled)
-            history_reconciled(log);
-        return;
-    }
-    if (leat_core_admits(&log->core, message))
-        log_receive(log, message, view->payload, view->payload_bytes);
-    else
-        worker->env.drops[LEAT_WIRE_DROP_UNRECONCILED]++;
-}
-
-static void pass_take_probe(struct node_worker *worker, unsigned index,
-                            const struct leat_wire_view *view)
-{
-    uint32_t fingerprints[NODE_CLIENTS_MAX];
-    uint32_t count = handover_fingerprints(&worker->clients, fingerprints);
-    peers_take_probe(&worker->peers, index, view, fingerprints, count);
-}
-
-/* False for a heartbeat: a node that hears no more than those may sleep as if it heard nothing. */
-static bool pass_take_message(struct node_worker *worker, unsigned index,
-                              const struct leat_wire_view *view)
-{
-    const struct node_peer *peer = &worker->peers.all[index];
-    if (view->header->kind == LEAT_WIRE_HELLO) {
-        peers_take_hello(&worker->logs, index, view);
-        return true;
-    }
-    struct node_link *link = &worker->peers.all[index].links[view->header->worker];
-    if (!link->known || view->header->from_incarnation != link->incarnation) {
-        peers_hear_stranger(&worker->logs, index, view->header);
-        return true;
-    }
-    if (view->header->kind == LEAT_WIRE_HEARTBEAT) {
-        heartbeat_take(&worker->logs, index, view);
-        return false;
-    }
-    if (view->header->kind == LEAT_WIRE_PROBE) {
-        pass_take_probe(worker, index, view);
-        return false;
-    }
-    struct node_log *log = worker_log(&worker->logs, view->header->log_id);
-    if (!log || log->generation != view->header->log_generation ||
-        view->header->worker != peers_worker_of(peer, log->id)) {
-        worker->env.drops[LEAT_WIRE_DROP_LOG]++;
-        return true;
-    }
-    if (!peers_take_once(&worker->peers, link, view->header))
-        return true;
-    worker_wake(log);
-    if (view->header->kind == LEAT_WIRE_LOG)
-        pass_take_log(worker, log, index, view);
-    else if (view->header->kind == LEAT_WIRE_FORWARD)
-        forward_take(&worker->clients, log, index, view);
-    else if (view->header->kind == LEAT_WIRE_FORWARDED)
-        forward_take_reply(&worker->clients, log, view);
-    else if (view->header->kind == LEAT_WIRE_ADMIN)
-        admin_take(&worker->requests, log, index, view);
-    else if (view->header->kind == LEAT_WIRE_ADMINISTERED)
-        admin_take_reply(&worker->requests, log, index, view);
-    else if (view->header->kind == LEAT_WIRE_TAIL)
-        tail_take(log, index, view);
-    else if (view->header->kind == LEAT_WIRE_TAIL_REPLY)
-        tail_take_reply(&worker->requests, log, view);
-    else if (view->header->kind == LEAT_WIRE_OPERATE)
-        operate_take(log, index, view);
-    else if (view->header->kind == LEAT_WIRE_OPERATED)
-        operate_take_reply(&worker->requests, log, view);
-    else if (view->header->kind == LEAT_WIRE_REPAIR)
-        repair_take(&worker->logs, log, index, view);
-    else if (view->header->kind == LEAT_WIRE_REPAIR_DATA)
-        repair_take_data(&worker->logs, log, index, view);
-    else
-        worker->env.drops[LEAT_WIRE_DROP_KIND]++;
-    return true;
-}
-
-/* A datagram holds one message or several, of which one that is refused costs the others nothing:
- * a client's torn bytes are its own loss. Behind a damaged header nothing is to be found. */
-static bool pass_take_packet(struct node_worker *worker, const struct leat_packet *packet)
-{
-    struct leat_wire_view view;
-    const uint8_t *bytes = packet->data;
-    uint32_t at = 0;
-    bool works = false;
-    do {
-        int drop = leat_wire_parse(bytes + at, packet->length_bytes - at, &worker->env.cluster,
-                                   worker->env.config->node_id, &view);
-        if (drop < 0 && view.header->from_node != worker->peers.all[packet->peer].node_id)
-            drop = LEAT_WIRE_DROP_FROM;
-        if (drop < 0 && view.header->worker >= LEAT_WORKERS_MAX)
-            drop = LEAT_WIRE_DROP_WORKER;
-        if (drop >= 0)
-            worker->env.drops[drop]++;
-        works |= drop >= 0 || pass_take_message(worker, packet->peer, &view);
-        at += view.extent_bytes;
-    } while (at < packet->length_bytes);
-    return works;
-}
-
-static void pass_verify(struct node_worker *worker, struct node_log *log)
-{
-    bool was_installing = log->installing;
-    if (log_verify(log) != LEAT_OK)
-        node_fatal(worker, LEAT_EVERSION, "log %u has a frame of an unknown type at %lu", log->id,
-                   (unsigned long)log->chain.position);
-    if (was_installing && !log->installing)
-        clients_adopt(&worker->clients, log); /* the BASE frame brought the sessions */
-}
-
-static unsigned pass_receive(struct node_worker *worker)
-{
-    struct leat_packet packets[LEAT_PORT_BURST_MAX];
-    unsigned count =
-        leat_port_receive(worker->env.port, worker->env.now_ns, packets, LEAT_PORT_BURST_MAX);
-    unsigned work = 0;
-    if (count == 0)
-        return 0;
-    for (unsigned i = 0; i < count; i++)
-        work += pass_take_packet(worker, &packets[i]);
-    leat_port_release(worker->env.port, packets, count);
-    for (uint32_t i = 0; i < worker->logs.active_count; i++) {
-        struct node_log *log = worker->logs.active[i];
-        if (log->assembler.count > 0)
-            pass_verify(worker, log);
-    }
-    return work;
-}
-
 /* ---- what the core asks for ---- */
 
 static const char *const role_names[] = {"follower", "pre-candidate", "candidate", "leader"};
@@ -300,8 +143,8 @@ static void pass_role_changed(struct node_log *log, const struct leat_core_effec
     }
     log->table->led_changed = true;
     log_tell_leadership(log);
-    uint32_t leader =
-        core->leader == LEAT_CORE_NOBODY ? 0 : log->env->config->nodes[core->leader].id;
+    log->leading.preferred_ns = 0;
+    uint32_t leader = peers_node_id(log->peers, core->leader);
     logger_line(log->env->out, LEAT_LOG_INFO,
                 "log %u: %s in term %u, leader %u, end %lu, durable %lu, commit %lu%s%s", log->id,
                 role_names[core->role], core->term, leader, (unsigned long)core->memory_pos,
@@ -339,6 +182,19 @@ static void pass_cut(struct node_worker *worker, struct node_log *log,
         clients_adopt(&worker->clients, log);
 }
 
+static void pass_vote(struct node_log *log, const struct leat_core_effects *effects)
+{
+    const struct leat_core *core = &log->core;
+    const struct leat_vote_replica replica = {core->name_wanted, core->floor_term, core->floor_pos};
+    uint32_t voted_for = effects->voted_for == LEAT_CORE_NOBODY ? LEAT_VOTED_NONE
+                         : effects->voted_for == LEAT_CORE_FORGOTTEN
+                             ? LEAT_VOTED_RETIRED
+                             : peers_node_id(log->peers, effects->voted_for);
+    leat_storage_set_replica(log->env->storage, log->index, &replica);
+    leat_storage_vote(log->env->storage, log->index, effects->vote_term, voted_for,
+                      effects->vote_seq);
+}
+
 static void pass_effects(struct node_worker *worker, struct node_log *log,
                          const struct leat_core_effects *effects)
 {
@@ -348,6 +204,8 @@ static void pass_effects(struct node_worker *worker, struct node_log *log,
         pass_role_changed(log, effects);
     if (effects->notices) {
         history_take_notices(log, effects->notices);
+        if (effects->notices & LEAT_NOTICE_RENAMED)
+            log_set_members(log);
         if (effects->notices & LEAT_NOTICE_DIVERGED)
             clients_end_log(&worker->clients, log, LEAT_EDIVERGED);
     }
@@ -363,11 +221,7 @@ static void pass_effects(struct node_worker *worker, struct node_log *log,
                     "lost since position %lu",
                     log->id, (unsigned long)log->core.commit_d);
     if (effects->vote)
-        leat_storage_vote(worker->env.storage, log->index, effects->vote_term,
-                          effects->voted_for == LEAT_CORE_NOBODY
-                              ? LEAT_VOTED_NONE
-                              : worker->env.config->nodes[effects->voted_for].id,
-                          effects->vote_seq);
+        pass_vote(log, effects);
     pass_write(log, effects);
     for (uint32_t i = 0; i < effects->message_count; i++)
         log_send_message(log, &effects->messages[i]);
@@ -445,6 +299,8 @@ static void pass_log(struct node_worker *worker, struct node_log *log, unsigned 
     leat_core_be_patient(&log->core, absence_patience_ns(log));
     leat_core_poll(&log->core, worker->env.now_ns, &worker->effects);
     pass_effects(worker, log, &worker->effects);
+    if (log->group.changes && log->core.role == LEAT_LEADER)
+        log_reconfigure(log);
     *work += log_send_burst(log);
 }
 

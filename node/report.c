@@ -102,10 +102,11 @@ void report_start(const struct node_worker *first)
     static const char *const idles[] = {"spin", "yield", "sleep", "block"};
     char lcores[LEAT_WORKERS_MAX * 8];
     lcores_text(config, lcores, sizeof(lcores));
-    logger_line(
-        first->env.out, LEAT_LOG_INFO, "mode: %s, %u of %u nodes make a majority, %u worker%s",
-        config->node_count == 1 ? "one node" : "replicated", leat_quorum_size(config->node_count),
-        config->node_count, config->worker_count, config->worker_count == 1 ? "" : "s");
+    logger_line(first->env.out, LEAT_LOG_INFO,
+                "mode: %s, %u of %u nodes make a majority, %u worker%s",
+                first->peers.cluster_size == 1 ? "one node" : "replicated",
+                leat_quorum_size(first->peers.cluster_size), first->peers.cluster_size,
+                config->worker_count, config->worker_count == 1 ? "" : "s");
     logger_line(first->env.out, LEAT_LOG_INFO, "port: %s", leat_port_describe(first->env.port));
     logger_line(
         first->env.out, LEAT_LOG_INFO, "huge pages: %s; arenas request transparent huge pages",
@@ -129,6 +130,6 @@ void report_start(const struct node_worker *first)
     warn_of_default_log(first);
     warn_of_journal(first);
     logger_line(first->env.out, LEAT_LOG_INFO, "ready: node %u of %u, incarnation %lu, socket %s",
-                config->node_id, config->node_count, (unsigned long)first->env.incarnation,
+                config->node_id, first->peers.cluster_size, (unsigned long)first->env.incarnation,
                 config->socket);
 }

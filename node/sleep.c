@@ -85,7 +85,7 @@ static bool sleep_has_requests(const struct node_worker *worker)
     const struct request_table *requests = &worker->requests;
     return (requests->admin && requests->admin->waiting > 0) || requests->operation_count > 0 ||
            worker->env.tail_count > 0 || worker->logs.repair.count > 0 || worker->deletion ||
-           worker->env.draining;
+           worker->parking.count > 0 || worker->env.draining;
 }
 
 /* A source that cannot wake the worker is polled, less often the longer nothing has happened. */
@@ -111,6 +111,8 @@ static uint64_t sleep_deadline_ns(const struct node_sleep *sleep)
         longest_ns = earlier(longest_ns, SLEEP_TICK_NS);
     uint64_t until_ns = earlier(env->now_ns + longest_ns, worker->logs.due_next_ns);
     until_ns = earlier(until_ns, earlier(worker->logs.history_due_ns, worker->peers.probe_due_ns));
+    if (worker->requests.admin && worker->peers.directory.feature_level != 0)
+        until_ns = earlier(until_ns, worker->requests.admin->plan_due_ns);
     until_ns = earlier(until_ns, links_deadline_ns(&worker->logs));
     return earlier(until_ns, leat_storage_deadline_ns(env->storage));
 }

@@ -8,12 +8,11 @@
 static void status_fill_log(const struct node_log *log, struct node_status_log *out)
 {
     const struct leat_core *core = &log->core;
-    const struct leat_config *config = log->env->config;
     *out = (struct node_status_log){
         .id = log->id,
         .worker = log->env->number,
         .term = core->term,
-        .leader_node = core->leader == LEAT_CORE_NOBODY ? 0 : config->nodes[core->leader].id,
+        .leader_node = peers_node_id(log->peers, core->leader),
         .sessions = log->committed.sessions->count,
         .role = (uint8_t)core->role,
         .amnesiac = core->amnesiac,
@@ -36,11 +35,10 @@ static void status_fill_log(const struct node_log *log, struct node_status_log *
     };
     if (core->role != LEAT_LEADER)
         return;
-    for (unsigned i = 0; i < core->config.member_count; i++) {
-        if (i == core->config.self)
-            continue;
+    for (uint64_t left = core->members & core->followers; left != 0;) {
+        uint8_t i = leat_member_take(&left);
         unsigned at = out->peer_count++;
-        out->peers[at].node_id = config->nodes[i].id;
+        out->peers[at].node_id = peers_node_id(log->peers, i);
         out->peers[at].matched = core->peers[i].matched;
         out->peers[at].amnesiac = core->peers[i].amnesiac;
         out->peers[at].damaged = core->peers[i].damaged;
@@ -54,16 +52,18 @@ static void status_fill_peers(struct node_worker *worker, struct node_status *st
     for (uint32_t i = 0; i < worker->peers.count; i++) {
         const struct node_peer *peer = &worker->peers.all[i];
         const struct node_link *link = &peer->links[0]; /* there always is one to worker 0 */
-        status->peers[i].node_id = peer->node_id;
-        status->peers[i].up = leat_port_peer_is_up(worker->env.port, i);
-        status->peers[i].known = link->known;
-        status->peers[i].refused = link->refused;
-        status->peers[i].worker_count = peer->worker_count;
-        status->peers[i].incarnation = link->incarnation;
-        status->peers[i].heard_ago_ns = worker->env.now_ns - link->heard_ns;
-        status->peers[i].mark = marks_kept(&worker->peers, peer->node_id, 0);
+        if (peer->node_id == 0)
+            continue;
+        uint32_t at = status->peer_count++;
+        status->peers[at].node_id = peer->node_id;
+        status->peers[at].up = leat_port_peer_is_up(worker->env.port, i);
+        status->peers[at].known = link->known;
+        status->peers[at].refused = link->refused;
+        status->peers[at].worker_count = peer->worker_count;
+        status->peers[at].incarnation = link->incarnation;
+        status->peers[at].heard_ago_ns = worker->env.now_ns - link->heard_ns;
+        status->peers[at].mark = marks_kept(&worker->peers, peer->node_id, 0);
     }
-    status->peer_count = worker->peers.count;
 }
 
 static void status_fill_worker(struct node_worker *worker, struct node_status_worker *out)
@@ -96,7 +96,7 @@ static void status_fill_node(struct node_worker *worker, struct node_status *sta
     status->uptime_ns = worker->env.now_ns - worker->started_ns;
     status->draining = worker->env.draining;
     status->worker_count = worker->env.config->worker_count;
-    status->catalogue = *worker->catalogue.committed;
+    catalogue_copy(&status->catalogue, worker->catalogue.committed);
     status_fill_peers(worker, status);
 }
 

@@ -18,8 +18,8 @@
 static uint64_t trace_sent(const struct node_log *log)
 {
     uint64_t sent = 0;
-    for (unsigned member = 0; member < log->core.config.member_count; member++) {
-        uint64_t begin = log->sends[member].range.begin;
+    for (uint64_t left = log->core.followers; left != 0;) {
+        uint64_t begin = log->sends[leat_member_take(&left)].range.begin;
         sent = begin > sent ? begin : sent;
     }
     return sent < log->chain.position ? sent : log->chain.position;

@@ -6,10 +6,12 @@
  * only the files beside this one see it whole:
  *
  *   pass.c      the pass, on one screen
+ *   receive.c   its packets
  *   apply.c     committed frames
  *   commands.c  what the control and lifecycle threads ask for
  *   boot.c      from a data directory to a running worker; log_boot.c: to a running log
  *   log_life.c  a log that comes or goes while its worker runs
+ *   mirrors.c   commands that wait for a copy of their log
  *   sleep.c     a worker that blocks when it is idle
  *   status.c    the worker's part of `leat status`
  *   trace.c     when a log got how far, for who measures
@@ -25,6 +27,21 @@ struct node_trace {
     struct leat_trace_header *header;
     struct leat_trace_event *events;
     uint64_t written;
+};
+
+#define NODE_PARKED_MAX 64u
+
+/* A command that waits for a copy of its log (mirrors.c). */
+struct node_parked {
+    struct node_command *command; /* NULL: free */
+    uint64_t since_ns;
+    _Atomic uint32_t wanted_log;  /* for the lifecycle thread; 0: none */
+    _Atomic uint32_t refused_log; /* from it: there is no room for that one */
+};
+
+struct node_parking {
+    uint32_t count;
+    struct node_parked places[NODE_PARKED_MAX];
 };
 
 struct node_worker {
@@ -47,6 +64,7 @@ struct node_worker {
     struct leat_core_effects effects; /* of the log that is being gone over */
     struct node_commands commands[NODE_COMMAND_QUEUES];
 
+    struct node_parking parking;
     struct client_table clients;
     struct request_table requests;
     struct log_table logs;
@@ -78,6 +96,9 @@ unsigned node_pass(struct node_worker *worker);
 void node_fatal(struct node_worker *worker, int error, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
+/* receive.c: takes a burst of packets; returns the work done. */
+unsigned pass_receive(struct node_worker *worker);
+
 /* apply.c */
 /* What one committed frame does to the log's replicated state. False: no correct leader writes such
  * a frame, whatever its CRC says. */
@@ -103,6 +124,12 @@ static inline void trace_point(struct node_worker *worker, enum leat_trace_point
 /* commands.c */
 unsigned commands_run(struct node_worker *worker);
 
+/* mirrors.c */
+/* For a command whose log has no copy here. Returns its result, or NODE_COMMAND_LATER. */
+int mirrors_park(struct node_worker *worker, struct node_command *command);
+/* A parked command that can run now (*ret_error 0) or has failed; NULL: none. */
+struct node_command *mirrors_release(struct node_worker *worker, int *ret_error);
+
 /* log_life.c: logs that come and go while the node serves */
 int life_create(struct node_worker *worker, struct node_command *command);
 int life_delete(struct node_worker *worker, struct node_command *command);
@@ -112,6 +139,8 @@ void life_deleted(struct node_worker *worker, uint32_t index);
 void life_tick(struct node_worker *worker);
 
 /* boot.c */
+/* Zeroed. Only what is used takes memory. worker_shut() frees it. NULL: no memory. */
+struct node_worker *worker_new(void);
 int worker_boot(struct node_worker *worker, char *error, unsigned error_bytes);
 void worker_shut(struct node_worker *worker);
 /* The port of a worker, by the configuration; its strings are the configuration's. */
@@ -124,10 +153,13 @@ void log_free(struct node_log *log);
 /* Recovers log `index` of the worker's storage from disk and arena. */
 int log_boot(struct node_worker *worker, uint32_t index, const struct leat_uuid *boot,
              struct node_log **ret_log, char *error, unsigned error_bytes);
+/* Recovery found signs of a membership change, or damage that may hide one. */
+bool log_boot_knows_changes(const struct node_log *log);
 /* Takes it into service, once the incarnation is durable. */
 void log_boot_serve(struct node_log *log);
 /* The same for a log that was created: nothing lies in it but the genesis frame. */
-void log_begin_created(struct node_worker *worker, struct node_log *log, uint64_t genesis_end);
+void log_begin_created(struct node_worker *worker, struct node_log *log, uint64_t genesis_end,
+                       const struct log_placement *placement);
 /* A log that is to be created: its arena, empty but for the genesis frame, and its state. Lifecycle
  * thread; blocks. */
 int log_prepare(struct node_log *log, struct node_worker *worker, const struct leat_uuid *boot,

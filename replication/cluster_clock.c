@@ -10,8 +10,8 @@
 /* The offsets that are fresh at one moment. */
 struct clock_view {
     uint32_t wall_count, confirmed_count;
-    uint64_t walls[LEAT_MEMBERS_MAX + 1]; /* this node's first */
-    uint64_t confirmed[LEAT_MEMBERS_MAX]; /* cluster times of CONFIRMED peers */
+    uint64_t walls[LEAT_NODES_MAX + 1]; /* this node's first */
+    uint64_t confirmed[LEAT_NODES_MAX]; /* cluster times of CONFIRMED peers */
 };
 
 static uint64_t minus_or_zero(uint64_t a, uint64_t b)
@@ -35,7 +35,7 @@ static uint32_t count_agreeing(const uint64_t *offsets, uint32_t count, uint64_t
 void leat_cluster_clock_init(struct leat_cluster_clock *clock, uint32_t member_count,
                              uint64_t step_after_ns, uint64_t floor_ns)
 {
-    LEAT_ASSERT(member_count >= 1 && member_count <= LEAT_MEMBERS_MAX);
+    LEAT_ASSERT(member_count >= 1 && member_count <= LEAT_NODES_MAX);
     *clock = (struct leat_cluster_clock){
         .member_count = member_count, .step_after_ns = step_after_ns, .floor_ns = floor_ns};
 }
@@ -43,7 +43,7 @@ void leat_cluster_clock_init(struct leat_cluster_clock *clock, uint32_t member_c
 void leat_cluster_clock_hear(struct leat_cluster_clock *clock, unsigned peer, uint64_t asked_ns,
                              uint64_t now_ns, const struct leat_clock_reading *reading)
 {
-    LEAT_ASSERT(peer < LEAT_MEMBERS_MAX);
+    LEAT_ASSERT(peer < LEAT_NODES_MAX);
     if (now_ns - asked_ns > LEAT_CLOCK_ROUND_TRIP_NS)
         return;
     uint64_t middle_ns = asked_ns + (now_ns - asked_ns) / 2;
@@ -68,7 +68,7 @@ static struct clock_view clock_look(const struct leat_cluster_clock *clock, uint
                                     uint64_t wall_ns)
 {
     struct clock_view view = {.wall_count = 1, .walls = {wall_ns - now_ns}};
-    for (unsigned i = 0; i < LEAT_MEMBERS_MAX; i++) {
+    for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
         const struct leat_clock_sample *sample = &clock->samples[i];
         if (sample->received_ns == 0 || now_ns - sample->received_ns > LEAT_CLOCK_SAMPLE_NS)
             continue;

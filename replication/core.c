@@ -61,13 +61,15 @@ struct leat_message *core_message(struct leat_core *core, struct leat_core_effec
                                   unsigned kind, uint8_t to)
 {
     LEAT_ASSERT(effects->message_count < LEAT_CORE_MESSAGES_MAX);
-    LEAT_ASSERT(to < core->config.member_count && to != core->config.self);
+    LEAT_ASSERT(to < LEAT_NODES_MAX && to != core->config.self);
     struct leat_message *message = &effects->messages[effects->message_count++];
     memset(message, 0, sizeof(*message));
     message->kind = (uint8_t)kind;
     message->from = core->config.self;
     message->to = to;
     message->term = core->term;
+    message->from_name = core->name;
+    message->to_name = core->peers[to].name;
     message->from_incarnation = core->incarnation;
     message->to_incarnation = core->peers[to].incarnation;
     /* until the journal says that the log begins anew, no memory above the new base outlives this
@@ -82,8 +84,7 @@ struct leat_message *core_message(struct leat_core *core, struct leat_core_effec
 void leat_core_init(struct leat_core *core, const struct leat_core_config *config,
                     const struct leat_core_boot *boot)
 {
-    LEAT_ASSERT(config->member_count >= 1 && config->member_count <= LEAT_MEMBERS_MAX);
-    LEAT_ASSERT(config->member_count % 2 == 1 && config->self < config->member_count);
+    LEAT_ASSERT(config->member_count <= LEAT_MEMBERS_MAX && config->self < LEAT_NODES_MAX);
     LEAT_ASSERT(boot->run_count >= 1 && boot->run_count <= LEAT_RUNS_MAX);
     LEAT_ASSERT(boot->commit_d <= boot->durable_pos && boot->durable_pos <= boot->memory_pos);
     memset(core, 0, sizeof(*core));
@@ -118,6 +119,7 @@ void leat_core_init(struct leat_core *core, const struct leat_core_config *confi
         core->term = runs_last(core).term;
         core->voted_for = LEAT_CORE_NOBODY;
     }
+    members_init(core, boot);
     election_reset_timer(core);
     follower_heal_damage(core); /* before the journal could say so */
 }
@@ -135,8 +137,12 @@ static void core_campaign_now(struct leat_core *core, const struct leat_message 
 static void core_take_message(struct leat_core *core, const struct leat_core_input *input)
 {
     const struct leat_message *message = input->message;
-    LEAT_ASSERT(message->from < core->config.member_count);
+    LEAT_ASSERT(message->from < LEAT_NODES_MAX);
     LEAT_ASSERT(message->from != core->config.self && message->to == core->config.self);
+    if (!members_is_addressed(core, message)) {
+        core->counters.stale_messages++;
+        return;
+    }
     if (!core_accept_incarnations(core, message))
         return;
     switch (message->kind) {
@@ -232,6 +238,7 @@ void leat_core_step(struct leat_core *core, const struct leat_core_input *input)
     case LEAT_INPUT_VOTE_PERSISTED:
         LEAT_ASSERT(input->sequence <= core->vote_next_seq);
         core->vote_done_seq = max_u64(core->vote_done_seq, input->sequence);
+        members_vote_persisted(core);
         election_vote_persisted(core);
         break;
     case LEAT_INPUT_CUT_SETTLED:
@@ -323,9 +330,9 @@ uint64_t leat_core_deadline_ns(const struct leat_core *core)
 
 bool leat_core_rests(const struct leat_core *core)
 {
-    return core->role == LEAT_LEADER
-               ? leader_rests(core)
-               : core->role == LEAT_FOLLOWER && core->reconciled && core->ack_since_ns == 0;
+    return core->role == LEAT_LEADER ? leader_rests(core)
+                                     : core->role == LEAT_FOLLOWER && core->reconciled &&
+                                           core->ack_since_ns == 0 && core->is_member;
 }
 
 void leat_core_excuse(struct leat_core *core, uint64_t now_ns, uint64_t away_ns)
@@ -333,8 +340,8 @@ void leat_core_excuse(struct leat_core *core, uint64_t now_ns, uint64_t away_ns)
     LEAT_ASSERT(now_ns >= core->now_ns);
     core->now_ns = now_ns;
     core->election_deadline_ns += away_ns;
-    for (unsigned i = 0; i < core->config.member_count; i++) {
-        struct leat_core_peer *peer = &core->peers[i];
+    for (uint64_t left = core->followers; left != 0;) {
+        struct leat_core_peer *peer = &core->peers[leat_member_take(&left)];
         peer->heard_ns = min_u64(peer->heard_ns + away_ns, now_ns);
     }
 }

@@ -4,6 +4,7 @@
  *   core.c      init, step, poll, deadlines: the one way in and out
  *   runs.c      the list of runs: where two logs part
  *   disk.c      what was asked of the disk and what is durable (sequence numbers, clamped)
+ *   members.c   the configuration, guests, names and the floor (MB1, MB5, MB6, MB8)
  *   quorum.c    which sets of members are quorums, and what a quorum has
  *   election.c  timeouts, pre-vote, votes, who wins (W1, W5, W7)
  *   follower.c  the leader's messages: reconcile gate (G1), commit clamps (W2), amnesia cleared
@@ -15,10 +16,9 @@
 #include "base/assert.h"
 #include "replication/core.h"
 
-/* A set of members is a bit mask by member index. */
-static inline uint32_t member_bit(unsigned member)
+static inline uint64_t member_bit(unsigned member)
 {
-    return 1u << member;
+    return leat_member_bit(member);
 }
 
 static inline uint64_t min_u64(uint64_t a, uint64_t b)
@@ -74,10 +74,41 @@ void disk_persisted(struct leat_core *core, uint64_t sequence);
 void disk_cut(struct leat_core *core, uint64_t end_pos);
 uint64_t disk_vote(struct leat_core *core);
 
+/* members.c */
+void members_init(struct leat_core *core, const struct leat_core_boot *boot);
+/* Forgets what a leader knows of a peer's log. */
+void members_forget_match(struct leat_core_peer *peer);
+/* MB6. False: the message is for another replica than this one. A follower's messages name no
+ * leader, because the term identifies it. */
+static inline bool members_is_addressed(const struct leat_core *core,
+                                        const struct leat_message *message)
+{
+    return message->to_name == core->name || message->kind == LEAT_MESSAGE_APPEND_ACK ||
+           message->kind == LEAT_MESSAGE_NAK || message->kind == LEAT_MESSAGE_RECONCILE_REQUEST;
+}
+/* MB6, at a leader. False: the sender is a member under another name. Admits a guest. */
+void members_admit_guest(struct leat_core *core, const struct leat_message *message);
+static inline bool members_admit(struct leat_core *core, const struct leat_message *message)
+{
+    if (core->members >> message->from & 1)
+        return message->from_name == core->peers[message->from].name;
+    members_admit_guest(core, message);
+    return true;
+}
+void members_set_guests(struct leat_core *core, uint64_t guests);
+void members_expire_guests(struct leat_core *core);
+void members_vote_persisted(struct leat_core *core);
+/* MB8. False: the truncation that this reply asks for must wait for a vote record. */
+bool members_may_truncate(struct leat_core *core, const struct leat_message *reply,
+                          const struct leat_run *runs);
+
 /* quorum.c */
-bool quorum_is_met(const struct leat_core *core, uint32_t members);
-/* The set holds every voter. */
-bool quorum_is_unanimous(const struct leat_core *core, uint32_t members);
+bool quorum_is_met(const struct leat_core *core, uint64_t members);
+/* The set holds every member, the learners too. */
+bool quorum_is_unanimous(const struct leat_core *core, uint64_t members);
+/* W5 in each half (MB4). `amnesiac` is a subset of `granted`. */
+bool quorum_elects(const struct leat_core *core, uint64_t granted, uint64_t amnesiac,
+                   bool by_amnesiacs);
 /* Leader only. The highest position that a quorum has, on disk or in memory. */
 uint64_t quorum_position(const struct leat_core *core, bool durable);
 

@@ -34,11 +34,26 @@ void election_note_term(struct leat_core *core)
         core->leaderless_terms++;
 }
 
+static bool log_is_up_to_date(uint32_t term, uint64_t end, uint32_t own_term, uint64_t own_end)
+{
+    return term > own_term || (term == own_term && end >= own_end);
+}
+
+/* MB5: a non-voter may hold the only copy of a frame, and then no voter can win. MB8. */
+static bool election_is_eligible(const struct leat_core *core)
+{
+    return core->name != LEAT_NAME_MIRROR &&
+           (core->is_voter || core->memory_pos > core->commit_d) &&
+           log_is_up_to_date(runs_last(core).term, core->memory_pos, core->floor_term,
+                             core->floor_pos);
+}
+
 /* A replica that installs would count memory that its own death may still lose (ADR 0067). */
 bool election_may_campaign(const struct leat_core *core)
 {
     return !core->retired && !core->damaged && !core->installing && !runs_full(core) &&
-           !core->diverged && core->term < UINT32_MAX - 1 && !core->cut_settling;
+           !core->diverged && core->term < UINT32_MAX - 1 && !core->cut_settling &&
+           election_is_eligible(core);
 }
 
 static bool counts_as_amnesiac(const struct leat_core *core, bool amnesiac)
@@ -48,7 +63,8 @@ static bool counts_as_amnesiac(const struct leat_core *core, bool amnesiac)
 
 static void election_clear_votes(struct leat_core *core)
 {
-    for (unsigned i = 0; i < core->config.member_count; i++) {
+    for (uint64_t left = core->members | member_bit(core->config.self); left != 0;) {
+        unsigned i = leat_member_take(&left);
         core->peers[i].vote_granted = false;
         core->peers[i].vote_answered = false;
         core->peers[i].vote_amnesiac = false;
@@ -70,18 +86,19 @@ static void election_grant_self(struct leat_core *core)
 
 /* Sets of members. The last two are subsets of `granted`. */
 struct vote_sets {
-    uint32_t answered;
-    uint32_t granted;
-    uint32_t amnesiac;
-    uint32_t uncertain;
+    uint64_t answered;
+    uint64_t granted;
+    uint64_t amnesiac;
+    uint64_t uncertain;
 };
 
 static struct vote_sets election_votes(const struct leat_core *core)
 {
     struct vote_sets votes = {0};
-    for (unsigned i = 0; i < core->config.member_count; i++) {
+    for (uint64_t left = core->members; left != 0;) {
+        unsigned i = leat_member_take(&left);
         const struct leat_core_peer *peer = &core->peers[i];
-        uint32_t granted = peer->vote_granted ? member_bit(i) : 0;
+        uint64_t granted = peer->vote_granted ? member_bit(i) : 0;
         votes.answered |= peer->vote_answered ? member_bit(i) : 0;
         votes.granted |= granted;
         votes.amnesiac |= counts_as_amnesiac(core, peer->vote_amnesiac) ? granted : 0;
@@ -99,10 +116,10 @@ static bool election_is_won(const struct leat_core *core, bool *ret_by_amnesiacs
                   core->now_ns >= core->candidacy_ns + core->config.election_min_ns;
 
     *ret_by_amnesiacs = false;
-    if (quorum_is_met(core, votes.granted & ~votes.amnesiac))
+    if (quorum_elects(core, votes.granted, votes.amnesiac, false))
         return true;
     *ret_by_amnesiacs = true;
-    return quorum_is_met(core, votes.amnesiac) && waited;
+    return quorum_elects(core, votes.granted, votes.amnesiac, true) && waited;
 }
 
 /* U1: the majority needs a voter that may have lost acknowledged appends, and some member has not
@@ -215,18 +232,15 @@ static bool election_is_sticky(const struct leat_core *core, const struct leat_m
            core->now_ns - core->leader_heard_ns < core->config.election_min_ns;
 }
 
-static bool log_is_up_to_date(uint32_t term, uint64_t end, uint32_t own_term, uint64_t own_end)
-{
-    return term > own_term || (term == own_term && end >= own_end);
-}
-
-/* W1; a damaged replica answers for what it had (V2). */
+/* W1; a damaged replica answers for what it had (V2), and any replica for its floor (MB8). */
 static bool election_log_is_up_to_date(const struct leat_core *core,
                                        const struct leat_message *request)
 {
     return !core->diverged &&
            log_is_up_to_date(request->last_term, request->memory_pos, runs_last(core).term,
                              core->memory_pos) &&
+           log_is_up_to_date(request->last_term, request->memory_pos, core->floor_term,
+                             core->floor_pos) &&
            (!core->damaged || log_is_up_to_date(request->last_term, request->memory_pos,
                                                 core->claim_term, core->claim_end));
 }
@@ -236,6 +250,8 @@ static void election_reply(struct leat_core *core, const struct leat_message *re
 {
     struct leat_core_peer *peer = &core->peers[request->from];
     peer->owes_vote_reply = true;
+    core->owed |= member_bit(request->from);
+    peer->vote_reply_name = request->from_name;
     peer->vote_reply_request = request->request;
     peer->vote_reply_after = after_vote;
     peer->vote_reply_term = granted ? request->term : core->term;
@@ -263,10 +279,12 @@ void election_vote_request(struct leat_core *core, const struct leat_message *re
     if (request->term > core->term && !election_is_sticky(core, request))
         core_follow(core, request->term, LEAT_CORE_NOBODY, 0);
     bool granted = request->term == core->term && core->role == LEAT_FOLLOWER &&
-                   (core->voted_for == LEAT_CORE_NOBODY || core->voted_for == request->from) &&
+                   (core->voted_for == LEAT_CORE_NOBODY ||
+                    (core->voted_for == request->from && core->voted_name == request->from_name)) &&
                    election_log_is_up_to_date(core, request);
     if (granted && core->voted_for == LEAT_CORE_NOBODY) {
         core->voted_for = request->from;
+        core->voted_name = request->from_name;
         disk_vote(core);
         election_reset_timer(core);
     }
@@ -284,7 +302,7 @@ void election_vote_reply(struct leat_core *core, const struct leat_message *repl
     }
     uint32_t asked_term = pre ? core->term + 1 : core->term;
     if (core->role != (pre ? LEAT_PRE_CANDIDATE : LEAT_CANDIDATE) ||
-        reply->request != core->request ||
+        reply->request != core->request || reply->from_name != peer->name ||
         ((reply->flags & LEAT_MESSAGE_GRANTED) && reply->term != asked_term)) {
         core->counters.stale_messages++;
         return;
@@ -315,7 +333,8 @@ static void election_emit_requests(struct leat_core *core, struct leat_core_effe
         core->now_ns - core->votes_asked_ns < core->config.retransmit_ns)
         return;
     core->votes_asked_ns = core->now_ns;
-    for (uint8_t i = 0; i < core->config.member_count; i++) {
+    for (uint64_t left = core->members & core->followers; left != 0;) {
+        uint8_t i = leat_member_take(&left);
         if (core->peers[i].vote_answered)
             continue;
         struct leat_message *message = core_message(core, effects, LEAT_MESSAGE_VOTE_REQUEST, i);
@@ -330,13 +349,15 @@ static void election_emit_requests(struct leat_core *core, struct leat_core_effe
 
 void election_emit(struct leat_core *core, struct leat_core_effects *effects)
 {
-    for (uint8_t i = 0; i < core->config.member_count; i++) {
+    for (uint64_t left = core->owed; left != 0;) {
+        uint8_t i = leat_member_take(&left);
         struct leat_core_peer *peer = &core->peers[i];
         if (!peer->owes_vote_reply || peer->vote_reply_after > core->vote_done_seq)
             continue;
         peer->owes_vote_reply = false;
         struct leat_message *message = core_message(core, effects, LEAT_MESSAGE_VOTE_REPLY, i);
         message->term = peer->vote_reply_term;
+        message->to_name = peer->vote_reply_name;
         message->flags = peer->vote_reply_flags;
         message->request = peer->vote_reply_request;
     }

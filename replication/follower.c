@@ -7,6 +7,8 @@
 
 #include <string.h>
 
+#define GUEST_ACK_NS 1000000000u
+
 /* True when `peer` is the leader of this term, taking it on as that if none was known. */
 static bool follower_takes_leader(struct leat_core *core, uint8_t peer, uint32_t term,
                                   uint64_t incarnation)
@@ -15,6 +17,7 @@ static bool follower_takes_leader(struct leat_core *core, uint8_t peer, uint32_t
         return false;
     if (term < core->term) {
         core->peers[peer].owes_term = true;
+        core->owed |= member_bit(peer);
         return false;
     }
     if (term > core->term || (core->role != LEAT_LEADER && core->leader == LEAT_CORE_NOBODY))
@@ -148,9 +151,12 @@ void follower_reconcile_reply(struct leat_core *core, const struct leat_message 
         follower_diverge(core);
         return;
     }
+    uint64_t agreed = runs_agreement(core, runs, message->run_count, message->end_pos);
+    if (agreed < max_u64(message->begin_pos, core->memory_pos) &&
+        !members_may_truncate(core, message, runs))
+        return; /* it asks again */
     core->leader_run_count = message->run_count;
     memcpy(core->leader_runs, runs, message->run_count * sizeof(runs[0]));
-    uint64_t agreed = runs_agreement(core, runs, message->run_count, message->end_pos);
     if (agreed < message->begin_pos)
         follower_reset(core, message);
     else if (agreed < core->memory_pos)
@@ -255,7 +261,10 @@ static void follower_emit_reconcile(struct leat_core *core, struct leat_core_eff
  * nothing. */
 static void follower_emit_terms(struct leat_core *core, struct leat_core_effects *effects)
 {
-    for (uint8_t i = 0; i < core->config.member_count; i++) {
+    for (uint64_t left = core->owed; left != 0;) {
+        uint8_t i = leat_member_take(&left);
+        if (!core->peers[i].owes_vote_reply)
+            core->owed &= ~member_bit(i);
         if (!core->peers[i].owes_term)
             continue;
         core->peers[i].owes_term = false;
@@ -270,6 +279,10 @@ void follower_emit(struct leat_core *core, struct leat_core_effects *effects)
         return;
     if (core->reconcile_wanted && !core->reconciled)
         follower_emit_reconcile(core, effects);
+    if (!core->is_member && core->now_ns - core->guest_acked_ns >= GUEST_ACK_NS) {
+        core->guest_acked_ns = core->now_ns;
+        core->ack_due = true;
+    }
     bool waited = core->ack_since_ns != 0 && core->now_ns - core->ack_since_ns >= core->hold_ns;
     if ((!core->ack_due && !waited) || !core->reconciled)
         return;

@@ -9,34 +9,13 @@
 
 #define LEADER_BACKOFF_MAX 6u
 
-static void peer_forget_match(struct leat_core_peer *peer)
-{
-    peer->matched = false;
-    peer->amnesiac = false;
-    peer->damaged = false;
-    peer->reconcile_reply = false;
-    peer->backoff = 0;
-    peer->memory_pos = 0;
-    peer->durable_pos = 0;
-    peer->next_pos = 0;
-    peer->known_commit_r = 0;
-    peer->known_commit_d = 0;
-    peer->untold_ns = 0;
-    peer->progress_ns = 0;
-    peer->resend_begin = 0;
-    peer->resend_end = 0;
-    peer->round_acked = 0;
-    peer->clearing_round = 0;
-    peer->notice = true;
-}
-
 bool core_note_incarnation(struct leat_core *core, uint8_t index, uint64_t incarnation)
 {
     struct leat_core_peer *peer = &core->peers[index];
     if (incarnation > peer->incarnation) {
         peer->incarnation = incarnation;
         peer->owes_vote_reply = false;
-        peer_forget_match(peer);
+        members_forget_match(peer);
     }
     return incarnation == peer->incarnation;
 }
@@ -71,8 +50,11 @@ void leader_begin(struct leat_core *core)
     core->term_end = 0;
     core->round = 1;
     core->transfer_to = LEAT_CORE_NOBODY;
-    for (unsigned i = 0; i < core->config.member_count; i++) {
-        peer_forget_match(&core->peers[i]);
+    core->leaving = false;
+    members_set_guests(core, 0);
+    for (uint64_t left = core->members | member_bit(core->config.self); left != 0;) {
+        unsigned i = leat_member_take(&left);
+        members_forget_match(&core->peers[i]);
         core->peers[i].heard_ns = core->now_ns;
     }
     if (core->amnesiac)
@@ -83,8 +65,8 @@ uint64_t leat_core_begin_round(struct leat_core *core)
 {
     LEAT_ASSERT(core->role == LEAT_LEADER);
     core->round++;
-    for (unsigned i = 0; i < core->config.member_count; i++)
-        core->peers[i].notice = true;
+    for (uint64_t left = core->followers; left != 0;)
+        core->peers[leat_member_take(&left)].notice = true;
     return core->round;
 }
 
@@ -109,12 +91,29 @@ static bool leader_awaits(const struct leat_core *core, const struct leat_core_p
            peer->known_commit_d < core->commit_d;
 }
 
+/* A learner pays for the old frames that it has received with a pause. New frames are free, so that
+ * it catches up whatever the rate of appends. */
+static void leader_pace(struct leat_core *core, struct leat_core_peer *peer, uint64_t memory_pos)
+{
+    uint64_t rate = core->config.rebuild_bytes_per_s;
+    uint64_t from = max_u64(peer->memory_pos, core->base_pos);
+    if (memory_pos >= core->members_end)
+        peer->paced_ns = 0;
+    if (rate == 0 || memory_pos <= from || memory_pos >= core->members_end)
+        return;
+    uint64_t cost_ns = min_u64(memory_pos - from, core->config.window_bytes) * 1000000000u / rate;
+    /* the time that the frames took to arrive counts */
+    uint64_t credit_ns = min_u64(core->config.window_bytes * 1000000000u / rate, core->now_ns);
+    peer->paced_ns = max_u64(peer->paced_ns, core->now_ns - credit_ns) + cost_ns;
+}
+
 /* An acknowledgement is the peer's own word that it reconciled in this term (G1). */
 void leader_ack(struct leat_core *core, const struct leat_message *ack)
 {
     struct leat_core_peer *peer = &core->peers[ack->from];
     if (core->role != LEAT_LEADER || ack->term != core->term ||
-        ack->memory_pos > core->memory_pos || ack->durable_pos > ack->memory_pos) {
+        ack->memory_pos > core->memory_pos || ack->durable_pos > ack->memory_pos ||
+        !members_admit(core, ack)) {
         core->counters.stale_messages++;
         return;
     }
@@ -123,6 +122,8 @@ void leader_ack(struct leat_core *core, const struct leat_message *ack)
         peer->matched = true;
         peer->next_pos = ack->memory_pos;
         peer->progress_ns = core->now_ns;
+    } else if (core->learners >> ack->from & 1) {
+        leader_pace(core, peer, ack->memory_pos);
     }
     if (ack->memory_pos > peer->memory_pos || ack->durable_pos > peer->durable_pos) {
         peer->progress_ns = core->now_ns;
@@ -145,7 +146,8 @@ void leader_nak(struct leat_core *core, const struct leat_message *nak)
     struct leat_core_peer *peer = &core->peers[nak->from];
     uint64_t begin = max_u64(nak->begin_pos, peer->memory_pos);
     uint64_t end = min_u64(nak->end_pos, peer->next_pos);
-    if (core->role != LEAT_LEADER || nak->term != core->term || !peer->matched || begin >= end) {
+    if (core->role != LEAT_LEADER || nak->term != core->term || !peer->matched || begin >= end ||
+        nak->from_name != peer->name) {
         core->counters.stale_messages++;
         return;
     }
@@ -158,7 +160,7 @@ void leader_nak(struct leat_core *core, const struct leat_message *nak)
 void leader_reconcile_request(struct leat_core *core, const struct leat_message *message)
 {
     struct leat_core_peer *peer = &core->peers[message->from];
-    if (core->role != LEAT_LEADER || message->term != core->term) {
+    if (core->role != LEAT_LEADER || message->term != core->term || !members_admit(core, message)) {
         core->counters.stale_messages++;
         return;
     }
@@ -169,8 +171,8 @@ void leader_reconcile_request(struct leat_core *core, const struct leat_message 
 
 void leader_transfer(struct leat_core *core, uint8_t to)
 {
-    if (core->role != LEAT_LEADER || to >= core->config.member_count || to == core->config.self ||
-        core->transfer_to != LEAT_CORE_NOBODY)
+    if (core->role != LEAT_LEADER || to >= LEAT_NODES_MAX || !(core->voters.mask >> to & 1) ||
+        to == core->config.self || core->transfer_to != LEAT_CORE_NOBODY)
         return;
     core->transfer_to = to;
     core->transfer_sent_ns = 0;
@@ -198,15 +200,31 @@ static void leader_retransmit(struct leat_core *core, struct leat_core_peer *pee
         peer->backoff++;
 }
 
+/* MB5: a leader that does not vote leads until its configuration is committed. It then tries once
+ * to hand over. */
+static void leader_leave(struct leat_core *core)
+{
+    if (!leat_core_may_reconfigure(core))
+        return;
+    int best = leat_core_best_voter(core, UINT64_MAX);
+    if (core->leaving || best < 0) {
+        core_follow(core, core->term, LEAT_CORE_NOBODY, 0);
+        return;
+    }
+    core->leaving = true;
+    leader_transfer(core, (uint8_t)best);
+}
+
 void leader_tick(struct leat_core *core)
 {
-    uint32_t heard = member_bit(core->config.self);
+    uint64_t heard = member_bit(core->config.self);
     if (core->role != LEAT_LEADER)
         return;
-    for (unsigned i = 0; i < core->config.member_count; i++) {
+    if (core->guests != 0)
+        members_expire_guests(core);
+    for (uint64_t left = core->followers; left != 0;) {
+        unsigned i = leat_member_take(&left);
         struct leat_core_peer *peer = &core->peers[i];
-        if (i == core->config.self)
-            continue;
         if (leader_hears(core, peer) || core->now_ns - peer->heard_ns < core->patience_ns)
             heard |= member_bit(i);
         leader_retransmit(core, peer);
@@ -216,6 +234,8 @@ void leader_tick(struct leat_core *core)
     if (!quorum_is_met(core, heard)) {
         core->counters.stepped_down_quorum++;
         core_follow(core, core->term, LEAT_CORE_NOBODY, 0);
+    } else if (!core->is_voter) {
+        leader_leave(core);
     }
 }
 
@@ -226,12 +246,15 @@ uint64_t leader_deadline_ns(const struct leat_core *core)
     uint64_t soon = core->now_ns + core->config.retransmit_ns;
     uint64_t deadline = core->now_ns + core->config.election_max_ns;
     LEAT_ASSERT(core->role == LEAT_LEADER);
-    if (core->term_end == 0 || core->transfer_to != LEAT_CORE_NOBODY || core->amnesiac)
+    if (core->term_end == 0 || core->transfer_to != LEAT_CORE_NOBODY || core->amnesiac ||
+        !core->is_voter)
         return soon;
-    for (unsigned i = 0; i < core->config.member_count; i++) {
-        const struct leat_core_peer *peer = &core->peers[i];
-        if (i == core->config.self)
-            continue;
+    for (uint64_t left = core->learners & core->followers; left != 0;) {
+        const struct leat_core_peer *peer = &core->peers[leat_member_take(&left)];
+        deadline = min_u64(deadline, peer->paced_ns > core->now_ns ? peer->paced_ns : soon);
+    }
+    for (uint64_t left = core->followers; left != 0;) {
+        const struct leat_core_peer *peer = &core->peers[leat_member_take(&left)];
         if (peer->notice || peer->reconcile_reply)
             return soon;
         if (peer->untold_ns != 0)
@@ -249,12 +272,12 @@ uint64_t leader_deadline_ns(const struct leat_core *core)
 bool leader_rests(const struct leat_core *core)
 {
     if (core->term_end == 0 || core->transfer_to != LEAT_CORE_NOBODY || core->amnesiac ||
-        core->durable_pos < core->memory_pos)
+        core->durable_pos < core->memory_pos || !core->is_voter || core->learners != 0)
         return false;
-    for (unsigned i = 0; i < core->config.member_count; i++) {
-        const struct leat_core_peer *peer = &core->peers[i];
-        if (i != core->config.self && (peer->notice || peer->reconcile_reply ||
-                                       peer->untold_ns != 0 || leader_awaits(core, peer)))
+    for (uint64_t left = core->followers; left != 0;) {
+        const struct leat_core_peer *peer = &core->peers[leat_member_take(&left)];
+        if (peer->notice || peer->reconcile_reply || peer->untold_ns != 0 ||
+            leader_awaits(core, peer))
             return false;
     }
     return true;
@@ -262,9 +285,11 @@ bool leader_rests(const struct leat_core *core)
 
 static bool leader_round_is_answered(const struct leat_core *core, uint64_t round)
 {
-    uint32_t answered = member_bit(core->config.self);
-    for (unsigned i = 0; i < core->config.member_count; i++)
+    uint64_t answered = member_bit(core->config.self);
+    for (uint64_t left = core->followers; left != 0;) {
+        unsigned i = leat_member_take(&left);
         answered |= core->peers[i].round_acked >= round ? member_bit(i) : 0;
+    }
     return quorum_is_met(core, answered);
 }
 
@@ -336,6 +361,8 @@ static void leader_emit_sends(struct leat_core *core, struct leat_core_effects *
         peer->untold_ns = 0;
         return;
     }
+    if (peer->paced_ns > core->now_ns)
+        limit = min_u64(limit, peer->next_pos);
     if (peer->matched && leader_hears(core, peer)) {
         if (peer->resend_begin < peer->resend_end && peer->resend_end > peer->memory_pos)
             leader_emit_append(core, effects, to, max_u64(peer->resend_begin, peer->memory_pos),
@@ -376,10 +403,9 @@ void leader_emit(struct leat_core *core, struct leat_core_effects *effects)
 {
     if (core->role != LEAT_LEADER || core->term_end == 0)
         return;
-    for (uint8_t i = 0; i < core->config.member_count; i++) {
+    for (uint64_t left = core->followers; left != 0;) {
+        uint8_t i = leat_member_take(&left);
         struct leat_core_peer *peer = &core->peers[i];
-        if (i == core->config.self)
-            continue;
         if (peer->reconcile_reply) {
             peer->reconcile_reply = false;
             struct leat_message *message =
@@ -389,6 +415,7 @@ void leader_emit(struct leat_core *core, struct leat_core_effects *effects)
             message->end_pos = core->memory_pos;
             message->round = core->round;
             message->run_count = core->run_count;
+            message->last_term = core->reconfigured;
         }
         leader_emit_sends(core, effects, i);
     }

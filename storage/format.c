@@ -142,7 +142,7 @@ static bool format_config_is_legal(const struct leat_format_config *config)
         if (i > 0 && config->member_ids[i] <= config->member_ids[i - 1])
             return false;
     }
-    return member && format_logs_are_legal(config);
+    return member != config->joins && format_logs_are_legal(config);
 }
 
 static bool format_see_name(void *context, const char *name)
@@ -273,12 +273,19 @@ static void format_entry(const struct format *format, const struct leat_format_l
 }
 
 /* Logs are spread over the workers by id. */
+static bool format_makes_log(const struct leat_format_config *config, unsigned index,
+                             uint32_t worker)
+{
+    uint32_t log_id = config->logs[index].log_id;
+    return log_id % config->worker_count == worker && (log_id == 0 || !config->joins);
+}
+
 static uint32_t format_first_record(const struct format *format, uint32_t worker, uint8_t *record)
 {
     const struct leat_format_config *config = format->config;
     uint32_t used = (uint32_t)BATCH_HEAD_BYTES, count = 0, bytes;
     for (unsigned i = 0; i < config->log_count; i++) {
-        if (config->logs[i].log_id % config->worker_count != worker)
+        if (!format_makes_log(config, i, worker))
             continue;
         format_entry(format, &config->logs[i], record + used, &bytes);
         used += bytes;
@@ -309,7 +316,7 @@ static int format_log_files(struct format *format, const char *worker_path,
     return rc;
 }
 
-static int format_votes(struct format *format, const char *path)
+static int format_votes(struct format *format, const char *path, uint32_t worker)
 {
     struct vote_state *state = calloc(1, sizeof(*state));
     uint8_t *slots = leat_block_alloc(2 * LEAT_VOTE_SLOT_BYTES);
@@ -317,6 +324,12 @@ static int format_votes(struct format *format, const char *path)
     if (state && slots) {
         state->head.node = format->identity.node;
         state->head.sequence = 1;
+        if (format->config->joins && worker == 0) {
+            state->head.version = LEAT_VOTES_VERSION_MEMBERSHIP;
+            state->head.vote_count = 1;
+            state->votes[0] = (struct leat_vote){0, FORMAT_GENERATION, 0, LEAT_VOTED_NONE};
+            state->replicas[0].name = LEAT_NAME_MIRROR;
+        }
         votes_encode(slots, state, 0);
         votes_encode(slots + LEAT_VOTE_SLOT_BYTES, state, 1);
         rc =
@@ -341,9 +354,9 @@ static int format_worker(struct format *format, uint32_t worker)
         rc = format_lock(format, directory);
     snprintf(path, sizeof(path), "%s/votes", directory);
     if (rc == LEAT_OK)
-        rc = format_votes(format, path);
+        rc = format_votes(format, path, worker);
     for (unsigned i = 0; i < config->log_count && rc == LEAT_OK; i++) {
-        if (config->logs[i].log_id % config->worker_count == worker)
+        if (format_makes_log(config, i, worker))
             rc = format_log_files(format, directory, &config->logs[i]);
     }
     snprintf(path, sizeof(path), "%s/journal", directory);

@@ -149,7 +149,18 @@ int leat_storage_log_create(struct leat_storage *storage, const struct leat_stor
     struct leat_format_config config = {.cluster = storage->identity.cluster,
                                         .member_count = storage->identity.member_count};
     memcpy(config.member_ids, storage->identity.member_ids, sizeof(config.member_ids));
+    if (create->founder_count != 0) {
+        config.member_count = create->founder_count;
+        memcpy(config.member_ids, create->founders, sizeof(config.member_ids));
+    }
     life_init(storage, log, create, generation);
+    if (create->name !=
+        LEAT_NAME_FOUNDER) { /* without its name it would return as a founder (MB7) */
+        log->vote.replica.name = create->name;
+        log->vote.name_round = storage->votes.sequence + 1;
+        storage->votes.pins_changed = true;
+        storage->votes.pins_changed_ns = storage->seen_ns - min_u64(storage->seen_ns, PIN_WRITE_NS);
+    }
     log->durable_pos = leat_genesis_frame(&config, &create->log, create->arena_bytes);
     log->issued_end = log->want.end = log->recorded_floor = log->commit_d = log->durable_pos;
     log->durable_crc = log->issued_crc = log->want.crc = genesis_crc(create->arena_bytes);
@@ -310,6 +321,8 @@ static unsigned life_report_tasks(struct leat_storage *storage, struct leat_stor
             unsigned bit = (unsigned)__builtin_ctzll(bits);
             if (count == max)
                 return count;
+            if (storage->logs[word * 64 + bit].vote.name_round > storage->votes.sequence_written)
+                continue; /* votes_written() asks for another look */
             if (life_task_done(storage, word * 64 + bit, &events[count]))
                 count++;
             else if (storage->logs[word * 64 + bit].state == LOG_REMOVED)

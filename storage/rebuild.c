@@ -68,7 +68,7 @@ void rebuild_forget_request(struct leat_storage *storage, const struct log *log)
 bool rebuild_plan(struct leat_storage *storage, struct log *log, bool has_shape)
 {
     _Alignas(LEAT_BLOCK_BYTES) uint8_t genesis[LEAT_BLOCK_BYTES];
-    if (storage->read_only || storage->identity.member_count == 1)
+    if (storage->read_only || (storage->identity.member_count == 1 && !storage->config.has_peers))
         return false;
     bool requested = rebuild_is_requested(storage, log); /* RB1 */
     bool has_no_start = log->recovery.lacks_files &&

@@ -36,6 +36,7 @@ int leat_storage_log_info(const struct leat_storage *storage, uint32_t index,
         .entry = log->recovery.found,
         .vote_term = log->vote.term,
         .voted_for = log->vote.voted_for,
+        .replica = log->vote.replica,
     };
     return LEAT_OK;
 }

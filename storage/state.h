@@ -217,6 +217,8 @@ struct log_vote {
     bool flying;
     bool report; /* round done, not reported yet */
     uint64_t flying_seq;
+    struct leat_vote_replica replica;
+    uint64_t name_round; /* a new log is not journalled before this round is in both slots */
 };
 
 struct log {
@@ -351,11 +353,12 @@ struct storage_votes {
     uint32_t first; /* the slot that rounds begin with: not the one that was read at open */
     uint32_t bytes;
     uint64_t sequence;
+    uint64_t sequence_written;
     unsigned wanted; /* logs that wait for a round */
     unsigned to_report;
-    struct leat_peer_pin pins[LEAT_MEMBERS_MAX];
+    struct leat_peer_pin pins[LEAT_NODES_MAX];
     unsigned pin_count;
-    struct leat_peer_pin pins_written[LEAT_MEMBERS_MAX]; /* as in both slots */
+    struct leat_peer_pin pins_written[LEAT_NODES_MAX]; /* as in both slots */
     unsigned pins_written_count;
     bool pins_changed;
     uint64_t pins_changed_ns;
@@ -545,9 +548,10 @@ int pass_drain(struct leat_storage *storage);
 /* votes.c */
 struct vote_state {
     struct leat_vote_slot head;
-    struct leat_peer_pin pins[LEAT_MEMBERS_MAX];
+    struct leat_peer_pin pins[LEAT_NODES_MAX];
     struct leat_vote votes[LEAT_LOGS_MAX];
-    struct leat_vote_witness witness; /* as decoded; zero: the slot has none */
+    struct leat_vote_replica replicas[LEAT_LOGS_MAX]; /* zero in version 8 */
+    struct leat_vote_witness witness;                 /* as decoded; zero: the slot has none */
 };
 uint32_t votes_encode(uint8_t *slot_bytes, const struct vote_state *state, uint32_t slot);
 bool votes_decode(const uint8_t *slot_bytes, uint32_t slot, const struct leat_uuid *node,

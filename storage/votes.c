@@ -14,25 +14,35 @@
 
 #include "base/crc.h"
 
+static size_t votes_replicas_bytes(const struct leat_vote_slot *head)
+{
+    return head->version == LEAT_VOTES_VERSION_MEMBERSHIP
+               ? head->vote_count * sizeof(struct leat_vote_replica)
+               : 0;
+}
+
 uint32_t votes_encode(uint8_t *slot_bytes, const struct vote_state *state, uint32_t slot)
 {
     struct leat_vote_slot *head = (void *)slot_bytes;
     uint8_t *to = slot_bytes + sizeof(*head);
     size_t pins_bytes = state->head.peer_count * sizeof(state->pins[0]);
     size_t votes_bytes = state->head.vote_count * sizeof(state->votes[0]);
+    size_t replicas_bytes = votes_replicas_bytes(&state->head);
 
-    LEAT_ASSERT(state->head.peer_count <= LEAT_MEMBERS_MAX);
+    LEAT_ASSERT(state->head.peer_count <= LEAT_NODES_MAX);
     LEAT_ASSERT(state->head.vote_count <= LEAT_LOGS_MAX);
-    uint32_t used = (uint32_t)(sizeof(*head) + pins_bytes + votes_bytes);
+    uint32_t used = (uint32_t)(sizeof(*head) + pins_bytes + votes_bytes + replicas_bytes);
     uint32_t bytes = (uint32_t)block_end(used);
     memset(slot_bytes, 0, bytes);
     *head = state->head;
     head->magic = LEAT_VOTES_MAGIC;
-    head->version = LEAT_STORAGE_VERSION;
+    if (head->version != LEAT_VOTES_VERSION_MEMBERSHIP)
+        head->version = LEAT_STORAGE_VERSION;
     head->slot = slot;
     head->crc = 0;
     memcpy(to, state->pins, pins_bytes);
     memcpy(to + pins_bytes, state->votes, votes_bytes);
+    memcpy(to + pins_bytes + votes_bytes, state->replicas, replicas_bytes);
     head->crc = leat_crc32c(0, slot_bytes, used);
     return bytes;
 }
@@ -42,23 +52,28 @@ bool votes_decode(const uint8_t *slot_bytes, uint32_t slot, const struct leat_uu
 {
     struct leat_vote_slot head;
     memcpy(&head, slot_bytes, sizeof(head));
-    if (head.magic != LEAT_VOTES_MAGIC || head.version != LEAT_STORAGE_VERSION ||
-        head.slot != slot || head.peer_count > LEAT_MEMBERS_MAX ||
+    bool has_replicas = head.version == LEAT_VOTES_VERSION_MEMBERSHIP;
+    if (head.magic != LEAT_VOTES_MAGIC || (head.version != LEAT_STORAGE_VERSION && !has_replicas) ||
+        head.slot != slot || head.peer_count > (has_replicas ? LEAT_NODES_MAX : LEAT_MEMBERS_MAX) ||
         head.vote_count > LEAT_LOGS_MAX || !leat_uuid_equal(&head.node, node))
         return false;
     size_t pins_bytes = head.peer_count * sizeof(ret_state->pins[0]);
     size_t votes_bytes = head.vote_count * sizeof(ret_state->votes[0]);
+    size_t replicas_bytes = votes_replicas_bytes(&head);
+    const uint8_t *replicas = slot_bytes + sizeof(head) + pins_bytes + votes_bytes;
     struct leat_vote_slot blank = head;
     blank.crc = 0;
     uint32_t crc = leat_crc32c(0, &blank, sizeof(blank));
-    crc = leat_crc32c(crc, slot_bytes + sizeof(head), pins_bytes + votes_bytes);
+    crc = leat_crc32c(crc, slot_bytes + sizeof(head), pins_bytes + votes_bytes + replicas_bytes);
     if (crc != head.crc)
         return false;
     ret_state->head = head;
     memcpy(ret_state->pins, slot_bytes + sizeof(head), pins_bytes);
     memcpy(ret_state->votes, slot_bytes + sizeof(head) + pins_bytes, votes_bytes);
+    memset(ret_state->replicas, 0, head.vote_count * sizeof(ret_state->replicas[0]));
+    memcpy(ret_state->replicas, replicas, replicas_bytes);
     struct leat_vote_witness *witness = &ret_state->witness;
-    memcpy(witness, slot_bytes + sizeof(head) + pins_bytes + votes_bytes, sizeof(*witness));
+    memcpy(witness, replicas + replicas_bytes, sizeof(*witness));
     if (witness->magic != LEAT_WITNESS_MAGIC || witness->crc != witness_crc(witness, head.crc) ||
         witness->journal_sequence > INT64_MAX / 2)
         memset(witness, 0, sizeof(*witness));
@@ -78,6 +93,8 @@ static bool votes_is_member(const struct leat_identity *identity, uint32_t node_
 /* A vote for a node that is none: whom it was for is not known, so the slot is damaged. */
 static bool votes_name_members(const struct leat_identity *identity, const struct vote_state *state)
 {
+    if (state->head.version == LEAT_VOTES_VERSION_MEMBERSHIP)
+        return true;
     for (uint32_t i = 0; i < state->head.vote_count; i++) {
         if (state->votes[i].voted_for != LEAT_VOTED_NONE &&
             !votes_is_member(identity, state->votes[i].voted_for))
@@ -92,7 +109,8 @@ static void votes_adopt_pins(struct leat_storage *storage, const struct vote_sta
     storage->votes.pin_count = 0;
     for (uint32_t i = 0; i < state->head.peer_count; i++) {
         const struct leat_peer_pin *pin = &state->pins[i];
-        if (votes_is_member(&storage->identity, pin->node_id) &&
+        if ((state->head.version == LEAT_VOTES_VERSION_MEMBERSHIP ||
+             votes_is_member(&storage->identity, pin->node_id)) &&
             !leat_storage_peer_pin(storage, pin->node_id))
             storage->votes.pins[storage->votes.pin_count++] = *pin;
     }
@@ -115,6 +133,7 @@ static void votes_adopt(struct leat_storage *storage, const struct vote_state *s
                 continue;
             log->vote.term = vote->term;
             log->vote.voted_for = vote->voted_for;
+            log->vote.replica = state->replicas[j];
         }
     }
 }
@@ -153,7 +172,25 @@ int votes_read(struct leat_storage *storage, char *error, unsigned error_bytes)
 /* Those of deleted logs are not. */
 static bool votes_are_kept(const struct log *log)
 {
-    return log->state == LOG_LIVE || log->state == LOG_NAMING || log->state == LOG_PLACING;
+    return log->state == LOG_LIVE || log->state == LOG_NAMING || log->state == LOG_PLACING ||
+           (log->state == LOG_MAKING && log->vote.name_round != 0);
+}
+
+static bool votes_need_membership(const struct leat_storage *storage)
+{
+    for (uint32_t i = 0; i < storage->votes.pin_count; i++) {
+        if (!votes_is_member(&storage->identity, storage->votes.pins[i].node_id))
+            return true;
+    }
+    for (uint32_t i = 0; i < storage->log_count; i++) {
+        const struct log_vote *vote = &storage->logs[i].vote;
+        if (votes_are_kept(&storage->logs[i]) &&
+            (vote->replica.name != LEAT_NAME_FOUNDER || vote->replica.floor_pos != 0 ||
+             (vote->voted_for != LEAT_VOTED_NONE &&
+              !votes_is_member(&storage->identity, vote->voted_for))))
+            return true;
+    }
+    return false;
 }
 
 static void votes_capture(struct leat_storage *storage, uint64_t now_ns)
@@ -165,7 +202,10 @@ static void votes_capture(struct leat_storage *storage, uint64_t now_ns)
     uint32_t vote_count = 0, used;
     for (uint32_t i = 0; i < storage->log_count; i++)
         vote_count += votes_are_kept(&storage->logs[i]);
-    used = (uint32_t)((uint8_t *)(votes + vote_count) - storage->votes.slot);
+    bool has_replicas = votes_need_membership(storage);
+    struct leat_vote_replica *replicas = (void *)(votes + vote_count);
+    used =
+        (uint32_t)((uint8_t *)(replicas + (has_replicas ? vote_count : 0)) - storage->votes.slot);
     used += sizeof(struct leat_vote_witness);
 
     LEAT_ASSERT(storage->votes.stage == 0 && used <= LEAT_VOTE_SLOT_BYTES);
@@ -173,7 +213,7 @@ static void votes_capture(struct leat_storage *storage, uint64_t now_ns)
     memset(storage->votes.slot, 0, storage->votes.bytes);
     *head = (struct leat_vote_slot){
         .magic = LEAT_VOTES_MAGIC,
-        .version = LEAT_STORAGE_VERSION,
+        .version = has_replicas ? LEAT_VOTES_VERSION_MEMBERSHIP : LEAT_STORAGE_VERSION,
         .node = storage->identity.node,
         .sequence = ++storage->votes.sequence,
         .incarnation = storage->incarnation,
@@ -187,12 +227,14 @@ static void votes_capture(struct leat_storage *storage, uint64_t now_ns)
             continue;
         *votes++ =
             (struct leat_vote){log->log_id, log->generation, log->vote.term, log->vote.voted_for};
+        if (has_replicas)
+            *replicas++ = log->vote.replica;
         LEAT_ASSERT(!log->vote.flying);
         log->vote.flying = log->vote.wanted;
         log->vote.flying_seq = log->vote.seq;
         log->vote.wanted = false;
     }
-    witness_capture(storage, (void *)votes, now_ns);
+    witness_capture(storage, (void *)replicas, now_ns);
     storage->votes.wanted = 0;
     storage->votes.pins_changed = false;
 }
@@ -200,8 +242,9 @@ static void votes_capture(struct leat_storage *storage, uint64_t now_ns)
 static void votes_write_slot(struct leat_storage *storage, uint32_t slot)
 {
     struct leat_vote_slot *head = (void *)storage->votes.slot;
-    uint32_t used = (uint32_t)(sizeof(*head) + head->peer_count * sizeof(struct leat_peer_pin) +
-                               head->vote_count * sizeof(struct leat_vote));
+    uint32_t used =
+        (uint32_t)(sizeof(*head) + head->peer_count * sizeof(struct leat_peer_pin) +
+                   head->vote_count * sizeof(struct leat_vote) + votes_replicas_bytes(head));
     head->slot = slot;
     head->crc = 0;
     head->crc = leat_crc32c(0, storage->votes.slot, used);
@@ -230,11 +273,14 @@ void votes_written(struct leat_storage *storage)
            head->peer_count * sizeof(storage->votes.pins_written[0]));
     storage->votes.pins_written_count = head->peer_count;
     storage->votes.stage = 0;
+    storage->votes.sequence_written = head->sequence;
     storage->witness.stamp = (struct leat_stamp){head->incarnation, head->sequence};
     for (uint32_t i = 0; i < storage->log_count; i++) {
         struct log *log = &storage->logs[i];
         if (log->stamp && log->state == LOG_LIVE)
             leat_stamp_store(log->stamp, storage->witness.stamp);
+        if (log->state == LOG_MAKING) /* it may wait for this round (life.c) */
+            atomic_store_explicit(&storage->shared.attention, 1, memory_order_relaxed);
         if (!log->vote.flying)
             continue;
         log->vote.flying = false;
@@ -283,6 +329,9 @@ void leat_storage_vote(struct leat_storage *storage, uint32_t index, uint32_t te
     struct log *log = &storage->logs[index];
     if (storage->fenced)
         return;
+    if (voted_for == LEAT_VOTED_RETIRED && term == log->vote.term &&
+        log->vote.voted_for != LEAT_VOTED_NONE)
+        voted_for = log->vote.voted_for;
     LEAT_ASSERT(term >= log->vote.term); /* R2 */
     LEAT_ASSERT(term > log->vote.term || log->vote.voted_for == LEAT_VOTED_NONE ||
                 log->vote.voted_for == voted_for); /* R3 */
@@ -294,26 +343,56 @@ void leat_storage_vote(struct leat_storage *storage, uint32_t index, uint32_t te
     log->vote.wanted = true;
 }
 
-void leat_storage_pin_peer(struct leat_storage *storage, const struct leat_peer_pin *pin)
+void leat_storage_set_replica(struct leat_storage *storage, uint32_t index,
+                              const struct leat_vote_replica *replica)
 {
-    unsigned i = 0;
-    while (i < storage->votes.pin_count && storage->votes.pins[i].node_id != pin->node_id)
-        i++;
-    LEAT_ASSERT(i < LEAT_MEMBERS_MAX);
-    if (i == storage->votes.pin_count)
-        storage->votes.pin_count++;
-    else if (memcmp(&storage->votes.pins[i], pin, sizeof(*pin)) == 0)
-        return;
-    storage->votes.pins[i] = *pin;
+    LEAT_ASSERT(leat_storage_log_exists(storage, index));
+    storage->logs[index].vote.replica = *replica;
+}
+
+static void pins_change(struct leat_storage *storage)
+{
     if (!storage->votes.pins_changed)
         storage->votes.pins_changed_ns = storage->seen_ns;
     storage->votes.pins_changed = true;
 }
 
+uint32_t leat_storage_pinned_nodes(const struct leat_storage *storage, uint32_t *ret_node_ids)
+{
+    for (unsigned i = 0; i < storage->votes.pin_count; i++)
+        ret_node_ids[i] = storage->votes.pins[i].node_id;
+    return storage->votes.pin_count;
+}
+
+void leat_storage_unpin_peer(struct leat_storage *storage, uint32_t node_id)
+{
+    for (unsigned i = 0; i < storage->votes.pin_count; i++) {
+        if (storage->votes.pins[i].node_id != node_id)
+            continue;
+        storage->votes.pins[i] = storage->votes.pins[--storage->votes.pin_count];
+        pins_change(storage);
+        return;
+    }
+}
+
+void leat_storage_pin_peer(struct leat_storage *storage, const struct leat_peer_pin *pin)
+{
+    unsigned i = 0;
+    while (i < storage->votes.pin_count && storage->votes.pins[i].node_id != pin->node_id)
+        i++;
+    LEAT_ASSERT(i < LEAT_NODES_MAX);
+    if (i == storage->votes.pin_count)
+        storage->votes.pin_count++;
+    else if (memcmp(&storage->votes.pins[i], pin, sizeof(*pin)) == 0)
+        return;
+    storage->votes.pins[i] = *pin;
+    pins_change(storage);
+}
+
 static const struct leat_peer_pin *pin_of(const struct leat_peer_pin *pins, unsigned count,
                                           uint32_t node_id)
 {
-    LEAT_ASSERT(count <= LEAT_MEMBERS_MAX);
+    LEAT_ASSERT(count <= LEAT_NODES_MAX);
     for (unsigned i = 0; i < count; i++) {
         if (pins[i].node_id == node_id)
             return &pins[i];

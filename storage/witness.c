@@ -140,7 +140,7 @@ static bool segment_continues(struct leat_storage *storage, struct log *log)
     uint64_t room = leat_segment_room(&log->shape, found->end_pos);
     const struct leat_frame *frame =
         (const void *)(storage->segment_buffer + (found->end_pos - begin_pos));
-    if (room < sizeof(*frame) ||
+    if (found->end_pos % LEAT_FRAME_ALIGN != 0 || room < sizeof(*frame) ||
         overlay_read(storage, log, storage->segment_buffer, begin_pos,
                      block_end(found->end_pos + sizeof(*frame)), &missing_pos) != LEAT_OK)
         return false;

@@ -102,9 +102,8 @@ static void configure(unsigned index)
 static void boot(unsigned index)
 {
     char error[512];
-    struct node_worker *worker = aligned_alloc(128, (sizeof(*worker) + 127) & ~127ul);
+    struct node_worker *worker = worker_new();
     LEAT_ASSERT(worker);
-    memset(worker, 0, sizeof(*worker));
     worker->env.config = &node.configs[index];
     worker->env.out = &node.out[index];
     must(leat_uuid_random(&worker->env.instance), "instance");

@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "catalogue.h"
+#include "directory.h"
 
 struct node_access_row {
     uint32_t log_id;
@@ -23,6 +23,7 @@ struct node_access_table {
     _Atomic uint64_t version; /* 0: nothing was told yet */
     uint32_t count;
     struct node_access_row rows[LEAT_LOGS_MAX]; /* by id */
+    struct node_directory_table nodes;          /* has a version of its own */
 };
 
 /* Worker 0. */

@@ -59,16 +59,39 @@ void catalogue_load(struct node_catalogue *catalogue, const struct leat_catalogu
     memcpy(catalogue->rows, rows, count * sizeof(*rows));
 }
 
+void catalogue_load_nodes(struct node_catalogue *catalogue, const struct leat_base *base)
+{
+    size_t placements_bytes = catalogue->count * sizeof(catalogue->placements[0]);
+    catalogue->feature_level = base->nodes ? base->head->feature_level : 0;
+    catalogue->last_node_id = base->nodes ? base->head->last_node_id : 0;
+    if (!base->nodes) {
+        memset(catalogue->nodes, 0, sizeof(catalogue->nodes));
+        memset(catalogue->placements, 0, placements_bytes);
+        return;
+    }
+    memcpy(catalogue->nodes, base->nodes, sizeof(catalogue->nodes));
+    memcpy(catalogue->placements, base->placements, placements_bytes);
+}
+
+void catalogue_copy(struct node_catalogue *to, const struct node_catalogue *from)
+{
+    memcpy(to, from, offsetof(struct node_catalogue, rows) + from->count * sizeof(from->rows[0]));
+    memcpy(to->placements, from->placements, from->count * sizeof(from->placements[0]));
+}
+
 /* ---- applying ---- */
 
 static void row_remove(struct node_catalogue *catalogue, uint32_t place)
 {
     memmove(&catalogue->rows[place], &catalogue->rows[place + 1],
             (catalogue->count - place - 1) * sizeof(catalogue->rows[0]));
+    memmove(&catalogue->placements[place], &catalogue->placements[place + 1],
+            (catalogue->count - place - 1) * sizeof(catalogue->placements[0]));
     catalogue->count--;
 }
 
-static int apply_create(struct node_catalogue *catalogue, const struct leat_catalogue_row *row)
+int catalogue_add(struct node_catalogue *catalogue, const struct leat_catalogue_row *row,
+                  const struct leat_placement_row *placement)
 {
     uint32_t last = catalogue->count;
     if (catalogue->count > 0 && row->log_id <= catalogue_last_id(catalogue))
@@ -80,6 +103,7 @@ static int apply_create(struct node_catalogue *catalogue, const struct leat_cata
     if (last == LEAT_LOGS_MAX)
         return LEAT_ECORRUPT;
     catalogue->rows[last] = *row;
+    catalogue->placements[last] = *placement;
     catalogue->count = last + 1;
     return LEAT_OK;
 }
@@ -87,13 +111,16 @@ static int apply_create(struct node_catalogue *catalogue, const struct leat_cata
 int catalogue_apply(struct node_catalogue *catalogue, const struct leat_catalogue_payload *payload)
 {
     const struct leat_catalogue_row *row = &payload->row;
-    if (payload->operation == LEAT_CATALOGUE_CREATE)
-        return apply_create(catalogue, row);
+    static const struct leat_placement_row no_placement;
+    if (payload->operation == LEAT_CATALOGUE_CREATE) /* from level 2 on, a CLUSTER frame creates */
+        return catalogue->feature_level == 0 ? catalogue_add(catalogue, row, &no_placement)
+                                             : LEAT_ECORRUPT;
     if (!catalogue_find(catalogue, row->log_id))
         return LEAT_ECORRUPT;
     uint32_t place = row_place(catalogue, row->log_id);
     switch (payload->operation) {
     case LEAT_CATALOGUE_DELETE:
+        catalogue->placements[place] = no_placement;
         if (place == catalogue->count - 1)
             catalogue->rows[place].flags |= LEAT_CATALOGUE_DELETED;
         else

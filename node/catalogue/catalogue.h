@@ -17,7 +17,11 @@
 
 struct node_catalogue {
     uint32_t count;
+    uint32_t feature_level; /* 0 until it is raised; the node table counts from then on */
+    uint32_t last_node_id;
+    struct leat_node_row nodes[LEAT_NODES_MAX];
     struct leat_catalogue_row rows[LEAT_LOGS_MAX];
+    struct leat_placement_row placements[LEAT_LOGS_MAX]; /* of rows[]; zero where a row has none */
 };
 
 /* What a leader holds against a change beyond the catalogue itself. */
@@ -34,6 +38,14 @@ struct node_catalogue_limits {
 
 void catalogue_load(struct node_catalogue *catalogue, const struct leat_catalogue_row *rows,
                     uint32_t count);
+
+/* Takes the node table and the placements from a BASE frame, after its rows. */
+void catalogue_load_nodes(struct node_catalogue *catalogue, const struct leat_base *base);
+/* Copies only the rows that are in use. */
+void catalogue_copy(struct node_catalogue *to, const struct node_catalogue *from);
+/* A new log. Returns 0 or LEAT_ECORRUPT. */
+int catalogue_add(struct node_catalogue *catalogue, const struct leat_catalogue_row *row,
+                  const struct leat_placement_row *placement);
 
 /* Goes over one committed or sealed CATALOGUE frame. Returns 0, or LEAT_ECORRUPT when it does not
  * fit: a correct leader never writes such a frame. */

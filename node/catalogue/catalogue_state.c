@@ -9,6 +9,7 @@
 void catalogue_changed(struct catalogue_state *state)
 {
     access_publish(state->access, state->committed);
+    directory_publish(&state->access->nodes, state->committed);
     state->version++;
 }
 

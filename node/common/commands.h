@@ -54,7 +54,8 @@ struct node_user {
 struct node_rings {
     struct leat_uuid client;
     struct node_user user;
-    uint32_t slot; /* the worker's, set on ATTACH */
+    uint32_t slot;       /* the worker's, set on ATTACH */
+    uint32_t connection; /* its index at the control thread: unique in the node */
     uint64_t ring_bytes;
     uint64_t completion_count;
     struct leat_ring_client *shared; /* client region */
@@ -84,6 +85,7 @@ static inline uint32_t node_client_uid(const struct leat_uuid *client)
 }
 
 struct node_log;
+struct log_placement;
 struct node_status;
 struct node_catalogue;
 
@@ -103,9 +105,10 @@ enum node_command_kind {
     NODE_COMMAND_CHANGE,     /* worker 0: change, uid; done when it is made, ret_position: log id */
     NODE_COMMAND_CATALOGUE,  /* worker 0: catalogue is filled */
     NODE_COMMAND_LOG_CREATE, /* log, made by the lifecycle thread: done when it runs */
-    NODE_COMMAND_LOG_CONFIGURE, /* log_id, change.row: its retention */
+    NODE_COMMAND_LOG_CONFIGURE, /* log_id, change.row: its retention; placement */
     NODE_COMMAND_LOG_DELETE,    /* log_id -> log, unused by the worker from done on */
     NODE_COMMAND_SESSION_CLOSE, /* log_id, client */
+    NODE_COMMAND_MIRROR_DELETE, /* as LOG_DELETE, but refused if the log is no idle mirror */
 };
 
 /* A command's result that is not one: it is done later. */
@@ -131,6 +134,9 @@ struct node_command {
     struct node_rings *rings;
     struct leat_uuid client;
     struct leat_catalogue_payload change;
+    struct leat_cluster_request cluster;       /* CHANGE; operation 0: `change` is all */
+    const struct log_placement *placement;     /* LOG_CREATE, LOG_CONFIGURE */
+    const struct leat_placement_row *founding; /* LOG_CREATE; NULL below feature level 2 */
     struct node_log *log;
     struct node_status *status;
     struct node_catalogue *catalogue;

@@ -163,6 +163,7 @@ static bool serve_attach(struct node_control *control, struct control_connection
                         &connection->rings, &descriptors);
     if (rc != LEAT_OK)
         return reply_error(control, connection, rc, "the rings could not be created");
+    connection->rings->connection = (uint32_t)(connection - control->connections);
     connection->client_region = descriptors.client_region;
     connection->ring_memory_bytes = memory;
     connection->worker = request->log_id % control->config->worker_count;
@@ -195,8 +196,10 @@ static bool push_command(struct node_control *control, struct control_connection
     command->log_id = request->log_id;
     command->node_id = request->node_id;
     command->position = request->position;
-    command->rings = connection->rings;
+    command->rings = connection->attached || kind == NODE_COMMAND_ATTACH ? connection->rings : NULL;
     command->change = request->change;
+    if (request->kind == LEAT_CONTROL_CLUSTER) /* serve_request() has the longer struct */
+        command->cluster = ((const struct leat_control_cluster *)(const void *)request)->cluster;
     command->client = request->client;
     command->uid = connection->user.operates ? NODE_ADMIN_OPERATOR : connection->user.uid;
     command->user = &connection->user;
@@ -292,6 +295,21 @@ static bool serve_events(struct node_control *control, struct control_connection
     return reply_send(control, connection, &reply);
 }
 
+/* The operations above CREATE are the nodes' own. */
+static bool serve_cluster(struct node_control *control, struct control_connection *connection,
+                          const struct leat_control_cluster *request)
+{
+    uint32_t operation = request->cluster.operation;
+    bool creates = operation == LEAT_CLUSTER_CREATE;
+    if (operation == 0 || operation > LEAT_CLUSTER_CREATE ||
+        leat_uuid_is_zero(&request->head.change.request) ||
+        request->head.change.operation != (creates ? LEAT_CATALOGUE_CREATE : 0))
+        return refuse(control, connection, LEAT_EINVAL, "unknown cluster operation");
+    if (!creates && !connection->user.operates)
+        return refuse(control, connection, LEAT_EPERM, "only the node's user or root may do this");
+    return push_command(control, connection, NODE_COMMAND_CHANGE, &request->head);
+}
+
 static bool serve_checked(struct node_control *control, struct control_connection *connection,
                           const struct leat_control_request *request)
 {
@@ -319,6 +337,8 @@ static bool serve_checked(struct node_control *control, struct control_connectio
         return push_command(control, connection, NODE_COMMAND_TAIL, request);
     case LEAT_CONTROL_CHANGE: /* whose log it may be, the leader judges */
         return push_command(control, connection, NODE_COMMAND_CHANGE, request);
+    case LEAT_CONTROL_CLUSTER:
+        return serve_cluster(control, connection, (const void *)request);
     case LEAT_CONTROL_SESSION_CLOSE: /* the worker checks access */
         return push_command(control, connection, NODE_COMMAND_SESSION_CLOSE, request);
     case LEAT_CONTROL_STATUS:
@@ -341,8 +361,8 @@ static bool serve_checked(struct node_control *control, struct control_connectio
 bool serve_request(struct node_control *control, struct control_connection *connection)
 {
     struct {
-        struct leat_control_request request;
-        char more; /* a packet that reaches it is too long */
+        struct leat_control_cluster request; /* the longest */
+        char more;                           /* a packet that reaches it is too long */
     } packet;
     LEAT_ASSERT(connection->state == CONTROL_IDLE);
     memset(&packet, 0, sizeof(packet));
@@ -353,8 +373,10 @@ bool serve_request(struct node_control *control, struct control_connection *conn
     if (length == 0)
         return false;
     connection->heard_ns = control->now_ns;
-    const struct leat_control_request *request = &packet.request;
-    bool whole = length == (ssize_t)sizeof(*request) && request->magic == LEAT_CONTROL_MAGIC;
+    const struct leat_control_request *request = &packet.request.head;
+    size_t bytes =
+        request->kind == LEAT_CONTROL_CLUSTER ? sizeof(packet.request) : sizeof(*request);
+    bool whole = length == (ssize_t)bytes && request->magic == LEAT_CONTROL_MAGIC;
     connection->kind = whole ? request->kind : 0;
     if (!whole) {
         refuse(control, connection, LEAT_EPROTO, "malformed request");

@@ -33,7 +33,7 @@ struct node_status_log {
         uint32_t node_id;
         bool matched, amnesiac, damaged;
         uint64_t memory_pos, durable_pos;
-    } peers[LEAT_MEMBERS_MAX];
+    } peers[LEAT_HOLDERS_MAX];
 };
 
 struct node_status_session {
@@ -71,7 +71,7 @@ struct node_status {
         uint32_t worker_count;
         uint64_t incarnation, heard_ago_ns;
         uint32_t mark; /* the newest of this node's that is known to be on its disk (marks.c) */
-    } peers[LEAT_MEMBERS_MAX];
+    } peers[LEAT_NODES_MAX];
     uint32_t worker_count;
     struct node_status_worker workers[LEAT_WORKERS_MAX];
     uint32_t log_count;

@@ -269,6 +269,7 @@ void log_nak(struct node_log *log, uint64_t now_ns)
         .from = log->core.config.self,
         .to = log->core.leader,
         .term = log->core.term,
+        .from_name = log->core.name,
         .from_incarnation = log->core.incarnation,
         .to_incarnation = log->core.leader_incarnation,
         .begin_pos = begin,

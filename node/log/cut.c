@@ -55,8 +55,13 @@ enum log_cut_result log_cut(struct node_log *log, const struct leat_core_effects
         return LOG_CUT_RESET;
     }
     struct leat_chain chain = log->applied;
-    while (chain.position < position)
-        chain_step(log, &chain, log_frame(log, chain.position));
+    log_use_config(log, &log->committed.config, chain.position); /* MB1 */
+    while (chain.position < position) {
+        const struct leat_frame *frame = log_frame(log, chain.position);
+        if (leat_frame_type(frame) == LEAT_FRAME_CONFIG)
+            log_note_config(log, chain.position, frame, frame + 1);
+        chain_step(log, &chain, frame);
+    }
     LEAT_ASSERT(chain.position == position);
     log->chain = chain;
     bool was_completed = log->completed.position > position;

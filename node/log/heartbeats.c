@@ -42,7 +42,8 @@ void heartbeat_catch_up(struct node_log *log)
     }
     if (core->role != LEAT_LEADER)
         return; /* only a leader asks who hears it */
-    for (unsigned i = 0; i < log->peers->count; i++) {
+    for (uint64_t left = core->followers; left != 0;) {
+        unsigned i = log->peers->of_member[leat_member_take(&left)];
         uint64_t answered_ns = peers_link(log->peers, i, log->id)->answered_ns;
         if (answered_ns > core->peers[log->peers->all[i].member].heard_ns)
             log_hears(log, LEAT_INPUT_PEER_ALIVE, i, 0, answered_ns);
@@ -93,7 +94,7 @@ void heartbeat_update_led(struct log_table *logs)
     heartbeat_catch_up_all(
         logs); /* some log changed its role: who follows whom is to be seen anew */
     for (unsigned i = 0; i < logs->peers->count; i++) {
-        for (unsigned other = 0; other < LEAT_WORKERS_MAX; other++)
+        for (unsigned other = 0; other < logs->peers->all[i].worker_count; other++)
             logs->peers->all[i].links[other].agreed = false;
     }
     for (uint32_t i = 0; i < logs->count; i++) {
@@ -102,6 +103,7 @@ void heartbeat_update_led(struct log_table *logs)
             logs->led[count++] = (struct leat_wire_led){log->id, log->core.term};
     }
     logs->led_changed = false;
+    logs->links_due_ns = 0;
     logs->led_counter++;
     logs->led_count = count;
     logs->led_hash = leat_crc32c(0, logs->led, count * sizeof(logs->led[0]));
@@ -259,6 +261,8 @@ void heartbeat_take(struct log_table *logs, unsigned index, const struct leat_wi
     if (!peers_take_once(logs->peers, link, view->header))
         return;
     link->heard_ns = logs->env->now_ns;
+    if (link->told_counter != heartbeat->heard_counter)
+        logs->links_due_ns = 0;
     link->told_counter = heartbeat->heard_counter;
     link->no_space = (heartbeat->flags & LEAT_HEARTBEAT_NO_SPACE) != 0;
     marks_hear(logs->peers, index, other, heartbeat);

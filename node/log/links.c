@@ -20,10 +20,13 @@ void peers_send(struct node_log *log, unsigned peer, unsigned kind, const void *
 }
 
 /* How far the replica answers for its disk. An uncertain one may have lost its newest journal
- * records and admits it (U1), so a peer must not take it for a restored copy. */
-static uint64_t links_durable_high(const struct leat_core *core)
+ * records and admits it (U1), so a peer must not take it for a restored copy. A copy of log 1
+ * that is not a founder's may have been deleted and created again. */
+static uint64_t links_durable_high(const struct leat_core *core, uint32_t log_id)
 {
     if (core->uncertain)
+        return UINT64_MAX;
+    if (log_id != 0 && core->name != LEAT_NAME_FOUNDER)
         return UINT64_MAX;
     return core->damaged ? core->claim_end : core->durable_pos;
 }
@@ -36,7 +39,7 @@ static struct hello_logs links_own(const struct log_table *logs)
         if (!log)
             continue;
         own.is_here[id] = true;
-        own.durable_high[id] = links_durable_high(&log->core);
+        own.durable_high[id] = links_durable_high(&log->core, id);
         own.genesis_crc[id] = logs->genesis_crc[id];
     }
     return own;
@@ -57,6 +60,7 @@ bool peers_take_hello(struct log_table *logs, unsigned index, const struct leat_
     struct hello_logs own = links_own(logs);
     if (!peers_judge_hello(logs->peers, &own, index, view))
         return false;
+    logs->links_due_ns = 0;
     if (peer->worker_count != view->header->worker_count)
         heartbeat_catch_up_all(logs); /* logs look at other links from here on */
     peer->worker_count = view->header->worker_count;
@@ -133,7 +137,12 @@ static uint64_t link_deadline_ns(const struct log_table *logs, const struct node
 
 uint64_t links_deadline_ns(const struct log_table *logs)
 {
-    uint64_t due_ns = logs->led_changed ? 0 : UINT64_MAX;
+    return logs->led_changed ? 0 : logs->links_due_ns;
+}
+
+static uint64_t links_next_ns(const struct log_table *logs)
+{
+    uint64_t due_ns = UINT64_MAX;
     for (unsigned i = 0; i < logs->peers->count; i++) {
         const struct node_peer *peer = &logs->peers->all[i];
         for (unsigned other = 0; other == 0 || other < peer->worker_count; other++) {
@@ -169,6 +178,8 @@ static void peers_tick_link(struct log_table *logs, unsigned index, unsigned oth
 void peers_tick(struct log_table *logs)
 {
     heartbeat_update_led(logs);
+    if (logs->env->now_ns < logs->links_due_ns && logs->prompted_ns != logs->env->now_ns)
+        return;
     for (unsigned i = 0; i < logs->peers->count; i++) {
         unsigned count = logs->peers->all[i].worker_count ? logs->peers->all[i].worker_count : 1;
         for (unsigned other = 0; other < count; other++) {
@@ -176,6 +187,7 @@ void peers_tick(struct log_table *logs)
                 peers_tick_link(logs, i, other);
         }
     }
+    logs->links_due_ns = links_next_ns(logs);
 }
 
 static uint64_t links_newest_time(const struct log_table *logs)
@@ -191,9 +203,12 @@ static uint64_t links_newest_time(const struct log_table *logs)
 /* Not inlined: it is rare, and would make every pass longer. */
 __attribute__((noinline)) void links_probe(struct log_table *logs, uint64_t wall_ns)
 {
+    peers_follow_table(logs->peers, &logs->catalogue->access->nodes, false);
+    logs_follow_peers(logs);
+    balance_tick(logs);
     if (logs->peers->clock.member_count == 0)
         peers_begin_clock(logs->peers, links_newest_time(logs));
-    else if (logs->peers->count > 0 && logs->peers->clock.state != LEAT_CLOCK_CONFIRMED)
+    else if (logs->peers->cluster_size > 1 && logs->peers->clock.state != LEAT_CLOCK_CONFIRMED)
         logs->peers->clock.floor_ns = links_newest_time(logs); /* the logs may have caught up */
     peers_probe(logs->peers, wall_ns);
 }

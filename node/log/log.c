@@ -18,7 +18,8 @@
 /* Housekeeping frames repeat the log time before them, so a segment is as old as its records. */
 #define LOG_UNTIMED_TYPES                                                                          \
     (1u << LEAT_FRAME_BASE | 1u << LEAT_FRAME_PAD | 1u << LEAT_FRAME_TERM |                        \
-     1u << LEAT_FRAME_TRIM | 1u << LEAT_FRAME_SESSION_CLOSE | 1u << LEAT_FRAME_SESSION_OPEN)
+     1u << LEAT_FRAME_TRIM | 1u << LEAT_FRAME_SESSION_CLOSE | 1u << LEAT_FRAME_SESSION_OPEN |      \
+     1u << LEAT_FRAME_CONFIG)
 
 uint64_t log_needed_from(struct node_log *log)
 {
@@ -33,20 +34,40 @@ uint64_t log_needed_from(struct node_log *log)
 
 /* ---- base frames ---- */
 
-/* How much a base frame holds beside the members. */
-static void base_count(const struct node_log *log, const struct leat_sessions *sessions,
+/* How much a base frame holds beside the members, and so its version. */
+static void base_count(const struct node_log *log, const struct replicated_state *state,
                        const struct node_catalogue *catalogue, struct leat_base_head *head)
 {
+    const struct leat_sessions *sessions = state->sessions;
+    head->feature_level = log->id == 0 ? catalogue->feature_level : 0;
+    head->last_node_id = log->id == 0 ? catalogue->last_node_id : 0;
+    head->config_epoch = state->config.epoch;
+    head->version = state->config.epoch > 1 || head->last_node_id != 0
+                        ? LEAT_BASE_VERSION_MEMBERSHIP
+                        : LEAT_BASE_VERSION;
     head->session_count = (uint16_t)sessions->count;
     head->closed_count = (uint16_t)leat_sessions_closed_known(sessions);
     head->catalogue_count = log->id == 0 ? (uint16_t)catalogue->count : 0;
 }
 
-static uint32_t base_payload(struct node_log *log, const struct leat_chain *chain,
-                             const struct leat_sessions *sessions,
-                             const struct node_catalogue *catalogue, uint64_t trim_pos,
-                             uint64_t fence_epoch)
+/* MB11 */
+static void base_membership(const struct leat_base_head *head, const struct replicated_state *state,
+                            const struct node_catalogue *catalogue, uint8_t *to)
 {
+    memcpy(to, &state->config, sizeof(state->config));
+    if (head->log_id != 0)
+        return;
+    to += sizeof(state->config);
+    memcpy(to, catalogue->nodes, sizeof(catalogue->nodes));
+    memcpy(to + sizeof(catalogue->nodes), catalogue->placements,
+           head->catalogue_count * sizeof(catalogue->placements[0]));
+}
+
+static uint32_t base_payload(struct node_log *log, const struct leat_chain *chain,
+                             const struct replicated_state *state,
+                             const struct node_catalogue *catalogue)
+{
+    const struct leat_sessions *sessions = state->sessions;
     uint8_t *to = log->table->base_scratch;
     struct leat_base_head *head = (struct leat_base_head *)to;
     *head = log->genesis.head;
@@ -56,10 +77,10 @@ static uint32_t base_payload(struct node_log *log, const struct leat_chain *chai
     head->run_first_pos = chain->run_first_pos;
     head->run_term = chain->term;
     head->chain_crc = chain->crc;
-    head->trim_pos = trim_pos;
-    head->fence_epoch = fence_epoch;
+    head->trim_pos = state->trim_pos;
+    head->fence_epoch = state->fence_epoch;
     head->closed_unknown_pos = sessions->closed_unknown_pos;
-    base_count(log, sessions, catalogue, head);
+    base_count(log, state, catalogue, head);
     uint8_t *rest = to + sizeof(*head);
     memcpy(rest, log->genesis.members, head->member_count * sizeof(log->genesis.members[0]));
     rest += head->member_count * sizeof(log->genesis.members[0]);
@@ -69,6 +90,9 @@ static uint32_t base_payload(struct node_log *log, const struct leat_chain *chai
     rest += head->closed_count * sizeof(struct leat_session_closed);
     if (head->catalogue_count > 0) /* else there is none: worker 0 alone has it */
         memcpy(rest, catalogue->rows, head->catalogue_count * sizeof(catalogue->rows[0]));
+    if (head->version == LEAT_BASE_VERSION_MEMBERSHIP)
+        base_membership(head, state, catalogue,
+                        rest + head->catalogue_count * sizeof(catalogue->rows[0]));
     return leat_base_payload_bytes(head);
 }
 
@@ -81,8 +105,11 @@ void log_load_base(struct node_log *log, const struct leat_chain *chain, const v
     if (log->id == 0) {
         catalogue_load(log->table->catalogue->committed, base.catalogue,
                        base.head->catalogue_count);
+        catalogue_load_nodes(log->table->catalogue->committed, &base);
         catalogue_changed(log->table->catalogue);
     }
+    log->committed.config = log_config_of_base(&base);
+    log_use_config(log, &log->committed.config, chain->position);
     log->committed.trim_pos = base.head->trim_pos;
     log->committed.fence_epoch = base.head->fence_epoch;
     log->chain = *chain;
@@ -93,8 +120,7 @@ void log_load_base(struct node_log *log, const struct leat_chain *chain, const v
 bool log_base_matches(struct node_log *log, const struct leat_frame *frame)
 {
     uint32_t bytes =
-        base_payload(log, &log->applied, log->committed.sessions, log->table->catalogue->committed,
-                     log->committed.trim_pos, log->committed.fence_epoch);
+        base_payload(log, &log->applied, &log->committed, log->table->catalogue->committed);
     return bytes == frame->length_bytes - LEAT_FRAME_HEADER_BYTES &&
            memcmp(log->table->base_scratch, frame + 1, bytes) == 0;
 }
@@ -104,11 +130,21 @@ bool log_base_matches(struct node_log *log, const struct leat_frame *frame)
 /* What is kept as of the log's end, beside the sessions. */
 static void log_note_tail(struct node_log *log, const struct leat_frame *frame, const void *payload)
 {
+    if (leat_frame_type(frame) == LEAT_FRAME_RECORD)
+        return;
     if (leat_frame_type(frame) == LEAT_FRAME_TRIM)
         memcpy(&log->tail.trim_pos, payload, sizeof(log->tail.trim_pos));
     else if (leat_frame_type(frame) == LEAT_FRAME_FENCE)
         memcpy(&log->tail.fence_epoch, payload, sizeof(log->tail.fence_epoch));
-    else if (leat_frame_type(frame) == LEAT_FRAME_CATALOGUE) {
+    else if (leat_frame_type(frame) == LEAT_FRAME_CONFIG)
+        memcpy(&log->tail.config, payload, sizeof(log->tail.config));
+    else if (leat_frame_type(frame) == LEAT_FRAME_CLUSTER) {
+        const struct leat_cluster_payload *change = payload;
+        int rc = catalogue_apply_cluster(log->table->catalogue->tail, change);
+        LEAT_ASSERT(rc == LEAT_OK); /* judged before it was sealed */
+        if (!leat_uuid_is_zero(&change->request))
+            catalogue_note_request(log->table->catalogue, &change->request, log->core.term, false);
+    } else if (leat_frame_type(frame) == LEAT_FRAME_CATALOGUE) {
         int rc = catalogue_apply(log->table->catalogue->tail, payload);
         LEAT_ASSERT(rc == LEAT_OK); /* judged before it was sealed */
         const struct leat_catalogue_payload *change = payload;
@@ -152,6 +188,8 @@ void log_note_frame(struct node_log *log, uint64_t position, const struct leat_f
     node_arena_hint(&log->arena, position);
     if (leat_frame_type(frame) == LEAT_FRAME_RECORD)
         return;
+    if (leat_frame_type(frame) == LEAT_FRAME_CONFIG)
+        log_note_config(log, position, frame, payload);
     if (leat_frame_type(frame) == LEAT_FRAME_BASE)
         log->retention.newest_base = (struct leat_chain){
             .position = position, .next_offset = frame->offset, .last_time_ns = frame->time_ns};
@@ -167,8 +205,7 @@ void log_note_frame(struct node_log *log, uint64_t position, const struct leat_f
 
 static void log_seal_base(struct node_log *log)
 {
-    uint32_t bytes = base_payload(log, &log->chain, log->tail.sessions, log->table->catalogue->tail,
-                                  log->tail.trim_pos, log->tail.fence_epoch);
+    uint32_t bytes = base_payload(log, &log->chain, &log->tail, log->table->catalogue->tail);
     log_seal(log, LEAT_FRAME_BASE, 0, 0, log->table->base_scratch, bytes);
 }
 
@@ -181,7 +218,7 @@ static uint64_t log_append_span(const struct node_log *log, uint64_t frame_bytes
     if (!is_at_base && frame_bytes <= room)
         return frame_bytes;
     struct leat_base_head head = log->genesis.head;
-    base_count(log, log->tail.sessions, log->table->catalogue->tail, &head);
+    base_count(log, &log->tail, log->table->catalogue->tail, &head);
     return (is_at_base ? 0 : room) + LEAT_FRAME_HEADER_BYTES + leat_base_payload_bytes(&head) +
            LEAT_TERM_FRAME_BYTES + frame_bytes;
 }
@@ -192,7 +229,8 @@ int log_make_room(struct node_log *log, unsigned type, uint64_t exact, uint64_t 
     /* and what a frame at a segment's end takes in addition */
     uint64_t frame_bytes = exact + LEAT_FRAME_ALIGN + LEAT_TERM_FRAME_BYTES;
     uint64_t end = log->chain.position + log_append_span(log, frame_bytes);
-    if (type != LEAT_FRAME_TERM && ((type != LEAT_FRAME_TRIM && end > log->leading.append_limit) ||
+    if (type != LEAT_FRAME_TERM && ((end > log->leading.append_limit && type != LEAT_FRAME_TRIM &&
+                                     type != LEAT_FRAME_CONFIG) ||
                                     end > log_arena_limit(log)))
         return LEAT_EAGAIN;
     LEAT_ASSERT(end <= log_arena_limit(log) + NODE_ARENA_RESERVE_BYTES);
@@ -243,8 +281,7 @@ static void core_step_at(struct node_log *log, enum leat_input_kind kind, uint64
 void log_tell_leadership(struct node_log *log)
 {
     const struct leat_core *core = &log->core;
-    uint32_t leader =
-        core->leader == LEAT_CORE_NOBODY ? 0 : log->env->config->nodes[core->leader].id;
+    uint32_t leader = peers_node_id(log->peers, core->leader);
     enum leat_arena_role role = core->role == LEAT_LEADER     ? LEAT_ARENA_LEADER
                                 : core->role == LEAT_FOLLOWER ? LEAT_ARENA_FOLLOWER
                                                               : LEAT_ARENA_CANDIDATE;
@@ -291,8 +328,9 @@ void log_rebuild_tail(struct node_log *log)
     *log->tail.sessions = *log->committed.sessions;
     log->tail.trim_pos = log->committed.trim_pos;
     log->tail.fence_epoch = log->committed.fence_epoch;
+    log->tail.config = log->committed.config;
     if (log->id == 0)
-        *log->table->catalogue->tail = *log->table->catalogue->committed;
+        catalogue_copy(log->table->catalogue->tail, log->table->catalogue->committed);
     while (chain.position < log->chain.position) {
         const struct leat_frame *frame = log_frame(log, chain.position);
         int rc = leat_sessions_apply(log->tail.sessions, chain.position, frame, frame + 1);
@@ -327,34 +365,29 @@ bool log_has_no_space(const struct node_log *log)
     if (!leat_core_may_append(&log->core) || log->core.commit_d == log->chain.position ||
         log->env->now_ns - log->leading.commit_moved_ns <= LOG_NO_SPACE_NS)
         return false;
-    uint32_t full = leat_storage_is_full(log->env->storage), have_room = !full;
-    for (uint32_t i = 0; i < log->peers->count; i++) {
-        const struct node_link *link = peers_link(log->peers, i, log->id);
+    const struct leat_core *core = &log->core;
+    uint32_t full = leat_storage_is_full(log->env->storage);
+    uint32_t have_room = !full && (core->voters.mask >> core->config.self & 1);
+    for (uint64_t left = core->voters.mask & core->followers; left != 0;) {
+        const struct node_link *link =
+            peers_link(log->peers, log->peers->of_member[leat_member_take(&left)], log->id);
         bool hears = log->env->now_ns - link->heard_ns < log->env->config->election_max_ns;
         full += hears && link->no_space;
         have_room += hears && !link->no_space;
     }
-    return full > 0 && have_room < leat_quorum_size(log->peers->count + 1);
+    return full > 0 && have_room < leat_quorum_size(core->voters.count);
 }
 
 /* ---- handing over ---- */
 
 int log_best_follower(const struct node_log *log)
 {
-    const struct leat_core *core = &log->core;
-    int best = -1;
-    for (int i = 0; i < core->config.member_count; i++) {
-        if (i != core->config.self && core->peers[i].matched &&
-            core->now_ns - core->peers[i].heard_ns < core->config.election_min_ns &&
-            (best < 0 || core->peers[i].memory_pos > core->peers[best].memory_pos))
-            best = i;
-    }
-    return best;
+    return leat_core_best_voter(&log->core, UINT64_MAX);
 }
 
 void log_transfer(struct node_log *log, int member)
 {
-    LEAT_ASSERT(member >= 0 && member < log->core.config.member_count);
+    LEAT_ASSERT(member >= 0 && member < (int)LEAT_NODES_MAX);
     struct leat_core_input input = {
         .kind = LEAT_INPUT_TRANSFER, .peer = (uint8_t)member, .now_ns = log->env->now_ns};
     leat_core_step(&log->core, &input);

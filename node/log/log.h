@@ -5,6 +5,7 @@
  *
  *   arena.c     the tmpfs file: open, judge (W4), publish
  *   log.c       what a frame does to the state: append, base frames
+ *   members.c   its configuration; reconfigure.c changes it
  *   cut.c       truncation
  *   log_client.c what clients want appended: judged, and laid into frames
  *   assemble.c  a follower's half: bytes in any order to verified frames, NAKs
@@ -17,6 +18,7 @@
 #ifndef LEAT_NODE_LOG_H
 #define LEAT_NODE_LOG_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -29,6 +31,7 @@
 #include "base/trace.h"
 #include "env.h"
 #include "history.h"
+#include "placement.h"
 #include "replication/core.h"
 #include "replication/leases.h"
 #include "replication/sessions.h"
@@ -106,9 +109,10 @@ struct node_doubt {
 /* Who asked where the log ends, at its leader (tail.c): by member, the highest question. */
 struct node_tail {
     uint64_t round; /* under way; 0: none */
-    uint32_t pending_count;
-    uint64_t pending[LEAT_MEMBERS_MAX];
-    uint64_t flying[LEAT_MEMBERS_MAX];
+    uint64_t pending_members;
+    uint64_t flying_members;
+    uint64_t pending[LEAT_NODES_MAX];
+    uint64_t flying[LEAT_NODES_MAX];
 };
 
 /* Retention's checkpoints of the committed end: four per retention age (retention.c). */
@@ -152,6 +156,21 @@ struct replicated_state {
     struct leat_sessions *sessions;
     uint64_t trim_pos;
     uint64_t fence_epoch; /* writers of a lower epoch are shut out */
+    struct leat_log_config config;
+};
+
+/* Who replicates the log, and who should. */
+struct log_group {
+    bool changes; /* a leader has something to do in reconfigure.c */
+    uint64_t
+        config_end; /* of the frame that `config` is from, or a position above that is committed */
+    struct leat_log_config config; /* the newest in the log (MB1) */
+    struct log_placement placement;
+    /* For the lifecycle thread: the placement whose final configuration is committed, and when the
+     * last client left (0: one is there). */
+    _Atomic uint32_t settled_version;
+    _Atomic uint64_t unused_ns;
+    uint64_t users[NODE_CLIENTS_MAX / 64]; /* attached clients that opened the log, by connection */
 };
 
 /* What only a leader uses. */
@@ -164,6 +183,7 @@ struct log_leading {
     uint64_t outrun_ns;       /* when the others had committed that; 0: not yet */
     uint64_t transfer_request; /* the last that began a transfer here, */
     uint32_t transfer_tries;   /* and how often */
+    uint64_t preferred_ns;     /* since when the preferred leader could take over; 0: it cannot */
     struct node_tail tail_asked;
 };
 
@@ -216,8 +236,8 @@ struct node_log {
     bool active;            /* in the worker's list of logs to be gone over in this pass */
     bool accepts_replicated;
     bool tail_is_valid;
-    bool installing; /* reset to a base whose frame has not come yet: the chains are not known */
-    bool may_send;   /* false: nothing of `sends` is to be sent, or being read */
+    bool installing;  /* reset to a base whose frame has not come yet: the chains are not known */
+    uint64_t sending; /* the members whose `sends` may have work */
     uint64_t cut_settled;    /* cut epoch that storage is done with; 0 none */
     uint64_t durable_wanted; /* somebody waits for what lies below to be durable */
     uint64_t write_asked;    /* end of the last write asked of storage */
@@ -228,13 +248,14 @@ struct node_log {
     struct leat_chain chain;     /* at the log's end: sealed or verified; a batch's end */
     struct leat_chain applied;   /* at commitD: sessions, base frames, completions */
     struct leat_chain completed; /* at commitR, or behind: completions of that level */
+    struct log_group group;
     struct log_leading leading;
     struct log_access access;
     struct log_retention retention;
     struct node_arena arena;
     struct leat_core core;
     struct node_assembler assembler;
-    struct node_send sends[LEAT_MEMBERS_MAX];
+    struct node_send sends[LEAT_NODES_MAX];
     uint64_t traced[LEAT_TRACE_POINTS]; /* how far trace.c saw it */
     struct node_log_counters counters;
     uint64_t pads[NODE_PADS]; /* by segment modulo: where its closing PAD frame lies, 0 none */
@@ -249,6 +270,14 @@ struct node_log {
     struct node_term_search search;
     struct log_admission admission;
 };
+
+/* Of log_group.unused_ns; 1: no client ever used the log. */
+static inline bool log_is_unused(uint64_t unused_ns, uint64_t now_ns,
+                                 const struct leat_config *config)
+{
+    return unused_ns == 1 ||
+           (unused_ns != 0 && now_ns >= unused_ns + config->placement.mirror_idle_ns);
+}
 
 static inline uint8_t *log_at(const struct node_log *log, uint64_t position)
 {
@@ -390,7 +419,7 @@ bool log_base_matches(struct node_log *log, const struct leat_frame *frame);
  * never find what the first ones leave. */
 uint64_t log_share(const struct node_log *log, bool here);
 void log_rebuild_tail(struct node_log *log);
-/* The follower that is furthest, by member index; -1: none has reconciled. */
+/* The voting follower that is furthest, by member index; -1: none has reconciled. */
 int log_best_follower(const struct node_log *log);
 /* Asks the core to hand leadership to a member. */
 void log_transfer(struct node_log *log, int member);
@@ -411,6 +440,22 @@ bool log_has_no_space(const struct node_log *log);
 /* A frame was sealed, verified or found at `position`. */
 void log_note_frame(struct node_log *log, uint64_t position, const struct leat_frame *frame,
                     const void *payload);
+
+/* members.c */
+struct leat_log_config log_config_of_base(const struct leat_base *base);
+/* Makes it the newest configuration. */
+void log_use_config(struct node_log *log, const struct leat_log_config *config, uint64_t end_pos);
+void log_note_config(struct node_log *log, uint64_t position, const struct leat_frame *frame,
+                     const void *payload);
+/* Tells the core the newest configuration, by the present member indexes and name. */
+void log_set_members(struct node_log *log);
+/* Takes the catalogue's placement, and the name that it gives this copy. */
+void log_place(struct node_log *log, const struct log_placement *placement);
+
+/* reconfigure.c; leader only */
+void log_reconfigure(struct node_log *log);
+void log_report_settled(struct node_log *log);
+void log_append_config(struct node_log *log, const struct leat_log_config *config);
 
 /* cut.c. The result says what the caller must do for the log's clients. */
 enum log_cut_result {
@@ -436,6 +481,7 @@ void log_send_message(struct node_log *log, const struct leat_message *message);
 void log_send_read_done(struct node_log *log, unsigned member,
                         const struct leat_storage_event *event);
 void log_send_clear(struct node_log *log);
+void log_send_forget(struct node_log *log, unsigned member);
 /* Something is still to be sent, or read to be sent. */
 bool log_send_pending(const struct node_log *log);
 

@@ -5,6 +5,7 @@
  *   worker_logs.c  its logs: by id, which are busy, which are due
  *   links.c        what the links to peers need from the logs
  *   heartbeats.c   which logs lead and who hears them, said for all at once (G4)
+ *   balance.c      leaders that hand over to spread the load
  *   absence.c      what follows when a pass comes late
  *   slow_disk.c    and when a leader's disk does
  *   repair.c       damaged segments, fetched from peers
@@ -68,6 +69,7 @@ struct node_sleeper {
     const struct node_link *leader; /* a follower: it campaigns wait_ns after it was last heard */
     bool leads;                     /* it steps down wait_ns after it last heard its followers */
     uint32_t log_id;
+    uint64_t followers;
     uint64_t wait_ns;
 };
 
@@ -90,6 +92,8 @@ struct log_table {
     uint64_t awaited_bytes;  /* of all logs that are not active: wanted durable, and not yet */
     uint64_t due_next_ns;    /* not above the lowest of due_ns */
     uint64_t history_due_ns; /* for history_tick(); UINT64_MAX: it has no work */
+    uint64_t links_due_ns;   /* for peers_tick(); 0: a link has changed */
+    uint64_t balanced_ns;    /* when a leader was last handed to its preferred node */
     uint64_t spoken_ns;      /* when a peer last spoke for all logs at once (heartbeats.c) */
     uint64_t prompted_ns;    /* when a worker that blocks last received a heartbeat */
     bool send_backwards;     /* changes when the port was full: another member is the first */
@@ -140,6 +144,15 @@ void worker_wake_due(struct log_table *logs);
 uint64_t logs_rest_ns(const struct log_table *logs);
 uint8_t *worker_catchup_take(struct log_table *logs);
 void worker_catchup_give(struct log_table *logs, uint8_t *buffer);
+
+/* members.c */
+/* After the peers have changed: the logs forget freed member indexes and learn the new ones. */
+void logs_follow_peers(struct log_table *logs);
+/* This worker hosts log 0 and does not hear a leader of it. */
+bool logs_lack_leader(struct log_table *logs);
+
+/* balance.c: a few times a second */
+void balance_tick(struct log_table *logs);
 
 /* absence.c. This pass comes `absence_ns` after the last: long beside an election timeout. */
 void absence_note(struct log_table *logs, uint64_t absence_ns);

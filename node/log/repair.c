@@ -40,8 +40,9 @@ void repair_note(struct node_log *log, uint64_t begin_pos, uint64_t end_pos)
 {
     struct node_repair *repair = &log->table->repair;
     uint64_t base_pos = leat_segment_base(&log->shape, begin_pos);
-    const char *remedy = log->peers->count > 0 ? "repairing it from peers"
-                                               : "no peer has a copy; restore it from a backup";
+    const char *remedy = (log->core.members & log->core.followers) != 0
+                             ? "repairing it from peers"
+                             : "no peer has a copy; restore it from a backup";
     char path[256];
     if (leat_storage_segment_is_missing(log->env->storage, log->index, base_pos, path,
                                         sizeof(path)))
@@ -98,7 +99,8 @@ static void repair_ask(struct log_table *logs, struct node_log *log)
     uint64_t end_pos = repair->queue[0].base_pos + log->shape.segment_bytes;
     if (repair->position == end_pos || logs->env->now_ns - repair->asked_ns < REPAIR_RETRY_NS)
         return; /* whole: storage is looking through it */
-    if (repair->tries++ == REPAIR_TRIES || !peers_link(logs->peers, repair->peer, log->id)->known) {
+    if (repair->tries++ == REPAIR_TRIES || !peers_link(logs->peers, repair->peer, log->id)->known ||
+        !(log->core.members >> logs->peers->all[repair->peer].member & 1)) {
         repair_next_peer(logs, log);
         return;
     }
@@ -117,7 +119,7 @@ void repair_tick(struct log_table *logs)
     if (repair->count == 0 || logs->env->now_ns < repair->pause_until_ns)
         return;
     struct node_log *log = worker_log(logs, repair->queue[0].log_id);
-    if (!log || logs->peers->count == 0) {
+    if (!log || (log->core.members & log->core.followers) == 0) {
         repair_drop_first(repair); /* deleted; or nobody has a copy: it is said, and stays */
         return;
     }

@@ -36,6 +36,8 @@ static void send_datagram(struct node_log *log, const struct leat_message *messa
     datagram.header.log_generation = log->generation;
     datagram.header.body_bytes = sizeof(*message);
     datagram.header.payload_bytes = payload_bytes;
+    datagram.header.version =
+        (message->from_name | message->to_name) != 0 ? LEAT_WIRE_VERSION_MAX : LEAT_WIRE_VERSION;
     datagram.message = *message;
     peers_transmit(log->peers, peer, to_worker, &datagram.header, payload, arena, payload_pos);
 }
@@ -66,7 +68,7 @@ void log_send_append(struct node_log *log, const struct leat_message *message)
         clears.begin_pos = clears.end_pos = 0;
         log_send_message(log, &clears);
     }
-    log->may_send = true;
+    log->sending |= leat_member_bit(message->to);
     send->header = *message;
     send->header.flags &= (uint8_t)~LEAT_MESSAGE_CLEARS;
     struct node_interval *range = &send->range;
@@ -100,21 +102,28 @@ static void send_release(struct node_log *log, struct node_send *send)
     send->read_begin = send->read_end = 0;
 }
 
+void log_send_forget(struct node_log *log, unsigned member)
+{
+    log->sends[member].range = (struct node_interval){0, 0};
+    log->sends[member].resend = (struct node_interval){0, 0};
+    send_release(log, &log->sends[member]);
+}
+
 void log_send_clear(struct node_log *log)
 {
-    for (unsigned i = 0; i < LEAT_MEMBERS_MAX; i++) {
-        log->sends[i].range = (struct node_interval){0, 0};
-        log->sends[i].resend = (struct node_interval){0, 0};
-        send_release(log, &log->sends[i]);
-    }
+    for (uint64_t left = log->sending; left != 0;)
+        log_send_forget(log, leat_member_take(&left));
+}
+
+static bool send_is_pending(const struct node_send *send)
+{
+    return send->reading || !send_is_empty(send);
 }
 
 bool log_send_pending(const struct node_log *log)
 {
-    for (unsigned i = 0; log->may_send && i < log->core.config.member_count; i++) {
-        if (i == log->core.config.self)
-            continue;
-        if (log->sends[i].reading || !send_is_empty(&log->sends[i]))
+    for (uint64_t left = log->sending; left != 0;) {
+        if (send_is_pending(&log->sends[leat_member_take(&left)]))
             return true;
     }
     return false;
@@ -194,7 +203,7 @@ void log_send_read_done(struct node_log *log, unsigned member,
         static _Thread_local struct logger_rate rate;
         logger_limited(log->env->out, &rate, log->env->now_ns, LEAT_LOG_ERROR,
                        "log %u: cannot read position %lu for node %u's catch-up: %s", log->id,
-                       (unsigned long)send->read_begin, log->env->config->nodes[member].id,
+                       (unsigned long)send->read_begin, peers_node_id(log->peers, (uint8_t)member),
                        leat_error_text((int)result));
         send->retry_ns = log->env->now_ns + SEND_READ_RETRY_NS;
         log->counters.catchup_errors++;
@@ -302,35 +311,42 @@ static bool send_is_stuck(const struct node_log *log, unsigned member)
            leat_port_is_full(log->env->port, log->peers->of_member[member]);
 }
 
+static unsigned send_burst_to(struct node_log *log, unsigned member)
+{
+    struct node_send *send = &log->sends[member];
+    const struct leat_core_peer *peer = &log->core.peers[member];
+    if (log->core.role != LEAT_LEADER || send->header.term != log->core.term ||
+        send->header.to_incarnation != peer->incarnation || send->header.to_name != peer->name ||
+        send_is_stuck(log, member)) {
+        send_give_up(log, send);
+        return 0;
+    }
+    /* what the peer acknowledged meanwhile needs no sending; commits ride on the newest */
+    if (send->range.begin < peer->memory_pos)
+        send->range.begin = peer->memory_pos;
+    if (send->resend.begin < peer->memory_pos)
+        send->resend.begin = peer->memory_pos;
+    send->header.commit_r = log->core.commit_r;
+    send->header.commit_d = log->core.commit_d;
+    unsigned work = send_range(log, member, &send->resend, NODE_SEND_BURST);
+    work += send_range(log, member, &send->range, NODE_SEND_BURST);
+    if (send_is_empty(send))
+        send_release(log, send);
+    return work;
+}
+
 /* Members take turns at being the first where they share a queue that is full. */
 unsigned log_send_burst(struct node_log *log)
 {
-    unsigned work = 0, count = log->core.config.member_count;
-    if (!log->may_send)
-        return 0;
-    for (unsigned i = 0; i < count; i++) {
-        unsigned member = log->table->send_backwards ? count - 1 - i : i;
-        struct node_send *send = &log->sends[member];
-        if (member == log->core.config.self || send_is_empty(send))
-            continue;
-        const struct leat_core_peer *peer = &log->core.peers[member];
-        if (log->core.role != LEAT_LEADER || send->header.term != log->core.term ||
-            send->header.to_incarnation != peer->incarnation || send_is_stuck(log, member)) {
-            send_give_up(log, send);
-            continue;
-        }
-        /* what the peer acknowledged meanwhile needs no sending; commits ride on the newest */
-        if (send->range.begin < peer->memory_pos)
-            send->range.begin = peer->memory_pos;
-        if (send->resend.begin < peer->memory_pos)
-            send->resend.begin = peer->memory_pos;
-        send->header.commit_r = log->core.commit_r;
-        send->header.commit_d = log->core.commit_d;
-        work += send_range(log, member, &send->resend, NODE_SEND_BURST);
-        work += send_range(log, member, &send->range, NODE_SEND_BURST);
-        if (send_is_empty(send))
-            send_release(log, send);
+    unsigned work = 0;
+    for (uint64_t left = log->sending; left != 0;) {
+        unsigned member = log->table->send_backwards ? 63u - (unsigned)__builtin_clzll(left)
+                                                     : (unsigned)__builtin_ctzll(left);
+        left &= ~leat_member_bit(member);
+        if (!send_is_empty(&log->sends[member]))
+            work += send_burst_to(log, member);
+        if (!send_is_pending(&log->sends[member]))
+            log->sending &= ~leat_member_bit(member);
     }
-    log->may_send = log_send_pending(log);
     return work;
 }

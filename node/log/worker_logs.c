@@ -104,7 +104,8 @@ uint64_t logs_rest_ns(const struct log_table *logs)
 static bool log_looks_after_itself(const struct node_log *log)
 {
     return log->core.role == LEAT_LEADER &&
-           (log->tail.sessions->count > 0 || log->retention.bytes > 0 || log->retention.ns > 0);
+           (log->tail.sessions->count > 0 || log->retention.bytes > 0 || log->retention.ns > 0 ||
+            log->group.changes);
 }
 
 void worker_put_to_sleep(struct node_log *log, uint64_t due_ns)
@@ -146,6 +147,7 @@ static struct node_sleeper log_sleeper(const struct node_log *log)
         return (struct node_sleeper){.known = true,
                                      .leads = true,
                                      .log_id = log->id,
+                                     .followers = core->followers,
                                      .wait_ns = log->env->config->election_max_ns};
     uint64_t wait_ns = core->election_deadline_ns - core->leader_heard_ns;
     uint64_t least_ns = log->env->config->election_min_ns,
@@ -170,7 +172,8 @@ static uint64_t sleeps_until_ns(struct log_table *logs, uint32_t index)
     if (!sleeper->leads)
         return 0;
     uint64_t heard_ns = logs->env->now_ns;
-    for (unsigned i = 0; i < logs->peers->count; i++) {
+    for (uint64_t left = sleeper->followers; left != 0;) {
+        unsigned i = logs->peers->of_member[leat_member_take(&left)];
         uint64_t answered_ns = peers_link(logs->peers, i, sleeper->log_id)->answered_ns;
         heard_ns = answered_ns < heard_ns ? answered_ns : heard_ns;
     }

@@ -63,21 +63,37 @@ static const struct leat_peer_pin *peers_pinned(const struct peer_table *peers, 
     return pin && !leat_uuid_is_zero(&pin->node) ? pin : NULL;
 }
 
+const struct leat_uuid *peers_known_disk(const struct peer_table *peers, uint32_t node_id)
+{
+    const struct leat_node_row *row = peers_row(peers, node_id);
+    const struct leat_peer_pin *pin = peers_pinned(peers, node_id);
+    if (row && !leat_uuid_is_zero(&row->disk)) /* MB10 */
+        return &row->disk;
+    return pin ? &pin->node : NULL;
+}
+
 /* A disk of this cluster, and the one that is known under this id. */
 static bool peers_disk_is_known(struct peer_table *peers, const struct hello_logs *own,
                                 uint32_t node_id, struct node_link *link,
                                 const struct leat_wire_hello *hello)
 {
-    const struct leat_peer_pin *pin = peers_pinned(peers, node_id);
+    const struct leat_uuid *disk = peers_known_disk(peers, node_id);
+    uint32_t pinned[LEAT_NODES_MAX];
+    if (!leat_storage_peer_pin(peers->env->storage, node_id) &&
+        leat_storage_pinned_nodes(peers->env->storage, pinned) == LEAT_NODES_MAX) {
+        peers->env->drops[LEAT_WIRE_DROP_FROM]++; /* until the node table retires some */
+        return false;
+    }
     if (genesis_differs(own, hello)) {
         peers_refuse(peers, node_id, link, LEAT_WIRE_DROP_IDENTITY,
                      "it was formatted with other members or log settings: format it with this "
                      "node's settings");
         return false;
     }
-    if (pin && !leat_uuid_equal(&pin->node, &hello->node)) {
+    if (disk && !leat_uuid_equal(disk, &hello->node)) {
         peers_refuse(peers, node_id, link, LEAT_WIRE_DROP_IDENTITY,
-                     "its data directory was replaced or reformatted: put the original back");
+                     "its data directory was replaced or reformatted: put the original back, or "
+                     "replace the node");
         return false;
     }
     return true;
@@ -88,7 +104,7 @@ static bool peers_disk_is_current(struct peer_table *peers, uint32_t node_id, un
                                   struct node_link *link, const struct leat_wire_hello *hello)
 {
     const struct leat_peer_pin *pin = peers_pinned(peers, node_id);
-    if (!pin)
+    if (!pin || !leat_uuid_equal(&pin->node, &hello->node)) /* the table overrode the pin */
         return true;
     if (peers_life_is_older(pin->incarnation, hello->incarnation) ||
         hello->mark_held < pin->marks[other].kept ||
@@ -112,7 +128,7 @@ static void peers_pin(struct peer_table *peers, uint32_t node_id,
     if (known && leat_uuid_equal(&known->node, &hello->node) &&
         known->incarnation == hello->incarnation)
         return; /* another worker of the same life */
-    if (known) {
+    if (known && leat_uuid_equal(&known->node, &hello->node)) {
         memcpy(pin.durable_high, known->durable_high, sizeof(pin.durable_high));
         memcpy(pin.marks, known->marks, sizeof(pin.marks));
     }
@@ -156,8 +172,12 @@ void peers_greet(struct peer_table *peers, unsigned index, const struct leat_wir
     struct node_link *link = &peer->links[other];
     peers_pin(peers, peer->node_id, hello);
     marks_greet(peers, index, other, hello->mark_held);
-    if (link->incarnation != hello->incarnation)
+    if (link->incarnation != hello->incarnation) {
         memset(&link->taken, 0, sizeof(link->taken));
+        peer->feature_level = peer->wire_version = 0; /* it may run another release now */
+        peer->probes = false;
+        peer->mute_ns = peer->mute_heard_ns = 0;
+    }
     (void)replay_take(&link->taken, view->header->number);
     if (peers->env->clock_is_pending)
         peers->probe_due_ns = 0;

@@ -3,6 +3,7 @@
  * The other nodes as a worker knows them, and what it says to them beside its logs' messages:
  *
  *   peers.c       links, and the way out for datagrams
+ *   roster.c      which nodes there are, and their addresses
  *   hello.c       who is there: hello, pins
  *   probe.c       clocks and attached clients
  *   marks.c       what shows an older copy of a disk
@@ -16,9 +17,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "directory.h"
 #include "env.h"
 #include "replay.h"
 #include "replication/cluster_clock.h"
+#include "replication/core.h"
 #include "replication/leases.h"
 
 #define NODE_HELLO_ANSWER 1u /* a flag of HELLO: the receiver shall answer with its own */
@@ -63,10 +66,18 @@ struct node_forwarding {
     uint64_t tried_ns;
 };
 
+/* Where a peer's address comes from (MB12). */
+enum peer_address {
+    PEER_ADDRESS_FILE,
+    PEER_ADDRESS_TABLE,
+    PEER_ADDRESS_HEARD,
+    PEER_ADDRESS_SOURCES
+};
+
 struct node_peer {
-    uint32_t node_id;
+    uint32_t node_id;                         /* 0: a free place, all zeros */
     uint64_t sent_count;                      /* messages to it */
-    uint8_t member;                           /* index in the sorted list of nodes */
+    uint8_t member;                           /* its index in the logs' cores */
     uint8_t worker_count;                     /* 0: not known yet */
     uint32_t budget_mib;                      /* likewise; of its memory.budget */
     struct node_link links[LEAT_WORKERS_MAX]; /* by its worker */
@@ -78,18 +89,36 @@ struct node_peer {
     bool probes;                   /* it has sent a probe or a reply */
     uint64_t mute_ns;              /* until then: for how long it has been heard (probe.c), */
     uint64_t mute_heard_ns;        /* and when last */
+    uint16_t feature_level;        /* the highest that it supports; 0: not announced */
+    uint16_t wire_version;         /* likewise */
+    uint8_t address;               /* enum peer_address: the one in use, */
+    uint64_t address_ns;           /* and since when */
+    bool unreachable;              /* the port refused an address of it */
+    uint32_t heard_ipv4; /* where its last HELLO as a stranger came from; 0: there was none */
+    uint16_t heard_port;
+    uint8_t heard_workers;
+    uint64_t added_ns;
+    uint64_t retired_ns; /* when the node table was first found without it */
 };
 
 struct peer_table {
     struct node_env *env;
-    uint32_t count;
-    uint8_t of_member[LEAT_MEMBERS_MAX];
+    uint32_t count; /* the highest index in use, plus one */
+    uint8_t of_member[LEAT_NODES_MAX];
+    uint32_t node_ids[LEAT_NODES_MAX]; /* by member index, this node's too; 0: free */
     uint64_t probe_due_ns;
     uint64_t probed_ns;
     bool wall_is_off;     /* the wall clock disagrees with cluster time, as logged last */
     uint64_t short_paths; /* how often long datagrams seemed not to arrive (path.c) */
     struct leat_cluster_clock clock;
-    struct node_peer all[LEAT_MEMBERS_MAX]; /* as in the port's configuration */
+    uint64_t freed, added; /* member indexes that the logs have yet to follow */
+    uint64_t sent_high;    /* of messages to any former peer */
+    uint32_t cluster_size; /* nodes that have joined, this one included */
+    bool lacks_index;      /* for a node of the table */
+    bool is_retired;       /* this node is, as logged */
+    uint64_t directory_version;
+    struct node_directory directory;
+    struct node_peer all[LEAT_PORT_PEERS_MAX]; /* by the port's index */
 };
 
 /* What a hello says of logs 0 and 1, by id. */
@@ -105,7 +134,7 @@ static inline bool link_is_needed(const struct peer_table *peers, const struct n
 {
     unsigned a = peers->env->config->worker_count, b = peer->worker_count;
     if (b == 0)
-        return other == 0;
+        return other == 0 && peer->node_id != 0;
     if (a == 1 || b == 1) /* asked in every pass, and the rest divides */
         return other < b;
     while (b != 0) {
@@ -115,6 +144,35 @@ static inline bool link_is_needed(const struct peer_table *peers, const struct n
     }
     return other < peer->worker_count && peers->env->number % a == other % a;
 }
+
+/* The id of the node with that member index; 0 for LEAT_CORE_NOBODY. */
+static inline uint32_t peers_node_id(const struct peer_table *peers, uint8_t member)
+{
+    return member < LEAT_NODES_MAX ? peers->node_ids[member] : 0;
+}
+
+/* roster.c */
+/* Gives the nodes of the configuration file their indexes, as the port was opened with them. */
+void peers_open(struct peer_table *peers);
+/* Adds and frees peers as the node table says, and tries other addresses of silent ones. The caller
+ * then passes `freed` and `added` on to the logs. */
+void peers_follow_table(struct peer_table *peers, const struct node_directory_table *table,
+                        bool at_start);
+/* A message from an unknown address. Returns its sender's peer index, or -1 to drop it. `is_lost`:
+ * log 0 has no leader here, so the node table may be out of date. */
+int peers_take_stranger(struct peer_table *peers, const struct leat_packet *packet,
+                        const struct leat_wire_view *view, bool is_lost);
+/* -1: the node has no index. */
+int peers_member_of(const struct peer_table *peers, uint32_t node_id);
+/* NULL: the node table does not list it. */
+const struct leat_node_row *peers_row(const struct peer_table *peers, uint32_t node_id);
+uint64_t peers_silent_ns(const struct peer_table *peers, const struct node_peer *peer);
+bool peers_is_live(const struct peer_table *peers, const struct node_peer *peer);
+/* config->nodes[index], for the node table and for the port. Any thread. */
+void peers_describe(const struct leat_config *config, uint32_t index,
+                    struct leat_node_row *ret_row);
+void peers_port_peer(const struct leat_config *config, uint32_t index,
+                     struct leat_port_peer *ret_peer);
 
 /* peers.c */
 /* Header fields of a datagram to `peer`; kind, log and lengths are the caller's. */
@@ -139,6 +197,8 @@ unsigned peers_worker_of(const struct node_peer *peer, uint32_t log_id);
 struct node_link *peers_link(struct peer_table *peers, unsigned peer, uint32_t log_id);
 
 /* hello.c */
+/* The node's data directory, by the node table or else by its pin; NULL: not known. */
+const struct leat_uuid *peers_known_disk(const struct peer_table *peers, uint32_t node_id);
 void peers_send_hello(struct peer_table *peers, const struct hello_logs *own, unsigned peer,
                       unsigned other, bool ask);
 /* False, and counted: the hello is malformed, replayed, or from a disk that is refused. */
@@ -148,6 +208,8 @@ bool peers_judge_hello(struct peer_table *peers, const struct hello_logs *own, u
 void peers_greet(struct peer_table *peers, unsigned index, const struct leat_wire_view *view);
 
 /* probe.c */
+/* It has been heard for a while without a probe, so it runs release 0.1.0. */
+bool peers_ignores_probes(const struct node_peer *peer);
 /* Once, before the first probe. floor_ns: the newest timestamp in the worker's logs. */
 void peers_begin_clock(struct peer_table *peers, uint64_t floor_ns);
 /* Updates cluster time and probes the peers. Due at probe_due_ns. */

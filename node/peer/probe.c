@@ -20,6 +20,8 @@ static void probe_send(struct peer_table *peers, unsigned index, unsigned other,
 {
     struct leat_wire_header header;
     probe->to_incarnation = peers->all[index].links[other].incarnation;
+    probe->feature_level = LEAT_FEATURE_LEVEL_MAX;
+    probe->wire_version = LEAT_WIRE_VERSION_MAX;
     peers_header(peers, index, LEAT_WIRE_PROBE, &header);
     peers_send_link(peers, index, other, &header, probe, sizeof(*probe), fingerprints,
                     count * (uint32_t)sizeof(*fingerprints));
@@ -61,6 +63,8 @@ void peers_take_probe(struct peer_table *peers, unsigned index, const struct lea
     if (!peers_take_once(peers, &peer->links[view->header->worker], view->header))
         return;
     peer->probes = true;
+    peer->feature_level = probe->feature_level;
+    peer->wire_version = probe->wire_version;
     if ((probe->flags & LEAT_PROBE_REPLY) == 0) {
         probe_answer(peers, index, view->header->worker, probe->asked_ns, fingerprints,
                      fingerprint_count);
@@ -93,6 +97,11 @@ static int probe_target(const struct peer_table *peers, const struct node_peer *
     return -1;
 }
 
+bool peers_ignores_probes(const struct node_peer *peer)
+{
+    return !peer->probes && peer->mute_ns >= PROBE_MUTE_NS;
+}
+
 /* Release 0.1.0 ignores probes, and no message tells a peer's release. A pause of either side
  * counts as one interval at most, so that a slow peer is not taken for such a one. */
 static bool probe_is_ignored(struct node_peer *peer, const struct node_link *link)
@@ -104,7 +113,7 @@ static bool probe_is_ignored(struct node_peer *peer, const struct node_link *lin
         peer->mute_ns += gap_ns < PROBE_INTERVAL_NS ? gap_ns : PROBE_INTERVAL_NS;
         peer->mute_heard_ns = link->heard_ns;
     }
-    return peer->mute_ns >= PROBE_MUTE_NS;
+    return peers_ignores_probes(peer);
 }
 
 /* `linked` counts this node and its linked peers; `mute` those of them that ignore probes. */
@@ -119,7 +128,7 @@ static enum leat_clock_reach probe_reach(const struct peer_table *peers, uint32_
 
 void peers_begin_clock(struct peer_table *peers, uint64_t floor_ns)
 {
-    leat_cluster_clock_init(&peers->clock, peers->count + 1,
+    leat_cluster_clock_init(&peers->clock, peers->cluster_size,
                             peers->env->config->clock_step_after_ns, floor_ns);
     peers->probed_ns = peers->env->now_ns;
 }
@@ -131,7 +140,7 @@ static double clock_seconds(int64_t ns)
 
 static void clock_report_guess(struct peer_table *peers, enum leat_clock_reach reach)
 {
-    if (peers->env->number != 0 || peers->count == 0)
+    if (peers->env->number != 0 || peers->cluster_size == 1)
         return;
     if (reach == LEAT_CLOCK_MUTE)
         logger_line(peers->env->out, LEAT_LOG_INFO,
@@ -179,6 +188,8 @@ void peers_probe(struct peer_table *peers, uint64_t wall_ns)
     uint32_t linked = 1, mute = 0;
     for (unsigned i = 0; i < peers->count; i++) {
         struct leat_wire_probe request = {.asked_ns = peers->env->now_ns};
+        if (peers->all[i].node_id == 0)
+            continue;
         int other = probe_target(peers, &peers->all[i]);
         peers->all[i].presence.silent_ns +=
             waited_ns < PROBE_INTERVAL_NS ? waited_ns : PROBE_INTERVAL_NS;

@@ -22,6 +22,12 @@
 #define ADMIN_BURST       64u
 #define ADMIN_PACE_NS     10000000000u
 
+/* On the wire; a plain change is sent without the second part. */
+struct admin_payload {
+    struct leat_catalogue_payload change;
+    struct leat_cluster_request cluster;
+};
+
 static struct node_log *admin_log(struct request_table *requests)
 {
     struct node_log *log = worker_log(requests->logs, 0);
@@ -108,16 +114,12 @@ static bool admin_has_descriptors(struct request_table *requests,
     return false;
 }
 
-/* At the leader. Returns 0 when it is written (or was), LEAT_EAGAIN to ask again, or a refusal. */
-static int admin_write(struct request_table *requests, const struct leat_catalogue_payload *asked,
-                       uint32_t uid, char *why, unsigned why_bytes)
+/* Judges a change of a log, and makes *ret_frame if it becomes a CLUSTER frame. */
+static int admin_judge(struct request_table *requests, struct leat_catalogue_payload *payload,
+                       const struct leat_cluster_request *cluster, uint32_t uid,
+                       struct leat_cluster_payload *ret_frame, char *why, unsigned why_bytes)
 {
-    struct node_log *log = admin_log(requests);
-    struct leat_catalogue_payload payload = *asked;
-    if (!log_rules(log) || !log->tail_is_valid || requests->env->draining)
-        return LEAT_EAGAIN; /* before its TERM frame is committed it does not know what was done */
-    if (catalogue_has_request(log->table->catalogue, log->core.term, &asked->request))
-        return LEAT_OK;
+    const struct node_catalogue *tail = requests->logs->catalogue->tail;
     struct node_catalogue_limits limits = {
         .window_bytes = requests->env->config->window_bytes,
         .disk_room_bytes = leat_storage_room_bytes(requests->env->storage),
@@ -127,8 +129,28 @@ static int admin_write(struct request_table *requests, const struct leat_catalog
         .uid = uid == NODE_ADMIN_OPERATOR ? 0 : uid,
     };
     admin_least_budget(requests, &limits);
-    int rc = catalogue_judge(requests->logs->catalogue->tail, &limits, requests->env->realtime_ns,
-                             &payload, why, why_bytes);
+    if (payload->operation == LEAT_CATALOGUE_CREATE &&
+        (cluster->operation != 0 || catalogue_has_nodes(tail)))
+        return cluster_judge_create(requests, &limits, payload, cluster->count, ret_frame, why,
+                                    why_bytes);
+    return catalogue_judge(tail, &limits, requests->env->realtime_ns, payload, why, why_bytes);
+}
+
+/* At the leader. Returns 0 when it is written (or was), LEAT_EAGAIN to ask again, or a refusal. */
+static int admin_write(struct request_table *requests, const struct leat_catalogue_payload *asked,
+                       const struct leat_cluster_request *cluster, uint32_t uid, char *why,
+                       unsigned why_bytes)
+{
+    struct node_log *log = admin_log(requests);
+    struct leat_catalogue_payload payload = *asked;
+    struct leat_cluster_payload frame = {0};
+    if (!log_rules(log) || !log->tail_is_valid || requests->env->draining)
+        return LEAT_EAGAIN; /* before its TERM frame is committed it does not know what was done */
+    if (catalogue_has_request(log->table->catalogue, log->core.term, &asked->request))
+        return LEAT_OK;
+    if (cluster->operation != 0 && cluster->operation != LEAT_CLUSTER_CREATE)
+        return cluster_write(requests, &asked->request, cluster, uid, why, why_bytes);
+    int rc = admin_judge(requests, &payload, cluster, uid, &frame, why, why_bytes);
     if (rc != LEAT_OK)
         return rc;
     if (!admin_has_descriptors(requests, requests->logs->catalogue->tail, &payload, why, why_bytes))
@@ -143,7 +165,8 @@ static int admin_write(struct request_table *requests, const struct leat_catalog
             uid, ADMIN_BURST, (unsigned)(ADMIN_PACE_NS / 1000000000u));
         return LEAT_EQUOTA;
     }
-    rc = log_append(log, LEAT_FRAME_CATALOGUE, 0, 0, &payload, sizeof(payload));
+    rc = frame.effect != 0 ? cluster_append(requests, &frame)
+                           : log_append(log, LEAT_FRAME_CATALOGUE, 0, 0, &payload, sizeof(payload));
     if (rc != LEAT_OK)
         return rc;
     admin_audit(requests, &payload, uid);
@@ -180,14 +203,32 @@ int admin_begin(struct request_table *requests, struct node_command *command)
     return LEAT_EAGAIN;
 }
 
-static void admin_ask_leader(struct request_table *requests, const struct node_command *command)
+static void admin_ask_leader(struct request_table *requests, struct node_admin_request *request)
 {
     struct node_log *log = admin_log(requests);
+    const struct node_command *command = request->command;
+    struct leat_wire_header header;
     if (log->core.role != LEAT_FOLLOWER || log->core.leader == LEAT_CORE_NOBODY)
         return;
+    unsigned index = log->peers->of_member[log->core.leader];
+    const struct node_peer *leader = &log->peers->all[index];
+    const struct admin_payload payload = {command->change, command->cluster};
     struct leat_wire_admin body = {.request = command->change.request, .uid = command->uid};
-    peers_send(log, requests->logs->peers->of_member[log->core.leader], LEAT_WIRE_ADMIN, &body,
-               sizeof(body), &command->change, sizeof(command->change));
+    if (command->cluster.operation == 0) {
+        peers_send(log, index, LEAT_WIRE_ADMIN, &body, sizeof(body), &payload,
+                   sizeof(payload.change));
+    } else if (leader->wire_version >= LEAT_WIRE_VERSION_MAX) {
+        peers_header(log->peers, index, LEAT_WIRE_ADMIN, &header);
+        header.version = LEAT_WIRE_VERSION_MAX;
+        header.log_generation = log->generation;
+        peers_send_link(log->peers, index, 0, &header, &body, sizeof(body), &payload,
+                        sizeof(payload));
+    } else if (peers_ignores_probes(leader)) {
+        admin_finish(request, LEAT_EINVAL,
+                     "the leader of log 0 runs a release without membership changes: upgrade all "
+                     "nodes first",
+                     0);
+    }
 }
 
 /* Not inlined: its stack frame would be set up in every pass. */
@@ -200,6 +241,9 @@ __attribute__((noinline)) static void admin_step(struct request_table *requests,
         admin_finish(request, LEAT_EDEADLINE,
                      log->core.leader == LEAT_CORE_NOBODY
                          ? "log 0 has no leader: is a majority of the nodes up?"
+                     : request->command->cluster.operation != 0
+                         ? "timed out; the change may still take effect: check 'leat node ls' and "
+                           "'leat log ls'"
                          : "timed out; the change may still take effect: check 'leat log ls'",
                      0);
         return;
@@ -208,11 +252,11 @@ __attribute__((noinline)) static void admin_step(struct request_table *requests,
         if (requests->env->now_ns - request->asked_ns < ADMIN_RETRY_NS)
             return;
         request->asked_ns = requests->env->now_ns;
-        admin_ask_leader(requests, request->command);
+        admin_ask_leader(requests, request);
         return;
     }
-    int rc =
-        admin_write(requests, &request->command->change, request->command->uid, why, sizeof(why));
+    int rc = admin_write(requests, &request->command->change, &request->command->cluster,
+                         request->command->uid, why, sizeof(why));
     if (rc != LEAT_OK && rc != LEAT_EAGAIN)
         admin_finish(request, rc, why, 0);
 }
@@ -220,7 +264,11 @@ __attribute__((noinline)) static void admin_step(struct request_table *requests,
 void admin_tick(struct request_table *requests)
 {
     struct node_admin *admin = requests->admin;
-    if (!admin || admin->waiting == 0)
+    if (!admin)
+        return;
+    if (requests->env->now_ns >= admin->plan_due_ns)
+        cluster_plan(requests);
+    if (admin->waiting == 0)
         return;
     admin->waiting = 0;
     for (uint32_t i = 0; i < NODE_ADMIN_REQUESTS; i++) {
@@ -231,13 +279,13 @@ void admin_tick(struct request_table *requests)
     }
 }
 
-void admin_applied(struct request_table *requests, const struct leat_catalogue_payload *payload)
+void admin_applied(struct request_table *requests, const struct leat_uuid *request, uint32_t result)
 {
     struct node_admin *admin = requests->admin;
     for (uint32_t i = 0; i < NODE_ADMIN_REQUESTS; i++) {
         struct node_command *command = admin->requests[i].command;
-        if (command && leat_uuid_equal(&command->change.request, &payload->request))
-            admin_finish(&admin->requests[i], LEAT_OK, "", payload->row.log_id);
+        if (command && leat_uuid_equal(&command->change.request, request))
+            admin_finish(&admin->requests[i], LEAT_OK, "", result);
     }
 }
 
@@ -247,16 +295,16 @@ void admin_take(struct request_table *requests, struct node_log *log, unsigned p
                 const struct leat_wire_view *view)
 {
     const struct leat_wire_admin *asked = view->body;
-    struct leat_catalogue_payload payload;
+    struct admin_payload payload = {0};
     char why[LEAT_WIRE_TEXT_BYTES_MAX] = "";
     if (log->id != 0 || log->core.role != LEAT_LEADER)
-        return; /* it asks again */
-    memcpy(&payload, view->payload, sizeof(payload));
-    if (!leat_uuid_equal(&payload.request, &asked->request)) {
+        return;                                           /* it asks again */
+    memcpy(&payload, view->payload, view->payload_bytes); /* one of its two sizes (wire.c) */
+    if (!leat_uuid_equal(&payload.change.request, &asked->request)) {
         requests->env->drops[LEAT_WIRE_DROP_BODY]++;
         return;
     }
-    int rc = admin_write(requests, &payload, asked->uid, why, sizeof(why));
+    int rc = admin_write(requests, &payload.change, &payload.cluster, asked->uid, why, sizeof(why));
     if (rc == LEAT_OK || rc == LEAT_EAGAIN)
         return;
     struct leat_wire_administered reply = {.request = asked->request, .error = rc};

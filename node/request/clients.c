@@ -145,8 +145,41 @@ static uint32_t client_awaits_memory(const struct node_client *client)
     return count;
 }
 
+void clients_use_log(struct node_log *log, const struct node_rings *rings)
+{
+    uint64_t any = 0;
+    if (rings)
+        log->group.users[rings->connection / 64] |= 1ull << rings->connection % 64;
+    for (unsigned i = 0; i < NODE_CLIENTS_MAX / 64; i++)
+        any |= log->group.users[i];
+    atomic_store_explicit(&log->group.unused_ns, any != 0 ? 0 : log->env->now_ns,
+                          memory_order_relaxed);
+}
+
+bool clients_have_appended(const struct client_table *clients, const struct node_log *log)
+{
+    for (uint32_t i = 0; i < clients->high; i++) {
+        if (clients->all[i].rings && clients->all[i].logs[log->index].next_sequence != 0)
+            return true;
+    }
+    return false;
+}
+
+static void clients_leave_logs(struct client_table *clients, const struct node_rings *rings)
+{
+    uint64_t bit = 1ull << rings->connection % 64;
+    for (uint32_t l = 0; l < clients->logs->count; l++) {
+        struct node_log *log = clients->logs->all[l];
+        if (!log || !(log->group.users[rings->connection / 64] & bit))
+            continue;
+        log->group.users[rings->connection / 64] &= ~bit;
+        clients_use_log(log, NULL);
+    }
+}
+
 void clients_forget(struct client_table *clients, const struct node_rings *rings)
 {
+    clients_leave_logs(clients, rings);
     for (uint32_t i = 0; i < clients->high; i++) {
         if (clients->all[i].rings != rings)
             continue;

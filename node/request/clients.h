@@ -86,6 +86,10 @@ int clients_detach(struct client_table *clients, struct node_command *command);
 void clients_detached(struct client_table *clients, struct node_client *client);
 /* Records of these rings that are being worked on here. */
 uint32_t clients_unended(const struct client_table *clients, const struct node_rings *rings);
+/* A mirror stays while a client that opened it is attached. `rings` NULL: a use without a client.
+ */
+void clients_use_log(struct node_log *log, const struct node_rings *rings);
+bool clients_have_appended(const struct client_table *clients, const struct node_log *log);
 /* Nothing of these rings is used here any more. */
 void clients_forget(struct client_table *clients, const struct node_rings *rings);
 

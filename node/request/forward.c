@@ -147,7 +147,7 @@ void forward_take_reply(struct client_table *clients, struct node_log *log,
     const struct leat_wire_forwarded *reply = view->body;
     const struct leat_core *core = &log->core;
     if (core->role != LEAT_FOLLOWER || core->leader == LEAT_CORE_NOBODY ||
-        clients->env->config->nodes[core->leader].id != view->header->from_node)
+        peers_node_id(log->peers, core->leader) != view->header->from_node)
         return; /* only the present leader's word counts */
     uint32_t owner = clients_find(clients, &reply->client);
     if (owner == NODE_NO_CLIENT)

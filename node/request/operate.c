@@ -39,12 +39,17 @@ static int operate_transfer(struct node_log *log, uint64_t request, uint32_t to_
                  log->env->config->node_id, log->id);
         return LEAT_ENOTLEADER;
     }
-    int to = to_node ? leat_config_node_index(log->env->config, to_node) : log_best_follower(log);
+    int to = to_node ? peers_member_of(log->peers, to_node) : log_best_follower(log);
     if (to == core->config.self) {
         snprintf(text, text_bytes, "node %u leads log %u", to_node, log->id);
         return LEAT_OK;
     }
-    if (core->config.member_count == 1) {
+    if (to_node != 0 && (to < 0 || !(core->voters.mask >> to & 1))) {
+        snprintf(text, text_bytes, "node %u has no voting replica of log %u: see 'leat log info'",
+                 to_node, log->id);
+        return LEAT_EINVAL;
+    }
+    if (core->voters.count == 1) {
         snprintf(text, text_bytes, "log %u has no other replica", log->id);
         return LEAT_EINVAL;
     }
@@ -165,8 +170,7 @@ int operate_begin(struct request_table *requests, struct node_log *log,
         return rc;
     if (requests->operation_request == 0) /* answers to a former life are none to this one */
         requests->operation_request = worker_first_request(requests->env);
-    if (transfers && command->node_id != 0 &&
-        leat_config_node_index(requests->env->config, command->node_id) < 0) {
+    if (transfers && command->node_id != 0 && peers_member_of(log->peers, command->node_id) < 0) {
         snprintf(command->text, command->text_bytes, "there is no node %u", command->node_id);
         return LEAT_EINVAL;
     }
@@ -207,11 +211,11 @@ static void operate_give_up(struct request_table *requests, struct node_operatio
         snprintf(operation->command->text, operation->command->text_bytes,
                  "node %u leads log %u and has not committed the operation, which may still take "
                  "effect; is a majority of the nodes up, with free disk space?",
-                 requests->env->config->nodes[leader].id, log->id);
+                 peers_node_id(log->peers, leader), log->id);
     else if (known)
         snprintf(operation->command->text, operation->command->text_bytes,
                  "node %u leads log %u and did not answer: the operation may have taken effect",
-                 requests->env->config->nodes[leader].id, log->id);
+                 peers_node_id(log->peers, leader), log->id);
     else
         snprintf(operation->command->text, operation->command->text_bytes,
                  "log %u has no leader now: is a majority of the nodes up?", log->id);
@@ -220,15 +224,14 @@ static void operate_give_up(struct request_table *requests, struct node_operatio
 }
 
 /* Leadership moved since it was asked for: to where it should, or anywhere when that is as good. */
-static bool operate_has_moved(const struct request_table *requests,
-                              struct node_operation *operation, const struct node_log *log)
+static bool operate_has_moved(struct node_operation *operation, const struct node_log *log)
 {
     const struct leat_core *core = &log->core;
     uint8_t leader = core->role == LEAT_LEADER ? core->config.self : core->leader;
     if (operation->asked.operation != LEAT_OPERATE_TRANSFER || operation->asked_ns == 0 ||
         core->term == operation->first_term || leader == LEAT_CORE_NOBODY)
         return false;
-    uint32_t node_id = requests->env->config->nodes[leader].id;
+    uint32_t node_id = peers_node_id(log->peers, leader);
     if (operation->asked.to_node != 0 ? operation->asked.to_node != node_id
                                       : leader == operation->first_leader)
         return false;
@@ -245,7 +248,7 @@ static void operate_step(struct request_table *requests, struct node_operation *
         operate_finish(requests, operation, LEAT_ENOLOG);
         return;
     }
-    if (operate_has_moved(requests, operation, log)) {
+    if (operate_has_moved(operation, log)) {
         operate_finish(requests, operation, LEAT_OK);
         return;
     }

@@ -5,6 +5,7 @@
  *   tail.c     the read index: where a log ends
  *   operate.c  trims, transfers and closes of sessions
  *   admin.c    changes of the catalogue
+ *   cluster.c  those that concern nodes and placements, at the leader
  */
 #ifndef LEAT_NODE_REQUESTS_H
 #define LEAT_NODE_REQUESTS_H
@@ -60,6 +61,10 @@ struct node_admin {
     struct node_admin_pace paces[NODE_ADMIN_PACES];
     uint32_t waiting;
     struct node_admin_request requests[NODE_ADMIN_REQUESTS];
+    uint64_t plan_due_ns;
+    uint64_t led_since_ns; /* log 0, in this term */
+    uint32_t led_term;
+    struct node_catalogue raised; /* scratch: what the tail would be at feature level 2 */
 };
 
 struct request_table {
@@ -84,12 +89,25 @@ void operate_take_reply(struct request_table *requests, struct node_log *log,
 /* admin.c */
 int admin_begin(struct request_table *requests, struct node_command *command);
 void admin_tick(struct request_table *requests);
-/* A CATALOGUE frame was applied here. */
-void admin_applied(struct request_table *requests, const struct leat_catalogue_payload *payload);
+/* The frame of a request was applied here. */
+void admin_applied(struct request_table *requests, const struct leat_uuid *request,
+                   uint32_t result);
 void admin_take(struct request_table *requests, struct node_log *log, unsigned peer,
                 const struct leat_wire_view *view);
 void admin_take_reply(struct request_table *requests, struct node_log *log, unsigned peer,
                       const struct leat_wire_view *view);
+
+/* cluster.c; at the leader of log 0. Results as in admin.c: LEAT_EAGAIN means to ask again. */
+int cluster_write(struct request_table *requests, const struct leat_uuid *id,
+                  const struct leat_cluster_request *request, uint32_t uid, char *why,
+                  unsigned why_bytes);
+int cluster_judge_create(struct request_table *requests, const struct node_catalogue_limits *limits,
+                         struct leat_catalogue_payload *create, uint32_t factor,
+                         struct leat_cluster_payload *ret_payload, char *why, unsigned why_bytes);
+/* Raises the feature level first, if necessary. */
+int cluster_append(struct request_table *requests, const struct leat_cluster_payload *payload);
+/* Due at plan_due_ns, on any node's worker 0. */
+void cluster_plan(struct request_table *requests);
 
 /* tail.c */
 int tail_begin(struct request_table *requests, struct node_log *log, struct node_command *command);

@@ -112,6 +112,8 @@ static const struct leat_roll *session_roll(struct client_table *clients)
                     handover_fingerprints(clients, fingerprints));
     for (unsigned i = 0; i < clients->logs->peers->count; i++) {
         uint64_t ttl_ns = clients->env->config->session_ttl_ns;
+        if (clients->logs->peers->all[i].node_id == 0)
+            continue;
         leat_roll_add(&clients->roll, &clients->logs->peers->all[i].presence,
                       ttl_ns < PROBE_SILENT_NS ? ttl_ns : PROBE_SILENT_NS);
     }

@@ -26,7 +26,7 @@ static void tail_ask(struct node_log *log, unsigned member, uint64_t request)
     if (request <= tail->pending[member] || request <= tail->flying[member])
         return;
     tail->pending[member] = request;
-    tail->pending_count++;
+    tail->pending_members |= leat_member_bit(member);
     worker_wake(log);
 }
 
@@ -48,7 +48,8 @@ static void tail_land(struct request_table *requests, struct node_log *log)
 {
     struct node_tail *tail = &log->leading.tail_asked;
     const struct leat_core *core = &log->core;
-    for (unsigned member = 0; member < core->config.member_count; member++) {
+    for (uint64_t left = tail->flying_members; left != 0;) {
+        unsigned member = leat_member_take(&left);
         uint64_t request = tail->flying[member];
         tail->flying[member] = 0;
         if (request == 0)
@@ -71,12 +72,15 @@ void tail_lead(struct request_table *requests, struct node_log *log)
     if (tail->round != 0 && leat_core_round_is_answered(&log->core, tail->round))
         tail_land(requests, log);
     /* before its own TERM frame is committed a leader does not know what is (G2) */
-    if (tail->round != 0 || tail->pending_count == 0 || log->core.term_end == 0 ||
+    if (tail->round != 0 || tail->pending_members == 0 || log->core.term_end == 0 ||
         log->core.commit_d < log->core.term_end)
         return;
-    memcpy(tail->flying, tail->pending, sizeof(tail->flying));
-    memset(tail->pending, 0, sizeof(tail->pending));
-    tail->pending_count = 0;
+    tail->flying_members = tail->pending_members;
+    while (tail->pending_members != 0) {
+        unsigned member = leat_member_take(&tail->pending_members);
+        tail->flying[member] = tail->pending[member];
+        tail->pending[member] = 0;
+    }
     tail->round = leat_core_begin_round(&log->core);
     log->counters.tail_rounds++;
 }
@@ -88,7 +92,7 @@ void tail_clear(struct node_log *log)
 
 bool tail_is_busy(const struct node_log *log)
 {
-    return log->leading.tail_asked.round != 0 || log->leading.tail_asked.pending_count > 0;
+    return log->leading.tail_asked.round != 0 || log->leading.tail_asked.pending_members != 0;
 }
 
 void tail_take(struct node_log *log, unsigned peer, const struct leat_wire_view *view)

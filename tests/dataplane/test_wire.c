@@ -353,7 +353,8 @@ static void each_header_field_has_its_reason(void **state)
         assert_int_equal(parse_bytes(datagram.bytes, length, &view), LEAT_WIRE_DROP_##reason);     \
     } while (0)
     REFUSED(make_hello, header->magic++, MAGIC);
-    REFUSED(make_hello, header->version++, VERSION);
+    REFUSED(make_hello, header->version = LEAT_WIRE_VERSION_MAX + 1, VERSION);
+    REFUSED(make_hello, header->version--, VERSION);
     REFUSED(make_hello, header->kind = 0, KIND);
     REFUSED(make_hello, header->kind = LEAT_WIRE_KIND_LAST + 1, KIND);
     REFUSED(make_append, header->body_bytes--, KIND);
@@ -422,7 +423,6 @@ static void each_body_field_is_checked(void **state)
     REFUSED(maker, struct type *body = body_of(&datagram); change, BODY)
     BODY(make_append, leat_message, body->kind = 0);
     BODY(make_append, leat_message, body->kind = LEAT_MESSAGE_KIND_LAST + 1);
-    BODY(make_append, leat_message, body->reserved = 1);
     BODY(make_append, leat_message, body->run_count = 1);
     BODY(make_append, leat_message, body->begin_pos = 1); /* 200 bytes in a range of 199 */
     BODY(make_append, leat_message, body->begin_pos = body->end_pos + 1);

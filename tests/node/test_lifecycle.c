@@ -40,6 +40,12 @@ void logger_limited(struct node_logger *out, struct logger_rate *rate, uint64_t 
     (void)out, (void)rate, (void)now_ns, (void)severity, (void)format;
 }
 
+void logger_line(struct node_logger *out, enum leat_config_severity severity, const char *format,
+                 ...)
+{
+    (void)out, (void)severity, (void)format;
+}
+
 int node_boot_id(struct leat_uuid *ret_boot)
 {
     *ret_boot = (struct leat_uuid){{1}};

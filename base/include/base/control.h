@@ -57,6 +57,9 @@ enum leat_control_kind {
 #define LEAT_CONTROL_STATUS_ONE 1u
 #define LEAT_CONTROL_STATUS_CLUSTER                                                                \
     2u /* as STATUS's position: the nodes, and where each log lives */
+/* As TAIL's position: a node without a copy of the log creates none, and only says whether the log
+ * has a leader. */
+#define LEAT_CONTROL_TAIL_ANY  1u
 #define LEAT_CONTROL_DOUBT     1u
 #define LEAT_CONTROL_DOORBELLS 1u
 

@@ -57,12 +57,13 @@ enum leat_message_flag {
 
 struct leat_message {
     uint8_t kind; /* enum leat_message_kind */
-    uint8_t from; /* member index: place in the sorted list of node ids */
+    uint8_t from; /* the sender's member indexes; a receiver replaces them by its own */
     uint8_t to;
     uint8_t flags; /* enum leat_message_flag */
     uint32_t term;
-    uint32_t last_term; /* VOTE_REQUEST: of the candidate's last run */
-    uint32_t config_epoch;
+    uint32_t last_term; /* VOTE_REQUEST: of the candidate's last run. RECONCILE_REPLY: 1 if the log
+                           was ever reconfigured (MB8) */
+    uint32_t from_name; /* of the sending replica (MB6) */
     uint64_t from_incarnation; /* of the sending node's process */
     uint64_t to_incarnation;   /* as the sender knows it; 0: not yet. Replies echo it (W7) */
     uint64_t request;          /* requests count up; replies echo */
@@ -74,7 +75,7 @@ struct leat_message {
     uint64_t commit_d;
     uint64_t round;     /* the leader's nonce; ACK: the newest seen in this term (W5 c) */
     uint32_t run_count; /* RECONCILE_REPLY */
-    uint32_t reserved;
+    uint32_t to_name;
 };
 _Static_assert(sizeof(struct leat_message) == 104, "no padding");
 _Static_assert(offsetof(struct leat_message, from_incarnation) == 16, "layout");

@@ -11,7 +11,8 @@
  *   HEARTBEAT   struct leat_wire_heartbeat struct leat_wire_led each (when FULL)
  *   FORWARD     struct leat_wire_forward   bytes of a client's record
  *   FORWARDED   struct leat_wire_forwarded -
- *   ADMIN       struct leat_wire_admin     struct leat_catalogue_payload: to the leader of log 0
+ *   ADMIN       struct leat_wire_admin     struct leat_catalogue_payload: to the leader of log 0;
+ *                                          in version 14 also struct leat_cluster_request
  *   ADMINISTERED struct leat_wire_administered  one line of text that explains an error
  *   TAIL        struct leat_wire_tail      -
  *   TAIL_REPLY  struct leat_wire_tail_reply -
@@ -35,7 +36,8 @@
 #include "base/uuid.h"
 
 #define LEAT_WIRE_MAGIC          0x5441454cu /* "LEAT" */
-#define LEAT_WIRE_VERSION        13u
+#define LEAT_WIRE_VERSION        13u         /* of every message that it can express */
+#define LEAT_WIRE_VERSION_MAX    14u         /* adds replicas' names and requests about nodes */
 #define LEAT_WIRE_NUMBER_BITS    48u
 #define LEAT_WIRE_ALIGN          8u /* where a message in a datagram begins: a multiple of it */
 #define LEAT_WIRE_TEXT_BYTES_MAX 256u
@@ -245,7 +247,8 @@ enum leat_wire_probe_flag {
 };
 
 /* Asks a peer for its clocks (ADR 0110) and its attached clients (ADR 0111). A request has only
- * the first two fields. A reply that does not fit one datagram is sent in parts, in order. */
+ * the first two fields and what the sender supports. A reply that does not fit one datagram is sent
+ * in parts, in order. */
 struct leat_wire_probe {
     uint64_t to_incarnation;
     uint64_t asked_ns; /* by the requester's monotonic clock; a reply echoes it */
@@ -256,11 +259,14 @@ struct leat_wire_probe {
     uint32_t flags;       /* enum leat_wire_probe_flag */
     uint16_t client_first;
     uint16_t client_total;
+    uint16_t feature_level; /* the highest that the sender supports */
+    uint16_t wire_version;  /* the highest that it reads */
+    uint32_t reserved;
 };
-_Static_assert(sizeof(struct leat_wire_probe) == 56, "no padding");
+_Static_assert(sizeof(struct leat_wire_probe) == 64, "no padding");
 
-/* Fills magic, version, crc and payload_crc of a datagram whose other header fields, body and
- * payload are in place. */
+/* Fills magic, version (if it is zero), crc and payload_crc of a datagram whose other header
+ * fields, body and payload are in place. */
 void leat_wire_seal(struct leat_wire_header *header, const void *body, const void *payload);
 
 /* Why a datagram was refused; each is counted by name. */

@@ -69,7 +69,7 @@ struct leat_cluster_clock {
     uint64_t candidate_since_ns;
     uint64_t step_to_ns;  /* the cluster time after the newest forward step; 0: none */
     uint64_t step_sum_ns; /* of all forward steps */
-    struct leat_clock_sample samples[LEAT_MEMBERS_MAX]; /* by peer */
+    struct leat_clock_sample samples[LEAT_NODES_MAX]; /* by peer */
 };
 
 void leat_cluster_clock_init(struct leat_cluster_clock *clock, uint32_t member_count,

@@ -30,8 +30,23 @@
 
 #define LEAT_CORE_WRITES_MAX 128u
 #define LEAT_CORE_NOBODY     UINT8_MAX
+#define LEAT_CORE_FORGOTTEN  (UINT8_MAX - 1) /* as voted_for: a node that has no index any more */
 /* per peer: one vote message, one reconcile message, an append, a resend, an ack */
-#define LEAT_CORE_MESSAGES_MAX (LEAT_MEMBERS_MAX * 5u)
+#define LEAT_CORE_MESSAGES_MAX (LEAT_NODES_MAX * 5u)
+
+/* A node's member index is the caller's choice, below LEAT_NODES_MAX. A set of nodes is a mask. */
+static inline uint64_t leat_member_bit(unsigned member)
+{
+    return (uint64_t)1 << member;
+}
+
+/* Removes the lowest member from a set that is not empty, and returns it. */
+static inline uint8_t leat_member_take(uint64_t *set)
+{
+    uint8_t member = (uint8_t)__builtin_ctzll(*set);
+    *set &= *set - 1;
+    return member;
+}
 
 enum leat_role {
     LEAT_FOLLOWER,
@@ -41,8 +56,8 @@ enum leat_role {
 };
 
 struct leat_core_config {
-    uint8_t member_count;    /* 1, 3, 5 or 7 */
-    uint8_t self;            /* member index: place in the sorted list of node ids */
+    uint8_t member_count;    /* the lowest indexes vote, until leat_core_set_members() */
+    uint8_t self;            /* member index */
     bool accepts_replicated; /* else amnesia means nothing (W5) */
     uint8_t reserved[5];
     uint64_t election_min_ns; /* a follower campaigns between min and max without a leader */
@@ -50,7 +65,28 @@ struct leat_core_config {
     uint64_t retransmit_ns; /* without progress of a peer everything unacknowledged is sent again */
     uint64_t window_bytes;  /* sent and not acknowledged, per peer */
     uint64_t seed;          /* of the jitter; differs per node and log */
-    uint64_t recovery_wait_ns; /* for all members, in an election that needs an uncertain one */
+    uint64_t recovery_wait_ns;    /* for all members, in an election that needs an uncertain one */
+    uint64_t rebuild_bytes_per_s; /* of a learner's catch-up; 0: no limit */
+};
+
+/* A log's configuration by member index. A replica without an index is in no mask, but is counted.
+ * This replica is in a mask only if the configuration lists it under its present name. */
+struct leat_core_members {
+    uint64_t voters;
+    uint64_t old_voters;
+    uint64_t learners;
+    uint8_t voter_count;
+    uint8_t old_count; /* 0: the configuration is not joint */
+    uint8_t learner_count;
+    bool reconfigured; /* it is not the genesis frame's */
+    uint64_t end_pos;  /* of its frame */
+    uint32_t names[LEAT_NODES_MAX];
+};
+
+/* The voters of one half of a configuration. */
+struct leat_core_half {
+    uint64_t mask;
+    uint8_t count;
 };
 
 /* What recovery found. */
@@ -71,8 +107,11 @@ struct leat_core_boot {
     uint64_t memory_pos;  /* M */
     uint64_t durable_pos; /* D */
     uint64_t commit_d;
-    uint64_t cut_epoch; /* of the newest cut on record, or start behind a life that died: the next
-                           one's is higher */
+    uint64_t cut_epoch;  /* of the newest cut on record, or start behind a life that died: the next
+                            one's is higher */
+    uint32_t name;       /* MB6 */
+    uint32_t floor_term; /* MB8 */
+    uint64_t floor_pos;
 };
 
 enum leat_input_kind {
@@ -99,6 +138,7 @@ enum leat_core_notice {
     LEAT_NOTICE_WAITED = 2,   /* it was won without them: acknowledged appends may be lost */
     LEAT_NOTICE_CERTAIN = 4,  /* journal that the replica is no longer uncertain */
     LEAT_NOTICE_DIVERGED = 8, /* journal that, and stop serving the log (U2) */
+    LEAT_NOTICE_RENAMED = 16, /* the new name is in use: set the members again */
 };
 
 struct leat_core_input {
@@ -117,10 +157,11 @@ struct leat_core_input {
 
 /* What shall be done; valid until the next poll. */
 struct leat_core_effects {
-    bool vote;        /* persist (term, voted_for) as vote record vote_seq */
-    bool write;       /* make frames below write_end durable as write write_seq */
-    bool cut;         /* first of all: the log ends at cut_pos; report CUT_SETTLED */
-    bool reset;       /* with cut: drop everything, the log begins at cut_pos (install) */
+    bool vote;  /* persist (term, voted_for) as vote record vote_seq, with core->name_wanted and the
+                   floor */
+    bool write; /* make frames below write_end durable as write write_seq */
+    bool cut;   /* first of all: the log ends at cut_pos; report CUT_SETTLED */
+    bool reset; /* with cut: drop everything, the log begins at cut_pos (install) */
     bool append_term; /* seal a TERM frame for `term` at the end; report RUN, then APPENDED */
     bool role_changed;
     bool amnesia_changed;  /* journal core->amnesiac */
@@ -170,6 +211,9 @@ struct leat_core_peer {
     uint64_t progress_ns;
     uint64_t round_acked;
     uint64_t clearing_round; /* begun after its amnesia or damage became known; 0 none */
+    uint64_t spoke_ns;       /* a guest: when its replica last sent a message */
+    uint64_t paced_ns;       /* a learner: it is sent no old frames before */
+    uint32_t name;           /* by the configuration; a guest's own word */
     /* as a voter or candidate */
     bool vote_granted;
     bool vote_answered;
@@ -179,6 +223,7 @@ struct leat_core_peer {
     bool owes_term; /* it spoke in a past term: tell it this one */
     uint8_t vote_reply_flags;
     uint32_t vote_reply_term;
+    uint32_t vote_reply_name;
     uint64_t vote_reply_request;
     uint64_t vote_reply_after; /* vote record that justifies it; 0: none */
 };
@@ -224,6 +269,30 @@ struct leat_core {
     uint32_t claim_term;
     uint64_t claim_end;
 
+    /* members (members.c) */
+    struct leat_core_half voters;
+    struct leat_core_half old_voters;
+    uint64_t members; /* both halves and the learners */
+    uint64_t learners;
+    uint64_t guests;      /* a leader's followers that are not members */
+    uint64_t followers;   /* members and guests, without this replica */
+    uint64_t whole;       /* both halves; all ones if a voter has no index */
+    uint64_t owed;        /* peers that may be owed a vote reply or the term */
+    uint64_t members_end; /* of the configuration's frame */
+    uint8_t trio[3];      /* the voters, if is_trio */
+    bool is_trio;         /* there are three, each with an index, and no old ones */
+    bool is_voter;
+    bool is_member;
+    bool knows_members; /* each has an index */
+    bool reconfigured;
+    uint32_t name;
+    uint32_t name_wanted;
+    uint32_t voted_name;
+    uint32_t floor_term;
+    uint64_t floor_pos;
+    uint64_t floor_seq; /* the vote records that make these durable */
+    uint64_t name_seq;
+
     uint32_t run_count;
     struct leat_run run_announced; /* a TERM frame behind memory_pos, not covered yet */
     uint64_t base_pos;
@@ -261,6 +330,7 @@ struct leat_core {
     bool reconcile_wanted;
     bool ack_due;
     uint64_t ack_since_ns; /* what may wait for hold_ns to be acknowledged came then; 0: nothing */
+    uint64_t guest_acked_ns; /* a guest: when it last reminded the leader of itself */
     uint64_t durable_wanted; /* somebody waits for the word that what lies below is durable */
     bool behind_base;        /* the leader no longer has what follows memory_pos */
     uint64_t leader_incarnation;
@@ -278,11 +348,12 @@ struct leat_core {
     uint64_t term_end; /* end of the own TERM frame; 0 until it is appended */
     uint64_t round;
     uint8_t transfer_to;
+    bool leaving;           /* it does not vote, and has tried to hand over */
     bool transfer_campaign; /* the old leader asked this node to campaign */
     uint64_t transfer_sent_ns;
     uint64_t transfer_deadline_ns;
 
-    struct leat_core_peer peers[LEAT_MEMBERS_MAX];
+    struct leat_core_peer peers[LEAT_NODES_MAX];
 
     /* The tables come last: a pass over many logs touches little of them, and each line of the
      * cache that lies between what it does touch is one more. */
@@ -298,6 +369,26 @@ void leat_core_init(struct leat_core *core, const struct leat_core_config *confi
 void leat_core_step(struct leat_core *core, const struct leat_core_input *input);
 
 void leat_core_poll(struct leat_core *core, uint64_t now_ns, struct leat_core_effects *effects);
+
+/* MB1: call it whenever the newest configuration in the log, the replica's name or the member
+ * indexes change. */
+void leat_core_set_members(struct leat_core *core, const struct leat_core_members *members);
+
+/* The index no longer stands for its node. Set the members afterwards. */
+void leat_core_forget_member(struct leat_core *core, uint8_t member);
+
+/* The replica keeps its log and its vote, and takes the name once that is durable (MB7). */
+void leat_core_rename(struct leat_core *core, uint32_t name);
+
+/* MB3: this leader may append a CONFIG frame. */
+bool leat_core_may_reconfigure(const struct leat_core *core);
+
+/* Leader only. The members that it hears, that are intact, and whose D is within a window of
+ * commitD. */
+uint64_t leat_core_caught_up(const struct leat_core *core);
+
+/* Leader only. The voter that is furthest among those that it hears; -1: there is none. */
+int leat_core_best_voter(const struct leat_core *core, uint64_t among);
 
 /* A leader tells a commit with the bytes that it sends next, and if there are none for `hold_ns`
  * (half the retransmission time at most), by itself. A follower of a log that does not accept the

@@ -16,9 +16,9 @@
 
 #include "replication/sessions.h"
 
-#define LEAT_PRESENCE_MAX 256u  /* clients of one node */
-#define LEAT_ROLL_SLOTS   4096u /* power of two */
-_Static_assert(LEAT_ROLL_SLOTS >= 2 * LEAT_MEMBERS_MAX * LEAT_PRESENCE_MAX, "half stay empty");
+#define LEAT_PRESENCE_MAX 256u   /* clients of one node */
+#define LEAT_ROLL_SLOTS   32768u /* power of two */
+_Static_assert(LEAT_ROLL_SLOTS >= 2 * LEAT_NODES_MAX * LEAT_PRESENCE_MAX, "half stay empty");
 
 /* The clients of one peer. */
 struct leat_presence {

@@ -42,7 +42,7 @@ struct leat_identity {
     uint32_t node_id;
     uint32_t worker_count;
     uint32_t member_count;
-    uint32_t member_ids[LEAT_MEMBERS_MAX]; /* sorted; as formatted */
+    uint32_t member_ids[LEAT_MEMBERS_MAX]; /* the cluster's founders, sorted */
     uint64_t created_ns;
     uint32_t
         journal_secret; /* random, and told to nobody: the CRC of a journal record begins with it */
@@ -130,6 +130,10 @@ _Static_assert(sizeof(struct leat_journal_entry) == 136, "no padding");
 
 #define LEAT_VOTE_SLOT_BYTES (64u << 10)
 #define LEAT_VOTED_NONE      UINT32_MAX
+#define LEAT_VOTED_RETIRED   (UINT32_MAX - 1) /* for a node that has left the cluster */
+/* A slot has this version only if it needs it: for a name, a floor, or a node that is no founder.
+ */
+#define LEAT_VOTES_VERSION_MEMBERSHIP 9u
 
 struct leat_vote_slot {
     uint32_t magic;
@@ -174,7 +178,15 @@ struct leat_vote {
 };
 _Static_assert(sizeof(struct leat_vote) == 16, "no padding");
 
-/* Optional, directly after a slot's votes. The slot's own CRC does not cover it. */
+/* In version 9, one for each vote follows the votes. */
+struct leat_vote_replica {
+    uint32_t name;       /* MB6 */
+    uint32_t floor_term; /* MB8 */
+    uint64_t floor_pos;
+};
+_Static_assert(sizeof(struct leat_vote_replica) == 16, "no padding");
+
+/* Optional, at the end of a slot. The slot's own CRC does not cover it. */
 struct leat_vote_witness {
     uint32_t magic;
     uint32_t crc;              /* of this struct with this word zero; seeded with the slot's CRC */
@@ -183,8 +195,9 @@ struct leat_vote_witness {
 };
 _Static_assert(sizeof(struct leat_vote_witness) == 144, "no padding");
 
-_Static_assert(sizeof(struct leat_vote_slot) + LEAT_MEMBERS_MAX * sizeof(struct leat_peer_pin) +
-                       LEAT_LOGS_MAX * sizeof(struct leat_vote) +
+_Static_assert(sizeof(struct leat_vote_slot) + LEAT_NODES_MAX * sizeof(struct leat_peer_pin) +
+                       LEAT_LOGS_MAX *
+                           (sizeof(struct leat_vote) + sizeof(struct leat_vote_replica)) +
                        sizeof(struct leat_vote_witness) <=
                    LEAT_VOTE_SLOT_BYTES,
                "a slot holds every peer and every log");

@@ -77,6 +77,7 @@ struct leat_storage_config {
     uint32_t node_id;                      /* 0: not checked */
     uint32_t member_count;                 /* 0: not checked */
     uint32_t member_ids[LEAT_MEMBERS_MAX]; /* sorted */
+    bool has_peers; /* other nodes may have copies, even if the cluster was founded by one */
     uint32_t worker;
     uint32_t worker_count;
     uint32_t writes_in_flight_max; /* journal records at once; 0: the default */
@@ -132,6 +133,7 @@ struct leat_storage_log_info {
     struct leat_journal_entry entry; /* of the newest valid record */
     uint32_t vote_term;
     uint32_t voted_for; /* node id, or LEAT_VOTED_NONE */
+    struct leat_vote_replica replica;
 };
 
 /* The high-water mark of indices: those of deleted logs are used again. */
@@ -215,6 +217,9 @@ struct leat_storage_create {
     uint8_t *arena_bytes;       /* the ring, log.arena_bytes, page-aligned */
     struct leat_uuid arena;     /* as for leat_storage_begin() */
     struct leat_uuid boot;
+    uint32_t name;          /* of the replica */
+    uint32_t founder_count; /* 0: the cluster's founders are the log's */
+    uint32_t founders[LEAT_MEMBERS_MAX];
 };
 
 /* Makes a log while the storage serves: never blocks. The genesis frame is laid into the arena at
@@ -277,6 +282,9 @@ void leat_storage_reset(struct leat_storage *storage, uint32_t index, uint64_t p
 
 void leat_storage_vote(struct leat_storage *storage, uint32_t index, uint32_t term,
                        uint32_t voted_for, uint64_t vote_seq);
+/* Written with the log's next vote. */
+void leat_storage_set_replica(struct leat_storage *storage, uint32_t index,
+                              const struct leat_vote_replica *replica);
 void leat_storage_set_amnesiac(struct leat_storage *storage, uint32_t index, bool amnesiac);
 
 /* What the log claims to have had (recovered.claim_*) is durable again, or a later term's in its
@@ -293,6 +301,9 @@ void leat_storage_set_diverged(struct leat_storage *storage, uint32_t index);
 void leat_storage_pin_peer(struct leat_storage *storage, const struct leat_peer_pin *pin);
 const struct leat_peer_pin *leat_storage_peer_pin(const struct leat_storage *storage,
                                                   uint32_t node_id);
+/* Room for LEAT_NODES_MAX ids, which is the most that can be pinned. Returns how many there are. */
+uint32_t leat_storage_pinned_nodes(const struct leat_storage *storage, uint32_t *ret_node_ids);
+void leat_storage_unpin_peer(struct leat_storage *storage, uint32_t node_id);
 /* As it is in both vote slots; NULL: in neither yet. */
 const struct leat_peer_pin *leat_storage_peer_pin_written(const struct leat_storage *storage,
                                                           uint32_t node_id);

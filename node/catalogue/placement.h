@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The catalogue's node table and placements (docs/internals/membership.md). Pure, like catalogue.h.
+ * A set of nodes is a mask over the rows of the node table.
+ *
+ *   placement.c  reading them, and applying CLUSTER frames
+ *   planner.c    where replicas and leaders should go
+ *   changes.c    what an operator's or a node's request changes
+ */
+#ifndef LEAT_NODE_PLACEMENT_H
+#define LEAT_NODE_PLACEMENT_H
+
+#include "catalogue.h"
+
+/* A log's placement by node id, for its replicas. */
+struct log_placement {
+    uint32_t version;
+    uint32_t leader_id; /* 0: the cluster has no placements yet */
+    uint16_t target;    /* a bit for each holder */
+    uint8_t count;
+    bool moving;
+    struct leat_replica holders[LEAT_HOLDERS_MAX];
+};
+
+/* What the leader of log 0 has heard of the nodes. */
+struct node_health {
+    uint64_t live;
+    uint64_t dead; /* silent for placement.dead_after */
+};
+
+static inline uint64_t node_bit(unsigned row)
+{
+    return (uint64_t)1 << row;
+}
+
+static inline unsigned node_set_count(uint64_t nodes)
+{
+    return (unsigned)__builtin_popcountll(nodes);
+}
+
+static inline bool node_set_has_majority(uint64_t nodes, uint64_t live)
+{
+    return 2 * node_set_count(nodes & live) > node_set_count(nodes);
+}
+
+static inline bool catalogue_has_nodes(const struct node_catalogue *catalogue)
+{
+    return catalogue->feature_level >= LEAT_FEATURE_LEVEL_MEMBERSHIP;
+}
+
+/* ---- placement.c ---- */
+
+/* The node's row; -1: it has none. */
+int catalogue_node(const struct node_catalogue *catalogue, uint32_t node_id);
+uint64_t catalogue_nodes_in(const struct node_catalogue *catalogue, enum leat_node_state state);
+/* NULL: no such log, or the cluster has no placements yet. */
+const struct leat_placement_row *catalogue_placement(const struct node_catalogue *catalogue,
+                                                     uint32_t log_id);
+/* Goes over one CLUSTER frame. Returns 0, or LEAT_ECORRUPT when no correct leader wrote it. */
+int catalogue_apply_cluster(struct node_catalogue *catalogue,
+                            const struct leat_cluster_payload *payload);
+
+/* The holders that `mask` selects; UINT16_MAX selects all. */
+uint64_t placement_nodes(const struct leat_placement_row *row, uint16_t mask);
+/* A new log's, on these founders. */
+struct leat_placement_row placement_found(const struct node_catalogue *catalogue, uint32_t log_id,
+                                          uint64_t founders, unsigned factor);
+/* Begins a move. False: the log would have too many holders; nothing changed. */
+bool placement_retarget(struct leat_placement_row *row, uint64_t target);
+/* Ends it: only the target remains. */
+void placement_settle(struct leat_placement_row *row);
+struct log_placement placement_resolve(const struct node_catalogue *catalogue,
+                                       const struct leat_placement_row *row);
+/* The name of this node's copy: LEAT_NAME_MIRROR if it is no holder. */
+uint32_t placement_name(const struct log_placement *placement, uint32_t node_id);
+
+/* ---- planner.c ---- */
+
+/* What each node holds or is about to, by row. */
+struct node_loads {
+    uint64_t arena_bytes[LEAT_NODES_MAX];
+    uint32_t replicas[LEAT_NODES_MAX];
+    uint32_t incoming[LEAT_NODES_MAX];
+    uint32_t leaders[LEAT_NODES_MAX];
+    uint16_t worker_leaders[LEAT_NODES_MAX][16];
+};
+
+void planner_loads(const struct node_catalogue *catalogue, const struct node_health *health,
+                   struct node_loads *ret_loads);
+/* The nodes that count for a log's size: the active ones, and those whose successor is joining. */
+uint64_t planner_staying(const struct node_catalogue *catalogue);
+/* What is left of a node's memory budget. */
+uint64_t planner_room(const struct node_catalogue *catalogue, const struct node_loads *loads,
+                      unsigned row);
+/* Adds the best of `candidates` to `chosen` until it has `want` nodes or none is left. */
+uint64_t planner_choose(const struct node_catalogue *catalogue, const struct node_loads *loads,
+                        uint64_t chosen, uint64_t candidates, unsigned want);
+/* Sets the preferred leader, unless the present one may stay. */
+void planner_prefer(const struct node_catalogue *catalogue, const struct node_health *health,
+                    const struct node_loads *loads, struct leat_placement_row *row);
+/* The next change that the leader makes by itself. False: there is none. */
+bool planner_next(const struct node_catalogue *catalogue, const struct node_health *health,
+                  struct leat_cluster_payload *ret_payload);
+
+/* ---- changes.c ---- */
+
+/* The frame for any request but CREATE. Returns 0, or an error that `why` explains. */
+int changes_judge(const struct node_catalogue *catalogue, const struct node_health *health,
+                  const struct leat_cluster_request *request,
+                  struct leat_cluster_payload *ret_payload, char *why, unsigned why_bytes);
+/* The frame for a new log with `factor` replicas; 0: the default. */
+int changes_judge_create(const struct node_catalogue *catalogue, const struct node_health *health,
+                         const struct node_catalogue_limits *limits, uint64_t log_time_ns,
+                         struct leat_catalogue_payload *change, uint32_t factor,
+                         struct leat_cluster_payload *ret_payload, char *why, unsigned why_bytes);
+
+#endif

@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The lifecycle thread's part in placement. Its catalogue is never older than the node's start
+ * (MB7). Tests: tests/sim/, tests/system/test_placement.py.
+ */
+#include <string.h>
+
+#include "lifecycle_private.h"
+
+#define REPORT_RETRY_NS 100000000u
+
+struct log_placement life_placement(const struct node_lifecycle *life, uint32_t index)
+{
+    if (!catalogue_has_nodes(&life->catalogue))
+        return (struct log_placement){0};
+    return placement_resolve(&life->catalogue, &life->catalogue.placements[index]);
+}
+
+bool life_is_member(const struct node_lifecycle *life)
+{
+    if (!catalogue_has_nodes(&life->catalogue))
+        return true;
+    int row = catalogue_node(&life->catalogue, life->config->node_id);
+    return row >= 0 &&
+           leat_uuid_equal(&life->catalogue.nodes[row].disk, &life->workers[0]->env.node);
+}
+
+/* ---- mirrors ---- */
+
+static bool life_has_room(const struct node_lifecycle *life, uint64_t arena_bytes)
+{
+    for (uint32_t i = 0; i < life->running_count; i++)
+        arena_bytes += life->running[i].arena_bytes;
+    return arena_bytes <= life->workers[0]->env.arena_budget_bytes;
+}
+
+bool life_wants(struct node_lifecycle *life, uint32_t index)
+{
+    const struct leat_catalogue_row *row = &life->catalogue.rows[index];
+    if (!catalogue_has_nodes(&life->catalogue))
+        return row->log_id >= 2;
+    const struct log_placement placement = life_placement(life, index);
+    if (placement_name(&placement, life->config->node_id) != LEAT_NAME_MIRROR)
+        return true;
+    struct node_parking *parking =
+        &life->workers[row->log_id % life->config->worker_count]->parking;
+    for (unsigned i = 0; i < NODE_PARKED_MAX && life->has_waiters; i++) {
+        if (atomic_load_explicit(&parking->places[i].wanted_log, memory_order_relaxed) !=
+            row->log_id)
+            continue;
+        if (life_has_room(life, row->arena_bytes))
+            return true;
+        atomic_store_explicit(&parking->places[i].refused_log, row->log_id, memory_order_relaxed);
+    }
+    return false;
+}
+
+bool life_has_waiters(const struct node_lifecycle *life)
+{
+    for (uint32_t w = 0; w < life->config->worker_count && catalogue_has_nodes(&life->catalogue);
+         w++) {
+        for (unsigned i = 0; i < NODE_PARKED_MAX; i++) {
+            if (atomic_load_explicit(&life->workers[w]->parking.places[i].wanted_log,
+                                     memory_order_relaxed) != 0)
+                return true;
+        }
+    }
+    return false;
+}
+
+bool life_is_idle_mirror(const struct node_lifecycle *life, const struct life_running *running,
+                         uint64_t now_ns)
+{
+    return running->log_id != 0 && running->placement.leader_id != 0 &&
+           placement_name(&running->placement, life->config->node_id) == LEAT_NAME_MIRROR &&
+           log_is_unused(atomic_load_explicit(&running->log->group.unused_ns, memory_order_relaxed),
+                         now_ns, life->config);
+}
+
+/* ---- reports ---- */
+
+/* False: the node table describes this node as it is, or belongs to another disk. */
+static bool report_description(struct node_lifecycle *life,
+                               struct leat_cluster_request *ret_request)
+{
+    const struct node_env *env = &life->workers[0]->env;
+    int index = catalogue_node(&life->catalogue, life->config->node_id);
+    struct leat_node_row *own = &ret_request->node;
+    if (index < 0)
+        return false;
+    const struct leat_node_row *row = &life->catalogue.nodes[index];
+    if (!leat_uuid_is_zero(&row->disk) && !life_is_member(life)) {
+        if (!life->refused_disk)
+            logger_line(life->out, LEAT_LOG_ERROR,
+                        "node %u has joined with another data directory than %s: this one takes no "
+                        "replicas; run "
+                        "'leat node replace %u' and format with the new token",
+                        row->node_id, life->config->data_dir, row->node_id);
+        life->refused_disk = true;
+        return false;
+    }
+    ret_request->operation = LEAT_CLUSTER_DESCRIBE;
+    peers_describe(life->config, env->self, own);
+    own->disk = env->node;
+    own->budget_mib = (uint32_t)(env->arena_budget_bytes >> 20);
+    if (own->rack[0] == 0) /* it keeps the one that it was added with */
+        memcpy(own->rack, row->rack, sizeof(own->rack));
+    return !life_is_member(life) || row->budget_mib != own->budget_mib ||
+           row->worker_count != own->worker_count ||
+           memcmp(&row->address, &own->address, sizeof(own->address)) != 0 ||
+           memcmp(row->rack, own->rack, sizeof(own->rack)) != 0;
+}
+
+static bool report_move(struct node_lifecycle *life, struct leat_cluster_request *ret_request)
+{
+    for (uint32_t i = 0; i < life->running_count; i++) {
+        uint32_t at = (life->report_from + i) % life->running_count;
+        const struct life_running *running = &life->running[at];
+        uint32_t version = running->placement.version;
+        if (!running->placement.moving || atomic_load_explicit(&running->log->group.settled_version,
+                                                               memory_order_relaxed) != version)
+            continue;
+        const struct leat_placement_row *row =
+            catalogue_placement(&life->catalogue, running->log_id);
+        if (!row || !row->moving || row->version != version)
+            continue;
+        *ret_request = (struct leat_cluster_request){
+            .operation = LEAT_CLUSTER_MOVED, .log_id = running->log_id, .version = version};
+        life->report_from = at + 1;
+        return true;
+    }
+    return false;
+}
+
+void life_tell_leader(struct node_lifecycle *life)
+{
+    struct node_command *command = &life->report;
+    struct leat_cluster_request request = {0};
+    if (life->reports) {
+        if (!atomic_load_explicit(&command->done, memory_order_acquire))
+            return;
+        life->reports = false;
+        life->report_ns =
+            command->error == LEAT_OK ? 0 : leat_clock_monotonic_ns() + REPORT_RETRY_NS;
+        return; /* the catalogue is taken again first */
+    }
+    if (!catalogue_has_nodes(&life->catalogue) || leat_clock_monotonic_ns() < life->report_ns ||
+        (!report_description(life, &request) && !report_move(life, &request)))
+        return;
+    *command = (struct node_command){
+        .kind = NODE_COMMAND_CHANGE, .uid = NODE_ADMIN_OPERATOR, .cluster = request};
+    life->reports = leat_uuid_random(&command->change.request) == LEAT_OK &&
+                    node_commands_push(&life->workers[0]->commands[NODE_QUEUE_LIFECYCLE], command);
+}

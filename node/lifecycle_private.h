@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Between the files of the lifecycle thread:
+ *
+ *   lifecycle.c        creates, configures and deletes logs
+ *   lifecycle_place.c  which logs this node should have, and what it reports to log 0
+ */
+#ifndef LEAT_NODE_LIFECYCLE_PRIVATE_H
+#define LEAT_NODE_LIFECYCLE_PRIVATE_H
+
+#include <pthread.h>
+
+#include "held.h"
+#include "lifecycle.h"
+
+struct life_slot {
+    struct node_command command;
+    struct log_placement placement; /* the command points to these */
+    struct leat_placement_row founding;
+    bool busy;
+};
+
+struct life_running {
+    uint32_t log_id;
+    uint32_t worker;
+    uint32_t owner_uid;
+    uint64_t arena_bytes;
+    uint64_t retention_bytes, retention_ns; /* as the worker was told, */
+    struct log_placement placement;         /* and so is this */
+    const struct node_log *log;             /* only its atomic words are read here */
+};
+
+/* Those that failed are tried again one after another, after a pause each time that one fails: the
+ * others need not wait for them, and when the cause is gone all follow at once. */
+struct life_retries {
+    bool failed[NODE_LOGS_MAX]; /* by log id; ids that share a place are tried a little later */
+    uint64_t next_ns;
+};
+
+struct node_lifecycle {
+    const struct leat_config *config;
+    struct node_logger *out;
+    struct node_worker *workers[LEAT_WORKERS_MAX];
+    struct leat_uuid boot;
+    pthread_t thread;
+    struct node_pause *pause;
+    atomic_bool stop;
+    struct node_catalogue catalogue;
+    uint64_t version; /* of it */
+    uint32_t running_count;
+    struct life_running
+        running[2 * NODE_LOGS_MAX]; /* created, being created or being deleted here */
+    struct life_retries creating, deleting;
+    struct node_held held;
+    struct node_removed *removed;
+    uint64_t checked_ns;    /* when the environment was checked last */
+    uint32_t checked_limit; /* of open files, at that time */
+    uint32_t create_from;   /* the row after the last one that was tried */
+    uint64_t next_ns;       /* when there is something to try again */
+    bool left;              /* something may be left to be done */
+    struct node_command
+        command;                /* of this thread: a worker may hold it still when the node stops */
+    struct node_command report; /* to the leader of log 0; likewise */
+    bool reports;               /* that one is in flight */
+    uint64_t report_ns;         /* none is begun before, after one has failed */
+    uint32_t report_from;       /* the place in `running` after the last one that was reported */
+    bool has_waiters;           /* as of this round: a client waits for a mirror */
+    bool refused_disk;          /* the node table pins another disk for this node, as logged */
+    struct life_slot slots[LEAT_WORKERS_MAX];
+};
+
+/* Where the catalogue puts the log of rows[index]; all zeros below feature level 2. */
+struct log_placement life_placement(const struct node_lifecycle *life, uint32_t index);
+/* MB10: the node table has this node, with this disk. Always true below feature level 2. */
+bool life_is_member(const struct node_lifecycle *life);
+/* This node holds the log of rows[index], or a client waits for a mirror that fits. */
+bool life_wants(struct node_lifecycle *life, uint32_t index);
+bool life_has_waiters(const struct node_lifecycle *life);
+bool life_is_idle_mirror(const struct node_lifecycle *life, const struct life_running *running,
+                         uint64_t now_ns);
+/* Tells log 0 of this node, and of moves that are complete. One report is in flight at a time. */
+void life_tell_leader(struct node_lifecycle *life);
+
+#endif

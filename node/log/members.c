@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A log's configuration, from its frames to its core (MB1). The frames name nodes by id, and the
+ * core by this worker's member indexes. Worker's thread. Tests: tests/sim/.
+ */
+#include <string.h>
+
+#include "logs.h"
+
+struct leat_log_config log_config_of_base(const struct leat_base *base)
+{
+    if (base->config)
+        return *base->config;
+    struct leat_log_config config = {.epoch = 1,
+                                     .voters = (uint16_t)((1u << base->head->member_count) - 1),
+                                     .count = base->head->member_count};
+    for (unsigned i = 0; i < config.count; i++)
+        config.replicas[i].node_id = base->members[i].node_id;
+    return config;
+}
+
+void log_set_members(struct node_log *log)
+{
+    const struct leat_log_config *config = &log->group.config;
+    struct leat_core_members members = {.reconfigured = config->epoch > 1,
+                                        .end_pos = log->group.config_end};
+    for (unsigned i = 0; i < config->count; i++) {
+        int member = peers_member_of(log->peers, config->replicas[i].node_id);
+        bool votes = config->voters >> i & 1, voted = config->old_voters >> i & 1;
+        members.voter_count += votes;
+        members.old_count += voted;
+        members.learner_count += !votes && !voted;
+        if (member < 0 ||
+            (member == log->core.config.self && config->replicas[i].name != log->core.name))
+            continue;
+        uint64_t bit = leat_member_bit((unsigned)member);
+        members.voters |= votes ? bit : 0;
+        members.old_voters |= voted ? bit : 0;
+        members.learners |= !votes && !voted ? bit : 0;
+        members.names[member] = config->replicas[i].name;
+    }
+    leat_core_set_members(&log->core, &members);
+    log->group.changes = config->old_voters != 0 || log->group.placement.moving;
+}
+
+void log_use_config(struct node_log *log, const struct leat_log_config *config, uint64_t end_pos)
+{
+    log->group.config = *config;
+    log->group.config_end = end_pos;
+    if (log->core.run_count != 0) /* else it is being recovered, and its core begins later */
+        log_set_members(log);
+}
+
+void log_note_config(struct node_log *log, uint64_t position, const struct leat_frame *frame,
+                     const void *payload)
+{
+    struct leat_log_config config;
+    memcpy(&config, payload, sizeof(config));
+    log_use_config(log, &config,
+                   position + leat_frame_extent(&log->shape, position, frame->length_bytes));
+}
+
+void log_place(struct node_log *log, const struct log_placement *placement)
+{
+    log->group.placement = *placement;
+    log->group.changes = log->group.config.old_voters != 0 || placement->moving;
+    if (placement->leader_id != 0)
+        leat_core_rename(&log->core, placement_name(placement, log->env->config->node_id));
+}
+
+static void log_forget_member(struct node_log *log, uint8_t member)
+{
+    log_send_forget(log, member);
+    log->leading.tail_asked.pending[member] = log->leading.tail_asked.flying[member] = 0;
+    leat_core_forget_member(&log->core, member);
+}
+
+void logs_follow_peers(struct log_table *logs)
+{
+    struct peer_table *peers = logs->peers;
+    if ((peers->freed | peers->added) == 0)
+        return;
+    for (uint32_t i = 0; i < logs->count; i++) {
+        struct node_log *log = logs->all[i];
+        if (!log)
+            continue;
+        worker_wake(log);
+        for (uint64_t left = peers->freed; left != 0;)
+            log_forget_member(log, leat_member_take(&left));
+        log_set_members(log);
+    }
+    peers->freed = peers->added = 0;
+    logs->links_due_ns = 0;
+}
+
+bool logs_lack_leader(struct log_table *logs)
+{
+    struct node_log *log = worker_log(logs, 0);
+    if (!log || log->core.role == LEAT_LEADER)
+        return false;
+    heartbeat_catch_up(log);
+    return log->core.leader == LEAT_CORE_NOBODY ||
+           logs->env->now_ns - log->core.leader_heard_ns > logs->env->config->election_max_ns;
+}

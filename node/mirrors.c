@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A client's command for a log that this node has no copy of. The command is parked while the
+ * lifecycle thread creates a mirror, or the replica that was about to be created anyway.
+ * Worker's thread. Tests: tests/system/test_placement.py, tests/sim/.
+ */
+#include <stdio.h>
+
+#include "worker.h"
+
+#define PARKED_NS 1500000000u /* libleat waits for two seconds */
+
+/* A log that some peer leads, by its heartbeats. */
+static bool mirrors_hear_leader(struct node_worker *worker, uint32_t log_id)
+{
+    for (unsigned i = 0; i < worker->peers.count; i++) {
+        const struct node_link *link = peers_link(&worker->peers, i, log_id);
+        for (uint32_t at = 0; link->known && link->set_is_held && at < link->set_count; at++) {
+            if (link->set[at].log_id == log_id)
+                return true;
+        }
+    }
+    return false;
+}
+
+/* Only a user who may use the log makes this node copy it. */
+static int mirrors_judge(struct node_worker *worker, struct node_command *command)
+{
+    const struct node_user *user = command->user;
+    struct leat_access access;
+    uint64_t version = 0;
+    bool is_known;
+    if (!user || worker->peers.directory.feature_level == 0)
+        return LEAT_ENOLOG;
+    if (access_read(worker->catalogue.access, command->log_id, &version, &access, &is_known) !=
+        ACCESS_NEW)
+        return LEAT_EAGAIN;
+    if (!is_known)
+        return LEAT_ENOLOG;
+    if (user->operates ||
+        leat_access_verbs(&access, user->uid, user->groups, user->group_count) != 0)
+        return LEAT_OK;
+    snprintf(command->text, command->text_bytes,
+             "user %u may not use log %u, which belongs to user %u", user->uid, command->log_id,
+             access.owner_uid);
+    return LEAT_EACCESS;
+}
+
+int mirrors_park(struct node_worker *worker, struct node_command *command)
+{
+    struct node_parked *room = NULL;
+    uint32_t own = 0;
+    int rc = mirrors_judge(worker, command);
+    if (rc != LEAT_OK)
+        return rc;
+    if (command->kind == NODE_COMMAND_TAIL && command->position == LEAT_CONTROL_TAIL_ANY)
+        return mirrors_hear_leader(worker, command->log_id) ? LEAT_OK : LEAT_ENOLEADER;
+    if (command->kind == NODE_COMMAND_AMNESIA_ACCEPT ||
+        command->kind == NODE_COMMAND_DAMAGE_ACCEPT) {
+        snprintf(command->text, command->text_bytes, "this node has no replica of log %u",
+                 command->log_id);
+        return LEAT_EINVAL;
+    }
+    for (unsigned i = 0; i < NODE_PARKED_MAX; i++) {
+        struct node_parked *parked = &worker->parking.places[i];
+        own += parked->command && parked->command->uid == command->uid;
+        room = parked->command ? room : parked;
+    }
+    if (!node_may_take_place(command->uid, own, NODE_PARKED_MAX - worker->parking.count))
+        return LEAT_EAGAIN;
+    room->command = command;
+    room->since_ns = worker->env.now_ns;
+    atomic_store_explicit(&room->refused_log, 0, memory_order_relaxed);
+    atomic_store_explicit(&room->wanted_log, command->log_id, memory_order_relaxed);
+    worker->parking.count++;
+    return NODE_COMMAND_LATER;
+}
+
+/* A client that began at once would see an empty log. One that has waited long enough sees a
+ * follower that lags. */
+static bool mirror_is_ready(const struct node_log *log)
+{
+    const struct leat_core *core = &log->core;
+    return core->role == LEAT_LEADER ||
+           (core->reconciled && !log->installing && core->leader_commit_d > 0 &&
+            log->applied.position + core->config.window_bytes >= core->leader_commit_d &&
+            core->commit_d > core->base_pos && log->applied.term != 0);
+}
+
+/* NODE_COMMAND_LATER: it stays parked. */
+static int parked_verdict(struct node_worker *worker, struct node_parked *parked)
+{
+    struct node_command *command = parked->command;
+    const struct node_log *log = worker_log(&worker->logs, command->log_id);
+    bool is_late = worker->env.now_ns - parked->since_ns > PARKED_NS || worker->env.draining;
+    if (log)
+        return is_late || mirror_is_ready(log) ? LEAT_OK : NODE_COMMAND_LATER;
+    if (atomic_load_explicit(&parked->refused_log, memory_order_relaxed) == command->log_id) {
+        snprintf(command->text, command->text_bytes,
+                 "node %u has no replica of log %u, and no room in memory.budget for a mirror: use "
+                 "a node that has a replica",
+                 worker->env.config->node_id, command->log_id);
+        return LEAT_EBUDGET;
+    }
+    if (mirrors_judge(worker, command) == LEAT_ENOLOG)
+        return LEAT_ENOLOG;
+    if (is_late)
+        snprintf(command->text, command->text_bytes,
+                 "this node is still creating its copy of log %u: try again", command->log_id);
+    return is_late ? LEAT_EAGAIN : NODE_COMMAND_LATER;
+}
+
+struct node_command *mirrors_release(struct node_worker *worker, int *ret_error)
+{
+    for (unsigned i = 0; i < NODE_PARKED_MAX; i++) {
+        struct node_parked *parked = &worker->parking.places[i];
+        struct node_command *command = parked->command;
+        if (!command || (*ret_error = parked_verdict(worker, parked)) == NODE_COMMAND_LATER)
+            continue;
+        parked->command = NULL;
+        atomic_store_explicit(&parked->wanted_log, 0, memory_order_relaxed);
+        worker->parking.count--;
+        return command;
+    }
+    return NULL;
+}

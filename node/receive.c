@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The pass's step for packets: each message is checked and goes to the part that handles its kind.
+ * Worker's thread. Tests: tests/node/test_receive.c, tests/sim/.
+ */
+#include "worker.h"
+
+static void pass_take_log(struct node_worker *worker, struct node_log *log, unsigned peer,
+                          const struct leat_wire_view *view)
+{
+    const struct node_peer *from = &worker->peers.all[peer];
+    struct leat_message copy = *(const struct leat_message *)view->body;
+    const struct leat_message *message = &copy;
+    copy.from = from->member; /* each worker has its own member indexes */
+    copy.to = worker->env.self;
+    const struct node_link *link = &from->links[view->header->worker];
+    bool carries = message->kind == LEAT_MESSAGE_APPEND && message->begin_pos < message->end_pos;
+    if (message->from_incarnation != link->incarnation || message->term >= LEAT_TERM_MAX ||
+        message->memory_pos < message->durable_pos ||
+        (carries && message->end_pos - message->begin_pos != view->payload_bytes) ||
+        (message->kind == LEAT_MESSAGE_RECONCILE_REPLY &&
+         message->begin_pos % log->shape.segment_bytes != 0)) {
+        worker->env.drops[LEAT_WIRE_DROP_BODY]++;
+        return;
+    }
+    if (log->core.role == LEAT_LEADER)
+        log_publish(
+            log); /* what was sealed in this burst is the log's, should this end the reign */
+    struct leat_core_input input = {
+        .kind = LEAT_INPUT_MESSAGE,
+        .now_ns = worker->env.now_ns,
+        .message = message,
+        .runs = (const struct leat_run *)(const void *)view->payload,
+    };
+    leat_core_step(&log->core, &input);
+    if (!carries) {
+        if (message->kind == LEAT_MESSAGE_RECONCILE_REPLY && log->core.reconciled)
+            history_reconciled(log);
+        return;
+    }
+    if (leat_core_admits(&log->core, message))
+        log_receive(log, message, view->payload, view->payload_bytes);
+    else
+        worker->env.drops[LEAT_WIRE_DROP_UNRECONCILED]++;
+}
+
+static void pass_take_probe(struct node_worker *worker, unsigned index,
+                            const struct leat_wire_view *view)
+{
+    uint32_t fingerprints[NODE_CLIENTS_MAX];
+    uint32_t count = handover_fingerprints(&worker->clients, fingerprints);
+    peers_take_probe(&worker->peers, index, view, fingerprints, count);
+}
+
+/* False for a heartbeat: a node that hears no more than those may sleep as if it heard nothing. */
+static bool pass_take_message(struct node_worker *worker, unsigned index,
+                              const struct leat_wire_view *view)
+{
+    const struct node_peer *peer = &worker->peers.all[index];
+    if (view->header->kind == LEAT_WIRE_HELLO) {
+        peers_take_hello(&worker->logs, index, view);
+        return true;
+    }
+    struct node_link *link = &worker->peers.all[index].links[view->header->worker];
+    if (!link->known || view->header->from_incarnation != link->incarnation) {
+        peers_hear_stranger(&worker->logs, index, view->header);
+        return true;
+    }
+    if (view->header->kind == LEAT_WIRE_HEARTBEAT) {
+        heartbeat_take(&worker->logs, index, view);
+        return false;
+    }
+    if (view->header->kind == LEAT_WIRE_PROBE) {
+        pass_take_probe(worker, index, view);
+        return false;
+    }
+    struct node_log *log = worker_log(&worker->logs, view->header->log_id);
+    if (!log || log->generation != view->header->log_generation ||
+        view->header->worker != peers_worker_of(peer, log->id)) {
+        worker->env.drops[LEAT_WIRE_DROP_LOG]++;
+        return true;
+    }
+    if (!peers_take_once(&worker->peers, link, view->header))
+        return true;
+    worker_wake(log);
+    if (view->header->kind == LEAT_WIRE_LOG)
+        pass_take_log(worker, log, index, view);
+    else if (view->header->kind == LEAT_WIRE_FORWARD)
+        forward_take(&worker->clients, log, index, view);
+    else if (view->header->kind == LEAT_WIRE_FORWARDED)
+        forward_take_reply(&worker->clients, log, view);
+    else if (view->header->kind == LEAT_WIRE_ADMIN)
+        admin_take(&worker->requests, log, index, view);
+    else if (view->header->kind == LEAT_WIRE_ADMINISTERED)
+        admin_take_reply(&worker->requests, log, index, view);
+    else if (view->header->kind == LEAT_WIRE_TAIL)
+        tail_take(log, index, view);
+    else if (view->header->kind == LEAT_WIRE_TAIL_REPLY)
+        tail_take_reply(&worker->requests, log, view);
+    else if (view->header->kind == LEAT_WIRE_OPERATE)
+        operate_take(log, index, view);
+    else if (view->header->kind == LEAT_WIRE_OPERATED)
+        operate_take_reply(&worker->requests, log, view);
+    else if (view->header->kind == LEAT_WIRE_REPAIR)
+        repair_take(&worker->logs, log, index, view);
+    else if (view->header->kind == LEAT_WIRE_REPAIR_DATA)
+        repair_take_data(&worker->logs, log, index, view);
+    else
+        worker->env.drops[LEAT_WIRE_DROP_KIND]++;
+    return true;
+}
+
+/* MB12: a HELLO from an unknown address. */
+__attribute__((noinline)) static void pass_take_stranger(struct node_worker *worker,
+                                                         const struct leat_packet *packet)
+{
+    struct leat_wire_view view;
+    int drop = leat_wire_parse(packet->data, packet->length_bytes, &worker->env.cluster,
+                               worker->env.config->node_id, &view);
+    if (drop < 0 && view.header->worker_count > LEAT_WORKERS_MAX)
+        drop = LEAT_WIRE_DROP_WORKER;
+    int index = drop < 0 ? peers_take_stranger(&worker->peers, packet, &view,
+                                               logs_lack_leader(&worker->logs))
+                         : -1;
+    if (index < 0) {
+        worker->env.drops[drop >= 0 ? drop : LEAT_WIRE_DROP_FROM]++;
+        return;
+    }
+    logs_follow_peers(&worker->logs);
+    peers_take_hello(&worker->logs, (unsigned)index, &view);
+}
+
+/* A datagram holds one message or several, of which one that is refused costs the others nothing:
+ * a client's torn bytes are its own loss. Behind a damaged header nothing is to be found. */
+static bool pass_take_packet(struct node_worker *worker, const struct leat_packet *packet)
+{
+    struct leat_wire_view view;
+    const uint8_t *bytes = packet->data;
+    uint32_t at = 0;
+    bool works = false;
+    if (packet->peer == LEAT_PORT_STRANGER) {
+        pass_take_stranger(worker, packet);
+        return true;
+    }
+    do {
+        int drop = leat_wire_parse(bytes + at, packet->length_bytes - at, &worker->env.cluster,
+                                   worker->env.config->node_id, &view);
+        if (drop < 0 && view.header->from_node != worker->peers.all[packet->peer].node_id)
+            drop = LEAT_WIRE_DROP_FROM;
+        if (drop < 0 && view.header->worker >= LEAT_WORKERS_MAX)
+            drop = LEAT_WIRE_DROP_WORKER;
+        if (drop >= 0)
+            worker->env.drops[drop]++;
+        works |= drop >= 0 || pass_take_message(worker, packet->peer, &view);
+        at += view.extent_bytes;
+    } while (at < packet->length_bytes);
+    return works;
+}
+
+static void pass_verify(struct node_worker *worker, struct node_log *log)
+{
+    bool was_installing = log->installing;
+    if (log_verify(log) != LEAT_OK)
+        node_fatal(worker, LEAT_EVERSION, "log %u has a frame of an unknown type at %lu", log->id,
+                   (unsigned long)log->chain.position);
+    if (was_installing && !log->installing)
+        clients_adopt(&worker->clients, log); /* the BASE frame brought the sessions */
+}
+
+unsigned pass_receive(struct node_worker *worker)
+{
+    struct leat_packet packets[LEAT_PORT_BURST_MAX];
+    unsigned count =
+        leat_port_receive(worker->env.port, worker->env.now_ns, packets, LEAT_PORT_BURST_MAX);
+    unsigned work = 0;
+    if (count == 0)
+        return 0;
+    for (unsigned i = 0; i < count; i++)
+        work += pass_take_packet(worker, &packets[i]);
+    leat_port_release(worker->env.port, packets, count);
+    for (uint32_t i = 0; i < worker->logs.active_count; i++) {
+        struct node_log *log = worker->logs.active[i];
+        if (log->assembler.count > 0)
+            pass_verify(worker, log);
+    }
+    return work;
+}

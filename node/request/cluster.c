@@ -1,0 +1,248 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The leader of log 0 writes CLUSTER frames: for requests, which admin.c brings, and for the
+ * planner. It raises the feature level when a request first needs it.
+ * Worker 0's thread. Tests: tests/sim/, tests/system/test_membership.py.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "requests.h"
+
+#define PLAN_INTERVAL_NS 250000000u
+#define PLAN_AGAIN_NS    1000000u    /* after a change: the next one may be due */
+#define PLAN_SETTLE_NS   2000000000u /* a new leader may have been the one that was cut off */
+
+static const struct node_peer *cluster_peer(const struct peer_table *peers, uint32_t node_id)
+{
+    int member = peers_member_of(peers, node_id);
+    return member < 0 || member == peers->env->self ? NULL : &peers->all[peers->of_member[member]];
+}
+
+static struct node_health cluster_health(const struct request_table *requests,
+                                         const struct node_catalogue *catalogue)
+{
+    const struct peer_table *peers = requests->logs->peers;
+    uint64_t dead_ns = requests->env->config->placement.dead_after_ns;
+    bool has_settled = requests->env->now_ns - requests->admin->led_since_ns >= PLAN_SETTLE_NS;
+    struct node_health health = {0};
+    for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
+        uint32_t node_id = catalogue->nodes[i].node_id;
+        const struct node_peer *peer = cluster_peer(peers, node_id);
+        if (node_id == requests->env->config->node_id || (peer && peers_is_live(peers, peer)))
+            health.live |= node_bit(i);
+        else if (peer && dead_ns != 0 && has_settled && peers_silent_ns(peers, peer) >= dead_ns)
+            health.dead |= node_bit(i);
+    }
+    return health;
+}
+
+/* ---- raising the feature level ---- */
+
+/* The next frame on the way to level 2: a row for each founder, then the level. */
+static struct leat_cluster_payload raise_step(const struct request_table *requests,
+                                              const struct node_catalogue *catalogue)
+{
+    const struct leat_identity *identity = leat_storage_identity(requests->env->storage);
+    const struct peer_table *peers = requests->logs->peers;
+    for (uint16_t i = 0; i < identity->member_count; i++) {
+        uint32_t node_id = identity->member_ids[i];
+        struct leat_cluster_payload payload = {.effect = LEAT_EFFECT_NODE, .index = i};
+        const struct node_peer *peer = cluster_peer(peers, node_id);
+        const struct leat_uuid *disk =
+            peer ? peers_known_disk(peers, node_id) : &requests->env->node;
+        if (catalogue->nodes[i].node_id == node_id)
+            continue;
+        /* at level 1 a node starts only if its file lists every founder */
+        int listed = leat_config_node_index(requests->env->config, node_id);
+        payload.node = (struct leat_node_row){.node_id = node_id, .state = LEAT_NODE_ACTIVE};
+        if (listed >= 0)
+            peers_describe(requests->env->config, (uint32_t)listed, &payload.node);
+        payload.node.budget_mib =
+            peer ? peer->budget_mib : (uint32_t)(requests->env->arena_budget_bytes >> 20);
+        if (disk && listed >= 0)
+            payload.node.disk = *disk;
+        return payload;
+    }
+    return (struct leat_cluster_payload){.effect = LEAT_EFFECT_LEVEL,
+                                         .result = LEAT_FEATURE_LEVEL_MEMBERSHIP};
+}
+
+/* A node that does not know the new frames would stop at the first one. `leaves` is exempt. */
+static int raise_check(const struct request_table *requests, uint32_t leaves, char *why,
+                       unsigned why_bytes)
+{
+    const struct leat_identity *identity = leat_storage_identity(requests->env->storage);
+    const struct peer_table *peers = requests->logs->peers;
+    for (uint32_t i = 0; i < identity->member_count; i++) {
+        uint32_t node_id = identity->member_ids[i];
+        const struct node_peer *peer = cluster_peer(peers, node_id);
+        if (node_id == identity->node_id || node_id == leaves ||
+            (peer && peer->feature_level >= LEAT_FEATURE_LEVEL_MEMBERSHIP))
+            continue;
+        bool is_live = peer && peers_is_live(peers, peer);
+        if (is_live && !peers_ignores_probes(peer))
+            return LEAT_EAGAIN; /* its first probe is about to arrive */
+        snprintf(
+            why, why_bytes, "this needs feature level %u, and node %" PRIu32 " %s",
+            LEAT_FEATURE_LEVEL_MEMBERSHIP, node_id,
+            is_live ? "runs a release without it: upgrade that node first"
+                    : "is down and has not announced it: start that node, or remove or replace it");
+        return LEAT_EINVAL;
+    }
+    return LEAT_OK;
+}
+
+/* The catalogue that a request is judged by. Below level 2 that is a raised copy, so that a refused
+ * request changes nothing. */
+static int cluster_catalogue(struct request_table *requests, uint32_t leaves,
+                             const struct node_catalogue **ret_catalogue, char *why,
+                             unsigned why_bytes)
+{
+    const struct node_catalogue *tail = requests->logs->catalogue->tail;
+    struct node_catalogue *raised = &requests->admin->raised;
+    *ret_catalogue = tail;
+    if (catalogue_has_nodes(tail))
+        return LEAT_OK;
+    int rc = raise_check(requests, leaves, why, why_bytes);
+    if (rc != LEAT_OK)
+        return rc;
+    catalogue_copy(raised, tail);
+    while (rc == LEAT_OK && !catalogue_has_nodes(raised)) {
+        struct leat_cluster_payload payload = raise_step(requests, raised);
+        rc = catalogue_apply_cluster(raised, &payload);
+    }
+    *ret_catalogue = raised;
+    return rc;
+}
+
+int cluster_append(struct request_table *requests, const struct leat_cluster_payload *payload)
+{
+    struct node_log *log = worker_log(requests->logs, 0);
+    const struct node_catalogue *tail = requests->logs->catalogue->tail;
+    int rc = LEAT_OK;
+    worker_wake(log);
+    while (rc == LEAT_OK && !catalogue_has_nodes(tail)) {
+        struct leat_cluster_payload step = raise_step(requests, tail);
+        rc = log_append(log, LEAT_FRAME_CLUSTER, 0, 0, &step, sizeof(step));
+    }
+    if (rc == LEAT_OK)
+        rc = log_append(log, LEAT_FRAME_CLUSTER, 0, 0, payload, sizeof(*payload));
+    requests->admin->plan_due_ns = requests->env->now_ns + PLAN_AGAIN_NS;
+    return rc;
+}
+
+/* ---- requests ---- */
+
+static void cluster_audit(const struct request_table *requests,
+                          const struct leat_cluster_request *request, uint32_t result)
+{
+    static const char *const done[] = {
+        [LEAT_CLUSTER_ADD] = "is added",
+        [LEAT_CLUSTER_REMOVE] = "is being removed",
+        [LEAT_CLUSTER_CANCEL] = "has its change cancelled",
+        [LEAT_CLUSTER_DRAIN] = "is drained",
+    };
+    struct node_logger *out = requests->env->out;
+    uint32_t operation = request->operation;
+    if (operation == LEAT_CLUSTER_UPGRADE)
+        logger_line(out, LEAT_LOG_INFO, "the feature level is %" PRIu32 ", by the operator",
+                    result);
+    else if (operation == LEAT_CLUSTER_MOVE ||
+             (operation == LEAT_CLUSTER_CANCEL && request->node.node_id == 0))
+        logger_line(out, LEAT_LOG_INFO,
+                    "log %" PRIu32 " has placement %" PRIu32 ", by the operator", request->log_id,
+                    result);
+    else if (operation < LEAT_CLUSTER_MOVE)
+        logger_line(out, LEAT_LOG_INFO, "node %" PRIu32 " %s, by the operator", result,
+                    operation == LEAT_CLUSTER_DRAIN && request->node.flags == 0
+                        ? "is no longer drained"
+                        : done[operation]);
+}
+
+int cluster_write(struct request_table *requests, const struct leat_uuid *id,
+                  const struct leat_cluster_request *request, uint32_t uid, char *why,
+                  unsigned why_bytes)
+{
+    const struct node_catalogue *catalogue;
+    struct leat_cluster_payload payload;
+    uint32_t leaves = request->operation == LEAT_CLUSTER_REMOVE ? request->node.node_id
+                      : request->operation == LEAT_CLUSTER_ADD  ? request->node.replaces
+                                                                : 0;
+    if (uid != NODE_ADMIN_OPERATOR) {
+        snprintf(why, why_bytes, "only the node's user or root may do this");
+        return LEAT_EPERM;
+    }
+    int rc = cluster_catalogue(requests, leaves, &catalogue, why, why_bytes);
+    if (rc != LEAT_OK)
+        return rc;
+    struct node_health health = cluster_health(requests, catalogue);
+    rc = changes_judge(catalogue, &health, request, &payload, why, why_bytes);
+    payload.request = *id;
+    if (rc == LEAT_OK)
+        rc = cluster_append(requests, &payload);
+    if (rc == LEAT_OK)
+        cluster_audit(requests, request, payload.result);
+    return rc;
+}
+
+int cluster_judge_create(struct request_table *requests, const struct node_catalogue_limits *limits,
+                         struct leat_catalogue_payload *create, uint32_t factor,
+                         struct leat_cluster_payload *ret_payload, char *why, unsigned why_bytes)
+{
+    const struct node_catalogue *catalogue;
+    if (!limits->unlimited && !catalogue_has_nodes(requests->logs->catalogue->tail)) {
+        snprintf(why, why_bytes,
+                 "--replicas needs feature level %u: ask an operator to run 'leat node upgrade'",
+                 LEAT_FEATURE_LEVEL_MEMBERSHIP);
+        return LEAT_EPERM;
+    }
+    int rc = cluster_catalogue(requests, 0, &catalogue, why, why_bytes);
+    if (rc != LEAT_OK)
+        return rc;
+    struct node_health health = cluster_health(requests, catalogue);
+    rc = changes_judge_create(catalogue, &health, limits, requests->env->realtime_ns, create,
+                              factor, ret_payload, why, why_bytes);
+    ret_payload->request = create->request;
+    return rc;
+}
+
+/* ---- the planner ---- */
+
+static void plan_report(const struct request_table *requests,
+                        const struct node_catalogue *catalogue, const struct node_health *health,
+                        const struct leat_cluster_payload *payload)
+{
+    const struct leat_placement_row *next = &payload->placement;
+    if (payload->effect != LEAT_EFFECT_PLACE)
+        return;
+    const struct leat_placement_row *row = catalogue_placement(catalogue, next->log_id);
+    uint64_t dead =
+        placement_nodes(row, row->target) & ~placement_nodes(next, next->target) & health->dead;
+    if (dead != 0)
+        logger_line(requests->env->out, LEAT_LOG_WARNING,
+                    "log %" PRIu32 ": node %" PRIu32
+                    " is silent for longer than placement.dead_after: moving its replica",
+                    next->log_id, catalogue->nodes[__builtin_ctzll(dead)].node_id);
+}
+
+void cluster_plan(struct request_table *requests)
+{
+    struct node_admin *admin = requests->admin;
+    struct node_log *log = worker_log(requests->logs, 0);
+    const struct node_catalogue *tail = requests->logs->catalogue->tail;
+    struct leat_cluster_payload payload;
+    admin->plan_due_ns = requests->env->now_ns + PLAN_INTERVAL_NS;
+    if (!log_rules(log) || admin->led_term != log->core.term) {
+        admin->led_since_ns = requests->env->now_ns;
+        admin->led_term = log->core.term;
+    }
+    if (!log_rules(log) || !log->tail_is_valid || requests->env->draining ||
+        !catalogue_has_nodes(tail))
+        return;
+    struct node_health health = cluster_health(requests, tail);
+    if (!planner_next(tail, &health, &payload))
+        return;
+    plan_report(requests, tail, &health, &payload);
+    (void)cluster_append(requests, &payload); /* if the window is full, it is planned again */
+}
