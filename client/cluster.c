@@ -13,7 +13,6 @@
 #include "client_private.h"
 
 #define REQUEST_NS   (12000 * CLIENT_MS) /* the node gives up after ten seconds */
-#define DEFAULT_PORT 7400u
 #define NAME_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_"
 
 _Static_assert(LEAT_REPLICAS_MAX == LEAT_MEMBERS_MAX, "one limit");
@@ -96,7 +95,7 @@ static int row_fill(const struct leat_new_node *node, struct leat_node_row *row,
     const char *address = node->address ? node->address : "";
     if (node->reserved_word != 0 || memcmp(node->reserved, zeros, sizeof(zeros)) != 0)
         return client_invalid(explanation, explanation_bytes, "reserved fields must be zero");
-    if (!address_read(address, &row->address))
+    if ((node->address || node->replaces == 0) && !address_read(address, &row->address))
         return client_invalid(explanation, explanation_bytes,
                               "the address is '%.120s', expected a host's IPv4 address, or a host "
                               "name of at most %u bytes",
@@ -108,7 +107,7 @@ static int row_fill(const struct leat_new_node *node, struct leat_node_row *row,
     row->node_id = node->node;
     row->replaces = node->replaces;
     row->worker_count = node->worker_count;
-    row->address.port = node->port ? node->port : DEFAULT_PORT;
+    row->address.port = node->port;
     return LEAT_OK;
 }
 

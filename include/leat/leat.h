@@ -332,7 +332,7 @@ struct leat_log_entry {
     uint32_t log;             /* its id, never reused */
     uint32_t entry_bytes_max; /* largest record; at most a quarter of a segment */
     uint64_t segment_bytes;   /* at least 1 MiB */
-    uint64_t arena_bytes;     /* memory of each node; at least two segments */
+    uint64_t arena_bytes;     /* memory of each replica; at least two segments */
     uint64_t retention_bytes; /* what exceeds it is trimmed by segments; 0: nothing */
     uint64_t retention_ns;    /* what is older is trimmed by segments; 0: nothing */
     uint64_t created_ns;      /* since 1970 */
@@ -353,9 +353,9 @@ LEAT_API int leat_log_create(const char *socket, const struct leat_log_entry *se
 
 #define LEAT_REPLICAS_MAX 7u
 
-/* leat_log_create with 1, 3, 5 or 7 replicas (0: the default), spread over racks and by load. A
- * cluster with fewer nodes adds the missing replicas when it grows. Clients on every node can use
- * the log. A count other than 0 raises the feature level (see leat_cluster_upgrade). */
+/* leat_log_create with 1, 3, 5 or 7 replicas (0: the default), spread over racks and by load.
+ * More replicas than nodes: EINVAL. Clients on every node can use the log. A count other than 0
+ * raises the feature level (see leat_cluster_upgrade). */
 LEAT_API int leat_log_create_replicas(const char *socket, const struct leat_log_entry *settings,
                                       uint32_t replicas, uint64_t timeout_ns, uint32_t *ret_log,
                                       char *explanation, size_t explanation_bytes);
@@ -512,11 +512,11 @@ LEAT_API int leat_damage_accept(const char *socket, uint32_t log, char *explanat
 LEAT_API int leat_cluster_status(const char *socket, char **ret_json);
 
 struct leat_new_node {
-    const char *address;   /* an IPv4 address or a host name */
-    const char *rack;      /* NULL: none */
+    const char *address;   /* an IPv4 address or a host name; NULL: that of `replaces` */
+    const char *rack;      /* NULL: none, or that of `replaces` */
     uint32_t node;         /* its id, above all that were ever used; 0: the next one */
     uint32_t replaces;     /* the node that it takes over from, which then leaves; 0: none */
-    uint16_t port;         /* UDP port of its first worker; 0: 7400 */
+    uint16_t port;         /* UDP port of its first worker; 0: as `replaces`, or another node */
     uint16_t worker_count; /* 0: the node reports it when it joins */
     uint32_t reserved_word;
     uint64_t reserved[4]; /* for later settings; not zero: EINVAL */

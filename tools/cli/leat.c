@@ -17,7 +17,6 @@
 
 #include "base/descriptors.h"
 #include "base/suggest.h"
-#include "leat_view.h"
 
 #define SOCKET_PATH_MAX (sizeof(((struct sockaddr_un *)NULL)->sun_path) - 1)
 
@@ -265,9 +264,6 @@ static int fail_with(const struct cli_common *common, int error, int exit_code)
                         "%s: no node answers at %s: start leatd, or name the socket of one that "
                         "runs (--socket, --config, $LEAT_SOCKET), or run leat cluster up",
                         common->name, path);
-    if (error == LEAT_ENOLOG && cli_about_log >= 0 &&
-        cli_fail_if_elsewhere(common, (uint32_t)cli_about_log) != CLI_OK)
-        return exit_code;
     if (error == LEAT_ENOLOG && cli_about_log >= 0)
         return cli_fail(exit_code, error, "%s: no such log: %" PRId64 "%s", common->name,
                         cli_about_log, cli_advice(error));

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "leat_view.h"
+#include "leat_cli.h"
 #include "node/node.h"
 
 static const char transfer_help[] =
@@ -83,9 +83,6 @@ int cli_operated(const struct cli_common *common, int rc, const char *explanatio
     if ((rc == LEAT_ECLOSED || rc == LEAT_EDEADLINE) && explanation[0] == 0)
         return cli_fail(CLI_UNKNOWN, rc, "%s: %s: the request may still take effect", common->name,
                         rc == LEAT_ECLOSED ? "the node closed the connection" : "timed out");
-    if (rc == LEAT_ENOLOG && cli_about_log >= 0 && explanation[0] != 0 &&
-        cli_fail_if_elsewhere(common, (uint32_t)cli_about_log) != CLI_OK)
-        return CLI_FAILED;
     if (explanation[0] == 0)
         return cli_fail_error(common, rc);
     if (rc == LEAT_ENOTLEADER || rc == LEAT_EINVAL) /* the explanation is complete */

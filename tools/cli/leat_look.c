@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "leat_cli.h"
+#include "leat_view.h"
 
 static const char session_help[] =
     "usage: leat session ls [LOG] [--log LOG] [--json] [--socket PATH | --config FILE]\n"
@@ -121,6 +121,17 @@ static const char *session_client(const cJSON *root, const char *name)
     return NULL;
 }
 
+/* The log's sessions are read from a copy on this node, which may have to be a mirror. */
+static int session_state(const struct cli_common *common, uint32_t log, cJSON **ret_root)
+{
+    cJSON *state = NULL;
+    int exit_code = cli_copy_state(common, log, &state);
+    if (exit_code == CLI_OK && !state)
+        exit_code = cli_log_end(common, log, NULL);
+    cJSON_Delete(state);
+    return exit_code == CLI_OK ? cli_state(common, &log, ret_root, NULL) : exit_code;
+}
+
 int cli_session_close(int count, char **arguments)
 {
     struct cli_common common = {.name = "session close", .help = close_help};
@@ -140,7 +151,7 @@ int cli_session_close(int count, char **arguments)
     if (option || common.operand_count == 2)
         exit_code = cli_log_operand(&common, option, &log);
     if (exit_code == CLI_OK)
-        exit_code = cli_state(&common, &log, &root, NULL);
+        exit_code = session_state(&common, log, &root);
     if (exit_code != CLI_OK)
         return exit_code;
     const char *client = session_client(root, common.operands[0]);
