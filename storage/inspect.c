@@ -19,7 +19,8 @@ struct inspection {
     void *context;
     leat_inspect_waits *waits;
     uint32_t log_id;
-    bool begun; /* the catalogue's base frame was met */
+    bool begun;                        /* the catalogue's base frame was met */
+    uint32_t node_ids[LEAT_NODES_MAX]; /* by row of the node table, as far as log 0 was read */
 };
 
 #define NUMBER(name, value)                                                                        \
@@ -152,6 +153,8 @@ static void inspect_frame(void *context, uint64_t position, const struct leat_fr
         [LEAT_FRAME_CATALOGUE] = "catalogue",
         [LEAT_FRAME_FENCE] = "fence",
         [LEAT_FRAME_REFUSED] = "refused",
+        [LEAT_FRAME_CONFIG] = "config",
+        [LEAT_FRAME_CLUSTER] = "cluster",
     };
     const struct inspection *inspection = context;
     unsigned type = leat_frame_type(frame);
@@ -260,7 +263,42 @@ static void inspect_row(const struct inspection *inspection, const struct leat_c
         NUMBER("created_ns", row->created_ns));
 }
 
-/* The first base frame has what was there before, CATALOGUE frames what came since. */
+static const char *holders_text(const struct inspection *inspection,
+                                const struct leat_placement_row *row, uint16_t mask,
+                                char text[LEAT_HOLDERS_MAX * 11 + 1])
+{
+    size_t length = 0;
+    text[0] = 0;
+    for (unsigned i = 0; i < row->holder_count && i < LEAT_HOLDERS_MAX; i++) {
+        if ((mask >> i & 1) && row->rows[i] < LEAT_NODES_MAX)
+            length += (size_t)snprintf(text + length, 12, "%s%" PRIu32, length ? "," : "",
+                                       inspection->node_ids[row->rows[i]]);
+    }
+    return text;
+}
+
+static void inspect_placement(const struct inspection *inspection,
+                              const struct leat_placement_row *row)
+{
+    char replicas[LEAT_HOLDERS_MAX * 11 + 1], target[LEAT_HOLDERS_MAX * 11 + 1];
+    say(inspection, "placement", NUMBER("log", row->log_id), NUMBER("version", row->version),
+        TEXT("replicas", holders_text(inspection, row, row->settled, replicas)),
+        TEXT("target", holders_text(inspection, row, row->target, target)),
+        FLAG("moving", row->moving));
+}
+
+static void inspect_cluster(struct inspection *inspection,
+                            const struct leat_cluster_payload *change)
+{
+    if (change->effect == LEAT_EFFECT_NODE && change->index < LEAT_NODES_MAX)
+        inspection->node_ids[change->index] = change->node.node_id;
+    if (change->effect == LEAT_EFFECT_CREATE)
+        inspect_row(inspection, &change->row);
+    if (change->effect == LEAT_EFFECT_CREATE || change->effect == LEAT_EFFECT_PLACE)
+        inspect_placement(inspection, &change->placement);
+}
+
+/* The first base frame has what was there before, CATALOGUE and CLUSTER frames what came since. */
 static void inspect_catalogue_frame(void *context, uint64_t position,
                                     const struct leat_frame *frame, const void *payload)
 {
@@ -274,7 +312,14 @@ static void inspect_catalogue_frame(void *context, uint64_t position,
         inspection->begun = true;
         for (unsigned i = 0; i < base.head->catalogue_count; i++)
             inspect_row(inspection, &base.catalogue[i]);
+        for (unsigned i = 0; i < LEAT_NODES_MAX && base.nodes; i++)
+            inspection->node_ids[i] = base.nodes[i].node_id;
+        for (unsigned i = 0; i < base.head->catalogue_count && base.nodes; i++)
+            inspect_placement(inspection, &base.placements[i]);
     }
+    if (leat_frame_type(frame) == LEAT_FRAME_CLUSTER &&
+        payload_bytes == sizeof(struct leat_cluster_payload))
+        inspect_cluster(inspection, payload);
     if (leat_frame_type(frame) == LEAT_FRAME_CATALOGUE && payload_bytes == sizeof(*change) &&
         change->operation == LEAT_CATALOGUE_CREATE)
         inspect_row(inspection, &change->row);

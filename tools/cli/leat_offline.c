@@ -130,6 +130,8 @@ struct verify_log {
     unsigned holder_count, digest_count;
     uint32_t crc;
     bool differs;
+    uint64_t placement_age; /* of `replicas`: orders the placements that the directories know */
+    char replicas[96];      /* node ids, each between commas; empty: every node */
 };
 
 struct verify {
@@ -143,6 +145,8 @@ struct verify {
     bool digesting;        /* the second time over */
     bool misnamed;         /* a directory is none of a node */
     char cluster[48];      /* of the directory that was looked at last */
+    uint32_t *node_ids;    /* of each directory */
+    int place;             /* of the present directory */
     int exit_code;
 };
 
@@ -161,24 +165,44 @@ static struct verify_log *verify_log_of(struct verify *verify, uint32_t log_id)
     return &logs[verify->log_count++];
 }
 
-/* Whose the directory is; of what the catalogue says only the names are wanted. */
+static struct leat_field finding_field(const struct leat_finding *finding, const char *name)
+{
+    for (unsigned i = 0; i < finding->field_count; i++) {
+        if (strcmp(finding->fields[i].name, name) == 0)
+            return finding->fields[i];
+    }
+    return (struct leat_field){.text = ""};
+}
+
+/* Whose the directory is, and the name and the newest placement of each log. */
 static void verify_name(void *context, const struct leat_finding *finding)
 {
     struct verify *verify = context;
-    uint32_t log_id = 0;
-    const char *name = "";
-    for (unsigned i = 0; i < finding->field_count; i++) {
-        if (strcmp(finding->fields[i].name, "cluster") == 0) {
-            snprintf(verify->cluster, sizeof(verify->cluster), "%s", finding->fields[i].text);
-            return;
-        }
-        if (strcmp(finding->fields[i].name, "log") == 0)
-            log_id = (uint32_t)finding->fields[i].number;
-        else if (strcmp(finding->fields[i].name, "name") == 0)
-            name = finding->fields[i].text;
+    if (strcmp(finding->kind, "identity") == 0) {
+        snprintf(verify->cluster, sizeof(verify->cluster), "%s",
+                 finding_field(finding, "cluster").text);
+        verify->node_ids[verify->place] = (uint32_t)finding_field(finding, "node").number;
+        return;
     }
-    struct verify_log *log = verify_log_of(verify, log_id);
-    snprintf(log->name, sizeof(log->name), "%s", name);
+    struct verify_log *log = verify_log_of(verify, (uint32_t)finding_field(finding, "log").number);
+    if (strcmp(finding->kind, "placement") != 0) {
+        snprintf(log->name, sizeof(log->name), "%s", finding_field(finding, "name").text);
+        return;
+    }
+    uint64_t age =
+        2 * finding_field(finding, "version").number + !finding_field(finding, "moving").number;
+    if (age < log->placement_age)
+        return;
+    log->placement_age = age;
+    snprintf(log->replicas, sizeof(log->replicas), ",%s,", finding_field(finding, "replicas").text);
+}
+
+/* A mirror or a learner is verified, but not compared: it may hold any part of the log. */
+static bool verify_is_replica(const struct verify *verify, const struct verify_log *log, int place)
+{
+    char id[16];
+    snprintf(id, sizeof(id), ",%" PRIu32 ",", verify->node_ids[place]);
+    return log->replicas[0] == 0 || strstr(log->replicas, id) != NULL;
 }
 
 static bool verify_wants(void *context, uint32_t log_id, struct leat_digest_range *ret_range)
@@ -191,7 +215,8 @@ static bool verify_wants(void *context, uint32_t log_id, struct leat_digest_rang
     *ret_range = (struct leat_digest_range){0, 0}; /* frames are checked by their own CRCs */
     if (verify->digesting)
         *ret_range = (struct leat_digest_range){log->begin_pos, log->end_pos};
-    return chosen && !(verify->digesting && log->left_out);
+    return chosen && !(verify->digesting &&
+                       (log->left_out || !verify_is_replica(verify, log, verify->place)));
 }
 
 /* What each object and line begins with. */
@@ -300,6 +325,8 @@ static void verify_found(void *context, const struct leat_digest *digest, int er
         verify_digest(verify, log, digest->crc);
     } else {
         verify_intact(verify, log, digest);
+        if (!verify_is_replica(verify, log, verify->place))
+            return;
         log->begin_pos = digest->begin_pos > log->begin_pos ? digest->begin_pos : log->begin_pos;
         log->end_pos = digest->commit_d < log->end_pos ? digest->commit_d : log->end_pos;
         log->holder_count++;
@@ -312,6 +339,7 @@ static void verify_directories(struct verify *verify, char **directories, int co
     for (int i = 0; i < count; i++) {
         char error[512] = "";
         verify->directory = directories[i];
+        verify->place = i;
         verify->found = 0;
         int rc = leat_verify(directories[i], &verification, error, sizeof(error));
         if (rc != LEAT_OK && !verify->digesting) /* or it was said */
@@ -369,11 +397,14 @@ static void verify_digests(struct verify *verify, char **directories, int count)
     verify_directories(verify, directories, count);
     for (size_t i = 0; i < verify->log_count; i++) {
         const struct verify_log *log = &verify->logs[i];
-        if (log->digest_count > 0 && log->holder_count < (unsigned)count)
+        int expected = 0;
+        for (int place = 0; place < count; place++)
+            expected += verify_is_replica(verify, log, place);
+        if (log->digest_count > 0 && log->holder_count < (unsigned)expected)
             verify_fail(verify, log, CLI_DAMAGE, LEAT_ENOLOG,
                         "log %" PRIu32 ": %u of %d directories hold it: was it created or deleted "
                         "while the other nodes were down?",
-                        log->log_id, log->holder_count, count);
+                        log->log_id, log->holder_count, expected);
         if (log->differs)
             verify_fail(verify, log, CLI_DAMAGE, LEAT_ECORRUPT,
                         "log %" PRIu32 ": the digests differ", log->log_id);
@@ -405,6 +436,7 @@ static int verify_look(struct verify *verify, char **directories, int count)
     char first[sizeof(verify->cluster)] = "", error[512];
     for (int i = 0; i < count; i++) {
         verify->cluster[0] = 0;
+        verify->place = i;
         (void)leat_inspect(directories[i], LEAT_INSPECT_IDENTITY | LEAT_INSPECT_LOGS, verify_name,
                            verify, put_waits, error, sizeof(error));
         if (i == 0)
@@ -436,17 +468,22 @@ int cli_verify(int count, char **arguments)
     if ((verify.has_begin || verify.has_end) && !(verify.log && verify.digest))
         return cli_usage(&common, "--begin and --end require --digest and --log");
     verify.json = common.json;
+    verify.node_ids = calloc((size_t)common.operand_count, sizeof(*verify.node_ids));
+    if (!verify.node_ids)
+        return cli_fail(CLI_FAILED, LEAT_ENOMEM, "out of memory");
     if (verify.digest)
         exit_code = verify_twice(common.operands, common.operand_count);
     if (exit_code == CLI_OK)
         exit_code = verify_look(&verify, common.operands, common.operand_count);
     if (exit_code != CLI_OK) {
         free(verify.logs);
+        free(verify.node_ids);
         return exit_code;
     }
     verify_directories(&verify, common.operands, common.operand_count);
     if (verify.digest && !verify.misnamed)
         verify_digests(&verify, common.operands, common.operand_count);
     free(verify.logs);
+    free(verify.node_ids);
     return verify.exit_code;
 }

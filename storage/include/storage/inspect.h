@@ -17,7 +17,7 @@ enum leat_inspect_what {
     LEAT_INSPECT_JOURNAL = 4,
     LEAT_INSPECT_SEGMENTS = 8,
     LEAT_INSPECT_FRAMES = 16,
-    LEAT_INSPECT_LOGS = 32, /* the catalogue's, also deleted ones: number and name */
+    LEAT_INSPECT_LOGS = 32, /* the catalogue's, also deleted ones, and each of their placements */
 };
 
 enum leat_field_kind { LEAT_FIELD_NUMBER, LEAT_FIELD_TEXT, LEAT_FIELD_FLAG };
