@@ -14,6 +14,7 @@
  *   sustain.c  a log whose segments roll, are trimmed and made anew all the time
  *   failover.c the leader goes, by kill, pause or transfer, again and again
  *   length.c   a log that grows
+ *   members.h  nodes that join, logs that move
  *   sweep.c    one measurement after another: sizes, windows, clients, logs, nodes
  *   report.c   the tables and the JSON objects, of the pieces of parts.c
  *   html.c     the page, page.html
@@ -31,20 +32,23 @@
 #include "base/base_frame.h"
 #include "base/histogram.h"
 
-#define BENCH_NODES_MAX   7u
-#define BENCH_CLIENTS_MAX 64u
-#define BENCH_PATH_BYTES  256u
-#define BENCH_INTERVAL_NS 100000000u /* of the time line */
-#define BENCH_LOOK_NS     200000000u /* who waits longer looks whether a signal came */
-#define BENCH_LOG         1u
-#define BENCH_LIST_MAX    16u
-#define BENCH_LOGS_MAX    (LEAT_LOGS_MAX - 2u) /* beside the catalogue and the default log */
+#define BENCH_NODES_MAX     7u /* of --local; a cluster may grow to LEAT_NODES_MAX */
+#define BENCH_ADDRESS_BYTES 32u
+#define BENCH_CLIENTS_MAX   64u
+#define BENCH_PATH_BYTES    256u
+#define BENCH_INTERVAL_NS   100000000u /* of the time line */
+#define BENCH_LOOK_NS       200000000u /* who waits longer looks whether a signal came */
+#define BENCH_LOG           1u
+#define BENCH_LIST_MAX      16u
+#define BENCH_LOGS_MAX      (LEAT_LOGS_MAX - 2u) /* beside the catalogue and the default log */
 
 enum bench_over { BENCH_OVER_LOGS, BENCH_OVER_NODES, BENCH_OVER_CLIENTS, BENCH_OVER_LENGTH };
 enum bench_fault { BENCH_KILL, BENCH_PAUSE, BENCH_TRANSFER };
 
 struct bench_options {
-    unsigned nodes; /* --local; 0 with --attach */
+    unsigned nodes;        /* --local; 0 with --attach */
+    unsigned founders;     /* of the nodes, those that are formatted first; 0: all */
+    unsigned throttle_mib; /* with `founders`: placement.rebuild_rate */
     const char *attach;
     const char *net;       /* the nodes' port; NULL with --attach: not asked for */
     const char *profile;   /* of the nodes' settings */
@@ -133,8 +137,8 @@ struct bench_cluster {
     char directory[BENCH_PATH_BYTES]; /* empty: there is none */
     char uuid[LEAT_UUID_TEXT_BYTES];
     int lock; /* on it */
-    pid_t pids[BENCH_NODES_MAX];
-    char sockets[BENCH_NODES_MAX][BENCH_PATH_BYTES + 32];
+    pid_t pids[LEAT_NODES_MAX];
+    char sockets[LEAT_NODES_MAX][BENCH_PATH_BYTES + 32];
     unsigned leader;   /* index */
     uint32_t *log_ids; /* options.logs many; the caller's to free() */
 };
@@ -285,6 +289,14 @@ int cluster_look(struct bench_options *options);
 /* Nonzero, and a line that says so: nothing is durable in --directory. */
 int refuse_tmpfs(const struct bench_options *options);
 int cluster_start(const struct bench_options *options, struct bench_cluster *cluster);
+/* With udp. */
+void cluster_udp_address(const struct bench_cluster *cluster, unsigned node_id,
+                         char address[BENCH_ADDRESS_BYTES]);
+/* Formats and starts one more node, which was added already. */
+int cluster_join(const struct bench_options *options, struct bench_cluster *cluster,
+                 const char *token);
+/* A line of a node's /proc/PID/status, like "VmRSS"; 0: there is none. */
+double cluster_memory_bytes(const struct bench_cluster *cluster, unsigned index, const char *name);
 /* The node that leads the default log by its own word (index), or -1. */
 int cluster_leader(const struct bench_cluster *cluster);
 int cluster_start_node(struct bench_cluster *cluster, unsigned index);
@@ -320,6 +332,8 @@ extern _Atomic uint64_t load_began_ns;
  * then it is measured for longer, and stderr says so. */
 int load_run_patiently(const struct bench_options *options, const struct bench_cluster *cluster,
                        struct bench_result *result);
+/* A signal ends it early. `what` is for the progress line. */
+void load_sleep_until(const struct bench_options *options, uint64_t end_ns, const char *what);
 /* leat_flush(), which a signal ends: LEAT_OK then, and what it waited for is nobody's any more. */
 int load_flush(struct leat_client *client, uint64_t timeout_ns);
 int tail_run(const struct bench_options *options, const struct bench_cluster *cluster,
@@ -332,6 +346,11 @@ int failover_run(const struct bench_options *options, struct bench_cluster *clus
                  struct bench_failover *ret_failover);
 int sweep_run(const struct bench_options *options, const struct bench_lists *lists,
               struct bench_cluster *cluster, struct bench_limits *limits);
+/* Is there room for a log of `gib` on each node? Says so on stderr if not. */
+int length_has_room(const struct bench_options *options, uint32_t gib);
+/* Appends to the first log until it ends at `end_pos` or beyond. */
+int length_fill(const struct bench_options *options, const struct bench_cluster *cluster,
+                uint64_t end_pos);
 int length_run(const struct bench_options *options, const struct bench_list *lengths,
                struct bench_cluster *cluster, struct bench_limits *limits);
 /* One thing at a time: logs, nodes, clients, the log's length. */

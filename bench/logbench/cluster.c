@@ -97,23 +97,30 @@ static int wait_for_end(pid_t pid)
 static unsigned journal_mib(const struct bench_options *options)
 {
     unsigned mib = LEAT_JOURNAL_BYTES >> 20;
-    while (2 * mib * options->workers < options->logs)
+    while (2 * mib * options->workers < options->logs && options->founders == 0) /* else idle */
         mib *= 2;
     return mib;
 }
 
-/* With udp, each run has loopback addresses of its own, so that two runs need no ports of their
- * own. */
+/* Each run has loopback addresses of its own, so that two runs need no ports of their own. */
+void cluster_udp_address(const struct bench_cluster *cluster, unsigned node_id,
+                         char address[BENCH_ADDRESS_BYTES])
+{
+    unsigned long random = strtoul(cluster->uuid, NULL, 16);
+    snprintf(address, BENCH_ADDRESS_BYTES, "127.%lu.%lu.%u", 1 + (random >> 8) % 254, random & 255,
+             node_id);
+}
+
 static void write_network(FILE *file, const struct bench_options *options,
                           const struct bench_cluster *cluster, unsigned index)
 {
-    unsigned long random = strtoul(cluster->uuid, NULL, 16);
+    char address[BENCH_ADDRESS_BYTES];
     bool udp = strcmp(options->net, "udp") == 0;
     fputs("nodes:\n", file);
     for (unsigned id = 1; id <= cluster->count; id++) {
+        cluster_udp_address(cluster, id, address);
         if (udp)
-            fprintf(file, "  - {id: %u, ip: 127.%lu.%lu.%u}\n", id, 1 + (random >> 8) % 254,
-                    random & 255, id);
+            fprintf(file, "  - {id: %u, ip: %s}\n", id, address);
         else
             fprintf(file, "  - {id: %u, ip: 10.77.0.%u}\n", id, id);
     }
@@ -145,16 +152,21 @@ static int write_config(const struct bench_options *options, const struct bench_
             options->scrub_hurries ? ", scrub: 64GiB" : "", memory, options->workers,
             place_node(options, index), options->trace ? "64MiB" : "0", place_idle(options),
             options->profile);
+    if (options->founders > 0) /* the measurement chooses leaders, and wants empty nodes */
+        fprintf(file, "placement: {rebuild_rate: %uMiB, balance_after: 0, mirror_idle: 100ms}\n",
+                options->throttle_mib);
     return fclose(file) != 0;
 }
 
-static int format_node(const struct bench_cluster *cluster, unsigned index)
+/* `token` is NULL for a founder. */
+static int format_node(const struct bench_cluster *cluster, unsigned index, const char *token)
 {
     char program[BENCH_PATH_BYTES], config[BENCH_PATH_BYTES + 32], log[BENCH_PATH_BYTES + 32];
     program_path("leat", program, sizeof(program));
     snprintf(config, sizeof(config), "%s/node%u.yaml", cluster->directory, index + 1);
     snprintf(log, sizeof(log), "%s/node%u.log", cluster->directory, index + 1);
-    const char *arguments[] = {program, "format", "--config", config, NULL};
+    const char *arguments[] = {program, "format", "--config", config, token ? "--join" : NULL,
+                               token,   NULL};
     return wait_for_end(spawn(arguments, log, NULL)) != 0;
 }
 
@@ -167,6 +179,37 @@ int cluster_start_node(struct bench_cluster *cluster, unsigned index)
     const char *arguments[] = {program, "--config", config, NULL};
     cluster->pids[index] = spawn(arguments, log, &cluster->network);
     return cluster->pids[index] < 0;
+}
+
+static int make_node(const struct bench_options *options, struct bench_cluster *cluster,
+                     unsigned index, const char *token)
+{
+    snprintf(cluster->sockets[index], sizeof(cluster->sockets[index]), "%s/node%u.sock",
+             cluster->directory, index + 1);
+    return write_config(options, cluster, index) || format_node(cluster, index, token) ||
+           cluster_start_node(cluster, index);
+}
+
+int cluster_join(const struct bench_options *options, struct bench_cluster *cluster,
+                 const char *token)
+{
+    return make_node(options, cluster, cluster->count++, token);
+}
+
+double cluster_memory_bytes(const struct bench_cluster *cluster, unsigned index, const char *name)
+{
+    char path[64], line[256];
+    size_t length = strlen(name);
+    double kib = 0;
+    snprintf(path, sizeof(path), "/proc/%d/status", cluster->pids[index]);
+    FILE *file = fopen(path, "r");
+    while (file && fgets(line, sizeof(line), file)) {
+        if (strncmp(line, name, length) == 0 && line[length] == ':')
+            kib = strtod(line + length + 1, NULL);
+    }
+    if (file)
+        fclose(file);
+    return kib * 1024;
 }
 
 struct cJSON *cluster_status(const struct bench_cluster *cluster, unsigned index)
@@ -478,18 +521,15 @@ int cluster_start(const struct bench_options *options, struct bench_cluster *clu
         cluster->directory[0] = '\0';
         return 1;
     }
-    cluster->count = options->nodes;
+    cluster->count = options->founders > 0 ? options->founders : options->nodes;
     if (network_make(options, &cluster->network)) {
         cluster_stop(cluster);
         return 1;
     }
     int failed = 0;
     for (unsigned i = 0; i < cluster->count && !failed && !bench_interrupted; i++) {
-        snprintf(cluster->sockets[i], sizeof(cluster->sockets[i]), "%s/node%u.sock",
-                 cluster->directory, i + 1);
         progress(options, "cluster: node %u", i + 1);
-        failed = write_config(options, cluster, i) || format_node(cluster, i) ||
-                 cluster_start_node(cluster, i);
+        failed = make_node(options, cluster, i, NULL);
     }
     if (!failed) /* two of three elect one while the third still makes its files */
         failed = cluster_wait(options, cluster) || cluster_level(cluster);

@@ -26,7 +26,7 @@
 #define GIB                 (1ull << 30)
 
 /* The log once on each node, and the segments that are made ahead. */
-static int has_room(const struct bench_options *options, uint32_t gib)
+int length_has_room(const struct bench_options *options, uint32_t gib)
 {
     struct statvfs status;
     if (statvfs(options->directory, &status) != 0) {
@@ -45,8 +45,7 @@ static int has_room(const struct bench_options *options, uint32_t gib)
     return 0;
 }
 
-/* Appends until the log ends at `end_pos` or beyond. */
-static int fill(const struct bench_options *options, const struct bench_cluster *cluster,
+int length_fill(const struct bench_options *options, const struct bench_cluster *cluster,
                 uint64_t end_pos)
 {
     struct leat_options attach = {.socket = cluster->sockets[cluster->leader],
@@ -64,8 +63,8 @@ static int fill(const struct bench_options *options, const struct bench_cluster 
     }
     memset(bytes, 0x5a, LENGTH_RECORD_BYTES); /* a virtual disk may not store zeros */
     while (rc == LEAT_OK && at < end_pos && !bench_interrupted) {
-        rc = leat_append_start(client, BENCH_LOG, bytes, LENGTH_RECORD_BYTES, LEAT_ACK_DURABLE,
-                               LENGTH_TIMEOUT_NS, 0, &sequence);
+        rc = leat_append_start(client, cluster->log_ids[0], bytes, LENGTH_RECORD_BYTES,
+                               LEAT_ACK_DURABLE, LENGTH_TIMEOUT_NS, 0, &sequence);
         if (rc != LEAT_OK && rc != LEAT_EAGAIN)
             break;
         int count = rc == LEAT_EAGAIN ? leat_wait(client, results, LENGTH_BATCH, BENCH_LOOK_NS)
@@ -170,7 +169,7 @@ static int measure(const struct bench_options *options, struct bench_cluster *cl
                    bool longest, struct bench_limits *limits)
 {
     struct bench_result result = {0};
-    if (fill(options, cluster, gib * GIB))
+    if (length_fill(options, cluster, gib * GIB))
         return 1;
     int failed = cluster_level(cluster) || load_run_patiently(options, cluster, &result);
     uint64_t begin_ns = leat_clock_monotonic_ns();
@@ -194,7 +193,7 @@ int length_run(const struct bench_options *options, const struct bench_list *len
         longest = lengths->values[i] > longest ? lengths->values[i] : longest;
     point.nodes = 3;
     point.logs = 1; /* the one that is filled */
-    if (!has_room(&point, longest))
+    if (!length_has_room(&point, longest))
         return 1;
     int failed = cluster_start(&point, cluster) || logs_make(&point, cluster);
     for (unsigned i = 0; i < lengths->count && !failed; i++)

@@ -314,21 +314,6 @@ static void *load_thread(void *context)
 
 /* ---- what the nodes cost ---- */
 
-static double node_rss_mib(pid_t pid)
-{
-    char path[64], line[256];
-    unsigned long kib = 0;
-    snprintf(path, sizeof(path), "/proc/%d/status", pid);
-    FILE *file = fopen(path, "r");
-    while (file && fgets(line, sizeof(line), file)) {
-        if (sscanf(line, "VmRSS: %lu", &kib) == 1)
-            break;
-    }
-    if (file)
-        fclose(file);
-    return (double)kib / 1024;
-}
-
 static double cluster_cpu_seconds(const struct bench_cluster *cluster)
 {
     double sum = 0;
@@ -337,7 +322,7 @@ static double cluster_cpu_seconds(const struct bench_cluster *cluster)
     return sum;
 }
 
-static void sleep_until(const struct bench_options *options, uint64_t end_ns, const char *what)
+void load_sleep_until(const struct bench_options *options, uint64_t end_ns, const char *what)
 {
     for (uint64_t now_ns; (now_ns = leat_clock_monotonic_ns()) < end_ns && !bench_interrupted;) {
         uint64_t left = end_ns - now_ns;
@@ -410,10 +395,10 @@ static void measure(const struct bench_options *options, const struct bench_clus
     uint64_t stop_ns = begin_ns + (uint64_t)(options->seconds * 1e9);
     atomic_store(&load_stop_ns, stop_ns);
     atomic_store(&load_began_ns, begin_ns);
-    sleep_until(options, begin_ns, "warming up");
+    load_sleep_until(options, begin_ns, "warming up");
     double cpu = cluster_cpu_seconds(cluster), own = cpu_seconds_own();
     struct cpu_ticks before = cpu_ticks_now();
-    sleep_until(options, stop_ns, "measuring");
+    load_sleep_until(options, stop_ns, "measuring");
     result->seconds = (double)(stop_ns - begin_ns) / 1e9;
     result->cpu_seconds = cluster_cpu_seconds(cluster) - cpu;
     result->client_cpu_seconds = cpu_seconds_own() - own;
@@ -422,7 +407,8 @@ static void measure(const struct bench_options *options, const struct bench_clus
         result->stolen_share =
             (double)(after.stolen - before.stolen) / (double)(after.all - before.all);
     for (unsigned i = 0; i < cluster->count; i++)
-        result->rss_mib_per_node += node_rss_mib(cluster->pids[i]) / cluster->count;
+        result->rss_mib_per_node +=
+            cluster_memory_bytes(cluster, i, "VmRSS") / (1 << 20) / cluster->count;
 }
 
 int load_run(const struct bench_options *options, const struct bench_cluster *cluster,

@@ -8,6 +8,7 @@
 #include "base/descriptors.h"
 #include "bench.h"
 #include "html.h"
+#include "members.h"
 #include "options.h"
 
 static struct bench_cluster running; /* for the signal handler's sake */
@@ -185,6 +186,30 @@ static int run_scale(struct arguments *arguments)
     return scale_run(&arguments->options, &arguments->lists.lengths, &running, &limits);
 }
 
+static int run_grow(struct arguments *arguments)
+{
+    return grow_run(&arguments->options, &running);
+}
+
+static int run_idle(struct arguments *arguments)
+{
+    return idle_run(&arguments->options, &running);
+}
+
+static int run_rebuild(struct arguments *arguments)
+{
+    or_else(&arguments->lists.lengths, (struct bench_list){1, {1}});
+    if (arguments->lists.lengths.count > 1)
+        return usage_error("rebuild takes one --length", NULL);
+    return rebuild_run(&arguments->options, arguments->lists.lengths.values[0], &running);
+}
+
+static int run_move(struct arguments *arguments)
+{
+    arguments->options.no_pin = true; /* each node leads in its turn */
+    return move_run(&arguments->options, &running);
+}
+
 static int run(int argc, char **argv)
 {
     static int (*const runs[])(struct arguments * arguments) = {
@@ -192,6 +217,8 @@ static int run(int argc, char **argv)
         [COMMAND_TAIL] = run_tail,           [COMMAND_FAILOVER] = run_failover,
         [COMMAND_BREAKDOWN] = run_breakdown, [COMMAND_SWEEP] = run_sweep,
         [COMMAND_SCALE] = run_scale,         [COMMAND_SUSTAIN] = run_sustain,
+        [COMMAND_GROW] = run_grow,           [COMMAND_IDLE] = run_idle,
+        [COMMAND_REBUILD] = run_rebuild,     [COMMAND_MOVE] = run_move,
     };
     struct arguments arguments;
     int rc = arguments_read(argc, argv, &arguments);

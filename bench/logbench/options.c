@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/suggest.h"
+#include "members.h"
 #include "option_values.h"
 
 #define SUSTAIN_SECONDS 30
@@ -24,6 +25,9 @@ static const char usage[] =
     "       logbench sustain [--share PERCENT] [--retain SIZE] [options]\n"
     "       logbench failover [--fault kill|pause|transfer] [--runs N] [options]\n"
     "       logbench sweep | scale [options]\n"
+    "       logbench grow | idle [--nodes N] [options]\n"
+    "       logbench rebuild [--length SIZE] [--throttle SIZE] [options]\n"
+    "       logbench move [--runs N] [options]\n"
     "\n"
     "limits    what this machine can do: round trips between two processes over shared words and\n"
     "          over the raw port, the durable 4 KiB write, alone and with as many writers as\n"
@@ -47,11 +51,18 @@ static const char usage[] =
     "scale     append, one thing at a time: 1 to 1022 logs, 1 to 7 nodes, 1 to 64 clients, and "
     "logs\n"
     "          that are long already, with the time that a cluster takes to come back from a kill\n"
+    "grow      append to a log of three replicas, before and after idle nodes have joined\n"
+    "idle      traffic, CPU time and memory of nodes whose --logs have no clients\n"
+    "rebuild   a replica moves: its rate beside the disk's, and appends during a throttled one\n"
+    "move      the longest gap in acknowledgements during a move, beside that of a transfer\n"
     "\n"
     "All but limits and --attach run on a private cluster of this build, removed afterwards.\n"
+    "grow, idle, rebuild and move use udp. "
     "An option that a command does not use is refused.\n"
     "\n"
     "  --local N         1, 3, 5 or 7 nodes on this host [breakdown, sustain, failover, sweep: 3]\n"
+    "  --nodes N         3 to 64: the size that the cluster grows to [grow, idle: 9]\n"
+    "  --throttle SIZE   placement.rebuild_rate, a second; a bare number is MiB [100MiB]\n"
     "  --attach SOCKET   a running node's control socket instead: its log `default` takes the "
     "records\n"
     "                    and keeps them; --directory says on which disk the limits are measured\n"
@@ -65,19 +76,19 @@ static const char usage[] =
     "                    sweep: both]\n"
     "  --size SIZE       of a record, like 64 or 1KiB [64; sweep: 32,64,288,1024,4096,65536]\n"
     "  --in-flight N     pending appends per client; also --inflight [1; with --rate or --share:\n"
-    "                    1024; scale: 64; sweep: 1,64,1024]\n"
+    "                    1024; scale, grow, rebuild: 64; sweep: 1,64,1024]\n"
     "  --clients N       threads that append, each with its own rings [1; sweep: 1,4]\n"
     "  --readers N       threads that follow [1]\n"
     "  --logs N          the appends go round over N logs, all led by the clients' node [1]\n"
     "  --over WHAT       logs, nodes, clients or length alone [scale: all]\n"
-    "  --length SIZE,... of the log on each of three nodes, in whole GiB [scale: 1GiB]\n"
+    "  --length SIZE,... of the log on each of three nodes, in whole GiB [1GiB]\n"
     "  --workers N       of each node [1]\n"
     "  --rate R          appends a second in all, open loop: latency counts from when each was\n"
     "                    meant to be sent [none: closed loop, as fast as the window lets]\n"
     "  --share PERCENT   of the top rate, measured first, is offered, open loop [none]\n"
     "  --retain SIZE     the log's retention; a bare number is MiB [64MiB]\n"
     "  --fault KIND      kill, pause or transfer [kill]\n"
-    "  --runs N          so many faults [10]\n"
+    "  --runs N          so many faults or moves [10; grow, rebuild: 5]\n"
     "  --seconds TIME    measured time, like 3, 500ms or 2min [3; sustain: 30; sweep, scale: 1 "
     "each]\n"
     "  --warm TIME       warm-up before it [0.5]\n"
@@ -120,6 +131,8 @@ enum option_code {
     OPTION_DIRECTORY,
     OPTION_SHARE,
     OPTION_RETAIN,
+    OPTION_NODES,
+    OPTION_THROTTLE,
     OPTION_NO_LIMITS,
     OPTION_NO_PIN,
     OPTION_JSON,
@@ -152,6 +165,8 @@ static const struct option long_options[] = {
     {"directory", required_argument, NULL, OPTION_DIRECTORY},
     {"share", required_argument, NULL, OPTION_SHARE},
     {"retain", required_argument, NULL, OPTION_RETAIN},
+    {"nodes", required_argument, NULL, OPTION_NODES},
+    {"throttle", required_argument, NULL, OPTION_THROTTLE},
     {"no-limits", no_argument, NULL, OPTION_NO_LIMITS},
     {"no-pin", no_argument, NULL, OPTION_NO_PIN},
     {"json", no_argument, NULL, OPTION_JSON},
@@ -297,6 +312,12 @@ static int take_option(struct arguments *arguments, int code, const char *value)
     case OPTION_RETAIN:
         good = parse_amount(value, 1 << 20, 1, 1 << 20, &options->retain_mib);
         break;
+    case OPTION_NODES:
+        good = parse_whole(value, MEMBERS_FOUNDERS, LEAT_NODES_MAX, &options->nodes);
+        break;
+    case OPTION_THROTTLE:
+        good = parse_amount(value, 1 << 20, 1, 65536, &options->throttle_mib);
+        break;
     case OPTION_NO_LIMITS:
         options->no_limits = true;
         break;
@@ -324,6 +345,7 @@ static int take_option(struct arguments *arguments, int code, const char *value)
 #define USES_APPEND (BIT(OPTION_ACK) | BIT(OPTION_SIZE) | BIT(OPTION_IN_FLIGHT))
 #define USES_LOAD                                                                                  \
     (USES_APPEND | BIT(OPTION_CLIENTS) | BIT(OPTION_RATE) | BIT(OPTION_SECONDS) | BIT(OPTION_WARM))
+#define USES_MEMBERS (USES_NODES & ~(BIT(OPTION_NET) | BIT(OPTION_HTML)))
 /* A running node is as it is. */
 #define NOT_ATTACHED                                                                               \
     (BIT(OPTION_LOCAL) | BIT(OPTION_PROFILE) | BIT(OPTION_IDLE) | BIT(OPTION_WORKERS) |            \
@@ -350,6 +372,16 @@ static const struct command commands[] = {
     [COMMAND_SCALE] = {"scale", false,
                        USES_NODES | USES_LOAD | BIT(OPTION_WORKERS) | BIT(OPTION_OVER) |
                            BIT(OPTION_LENGTH) | BIT(OPTION_NO_LIMITS)},
+    [COMMAND_GROW] = {"grow", false,
+                      USES_MEMBERS | USES_LOAD | BIT(OPTION_NODES) | BIT(OPTION_RUNS) |
+                          BIT(OPTION_WORKERS)},
+    [COMMAND_IDLE] = {"idle", false,
+                      USES_MEMBERS | BIT(OPTION_NODES) | BIT(OPTION_LOGS) | BIT(OPTION_SECONDS) |
+                          BIT(OPTION_WORKERS)},
+    [COMMAND_REBUILD] = {"rebuild", false,
+                         USES_MEMBERS | USES_LOAD | BIT(OPTION_LENGTH) | BIT(OPTION_THROTTLE) |
+                             BIT(OPTION_RUNS)},
+    [COMMAND_MOVE] = {"move", false, USES_MEMBERS | USES_APPEND | BIT(OPTION_RUNS)},
 };
 
 /* Says which of the options that were given is not used; 0: each is. */
@@ -387,6 +419,23 @@ static uint32_t open_window(uint32_t size_bytes)
     return fits > OPEN_IN_FLIGHT ? OPEN_IN_FLIGHT : fits;
 }
 
+/* The commands of members.h. */
+static void settle_members(struct arguments *arguments)
+{
+    struct bench_options *options = &arguments->options;
+    enum command_name command = arguments->command;
+    options->net = "udp";
+    options->founders = MEMBERS_FOUNDERS;
+    if (options->nodes == 0)
+        options->nodes = command == COMMAND_GROW || command == COMMAND_IDLE ? 9 : 4;
+    if (command != COMMAND_GROW && command != COMMAND_REBUILD)
+        return;
+    if (!(arguments->given & BIT(OPTION_RUNS)))
+        options->runs = 5;
+    if (arguments->lists.in_flights.count == 0)
+        options->in_flight = 64;
+}
+
 /* What is measured once is the first of each list; more of them only in a sweep. */
 static int settle(struct arguments *arguments)
 {
@@ -417,6 +466,8 @@ static int settle(struct arguments *arguments)
         options->seconds = 1;
     if (!(arguments->given & BIT(OPTION_SECONDS)) && arguments->command == COMMAND_SUSTAIN)
         options->seconds = SUSTAIN_SECONDS;
+    if (arguments->command >= COMMAND_GROW)
+        settle_members(arguments);
     if (!options->attach && options->net && strcmp(options->net, "pci") == 0)
         return usage_error("--local takes --net memif, udp, af_packet or af_xdp; use --attach for",
                            options->net);
@@ -463,6 +514,7 @@ int arguments_read(int argc, char **argv, struct arguments *ret_arguments)
         .runs = 10,
         .readers = 1,
         .retain_mib = 64,
+        .throttle_mib = 100,
         .size_bytes = 64,
         .in_flight = 1,
         .clients = 1,
@@ -489,9 +541,9 @@ int arguments_read(int argc, char **argv, struct arguments *ret_arguments)
             return rc;
     }
     if (optind == argc)
-        return usage_error(
-            "say what to do: limits, append, tail, breakdown, sustain, failover, sweep or scale",
-            NULL);
+        return usage_error("say what to do: limits, append, tail, breakdown, sustain, failover, "
+                           "sweep, scale, grow, idle, rebuild or move",
+                           NULL);
     if (!command_of(argv[optind], &arguments->command))
         return refuse_command(argv[optind]);
     if (optind + 1 != argc)

@@ -13,6 +13,10 @@ enum command_name {
     COMMAND_SWEEP,
     COMMAND_SCALE,
     COMMAND_SUSTAIN,
+    COMMAND_GROW, /* from here on: members.h */
+    COMMAND_IDLE,
+    COMMAND_REBUILD,
+    COMMAND_MOVE,
 };
 
 #define ARGUMENTS_HELP (-1)

@@ -11,6 +11,7 @@ logbench - measure a Leat cluster and the limits of its host
 *logbench* *limits* [_options_]++
 *logbench* *append* | *tail* *--local* _NODES_ | *--attach* _SOCKET_ [_options_]++
 *logbench* *breakdown* | *failover* | *sustain* | *sweep* | *scale* [_options_]++
+*logbench* *grow* | *idle* | *rebuild* | *move* [_options_]++
 *logbench* *--help*
 
 # DESCRIPTION
@@ -55,6 +56,25 @@ veth pairs and a bridge in a private network namespace. *af_xdp* needs root, and
 *scale*
 	Runs *append* while varying one of logs, nodes, clients and the log's length. For the length it
 	also measures a restart, *leat verify*, an unthrottled scrub and bare reads of a replica.
+
+*grow*
+	Measures appends to a log of three replicas on three nodes. It then adds idle nodes, up to
+	*--nodes*, and measures again. Each of the *--runs* has a new cluster.
+
+*idle*
+	Grows a cluster to *--nodes* and creates *--logs* logs of three replicas. Measures the messages,
+	CPU time and memory of a node while there are no clients.
+
+*rebuild*
+	Moves one replica of a log of *--length* to a new node. Compares the rate of an unthrottled
+	rebuild with the disk's sequential writes. Compares appends during a rebuild at *--throttle* with
+	appends just before it.
+
+*move*
+	Repeatedly moves the leader's replica to another node while a client appends. Compares the longest
+	gap between acknowledgements with that of a leadership transfer, and of an undisturbed log.
+
+The last four commands use *udp*.
 
 # METHOD
 

@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A long log moves one replica from node 3 to node 4. One cluster rebuilds it at full speed without
+ * clients, for comparison with the disk's sequential writes. Another rebuilds it at
+ * placement.rebuild_rate under load, for comparison with the same load just before.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "dataplane/clock.h"
+#include "members.h"
+#include "parts.h"
+
+#define REBUILD_LOOK_US 10000u
+#define MIB             1048576.0
+
+static const uint32_t rebuild_target[] = {1, 2, 4};
+
+enum { DISK, FULL, FULL_RATIO, ALONE, BESIDE, BESIDE_RATIO, PACED, FIGURES };
+
+struct rebuild {
+    const struct bench_options *options;
+    struct bench_cluster *cluster;
+    uint64_t length_bytes;
+    uint64_t errors;
+    unsigned run;
+    double *figures[FIGURES]; /* each has a value for every run */
+};
+
+static int rebuild_prepare(const struct rebuild *rebuild, const struct bench_options *options)
+{
+    struct bench_cluster *cluster = rebuild->cluster;
+    return members_start(options, cluster) || members_grow(options, cluster, options->nodes) ||
+           members_lead(cluster, 1) || length_fill(options, cluster, rebuild->length_bytes);
+}
+
+/* The time runs from the request until the new replica votes and log 0 says so. */
+static int rebuild_at_full_speed(struct rebuild *rebuild)
+{
+    struct bench_options options = *rebuild->options, one_writer = options;
+    struct bench_limits limits;
+    options.throttle_mib = 0;
+    one_writer.nodes = 1;
+    int failed = limits_measure(&one_writer, BENCH_LIMIT_BANDWIDTH, &limits) ||
+                 rebuild_prepare(rebuild, &options) || members_settle(&options, rebuild->cluster);
+    progress(&options, "rebuilding at full speed");
+    uint64_t begin_ns = leat_clock_monotonic_ns();
+    failed = failed || members_move(rebuild->cluster, rebuild_target) ||
+             members_await(rebuild->cluster, 1, rebuild_target, REBUILD_LOOK_US);
+    double rate =
+        (double)rebuild->length_bytes * 1e9 / (double)(leat_clock_monotonic_ns() - begin_ns);
+    members_stop(rebuild->cluster);
+    if (failed)
+        return 1;
+    rebuild->figures[DISK][rebuild->run] = limits.disk_write_large_bytes_s;
+    rebuild->figures[FULL][rebuild->run] = rate;
+    rebuild->figures[FULL_RATIO][rebuild->run] = rate / limits.disk_write_large_bytes_s;
+    return 0;
+}
+
+static int rebuild_load(struct rebuild *rebuild, unsigned figure)
+{
+    static struct bench_result result;
+    int failed = load_run(rebuild->options, rebuild->cluster, &result);
+    free(result.timeline);
+    rebuild->figures[figure][rebuild->run] = (double)result.appends / result.seconds;
+    rebuild->errors += result.errors;
+    return failed;
+}
+
+static int rebuild_under_load(struct rebuild *rebuild)
+{
+    struct members_log log = {0};
+    double **figures = rebuild->figures;
+    int failed = rebuild_prepare(rebuild, rebuild->options) || rebuild_load(rebuild, ALONE);
+    uint64_t begin_ns = leat_clock_monotonic_ns();
+    failed = failed || members_move(rebuild->cluster, rebuild_target) ||
+             rebuild_load(rebuild, BESIDE) || members_look(rebuild->cluster, 0, &log);
+    figures[PACED][rebuild->run] =
+        (double)log.done_bytes * 1e9 / (double)(leat_clock_monotonic_ns() - begin_ns);
+    members_stop(rebuild->cluster);
+    if (failed || bench_interrupted)
+        return 1;
+    if (!log.moving) {
+        fprintf(stderr, "logbench: the rebuild ended before the load did: raise --length, or lower "
+                        "--seconds or --throttle\n");
+        return 1;
+    }
+    figures[BESIDE_RATIO][rebuild->run] =
+        figures[BESIDE][rebuild->run] / figures[ALONE][rebuild->run];
+    return 0;
+}
+
+static void rebuild_report(const struct rebuild *rebuild)
+{
+    static const struct {
+        const char *field, *text;
+        double unit;
+    } rows[FIGURES] = {
+        [DISK] = {"disk_write_bytes_per_s", "the disk, 1 MiB writes, MiB/s", MIB},
+        [FULL] = {"rebuild_bytes_per_s", "a rebuild at full speed, MiB/s", MIB},
+        [FULL_RATIO] = {"rebuild_ratio", "  ratio", 1},
+        [ALONE] = {"appends_per_s", "appends/s before a throttled rebuild", 1},
+        [BESIDE] = {"rebuilding_appends_per_s", "appends/s during it", 1},
+        [BESIDE_RATIO] = {"appends_ratio", "  ratio", 1},
+        [PACED] = {"throttled_bytes_per_s", "the throttled rebuild, MiB/s", MIB},
+    };
+    const struct bench_options *options = rebuild->options;
+    progress_clear();
+    cJSON *object = run_json(options, "rebuild");
+    if (!options->json)
+        printf("rebuild  %.0f MiB, throttled to %u MiB/s; %u B, %u in flight; medians of %u runs\n",
+               (double)rebuild->length_bytes / MIB, options->throttle_mib, options->size_bytes,
+               options->in_flight, options->runs);
+    for (unsigned i = 0; i < FIGURES; i++) {
+        double *values = rebuild->figures[i], median = members_median(values, options->runs);
+        int digits = i == FULL_RATIO || i == BESIDE_RATIO ? 2 : 0;
+        cJSON_AddNumberToObject(object, rows[i].field, median);
+        if (!options->json)
+            printf("  %-38s %10.*f (%.*f to %.*f)\n", rows[i].text, digits, median / rows[i].unit,
+                   digits, values[0] / rows[i].unit, digits,
+                   values[options->runs - 1] / rows[i].unit);
+    }
+    cJSON_AddNumberToObject(object, "log_bytes", (double)rebuild->length_bytes);
+    cJSON_AddNumberToObject(object, "throttle_bytes_per_s", options->throttle_mib * MIB);
+    cJSON_AddNumberToObject(object, "runs", options->runs);
+    cJSON_AddNumberToObject(object, "errors", (double)rebuild->errors);
+    cJSON_AddItemToObject(object, "host", host_json(options));
+    emit(options, object);
+    if (!options->json && rebuild->errors > 0)
+        printf("  %lu appends failed\n", (unsigned long)rebuild->errors);
+}
+
+int rebuild_run(const struct bench_options *options, uint32_t length_gib,
+                struct bench_cluster *cluster)
+{
+    struct rebuild rebuild = {
+        .options = options, .cluster = cluster, .length_bytes = (uint64_t)length_gib << 30};
+    double *values = calloc((size_t)FIGURES * options->runs, sizeof(*values));
+    int failed = !values || !length_has_room(options, length_gib);
+    for (unsigned i = 0; i < FIGURES && !failed; i++)
+        rebuild.figures[i] = values + (size_t)i * options->runs;
+    for (; rebuild.run < options->runs && !failed; rebuild.run++)
+        failed = rebuild_at_full_speed(&rebuild) || rebuild_under_load(&rebuild);
+    if (!failed)
+        rebuild_report(&rebuild);
+    free(values);
+    return failed;
+}
