@@ -17,6 +17,8 @@
 #define SEGMENTS_OF_WORKER 320u /* open for writing, of all its logs: SEGMENT_FDS_MAX */
 #define LOG_SHARE_PERCENT  60u  /* a limit of 4,096 then holds LEAT_LOGS_MAX logs of one worker */
 
+#define GROWTH_SHARE 64u /* one in so many descriptors at most: growth_descriptors() */
+
 /* One attached client and two other connections are admitted under any limit. */
 #define CLIENT_DESCRIPTORS_MIN (3 * OPEN_FILES_CONNECTION + OPEN_FILES_RINGS)
 
@@ -41,6 +43,15 @@ static uint32_t link_descriptors(const struct leat_config *config)
     return count;
 }
 
+/* What a node opens only when its cluster grows: a socket for each new UDP peer, and the first
+ * segments that a single node reads for peers. A low limit does not provide for all of them. */
+static uint32_t growth_descriptors(const struct leat_config *config)
+{
+    uint32_t of_worker = (config->net == LEAT_NET_UDP ? LEAT_NODES_MAX - config->node_count : 0) +
+                         (config->node_count == 1 ? CATCHUPS_OF_WORKER : 0);
+    return least(config->worker_count * of_worker, leat_descriptors_limit() / GROWTH_SHARE);
+}
+
 void open_files_measure(const struct leat_config *config, uint32_t log_count)
 {
     if (leat_descriptors_limit() == 0)
@@ -48,7 +59,8 @@ void open_files_measure(const struct leat_config *config, uint32_t log_count)
     uint32_t open_count = leat_descriptors_count();
     uint32_t of_worker = TRANSIENT_OF_WORKER + (config->node_count > 1 ? CATCHUPS_OF_WORKER : 0);
     reserved_count = open_count - least(open_count, log_count) + link_descriptors(config) +
-                     TRANSIENT_OF_NODE + config->worker_count * of_worker;
+                     growth_descriptors(config) + TRANSIENT_OF_NODE +
+                     config->worker_count * of_worker;
 }
 
 /* A log has its arena, a segment that is being prepared and two segments open for writing. */
