@@ -30,6 +30,7 @@ static const uint16_t wire_body_bytes[LEAT_WIRE_KIND_LAST + 1] = {
     [LEAT_WIRE_OPERATE] = sizeof(struct leat_wire_operate),
     [LEAT_WIRE_OPERATED] = sizeof(struct leat_wire_operated),
     [LEAT_WIRE_PROBE] = sizeof(struct leat_wire_probe),
+    [LEAT_WIRE_REPORT] = sizeof(struct leat_wire_report),
 };
 
 static uint32_t wire_header_crc(const struct leat_wire_header *header, const void *body)
@@ -186,6 +187,11 @@ static bool wire_probe_is_valid(const struct leat_wire_probe *probe, uint32_t pa
            probe->client_first + payload_bytes / sizeof(uint32_t) <= probe->client_total;
 }
 
+static bool wire_report_is_valid(const struct leat_wire_report *report, uint32_t payload_bytes)
+{
+    return report->reserved == 0 && payload_bytes % sizeof(struct leat_wire_replica) == 0;
+}
+
 static bool wire_body_is_valid(const struct leat_wire_header *header, const void *body)
 {
     if (header->number >> LEAT_WIRE_NUMBER_BITS != 0)
@@ -219,6 +225,8 @@ static bool wire_body_is_valid(const struct leat_wire_header *header, const void
         return wire_operated_is_valid(body, header->payload_bytes);
     case LEAT_WIRE_PROBE:
         return wire_probe_is_valid(body, header->payload_bytes);
+    case LEAT_WIRE_REPORT:
+        return wire_report_is_valid(body, header->payload_bytes);
     }
     return false;
 }

@@ -10,14 +10,14 @@ node_folders = {
   'peer': ['hello.c', 'marks.c', 'path.c', 'peers.c', 'probe.c', 'replay.c', 'roster.c'],
   'log': ['absence.c', 'arena.c', 'assemble.c', 'balance.c', 'cut.c', 'heartbeats.c', 'history.c', 'links.c', 'log.c',
           'log_access.c', 'log_batch.c', 'log_client.c', 'members.c', 'reconfigure.c', 'repair.c', 'retention.c', 'send.c', 'slow_disk.c',
-          'worker_logs.c'],
+          'reports.c', 'worker_logs.c'],
   'request': ['admin.c', 'clients.c', 'cluster.c', 'complete.c', 'doorbells.c', 'forward.c', 'handover.c', 'inbox.c', 'intake.c', 'operate.c',
               'session.c', 'submit.c', 'tail.c'],
   'control': ['control.c', 'control_events.c', 'control_limit.c', 'control_serve.c', 'control_socket.c', 'left.c',
-              'rings.c', 'status_json.c'],
+              'rings.c', 'status_cluster.c', 'status_json.c'],
   '.': ['apply.c', 'boot.c', 'commands.c', 'format.c', 'lifecycle.c', 'lifecycle_place.c', 'log_boot.c', 'log_life.c',
         'mirrors.c', 'node.c', 'pass.c', 'receive.c', 'removed.c',
-        'report.c', 'sleep.c', 'status.c', 'trace.c'],
+        'report.c', 'sleep.c', 'status.c', 'status_view.c', 'trace.c'],
 }
 inc_node = include_directories('include')
 dataplane_headers = dataplane_dep.partial_dependency(compile_args: true, includes: true)

@@ -74,6 +74,10 @@ static bool pass_take_message(struct node_worker *worker, unsigned index,
         pass_take_probe(worker, index, view);
         return false;
     }
+    if (view->header->kind == LEAT_WIRE_REPORT) {
+        reports_take(&worker->logs, index, view);
+        return false;
+    }
     struct node_log *log = worker_log(&worker->logs, view->header->log_id);
     if (!log || log->generation != view->header->log_generation ||
         view->header->worker != peers_worker_of(peer, log->id)) {

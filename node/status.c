@@ -21,6 +21,7 @@ static void status_fill_log(const struct node_log *log, struct node_status_log *
         .diverged = core->diverged,
         .damaged_segments = leat_storage_damaged_segments(log->env->storage, log->index),
         .reconciled = core->reconciled,
+        .mirror = core->name == LEAT_NAME_MIRROR,
         .accepts_replicated = log->accepts_replicated,
         .memory_pos = core->memory_pos,
         .durable_pos = core->durable_pos,
@@ -59,6 +60,9 @@ static void status_fill_peers(struct node_worker *worker, struct node_status *st
         status->peers[at].up = leat_port_peer_is_up(worker->env.port, i);
         status->peers[at].known = link->known;
         status->peers[at].refused = link->refused;
+        status->peers[at].heard = link->known && peers_is_live(&worker->peers, peer);
+        status->peers[at].feature_level =
+            peers_ignores_probes(peer) ? LEAT_FEATURE_LEVEL_FIRST : peer->feature_level;
         status->peers[at].worker_count = peer->worker_count;
         status->peers[at].incarnation = link->incarnation;
         status->peers[at].heard_ago_ns = worker->env.now_ns - link->heard_ns;
@@ -89,6 +93,10 @@ static void status_fill_worker(struct node_worker *worker, struct node_status_wo
 
 static void status_fill_node(struct node_worker *worker, struct node_status *status)
 {
+    const struct leat_identity *identity = leat_storage_identity(worker->env.storage);
+    status->config = worker->env.config;
+    status->founder_count = identity->member_count;
+    memcpy(status->founders, identity->member_ids, sizeof(status->founders));
     status->node_id = worker->env.config->node_id;
     status->net = worker->env.config->net;
     status->node = worker->env.node;
@@ -146,6 +154,10 @@ void node_status_fill(struct node_worker *worker, struct node_status *status)
 {
     if (status->cursor == 0 && worker->env.number == 0)
         status_fill_node(worker, status);
+    if (status->cluster) {
+        node_view_fill(worker, status);
+        return;
+    }
     if (status->cursor == 0)
         status_fill_worker(worker, &status->workers[worker->env.number]);
     if (status->one)

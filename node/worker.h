@@ -110,6 +110,8 @@ int log_apply_commits(struct node_worker *worker, struct node_log *log);
 
 /* status.c */
 void node_status_fill(struct node_worker *worker, struct node_status *status);
+/* status_view.c: the same for the cluster view. */
+void node_view_fill(const struct node_worker *worker, struct node_status *status);
 
 /* trace.c: unlinks what a former life left; makes a file if configured. */
 int trace_open(struct node_worker *worker, char *error, unsigned error_bytes);

@@ -151,7 +151,8 @@ struct node_command {
 
 /* The node's state while it is gathered (status_json.c; a test of the control socket brings its
  * own). */
-struct node_status *node_status_new(bool one, uint32_t log_id); /* NULL: no memory */
+/* `scope` is the position of LEAT_CONTROL_STATUS. NULL: no memory. */
+struct node_status *node_status_new(uint64_t scope, uint32_t log_id);
 void node_status_free(struct node_status *status);
 /* Which worker is to fill the next part? False: all is told. */
 bool node_status_next(struct node_status *status, uint32_t worker_count, uint32_t *ret_worker);

@@ -56,6 +56,7 @@ struct control_connection {
     uint32_t worker;                  /* that has, or will have, the rings */
     struct node_catalogue *catalogue; /* LOGS: being filled */
     struct node_status *status;       /* STATUS: being filled, worker by worker */
+    bool status_is_view;              /* it is the cluster view */
     struct control_events *events;    /* EVENTS: what wakes the client; else NULL */
     struct node_command command;
     char line[CONTROL_LINE_BYTES]; /* what the command says of its end */

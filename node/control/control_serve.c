@@ -251,7 +251,8 @@ static bool serve_status(struct node_control *control, struct control_connection
                          const struct leat_control_request *request)
 {
     uint32_t worker;
-    connection->status = node_status_new(request->position == 1, request->log_id);
+    connection->status = node_status_new(request->position, request->log_id);
+    connection->status_is_view = request->position == LEAT_CONTROL_STATUS_CLUSTER;
     if (!connection->status)
         return reply_error(control, connection, LEAT_ENOMEM, "");
     if (!node_status_next(connection->status, control->config->worker_count, &worker) ||
@@ -458,7 +459,9 @@ static int make_memfd(const void *bytes, size_t length)
 
 static bool reply_status(struct node_control *control, struct control_connection *connection)
 {
-    char *text = add_counters(control, node_status_json(connection->status));
+    char *text = node_status_json(connection->status);
+    if (!connection->status_is_view)
+        text = add_counters(control, text);
     if (!text)
         return reply_error(control, connection, LEAT_ENOMEM, "");
     size_t length = strlen(text);

@@ -23,7 +23,7 @@ struct node_status_log {
     uint32_t sessions;
     uint32_t damaged_segments;
     uint8_t role;
-    bool amnesiac, damaged, uncertain, diverged, reconciled, accepts_replicated;
+    bool amnesiac, damaged, uncertain, diverged, reconciled, accepts_replicated, mirror;
     uint64_t memory_pos, durable_pos, commit_r, commit_d, base_pos, next_offset, epoch,
         writer_epoch;
     struct leat_core_counters core;
@@ -51,14 +51,26 @@ struct node_status_worker {
     uint64_t disk_p50_ns, disk_p99_ns, disk_max_ns;
 };
 
+/* What the workers know of a log's replicas on all nodes. */
+struct node_view_log {
+    uint32_t leader; /* a node id; 0: none is known */
+    uint32_t term;
+    uint32_t report_count;
+    struct leat_wire_replica reports[LEAT_HOLDERS_MAX]; /* one for each node at most */
+};
+
 struct node_status {
     /* asked */
-    bool one; /* only the log `log_id` */
+    bool cluster; /* the cluster view: `view` is filled instead of `logs` */
+    bool one;     /* only the log `log_id` */
     uint32_t log_id;
     /* how far it is */
     uint32_t worker;
     uint32_t cursor; /* 0: the worker begins; of all logs: its next; of one: 1 + its next session */
     /* told */
+    const struct leat_config *config;
+    uint32_t founder_count;
+    uint32_t founders[LEAT_MEMBERS_MAX];
     uint32_t node_id;
     struct leat_uuid node;
     enum leat_config_net net;
@@ -67,7 +79,8 @@ struct node_status {
     uint32_t peer_count;
     struct {
         uint32_t node_id;
-        bool up, known, refused;
+        bool up, known, refused, heard;
+        uint32_t feature_level; /* 0: not known */
         uint32_t worker_count;
         uint64_t incarnation, heard_ago_ns;
         uint32_t mark; /* the newest of this node's that is known to be on its disk (marks.c) */
@@ -78,7 +91,11 @@ struct node_status {
     struct node_status_log logs[NODE_LOGS_MAX];
     uint32_t session_count; /* asked of one log */
     struct node_status_session sessions[LEAT_SESSIONS_MAX];
-    struct node_catalogue catalogue; /* names, sizes, retention; filled by worker 0 */
+    struct node_catalogue catalogue;          /* names, sizes, retention; filled by worker 0 */
+    struct node_view_log view[LEAT_LOGS_MAX]; /* by row of the catalogue */
 };
+
+/* status_cluster.c: node_status_json() of the cluster view. */
+char *status_cluster_json(struct node_status *status);
 
 #endif

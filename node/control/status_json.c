@@ -9,16 +9,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/control.h"
 #include "commands.h"
 #include "status.h"
 
 /* ---- gathering: control thread ---- */
 
-struct node_status *node_status_new(bool one, uint32_t log_id)
+struct node_status *node_status_new(uint64_t scope, uint32_t log_id)
 {
     struct node_status *status = calloc(1, sizeof(*status));
     if (status) {
-        status->one = one;
+        status->one = scope == LEAT_CONTROL_STATUS_ONE;
+        status->cluster = scope == LEAT_CONTROL_STATUS_CLUSTER;
         status->log_id = log_id;
     }
     return status;
@@ -110,6 +112,7 @@ static cJSON *status_log_json(const struct node_status *status, const struct nod
     if (row)
         status_row_json(object, row);
     cJSON_AddBoolToObject(object, "accepts_replicated", log->accepts_replicated);
+    cJSON_AddBoolToObject(object, "mirror", log->mirror);
     cJSON_AddBoolToObject(object, "amnesiac", log->amnesiac);
     cJSON_AddBoolToObject(object, "damaged", log->damaged);
     cJSON_AddBoolToObject(object, "uncertain", log->uncertain);
@@ -271,6 +274,8 @@ char *node_status_json(struct node_status *status)
 {
     char uuid[LEAT_UUID_TEXT_BYTES];
     struct node_status_worker sum;
+    if (status->cluster)
+        return status_cluster_json(status);
     cJSON *root = cJSON_CreateObject();
     leat_uuid_format(&status->node, uuid);
     add(root, "node", status->node_id);

@@ -9,6 +9,7 @@
  *   absence.c      what follows when a pass comes late
  *   slow_disk.c    and when a leader's disk does
  *   repair.c       damaged segments, fetched from peers
+ *   reports.c      damage and rebuilds, for the cluster view of other nodes
  *   history.c      uncertain elections, diverged replicas
  */
 #ifndef LEAT_NODE_LOGS_H
@@ -17,6 +18,7 @@
 #include "catalogue_state.h"
 #include "log.h"
 #include "peers.h"
+#include "reports.h"
 
 #define NODE_PLACES        (2u * NODE_LOGS_MAX) /* power of two */
 #define NODE_CATCHUP_BYTES (256u << 10)
@@ -119,6 +121,7 @@ struct log_table {
     uint64_t due_ns[NODE_LOGS_MAX];
     struct node_sleeper sleepers[NODE_LOGS_MAX];
     struct leat_wire_led led[NODE_LOGS_MAX];
+    struct report_table reports;
 };
 
 /* Gives a new log its worker's state. */

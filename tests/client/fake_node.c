@@ -324,9 +324,9 @@ struct node_status {
     bool told;
 };
 
-struct node_status *node_status_new(bool one, uint32_t log_id)
+struct node_status *node_status_new(uint64_t scope, uint32_t log_id)
 {
-    (void)one, (void)log_id;
+    (void)scope, (void)log_id;
     return calloc(1, sizeof(struct node_status));
 }
 

@@ -163,6 +163,7 @@ static void put_kind(unsigned kind)
 {
     const struct leat_wire_led led[2] = {{1, 1}, {2, 1}};
     const struct leat_catalogue_payload change = {.operation = LEAT_CATALOGUE_CREATE};
+    const struct leat_wire_replica replica = {.node_id = 1, .flags = LEAT_REPLICA_DAMAGED};
     const uint8_t bytes[24] = {0};
 #define PUT(type, payload, payload_bytes, ...)                                                     \
     do {                                                                                           \
@@ -212,6 +213,9 @@ static void put_kind(unsigned kind)
         break;
     case LEAT_WIRE_PROBE:
         PUT(leat_wire_probe, "abcd", 4, .flags = LEAT_PROBE_REPLY, .client_total = 1);
+        break;
+    case LEAT_WIRE_REPORT:
+        PUT(leat_wire_report, &replica, sizeof(replica), .to_incarnation = 1);
         break;
     }
 #undef PUT

@@ -21,6 +21,7 @@
  *   OPERATE     struct leat_wire_operate   SESSION_CLOSE: the client's struct leat_uuid
  *   OPERATED    struct leat_wire_operated  one line of text that explains
  *   PROBE       struct leat_wire_probe     reply: a uint32_t fingerprint per attached client
+ *   REPORT      struct leat_wire_report    struct leat_wire_replica each; version 14
  *
  * The header's CRC covers header and body. The payload of an APPEND is proved by the chain of
  * frames in it (ADR 0003), every other (RECONCILE_REPLY's runs too) by payload_crc.
@@ -58,7 +59,8 @@ enum leat_wire_kind {
     LEAT_WIRE_OPERATE = 12,
     LEAT_WIRE_OPERATED = 13,
     LEAT_WIRE_PROBE = 14,
-    LEAT_WIRE_KIND_LAST = LEAT_WIRE_PROBE,
+    LEAT_WIRE_REPORT = 15,
+    LEAT_WIRE_KIND_LAST = LEAT_WIRE_REPORT,
 };
 
 struct leat_wire_header {
@@ -264,6 +266,29 @@ struct leat_wire_probe {
     uint32_t reserved;
 };
 _Static_assert(sizeof(struct leat_wire_probe) == 64, "no padding");
+
+/* Damaged and new replicas, for the cluster view. A long list is sent in parts, in order. */
+struct leat_wire_report {
+    uint64_t to_incarnation;
+    uint32_t first; /* place of the first that follows; 0 ends what the worker reported before */
+    uint32_t reserved;
+};
+_Static_assert(sizeof(struct leat_wire_report) == 16, "no padding");
+
+enum leat_wire_replica_flag {
+    LEAT_REPLICA_DAMAGED = 1,  /* the sender's own is damaged, diverged, or has damaged segments */
+    LEAT_REPLICA_PROGRESS = 2, /* the sender leads the log, which moves: the sizes are set */
+};
+
+struct leat_wire_replica {
+    uint32_t log_id;
+    uint32_t node_id;
+    uint32_t flags; /* enum leat_wire_replica_flag; a receiver ignores others */
+    uint32_t reserved;
+    uint64_t done_bytes;  /* durable at that node */
+    uint64_t total_bytes; /* from the leader's base to its commitD */
+};
+_Static_assert(sizeof(struct leat_wire_replica) == 32, "no padding");
 
 /* Fills magic, version (if it is zero), crc and payload_crc of a datagram whose other header
  * fields, body and payload are in place. */

@@ -1,0 +1,223 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The cluster view as JSON: the node table, and where each log lives (leat_cluster(3)). Control
+ * thread. Tests: tests/node/test_view.c.
+ */
+#include <arpa/inet.h>
+#include <cjson/cJSON.h>
+#include <stdlib.h>
+
+#include "placement.h"
+#include "status.h"
+#include "storage/join.h"
+
+/* By row of the node table. */
+struct view_counts {
+    uint32_t replicas[LEAT_NODES_MAX];
+    uint32_t leaders[LEAT_NODES_MAX];
+};
+
+static void add(cJSON *object, const char *name, uint64_t value)
+{
+    cJSON_AddNumberToObject(object, name, (double)value);
+}
+
+static bool row_is_log(const struct leat_catalogue_row *row)
+{
+    return (row->flags & LEAT_CATALOGUE_DELETED) == 0;
+}
+
+/* Feature level 1 has no node table and no placements: every log is on all founders. */
+static void view_derive_from_founders(struct node_status *status)
+{
+    struct node_catalogue *catalogue = &status->catalogue;
+    struct leat_placement_row placement = {.factor = LEAT_MEMBERS_MAX};
+    memset(catalogue->nodes, 0, sizeof(catalogue->nodes));
+    for (uint32_t row = 0; row < status->founder_count; row++) {
+        catalogue->nodes[row] =
+            (struct leat_node_row){.node_id = status->founders[row], .state = LEAT_NODE_ACTIVE};
+        placement.rows[placement.holder_count++] = (uint8_t)row;
+    }
+    placement.target = placement.settled = (uint16_t)((1u << placement.holder_count) - 1);
+    for (uint32_t i = 0; i < catalogue->count; i++)
+        catalogue->placements[i] = placement;
+}
+
+/* ---- logs ---- */
+
+static int by_id(const void *a, const void *b)
+{
+    const uint32_t *first = a, *second = b;
+    return (*first > *second) - (*first < *second);
+}
+
+/* Ascending. Rows are reused, so their order is not that of the ids. */
+static unsigned view_ids(const struct node_catalogue *catalogue, uint64_t rows,
+                         uint32_t ret_ids[LEAT_NODES_MAX])
+{
+    unsigned count = 0;
+    for (; rows != 0; rows &= rows - 1)
+        ret_ids[count++] = catalogue->nodes[__builtin_ctzll(rows)].node_id;
+    qsort(ret_ids, count, sizeof(ret_ids[0]), by_id);
+    return count;
+}
+
+static void add_ids(cJSON *object, const char *name, const struct node_catalogue *catalogue,
+                    uint64_t rows)
+{
+    uint32_t ids[LEAT_NODES_MAX];
+    cJSON *array = cJSON_AddArrayToObject(object, name);
+    for (unsigned i = 0, count = view_ids(catalogue, rows, ids); i < count; i++)
+        cJSON_AddItemToArray(array, cJSON_CreateNumber(ids[i]));
+}
+
+static uint64_t view_damaged(const struct node_status *status, const struct node_view_log *log)
+{
+    uint64_t rows = 0;
+    for (unsigned i = 0; i < log->report_count; i++) {
+        int row = catalogue_node(&status->catalogue, log->reports[i].node_id);
+        if (row >= 0 && (log->reports[i].flags & LEAT_REPLICA_DAMAGED) != 0)
+            rows |= node_bit((unsigned)row);
+    }
+    return rows;
+}
+
+/* The placement says who is being rebuilt. A newcomer without a report has done nothing yet. */
+static void add_rebuilding(cJSON *object, const struct node_status *status,
+                           const struct node_view_log *log, uint64_t newcomers)
+{
+    uint32_t ids[LEAT_NODES_MAX];
+    cJSON *array = cJSON_AddArrayToObject(object, "rebuilding");
+    for (unsigned i = 0, count = view_ids(&status->catalogue, newcomers, ids); i < count; i++) {
+        struct leat_wire_replica progress = {.node_id = ids[i]};
+        for (unsigned j = 0; j < log->report_count; j++) {
+            if (log->reports[j].node_id == ids[i])
+                progress = log->reports[j];
+        }
+        cJSON *one = cJSON_CreateObject();
+        add(one, "node", ids[i]);
+        add(one, "done_bytes", progress.done_bytes);
+        add(one, "total_bytes", progress.total_bytes);
+        cJSON_AddItemToArray(array, one);
+    }
+}
+
+static cJSON *view_log_json(const struct node_status *status, uint32_t index,
+                            struct view_counts *counts)
+{
+    const struct node_catalogue *catalogue = &status->catalogue;
+    const struct leat_placement_row *placement = &catalogue->placements[index];
+    const struct node_view_log *log = &status->view[index];
+    uint64_t settled = placement_nodes(placement, placement->settled);
+    uint64_t target = placement_nodes(placement, placement->target);
+    uint64_t holders = placement_nodes(placement, UINT16_MAX);
+    int leader = log->leader != 0 ? catalogue_node(catalogue, log->leader) : -1;
+    if (leader >= 0)
+        counts->leaders[leader]++;
+    for (unsigned i = 0; i < placement->holder_count; i++)
+        counts->replicas[placement->rows[i]]++;
+
+    cJSON *object = cJSON_CreateObject();
+    add(object, "id", catalogue->rows[index].log_id);
+    cJSON_AddStringToObject(object, "name", catalogue->rows[index].name);
+    add(object, "replication_factor", placement->factor);
+    add(object, "version", placement->version);
+    add_ids(object, "replicas", catalogue, settled);
+    add_ids(object, "target", catalogue, target);
+    cJSON_AddBoolToObject(object, "moving", placement->moving);
+    add(object, "leader", log->leader);
+    add(object, "preferred_leader", placement->leader_id);
+    add_ids(object, "damaged", catalogue, view_damaged(status, log) & holders);
+    add_rebuilding(object, status, log, target & ~settled);
+    return object;
+}
+
+/* ---- nodes ---- */
+
+/* This node's file stands in for a row that has no address. */
+static void add_address(cJSON *object, const struct leat_config *config,
+                        const struct leat_node_row *row)
+{
+    char text[INET_ADDRSTRLEN] = "";
+    const char *host = row->address.host, *rack = row->rack;
+    uint32_t ipv4 = row->address.ipv4, port = row->address.port;
+    int index = leat_config_node_index(config, row->node_id);
+    if (ipv4 == 0 && host[0] == 0 && index >= 0) {
+        host = config->nodes[index].host;
+        rack = config->nodes[index].rack;
+        ipv4 = config->nodes[index].ipv4;
+        port = leat_config_node_port(config, (uint32_t)index);
+    }
+    if (ipv4 != 0)
+        inet_ntop(AF_INET, &(struct in_addr){htonl(ipv4)}, text, sizeof(text));
+    cJSON_AddStringToObject(object, "address", host[0] ? host : text);
+    add(object, "port", port);
+    cJSON_AddStringToObject(object, "rack", rack);
+}
+
+/* Without an intact genesis frame on this node there is none; another node has it. */
+static void add_token(cJSON *object, const struct leat_config *config, uint32_t node_id)
+{
+    struct leat_format_config founding;
+    char token[LEAT_JOIN_TOKEN_BYTES];
+    if (leat_join_read_founding(config->data_dir, &founding) != LEAT_OK)
+        return;
+    leat_join_token_write(&founding, node_id, token);
+    cJSON_AddStringToObject(object, "token", token);
+}
+
+static cJSON *view_node_json(const struct node_status *status, unsigned index,
+                             const struct view_counts *counts)
+{
+    static const char *const states[] = {[LEAT_NODE_JOINING] = "joining",
+                                         [LEAT_NODE_ACTIVE] = "active",
+                                         [LEAT_NODE_LEAVING] = "leaving"};
+    const struct leat_node_row *row = &status->catalogue.nodes[index];
+    bool up = row->node_id == status->node_id;
+    uint32_t feature_level = up ? LEAT_FEATURE_LEVEL_MAX : 0;
+    for (uint32_t i = 0; i < status->peer_count; i++) {
+        if (status->peers[i].node_id != row->node_id)
+            continue;
+        up = status->peers[i].heard;
+        feature_level = status->peers[i].feature_level;
+    }
+    cJSON *object = cJSON_CreateObject();
+    add(object, "id", row->node_id);
+    cJSON_AddStringToObject(object, "state", states[row->state]);
+    cJSON_AddBoolToObject(object, "drained", (row->flags & LEAT_NODE_DRAINED) != 0);
+    cJSON_AddBoolToObject(object, "up", up);
+    add_address(object, status->config, row);
+    add(object, "feature_level", feature_level);
+    add(object, "replaces", row->replaces);
+    add(object, "replicas", counts->replicas[index]);
+    add(object, "leaders", counts->leaders[index]);
+    if (row->state == LEAT_NODE_JOINING)
+        add_token(object, status->config, row->node_id);
+    return object;
+}
+
+char *status_cluster_json(struct node_status *status)
+{
+    const struct node_catalogue *catalogue = &status->catalogue;
+    struct view_counts counts = {.replicas = {0}};
+    uint32_t ids[LEAT_NODES_MAX];
+    bool has_nodes = catalogue_has_nodes(catalogue);
+    if (!has_nodes)
+        view_derive_from_founders(status);
+    cJSON *root = cJSON_CreateObject();
+    add(root, "node_id", status->node_id);
+    add(root, "feature_level", has_nodes ? catalogue->feature_level : LEAT_FEATURE_LEVEL_FIRST);
+    cJSON *nodes = cJSON_AddArrayToObject(root, "nodes");
+    cJSON *logs = cJSON_AddArrayToObject(root, "logs");
+    for (uint32_t i = 0; i < catalogue->count; i++) {
+        if (row_is_log(&catalogue->rows[i]))
+            cJSON_AddItemToArray(logs, view_log_json(status, i, &counts));
+    }
+    uint64_t rows = ~catalogue_nodes_in(catalogue, LEAT_NODE_FREE);
+    for (unsigned i = 0, count = view_ids(catalogue, rows, ids); i < count; i++)
+        cJSON_AddItemToArray(
+            nodes, view_node_json(status, (unsigned)catalogue_node(catalogue, ids[i]), &counts));
+    char *text = cJSON_PrintUnformatted(root);
+    cJSON_Delete(root);
+    return text;
+}

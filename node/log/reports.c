@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See reports.h.
+ */
+#include "logs.h"
+
+/* Bounds of one tick. With 1,024 logs on one worker, damage is found within four ticks. */
+#define REPORTS_LOGS_PER_TICK     256u
+#define REPORTS_REPLICAS_PER_TICK 16384u /* all peers get 1,024 reports within four ticks */
+#define REPORTS_PER_MESSAGE       64u
+
+/* ---- what there is to report ---- */
+
+static uint64_t report_bytes(uint64_t position, uint64_t base_pos)
+{
+    return position > base_pos ? position - base_pos : 0;
+}
+
+unsigned reports_of_log(const struct node_log *log,
+                        struct leat_wire_replica ret_replicas[LEAT_HOLDERS_MAX])
+{
+    const struct leat_core *core = &log->core;
+    unsigned count = 0;
+    if (core->name != LEAT_NAME_MIRROR &&
+        (core->damaged || core->diverged ||
+         leat_storage_damaged_segments(log->env->storage, log->index) > 0))
+        ret_replicas[count++] = (struct leat_wire_replica){
+            .log_id = log->id, .node_id = log->env->config->node_id, .flags = LEAT_REPLICA_DAMAGED};
+    if (core->role != LEAT_LEADER || !log->group.placement.moving)
+        return count;
+    /* A newcomer votes before log 0 says that the move has ended, so the voters are listed too. */
+    for (uint64_t left = core->members; left != 0 && count < LEAT_HOLDERS_MAX;) {
+        uint8_t member = leat_member_take(&left);
+        uint32_t node_id = peers_node_id(log->peers, member);
+        uint64_t end_pos = core->commit_d, durable_pos = core->peers[member].durable_pos;
+        if (member == core->config.self || core->peers[member].name == LEAT_NAME_FOUNDER)
+            continue;
+        ret_replicas[count++] = (struct leat_wire_replica){
+            .log_id = log->id,
+            .node_id = node_id,
+            .flags = LEAT_REPLICA_PROGRESS,
+            .done_bytes =
+                report_bytes(durable_pos < end_pos ? durable_pos : end_pos, core->base_pos),
+            .total_bytes = report_bytes(end_pos, core->base_pos)};
+    }
+    return count;
+}
+
+static void reports_collect(struct log_table *logs)
+{
+    struct report_table *table = &logs->reports;
+    for (uint32_t i = 0; i < logs->count && i < REPORTS_LOGS_PER_TICK; i++) {
+        table->next_log = (table->next_log + 1) % logs->count;
+        table->watched[table->next_log / 64] |= 1ull << table->next_log % 64;
+    }
+    table->own_count = 0;
+    for (uint32_t word = 0; word < NODE_LOGS_MAX / 64; word++) {
+        for (uint64_t left = table->watched[word]; left != 0;) {
+            unsigned bit = leat_member_take(&left);
+            const struct node_log *log = logs->all[word * 64 + bit];
+            if (table->own_count + LEAT_HOLDERS_MAX > REPORTS_MAX)
+                return;
+            unsigned count = log ? reports_of_log(log, table->own + table->own_count) : 0;
+            table->own_count += count;
+            if (count == 0)
+                table->watched[word] &= ~(1ull << bit);
+        }
+    }
+}
+
+/* ---- sending ---- */
+
+static void reports_send_part(struct peer_table *peers, unsigned index, unsigned other,
+                              struct leat_wire_report *report,
+                              const struct leat_wire_replica *replicas, uint32_t count)
+{
+    struct leat_wire_header header;
+    peers_header(peers, index, LEAT_WIRE_REPORT, &header);
+    header.version = LEAT_WIRE_VERSION_MAX;
+    peers_send_link(peers, index, other, &header, report, sizeof(*report), replicas,
+                    count * (uint32_t)sizeof(*replicas));
+    report->first += count;
+}
+
+/* A worker of the peer gets the reports about the logs that it would host. */
+static void reports_send(struct log_table *logs, unsigned index, unsigned other)
+{
+    const struct report_table *table = &logs->reports;
+    const struct node_peer *peer = &logs->peers->all[index];
+    struct leat_wire_report report = {.to_incarnation = peer->links[other].incarnation};
+    struct leat_wire_replica part[REPORTS_PER_MESSAGE];
+    uint32_t room = (path_datagram_bytes(logs->peers, index) -
+                     (uint32_t)(sizeof(struct leat_wire_header) + sizeof(report))) /
+                    (uint32_t)sizeof(part[0]);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < table->own_count; i++) {
+        if (peers_worker_of(peer, table->own[i].log_id) != other)
+            continue;
+        if (count == room || count == REPORTS_PER_MESSAGE) {
+            reports_send_part(logs->peers, index, other, &report, part, count);
+            count = 0;
+        }
+        part[count++] = table->own[i];
+    }
+    reports_send_part(logs->peers, index, other, &report, part, count);
+}
+
+void reports_tick(struct log_table *logs)
+{
+    struct report_table *table = &logs->reports;
+    if (logs->peers->count == 0)
+        return;
+    reports_collect(logs);
+    uint32_t sent = 0;
+    for (uint32_t i = 0; i < logs->peers->count && sent < REPORTS_REPLICAS_PER_TICK; i++) {
+        unsigned index = table->next_peer = (table->next_peer + 1) % logs->peers->count;
+        const struct node_peer *peer = &logs->peers->all[index];
+        uint64_t bit = leat_member_bit(index);
+        if ((table->own_count == 0 && (table->told & bit) == 0) ||
+            peer->wire_version < LEAT_WIRE_VERSION_MAX || !peers_is_live(logs->peers, peer))
+            continue;
+        for (unsigned other = 0; other < peer->worker_count; other++) {
+            if (peer->links[other].known && link_is_needed(logs->peers, peer, other))
+                reports_send(logs, index, other);
+        }
+        table->told = table->own_count > 0 ? table->told | bit : table->told & ~bit;
+        sent += table->own_count;
+    }
+}
+
+/* ---- receiving ---- */
+
+/* Forgets the sender's last round, and all that have expired. */
+static void reports_forget(struct report_table *table, const struct leat_wire_header *sender,
+                           uint64_t now_ns)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < table->heard_count; i++) {
+        const struct node_report *report = &table->heard[i];
+        if (report_is_current(report, now_ns) &&
+            (report->from_node != sender->from_node || report->from_worker != sender->worker))
+            table->heard[kept++] = *report;
+    }
+    table->heard_count = kept;
+}
+
+void reports_take(struct log_table *logs, unsigned index, const struct leat_wire_view *view)
+{
+    struct report_table *table = &logs->reports;
+    const struct leat_wire_header *header = view->header;
+    const struct leat_wire_report *report = view->body;
+    const struct leat_wire_replica *replicas = (const void *)view->payload;
+    if (report->to_incarnation != logs->env->incarnation) {
+        logs->env->drops[LEAT_WIRE_DROP_INCARNATION]++;
+        return;
+    }
+    if (!peers_take_once(logs->peers, &logs->peers->all[index].links[header->worker], header))
+        return;
+    if (report->first == 0)
+        reports_forget(table, header, logs->env->now_ns);
+    for (uint32_t i = 0;
+         i < view->payload_bytes / sizeof(*replicas) && table->heard_count < REPORTS_MAX; i++)
+        table->heard[table->heard_count++] = (struct node_report){.replica = replicas[i],
+                                                                  .heard_ns = logs->env->now_ns,
+                                                                  .from_node = header->from_node,
+                                                                  .from_worker = header->worker};
+}

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Which replicas are damaged, and how far the new ones are, for the cluster view on every node. A
+ * replica reports its own damage. A leader reports its learners' progress. No decision depends on a
+ * report.
+ *
+ * A worker sends REPORT messages a few times a second, but only while it has something to report,
+ * and once more afterwards. Each round replaces the one before. A receiver forgets a round after
+ * REPORTS_EXPIRY_NS. Worker's thread. Tests: tests/node/test_view.c.
+ */
+#ifndef LEAT_NODE_REPORTS_H
+#define LEAT_NODE_REPORTS_H
+
+#include "log.h"
+
+#define REPORTS_EXPIRY_NS 2000000000u
+#define REPORTS_MAX       (2u * NODE_LOGS_MAX) /* sent, and kept; the rest is left out */
+
+struct node_report {
+    struct leat_wire_replica replica;
+    uint64_t heard_ns;
+    uint32_t from_node;
+    uint32_t from_worker;
+};
+
+struct report_table {
+    uint64_t watched[NODE_LOGS_MAX / 64]; /* by index: logs that had something to report */
+    uint32_t next_log;                    /* the others are looked at in turn */
+    uint32_t next_peer;
+    uint64_t told; /* peers whose last round was not empty */
+    uint32_t own_count, heard_count;
+    struct leat_wire_replica own[REPORTS_MAX];
+    struct node_report heard[REPORTS_MAX];
+};
+
+/* What this copy of the log has to report now. Returns how many. */
+unsigned reports_of_log(const struct node_log *log,
+                        struct leat_wire_replica ret_replicas[LEAT_HOLDERS_MAX]);
+
+/* With each round of probes. */
+void reports_tick(struct log_table *logs);
+void reports_take(struct log_table *logs, unsigned peer, const struct leat_wire_view *view);
+
+static inline bool report_is_current(const struct node_report *report, uint64_t now_ns)
+{
+    return now_ns - report->heard_ns < REPORTS_EXPIRY_NS;
+}
+
+#endif
