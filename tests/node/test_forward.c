@@ -201,7 +201,7 @@ static void one_waits(struct leat_config *config, struct node_rings *rings)
 {
     static const struct client_log none = {.submit = CLIENT_NO_SLOT};
     *config = (struct leat_config){.worker_count = 1, .node_count = 3};
-    config->nodes[0].id = 1;
+    worker->peers.node_ids[0] = 1;
     *rings = (struct node_rings){.client = {{7}},
                                  .answers = &answers,
                                  .completions = completions,

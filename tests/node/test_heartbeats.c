@@ -164,6 +164,7 @@ static int setup(void **state)
     worker->env.now_ns = 1000 * MS;
     worker->logs.due_next_ns = UINT64_MAX;
     worker->peers.count = 2;
+    worker->peers.all[0].worker_count = worker->peers.all[1].worker_count = 1;
     worker->peers.all[0].member = 1;
     worker->peers.all[1].member = 2;
     worker->peers.of_member[2] = 1;

@@ -78,7 +78,9 @@ static int setup(void **state)
     env.now_ns = 1000 * MS;
     peers.env = &env;
     peers.count = 2;
+    peers.cluster_size = 3;
     for (unsigned i = 0; i < peers.count; i++) {
+        peers.all[i].node_id = 2 + i;
         peers.all[i].worker_count = 1;
         peers.all[i].links[0].known = true;
     }
