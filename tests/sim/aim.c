@@ -146,6 +146,40 @@ void aim_at_ahead(unsigned number, const struct node_log *log)
     at_once(&cluster.nodes[number]);
 }
 
+static void config_event(void *context, uint64_t leader)
+{
+    const struct leat_log_config *config = context;
+    uint64_t how = world_draw(STREAM_AMBUSH, 4),
+             set = world_draw(STREAM_AMBUSH, 1u << config->count);
+    uint64_t until_ns = world.now_ns + world_log_uniform(STREAM_AMBUSH, 100 * SIM_MS, 3 * SIM_S);
+    bool hosts[SIM_HOSTS_MAX] = {false};
+    if (!faults_are_on())
+        return;
+    fault_counts.aimed_config++;
+    for (unsigned i = 0; i < config->count; i++)
+        hosts[configs_host(config, i)] = how == 0 || (how != 1 && set >> i & 1);
+    hosts[leader] |= how != 2;
+    if (how == 3) {
+        world_trace("node %lu is cut off with some of %s", (unsigned long)leader + 1,
+                    configs_text(config, (unsigned)set));
+        faults_split(hosts, until_ns);
+        return;
+    }
+    for (unsigned i = 0; i < cluster.count; i++) {
+        if (hosts[i] && how == 2)
+            cluster.nodes[i].absent_until_ns = until_ns;
+        if (hosts[i])
+            cluster_power_cut(&cluster.nodes[i]);
+    }
+}
+
+void aim_at_config(unsigned node, const struct leat_log_config *config)
+{
+    if (faults_are_on() && world_chance(STREAM_AMBUSH, draw.aimed_config_ppm))
+        world_at(world.now_ns + world_log_uniform(STREAM_AMBUSH, SIM_US, 2 * draw_append_ns()),
+                 config_event, (void *)(uintptr_t)config, node);
+}
+
 static void stand_event(void *context, uint64_t life)
 {
     struct sim_node *node = context;

@@ -26,6 +26,9 @@ void aim_at_block(unsigned node, const struct node_log *log);
  * committed. Now and then the leader's host loses its power, and the follower stands still until
  * the others have trimmed what it does not know of. */
 void aim_at_ahead(unsigned node, const struct node_log *log);
+/* A node is the first to hold this CONFIG frame. Now and then it loses power, or all voters do, or
+ * some of the replicas are cut off from the rest or stay away for long. */
+void aim_at_config(unsigned node, const struct leat_log_config *config);
 /* A reader was given some records of a frame that no disk has, in which `position` lies. Now and
  * then its node stands still and the others lose their memory, so that they elect without it. True:
  * then. */

@@ -6,7 +6,9 @@
 #include <string.h>
 
 #include "base/frame.h"
+#include "base/membership.h"
 #include "ledger.h"
+#include "reshape.h"
 #include "scenes.h"
 
 #define MINUTE_MS 60000u
@@ -16,7 +18,15 @@
 /* The first row that a name is, or ends with. The clusters are those that the simulator has places
  * for and the product's configuration takes. */
 static const struct sim_bounds table[] = {
-    {"nodes", 3, 7, SIM_ODD},
+    {"nodes", 1, 7, SIM_ODD},
+    {"reshapes", 0, RESHAPE_ALL, SIM_ANY},
+    {"voters_least", 1, 5, SIM_ODD},
+    {"nodes_most", 1, LEAT_NODES_MAX - 1, SIM_ANY},
+    {"joiners", 0, LEAT_NODES_MAX - 1, SIM_ANY},
+    {"idle_logs", 0, 1000, SIM_ANY},
+    {"racks", 0, 16, SIM_ANY},
+    {"mirror_idle_ms", 1, 60 * MINUTE_MS, SIM_ANY},
+    {"rebuild_kib_s", 0, 1u << 20, SIM_ANY},
     {"workers", 1, 4, SIM_ANY},
     {"logs", 1, LEDGER_LOGS_MAX - 1, SIM_ANY},
     {"clients", 1, 8, SIM_ANY},

@@ -34,6 +34,15 @@
     X(joined)                                                                                      \
     X(conditions_met)                                                                              \
     X(fenced)                                                                                      \
+    X(joint)                                                                                       \
+    X(moves)                                                                                       \
+    X(moves_redirected)                                                                            \
+    X(nodes_joined)                                                                                \
+    X(nodes_removed)                                                                               \
+    X(mirrors)                                                                                     \
+    X(renames)                                                                                     \
+    X(replicas_deleted)                                                                            \
+    X(floors)                                                                                      \
     X(digests)
 
 struct sim_reached {
@@ -90,6 +99,7 @@ bool check_leader(uint32_t log, unsigned *ret_node);
 bool check_log_exists(uint32_t log);
 /* Its log ends there, by what any replica has committed. */
 uint64_t check_committed_end(uint32_t log);
+bool check_has_committed(unsigned node, uint32_t log, uint64_t position);
 /* The offset of the first record that a running node has of it. */
 uint64_t check_first_offset(unsigned node, uint32_t log);
 /* All replicas of all logs have the same, durable, committed; false: not yet, *ret_why says what is
@@ -101,11 +111,13 @@ void check_leaderless(void);
  * operator accepted that. */
 void check_memory_given_up(uint32_t log);
 bool check_converged(const char **ret_why);
+/* Every log of the catalogue runs on its holders and has a leader, also those without clients. */
+bool check_all_logs_serve(const char **ret_why);
 /* A node does not start, is not the one that it was, or has told of damage in this life. */
 bool check_told_of_damage(void);
 /* The only one that can be elected here may not lead any more (G3): a node that is away decides. */
 bool check_awaits_the_others(void);
-/* The others are a majority, and nothing is wrong with their disks. */
+/* The others are a majority of every configuration, and nothing is wrong with their disks. */
 bool check_may_be_stuck(unsigned node);
 /* From one to the other its disk does nothing, for longer than a leader may put up with. */
 void check_stuck_begin(unsigned node);

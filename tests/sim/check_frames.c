@@ -19,13 +19,12 @@ static struct sim_map closes_asked; /* (log, fingerprint of a client) */
 static struct {
     bool guessed; /* a record was stamped by a cluster time that no majority had confirmed */
     uint64_t trim_asked[LEDGER_LOGS_MAX];
-    uint64_t silent_ns[SIM_HOSTS_MAX][LEAT_WORKERS_MAX][LEAT_MEMBERS_MAX]; /* last seen so */
+    uint64_t silent_ns[SIM_HOSTS_MAX][LEAT_WORKERS_MAX][SIM_HOSTS_MAX]; /* last seen so */
 } times;
 
 void check_frames_begin(void)
 {
     frames = base_times = closes_asked = (struct sim_map){0};
-    memset(&times, 0, sizeof(times));
 }
 
 void check_trim_asked(uint32_t log, uint64_t position)
@@ -55,9 +54,9 @@ void check_silence(unsigned node, const struct node_worker *worker)
 {
     uint64_t limit_ns = (draw.session_s < 5 ? draw.session_s : 5) * SIM_S;
     for (unsigned i = 0; i < worker->peers.count; i++) {
-        if (worker->peers.all[i].presence.silent_ns >= limit_ns)
-            times.silent_ns[node][worker->env.number][worker->peers.all[i].member] =
-                worker->env.now_ns;
+        const struct node_peer *peer = &worker->peers.all[i];
+        if (peer->node_id != 0 && peer->presence.silent_ns >= limit_ns)
+            times.silent_ns[node][worker->env.number][peer->node_id - 1] = worker->env.now_ns;
     }
 }
 
@@ -101,7 +100,7 @@ static void close_look(unsigned node, const struct node_log *log, const struct l
 {
     unsigned home;
     uint64_t asked;
-    if (!clients_stayed(client, &home) || cluster.cloned ||
+    if (!clients_stayed(client, &home) || cluster.cloned || cluster.nodes[home].removed ||
         map_get(&closes_asked, client_key(log->id, client), &asked))
         return;
     uint64_t silent_ns = times.silent_ns[node][log->env->number][home];
@@ -188,8 +187,8 @@ void check_frames(unsigned node, struct replica *replica, const struct node_log 
     if (*forgets_pos < log->tail.sessions->closed_unknown_pos)
         *forgets_pos = log->tail.sessions->closed_unknown_pos;
     while (replica->walked_pos < log->chain.position && !world.failed) {
-        const struct leat_frame *frame =
-            check_frame_at(log, replica->walked_pos, &replica->walked_pos);
+        uint64_t position = replica->walked_pos;
+        const struct leat_frame *frame = check_frame_at(log, position, &replica->walked_pos);
         frame_look(node, log, replica->walked_pos, frame);
         if (replica->walked_known && frame->previous_crc != replica->walked_crc)
             world_fail("R6", "node %u has a frame before %lu of log %u that does not go on there",
@@ -199,6 +198,8 @@ void check_frames(unsigned node, struct replica *replica, const struct node_log 
         if (log->core.role == LEAT_LEADER && frame->term == log->core.term &&
             replica->walked_pos > sealed_pos)
             sealed_look(node, log, frame);
+        if (leat_frame_type(frame) == LEAT_FRAME_CONFIG)
+            configs_seen(node, log, position, frame);
         if (leat_frame_type(frame) == LEAT_FRAME_SESSION_CLOSE)
             ledger_closes(
                 log->id, &((const struct leat_session_payload *)(const void *)(frame + 1))->client);

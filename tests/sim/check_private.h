@@ -7,13 +7,21 @@
 
 #include "check.h"
 #include "cluster.h"
+#include "configs.h"
 #include "ledger.h"
+#include "roster.h"
 #include "worker.h"
 
 /* A node's replica of a log, as it was after its last pass. */
 struct replica {
     struct node_log *log; /* NULL: not running */
     bool known;           /* it ran once */
+    bool deleted;         /* its node has let go of it since */
+    uint32_t birth;       /* counts the copies of this log that the node has created */
+    uint32_t name;
+    uint32_t newest_name;  /* the highest that any copy has spoken under, plus one */
+    struct leat_run floor; /* as of its last truncation: the term and the position (MB8) */
+    const struct leat_log_config *config;
     bool amnesiac;
     enum leat_role role;
     uint32_t term;
@@ -35,7 +43,7 @@ struct replica {
     bool cut_settling, installing, damaged, uncertain;
     /* what it said to others, in any life */
     uint32_t granted_term;
-    uint8_t granted_to;
+    unsigned granted_to; /* a host */
     uint64_t said_memory_pos, said_durable_pos;
     uint32_t said_durable_term; /* in which it said that last */
 };
@@ -54,6 +62,36 @@ extern struct replica check_replicas[SIM_HOSTS_MAX][LEDGER_LOGS_MAX];
 extern struct truth check_truths[LEDGER_LOGS_MAX];
 extern struct node_worker
     *check_workers[SIM_HOSTS_MAX][LEAT_WORKERS_MAX]; /* as of their last pass */
+
+/* The host of a member index; beyond all hosts if the index is free. */
+static inline unsigned check_host_of(const struct node_log *log, unsigned member)
+{
+    return member < LEAT_NODES_MAX ? log->peers->node_ids[member] - 1 : UINT32_MAX;
+}
+
+/* check.c */
+/* Follows what a replica holds and has committed. */
+void check_held(struct replica *replica, const struct leat_core *core);
+void check_commit(unsigned node, const struct node_log *log);
+void check_log(unsigned node, struct node_log *log);
+/* W5: call it when a replica loses its memory, and when a configuration appears. */
+void check_memory_majority(uint32_t log);
+
+/* check_lives.c */
+/* Any log of a running node, also one that the ledger does not follow; NULL: it has none. */
+const struct node_log *check_log_of(unsigned node, uint32_t log);
+
+/* check_names.c */
+/* A worker has booted with this log, or without it (NULL). */
+void check_names_boot(unsigned node, uint32_t log_id, const struct node_log *log);
+/* A running worker has created the log, or has let go of it. */
+void check_names_created(unsigned node, const struct node_log *log);
+void check_names_deleted(unsigned node, uint32_t log_id);
+/* After a pass. */
+void check_names(unsigned node, const struct replica *before, const struct node_log *log);
+void check_names_said(unsigned node, const struct leat_message *message, uint32_t log_id);
+/* MB8: the node asks for votes with this log, or grants one to it. */
+void check_floor(unsigned node, uint32_t log_id, uint64_t last_term, uint64_t memory_pos);
 
 /* check_frames.c */
 void check_frames_begin(void);
@@ -107,7 +145,10 @@ void check_base(unsigned node, uint32_t log, uint64_t position, const struct lea
 
 /* check_words.c */
 void check_words_begin(void);
+/* Here and in check_names_said(), `message->to` is a host. */
 void check_word(unsigned node, const struct leat_message *message, uint32_t log_id);
+/* The node has created a new, empty copy. */
+void check_words_created(unsigned node, uint32_t log_id);
 /* After a pass. */
 void check_words(unsigned node, const struct replica *before, const struct node_log *log);
 /* A node comes back; so much was known as replicated. */

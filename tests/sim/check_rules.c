@@ -82,20 +82,25 @@ void check_hearing(unsigned node, const struct node_log *log)
     uint64_t since_ns = leads_since_ns[node][log->id];
     uint64_t long_ns = 6 * draw.election_ms * SIM_MS + 100 * SIM_MS;
     uint32_t *passes = &deaf_passes[node][log->id];
-    unsigned hears = 1;
+    const struct leat_log_config *config = check_replicas[node][log->id].config;
+    unsigned hears = 0;
     if (core->role != LEAT_LEADER)
         return;
-    for (unsigned i = 0; i < cluster.count; i++)
-        hears += i != node && world.now_ns - heard_ns[node][i] < long_ns;
+    for (unsigned i = 0; i < config->count; i++) {
+        unsigned other = configs_host(config, i);
+        hears |= (unsigned)(other == node || world.now_ns - heard_ns[node][other] < long_ns) << i;
+    }
     const struct sim_process *process = cluster.nodes[node].process;
     /* what waited while it was paused it hears when it goes on */
     bool was_paused = process && world.now_ns < process->stood_until_ns + long_ns;
-    bool deaf = world.now_ns - since_ns > long_ns && hears <= cluster.count / 2 && !was_paused;
+    bool deaf =
+        world.now_ns - since_ns > long_ns && !configs_is_quorum(config, hears) && !was_paused;
     *passes = deaf ? *passes + 1 : 0;
     if (*passes > DEAF_PASSES)
-        world_fail("N6", "node %u leads log %u in term %u and heard %u of %u nodes for %lu ms",
-                   node + 1, log->id, core->term, hears, cluster.count,
-                   (unsigned long)(long_ns / SIM_MS));
+        world_fail("N6",
+                   "node %u leads log %u in term %u and for %lu ms heard only the starred in %s",
+                   node + 1, log->id, core->term, (unsigned long)(long_ns / SIM_MS),
+                   configs_text(config, hears));
 }
 
 /* T1: let go is what a committed frame says, and what this disk has all of. While a disk is full,

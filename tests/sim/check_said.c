@@ -26,7 +26,6 @@ void check_said_begin(void)
     votes = candidates = (struct sim_map){0};
     memset(incarnations, 0, sizeof(incarnations));
     memset(spoken, 0, sizeof(spoken));
-    memset(known, 0, sizeof(known));
 }
 
 void check_said_forget(unsigned node)
@@ -86,9 +85,12 @@ static void life_look(unsigned node, const struct leat_wire_header *wire)
 void check_links(unsigned node, const struct node_worker *worker)
 {
     for (uint32_t i = 0; i < worker->peers.count; i++) {
+        unsigned peer = worker->peers.all[i].node_id - 1;
+        if (peer >= cluster.count || cluster.nodes[peer].removed)
+            continue;
         for (uint32_t other = 0; other < worker->env.config->worker_count; other++) {
             uint64_t now = worker->peers.all[i].links[other].incarnation;
-            uint64_t *newest = &known[node][worker->env.number][i][other];
+            uint64_t *newest = &known[node][worker->env.number][peer][other];
             if (now < *newest)
                 world_fail("W7", "node %u takes node %u for its incarnation %lu, and knew its %lu",
                            node + 1, worker->peers.all[i].node_id, (unsigned long)now,
@@ -98,21 +100,33 @@ void check_links(unsigned node, const struct node_worker *worker)
     }
 }
 
+/* A copy that is created again may vote again, but under another name (MB6). */
+static struct sim_map_key vote_key(unsigned node, uint32_t log_id, uint32_t term)
+{
+    uint64_t birth = check_replicas[node][log_id].birth;
+    return (struct sim_map_key){.log = log_id, .position = birth << 32 | node, .term = term};
+}
+
+static struct sim_map_key candidate_key(unsigned node, uint64_t name, uint32_t log_id,
+                                        uint32_t term)
+{
+    return (struct sim_map_key){.log = log_id, .position = name << 32 | 2u * node, .term = term};
+}
+
 /* R3: one vote a term, over all lives; a candidate's own is for itself. */
 static void vote_look(unsigned node, struct replica *replica, uint32_t term, uint32_t log_id,
                       unsigned to)
 {
-    struct sim_map_key key = {.log = log_id, .position = node, .term = term};
-    uint64_t before = map_put(&votes, key, to);
+    uint64_t before = map_put(&votes, vote_key(node, log_id, term), to);
     if (before != to)
         world_fail("R3",
-                   "node %u gives its vote in term %u of log %u to member %u, and gave it to "
-                   "member %lu before",
-                   node + 1, term, log_id, to, (unsigned long)before);
+                   "node %u gives its vote in term %u of log %u to node %u, and gave it to "
+                   "node %lu before",
+                   node + 1, term, log_id, to + 1, (unsigned long)before + 1);
     if (term < replica->granted_term)
         return; /* one that waited for the disk: it is true all the same */
     replica->granted_term = term;
-    replica->granted_to = (uint8_t)to;
+    replica->granted_to = to;
 }
 
 static void asked_look(unsigned node, const struct leat_message *message, uint32_t log_id)
@@ -122,10 +136,11 @@ static void asked_look(unsigned node, const struct leat_message *message, uint32
     campaign_look(node, check_replicas[node][log_id].log);
     if (message->flags & LEAT_MESSAGE_PRE)
         return;
+    check_floor(node, log_id, message->last_term, message->memory_pos);
     if (check_replicas[node][log_id].log)
         check_vote_spoken(node, check_replicas[node][log_id].log, message->term);
     vote_look(node, &check_replicas[node][log_id], message->term, log_id, node);
-    struct sim_map_key key = {.log = log_id, .position = 2u * node, .term = message->term};
+    struct sim_map_key key = candidate_key(node, message->from_name, log_id, message->term);
     map_put(&candidates, key, message->last_term);
     key.position++;
     map_put(&candidates, key, message->memory_pos);
@@ -135,28 +150,29 @@ static void asked_look(unsigned node, const struct leat_message *message, uint32
 static void order_look(unsigned node, const struct replica *replica,
                        const struct leat_message *message, uint32_t log_id)
 {
-    struct sim_map_key key = {.log = log_id, .position = 2u * message->to, .term = message->term};
+    struct sim_map_key key = candidate_key(message->to, message->to_name, log_id, message->term);
     uint64_t last_term, memory_pos;
     if (!map_get(&candidates, key, &last_term))
-        world_fail("W1", "node %u grants member %u a vote in term %u of log %u that it did not ask",
-                   node + 1, message->to, message->term, log_id);
+        world_fail("W1", "node %u grants node %u a vote in term %u of log %u that it did not ask",
+                   node + 1, message->to + 1, message->term, log_id);
     key.position++;
     if (world.failed || !map_get(&candidates, key, &memory_pos) || !replica->log)
         return;
     const struct leat_core *core = &replica->log->core;
     uint32_t own_term = core->runs[core->run_count - 1].term;
+    if (core->term == message->term && core->leader == LEAT_CORE_NOBODY)
+        check_floor(node, log_id, last_term, memory_pos);
     if (core->term == message->term && core->role != LEAT_LEADER &&
         core->leader == LEAT_CORE_NOBODY &&
         own_term < message->term && /* a reply that waited: what the elected has sent since */
         (own_term > last_term || (own_term == last_term && core->memory_pos > memory_pos) ||
          (core->damaged && (core->claim_term > last_term || /* V2: and what it had */
                             (core->claim_term == last_term && core->claim_end > memory_pos)))))
-        world_fail(
-            "W1",
-            "node %u has log %u to %lu, last term %u, and grants its vote to member %u, which "
-            "asked with %lu, last term %lu",
-            node + 1, log_id, (unsigned long)core->memory_pos, own_term, message->to,
-            (unsigned long)memory_pos, (unsigned long)last_term);
+        world_fail("W1",
+                   "node %u has log %u to %lu, last term %u, and grants its vote to node %u, which "
+                   "asked with %lu, last term %lu",
+                   node + 1, log_id, (unsigned long)core->memory_pos, own_term, message->to + 1,
+                   (unsigned long)memory_pos, (unsigned long)last_term);
 }
 
 static void granted_look(unsigned node, struct replica *replica, const struct leat_message *message,
@@ -167,9 +183,9 @@ static void granted_look(unsigned node, struct replica *replica, const struct le
         return;
     if (replica->log)
         check_vote_spoken(node, replica->log, message->term);
-    struct sim_map_key key = {.log = log_id, .position = node, .term = message->term};
     uint64_t to;
-    if (!map_get(&votes, key, &to)) /* said again, it is the same vote */
+    if (!map_get(&votes, vote_key(node, log_id, message->term),
+                 &to)) /* said again, it is the same vote */
         order_look(node, replica, message, log_id);
     vote_look(node, replica, message->term, log_id, message->to);
 }
@@ -190,12 +206,14 @@ void check_sent(unsigned node, const struct sim_process *process, const void *he
         !ledger_follows(wire.log_id))
         return;
     memcpy(&message, (const uint8_t *)header + sizeof(wire), sizeof(message));
+    message.to = (uint8_t)(wire.to_node - 1);
     struct replica *replica = &check_replicas[node][wire.log_id];
     asked_look(node, &message, wire.log_id);
     if (cluster.nodes[node].lost)
         return; /* nobody may listen, whatever else it says */
     granted_look(node, replica, &message, wire.log_id);
     check_word(node, &message, wire.log_id);
+    check_names_said(node, &message, wire.log_id);
     if (message.kind != LEAT_MESSAGE_APPEND_ACK)
         return;
     if (replica->log)

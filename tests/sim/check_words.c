@@ -21,7 +21,7 @@ struct word {
 };
 
 static struct word words[SIM_HOSTS_MAX][SIM_HOSTS_MAX][LEDGER_LOGS_MAX]; /* from, to */
-static struct sim_map grants; /* (log, 2 * voter, one further if amnesiac; term): candidate */
+static struct sim_map grants; /* by grant_key(): the candidate */
 /* When the node last started: known as replicated (it was amnesiac), and what it had said that it
  * has durably and was committed (it was damaged). */
 static struct {
@@ -35,7 +35,6 @@ static struct {
 
 void check_words_begin(void)
 {
-    memset(words, 0, sizeof(words));
     memset(owed, 0, sizeof(owed));
     memset(terms, 0, sizeof(terms));
     grants = (struct sim_map){0};
@@ -43,11 +42,17 @@ void check_words_begin(void)
 
 /* ---- what is said ---- */
 
+static struct sim_map_key grant_key(uint32_t log_id, unsigned voter, uint64_t name, bool amnesiac,
+                                    uint32_t term)
+{
+    return (struct sim_map_key){log_id, name << 32 | (2 * voter + amnesiac), term};
+}
+
 static void grant_note(unsigned node, const struct leat_message *message, uint32_t log_id)
 {
     bool amnesiac = message->flags & LEAT_MESSAGE_AMNESIAC;
     const struct node_log *log = check_replicas[node][log_id].log; /* none in its first pass */
-    struct sim_map_key key = {log_id, 2 * node + amnesiac, message->term};
+    struct sim_map_key key = grant_key(log_id, node, message->from_name, amnesiac, message->term);
     if (!(message->flags & LEAT_MESSAGE_GRANTED) || message->flags & LEAT_MESSAGE_PRE)
         return;
     map_put(&grants, key, message->to);
@@ -60,13 +65,15 @@ static void grant_note(unsigned node, const struct leat_message *message, uint32
 static void ack_note(unsigned node, const struct leat_message *message, uint32_t log_id)
 {
     struct word *word = &words[node][message->to][log_id];
-    const struct leat_core *core = &check_replicas[node][log_id].log->core;
+    const struct node_log *log = check_replicas[node][log_id].log;
+    const struct leat_core *core = &log->core;
     const struct node_log *leader = check_replicas[message->to][log_id].log;
-    if (core->term != message->term || core->leader != message->to || !core->reconciled)
+    if (core->term != message->term || check_host_of(log, core->leader) != message->to ||
+        !core->reconciled)
         world_fail("G1",
-                   "node %u acknowledges log %u to member %u in term %u and is not reconciled with "
+                   "node %u acknowledges log %u to node %u in term %u and is not reconciled with "
                    "it",
-                   node + 1, log_id, message->to, message->term);
+                   node + 1, log_id, message->to + 1, message->term);
     if (word->term != message->term)
         *word = (struct word){.term = message->term};
     if (word->incarnation != message->from_incarnation)
@@ -84,32 +91,47 @@ static void ack_note(unsigned node, const struct leat_message *message, uint32_t
     word->round_then = leader && leader->core.term == message->term ? leader->core.round : 0;
 }
 
+static unsigned answered_since(unsigned leader, uint32_t log_id,
+                               const struct leat_log_config *config, const struct word *forgot)
+{
+    unsigned set = 0;
+    for (unsigned i = 0; i < config->count; i++) {
+        const struct word *word = &words[configs_host(config, i)][leader][log_id];
+        set |= (unsigned)(configs_host(config, i) == leader ||
+                          (word->term == forgot->term && word->round > forgot->round_then))
+               << i;
+    }
+    return set;
+}
+
 /* W5 b, c: a leader ends the amnesia or damage of who said that, when its own TERM frame is
  * known as replicated and a majority answered a round that was begun since. */
 static void clears_look(unsigned node, const struct leat_message *message, uint32_t log_id)
 {
     const struct word *word = &words[message->to][node][log_id];
-    const struct leat_core *core = &check_replicas[node][log_id].log->core;
+    const struct replica *leader = &check_replicas[node][log_id];
+    const struct leat_core *core = &leader->log->core;
     const struct leat_run *last = &core->runs[core->run_count - 1];
-    unsigned answered = 1;
     if (!(message->flags & LEAT_MESSAGE_CLEARS) || core->term != message->term ||
         (word->term == message->term && word->incarnation != message->to_incarnation))
         return; /* of a life that has ended: nobody takes it */
-    for (unsigned i = 0; i < cluster.count; i++)
-        answered += i != node && words[i][node][log_id].term == message->term &&
-                    words[i][node][log_id].round > word->round_then;
-    if (word->term != message->term || !word->forgot || answered <= cluster.count / 2)
-        world_fail(
-            "W5",
-            "node %u ends the amnesia or damage of member %u of log %u in term %u, and %u of %u "
-            "answered a round since it said that",
-            node + 1, message->to, log_id, message->term, answered, cluster.count);
+    /* The pass may have appended a CONFIG frame already. */
+    const struct leat_log_config *config = &leader->log->group.config;
+    unsigned answered = answered_since(node, log_id, config, word);
+    if (word->term != message->term || !word->forgot ||
+        !(configs_is_quorum(config, answered) ||
+          configs_is_quorum(leader->config, answered_since(node, log_id, leader->config, word))))
+        world_fail("W5",
+                   "node %u ends the amnesia or damage of node %u in log %u, term %u, and only the "
+                   "starred answered a round since it said that in %s",
+                   node + 1, message->to + 1, log_id, message->term,
+                   configs_text(config, answered));
     if (last->term != message->term || message->commit_r <= last->first_pos)
         world_fail("W5",
-                   "node %u ends the amnesia or damage of member %u of log %u by %lu, below its "
+                   "node %u ends the amnesia or damage of node %u of log %u by %lu, below its "
                    "own term's "
                    "frame",
-                   node + 1, message->to, log_id, (unsigned long)message->commit_r);
+                   node + 1, message->to + 1, log_id, (unsigned long)message->commit_r);
 }
 
 void check_word(unsigned node, const struct leat_message *message, uint32_t log_id)
@@ -126,42 +148,68 @@ void check_word(unsigned node, const struct leat_message *message, uint32_t log_
 
 /* ---- what is made of it ---- */
 
-/* R1, W5: a majority voted for who leads in this very term; of intact ones, or of amnesiacs. Who
- * lost its memory after it had voted says so when it is asked again, and may count for either. */
+/* MB4: a majority granted and half of the voters are intact, or a majority is amnesiac. */
+static bool half_elects(unsigned half, unsigned intact, unsigned amnesiac)
+{
+    return configs_is_majority(half, amnesiac) ||
+           (configs_is_majority(half, intact | amnesiac) &&
+            2 * __builtin_popcount(half & intact) >= __builtin_popcount(half));
+}
+
+static bool has_granted(const struct node_log *log, const struct leat_replica *voter, bool amnesiac,
+                        unsigned candidate)
+{
+    uint64_t to;
+    struct sim_map_key key =
+        grant_key(log->id, voter->node_id - 1, voter->name, amnesiac, log->core.term);
+    return map_get(&grants, key, &to) && to == candidate;
+}
+
+/* R1, W5, MB2, MB5, MB6: each half voted for who leads in this very term, under the names that its
+ * configuration lists. Who lost its memory after it had voted says so when it is asked again, and
+ * may count as intact or as amnesiac. */
 static void elected_look(unsigned node, const struct replica *before, const struct node_log *log)
 {
     const struct leat_core *core = &log->core;
+    const struct leat_log_config *config = check_replicas[node][log->id].config;
     bool was_amnesiac =
         before->log == log && before->amnesiac && core->counters.amnesia_accepted == 0;
-    unsigned intact = !was_amnesiac, amnesiac = was_amnesiac;
-    uint64_t to;
+    unsigned intact = 0, amnesiac = 0;
     if (before->log == log && before->role == LEAT_LEADER && before->term == core->term)
         return;
-    for (unsigned i = 0; i < cluster.count; i++) {
-        struct sim_map_key key = {log->id, 2 * i, core->term};
-        bool whole = map_get(&grants, key, &to) && to == node;
-        key.position++;
-        bool marked = map_get(&grants, key, &to) && to == node;
-        intact += i != node && whole;
-        amnesiac += i != node && marked;
+    for (unsigned i = 0; i < config->count; i++) {
+        const struct leat_replica *voter = &config->replicas[i];
+        bool is_self = voter->node_id == node + 1 && voter->name == core->name;
+        intact |= (unsigned)(is_self ? !was_amnesiac : has_granted(log, voter, false, node)) << i;
+        amnesiac |= (unsigned)(is_self ? was_amnesiac : has_granted(log, voter, true, node)) << i;
     }
-    if (intact <= cluster.count / 2 && amnesiac <= cluster.count / 2)
-        world_fail("W5",
-                   "node %u leads log %u in term %u, for which %u intact and %u amnesiac of %u "
-                   "voted",
-                   node + 1, log->id, core->term, intact, amnesiac, cluster.count);
+    if (!half_elects(config->voters, intact, amnesiac) ||
+        (config->old_voters != 0 && !half_elects(config->old_voters, intact, amnesiac)))
+        world_fail(
+            "W5",
+            "node %u leads log %u in term %u with the votes of %d amnesiacs and the starred in %s",
+            node + 1, log->id, core->term, __builtin_popcount(amnesiac),
+            configs_text(config, intact));
 }
 
-/* R8: what a leader counts a peer for, the peer said in this term, in the life that is known. */
+/* R8, MB6: what a leader counts a member for, that member said in this term, in the life that is
+ * known. */
 static void match_look(unsigned node, const struct node_log *log)
 {
     const struct leat_core *core = &log->core;
-    for (unsigned i = 0; i < cluster.count; i++) {
-        const struct leat_core_peer *peer = &core->peers[i];
+    const struct leat_log_config *config = check_replicas[node][log->id].config;
+    for (uint64_t left = core->members; left != 0; left &= left - 1) {
+        const struct leat_core_peer *peer = &core->peers[__builtin_ctzll(left)];
+        unsigned i = check_host_of(log, (unsigned)__builtin_ctzll(left));
         const struct word *word = &words[i][node][log->id];
         if (i == node || !peer->matched || cluster.nodes[i].lost ||
             (word->term == core->term && word->incarnation > peer->incarnation))
             continue;
+        uint32_t name = config->replicas[configs_find(config, i)].name;
+        if (check_replicas[i][log->id].newest_name <= name)
+            world_fail("MB6",
+                       "node %u leads log %u and counts node %u, which never had the name %u",
+                       node + 1, log->id, i + 1, name);
         if (word->term != core->term || word->incarnation != peer->incarnation ||
             peer->memory_pos > word->memory_pos || peer->durable_pos > word->durable_pos)
             world_fail("R8",
@@ -233,6 +281,11 @@ void check_words_life(unsigned node, uint32_t log_id, uint64_t replicated_pos,
     owed[node][log_id].replicated = replicated_pos;
     owed[node][log_id].durable =
         said->said_durable_pos < committed_pos ? said->said_durable_pos : committed_pos;
+}
+
+void check_words_created(unsigned node, uint32_t log_id)
+{
+    owed[node][log_id].replicated = owed[node][log_id].durable = 0;
 }
 
 void check_words_forgiven(uint32_t log_id)

@@ -386,7 +386,7 @@ static void actor_dead(struct sim_process *process)
     self->switches = self->fences = self->closes = self->broke = false;
     do
         self->node = (unsigned)world_draw(STREAM_CLIENTS, cluster.count);
-    while (cluster.nodes[self->node].lost || cluster.nodes[self->node].away);
+    while (cluster_is_out(&cluster.nodes[self->node]) || cluster.nodes[self->node].away);
     if (!all.stop && !(self->dishonest && all.hurry))
         world_at(world.now_ns + world_draw(STREAM_CLIENTS, 20 * SIM_MS), actor_start, self, 0);
 }
@@ -595,7 +595,8 @@ void clients_hurry(void)
     all.hurry = true;
     for (unsigned i = 0; i < all.count; i++) {
         struct sim_client *self = &all.clients[i];
-        self->switches |= cluster.nodes[self->node].lost || cluster.nodes[self->node].away;
+        self->switches |=
+            cluster_is_out(&cluster.nodes[self->node]) || cluster.nodes[self->node].away;
         self->left = self->left < most ? self->left : most;
     }
 }

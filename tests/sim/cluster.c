@@ -14,12 +14,36 @@
 #include "leat/error.h"
 #include "loss.h"
 #include "node/node.h"
+#include "roster.h"
 #include "starts.h"
 #include "storage/format.h"
+#include "storage/join.h"
+
+#define UDP_PORT 7000
 
 struct sim_cluster cluster;
 
 /* ---- configuration ---- */
+
+static void rack_of(unsigned number, char ret_rack[LEAT_RACK_BYTES])
+{
+    if (draw.racks > 0)
+        snprintf(ret_rack, LEAT_RACK_BYTES, "rack-%u", (unsigned)(number % draw.racks));
+}
+
+/* A founder's file lists the founders. A joiner's lists the node table as it is now. */
+static void nodes_configure(struct leat_config *config, unsigned number)
+{
+    for (unsigned i = 0; i < cluster.count; i++) {
+        if (i != number && (number < draw.nodes ? i >= draw.nodes : !roster_row(i)))
+            continue;
+        struct leat_config_node *entry = &config->nodes[config->node_count++];
+        *entry = (struct leat_config_node){.id = i + 1, .ipv4 = SIM_IPV4_FIRST + i};
+        if (number >= draw.nodes && i != number)
+            entry->ipv4 = roster_row(i)->address.ipv4;
+        rack_of(i, entry->rack);
+    }
+}
 
 static void node_configure(struct sim_node *node, unsigned number)
 {
@@ -28,16 +52,14 @@ static void node_configure(struct sim_node *node, unsigned number)
     for (unsigned i = 0; i < sizeof(config->cluster.bytes); i++)
         config->cluster.bytes[i] = (uint8_t)(i + 1);
     config->node_id = number + 1;
-    config->node_count = cluster.count;
-    for (unsigned i = 0; i < cluster.count; i++)
-        config->nodes[i] = (struct leat_config_node){.id = i + 1, .ipv4 = SIM_IPV4_FIRST + i};
+    nodes_configure(config, number == SIM_CLONE ? cluster.cloned->host.number : number);
     snprintf(config->data_dir, sizeof(config->data_dir), "/n%u/data/leat", number);
     snprintf(config->arena_dir, sizeof(config->arena_dir), "/n%u/arenas", number);
     snprintf(config->socket, sizeof(config->socket), "/n%u/socket", number);
     snprintf(config->memif_dir, sizeof(config->memif_dir), "/n%u/memif", number);
     config->log_severity = world.trace ? LEAT_LOG_INFO : LEAT_LOG_ERROR;
-    config->net = LEAT_NET_MEMIF;
-    config->udp_port_base = 7000;
+    config->net = draw_reshapes() ? LEAT_NET_UDP : LEAT_NET_MEMIF;
+    config->udp_port_base = UDP_PORT;
     config->mtu_bytes = (uint16_t)draw.mtu;
     config->worker_count = (uint32_t)draw.workers;
     config->idle = draw_blocks() ? LEAT_IDLE_BLOCK : draw.yields ? LEAT_IDLE_YIELD : LEAT_IDLE_SPIN;
@@ -60,7 +82,11 @@ static void node_configure(struct sim_node *node, unsigned number)
     config->default_log.arena_bytes = draw.arena_kib << 10;
     config->default_log.entry_bytes_max = (uint32_t)draw.entry_kib << 10;
     config->default_log.accepts_replicated = draw.replicated_ppm > 0;
-    config->arena_budget_bytes = 64u << 20;
+    config->placement.dead_after_ns = draw.dead_after_ms * SIM_MS;
+    config->placement.balance_after_ns = draw.balance_after_ms * SIM_MS;
+    config->placement.mirror_idle_ns = draw.mirror_idle_ms * SIM_MS;
+    config->placement.rebuild_bytes_per_s = draw.rebuild_kib_s << 10;
+    config->arena_budget_bytes = (draw_reshapes() ? 128 + 2 * draw.idle_logs : 64) << 20;
     config->client.uids[config->client.uid_count++] = GUEST_UID;
     config->client.uids[config->client.uid_count++] = STRANGER_UID;
     config->quota.sessions = 256;
@@ -144,7 +170,8 @@ static void node_killed(struct sim_process *process)
 static void node_start(void *context, uint64_t life)
 {
     struct sim_node *node = context;
-    if (node->process || node->life != life || !node->formatted || node->away || cluster.ends)
+    if (node->process || node->life != life || !node->formatted || node->away || node->gone ||
+        cluster.ends)
         return;
     world.events[EVENT_ACTION]++;
     world_trace("node %u starts", node->host.number + 1);
@@ -161,21 +188,44 @@ static void node_start(void *context, uint64_t life)
 
 /* ---- formatting ---- */
 
+/* With the token that the data directory of any sound node gives. */
+static int format_joiner(const struct leat_config *config, char *error, unsigned error_bytes)
+{
+    static struct leat_format_config founding;
+    char token[LEAT_JOIN_TOKEN_BYTES];
+    for (unsigned i = 0; i < cluster.count && founding.member_count == 0; i++) {
+        if (cluster.nodes[i].formatted && !cluster.nodes[i].victim &&
+            leat_join_read_founding(cluster.nodes[i].config.data_dir, &founding) != LEAT_OK)
+            founding.member_count = 0;
+    }
+    leat_join_token_write(&founding, config->node_id, token);
+    return leat_node_format_join(config, token, error, error_bytes);
+}
+
 static void *format_main(void *context)
 {
     struct sim_node *node = context;
     char error[512];
-    int rc = leat_node_format(&node->config, error, sizeof(error));
-    if (rc != LEAT_OK && !faults_are_on())
+    bool may_fail = faults_are_on();
+    int rc = node->host.number < draw.nodes ? leat_node_format(&node->config, error, sizeof(error))
+                                            : format_joiner(&node->config, error, sizeof(error));
+    if (rc != LEAT_OK && !may_fail)
         world_fail("SIM", "node %u cannot be formatted: %s", node->host.number + 1, error);
-    return NULL;
+    return (void *)(intptr_t)rc;
 }
+
+static void node_format(struct sim_node *node);
 
 static void format_ended(struct sim_process *process, void *result)
 {
     struct sim_node *node = process->owner;
-    (void)result;
+    if (result != NULL && !node->lost) {
+        files_wipe(&node->host);
+        node_format(node);
+        return;
+    }
     node->formatted = true;
+    faults_meet(node);
     node_start(node, node->life);
 }
 
@@ -191,6 +241,7 @@ static struct sim_node *node_new(unsigned number)
 {
     struct sim_node *node = &cluster.nodes[number];
     node->host.number = number;
+    node->ipv4 = SIM_IPV4_FIRST + number;
     node->host.flush_ns = draw.flush_us * SIM_US;
     host_new_boot(&node->host);
     host_set_rate(&node->host, 0);
@@ -201,10 +252,74 @@ static struct sim_node *node_new(unsigned number)
 
 void cluster_begin(void)
 {
-    memset(&cluster, 0, sizeof(cluster));
     cluster.count = (unsigned)draw.nodes;
     for (unsigned i = 0; i < cluster.count; i++)
         node_format(node_new(i));
+}
+
+/* ---- nodes that come and go ---- */
+
+void cluster_describe(unsigned node, struct leat_node_row *ret_row)
+{
+    *ret_row = (struct leat_node_row){.node_id = node + 1,
+                                      .worker_count = (uint16_t)draw.workers,
+                                      .address = {.ipv4 = SIM_IPV4_FIRST + node, .port = UDP_PORT}};
+    rack_of(node, ret_row->rack);
+}
+
+static uint64_t operator_delay_ns(void)
+{
+    return world_log_uniform(STREAM_RESHAPE, SIM_MS, faults_are_on() ? SIM_S : 10 * SIM_MS);
+}
+
+static void format_event(void *context, uint64_t argument)
+{
+    (void)argument;
+    node_format(context);
+}
+
+void cluster_add(const struct leat_node_row *row)
+{
+    if (row->node_id != ++cluster.count) {
+        world_fail("MB10", "the node table gains node %u, which nobody added", row->node_id);
+        return;
+    }
+    world_at(world.now_ns + operator_delay_ns(), format_event, node_new(row->node_id - 1), 0);
+}
+
+void cluster_destroy(struct sim_node *node)
+{
+    world_trace("node %u is gone for good", node->host.number + 1);
+    node->gone = true;
+    cluster_power_cut(node);
+    clients_leave(node->host.number);
+}
+
+static void destroy_event(void *context, uint64_t argument)
+{
+    (void)argument;
+    if (!cluster.ends)
+        cluster_destroy(context);
+}
+
+void cluster_remove(struct sim_node *node)
+{
+    node->removed = true;
+    clients_leave(node->host.number);
+    if (node->victim)
+        world_at(world.now_ns, destroy_event, node, 0);
+    else if (world_draw(STREAM_RESHAPE, 2))
+        world_at(world.now_ns + operator_delay_ns(), destroy_event, node, 0);
+}
+
+void cluster_readdress(struct sim_node *node)
+{
+    int own = leat_config_node_index(&node->config, node->config.node_id);
+    node->ipv4 += SIM_HOSTS_MAX;
+    node->config.nodes[own].ipv4 = node->ipv4;
+    world_trace("node %u moves to address %x", node->host.number + 1, node->ipv4);
+    fault_counts.readdress++;
+    cluster_kill(node);
 }
 
 /* ---- what happens to nodes ---- */
@@ -263,7 +378,7 @@ static struct leat_peer_pin pin_on_disk(const struct sim_node *node, unsigned wo
 {
     struct {
         struct leat_vote_slot head;
-        struct leat_peer_pin pins[LEAT_MEMBERS_MAX];
+        struct leat_peer_pin pins[LEAT_NODES_MAX];
     } slot;
     char path[LEAT_CONFIG_TEXT_BYTES + 32];
     snprintf(path, sizeof(path), "%s/w%u/votes", node->config.data_dir, worker);
@@ -271,7 +386,7 @@ static struct leat_peer_pin pin_on_disk(const struct sim_node *node, unsigned wo
     if (!file || inode_read(file, &slot, sizeof(slot), (uint64_t)which * LEAT_VOTE_SLOT_BYTES) <
                      sizeof(slot))
         slot.head.peer_count = 0;
-    for (uint32_t i = 0; i < slot.head.peer_count && i < LEAT_MEMBERS_MAX; i++) {
+    for (uint32_t i = 0; i < slot.head.peer_count && i < LEAT_NODES_MAX; i++) {
         if (slot.pins[i].node_id == about)
             return slot.pins[i];
     }
@@ -285,7 +400,7 @@ static bool is_remembered_by_all(const struct sim_node *node, const struct leat_
         const struct sim_node *other = &cluster.nodes[i / 2 / draw.workers];
         struct leat_peer_pin pin =
             pin_on_disk(other, (unsigned)(i / 2 % draw.workers), i % 2, node->host.number + 1);
-        if (other != node && !other->lost && !leat_uuid_equal(&pin.node, disk))
+        if (other != node && !cluster_is_out(other) && !leat_uuid_equal(&pin.node, disk))
             return false;
     }
     return true;
@@ -376,14 +491,14 @@ bool cluster_roll_back(struct sim_node *node)
 
 bool cluster_clone(struct sim_node *node)
 {
-    struct sim_node *clone = &cluster.nodes[cluster.count];
+    struct sim_node *clone = &cluster.nodes[SIM_CLONE];
     if (clone->formatted)
         cluster_kill(clone);
     else if (!cluster.cloned && node->formatted && !node->lost)
         image_make(cluster.cloned = node, clone);
     if (clone->formatted || !clone->image || !image_is_old(cluster.cloned, clone))
         return false;
-    (void)node_new(cluster.count);
+    (void)node_new(SIM_CLONE);
     clone->config.node_id = cluster.cloned->config.node_id;
     files_restore(&clone->host, clone->image);
     clone->image = NULL;
@@ -396,7 +511,7 @@ bool cluster_clone(struct sim_node *node)
 
 void cluster_clone_end(void)
 {
-    struct sim_node *clone = &cluster.nodes[cluster.count];
+    struct sim_node *clone = &cluster.nodes[SIM_CLONE];
     if (!clone->formatted)
         return;
     clone->formatted = false;

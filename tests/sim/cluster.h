@@ -27,18 +27,21 @@ struct sim_node {
     bool stopping;            /* SIGTERM was sent */
     uint64_t absent_until_ns; /* does not start again before */
     bool victim;              /* of the minority whose disks may be hurt for good */
-    bool lost; /* its disk was replaced or went back: it is to be refused by all, for ever */
-    bool away; /* of the minority that the others have to do without; it does not start */
-    bool stopped_clean;      /* its last life ended so */
-    bool died_in_pass;       /* its last life ended between two of its calls */
+    bool lost;    /* its disk was replaced or went back: it is to be refused by all, for ever */
+    bool removed; /* from the node table; it may run on for a while */
+    bool gone;    /* its host never runs again */
+    uint32_t ipv4;
+    bool away;          /* of the minority that the others have to do without; it does not start */
+    bool stopped_clean; /* its last life ended so */
+    bool died_in_pass;  /* its last life ended between two of its calls */
     struct sim_inode *image; /* of its disk, as it was once; NULL: none */
     uint32_t image_marks[SIM_HOSTS_MAX][LEAT_WORKERS_MAX]; /* of the others', in it */
 };
 
 struct sim_cluster {
-    unsigned count;
-    struct sim_node nodes[SIM_HOSTS_MAX]; /* behind `count`: a clone's */
-    struct sim_node *cloned;              /* an old copy of its disk runs there, or will */
+    unsigned count; /* of all nodes that there ever were */
+    struct sim_node nodes[SIM_HOSTS_MAX];
+    struct sim_node *cloned; /* an old copy of its disk runs there, or will */
     uint64_t starts, fences;
     bool ends; /* who is down stays down */
 };
@@ -46,6 +49,23 @@ extern struct sim_cluster cluster;
 
 /* By the draw: formats all nodes, starts each when it is formatted. */
 void cluster_begin(void);
+/* The row with which an operator adds this node. */
+void cluster_describe(unsigned node, struct leat_node_row *ret_row);
+/* The node table has this new row: its host is formatted and started soon. */
+void cluster_add(const struct leat_node_row *row);
+/* Its row was freed: its host is switched off at once, soon, or never. */
+void cluster_remove(struct sim_node *node);
+/* Its host is switched off for good. */
+void cluster_destroy(struct sim_node *node);
+/* It restarts with another address, of which no other node's file knows. */
+void cluster_readdress(struct sim_node *node);
+
+/* Nothing is expected of it any more. */
+static inline bool cluster_is_out(const struct sim_node *node)
+{
+    return node->lost || node->removed || node->gone;
+}
+
 /* What happens to a node; false: it was dead, or there is nothing yet. */
 bool cluster_kill(struct sim_node *node);
 /* Dies between two calls of its own: within the next few that could be its last. */

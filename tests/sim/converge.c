@@ -57,7 +57,7 @@ static void worker_trace(const struct node_worker *worker)
                         leat_wire_drop_name((enum leat_wire_drop)drop));
     }
     for (unsigned peer = 0; peer < worker->peers.count; peer++) {
-        for (unsigned i = 0; i < worker->env.config->worker_count; i++) {
+        for (unsigned i = 0; i < draw.workers && worker->peers.all[peer].node_id != 0; i++) {
             const struct node_link *link = &worker->peers.all[peer].links[i];
             world_trace("  node %u worker %u: %s, incarnation %lu, heard %.1f ms ago, holds %u of "
                         "%u led logs",
@@ -70,13 +70,15 @@ static void worker_trace(const struct node_worker *worker)
     for (uint32_t i = 0; i < worker->logs.count; i++) {
         const struct node_log *log = worker->logs.all[i];
         if (log)
-            world_trace("  log %u: role %d, leader %u, term %u, M %lu, D %lu, commit %lu, %s%s%s%s",
-                        log->id, log->core.role, log->core.leader, log->core.term,
-                        (unsigned long)log->core.memory_pos, (unsigned long)log->core.durable_pos,
-                        (unsigned long)log->core.commit_d,
-                        log->core.reconciled ? "reconciled " : "",
-                        log->core.cut_settling ? "settling " : "",
-                        log->core.damaged ? "damaged " : "", log->core.amnesiac ? "amnesiac" : "");
+            world_trace(
+                "  log %u: name %d, role %d, leader %u, term %u, M %lu, D %lu, commit %lu, "
+                "%s%s%s%s %s",
+                log->id, (int)log->core.name, log->core.role,
+                check_host_of(log, log->core.leader) + 1, log->core.term,
+                (unsigned long)log->core.memory_pos, (unsigned long)log->core.durable_pos,
+                (unsigned long)log->core.commit_d, log->core.reconciled ? "reconciled " : "",
+                log->core.cut_settling ? "settling " : "", log->core.damaged ? "damaged " : "",
+                log->core.amnesiac ? "amnesiac" : "", configs_text(&log->group.config, 0));
     }
 }
 
@@ -97,7 +99,7 @@ void check_trace(void)
  * majority. */
 static bool is_excused(unsigned node)
 {
-    return cluster.nodes[node].lost ||
+    return cluster_is_out(&cluster.nodes[node]) ||
            (cluster.nodes[node].host.hurt && !cluster.nodes[node].process);
 }
 
@@ -145,6 +147,8 @@ static struct {
     bool led;
     unsigned node;
     uint32_t term;
+    uint32_t version;
+    uint64_t transfers;
 } reigns[LEDGER_LOGS_MAX];
 
 void check_quiet_begin(void)
@@ -152,16 +156,23 @@ void check_quiet_begin(void)
     for (uint32_t id = 0; id < LEDGER_LOGS_MAX; id++) {
         reigns[id].led = check_leader(id, &reigns[id].node);
         reigns[id].term = reigns[id].led ? check_replicas[reigns[id].node][id].term : 0;
+        reigns[id].version = roster.placements[id].version;
+        if (reigns[id].led)
+            reigns[id].transfers = check_replicas[reigns[id].node][id].log->core.counters.transfers;
     }
 }
 
 /* L2: in a cluster that is whole and idle who leads goes on leading, and whoever comes back after a
- * while disturbs nobody (pre-vote; Ongaro's thesis, 9.6). */
+ * while disturbs nobody (pre-vote; Ongaro's thesis, 9.6). The planner may move a log or its leader.
+ */
 void check_quiet_end(unsigned cut_off)
 {
     for (uint32_t id = 0; id < LEDGER_LOGS_MAX; id++) {
         const struct replica *replica = &check_replicas[reigns[id].node][id];
-        if (reigns[id].led && reigns[id].node != cut_off &&
+        bool is_planned = roster.placements[id].version != reigns[id].version ||
+                          (roster.is_on && replica->log &&
+                           replica->log->core.counters.transfers != reigns[id].transfers);
+        if (reigns[id].led && reigns[id].node != cut_off && !is_planned &&
             (replica->role != LEAT_LEADER || replica->term != reigns[id].term))
             world_fail("L2", "log %u of a healed, idle cluster is not led on by node %u in term %u",
                        id, reigns[id].node + 1, reigns[id].term);
@@ -181,23 +192,31 @@ static bool runs_are_full(uint32_t id)
     return full;
 }
 
-bool check_awaits_the_others(void)
+static bool anyone_is_away(void)
 {
-    bool full = false, away = false;
+    bool away = false;
     for (unsigned i = 0; i < cluster.count; i++)
         away |= cluster.nodes[i].away;
+    return away;
+}
+
+bool check_awaits_the_others(void)
+{
+    bool full = false;
     for (uint32_t id = 0; id <= draw.logs; id++)
         full |= runs_are_full(id);
-    return full && away;
+    return full && anyone_is_away();
 }
 
 bool check_may_be_stuck(unsigned node)
 {
-    unsigned well = 0;
-    for (unsigned i = 0; i < cluster.count; i++)
-        well += i != node && cluster.nodes[i].process && !cluster.nodes[i].lost &&
-                !cluster.nodes[i].host.hurt && !cluster.nodes[i].away;
-    return well > cluster.count / 2;
+    unsigned missing = 0;
+    for (unsigned i = 0; i < cluster.count; i++) {
+        const struct sim_node *other = &cluster.nodes[i];
+        missing += !other->removed &&
+                   (i == node || !other->process || other->lost || other->host.hurt || other->away);
+    }
+    return missing <= draw_minority();
 }
 
 static uint64_t stuck_pos[LEDGER_LOGS_MAX]; /* what was to be written */
@@ -233,8 +252,8 @@ static bool anyone_is_hurt(void)
 {
     bool hurt = false;
     for (unsigned i = 0; i < cluster.count; i++)
-        hurt |= cluster.nodes[i].host.hurt || cluster.nodes[i].lost || cluster.nodes[i].away ||
-                !cluster.nodes[i].process;
+        hurt |= !cluster.nodes[i].removed && (cluster.nodes[i].host.hurt || cluster.nodes[i].lost ||
+                                              cluster.nodes[i].away || !cluster.nodes[i].process);
     return hurt;
 }
 
@@ -242,21 +261,34 @@ static bool anyone_is_young(void)
 {
     bool young = false;
     for (unsigned i = 0; i < cluster.count; i++)
-        young |= world.now_ns - cluster.nodes[i].process->lives_since_ns < ACCEPT_NS;
+        young |= !cluster.nodes[i].removed &&
+                 world.now_ns - cluster.nodes[i].process->lives_since_ns < ACCEPT_NS;
     return young;
+}
+
+static bool amnesiacs_elect(uint32_t id)
+{
+    const struct leat_log_config *config;
+    for (unsigned index = 0; (config = configs_in_play(id, index)); index++) {
+        unsigned amnesiacs = 0;
+        for (unsigned i = 0; i < config->count; i++) {
+            const struct sim_node *node = &cluster.nodes[configs_host(config, i)];
+            const struct replica *replica = &check_replicas[node->host.number][id];
+            amnesiacs |= (unsigned)(replica->log && replica->amnesiac &&
+                                    !replica->log->core.damaged && !node->away && !node->lost)
+                         << i;
+        }
+        if (!configs_is_quorum(config, amnesiacs))
+            return false;
+    }
+    return true;
 }
 
 /* A majority that lost its memory elects by itself (W5). Fewer, and one that is gone or claims what
  * no other has, leave a log without a leader until somebody decides: so an operator does. */
 static void accept_amnesia(uint32_t id)
 {
-    unsigned voters = 0;
-    for (unsigned i = 0; i < cluster.count; i++) {
-        const struct replica *replica = &check_replicas[i][id];
-        voters += replica->log && replica->amnesiac && !replica->log->core.damaged &&
-                  !cluster.nodes[i].away && !cluster.nodes[i].lost;
-    }
-    if (voters > cluster.count / 2)
+    if (amnesiacs_elect(id))
         return;
     if (!anyone_is_hurt() && !runs_are_full(id)) {
         if (anyone_is_young()) /* where links are slow, a split vote takes that long */
@@ -287,34 +319,109 @@ void check_leaderless(void)
     }
 }
 
+/* The node has to have all of the log: it votes, or its mirror runs. */
+static bool is_owed(unsigned node, uint32_t id)
+{
+    bool is_mirror =
+        check_replicas[node][id].log && check_replicas[node][id].name == LEAT_NAME_MIRROR;
+    return !cluster.nodes[node].away && !is_excused(node) &&
+           (configs_votes(configs_committed(id), node) || is_mirror ||
+            (id == 0 && !anyone_is_away()));
+}
+
+/* The log votes by its placement, and no other node keeps a name in it. */
+static bool log_is_placed(uint32_t id, unsigned leader)
+{
+    const struct leat_log_config *config = configs_committed(id);
+    bool placed = config->old_voters == 0 && config->voters + 1u == 1u << config->count &&
+                  config->count == roster.placements[id].holder_count &&
+                  configs_votes(config, leader);
+    for (unsigned i = 0; i < config->count; i++)
+        placed &= roster_name(id, configs_host(config, i)) == config->replicas[i].name;
+    for (unsigned i = 0; i < cluster.count; i++) {
+        const struct replica *replica = &check_replicas[i][id];
+        placed &= !replica->log || is_excused(i) || replica->name == roster_name(id, i);
+    }
+    return placed;
+}
+
+static bool is_drained(unsigned node)
+{
+    return roster_row(node) && roster_row(node)->flags & LEAT_NODE_DRAINED;
+}
+
+/* A drained node leads only if every voter is drained. With balance, the preferred node leads. */
+static bool log_is_led_well(uint32_t id, unsigned leader)
+{
+    const struct leat_log_config *config = configs_committed(id);
+    unsigned preferred = roster.placements[id].leader_id - 1;
+    for (unsigned i = 0; i < config->count && is_drained(leader); i++) {
+        if (!is_drained(configs_host(config, i)) && !is_excused(configs_host(config, i)))
+            return false;
+    }
+    return draw.balance_after_ms == 0 || leader == preferred || preferred >= cluster.count ||
+           is_drained(preferred) || is_excused(preferred);
+}
+
 static bool log_converged(uint32_t id, const char **ret_why)
 {
-    uint64_t end = 0;
-    unsigned leading = 0;
+    unsigned leading = 0, leader = 0;
     if (!check_log_exists(id))
         return true; /* it was never made */
     for (unsigned i = 0; i < cluster.count; i++) {
         const struct replica *replica = &check_replicas[i][id];
-        if (cluster.nodes[i].away || (is_excused(i) && replica->role != LEAT_LEADER))
+        if (cluster.nodes[i].away || (!is_owed(i, id) && replica->role != LEAT_LEADER))
             continue;
         *ret_why = "a node does not run, or not all logs, or is stopping";
         if (!cluster.nodes[i].process || !replica->log || cluster.nodes[i].stopping)
             return false;
         if (replica->role == LEAT_LEADER) {
             leading++;
-            end = replica->memory_pos;
+            leader = i;
         }
     }
     *ret_why = "a log has no leader, or two";
     if (leading != 1)
         return false;
     *ret_why = "a replica is behind";
+    uint64_t end = check_replicas[leader][id].memory_pos;
     for (unsigned i = 0; i < cluster.count; i++) {
         const struct replica *replica = &check_replicas[i][id];
-        if (cluster.nodes[i].away || is_excused(i))
-            continue;
-        if (replica->memory_pos != end || replica->durable_pos != end || replica->commit_d != end ||
-            check_truths[id].end.position != end)
+        if (is_owed(i, id) && (replica->memory_pos != end || replica->durable_pos != end ||
+                               replica->commit_d != end || check_truths[id].end.position != end))
+            return false;
+    }
+    if (!roster.is_on || anyone_is_away())
+        return true; /* a move may need the node that is away */
+    *ret_why = "a log's configuration or a replica's name differs from the placement";
+    if (!log_is_placed(id, leader))
+        return false;
+    *ret_why = "a log is led by a drained node, or not by the preferred one";
+    return log_is_led_well(id, leader);
+}
+
+bool check_all_logs_serve(const char **ret_why)
+{
+    *ret_why = "a log without clients is missing on a holder, or has no leader";
+    for (uint32_t id = (uint32_t)draw.logs + 1; id <= roster.last_log_id; id++) {
+        const struct leat_placement_row *placement = &roster.placements[id];
+        bool is_led = placement->holder_count == 0;
+        for (unsigned i = 0; i < placement->holder_count; i++) {
+            const struct node_log *log = check_log_of(roster_holder(placement, i), id);
+            if (!log || log->core.name != placement->names[i])
+                return false;
+            is_led |= log->core.role == LEAT_LEADER;
+        }
+        if (!is_led)
+            return false;
+    }
+    return true;
+}
+
+static bool addresses_are_known(void)
+{
+    for (unsigned i = 0; i < cluster.count; i++) {
+        if (roster_row(i) && roster_row(i)->address.ipv4 != cluster.nodes[i].ipv4)
             return false;
     }
     return true;
@@ -326,7 +433,10 @@ bool check_converged(const char **ret_why)
         if (!log_converged(id, ret_why))
             return false;
     }
-    return true;
+    if (!roster.is_on || anyone_is_away())
+        return true;
+    *ret_why = "the node table lacks a node's new address";
+    return addresses_are_known() && roster_is_settled(ret_why) && check_all_logs_serve(ret_why);
 }
 
 static bool awaits_repair(const struct node_log *log)

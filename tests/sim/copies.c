@@ -26,6 +26,12 @@ void copies_begin(void)
     memset(all, 0, sizeof(all));
 }
 
+void copies_forget(unsigned node, uint32_t log)
+{
+    __real_free(all[node][log].tails);
+    all[node][log] = (struct copies){0};
+}
+
 /* ---- what the journal has ---- */
 
 static struct tail *tail_room(struct copies *copies)
@@ -63,6 +69,10 @@ static void entry_complete(struct copies *copies, const struct leat_journal_entr
 {
     struct tail tail = tail_of(entry, record_at, entry_at);
     bool installed = entry->flags & LEAT_JOURNAL_INSTALLED;
+    if (entry->flags & LEAT_JOURNAL_DELETED) { /* the node may create the log again */
+        *copies = (struct copies){.tails = copies->tails, .room = copies->room};
+        return;
+    }
     if (entry->cut_epoch >=
         copies->cut_epoch) { /* else it is of before a cut, and completes late */
         if (installed && !copies->installed)

@@ -12,6 +12,8 @@
 #include "state.h"
 
 void copies_begin(void);
+/* The node has deleted its copy of the log. */
+void copies_forget(unsigned node, uint32_t log);
 /* A start reads a log: what its journal holds of it. */
 void copies_found(unsigned node, const struct leat_storage *storage, const struct log *log);
 /* The newest cut of the log that a complete record of its journal names. */

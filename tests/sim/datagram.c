@@ -44,6 +44,8 @@ struct datagram *datagram_copy(const struct datagram *from)
     struct datagram *datagram = datagram_new(from->length_bytes);
     datagram->from = from->from;
     datagram->to = from->to;
+    datagram->from_address = from->from_address;
+    datagram->to_address = from->to_address;
     datagram->worker = from->worker;
     datagram->sent_ns = from->sent_ns;
     memcpy(datagram->bytes, from->bytes, from->length_bytes);
@@ -128,6 +130,8 @@ struct datagram *datagram_of_strangers(const struct datagram *beside)
     struct datagram *datagram = world_draw(STREAM_NETWORK, 2) ? garbage(beside) : foreign(beside);
     datagram->from = beside->from;
     datagram->to = beside->to;
+    datagram->from_address = beside->from_address;
+    datagram->to_address = beside->to_address;
     datagram->worker = beside->worker;
     return datagram;
 }

@@ -28,6 +28,7 @@ struct datagram_ranges {
 struct datagram {
     struct datagram *next;
     uint8_t from, to, worker;
+    uint32_t from_address, to_address; /* less SIM_IPV4_FIRST */
     uint32_t *counts; /* when it arrives: it is there once more; NULL: it is the first */
     uint32_t length_bytes;
     uint64_t sent_ns, read_ns;

@@ -12,6 +12,7 @@ static struct {
     struct leat_digest_range ranges[LEDGER_LOGS_MAX]; /* that all of the nodes hold */
     struct leat_digest first[LEDGER_LOGS_MAX];        /* of the first node that was read */
     unsigned first_node[LEDGER_LOGS_MAX], nodes[LEDGER_LOGS_MAX];
+    bool holds[SIM_HOSTS_MAX][LEDGER_LOGS_MAX];
     unsigned next; /* node to be read */
     bool reading;  /* the one before it */
 } all;
@@ -23,8 +24,11 @@ void digests_begin(void)
         all.ranges[id].end_pos = check_committed_end(id);
         for (unsigned node = 0; node < cluster.count; node++) {
             const struct node_log *log = check_replicas[node][id].log;
-            if (cluster.nodes[node].lost || !log)
+            if (cluster_is_out(&cluster.nodes[node]) || !log || log->installing ||
+                (log->core.name == LEAT_NAME_MIRROR &&
+                 log->core.durable_pos < check_committed_end(id)))
                 continue;
+            all.holds[node][id] = true;
             if (log->core.base_pos > all.ranges[id].begin_pos)
                 all.ranges[id].begin_pos = log->core.base_pos;
             if (log->core.durable_pos < all.ranges[id].end_pos) /* a session's close, just now */
@@ -37,8 +41,8 @@ void digests_begin(void)
 
 static bool digest_wanted(void *context, uint32_t log_id, struct leat_digest_range *ret_range)
 {
-    (void)context;
-    if (log_id > draw.logs || all.ranges[log_id].end_pos == 0)
+    if (log_id > draw.logs || all.ranges[log_id].end_pos == 0 ||
+        !all.holds[(uintptr_t)context][log_id])
         return false;
     *ret_range = all.ranges[log_id];
     return true;
@@ -96,7 +100,7 @@ bool digests_are_done(const char **ret_why)
     *ret_why = "a disk is read";
     while (!all.reading && all.next < cluster.count) {
         unsigned node = all.next++;
-        if (cluster.nodes[node].lost || !cluster.nodes[node].stopped_clean)
+        if (cluster_is_out(&cluster.nodes[node]) || !cluster.nodes[node].stopped_clean)
             continue;
         all.reading = true;
         process_start(&cluster.nodes[node].host, digest_main, (void *)(uintptr_t)node);

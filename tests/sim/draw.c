@@ -235,7 +235,7 @@ static void draw_beside(void)
         scene_is_strict()) /* a lost disk and an amnesiac wait for an operator (W5) */
         draw.rot_ms = draw.wipe_ms = draw.misdirect_ppm = draw.read_error_ppm = draw.rewrite_ppm =
             0;
-    if (draw.wipe_ms > 0 && world_draw(STREAM_LATER, 2)) { /* an old copy instead of a new disk */
+    if (draw.wipe_ms > 0 && world_draw(STREAM_LATER, 2) && !draw_reshapes()) { /* an old copy */
         draw.rollback_ms = draw.wipe_ms;
         draw.wipe_ms = 0;
     }
@@ -262,6 +262,47 @@ static void draw_beside(void)
     }
 }
 
+static uint64_t reshape_maybe(uint64_t low, uint64_t high)
+{
+    return maybe_of(STREAM_RESHAPE, true, low, high);
+}
+
+/* Half of the seeds without a strict scene change the membership. A scene may replace these. */
+static void draw_membership(void)
+{
+    static const uint64_t least[] = {1, 3, 3, 3, 5};
+    draw.voters_least = least[world_draw(STREAM_RESHAPE, 5)];
+    draw.nodes_most = world_between(STREAM_RESHAPE, 5, 9);
+    draw.racks = world_draw(STREAM_RESHAPE, 4);
+    draw.mirror_idle_ms = world_log_uniform(STREAM_RESHAPE, 50, 10000);
+    draw.rebuild_kib_s = reshape_maybe(2048, 65536);
+}
+
+static void draw_reshaping(void)
+{
+    if (draw.reshape_ms > 0 || scene_is_strict() || world_draw(STREAM_RESHAPE, 5) >= 2)
+        return;
+    draw.reshape_ms = world_log_uniform(STREAM_RESHAPE, 100, 1500);
+    draw.joiners = world_draw(STREAM_RESHAPE, 3);
+    draw.destroy_ms = reshape_maybe(1000, 10000);
+    draw.dead_after_ms = reshape_maybe(1000, 5000);
+    draw.balance_after_ms = reshape_maybe(200, 3000);
+    draw.aimed_config_ppm = reshape_maybe(20000, 500000);
+    if (draw.voters_least == 1 && world_draw(STREAM_RESHAPE, 2))
+        draw.nodes = 1;
+}
+
+/* A node that joins later has no marks by which to tell an old copy of a disk (ADR 0080). */
+static void draw_reconcile(void)
+{
+    if (draw.voters_least > draw.nodes)
+        draw.voters_least = draw.nodes;
+    if (draw_reshapes())
+        draw.rollback_ms = draw.clone_ms = 0;
+    else
+        draw.destroy_ms = draw.dead_after_ms = draw.balance_after_ms = 0;
+}
+
 void draw_make(const struct sim_overrides *overrides)
 {
     memset(&draw, 0, sizeof(draw));
@@ -269,7 +310,9 @@ void draw_make(const struct sim_overrides *overrides)
     draw_network();
     draw_disk();
     draw_processes();
+    draw_membership();
     draw_scene(overrides);
+    draw_reshaping();
     draw_depth();
     draw_beside();
     if (LEAT_SESSIONS_MAX < SESSIONS_MANY && draw.session_s > 3) /* the dead make room in time */
@@ -282,6 +325,7 @@ void draw_make(const struct sim_overrides *overrides)
     }
     if (overrides)
         bounds_follow(overrides);
+    draw_reconcile();
 }
 
 uint64_t draw_append_ns(void)

@@ -15,7 +15,7 @@
 /* X(name, what it is). Names that end in _ms are times or, of faults, means between two of them (0:
  * none); _ppm: chances of a million. */
 #define SIM_PARAMETERS(X)                                                                          \
-    X(nodes, "nodes of the cluster")                                                               \
+    X(nodes, "nodes that found the cluster")                                                       \
     X(workers, "workers of each node")                                                             \
     X(logs, "logs beside the catalogue, the default one among them")                               \
     X(clients, "clients")                                                                          \
@@ -136,6 +136,20 @@
     X(retention_ms, "logs keep records for this long, until the faults end")                       \
     X(close_ms, "an operator closes the session of a client that runs")                            \
     X(all_clocks, "1: the realtime clocks of all hosts jump; 0: those of a minority")              \
+    X(reshape_ms, "an operator changes the nodes or a log's placement")                            \
+    X(reshapes, "sum of what is asked: 1 add, 2 replace, 4 remove, 8 move, 16 cancel, 32 drain, "  \
+                "64 new address; 0: all")                                                          \
+    X(voters_least, "nodes and replicas that an operator leaves; a minority of it may be hurt")    \
+    X(nodes_most, "nodes that an operator adds up to")                                             \
+    X(joiners, "nodes that are added before the faults begin")                                     \
+    X(idle_logs, "logs with three replicas and no clients, created before the faults begin")       \
+    X(racks, "over which the nodes are spread")                                                    \
+    X(destroy_ms, "a host of the minority that may be hurt is gone for good")                      \
+    X(dead_after_ms, "placement.dead_after")                                                       \
+    X(balance_after_ms, "placement.balance_after")                                                 \
+    X(mirror_idle_ms, "placement.mirror_idle")                                                     \
+    X(rebuild_kib_s, "placement.rebuild_rate")                                                     \
+    X(aimed_config_ppm, "CONFIG frames after which voters lose power, stop or are cut off")        \
     X(loose, "1: about a fourth of the scene's numbers are drawn instead")
 
 struct sim_draw {
@@ -174,6 +188,17 @@ uint64_t draw_append_ns(void);
 void draw_print(FILE *to);
 
 uint64_t draw_journal_bytes(void);
+
+static inline bool draw_reshapes(void)
+{
+    return draw.reshape_ms > 0 || draw.joiners > 0 || draw.idle_logs > 0;
+}
+
+/* How many nodes may be hurt or missing: a minority of every configuration. */
+static inline unsigned draw_minority(void)
+{
+    return (unsigned)((draw_reshapes() ? draw.voters_least : draw.nodes) - 1) / 2;
+}
 
 static inline bool draw_blocks(void)
 {

@@ -18,6 +18,7 @@
 #include "hurt.h"
 #include "network.h"
 #include "passing.h"
+#include "reshape.h"
 #include "starts.h"
 
 /* A write that takes longer counts as stuck, and its leader goes: no disk that healed does that. */
@@ -29,7 +30,11 @@ static unsigned partition_number;
 
 struct sim_node *any_node(void)
 {
-    return &cluster.nodes[world_draw(STREAM_FAULTS, cluster.count)];
+    struct sim_node *node;
+    do
+        node = &cluster.nodes[world_draw(STREAM_FAULTS, cluster.count)];
+    while (node->gone);
+    return node;
 }
 
 /* As often as not one that leads: what befalls a leader has more to it. */
@@ -205,15 +210,17 @@ static void do_partition(void)
 {
     unsigned kind = (unsigned)world_draw(STREAM_FAULTS, 4);
     unsigned one = any_target()->host.number;
+    if (cluster.count == 1)
+        return;
     unsigned other =
         (one + 1 + (unsigned)world_draw(STREAM_FAULTS, cluster.count - 1)) % cluster.count;
-    uint64_t half = world_draw(STREAM_FAULTS, 1u << cluster.count);
+    uint64_t half = world_draw(STREAM_FAULTS, 1ull << (cluster.count < 63 ? cluster.count : 63));
     bool both = world_chance(STREAM_FAULTS, 600000), any = false;
     network_join();
     for (unsigned i = 0; i < cluster.count; i++) {
         for (unsigned j = 0; j < cluster.count; j++) {
             bool cuts = kind == 0   ? i == one
-                        : kind == 1 ? (half >> i & 1) && !(half >> j & 1)
+                        : kind == 1 ? (half >> i % 63 & 1) && !(half >> j % 63 & 1)
                         : kind == 2 ? i == one && j == other
                                     : world_chance(STREAM_FAULTS, 400000);
             any |= cuts && cut(i, j);
@@ -228,6 +235,15 @@ static void do_partition(void)
     world_trace("a partition of kind %u%s begins, node %u", kind, both ? ", both ways," : "",
                 one + 1);
     world_at(until(draw.partition_most_ms), partition_end, NULL, ++partition_number);
+}
+
+void faults_split(const bool hosts[SIM_HOSTS_MAX], uint64_t until_ns)
+{
+    for (unsigned i = 0; i < cluster.count; i++) {
+        for (unsigned j = 0; j < cluster.count; j++)
+            network.links[i][j].cut = hosts[i] != hosts[j];
+    }
+    world_at(until_ns, partition_end, NULL, ++partition_number);
 }
 
 static void small_set(unsigned node, uint32_t bytes_max)
@@ -332,7 +348,7 @@ static void do_full(void)
 
 static void do_realtime(void)
 {
-    unsigned count = draw.all_clocks ? cluster.count : (cluster.count - 1) / 2;
+    unsigned count = draw.all_clocks ? cluster.count : draw_minority();
     if (count == 0)
         return;
     fault_counts.realtime++;
@@ -449,6 +465,8 @@ static const struct fault {
     {do_rush, SIM_rush_ms},
     {do_close, SIM_close_ms},
     {garble_somebody, SIM_garble_ms},
+    {reshape_once, SIM_reshape_ms},
+    {hurt_by_destruction, SIM_destroy_ms},
 };
 
 static void fault_event(void *context, uint64_t argument);
@@ -475,7 +493,7 @@ static void fault_event(void *context, uint64_t argument)
 
 static void network_begin(void)
 {
-    memset(&network, 0, sizeof(network));
+    network_clear();
     network.delay_ns = draw.delay_us * SIM_US;
     network.jitter_ns = draw.jitter_us * SIM_US;
     network.loss_ppm = draw.loss_ppm;
@@ -508,6 +526,23 @@ static void disks_begin(void)
     };
 }
 
+void faults_meet(struct sim_node *node)
+{
+    struct sim_host *host = &node->host;
+    if (!on)
+        return;
+    host->flush_error_ppm = (uint32_t)draw.flush_error_ppm;
+    host->misdirect_ppm = node->victim ? (uint32_t)draw.misdirect_ppm : 0;
+    host->rewrite_ppm = node->victim ? (uint32_t)draw.rewrite_ppm : 0;
+    host->forsakes = node->victim; /* its next start cannot know */
+    host->rewrite_run_ppm = host->rewrite_ppm > 0 ? (uint32_t)draw.rewrite_run_ppm : 0;
+    host->read_error_ppm = node->victim ? (uint32_t)draw.read_error_ppm : 0;
+    fault_counts.drift += draw.drift_ppm > 0;
+    if (draw.drift_ppm > 0)
+        host_set_rate(host, (int64_t)world_draw(STREAM_FAULTS, 2 * draw.drift_ppm + 1) -
+                                (int64_t)draw.drift_ppm);
+}
+
 void faults_begin(void)
 {
     memset(&fault_counts, 0, sizeof(fault_counts));
@@ -515,19 +550,8 @@ void faults_begin(void)
     hurt_choose_victims();
     network_begin();
     disks_begin();
-    for (unsigned i = 0; i < cluster.count; i++) {
-        struct sim_host *host = &cluster.nodes[i].host;
-        host->flush_error_ppm = (uint32_t)draw.flush_error_ppm;
-        host->misdirect_ppm = cluster.nodes[i].victim ? (uint32_t)draw.misdirect_ppm : 0;
-        host->rewrite_ppm = cluster.nodes[i].victim ? (uint32_t)draw.rewrite_ppm : 0;
-        host->forsakes = cluster.nodes[i].victim; /* its next start cannot know */
-        host->rewrite_run_ppm = host->rewrite_ppm > 0 ? (uint32_t)draw.rewrite_run_ppm : 0;
-        host->read_error_ppm = cluster.nodes[i].victim ? (uint32_t)draw.read_error_ppm : 0;
-        fault_counts.drift += draw.drift_ppm > 0;
-        if (draw.drift_ppm > 0)
-            host_set_rate(host, (int64_t)world_draw(STREAM_FAULTS, 2 * draw.drift_ppm + 1) -
-                                    (int64_t)draw.drift_ppm);
-    }
+    for (unsigned i = 0; i < cluster.count; i++)
+        faults_meet(&cluster.nodes[i]);
     if (draw.realtime_ms > 0) /* a clock may be wrong from the start */
         do_realtime();
     for (unsigned i = 0; i < sizeof(faults) / sizeof(faults[0]); i++)

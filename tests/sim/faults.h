@@ -81,6 +81,7 @@ extern struct sim_disk_faults disk_faults;
     X(clone, O2)                                                                                   \
     X(rollback, O3)                                                                                \
     X(wipe, O4)                                                                                    \
+    X(destroy, O4)                                                                                 \
     X(trim, O7)                                                                                    \
     X(rush, O9)                                                                                    \
     X(late_read, -)                                                                                \
@@ -93,6 +94,9 @@ extern struct sim_disk_faults disk_faults;
     X(tail, -)                                                                                     \
     X(passing, -)                                                                                  \
     X(strangers, -)                                                                                \
+    X(reshape, -)                                                                                  \
+    X(readdress, -)                                                                                \
+    X(aimed_config, -)                                                                             \
     X(minority, -)
 
 /* The catalogue's rows that no run has. */
@@ -109,6 +113,11 @@ extern struct sim_fault_counts fault_counts;
 void faults_begin(void);
 void faults_heal(void);
 bool faults_are_on(void);
+struct sim_node;
+/* Gives a host its disk's and its clock's faults. Call it again when it becomes a victim. */
+void faults_meet(struct sim_node *node);
+/* Cuts the links between these hosts and all others, until a time. */
+void faults_split(const bool hosts[SIM_HOSTS_MAX], uint64_t until_ns);
 /* Whom the next one befalls. */
 struct sim_node *any_node(void);
 /* The node is about to write what it may not forget: now and then it dies soon. */

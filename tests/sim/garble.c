@@ -32,7 +32,7 @@ static bool destroys(unsigned kind)
 {
     return kind == LEAT_CONTROL_CHANGE || kind == LEAT_CONTROL_TRIM ||
            kind == LEAT_CONTROL_SESSION_CLOSE || kind == LEAT_CONTROL_AMNESIA_ACCEPT ||
-           kind == LEAT_CONTROL_DAMAGE_ACCEPT;
+           kind == LEAT_CONTROL_DAMAGE_ACCEPT || kind == LEAT_CONTROL_CLUSTER;
 }
 
 static void request_draw(struct leat_control_request *request, bool operates)

@@ -6,13 +6,16 @@
 #include "draw.h"
 #include "faults.h"
 #include "loss.h"
+#include "roster.h"
 #include "rot.h"
 
 static struct sim_node *any_victim(void)
 {
+    if (draw_reshapes())
+        hurt_choose_victims();
     for (unsigned tries = 0; tries < 32; tries++) {
         struct sim_node *node = any_node();
-        if (node->victim && !node->lost)
+        if (node->victim && !cluster_is_out(node))
             return node;
     }
     return NULL;
@@ -61,6 +64,15 @@ void hurt_by_wipe(void)
     fault_counts.wipe += node && hit(node, cluster_wipe(node));
 }
 
+void hurt_by_destruction(void)
+{
+    struct sim_node *node = any_victim();
+    if (!node)
+        return;
+    fault_counts.destroy++;
+    cluster_destroy(node);
+}
+
 void hurt_by_rollback(void)
 {
     struct sim_node *node = any_victim();
@@ -81,11 +93,18 @@ void hurt_by_clone(void)
 void hurt_choose_victims(void)
 {
     bool hurts = draw.rot_ms > 0 || draw.wipe_ms > 0 || draw.rollback_ms > 0 ||
-                 draw.misdirect_ppm > 0 || draw.read_error_ppm > 0 || draw.rewrite_ppm > 0;
-    unsigned count = draw.beyond ? cluster.count : hurts ? (cluster.count - 1) / 2 : 0;
-    while (count > 0) {
+                 draw.misdirect_ppm > 0 || draw.read_error_ppm > 0 || draw.rewrite_ppm > 0 ||
+                 draw.destroy_ms > 0;
+    unsigned count = draw.beyond ? cluster.count : hurts ? draw_minority() : 0;
+    for (unsigned i = 0; i < cluster.count; i++)
+        count -= cluster.nodes[i].victim && !cluster.nodes[i].removed;
+    for (unsigned tries = 0; count > 0 && tries < 1000; tries++) {
         struct sim_node *node = any_node();
-        count -= !node->victim;
+        if (node->victim || roster_state(node->host.number) != LEAT_NODE_ACTIVE)
+            continue;
+        count--;
         node->victim = true;
+        if (draw_reshapes())
+            faults_meet(node);
     }
 }

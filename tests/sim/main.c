@@ -135,6 +135,7 @@ static void say_one(uint64_t seed, const struct sim_result *result)
            seed, result->failed ? "FAILED" : "ok", result->hash, events_of(result->events),
            (double)result->virtual_ns / 1e9, result->appends, result->acked, result->refused,
            result->unknown, result->starts);
+    footprint_print(&result->footprint, stdout);
 }
 
 static bool is_known(const struct sim_options *options, const struct sim_result *result)

@@ -443,6 +443,31 @@ int __wrap_madvise(void *address, size_t bytes, int advice)
                : 0;
 }
 
+static void private_count(void *memory, size_t bytes, struct sim_memory_use *use)
+{
+    uint8_t *first = (uint8_t *)((uintptr_t)memory & ~(uintptr_t)(SIM_PAGE_BYTES - 1));
+    use->private_bytes += bytes;
+    if (bytes < SPARSE_BYTES_MIN)
+        use->resident_bytes += bytes;
+    for (size_t at = 0; bytes >= SPARSE_BYTES_MIN && at < bytes; at += SIM_PAGE_BYTES) {
+        unsigned char resident = 0;
+        if (mincore(first + at, SIM_PAGE_BYTES, &resident) == 0 && (resident & 1))
+            use->resident_bytes += SIM_PAGE_BYTES;
+    }
+}
+
+void memory_count(const struct sim_process *process, struct sim_memory_use *use)
+{
+    for (struct sim_allocation *at = process->allocations; at; at = at->next)
+        private_count(at + 1, at->bytes, use);
+    for (const struct sim_mapping *at = process->mappings; at; at = at->next) {
+        if (at->inode)
+            use->shared_bytes += at->bytes;
+        else
+            private_count(at->address, at->bytes, use);
+    }
+}
+
 void memory_free_all(struct sim_process *process)
 {
     while (process->allocations)

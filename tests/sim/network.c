@@ -4,14 +4,30 @@
  */
 #include "network.h"
 
+#include <string.h>
+
+#include "cluster.h"
 #include "datagram.h"
 #include "faults.h"
 
-struct sim_network network;
+static struct sim_link links[SIM_HOSTS_MAX][SIM_HOSTS_MAX];
+struct sim_network network = {.links = links};
+
+unsigned network_next_host(unsigned host)
+{
+    return host + 1 < cluster.count || host == SIM_CLONE ? host + 1 : SIM_CLONE;
+}
+
+void network_clear(void)
+{
+    network = (struct sim_network){.links = links};
+    for (unsigned i = 0; i < SIM_HOSTS_MAX; i = network_next_host(i))
+        memset(links[i], 0, sizeof(links[i]));
+}
 
 void network_join(void)
 {
-    for (unsigned i = 0; i < SIM_HOSTS_MAX; i++) {
+    for (unsigned i = 0; i < SIM_HOSTS_MAX; i = network_next_host(i)) {
         for (unsigned j = 0; j < SIM_HOSTS_MAX; j++)
             network.links[i][j].cut = false;
     }
@@ -19,17 +35,19 @@ void network_join(void)
 
 void network_cut_off(unsigned host)
 {
-    for (unsigned i = 0; i < SIM_HOSTS_MAX; i++)
+    for (unsigned i = 0; i < SIM_HOSTS_MAX; i = network_next_host(i))
         network.links[host][i].cut = network.links[i][host].cut = true;
 }
 
 void network_heal(void)
 {
-    struct sim_network healed = {.delay_ns = network.delay_ns,
+    struct sim_network healed = {.links = links,
+                                 .delay_ns = network.delay_ns,
                                  .jitter_ns = network.jitter_ns,
                                  .sent = network.sent,
                                  .delivered = network.delivered,
                                  .lost = network.lost};
+    network_clear();
     network = healed;
 }
 

@@ -8,7 +8,8 @@
 
 #include "system.h"
 
-#define SIM_IPV4_FIRST 0x0a000001u /* of node 1; the others have the next ones */
+/* Node 1's. The others have the next ones. A host that moves gets the one SIM_HOSTS_MAX higher. */
+#define SIM_IPV4_FIRST 0x0a000001u
 
 struct sim_link {
     bool cut;
@@ -40,9 +41,9 @@ struct sim_network {
     uint64_t full_ppm;     /* the sender's queue is found full */
     uint64_t stray_ppm;    /* datagrams beside which a stranger's comes */
     uint64_t card_ns;      /* payloads are read up to so much after they were sent; 0: copied */
-    struct sim_link links[SIM_HOSTS_MAX][SIM_HOSTS_MAX];
-    uint64_t power_cut_ns[SIM_HOSTS_MAX]; /* a host's last: what waited in its card is lost */
-    uint64_t sent, delivered, lost;
+    struct sim_link (*links)[SIM_HOSTS_MAX]; /* by sender and receiver */
+    uint64_t power_cut_ns[SIM_HOSTS_MAX];    /* a host's last: what waited in its card is lost */
+    uint64_t sent, sent_bytes, delivered, lost;
 };
 extern struct sim_network network;
 
@@ -53,6 +54,10 @@ struct datagram;
 void network_transmit(struct datagram *datagram);
 /* port.c: the event of its arrival. `context` is the datagram. */
 void port_deliver(void *context, uint64_t argument);
+/* Resets every link. */
+void network_clear(void);
+/* The hosts that exist, from 0 on: the nodes', then the clone's, then SIM_HOSTS_MAX. */
+unsigned network_next_host(unsigned host);
 /* No link is cut any more. */
 void network_join(void);
 /* Nothing comes to the host or from it until then. */

@@ -10,6 +10,7 @@
 #include "faults.h"
 #include "ledger.h"
 #include "leat/leat.h"
+#include "reshape.h"
 
 #define ATTACH_NS (300 * SIM_MS)
 #define AWAY_NS   (20 * SIM_MS) /* between looks whether a node listens */
@@ -32,6 +33,8 @@ static void create_logs(const char *socket)
                                        .accepts_replicated = draw.replicated_ppm > 0};
         entry.name[0] = (char)('a' + id);
         uint32_t made;
+        if (draw_reshapes() && world_draw(STREAM_RESHAPE, 3) != 0 && reshape_create(socket, &entry))
+            continue;
         (void)leat_log_create(socket, &entry, SIM_S, &made, NULL, 0);
     }
     creating--;

@@ -90,7 +90,7 @@ bool passing_one(unsigned node)
         if (!check_log_exists(id)) /* its id is its own */
             return false;
     }
-    if (all.count == PASSING_MAX || !cluster_socket(node))
+    if (all.count == PASSING_MAX || draw.idle_logs > 0 || !cluster_socket(node))
         return false;
     struct passing *log = &all.logs[all.count++];
     log->node = node;
@@ -183,7 +183,7 @@ static void *audit_main(void *context)
 void passing_audit_begin(void)
 {
     for (unsigned i = 0; i < cluster.count && all.count > 0; i++) {
-        if (cluster.nodes[i].lost) /* it is not the one that it was, and nobody hears it */
+        if (cluster_is_out(&cluster.nodes[i])) /* nobody hears it */
             continue;
         all.busy++;
         process_start(&cluster.nodes[i].host, audit_main, (void *)(uintptr_t)i)->ended =

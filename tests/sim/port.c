@@ -25,7 +25,7 @@
 #define FULL_NS_MAX  5000000u
 #define KEPT_MAX     512u
 #define CARD_NS      1000u /* what is sent leaves the card after that */
-#define ARENAS_MAX   32u
+#define ARENAS_MAX   32u   /* the payloads of further ones are copied */
 #define STANDS_PPM   10000 /* of the datagrams that a card reads late: its queue stands first */
 
 struct pending { /* what goes to one peer's worker in this burst */
@@ -63,7 +63,7 @@ struct leat_port {
 };
 
 static struct leat_port *attached[SIM_HOSTS_MAX][LEAT_WORKERS_MAX];
-static unsigned addresses[SIM_HOSTS_MAX]; /* whose a host has: its own, or a clone's */
+static unsigned addresses[SIM_HOSTS_MAX]; /* less SIM_IPV4_FIRST; a clone has its original's */
 
 /* ---- addresses and arrivals ---- */
 
@@ -81,9 +81,8 @@ static unsigned address_of(const struct leat_port *port, unsigned peer)
 /* Of two hosts with one address a switch sends to the one that it heard last: either. */
 static unsigned host_at(unsigned address, unsigned worker)
 {
-    unsigned clone = cluster.count;
-    bool is_there = attached[clone][worker] && addresses[clone] == address;
-    return is_there && world_draw(STREAM_LATER, 2) ? clone : address;
+    bool is_there = attached[SIM_CLONE][worker] && addresses[SIM_CLONE] == address;
+    return is_there && world_draw(STREAM_LATER, 2) ? SIM_CLONE : address % SIM_HOSTS_MAX;
 }
 
 static bool never_left(const struct datagram *datagram)
@@ -98,6 +97,7 @@ void port_deliver(void *context, uint64_t argument)
     (void)argument;
     world.events[EVENT_PACKET]++;
     if (!port || port->waiting == RING_MAX || never_left(datagram) ||
+        addresses[datagram->to] != datagram->to_address ||
         network.links[datagram->from][datagram->to].cut) {
         network.lost++;
         datagram_free(datagram);
@@ -246,7 +246,7 @@ static void port_end(struct leat_port *port)
     }
     if (attached[port->host][port->config.worker] == port)
         network_attach(port->host, port->config.worker, NULL);
-    for (unsigned to = 0; to < SIM_HOSTS_MAX; to++)
+    for (unsigned to = 0; to < SIM_HOSTS_MAX; to = network_next_host(to))
         queue_forget(&queues_of(port)[to]);
     __real_free(port);
 }
@@ -297,7 +297,7 @@ uint32_t leat_port_datagram_bytes_max(const struct leat_port *port)
 
 int leat_port_set_peer(struct leat_port *port, unsigned index, const struct leat_port_peer *peer)
 {
-    if (peer && (peer->host || peer->ipv4 - SIM_IPV4_FIRST >= SIM_HOSTS_MAX))
+    if (peer && (peer->host || peer->ipv4 < SIM_IPV4_FIRST))
         return LEAT_EINVAL;
     for (unsigned i = 0; i < port->pending_count; i++) {
         if (port->pending[i].peer == index)
@@ -318,14 +318,14 @@ void leat_port_source(const struct leat_port *port, const struct leat_packet *pa
 {
     const struct datagram *datagram = packet->cookie;
     const struct leat_wire_header *header = packet->data;
-    *ret_ipv4 = SIM_IPV4_FIRST + addresses[datagram->from];
+    *ret_ipv4 = SIM_IPV4_FIRST + datagram->from_address;
     *ret_udp_port = (uint16_t)(port->config.udp_port_base + header->worker);
 }
 
 static uint16_t peer_of(const struct leat_port *port, const struct datagram *datagram)
 {
     for (uint16_t peer = 0; peer < LEAT_PORT_PEERS_MAX; peer++) {
-        if (address_of(port, peer) == addresses[datagram->from])
+        if (address_of(port, peer) == datagram->from_address)
             return peer;
     }
     return LEAT_PORT_STRANGER;
@@ -376,6 +376,8 @@ static void pending_send(struct leat_port *port, struct pending *pending)
     struct datagram *datagram = datagram_new(pending->length_bytes);
     datagram->from = (uint8_t)port->host;
     datagram->to = (uint8_t)host_at(address_of(port, pending->peer), pending->worker);
+    datagram->from_address = addresses[port->host];
+    datagram->to_address = address_of(port, pending->peer);
     datagram->worker = pending->worker;
     memcpy(datagram->bytes, pending->bytes, pending->length_bytes);
     datagram->ranges.count = pending->ranges.count;
@@ -384,6 +386,7 @@ static void pending_send(struct leat_port *port, struct pending *pending)
     pending->length_bytes = 0;
     pending->ranges.count = 0;
     port->counters.tx_packets++;
+    network.sent_bytes += datagram->length_bytes;
     struct queue *queue = &queues_of(port)[datagram->to];
     if (datagram->ranges.count > 0 || queue->first)
         queue_take(queue, datagram);
@@ -416,7 +419,7 @@ int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const
         port->counters.tx_drop_size++;
         return LEAT_EAGAIN;
     }
-    if (address_of(port, peer) >= SIM_HOSTS_MAX) {
+    if (port->config.peers[peer].ipv4 == 0) {
         port->counters.tx_drop_no_link++;
         return LEAT_EAGAIN;
     }
@@ -436,8 +439,8 @@ int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const
                                          .length_bytes = payload_bytes,
                                          .arena = arena,
                                          .position = payload_pos};
-    if (payload_bytes > 0 && (network.card_ns == 0 || arena == LEAT_PORT_NO_ARENA ||
-                              !datagram_refer(&pending->ranges, &range)))
+    if (payload_bytes > 0 &&
+        (network.card_ns == 0 || arena >= ARENAS_MAX || !datagram_refer(&pending->ranges, &range)))
         memcpy(pending->bytes + range.at, payload, payload_bytes);
     pending->length_bytes = at + bytes;
     port->counters.tx_bytes += bytes;
@@ -497,9 +500,11 @@ void leat_port_sleep_end(struct leat_port *port, bool wake)
 uint64_t leat_port_lowest_referenced(struct leat_port *port, uint32_t arena)
 {
     uint64_t lowest = UINT64_MAX;
+    if (arena >= ARENAS_MAX)
+        return lowest;
     for (unsigned i = 0; i < port->pending_count; i++)
         datagram_lowest(&port->pending[i].ranges, arena, &lowest);
-    for (unsigned to = 0; to < SIM_HOSTS_MAX && queued_count > 0; to++) {
+    for (unsigned to = 0; to < SIM_HOSTS_MAX && queued_count > 0; to = network_next_host(to)) {
         uint64_t waits = queue_lowest(&queues_of(port)[to], arena);
         lowest = waits < lowest ? waits : lowest;
     }

@@ -74,6 +74,8 @@ static const struct {
     {SIM_garble_ms, USERS},
     {SIM_slow_reader_ppm, USERS},
     {SIM_aimed_reader_ppm, PROCESS},
+    {SIM_destroy_ms, DAMAGE},
+    {SIM_aimed_config_ppm, PROCESS},
 };
 
 static const struct {
@@ -110,7 +112,7 @@ const char *profile_name(unsigned profile)
 static void go_beyond(void)
 {
     draw.beyond = 1;
-    draw.wipe_ms = draw.rollback_ms = 0;
+    draw.wipe_ms = draw.rollback_ms = draw.reshape_ms = draw.joiners = 0;
     if (draw.rot_ms == 0)
         draw.rot_ms = 500;
 }

@@ -15,6 +15,7 @@
 #include "ledger.h"
 #include "leat/leat.h"
 #include "reader_private.h"
+#include "roster.h"
 #include "sleep.h"
 
 #define FOLLOWERS_MAX 4u
@@ -225,7 +226,7 @@ static void follower_dead(struct sim_process *process)
     self->process = NULL;
     do
         self->node = (unsigned)world_draw(STREAM_CLIENTS, cluster.count);
-    while (cluster.nodes[self->node].lost);
+    while (cluster_is_out(&cluster.nodes[self->node]));
     if (!all.stop)
         world_at(world.now_ns + world_draw(STREAM_CLIENTS, 20 * SIM_MS), follower_start, self, 0);
 }
@@ -312,10 +313,29 @@ static int read_on(struct leat_client *client, unsigned node, uint32_t log, enum
 
 static bool whole_is_owed;
 
+/* A node without a replica creates a mirror, which has to catch up. Returns a reader that keeps the
+ * mirror in use, or NULL. */
+static struct leat_reader *mirror_await(struct leat_client *client, unsigned node, uint32_t log)
+{
+    struct leat_reader *reader = NULL;
+    uint64_t end_pos = check_committed_end(log);
+    while (roster_name(log, node) == LEAT_NAME_MIRROR &&
+           !(reader && check_has_committed(node, log, end_pos))) {
+        why = "a mirror is not created, or does not catch up";
+        if (!reader)
+            (void)leat_reader_open(client, log, LEAT_FROM_END, 0, LEAT_ACK_DURABLE, &reader);
+        thread_sleep(AWAY_NS);
+        leat_poll(client, NULL, 0);
+    }
+    return reader;
+}
+
 /* A node whose disk was hurt says so, gives nothing that is wrong, and has repaired it soon. */
 static void read_log(struct leat_client *client, unsigned node, uint32_t log)
 {
-    uint64_t expected = check_first_offset(node, log), count = ledger.logs[log].record_count;
+    uint64_t count = ledger.logs[log].record_count;
+    struct leat_reader *keeper = whole_is_owed ? mirror_await(client, node, log) : NULL;
+    uint64_t expected = check_first_offset(node, log);
     int rc = read_on(client, node, log, LEAT_FROM_START, &expected);
     while (rc == LEAT_ECORRUPT && cluster.nodes[node].host.hurt && !world.failed) {
         if (draw.beyond)
@@ -325,6 +345,8 @@ static void read_log(struct leat_client *client, unsigned node, uint32_t log)
         leat_poll(client, NULL, 0);
         rc = read_on(client, node, log, LEAT_FROM_OFFSET, &expected);
     }
+    if (keeper)
+        leat_reader_close(keeper);
     why = "a reader waits";
     /* what ended as unknown may be taken still, while it is read */
     bool whole = expected >= count && expected <= ledger.logs[log].record_count;
@@ -370,7 +392,7 @@ void readers_begin(bool whole)
         logs_there |= (uint64_t)check_log_exists(log) << log;
     for (unsigned i = 0; i < cluster.count; i++) {
         bool tries = cluster.nodes[i].host.hurt && !cluster_socket(i); /* to start, in vain */
-        if (cluster.nodes[i].lost || !cluster.nodes[i].process || tries)
+        if (cluster_is_out(&cluster.nodes[i]) || !cluster.nodes[i].process || tries)
             continue; /* excused, or it would not have converged */
         reading++;
         struct sim_process *process =

@@ -12,6 +12,8 @@
 #include "network.h"
 #include "passing.h"
 #include "reader.h"
+#include "reshape.h"
+#include "roster.h"
 
 #define START_NS    (20 * SIM_S) /* for all nodes to be formatted and up, before any fault */
 #define CONVERGE_NS (60 * SIM_S) /* after the healing */
@@ -35,8 +37,10 @@ static bool run_until(bool (*done)(const char **ret_why), uint64_t most_ns, cons
 static bool converged(const char **ret_why)
 {
     check_leaderless();
-    *ret_why = "appends have not ended";
-    return clients_are_done() && passing_is_over() && check_converged(ret_why);
+    bool is_mended = reshape_has_mended(ret_why);
+    if (is_mended)
+        *ret_why = "appends have not ended";
+    return is_mended && clients_are_done() && passing_is_over() && check_converged(ret_why);
 }
 
 static bool all_listen(const char **ret_why)
@@ -105,12 +109,14 @@ static void run_quiet(void)
 /* PR6: in half of the runs a minority stays away, and the others have to converge without it. */
 static void send_minority_away(void)
 {
-    uint64_t wanted = world_between(STREAM_LATER, 1, (cluster.count - 1) / 2);
+    if (draw_minority() == 0)
+        return;
+    uint64_t wanted = world_between(STREAM_LATER, 1, draw_minority());
     if (world_draw(STREAM_LATER, 2) || draw.beyond)
         return;
     for (unsigned tries = 0; tries < 4 * cluster.count && wanted > 0; tries++) {
         struct sim_node *node = &cluster.nodes[world_draw(STREAM_LATER, cluster.count)];
-        if (node->away || node->lost || !check_may_be_stuck(node->host.number))
+        if (node->away || cluster_is_out(node) || !check_may_be_stuck(node->host.number))
             continue;
         fault_counts.minority++;
         cluster_send_away(node);
@@ -121,7 +127,7 @@ static void send_minority_away(void)
 static void create_logs(void)
 {
     unsigned node = 0;
-    while (cluster.nodes[node].away)
+    while (cluster.nodes[node].away || cluster_is_out(&cluster.nodes[node]))
         node++;
     if (draw.logs > 1)
         operator_wish(OPERATOR_CREATE_LOGS, node, 0, 0);
@@ -134,9 +140,37 @@ static bool converges(const char *which)
         return true;
     clients_trace();
     check_trace();
+    roster_trace();
     world_fail("L1", "%s does not converge within %lu s: %s", which,
                (unsigned long)(CONVERGE_NS / SIM_S), why);
     return false;
+}
+
+static void run_start(void)
+{
+    const char *why = "";
+    cluster_begin();
+    if (!run_until(all_listen, START_NS, &why))
+        world_fail("L1", "a new cluster does not start: %s", why);
+    if (!run_until(reshape_has_grown, START_NS + draw.joiners * SIM_S, &why)) {
+        check_trace();
+        world_fail("L1", "a new cluster does not grow: %s", why);
+    }
+}
+
+/* The run's own logs take the lowest ids. */
+static bool is_filled(const char **ret_why)
+{
+    *ret_why = "the logs of the run are not created";
+    return operators_are_done() && reshape_has_filled(ret_why) && check_all_logs_serve(ret_why);
+}
+
+static void run_fill(void)
+{
+    const char *why = "";
+    if (!run_until(is_filled, START_NS + draw.idle_logs * SIM_S / 10, &why))
+        world_fail("L1", "a new cluster does not fill with logs: %s", why);
+    footprint_measure();
 }
 
 static bool halted;
@@ -145,14 +179,14 @@ static void run_phases(void)
 {
     const char *why = "";
     halted = false;
-    cluster_begin();
-    if (!run_until(all_listen, START_NS, &why))
-        world_fail("L1", "a new cluster does not start: %s", why);
+    run_start();
     operators_begin();
     passing_begin();
+    create_logs();
+    if (draw.idle_logs > 0)
+        run_fill();
     clients_begin();
     followers_begin();
-    create_logs();
     faults_begin();
     world_run(world.now_ns + draw.safety_ms * SIM_MS);
     if (world.failed)
@@ -220,6 +254,7 @@ static void result_fill(struct sim_result *result)
     result->faults = fault_counts;
     check_end();
     result->reached = reached;
+    result->footprint = footprint;
 }
 
 void run_seed(uint64_t seed, const struct sim_overrides *overrides, struct sim_result *ret_result)
@@ -227,6 +262,7 @@ void run_seed(uint64_t seed, const struct sim_overrides *overrides, struct sim_r
     world_begin(seed);
     draw_make(overrides);
     ledger_begin();
+    roster_begin();
     check_begin();
     run_phases();
     result_fill(ret_result);

@@ -9,6 +9,7 @@
 #include "check.h"
 #include "draw.h"
 #include "faults.h"
+#include "footprint.h"
 #include "world.h"
 
 struct sim_result {
@@ -25,6 +26,7 @@ struct sim_result {
     uint64_t packets, lost;
     struct sim_fault_counts faults;
     struct sim_reached reached;
+    struct sim_footprint footprint;
 };
 
 /* In a process that did not run anything before: leat's statics are fresh then. */

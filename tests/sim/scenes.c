@@ -4,58 +4,8 @@
 #include <string.h>
 
 #include "draw.h"
+#include "scene_table.h"
 #include "world.h"
-
-#define SETS_MAX 40u
-
-struct scene {
-    const char *name, *text;
-    bool hurts; /* disks of a minority may be hurt, as drawn */
-    struct {
-        enum sim_parameter parameter;
-        uint64_t value;
-    } sets[SETS_MAX]; /* to the first one that is `nodes` = 0 */
-};
-
-#define FEW_LOGS                                                                                   \
-    {SIM_nodes, 3}, {SIM_workers, 1},                                                              \
-    {                                                                                              \
-        SIM_logs, 2                                                                                \
-    }
-#define FAST_VOTES                                                                                 \
-    {SIM_election_ms, 60},                                                                         \
-    {                                                                                              \
-        SIM_heartbeat_ms, 15                                                                       \
-    }
-#define LARGE                                                                                      \
-    {SIM_payload_bytes, 65536}, {SIM_entry_kib, 65},                                               \
-    {                                                                                              \
-        SIM_window_kib, 400                                                                        \
-    }
-#define DEEP                                                                                       \
-    {SIM_clients, 4},                                                                              \
-    {                                                                                              \
-        SIM_in_flight, 64                                                                          \
-    }
-#define DURABLE_ONLY                                                                               \
-    {                                                                                              \
-        SIM_replicated_ppm, 0                                                                      \
-    }
-#define SOON_BACK                                                                                  \
-    {                                                                                              \
-        SIM_down_most_ms, 2                                                                        \
-    }
-#define QUIET_NETWORK                                                                              \
-    {SIM_loss_ppm, 0}, {SIM_mtu_ppm, 0}, {SIM_burst_ppm, 0}, {SIM_damage_ppm, 0},                  \
-        {SIM_bandwidth_kib_ms, 0}, {SIM_clog_ms, 0}, {SIM_delay_us, 50},                           \
-    {                                                                                              \
-        SIM_jitter_us, 100                                                                         \
-    }
-#define FAST_DISK                                                                                  \
-    {SIM_write_us, 50},                                                                            \
-    {                                                                                              \
-        SIM_write_jitter_us, 100                                                                   \
-    }
 
 static const struct scene scenes[] = {
     {"amnesia",
@@ -510,7 +460,13 @@ static const struct scene scenes[] = {
       {SIM_down_most_ms, 300},
       {SIM_safety_ms, 10000}}},
 };
-#define SCENES (sizeof(scenes) / sizeof(scenes[0]))
+#define FIXED  (unsigned)(sizeof(scenes) / sizeof(scenes[0]))
+#define SCENES (FIXED + scenes_membership_count)
+
+static const struct scene *scene_at(unsigned index)
+{
+    return index < FIXED ? &scenes[index] : &scenes_membership[index - FIXED];
+}
 
 unsigned scenes_count(void)
 {
@@ -520,7 +476,7 @@ unsigned scenes_count(void)
 bool scene_find(const char *name, uint64_t *ret_scene)
 {
     for (unsigned i = 0; i < SCENES; i++) {
-        if (strcmp(scenes[i].name, name))
+        if (strcmp(scene_at(i)->name, name))
             continue;
         *ret_scene = i + 1;
         return true;
@@ -552,7 +508,7 @@ void scene_apply(uint64_t number)
 {
     if (number == 0 || number > SCENES)
         return;
-    const struct scene *scene = &scenes[number - 1];
+    const struct scene *scene = scene_at((unsigned)number - 1);
     if (takes_minutes(scene))
         draw.loose = 0;
     if (!scene->hurts)
@@ -572,5 +528,5 @@ void scene_apply(uint64_t number)
 void scenes_list(FILE *to)
 {
     for (unsigned i = 0; i < SCENES; i++)
-        fprintf(to, "%-18s %s\n", scenes[i].name, scenes[i].text);
+        fprintf(to, "%-18s %s\n", scene_at(i)->name, scene_at(i)->text);
 }

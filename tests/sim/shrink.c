@@ -10,8 +10,8 @@
 
 /* What says how the cluster is made is kept as it is. */
 static const enum sim_parameter kept[] = {
-    SIM_segment_kib, SIM_arena_kib,    SIM_window_kib, SIM_entry_kib,
-    SIM_election_ms, SIM_heartbeat_ms, SIM_session_s,  SIM_mtu,
+    SIM_segment_kib,  SIM_arena_kib, SIM_window_kib, SIM_entry_kib,    SIM_election_ms,
+    SIM_heartbeat_ms, SIM_session_s, SIM_mtu,        SIM_voters_least,
 };
 
 static uint64_t least_of(unsigned parameter, uint64_t value)
@@ -76,7 +76,7 @@ static bool shrink_one(struct shrinking *shrinking, unsigned parameter, uint64_t
     struct sim_overrides *overrides = &shrinking->options.overrides, before = *overrides;
     const uint64_t tries[] = {least, least + (value - least) / 2};
     for (unsigned i = 0; i < 2 && value > least && sim_wall_s() < shrinking->until_s; i++) {
-        if (tries[i] == value || (parameter == SIM_nodes && tries[i] % 2 == 0))
+        if (tries[i] == value || !bounds_allow(parameter, tries[i]))
             continue;
         overrides->set[parameter] = true;
         overrides->value[parameter] = tries[i];

@@ -4,6 +4,7 @@
 #include "draw.h"
 #include "faults.h"
 #include "leat/error.h"
+#include "roster.h"
 
 #define ALLOCATIONS_MOST 2000u /* a start and some of what follows */
 
@@ -45,10 +46,12 @@ void starts_configure(struct sim_node *node)
     struct leat_config *config = &node->started_with;
     *config = node->config;
     node->mistake = SIM_NO_MISTAKE;
-    if (!faults_are_on() || node == &cluster.nodes[cluster.count] ||
+    if (!faults_are_on() || node->host.number == SIM_CLONE ||
         !world_chance(STREAM_STARTS, draw.mistake_ppm))
         return;
     node->mistake = (unsigned)world_between(STREAM_STARTS, OTHER_CLUSTER, MISTAKES - 1);
+    if (node->mistake != OTHER_WORKERS && (node->host.number >= draw.nodes || draw.nodes == 1))
+        node->mistake = OTHER_CLUSTER; /* the others need a file that lists several founders */
     fault_counts.mistake++;
     world_trace("node %u is started with mistake %u", node->host.number + 1, node->mistake);
     if (node->mistake == OTHER_CLUSTER)
@@ -78,6 +81,11 @@ int starts_refusal(const struct sim_node *node)
         [OTHER_WORKERS] = LEAT_EWORKERS,
     };
     return refusals[node->mistake];
+}
+
+bool starts_may_run(const struct sim_node *node)
+{
+    return starts_refusal(node) == LEAT_OK || (node->mistake == FEWER_NODES && roster.is_on);
 }
 
 void starts_mend(struct sim_node *node)

@@ -25,7 +25,9 @@
 
 /* ---- hosts ---- */
 
-#define SIM_HOSTS_MAX 8u
+/* Host n runs node n + 1 and no other, so a run has a host for each id that it ever gave out. */
+#define SIM_HOSTS_MAX 96u
+#define SIM_CLONE     (SIM_HOSTS_MAX - 1) /* the host that runs a copy of another's disk */
 
 struct sim_host {
     unsigned number; /* of its node, from 0 */
@@ -153,6 +155,11 @@ bool process_lives(int pid);
 
 /* ---- memory.c ---- */
 
+struct sim_memory_use {
+    uint64_t private_bytes, resident_bytes, shared_bytes;
+};
+/* Adds what the process has allocated and mapped. */
+void memory_count(const struct sim_process *process, struct sim_memory_use *use);
 void memory_free_all(struct sim_process *process);
 void memory_begin(void); /* once, before the first run */
 /* Of a file into a program's memory; NULL: a hole. */

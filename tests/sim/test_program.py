@@ -52,7 +52,7 @@ def what_tests_nothing_is_refused(folder):
 
 
 def numbers_have_bounds(folder):
-    refused("--set", "nodes=99", says="nodes is '99', and may be odd, 3 to 7")
+    refused("--set", "nodes=99", says="nodes is '99', and may be odd, 1 to 7")
     refused("--set", "clients=0", says="may be 1 to 8")
     refused("--set", "arena_kib=3000", says="a power of two")
     refused("--set", "segment_kib=2048", "--set", "arena_kib=2048", says="arena_kib has to be 2 times segment_kib")
@@ -60,7 +60,7 @@ def numbers_have_bounds(folder):
     refused("--set", "nodes", says="not NAME=VALUE")
     refused("--set", "nodse=3", says="no such number")
     refused("--replay", replay(folder, "seed 1\nnodes abc\n"), says="nodes is 'abc', and may be")
-    refused("--replay", replay(folder, "seed 1\nnodes 99\n"), says="may be odd, 3 to 7")
+    refused("--replay", replay(folder, "seed 1\nnodes 99\n"), says="may be odd, 1 to 7")
     refused("--replay", replay(folder, "seed 1\nnodes\n"), says="not a name and a value")
     rows = [line for line in run("--list").stdout.split("\n\n")[0].splitlines() if line]
     check(len(rows) > 80 and all(re.search(r"\([a-z, ]*\d+ to \d+\)$", row) for row in rows), str(rows))

@@ -35,6 +35,7 @@ enum sim_stream {
     STREAM_RESTS,   /* who reads slowly */
     STREAM_GARBLE,  /* requests that no library would make */
     STREAM_SLEEP,   /* who is preempted on its way to sleep, or wakes early */
+    STREAM_RESHAPE, /* changes of membership and placement */
     STREAM_COUNT,
 };
 
