@@ -99,12 +99,14 @@ static const struct field leat_base_head_fields[] = {
     F(leat_base_head, fence_epoch, "lower writer epochs are refused; 0: no fence"),
     F(leat_base_head, closed_unknown_pos,
       "of the newest SESSION_CLOSE that is not listed; 0: all are"),
-    F(leat_base_head, reserved_words, "zero"),
+    F(leat_base_head, feature_level, "version 5 of log 0; else zero"),
+    F(leat_base_head, last_node_id, "likewise: the highest node id that was ever given"),
+    F(leat_base_head, reserved, "zero"),
 };
 
 static const struct field leat_base_member_fields[] = {
     F(leat_base_member, node_id, "node id"),
-    F(leat_base_member, flags, "reserved: learner"),
+    F(leat_base_member, flags, "zero"),
 };
 
 static const struct field leat_session_row_fields[] = {
@@ -192,7 +194,7 @@ static const struct field leat_index_row_fields[] = {
 static const struct field leat_vote_slot_fields[] = {
     F(leat_vote_slot, magic, "magic"),
     F(leat_vote_slot, version, "version"),
-    F(leat_vote_slot, crc, "of head, peers and votes, with this word zero"),
+    F(leat_vote_slot, crc, "of head, peers, votes and replicas, with this word zero"),
     F(leat_vote_slot, slot, "0 or 1"),
     F(leat_vote_slot, node, "node"),
     F(leat_vote_slot, sequence, "sequence"),
@@ -219,7 +221,7 @@ static const struct field leat_vote_fields[] = {
     F(leat_vote, log_id, "log id"),
     F(leat_vote, generation, "generation"),
     F(leat_vote, term, "term"),
-    F(leat_vote, voted_for, "node id, or LEAT_VOTED_NONE"),
+    F(leat_vote, voted_for, "node id, LEAT_VOTED_NONE or LEAT_VOTED_RETIRED"),
 };
 
 static const struct field leat_vote_witness_fields[] = {
@@ -287,7 +289,8 @@ static const struct field leat_ring_client_fields[] = {
     F(leat_ring_client, completion_head, "completions taken; release by client"),
     F(leat_ring_client, armed, "EVENTS: asks to be woken; release by client"),
     F(leat_ring_client, sleeps, "doorbells: the client's ticket"),
-    F(leat_ring_client, follows, "doorbells: a bit for each log id modulo 64 that wakes the client"),
+    F(leat_ring_client, follows,
+      "doorbells: a bit for each log id modulo 64 that wakes the client"),
 };
 
 static const struct field leat_ring_node_fields[] = {
@@ -395,12 +398,14 @@ static const struct field leat_wire_header_fields[] = {
 
 static const struct field leat_message_fields[] = {
     F(leat_message, kind, "enum leat_message_kind"),
-    F(leat_message, from, "member index: place in the sorted list of node ids"),
-    F(leat_message, to, "to"),
+    F(leat_message, from, "the sender's member index for itself; the receiver ignores it"),
+    F(leat_message, to, "likewise, for the receiver"),
     F(leat_message, flags, "enum leat_message_flag"),
     F(leat_message, term, "term"),
-    F(leat_message, last_term, "VOTE_REQUEST: of the candidate's last run"),
-    F(leat_message, config_epoch, "config epoch"),
+    F(leat_message, last_term,
+      "VOTE_REQUEST: of the candidate's last run. RECONCILE_REPLY: 1 if the log was "
+      "ever reconfigured (MB8)"),
+    F(leat_message, from_name, "of the sending replica (MB6)"),
     F(leat_message, from_incarnation, "of the sending node's process"),
     F(leat_message, to_incarnation, "as the sender knows it; 0: not yet. Replies echo it (W7)"),
     F(leat_message, request, "requests count up; replies echo"),
@@ -412,7 +417,7 @@ static const struct field leat_message_fields[] = {
     F(leat_message, commit_d, "commit d"),
     F(leat_message, round, "the leader's ReadIndex round; ACK: the newest seen in this term (W5c)"),
     F(leat_message, run_count, "RECONCILE_REPLY"),
-    F(leat_message, reserved, "zero"),
+    F(leat_message, to_name, "of the replica that is addressed"),
 };
 
 static const struct field leat_run_fields[] = {
@@ -540,4 +545,7 @@ static const struct field leat_wire_probe_fields[] = {
     F(leat_wire_probe, flags, "1 REPLY, 2 CONFIRMED: time_ns is confirmed"),
     F(leat_wire_probe, client_first, "reply: index of the first fingerprint that follows"),
     F(leat_wire_probe, client_total, "reply: clients attached to the sender, at most 256"),
+    F(leat_wire_probe, feature_level, "the highest that the sender supports"),
+    F(leat_wire_probe, wire_version, "the highest that the sender reads"),
+    F(leat_wire_probe, reserved, "zero"),
 };

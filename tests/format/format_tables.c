@@ -49,6 +49,7 @@ struct table {
     }
 
 #include "fields.h"
+#include "fields_membership.h"
 #include "numbers.h"
 
 static const struct table tables[] = {
@@ -59,6 +60,12 @@ static const struct table tables[] = {
     TABLE(leat_fence_payload),
     TABLE(leat_refused_payload),
     TABLE(leat_catalogue_payload),
+    TABLE(leat_log_config),
+    TABLE(leat_replica),
+    TABLE(leat_cluster_payload),
+    TABLE(leat_node_row),
+    TABLE(leat_node_address),
+    TABLE(leat_placement_row),
     TABLE(leat_base_head),
     TABLE(leat_base_member),
     TABLE(leat_session_row),
@@ -74,6 +81,7 @@ static const struct table tables[] = {
     TABLE(leat_peer_pin),
     TABLE(leat_peer_mark),
     TABLE(leat_vote),
+    TABLE(leat_vote_replica),
     TABLE(leat_arena_header),
     TABLE(leat_arena_leadership),
     TABLE(leat_trace_header),
@@ -85,6 +93,7 @@ static const struct table tables[] = {
     TABLE(leat_completion),
     TABLE(leat_control_request),
     TABLE(leat_control_reply),
+    TABLE(leat_cluster_request),
     TABLE(leat_wire_header),
     TABLE(leat_message),
     TABLE(leat_run),

@@ -17,7 +17,8 @@
     N(LEAT_FRAME_FENCE)                                                                            \
     N(LEAT_FRAME_PREPARE)                                                                          \
     N(LEAT_FRAME_DECIDE)                                                                           \
-    N(LEAT_FRAME_REFUSED)
+    N(LEAT_FRAME_REFUSED)                                                                          \
+    N(LEAT_FRAME_CLUSTER)
 #define FRAME_FLAGS(N)                                                                             \
     N(LEAT_FRAME_FLAG_CONTINUES)                                                                   \
     N(LEAT_FRAME_FLAG_CONDITIONAL)                                                                 \
@@ -27,6 +28,28 @@
 #define CATALOGUE_OPERATIONS(N)                                                                    \
     N(LEAT_CATALOGUE_CREATE)                                                                       \
     N(LEAT_CATALOGUE_DELETE) N(LEAT_CATALOGUE_CONFIGURE) N(LEAT_CATALOGUE_ALLOW)
+#define CONFIG_FLAGS(N) N(LEAT_CONFIG_FORCED)
+#define CLUSTER_EFFECTS(N)                                                                         \
+    N(LEAT_EFFECT_NODE)                                                                            \
+    N(LEAT_EFFECT_LEVEL)                                                                           \
+    N(LEAT_EFFECT_PLACE)                                                                           \
+    N(LEAT_EFFECT_CREATE)
+#define NODE_STATES(N)                                                                             \
+    N(LEAT_NODE_FREE)                                                                              \
+    N(LEAT_NODE_JOINING)                                                                           \
+    N(LEAT_NODE_ACTIVE)                                                                            \
+    N(LEAT_NODE_LEAVING)
+#define NODE_FLAGS(N) N(LEAT_NODE_DRAINED)
+#define CLUSTER_OPERATIONS(N)                                                                      \
+    N(LEAT_CLUSTER_UPGRADE)                                                                        \
+    N(LEAT_CLUSTER_ADD)                                                                            \
+    N(LEAT_CLUSTER_REMOVE)                                                                         \
+    N(LEAT_CLUSTER_CANCEL)                                                                         \
+    N(LEAT_CLUSTER_DRAIN)                                                                          \
+    N(LEAT_CLUSTER_MOVE)                                                                           \
+    N(LEAT_CLUSTER_CREATE)                                                                         \
+    N(LEAT_CLUSTER_DESCRIBE)                                                                       \
+    N(LEAT_CLUSTER_MOVED)
 #define ACCESS_VERBS(N)                                                                            \
     N(LEAT_ACCESS_READ) N(LEAT_ACCESS_APPEND) N(LEAT_ACCESS_TRIM) N(LEAT_ACCESS_ADMIN)
 #define ACCESS_WHO(N) N(LEAT_ACCESS_USER) N(LEAT_ACCESS_GROUP) N(LEAT_ACCESS_EVERYONE)
@@ -62,7 +85,8 @@
     N(LEAT_CONTROL_LOGS)                                                                           \
     N(LEAT_CONTROL_EVENTS)                                                                         \
     N(LEAT_CONTROL_DAMAGE_ACCEPT)                                                                  \
-    N(LEAT_CONTROL_SESSION_CLOSE)
+    N(LEAT_CONTROL_SESSION_CLOSE)                                                                  \
+    N(LEAT_CONTROL_CLUSTER)
 #define WIRE_KINDS(N)                                                                              \
     N(LEAT_WIRE_LOG)                                                                               \
     N(LEAT_WIRE_HELLO)                                                                             \
@@ -110,6 +134,11 @@
     LISTED(leat_frame_flag, 16, "LEAT_FRAME_FLAG_", FRAME_FLAGS, case LEAT_FRAME_FLAGS_BUILT:)     \
     LISTED(leat_base_flag, 0, "LEAT_BASE_", BASE_FLAGS, )                                          \
     LISTED(leat_catalogue_operation, 0, "LEAT_CATALOGUE_", CATALOGUE_OPERATIONS, )                 \
+    LISTED(leat_log_config_flag, 0, "LEAT_CONFIG_", CONFIG_FLAGS, )                                \
+    LISTED(leat_cluster_effect, 0, "LEAT_EFFECT_", CLUSTER_EFFECTS, )                              \
+    LISTED(leat_node_state, 0, "LEAT_NODE_", NODE_STATES, )                                        \
+    LISTED(leat_node_flag, 0, "LEAT_NODE_", NODE_FLAGS, )                                          \
+    LISTED(leat_cluster_operation, 0, "LEAT_CLUSTER_", CLUSTER_OPERATIONS, )                       \
     LISTED(leat_access_verb, 0, "LEAT_ACCESS_", ACCESS_VERBS, case LEAT_ACCESS_VERBS:)             \
     LISTED(leat_access_who, 0, "LEAT_ACCESS_", ACCESS_WHO, )                                       \
     LISTED(leat_journal_flag, 0, "LEAT_JOURNAL_", JOURNAL_FLAGS, )                                 \
@@ -129,9 +158,12 @@
     M("identity", LEAT_IDENTITY_MAGIC, LEAT_STORAGE_VERSION)                                       \
     M("journal record", LEAT_JOURNAL_MAGIC, LEAT_STORAGE_VERSION)                                  \
     M("vote slot", LEAT_VOTES_MAGIC, LEAT_STORAGE_VERSION)                                         \
+    M("vote slot with replicas", LEAT_VOTES_MAGIC, LEAT_VOTES_VERSION_MEMBERSHIP)                  \
     M("segment index", LEAT_INDEX_MAGIC, LEAT_INDEX_VERSION)                                       \
     M("base frame", 0, LEAT_BASE_VERSION)                                                          \
+    M("base frame with a configuration", 0, LEAT_BASE_VERSION_MEMBERSHIP)                          \
     M("arena", LEAT_ARENA_MAGIC, LEAT_ARENA_VERSION)                                               \
     M("trace", LEAT_TRACE_MAGIC, LEAT_TRACE_VERSION)                                               \
     M("control socket and rings", LEAT_CONTROL_MAGIC, LEAT_CONTROL_VERSION)                        \
-    M("datagram", LEAT_WIRE_MAGIC, LEAT_WIRE_VERSION)
+    M("datagram", LEAT_WIRE_MAGIC, LEAT_WIRE_VERSION)                                              \
+    M("datagram with names or a cluster request", LEAT_WIRE_MAGIC, LEAT_WIRE_VERSION_MAX)

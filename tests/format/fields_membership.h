@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The fields of the layouts of membership and placement, as docs/internals/format.md gives them.
+ */
+static const struct field leat_log_config_fields[] = {
+    F(leat_log_config, epoch, "counts the log's configurations; the genesis frame implies 1"),
+    F(leat_log_config, version, "of the placement that it serves"),
+    F(leat_log_config, voters, "a bit for each entry of replicas"),
+    F(leat_log_config, old_voters, "likewise; 0 unless the configuration is joint"),
+    F(leat_log_config, count, "entries of replicas in use"),
+    F(leat_log_config, flags, "enum leat_log_config_flag"),
+    F(leat_log_config, replicas, "12 entries, sorted by node id; one in neither mask is a learner"),
+};
+
+static const struct field leat_replica_fields[] = {
+    F(leat_replica, node_id, "node id"),
+    F(leat_replica, name, "the placement version that added it; 0: a founder (MB6)"),
+};
+
+static const struct field leat_cluster_payload_fields[] = {
+    F(leat_cluster_payload, effect, "enum leat_cluster_effect"),
+    F(leat_cluster_payload, index, "NODE: the row of the node table"),
+    F(leat_cluster_payload, result, "the request's answer; LEVEL: the new feature level"),
+    F(leat_cluster_payload, request, "identifies the request; zero: the leader's own decision"),
+    F(leat_cluster_payload, node, "NODE: the new row"),
+    F(leat_cluster_payload, placement, "PLACE and CREATE: the log's placement"),
+    F(leat_cluster_payload, row, "CREATE: the log's catalogue row"),
+};
+
+static const struct field leat_node_row_fields[] = {
+    F(leat_node_row, node_id, "node id; 0: the row is free, and all zeros"),
+    F(leat_node_row, state, "enum leat_node_state"),
+    F(leat_node_row, flags, "enum leat_node_flag"),
+    F(leat_node_row, worker_count, "worker count"),
+    F(leat_node_row, disk, "the UUID in its identity (MB10); zero: not known yet"),
+    F(leat_node_row, serial_min, "reserved: the lowest valid certificate serial"),
+    F(leat_node_row, budget_mib, "its memory.budget in MiB; 0: not known yet"),
+    F(leat_node_row, replaces, "the node that it takes over from; 0: none"),
+    F(leat_node_row, reserved, "zero"),
+    F(leat_node_row, address, "see below"),
+    F(leat_node_row, rack, "zero-padded text; empty: none"),
+};
+
+static const struct field leat_node_address_fields[] = {
+    F(leat_node_address, ipv4, "as an integer; 0 if host is set"),
+    F(leat_node_address, port, "UDP port of worker 0"),
+    F(leat_node_address, mac, "zero: found by ARP"),
+    F(leat_node_address, host, "a zero-padded host name"),
+};
+
+static const struct field leat_placement_row_fields[] = {
+    F(leat_placement_row, log_id, "log id"),
+    F(leat_placement_row, version, "rises with every change of the target"),
+    F(leat_placement_row, leader_id, "the node that should lead"),
+    F(leat_placement_row, target, "who should vote: a bit for each holder"),
+    F(leat_placement_row, settled, "who voted when the last move ended"),
+    F(leat_placement_row, factor, "replicas wanted"),
+    F(leat_placement_row, founder_count, "entries of founders in use"),
+    F(leat_placement_row, holder_count, "entries of rows and names in use"),
+    F(leat_placement_row, moving, "1 until the log has confirmed the target (MB9)"),
+    F(leat_placement_row, founders, "the node ids in the genesis frame, sorted (MB11)"),
+    F(leat_placement_row, rows, "the holders, as ascending rows of the node table"),
+    F(leat_placement_row, names, "the holders' replica names"),
+    F(leat_placement_row, reserved, "zero"),
+};
+
+static const struct field leat_vote_replica_fields[] = {
+    F(leat_vote_replica, name, "the replica's name; all ones: a mirror (MB6)"),
+    F(leat_vote_replica, floor_term, "the term at the floor (MB8)"),
+    F(leat_vote_replica, floor_pos, "the floor; 0: none"),
+};
+
+static const struct field leat_cluster_request_fields[] = {
+    F(leat_cluster_request, operation, "enum leat_cluster_operation"),
+    F(leat_cluster_request, log_id, "CANCEL, MOVE and MOVED"),
+    F(leat_cluster_request, version, "MOVED: of the placement"),
+    F(leat_cluster_request, count, "MOVE and CREATE: replicas"),
+    F(leat_cluster_request, node_ids, "MOVE: the new replicas"),
+    F(leat_cluster_request, reserved, "zero"),
+    F(leat_cluster_request, node, "ADD, REMOVE, CANCEL, DRAIN and DESCRIBE"),
+};
