@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The payload of a BASE frame, taken over as a node does: sessions and catalogue. No CRC lies in
- * it: its frame has that.
+ * The payload of a BASE frame, taken over as a node does: sessions, catalogue and placements. No
+ * CRC lies in it: its frame has that.
  */
 #include "base/base_frame.h"
-#include "catalogue.h"
 #include "fuzz.h"
+#include "placement.h"
 #include "replication/sessions.h"
 
 static void base_sessions(const struct leat_base *base)
@@ -40,6 +40,11 @@ static void base_catalogue(const struct leat_base *base)
         LEAT_ASSERT(deleted || catalogue_find_name(&catalogue, known[i].name));
         LEAT_ASSERT(known[i].log_id <= catalogue_last_id(&catalogue));
     }
+    catalogue_load_nodes(&catalogue, base);
+    const struct node_health health = {.live = UINT64_MAX};
+    struct leat_cluster_payload planned;
+    if (catalogue_has_nodes(&catalogue) && planner_next(&catalogue, &health, &planned))
+        LEAT_ASSERT(catalogue_apply_cluster(&catalogue, &planned) == LEAT_OK);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *input_bytes, size_t input_length)
@@ -54,6 +59,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *input_bytes, size_t input_length)
         LEAT_ASSERT(head->trim_pos <= head->position && head->run_first_pos <= head->position &&
                     head->closed_unknown_pos <= head->position);
         fuzz_touch(base.members, head->member_count * sizeof(*base.members));
+        LEAT_ASSERT(!base.config || leat_log_config_is_sane(base.config));
         base_sessions(&base);
         if (head->catalogue_count > 0)
             base_catalogue(&base);

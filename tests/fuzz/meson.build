@@ -8,13 +8,15 @@ fuzz_storage = {
 fuzz_recovery = fuzz_storage + {
   'sources': [fuzz_storage['sources'], files('../storage/support.c', 'recovery_scene.c')],
   'args': ['-DRIG_LOGS=3']}
+fuzz_placement = files('../../node/catalogue/catalogue.c', '../../node/catalogue/placement.c',
+  '../../node/catalogue/planner.c', '../../node/catalogue/changes.c')
 fuzz_targets = {
   'canary': {'deps': base_dep},
   'wire': {'deps': dataplane_pure_dep},
   'ethernet': {'deps': dataplane_pure_dep, 'includes': include_directories('../../dataplane')},
   'frames': {'deps': base_dep},
-  'base': {'sources': files('../../node/catalogue/catalogue.c'), 'deps': [base_dep, replication_dep],
-           'includes': fuzz_node_private},
+  'base': {'sources': fuzz_placement, 'deps': [base_dep, replication_dep], 'includes': fuzz_node_private},
+  'placement': {'sources': fuzz_placement, 'deps': base_dep, 'includes': fuzz_node_private},
   'config': {'deps': node_front_dep},
   'catalogue': {'sources': files('../../node/catalogue/catalogue.c'), 'deps': base_dep,
                 'includes': fuzz_node_private},
@@ -59,7 +61,7 @@ foreach name, target : fuzz_targets
 endforeach
 
 # Makes the seeds of the corpora: fuzz_seeds tests/fuzz/corpus docs/leat.example.yaml
-fuzz_seeds = executable('fuzz_seeds', 'seeds.c', 'seeds_disk.c', fuzz_recovery['sources'],
+fuzz_seeds = executable('fuzz_seeds', 'seeds.c', 'seeds_disk.c', 'seeds_membership.c', fuzz_recovery['sources'],
   dependencies: [fuzz_recovery['deps'], dataplane_pure_dep],
   include_directories: [fuzz_recovery['includes'], include_directories('../../dataplane')],
   c_args: fuzz_recovery['args'])

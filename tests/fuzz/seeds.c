@@ -123,11 +123,13 @@ void seeds_ethernet(void)
 /* ---- wire ---- */
 
 static const struct leat_uuid cluster = {{7, 7, 7}};
+static uint16_t wire_version = LEAT_WIRE_VERSION;
 
 static void put_message(unsigned kind, const void *body, size_t body_bytes, const void *payload,
                         size_t payload_bytes)
 {
-    struct leat_wire_header header = {.kind = (uint16_t)kind,
+    struct leat_wire_header header = {.version = wire_version,
+                                      .kind = (uint16_t)kind,
                                       .cluster = cluster,
                                       .from_node = 1,
                                       .to_node = 2,
@@ -235,6 +237,16 @@ void seeds_wire(void)
     put_kind(LEAT_WIRE_ADMINISTERED);
     put_log_message(LEAT_MESSAGE_APPEND_ACK);
     seed_end("wire", "three");
+    const struct leat_wire_admin admin = {.uid = 1};
+    const uint8_t
+        both[sizeof(struct leat_catalogue_payload) + sizeof(struct leat_cluster_request)] = {0};
+    const struct leat_message named = {
+        .kind = LEAT_MESSAGE_VOTE_REQUEST, .from_name = 1, .to_name = 2};
+    seed_u8(FUZZ_FIT);
+    wire_version = LEAT_WIRE_VERSION_MAX;
+    put_message(LEAT_WIRE_ADMIN, &admin, sizeof(admin), both, sizeof(both));
+    put_message(LEAT_WIRE_LOG, &named, sizeof(named), NULL, 0);
+    seed_end("wire", "version-14");
 }
 
 /* ---- frames and base ---- */
@@ -322,6 +334,9 @@ void seeds_frames(void)
     put_shape(FUZZ_FIT, 32);
     put_frame(LEAT_FRAME_PAD, 208, 0);
     seed_end("frames", "pad-to-the-end");
+    put_shape(FUZZ_FIT | FUZZ_FIT_RULES, 1024);
+    seed_membership_frames();
+    seed_end("frames", "membership");
 }
 
 void seeds_base(void)
@@ -334,6 +349,8 @@ void seeds_base(void)
     size_t payload_bytes = frame->length_bytes - sizeof(*frame);
     seed_put(payload, payload_bytes);
     seed_end("base", "catalogue");
+    seed_membership_base(payload, payload_bytes);
+    seed_end("base", "membership");
     memcpy(&head, payload, sizeof(head));
     head.session_count = 3;
     head.closed_count = 2;
@@ -507,5 +524,6 @@ int main(int argc, char **argv)
     seeds_journal();
     seeds_votes();
     seeds_recovery();
+    seeds_membership();
     return 0;
 }

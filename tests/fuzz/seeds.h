@@ -32,5 +32,10 @@ void seeds_control(void);
 void seeds_journal(void);
 void seeds_votes(void);
 void seeds_recovery(void);
+void seeds_membership(void);
+
+/* Append a CONFIG and a CLUSTER frame, and version 5 of log 0's genesis payload. */
+void seed_membership_frames(void);
+void seed_membership_base(const void *genesis, size_t genesis_bytes);
 
 #endif

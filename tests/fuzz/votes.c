@@ -9,17 +9,30 @@
 
 static const struct leat_uuid node = {{1, 2, 3}};
 
+static uint32_t peers_max(const struct leat_vote_slot *head)
+{
+    return head->version == LEAT_VOTES_VERSION_MEMBERSHIP ? LEAT_NODES_MAX : LEAT_MEMBERS_MAX;
+}
+
+static uint64_t used_bytes(const struct leat_vote_slot *head)
+{
+    uint64_t vote_bytes = sizeof(struct leat_vote);
+    if (head->version == LEAT_VOTES_VERSION_MEMBERSHIP)
+        vote_bytes += sizeof(struct leat_vote_replica);
+    return sizeof(*head) + head->peer_count * sizeof(struct leat_peer_pin) +
+           head->vote_count * vote_bytes;
+}
+
 static void slot_fit(uint8_t *bytes, uint32_t slot)
 {
     struct leat_vote_slot *head = (void *)bytes;
     head->magic = LEAT_VOTES_MAGIC;
-    head->version = LEAT_STORAGE_VERSION;
+    if (head->version != LEAT_VOTES_VERSION_MEMBERSHIP)
+        head->version = LEAT_STORAGE_VERSION;
     head->slot = slot;
     head->node = node;
     head->crc = 0;
-    uint64_t used = sizeof(*head) + (uint64_t)head->peer_count * sizeof(struct leat_peer_pin) +
-                    (uint64_t)head->vote_count * sizeof(struct leat_vote);
-    head->crc = leat_crc32c(0, bytes, min_u64(used, LEAT_VOTE_SLOT_BYTES));
+    head->crc = leat_crc32c(0, bytes, min_u64(used_bytes(head), LEAT_VOTE_SLOT_BYTES));
 }
 
 static void slot_check(struct fuzz_input *input, uint32_t slot, bool fit)
@@ -32,16 +45,14 @@ static void slot_check(struct fuzz_input *input, uint32_t slot, bool fit)
     if (fit)
         slot_fit(bytes, slot);
     if (votes_decode(bytes, slot, &node, &state)) {
-        LEAT_ASSERT(state.head.peer_count <= LEAT_MEMBERS_MAX);
+        LEAT_ASSERT(state.head.peer_count <= peers_max(&state.head));
         LEAT_ASSERT(state.head.vote_count <= LEAT_LOGS_MAX);
         votes_encode(again, &state, slot);
-        size_t used = sizeof(state.head) + state.head.peer_count * sizeof(state.pins[0]) +
-                      state.head.vote_count * sizeof(state.votes[0]);
-        LEAT_ASSERT(memcmp(again, bytes, used) == 0);
+        LEAT_ASSERT(memcmp(again, bytes, used_bytes(&state.head)) == 0);
     } else {
         struct leat_vote_slot head;
         memcpy(&head, bytes, sizeof(head));
-        LEAT_ASSERT(!fit || head.peer_count > LEAT_MEMBERS_MAX || head.vote_count > LEAT_LOGS_MAX);
+        LEAT_ASSERT(!fit || head.peer_count > peers_max(&head) || head.vote_count > LEAT_LOGS_MAX);
     }
     free(bytes);
     free(again);
