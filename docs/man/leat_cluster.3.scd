@@ -31,13 +31,13 @@ int leat_log_move_cancel(const char *socket, uint32_t log, char *explanation,
 # DESCRIPTION
 
 Any node accepts these requests. A change needs the node's user or root. It returns when log 0 has
-committed it, or after 12 s. The data moves afterwards, and *leat_cluster_status* shows the progress.
-The first change raises the cluster's feature level to 2, which release 0.1.0 cannot read.
+committed it, or after 12 s. The data moves afterwards, and *leat_cluster_status* shows the
+progress. The first change raises the cluster's feature level to 2, which release 0.1.0 cannot read.
 *leat_cluster_upgrade* does only that.
 
-*leat_cluster_add* registers a node and returns its id. The node's *token* in the cluster view is the
-argument of *leat format --join*. If _replaces_ is set, the new node takes over that node's replicas,
-and that node leaves.
+*leat_cluster_add* registers a node and returns its id. The node's *token* in the cluster view is
+the argument of *leat format --join*. If _replaces_ is set, the new node takes over that node's
+replicas, and that node leaves.
 
 *leat_cluster_remove* moves a node's replicas to other nodes and then removes it. Its id is never
 used again. *leat_cluster_cancel* cancels a node's join, replacement or removal.
@@ -45,13 +45,13 @@ used again. *leat_cluster_cancel* cancels a node's join, replacement or removal.
 *leat_cluster_drain* makes a node transfer the leadership of its logs. It keeps its replicas. The
 drain lasts until a call with _drained_ 0.
 
-*leat_log_move* makes the _count_ nodes in _nodes_ the log's replicas. *leat_log_move_cancel* returns
-a moving log to its previous replicas.
+*leat_log_move* makes the _count_ nodes in _nodes_ the log's replicas. *leat_log_move_cancel*
+returns a moving log to its previous replicas.
 
 # THE CLUSTER VIEW
 
 *leat_cluster_status* returns a JSON object, which the caller frees. It has *node_id* (the node that
-answered), *feature_level*, and two arrays.
+answered), *feature_level*, *last_node_id* (the highest id that was ever given), and two arrays.
 
 *nodes*
 	*id*, *state* (joining, active or leaving), *drained*, *up*, *address*, *port*, *rack*,

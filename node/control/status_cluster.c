@@ -37,6 +37,7 @@ static void view_derive_from_founders(struct node_status *status)
         catalogue->nodes[row] =
             (struct leat_node_row){.node_id = status->founders[row], .state = LEAT_NODE_ACTIVE};
         placement.rows[placement.holder_count++] = (uint8_t)row;
+        catalogue->last_node_id = status->founders[row];
     }
     placement.target = placement.settled = (uint16_t)((1u << placement.holder_count) - 1);
     for (uint32_t i = 0; i < catalogue->count; i++)
@@ -207,6 +208,7 @@ char *status_cluster_json(struct node_status *status)
     cJSON *root = cJSON_CreateObject();
     add(root, "node_id", status->node_id);
     add(root, "feature_level", has_nodes ? catalogue->feature_level : LEAT_FEATURE_LEVEL_FIRST);
+    add(root, "last_node_id", catalogue->last_node_id);
     cJSON *nodes = cJSON_AddArrayToObject(root, "nodes");
     cJSON *logs = cJSON_AddArrayToObject(root, "logs");
     for (uint32_t i = 0; i < catalogue->count; i++) {
