@@ -137,7 +137,7 @@ void leader_ack(struct leat_core *core, const struct leat_message *ack)
     if (ack->round <= core->round)
         peer->round_acked = max_u64(peer->round_acked, ack->round);
     leader_note_loss(core, peer, ack->flags);
-    if (!leader_awaits(core, peer))
+    if (peer->backoff != 0 && !leader_awaits(core, peer))
         peer->backoff = 0;
 }
 

@@ -164,7 +164,9 @@ static void create(unsigned index, uint32_t log_id)
     char error[512];
     struct leat_uuid boot_id;
     struct node_worker *worker = node.workers[index];
-    struct node_command command = {.kind = NODE_COMMAND_LOG_CREATE, .log_id = log_id};
+    static const struct log_placement on_founders;
+    struct node_command command = {
+        .kind = NODE_COMMAND_LOG_CREATE, .log_id = log_id, .placement = &on_founders};
     command.change.row = (struct leat_catalogue_row){.log_id = log_id,
                                                      .generation = 1,
                                                      .flags = LEAT_BASE_ACCEPTS_REPLICATED,
