@@ -6,6 +6,7 @@
 #include "logs.h"
 
 #define HELLO_INTERVAL_NS 100000000u
+#define HELLO_SILENT_NS 1000000000u
 #define PIN_INTERVAL_NS   5000000000u
 
 void peers_send(struct node_log *log, unsigned peer, unsigned kind, const void *body,
@@ -172,6 +173,10 @@ static void peers_tick_link(struct log_table *logs, unsigned index, unsigned oth
     if (!changed && !joins && since_ns < logs->env->config->heartbeat_ns)
         return;
     link->heartbeat_sent_ns = logs->env->now_ns;
+    /* MB12: a peer that has restarted may not know this address, and then takes only a HELLO */
+    if (logs->env->now_ns - link->heard_ns >= HELLO_SILENT_NS &&
+        logs->env->now_ns - link->hello_sent_ns >= HELLO_INTERVAL_NS)
+        links_send_hello(logs, index, other, true);
     heartbeat_send(logs, index, other, 0, logs->env->now_ns);
 }
 
