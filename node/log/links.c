@@ -6,7 +6,7 @@
 #include "logs.h"
 
 #define HELLO_INTERVAL_NS 100000000u
-#define HELLO_SILENT_NS 1000000000u
+#define HELLO_SILENT_NS   1000000000u
 #define PIN_INTERVAL_NS   5000000000u
 
 void peers_send(struct node_log *log, unsigned peer, unsigned kind, const void *body,

@@ -58,7 +58,7 @@ static void reports_collect(struct log_table *logs)
         for (uint64_t left = table->watched[word]; left != 0;) {
             unsigned bit = leat_member_take(&left);
             const struct node_log *log = logs->all[word * 64 + bit];
-            if (table->own_count + LEAT_HOLDERS_MAX > REPORTS_MAX)
+            if (table->own_count + LEAT_HOLDERS_MAX > NODE_REPORTS_MAX)
                 return;
             unsigned count = log ? reports_of_log(log, table->own + table->own_count) : 0;
             table->own_count += count;
@@ -159,7 +159,7 @@ void reports_take(struct log_table *logs, unsigned index, const struct leat_wire
     if (report->first == 0)
         reports_forget(table, header, logs->env->now_ns);
     for (uint32_t i = 0;
-         i < view->payload_bytes / sizeof(*replicas) && table->heard_count < REPORTS_MAX; i++)
+         i < view->payload_bytes / sizeof(*replicas) && table->heard_count < NODE_REPORTS_MAX; i++)
         table->heard[table->heard_count++] = (struct node_report){.replica = replicas[i],
                                                                   .heard_ns = logs->env->now_ns,
                                                                   .from_node = header->from_node,

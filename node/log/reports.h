@@ -14,7 +14,7 @@
 #include "log.h"
 
 #define REPORTS_EXPIRY_NS 2000000000u
-#define REPORTS_MAX       (2u * NODE_LOGS_MAX) /* sent, and kept; the rest is left out */
+#define NODE_REPORTS_MAX  (2u * NODE_LOGS_MAX) /* sent, and kept; the rest is left out */
 
 struct node_report {
     struct leat_wire_replica replica;
@@ -29,8 +29,8 @@ struct report_table {
     uint32_t next_peer;
     uint64_t told; /* peers whose last round was not empty */
     uint32_t own_count, heard_count;
-    struct leat_wire_replica own[REPORTS_MAX];
-    struct node_report heard[REPORTS_MAX];
+    struct leat_wire_replica own[NODE_REPORTS_MAX];
+    struct node_report heard[NODE_REPORTS_MAX];
 };
 
 /* What this copy of the log has to report now. Returns how many. */
