@@ -79,3 +79,18 @@ static const struct field leat_cluster_request_fields[] = {
     F(leat_cluster_request, reserved, "zero"),
     F(leat_cluster_request, node, "ADD, REMOVE, CANCEL, DRAIN and DESCRIBE"),
 };
+
+static const struct field leat_wire_report_fields[] = {
+    F(leat_wire_report, to_incarnation, "the receiver's"),
+    F(leat_wire_report, first, "index of the first entry that follows; 0 replaces the last report"),
+    F(leat_wire_report, reserved, "zero"),
+};
+
+static const struct field leat_wire_replica_fields[] = {
+    F(leat_wire_replica, log_id, "log id"),
+    F(leat_wire_replica, node_id, "node id"),
+    F(leat_wire_replica, flags, "enum leat_wire_replica_flag; a receiver ignores others"),
+    F(leat_wire_replica, reserved, "zero"),
+    F(leat_wire_replica, done_bytes, "PROGRESS: durable at that node"),
+    F(leat_wire_replica, total_bytes, "PROGRESS: from the leader's base to its commitD"),
+};

@@ -111,6 +111,8 @@ static const struct table tables[] = {
     TABLE(leat_wire_operate),
     TABLE(leat_wire_operated),
     TABLE(leat_wire_probe),
+    TABLE(leat_wire_report),
+    TABLE(leat_wire_replica),
 };
 #define TABLE_COUNT (sizeof(tables) / sizeof(tables[0]))
 

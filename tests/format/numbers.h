@@ -101,7 +101,9 @@
     N(LEAT_WIRE_REPAIR_DATA)                                                                       \
     N(LEAT_WIRE_OPERATE)                                                                           \
     N(LEAT_WIRE_OPERATED)                                                                          \
-    N(LEAT_WIRE_PROBE)
+    N(LEAT_WIRE_PROBE)                                                                             \
+    N(LEAT_WIRE_REPORT)
+#define REPLICA_FLAGS(N) N(LEAT_REPLICA_DAMAGED) N(LEAT_REPLICA_PROGRESS)
 #define FORWARD_FLAGS(N)                                                                           \
     N(LEAT_FORWARD_OLDEST)                                                                         \
     N(LEAT_FORWARD_REPLICATED)                                                                     \
@@ -148,6 +150,7 @@
     LISTED(leat_arena_flag, 0, "LEAT_ARENA_", ARENA_FLAGS, )                                       \
     LISTED(leat_control_kind, 0, "LEAT_CONTROL_", CONTROL_KINDS, )                                 \
     LISTED(leat_wire_kind, 0, "LEAT_WIRE_", WIRE_KINDS, )                                          \
+    LISTED(leat_wire_replica_flag, 0, "LEAT_REPLICA_", REPLICA_FLAGS, )                            \
     LISTED(leat_wire_forward_flag, 0, "LEAT_FORWARD_", FORWARD_FLAGS, )                            \
     LISTED(leat_message_kind, 0, "LEAT_MESSAGE_", MESSAGE_KINDS, )                                 \
     LISTED(leat_message_flag, 0, "LEAT_MESSAGE_", MESSAGE_FLAGS, )
@@ -166,4 +169,4 @@
     M("trace", LEAT_TRACE_MAGIC, LEAT_TRACE_VERSION)                                               \
     M("control socket and rings", LEAT_CONTROL_MAGIC, LEAT_CONTROL_VERSION)                        \
     M("datagram", LEAT_WIRE_MAGIC, LEAT_WIRE_VERSION)                                              \
-    M("datagram with names or a cluster request", LEAT_WIRE_MAGIC, LEAT_WIRE_VERSION_MAX)
+    M("datagram of membership", LEAT_WIRE_MAGIC, LEAT_WIRE_VERSION_MAX)
