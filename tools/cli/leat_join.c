@@ -6,8 +6,13 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
+#include <time.h>
 
+#include "dataplane/clock.h"
 #include "leat_view.h"
+
+#define SILENCE_NS 5000000000u /* longer than a stopped node takes to count as down */
+#define RETRY_NS   100000000
 
 #define JOIN_HELP                                                                                  \
     "  ADDRESS      the node's IPv4 address; with net.kind udp, also a host name\n"                \
@@ -135,17 +140,30 @@ static const cJSON *join_find(const cJSON *view, const struct leat_new_node *wis
     return NULL;
 }
 
+/* A node that has just stopped still counts as running, and so its address counts as taken. */
+static int join_send(const struct join *join, uint32_t *ret_id)
+{
+    uint64_t begin_ns = leat_clock_monotonic_ns();
+    for (;;) {
+        char explanation[512] = "";
+        int rc = leat_cluster_add(join->common.socket, &join->node, ret_id, explanation,
+                                  sizeof(explanation));
+        if (rc != LEAT_EEXISTS || join->node.replaces == 0 || cli_interrupted ||
+            leat_clock_monotonic_ns() - begin_ns > SILENCE_NS)
+            return cli_changed(&join->common, rc, explanation);
+        nanosleep(&(struct timespec){.tv_nsec = RETRY_NS}, NULL);
+    }
+}
+
 static int join_request(const struct join *join, const cJSON *before)
 {
     const struct cli_common *common = &join->common;
     const cJSON *node = join_find(before, &join->node);
-    char explanation[512] = "";
     cJSON *view = NULL;
     uint32_t id = 0;
     if (node)
         return join_tell(common, node);
-    int rc = leat_cluster_add(common->socket, &join->node, &id, explanation, sizeof(explanation));
-    int exit_code = cli_changed(common, rc, explanation);
+    int exit_code = join_send(join, &id);
     if (exit_code == CLI_OK)
         exit_code = cli_view(common, &view);
     if (exit_code != CLI_OK)
