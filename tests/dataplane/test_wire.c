@@ -182,10 +182,23 @@ static void make_probe(struct datagram *datagram)
     probe->client_total = 3;
 }
 
+static void make_report(struct datagram *datagram)
+{
+    begin(datagram, LEAT_WIRE_REPORT, sizeof(struct leat_wire_report),
+          2 * sizeof(struct leat_wire_replica));
+}
+
+static void make_report_of_half_a_replica(struct datagram *datagram)
+{
+    begin(datagram, LEAT_WIRE_REPORT, sizeof(struct leat_wire_report),
+          sizeof(struct leat_wire_replica) / 2);
+}
+
 static void (*const makers[])(struct datagram *) = {
-    make_append,      make_reply,        make_hello,   make_heartbeat,  make_forward,
-    make_forwarded,   make_admin,        make_tail,    make_tail_reply, make_repair,
-    make_repair_data, make_administered, make_operate, make_operated,   make_probe,
+    make_append,     make_reply,     make_hello,       make_heartbeat,
+    make_forward,    make_forwarded, make_admin,       make_tail,
+    make_tail_reply, make_repair,    make_repair_data, make_administered,
+    make_operate,    make_operated,  make_probe,       make_report,
 };
 #define MAKERS (sizeof(makers) / sizeof(makers[0]))
 
@@ -456,6 +469,8 @@ static void each_body_field_is_checked(void **state)
     BODY(make_probe, leat_wire_probe, body->flags |= 4);
     BODY(make_probe, leat_wire_probe, body->client_first = 2);
     BODY(make_probe, leat_wire_probe, body->client_total = LEAT_WIRE_CLIENTS_MAX + 1);
+    BODY(make_report, leat_wire_report, body->reserved = 1);
+    REFUSED(make_report_of_half_a_replica, (void)header, BODY);
     BODY(make_forwarded, leat_wire_forwarded, body->error = 1);
     BODY(make_admin, leat_wire_admin, body->reserved = 1);
     BODY(make_administered, leat_wire_administered, body->error = 0); /* a change is not told so */

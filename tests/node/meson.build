@@ -21,3 +21,9 @@ foreach name : ['catalogue', 'replay', 'receive', 'doubt', 'forward', 'gather', 
       link_args: wraps.get(name, [])),
     protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'], suite: 'node')
 endforeach
+
+test('node-view',
+  executable('test_view', 'test_view.c', include_directories: inc_node_private, dependencies: [node_dep, cmocka_dep],
+    link_args: ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=path_datagram_bytes',
+      '-Wl,--wrap=leat_storage_damaged_segments']),
+  protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'], suite: 'node')

@@ -1,0 +1,336 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The cluster view of a node that has no copy of any log. Node 1 has one worker and 1,024 logs.
+ * Node 9 has two workers, and knows only the catalogue and what node 1 sends. This test is the
+ * port.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cjson/cJSON.h>
+#include <cmocka.h>
+
+#include "base/control.h"
+#include "status.h"
+#include "worker.h"
+
+#define MS      1000000ull
+#define WORKERS 2u
+#define TICKS   4u /* in which a worker looks at all of its logs */
+
+static const struct leat_config sender_config = {
+    .node_id = 1, .worker_count = 1, .election_max_ns = 300 * MS};
+static const struct leat_config viewer_config = {
+    .node_id = 9,
+    .worker_count = WORKERS,
+    .election_max_ns = 300 * MS,
+    .udp_port_base = 7400,
+    .node_count = 1,
+    .nodes = {{.id = 9, .ipv4 = 0x0a000009, .rack = "r9"}}};
+
+static struct node_worker *sender, *viewers[WORKERS];
+static struct node_catalogue catalogue;
+static struct node_log *logs;
+static unsigned messages, passes;
+static cJSON *view;
+
+/* ---- the port and the storage ---- */
+
+int __wrap_leat_port_send(struct leat_port *port, unsigned peer, unsigned worker,
+                          const void *header, uint32_t header_bytes, const void *payload,
+                          uint32_t payload_bytes, uint32_t arena, uint64_t payload_pos);
+int __wrap_leat_port_send(struct leat_port *port, unsigned peer, unsigned worker,
+                          const void *header, uint32_t header_bytes, const void *payload,
+                          uint32_t payload_bytes, uint32_t arena, uint64_t payload_pos)
+{
+    _Alignas(8) uint8_t bytes[1472];
+    struct leat_wire_view parsed;
+    (void)port, (void)peer, (void)arena, (void)payload_pos;
+    assert_true(header_bytes + payload_bytes <= sizeof(bytes) && worker < WORKERS);
+    memcpy(bytes, header, header_bytes);
+    memcpy(bytes + header_bytes, payload, payload_bytes);
+    assert_int_equal(
+        leat_wire_parse(bytes, header_bytes + payload_bytes, &sender->env.cluster, 9, &parsed), -1);
+    assert_int_equal(parsed.header->version, LEAT_WIRE_VERSION_MAX);
+    reports_take(&viewers[worker]->logs, 0, &parsed);
+    messages++;
+    return LEAT_OK;
+}
+
+uint32_t __wrap_path_datagram_bytes(struct peer_table *peers, unsigned peer);
+uint32_t __wrap_path_datagram_bytes(struct peer_table *peers, unsigned peer)
+{
+    (void)peers, (void)peer;
+    return 1472;
+}
+
+static uint32_t log_with_damaged_segment;
+uint32_t __wrap_leat_storage_damaged_segments(const struct leat_storage *storage, uint32_t index);
+uint32_t __wrap_leat_storage_damaged_segments(const struct leat_storage *storage, uint32_t index)
+{
+    (void)storage;
+    return index == log_with_damaged_segment;
+}
+
+/* ---- the two nodes ---- */
+
+static void add_peer(struct node_worker *worker, uint32_t node_id, unsigned worker_count)
+{
+    unsigned index = worker->peers.count++;
+    struct node_peer *peer = &worker->peers.all[index];
+    peer->node_id = worker->peers.node_ids[index + 1] = node_id;
+    peer->member = (uint8_t)(index + 1);
+    worker->peers.of_member[index + 1] = (uint8_t)index;
+    peer->worker_count = (uint8_t)worker_count;
+    peer->wire_version = LEAT_WIRE_VERSION_MAX;
+    for (unsigned other = 0; other < worker_count; other++)
+        peer->links[other].known = true;
+}
+
+static struct node_worker *make_worker(const struct leat_config *config, unsigned number)
+{
+    struct node_worker *worker = calloc(1, sizeof(*worker));
+    assert_non_null(worker);
+    worker->env.config = config;
+    worker->env.number = number;
+    worker->logs.env = worker->peers.env = &worker->env;
+    worker->logs.peers = &worker->peers;
+    worker->peers.node_ids[0] = config->node_id;
+    return worker;
+}
+
+/* Node 1 and node 9 go on hearing each other. */
+static void pass_time(uint64_t ns)
+{
+    sender->env.now_ns += ns;
+    for (unsigned w = 0; w < WORKERS; w++) {
+        viewers[w]->env.now_ns = sender->env.now_ns;
+        viewers[w]->peers.all[0].links[0].heard_ns = sender->env.now_ns;
+        sender->peers.all[0].links[w].heard_ns = sender->env.now_ns;
+    }
+}
+
+/* Rows are reused, so node 4 comes before nodes 1 and 9. Every log is on node 1. */
+static int set_up(void **state)
+{
+    (void)state;
+    sender = make_worker(&sender_config, 0);
+    add_peer(sender, 9, WORKERS);
+    for (unsigned w = 0; w < WORKERS; w++) {
+        viewers[w] = make_worker(&viewer_config, w);
+        add_peer(viewers[w], 1, 1);
+        add_peer(viewers[w], 4, 1);
+    }
+    memset(&catalogue, 0, sizeof(catalogue));
+    catalogue.feature_level = LEAT_FEATURE_LEVEL_MEMBERSHIP;
+    catalogue.nodes[0] = (struct leat_node_row){.node_id = 4, .state = LEAT_NODE_ACTIVE};
+    catalogue.nodes[1] = (struct leat_node_row){
+        .node_id = 1, .state = LEAT_NODE_LEAVING, .address = {.host = "db1", .port = 7500}};
+    catalogue.nodes[2] = (struct leat_node_row){.node_id = 9, .state = LEAT_NODE_ACTIVE};
+    logs = calloc(LEAT_LOGS_MAX, sizeof(*logs));
+    assert_non_null(logs);
+    for (uint32_t id = 0; id < LEAT_LOGS_MAX; id++) {
+        catalogue.rows[catalogue.count].log_id = logs[id].id = logs[id].index = id;
+        catalogue.placements[catalogue.count++] = placement_found(&catalogue, id, node_bit(1), 1);
+        log_bind(&logs[id], &sender->logs);
+        sender->logs.all[sender->logs.count++] = &logs[id];
+    }
+    log_with_damaged_segment = UINT32_MAX;
+    messages = 0;
+    pass_time(10000 * MS);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    cJSON_Delete(view);
+    view = NULL;
+    free(logs);
+    free(sender);
+    for (unsigned w = 0; w < WORKERS; w++)
+        free(viewers[w]);
+    return 0;
+}
+
+static void tick(unsigned count)
+{
+    while (count-- > 0) {
+        pass_time(250 * MS);
+        reports_tick(&sender->logs);
+    }
+}
+
+/* As the control thread does it. */
+static void look(struct node_worker *const *workers)
+{
+    struct node_status *status = node_status_new(LEAT_CONTROL_STATUS_CLUSTER, 0);
+    assert_non_null(status);
+    status->config = workers[0]->env.config;
+    status->node_id = status->config->node_id;
+    status->founder_count = 2;
+    status->founders[0] = 1;
+    status->founders[1] = 9;
+    catalogue_copy(&status->catalogue, &catalogue);
+    passes = 0;
+    for (uint32_t w; node_status_next(status, status->config->worker_count, &w); passes++)
+        node_view_fill(workers[w], status);
+    char *text = node_status_json(status);
+    cJSON_Delete(view);
+    view = cJSON_Parse(text);
+    free(text);
+    node_status_free(status);
+}
+
+static void expect(const char *list, int place, const char *name, const char *json)
+{
+    cJSON *row = cJSON_GetArrayItem(cJSON_GetObjectItem(view, list), place);
+    char *text = cJSON_PrintUnformatted(cJSON_GetObjectItem(row, name));
+    if (!text || strcmp(text, json) != 0)
+        fail_msg("%s[%d].%s is %s, expected %s", list, place, name, text ? text : "missing", json);
+    free(text);
+}
+
+/* ---- tests ---- */
+
+static void nothing_is_sent_while_all_is_well(void **state)
+{
+    (void)state;
+    logs[5].core.damaged = true;
+    logs[5].core.name = LEAT_NAME_MIRROR; /* no replica */
+    tick(2 * TICKS);
+    assert_int_equal(messages, 0);
+    logs[6].core.damaged = true;
+    sender->peers.all[0].wire_version = LEAT_WIRE_VERSION;
+    tick(2 * TICKS);
+    assert_int_equal(messages, 0);
+}
+
+static void damage_is_seen_until_it_ends(void **state)
+{
+    (void)state;
+    logs[2].core.damaged = logs[1023].core.diverged = true;
+    log_with_damaged_segment = 700;
+    tick(TICKS);
+    for (unsigned own = 0; own < 2; own++) {
+        look(own ? &sender : viewers);
+        for (int id = 0; id < (int)LEAT_LOGS_MAX; id++)
+            expect("logs", id, "damaged", id == 2 || id == 700 || id == 1023 ? "[1]" : "[]");
+    }
+    assert_true(passes >= LEAT_LOGS_MAX / STATUS_LOGS_PER_PASS);
+    logs[2].core.damaged = logs[1023].core.diverged = false;
+    log_with_damaged_segment = UINT32_MAX;
+    tick(1);
+    look(viewers);
+    expect("logs", 2, "damaged", "[]");
+    expect("logs", 1023, "damaged", "[]");
+    messages = 0;
+    tick(TICKS);
+    assert_int_equal(messages, 0);
+}
+
+static void a_long_report_arrives_whole_and_expires(void **state)
+{
+    (void)state;
+    for (uint32_t id = 0; id < LEAT_LOGS_MAX; id++)
+        logs[id].core.damaged = true;
+    tick(2 * TICKS);
+    pass_time(REPORTS_EXPIRY_NS - 1);
+    look(viewers);
+    for (int id = 0; id < (int)LEAT_LOGS_MAX; id++)
+        expect("logs", id, "damaged", "[1]");
+    pass_time(1);
+    look(viewers);
+    expect("logs", 0, "damaged", "[]");
+}
+
+static void the_leader_reports_a_rebuild(void **state)
+{
+    struct leat_core *core = &logs[7].core;
+    (void)state;
+    assert_true(placement_retarget(&catalogue.placements[7], node_bit(0) | node_bit(2)));
+    look(viewers);
+    expect("logs", 7, "rebuilding",
+           "[{\"node\":4,\"done_bytes\":0,\"total_bytes\":0},"
+           "{\"node\":9,\"done_bytes\":0,\"total_bytes\":0}]");
+    logs[7].group.placement.moving = true;
+    core->role = LEAT_LEADER;
+    core->members = 3;
+    core->base_pos = 1000;
+    core->commit_d = 1900;
+    core->peers[1] = (struct leat_core_peer){.name = 1, .durable_pos = 1200};
+    tick(TICKS);
+    look(viewers);
+    expect("logs", 7, "rebuilding",
+           "[{\"node\":4,\"done_bytes\":0,\"total_bytes\":0},"
+           "{\"node\":9,\"done_bytes\":200,\"total_bytes\":900}]");
+    expect("logs", 7, "replicas", "[1]");
+    expect("logs", 7, "target", "[4,9]");
+    expect("logs", 7, "moving", "true");
+    expect("nodes", 0, "replicas", "1024");
+    expect("nodes", 1, "replicas", "1");
+}
+
+static void claim(unsigned peer, uint32_t log_id, uint32_t term)
+{
+    struct node_worker *viewer = viewers[log_id % WORKERS];
+    struct node_link *link = &viewer->peers.all[peer].links[0];
+    link->set[link->set_count++] = (struct leat_wire_led){log_id, term};
+    link->set_is_held = true;
+    link->heard_ns = viewer->env.now_ns;
+}
+
+static void leaders_come_from_recent_heartbeats(void **state)
+{
+    (void)state;
+    for (uint32_t id = 0; id < LEAT_LOGS_MAX - 1; id++)
+        claim(0, id, 5);
+    claim(1, 10, 4);
+    claim(1, 11, 6);
+    claim(1, 1023, 1);
+    claim(1, 5000, 1); /* not in this node's catalogue yet */
+    look(viewers);
+    expect("logs", 10, "leader", "1");
+    expect("logs", 11, "leader", "4");
+    expect("logs", 1023, "leader", "4");
+    expect("nodes", 0, "leaders", "1022");
+    pass_time(1000 * MS); /* node 4 is silent */
+    look(viewers);
+    expect("logs", 1023, "leader", "0");
+    expect("nodes", 1, "leaders", "0");
+}
+
+static void level_1_puts_every_log_on_the_founders(void **state)
+{
+    (void)state;
+    look(viewers);
+    expect("nodes", 0, "address", "\"db1\"");
+    expect("nodes", 0, "state", "\"leaving\"");
+    catalogue.feature_level = 0;
+    catalogue.rows[LEAT_LOGS_MAX - 1].flags = LEAT_CATALOGUE_DELETED;
+    look(viewers);
+    assert_int_equal(cJSON_GetObjectItem(view, "feature_level")->valueint, 1);
+    assert_int_equal(cJSON_GetArraySize(cJSON_GetObjectItem(view, "nodes")), 2);
+    assert_int_equal(cJSON_GetArraySize(cJSON_GetObjectItem(view, "logs")), LEAT_LOGS_MAX - 1);
+    expect("logs", 500, "replicas", "[1,9]");
+    expect("nodes", 0, "up", "false");
+    expect("nodes", 1, "up", "true");
+    expect("nodes", 1, "address", "\"10.0.0.9\"");
+    expect("nodes", 1, "rack", "\"r9\"");
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(nothing_is_sent_while_all_is_well),       TEST(damage_is_seen_until_it_ends),
+        TEST(a_long_report_arrives_whole_and_expires), TEST(the_leader_reports_a_rebuild),
+        TEST(leaders_come_from_recent_heartbeats),     TEST(level_1_puts_every_log_on_the_founders),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
