@@ -9,6 +9,7 @@ import fcntl
 import json
 import os
 import shutil
+import signal
 import subprocess
 import sys
 
@@ -203,6 +204,8 @@ def refusals(scratch):
     with Local(scratch, "cluster") as local:
         says(local.cluster("up", "--nodes", "2", code=2), "1, 3, 5 or 7")
         says(local.cluster("up", "--nodes", "0", code=2), "1, 3, 5 or 7")
+        says(local.cluster("up", "--nodes", "65", code=2), "8 to 64")
+        says(local.cluster("up", "--nodes", "9", "--net", "memif", code=2), "--net udp")
         says(local.cluster("up", "--net", "tcp", code=2), "'tcp'", "memif or udp")
         says(local.cluster("up", "5", code=2), "'5'")
         says(local.cluster("up", "--socket", "x", code=2), "--dir")
@@ -215,6 +218,107 @@ def refusals(scratch):
         says(local.cluster("stop", "2", code=2), "no node '2'")
         says(local.cluster("kill", code=2), "NODE")
         check(local.processes() == [], "a refused command started a node")
+
+
+def replicas(local, log="default"):
+    return json.loads(local.leat("log", "info", log, "--json"))["replicas"]
+
+
+def read(path):
+    with open(path, encoding="utf-8") as file:
+        return file.read()
+
+
+def wiped_node(scratch, *options):
+    with Local(scratch) as local:
+        local.cluster("up", *options)
+        local.leat("append", text="one\n")
+        local.cluster("kill", "3")
+        shutil.rmtree(local.path("data3"))
+        says(local.cluster("replace", "3"), "node 4 replaced node 3")
+        check(local.nodes("node") == replicas(local) == [1, 2, 4], local.nodes("node"))
+        left = [name for name in (*os.listdir(local.dir), *os.listdir(local.runtime())) if "node3" in name]
+        check(not left and sorted(local.nodes("pid")) == local.processes(), f"node 3 left {left}, or a process")
+        local.leat("health")
+        local.cluster("kill", "1")
+        local.leat("append", text="two\n")
+        local.cluster("down")
+        local.cluster("up")
+        check(local.leat("tail", "--socket", local.path("node4.sock")) == "one\ntwo\n", "the records on node 4")
+
+
+def growth(scratch):
+    """From one memif node to five and back to two. The user's edits of the files are kept."""
+    with Local(scratch) as local:
+        local.cluster("up", "--nodes", "1", "--no-start")
+        edits = "# my note\nplacement:\n  mirror_idle: 200ms  # short\n"
+        write(local.path("node1.yaml"), read(local.path("node1.yaml")).replace(".1}", ".1, rack: mine}") + edits)
+        says(local.cluster("add", code=3), "leat cluster up")
+        local.cluster("up")
+        local.leat("append", text="one\n")
+        says(local.cluster("remove", "1", code=1), "last node")
+        says(local.cluster("add", "--rack", "a b", code=1), "'a b'")
+        for node in range(2, 6):
+            check(json.loads(local.cluster("add", "--rack", "r", "--json"))["node"] == node, "the new node's id")
+            check(replicas(local) == local.nodes("node") == list(range(1, node + 1)), replicas(local))
+        says(read(local.path("node1.yaml")), edits, "id: 5")
+        says(read(local.path("node5.yaml")), "mirror_idle: 200ms")
+        racks = [row["rack"] for row in json.loads(local.leat("node", "ls", "--json"))["nodes"]]
+        check(racks == ["mine"] + ["r"] * 4, racks)
+
+        local.leat("log", "move", "default", "--to", "3,4,5")
+        wait_for(lambda: local.nodes("role")[:2] == [None, None], "nodes 1 and 2 to drop their copies", every=0.05)
+        check(json.loads(local.cluster("status", "--json"))["leader"] in (3, 4, 5), "the leader")
+        local.cluster("stop", "4")
+        local.cluster("stop", "5")
+        says(local.cluster("status", code=3), "3 of 5 nodes running", "needs 2 of its 3 replicas")
+        local.cluster("up")
+        local.leat("node", "remove", "5")
+        check(local.nodes("membership") == ["active"] * 4 + ["removed"], local.nodes("membership"))
+        for node in "5", "1", "3":
+            says(local.cluster("remove", node), f"node {node} removed")
+        check(local.nodes("node") == replicas(local) == [2, 4] and local.leat("tail") == "one\n", replicas(local))
+
+
+def interrupted_change(scratch):
+    """A replacement is killed at its first restart, times out, and is cancelled. Another one resumes."""
+    with Local(scratch) as local:
+        local.cluster("up", "--no-start")
+        for node in 1, 2, 3:
+            write(local.path(f"node{node}.yaml"), "placement: {rebuild_rate: 64KiB}\n", "a")
+        local.cluster("up")
+        records = ("x" * 999 + "\n") * 20000
+        local.leat("append", text=records)
+        killer = os.path.join(scratch.dir, "killer")
+        write(killer, "#!/bin/sh\nkill -9 $PPID\n")
+        os.chmod(killer, 0o700)
+        local.cluster("replace", "3", code=-signal.SIGKILL, LEAT_LEATD=killer)
+        wait_for(lambda: local.nodes("state") == ["stopped", "running", "running", "stopped"], "node 1 to stop")
+        says(local.cluster("add", code=1), "leat cluster replace 3", "leat cluster remove 4")
+        says(local.cluster("replace", "3", "--timeout", "100ms", code=4), "run the command again")
+        check(local.nodes("state") == ["running"] * 4, local.nodes("state"))
+        local.cluster("remove", "4")
+        check(local.nodes("membership") == ["active"] * 3 and replicas(local) == [1, 2, 3], local.nodes("membership"))
+
+        local.cluster("replace", "3", "--timeout", "100ms", code=4)
+        local.cluster("down")
+        for node in 1, 2, 3, 5:
+            write(local.path(f"node{node}.yaml"), read(local.path(f"node{node}.yaml")).replace("64KiB", "0"))
+        local.cluster("up")
+        says(local.cluster("replace", "3"), "node 5 replaced node 3")
+        check(local.leat("tail", "--socket", local.path("node5.sock")) == records, "the records on node 5")
+
+
+def nine_nodes(scratch):
+    with Local(scratch) as local:
+        says(local.cluster("up", "--nodes", "9"), "9 of 9 nodes running")
+        local.leat("log", "create", "orders", "--segment", "1MiB")
+        check(len(replicas(local, "orders")) == 3, replicas(local, "orders"))
+        for node in range(1, 10):
+            local.leat("append", "--log", "orders", "--socket", local.path(f"node{node}.sock"), text=f"{node}\n")
+        local.cluster("down")
+        says(local.cluster("up", "--nodes", "9"), "9 of 9 nodes running")
+        check(local.leat("tail", "orders").split() == list("123456789"), "a record through each node")
 
 
 def help_and_completion(scratch):
@@ -244,6 +348,11 @@ TESTS = [
     ("cluster: --purge deletes only what up made", only_its_own_files, NO_NODES),
     ("cluster: up finishes an interrupted creation", interrupted_creation, NO_NODES),
     ("cluster: wrong and contradicting options", refusals, NO_NODES),
+    ("cluster: replace a wiped node", wiped_node, NO_NODES),
+    ("cluster: replace a wiped node over udp", lambda scratch: wiped_node(scratch, "--net", "udp"), NO_NODES),
+    ("cluster: add and remove nodes", growth, NO_NODES),
+    ("cluster: an interrupted replacement is cancelled or resumed", interrupted_change, NO_NODES),
+    ("cluster: nine nodes", nine_nodes, NO_NODES),
     ("cluster: help and completion", help_and_completion, NO_NODES),
 ]
 
