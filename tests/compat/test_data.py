@@ -5,8 +5,9 @@ import os
 import sys
 from functools import partial
 
-from fixtures import RELEASES, digest, leat, read_log, record, records, run, set_boot_id, unpack
-from cluster import check, run_tests
+from fixtures import HERE, RELEASES, digest, leat, read_log, record, records, run, set_boot_id, unpack
+import members
+from cluster import Node, check, run_tests
 
 
 def check_records(node, log, expected, level):
@@ -55,6 +56,58 @@ def opens(archive, manifest, arenas, cluster):
     cluster.verify_digests()
 
 
+def replaces_a_node(release, cluster):
+    """The release's data is opened over udp. The new node gets every log, and then has to lead."""
+    manifest = json.loads((release / "clean.json").read_text(encoding="utf-8"))
+    cluster.settings.update(manifest["settings"])
+    unpack(cluster, release / "clean.tar.xz", arenas=False)
+    for node in cluster.nodes:
+        cluster.write_config(node)
+        node.start()
+    one, _, three = cluster.nodes
+    cluster.leader()
+    members.healthy(one)
+    members.wipe(three)
+    four = members.replace(one, three)
+    check(members.replicas(one) == dict.fromkeys(manifest["logs"], [1, 2, 4]), f"{members.replicas(one)}")
+    one.stop()
+    for log, expected in manifest["logs"].items():
+        end = check_records(four, log, expected, "durable")
+        leat(four, "append", "--log", log, "--writer-epoch", expected["epoch"], "--if-offset", end,
+             data=records(log, end, end + 1))
+    one.start()
+    members.conclude(cluster)
+
+
+def format9_opens(cluster):
+    """Every node has another address than in the node table. The unfinished move continues."""
+    manifest = json.loads((HERE / "format9/cluster.json").read_text(encoding="utf-8"))
+    cluster.uuid, cluster.nodes = manifest["cluster"], [Node(cluster, i) for i in manifest["nodes"]]
+    unpack(cluster, HERE / "format9/cluster.tar.xz", arenas=False)
+    done = run("verify", "--digest", *(node.data for node in cluster.nodes))
+    check(done.returncode == 0, f"verify: {done.stdout} {done.stderr}")
+    first = cluster.nodes[0]
+    found = list(map(json.loads, run("inspect", first.data, "--logs", "--frames", "--json").stdout.splitlines()))
+    check({"config", "cluster"} <= {row.get("type") for row in found}, "the fixture has no new frames")
+    placements = {row["log"]: row for row in found if row["kind"] == "placement"}
+    check(any(row["moving"] for row in placements.values()), "the fixture has no unfinished move")
+    for node in cluster.nodes:
+        cluster.write_config(node)
+        node.start()
+    members.healthy(first)
+    leat(first, "node", "wait")
+    check(members.replicas(first) == {log: row["replicas"] for log, row in manifest["logs"].items()},
+          f"{members.replicas(first)}")
+    nodes = members.view(first)["nodes"]
+    check([row["id"] for row in nodes] == manifest["nodes"] and
+          [row["id"] for row in nodes if row["drained"]] == manifest["drained"], f"{nodes}")
+    for log, expected in manifest["logs"].items():
+        end, = {check_records(node, log, expected, "durable") for node in cluster.nodes}
+        leat(first, "append", "--log", log, "--if-offset", end, data=records(log, end, end + 1))
+    check(members.add(first).id == manifest["nodes"][-1] + 1, "a node id is used again")
+    members.conclude(cluster)
+
+
 def case(release, name, arenas, title):
     manifest = json.loads((release / f"{name}.json").read_text(encoding="utf-8"))
     test = partial(opens, release / f"{name}.tar.xz", manifest, arenas)
@@ -63,4 +116,7 @@ def case(release, name, arenas, title):
 
 sys.exit(run_tests([case(release, *how) for release in RELEASES for how in (
     ("clean", False, "stopped cleanly"), ("killed", False, "killed, without its arenas"),
-    ("killed", True, "killed, with its arenas"))]))
+    ("killed", True, "killed, with its arenas"))] + [
+    *((f"{release.name} replaces a node", partial(replaces_a_node, release), members.settings())
+      for release in RELEASES),
+    ("storage format 9 opens", format9_opens, members.settings(0, racks="abccc"))]))
