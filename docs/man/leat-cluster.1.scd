@@ -11,6 +11,9 @@ leat-cluster - run a Leat cluster on this host
 *leat cluster up* [*--nodes* _N_] [*--net* *memif*|*udp*] [*--replicated*] [*--no-start*]++
 *leat cluster status*++
 *leat cluster start*|*stop*|*kill* _NODE_++
+*leat cluster add* [*--rack* _NAME_]++
+*leat cluster replace* _NODE_ [*--rack* _NAME_]++
+*leat cluster remove* _NODE_++
 *leat cluster down* [*--purge*]
 
 # DESCRIPTION
@@ -32,7 +35,8 @@ Programs that use *libleat*(3) need a socket's path, which *leat cluster status*
 	If a node fails to start, prints its error and stops the nodes that this command started.
 
 *status*
-	Lists each node's state, process, role in the default log and socket.
+	Lists each node's state, process, role in the default log and socket. The role is *mirror* or
+	*-* on a node without a replica of that log.
 
 *start* _NODE_
 	Starts one node. If a majority then runs, waits as *up* does.
@@ -43,10 +47,26 @@ Programs that use *libleat*(3) need a socket's path, which *leat cluster status*
 *kill* _NODE_
 	Sends SIGKILL and waits for the node to end.
 
+*add*
+	Adds a node with the next number, and returns when it holds its replicas. Its configuration is a
+	copy of another node's, except for *socket*, *storage* and *log*. The command rewrites *nodes*
+	in the other files and keeps your other edits. With memif it restarts the other nodes one at a
+	time.
+
+*replace* _NODE_
+	Adds a node that takes over the replicas of _NODE_, and then stops _NODE_ and deletes its files.
+	_NODE_ may be stopped, and its data may be lost.
+
+*remove* _NODE_
+	Moves the node's replicas away, stops it and deletes its files. If _NODE_ is the new node of an
+	unfinished *add* or *replace*, this cancels that change.
+
 *down*
 	Stops all nodes and keeps their records.
 
-The commands signal only processes that *up* or *start* started. They refuse to stop or delete a
+After an interruption, *up*, *add*, *replace* and *remove* resume when they are run again.
+
+The commands signal only processes that they started. They refuse to stop or delete a
 node that was started in another way.
 
 # OPTIONS
@@ -59,25 +79,30 @@ node that was started in another way.
 *--json*
 	Prints one JSON object, for every command. That of *up* and *status* has *dir*, *leader* (0 if
 	there is none) and *nodes*. Each node has *node*, *state* (running, unresponsive or stopped),
-	*socket*, *config* and *log_file*, and if known *pid*, *role* and *next_offset*.
+	*socket*, *config* and *log_file*, and if known *pid*, *role*, *next_offset*, the number of its
+	*replicas*, and *membership* (joining, active, leaving or removed).
 
 *--nodes* _N_
-	1, 3, 5 or 7. The default is 3.
+	1, 3, 5 or 7, or with udp 8 to 64. The default is 3. Seven nodes found a larger cluster, and the
+	others then join it. *add* grows a cluster to 7 nodes with memif, and to 64 with udp.
 
 *--net* *memif*|*udp*
-	*memif*, the default, is DPDK over shared memory. Its IP addresses are only labels and need no
-	setup. *udp* uses kernel sockets, on loopback addresses that are chosen for each cluster.
+	*memif*, the default for up to 7 nodes, is DPDK over shared memory. Its IP addresses are only
+	labels and need no setup. *udp* uses kernel sockets, on loopback addresses that are chosen for
+	each cluster.
 
 *--replicated*
 	Lets the default log accept appends with *--ack replicated*.
 
 *--no-start*
 	Writes and formats the nodes without starting them. You can then edit the configuration files,
-	except for what the format has fixed: *nodes*, *worker.count*, *storage.journal* and *default_log*.
+	except for what the format has fixed: the node ids, *worker.count*, *storage.journal* and
+	*default_log*.
 
 *--timeout* _TIME_
 	How long *up* and *start* wait for the nodes to answer, and then for a leader. The default is
 	60 seconds. Nodes that answer but elect no leader keep running, so that you can examine them.
+	For *add*, *replace* and *remove*, how long to wait for the data. Their default is no limit.
 
 *--purge*
 	Makes *down* delete all records and the files listed below. Other files in _DIR_ are kept.
@@ -108,7 +133,8 @@ _/dev/shm/leat-cluster-UUID_
 
 # EXIT STATUS
 
-0 success; 1 failure; 2 wrong usage; 3 there is no cluster in _DIR_, or *status* found no leader.
+0 success; 1 failure; 2 wrong usage; 3 there is no cluster in _DIR_, or *status* found no leader; 4
+the data was not in place within *--timeout*.
 
 # EXAMPLES
 

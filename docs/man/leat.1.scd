@@ -118,7 +118,8 @@ Raises the log's writer epoch. The log then rejects writers with a lower epoch.
 *tail* [_LOG_]
 
 Prints the records that the local node knows to be committed. Without *-n* or *--from* it starts at
-the oldest record, also with *-f*. A node that has just started may not know of any record yet.
+the oldest record, also with *-f*. A node that has just started may not know of any record yet. On a
+node without a replica, *tail* first waits until the node's mirror has copied the log.
 
 *-n* _N_, *--last* _N_
 	Prints the last _N_ records, or all if the log holds fewer. *-n +*_N_ starts at record _N_,
@@ -159,15 +160,24 @@ Any node accepts these commands.
 
 *log create* _NAME_
 	Creates a log, and returns when it accepts appends on this node. After exit code 4, check *log
-	ls*. The options are *--segment*, *--arena*, *--largest-entry*, *--replicated*,
-	*--retention-bytes*, *--retention-age*, *--allow* (may be repeated) and *--timeout*. Users with a
-	disk quota (*quotas.disk*) must give *--retention-bytes*. Aliases: *log add*, *log new*.
+	ls*. *--replicas* _N_ places it on 1, 3, 5 or 7 nodes, spread over racks and by load. The
+	default is every node, or three in a cluster of more than seven. The other options are
+	*--segment*, *--arena*, *--largest-entry*, *--replicated*, *--retention-bytes*,
+	*--retention-age*, *--allow* (may be repeated) and *--timeout*. Users with a disk quota
+	(*quotas.disk*) must give *--retention-bytes*. Aliases: *log add*, *log new*.
 
 *log ls* [*--names*]
-	Lists the logs, or only their names. Aliases: *log list*, *logs*, *ls*.
+	Lists the logs and the nodes with their replicas, or only their names. Aliases: *log list*,
+	*logs*, *ls*.
 
 *log info* _LOG_
-	Shows a log's settings and state. Aliases: *log show*, *log describe*.
+	Shows a log's settings, placement and state. With *--json*, _replicas_ and _target_ are arrays
+	of node ids. On a node without a copy, _role_ is *none* and the positions are left out. Aliases:
+	*log show*, *log describe*.
+
+*log move* _LOG_ *--to* _NODE_,...|*--from* _NODE_ *--to* _NODE_|*--cancel*
+	Moves all replicas or one of them, or returns a moving log to its previous replicas. It is for
+	the node's user and root, and waits as described in the next section.
 
 *log configure* _LOG_ [*--retention-bytes* _SIZE_] [*--retention-age* _TIME_]
 	Sets the retention and prints it. 0 removes a limit. Aliases: *log set*, *log config*.
@@ -184,16 +194,60 @@ Any node accepts these commands.
 	Deletes a log and its records. It asks on a terminal, and requires *--yes* elsewhere. Aliases:
 	*log delete*, *log remove*.
 
+# CHANGING THE NODES
+
+Any node accepts these commands. Changes need the node's user or root, and raise the feature level
+to
+2. operations.md has the procedures.
+
+*node remove*, *node drain*, *node wait* and *log move* show their progress on stderr and return
+when the change is complete. *--no-wait* returns when it is accepted. *--timeout* _TIME_ ends the
+wait with exit code 4. The change continues after a timeout or an interruption, and the same command
+resumes the wait.
+
+*node ls*
+	Lists each node's state, address, rack, replicas, leaders and highest feature level. *--json*
+	prints the cluster view of *leat_cluster*(3). Aliases: *node list*, *nodes*.
+
+*node add* _ADDRESS_[:_PORT_] [*--rack* _NAME_] [*--id* _N_]
+	Registers a node, and prints its id, its token for *format --join* and the next steps. *--json*
+	prints the node's object in the cluster view, with _node_ and _token_.
+
+*node replace* _NODE_ [_ADDRESS_[:_PORT_]] [*--rack* _NAME_] [*--id* _N_]
+	As *node add*, for a node that takes over the replicas of _NODE_. The address and the rack
+	default to those of _NODE_, which then leaves.
+
+*node remove* _NODE_
+	Moves the node's replicas away and removes it. Its id is never used again. Alias: *node rm*.
+
+*node cancel* _NODE_
+	Cancels the node's join, replacement or removal.
+
+*node wait* [_NODE_]
+	Waits until _NODE_ holds its replicas or has left. Without _NODE_, waits for all changes.
+
+*node drain* _NODE_ [*--end*]
+	Transfers the leadership of all logs away from the node, or lets it lead again.
+
+*node upgrade*
+	Raises the cluster's feature level. Older versions cannot run in the cluster afterwards.
+
+*health*
+	Lists nodes that are down, and logs that are leaderless, under-replicated or damaged. It exits
+	with 1 if there are any. *--json* prints _healthy_, and the arrays _down_, _leaderless_,
+	_under_replicated_ and _damaged_.
+
 # OPERATING A NODE
 
 *cluster* ...
 	Runs a cluster on this host. See *leat-cluster*(1).
 
 *status* [_LOG_] [*-w*|*--watch* [_TIME_]]
-	Shows the node's disk, links and dropped packets, and says if it has no quorum. For each log it
-	shows the leader (0 if there is none), the followers' lag and four byte positions. END IN MEMORY
-	and END ON DISK are this node's. REPLICATED END is in the memory of a majority, and DURABLE END
-	is on their disks. With _LOG_, *--json* includes _session_rows_.
+	Shows the node's disk, links and dropped packets, and says if it has no quorum. For each log
+	that it has a replica or a mirror of, it shows the leader (0 if there is none), the followers'
+	lag and four byte positions. END IN MEMORY and END ON DISK are this node's. REPLICATED END is in
+	the memory of a majority, and DURABLE END is on their disks. With _LOG_, *--json* includes
+	_session_rows_.
 
 	*--watch* continues across a restart of the node. On a terminal it refreshes in place and shows
 	as many logs as fit.
@@ -224,8 +278,9 @@ Any node accepts these commands.
 
 These commands work on the data directory of a stopped node.
 
-*format* *--config* _FILE_
-	Creates the data directory.
+*format* *--config* _FILE_ [*--join* _TOKEN_]
+	Creates the data directory. With _TOKEN_, from *node add* or *node replace*, the node joins an
+	existing cluster. Without it, the nodes in _FILE_ found a new one.
 
 *inspect* _DIR_ [*--identity*] [*--logs*] [*--votes*] [*--journal*] [*--segments*] [*--frames*]
 	Prints each item as a line, or with *--json* as an object with the same fields. The field _kind_
@@ -233,6 +288,7 @@ These commands work on the data directory of a stopped node.
 
 	- *identity*: node, uuid, cluster, format, workers, members.
 	- *catalogue*: log, name, segment, arena, created_ns. Deleted logs are included.
+	- *placement*: log, version, replicas, target, moving. A log's last one is in force.
 	- *votes*: round, incarnation, journal_record (the newest that an acknowledgement depends on).
 	- *peer*: node, uuid, incarnation.
 	- *vote*: log, term, voted_for (0 for nobody).
@@ -246,7 +302,8 @@ These commands work on the data directory of a stopped node.
 	Checks every frame of all logs, or of _LOG_. A JSON object has _directory_, _log_ and _name_. For
 	an intact log it adds _begin_, _end_, _records_ and _commit_durable_. For a problem it adds
 	_error_ and _text_, and there is a line on stderr. *--digest* then prints the _crc32c_ of the
-	range that is committed in every directory, and whether the digests are _equal_.
+	range that is committed in every directory, and whether the digests are _equal_. It compares
+	the log's replicas only: mirrors and learners are checked, but not compared.
 
 *replica export* _LOG_ _DIR_ [*--from* _OFFSET_] [*--length-prefix*]
 	Prints the replica's records as *tail* does, including uncommitted ones. If the replica is
@@ -292,7 +349,7 @@ head*), the command ends quietly with 0. So do *tail* and *status --watch* on SI
 
 *130*
 	*append* was interrupted. Pending appends had a second to finish, and the summary counts those
-	whose outcome is unknown.
+	whose outcome is unknown. Or a wait for a change was interrupted, and the change continues.
 
 # ENVIRONMENT
 

@@ -5,7 +5,9 @@ directory; the guide's ```c blocks are put into its own frame, and compiled and 
 (```sh program). Of what is typed in the source's directory (```sh source) the exports are run, in one that has this
 build: nothing else tells the shell where leat, leatd and libleat are. The ```text block
 behind one is what it prints: `...` stands for anything, on a line or, alone, for lines. Also: nothing is left in
-/dev/shm; every key of the configuration is explained in the example and in the man page."""
+/dev/shm; every key of the configuration is explained in the example and in the man page.
+
+With the argument `operations`, runs the runbooks of docs/operations.md in the same way instead."""
 import os
 import re
 import select
@@ -70,9 +72,9 @@ def environment(directory):
 
 
 def arena_folders(directory):
-    """The folders in /dev/shm that the default cluster's configuration names, if it exists."""
-    config = Path(directory, ".state/leat/cluster/node1.yaml")
-    return set(re.findall(r"/dev/shm/[\w-]+", config.read_text(encoding="utf-8"))) if config.exists() else set()
+    """The folders in /dev/shm that node 1's configuration names, if it exists."""
+    return {folder for config in Path(directory).rglob("node1.yaml")
+            for folder in re.findall(r"/dev/shm/[\w-]+", config.read_text(encoding="utf-8"))}
 
 
 class Shell:
@@ -192,6 +194,8 @@ def explained_drops():
 def steps_of(name):
     with open(os.path.join(SOURCE, name), encoding="utf-8") as text:
         found = steps(text.read())
+    if name == "docs/operations.md":  # it assumes an installed leat
+        return [[0, "sh source", 'export PATH="$PWD/build/tools:$PATH"\n', None], *found]
     return found if name != "README.md" else [step for step in found if step[1] in ("c", "sh", "sh source")]
 
 
@@ -215,14 +219,16 @@ def run_document(document, found, report):
     finally:
         subprocess.run([os.path.join(BUILD, "tools", "leat"), "cluster", "down", "--purge"],
                        env=environment(directory), capture_output=True, check=False)
-        shutil.rmtree(directory, ignore_errors=True)
+        for folder in (directory, *arenas):
+            shutil.rmtree(folder, ignore_errors=True)
 
 
 def main():
     if os.path.exists("/run/leat/leat.sock"):  # README's commands would append to that node
         print("1..0 # SKIP a node is installed at /run/leat/leat.sock")
         return 77
-    documents = {name: steps_of(name) for name in ("docs/guide.md", "README.md")}
+    names = ("docs/operations.md",) if sys.argv[1:] == ["operations"] else ("docs/guide.md", "README.md")
+    documents = {name: steps_of(name) for name in names}
     runs = sum(step[1] != "c frame" for found in documents.values() for step in found)
     print(f"1..{runs + len(documents) + 2}", flush=True)
     count, failed = 0, False
