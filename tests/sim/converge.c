@@ -2,6 +2,8 @@
  *
  * Have all replicas the same? And what runs reached, and what nodes know when they do not converge.
  */
+#include <stdio.h>
+
 #include "check_private.h"
 #include "client.h"
 #include "state.h"
@@ -363,6 +365,15 @@ static bool log_is_led_well(uint32_t id, unsigned leader)
            is_drained(preferred) || is_excused(preferred);
 }
 
+/* Returns false. */
+static bool explain(const char **ret_why, uint32_t id, unsigned node, const char *what)
+{
+    static char text[160];
+    snprintf(text, sizeof(text), "log %u, node %u: %s", id, node + 1, what);
+    *ret_why = text;
+    return false;
+}
+
 static bool log_converged(uint32_t id, const char **ret_why)
 {
     unsigned leading = 0, leader = 0;
@@ -372,32 +383,27 @@ static bool log_converged(uint32_t id, const char **ret_why)
         const struct replica *replica = &check_replicas[i][id];
         if (cluster.nodes[i].away || (!is_owed(i, id) && replica->role != LEAT_LEADER))
             continue;
-        *ret_why = "a node does not run, or not all logs, or is stopping";
         if (!cluster.nodes[i].process || !replica->log || cluster.nodes[i].stopping)
-            return false;
+            return explain(ret_why, id, i, "the node or its replica does not run");
         if (replica->role == LEAT_LEADER) {
             leading++;
             leader = i;
         }
     }
-    *ret_why = "a log has no leader, or two";
     if (leading != 1)
-        return false;
-    *ret_why = "a replica is behind";
+        return explain(ret_why, id, leader, leading ? "another node leads too" : "no node leads");
     uint64_t end = check_replicas[leader][id].memory_pos;
     for (unsigned i = 0; i < cluster.count; i++) {
         const struct replica *replica = &check_replicas[i][id];
         if (is_owed(i, id) && (replica->memory_pos != end || replica->durable_pos != end ||
                                replica->commit_d != end || check_truths[id].end.position != end))
-            return false;
+            return explain(ret_why, id, i, "the replica is behind");
     }
     if (!roster.is_on || anyone_is_away())
         return true; /* a move may need the node that is away */
-    *ret_why = "a log's configuration or a replica's name differs from the placement";
     if (!log_is_placed(id, leader))
-        return false;
-    *ret_why = "a log is led by a drained node, or not by the preferred one";
-    return log_is_led_well(id, leader);
+        return explain(ret_why, id, leader, "the voters or the names differ from the placement");
+    return log_is_led_well(id, leader) || explain(ret_why, id, leader, "it leads, and is drained or not preferred");
 }
 
 bool check_all_logs_serve(const char **ret_why)
