@@ -78,22 +78,23 @@ uint64_t disk_vote(struct leat_core *core);
 void members_init(struct leat_core *core, const struct leat_core_boot *boot);
 /* Forgets what a leader knows of a peer's log. */
 void members_forget_match(struct leat_core_peer *peer);
-/* MB6. False: the message is for another replica than this one. A follower's messages name no
- * leader, because the term identifies it. */
+/* MB6. False: the message is about an election of another replica than this one. Any copy takes
+ * frames, and answers under its own name. */
 static inline bool members_is_addressed(const struct leat_core *core,
                                         const struct leat_message *message)
 {
-    return message->to_name == core->name || message->kind == LEAT_MESSAGE_APPEND_ACK ||
-           message->kind == LEAT_MESSAGE_NAK || message->kind == LEAT_MESSAGE_RECONCILE_REQUEST;
+    return message->to_name == core->name ||
+           (message->kind != LEAT_MESSAGE_VOTE_REQUEST &&
+            message->kind != LEAT_MESSAGE_VOTE_REPLY && message->kind != LEAT_MESSAGE_TIMEOUT_NOW);
 }
-/* MB6, at a leader. False: the sender is a member under another name. Admits a guest. */
-void members_admit_guest(struct leat_core *core, const struct leat_message *message);
+/* MB6, at a leader. False: the sender is a voter under another name. Admits a guest. */
+bool members_admit_other(struct leat_core *core, const struct leat_message *message);
 static inline bool members_admit(struct leat_core *core, const struct leat_message *message)
 {
-    if (core->members >> message->from & 1)
-        return message->from_name == core->peers[message->from].name;
-    members_admit_guest(core, message);
-    return true;
+    const struct leat_core_peer *peer = &core->peers[message->from];
+    return ((core->members >> message->from & 1) && message->from_name == peer->name &&
+            !peer->misnamed) ||
+           members_admit_other(core, message);
 }
 void members_set_guests(struct leat_core *core, uint64_t guests);
 void members_expire_guests(struct leat_core *core);

@@ -85,7 +85,7 @@ static void leader_note_loss(struct leat_core *core, struct leat_core_peer *peer
  * a log without traffic. */
 static bool leader_awaits(const struct leat_core *core, const struct leat_core_peer *peer)
 {
-    return !peer->matched || peer->next_pos > peer->memory_pos ||
+    return !peer->matched || peer->misnamed || peer->next_pos > peer->memory_pos ||
            peer->durable_pos < peer->memory_pos || peer->clearing_round != 0 ||
            peer->round_acked < core->round || peer->known_commit_r < core->commit_r ||
            peer->known_commit_d < core->commit_d;
@@ -147,7 +147,7 @@ void leader_nak(struct leat_core *core, const struct leat_message *nak)
     uint64_t begin = max_u64(nak->begin_pos, peer->memory_pos);
     uint64_t end = min_u64(nak->end_pos, peer->next_pos);
     if (core->role != LEAT_LEADER || nak->term != core->term || !peer->matched || begin >= end ||
-        nak->from_name != peer->name) {
+        (nak->from_name != peer->name && !peer->misnamed)) {
         core->counters.stale_messages++;
         return;
     }

@@ -13,6 +13,7 @@
 void members_forget_match(struct leat_core_peer *peer)
 {
     peer->matched = false;
+    peer->misnamed = false;
     peer->amnesiac = false;
     peer->damaged = false;
     peer->reconcile_reply = false;
@@ -87,8 +88,12 @@ void leat_core_set_members(struct leat_core *core, const struct leat_core_member
         core->trio[i] = leat_member_take(&left);
     for (left = dropped; left != 0;) /* their clients go on, and they learn of the commit */
         core->peers[leat_member_take(&left)].spoke_ns = core->now_ns;
-    for (left = both; left != 0;)
-        core->peers[leat_member_take(&left)].paced_ns = 0;
+    for (left = both | dropped; left != 0;) {
+        struct leat_core_peer *peer = &core->peers[leat_member_take(&left)];
+        peer->paced_ns = 0;
+        if (peer->misnamed)
+            members_forget_match(peer);
+    }
     members_set_guests(core, core->guests | dropped);
 }
 
@@ -135,7 +140,7 @@ uint64_t leat_core_caught_up(const struct leat_core *core)
     for (uint64_t left = core->members & core->followers; left != 0;) {
         unsigned i = leat_member_take(&left);
         const struct leat_core_peer *peer = &core->peers[i];
-        if (member_is_heard(core, peer) && !peer->amnesiac && !peer->damaged &&
+        if (member_is_heard(core, peer) && !peer->misnamed && !peer->amnesiac && !peer->damaged &&
             peer->durable_pos >= core->members_end &&
             peer->durable_pos + core->config.window_bytes >= core->commit_d)
             ready |= member_bit(i);
@@ -158,7 +163,7 @@ int leat_core_best_voter(const struct leat_core *core, uint64_t among)
 /* ---- guests ---- */
 
 /* A mirror may be deleted and created again under the same name, so its newest word counts. */
-void members_admit_guest(struct leat_core *core, const struct leat_message *message)
+static void members_admit_guest(struct leat_core *core, const struct leat_message *message)
 {
     struct leat_core_peer *peer = &core->peers[message->from];
     if (!(core->guests >> message->from & 1) || peer->name != message->from_name ||
@@ -167,6 +172,24 @@ void members_admit_guest(struct leat_core *core, const struct leat_message *mess
     peer->name = message->from_name;
     peer->spoke_ns = core->now_ns;
     members_set_guests(core, core->guests | member_bit(message->from));
+}
+
+/* A learner of log 0 reads its new name from log 0 itself, so it gets frames under its former name
+ * too. What it acknowledges under that name never counts. */
+bool members_admit_other(struct leat_core *core, const struct leat_message *message)
+{
+    struct leat_core_peer *peer = &core->peers[message->from];
+    bool misnamed = message->from_name != peer->name;
+    if (!(core->members >> message->from & 1)) {
+        members_admit_guest(core, message);
+        return true;
+    }
+    if (!(core->learners >> message->from & 1))
+        return false;
+    if (misnamed != peer->misnamed || message->memory_pos < peer->memory_pos)
+        members_forget_match(peer);
+    peer->misnamed = misnamed;
+    return true;
 }
 
 void members_expire_guests(struct leat_core *core)

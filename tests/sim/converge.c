@@ -403,7 +403,8 @@ static bool log_converged(uint32_t id, const char **ret_why)
         return true; /* a move may need the node that is away */
     if (!log_is_placed(id, leader))
         return explain(ret_why, id, leader, "the voters or the names differ from the placement");
-    return log_is_led_well(id, leader) || explain(ret_why, id, leader, "it leads, and is drained or not preferred");
+    return log_is_led_well(id, leader) ||
+           explain(ret_why, id, leader, "it leads, and is drained or not preferred");
 }
 
 bool check_all_logs_serve(const char **ret_why)

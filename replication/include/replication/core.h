@@ -189,7 +189,8 @@ struct leat_core_write {
 struct leat_core_peer {
     uint64_t incarnation; /* newest seen; 0 never */
     /* as a leader sees it, for this term and incarnation */
-    bool matched; /* it reconciled: memory_pos and durable_pos are its own words */
+    bool matched;  /* it reconciled: memory_pos and durable_pos are its own words */
+    bool misnamed; /* a learner, whose words came under another name than `name` (MB6) */
     bool amnesiac;
     bool damaged;
     bool notice;     /* owed an APPEND, if only an empty one */
