@@ -208,6 +208,7 @@ static uint64_t links_newest_time(const struct log_table *logs)
 /* Not inlined: it is rare, and would make every pass longer. */
 __attribute__((noinline)) void links_probe(struct log_table *logs, uint64_t wall_ns)
 {
+    peers_note_leader(logs->peers, logs_lack_leader(logs));
     peers_follow_table(logs->peers, &logs->catalogue->access->nodes, false);
     logs_follow_peers(logs);
     balance_tick(logs);

@@ -115,6 +115,8 @@ struct peer_table {
     uint64_t sent_high;    /* of messages to any former peer */
     uint32_t cluster_size; /* nodes that have joined, this one included */
     bool lacks_index;      /* for a node of the table */
+    bool doubts_level;     /* peers_note_leader() */
+    uint64_t led_ns;       /* when log 0 last had a leader here */
     bool is_retired;       /* this node is, as logged */
     uint64_t directory_version;
     struct node_directory directory;
@@ -158,6 +160,9 @@ void peers_open(struct peer_table *peers);
  * then passes `freed` and `added` on to the logs. */
 void peers_follow_table(struct peer_table *peers, const struct node_directory_table *table,
                         bool at_start);
+/* A founder without a node table admits no strangers, until log 0 has lacked a leader for a while.
+ * The cluster may have raised its feature level without this node (MB12). */
+void peers_note_leader(struct peer_table *peers, bool lacks_leader);
 /* A message from an unknown address. Returns its sender's peer index, or -1 to drop it. `is_lost`:
  * log 0 has no leader here, so the node table may be out of date. */
 int peers_take_stranger(struct peer_table *peers, const struct leat_packet *packet,

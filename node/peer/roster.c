@@ -13,6 +13,7 @@
 #define ROSTER_GRACE_NS    2000000000u  /* for a removed node to learn of its removal */
 #define ROSTER_STRANGER_NS 10000000000u /* a silent node that nothing lists is forgotten */
 #define ROSTER_ADDRESS_NS  1000000000u  /* each address of a silent node is tried for so long */
+#define ROSTER_LOST_NS     2000000000u
 #define ROSTER_LIVE_NS     1000000000u
 
 /* ---- looking up ---- */
@@ -265,11 +266,18 @@ void peers_open(struct peer_table *peers)
     roster_count(peers);
 }
 
+void peers_note_leader(struct peer_table *peers, bool lacks_leader)
+{
+    if (!lacks_leader || peers->led_ns == 0)
+        peers->led_ns = peers->env->now_ns;
+    peers->doubts_level |= peers->env->now_ns - peers->led_ns >= ROSTER_LOST_NS;
+}
+
 void peers_follow_table(struct peer_table *peers, const struct node_directory_table *table,
                         bool at_start)
 {
     bool is_new = directory_read(table, &peers->directory_version, &peers->directory);
-    if (peers->directory.feature_level == 0 && roster_is_founder(peers))
+    if (peers->directory.feature_level == 0 && roster_is_founder(peers) && !peers->doubts_level)
         return;
     leat_port_admit_strangers(peers->env->port, true);
     for (unsigned i = 0; i < peers->count; i++) {
