@@ -2,10 +2,12 @@
  *
  * Rules whose breach costs something only when much else goes wrong as well: looked at as rules.
  */
+#include <stdio.h>
 #include <string.h>
 
 #include "check_private.h"
 #include "draw.h"
+#include "files.h"
 #include "state.h"
 
 #define DEAF_PASSES 50u
@@ -247,7 +249,14 @@ void check_rules(unsigned node, const struct replica *before, const struct node_
 void check_vote_spoken(unsigned node, const struct node_log *log, uint32_t term)
 {
     const struct log *kept = &log->env->storage->logs[log->index];
-    if (kept->vote.term == term && (kept->vote.wanted || kept->vote.flying))
+    const struct leat_vote vote = {log->id, log->generation, term, kept->vote.voted_for};
+    char path[LEAT_CONFIG_TEXT_BYTES + 32];
+    snprintf(path, sizeof(path), "%s/w%u/votes", cluster.nodes[node].config.data_dir,
+             log->env->number);
+    /* A record with a new name or floor repeats the vote. */
+    bool repeats = max_u64(log->core.name_seq, log->core.floor_seq) > log->core.vote_done_seq;
+    if (kept->vote.term == term && (kept->vote.wanted || kept->vote.flying) &&
+        !(repeats && files_hold(path, &vote, sizeof(vote))))
         world_fail("R3",
                    "node %u speaks of its vote in term %u of log %u, which is not on its disk",
                    node + 1, term, log->id);
