@@ -76,18 +76,68 @@ static void drive_asked(struct leat_client *client, uint64_t now_ns)
         return;
     }
     client->state = CLIENT_MAPPED;
+    client->reopens = 0;
 }
 
-static void drive_mapped(struct leat_client *client, uint64_t now_ns)
+static bool take_ready(struct leat_client *client, uint64_t now_ns)
 {
     struct client_reply reply;
     if (await_reply(client, LEAT_CONTROL_READY, &reply, now_ns) != LEAT_OK)
-        return;
+        return false;
     if (reply.descriptors[1] >= 0)
         client->fresh.doorbells = (struct client_doorbells){
             .are_open = true, .worker_fd = reply.descriptors[0], .own_fd = reply.descriptors[1]};
     else if (reply.descriptors[0] >= 0)
         close(reply.descriptors[0]);
+    client->expire_ns = reply.head.offset;
+    for (uint32_t i = 0; i < client->log_count; i++)
+        client->logs[i].reopened = false;
+    return true;
+}
+
+/* Any refusal but EAGAIN comes again as the result of the log's appends. */
+static bool take_reopened(struct leat_client *client, uint64_t now_ns)
+{
+    struct client_reply reply;
+    int rc = client_receive(client->socket, LEAT_CONTROL_LOG, &reply, NULL);
+    if (rc == LEAT_EAGAIN && now_ns - client->asked_ns < CLIENT_ATTACH_NS)
+        return false;
+    if (rc != LEAT_OK) {
+        client_hang_up(client, rc == LEAT_EAGAIN ? LEAT_EDEADLINE : rc, now_ns);
+        return false;
+    }
+    for (unsigned i = 0; i < 2; i++) {
+        if (reply.descriptors[i] >= 0)
+            close(reply.descriptors[i]);
+    }
+    client->logs[client->reopens - 1].reopened = reply.head.error != LEAT_EAGAIN;
+    return true;
+}
+
+/* The node may have lost its copy of a log since the last attach. It creates a mirror only for a
+ * client that opens the log, and refuses appends without one. False: no log is left to open. */
+static bool reopen_next(struct leat_client *client, uint64_t now_ns)
+{
+    for (uint32_t i = 0; i < client->log_count; i++) {
+        const struct client_log *log = &client->logs[i];
+        if (log->held == 0 || log->reopened)
+            continue;
+        struct leat_control_request request = client_request(LEAT_CONTROL_LOG, log->log_id);
+        int rc = client_send(client->socket, &request);
+        client->reopens = i + 1;
+        client->asked_ns = now_ns;
+        if (rc != LEAT_OK)
+            client_hang_up(client, rc, now_ns);
+        return true;
+    }
+    return false;
+}
+
+static void drive_mapped(struct leat_client *client, uint64_t now_ns)
+{
+    if (!(client->reopens ? take_reopened(client, now_ns) : take_ready(client, now_ns)) ||
+        reopen_next(client, now_ns))
+        return;
     struct client_rings before = client->rings;
     if (before.shared)
         client_take_completions(client, now_ns); /* what the old node answered stands */
@@ -111,7 +161,6 @@ static void drive_mapped(struct leat_client *client, uint64_t now_ns)
     client->state = CLIENT_UP;
     if (client->identity == CLIENT_ID_FRESH)
         client->identity = CLIENT_ID_GOOD;
-    client->expire_ns = reply.head.offset;
     client->attach_count++;
     client->backoff_ns = 0;
     client->looked_ns = now_ns;

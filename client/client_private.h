@@ -56,7 +56,8 @@
 /*
  *   DOWN -> ASKED      connected, ATTACH sent
  *   ASKED -> MAPPED    both regions mapped, READY sent
- *   MAPPED -> UP       the worker looks into the ring; unended appends are put into it again
+ *   MAPPED -> UP       the worker looks into the ring; the logs of unended appends are opened,
+ *                      and those appends are put into the ring again
  *   any -> DOWN        hung up, refused for now: again after a pause
  *   any -> FAILED      the node let this client go for good
  */
@@ -123,6 +124,7 @@ struct client_log {
     unsigned verbs;     /* enum leat_access_verb: what this user might do when it was asked */
     bool session_ended; /* with this identity */
     bool watched;
+    bool reopened;                          /* MAPPED: the new node has answered a request for it */
     uint32_t readers;                       /* open ones */
     uint64_t wake_attach_count;             /* when the node was asked to wake for it; 0: never */
     uint32_t writer_epoch;                  /* that appends carry */
@@ -156,6 +158,7 @@ struct leat_client {
     uint64_t attach_count;
     struct leat_uuid node;     /* of the last attach */
     uint64_t node_incarnation; /* likewise; 0: not known */
+    uint32_t reopens;          /* MAPPED: place + 1 of the log that is asked for; 0: READY is */
     uint64_t looked_ns;
     uint64_t asked_ns;
     uint64_t retry_ns;

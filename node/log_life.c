@@ -66,9 +66,14 @@ void life_created(struct node_worker *worker, uint64_t genesis_end, int64_t resu
 
 /* ---- deleting ---- */
 
+#define LIFE_RETURN_NS 10000000000u /* for the clients of the node's last incarnation */
+
 static bool life_is_idle_mirror(const struct node_worker *worker, const struct node_log *log)
 {
     uint64_t unused_ns = atomic_load_explicit(&log->group.unused_ns, memory_order_relaxed);
+    uint64_t age_ns = worker->env.now_ns - worker->started_ns;
+    if (age_ns < LIFE_RETURN_NS && age_ns < worker->env.config->placement.mirror_idle_ns)
+        return false;
     return log->core.name == LEAT_NAME_MIRROR && log->core.name_wanted == LEAT_NAME_MIRROR &&
            log->core.role != LEAT_LEADER &&
            log_is_unused(unused_ns, worker->env.now_ns, worker->env.config) &&
