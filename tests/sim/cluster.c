@@ -312,6 +312,19 @@ void cluster_remove(struct sim_node *node)
         world_at(world.now_ns + operator_delay_ns(), destroy_event, node, 0);
 }
 
+void cluster_relist(struct sim_node *node)
+{
+    struct leat_config *config = &node->config;
+    uint32_t count = config->node_count;
+    for (unsigned i = config->nodes[count - 1].id; i < cluster.count; i++) {
+        if (roster_row(i))
+            config->nodes[config->node_count++] =
+                (struct leat_config_node){.id = i + 1, .ipv4 = roster_row(i)->address.ipv4};
+    }
+    if (config->node_count > count)
+        cluster_kill(node);
+}
+
 void cluster_readdress(struct sim_node *node)
 {
     int own = leat_config_node_index(&node->config, node->config.node_id);

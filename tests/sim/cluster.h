@@ -59,6 +59,8 @@ void cluster_remove(struct sim_node *node);
 void cluster_destroy(struct sim_node *node);
 /* It restarts with another address, of which no other node's file knows. */
 void cluster_readdress(struct sim_node *node);
+/* Its file gains the nodes of the table, and it restarts if there were new ones. */
+void cluster_relist(struct sim_node *node);
 
 /* Nothing is expected of it any more. */
 static inline bool cluster_is_out(const struct sim_node *node)

@@ -24,6 +24,7 @@
 static struct {
     unsigned busy;
     unsigned idle_logs_asked;
+    uint64_t healed_ns;
     /* A request whose answer was lost may still take effect, so these are no longer counted on. */
     bool may_leave[SIM_HOSTS_MAX];
     uint64_t listened_ns[SIM_HOSTS_MAX];
@@ -303,9 +304,16 @@ bool reshape_has_mended(const char **ret_why)
     *ret_why = "a lost node is not replaced, or a request not answered";
     if (!draw_reshapes())
         return true;
+    if (all.healed_ns == 0)
+        all.healed_ns = world.now_ns;
     for (unsigned i = 0; i < cluster.count; i++) {
         if (cluster_socket(i) || cluster.nodes[i].away || all.listened_ns[i] == 0)
             all.listened_ns[i] = world.now_ns;
+        /* MB12: a node that has moved cannot tell a leader that it does not know */
+        const struct leat_node_row *row = roster_row(i);
+        if (row && row->address.ipv4 != cluster.nodes[i].ipv4 &&
+            world.now_ns - all.healed_ns > UNFIT_NS)
+            cluster_relist(&cluster.nodes[i]);
     }
     unsigned node = all.busy == 0 ? any_active(is_unfit) : NOBODY;
     if (node == NOBODY)
