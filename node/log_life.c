@@ -33,6 +33,7 @@ int life_create(struct node_worker *worker, struct node_command *command)
         .boot = log->arena.header->boot,
     };
     if (command->founding) {
+        worker->peers.probe_due_ns = 0; /* the peers follow the node table first (MB10) */
         create.name = placement_name(command->placement, worker->env.config->node_id);
         create.founder_count = command->founding->founder_count;
         memcpy(create.founders, command->founding->founders, sizeof(create.founders));

@@ -228,6 +228,19 @@ static void roster_unpin_retired(struct peer_table *peers)
     }
 }
 
+/* MB10: a node that had no table yet may have accepted a wiped disk. Its next HELLO is refused. */
+static void roster_drop_other_disk(struct peer_table *peers, struct node_peer *peer)
+{
+    const struct leat_peer_pin *pin = leat_storage_peer_pin(peers->env->storage, peer->node_id);
+    const struct leat_uuid *disk = peers_known_disk(peers, peer->node_id);
+    if (!pin || !disk || leat_uuid_equal(&pin->node, disk))
+        return;
+    for (unsigned other = 0; other < peer->worker_count; other++) {
+        peer->links[other].known = false;
+    }
+    peers->added |= leat_member_bit(peer->member);
+}
+
 /* False: a node is left without an index for now. */
 static bool roster_add_listed(struct peer_table *peers)
 {
@@ -284,6 +297,8 @@ void peers_follow_table(struct peer_table *peers, const struct node_directory_ta
         struct node_peer *peer = &peers->all[i];
         if (peer->node_id == 0)
             continue;
+        if (is_new)
+            roster_drop_other_disk(peers, peer);
         if (!roster_keeps(peers, peer, at_start))
             roster_free(peers, i);
         else if (!peers_is_live(peers, peer) && peers->env->config->net != LEAT_NET_MEMIF &&
