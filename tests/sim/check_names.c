@@ -95,12 +95,8 @@ static void rename_look(unsigned node, uint32_t log_id, uint32_t name)
 void check_names_said(unsigned node, const struct leat_message *message, uint32_t log_id)
 {
     struct replica *replica = &check_replicas[node][log_id];
-    bool elects =
-        message->kind == LEAT_MESSAGE_VOTE_REQUEST ||
-        (message->kind == LEAT_MESSAGE_VOTE_REPLY && message->flags & LEAT_MESSAGE_GRANTED);
-    if (elects && !is_named(message->from_name))
-        world_fail("MB5", "node %u takes part in an election of log %u with a mirror", node + 1,
-                   log_id);
+    if (message->kind == LEAT_MESSAGE_VOTE_REQUEST && !is_named(message->from_name))
+        world_fail("MB5", "node %u campaigns with its mirror of log %u", node + 1, log_id);
     if (!replica->log || !is_named(message->from_name) ||
         message->from_name != replica->log->core.name)
         return;
@@ -141,4 +137,8 @@ void check_names(unsigned node, const struct replica *before, const struct node_
 {
     rename_look(node, log->id, log->core.name);
     truncation_look(node, before, log);
+    if (before->log == log && !is_named(before->name) && !is_named(log->core.name) &&
+        log->core.voted_for < LEAT_NODES_MAX &&
+        (log->core.term != before->term || before->voted_for == LEAT_CORE_NOBODY))
+        world_fail("MB6", "node %u votes with its mirror of log %u", node + 1, log->id);
 }

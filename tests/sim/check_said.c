@@ -91,6 +91,8 @@ void check_links(unsigned node, const struct node_worker *worker)
         for (uint32_t other = 0; other < worker->env.config->worker_count; other++) {
             uint64_t now = worker->peers.all[i].links[other].incarnation;
             uint64_t *newest = &known[node][worker->env.number][peer][other];
+            if (now == 0) /* a stranger is forgotten when silent */
+                continue;
             if (now < *newest)
                 world_fail("W7", "node %u takes node %u for its incarnation %lu, and knew its %lu",
                            node + 1, worker->peers.all[i].node_id, (unsigned long)now,
