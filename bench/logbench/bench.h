@@ -311,6 +311,8 @@ double cluster_verify(struct bench_cluster *cluster, unsigned index, uint64_t lo
  * `log_bytes`. Bytes a second; 0: it failed. */
 double cluster_scrub(const struct bench_options *options, struct bench_cluster *cluster,
                      unsigned index, uint64_t log_bytes);
+/* What a node has read back of its sealed segments; negative: it does not answer. */
+double cluster_scrubbed_bytes(const struct bench_cluster *cluster, unsigned index);
 /* What `leat status --json` says, the caller's to cJSON_Delete(); NULL: nothing. */
 struct cJSON *cluster_status(const struct bench_cluster *cluster, unsigned index);
 /* Until all nodes have as much of the default log, and know a leader of each; sets `leader`. */

@@ -469,7 +469,7 @@ double cluster_verify(struct bench_cluster *cluster, unsigned index, uint64_t lo
     return status == 0 ? (double)log_bytes / seconds : 0;
 }
 
-static double scrubbed_bytes(const struct bench_cluster *cluster, unsigned index)
+double cluster_scrubbed_bytes(const struct bench_cluster *cluster, unsigned index)
 {
     cJSON *root = cluster_status(cluster, index);
     cJSON *item = cJSON_GetObjectItem(cJSON_GetObjectItem(root, "disk"), "scrubbed_bytes");
@@ -491,7 +491,7 @@ double cluster_scrub(const struct bench_options *options, struct bench_cluster *
     double first = 0, last = 0;
     while (last - first < (double)log_bytes && !bench_interrupted) {
         pause_ms(50);
-        double bytes = scrubbed_bytes(cluster, index);
+        double bytes = cluster_scrubbed_bytes(cluster, index);
         uint64_t now_ns = leat_clock_monotonic_ns();
         if (now_ns - moved_ns > CLUSTER_READY_NS) {
             fprintf(stderr, "logbench: node %u does not scrub\n", index + 1);

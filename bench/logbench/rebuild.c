@@ -12,8 +12,10 @@
 #include "members.h"
 #include "parts.h"
 
-#define REBUILD_LOOK_US 10000u
-#define MIB             1048576.0
+#define REBUILD_LOOK_US        10000u
+#define REBUILD_INDEX_NS       600000000000u
+#define REBUILD_UNSEALED_BYTES (32u << 20) /* two segments */
+#define MIB                    1048576.0
 
 static const uint32_t rebuild_target[] = {1, 2, 4};
 
@@ -28,11 +30,29 @@ struct rebuild {
     double *figures[FIGURES]; /* each has a value for every run */
 };
 
+/* The founders read each sealed segment back once, for its index. A rebuild of old data does not
+ * share the disk with that. */
+static int rebuild_await_indexes(const struct rebuild *rebuild)
+{
+    uint64_t end_ns = leat_clock_monotonic_ns() + REBUILD_INDEX_NS;
+    progress(rebuild->options, "waiting for the indexes");
+    for (unsigned i = 0; i < MEMBERS_FOUNDERS && !bench_interrupted; usleep(REBUILD_LOOK_US)) {
+        i += cluster_scrubbed_bytes(rebuild->cluster, i) + REBUILD_UNSEALED_BYTES >=
+             (double)rebuild->length_bytes;
+        if (leat_clock_monotonic_ns() > end_ns) {
+            fprintf(stderr, "logbench: node %u does not index its segments\n", i + 1);
+            return 1;
+        }
+    }
+    return bench_interrupted;
+}
+
 static int rebuild_prepare(const struct rebuild *rebuild, const struct bench_options *options)
 {
     struct bench_cluster *cluster = rebuild->cluster;
     return members_start(options, cluster) || members_grow(options, cluster, options->nodes) ||
-           members_lead(cluster, 1) || length_fill(options, cluster, rebuild->length_bytes);
+           members_lead(cluster, 1) || length_fill(options, cluster, rebuild->length_bytes) ||
+           rebuild_await_indexes(rebuild);
 }
 
 /* The time runs from the request until the new replica votes and log 0 says so. */
@@ -43,7 +63,7 @@ static int rebuild_at_full_speed(struct rebuild *rebuild)
     options.throttle_mib = 0;
     one_writer.nodes = 1;
     int failed = limits_measure(&one_writer, BENCH_LIMIT_BANDWIDTH, &limits) ||
-                 rebuild_prepare(rebuild, &options) || members_settle(&options, rebuild->cluster);
+                 rebuild_prepare(rebuild, &options);
     progress(&options, "rebuilding at full speed");
     uint64_t begin_ns = leat_clock_monotonic_ns();
     failed = failed || members_move(rebuild->cluster, rebuild_target) ||

@@ -83,13 +83,12 @@ struct node_send {
     struct leat_message header; /* the newest APPEND for that peer */
     struct node_interval range;
     struct node_interval resend;
-    bool reading;      /* a catch-up read from disk is in flight */
-    uint64_t retry_ns; /* not before: the last read failed */
-    uint64_t read_begin;
-    uint64_t read_end;
-    uint32_t read_bytes;
+    bool reading;         /* a catch-up read from disk is in flight */
+    uint64_t retry_ns;    /* not before: the last read failed */
     uint8_t *read_buffer; /* one of the worker's catch-up buffers, while it is used; else NULL */
-    uint64_t again_pos;   /* where the peer ended when it needed it, and how often it did */
+    struct node_interval halves[2]; /* what each half of it holds: one is sent, one read ahead */
+    uint32_t read_half;             /* of the last read, which began at its `begin` */
+    uint64_t again_pos; /* where the peer ended when it needed it, and how often it did */
     uint32_t again_count;
     uint32_t head_count; /* how often the bytes at head_pos went, where the peer ends; 0: never */
     uint64_t head_pos;

@@ -21,7 +21,7 @@
 #include "reports.h"
 
 #define NODE_PLACES        (2u * NODE_LOGS_MAX) /* power of two */
-#define NODE_CATCHUP_BYTES (256u << 10)
+#define NODE_CATCHUP_BYTES (1u << 20)           /* two reads */
 #define NODE_CATCHUPS_MAX  16u  /* peers that are sent bytes from disk at one time, over all logs */
 #define NODE_SEND_BURST    256u /* datagrams per peer and pass */
 #define NODE_LOOK_NS       1000000000u /* a log that leads looks after its sessions as often */

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A leader's half of replication: ranges of the log to datagrams. The arena is the retransmit
- * buffer; a peer that lacks older bytes gets them from the segments, a block-aligned read at a
- * time. A burst per peer and pass bounds what one laggard costs the others. Worker's thread.
+ * buffer; a peer that lacks older bytes gets them from the segments. One block-aligned read is sent
+ * while the next is in flight. A burst per peer and pass bounds what one laggard costs the others.
+ * Worker's thread.
  */
 #include "log.h"
 
@@ -11,6 +12,7 @@
 #include "base/assert.h"
 #include "logs.h"
 
+#define SEND_READ_BYTES     (NODE_CATCHUP_BYTES / 2)
 #define SEND_READ_RETRY_NS  500000000u
 #define SEND_PROOF_RETRY_NS 5000000u
 #define SEND_DOUBT_READS    8u
@@ -95,11 +97,13 @@ static bool send_is_empty(const struct node_send *send)
 /* A buffer whose read is in flight is given back when that is done. */
 static void send_release(struct node_log *log, struct node_send *send)
 {
-    if (send->reading || !send->read_buffer)
+    if (!send->read_buffer)
+        return;
+    send->halves[0].end = send->halves[1].end = 0;
+    if (send->reading)
         return;
     worker_catchup_give(log->table, send->read_buffer);
     send->read_buffer = NULL;
-    send->read_begin = send->read_end = 0;
 }
 
 void log_send_forget(struct node_log *log, unsigned member)
@@ -163,12 +167,18 @@ static void send_doubt(struct node_log *log, unsigned member, uint64_t block)
         leat_storage_suspect(log->env->storage, log->index, peer_pos);
 }
 
-static void send_read_issue(struct node_log *log, unsigned member, uint64_t begin)
+/* Reads no further than the range goes, because an empty range gives its buffer back. */
+static void send_read_issue(struct node_log *log, unsigned member, unsigned half, uint64_t begin,
+                            uint64_t end)
 {
     struct node_send *send = &log->sends[member];
     uint64_t block = begin & ~(uint64_t)(LEAT_BLOCK_BYTES - 1);
     uint64_t segment_end = leat_segment_base(&log->shape, begin) + log->shape.segment_bytes;
-    uint64_t length = NODE_CATCHUP_BYTES;
+    uint64_t length = (end - block + LEAT_BLOCK_BYTES - 1) & ~(uint64_t)(LEAT_BLOCK_BYTES - 1);
+    if (send->reading || log->env->now_ns < send->retry_ns)
+        return;
+    if (length > SEND_READ_BYTES)
+        length = SEND_READ_BYTES;
     if (leat_storage_prove(log->env->storage, log->index, begin) != LEAT_OK) {
         send->retry_ns = log->env->now_ns + SEND_PROOF_RETRY_NS;
         return;
@@ -179,13 +189,12 @@ static void send_read_issue(struct node_log *log, unsigned member, uint64_t begi
         send->read_buffer = worker_catchup_take(log->table);
     if (!send->read_buffer)
         return; /* others are being caught up: their turn ends */
-    if (leat_storage_read(log->env->storage, log->index, block, (uint32_t)length, send->read_buffer,
-                          send) != LEAT_OK)
+    send->halves[half] = (struct node_interval){block, 0};
+    if (leat_storage_read(log->env->storage, log->index, block, (uint32_t)length,
+                          send->read_buffer + (size_t)half * SEND_READ_BYTES, send) != LEAT_OK)
         return;
     send->reading = true;
-    send->read_begin = block;
-    send->read_bytes = (uint32_t)length;
-    send->read_end = 0;
+    send->read_half = half;
     log->counters.catchup_reads++;
     send_doubt(log, member, block);
 }
@@ -194,6 +203,7 @@ void log_send_read_done(struct node_log *log, unsigned member,
                         const struct leat_storage_event *event)
 {
     struct node_send *send = &log->sends[member];
+    struct node_interval *read = &send->halves[send->read_half];
     int64_t result = event->result;
     LEAT_ASSERT(send->reading);
     send->reading = false;
@@ -203,25 +213,44 @@ void log_send_read_done(struct node_log *log, unsigned member,
         static _Thread_local struct logger_rate rate;
         logger_limited(log->env->out, &rate, log->env->now_ns, LEAT_LOG_ERROR,
                        "log %u: cannot read position %lu for node %u's catch-up: %s", log->id,
-                       (unsigned long)send->read_begin, peers_node_id(log->peers, (uint8_t)member),
+                       (unsigned long)read->begin, peers_node_id(log->peers, (uint8_t)member),
                        leat_error_text((int)result));
         send->retry_ns = log->env->now_ns + SEND_READ_RETRY_NS;
         log->counters.catchup_errors++;
     }
     if (result > 0)
-        send->read_end = send->read_begin + (uint64_t)result;
+        read->end = read->begin + (uint64_t)result;
     /* bytes that were not durable yet were read as zeros: they are in the arena still */
     uint64_t durable = event->sequence & ~(uint64_t)(LEAT_BLOCK_BYTES - 1);
-    if (send->read_end > durable)
-        send->read_end = durable;
+    if (read->end > durable)
+        read->end = durable;
     if (send_is_empty(send))
         send_release(log, send);
 }
 
-static bool send_from_buffer(const struct node_send *send, uint64_t position)
+static bool send_half_holds(const struct node_send *send, unsigned half, uint64_t position)
 {
-    return send->read_buffer && !send->reading && position >= send->read_begin &&
-           position < send->read_end;
+    return position >= send->halves[half].begin && position < send->halves[half].end;
+}
+
+/* The bytes at the beginning of a range that the arena no longer has; lowers *end to where they
+ * end. NULL: they have to be read first. */
+static const uint8_t *send_from_disk(struct node_log *log, unsigned member, uint64_t begin,
+                                     uint64_t *end)
+{
+    struct node_send *send = &log->sends[member];
+    unsigned half = send_half_holds(send, 1, begin);
+    if (!send_half_holds(send, half, begin)) {
+        send_read_issue(log, member, 0, begin, *end);
+        return NULL;
+    }
+    const struct node_interval held = send->halves[half];
+    if (held.end < *end) {
+        if (held.end < node_arena_low(&log->arena) && !send_half_holds(send, !half, held.end))
+            send_read_issue(log, member, !half, held.end, *end);
+        *end = held.end;
+    }
+    return send->read_buffer + (size_t)half * SEND_READ_BYTES + (begin - held.begin);
 }
 
 /* Bytes of the log in a datagram. */
@@ -266,13 +295,9 @@ static unsigned send_range(struct node_log *log, unsigned member, struct node_in
         uint32_t arena = log->index;
         uint64_t next;
         if (range->begin < node_arena_low(&log->arena)) {
-            if (!send_from_buffer(send, range->begin)) {
-                if (!send->reading && log->env->now_ns >= send->retry_ns)
-                    send_read_issue(log, member, range->begin);
+            bytes = send_from_disk(log, member, range->begin, &end);
+            if (!bytes)
                 break;
-            }
-            bytes = send->read_buffer + (range->begin - send->read_begin);
-            end = end < send->read_end ? end : send->read_end;
             arena = LEAT_PORT_NO_ARENA;
         }
         uint64_t piece_end = send_piece_end(log, room, range->begin, end, &next);
