@@ -277,7 +277,7 @@ expect "batch of pieces" 2 "$leat" append --raw --batch
 
 # Logs, by name and number.
 expect "log ls" 0 "$leat" log ls
-contains "log ls" '^    2  other .*8MiB 10min$' "$dir/out"
+contains "log ls" '^    2  other .*8MiB 10min  *-$' "$dir/out"
 expect "log ls --names" 0 "$leat" log ls --names
 printf 'leat\ndefault\nother\n' >"$dir/expected"
 same "names" "$dir/expected" "$dir/out"
