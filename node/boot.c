@@ -200,6 +200,8 @@ static int boot_storage(struct node_worker *worker, char *error, unsigned error_
         .progress = boot_progress,
         .progress_context = worker,
     };
+    for (uint32_t i = 0; i < config->node_count && i < LEAT_MEMBERS_MAX; i++)
+        storage.member_ids[storage.member_count++] = config->nodes[i].id;
     int rc = leat_storage_open(&storage, &worker->env.storage, error, error_bytes);
     if (rc != LEAT_OK)
         return rc;

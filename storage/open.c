@@ -70,6 +70,20 @@ int identity_read(const char *directory, struct leat_identity *ret_identity, cha
     return LEAT_OK;
 }
 
+/* A node that joins has a higher id than every founder (MB10). Any lower id must be a founder's. */
+static bool open_knows_nodes(const struct leat_storage_config *config,
+                             const struct leat_identity *identity)
+{
+    for (uint32_t i = 0; i < config->member_count; i++) {
+        uint32_t at = 0;
+        while (at < identity->member_count && identity->member_ids[at] < config->member_ids[i])
+            at++;
+        if (at < identity->member_count && identity->member_ids[at] != config->member_ids[i])
+            return false;
+    }
+    return true;
+}
+
 static int open_check_identity(const struct leat_storage *storage, struct refusal refusal)
 {
     const struct leat_storage_config *config = &storage->config;
@@ -86,10 +100,7 @@ static int open_check_identity(const struct leat_storage *storage, struct refusa
         return leat_refuse(refusal.error, refusal.bytes, LEAT_ENODE,
                            "%s belongs to node %u, not %u: check the configuration",
                            config->directory, identity->node_id, config->node_id);
-    if (config->member_count != 0 &&
-        (config->member_count != identity->member_count ||
-         memcmp(config->member_ids, identity->member_ids,
-                config->member_count * sizeof(config->member_ids[0])) != 0))
+    if (!open_knows_nodes(config, identity))
         return leat_refuse(
             refusal.error, refusal.bytes, LEAT_ECONFIG,
             "%s was formatted for other members than the configuration's nodes: check the "

@@ -76,7 +76,7 @@ struct leat_storage_config {
     struct leat_uuid cluster;              /* zero: not checked */
     uint32_t node_id;                      /* 0: not checked */
     uint32_t member_count;                 /* 0: not checked */
-    uint32_t member_ids[LEAT_MEMBERS_MAX]; /* sorted */
+    uint32_t member_ids[LEAT_MEMBERS_MAX]; /* the lowest of the configuration's nodes */
     bool has_peers; /* other nodes may have copies, even if the cluster was founded by one */
     uint32_t worker;
     uint32_t worker_count;
