@@ -169,10 +169,11 @@ int votes_read(struct leat_storage *storage, char *error, unsigned error_bytes)
 
 /* ---- rounds ---- */
 
-/* Those of deleted logs are not. */
+/* A log that a crash may bring back keeps its vote: without it, it would be a founder (MB7). */
 static bool votes_are_kept(const struct log *log)
 {
     return log->state == LOG_LIVE || log->state == LOG_NAMING || log->state == LOG_PLACING ||
+           log->state == LOG_ENDING || log->state == LOG_UNNAMING || log->state == LOG_REMOVING ||
            (log->state == LOG_MAKING && log->vote.name_round != 0);
 }
 
