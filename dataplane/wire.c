@@ -85,7 +85,7 @@ static bool wire_log_is_valid(const struct leat_message *message, uint32_t paylo
 
 static bool wire_hello_is_valid(const struct leat_wire_hello *hello, uint32_t payload_bytes)
 {
-    return (hello->flags & ~1u) == 0 && hello->reserved == 0 && payload_bytes == 0;
+    return (hello->flags & ~1u) == 0 && payload_bytes == 0;
 }
 
 static bool wire_heartbeat_is_valid(const struct leat_wire_heartbeat *heartbeat,

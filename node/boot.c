@@ -23,7 +23,8 @@ static int boot_check_founders(const struct node_worker *worker, const struct no
     bool listed = config->node_count >= identity->member_count;
     for (uint32_t i = 0; i < identity->member_count && listed; i++)
         listed = config->nodes[i].id == identity->member_ids[i];
-    if (listed || catalogue_has_nodes(worker->catalogue.committed) || log_boot_knows_changes(first))
+    if (listed || worker->env.recovery || catalogue_has_nodes(worker->catalogue.committed) ||
+        log_boot_knows_changes(first))
         return LEAT_OK;
     for (uint32_t i = 0; i < identity->member_count; i++) {
         if (identity->member_ids[i] != config->node_id)

@@ -405,6 +405,10 @@ static void *lifecycle_thread(void *context)
                 break;
             life->left = true;
         }
+        if (!recovery_is_applied(life->workers[0]->env.recovery, &life->catalogue)) {
+            node_pause(life->pause, true); /* its placements are from before the recovery */
+            continue;
+        }
         life_tell_leader(life);
         life->has_waiters = life_has_waiters(life);
         if (life->left || life->has_waiters || leat_clock_monotonic_ns() >= life->next_ns)

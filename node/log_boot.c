@@ -107,6 +107,25 @@ static uint32_t log_genesis_crc(const struct node_log *log)
                        head->member_count * sizeof(log->genesis.members[0]));
 }
 
+/* MB13: the operator has accepted whatever this copy may have lost before the recovery. */
+static void boot_accept_recovery(struct node_log *log, struct leat_core_boot *boot)
+{
+    const struct recovery_log *recovery = log_recovery(log, boot->name);
+    if (!recovery || boot->vote_term >= recovery->term ||
+        boot->runs[boot->run_count - 1].term >= recovery->term)
+        return;
+    if (boot->vote_term + 1 < recovery->term)
+        boot->voted_for = LEAT_CORE_NOBODY;
+    boot->vote_term = recovery->term - 1;
+    if (boot->damaged)
+        leat_storage_drop_claim(log->env->storage, log->index);
+    if (boot->uncertain)
+        leat_storage_drop_uncertainty(log->env->storage, log->index);
+    if (boot->amnesiac)
+        leat_storage_set_amnesiac(log->env->storage, log->index, false);
+    boot->damaged = boot->uncertain = boot->amnesiac = false;
+}
+
 static void boot_core(struct node_log *log, const struct boot_walk *walk,
                       const struct leat_storage_log_info *info,
                       const struct leat_recovered *recovered, bool amnesiac)
@@ -149,6 +168,7 @@ static void boot_core(struct node_log *log, const struct boot_walk *walk,
         .floor_term = info->replica.floor_term,
         .floor_pos = info->replica.floor_pos,
     };
+    boot_accept_recovery(log, &boot);
     leat_core_init(&log->core, &core_config, &boot);
     log_set_members(log);
     /* a mirror's clients get time to return; a replica that loses its name unused goes at once */
@@ -315,6 +335,11 @@ static int boot_log(struct node_worker *worker, struct node_log *log, const stru
     bool valid;
 
     leat_storage_log_info(worker->env.storage, log->index, info);
+    if (worker->env.recovery_is_new) { /* durable with the new incarnation */
+        info->replica = (struct leat_vote_replica){
+            .name = recovery_name(worker->env.recovery, info->log_id, worker->env.config->node_id)};
+        leat_storage_set_replica(worker->env.storage, log->index, &info->replica);
+    }
     log->id = info->log_id;
     log->generation = info->generation;
     log->genesis.uuid = info->log;

@@ -6,7 +6,8 @@ node_folders = {
   'config': ['config.c', 'config_addresses.c', 'config_check.c', 'config_error.c', 'config_file.c', 'config_values.c', 'config_yaml.c',
              'directories.c', 'open_files.c'],
   'common': ['held.c', 'logger.c', 'pause.c', 'shared.c'],
-  'catalogue': ['access.c', 'catalogue.c', 'catalogue_state.c', 'changes.c', 'directory.c', 'placement.c', 'planner.c'],
+  'catalogue': ['access.c', 'catalogue.c', 'catalogue_state.c', 'changes.c', 'directory.c', 'placement.c', 'planner.c',
+                'forced.c', 'forced_plan.c'],
   'peer': ['hello.c', 'marks.c', 'path.c', 'peers.c', 'probe.c', 'replay.c', 'roster.c'],
   'log': ['absence.c', 'arena.c', 'assemble.c', 'balance.c', 'cut.c', 'heartbeats.c', 'history.c', 'links.c', 'log.c',
           'log_access.c', 'log_batch.c', 'log_client.c', 'members.c', 'reconfigure.c', 'repair.c', 'retention.c', 'send.c', 'slow_disk.c',
@@ -16,7 +17,7 @@ node_folders = {
   'control': ['control.c', 'control_events.c', 'control_limit.c', 'control_serve.c', 'control_socket.c', 'left.c',
               'rings.c', 'status_cluster.c', 'status_json.c'],
   '.': ['apply.c', 'boot.c', 'commands.c', 'format.c', 'lifecycle.c', 'lifecycle_place.c', 'log_boot.c', 'log_life.c',
-        'mirrors.c', 'node.c', 'pass.c', 'receive.c', 'removed.c',
+        'mirrors.c', 'node.c', 'pass.c', 'preflight.c', 'receive.c', 'recover.c', 'removed.c',
         'report.c', 'sleep.c', 'status.c', 'status_view.c', 'trace.c'],
 }
 inc_node = include_directories('include')

@@ -26,6 +26,7 @@
 #include "lifecycle.h"
 #include "open_files.h"
 #include "pause.h"
+#include "recover.h"
 #include "report.h"
 #include "sleep.h"
 #include "worker.h"
@@ -66,6 +67,8 @@ struct node {
     struct node_lifecycle *lifecycle;
     struct node_logger out;
     struct leat_uuid instance;
+    struct recovery_order *recovery; /* NULL: none was ever forced */
+    bool recovery_is_new;
     atomic_int phase;         /* raised by worker 0 */
     atomic_int fatal;         /* a negative enum leat_error, of any worker: all stop at once (V4) */
     atomic_bool stop_wanted;  /* by the supervisor: a signal came */
@@ -474,6 +477,8 @@ static int node_make_lane(struct node *node, uint32_t number)
     worker->env.config = node->config;
     worker->env.out = &node->out;
     worker->env.instance = node->instance;
+    worker->env.recovery = node->recovery;
+    worker->env.recovery_is_new = node->recovery_is_new;
     worker->env.incarnation = number == 0 ? 0 : node->lanes[0].worker->env.incarnation;
     worker->catalogue.access = number == 0 ? NULL : node->lanes[0].worker->catalogue.access;
     worker->env.lineage = number == 0 ? NULL : node->lanes[0].worker->env.lineage;
@@ -509,41 +514,28 @@ static int node_start_dataplane(struct node *node)
     return rc;
 }
 
-/* Each core that a worker is to have, tried by this thread, which goes back to where it was. */
-static int node_try_lcores(struct node *node)
+static int node_load_recovery(struct node *node)
 {
-    cpu_set_t before, set;
-    int rc = LEAT_OK;
-    if (sched_getaffinity(0, sizeof(before), &before) != 0)
-        return LEAT_OK; /* more cores than a set holds: pinning tells */
-    for (uint32_t i = 0; i < node->config->worker_count && rc == LEAT_OK; i++) {
-        int lcore = report_lcore(node->config, i);
-        CPU_ZERO(&set);
-        if (lcore >= 0)
-            CPU_SET((unsigned)lcore, &set);
-        if (lcore < 0 || sched_setaffinity(0, sizeof(set), &set) == 0)
-            continue;
-        logger_line(&node->out, LEAT_LOG_ERROR,
-                    "worker %u: lcore %d cannot be used: %s; change worker.lcore or worker.lcores",
-                    i, lcore, strerror(errno));
-        rc = LEAT_ESYSTEM;
-    }
-    sched_setaffinity(0, sizeof(before), &before);
+    char error[512];
+    int rc =
+        recover_load(node->config, &node->recovery, &node->recovery_is_new, error, sizeof(error));
+    if (rc != LEAT_OK)
+        logger_line(&node->out, LEAT_LOG_ERROR, "%s", error);
     return rc;
 }
 
-/* What would end the start later on, when the directory's clean stop is used up. */
-static int node_look_around(struct node *node)
+static int node_consume_recovery(struct node *node)
 {
     char error[512];
-    int rc = node_control_look(node->config, error, sizeof(error));
-    if (rc == LEAT_EINUSE && leat_storage_is_locked(node->config->data_dir))
-        return LEAT_OK; /* this node itself runs: the directory's lock names its process */
-    if (rc == LEAT_OK)
-        rc = node_arena_place(node->config->arena_dir, error, sizeof(error));
+    int rc = recover_consume(node->config, error, sizeof(error));
     if (rc != LEAT_OK)
         logger_line(&node->out, LEAT_LOG_ERROR, "%s", error);
-    return rc == LEAT_OK ? node_try_lcores(node) : rc;
+    else
+        logger_line(&node->out, LEAT_LOG_WARNING,
+                    "forced recovery by plan %08x: %u lost nodes are banned; acknowledged records "
+                    "may be lost",
+                    recovery_id(node->recovery), node->recovery->lost_count);
+    return rc;
 }
 
 static int node_open(struct node *node, const struct leat_config *config)
@@ -561,7 +553,9 @@ static int node_open(struct node *node, const struct leat_config *config)
     signal(SIGXFSZ, SIG_IGN); /* a write past a limit shall fail, and fence */
     node_signals(&set);
     pthread_sigmask(SIG_BLOCK, &set, NULL);
-    rc = node_look_around(node);
+    rc = node_look_around(config, &node->out);
+    if (rc == LEAT_OK)
+        rc = node_load_recovery(node);
     if (rc == LEAT_OK)
         rc = leat_uuid_random(&node->instance);
     if (rc == LEAT_OK)
@@ -582,6 +576,8 @@ int leat_node_run(const struct leat_config *config)
         return rc;
     for (uint32_t i = 0; i < config->worker_count && rc == LEAT_OK; i++)
         rc = node_make_lane(node, i);
+    if (rc == LEAT_OK && node->recovery_is_new)
+        rc = node_consume_recovery(node);
     if (rc == LEAT_OK)
         rc = node_serve(node);
     if (atomic_load(&node->fatal)) /* nothing is taken down: the caller ends the process at once */
@@ -595,6 +591,7 @@ int leat_node_run(const struct leat_config *config)
         node_pause_close(&node->background[i]);
     leat_dataplane_stop();
     logger_close(&node->out);
+    free(node->recovery);
     free(node);
     return rc;
 }

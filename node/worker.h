@@ -140,6 +140,9 @@ void life_read_done(struct node_worker *worker, const struct leat_storage_event 
 void life_deleted(struct node_worker *worker, uint32_t index);
 void life_tick(struct node_worker *worker);
 
+/* preflight.c */
+int node_look_around(const struct leat_config *config, struct node_logger *out);
+
 /* boot.c */
 /* Zeroed. Only what is used takes memory. worker_shut() frees it. NULL: no memory. */
 struct node_worker *worker_new(void);

@@ -39,9 +39,18 @@ static bool log_is_up_to_date(uint32_t term, uint64_t end, uint32_t own_term, ui
     return term > own_term || (term == own_term && end >= own_end);
 }
 
+/* MB13: the recovery has chosen a copy by more than W1 compares, and this one has not followed yet.
+ */
+static bool election_is_forced(const struct leat_core *core)
+{
+    return runs_last(core).term < core->chosen_term;
+}
+
 /* MB5: a non-voter may hold the only copy of a frame, and then no voter can win. MB8. */
 static bool election_is_eligible(const struct leat_core *core)
 {
+    if (election_is_forced(core) && core->chosen != core->config.self)
+        return false;
     return core->name != LEAT_NAME_MIRROR &&
            (core->is_voter || core->memory_pos > core->commit_d) &&
            log_is_up_to_date(runs_last(core).term, core->memory_pos, core->floor_term,
@@ -236,9 +245,11 @@ static bool election_is_sticky(const struct leat_core *core, const struct leat_m
 static bool election_log_is_up_to_date(const struct leat_core *core,
                                        const struct leat_message *request)
 {
-    return !core->diverged &&
-           log_is_up_to_date(request->last_term, request->memory_pos, runs_last(core).term,
-                             core->memory_pos) &&
+    bool is_newer = election_is_forced(core)
+                        ? request->from == core->chosen || request->last_term >= core->chosen_term
+                        : log_is_up_to_date(request->last_term, request->memory_pos,
+                                            runs_last(core).term, core->memory_pos);
+    return !core->diverged && is_newer &&
            log_is_up_to_date(request->last_term, request->memory_pos, core->floor_term,
                              core->floor_pos) &&
            (!core->damaged || log_is_up_to_date(request->last_term, request->memory_pos,

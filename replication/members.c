@@ -78,6 +78,8 @@ void leat_core_set_members(struct leat_core *core, const struct leat_core_member
     core->learners = members->learners;
     core->whole = knows_voters && both != 0 ? both : UINT64_MAX;
     core->members_end = members->end_pos;
+    core->chosen = members->chosen;
+    core->chosen_term = members->chosen_term;
     core->reconfigured = members->reconfigured;
     core->knows_members = knows_voters && mask_count(members->learners) == members->learner_count;
     core->is_voter = both >> core->config.self & 1;

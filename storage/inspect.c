@@ -472,6 +472,30 @@ int leat_verify(const char *directory, const struct leat_verification *verificat
     return rc;
 }
 
+int leat_replicas_survey(const char *directory, struct leat_survey *survey, char *error,
+                         unsigned error_bytes)
+{
+    const struct leat_storage_arena none = {.bytes = NULL};
+    int rc = identity_read(directory, &survey->identity, error, error_bytes);
+    for (uint32_t worker = 0; rc == LEAT_OK && worker < survey->identity.worker_count; worker++) {
+        struct leat_storage *storage = NULL;
+        rc = inspect_open(directory, worker, NULL, &storage, error, error_bytes);
+        for (uint32_t i = 0; rc == LEAT_OK && i < storage->log_count; i++) {
+            struct leat_storage_log_info info;
+            struct leat_recovered recovered;
+            leat_storage_log_info(storage, i, &info);
+            rc = leat_storage_recover(storage, i, &none, survey->visit, survey->context, &recovered,
+                                      error, error_bytes);
+            if (rc == LEAT_OK)
+                survey->found(survey->context, &info, &recovered);
+        }
+        if (rc == LEAT_OK)
+            survey->incarnation = storage->incarnation;
+        leat_storage_close(storage);
+    }
+    return rc;
+}
+
 /* ---- one replica ---- */
 
 static int replica_open(const char *directory, uint32_t log_id, struct leat_storage **ret_storage,

@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 #include "access.h"
-#include "placement.h"
+#include "forced.h"
 
 #define NODE_ADMIN_RECENT 256u
 

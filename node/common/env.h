@@ -23,6 +23,8 @@
 #define NODE_CLIENTS_MAX 256u     /* as many as control connections; of any home */
 #define NODE_MEMORY_NS   1000000u /* who waited for memory may again */
 
+struct recovery_order;
+
 struct node_env {
     const struct leat_config *config;
     uint64_t now_ns;
@@ -48,8 +50,10 @@ struct node_env {
     struct leat_uuid cluster;
     struct leat_uuid node;
     uint64_t incarnation;
-    struct leat_node_lineage *lineage; /* worker 0's; constant once all workers have booted */
-    uint64_t arena_budget_bytes;       /* of all logs of the node */
+    struct leat_node_lineage *lineage;     /* worker 0's; constant once all workers have booted */
+    uint64_t arena_budget_bytes;           /* of all logs of the node */
+    const struct recovery_order *recovery; /* of the newest forced recovery; NULL: there was none */
+    bool recovery_is_new;                  /* this is the first start since */
     uint64_t drops[LEAT_WIRE_DROP_COUNT];
 };
 

@@ -31,7 +31,7 @@
 #include "base/trace.h"
 #include "env.h"
 #include "history.h"
-#include "placement.h"
+#include "forced.h"
 #include "replication/core.h"
 #include "replication/leases.h"
 #include "replication/sessions.h"
@@ -160,7 +160,8 @@ struct replicated_state {
 
 /* Who replicates the log, and who should. */
 struct log_group {
-    bool changes; /* a leader has something to do in reconfigure.c */
+    bool changes;   /* a leader has something to do in reconfigure.c */
+    bool is_forced; /* the core uses a recovery's configuration, which is not in the log yet */
     uint64_t
         config_end; /* of the frame that `config` is from, or a position above that is committed */
     struct leat_log_config config; /* the newest in the log (MB1) */
@@ -442,6 +443,8 @@ void log_note_frame(struct node_log *log, uint64_t position, const struct leat_f
 
 /* members.c */
 struct leat_log_config log_config_of_base(const struct leat_base *base);
+/* What a forced recovery ordered for the replica of that name; NULL: nothing. */
+const struct recovery_log *log_recovery(const struct node_log *log, uint32_t name);
 /* Makes it the newest configuration. */
 void log_use_config(struct node_log *log, const struct leat_log_config *config, uint64_t end_pos);
 void log_note_config(struct node_log *log, uint64_t position, const struct leat_frame *frame,
@@ -454,7 +457,6 @@ void log_place(struct node_log *log, const struct log_placement *placement);
 /* reconfigure.c; leader only */
 void log_reconfigure(struct node_log *log);
 void log_report_settled(struct node_log *log);
-void log_append_config(struct node_log *log, const struct leat_log_config *config);
 
 /* cut.c. The result says what the caller must do for the log's clients. */
 enum log_cut_result {

@@ -19,11 +19,32 @@ struct leat_log_config log_config_of_base(const struct leat_base *base)
     return config;
 }
 
+static void log_note_changes(struct node_log *log)
+{
+    struct log_group *group = &log->group;
+    group->changes = group->config.old_voters != 0 || group->placement.moving || group->is_forced;
+}
+
+const struct recovery_log *log_recovery(const struct node_log *log, uint32_t name)
+{
+    const struct recovery_order *order = log->env->recovery;
+    return order && name == order->version ? recovery_find(order, log->id) : NULL;
+}
+
 void log_set_members(struct node_log *log)
 {
-    const struct leat_log_config *config = &log->group.config;
+    const struct recovery_log *recovery = log_recovery(log, log->core.name);
+    /* MB13: the forced configuration holds until the log has its frame */
+    log->group.is_forced = recovery && log->group.config.version < recovery->config.version;
+    const struct leat_log_config *config =
+        log->group.is_forced ? &recovery->config : &log->group.config;
     struct leat_core_members members = {.reconfigured = config->epoch > 1,
                                         .end_pos = log->group.config_end};
+    if (log->group.is_forced) {
+        int chosen = peers_member_of(log->peers, recovery->chosen_id);
+        members.chosen = chosen < 0 ? LEAT_CORE_NOBODY : (uint8_t)chosen;
+        members.chosen_term = recovery->term;
+    }
     for (unsigned i = 0; i < config->count; i++) {
         int member = peers_member_of(log->peers, config->replicas[i].node_id);
         bool votes = config->voters >> i & 1, voted = config->old_voters >> i & 1;
@@ -40,7 +61,7 @@ void log_set_members(struct node_log *log)
         members.names[member] = config->replicas[i].name;
     }
     leat_core_set_members(&log->core, &members);
-    log->group.changes = config->old_voters != 0 || log->group.placement.moving;
+    log_note_changes(log);
 }
 
 void log_use_config(struct node_log *log, const struct leat_log_config *config, uint64_t end_pos)
@@ -63,7 +84,7 @@ void log_note_config(struct node_log *log, uint64_t position, const struct leat_
 void log_place(struct node_log *log, const struct log_placement *placement)
 {
     log->group.placement = *placement;
-    log->group.changes = log->group.config.old_voters != 0 || placement->moving;
+    log_note_changes(log);
     if (placement->leader_id != 0)
         leat_core_rename(&log->core, placement_name(placement, log->env->config->node_id));
 }

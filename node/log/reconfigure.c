@@ -57,7 +57,7 @@ static void ids_text(const struct leat_log_config *config, unsigned mask, char *
     }
 }
 
-void log_append_config(struct node_log *log, const struct leat_log_config *config)
+static void log_append_config(struct node_log *log, const struct leat_log_config *config)
 {
     char voters[96], old_voters[96], learners[96];
     if (log_append(log, LEAT_FRAME_CONFIG, 0, 0, config, sizeof(*config)) != LEAT_OK)
@@ -119,6 +119,10 @@ void log_reconfigure(struct node_log *log)
     log_report_settled(log);
     if (!leat_core_may_reconfigure(&log->core) || log->env->draining) /* MB3 */
         return;
+    if (log->group.is_forced) {
+        log_append_config(log, &log_recovery(log, log->core.name)->config);
+        return;
+    }
     if (config->old_voters != 0) {
         reconfigure_leave_joint(log);
         return;

@@ -20,10 +20,12 @@ void peers_send_hello(struct peer_table *peers, const struct hello_logs *own, un
         .flags = ask ? NODE_HELLO_ANSWER : 0,
         .budget_mib = (uint32_t)(peers->env->arena_budget_bytes >> 20),
         .mark_held = marks_held(peers, peers->all[peer].node_id, other),
+        .recovery = recovery_id(peers->env->recovery),
         .durable_high = {own->durable_high[0], own->durable_high[1]},
         .genesis_crc = {own->genesis_crc[0], own->genesis_crc[1]},
     };
     peers_header(peers, peer, LEAT_WIRE_HELLO, &header);
+    header.version = hello.recovery != 0 ? LEAT_WIRE_VERSION_MAX : LEAT_WIRE_VERSION;
     peers_send_link(peers, peer, other, &header, &hello, sizeof(hello), NULL, 0);
     peers->all[peer].links[other].hello_sent_ns = peers->env->now_ns;
 }
@@ -88,6 +90,13 @@ static bool peers_disk_is_known(struct peer_table *peers, const struct hello_log
         peers_refuse(peers, node_id, link, LEAT_WIRE_DROP_IDENTITY,
                      "it was formatted with other members or log settings: format it with this "
                      "node's settings");
+        return false;
+    }
+    if (recovery_has_survivor(peers->env->recovery, node_id) &&
+        hello->recovery != recovery_id(peers->env->recovery)) {
+        peers_refuse(peers, node_id, link, LEAT_WIRE_DROP_IDENTITY,
+                     "it has not stored this node's recovery plan: run 'leat recover' there with "
+                     "the same reports");
         return false;
     }
     if (disk && !leat_uuid_equal(disk, &hello->node)) {

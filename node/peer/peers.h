@@ -19,6 +19,7 @@
 
 #include "directory.h"
 #include "env.h"
+#include "forced.h"
 #include "replay.h"
 #include "replication/cluster_clock.h"
 #include "replication/core.h"

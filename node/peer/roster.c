@@ -38,7 +38,8 @@ const struct leat_node_row *peers_row(const struct peer_table *peers, uint32_t n
 
 static bool roster_is_retired(const struct peer_table *peers, uint32_t node_id)
 {
-    return node_id <= peers->directory.last_node_id && !peers_row(peers, node_id);
+    return recovery_bans(peers->env->recovery, node_id) ||
+           (node_id <= peers->directory.last_node_id && !peers_row(peers, node_id));
 }
 
 static bool roster_is_founder(const struct peer_table *peers)
@@ -159,7 +160,10 @@ static void roster_count(struct peer_table *peers)
             peers->count = i + 1;
     }
     for (unsigned i = 0; i < LEAT_NODES_MAX; i++)
-        size += peers->directory.nodes[i].state >= LEAT_NODE_ACTIVE;
+        size += peers->directory.nodes[i].state >= LEAT_NODE_ACTIVE &&
+                !roster_is_retired(peers, peers->directory.nodes[i].node_id);
+    if (size == 0 && peers->env->recovery)
+        size = peers->env->recovery->survivor_count;
     if (size == 0)
         size = leat_storage_identity(peers->env->storage)->member_count + !roster_is_founder(peers);
     peers->cluster_size = size;
@@ -208,10 +212,9 @@ static void roster_free(struct peer_table *peers, unsigned index)
 
 static bool roster_keeps(struct peer_table *peers, struct node_peer *peer, bool at_start)
 {
-    if (peers_row(peers, peer->node_id))
-        return true;
     if (!roster_is_retired(peers, peer->node_id))
-        return leat_config_node_index(peers->env->config, peer->node_id) >= 0 ||
+        return peers_row(peers, peer->node_id) ||
+               leat_config_node_index(peers->env->config, peer->node_id) >= 0 ||
                peers_silent_ns(peers, peer) < ROSTER_STRANGER_NS;
     if (peer->retired_ns == 0)
         peer->retired_ns = peers->env->now_ns;
@@ -246,7 +249,8 @@ static bool roster_add_listed(struct peer_table *peers)
 {
     for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
         uint32_t node_id = peers->directory.nodes[i].node_id;
-        if (node_id == 0 || peers_member_of(peers, node_id) >= 0)
+        if (node_id == 0 || peers_member_of(peers, node_id) >= 0 ||
+            roster_is_retired(peers, node_id))
             continue;
         struct node_peer *peer = roster_add(peers, node_id);
         if (!peer)
@@ -290,7 +294,8 @@ void peers_follow_table(struct peer_table *peers, const struct node_directory_ta
                         bool at_start)
 {
     bool is_new = directory_read(table, &peers->directory_version, &peers->directory);
-    if (peers->directory.feature_level == 0 && roster_is_founder(peers) && !peers->doubts_level)
+    if (peers->directory.feature_level == 0 && roster_is_founder(peers) && !peers->doubts_level &&
+        !peers->env->recovery)
         return;
     leat_port_admit_strangers(peers->env->port, true);
     for (unsigned i = 0; i < peers->count; i++) {
@@ -338,7 +343,7 @@ int peers_take_stranger(struct peer_table *peers, const struct leat_packet *pack
     if (member >= 0 &&
         roster_may_have_moved(peers, &peers->all[peers->of_member[member]], view->body))
         peer = &peers->all[peers->of_member[member]];
-    else if (member < 0 && is_lost && node_id > peers->directory.last_node_id)
+    else if (member < 0 && is_lost && node_id != 0 && !roster_is_retired(peers, node_id))
         peer = roster_add(peers, node_id);
     if (!peer)
         return -1;

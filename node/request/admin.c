@@ -146,6 +146,8 @@ static int admin_write(struct request_table *requests, const struct leat_catalog
     struct leat_cluster_payload frame = {0};
     if (!log_rules(log) || !log->tail_is_valid || requests->env->draining)
         return LEAT_EAGAIN; /* before its TERM frame is committed it does not know what was done */
+    if (!recovery_is_applied(requests->env->recovery, requests->logs->catalogue->tail))
+        return LEAT_EAGAIN;
     if (catalogue_has_request(log->table->catalogue, log->core.term, &asked->request))
         return LEAT_OK;
     if (cluster->operation != 0 && cluster->operation != LEAT_CLUSTER_CREATE)

@@ -226,6 +226,21 @@ static void plan_report(const struct request_table *requests,
                     next->log_id, catalogue->nodes[__builtin_ctzll(dead)].node_id);
 }
 
+/* MB14. The frames of a thousand logs are spread over passes. */
+static void cluster_recover(struct request_table *requests)
+{
+    struct node_log *log = worker_log(requests->logs, 0);
+    const struct node_catalogue *tail = requests->logs->catalogue->tail;
+    struct leat_cluster_payload payload;
+    if (!catalogue_has_nodes(tail))
+        payload = raise_step(requests, tail);
+    else if (!recovery_next(requests->env->recovery, tail, &payload))
+        return;
+    worker_wake(log);
+    (void)log_append(log, LEAT_FRAME_CLUSTER, 0, 0, &payload, sizeof(payload));
+    requests->admin->plan_due_ns = requests->env->now_ns + PLAN_AGAIN_NS;
+}
+
 void cluster_plan(struct request_table *requests)
 {
     struct node_admin *admin = requests->admin;
@@ -237,8 +252,13 @@ void cluster_plan(struct request_table *requests)
         admin->led_since_ns = requests->env->now_ns;
         admin->led_term = log->core.term;
     }
-    if (!log_rules(log) || !log->tail_is_valid || requests->env->draining ||
-        !catalogue_has_nodes(tail))
+    if (!log_rules(log) || !log->tail_is_valid || requests->env->draining)
+        return;
+    if (!recovery_is_applied(requests->env->recovery, tail)) {
+        cluster_recover(requests);
+        return;
+    }
+    if (!catalogue_has_nodes(tail))
         return;
     struct node_health health = cluster_health(requests, tail);
     if (!planner_next(tail, &health, &payload))

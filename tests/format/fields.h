@@ -436,7 +436,7 @@ static const struct field leat_wire_hello_fields[] = {
     F(leat_wire_hello, budget_mib, "the sender's memory.budget, in MiB"),
     F(leat_wire_hello, mark_held,
       "the receiver's newest rollback token on the sender's disk; 0: none"),
-    F(leat_wire_hello, reserved, "zero"),
+    F(leat_wire_hello, recovery, "the plan of the sender's newest forced recovery; 0: none"),
 };
 
 static const struct field leat_wire_heartbeat_fields[] = {

@@ -75,6 +75,7 @@ static const char usage[] =
     "  cluster down   stop all of its nodes; --purge deletes it\n"
     "\n"
     "  format         create a node's data directory\n"
+    "  recover        bring a cluster back after the loss of a majority\n"
     "  inspect        show what a stopped node's data directory holds\n"
     "  verify         check every frame of a stopped node's data directory\n"
     "  replica export   print a log's records from a stopped node's data directory\n"
@@ -133,6 +134,7 @@ static const struct command {
     {"cluster remove", cli_cluster_remove},
     {"cluster replace", cli_cluster_replace},
     {"format", cli_format},
+    {"recover", cli_recover},
     {"inspect", cli_inspect},
     {"verify", cli_verify},
     {"replica export", cli_replica_export},

@@ -275,6 +275,7 @@ int cli_format(int count, char **arguments);
 int cli_transfer(int count, char **arguments);
 int cli_amnesia(int count, char **arguments);
 int cli_damage(int count, char **arguments);
+int cli_recover(int count, char **arguments);
 int cli_inspect(int count, char **arguments);
 int cli_verify(int count, char **arguments);
 int cli_replica_export(int count, char **arguments);

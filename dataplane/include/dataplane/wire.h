@@ -95,7 +95,7 @@ struct leat_wire_hello {
     uint32_t flags;          /* 1: please answer */
     uint32_t budget_mib;     /* memory.budget */
     uint32_t mark_held;      /* the receiver's newest mark on the sender's disk; 0: none */
-    uint32_t reserved;
+    uint32_t recovery;       /* the plan of the sender's newest forced recovery (MB13); 0: none */
 };
 _Static_assert(sizeof(struct leat_wire_hello) == 64, "no padding");
 

@@ -21,6 +21,37 @@ int leat_node_format(const struct leat_config *config, char *error, unsigned err
 int leat_node_format_join(const struct leat_config *config, const char *token, char *error,
                           unsigned error_bytes);
 
+/* ---- forced recovery, while the node is stopped (leat recover) ---- */
+
+/* Writes what the node's data directory holds to the file `path`. */
+int leat_node_report(const struct leat_config *config, const char *path, char *error,
+                     unsigned error_bytes);
+
+/* What becomes of one log. */
+struct leat_recovery_step {
+    uint32_t log_id;
+    const char *name;
+    uint32_t source_id;   /* whose copy it continues from; 0: none survives */
+    bool is_whole;        /* a quorum survives */
+    uint64_t next_offset; /* where that copy ends */
+    uint32_t voter_count;
+    uint32_t voters[LEAT_MEMBERS_MAX];
+};
+
+struct leat_recovery {
+    const uint32_t *lost; /* node ids, ascending */
+    uint32_t lost_count;
+    const char *const *reports; /* paths; this node's own may be among them */
+    uint32_t report_count;
+    void *context;
+    void (*show)(void *context, const struct leat_recovery_step *step);
+    bool (*confirm)(void *context, uint32_t plan_id); /* after the last step; the id is never 0 */
+};
+
+/* Plans the recovery and stores the plan for the node's next start. LEAT_EAGAIN: not confirmed. */
+int leat_node_recover(const struct leat_config *config, const struct leat_recovery *recovery,
+                      char *error, unsigned error_bytes);
+
 /* Opens, recovers, serves until SIGTERM or SIGINT (or SIGHUP without a log file), hands leadership
  * over, drains, stops clean. Returns 0 after a clean stop; LEAT_EFENCED after a failed write; else
  * the error that kept it from starting, explained on the log. */

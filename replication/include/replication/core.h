@@ -80,6 +80,9 @@ struct leat_core_members {
     uint8_t learner_count;
     bool reconfigured; /* it is not the genesis frame's */
     uint64_t end_pos;  /* of its frame */
+    /* MB13: a log without a frame of this term elects only `chosen`. 0: no recovery was forced. */
+    uint32_t chosen_term;
+    uint8_t chosen;
     uint32_t names[LEAT_NODES_MAX];
 };
 
@@ -287,6 +290,8 @@ struct leat_core {
     bool knows_members; /* each has an index */
     bool reconfigured;
     uint32_t name;
+    uint8_t chosen;
+    uint32_t chosen_term;
     uint32_t name_wanted;
     uint32_t voted_name;
     uint32_t floor_term;

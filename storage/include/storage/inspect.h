@@ -82,6 +82,20 @@ int leat_verify(const char *directory, const struct leat_verification *verificat
 int leat_replica_walk(const char *directory, uint32_t log_id, leat_frame_visit *visit,
                       void *context, char *error, unsigned error_bytes);
 
+struct leat_survey {
+    void *context;
+    leat_frame_visit *visit; /* the frames that a start would recover, from a BASE frame on */
+    /* After the frames of each replica. */
+    void (*found)(void *context, const struct leat_storage_log_info *info,
+                  const struct leat_recovered *recovered);
+    struct leat_identity identity; /* results */
+    uint64_t incarnation;
+};
+
+/* Reads every replica as a start without arenas would. Damage is reported to `found`. */
+int leat_replicas_survey(const char *directory, struct leat_survey *survey, char *error,
+                         unsigned error_bytes);
+
 /* Marks a diverged replica to be rebuilt from its peers at the node's next start. This is the only
  * function here that writes. Returns LEAT_EINVAL if the replica has not diverged. */
 int leat_replica_rebuild(const char *directory, uint32_t log_id, char *error, unsigned error_bytes);
