@@ -43,7 +43,8 @@ def move(folder):
 def refused(folder):
     for words, says in ((("grow", "--nodes", "65"), "3 to 64"), (("grow", "--net", "memif"), "--net is not for grow"),
                         (("append", "--nodes", "9"), "--nodes is not for append"),
-                        (("rebuild", "--length", "1,2"), "one --length"), (("move", "--throttle", "1"), "not for move")):
+                        (("rebuild", "--length", "1,2"), "one --length"),
+                        (("move", "--throttle", "1"), "not for move")):
         done = run(folder, *words, code=(2,))
         check(says in done.stderr, f"{words}: {done.stderr}")
 
