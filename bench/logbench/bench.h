@@ -49,6 +49,7 @@ struct bench_options {
     unsigned nodes;        /* --local; 0 with --attach */
     unsigned founders;     /* of the nodes, those that are formatted first; 0: all */
     unsigned throttle_mib; /* with `founders`: placement.rebuild_rate */
+    unsigned mtu_bytes;    /* with udp; 0: the nodes' default */
     const char *attach;
     const char *net;       /* the nodes' port; NULL with --attach: not asked for */
     const char *profile;   /* of the nodes' settings */

@@ -126,6 +126,8 @@ static void write_network(FILE *file, const struct bench_options *options,
     }
     if (cluster->network.exists)
         fprintf(file, "net: {kind: %s, interface: leat%u}\n", options->net, index + 1);
+    else if (udp && options->mtu_bytes > 0)
+        fprintf(file, "net: {kind: udp, mtu: %u}\n", options->mtu_bytes);
     else
         fprintf(file, "net: {kind: %s}\n", udp ? "udp" : "memif, memif_dir: memif");
 }

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/suggest.h"
+#include "dataplane/port.h"
 #include "members.h"
 #include "option_values.h"
 
@@ -63,6 +64,7 @@ static const char usage[] =
     "  --local N         1, 3, 5 or 7 nodes on this host [breakdown, sustain, failover, sweep: 3]\n"
     "  --nodes N         3 to 64: the size that the cluster grows to [grow, idle: 9]\n"
     "  --throttle SIZE   placement.rebuild_rate, a second; a bare number is MiB [100MiB]\n"
+    "  --mtu BYTES       net.mtu of the nodes, 1280 to 9000 [rebuild: 1500]\n"
     "  --attach SOCKET   a running node's control socket instead: its log `default` takes the "
     "records\n"
     "                    and keeps them; --directory says on which disk the limits are measured\n"
@@ -133,6 +135,7 @@ enum option_code {
     OPTION_RETAIN,
     OPTION_NODES,
     OPTION_THROTTLE,
+    OPTION_MTU,
     OPTION_NO_LIMITS,
     OPTION_NO_PIN,
     OPTION_JSON,
@@ -167,6 +170,7 @@ static const struct option long_options[] = {
     {"retain", required_argument, NULL, OPTION_RETAIN},
     {"nodes", required_argument, NULL, OPTION_NODES},
     {"throttle", required_argument, NULL, OPTION_THROTTLE},
+    {"mtu", required_argument, NULL, OPTION_MTU},
     {"no-limits", no_argument, NULL, OPTION_NO_LIMITS},
     {"no-pin", no_argument, NULL, OPTION_NO_PIN},
     {"json", no_argument, NULL, OPTION_JSON},
@@ -318,6 +322,9 @@ static int take_option(struct arguments *arguments, int code, const char *value)
     case OPTION_THROTTLE:
         good = parse_amount(value, 1 << 20, 1, 65536, &options->throttle_mib);
         break;
+    case OPTION_MTU:
+        good = parse_whole(value, LEAT_PORT_MTU_MIN, LEAT_PORT_MTU_MAX, &options->mtu_bytes);
+        break;
     case OPTION_NO_LIMITS:
         options->no_limits = true;
         break;
@@ -380,7 +387,7 @@ static const struct command commands[] = {
                           BIT(OPTION_WORKERS)},
     [COMMAND_REBUILD] = {"rebuild", false,
                          USES_MEMBERS | USES_LOAD | BIT(OPTION_LENGTH) | BIT(OPTION_THROTTLE) |
-                             BIT(OPTION_RUNS)},
+                             BIT(OPTION_MTU) | BIT(OPTION_RUNS)},
     [COMMAND_MOVE] = {"move", false, USES_MEMBERS | USES_APPEND | BIT(OPTION_RUNS)},
 };
 

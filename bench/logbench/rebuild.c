@@ -4,8 +4,11 @@
  * clients, for comparison with the disk's sequential writes. Another rebuilds it at
  * placement.rebuild_rate under load, for comparison with the same load just before.
  */
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "dataplane/clock.h"
@@ -15,11 +18,23 @@
 #define REBUILD_LOOK_US        10000u
 #define REBUILD_INDEX_NS       600000000000u
 #define REBUILD_UNSEALED_BYTES (32u << 20) /* two segments */
+#define REBUILD_WRITE_BYTES    (4u << 20)
 #define MIB                    1048576.0
 
 static const uint32_t rebuild_target[] = {1, 2, 4};
 
-enum { DISK, FULL, FULL_RATIO, ALONE, BESIDE, BESIDE_RATIO, PACED, FIGURES };
+enum {
+    DISK,
+    NEW_FILE,
+    FULL,
+    FULL_RATIO,
+    NEW_FILE_RATIO,
+    ALONE,
+    BESIDE,
+    BESIDE_RATIO,
+    PACED,
+    FIGURES
+};
 
 struct rebuild {
     const struct bench_options *options;
@@ -55,6 +70,32 @@ static int rebuild_prepare(const struct rebuild *rebuild, const struct bench_opt
            rebuild_await_indexes(rebuild);
 }
 
+/* limits.c overwrites a small file, which a virtual disk's host may keep in its cache. This writes
+ * as much new data as the rebuild does, and flushes once. */
+static int rebuild_write_new_file(const struct rebuild *rebuild, double *ret_bytes_per_s)
+{
+    char path[BENCH_PATH_BYTES + 32];
+    snprintf(path, sizeof(path), "%s/sequential", rebuild->cluster->directory);
+    uint8_t *bytes = aligned_alloc(4096, REBUILD_WRITE_BYTES);
+    int fd = bytes ? open(path, O_WRONLY | O_CREAT | O_EXCL | O_DIRECT | O_CLOEXEC, 0600) : -1;
+    bool good = fd >= 0 && fallocate(fd, 0, 0, (off_t)rebuild->length_bytes) == 0;
+    if (good)
+        memset(bytes, 0x5a, REBUILD_WRITE_BYTES);
+    uint64_t begin_ns = leat_clock_monotonic_ns();
+    for (uint64_t at = 0; good && at < rebuild->length_bytes && !bench_interrupted;
+         at += REBUILD_WRITE_BYTES)
+        good = pwrite(fd, bytes, REBUILD_WRITE_BYTES, (off_t)at) == REBUILD_WRITE_BYTES;
+    good = good && fdatasync(fd) == 0;
+    *ret_bytes_per_s =
+        (double)rebuild->length_bytes * 1e9 / (double)(leat_clock_monotonic_ns() - begin_ns);
+    if (!good)
+        fprintf(stderr, "logbench: cannot write %s: %s\n", path, strerror(errno));
+    if (fd >= 0)
+        close(fd); /* it goes with the cluster, so that no discard runs beside the rebuild */
+    free(bytes);
+    return !good;
+}
+
 /* The time runs from the request until the new replica votes and log 0 says so. */
 static int rebuild_at_full_speed(struct rebuild *rebuild)
 {
@@ -63,7 +104,8 @@ static int rebuild_at_full_speed(struct rebuild *rebuild)
     options.throttle_mib = 0;
     one_writer.nodes = 1;
     int failed = limits_measure(&one_writer, BENCH_LIMIT_BANDWIDTH, &limits) ||
-                 rebuild_prepare(rebuild, &options);
+                 rebuild_prepare(rebuild, &options) ||
+                 rebuild_write_new_file(rebuild, &rebuild->figures[NEW_FILE][rebuild->run]);
     progress(&options, "rebuilding at full speed");
     uint64_t begin_ns = leat_clock_monotonic_ns();
     failed = failed || members_move(rebuild->cluster, rebuild_target) ||
@@ -76,6 +118,8 @@ static int rebuild_at_full_speed(struct rebuild *rebuild)
     rebuild->figures[DISK][rebuild->run] = limits.disk_write_large_bytes_s;
     rebuild->figures[FULL][rebuild->run] = rate;
     rebuild->figures[FULL_RATIO][rebuild->run] = rate / limits.disk_write_large_bytes_s;
+    rebuild->figures[NEW_FILE_RATIO][rebuild->run] =
+        rate / rebuild->figures[NEW_FILE][rebuild->run];
     return 0;
 }
 
@@ -118,9 +162,11 @@ static void rebuild_report(const struct rebuild *rebuild)
         const char *field, *text;
         double unit;
     } rows[FIGURES] = {
-        [DISK] = {"disk_write_bytes_per_s", "the disk, 1 MiB writes, MiB/s", MIB},
+        [DISK] = {"disk_write_bytes_per_s", "the disk overwrites a file, MiB/s", MIB},
+        [NEW_FILE] = {"disk_new_file_bytes_per_s", "the disk writes a new file, MiB/s", MIB},
         [FULL] = {"rebuild_bytes_per_s", "a rebuild at full speed, MiB/s", MIB},
-        [FULL_RATIO] = {"rebuild_ratio", "  ratio", 1},
+        [FULL_RATIO] = {"rebuild_ratio", "  ratio to overwriting", 1},
+        [NEW_FILE_RATIO] = {"rebuild_new_file_ratio", "  ratio to the new file", 1},
         [ALONE] = {"appends_per_s", "appends/s before a throttled rebuild", 1},
         [BESIDE] = {"rebuilding_appends_per_s", "appends/s during it", 1},
         [BESIDE_RATIO] = {"appends_ratio", "  ratio", 1},
@@ -135,7 +181,7 @@ static void rebuild_report(const struct rebuild *rebuild)
                options->in_flight, options->runs);
     for (unsigned i = 0; i < FIGURES; i++) {
         double *values = rebuild->figures[i], median = members_median(values, options->runs);
-        int digits = i == FULL_RATIO || i == BESIDE_RATIO ? 2 : 0;
+        int digits = i == FULL_RATIO || i == NEW_FILE_RATIO || i == BESIDE_RATIO ? 2 : 0;
         cJSON_AddNumberToObject(object, rows[i].field, median);
         if (!options->json)
             printf("  %-38s %10.*f (%.*f to %.*f)\n", rows[i].text, digits, median / rows[i].unit,

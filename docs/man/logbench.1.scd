@@ -67,8 +67,8 @@ veth pairs and a bridge in a private network namespace. *af_xdp* needs root, and
 
 *rebuild*
 	Moves one replica of a log of *--length* to a new node. Compares the rate of an unthrottled
-	rebuild with the disk's sequential writes. Compares appends during a rebuild at *--throttle* with
-	appends just before it.
+	rebuild with the disk's sequential writes, over a small file and into a new one. Compares appends
+	during a rebuild at *--throttle* with appends just before it. *--mtu* sets the nodes' *net.mtu*.
 
 *move*
 	Repeatedly moves the leader's replica to another node while a client appends. Compares the longest
