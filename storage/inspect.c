@@ -472,14 +472,20 @@ int leat_verify(const char *directory, const struct leat_verification *verificat
     return rc;
 }
 
+static void survey_waits(const char *line)
+{
+    (void)line;
+}
+
 int leat_replicas_survey(const char *directory, struct leat_survey *survey, char *error,
                          unsigned error_bytes)
 {
+    leat_inspect_waits *const waits = survey_waits; /* for a killed node's last writes */
     const struct leat_storage_arena none = {.bytes = NULL};
     int rc = identity_read(directory, &survey->identity, error, error_bytes);
     for (uint32_t worker = 0; rc == LEAT_OK && worker < survey->identity.worker_count; worker++) {
         struct leat_storage *storage = NULL;
-        rc = inspect_open(directory, worker, NULL, &storage, error, error_bytes);
+        rc = inspect_open(directory, worker, &waits, &storage, error, error_bytes);
         for (uint32_t i = 0; rc == LEAT_OK && i < storage->log_count; i++) {
             struct leat_storage_log_info info;
             struct leat_recovered recovered;

@@ -309,6 +309,16 @@ These commands work on the data directory of a stopped node.
 	Prints the replica's records as *tail* does, including uncommitted ones. If the replica is
 	corrupt, it prints the intact records and exits with 5.
 
+*recover* *--config* _FILE_ *--lost* _IDS_ [_REPORT_...] [*--dry-run* | *--yes*]
+	Plans the recovery from the loss of a majority, on a surviving node that was stopped cleanly.
+	It prints for each log which copy continues and what may be lost, asks, and stores the plan for
+	the node's next start. _REPORT_ names the other survivors' reports. *--json* prints _plan_,
+	_stored_ and _logs_, each with log, name, outcome (whole, partial or empty), source, next_offset
+	and replicas. It exits with 1 if the plan is not confirmed. operations.md has the procedure.
+
+*recover* *--config* _FILE_ *--report* _REPORT_
+	Writes what the stopped node holds to a file, for the other survivors.
+
 *replica rebuild* _LOG_ _DIR_
 	Marks a diverged replica. The next start moves its files aside and copies the log from the
 	leader. It exits with 1 if the replica has not diverged. operations.md has the procedure.

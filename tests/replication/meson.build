@@ -35,6 +35,10 @@ test('replication_hold',
   executable('test_hold', 'test_hold.c', replication_harness, dependencies: [replication_dep, cmocka_dep]),
   protocol: 'tap', env: sessions_env, timeout: 60, suite: 'replication')
 
+test('replication_members',
+  executable('test_members', 'test_members.c', dependencies: [replication_dep, cmocka_dep]),
+  protocol: 'tap', env: sessions_env, timeout: 60, suite: 'replication')
+
 test('replication_away',
   executable('test_away', 'test_away.c', replication_harness, dependencies: [replication_dep, cmocka_dep]),
   protocol: 'tap', env: sessions_env, timeout: 60, suite: 'replication')

@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The plan of a forced recovery (MB13, MB14). Nodes 1 and 2 of five founders survive.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+/* after the others */
+#include <cmocka.h>
+
+#include "forced.h"
+
+static struct recovery_report reports[2];
+static struct recovery_order order;
+static char why[256];
+
+static struct recovery_copy *add_copy(struct recovery_report *report, uint32_t log_id)
+{
+    struct recovery_copy *copy = &report->copies[report->copy_count++];
+    *copy = (struct recovery_copy){.row.log_id = log_id,
+                                   .config = {.epoch = 1,
+                                              .voters = 0x1f,
+                                              .count = 5,
+                                              .replicas = {{1, 0}, {2, 0}, {3, 0}, {4, 0}, {5, 0}}},
+                                   .founders = {1, 2, 3, 4, 5},
+                                   .founder_count = 5,
+                                   .term = 1,
+                                   .end_pos = 1000,
+                                   .commit_d = 1000,
+                                   .run_count = 1,
+                                   .runs = {{.first_pos = 200, .term = 1}}};
+    return copy;
+}
+
+static int set_up(void **state)
+{
+    const struct leat_catalogue_row rows[] = {{.name = "catalogue"},
+                                              {.name = "default", .log_id = 1}};
+    (void)state;
+    memset(reports, 0, sizeof(reports));
+    for (uint8_t i = 0; i < 2; i++) {
+        reports[i].node = (struct leat_node_row){
+            .node_id = i + 1u, .state = LEAT_NODE_ACTIVE, .disk = {{(uint8_t)(i + 1)}}};
+        reports[i].founder_count = 5;
+        memcpy(reports[i].founders, add_copy(&reports[i], 0)->founders,
+               sizeof(reports[i].founders));
+        add_copy(&reports[i], 1);
+        catalogue_load(&reports[i].catalogue, rows, 2);
+        assert_true(recovery_report_is_sane(&reports[i]));
+    }
+    return 0;
+}
+
+static int plan(uint32_t lost_count)
+{
+    static const uint32_t lost[] = {3, 4, 5, 6};
+    const struct recovery_report *const all[] = {&reports[0], &reports[1]};
+    return recovery_plan(all, 2, lost, lost_count, &order, why, sizeof(why));
+}
+
+static void the_longest_copy_wins_although_it_knows_a_lower_commit(void **state)
+{
+    (void)state;
+    reports[1].copies[1].commit_d = 500;
+    reports[1].copies[1].end_pos = 2000;
+    reports[0].copies[1].term = 9;
+    assert_int_equal(plan(3), LEAT_OK);
+    assert_int_equal(order.logs[1].chosen_id, 2);
+    assert_int_equal(order.logs[1].term, 10);
+    assert_int_equal(order.logs[1].outcome, RECOVERY_PARTIAL);
+    assert_int_equal(order.logs[1].config.count, 2);
+}
+
+static void a_later_branch_without_the_highest_commit_loses(void **state)
+{
+    struct recovery_copy *branch = &reports[1].copies[1];
+    (void)state;
+    branch->commit_d = 500;
+    branch->end_pos = 3000;
+    branch->runs[branch->run_count++] = (struct leat_run){.first_pos = 800, .term = 2};
+    assert_int_equal(plan(3), LEAT_OK);
+    assert_int_equal(order.logs[1].chosen_id, 1);
+}
+
+static void every_node_that_any_copy_names_is_accounted_for(void **state)
+{
+    struct leat_log_config *config = &reports[1].copies[1].config;
+    (void)state;
+    assert_int_equal(plan(2), LEAT_EINVAL);
+    config->replicas[config->count++].node_id = 6;
+    assert_int_equal(plan(3), LEAT_EINVAL);
+    assert_non_null(strstr(why, "node 6 has no report"));
+    assert_int_equal(plan(4), LEAT_OK);
+}
+
+static void a_catalogue_that_is_behind_is_raised(void **state)
+{
+    struct node_catalogue *catalogue = &reports[0].catalogue;
+    struct leat_cluster_payload payload = {.effect = LEAT_EFFECT_NODE,
+                                           .node.state = LEAT_NODE_ACTIVE};
+    (void)state;
+    reports[1].copies[1].config.version = 5;
+    add_copy(&reports[1], 7)->name = 6;
+    assert_int_equal(plan(4), LEAT_OK);
+    assert_int_equal(order.version, 7);
+    for (; payload.index < 5; payload.index++) {
+        payload.node.node_id = payload.index + 1u;
+        assert_int_equal(catalogue_apply_cluster(catalogue, &payload), LEAT_OK);
+    }
+    payload = (struct leat_cluster_payload){.effect = LEAT_EFFECT_LEVEL, .result = 2};
+    do {
+        assert_false(recovery_is_applied(&order, catalogue));
+        assert_int_equal(catalogue_apply_cluster(catalogue, &payload), LEAT_OK);
+    } while (recovery_next(&order, catalogue, &payload));
+    assert_true(recovery_is_applied(&order, catalogue));
+    assert_int_equal(catalogue->last_node_id, 6);
+    assert_int_equal(catalogue_nodes_in(catalogue, LEAT_NODE_FREE), ~(uint64_t)0x3);
+    assert_int_equal(catalogue_find_name(catalogue, "recovered-7")->log_id, 7);
+    struct log_placement placement =
+        placement_resolve(catalogue, catalogue_placement(catalogue, 7));
+    assert_int_equal(placement_name(&placement, 2), 7);
+    assert_int_equal(placement_name(&placement, 1), LEAT_NAME_MIRROR);
+}
+
+static void a_diverged_copy_is_never_chosen(void **state)
+{
+    (void)state;
+    reports[0].copies[1].diverged = true;
+    reports[0].copies[1].end_pos = reports[0].copies[1].commit_d = 5000;
+    assert_int_equal(plan(3), LEAT_OK);
+    assert_int_equal(order.logs[1].chosen_id, 2);
+    assert_int_equal(recovery_name(&order, 1, 1), LEAT_NAME_MIRROR);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(the_longest_copy_wins_although_it_knows_a_lower_commit, set_up),
+        cmocka_unit_test_setup(a_later_branch_without_the_highest_commit_loses, set_up),
+        cmocka_unit_test_setup(every_node_that_any_copy_names_is_accounted_for, set_up),
+        cmocka_unit_test_setup(a_catalogue_that_is_behind_is_raised, set_up),
+        cmocka_unit_test_setup(a_diverged_copy_is_never_chosen, set_up),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,280 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The planner and the requests, on a catalogue whose moves end at once. Node N has row N - 1.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+/* after the others */
+#include <cmocka.h>
+
+#include "placement.h"
+
+#define MIB (1u << 20)
+
+static struct node_catalogue catalogue;
+static struct node_health health;
+static char why[256];
+
+static int ask(struct leat_cluster_request request)
+{
+    struct leat_cluster_payload payload;
+    int rc = changes_judge(&catalogue, &health, &request, &payload, why, sizeof(why));
+    if (rc == LEAT_OK)
+        assert_int_equal(catalogue_apply_cluster(&catalogue, &payload), LEAT_OK);
+    return rc;
+}
+
+static int ask_of(enum leat_cluster_operation operation, uint32_t node_id)
+{
+    return ask((struct leat_cluster_request){.operation = operation, .node.node_id = node_id});
+}
+
+static struct leat_node_row described(uint32_t id, char rack)
+{
+    return (struct leat_node_row){.node_id = id,
+                                  .state = LEAT_NODE_ACTIVE,
+                                  .worker_count = 1,
+                                  .disk = {{(uint8_t)id}},
+                                  .budget_mib = 4096,
+                                  .address = {.ipv4 = id, .port = 7400},
+                                  .rack = {rack}};
+}
+
+static int add(uint32_t id, uint32_t replaces)
+{
+    struct leat_cluster_request request = {.operation = LEAT_CLUSTER_ADD, .node = described(id, 0)};
+    request.node.replaces = replaces;
+    return ask(request);
+}
+
+static void arrive(uint32_t id, char rack)
+{
+    assert_int_equal(ask((struct leat_cluster_request){.operation = LEAT_CLUSTER_DESCRIBE,
+                                                       .node = described(id, rack)}),
+                     LEAT_OK);
+}
+
+/* Three founders, then a node for each further letter. */
+static void found(const char *racks)
+{
+    const struct leat_catalogue_row rows[] = {
+        {.name = "catalogue", .arena_bytes = 2 * MIB},
+        {.name = "default", .log_id = 1, .arena_bytes = 2 * MIB}};
+    memset(&catalogue, 0, sizeof(catalogue));
+    catalogue_load(&catalogue, rows, 2);
+    health = (struct node_health){.live = UINT64_MAX};
+    for (uint16_t i = 0; i < 3; i++) {
+        const struct leat_cluster_payload row = {
+            .effect = LEAT_EFFECT_NODE, .index = i, .node = described(i + 1u, racks[i])};
+        assert_int_equal(catalogue_apply_cluster(&catalogue, &row), LEAT_OK);
+    }
+    assert_int_equal(ask_of(LEAT_CLUSTER_UPGRADE, 0), LEAT_OK);
+    for (uint32_t i = 3; racks[i]; i++) {
+        assert_int_equal(add(i + 1, 0), LEAT_OK);
+        arrive(i + 1, racks[i]);
+    }
+}
+
+static int create(uint32_t factor, uint64_t arena_bytes)
+{
+    const struct node_catalogue_limits limits = {.window_bytes = 4 * MIB, .unlimited = true};
+    struct leat_catalogue_payload change = {
+        .operation = LEAT_CATALOGUE_CREATE,
+        .row = {.segment_bytes = MIB, .arena_bytes = arena_bytes}};
+    struct leat_cluster_payload payload;
+    snprintf(change.row.name, sizeof(change.row.name), "log%u", catalogue.count);
+    int rc = changes_judge_create(&catalogue, &health, &limits, 1, &change, factor, &payload, why,
+                                  sizeof(why));
+    if (rc == LEAT_OK)
+        assert_int_equal(catalogue_apply_cluster(&catalogue, &payload), LEAT_OK);
+    return rc;
+}
+
+/* Returns how many changes the planner made. */
+static unsigned plan(void)
+{
+    struct leat_cluster_payload payload;
+    unsigned count = 0;
+    for (; planner_next(&catalogue, &health, &payload); count++) {
+        assert_int_equal(catalogue_apply_cluster(&catalogue, &payload), LEAT_OK);
+        assert_in_range(count, 0, 10000);
+    }
+    return count;
+}
+
+static int moved(uint32_t log_id, uint32_t version)
+{
+    return ask((struct leat_cluster_request){
+        .operation = LEAT_CLUSTER_MOVED, .log_id = log_id, .version = version});
+}
+
+static void settle(void)
+{
+    for (bool moves = true; moves;) {
+        moves = plan() > 0;
+        for (uint32_t i = 0; i < catalogue.count; i++) {
+            const struct leat_placement_row *row = &catalogue.placements[i];
+            moves |= row->moving && moved(row->log_id, row->version) == LEAT_OK;
+        }
+    }
+}
+
+static uint64_t target(uint32_t log_id)
+{
+    const struct leat_placement_row *row = catalogue_placement(&catalogue, log_id);
+    return placement_nodes(row, row->target);
+}
+
+static int move(uint32_t log_id, uint32_t a, uint32_t b, uint32_t c)
+{
+    return ask((struct leat_cluster_request){
+        .operation = LEAT_CLUSTER_MOVE, .log_id = log_id, .count = 3, .node_ids = {a, b, c}});
+}
+
+static void fall_silent(uint64_t nodes)
+{
+    health = (struct node_health){.live = ~nodes, .dead = nodes};
+}
+
+static void a_thousand_logs_spread_over_racks_and_nodes(void **state)
+{
+    char racks[LEAT_NODES_MAX + 1] = "";
+    struct node_loads loads;
+    (void)state;
+    for (unsigned i = 0; i < LEAT_NODES_MAX; i++)
+        racks[i] = (char)('a' + i % 4);
+    found(racks);
+    assert_int_equal(add(65, 0), LEAT_EBUDGET);
+    settle();
+    assert_int_equal(node_set_count(target(0)), 5);
+    for (uint32_t id = 2; id < 1002; id++) {
+        assert_int_equal(create(0, 2 * MIB), LEAT_OK);
+        for (unsigned rack = 0; rack < 4; rack++)
+            assert_in_range(node_set_count(target(id) & 0x1111111111111111ull << rack), 0, 1);
+        assert_int_equal(node_set_count(target(id)), 3);
+    }
+    settle();
+    planner_loads(&catalogue, &health, &loads);
+    for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
+        assert_in_range(loads.replicas[i], 46, 48);
+        assert_in_range(loads.leaders[i], 14, 17);
+    }
+}
+
+static void a_node_receives_two_replicas_at_a_time(void **state)
+{
+    struct node_loads loads;
+    (void)state;
+    found("abc");
+    for (unsigned i = 0; i < 8; i++)
+        assert_int_equal(create(3, 2 * MIB), LEAT_OK);
+    assert_int_equal(add(4, 3), LEAT_OK);
+    plan();
+    assert_int_equal(target(2), 0x7); /* until the successor has joined */
+    arrive(4, 'c');
+    plan();
+    planner_loads(&catalogue, &health, &loads);
+    assert_int_equal(loads.incoming[3], 2);
+    settle();
+    assert_int_equal(catalogue_node(&catalogue, 3), -1);
+    assert_int_equal(target(9), 0xb);
+    assert_int_equal(add(3, 0), LEAT_EINVAL); /* MB10 */
+}
+
+static void healing_needs_a_spare_and_few_silent_nodes(void **state)
+{
+    (void)state;
+    found("abcde");
+    settle();
+    assert_int_equal(create(3, 2 * MIB), LEAT_OK);
+    assert_int_equal(target(2), 0x7);
+    fall_silent(0x11);
+    settle();
+    assert_int_equal(target(2), 0x7);
+    fall_silent(0x1);
+    settle();
+    assert_int_equal(target(2), 0xe);
+    assert_int_equal(target(1), 0x1f); /* no node is without it */
+    assert_int_not_equal(catalogue_placement(&catalogue, 1)->leader_id, 1);
+}
+
+static void a_removal_must_leave_a_quorum(void **state)
+{
+    (void)state;
+    found("abc");
+    health.live = 0x3;
+    assert_int_equal(ask_of(LEAT_CLUSTER_REMOVE, 2), LEAT_EINVAL);
+    assert_non_null(strstr(why, "would lose its quorum"));
+    health.live = 0x1;
+    assert_int_equal(ask_of(LEAT_CLUSTER_REMOVE, 3), LEAT_EINVAL);
+    assert_non_null(strstr(why, "leat recover"));
+    health.live = 0x3;
+    assert_int_equal(ask_of(LEAT_CLUSTER_REMOVE, 3), LEAT_OK);
+    assert_int_equal(ask_of(LEAT_CLUSTER_REMOVE, 2), LEAT_OK);
+    assert_int_equal(ask_of(LEAT_CLUSTER_REMOVE, 1), LEAT_EINVAL);
+    settle();
+    assert_int_equal(target(1), 0x1);
+}
+
+static void a_replica_that_returns_has_a_new_name(void **state)
+{
+    (void)state;
+    found("abcd");
+    assert_int_equal(create(3, 2 * MIB), LEAT_OK);
+    uint64_t first = target(2);
+    assert_int_equal(first, 0xb);
+    assert_int_equal(move(2, 1, 2, 3), LEAT_OK);
+    assert_int_equal(
+        ask((struct leat_cluster_request){.operation = LEAT_CLUSTER_CANCEL, .log_id = 2}), LEAT_OK);
+    assert_int_equal(target(2), first);
+    assert_int_equal(moved(2, 1), LEAT_EINVAL); /* MB9 */
+    assert_int_equal(moved(2, 2), LEAT_OK);
+    assert_int_equal(move(2, 1, 2, 3), LEAT_OK);
+    struct log_placement placement =
+        placement_resolve(&catalogue, catalogue_placement(&catalogue, 2));
+    assert_int_equal(placement_name(&placement, 3), 3);
+    assert_int_equal(placement_name(&placement, 4), LEAT_NAME_FOUNDER);
+    assert_int_equal(placement_name(&placement, 9), LEAT_NAME_MIRROR);
+}
+
+static void each_node_has_its_own_budget(void **state)
+{
+    (void)state;
+    found("abcd");
+    for (unsigned i = 0; i < 4; i++)
+        assert_int_equal(create(1, 2048ull * MIB), LEAT_OK);
+    assert_int_equal(create(1, 2048ull * MIB), LEAT_OK); /* node 4 has no other arena */
+    assert_int_equal(create(1, 2048ull * MIB), LEAT_EBUDGET);
+    assert_int_equal(create(3, 2 * MIB), LEAT_OK);
+    assert_int_equal(target(7), 0x7);
+    assert_int_equal(move(7, 1, 2, 4), LEAT_EBUDGET);
+    assert_int_equal(create(5, 2 * MIB), LEAT_EINVAL);
+}
+
+static void only_the_first_disk_joins(void **state)
+{
+    (void)state;
+    found("abcd");
+    struct leat_cluster_request again = {.operation = LEAT_CLUSTER_DESCRIBE,
+                                         .node = described(4, 'd')};
+    again.node.disk.bytes[1] = 1;
+    assert_int_equal(ask(again), LEAT_ENODE);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_thousand_logs_spread_over_racks_and_nodes),
+        cmocka_unit_test(a_node_receives_two_replicas_at_a_time),
+        cmocka_unit_test(healing_needs_a_spare_and_few_silent_nodes),
+        cmocka_unit_test(a_removal_must_leave_a_quorum),
+        cmocka_unit_test(a_replica_that_returns_has_a_new_name),
+        cmocka_unit_test(each_node_has_its_own_budget),
+        cmocka_unit_test(only_the_first_disk_joins),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
