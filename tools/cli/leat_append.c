@@ -10,9 +10,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "dataplane/clock.h"
 #include "leat_cli.h"
 
 #define RESULTS_MAX 256u
@@ -81,6 +81,8 @@ struct append_run {
     uint64_t first_offset, last_offset; /* of the input's first record, of the last that ended well;
                                            UINT64_MAX: it is in the log, but where is not known */
     uint64_t begin_ns, shown_ns, interrupted_ns;
+    uint64_t
+        stuck_ns; /* since when a start has been refused with nothing in flight; 0: it is not */
     uint64_t given_up; /* of `unknown`: nobody waited for them */
     uint64_t unknown, refused;
     uint64_t lost, lost_from; /* of `done`, from which record of the input on */
@@ -88,13 +90,6 @@ struct append_run {
     uint64_t error_record, error_detail;
     char explanation[448]; /* of `error` */
 };
-
-static uint64_t now_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
-}
 
 /* ---- results ---- */
 
@@ -162,7 +157,7 @@ static int take_results(struct append_run *run, bool wait)
 
 static void show_progress(struct append_run *run)
 {
-    uint64_t now = now_ns();
+    uint64_t now = leat_clock_monotonic_ns();
     if (run->quiet || !isatty(STDERR_FILENO) || now - run->shown_ns < 200000000)
         return;
     run->shown_ns = now;
@@ -173,6 +168,12 @@ static void show_progress(struct append_run *run)
 /* `rc` of a start: is it to be tried again? Waits a little then. */
 static bool is_full(struct append_run *run, int rc)
 {
+    if (rc != LEAT_EAGAIN || leat_in_flight(run->client) > 0)
+        run->stuck_ns = 0;
+    else if (run->stuck_ns == 0)
+        run->stuck_ns = leat_clock_monotonic_ns();
+    else if (leat_clock_monotonic_ns() - run->stuck_ns > run->timeout_ns)
+        return false;
     if (rc != LEAT_EAGAIN || cli_interrupted || run->error != LEAT_OK)
         return false;
     take_results(run, true);
@@ -240,7 +241,7 @@ static int batch_record(struct append_run *run, size_t bytes)
 
 static void start_failed(struct append_run *run, int rc)
 {
-    if (rc == LEAT_EAGAIN)
+    if (rc == LEAT_EAGAIN && (cli_interrupted || run->error != LEAT_OK))
         return; /* interrupted, or one before it failed */
     run->refused += run->batch_open > 0 ? run->batch_open : 1;
     if (run->error != LEAT_OK)
@@ -301,8 +302,8 @@ static bool is_given_up(struct append_run *run)
     if (!cli_interrupted)
         return false;
     if (run->interrupted_ns == 0)
-        run->interrupted_ns = now_ns();
-    return now_ns() - run->interrupted_ns > 1000000000;
+        run->interrupted_ns = leat_clock_monotonic_ns();
+    return leat_clock_monotonic_ns() - run->interrupted_ns > 1000000000;
 }
 
 static void append_all(struct append_run *run)
@@ -442,7 +443,7 @@ static void failure_text(const struct append_run *run, char *text, size_t text_b
 static int report(const struct append_run *run)
 {
     char why[1280];
-    double seconds = (double)(now_ns() - run->begin_ns) / 1e9;
+    double seconds = (double)(leat_clock_monotonic_ns() - run->begin_ns) / 1e9;
     failure_text(run, why, sizeof(why));
     if (run->json)
         report_json(run, seconds, why);
@@ -502,7 +503,7 @@ static int append_run(struct append_run *run, const struct cli_common *common, u
     int exit_code = CLI_OK;
     run->ring_bytes = attach.ring_bytes;
     append_fit_ring(run, &attach);
-    run->begin_ns = now_ns();
+    run->begin_ns = leat_clock_monotonic_ns();
     if (epoch != 0)
         rc = leat_writer_epoch(run->client, run->log, epoch);
     if (rc != LEAT_OK)
