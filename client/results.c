@@ -31,6 +31,8 @@ enum leat_end leat_outcome(int error)
     case LEAT_ESYSTEM:
     case LEAT_ENONODE:
     case LEAT_EFORK:
+    case LEAT_EBUDGET: /* no room for a mirror */
+    case LEAT_EREMOVED:
         return LEAT_END_NO;
     default:
         return LEAT_END_UNKNOWN;

@@ -142,6 +142,8 @@ static int command_run(struct node_worker *worker, struct node_command *command)
     default:
         break;
     }
+    if (command->user && worker->peers.is_retired) /* its copies no longer follow their logs */
+        return LEAT_EREMOVED;
     if (!log)
         return mirrors_park(worker, command);
     if (log->core.diverged && command->kind != NODE_COMMAND_LOG_CONFIGURE)

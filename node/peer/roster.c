@@ -263,9 +263,11 @@ static bool roster_add_listed(struct peer_table *peers)
 static void roster_report_own_removal(struct peer_table *peers)
 {
     uint32_t node_id = peers->env->config->node_id;
-    if (peers->env->number != 0 || peers->is_retired || !roster_is_retired(peers, node_id))
+    if (peers->is_retired || !roster_is_retired(peers, node_id))
         return;
     peers->is_retired = true;
+    if (peers->env->number != 0)
+        return;
     logger_line(
         peers->env->out, LEAT_LOG_WARNING,
         "node %u was removed from the cluster: stop it; its data directory is no longer needed",

@@ -88,6 +88,14 @@ def healthy(node):
     until(lambda: run(node, "health", code=None).returncode == 0, f"node {node.id} to find the cluster healthy")
 
 
+def lead(node, log):
+    """A transfer is refused until the node has caught up."""
+    def leads():
+        run(node, "transfer", log, "--to", node.id, code=None)
+        return node.now(log)["role"] == "leader"
+    until(leads, f"node {node.id} to lead log {log}")
+
+
 def create(node, name, count=None, on=None):
     """Returns the id of a new log, which has `count` replicas or is on the nodes `on`."""
     count = len(on) if on else count

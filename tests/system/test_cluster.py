@@ -273,8 +273,9 @@ def growth(scratch):
         local.cluster("stop", "5")
         says(local.cluster("status", code=3), "3 of 5 nodes running", "needs 2 of its 3 replicas")
         local.cluster("up")
-        local.leat("node", "remove", "5")
-        check(local.nodes("membership") == ["active"] * 4 + ["removed"], local.nodes("membership"))
+        local.leat("node", "remove", "1")
+        check(local.leat("tail") == "one\n", "leat chose the removed node")
+        wait_for(lambda: local.nodes("membership") == ["removed"] + ["active"] * 4, "the removal", every=0.05)
         for node in "5", "1", "3":
             says(local.cluster("remove", node), f"node {node} removed")
         check(local.nodes("node") == replicas(local) == [2, 4] and local.leat("tail") == "one\n", replicas(local))

@@ -7,8 +7,9 @@ import subprocess
 import sys
 
 from cluster import LEAT, PATIENCE, Skip, check, run_tests
-from members import (Load, add, address, ask, conclude, create, fill, forget, healthy, join, next_address, placement,
-                     prepare, refused, remove, replace, replicas, run, settings, spawn, states, until, view, wipe)
+from members import (Load, add, address, ask, conclude, create, fill, forget, healthy, join, lead, next_address,
+                     placement, prepare, refused, remove, replace, replicas, run, settings, spawn, states, until, view,
+                     wipe)
 
 SLOWLY = "256KiB"  # a rebuild of a few MiB lasts until the test ends it
 
@@ -118,10 +119,14 @@ def removes_itself(cluster):
     """The command runs on the node that leaves, which leads every log."""
     leader = cluster.start()
     others = [node for node in cluster.nodes if node is not leader]
-    if leader.now(0)["role"] != "leader":
-        run(leader, "transfer", 0, "--to", leader.id)
+    lead(leader, 0)
     load = Load(others[:1])
-    remove(leader, leader)
+    run(leader, "node", "remove", leader.id)
+    until(lambda: leader.says("was removed from the cluster"), "the removed node to say so")
+    for words in ("append",), ("tail",), ("health",), ("node", "wait"):
+        answer = ask(leader, *words, code=1, data=b"record\n")
+        check(answer["error"] == "LEAT_EREMOVED", f"{words} on a removed node: {answer}")
+    forget(leader)
     all_on(others[0], [node.id for node in others])
     check("has left" in ask(others[0], "node", "remove", leader.id)["text"], "a repeated removal")
     load.stop()

@@ -7,8 +7,8 @@ import os
 import sys
 
 from cluster import PATIENCE, check, run_tests
-from members import (Load, add, ask, audit, by_id, conclude, create, fill, forget, healthy, move, outsider, placement,
-                     refused, replicas, run, settings, spawn, until, view)
+from members import (Load, add, ask, audit, by_id, conclude, create, fill, forget, healthy, lead, move, outsider,
+                     placement, refused, replicas, run, settings, spawn, until, view)
 from replicas import lines, overwrite, segment_files
 from test_membership import SLOWLY, unthrottle
 
@@ -71,6 +71,36 @@ def commands_without_a_copy(cluster):
     check(b"LEAT_ENOSESSION" in without_mirror("session", "close", "orders", 999, "--json", code=1), "session close")
     without_mirror("log", "rm", "orders", "--yes")
     until(lambda: not has_files(holder, log), "the replica to be deleted")
+
+
+def mirror_cannot_be_made(cluster):
+    """A node that restarts without a quorum of log 0 creates no copies. An append gives up in time."""
+    cluster.start()
+    one, two, three = cluster.nodes
+    log = create(one, "orders", 1)
+    other = outsider(cluster, log)
+    run(other, "tail-position", 0)
+    for node in three, two, one:
+        node.stop()
+    other.start()
+    other.answer()
+    answer = ask(other, "append", "--log", log, "--timeout", "100ms", code=1, data=b"record\n")
+    check((answer["error"], answer["appended"], answer.get("unknown")) == ("LEAT_EAGAIN", 0, 0), f"{answer}")
+
+
+def budgets_limit_placement(cluster):
+    """Each node has room for the arenas of logs 0 and 1 and for two more."""
+    one = cluster.start()
+    healthy(one)
+    logs = [create(one, f"log{i}", 1) for i in range(6)]
+    held = collections.Counter(holders[0] for name, holders in replicas(one).items() if name != "default")
+    check(held == {1: 2, 2: 2, 3: 2}, f"{held}")
+    refused(one, "log", "create", "more", "--replicas", 1, "--segment", "1MiB", saying=["memory.budget"])
+    other = outsider(cluster, logs[0])
+    refused(one, "log", "move", logs[0], "--to", other.id, saying=["memory.budget"])
+    until(lambda: len(other.answer()["logs"]) == 4, "the node to create its replicas")
+    answer = ask(other, "append", "--log", logs[0], code=1, data=b"record\n")
+    check(answer["error"] == "LEAT_EBUDGET", f"{answer}")
 
 
 def clients_on_every_node(cluster):
@@ -238,8 +268,7 @@ def drained_node_leads_nothing(cluster):
     logs = [0, 1] + [create(one, f"log{i}", 3) for i in range(2)]
     alone = create(one, "alone", on=[1])
     for log in logs:
-        if until(lambda: one.now(log)["leader"], "a leader") != 1:
-            run(one, "transfer", log, "--to", 1)
+        lead(one, log)
     load = Load([one], logs[1:])
     check(b"only replica of log alone" in run(two, "node", "drain", 1).stderr, "no warning about the single replica")
     check([log for log in (*logs, alone) if one.now(log)["role"] == "leader"] == [alone], f"{leaders(two)}")
@@ -248,7 +277,7 @@ def drained_node_leads_nothing(cluster):
     one.answer()
     check(b"drained" in run(one, "node", "ls").stdout, "the drain ended with the restart")
     run(two, "node", "drain", 1, "--end")
-    run(two, "transfer", 1, "--to", 1)
+    lead(one, 1)
     load.stop()
     conclude(cluster)
 
@@ -294,6 +323,8 @@ def health_lists_damage(cluster):
 TESTS = [
     ("replicas are spread over racks and by load", spread_over_racks, settings(5, racks="aaabc")),
     ("commands work on a node without a copy", commands_without_a_copy, settings(mirror_idle="200ms")),
+    ("an append times out if no mirror can be made", mirror_cannot_be_made, settings()),
+    ("memory budgets limit replicas and mirrors", budgets_limit_placement, {**settings(), "budget": "8MiB"}),
     ("clients append and read on nodes without a replica", clients_on_every_node, settings(5)),
     ("mirrors do not count for a majority", mirrors_do_not_count, settings(5)),
     ("clients stay attached while their node gains and loses a replica", clients_stay_attached, settings(5)),

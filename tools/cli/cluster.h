@@ -139,6 +139,8 @@ const char *cluster_state_path(const struct cluster *cluster, char path[CLUSTER_
 /* The control socket that the node's configuration names; "" if that cannot be read. */
 const char *cluster_socket(const struct cluster *cluster, unsigned index,
                            char path[CLUSTER_PATH_BYTES]);
+/* True if the node at this socket has left the cluster. leat node remove leaves it running. */
+bool cluster_was_removed(const char *socket);
 /* True if $LEAT_SOCKET or a node at the default socket takes precedence over the default cluster.
  */
 bool cluster_default_is_hidden(void);

@@ -50,11 +50,22 @@ static const char remove_help[] =
 
 /* ---- asking the cluster ---- */
 
+static uint64_t running_members(const struct cluster *cluster)
+{
+    char socket[CLUSTER_PATH_BYTES];
+    uint64_t running = cluster_running(cluster);
+    for (unsigned i = 0; i < cluster->node_count; i++) {
+        if ((running >> i & 1) && cluster_was_removed(cluster_socket(cluster, i, socket)))
+            running &= ~(UINT64_C(1) << i);
+    }
+    return running;
+}
+
 /* Selects a running node and reads its view, which is current. A node that stays is preferred. */
 static int view_open(struct cluster_request *request, uint32_t leaving, cJSON **ret_view)
 {
     const struct cluster *cluster = &request->cluster;
-    uint64_t running = cluster_running(cluster);
+    uint64_t running = running_members(cluster);
     uint64_t staying = running & ~cluster_node_set(cluster, leaving);
     uint64_t settled = staying & ~cluster_node_set(cluster, cluster->change.joining);
     uint64_t choice = settled ? settled : staying ? staying : running;

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "cluster.h"
+#include "leat_view.h"
 
 #define STATE_VERSION   1u
 #define STATE_BYTES_MAX 4096u
@@ -307,6 +308,14 @@ static bool socket_listens(const char *path)
     return listens;
 }
 
+bool cluster_was_removed(const char *socket)
+{
+    cJSON *view = cli_view_try(socket);
+    bool was_removed = cli_view_is_outdated(view);
+    cJSON_Delete(view);
+    return was_removed;
+}
+
 bool cli_cluster_socket(char path[256])
 {
     struct cluster cluster = {.command = NULL};
@@ -317,7 +326,8 @@ bool cli_cluster_socket(char path[256])
     if (state_read(&cluster) != NULL)
         return false;
     for (unsigned i = 0; i < cluster.node_count; i++) {
-        if (cluster_pid(&cluster, i) != 0 && socket_listens(cluster_socket(&cluster, i, path)))
+        if (cluster_pid(&cluster, i) != 0 && socket_listens(cluster_socket(&cluster, i, path)) &&
+            !cluster_was_removed(path))
             return true;
     }
     return false;

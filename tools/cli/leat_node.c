@@ -72,11 +72,11 @@ static const char wait_help[] =
 
 /* ---- ls ---- */
 
-static void ls_put_notes(const cJSON *node)
+static void ls_put_notes(const cJSON *view, const cJSON *node)
 {
     if (cli_json_number(node, "drained"))
         printf("  drained");
-    if (cli_json_number(node, "replaces") != 0)
+    if (cli_view_node(view, cli_json_number(node, "replaces")))
         printf("  replaces %" PRIu64, cli_json_number(node, "replaces"));
     putchar('\n');
 }
@@ -113,7 +113,7 @@ static void ls_table(const cJSON *view)
                cli_json_string(node, "address"), cli_json_number(node, "port"), rack_width,
                rack[0] ? rack : "-", cli_json_number(node, "replicas"),
                cli_json_number(node, "leaders"), level);
-        ls_put_notes(node);
+        ls_put_notes(view, node);
     }
     printf("\nfeature level %" PRIu64 "\n", cli_json_number(view, "feature_level"));
 }

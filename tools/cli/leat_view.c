@@ -88,6 +88,11 @@ static int view_read(const char *socket, cJSON **ret_view)
 int cli_view(const struct cli_common *common, cJSON **ret_view)
 {
     int rc = view_read(common->socket, ret_view);
+    if (rc == LEAT_OK && cli_view_is_outdated(*ret_view)) {
+        cJSON_Delete(*ret_view);
+        *ret_view = NULL;
+        rc = LEAT_EREMOVED;
+    }
     if (rc == LEAT_EVERSION)
         return cli_fail(CLI_FAILED, rc, "%s: this node's leatd is too old: upgrade it first",
                         common->name);
@@ -173,6 +178,11 @@ struct cli_ids cli_view_ids(const cJSON *view, const char *state)
 bool cli_view_has_left(const cJSON *view, uint32_t id)
 {
     return !cli_view_node(view, id) && id <= cli_json_number(view, "last_node_id");
+}
+
+bool cli_view_is_outdated(const cJSON *view)
+{
+    return view && cli_view_has_left(view, (uint32_t)cli_json_number(view, "node_id"));
 }
 
 /* ---- one log ---- */

@@ -37,7 +37,7 @@ const char *cli_ids_text(const struct cli_ids *set, char text[CLI_IDS_TEXT_BYTES
 struct cli_ids cli_ids_of(const cJSON *object, const char *name);
 void cli_ids_put(cJSON *object, const char *name, const struct cli_ids *set);
 
-/* The caller deletes the view. */
+/* The caller deletes the view. Fails on a node that was removed. */
 int cli_view(const struct cli_common *common, cJSON **ret_view);
 /* Waits until the node has applied every change that log 0 has committed. */
 int cli_view_refresh(const struct cli_common *common);
@@ -54,6 +54,8 @@ bool cli_node_is(const cJSON *node, const char *state);
 struct cli_ids cli_view_ids(const cJSON *view, const char *state);
 /* True if the id was given to a node that has left since. */
 bool cli_view_has_left(const cJSON *view, uint32_t id);
+/* True if the node that answered has left the cluster. Its view no longer changes. */
+bool cli_view_is_outdated(const cJSON *view);
 
 /* Adds a log's placement from the view to a JSON object, or prints it as lines of leat log info.
  * `log` may be NULL. */
