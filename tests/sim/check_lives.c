@@ -43,6 +43,22 @@ static void disks_look(const struct node_worker *worker, bool starts)
     }
 }
 
+/* MB10: a node whose table pins a peer's disk has no link to another disk under that id. */
+static void pins_look(unsigned node, const struct node_worker *worker)
+{
+    for (unsigned i = 0; i < worker->peers.count; i++) {
+        const struct node_peer *peer = &worker->peers.all[i];
+        if (!peer->links[0].known || !cluster.nodes[peer->node_id - 1].lost)
+            continue;
+        const struct leat_node_row *row = peers_row(&worker->peers, peer->node_id);
+        const struct leat_peer_pin *pin = leat_storage_peer_pin(worker->env.storage, peer->node_id);
+        if (row && pin && !leat_uuid_is_zero(&row->disk) &&
+            !leat_uuid_equal(&row->disk, &pin->node))
+            world_fail("MB10", "node %u hears node %u on another disk than its table pins",
+                       node + 1, peer->node_id);
+    }
+}
+
 /* ---- the product's calls that are looked at (see wraps.txt) ---- */
 
 /* By id, with NULL for a log that the worker does not have. */
@@ -84,8 +100,10 @@ unsigned __wrap_node_pass(struct node_worker *worker)
         return work;
     check_links(node, worker);
     check_silence(node, worker);
-    if (draw.wipe_ms > 0 && worker->env.number == 0)
+    if (draw.wipe_ms > 0 && worker->env.number == 0) {
         disks_look(worker, false);
+        pins_look(node, worker);
+    }
     logs_look(node, worker);
     return work;
 }

@@ -206,7 +206,7 @@ static void match_look(unsigned node, const struct node_log *log)
             (word->term == core->term && word->incarnation > peer->incarnation))
             continue;
         uint32_t name = config->replicas[configs_find(config, i)].name;
-        if (check_replicas[i][log->id].newest_name <= name && configs_votes(config, i))
+        if (check_replicas[i][log->id].newest_name <= name && !peer->misnamed)
             world_fail("MB6",
                        "node %u leads log %u and counts node %u, which never had the name %u",
                        node + 1, log->id, i + 1, name);
