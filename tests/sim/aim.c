@@ -180,6 +180,17 @@ void aim_at_config(unsigned node, const struct leat_log_config *config)
                  config_event, (void *)(uintptr_t)config, node);
 }
 
+void aim_at_floor(unsigned leader)
+{
+    bool hosts[SIM_HOSTS_MAX] = {false};
+    if (!faults_are_on() || leader >= cluster.count ||
+        !world_chance(STREAM_AMBUSH, draw.aimed_config_ppm))
+        return;
+    world_trace("node %u is cut off from a replica that is below its floor", leader + 1);
+    hosts[leader] = true;
+    faults_split(hosts, world.now_ns + 6 * draw.election_ms * SIM_MS);
+}
+
 static void stand_event(void *context, uint64_t life)
 {
     struct sim_node *node = context;

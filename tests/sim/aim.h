@@ -29,6 +29,9 @@ void aim_at_ahead(unsigned node, const struct node_log *log);
 /* A node is the first to hold this CONFIG frame. Now and then it loses power, or all voters do, or
  * some of the replicas are cut off from the rest or stay away for long. */
 void aim_at_config(unsigned node, const struct leat_log_config *config);
+/* A replica has begun anew, and is still below its floor (MB8). Now and then its leader is cut
+ * off. */
+void aim_at_floor(unsigned leader);
 /* A reader was given some records of a frame that no disk has, in which `position` lies. Now and
  * then its node stands still and the others lose their memory, so that they elect without it. True:
  * then. */

@@ -3,6 +3,7 @@
  * The life of one node's copy of a log: its creation, its names, its floor and its deletion (MB5 to
  * MB8, MB10). A name is judged against the simulator's own copy of log 0 (roster.h).
  */
+#include "aim.h"
 #include "check_private.h"
 #include "copies.h"
 
@@ -137,6 +138,8 @@ void check_names(unsigned node, const struct replica *before, const struct node_
 {
     rename_look(node, log->id, log->core.name);
     truncation_look(node, before, log);
+    if (before->installing && !log->core.installing && log->core.memory_pos < log->core.floor_pos)
+        aim_at_floor(check_host_of(log, log->core.leader));
     if (before->log == log && !is_named(before->name) && !is_named(log->core.name) &&
         log->core.voted_for < LEAT_NODES_MAX &&
         (log->core.term != before->term || before->voted_for == LEAT_CORE_NOBODY))

@@ -15,9 +15,10 @@
 static struct sim_map votes; /* (log, voter, term): whom it granted */
 /* (log, 2 * candidate, term): the last term that it asked with; one further: its M */
 static struct sim_map candidates;
-static uint64_t incarnations[SIM_HOSTS_MAX][LEAT_WORKERS_MAX]; /* highest that ran */
-static uint64_t spoken[SIM_HOSTS_MAX][LEAT_WORKERS_MAX];       /* it has sent something as that */
-static unsigned told[SIM_HOSTS_MAX][LEAT_WORKERS_MAX];         /* passes since a flush failed */
+static struct leat_message pre_votes[SIM_HOSTS_MAX][LEDGER_LOGS_MAX]; /* the last request */
+static uint64_t incarnations[SIM_HOSTS_MAX][LEAT_WORKERS_MAX];        /* highest that ran */
+static uint64_t spoken[SIM_HOSTS_MAX][LEAT_WORKERS_MAX]; /* it has sent something as that */
+static unsigned told[SIM_HOSTS_MAX][LEAT_WORKERS_MAX];   /* passes since a flush failed */
 /* By node, its worker, a peer and that one's worker. */
 static uint64_t known[SIM_HOSTS_MAX][LEAT_WORKERS_MAX][SIM_HOSTS_MAX][LEAT_WORKERS_MAX];
 
@@ -136,9 +137,11 @@ static void asked_look(unsigned node, const struct leat_message *message, uint32
     if (message->kind != LEAT_MESSAGE_VOTE_REQUEST)
         return;
     campaign_look(node, check_replicas[node][log_id].log);
-    if (message->flags & LEAT_MESSAGE_PRE)
-        return;
     check_floor(node, log_id, message->last_term, message->memory_pos);
+    if (message->flags & LEAT_MESSAGE_PRE) {
+        pre_votes[node][log_id] = *message;
+        return;
+    }
     if (check_replicas[node][log_id].log)
         check_vote_spoken(node, check_replicas[node][log_id].log, message->term);
     vote_look(node, &check_replicas[node][log_id], message->term, log_id, node);
@@ -180,9 +183,15 @@ static void order_look(unsigned node, const struct replica *replica,
 static void granted_look(unsigned node, struct replica *replica, const struct leat_message *message,
                          uint32_t log_id)
 {
-    if (message->kind != LEAT_MESSAGE_VOTE_REPLY || !(message->flags & LEAT_MESSAGE_GRANTED) ||
-        message->flags & LEAT_MESSAGE_PRE)
+    const struct leat_message *asked = &pre_votes[message->to][log_id];
+    if (message->kind != LEAT_MESSAGE_VOTE_REPLY || !(message->flags & LEAT_MESSAGE_GRANTED))
         return;
+    if (message->flags & LEAT_MESSAGE_PRE) {
+        if (asked->request == message->request && asked->from_name == message->to_name &&
+            asked->from_incarnation == message->to_incarnation)
+            check_floor(node, log_id, asked->last_term, asked->memory_pos);
+        return;
+    }
     if (replica->log)
         check_vote_spoken(node, replica->log, message->term);
     uint64_t to;

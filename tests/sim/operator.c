@@ -33,9 +33,11 @@ static void create_logs(const char *socket)
                                        .accepts_replicated = draw.replicated_ppm > 0};
         entry.name[0] = (char)('a' + id);
         uint32_t made;
-        if (draw_reshapes() && world_draw(STREAM_RESHAPE, 3) != 0 && reshape_create(socket, &entry))
+        if (draw_reshapes() && (world_draw(STREAM_RESHAPE, 3) != 0 || cluster.count > 7) &&
+            reshape_create(socket, &entry))
             continue;
-        (void)leat_log_create(socket, &entry, SIM_S, &made, NULL, 0);
+        if (draw.voters_least <= 3 || cluster.count <= 7) /* else the default may be too few */
+            (void)leat_log_create(socket, &entry, SIM_S, &made, NULL, 0);
     }
     creating--;
 }

@@ -90,6 +90,8 @@ bool passing_one(unsigned node)
         if (!check_log_exists(id)) /* its id is its own */
             return false;
     }
+    if (draw.voters_least > 3 && cluster.count >= 7 && draw_reshapes())
+        return false; /* the default of three replicas would be outside the fault budget */
     if (all.count == PASSING_MAX || draw.idle_logs > 0 || !cluster_socket(node))
         return false;
     struct passing *log = &all.logs[all.count++];

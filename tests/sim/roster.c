@@ -236,7 +236,7 @@ static void placement_commit(const struct leat_placement_row *placement)
     placement_trace(placement);
     if (before->holder_count > 0)
         change_look(before, placement);
-    if (voters < draw.voters_least && before->holder_count > 0)
+    if (voters < draw.voters_least)
         world_fail("PLAN", "log %u is to have %u voters, and nobody asked for fewer than %lu",
                    placement->log_id, voters, (unsigned long)draw.voters_least);
     *before = *placement;
