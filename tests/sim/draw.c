@@ -199,10 +199,11 @@ static bool scene_is_strict(void)
 
 static void draw_scene(const struct sim_overrides *overrides)
 {
-    draw.scene = world_draw(STREAM_DRAW, 2 * scenes_count()) + 1;
+    draw.scene = world_draw(STREAM_DRAW, 2 * scenes_drawn()) + 1;
     if (overrides && overrides->set[SIM_scene])
         draw.scene = overrides->value[SIM_scene];
-    else if (draw.scene > scenes_count() || (overrides && overrides->profile != 0))
+    else if (draw.scene > scenes_drawn() ||
+             (overrides && overrides->profile != 0 && !profile_reshapes(overrides->profile)))
         draw.scene = 0;
     else
         draw.loose = world_draw(STREAM_DRAW, 2);
@@ -267,7 +268,7 @@ static uint64_t reshape_maybe(uint64_t low, uint64_t high)
     return maybe_of(STREAM_RESHAPE, true, low, high);
 }
 
-/* Half of the seeds without a strict scene change the membership. A scene may replace these. */
+/* A scene may replace these. */
 static void draw_membership(void)
 {
     static const uint64_t least[] = {1, 3, 3, 3, 5};
@@ -278,11 +279,14 @@ static void draw_membership(void)
     draw.rebuild_kib_s = reshape_maybe(2048, 65536);
 }
 
-static void draw_reshaping(void)
+/* With the scenes of membership, about a third of the seeds change it. */
+static void draw_reshaping(bool always)
 {
-    if (draw.reshape_ms > 0 || scene_is_strict() || world_draw(STREAM_RESHAPE, 5) >= 2)
+    if (draw_reshapes() || (!always && (scene_is_strict() || world_draw(STREAM_RESHAPE, 3) != 0)))
         return;
     draw.reshape_ms = world_log_uniform(STREAM_RESHAPE, 100, 1500);
+    if (draw.safety_ms >= SCENE_LONG_MS)
+        draw.reshape_ms *= 20;
     draw.joiners = world_draw(STREAM_RESHAPE, 3);
     draw.destroy_ms = reshape_maybe(1000, 10000);
     draw.dead_after_ms = reshape_maybe(1000, 5000);
@@ -312,7 +316,7 @@ void draw_make(const struct sim_overrides *overrides)
     draw_processes();
     draw_membership();
     draw_scene(overrides);
-    draw_reshaping();
+    draw_reshaping(overrides && profile_reshapes(overrides->profile));
     draw_depth();
     draw_beside();
     if (LEAT_SESSIONS_MAX < SESSIONS_MANY && draw.session_s > 3) /* the dead make room in time */

@@ -67,6 +67,9 @@ test('sim is deterministic', leat_sim, args: sim_args + ['--seed', '101', '--see
   timeout: 300, suite: ['sim', 'unsanitized'])
 test('sim is deterministic, fresh seeds', leat_sim, args: sim_args + ['--seeds', '5', '--twice'],
   timeout: 300, suite: ['sim', 'unsanitized', 'slow'])
+test('sim with 64 nodes and 1,000 logs', leat_sim,
+  args: ['--seed', '1', '--scene', 'large', '--profile', 'calm', '--limit', '400', '--no-shrink'],
+  timeout: 600, suite: ['sim', 'unsanitized', 'slow'])
 test('sim seeds, thousands', leat_sim, args: sim_args + ['--seeds', '3000'],
   timeout: 3600, suite: 'long')
 

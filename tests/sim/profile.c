@@ -88,6 +88,7 @@ static const struct {
     {"disk", "only what disks do, within the atlas", DISK | DAMAGE},
     {"process", "only deaths, power cuts, pauses, and clocks", PROCESS | CLOCK},
     {"clients", "only what clients and operators do", USERS},
+    {"membership", "swarm, and an operator changes the membership in every run", ~0u},
     {"beyond", "swarm, and any disk may rot: right or halted is owed, not that it goes on", ~0u},
 };
 #define PROFILES (sizeof(profiles) / sizeof(profiles[0]))
@@ -106,6 +107,11 @@ bool profile_find(const char *name, unsigned *ret_profile)
 const char *profile_name(unsigned profile)
 {
     return profiles[profile].name;
+}
+
+bool profile_reshapes(unsigned profile)
+{
+    return !strcmp(profiles[profile].name, "membership");
 }
 
 /* What is damaged on more disks than a minority nobody has to repair. */

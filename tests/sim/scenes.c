@@ -473,6 +473,11 @@ unsigned scenes_count(void)
     return SCENES;
 }
 
+unsigned scenes_drawn(void)
+{
+    return SCENES - 1;
+}
+
 bool scene_find(const char *name, uint64_t *ret_scene)
 {
     for (unsigned i = 0; i < SCENES; i++) {

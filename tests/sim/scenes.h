@@ -17,6 +17,8 @@
 #define SCENE_LONG_MS 60000u
 
 unsigned scenes_count(void);
+/* The first so many are drawn. The last one is played only when it is named. */
+unsigned scenes_drawn(void);
 /* By name; false: no such scene. */
 bool scene_find(const char *name, uint64_t *ret_scene);
 /* Changes `draw`, which was drawn; a scene that is not there leaves it as it is. */
