@@ -82,6 +82,9 @@ extern struct sim_disk_faults disk_faults;
     X(rollback, O3)                                                                                \
     X(wipe, O4)                                                                                    \
     X(destroy, O4)                                                                                 \
+    X(reshape, O6)                                                                                 \
+    X(readdress, O6)                                                                               \
+    X(aimed_config, O6)                                                                            \
     X(trim, O7)                                                                                    \
     X(rush, O9)                                                                                    \
     X(late_read, -)                                                                                \
@@ -94,13 +97,10 @@ extern struct sim_disk_faults disk_faults;
     X(tail, -)                                                                                     \
     X(passing, -)                                                                                  \
     X(strangers, -)                                                                                \
-    X(reshape, -)                                                                                  \
-    X(readdress, -)                                                                                \
-    X(aimed_config, -)                                                                             \
     X(minority, -)
 
 /* The catalogue's rows that no run has. */
-#define SIM_ROWS_OUT "D10 D11 D13 M3 (the kernel's own), M5 O5 O6 O8"
+#define SIM_ROWS_OUT "D10 D11 D13 M3 (the kernel's own), M5 O5 O8"
 
 struct sim_fault_counts {
 #define SIM_FAULT_FIELD(name, row) uint32_t name;

@@ -160,7 +160,7 @@ const struct scene scenes_membership[] = {
       {SIM_mtu, 1500},
       {SIM_flush_us, 100},
       {SIM_election_ms, 150},
-      {SIM_heartbeat_ms, 50},
+      {SIM_heartbeat_ms, 30},
       {SIM_reshape_ms, 200},
       {SIM_reshapes, RESHAPE_REMOVE | RESHAPE_MOVE | RESHAPE_DRAIN},
       {SIM_safety_ms, 1000}}},
