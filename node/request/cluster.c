@@ -68,12 +68,16 @@ static struct leat_cluster_payload raise_step(const struct request_table *reques
                                          .result = LEAT_FEATURE_LEVEL_MEMBERSHIP};
 }
 
-/* A node that does not know the new frames would stop at the first one. `leaves` is exempt. */
-static int raise_check(const struct request_table *requests, uint32_t leaves, char *why,
+/* A node that does not know the new frames would stop at the first one. `leaves` is exempt. So is a
+ * dead node that an earlier request named, or two dead nodes would each block the other's removal.
+ */
+static int raise_check(struct request_table *requests, uint32_t leaves, char *why,
                        unsigned why_bytes)
 {
     const struct leat_identity *identity = leat_storage_identity(requests->env->storage);
     const struct peer_table *peers = requests->logs->peers;
+    for (uint32_t i = 0; i < identity->member_count; i++)
+        requests->admin->given_up |= (uint32_t)(identity->member_ids[i] == leaves) << i;
     for (uint32_t i = 0; i < identity->member_count; i++) {
         uint32_t node_id = identity->member_ids[i];
         const struct node_peer *peer = cluster_peer(peers, node_id);
@@ -81,6 +85,8 @@ static int raise_check(const struct request_table *requests, uint32_t leaves, ch
             (peer && peer->feature_level >= LEAT_FEATURE_LEVEL_MEMBERSHIP))
             continue;
         bool is_live = peer && peers_is_live(peers, peer);
+        if (!is_live && leaves != 0 && requests->admin->given_up >> i & 1)
+            continue;
         if (is_live && !peers_ignores_probes(peer))
             return LEAT_EAGAIN; /* its first probe is about to arrive */
         snprintf(
