@@ -168,14 +168,15 @@ int __wrap_worker_boot(struct node_worker *worker, char *error, unsigned error_b
         world_trace("node %u does not start: %s", node + 1, error);
         return rc;
     }
-    if (!starts_may_run(&cluster.nodes[node]))
+    struct node_log *logs[LEDGER_LOGS_MAX];
+    logs_list(worker, logs);
+    /* A damaged log 0 may have lost a membership change. Only worker 0 can tell. */
+    if (!starts_may_run(&cluster.nodes[node], roster.is_on || !logs[0] || logs[0]->core.damaged))
         world_fail("O1", "node %u runs, and its configuration is not what its disk was made for",
                    node + 1);
     if (worker->env.number == 0)
         disks_look(worker, true);
     check_life(node, worker);
-    struct node_log *logs[LEDGER_LOGS_MAX];
-    logs_list(worker, logs);
     for (uint32_t id = worker->env.number; id <= draw.logs; id += draw.workers) {
         check_names_boot(node, id, logs[id]);
         if (logs[id])

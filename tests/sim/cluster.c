@@ -316,12 +316,20 @@ void cluster_relist(struct sim_node *node)
 {
     struct leat_config *config = &node->config;
     uint32_t count = config->node_count;
+    bool has_moved = false;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct leat_node_row *row = roster_row(config->nodes[i].id - 1);
+        if (!row || row->node_id == config->node_id || row->address.ipv4 == config->nodes[i].ipv4)
+            continue;
+        config->nodes[i].ipv4 = row->address.ipv4;
+        has_moved = true;
+    }
     for (unsigned i = config->nodes[count - 1].id; i < cluster.count; i++) {
         if (roster_row(i))
             config->nodes[config->node_count++] =
                 (struct leat_config_node){.id = i + 1, .ipv4 = roster_row(i)->address.ipv4};
     }
-    if (config->node_count > count)
+    if (has_moved || config->node_count > count)
         cluster_kill(node);
 }
 

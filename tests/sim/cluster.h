@@ -59,7 +59,7 @@ void cluster_remove(struct sim_node *node);
 void cluster_destroy(struct sim_node *node);
 /* It restarts with another address, of which no other node's file knows. */
 void cluster_readdress(struct sim_node *node);
-/* Its file gains the nodes of the table, and it restarts if there were new ones. */
+/* Its file gains the table's nodes and addresses, and it restarts if that changed anything. */
 void cluster_relist(struct sim_node *node);
 
 /* Nothing is expected of it any more. */

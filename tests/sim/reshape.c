@@ -304,6 +304,10 @@ bool reshape_has_mended(const char **ret_why)
     *ret_why = "a lost node is not replaced, or a request not answered";
     if (!draw_reshapes())
         return true;
+    for (unsigned i = 0; i < cluster.count && !roster.is_on; i++) {
+        if (cluster.nodes[i].away) /* the level is raised only when it is back */
+            return all.busy == 0;
+    }
     if (all.healed_ns == 0)
         all.healed_ns = world.now_ns;
     for (unsigned i = 0; i < cluster.count; i++) {

@@ -83,13 +83,13 @@ int starts_refusal(const struct sim_node *node)
     return refusals[node->mistake];
 }
 
-bool starts_may_run(const struct sim_node *node)
+bool starts_may_run(const struct sim_node *node, bool may_have_changed)
 {
-    return starts_refusal(node) == LEAT_OK || (node->mistake == FEWER_NODES && roster.is_on);
+    return starts_refusal(node) == LEAT_OK || (node->mistake == FEWER_NODES && may_have_changed);
 }
 
 void starts_mend(struct sim_node *node)
 {
-    if (node->mistake == WRONG_ADDRESSES)
+    if (node->mistake == WRONG_ADDRESSES || (node->mistake == FEWER_NODES && !roster.is_on))
         cluster_kill(node);
 }

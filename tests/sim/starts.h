@@ -14,8 +14,8 @@ void starts_configure(struct sim_node *node);
 void starts_shorten(struct sim_process *process);
 /* Does a node that is started so have to refuse, and with which error? LEAT_OK: it runs. */
 int starts_refusal(const struct sim_node *node);
-/* A file with too few nodes is no mistake for a node that has the node table. */
-bool starts_may_run(const struct sim_node *node);
+/* A file with too few nodes is no mistake if the cluster may have changed. */
+bool starts_may_run(const struct sim_node *node, bool may_have_changed);
 /* Who runs with a mistake that it cannot know dies, to be started as it should be. */
 void starts_mend(struct sim_node *node);
 
