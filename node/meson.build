@@ -10,7 +10,7 @@ node_folders = {
                 'forced.c', 'forced_plan.c'],
   'peer': ['hello.c', 'marks.c', 'path.c', 'peers.c', 'probe.c', 'replay.c', 'roster.c'],
   'log': ['absence.c', 'arena.c', 'assemble.c', 'balance.c', 'cut.c', 'heartbeats.c', 'history.c', 'links.c', 'log.c',
-          'log_access.c', 'log_batch.c', 'log_client.c', 'members.c', 'reconfigure.c', 'repair.c', 'retention.c', 'send.c', 'slow_disk.c',
+          'log_access.c', 'log_batch.c', 'log_client.c', 'members.c', 'peer_changes.c', 'reconfigure.c', 'repair.c', 'retention.c', 'send.c', 'slow_disk.c',
           'reports.c', 'worker_logs.c'],
   'request': ['admin.c', 'clients.c', 'cluster.c', 'complete.c', 'doorbells.c', 'forward.c', 'handover.c', 'inbox.c', 'intake.c', 'operate.c',
               'session.c', 'submit.c', 'tail.c'],

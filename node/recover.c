@@ -290,8 +290,8 @@ static int reports_add(struct reports *reports, struct recovery_report *report, 
                                 " has run or was reconfigured since; make its report again",
                                 path, node_id);
     }
-    memmove(&reports->all[at + 1], &reports->all[at],
-            (reports->count++ - at) * sizeof(reports->all[0]));
+    for (unsigned i = reports->count++; i > at; i--)
+        reports->all[i] = reports->all[i - 1];
     reports->all[at] = report;
     return LEAT_OK;
 }
