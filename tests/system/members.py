@@ -41,8 +41,8 @@ def ask(node, *words, **options):
     return json.loads(run(node, *words, "--json", **options).stdout.splitlines()[-1])
 
 
-def refused(node, *words, saying, code=1):
-    text = ask(node, *words, code=code)["text"]
+def refused(node, *words, saying, code=1, **options):
+    text = ask(node, *words, code=code, **options)["text"]
     check(all(part in text for part in saying), f"leat {words}: expected {saying} in: {text}")
 
 

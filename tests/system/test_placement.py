@@ -132,6 +132,8 @@ def mirrors_do_not_count(cluster):
     answer = ask(four, "append", "--log", log, "--timeout", "2s", code=4, data=b"two mirrors are no majority\n")
     check(answer["appended"] == 0, f"{answer}")
     until(lambda: [row["log"] for row in ask(five, "health", code=1)["leaderless"]] == [log], "a leaderless log")
+    until(lambda: ask(four, "health", code=1)["down"] == [2, 3], "nodes 2 and 3 to count as down")
+    refused(four, "append", "--log", log, "--timeout", "1s", code=4, saying=["no quorum", "2, 3"], data=b"record\n")
 
 
 def clients_stay_attached(cluster):

@@ -67,7 +67,9 @@ bool cli_quorum_problem(const struct cli_common *common, uint32_t log, char text
     cli_note_voters(common, log, root);
     const cJSON *state = cJSON_GetArrayItem(cJSON_GetObjectItemCaseSensitive(root, "logs"), 0);
     uint64_t leader = cli_json_number(state, "leader");
-    bool follows = leader != 0 && leader != cli_json_number(root, "node");
+    /* A mirror never campaigns, so it may still name a leader that is gone. */
+    bool follows =
+        leader != 0 && leader != cli_json_number(root, "node") && !cli_json_number(state, "mirror");
     bool found = state && !follows && cli_lacks_quorum(root, text);
     if (state && !found && leader == 0) {
         (void)snprintf(text, CLI_QUORUM_BYTES,
