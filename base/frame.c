@@ -140,6 +140,8 @@ static bool frame_length_is_legal(const struct leat_log_shape *shape, uint64_t p
         return payload_bytes == sizeof(struct leat_fence_payload);
     case LEAT_FRAME_REFUSED:
         return payload_bytes == sizeof(struct leat_refused_payload);
+    case LEAT_FRAME_ORIGIN:
+        return payload_bytes == 0;
     default:
         return payload_bytes <= shape->entry_bytes_max;
     }
@@ -160,7 +162,10 @@ static bool frame_keeps_rules(const struct leat_log_shape *shape, const struct l
     bool at_base = (chain->position & (shape->segment_bytes - 1)) == 0;
     if (at_base != (leat_frame_type(frame) == LEAT_FRAME_BASE))
         return false;
-    if (frame->offset != chain->next_offset || frame->time_ns < chain->last_time_ns)
+    if (frame->offset != chain->next_offset &&
+        (leat_frame_type(frame) != LEAT_FRAME_ORIGIN || chain->next_offset != 0))
+        return false;
+    if (frame->time_ns < chain->last_time_ns)
         return false;
     if (leat_chain_in_batch(chain) &&
         (leat_frame_type(frame) != LEAT_FRAME_RECORD || leat_frame_more(frame) > 0 ||

@@ -124,6 +124,10 @@ static uint64_t append_enter(struct leat_client *client, uint32_t place, uint64_
         .sequence = log->next_sequence,
         .condition = wish->conditional ? wish->condition : append_began(log),
     };
+    if (leat_ring_kind_restores(wish->kind)) {
+        record.condition = wish->condition;
+        record.writer_epoch = (uint32_t)wish->offset;
+    }
     LEAT_ASSERT(position == client->rings.tail);
     *append = (struct client_append){
         .sequence = log->next_sequence,

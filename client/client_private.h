@@ -388,6 +388,7 @@ struct client_wish {
     enum leat_ring_kind kind;
     bool conditional;
     uint64_t condition;
+    uint64_t offset; /* RESTORED: the one that the record must get */
     uint32_t record_count;
     uint32_t fence_epoch;
     enum leat_ack ack;

@@ -134,11 +134,12 @@ int leat_log_create(const char *socket, const struct leat_log_entry *settings, u
                                     explanation_bytes);
 }
 
-int leat_log_create_replicas(const char *socket, const struct leat_log_entry *settings,
-                             uint32_t replicas, uint64_t timeout_ns, uint32_t *ret_log,
-                             char *explanation, size_t explanation_bytes)
+static int log_create(const char *socket, const struct leat_log_entry *settings, uint32_t owner_uid,
+                      uint32_t replicas, uint64_t timeout_ns, uint32_t *ret_log, char *explanation,
+                      size_t explanation_bytes)
 {
-    struct leat_catalogue_payload change = {.operation = LEAT_CATALOGUE_CREATE};
+    struct leat_catalogue_payload change = {.operation = LEAT_CATALOGUE_CREATE,
+                                            .row.access.owner_uid = owner_uid};
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
     uint32_t log;
     if (strnlen(settings->name, sizeof(settings->name)) == sizeof(settings->name))
@@ -154,6 +155,22 @@ int leat_log_create_replicas(const char *socket, const struct leat_log_entry *se
     if (rc == LEAT_OK)
         *ret_log = log;
     return rc;
+}
+
+int leat_log_create_replicas(const char *socket, const struct leat_log_entry *settings,
+                             uint32_t replicas, uint64_t timeout_ns, uint32_t *ret_log,
+                             char *explanation, size_t explanation_bytes)
+{
+    return log_create(socket, settings, 0, replicas, timeout_ns, ret_log, explanation,
+                      explanation_bytes);
+}
+
+int leat_restore_create(const char *socket, const struct leat_log_entry *settings,
+                        uint32_t replicas, uint64_t timeout_ns, uint32_t *ret_log,
+                        char *explanation, size_t explanation_bytes)
+{
+    return log_create(socket, settings, settings->owner_uid, replicas, timeout_ns, ret_log,
+                      explanation, explanation_bytes);
 }
 
 int leat_log_delete(const char *socket, uint32_t log, char *explanation, size_t explanation_bytes)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 client_map = meson.current_source_dir() / 'libleat.map'
 client_sources = files(
-  'admin.c', 'append.c', 'attach.c', 'batch.c', 'clock.c', 'cluster.c', 'connection.c', 'fork.c', 'lineage.c',
+  'admin.c', 'append.c', 'attach.c', 'batch.c', 'clock.c', 'restore.c', 'cluster.c', 'connection.c', 'fork.c', 'lineage.c',
   'log.c', 'logs.c', 'poll.c', 'reader.c', 'reader_bytes.c', 'reader_memory.c', 'reader_seek.c', 'request.c',
   'results.c', 'session.c', 'sleep.c', 'wake.c', 'watch.c')
 libleat = both_libraries('leat', client_sources, c_args: whole_objects,

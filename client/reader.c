@@ -426,6 +426,11 @@ static int reader_next(struct leat_reader *reader, struct leat_record *ret_recor
         if (leat_frame_type(&frame) != LEAT_FRAME_RECORD || frame.time_ns < reader->time_from_ns ||
             frame.offset + leat_frame_more(&frame) < reader->value) {
             note_durable(reader); /* or damage behind it would pass for a cut */
+            if (leat_frame_type(&frame) == LEAT_FRAME_ORIGIN && reader->value < frame.offset &&
+                reader->from == LEAT_FROM_OFFSET) {
+                reader->value = frame.offset;
+                return LEAT_ETRIMMED; /* the log was restored without the wanted record */
+            }
             continue;
         }
         leat_records_begin(&reader->records, &frame, reader->buffer + LEAT_FRAME_HEADER_BYTES);

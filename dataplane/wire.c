@@ -104,14 +104,17 @@ static bool wire_heartbeat_is_valid(const struct leat_wire_heartbeat *heartbeat,
 
 static bool wire_forward_is_valid(const struct leat_wire_forward *forward, uint32_t payload_bytes)
 {
-    const uint32_t flags_all = LEAT_FORWARD_OLDEST | LEAT_FORWARD_REPLICATED | LEAT_FORWARD_BATCH |
-                               LEAT_FORWARD_FENCE | LEAT_FORWARD_CONDITION | LEAT_FORWARD_AGAIN |
-                               LEAT_FORWARD_CLOSE;
-    const uint32_t kinds = LEAT_FORWARD_BATCH | LEAT_FORWARD_FENCE | LEAT_FORWARD_CLOSE;
-    const uint32_t kind = forward->flags & kinds, without_bytes = kind & ~LEAT_FORWARD_BATCH;
+    const uint32_t restores = LEAT_FORWARD_ORIGIN | LEAT_FORWARD_RESTORED;
+    const uint32_t flags_all = restores | LEAT_FORWARD_OLDEST | LEAT_FORWARD_REPLICATED |
+                               LEAT_FORWARD_BATCH | LEAT_FORWARD_FENCE | LEAT_FORWARD_CONDITION |
+                               LEAT_FORWARD_AGAIN | LEAT_FORWARD_CLOSE;
+    const uint32_t kinds = LEAT_FORWARD_BATCH | LEAT_FORWARD_FENCE | LEAT_FORWARD_CLOSE | restores;
+    const uint32_t kind = forward->flags & kinds;
+    const uint32_t without_bytes = kind & ~(LEAT_FORWARD_BATCH | LEAT_FORWARD_RESTORED);
     if ((forward->flags & ~flags_all) != 0 ||
-        (forward->condition != 0 && (forward->flags & LEAT_FORWARD_CONDITION) == 0 &&
+        (forward->condition != 0 && (forward->flags & (LEAT_FORWARD_CONDITION | restores)) == 0 &&
          forward->sequence != 1) ||
+        ((kind & restores) != 0 && (forward->flags & LEAT_FORWARD_CONDITION) != 0) ||
         (kind & (kind - 1)) != 0 || /* one of them at most */
         (without_bytes &&
          ((forward->flags & LEAT_FORWARD_CONDITION) != 0 || forward->total_bytes != 0)) ||

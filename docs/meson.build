@@ -18,6 +18,7 @@ man_pages = {
   'leat_poll_fd.3': [],
   'leat_reader.3': ['reader_close', 'reader_next', 'reader_offset', 'reader_open', 'reader_wait', 'tail',
     'wait_position'],
+  'leat_restore.3': ['restore_append', 'restore_create', 'restore_origin'],
   'leat_status.3': ['amnesia_accept', 'damage_accept', 'session_close', 'status_log', 'transfer', 'trim'],
   'leat_watch.3': ['events'],
   'leatd.8': [],

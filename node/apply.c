@@ -117,7 +117,8 @@ static void log_complete(struct node_worker *worker, struct node_log *log, uint6
     bool behind = position < log->completed.position;
     if (!behind && (type == LEAT_FRAME_SESSION_OPEN || type == LEAT_FRAME_SESSION_CLOSE))
         log_apply_session(worker, log, frame, frame + 1);
-    bool ends = type == LEAT_FRAME_RECORD || type == LEAT_FRAME_FENCE || type == LEAT_FRAME_REFUSED;
+    bool ends = type == LEAT_FRAME_RECORD || type == LEAT_FRAME_FENCE ||
+                type == LEAT_FRAME_REFUSED || type == LEAT_FRAME_ORIGIN;
     if (frame->session == 0 || !ends || (frame->type_flags & LEAT_FRAME_FLAG_CONTINUES))
         return;
     uint32_t owner = clients_owner(&worker->clients, log, frame->session, behind);

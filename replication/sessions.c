@@ -145,6 +145,7 @@ int leat_sessions_apply(struct leat_sessions *sessions, uint64_t position,
     switch (leat_frame_type(frame)) {
     case LEAT_FRAME_RECORD:
     case LEAT_FRAME_FENCE:
+    case LEAT_FRAME_ORIGIN:
         return apply_record(sessions, position, frame, NULL);
     case LEAT_FRAME_REFUSED:
         memcpy(&refused, payload, sizeof(refused));

@@ -155,6 +155,7 @@ static void inspect_frame(void *context, uint64_t position, const struct leat_fr
         [LEAT_FRAME_REFUSED] = "refused",
         [LEAT_FRAME_CONFIG] = "config",
         [LEAT_FRAME_CLUSTER] = "cluster",
+        [LEAT_FRAME_ORIGIN] = "origin",
     };
     const struct inspection *inspection = context;
     unsigned type = leat_frame_type(frame);

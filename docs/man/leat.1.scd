@@ -274,6 +274,26 @@ resumes the wait.
 	from which records may be lost, and exit with 1 if the replica has lost nothing. operations.md
 	says when to use them.
 
+# BACKUPS
+
+*backup* _DEST_ [*--log* _LOG_]...
+	Copies the durable records and the settings of all logs, or of the named ones, to the directory
+	_DEST_. A later run copies only new records, and continues an interrupted one. It exits with 1 if
+	records were trimmed before it could copy them. The other logs are still copied.
+
+*backup* *--verify* _DEST_ [*--log* _LOG_]...
+	Checks every checksum in _DEST_. It needs no cluster. It exits with 5 if the backup is corrupt or
+	has never finished.
+
+*restore* _DEST_ [*--log* _LOG_]... [*--until* _TIME_] [*--replicas* _N_] [*--no-retention*]
+	Verifies the backup and restores it into a running cluster, as the node's user or root. A log
+	that exists must be empty or hold a prefix of the backup. A log that was deleted before the last
+	backup is restored only if it is named. *--until* omits later records and logs. *--replicas*
+	overrides the replication factors. *--no-retention* gives the logs no retention.
+
+With *--json* these commands print _path_, _cluster_, _finished_ns_, _copied_bytes_ and _logs_. Each
+log has log, name, first_offset, next_offset, copied_records, backup_ns and deleted.
+
 # DATA DIRECTORIES
 
 These commands work on the data directory of a stopped node.

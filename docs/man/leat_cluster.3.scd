@@ -50,8 +50,9 @@ returns a moving log to its previous replicas.
 
 # THE CLUSTER VIEW
 
-*leat_cluster_status* returns a JSON object, which the caller frees. It has *node_id* (the node that
-answered), *feature_level*, *last_node_id* (the highest id that was ever given), and two arrays.
+*leat_cluster_status* returns a JSON object, which the caller frees. It has *cluster* (the UUID),
+*node_id* (the node that answered), *feature_level*, *last_node_id* (the highest id that was ever
+given), and two arrays.
 
 *nodes*
 	*id*, *state* (joining, active or leaving), *drained*, *up*, *address*, *port*, *rack*,

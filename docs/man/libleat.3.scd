@@ -35,6 +35,9 @@ documents each function's units, errors and thread rules. These pages group the 
 *leat_log*(3)
 	Create, delete, configure and list logs.
 
+*leat_restore*(3)
+	Append records with their original offsets and timestamps.
+
 *leat_watch*(3)
 	Watch the leadership of a log.
 

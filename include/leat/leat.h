@@ -551,6 +551,29 @@ LEAT_API int leat_log_move(const char *socket, uint32_t log, const uint32_t *nod
 LEAT_API int leat_log_move_cancel(const char *socket, uint32_t log, char *explanation,
                                   size_t explanation_bytes);
 
+/* ---- restoring a backup ----
+ *
+ * These calls keep a record's offset and timestamp. They are for the node's user and root: the
+ * appends of others end with LEAT_EACCESS. A log with a fence refuses them (LEAT_EFENCEDOUT). */
+
+/* leat_log_create_replicas for the user `settings->owner_uid`. Other callers own their log. */
+LEAT_API int leat_restore_create(const char *socket, const struct leat_log_entry *settings,
+                                 uint32_t replicas, uint64_t timeout_ns, uint32_t *ret_log,
+                                 char *explanation, size_t explanation_bytes);
+
+/* Makes `offset` (below 2^63) the next offset of a log whose next offset is 0; otherwise the result
+ * is LEAT_ECONDITION. Lower offsets read as trimmed. Call leat_cluster_upgrade first. Durable.
+ * Waits and gives its own result, as leat_append. */
+LEAT_API int leat_restore_origin(struct leat_client *client, uint32_t log, uint64_t offset,
+                                 uint64_t timeout_ns, struct leat_result *result);
+
+/* Starts a durable append of `record`: its data, length, offset and time_ns. The append ends with
+ * LEAT_ECONDITION unless the log's next offset equals the record's, modulo 2^32. A timestamp below
+ * the log's time is raised to it. The result's `user` is the offset. Errors: as leat_append_start.
+ */
+LEAT_API int leat_restore_append(struct leat_client *client, uint32_t log,
+                                 const struct leat_record *record, uint64_t timeout_ns);
+
 #ifdef __cplusplus
 }
 #endif

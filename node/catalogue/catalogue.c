@@ -376,7 +376,8 @@ static int judge_create(const struct node_catalogue *catalogue,
     row->log_id = (catalogue_last_id(catalogue) > 1 ? catalogue_last_id(catalogue) : 1) + 1;
     row->generation = 1;
     row->created_ns = log_time_ns;
-    row->access.owner_uid = limits->uid;
+    if (!limits->unlimited) /* an operator restores the logs of other users */
+        row->access.owner_uid = limits->uid;
     row->flags &= LEAT_BASE_ACCEPTS_REPLICATED;
     return LEAT_OK;
 }

@@ -205,7 +205,10 @@ char *status_cluster_json(struct node_status *status)
     bool has_nodes = catalogue_has_nodes(catalogue);
     if (!has_nodes)
         view_derive_from_founders(status);
+    char cluster[LEAT_UUID_TEXT_BYTES];
     cJSON *root = cJSON_CreateObject();
+    leat_uuid_format(&status->config->cluster, cluster);
+    cJSON_AddStringToObject(root, "cluster", cluster);
     add(root, "node_id", status->node_id);
     add(root, "feature_level", has_nodes ? catalogue->feature_level : LEAT_FEATURE_LEVEL_FIRST);
     add(root, "last_node_id", catalogue->last_node_id);

@@ -19,7 +19,7 @@
 #define LOG_UNTIMED_TYPES                                                                          \
     (1u << LEAT_FRAME_BASE | 1u << LEAT_FRAME_PAD | 1u << LEAT_FRAME_TERM |                        \
      1u << LEAT_FRAME_TRIM | 1u << LEAT_FRAME_SESSION_CLOSE | 1u << LEAT_FRAME_SESSION_OPEN |      \
-     1u << LEAT_FRAME_CONFIG)
+     1u << LEAT_FRAME_CONFIG | 1u << LEAT_FRAME_ORIGIN)
 
 uint64_t log_needed_from(struct node_log *log)
 {

@@ -4,7 +4,7 @@
  * thread. Tests: tests/system/, tests/sim/.
  */
 #include "base/assert.h"
-#include "log.h"
+#include "logs.h"
 
 /* In one go and in one segment, so that what is published ends at the batch's end (ADR 0030). */
 static int log_append_batch(struct node_log *log, uint32_t flags, uint32_t session,
@@ -76,12 +76,67 @@ int log_recorded_error(const struct node_log *log, const struct leat_session_row
     if (append->sequence == row->last_sequence)
         return row->last_error;
     bool may_be_refused = append->conditional || append->kind == LEAT_RING_FENCE ||
+                          leat_ring_kind_restores(append->kind) ||
                           append->writer_epoch < log->committed.fence_epoch;
     return may_be_refused ? LEAT_ECLOSED : LEAT_EUNKNOWN;
 }
 
+/* ---- restoring a backup ---- */
+
+/* A restore is a writer without an epoch. */
+static struct leat_refused_payload restore_judge(const struct node_log *log,
+                                                 const struct node_append *append)
+{
+    uint64_t next_offset = log->chain.next_offset;
+    if (log->tail.fence_epoch != 0)
+        return (struct leat_refused_payload){.error = LEAT_EFENCEDOUT,
+                                             .detail = log->tail.fence_epoch};
+    if (append->kind == LEAT_RING_ORIGIN ? next_offset != 0
+                                         : append->writer_epoch != (uint32_t)next_offset)
+        return (struct leat_refused_payload){.error = LEAT_ECONDITION, .detail = next_offset};
+    return (struct leat_refused_payload){.error = LEAT_OK};
+}
+
+static int restore_origin(struct node_log *log, uint32_t session, const struct node_append *append)
+{
+    if (log->peers->directory.feature_level < LEAT_FEATURE_LEVEL_MEMBERSHIP)
+        return LEAT_EAGAIN; /* release 0.1.0 could not read the frame */
+    int rc = log_make_room(log, LEAT_FRAME_ORIGIN, LEAT_FRAME_HEADER_BYTES, 0);
+    if (rc != LEAT_OK)
+        return rc;
+    log->chain.next_offset = append->condition;
+    log_seal(log, LEAT_FRAME_ORIGIN, session, append->sequence, "", 0);
+    log->durable_wanted = log->chain.position;
+    return LEAT_OK;
+}
+
+static int restore_append(struct node_log *log, uint32_t session, const struct node_append *append)
+{
+    struct leat_refused_payload refused = restore_judge(log, append);
+    uint64_t stamp_ns = log->env->stamp_ns;
+    int rc;
+    LEAT_ASSERT(append->records <= 1 || refused.error == LEAT_OK); /* see client_join() */
+    /* A refusal must not move the log's time past the records that are still to be restored. */
+    log->env->stamp_ns =
+        append->kind == LEAT_RING_RESTORED && refused.error == LEAT_OK ? append->condition : 0;
+    if (refused.error != LEAT_OK)
+        rc = log_append(log, LEAT_FRAME_REFUSED, session, append->sequence, &refused,
+                        sizeof(refused));
+    else if (append->kind == LEAT_RING_ORIGIN)
+        rc = restore_origin(log, session, append);
+    else if (append->records > 1)
+        rc = log_append_several(log, session, append);
+    else
+        rc = log_append(log, LEAT_FRAME_RECORD, session, append->sequence, append->payload,
+                        append->payload_bytes);
+    log->env->stamp_ns = stamp_ns;
+    return rc;
+}
+
 int log_append_client(struct node_log *log, uint32_t session, const struct node_append *append)
 {
+    if (leat_ring_kind_restores(append->kind))
+        return restore_append(log, session, append);
     struct leat_refused_payload refused = log_judge(log, append);
     LEAT_ASSERT(append->records <= 1 || refused.error == LEAT_OK); /* see client_join() */
     uint32_t flags = append->conditional ? LEAT_FRAME_FLAG_CONDITIONAL : 0u;

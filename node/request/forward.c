@@ -34,6 +34,8 @@ static uint32_t forward_flags(const struct node_append *append, bool oldest)
            (append->kind == LEAT_RING_BATCH ? LEAT_FORWARD_BATCH : 0u) |
            (append->kind == LEAT_RING_FENCE ? LEAT_FORWARD_FENCE : 0u) |
            (append->kind == LEAT_RING_CLOSE ? LEAT_FORWARD_CLOSE : 0u) |
+           (append->kind == LEAT_RING_ORIGIN ? LEAT_FORWARD_ORIGIN : 0u) |
+           (append->kind == LEAT_RING_RESTORED ? LEAT_FORWARD_RESTORED : 0u) |
            (append->again ? LEAT_FORWARD_AGAIN : 0u) |
            (append->conditional ? LEAT_FORWARD_CONDITION : 0u);
 }
@@ -45,10 +47,12 @@ static struct node_append forward_wants(const struct leat_wire_forward *forward,
         .sequence = forward->sequence,
         .level =
             forward->flags & LEAT_FORWARD_REPLICATED ? LEAT_LEVEL_REPLICATED : LEAT_LEVEL_DURABLE,
-        .kind = forward->flags & LEAT_FORWARD_BATCH   ? LEAT_RING_BATCH
-                : forward->flags & LEAT_FORWARD_FENCE ? LEAT_RING_FENCE
-                : forward->flags & LEAT_FORWARD_CLOSE ? LEAT_RING_CLOSE
-                                                      : LEAT_RING_APPEND,
+        .kind = forward->flags & LEAT_FORWARD_BATCH      ? LEAT_RING_BATCH
+                : forward->flags & LEAT_FORWARD_FENCE    ? LEAT_RING_FENCE
+                : forward->flags & LEAT_FORWARD_CLOSE    ? LEAT_RING_CLOSE
+                : forward->flags & LEAT_FORWARD_ORIGIN   ? LEAT_RING_ORIGIN
+                : forward->flags & LEAT_FORWARD_RESTORED ? LEAT_RING_RESTORED
+                                                         : LEAT_RING_APPEND,
         .conditional = (forward->flags & LEAT_FORWARD_CONDITION) != 0,
         .again = (forward->flags & LEAT_FORWARD_AGAIN) != 0,
         .writer_epoch = forward->writer_epoch,

@@ -40,6 +40,9 @@ static bool record_keeps_protocol(const struct node_client *client,
         (record->flags & ~(unsigned)(LEAT_RING_FLAG_CONDITION | LEAT_RING_FLAG_AGAIN)) != 0)
         return false;
     bool conditional = (record->flags & LEAT_RING_FLAG_CONDITION) != 0;
+    if (leat_ring_kind_restores(record->kind))
+        return !conditional && (record->kind == LEAT_RING_RESTORED ||
+                                (record->payload_bytes == 0 && record->writer_epoch == 0));
     if (!conditional && record->condition != 0 && record->sequence != 1)
         return false;
     if (record->kind == LEAT_RING_CLOSE) /* an append opened what it is to close */
@@ -70,6 +73,8 @@ static int client_admit(struct client_table *clients, struct node_client *client
     int error = record_error(log, record);
     if (error != LEAT_OK)
         return error;
+    if (leat_ring_kind_restores(record->kind) && !client->rings->user.operates)
+        return LEAT_EACCESS;
     struct client_log *of_log = &client->logs[log->index];
     /* rising; not always by one: after a reconnect only what has not ended is handed over again */
     if (record->sequence < of_log->next_sequence ||

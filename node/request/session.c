@@ -85,7 +85,8 @@ static bool session_user_has_all(struct node_log *log, const struct leat_uuid *c
  * restarted since, and know of less: the leader's word is the log's.) */
 static uint64_t append_began(const struct node_log *log, const struct node_append *append)
 {
-    bool is_known = !append->conditional && append->condition <= log->core.commit_d;
+    bool is_known = !append->conditional && !leat_ring_kind_restores(append->kind) &&
+                    append->condition <= log->core.commit_d;
     return is_known ? append->condition : 0;
 }
 

@@ -124,11 +124,18 @@ static bool client_needs_access(const struct client_log *of_log, const struct cl
 /* Which appends may share a frame with others: plain ones. What a former leader may have had is
  * mostly recorded, and looked at one by one. */
 static bool client_may_join(const struct node_log *log, const struct client_log *of_log,
-                            const struct client_slot *slot)
+                            const struct client_slot *slot, const struct node_append *first,
+                            uint32_t before)
 {
-    return slot->kind == LEAT_RING_APPEND && !slot->conditional && !slot->again && !slot->ended &&
-           slot->sequence > of_log->former_sequence &&
-           slot->writer_epoch >= log->tail.fence_epoch && slot->payload_bytes <= UINT16_MAX;
+    if (slot->kind != first->kind || slot->conditional || slot->again || slot->ended ||
+        slot->sequence <= of_log->former_sequence || slot->payload_bytes > UINT16_MAX)
+        return false;
+    if (slot->kind == LEAT_RING_APPEND)
+        return slot->writer_epoch >= log->tail.fence_epoch;
+    /* Restored records share a frame if they have one timestamp and will not be refused. */
+    return slot->kind == LEAT_RING_RESTORED && slot->condition == first->condition &&
+           log->tail.fence_epoch == 0 &&
+           slot->writer_epoch == (uint32_t)(log->chain.next_offset + before);
 }
 
 /* Joins the appends that follow the one at `number`, `most` in all: they go into one frame (ADR
@@ -147,8 +154,8 @@ static uint64_t client_join(const struct node_log *log, const struct node_client
         room = LEAT_RECORDS_BYTES_MAX;
     if (most > LEAT_RECORDS_MAX)
         most = LEAT_RECORDS_MAX;
-    while (count < most && client_may_join(log, of_log, slot) && slot->level == append->level &&
-           slot->sequence == append->sequence + count) {
+    while (count < most && client_may_join(log, of_log, slot, append, count) &&
+           slot->level == append->level && slot->sequence == append->sequence + count) {
         uint32_t with = bytes + leat_record_extent(slot->payload_bytes);
         if (leat_records_head_bytes(count + 1) + with > room)
             break;

@@ -18,7 +18,7 @@
     N(LEAT_FRAME_PREPARE)                                                                          \
     N(LEAT_FRAME_DECIDE)                                                                           \
     N(LEAT_FRAME_REFUSED)                                                                          \
-    N(LEAT_FRAME_CLUSTER)
+    N(LEAT_FRAME_CLUSTER) N(LEAT_FRAME_ORIGIN)
 #define FRAME_FLAGS(N)                                                                             \
     N(LEAT_FRAME_FLAG_CONTINUES)                                                                   \
     N(LEAT_FRAME_FLAG_CONDITIONAL)                                                                 \
@@ -65,7 +65,9 @@
     N(LEAT_JOURNAL_DIVERGED)
 #define LEVELS(N) N(LEAT_LEVEL_DURABLE) N(LEAT_LEVEL_REPLICATED)
 #define RING_KINDS(N)                                                                              \
-    N(LEAT_RING_APPEND) N(LEAT_RING_SKIP) N(LEAT_RING_BATCH) N(LEAT_RING_FENCE) N(LEAT_RING_CLOSE)
+    N(LEAT_RING_APPEND)                                                                            \
+    N(LEAT_RING_SKIP) N(LEAT_RING_BATCH) N(LEAT_RING_FENCE) N(LEAT_RING_CLOSE) N(LEAT_RING_ORIGIN) \
+        N(LEAT_RING_RESTORED)
 #define RING_FLAGS(N) N(LEAT_RING_FLAG_CONDITION) N(LEAT_RING_FLAG_AGAIN)
 #define ARENA_FLAGS(N)                                                                             \
     N(LEAT_ARENA_ACCEPTS_REPLICATED)                                                               \
@@ -111,7 +113,7 @@
     N(LEAT_FORWARD_FENCE)                                                                          \
     N(LEAT_FORWARD_CONDITION)                                                                      \
     N(LEAT_FORWARD_AGAIN)                                                                          \
-    N(LEAT_FORWARD_CLOSE)
+    N(LEAT_FORWARD_CLOSE) N(LEAT_FORWARD_ORIGIN) N(LEAT_FORWARD_RESTORED)
 #define MESSAGE_KINDS(N)                                                                           \
     N(LEAT_MESSAGE_VOTE_REQUEST)                                                                   \
     N(LEAT_MESSAGE_VOTE_REPLY)                                                                     \

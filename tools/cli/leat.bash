@@ -30,7 +30,7 @@ _leat() {
   command=${COMP_WORDS[at]-} place=$((at + 1))
   if [ "$COMP_CWORD" -eq "$at" ]; then
     mapfile -t COMPREPLY < <(compgen -W 'append tail tail-position fence log node health status session counters transfer
-      amnesia damage format recover inspect verify replica cluster help version --help --version --socket --config --json' -- "$word")
+      amnesia damage backup restore format recover inspect verify replica cluster help version --help --version --socket --config --json' -- "$word")
     return
   fi
   if [ "$command" = log ] || [ "$command" = session ] || [ "$command" = replica ] || [ "$command" = cluster ] ||
@@ -77,6 +77,8 @@ _leat() {
     'cluster down') options='--dir --purge' common='--json --help' ;;
     cluster\ *) options=--dir common='--json --help' ;;
     format) options='--config --join' common='--json --help' ;;
+    backup) options='--log --verify' ;;
+    restore) options='--log --until --replicas --no-retention' ;;
     recover) options='--config --lost --report --dry-run --yes' common='--json --help' ;;
     inspect) options='--identity --logs --votes --journal --segments --frames' common='--json --help' ;;
     'replica export') options='--from --length-prefix' common=--help ;;

@@ -74,6 +74,9 @@ static const char usage[] =
     "  cluster replace  replace one of its nodes by a new one\n"
     "  cluster down   stop all of its nodes; --purge deletes it\n"
     "\n"
+    "  backup         copy logs to a directory, or verify such a copy\n"
+    "  restore        restore a backup into a new cluster\n"
+    "\n"
     "  format         create a node's data directory\n"
     "  recover        bring a cluster back after the loss of a majority\n"
     "  inspect        show what a stopped node's data directory holds\n"
@@ -134,6 +137,8 @@ static const struct command {
     {"cluster remove", cli_cluster_remove},
     {"cluster replace", cli_cluster_replace},
     {"format", cli_format},
+    {"backup", cli_backup},
+    {"restore", cli_restore},
     {"recover", cli_recover},
     {"inspect", cli_inspect},
     {"verify", cli_verify},

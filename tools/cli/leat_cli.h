@@ -184,6 +184,8 @@ struct cli_start {
     uint64_t value;
 };
 
+/* A point in time, in nanoseconds since 1970. Warns if the user may have meant another zone. */
+enum leat_parse cli_instant(const struct cli_common *common, const char *text, uint64_t *ret_ns);
 /* The values of --from and of -n. CLI_OK, or an exit code after its message. */
 int cli_start_from(const struct cli_common *common, const char *text, struct cli_start *ret_start);
 int cli_start_last(const struct cli_common *common, const char *text, struct cli_start *ret_start);
@@ -275,6 +277,8 @@ int cli_format(int count, char **arguments);
 int cli_transfer(int count, char **arguments);
 int cli_amnesia(int count, char **arguments);
 int cli_damage(int count, char **arguments);
+int cli_backup(int count, char **arguments);
+int cli_restore(int count, char **arguments);
 int cli_recover(int count, char **arguments);
 int cli_inspect(int count, char **arguments);
 int cli_verify(int count, char **arguments);

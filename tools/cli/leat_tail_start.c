@@ -29,24 +29,35 @@ static void warn_of_zone(const struct cli_common *common, const char *text, uint
                  local.tm_zone, text);
 }
 
-static int time_read(const struct cli_common *common, const char *from, struct cli_start *ret_start)
+enum leat_parse cli_instant(const struct cli_common *common, const char *text, uint64_t *ret_ns)
 {
     struct timespec now;
     struct leat_instant instant;
-    bool prefixed = strncasecmp(from, "time:", 5) == 0;
-    const char *text = prefixed ? from + 5 : from;
+    if (strncasecmp(text, "time:", 5) == 0)
+        text += 5;
     clock_gettime(CLOCK_REALTIME, &now);
     enum leat_parse result = leat_parse_instant(
         text, (uint64_t)now.tv_sec * CLI_SECOND_NS + (uint64_t)now.tv_nsec, &instant);
+    if (result != LEAT_PARSED)
+        return result;
+    if (instant.assumed_utc)
+        warn_of_zone(common, text, instant.ns);
+    *ret_ns = instant.ns;
+    return LEAT_PARSED;
+}
+
+static int time_read(const struct cli_common *common, const char *from, struct cli_start *ret_start)
+{
+    uint64_t time_ns = 0;
+    bool prefixed = strncasecmp(from, "time:", 5) == 0;
+    enum leat_parse result = cli_instant(common, from, &time_ns);
     if (result != LEAT_PARSED)
         return cli_usage(common,
                          "--from: '%s' is not %sa time like '2026-11-24 15:50' (UTC), today, -10m, "
                          "'1h ago' or time:1795535400 (Unix time)%s",
                          from, prefixed ? "" : "start, end, an offset, -N (the last N records) or ",
                          leat_parse_reason(result));
-    if (instant.assumed_utc)
-        warn_of_zone(common, text, instant.ns);
-    *ret_start = (struct cli_start){CLI_START_TIME, instant.ns};
+    *ret_start = (struct cli_start){CLI_START_TIME, time_ns};
     return CLI_OK;
 }
 

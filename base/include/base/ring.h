@@ -19,6 +19,10 @@
  * for the end of the client's session in the log, behind what the client appended before, and is
  * answered as what comes behind that end is: ENOSESSION.
  *
+ * Two kinds restore a backup, and only an operator may use them. ORIGIN has no payload; `condition`
+ * is the offset at which an empty log begins. RESTORED is a record: `condition` is its timestamp,
+ * and `writer_epoch` holds the low 32 bits of the offset that it must get.
+ *
  * A client that waits for its descriptor (LEAT_CONTROL_EVENTS) stores `armed`, a value other than
  * `signaled`; the node's control thread looks every millisecond, and when there is something to be
  * seen makes the descriptor readable and then sets `signaled` to it. The worker has no part in it.
@@ -101,7 +105,14 @@ enum leat_ring_kind {
     LEAT_RING_BATCH = 3,
     LEAT_RING_FENCE = 4,
     LEAT_RING_CLOSE = 5,
+    LEAT_RING_ORIGIN = 6,
+    LEAT_RING_RESTORED = 7,
 };
+
+static inline bool leat_ring_kind_restores(unsigned kind)
+{
+    return kind == LEAT_RING_ORIGIN || kind == LEAT_RING_RESTORED;
+}
 
 enum leat_ring_flag {
     LEAT_RING_FLAG_CONDITION = 1, /* APPEND, BATCH: only if the log's next offset is `condition` */

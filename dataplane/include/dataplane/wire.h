@@ -140,6 +140,8 @@ enum leat_wire_forward_flag {
     LEAT_FORWARD_CONDITION = 16, /* only if the log's next offset is `condition` */
     LEAT_FORWARD_AGAIN = 32,     /* a former node of the client had it */
     LEAT_FORWARD_CLOSE = 64,     /* asks for the session's end; no bytes */
+    LEAT_FORWARD_ORIGIN = 128,   /* LEAT_RING_ORIGIN; no bytes */
+    LEAT_FORWARD_RESTORED = 256, /* LEAT_RING_RESTORED */
 };
 
 /* A client's append on its way from a follower's host to the leader. Without any of its bytes: what

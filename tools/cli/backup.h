@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A backup directory (docs/internals/backup.md), and the commands that use it.
+ *
+ *   backup_manifest.c  the list of logs and chunks
+ *   backup_chunk.c     the files that hold the records
+ *   backup_report.c    selecting, verifying and listing a backup's logs; progress
+ *   leat_backup.c      leat backup
+ *   leat_restore.c     leat restore: logs and their settings
+ *   restore_records.c  leat restore: the records of one log
+ *
+ * Functions that return an int return CLI_OK, or an exit code after they printed the error.
+ * One thread. Tests: tests/system/test_backup.py.
+ */
+#ifndef LEAT_TOOLS_BACKUP_H
+#define LEAT_TOOLS_BACKUP_H
+
+#include "base/uuid.h"
+#include "leat_cli.h"
+
+#define BACKUP_MANIFEST    "manifest.json" /* the last backup that finished */
+#define BACKUP_PARTIAL     "partial.json"  /* a backup that is running or was interrupted */
+#define BACKUP_CHUNK_BYTES (64u << 20)     /* a chunk ends with the record that reaches this size */
+#define BACKUP_NAME_BYTES  64u
+#define BACKUP_PATIENCE_NS (30 * CLI_SECOND_NS) /* without progress */
+
+struct backup_chunk {
+    uint64_t first_offset;
+    uint64_t count;
+    uint64_t bytes;
+    uint32_t crc;
+};
+
+struct backup_log {
+    struct leat_log_entry entry;
+    uint32_t replication_factor;
+    uint32_t fence_epoch;
+    bool deleted;           /* the cluster no longer has it */
+    uint64_t copied_ns;     /* when end_offset was the log's end; 0: it was never copied whole */
+    uint64_t first_offset;  /* of the first chunk */
+    uint64_t oldest_offset; /* the oldest that the cluster held at copied_ns */
+    uint64_t end_offset;
+    uint64_t next_offset;  /* behind the last chunk; above end_offset after a failed copy */
+    uint64_t last_time_ns; /* of the record before next_offset */
+    uint32_t last_crc;     /* of that record's data */
+    struct backup_chunk *chunks;
+    size_t chunk_count;
+
+    /* Not stored: */
+    bool selected;
+    uint32_t restored_id;
+    uint64_t moved_records; /* by this command */
+};
+
+struct backup {
+    const struct cli_common *common;
+    const char *path;
+    int directory;
+    char cluster[LEAT_UUID_TEXT_BYTES];
+    uint64_t finished_ns;
+    struct backup_log *logs; /* in order of id */
+    size_t log_count;
+    uint64_t moved_bytes;
+    uint64_t progress_ns;
+};
+
+/* ---- backup_manifest.c ---- */
+
+/* Opens and locks the directory. A writer creates it, and continues an interrupted backup. A reader
+ * gets the last backup that finished. Call backup_close() in either case. */
+int backup_open(struct backup *backup, bool writes);
+void backup_close(struct backup *backup);
+/* Replaces the file `name` atomically and durably. */
+int backup_save(const struct backup *backup, const char *name);
+/* Finds a log or inserts an empty one. Moves the other logs. */
+struct backup_log *backup_log_at(struct backup *backup, uint32_t id);
+void backup_log_add_chunk(struct backup_log *log, const struct backup_chunk *chunk);
+/* Reports errno about a file of the backup. */
+int backup_fail_file(const struct backup *backup, const char *verb, const char *name);
+/* realloc() that ends the process when there is no memory. */
+void *backup_grow(void *memory, size_t bytes);
+
+/* ---- backup_chunk.c ---- */
+
+struct chunk_writer {
+    const struct backup *backup;
+    uint32_t log;
+    int descriptor; /* -1: no chunk is open */
+    struct backup_chunk chunk;
+    uint8_t *buffer;
+    size_t filled_bytes;
+    uint64_t written_bytes;
+};
+
+const char *chunk_name(uint32_t log, uint64_t first_offset, char name[BACKUP_NAME_BYTES]);
+/* Opens a chunk if none is open. */
+int chunk_write(struct chunk_writer *writer, const struct leat_record *record);
+/* Makes the open chunk durable and closes it. writer->chunk describes it. */
+int chunk_finish(struct chunk_writer *writer);
+/* Deletes the open chunk, if there is one, and frees the buffer. */
+void chunk_writer_end(struct chunk_writer *writer);
+
+/* Reads a log's records in order. A chunk's checksum is verified before its first record. */
+struct chunk_reader {
+    struct backup *backup;
+    const struct backup_log *log;
+    uint64_t offset; /* of the next record; the caller sets the first */
+    size_t index;    /* of the next chunk to load */
+    uint8_t *bytes;
+    uint64_t capacity, size, at;
+};
+
+/* reader->offset must be below the log's next_offset. */
+int chunk_read(struct chunk_reader *reader, struct leat_record *ret_record);
+void chunk_reader_end(struct chunk_reader *reader);
+
+/* ---- backup_report.c ---- */
+
+uint64_t backup_now_ns(void);
+/* Selects the logs that --log names, or without names all that the cluster still had. */
+int backup_select(struct backup *backup, const struct cli_list *names, bool with_deleted);
+/* Reads every chunk of the selected logs. */
+int backup_verify(struct backup *backup);
+/* Prints a line on stderr about once a second. */
+void backup_progress(struct backup *backup, const char *verb, const struct backup_log *log,
+                     uint64_t offset, uint64_t end_offset);
+/* Lists the selected logs. */
+void backup_report(const struct backup *backup, const char *summary);
+
+/* ---- leat_backup.c ---- */
+
+/* The offsets that a log of the cluster holds: from *ret_oldest to a durable end that a quorum
+ * confirmed. */
+int backup_log_range(const struct cli_common *common, struct leat_client *client, uint32_t log,
+                     uint64_t *ret_oldest, uint64_t *ret_end);
+
+/* ---- restore_records.c ---- */
+
+/* Is the cluster's log `restored_id` a prefix of what is to be restored? Changes nothing. */
+int restore_check(struct backup *backup, struct backup_log *log);
+/* Makes the cluster's log `restored_id` hold the records from oldest_offset to end_offset. Records
+ * that it has already must equal the backup's. */
+int restore_records(struct backup *backup, struct backup_log *log);
+
+#endif

@@ -1,0 +1,209 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A chunk holds consecutive records of one log. Each is a timestamp (8 bytes), a length (4 bytes)
+ * and the data, little-endian and without padding. The manifest has the file's size and checksum.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "backup.h"
+#include "base/crc.h"
+
+#define BUFFER_BYTES (1u << 20)
+
+struct __attribute__((packed)) record_head {
+    uint64_t time_ns;
+    uint32_t length;
+};
+
+const char *chunk_name(uint32_t log, uint64_t first_offset, char name[BACKUP_NAME_BYTES])
+{
+    (void)snprintf(name, BACKUP_NAME_BYTES, "log-%" PRIu32 "-%020" PRIu64 ".chunk", log,
+                   first_offset);
+    return name;
+}
+
+/* ---- writing ---- */
+
+static int writer_fail(const struct chunk_writer *writer)
+{
+    char name[BACKUP_NAME_BYTES];
+    return backup_fail_file(writer->backup, "write",
+                            chunk_name(writer->log, writer->chunk.first_offset, name));
+}
+
+static int writer_flush(struct chunk_writer *writer)
+{
+    writer->chunk.crc = leat_crc32c(writer->chunk.crc, writer->buffer, writer->filled_bytes);
+    for (size_t done = 0; done < writer->filled_bytes;) {
+        ssize_t bytes =
+            write(writer->descriptor, writer->buffer + done, writer->filled_bytes - done);
+        if (bytes < 0 && errno != EINTR)
+            return writer_fail(writer);
+        done += bytes > 0 ? (size_t)bytes : 0;
+    }
+    /* Only starts the disk early. chunk_finish() waits for it and learns of errors. */
+    (void)sync_file_range(writer->descriptor, (off_t)writer->written_bytes,
+                          (off_t)writer->filled_bytes, SYNC_FILE_RANGE_WRITE);
+    writer->written_bytes += writer->filled_bytes;
+    writer->filled_bytes = 0;
+    return CLI_OK;
+}
+
+static int writer_put(struct chunk_writer *writer, const void *data, size_t length)
+{
+    writer->chunk.bytes += length;
+    for (size_t done = 0; done < length;) {
+        size_t room = BUFFER_BYTES - writer->filled_bytes;
+        size_t bytes = length - done < room ? length - done : room;
+        memcpy(writer->buffer + writer->filled_bytes, (const uint8_t *)data + done, bytes);
+        writer->filled_bytes += bytes;
+        done += bytes;
+        int exit_code = bytes == room ? writer_flush(writer) : CLI_OK;
+        if (exit_code != CLI_OK)
+            return exit_code;
+    }
+    return CLI_OK;
+}
+
+int chunk_write(struct chunk_writer *writer, const struct leat_record *record)
+{
+    struct record_head head = {record->time_ns, (uint32_t)record->length};
+    if (writer->descriptor < 0) {
+        char name[BACKUP_NAME_BYTES];
+        if (!writer->buffer)
+            writer->buffer = backup_grow(NULL, BUFFER_BYTES);
+        writer->chunk = (struct backup_chunk){.first_offset = record->offset};
+        writer->written_bytes = writer->filled_bytes = 0;
+        writer->descriptor =
+            openat(writer->backup->directory, chunk_name(writer->log, record->offset, name),
+                   O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+        if (writer->descriptor < 0)
+            return writer_fail(writer);
+    }
+    writer->chunk.count++;
+    int exit_code = writer_put(writer, &head, sizeof(head));
+    return exit_code == CLI_OK ? writer_put(writer, record->data, record->length) : exit_code;
+}
+
+int chunk_finish(struct chunk_writer *writer)
+{
+    int exit_code = writer_flush(writer);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    if (fsync(writer->descriptor) != 0)
+        return writer_fail(writer);
+    /* A backup must not push the node's files out of the page cache. */
+    (void)posix_fadvise(writer->descriptor, 0, 0, POSIX_FADV_DONTNEED);
+    close(writer->descriptor);
+    writer->descriptor = -1;
+    return CLI_OK;
+}
+
+void chunk_writer_end(struct chunk_writer *writer)
+{
+    char name[BACKUP_NAME_BYTES];
+    if (writer->descriptor >= 0) {
+        close(writer->descriptor);
+        unlinkat(writer->backup->directory,
+                 chunk_name(writer->log, writer->chunk.first_offset, name), 0);
+    }
+    free(writer->buffer);
+}
+
+/* ---- reading ---- */
+
+static int reader_corrupt(const struct chunk_reader *reader, const char *name, const char *what)
+{
+    return cli_fail(CLI_DAMAGE, LEAT_ECORRUPT, "%s: log '%s': %s/%s %s",
+                    reader->backup->common->name, reader->log->entry.name, reader->backup->path,
+                    name, what);
+}
+
+/* Where record number `count` begins. Above the size if the records do not fit. */
+static uint64_t reader_skip(const struct chunk_reader *reader, uint64_t count)
+{
+    struct record_head head;
+    uint64_t at = 0;
+    for (; count > 0 && at + sizeof(head) <= reader->size; count--) {
+        memcpy(&head, reader->bytes + at, sizeof(head));
+        at += sizeof(head) + head.length;
+    }
+    return count == 0 ? at : UINT64_MAX;
+}
+
+static int reader_fill(struct chunk_reader *reader, int descriptor, const char *name,
+                       const struct backup_chunk *chunk)
+{
+    struct stat status;
+    uint32_t crc = 0;
+    if (fstat(descriptor, &status) != 0)
+        return backup_fail_file(reader->backup, "read", name);
+    if ((uint64_t)status.st_size != chunk->bytes)
+        return reader_corrupt(reader, name, "is corrupt: its size is not the recorded one");
+    if (reader->capacity < chunk->bytes) {
+        reader->bytes = backup_grow(reader->bytes, chunk->bytes);
+        reader->capacity = chunk->bytes;
+    }
+    (void)posix_fadvise(descriptor, 0, 0, POSIX_FADV_SEQUENTIAL);
+    for (reader->size = 0; reader->size < chunk->bytes;) {
+        uint64_t left = chunk->bytes - reader->size;
+        uint8_t *to = reader->bytes + reader->size;
+        ssize_t bytes = read(descriptor, to, left < BUFFER_BYTES ? left : BUFFER_BYTES);
+        if (bytes == 0)
+            break;
+        if (bytes < 0 && errno == EINTR)
+            continue;
+        if (bytes < 0)
+            return backup_fail_file(reader->backup, "read", name);
+        crc = leat_crc32c(crc, to, (size_t)bytes);
+        reader->size += (uint64_t)bytes;
+    }
+    if (crc != chunk->crc || reader_skip(reader, chunk->count) != chunk->bytes)
+        return reader_corrupt(reader, name, "is corrupt: its checksum is wrong");
+    reader->at = reader_skip(reader, reader->offset - chunk->first_offset);
+    return CLI_OK;
+}
+
+static int reader_load(struct chunk_reader *reader)
+{
+    char name[BACKUP_NAME_BYTES];
+    const struct backup_chunk *chunk;
+    do
+        chunk = &reader->log->chunks[reader->index++];
+    while (chunk->first_offset + chunk->count <= reader->offset);
+    chunk_name(reader->log->entry.log, chunk->first_offset, name);
+    int descriptor = openat(reader->backup->directory, name, O_RDONLY | O_CLOEXEC);
+    if (descriptor < 0)
+        return errno == ENOENT ? reader_corrupt(reader, name, "is missing")
+                               : backup_fail_file(reader->backup, "open", name);
+    int exit_code = reader_fill(reader, descriptor, name, chunk);
+    close(descriptor);
+    return exit_code;
+}
+
+int chunk_read(struct chunk_reader *reader, struct leat_record *ret_record)
+{
+    struct record_head head;
+    int exit_code = reader->at == reader->size ? reader_load(reader) : CLI_OK;
+    if (exit_code != CLI_OK)
+        return exit_code;
+    memcpy(&head, reader->bytes + reader->at, sizeof(head));
+    *ret_record = (struct leat_record){.data = reader->bytes + reader->at + sizeof(head),
+                                       .length = head.length,
+                                       .offset = reader->offset++,
+                                       .time_ns = head.time_ns};
+    reader->at += sizeof(head) + head.length;
+    return CLI_OK;
+}
+
+void chunk_reader_end(struct chunk_reader *reader)
+{
+    free(reader->bytes);
+}

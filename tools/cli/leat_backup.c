@@ -1,0 +1,337 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * leat backup: reads each log like any client, and adds its new records to the backup.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "backup.h"
+#include "base/crc.h"
+#include "leat_view.h"
+
+#define PROGRESS_RECORDS 1024u
+
+static const char help[] =
+    "usage: leat backup DEST [--log LOG]...\n"
+    "       leat backup --verify DEST [--log LOG]...\n"
+    "\n"
+    "Copies the durable records and the settings of logs from a running cluster to the directory\n"
+    "DEST. A later run with the same DEST copies only the new records. leat restore reads DEST.\n"
+    "\n"
+    "  --log LOG  only this log; may be repeated, or list several with commas [all logs]\n"
+    "  --verify   copy nothing: read DEST and check every checksum; needs no cluster\n"
+    "\n"
+    "examples:\n"
+    "  leat backup /mnt/backup/leat\n"
+    "  leat backup --verify /mnt/backup/leat\n";
+
+int backup_log_range(const struct cli_common *common, struct leat_client *client, uint32_t log,
+                     uint64_t *ret_oldest, uint64_t *ret_end)
+{
+    struct leat_reader *reader = NULL;
+    struct leat_record record;
+    uint64_t end_pos = 0;
+    cli_about_log = log;
+    int exit_code = cli_mirror_await(common, client, log);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    int rc = leat_tail(client, log, LEAT_ACK_DURABLE, &end_pos, ret_end);
+    if (rc == LEAT_OK)
+        rc = leat_reader_open(client, log, LEAT_FROM_START, 0, LEAT_ACK_DURABLE, &reader);
+    if (rc != LEAT_OK)
+        return cli_fail_error(common, rc);
+    do { /* a restored log begins above the offset that its first segment names */
+        rc = leat_reader_next(reader, &record);
+        if (rc == LEAT_EVERIFYING || rc == LEAT_ENONODE)
+            rc = leat_reader_wait(reader, BACKUP_PATIENCE_NS, &record);
+    } while (rc == LEAT_ETRIMMED);
+    *ret_oldest = rc == LEAT_OK ? record.offset : *ret_end;
+    if (*ret_oldest > *ret_end) /* retention has passed the end meanwhile */
+        *ret_end = *ret_oldest;
+    leat_reader_close(reader);
+    return rc == LEAT_OK || rc == LEAT_EAGAIN ? CLI_OK : cli_fail_error(common, rc);
+}
+
+/* ---- one log ---- */
+
+struct copy {
+    struct backup *backup;
+    struct backup_log *log;
+    struct leat_reader *reader;
+    uint64_t oldest_offset, end_offset;
+};
+
+static int fail_gap(const struct copy *copy, uint64_t from, uint64_t to)
+{
+    return cli_fail(CLI_FAILED, LEAT_ETRIMMED,
+                    "backup: log '%s': offsets %" PRIu64 " to %" PRIu64
+                    " were trimmed before they were copied: %s",
+                    copy->log->entry.name, from, to - 1,
+                    copy->log->copied_ns != 0
+                        ? "DEST keeps the older records; back the log up to a new directory"
+                        : "raise the log's retention, and run leat backup again");
+}
+
+static int fail_history(const struct copy *copy)
+{
+    return cli_fail(
+        CLI_FAILED, LEAT_EDIVERGED,
+        "backup: log '%s': the cluster no longer has the record that %s holds at offset "
+        "%" PRIu64 ", as after leat recover: back the log up to a new directory",
+        copy->log->entry.name, copy->backup->path, copy->log->next_offset - 1);
+}
+
+/* A log that no finished backup holds can begin at any offset. */
+static void copy_begin_anew(struct copy *copy)
+{
+    struct backup_log *log = copy->log;
+    log->chunk_count = 0;
+    log->first_offset = log->next_offset = copy->oldest_offset;
+}
+
+static int copy_next(struct copy *copy, uint64_t offset, struct leat_record *ret_record)
+{
+    int rc = leat_reader_next(copy->reader, ret_record);
+    if (rc == LEAT_EAGAIN || rc == LEAT_EVERIFYING || rc == LEAT_ENONODE)
+        rc = leat_reader_wait(copy->reader, BACKUP_PATIENCE_NS, ret_record);
+    if (rc == LEAT_ETRIMMED)
+        return fail_gap(copy, offset, leat_reader_offset(copy->reader));
+    return rc == LEAT_OK ? CLI_OK : cli_fail_error(copy->backup->common, rc);
+}
+
+/* Reads the backup's last record again if the cluster still holds it, and compares the two. */
+static int copy_open(struct copy *copy, struct leat_client *client)
+{
+    const struct backup_log *log = copy->log;
+    struct leat_record record;
+    if (log->copied_ns == 0 && (log->chunk_count == 0 || log->next_offset < copy->oldest_offset))
+        copy_begin_anew(copy);
+    if (log->next_offset < copy->oldest_offset)
+        return fail_gap(copy, log->next_offset, copy->oldest_offset);
+    if (log->next_offset > copy->end_offset)
+        return fail_history(copy);
+    bool overlaps = log->chunk_count > 0 && log->next_offset > copy->oldest_offset;
+    int rc = leat_reader_open(client, log->entry.log, LEAT_FROM_OFFSET, log->next_offset - overlaps,
+                              LEAT_ACK_DURABLE, &copy->reader);
+    if (rc != LEAT_OK)
+        return cli_fail_error(copy->backup->common, rc);
+    if (!overlaps)
+        return CLI_OK;
+    int exit_code = copy_next(copy, log->next_offset - 1, &record);
+    if (exit_code == CLI_OK && (record.time_ns != log->last_time_ns ||
+                                leat_crc32c(0, record.data, record.length) != log->last_crc))
+        return fail_history(copy);
+    return exit_code;
+}
+
+static int copy_chunk_end(struct copy *copy, struct chunk_writer *writer,
+                          const struct leat_record *last)
+{
+    int exit_code = chunk_finish(writer);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    backup_log_add_chunk(copy->log, &writer->chunk);
+    copy->log->last_time_ns = last->time_ns;
+    copy->log->last_crc = leat_crc32c(0, last->data, last->length);
+    copy->log->moved_records += writer->chunk.count;
+    copy->backup->moved_bytes += writer->chunk.bytes;
+    return writer->chunk.bytes >= BACKUP_CHUNK_BYTES ? backup_save(copy->backup, BACKUP_PARTIAL)
+                                                     : CLI_OK;
+}
+
+static int copy_records(struct copy *copy)
+{
+    struct chunk_writer writer = {
+        .backup = copy->backup, .log = copy->log->entry.log, .descriptor = -1};
+    struct leat_record record;
+    int exit_code = CLI_OK;
+    for (uint64_t offset = copy->log->next_offset; offset < copy->end_offset && exit_code == CLI_OK;
+         offset++) {
+        exit_code = cli_interrupted ? CLI_INTERRUPTED : copy_next(copy, offset, &record);
+        if (exit_code == CLI_OK)
+            exit_code = chunk_write(&writer, &record);
+        if (exit_code == CLI_OK &&
+            (writer.chunk.bytes >= BACKUP_CHUNK_BYTES || offset + 1 == copy->end_offset))
+            exit_code = copy_chunk_end(copy, &writer, &record);
+        if (offset % PROGRESS_RECORDS == 0)
+            backup_progress(copy->backup, "copying", copy->log, offset, copy->end_offset);
+    }
+    chunk_writer_end(&writer);
+    return exit_code;
+}
+
+static int copy_fence(struct copy *copy)
+{
+    cJSON *state = NULL;
+    int exit_code = cli_copy_state(copy->backup->common, copy->log->entry.log, &state);
+    if (state)
+        copy->log->fence_epoch = (uint32_t)cli_json_number(state, "writer_epoch");
+    cJSON_Delete(state);
+    return exit_code;
+}
+
+/* Each log has a client of its own, so that the node can drop a mirror that was read. */
+static int log_copy(struct backup *backup, struct backup_log *log)
+{
+    struct copy copy = {.backup = backup, .log = log};
+    struct leat_client *client = NULL;
+    uint64_t began_ns = backup_now_ns();
+    int exit_code = cli_attach(backup->common, &client);
+    if (exit_code == CLI_OK)
+        exit_code = backup_log_range(backup->common, client, log->entry.log, &copy.oldest_offset,
+                                     &copy.end_offset);
+    if (exit_code == CLI_OK)
+        exit_code = copy_fence(&copy);
+    if (exit_code == CLI_OK)
+        exit_code = copy_open(&copy, client);
+    if (exit_code == CLI_OK)
+        exit_code = copy_records(&copy);
+    if (exit_code == CLI_OK) {
+        log->copied_ns = began_ns;
+        log->end_offset = copy.end_offset;
+        log->oldest_offset =
+            copy.oldest_offset > log->first_offset ? copy.oldest_offset : log->first_offset;
+    }
+    leat_reader_close(copy.reader);
+    leat_detach(client);
+    return exit_code;
+}
+
+/* ---- all logs ---- */
+
+static int catalogue_take(struct backup *backup, const cJSON *view)
+{
+    size_t count = 0;
+    size_t most = leat_limits()->logs_max;
+    const char *cluster = cli_json_string(view, "cluster");
+    if (backup->cluster[0] && strcmp(backup->cluster, cluster) != 0)
+        return cli_fail(CLI_FAILED, LEAT_EINVAL,
+                        "backup: %s holds a backup of cluster %s, and this is cluster %s: name a "
+                        "new directory",
+                        backup->path, backup->cluster, cluster);
+    (void)snprintf(backup->cluster, sizeof(backup->cluster), "%s", cluster);
+    struct leat_log_entry *entries = backup_grow(NULL, most * sizeof(*entries));
+    int rc = leat_logs(backup->common->socket, entries, most, &count);
+    for (size_t i = 0; i < backup->log_count; i++)
+        backup->logs[i].deleted = true;
+    for (size_t i = 0; rc == LEAT_OK && i < count && i < most; i++) {
+        if (entries[i].log == 0)
+            continue;
+        struct backup_log *log = backup_log_at(backup, entries[i].log);
+        log->entry = entries[i];
+        log->deleted = false;
+        log->replication_factor =
+            (uint32_t)cli_json_number(cli_view_log(view, entries[i].log), "replication_factor");
+    }
+    free(entries);
+    return rc == LEAT_OK ? CLI_OK : cli_fail_look(backup->common, rc);
+}
+
+/* A finished manifest lists no log that was neither chosen nor copied. */
+static void drop_unchosen(struct backup *backup)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < backup->log_count; i++) {
+        if (backup->logs[i].selected || backup->logs[i].copied_ns != 0)
+            backup->logs[kept++] = backup->logs[i];
+        else
+            free(backup->logs[i].chunks);
+    }
+    backup->log_count = kept;
+}
+
+/* A log that fails does not stop the others. It keeps the state of its last whole copy. */
+static int logs_copy(struct backup *backup)
+{
+    int failure = CLI_OK;
+    bool is_whole = true;
+    for (size_t i = 0; i < backup->log_count && !cli_interrupted; i++) {
+        struct backup_log *log = &backup->logs[i];
+        int exit_code = log->selected ? log_copy(backup, log) : CLI_OK;
+        failure = failure == CLI_OK ? exit_code : failure;
+        is_whole &= log->copied_ns != 0;
+        if (exit_code == CLI_UNREACHABLE || exit_code == CLI_UNKNOWN)
+            return exit_code;
+    }
+    cli_about_log = -1;
+    if (cli_interrupted)
+        return cli_fail(CLI_INTERRUPTED, LEAT_ECLOSED,
+                        "backup: interrupted: run the command again to continue");
+    if (!is_whole)
+        return failure;
+    backup->finished_ns = backup_now_ns();
+    int exit_code = backup_save(backup, BACKUP_PARTIAL);
+    if (exit_code == CLI_OK &&
+        (renameat(backup->directory, BACKUP_PARTIAL, backup->directory, BACKUP_MANIFEST) != 0 ||
+         fsync(backup->directory) != 0))
+        exit_code = backup_fail_file(backup, "write", BACKUP_MANIFEST);
+    return exit_code == CLI_OK ? failure : exit_code;
+}
+
+static int backup_make(struct backup *backup, const struct cli_list *names)
+{
+    char summary[64];
+    char bytes[32];
+    cJSON *view = NULL;
+    int exit_code = cli_view_refresh(backup->common);
+    if (exit_code == CLI_OK)
+        exit_code = cli_view(backup->common, &view);
+    if (exit_code == CLI_OK)
+        exit_code = backup_open(backup, true);
+    if (exit_code == CLI_OK)
+        exit_code = catalogue_take(backup, view);
+    cJSON_Delete(view);
+    if (exit_code == CLI_OK)
+        exit_code = backup_select(backup, names, false);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    drop_unchosen(backup);
+    exit_code = backup_save(backup, BACKUP_PARTIAL);
+    if (exit_code == CLI_OK)
+        exit_code = logs_copy(backup);
+    (void)snprintf(summary, sizeof(summary), "the backup is complete; %s were copied",
+                   cli_about_bytes(backup->moved_bytes, bytes));
+    if (exit_code == CLI_OK)
+        backup_report(backup, summary);
+    return exit_code;
+}
+
+static int backup_check(struct backup *backup, const struct cli_list *names)
+{
+    int exit_code = backup_open(backup, false);
+    if (exit_code == CLI_OK)
+        exit_code = backup_select(backup, names, true);
+    for (size_t i = 0; i < backup->log_count && names->count == 0; i++)
+        backup->logs[i].selected = true;
+    if (exit_code == CLI_OK)
+        exit_code = backup_verify(backup);
+    if (exit_code == CLI_OK)
+        backup_report(backup, "the backup is intact");
+    return exit_code;
+}
+
+int cli_backup(int count, char **arguments)
+{
+    struct cli_common common = {.name = "backup", .help = help};
+    struct cli_list names = {.count = 0};
+    bool verify = false;
+    const struct cli_option options[] = {
+        {"log", CLI_LIST, &names, NULL},
+        {"verify", CLI_FLAG, &verify, NULL},
+    };
+    int exit_code = cli_read(&common, options, 2, count, arguments);
+    if (common.done)
+        return exit_code;
+    if (common.operand_count == 0)
+        return cli_usage(&common, "DEST is missing, expected a directory");
+    exit_code = cli_operands_at_most(&common, 1, "one DEST; choose logs with --log");
+    if (exit_code != CLI_OK)
+        return exit_code;
+    struct backup backup = {.common = &common, .path = common.operands[0], .directory = -1};
+    exit_code = verify ? backup_check(&backup, &names) : backup_make(&backup, &names);
+    backup_close(&backup);
+    return exit_code;
+}
