@@ -46,7 +46,7 @@ def append(node, log, lines):
 
 
 def append_mib(node, log, mib, size=50000):
-    run(node, "append", "--log", log, "--quiet", "--size", size, data=os.urandom(mib * MIB))
+    run(node, "append", "--log", log, "--quiet", "--raw", "--size", size, data=os.urandom(mib * MIB))
 
 
 def rows(result):
@@ -55,7 +55,7 @@ def rows(result):
 
 def trim_all(node, log):
     end = ask(node, "tail-position", log)["position"]
-    run(node, "log", "trim", log, "--before", end // MIB * MIB)
+    run(node, "log", "trim", log, "--position", end // MIB * MIB)
     until(lambda: ask(node, "log", "info", log)["base"] == end // MIB * MIB, "the trim")
 
 
@@ -74,7 +74,7 @@ def under_load(cluster):
         "--replicated", enter=as_user(OWNER))
     run(one, "log", "allow", "owned", f"user:{READER}:read")
     append(one, "owned", ["", "a", *range(5000)])
-    run(one, "fence", "owned", "--epoch", 7)
+    run(one, "fence", "owned", 7)
     create(one, "trimmed")
     append_mib(one, "trimmed", 3)
     trim_all(one, "trimmed")
@@ -136,8 +136,12 @@ def point_in_time(cluster):
         for path in [dest, *glob.glob(dest + "/*")]:
             os.chmod(path, 0o755)
         os.chmod(cluster.dir, 0o755)
-        check("only the node's user and root" in run(at, "restore", dest, "--log", "orders", code=1,
-                                                     enter=as_user(OWNER)).stderr.decode(), "another user")
+        run(at, "log", "create", "orders", "--segment", "1MiB", "--retention-bytes", "8MiB", enter=as_user(OWNER))
+        run(at, "log", "configure", "orders", "--retention-bytes", 0)
+        for socket_owner in (0, OWNER):  # the command refuses, and then the node
+            os.chown(at.socket, socket_owner, -1)
+            said = run(at, "restore", dest, "--log", "orders", code=1, enter=as_user(OWNER)).stderr.decode()
+            check("only the node's user and root" in said, f"another user: {said}")
         check(records(at, "orders") == [], "that user restored no record")
         run(at, "log", "rm", "orders", "--yes")
         restored = rows(ask(at, "restore", dest, "--until", good[-1]["time_ns"]))

@@ -24,6 +24,8 @@
 #define BACKUP_NAME_BYTES  64u
 #define BACKUP_PATIENCE_NS (30 * CLI_SECOND_NS) /* without progress */
 
+#define RESTORE_DENIED "restore: only the node's user and root may restore"
+
 struct backup_chunk {
     uint64_t first_offset;
     uint64_t count;

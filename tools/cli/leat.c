@@ -252,8 +252,7 @@ const char *cli_advice(int error)
     }
 }
 
-/* As the library resolves it. */
-static const char *socket_path(const struct cli_common *common)
+const char *cli_socket_path(const struct cli_common *common)
 {
     const char *path = common->socket ? common->socket : getenv("LEAT_SOCKET");
     return path && path[0] ? path : LEAT_DEFAULT_SOCKET;
@@ -261,7 +260,7 @@ static const char *socket_path(const struct cli_common *common)
 
 static int fail_with(const struct cli_common *common, int error, int exit_code)
 {
-    const char *path = socket_path(common);
+    const char *path = cli_socket_path(common);
     if (error == LEAT_EINVAL && strlen(path) > SOCKET_PATH_MAX)
         return cli_fail(CLI_USAGE, error,
                         "%s: the socket's path has %zu bytes, expected at most %zu: %s",
@@ -297,7 +296,7 @@ int cli_fail_look(const struct cli_common *common, int error)
 {
     if (error == LEAT_EDEADLINE || error == LEAT_ECLOSED)
         return cli_fail(CLI_UNREACHABLE, error, "%s: the node at %s did not answer in time",
-                        common->name, socket_path(common));
+                        common->name, cli_socket_path(common));
     return cli_fail_error(common, error);
 }
 

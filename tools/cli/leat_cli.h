@@ -57,6 +57,9 @@ int cli_fail_append(const struct cli_common *common, int error);
 /* For what only looks: without an answer the node could not be reached, nothing is in doubt. */
 int cli_fail_look(const struct cli_common *common, int error);
 
+/* The socket as the library resolves it. */
+const char *cli_socket_path(const struct cli_common *common);
+
 /* What to do about an error, as " (...)", or "". */
 const char *cli_advice(int error);
 

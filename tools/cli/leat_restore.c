@@ -6,6 +6,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "backup.h"
 #include "leat_view.h"
@@ -104,10 +106,20 @@ static int log_find(struct restore *restore, struct backup_log *log)
     return restore_check(&restore->backup, log);
 }
 
+/* The node decides, but only when the first record arrives. Its user owns the socket. */
+static bool may_restore(const struct cli_common *common)
+{
+    struct stat status;
+    return geteuid() == 0 || stat(cli_socket_path(common), &status) != 0 ||
+           status.st_uid == geteuid();
+}
+
 static int restore_prepare(struct restore *restore)
 {
     struct backup *backup = &restore->backup;
     cJSON *view = NULL;
+    if (!may_restore(backup->common))
+        return cli_fail(CLI_FAILED, LEAT_EPERM, RESTORE_DENIED);
     int exit_code = backup_open(backup, false);
     if (exit_code == CLI_OK)
         exit_code = backup_select(backup, &restore->names, true);

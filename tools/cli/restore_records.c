@@ -209,8 +209,7 @@ static int import_failed(const struct import *import)
 {
     const struct cli_common *common = import->backup->common;
     if (import->error == LEAT_EACCESS)
-        return cli_fail(CLI_FAILED, LEAT_EPERM,
-                        "restore: only the node's user and root may restore");
+        return cli_fail(CLI_FAILED, LEAT_EPERM, RESTORE_DENIED);
     if (import->error == LEAT_EFENCEDOUT)
         return cli_fail(CLI_FAILED, import->error,
                         "restore: log '%s' has a fence, so records cannot be restored into it",
