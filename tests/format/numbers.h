@@ -67,8 +67,8 @@
 #define RING_KINDS(N)                                                                              \
     N(LEAT_RING_APPEND)                                                                            \
     N(LEAT_RING_SKIP)                                                                              \
-    N(LEAT_RING_BATCH) N(LEAT_RING_FENCE) N(LEAT_RING_CLOSE) N(LEAT_RING_ORIGIN)                   \
-        N(LEAT_RING_RESTORED)
+    N(LEAT_RING_BATCH)                                                                             \
+    N(LEAT_RING_FENCE) N(LEAT_RING_CLOSE) N(LEAT_RING_ORIGIN) N(LEAT_RING_RESTORED)
 #define RING_FLAGS(N) N(LEAT_RING_FLAG_CONDITION) N(LEAT_RING_FLAG_AGAIN)
 #define ARENA_FLAGS(N)                                                                             \
     N(LEAT_ARENA_ACCEPTS_REPLICATED)                                                               \

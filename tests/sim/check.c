@@ -9,6 +9,7 @@
 #include "faults.h"
 #include "loss.h"
 #include "map.h"
+#include "restore.h"
 
 struct replica check_replicas[SIM_HOSTS_MAX][LEDGER_LOGS_MAX];
 struct truth check_truths[LEDGER_LOGS_MAX];
@@ -68,6 +69,7 @@ static void truth_advance(unsigned node, struct truth *truth, const struct node_
             check_trimmed(log->id, ((const struct leat_trim_payload *)(frame + 1))->trim_pos);
         if (leat_frame_type(frame) == LEAT_FRAME_BASE)
             check_base_time(log->id, begin, frame->time_ns);
+        restore_commit(log->id, &truth->end, frame);
         check_base(node, log->id, begin, frame);
         configs_commit(node, log, begin, frame);
         if (log->id == 0)

@@ -32,6 +32,8 @@
     X(rolled_back)                                                                                 \
     X(batches)                                                                                     \
     X(joined)                                                                                      \
+    X(restored)                                                                                    \
+    X(origins)                                                                                     \
     X(conditions_met)                                                                              \
     X(fenced)                                                                                      \
     X(joint)                                                                                       \

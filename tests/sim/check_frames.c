@@ -10,6 +10,7 @@
 #include "client.h"
 #include "draw.h"
 #include "map.h"
+#include "restore.h"
 
 static struct sim_map frames; /* (log, end of a frame, term): its CRC */
 
@@ -116,7 +117,7 @@ static void sealed_look(unsigned node, const struct node_log *log, const struct 
     const void *payload = frame + 1;
     if (type == LEAT_FRAME_SESSION_CLOSE)
         close_look(node, log, &((const struct leat_session_payload *)payload)->client);
-    else if (type == LEAT_FRAME_RECORD && !draw.all_clocks)
+    else if (type == LEAT_FRAME_RECORD && !draw.all_clocks && !restore_made(frame))
         stamp_look(node, log, frame);
     else if (type == LEAT_FRAME_TRIM && !draw.all_clocks)
         trim_look(node, log, ((const struct leat_trim_payload *)payload)->trim_pos);

@@ -8,18 +8,19 @@
 #include "check.h"
 #include "client_private.h"
 #include "cluster.h"
+#include "dishonest.h"
 #include "draw.h"
 #include "faults.h"
 #include "ledger.h"
 #include "leat/leat.h"
 #include "reader.h"
+#include "restore.h"
 
 #define CLIENTS_MAX     8u
 #define RESULTS_MAX     64u
 #define PAYLOAD_MAX     (64u << 10)
 #define BATCH_MAX       8u
 #define RING_BYTES      (256u << 10)
-#define SMALL_BYTES     LEAT_RING_BYTES_MIN /* a dishonest one's: it comes round soon */
 #define DISHONEST_DEPTH 64u
 #define WAIT_POLLS      4u /* a client that blocks wakes by itself so much less often */
 #define POLL_NS         (150 * SIM_US)
@@ -80,6 +81,7 @@ struct wish {
     enum leat_ack ack;
     uint64_t timeout_ns;
     uint64_t condition;
+    bool restores; /* at offset `condition` */
 };
 
 static int start_one(struct sim_client *self, const struct wish *wish, uint64_t number,
@@ -87,6 +89,9 @@ static int start_one(struct sim_client *self, const struct wish *wish, uint64_t 
 {
     uint8_t payload[PAYLOAD_MAX];
     ledger_payload(number, payload, bytes);
+    if (wish->restores)
+        return restore_start(self->client, wish->log, number, wish->condition, payload, bytes,
+                             wish->timeout_ns, ret_sequence);
     if (wish->condition != LEDGER_NOWHERE)
         return leat_append_at(self->client, wish->log, wish->condition, payload, bytes, wish->ack,
                               wish->timeout_ns, number, ret_sequence);
@@ -131,13 +136,14 @@ static int start_batch(struct sim_client *self, const struct wish *wish, uint64_
 static void actor_started(struct sim_client *self, const struct wish *wish, uint64_t number,
                           const uint32_t *bytes, unsigned count, uint64_t sequence)
 {
-    struct ledger_append append = {.log = wish->log,
-                                   .identity = actor_identity(self),
-                                   .sequence = sequence,
-                                   .records = count,
-                                   .condition = wish->condition,
-                                   .epoch = actor_log(self, wish->log)->writer_epoch,
-                                   .replicated = wish->ack == LEAT_ACK_REPLICATED};
+    struct ledger_append append = {
+        .log = wish->log,
+        .identity = actor_identity(self),
+        .sequence = sequence,
+        .records = count,
+        .condition = wish->condition,
+        .epoch = wish->restores ? 0 : actor_log(self, wish->log)->writer_epoch,
+        .replicated = wish->ack == LEAT_ACK_REPLICATED};
     for (append.record = 0; append.record < count; append.record++) {
         append.bytes = bytes[append.record];
         ledger_started(number + append.record, &append);
@@ -160,6 +166,23 @@ static void wish_draw(struct wish *wish)
         wish->condition = ledger.logs[wish->log].record_count + world_draw(STREAM_CLIENTS, 3);
 }
 
+static void wish_restore(struct sim_client *self, struct wish *wish, unsigned count)
+{
+    uint64_t sequence = restore_origin(self->client, wish->log);
+    if (sequence == 1)
+        self->began_pos[wish->log] = 0;
+    if (sequence != 0) /* like a fence, it takes a sequence and has no record */
+        ledger_fence_started(wish->log, actor_identity(self), sequence);
+    if (restore_awaits_origin(wish->log))
+        wish->log = 1;
+    wish->restores = count == 1 && restore_is_drawn();
+    if (!wish->restores)
+        return;
+    wish->ack = LEAT_ACK_DURABLE;
+    wish->condition = ledger.logs[wish->log].record_count +
+                      world_draw(STREAM_CLIENTS, leat_in_flight(self->client) + 1);
+}
+
 /* False: not now. */
 static bool actor_append(struct sim_client *self)
 {
@@ -167,11 +190,13 @@ static bool actor_append(struct sim_client *self)
     unsigned count = 1;
     uint64_t most =
         draw.payload_bytes < draw.entry_kib << 10 ? draw.payload_bytes : draw.entry_kib << 10;
-    uint64_t sequence, number = ledger_number();
+    uint64_t sequence, number;
     struct wish wish;
     wish_draw(&wish);
     if (world_chance(STREAM_CLIENTS, draw.batch_ppm))
         count = (unsigned)world_between(STREAM_CLIENTS, 2, BATCH_MAX);
+    wish_restore(self, &wish, count);
+    number = ledger_number();
     for (unsigned i = 0; i < count; i++) {
         bytes[i] = (uint32_t)world_log_uniform(STREAM_CLIENTS,
                                                draw.same_bytes ? most : LEDGER_BYTES_MIN, most);
@@ -191,6 +216,8 @@ static bool actor_append(struct sim_client *self)
             return false;
         wish.log = 1; /* a log that is not there yet: another one */
         wish.condition = LEDGER_NOWHERE;
+        if (wish.restores)
+            return false;
     }
     return false;
 }
@@ -227,69 +254,6 @@ static void actor_fence(struct sim_client *self)
         ledger_fence_started(log, actor_identity(self), result.sequence);
     if (rc == LEAT_OK)
         ledger_fence_acked(log, epoch);
-}
-
-/* One, or a batch of up to four. */
-static int dishonest_start(struct sim_client *self)
-{
-    uint8_t payload[1024];
-    uint32_t bytes = (uint32_t)world_draw(STREAM_CLIENTS, sizeof(payload)),
-             log = actor_choose_log();
-    uint64_t more = world_draw(STREAM_CLIENTS, 8);
-    memset(payload, 0xee, bytes);
-    if (more == 0 || more > 4)
-        return leat_append_start(self->client, log, payload, bytes, LEAT_ACK_DURABLE, SIM_S, 0,
-                                 NULL);
-    int rc = leat_batch_begin(self->client, log, 4, 0);
-    while (rc == LEAT_OK && more-- > 0)
-        (void)leat_batch_add(self->client, payload, bytes / 4);
-    if (rc == LEAT_OK)
-        rc = leat_batch_commit(self->client, LEAT_ACK_DURABLE, SIM_S, 0, NULL);
-    if (rc != LEAT_OK)
-        leat_batch_abort(self->client);
-    return rc;
-}
-
-/* A bit of what is said of the record that is next for the node, every other time of its length. */
-static void dishonest_twist(struct leat_ring_record *record)
-{
-    uint64_t byte = world_draw(STREAM_CLIENTS, sizeof(*record));
-    if (world_chance(STREAM_CLIENTS, 500000))
-        byte = offsetof(struct leat_ring_record, payload_bytes) + byte % 3;
-    ((uint8_t *)record)[byte] ^= (uint8_t)(1u << world_draw(STREAM_CLIENTS, 8));
-}
-
-/* An entry may be longer than what is left of the ring. */
-static bool dishonest_is_near_end(uint64_t position)
-{
-    return SMALL_BYTES - (position & (SMALL_BYTES - 1)) <= draw.entry_kib << 10;
-}
-
-/* It goes on behind the ring's end. */
-static void dishonest_overrun(struct leat_ring_record *record, uint64_t position)
-{
-    record->payload_bytes = (uint32_t)(SMALL_BYTES - (position & (SMALL_BYTES - 1)));
-}
-
-static void dishonest_append(struct sim_client *self)
-{
-    uint64_t position = self->client->rings.tail;
-    struct leat_ring_record *record =
-        (void *)(self->client->rings.records + (position & (SMALL_BYTES - 1)));
-    bool is_near_end = dishonest_is_near_end(position);
-    if (dishonest_start(self) == LEAT_OK && cluster.nodes[self->node].process) {
-        self->broke = self->client->state == CLIENT_UP &&
-                      world_chance(STREAM_CLIENTS, is_near_end ? 20000 : 2000);
-        if (self->broke && is_near_end) {
-            dishonest_overrun(record, position); /* all that is said of it agrees */
-            self->client->rings.shared->tail.value =
-                position + leat_ring_extent(record->payload_bytes);
-        } else if (self->broke) {
-            dishonest_twist(record);
-        }
-        process_wake_workers(cluster.nodes[self->node].process);
-    }
-    actor_poll(self);
 }
 
 bool clients_stayed(const struct leat_uuid *id, unsigned *ret_node)
@@ -356,6 +320,7 @@ static void *actor_main(void *context)
         return NULL;
     while (self->dishonest && !all.hurry && self->client->state != CLIENT_FAILED && !self->broke) {
         dishonest_append(self);
+        actor_poll(self);
         thread_sleep(world_exponential(STREAM_CLIENTS, 5 * SIM_MS));
     }
     while (!self->dishonest && !all.stop && !self->switches) {

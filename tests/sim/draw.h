@@ -90,6 +90,7 @@
     X(tail_ms, "somebody asks where a log ends")                                                   \
     X(batch_ppm, "appends that are a batch of 2 to 8 records")                                     \
     X(condition_ppm, "appends under a condition")                                                  \
+    X(restore_ppm, "single appends that restore a record; even logs then get an origin")           \
     X(fence_ms, "a client shuts the others out of a log")                                          \
     X(readers, "processes that follow logs meanwhile")                                             \
     X(rollback_ms, "a copy is made of the disk of one of these, or an older one put back")         \

@@ -334,6 +334,14 @@ static void record_add(struct ledger_log *log, uint64_t number)
     log->records[log->record_count++] = number;
 }
 
+void ledger_origin(uint32_t log_id, uint64_t offset)
+{
+    struct ledger_log *log = &ledger.logs[log_id];
+    log->origin = offset;
+    while (log->record_count < offset)
+        record_add(log, LEDGER_NOWHERE);
+}
+
 void ledger_committed(uint32_t log_id, uint64_t begin, uint64_t end, uint64_t offset,
                       uint64_t sequence, const uint8_t *payload, uint32_t bytes)
 {

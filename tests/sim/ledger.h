@@ -52,7 +52,8 @@ struct ledger_log {
     uint64_t forgets_pos;  /* of the newest of which a node does not know any more whose it was */
     uint64_t fence_epoch;  /* of the newest fence that is committed */
     uint64_t batch_next;   /* committed up to within a batch: what follows; else LEDGER_NOWHERE */
-    uint64_t record_count; /* committed */
+    uint64_t origin;       /* the offset of its first record */
+    uint64_t record_count; /* committed, and the offsets below the origin */
     uint64_t *records;     /* numbers of appends by offset; LEDGER_NOWHERE: not of ours */
     uint64_t record_room;
 };
@@ -102,6 +103,8 @@ void ledger_unknown(uint64_t number);
 void ledger_committed(uint32_t log, uint64_t begin, uint64_t end, uint64_t offset,
                       uint64_t sequence, const uint8_t *payload, uint32_t bytes);
 
+/* An ORIGIN frame is committed: the offsets below have no records. */
+void ledger_origin(uint32_t log, uint64_t offset);
 void ledger_fenced(uint32_t log, uint64_t begin, uint64_t epoch);
 /* Something else than a record follows in the log, or nothing yet. */
 void ledger_boundary(uint32_t log, uint64_t position);

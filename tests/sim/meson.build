@@ -14,7 +14,7 @@ sim_commit = vcs_tag(command: ['git', 'describe', '--always', '--dirty', '--abbr
 
 sim_sources = files(
   'aim.c', 'answers.c', 'bounds.c', 'calls.c', 'check.c', 'check_base.c', 'check_frames.c', 'check_journal.c', 'check_lives.c', 'check_names.c', 'check_rules.c', 'check_said.c', 'check_words.c', 'client.c', 'clock.c', 'cluster.c', 'converge.c', 'copies.c', 'datagram.c', 'digests.c', 'disk.c',
-  'configs.c', 'footprint.c', 'reshape.c', 'roster.c', 'scenes_membership.c',
+  'configs.c', 'dishonest.c', 'footprint.c', 'reshape.c', 'restore.c', 'roster.c', 'scenes_membership.c',
   'draw.c', 'faults.c', 'files.c', 'former.c', 'garble.c', 'guests.c', 'hurt.c', 'image.c', 'ledger.c', 'main.c', 'map.c', 'memory.c', 'network.c', 'operator.c', 'options.c', 'passing.c',
   'loss.c', 'port.c', 'profile.c', 'reader.c', 'rot.c', 'run.c', 'scenes.c', 'scribble.c', 'shrink.c', 'sleep.c', 'sleep_client.c', 'sockets.c', 'starts.c', 'thread.c', 'window.c', 'world.c')
 sim_includes = [inc_node, inc_node_private, include_directories('../../storage', '../../client')]
@@ -63,6 +63,9 @@ test('sim seeds', leat_sim, args: sim_args + ['--seed', '1', '--seeds', '64'],
   timeout: 300, priority: 3, suite: ['sim', 'unsanitized'])
 test('sim beyond the atlas', leat_sim, args: sim_args + ['--seed', '1', '--seeds', '10', '--profile', 'beyond'],
   timeout: 300, suite: ['sim', 'unsanitized'])
+test('sim restores', leat_sim,
+  args: sim_args + ['--seed', '1', '--seeds', '4', '--scene', 'moves', '--set', 'restore_ppm=700000'],
+  suite: ['sim', 'unsanitized'], timeout: 600)
 test('sim is deterministic', leat_sim, args: sim_args + ['--seed', '101', '--seeds', '5', '--twice'],
   timeout: 300, suite: ['sim', 'unsanitized'])
 test('sim is deterministic, fresh seeds', leat_sim, args: sim_args + ['--seeds', '5', '--twice'],

@@ -336,6 +336,8 @@ static void read_log(struct leat_client *client, unsigned node, uint32_t log)
     uint64_t count = ledger.logs[log].record_count;
     struct leat_reader *keeper = whole_is_owed ? mirror_await(client, node, log) : NULL;
     uint64_t expected = check_first_offset(node, log);
+    if (expected < ledger.logs[log].origin)
+        expected = ledger.logs[log].origin;
     int rc = read_on(client, node, log, LEAT_FROM_START, &expected);
     while (rc == LEAT_ECORRUPT && cluster.nodes[node].host.hurt && !world.failed) {
         if (draw.beyond)
