@@ -113,7 +113,7 @@ def under_load(cluster):
         check(records(at, "trimmed")[-1]["offset"] == second["trimmed"]["next_offset"], "appends continue the offsets")
         refused(at, "restore", dest, saying=["'trimmed' holds other records"])
         again = rows(ask(at, "backup", os.path.join(new.dir, "again")))
-        check(again["trimmed"]["first_offset"] == second["trimmed"]["first_offset"], f"a restored log's backup: {again}")
+        check(again["trimmed"]["first_offset"] == second["trimmed"]["first_offset"], f"its backup: {again}")
         run(at, "tail-position", 0)
         new.verify_digests()
 
