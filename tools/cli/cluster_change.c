@@ -50,31 +50,32 @@ static const char remove_help[] =
 
 /* ---- asking the cluster ---- */
 
-static uint64_t running_members(const struct cluster *cluster)
+/* The socket of the first node of a set that has not left the cluster, or NULL. */
+static const char *member_socket(const struct cluster *cluster, uint64_t nodes,
+                                 char path[CLUSTER_PATH_BYTES])
 {
-    char socket[CLUSTER_PATH_BYTES];
-    uint64_t running = cluster_running(cluster);
     for (unsigned i = 0; i < cluster->node_count; i++) {
-        if ((running >> i & 1) && cluster_was_removed(cluster_socket(cluster, i, socket)))
-            running &= ~(UINT64_C(1) << i);
+        if ((nodes >> i & 1) && !cluster_was_removed(cluster_socket(cluster, i, path)))
+            return path;
     }
-    return running;
+    return NULL;
 }
 
 /* Selects a running node and reads its view, which is current. A node that stays is preferred. */
 static int view_open(struct cluster_request *request, uint32_t leaving, cJSON **ret_view)
 {
     const struct cluster *cluster = &request->cluster;
-    uint64_t running = running_members(cluster);
+    uint64_t running = cluster_running(cluster);
     uint64_t staying = running & ~cluster_node_set(cluster, leaving);
     uint64_t settled = staying & ~cluster_node_set(cluster, cluster->change.joining);
-    uint64_t choice = settled ? settled : staying ? staying : running;
-    if (choice == 0)
+    const uint64_t choices[] = {settled, staying, running};
+    request->common.socket = NULL;
+    for (size_t i = 0; i < sizeof(choices) / sizeof(choices[0]) && !request->common.socket; i++)
+        request->common.socket = member_socket(cluster, choices[i], request->common.buffer);
+    if (!request->common.socket)
         return cli_fail(CLI_UNREACHABLE, LEAT_ENONODE,
                         "%s: no node of the cluster in %s runs: start it with leat cluster up",
                         cluster->command, cluster->dir);
-    request->common.socket =
-        cluster_socket(cluster, (unsigned)__builtin_ctzll(choice), request->common.buffer);
     request->common.changes_catalogue = true;
     int exit_code = cli_view_refresh(&request->common);
     return exit_code == CLI_OK ? cli_view(&request->common, ret_view) : exit_code;
