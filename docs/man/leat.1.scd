@@ -102,7 +102,7 @@ _unknown_ and _error_, which is *LEAT_OK* on success. An offset is omitted if a 
 it unknown. If the command fails before it starts to append, the object has only _error_, _text_ and
 _log_.
 
-Records acknowledged with *--ack replicated* are lost if a majority of the nodes loses its memory
+Records acknowledged with *--ack replicated* are lost if a majority of the replicas loses its memory
 before they reach disk. The next record then fails with *LEAT_ESESSION* and exit code 4. _appended_
 counts the surviving records, _lost_ counts the lost ones, _lost_from_ is the index of the first
 lost one, and _last_offset_ is omitted. The last 524,288 appends are tracked for this. If the

@@ -28,7 +28,8 @@ int leat_damage_accept(const char *socket, uint32_t log, char *explanation,
 # DESCRIPTION
 
 *leat_status* returns the node's state as a JSON object, which the caller frees. *leat_status_log*
-returns the state of one log, with its sessions.
+returns the state of one log, with its sessions. Both cover only the logs that this node has a copy
+of; *leat_cluster*(3) covers all.
 
 *leat_trim* removes the whole segments below _position_. *leat_transfer* transfers leadership to
 _to_node_, or to the most up-to-date follower if that is 0. Any node forwards these requests to the

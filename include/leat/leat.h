@@ -12,7 +12,9 @@
  * written only on success.
  * Waiting: what is said not to wait still asks the node one question about each log when the log is
  * used first after an attach (also after one that the library made because the node was started
- * anew). That takes microseconds, and up to 2 s with a node that is alive and silent.
+ * anew). That takes microseconds, and up to 2 s with a node that is alive and silent. A node
+ * without a replica of the log first creates a mirror, a full copy. It answers within 2 s even if
+ * that is incomplete: readers then see a node that lags, and appends wait for the copy.
  *
  * Every append ends in one of three ways, within its deadline:
  *   ok       error 0: it is in the log, at the level asked for or better;
@@ -51,7 +53,7 @@ extern "C" {
 #define LEAT_DEFAULT_SOCKET "/run/leat/leat.sock"
 
 enum leat_ack {
-    LEAT_ACK_DURABLE = 1,    /* on disk on a majority of nodes */
+    LEAT_ACK_DURABLE = 1,    /* on disk on a majority of the log's replicas */
     LEAT_ACK_REPLICATED = 2, /* in memory on a majority; survives the death of every process */
 };
 

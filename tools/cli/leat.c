@@ -242,7 +242,7 @@ const char *cli_advice(int error)
     case LEAT_ENOLOG:
         return " (leat log ls lists them)";
     case LEAT_ENOLEADER:
-        return " (check with leat status that a majority of the nodes is running)";
+        return " (check with leat status and leat health that a majority is running)";
     case LEAT_ESYSTEM:
         return " (is this process or the node out of open files? see ulimit -n)";
     case LEAT_ELEVEL:
