@@ -44,6 +44,7 @@
     X(mirrors)                                                                                     \
     X(renames)                                                                                     \
     X(replicas_deleted)                                                                            \
+    X(recoveries)                                                                                  \
     X(floors)                                                                                      \
     X(digests)
 

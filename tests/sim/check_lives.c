@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "check_private.h"
+#include "disaster.h"
 #include "sleep.h"
 #include "starts.h"
 
@@ -105,6 +106,7 @@ unsigned __wrap_node_pass(struct node_worker *worker)
         pins_look(node, worker);
     }
     logs_look(node, worker);
+    disaster_check(node, worker);
     return work;
 }
 

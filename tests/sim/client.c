@@ -351,7 +351,8 @@ static void actor_dead(struct sim_process *process)
     self->switches = self->fences = self->closes = self->broke = false;
     do
         self->node = (unsigned)world_draw(STREAM_CLIENTS, cluster.count);
-    while (cluster_is_out(&cluster.nodes[self->node]) || cluster.nodes[self->node].away);
+    while (!all.stop &&
+           (cluster_is_out(&cluster.nodes[self->node]) || cluster.nodes[self->node].away));
     if (!all.stop && !(self->dishonest && all.hurry))
         world_at(world.now_ns + world_draw(STREAM_CLIENTS, 20 * SIM_MS), actor_start, self, 0);
 }

@@ -57,6 +57,8 @@ void operator_wish(enum operator_wish wish, unsigned node, uint32_t log, uint64_
 void operators_begin(void);
 /* With a small ring; NULL: the node does not answer. */
 struct leat_client *operator_attach(const char *socket);
+/* One durable record that the ledger does not know; false: it was not acknowledged. */
+bool operator_append(const char *socket, uint32_t log);
 /* All logs were made, as far as that goes. */
 bool operators_are_done(void);
 

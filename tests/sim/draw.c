@@ -301,6 +301,11 @@ static void draw_reconcile(void)
 {
     if (draw.voters_least > draw.nodes)
         draw.voters_least = draw.nodes;
+    /* Where a vote outlasts an election, the preferred node's candidacy fails again and again. */
+    if (2 * (draw.write_us + draw.write_jitter_us) > 1000 * draw.election_ms)
+        draw.balance_after_ms = 0;
+    if (draw.disaster) /* audits expect that nothing is lost, and the last append has no epoch */
+        draw.passing_ms = draw.garble_ms = draw.fence_ms = 0;
     if (draw_reshapes())
         draw.rollback_ms = draw.clone_ms = 0;
     else

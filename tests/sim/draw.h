@@ -144,6 +144,7 @@
     X(nodes_most, "nodes that an operator adds up to")                                             \
     X(joiners, "nodes that are added before the faults begin")                                     \
     X(idle_logs, "logs with three replicas and no clients, created before the faults begin")       \
+    X(disaster, "1: the faults end with the loss of a majority and a forced recovery")             \
     X(racks, "over which the nodes are spread")                                                    \
     X(destroy_ms, "a host of the minority that may be hurt is gone for good")                      \
     X(dead_after_ms, "placement.dead_after")                                                       \
@@ -192,7 +193,7 @@ uint64_t draw_journal_bytes(void);
 
 static inline bool draw_reshapes(void)
 {
-    return draw.reshape_ms > 0 || draw.joiners > 0 || draw.idle_logs > 0;
+    return draw.reshape_ms > 0 || draw.joiners > 0 || draw.idle_logs > 0 || draw.disaster;
 }
 
 /* How many nodes may be hurt or missing: a minority of every configuration. */

@@ -64,13 +64,14 @@ struct ledger {
     struct ledger_log logs[LEDGER_LOGS_MAX];
     uint64_t started, acked, refused, unknown, replicated_lost;
     uint32_t identities;
+    bool is_closed; /* by a forced recovery (disaster.h) */
 };
 extern struct ledger ledger;
 
 /* A log of the run; the others come and go (passing.h). */
 static inline bool ledger_follows(uint32_t log)
 {
-    return log <= draw.logs;
+    return log <= draw.logs && !ledger.is_closed;
 }
 
 void ledger_begin(void);

@@ -52,6 +52,18 @@ struct leat_client *operator_attach(const char *socket)
     return leat_attach(&options, &client) == LEAT_OK ? client : NULL;
 }
 
+bool operator_append(const char *socket, uint32_t log)
+{
+    struct leat_client *client = operator_attach(socket);
+    struct leat_result result;
+    if (!client)
+        return false;
+    int rc = leat_append(client, log, &log, sizeof(log), LEAT_ACK_DURABLE, 5 * SIM_S, &result);
+    world_trace("an operator appends to log %u: %s", log, leat_error_name(rc));
+    leat_detach(client);
+    return rc == LEAT_OK;
+}
+
 /* C8: not below what was acknowledged before the question, not beyond what is committed. */
 static void ask_tail(const char *socket, uint32_t log)
 {

@@ -8,6 +8,7 @@
 #include "client.h"
 #include "cluster.h"
 #include "digests.h"
+#include "disaster.h"
 #include "ledger.h"
 #include "network.h"
 #include "passing.h"
@@ -173,6 +174,18 @@ static void run_fill(void)
     footprint_measure();
 }
 
+static void run_disaster(void)
+{
+    const char *why = "";
+    if (run_until(disaster_has_struck, CONVERGE_NS, &why) &&
+        run_until(disaster_has_stopped, CONVERGE_NS, &why) &&
+        run_until(disaster_is_planned, CONVERGE_NS, &why) &&
+        run_until(disaster_is_over, CONVERGE_NS, &why))
+        return;
+    check_trace();
+    world_fail("L1", "a forced recovery does not end: %s", why);
+}
+
 static bool halted;
 
 static void run_phases(void)
@@ -189,7 +202,9 @@ static void run_phases(void)
     followers_begin();
     faults_begin();
     world_run(world.now_ns + draw.safety_ms * SIM_MS);
-    if (world.failed)
+    if (draw.disaster && !world.failed)
+        run_disaster();
+    if (draw.disaster || world.failed)
         return;
     faults_heal();
     check_healed();
