@@ -42,6 +42,8 @@ isal_dep = dependency('libisal')
 uring_dep = dependency('liburing')
 yaml_dep = dependency('yaml-0.1')
 cjson_dep = dependency('libcjson')
+http_dep = dependency('libmicrohttpd')
+systemd_dep = dependency('libsystemd')
 threads_dep = dependency('threads')
 
 inc_leat = include_directories('include')

@@ -35,6 +35,7 @@ void leat_histogram_record(struct leat_histogram *histogram, uint64_t value_ns)
     LEAT_DASSERT(bucket < LEAT_HISTOGRAM_BUCKETS);
     histogram->buckets[bucket]++;
     histogram->count++;
+    histogram->sum_ns += value_ns;
     if (value_ns > histogram->max_ns)
         histogram->max_ns = value_ns;
 }
@@ -44,6 +45,7 @@ void leat_histogram_add(struct leat_histogram *histogram, const struct leat_hist
     for (unsigned i = 0; i < LEAT_HISTOGRAM_BUCKETS; i++)
         histogram->buckets[i] += from->buckets[i];
     histogram->count += from->count;
+    histogram->sum_ns += from->sum_ns;
     if (from->max_ns > histogram->max_ns)
         histogram->max_ns = from->max_ns;
 }
@@ -64,4 +66,16 @@ uint64_t leat_histogram_at(const struct leat_histogram *histogram, double fracti
         }
     }
     return histogram->max_ns;
+}
+
+void leat_histogram_cumulate(const struct leat_histogram *histogram, const uint64_t *bounds_ns,
+                             unsigned count, uint64_t *ret_counts)
+{
+    uint64_t seen = 0;
+    unsigned bucket = 0;
+    for (unsigned i = 0; i < count; i++) {
+        for (unsigned last = histogram_bucket(bounds_ns[i]); bucket <= last; bucket++)
+            seen += histogram->buckets[bucket];
+        ret_counts[i] = seen;
+    }
 }

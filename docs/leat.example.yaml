@@ -119,6 +119,11 @@ clock:
   # retention follow it. Raise it if a wrong time can last longer before it is corrected.
   step_after: 60s
 
+metrics:
+  # Serves Prometheus metrics at /metrics, and the node's health at /health, without authentication.
+  # Off by default. ":9400" means every IPv4 address of the host.
+  # listen: 127.0.0.1:9400
+
 # Use the same values on every node.
 placement:
   # The replicas of a node that is silent for this long are rebuilt on other nodes. 0 means never.

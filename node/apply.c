@@ -160,6 +160,14 @@ static void log_publish_commits(struct node_log *log)
         log->told_commit_r = log->core.commit_r;
 }
 
+static void log_time_commit(struct node_log *log)
+{
+    if (log->leading.timed_pos == 0 || log->leading.timed_pos > log->core.commit_d)
+        return;
+    leat_histogram_record(&log->table->commit_latency, log->env->now_ns - log->leading.timed_ns);
+    log->leading.timed_pos = 0;
+}
+
 int log_apply_commits(struct node_worker *worker, struct node_log *log)
 {
     uint64_t commit_r = log->core.commit_r;
@@ -180,8 +188,10 @@ int log_apply_commits(struct node_worker *worker, struct node_log *log)
         log_complete(worker, log, log->applied.position, frame, LEAT_LEVEL_DURABLE);
         chain_step(log, &log->applied, frame);
     }
-    if (log->core.role == LEAT_LEADER)
+    if (log->core.role == LEAT_LEADER) {
         log->env->expect_ns = 0; /* what was awaited has come: a client may want this core */
+        log_time_commit(log);
+    }
     log_complete_memory(worker, log);
     leat_storage_commit(log->env->storage, log->index, commit_d);
     log_publish_commits(log);

@@ -3,7 +3,7 @@
 # folders before it, and never worker.h. The worker needs the port's headers only; what it links
 # with comes once, with the executable.
 node_folders = {
-  'config': ['config.c', 'config_addresses.c', 'config_check.c', 'config_error.c', 'config_file.c', 'config_values.c', 'config_yaml.c',
+  'config': ['config.c', 'config_addresses.c', 'config_check.c', 'config_error.c', 'config_file.c', 'config_listen.c', 'config_values.c', 'config_yaml.c',
              'directories.c', 'open_files.c'],
   'common': ['held.c', 'logger.c', 'pause.c', 'shared.c'],
   'catalogue': ['access.c', 'catalogue.c', 'catalogue_state.c', 'changes.c', 'directory.c', 'placement.c', 'planner.c',

@@ -70,6 +70,15 @@ static void status_fill_peers(struct node_worker *worker, struct node_status *st
     }
 }
 
+static void status_fill_latency(const struct leat_histogram *histogram,
+                                struct node_status_latency *out)
+{
+    out->count = histogram->count;
+    out->sum_ns = histogram->sum_ns;
+    leat_histogram_cumulate(histogram, status_latency_bounds_ns, STATUS_LATENCY_BOUNDS,
+                            out->within);
+}
+
 static void status_fill_worker(struct node_worker *worker, struct node_status_worker *out)
 {
     out->passes = worker->passes;
@@ -89,6 +98,8 @@ static void status_fill_worker(struct node_worker *worker, struct node_status_wo
     out->disk_p50_ns = leat_histogram_at(latency, 0.5);
     out->disk_p99_ns = leat_histogram_at(latency, 0.99);
     out->disk_max_ns = latency->max_ns;
+    status_fill_latency(latency, &out->disk_latency);
+    status_fill_latency(&worker->logs.commit_latency, &out->commit_latency);
 }
 
 static void status_fill_node(struct node_worker *worker, struct node_status *status)

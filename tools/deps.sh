@@ -5,11 +5,11 @@
 set -euo pipefail
 
 packages=(gcc g++ meson ninja-build pkg-config libdpdk-dev liburing-dev libisal-dev libyaml-dev
-  libcjson-dev libbpf-dev libxdp-dev libnuma-dev libbsd-dev
+  libcjson-dev libbpf-dev libxdp-dev libnuma-dev libbsd-dev libmicrohttpd-dev libsystemd-dev
   iproute2 util-linux scdoc python3)
 # --tests: what tools/test.sh needs. --all-tests: also what tools/test.sh --all needs.
 test_packages=(libcmocka-dev ccache git clang-format clang-tidy flake8 mypy shellcheck abigail-tools
-  e2fsprogs xfsprogs nftables valgrind)
+  e2fsprogs xfsprogs nftables valgrind prometheus)
 all_test_packages=(clang libclang-rt-14-dev libfuse3-dev fuse3 qemu-system-x86 busybox-static cpio chromium)
 compare_packages=(g++ libuv1-dev libraft-dev libnats-dev nats-server etcd-server redis-server libhiredis-dev
   libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc)

@@ -106,6 +106,9 @@ tokens.
 *balance_after*: how long a log's preferred leader must be intact before it takes over; 0 turns balancing off.++
 *mirror_idle*: how long a node keeps its mirror of a log that none of its clients uses.
 
+*metrics*
+	*listen*: _ADDRESS_:_PORT_ at which the node serves /metrics and /health over HTTP. Off by default.
+
 *default_log*
 	*segment*, *arena*, *largest_entry*, *replicated*: the settings of log 1, fixed at format.
 

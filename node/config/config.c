@@ -83,6 +83,8 @@ static const struct config_key config_keys[] = {
     {"log", "level", CONFIG_CHOICE, false, FIELD(log_severity), .choices = level_choices,
      DEFAULTS(LEAT_LOG_INFO, LEAT_LOG_INFO)},
 
+    {"metrics", "listen", CONFIG_WORD, false, FIELD(metrics_listen)},
+
     {"worker", "count", CONFIG_UNSIGNED, false, FIELD(worker_count), BOUNDS(1, LEAT_WORKERS_MAX), DEFAULTS(1, 1)},
     {"worker", "idle", CONFIG_CHOICE, false, FIELD(idle), .choices = idle_choices,
      DEFAULTS(LEAT_IDLE_BLOCK, LEAT_IDLE_SPIN)},

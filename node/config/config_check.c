@@ -342,5 +342,7 @@ int config_check(struct config_reader *reader)
         rc = check_net(reader);
     if (rc == LEAT_OK)
         rc = check_places(reader);
+    if (rc == LEAT_OK)
+        rc = config_check_listen(reader);
     return rc;
 }

@@ -112,4 +112,7 @@ bool config_value_host(const char *text, struct leat_config_node *node);
 bool config_same_address(const struct leat_config_node *one, const struct leat_config_node *other);
 int config_check_addresses(struct config_reader *reader);
 
+/* config_listen.c */
+int config_check_listen(struct config_reader *reader);
+
 #endif

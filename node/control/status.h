@@ -41,6 +41,14 @@ struct node_status_session {
     bool attached; /* its client is attached to this node now */
 };
 
+#define STATUS_LATENCY_BOUNDS 19u
+extern const uint64_t status_latency_bounds_ns[STATUS_LATENCY_BOUNDS];
+
+struct node_status_latency {
+    uint64_t count, sum_ns;
+    uint64_t within[STATUS_LATENCY_BOUNDS]; /* cumulative */
+};
+
 struct node_status_worker {
     uint32_t clients, log_count;
     uint64_t passes, busy_passes, rests, sleeps, client_violations, short_paths;
@@ -49,6 +57,7 @@ struct node_status_worker {
     struct leat_port_counters port;
     struct leat_storage_counters storage;
     uint64_t disk_p50_ns, disk_p99_ns, disk_max_ns;
+    struct node_status_latency commit_latency, disk_latency;
 };
 
 /* What the workers know of a log's replicas on all nodes. */

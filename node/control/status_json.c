@@ -210,6 +210,37 @@ static void status_counters_json(cJSON *root, const struct node_status_worker *w
     add(root, "absence_max_ns", worker->absence_max_ns);
 }
 
+/* 10 microseconds to 10 seconds, in steps of 1, 2.5 and 5. */
+const uint64_t status_latency_bounds_ns[STATUS_LATENCY_BOUNDS] = {
+    10000,     25000,      50000,      100000,     250000,     500000,    1000000,
+    2500000,   5000000,    10000000,   25000000,   50000000,   100000000, 250000000,
+    500000000, 1000000000, 2500000000, 5000000000, 10000000000};
+
+static void status_latency_json(cJSON *list, const char *name,
+                                const struct node_status_latency *latency)
+{
+    cJSON *object = cJSON_CreateObject();
+    cJSON_AddStringToObject(object, "name", name);
+    add(object, "count", latency->count);
+    add(object, "sum_ns", latency->sum_ns);
+    cJSON *buckets = cJSON_AddArrayToObject(object, "buckets");
+    for (unsigned i = 0; i < STATUS_LATENCY_BOUNDS; i++) {
+        cJSON *bucket = cJSON_CreateObject();
+        add(bucket, "within_ns", status_latency_bounds_ns[i]);
+        add(bucket, "count", latency->within[i]);
+        cJSON_AddItemToArray(buckets, bucket);
+    }
+    cJSON_AddItemToArray(list, object);
+}
+
+static void latency_add(struct node_status_latency *sum, const struct node_status_latency *one)
+{
+    sum->count += one->count;
+    sum->sum_ns += one->sum_ns;
+    for (unsigned i = 0; i < STATUS_LATENCY_BOUNDS; i++)
+        sum->within[i] += one->within[i];
+}
+
 static uint64_t larger(uint64_t a, uint64_t b)
 {
     return a > b ? a : b;
@@ -241,6 +272,8 @@ static void status_sum(const struct node_status *status, struct node_status_work
         sum->disk_p50_ns = larger(sum->disk_p50_ns, one->disk_p50_ns);
         sum->disk_p99_ns = larger(sum->disk_p99_ns, one->disk_p99_ns);
         sum->disk_max_ns = larger(sum->disk_max_ns, one->disk_max_ns);
+        latency_add(&sum->commit_latency, &one->commit_latency);
+        latency_add(&sum->disk_latency, &one->disk_latency);
     }
 }
 _Static_assert(sizeof(struct leat_port_counters) % sizeof(uint64_t) == 0 &&
@@ -291,6 +324,9 @@ char *node_status_json(struct node_status *status)
     status_peers_json(root, status);
     status_sum(status, &sum);
     status_counters_json(root, &sum);
+    cJSON *latencies = cJSON_AddArrayToObject(root, "latencies");
+    status_latency_json(latencies, "commit", &sum.commit_latency);
+    status_latency_json(latencies, "disk_write", &sum.disk_latency);
     cJSON *workers = cJSON_AddArrayToObject(root, "workers");
     for (uint32_t w = 0; w < status->worker_count && status->worker_count > 1; w++) {
         cJSON *worker = cJSON_CreateObject();

@@ -294,6 +294,10 @@ void log_publish(struct node_log *log)
     LEAT_DASSERT(!leat_chain_in_batch(&log->chain));
     if (log->chain.position == log->core.memory_pos)
         return;
+    if (log->leading.timed_pos == 0 && log->durable_wanted == log->chain.position) {
+        log->leading.timed_pos = log->chain.position;
+        log->leading.timed_ns = log->env->now_ns;
+    }
     /* W4: published before any acknowledgement, and before this leader counts itself */
     store_release(&log->arena.header->published_end, log->chain.position);
     core_step_at(log, LEAT_INPUT_APPENDED, log->chain.position, 0);
@@ -303,6 +307,7 @@ void log_append_term(struct node_log *log)
 {
     LEAT_ASSERT(log->core.role == LEAT_LEADER && log->chain.position == log->core.memory_pos);
     log_rebuild_tail(log);
+    log->leading.timed_pos = 0;
     log->needed_from = log_needed_from(log);
     struct leat_term_payload payload = {
         .term = log->core.term,

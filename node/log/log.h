@@ -178,6 +178,8 @@ struct log_leading {
     uint64_t append_limit;    /* as of now: log_share() */
     uint64_t crowded_ns[2];   /* when an append of another host [0], of this one [1], had to wait */
     uint64_t commit_moved_ns; /* when commitD last rose, or began to have to */
+    uint64_t timed_pos;       /* the end whose durable commit is being timed; 0: none */
+    uint64_t timed_ns;        /* when it was published */
     uint64_t expired_ns;      /* when sessions were last looked through */
     uint64_t stuck_pos;       /* its end when this leader's disk was found stuck; 0: it is not */
     uint64_t outrun_ns;       /* when the others had committed that; 0: not yet */

@@ -15,6 +15,7 @@
 #ifndef LEAT_NODE_LOGS_H
 #define LEAT_NODE_LOGS_H
 
+#include "base/histogram.h"
 #include "catalogue_state.h"
 #include "log.h"
 #include "peers.h"
@@ -105,6 +106,7 @@ struct log_table {
     uint32_t led_hash;
     uint32_t led_count;
     struct node_absence absence;
+    struct leat_histogram commit_latency; /* sampled: one commit of each led log at a time */
     uint32_t genesis_crc[2];
     uint8_t *base_scratch; /* LEAT_BASE_PAYLOAD_BYTES_MAX */
     uint8_t *catchup;      /* NODE_CATCHUPS_MAX buffers of NODE_CATCHUP_BYTES */

@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 #include <getopt.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +13,7 @@
 
 #include "base/descriptors.h"
 #include "base/suggest.h"
+#include "daemon.h"
 #include "leat/error.h"
 #include "node/node.h"
 
@@ -76,6 +78,27 @@ static int option_error(const char *word)
     return usage_error("unknown option %s%s", word, leat_suggestion_text(&suggestion, "--"));
 }
 
+/* The threads beside the node inherit a mask without signals: the node's supervisor takes them. */
+static bool start_beside(const struct leat_config *config)
+{
+    sigset_t all, before;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    bool started = http_start(config) && notify_start(config);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    return started;
+}
+
+static int run(const struct leat_config *config)
+{
+    int rc = start_beside(config) ? leat_node_run(config) : LEAT_ESYSTEM;
+    if (rc == LEAT_EFENCED)
+        _exit(EXIT_FENCED); /* threads may still be in the kernel: nothing more may happen here */
+    notify_stop();
+    http_stop();
+    return rc == LEAT_OK ? EXIT_DONE : EXIT_FAILED;
+}
+
 int main(int argc, char **argv)
 {
     static struct leat_config config;
@@ -123,8 +146,5 @@ int main(int argc, char **argv)
         return output_done();
     }
     leat_descriptors_raise();
-    int rc = leat_node_run(&config);
-    if (rc == LEAT_EFENCED)
-        _exit(EXIT_FENCED); /* threads may still be in the kernel: nothing more may happen here */
-    return rc == LEAT_OK ? EXIT_DONE : EXIT_FAILED;
+    return run(&config);
 }

@@ -15,6 +15,7 @@
 struct leat_histogram {
     uint64_t count;
     uint64_t max_ns;
+    uint64_t sum_ns;
     uint64_t buckets[LEAT_HISTOGRAM_BUCKETS];
 };
 
@@ -27,5 +28,10 @@ void leat_histogram_add(struct leat_histogram *histogram, const struct leat_hist
 /* The highest value equivalent to the one at `fraction` (0..1) of all recorded; the maximum at
  * 1; 0 when nothing was recorded. */
 uint64_t leat_histogram_at(const struct leat_histogram *histogram, double fraction);
+
+/* For each of `count` ascending bounds: how many recorded values are not above it, within the
+ * histogram's precision. */
+void leat_histogram_cumulate(const struct leat_histogram *histogram, const uint64_t *bounds_ns,
+                             unsigned count, uint64_t *ret_counts);
 
 #endif

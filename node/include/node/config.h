@@ -49,6 +49,7 @@ struct leat_config {
     char socket[LEAT_CONFIG_TEXT_BYTES];    /* control socket */
     char log_file[LEAT_CONFIG_TEXT_BYTES];  /* empty: stderr */
     enum leat_config_severity log_severity;
+    char metrics_listen[LEAT_CONFIG_TEXT_BYTES]; /* empty: off */
 
     enum leat_config_net net;
     char interface[LEAT_CONFIG_TEXT_BYTES]; /* af_packet, af_xdp, pci */
@@ -114,6 +115,12 @@ struct leat_config {
  * expected; nothing else happened. Returns 0, LEAT_ECONFIG or LEAT_ESYSTEM (cannot be read). */
 int leat_config_read(const char *path, struct leat_config *ret_config, char *error,
                      unsigned error_bytes);
+
+struct sockaddr_storage;
+
+/* Reads ADDRESS:PORT. The address is IPv4, IPv6 in brackets, "localhost", or empty for all IPv4
+ * addresses. */
+bool leat_config_listen_address(const char *text, struct sockaddr_storage *ret_address);
 
 /* As the file calls it. */
 const char *leat_config_net_name(enum leat_config_net net);

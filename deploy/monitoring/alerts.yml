@@ -1,0 +1,96 @@
+# SPDX-License-Identifier: Apache-2.0
+# Alert rules for Leat. Each cluster is a job whose name begins with "leat".
+groups:
+  - name: leat
+    rules:
+      - alert: LeatNodeDown
+        expr: up{job=~"leat.*"} == 0
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer."
+          action: "Start the node, or replace it with leat node replace."
+
+      - alert: LeatNodeUnreachable
+        expr: min by (job, node) (leat_cluster_node_up{state!="joining"}) == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Some nodes do not hear node {{ $labels.node }}."
+          action: "If the node runs, check the cluster's network."
+
+      - alert: LeatLogLeaderless
+        expr: max by (job, log) (leat_log_is_leader) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Log {{ $labels.log }} has no leader and takes no appends."
+          action: "Run leat health."
+
+      - alert: LeatUnderReplicated
+        expr: max by (job) (leat_cluster_under_replicated_logs) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} logs lack a replica."
+          action: "Start or replace the node that is down, or add a node."
+
+      - alert: LeatReplicaDamaged
+        expr: leat_log_damaged + leat_log_diverged + leat_log_damaged_segments > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The replica of {{ $labels.log }} on {{ $labels.instance }} is corrupt or has diverged."
+          action: "Run leat health, and read the node's log."
+
+      - alert: LeatCorruptionFound
+        expr: increase(leat_disk_corruptions_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} found corruption on its disk."
+          action: "Check the disk. The node repairs the data from other replicas."
+
+      - alert: LeatPossibleDataLoss
+        expr: increase(leat_log_risky_elections_total[1h]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Log {{ $labels.log }} elected a leader that may lack acknowledged appends."
+          action: "Read the log of {{ $labels.instance }} for the offset."
+
+      - alert: LeatFrequentElections
+        expr: sum by (job, log) (increase(leat_log_elections_total[10m])) > 10
+        labels: {severity: warning}
+        annotations:
+          summary: "The leader of log {{ $labels.log }} is unstable."
+          action: "Look for dropped datagrams and stalled workers."
+
+      - alert: LeatFollowerLagging
+        expr: leat_log_follower_lag_bytes > 256 * 1024 * 1024
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.follower }} is far behind in log {{ $labels.log }}."
+          action: "Check that node's disk and network."
+
+      - alert: LeatSlowDisk
+        expr: histogram_quantile(0.99, rate(leat_disk_write_duration_seconds_bucket[5m])) > 0.05
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "1% of the writes of {{ $labels.instance }} take over 50 ms."
+          action: "Check the disk, and what else uses it."
+
+      - alert: LeatSpaceLow
+        expr: leat_filesystem_free_bytes / leat_filesystem_size_bytes < 0.1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.path }} on {{ $labels.instance }} is over 90% full."
+          action: "Trim or move logs, or add space."
+
+      - alert: LeatDiskFull
+        expr: increase(leat_disk_full_waits_total[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full."
+          action: "Trim or move logs, or add space."

@@ -1,0 +1,67 @@
+# SPDX-License-Identifier: Apache-2.0
+# For promtool test rules: no alert fires for a sound node, and each fires for its fault.
+rule_files: [../../deploy/monitoring/alerts.yml]
+evaluation_interval: 1m
+tests:
+  - name: a sound node
+    interval: 1m
+    input_series:
+      - {series: 'up{job="leat",instance="a"}', values: 1x20}
+      - {series: 'up{job="other",instance="b"}', values: 0x20}
+      - {series: 'leat_cluster_node_up{job="leat",node="1",state="active"}', values: 1x20}
+      - {series: 'leat_cluster_node_up{job="leat",node="4",state="joining"}', values: 0x20}
+      - {series: 'leat_log_is_leader{job="leat",instance="a",log="x"}', values: 1x20}
+      - {series: 'leat_log_is_leader{job="leat",instance="b",log="x"}', values: 0x20}
+      - {series: 'leat_cluster_under_replicated_logs{job="leat"}', values: 0x20}
+      - {series: 'leat_log_damaged{log="x"}', values: 0x20}
+      - {series: 'leat_log_diverged{log="x"}', values: 0x20}
+      - {series: 'leat_log_damaged_segments{log="x"}', values: 0x20}
+      - {series: leat_disk_corruptions_total, values: 3x20}
+      - {series: 'leat_log_risky_elections_total{log="x"}', values: 0x20}
+      - {series: 'leat_log_elections_total{log="x"}', values: 0x14 1x5}
+      - {series: 'leat_log_follower_lag_bytes{log="x"}', values: 4096x20}
+      - {series: 'leat_disk_write_duration_seconds_bucket{le="0.01"}', values: 0+1000x20}
+      - {series: 'leat_disk_write_duration_seconds_bucket{le="1"}', values: 0+1001x20}
+      - {series: 'leat_disk_write_duration_seconds_bucket{le="+Inf"}', values: 0+1001x20}
+      - {series: leat_filesystem_free_bytes, values: 50x20}
+      - {series: leat_filesystem_size_bytes, values: 100x20}
+      - {series: leat_disk_full_waits_total, values: 0x20}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 20m, exp_samples: []}
+
+  - name: every fault
+    interval: 1m
+    input_series:
+      - {series: 'up{job="leat",instance="a"}', values: 0x20}
+      - {series: 'leat_cluster_node_up{job="leat",node="1",state="active"}', values: 0x20}
+      - {series: 'leat_log_is_leader{job="leat",instance="b",log="x"}', values: 0x20}
+      - {series: 'leat_cluster_under_replicated_logs{job="leat"}', values: 2x20}
+      - {series: 'leat_log_damaged{log="x"}', values: 0x20}
+      - {series: 'leat_log_diverged{log="x"}', values: 1x20}
+      - {series: 'leat_log_damaged_segments{log="x"}', values: 0x20}
+      - {series: leat_disk_corruptions_total, values: 0x10 1x9}
+      - {series: 'leat_log_risky_elections_total{log="x"}', values: 0x10 1x9}
+      - {series: 'leat_log_elections_total{log="x"}', values: 0+2x20}
+      - {series: 'leat_log_follower_lag_bytes{log="x"}', values: 300000000x20}
+      - {series: 'leat_disk_write_duration_seconds_bucket{le="0.01"}', values: 0+900x20}
+      - {series: 'leat_disk_write_duration_seconds_bucket{le="1"}', values: 0+1000x20}
+      - {series: 'leat_disk_write_duration_seconds_bucket{le="+Inf"}', values: 0+1000x20}
+      - {series: leat_filesystem_free_bytes, values: 5x20}
+      - {series: leat_filesystem_size_bytes, values: 100x20}
+      - {series: leat_disk_full_waits_total, values: 0+1x20}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="LeatNodeDown"}', value: 1}
+          - {labels: '{alertname="LeatNodeUnreachable"}', value: 1}
+          - {labels: '{alertname="LeatLogLeaderless"}', value: 1}
+          - {labels: '{alertname="LeatUnderReplicated"}', value: 1}
+          - {labels: '{alertname="LeatReplicaDamaged"}', value: 1}
+          - {labels: '{alertname="LeatCorruptionFound"}', value: 1}
+          - {labels: '{alertname="LeatPossibleDataLoss"}', value: 1}
+          - {labels: '{alertname="LeatFrequentElections"}', value: 1}
+          - {labels: '{alertname="LeatFollowerLagging"}', value: 1}
+          - {labels: '{alertname="LeatSlowDisk"}', value: 1}
+          - {labels: '{alertname="LeatSpaceLow"}', value: 1}
+          - {labels: '{alertname="LeatDiskFull"}', value: 1}

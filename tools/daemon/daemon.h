@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What runs in leatd beside the node. Each part has a thread of its own and asks the node through
+ * the control socket, as leat status does. The workers never wait for them.
+ * Tests: tests/system/test_metrics.py.
+ */
+#ifndef LEAT_DAEMON_H
+#define LEAT_DAEMON_H
+
+#include <stdio.h>
+
+#include "node/config.h"
+
+/* http.c: serves metrics.listen, if it is set. False after a message on stderr. */
+bool http_start(const struct leat_config *config);
+void http_stop(void);
+
+/* metrics.c: each writes the body of an answer, and returns whether its status is 200. */
+bool metrics_write(const struct leat_config *config, FILE *out);
+bool health_write(const struct leat_config *config, FILE *out);
+
+/* notify.c: readiness and the watchdog, if systemd asks for them. False after a message. */
+bool notify_start(const struct leat_config *config);
+void notify_stop(void);
+
+#endif

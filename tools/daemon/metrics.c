@@ -1,0 +1,341 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The node's status and the cluster view in Prometheus' text format, and the node's health.
+ */
+#include <stdlib.h>
+#include <string.h>
+#include <sys/statvfs.h>
+
+#include <cjson/cJSON.h>
+
+#include "daemon.h"
+#include "leat/leat.h"
+
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+#define NUMBER       "%.17g"
+
+/* A metric whose name ends in _total is a counter. The others are gauges. */
+struct metric {
+    const char *name;
+    const char *group; /* the object that holds the field; NULL: the row itself */
+    const char *field;
+    const char *help;
+};
+
+/* clang-format off */
+static const struct metric node_metrics[] = {
+    {"leat_draining", NULL, "draining", "1 while the node shuts down."},
+    {"leat_clients", NULL, "clients", "Clients attached to the node's workers."},
+    {"leat_worker_passes_total", NULL, "passes", "Passes of the workers' loops."},
+    {"leat_worker_busy_passes_total", NULL, "busy_passes", "Passes that found work."},
+    {"leat_worker_stalls_total", NULL, "absences", "Times that a worker stalled."},
+    {"leat_short_paths_total", NULL, "short_paths", "Times that a path dropped large datagrams."},
+    {"leat_received_datagrams_total", "port", "rx_packets", "Datagrams received."},
+    {"leat_received_bytes_total", "port", "rx_bytes", "Bytes of datagrams received."},
+    {"leat_sent_datagrams_total", "port", "tx_packets", "Datagrams sent."},
+    {"leat_sent_bytes_total", "port", "tx_bytes", "Bytes of datagrams sent."},
+    {"leat_link_downs_total", "port", "link_down", "Times that a link went down."},
+    {"leat_journal_writes_total", "disk", "journal_writes", "Writes to the journals."},
+    {"leat_journal_written_bytes_total", "disk", "journal_bytes", "Bytes written to the journals."},
+    {"leat_segment_written_bytes_total", "disk", "segment_bytes", "Bytes written to segments."},
+    {"leat_disk_full_waits_total", "disk", "full_waits", "Times that a log waited for disk space."},
+    {"leat_scrubbed_bytes_total", "disk", "scrubbed_bytes", "Bytes verified in the background."},
+    {"leat_disk_corruptions_total", "disk", "damages", "Corrupt ranges found on disk."},
+    {"leat_disk_repairs_total", "disk", "repairs", "Corrupt ranges repaired from other nodes."},
+};
+
+static const struct metric log_metrics[] = {
+    {"leat_log_term", NULL, "term", "The log's Raft term."},
+    {"leat_log_leader_id", NULL, "leader", "The node that leads the log; 0 if none is known."},
+    {"leat_log_mirror", NULL, "mirror", "1 if this copy is a mirror and no replica."},
+    {"leat_log_next_offset", NULL, "next_offset", "The offset after the last durable record."},
+    {"leat_log_begin_position_bytes", NULL, "base", "The position below which the log is trimmed."},
+    {"leat_log_end_position_bytes", NULL, "memory", "The end of this copy, in memory."},
+    {"leat_log_commit_position_bytes", NULL, "commit_durable", "The durable commit position."},
+    {"leat_log_sessions", NULL, "sessions", "Client sessions."},
+    {"leat_log_damaged", NULL, "damaged", "1 if this replica has lost acknowledged data."},
+    {"leat_log_diverged", NULL, "diverged", "1 if this replica contradicts the cluster."},
+    {"leat_log_damaged_segments", NULL, "damaged_segments", "Segments that await repair."},
+    {"leat_log_appended_records_total", "counters", "appends", "Records appended as leader."},
+    {"leat_log_appended_bytes_total", "counters", "append_bytes", "Bytes of those records."},
+    {"leat_log_no_space_appends_total", "counters", "appends_no_space", "Appends refused for lack of disk space."},
+    {"leat_log_elections_total", "counters", "elections", "Elections that this replica began."},
+    {"leat_log_retransmits_total", "counters", "retransmits", "Retransmissions to followers."},
+    {"leat_log_rollbacks_total", "counters", "rollbacks", "Rollbacks of replicated records."},
+    {"leat_log_repairs_total", "counters", "repairs", "Repairs of this replica."},
+    {"leat_log_risky_elections_total", "counters", "won_without_absent", "Elections that may have lost acknowledged appends."},
+};
+/* clang-format on */
+
+/* ---- JSON ---- */
+
+static const cJSON *member(const cJSON *object, const char *name)
+{
+    return cJSON_GetObjectItemCaseSensitive(object, name);
+}
+
+static double number(const cJSON *object, const char *name)
+{
+    const cJSON *item = member(object, name);
+    return cJSON_IsNumber(item) ? item->valuedouble : cJSON_IsTrue(item);
+}
+
+static const char *text(const cJSON *object, const char *name)
+{
+    const char *value = cJSON_GetStringValue(member(object, name));
+    return value ? value : "";
+}
+
+static cJSON *ask(int (*question)(const char *, char **), const char *socket, FILE *out)
+{
+    char *answer = NULL;
+    int rc = question(socket, &answer);
+    cJSON *root = rc == LEAT_OK ? cJSON_Parse(answer) : NULL;
+    free(answer);
+    if (!root)
+        (void)fprintf(out, "the node does not answer: %s\n",
+                      leat_error_text(rc == LEAT_OK ? LEAT_ENOMEM : rc));
+    return root;
+}
+
+/* ---- the text format ---- */
+
+static void put_family(FILE *out, const char *name, const char *help)
+{
+    const char *suffix = strrchr(name, '_');
+    (void)fprintf(out, "# HELP %s %s\n# TYPE %s %s\n", name, help, name,
+                  suffix && strcmp(suffix, "_total") == 0 ? "counter" : "gauge");
+}
+
+/* `labels` has names and values in turn, and ends with NULL. */
+static void put_sample(FILE *out, const char *name, const char *const *labels, double value)
+{
+    (void)fputs(name, out);
+    for (size_t i = 0; labels && labels[i]; i += 2) {
+        (void)fprintf(out, "%c%s=\"", i == 0 ? '{' : ',', labels[i]);
+        for (const unsigned char *at = (const unsigned char *)labels[i + 1]; *at; at++) {
+            if (*at == '\\' || *at == '"' || *at == '\n')
+                (void)fprintf(out, "\\%c", *at == '\n' ? 'n' : *at);
+            else /* a label must be UTF-8, which a path need not be */
+                (void)fputc(*at < 0x80 ? *at : '?', out);
+        }
+        (void)fputs(labels[i + 2] ? "\"" : "\"}", out);
+    }
+    (void)fprintf(out, " " NUMBER "\n", value);
+}
+
+#define LABELS(...) ((const char *const[]){__VA_ARGS__, NULL})
+
+static const char *id_text(const cJSON *object, const char *name, char buffer[16])
+{
+    (void)snprintf(buffer, 16, "%.0f", number(object, name));
+    return buffer;
+}
+
+static double value_of(const struct metric *metric, const cJSON *row)
+{
+    return number(metric->group ? member(row, metric->group) : row, metric->field);
+}
+
+/* ---- the node ---- */
+
+static void put_node(FILE *out, const cJSON *status, const cJSON *view)
+{
+    char id[16];
+    put_family(out, "leat_node_info", "The node's identity. The value is 1.");
+    put_sample(out, "leat_node_info",
+               LABELS("cluster", text(view, "cluster"), "node", id_text(status, "node", id), "net",
+                      text(status, "net"), "version", LEAT_VERSION),
+               1);
+    put_family(out, "leat_uptime_seconds", "Time since the node started.");
+    put_sample(out, "leat_uptime_seconds", NULL, number(status, "uptime_ms") / 1e3);
+    for (size_t i = 0; i < COUNT(node_metrics); i++) {
+        put_family(out, node_metrics[i].name, node_metrics[i].help);
+        put_sample(out, node_metrics[i].name, NULL, value_of(&node_metrics[i], status));
+    }
+}
+
+static void put_drops(FILE *out, const cJSON *status)
+{
+    const cJSON *item;
+    put_family(out, "leat_rejected_datagrams_total", "Datagrams that a worker rejected.");
+    cJSON_ArrayForEach(item, member(status, "drops")) put_sample(
+        out, "leat_rejected_datagrams_total", LABELS("reason", item->string), item->valuedouble);
+    put_family(out, "leat_dropped_datagrams_total", "Datagrams that the port or device dropped.");
+    cJSON_ArrayForEach(item, member(status, "port"))
+    {
+        if (strstr(item->string, "_drop_") || strcmp(item->string, "rx_missed") == 0 ||
+            strcmp(item->string, "rx_no_buffer") == 0)
+            put_sample(out, "leat_dropped_datagrams_total", LABELS("reason", item->string),
+                       item->valuedouble);
+    }
+}
+
+static void put_latency(FILE *out, const cJSON *latency)
+{
+    const cJSON *bucket;
+    char name[64];
+    bool is_commit = strcmp(text(latency, "name"), "commit") == 0;
+    (void)snprintf(name, sizeof(name), "leat_%s_duration_seconds", text(latency, "name"));
+    (void)fprintf(out, "# HELP %s %s\n# TYPE %s histogram\n", name,
+                  is_commit ? "From a leader's append to its durable commit, sampled."
+                            : "Of each durable write.",
+                  name);
+    cJSON_ArrayForEach(bucket, member(latency, "buckets"))(void)
+        fprintf(out, "%s_bucket{le=\"%g\"} " NUMBER "\n", name, number(bucket, "within_ns") / 1e9,
+                number(bucket, "count"));
+    (void)fprintf(out,
+                  "%s_bucket{le=\"+Inf\"} " NUMBER "\n%s_sum " NUMBER "\n%s_count " NUMBER "\n",
+                  name, number(latency, "count"), name, number(latency, "sum_ns") / 1e9, name,
+                  number(latency, "count"));
+}
+
+static void put_space(FILE *out, const struct leat_config *config, const char *name, bool is_size)
+{
+    const char *const places[][2] = {{"data", config->data_dir}, {"arena", config->arena_dir}};
+    put_family(out, name,
+               is_size ? "Size of the directory's file system."
+                       : "Free space of the directory's file system.");
+    for (size_t i = 0; i < COUNT(places); i++) {
+        struct statvfs space;
+        if (statvfs(places[i][1], &space) == 0)
+            put_sample(out, name, LABELS("directory", places[i][0], "path", places[i][1]),
+                       (double)space.f_frsize *
+                           (double)(is_size ? space.f_blocks : space.f_bavail));
+    }
+}
+
+/* ---- logs ---- */
+
+static void put_logs(FILE *out, const cJSON *logs)
+{
+    const cJSON *log;
+    const cJSON *follower;
+    char id[16];
+    for (size_t i = 0; i < COUNT(log_metrics); i++) {
+        put_family(out, log_metrics[i].name, log_metrics[i].help);
+        cJSON_ArrayForEach(log, logs)
+            put_sample(out, log_metrics[i].name, LABELS("log", text(log, "name")),
+                       value_of(&log_metrics[i], log));
+    }
+    put_family(out, "leat_log_is_leader", "1 if this node leads the log.");
+    cJSON_ArrayForEach(log, logs)
+        put_sample(out, "leat_log_is_leader", LABELS("log", text(log, "name")),
+                   strcmp(text(log, "role"), "leader") == 0);
+    put_family(out, "leat_log_follower_lag_bytes",
+               "How far a follower's disk is behind the durable commit. Reported by the leader.");
+    cJSON_ArrayForEach(log, logs)
+    {
+        cJSON_ArrayForEach(follower, member(log, "followers"))
+        {
+            double lag = number(log, "commit_durable") - number(follower, "durable");
+            put_sample(out, "leat_log_follower_lag_bytes",
+                       LABELS("log", text(log, "name"), "follower", id_text(follower, "node", id)),
+                       lag > 0 ? lag : 0);
+        }
+    }
+}
+
+/* ---- the cluster, as this node sees it ---- */
+
+static int replicas_up(const cJSON *view, const cJSON *log)
+{
+    const cJSON *replica;
+    const cJSON *node;
+    int count = 0;
+    cJSON_ArrayForEach(replica, member(log, "replicas"))
+    {
+        cJSON_ArrayForEach(node, member(view, "nodes")) count +=
+            number(node, "id") == replica->valuedouble && number(node, "up") != 0;
+    }
+    return count;
+}
+
+static void put_cluster(FILE *out, const cJSON *view)
+{
+    const cJSON *item;
+    char id[16];
+    put_family(out, "leat_cluster_node_up", "1 if this node hears that node.");
+    cJSON_ArrayForEach(item, member(view, "nodes"))
+        put_sample(out, "leat_cluster_node_up",
+                   LABELS("node", id_text(item, "id", id), "rack", text(item, "rack"), "state",
+                          text(item, "state")),
+                   number(item, "up"));
+    int short_count = 0;
+    int moving_count = 0;
+    cJSON_ArrayForEach(item, member(view, "logs"))
+    {
+        short_count += replicas_up(view, item) < cJSON_GetArraySize(member(item, "replicas"));
+        moving_count += number(item, "moving") != 0;
+    }
+    put_family(out, "leat_cluster_logs", "Logs in the catalogue.");
+    put_sample(out, "leat_cluster_logs", NULL, cJSON_GetArraySize(member(view, "logs")));
+    put_family(out, "leat_cluster_under_replicated_logs",
+               "Logs with a replica on a node that is down.");
+    put_sample(out, "leat_cluster_under_replicated_logs", NULL, short_count);
+    put_family(out, "leat_cluster_moving_logs", "Logs whose replicas are being moved or rebuilt.");
+    put_sample(out, "leat_cluster_moving_logs", NULL, moving_count);
+}
+
+/* A log that is being created or deleted has no name, and would repeat another's labels. */
+static void drop_unnamed(cJSON *logs)
+{
+    for (cJSON *log = logs ? logs->child : NULL, *next; log; log = next) {
+        next = log->next;
+        if (text(log, "name")[0] == 0)
+            cJSON_Delete(cJSON_DetachItemViaPointer(logs, log));
+    }
+}
+
+bool metrics_write(const struct leat_config *config, FILE *out)
+{
+    const cJSON *latency;
+    cJSON *status = ask(leat_status, config->socket, out);
+    cJSON *view = status ? ask(leat_cluster_status, config->socket, out) : NULL;
+    bool has_answers = view != NULL;
+    if (has_answers) {
+        drop_unnamed(cJSON_GetObjectItemCaseSensitive(status, "logs"));
+        put_node(out, status, view);
+        put_drops(out, status);
+        cJSON_ArrayForEach(latency, member(status, "latencies")) put_latency(out, latency);
+        put_space(out, config, "leat_filesystem_size_bytes", true);
+        put_space(out, config, "leat_filesystem_free_bytes", false);
+        put_logs(out, member(status, "logs"));
+        put_cluster(out, view);
+    }
+    cJSON_Delete(status);
+    cJSON_Delete(view);
+    return has_answers;
+}
+
+static const char *replica_problem(const cJSON *log)
+{
+    if (number(log, "mirror") != 0)
+        return NULL;
+    if (number(log, "diverged") != 0)
+        return "has diverged";
+    if (number(log, "damaged") != 0 || number(log, "damaged_segments") != 0)
+        return "is damaged";
+    return number(log, "leader") == 0 ? "has no leader" : NULL;
+}
+
+bool health_write(const struct leat_config *config, FILE *out)
+{
+    const cJSON *log;
+    cJSON *status = ask(leat_status, config->socket, out);
+    bool is_healthy = status && number(status, "draining") == 0;
+    if (status && !is_healthy)
+        (void)fputs("the node is shutting down\n", out);
+    cJSON_ArrayForEach(log, member(status, "logs"))
+    {
+        const char *problem = replica_problem(log);
+        if (problem)
+            (void)fprintf(out, "log %.0f (%s) %s\n", number(log, "log"), text(log, "name"),
+                          problem);
+        is_healthy = is_healthy && !problem;
+    }
+    if (is_healthy)
+        (void)fputs("ok\n", out);
+    cJSON_Delete(status);
+    return is_healthy;
+}
