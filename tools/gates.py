@@ -28,6 +28,7 @@ FUZZ = [os.path.join(ROOT, "tests", "fuzz", "run")]
 SIM_FAILURES_MAX = 3  # the rest of a broken build's seeds say no more
 SEEDS_OF_ALL_ROWS = 700  # so many meet each fault that the simulator has
 SELDOM = {"ring_rounds", "rollbacks", "rolled_back"}  # the small ring's; a few in a thousand seeds, and planted bugs need them
+ON_REQUEST = {"restored", "origins"}  # need --set restore_ppm; the tests "sim restores" do that
 SHRINK_SECONDS = 120
 SEED_SECONDS = 120  # more than the simulator gives one seed
 CHAOS_GROUPS = 4
@@ -162,7 +163,7 @@ def sim(name, build, count, first=None, jobs=2, options=(), program="leat-sim"):
     for row in record.rows:
         sim_failure(record, [*program, "--seed", str(row["seed"])], row, build)
     del injected["-"]
-    due = set(met) - SELDOM if record.counts["seeds"] >= SEEDS_OF_ALL_ROWS else set()
+    due = set(met) - SELDOM - ON_REQUEST if record.counts["seeds"] >= SEEDS_OF_ALL_ROWS else set()
     if command[0].endswith("small-ring") and record.counts["seeds"] > 0:
         due.add("ring_rounds")
     missed = sorted(what for what in due if met[what] == 0)

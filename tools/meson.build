@@ -2,9 +2,11 @@
 version_args = ['-DLEAT_VERSION="@0@"'.format(meson.project_version())]
 # They link with all that a node is, and see the headers of their row in ARCHITECTURE.md.
 node_links = node_dep.partial_dependency(link_args: true, links: true)
-leatd = executable('leatd', 'daemon/leatd.c', 'daemon/http.c', 'daemon/metrics.c', 'daemon/notify.c',
+leatd_sources = files('daemon/leatd.c', 'daemon/http.c', 'daemon/metrics.c', 'daemon/notify.c')
+leatd_deps = [client_dep, cjson_dep, http_dep, systemd_dep]
+leatd = executable('leatd', leatd_sources,
   c_args: version_args + whole_objects, include_directories: [inc_leat, inc_base, inc_dataplane, inc_node],
-  dependencies: [client_dep, node_links, cjson_dep, http_dep, systemd_dep], link_args: whole_program,
+  dependencies: [leatd_deps, node_links], link_args: whole_program,
   install: true)
 leat = executable('leat', 'cli/leat.c', 'cli/leat_admin.c', 'cli/leat_allow.c', 'cli/leat_append.c', 'cli/leat_input.c',
   'cli/leat_log.c', 'cli/leat_look.c', 'cli/leat_offline.c', 'cli/leat_options.c', 'cli/leat_replica.c',

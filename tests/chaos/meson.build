@@ -2,8 +2,8 @@
 # What stands between a node and its libraries, and a node that is linked with it (test_harness.py tries both).
 faultcalls = shared_module('faultcalls', 'faultcalls.c', name_prefix: '', dependencies: [base_dep, uring_dep],
   c_args: '-fvisibility=default')
-smallpools = executable('smallpools', '../../tools/daemon/leatd.c', 'smallpools.c', c_args: version_args,
-  link_args: '-Wl,--wrap=rte_mempool_create_empty', dependencies: node_dep)
+smallpools = executable('smallpools', leatd_sources, 'smallpools.c', c_args: version_args,
+  link_args: '-Wl,--wrap=rte_mempool_create_empty', dependencies: [node_dep, leatd_deps])
 fuse_dep = dependency('fuse3', required: false) # a test package (tools/deps.sh --all-tests)
 faultswitch = executable('faultswitch', 'faultswitch.c', dependencies: [base_dep])
 test('chaos harness', python, args: files('test_harness.py'),

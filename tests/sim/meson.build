@@ -66,6 +66,9 @@ test('sim beyond the atlas', leat_sim, args: sim_args + ['--seed', '1', '--seeds
 test('sim restores', leat_sim,
   args: sim_args + ['--seed', '1', '--seeds', '4', '--scene', 'moves', '--set', 'restore_ppm=700000'],
   suite: ['sim', 'unsanitized'], timeout: 600)
+test('sim restores, fresh seeds', leat_sim,
+  args: sim_args + ['--seeds', '40', '--profile', 'membership', '--set', 'restore_ppm=500000'],
+  suite: ['sim', 'unsanitized', 'slow'], timeout: 600)
 test('sim is deterministic', leat_sim, args: sim_args + ['--seed', '101', '--seeds', '5', '--twice'],
   timeout: 300, suite: ['sim', 'unsanitized'])
 test('sim is deterministic, fresh seeds', leat_sim, args: sim_args + ['--seeds', '5', '--twice'],

@@ -121,8 +121,8 @@ def systemd_is_told(cluster):
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
         manager.bind(os.path.join(cluster.dir, "notify"))
         manager.settimeout(60 * PATIENCE)
-        process = subprocess.Popen([LEATD, "-c", node.config], stderr=subprocess.DEVNULL,
-                                   env={**os.environ, "NOTIFY_SOCKET": manager.getsockname(), "WATCHDOG_USEC": "200000"})
+        env = {**os.environ, "NOTIFY_SOCKET": manager.getsockname(), "WATCHDOG_USEC": "200000"}
+        process = subprocess.Popen([LEATD, "-c", node.config], stderr=subprocess.DEVNULL, env=env)
         cluster.helpers.append(process)
         check(manager.recv(256).startswith(b"READY=1"), "readiness comes first, and without a leader")
         run(node, "status")
