@@ -50,7 +50,8 @@ static void change_holds(const struct leat_catalogue_payload *change,
     LEAT_ASSERT(strnlen(row->name, sizeof(row->name)) < sizeof(row->name));
     if (change->operation != LEAT_CATALOGUE_CREATE)
         return;
-    LEAT_ASSERT(row->log_id > 1 && row->access.owner_uid == limits->uid && row->generation == 1);
+    LEAT_ASSERT(row->log_id > 1 && row->generation == 1);
+    LEAT_ASSERT(limits->unlimited || row->access.owner_uid == limits->uid);
     LEAT_ASSERT(
         leat_log_sizes_are_legal(row->segment_bytes, row->arena_bytes, row->entry_bytes_max));
     for (uint32_t i = 0; i < catalogue.count; i++)

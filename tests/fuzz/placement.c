@@ -28,9 +28,9 @@ static void found(unsigned founder_count)
         {.log_id = 1, .name = "default", .arena_bytes = LEAT_ARENA_BYTES_MIN}};
     memset(&catalogue, 0, sizeof(catalogue));
     catalogue_load(&catalogue, rows, 2);
-    for (uint16_t i = 0; i < founder_count; i++)
+    for (unsigned i = 0; i < founder_count; i++)
         apply(&(struct leat_cluster_payload){.effect = LEAT_EFFECT_NODE,
-                                             .index = i,
+                                             .index = (uint16_t)i,
                                              .node = {.node_id = i + 1u,
                                                       .state = LEAT_NODE_ACTIVE,
                                                       .address = {.ipv4 = i + 1u, .port = 7400}}});
