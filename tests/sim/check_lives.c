@@ -65,7 +65,8 @@ static void pins_look(unsigned node, const struct node_worker *worker)
 /* By id, with NULL for a log that the worker does not have. */
 static void logs_list(const struct node_worker *worker, struct node_log *ret_logs[LEDGER_LOGS_MAX])
 {
-    memset(ret_logs, 0, (draw.logs + 1) * sizeof(ret_logs[0]));
+    for (uint32_t id = 0; id <= draw.logs; id++)
+        ret_logs[id] = NULL;
     for (uint32_t i = 0; i < worker->logs.count; i++) {
         struct node_log *log = worker->logs.all[i];
         if (log && ledger_follows(log->id))

@@ -204,7 +204,8 @@ static void base_look(uint32_t log, uint64_t position, const struct leat_base *b
     if (!same)
         world_fail("MB11", "the BASE frame at %lu of log %u does not list the log's founders",
                    (unsigned long)position, log);
-    if (memcmp(base->config ? base->config : genesis, configs_committed(log), sizeof(*genesis)))
+    if (memcmp(base->config ? base->config : genesis, configs_committed(log), sizeof(*genesis)) !=
+        0)
         world_fail("MB11", "the BASE frame at %lu of log %u does not carry %s",
                    (unsigned long)position, log, configs_text(configs_committed(log), 0));
 }

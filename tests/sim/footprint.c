@@ -23,6 +23,8 @@ void footprint_measure(void)
         for (uint32_t id = 0; id <= roster.last_log_id; id++)
             replicas += check_log_of(node, id) != NULL;
     }
+    if (cluster.count == 0)
+        return;
     footprint = (struct sim_footprint){
         .nodes = cluster.count,
         .replicas = replicas / cluster.count,

@@ -178,9 +178,9 @@ static void place_on_founders(uint32_t log)
                                     .factor = log == 0 && draw.nodes <= 5 ? 5 : LEAT_MEMBERS_MAX,
                                     .founder_count = (uint8_t)draw.nodes,
                                     .holder_count = (uint8_t)draw.nodes};
-    for (uint8_t i = 0; i < draw.nodes; i++) {
+    for (unsigned i = 0; i < draw.nodes; i++) {
         placement->founders[i] = i + 1u;
-        placement->rows[i] = i;
+        placement->rows[i] = (uint8_t)i;
     }
 }
 
