@@ -2,6 +2,12 @@
  *
  * The fields of the layouts of membership and placement, as docs/internals/format.md gives them.
  */
+#include "base/base_frame.h"
+#include "base/control.h"
+#include "dataplane/wire.h"
+#include "field.h"
+#include "storage/format.h"
+
 static const struct field leat_log_config_fields[] = {
     F(leat_log_config, epoch, "counts the log's configurations; the genesis frame implies 1"),
     F(leat_log_config, version, "of the placement that it serves"),

@@ -20,16 +20,10 @@
 #include "base/ring.h"
 #include "dataplane/wire.h"
 #include "base/segment_index.h"
+#include "field.h"
 #include "storage/format.h"
 
 #define TEXT_BYTES (256u << 10)
-
-struct field {
-    const char *name;
-    size_t offset;
-    size_t bytes;
-    const char *meaning;
-};
 
 struct table {
     const char *name;
@@ -38,10 +32,6 @@ struct table {
     size_t count;
 };
 
-#define F(type, field, meaning)                                                                    \
-    {                                                                                              \
-#field, offsetof(struct type, field), sizeof(((struct type *)0)->field), meaning           \
-    }
 #define TABLE(type)                                                                                \
     {                                                                                              \
 #type, sizeof(struct type), type##_fields,                                                 \

@@ -4,7 +4,9 @@
 #include <string.h>
 
 #include "base/crc.h"
+#include "cluster.h"
 #include "dataplane/wire.h"
+#include "draw.h"
 #include "faults.h"
 #include "world.h"
 
@@ -103,7 +105,9 @@ static void disown(struct leat_wire_header *header)
         header->to_node++;
         break;
     case 2:
-        header->from_node++;
+        /* MB12 believes a stranger's HELLO, so a forged one would spoil the next node's id. */
+        if (++header->from_node > cluster.count && draw_reshapes())
+            header->from_node = SIM_CLONE + 1;
         break;
     default:
         header->log_generation++;

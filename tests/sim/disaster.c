@@ -281,7 +281,8 @@ void disaster_check(unsigned node, const struct node_worker *worker)
         return;
     for (unsigned i = 0; i < worker->peers.count; i++) {
         const struct node_peer *peer = &worker->peers.all[i];
-        if (peer->node_id != 0 && peer->links[0].known && !all.survives[peer->node_id - 1])
+        if (peer->node_id - 1 < cluster.count && peer->links[0].known &&
+            !all.survives[peer->node_id - 1])
             world_fail("MB13", "node %u hears the lost node %u", node + 1, peer->node_id);
     }
     for (uint32_t i = 0; i < worker->logs.count; i++) {

@@ -63,13 +63,24 @@ static bool answered_all_the_same(const char **ret_why)
     return clients_are_done();
 }
 
+/* A stuck disk cannot create the mirror that a client needs. */
+static bool may_need_mirror(unsigned node)
+{
+    for (uint32_t id = 1; id <= draw.logs; id++) {
+        if (check_log_exists(id) && roster_name(id, node) == LEAT_NAME_MIRROR)
+            return clients_attached(node) > 0;
+    }
+    return false;
+}
+
 /* L4: a leader's disk is stuck, and all else is well: others lead soon, and appends end meanwhile.
  * It hands over when a write takes longer than four of the longest elections. */
 static void run_stuck(void)
 {
     uint64_t begun_ns = world.now_ns, handed_ns = 16 * draw.election_ms * SIM_MS;
     const char *why = "";
-    if (!check_leader(1, &stuck_node) || !check_may_be_stuck(stuck_node))
+    if (!check_leader(1, &stuck_node) || !check_may_be_stuck(stuck_node) ||
+        may_need_mirror(stuck_node))
         return;
     fault_counts.stuck++;
     cluster.nodes[stuck_node].host.stuck_until_ns = begun_ns + SIM_S + handed_ns;
@@ -78,9 +89,11 @@ static void run_stuck(void)
     check_stuck_begin(stuck_node);
     world_run(begun_ns + SIM_S + handed_ns - SIM_MS);
     check_stuck_end(stuck_node);
-    if (!run_until(answered_all_the_same, CONVERGE_NS, &why) && !world.failed)
+    if (!run_until(answered_all_the_same, CONVERGE_NS, &why) && !world.failed) {
+        clients_trace();
         world_fail("L4", "the disk of node %u is stuck, and %s; the others are well",
                    stuck_node + 1, why);
+    }
     if (!run_until(converged, CONVERGE_NS, &why) && !world.failed)
         world_fail("L1", "a cluster whose stuck disk goes on does not converge: %s", why);
 }
