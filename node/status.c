@@ -113,6 +113,7 @@ static void status_fill_node(struct node_worker *worker, struct node_status *sta
     status->node = worker->env.node;
     status->incarnation = worker->env.incarnation;
     status->uptime_ns = worker->env.now_ns - worker->started_ns;
+    status->cluster_time_ns = worker->env.stamp_ns;
     status->draining = worker->env.draining;
     status->worker_count = worker->env.config->worker_count;
     catalogue_copy(&status->catalogue, worker->catalogue.committed);

@@ -274,6 +274,22 @@ resumes the wait.
 	from which records may be lost, and exit with 1 if the replica has lost nothing. operations.md
 	says when to use them.
 
+# SETTING UP HOSTS
+
+*config init* *--hosts* _A_,_B_,_C_ [*--dir* _DIR_] [_OPTION_...]
+	Writes a checked configuration for each of 1, 3, 5 or 7 hosts, as _DIR_/node1.yaml and so on. It
+	overwrites nothing. *--net* is udp, af_packet, af_xdp or pci. *--interface* names one interface or
+	card, or one for each host. *--racks* has one name for each host. *--cores* lists a core for each
+	worker and selects the rack profile. *--mtu*, *--data-dir* and *--metrics* set *net.mtu*,
+	*storage.data_dir* and *metrics.listen*. *--json* prints _cluster_ and _nodes_.
+
+*doctor* [*--config* _FILE_]
+	Checks the host for the node of _FILE_, by default /etc/leat/leat.yaml, before or after its start.
+	It changes nothing. It writes 164 KiB to a file without a name, to time the disk, and with udp it
+	pings the peers. *--json* prints _errors_, _warnings_ and _findings_. A finding has _check_,
+	_status_ (ok, skipped, warning or error) and _text_. A warning or error also has _fix_, a command.
+	It exits with 1 if there is an error.
+
 # BACKUPS
 
 *backup* _DEST_ [*--log* _LOG_]...

@@ -84,6 +84,7 @@ struct node_status {
     struct leat_uuid node;
     enum leat_config_net net;
     uint64_t incarnation, uptime_ns;
+    uint64_t cluster_time_ns; /* 0: not set yet */
     bool draining;
     uint32_t peer_count;
     struct {

@@ -316,6 +316,7 @@ char *node_status_json(struct node_status *status)
     cJSON_AddStringToObject(root, "net", leat_config_net_name(status->net));
     add(root, "incarnation", status->incarnation);
     add(root, "uptime_ms", status->uptime_ns / 1000000);
+    add(root, "cluster_time_ns", status->cluster_time_ns);
     cJSON_AddBoolToObject(root, "draining", status->draining);
     qsort(status->logs, status->log_count, sizeof(status->logs[0]), status_by_id);
     cJSON *logs = cJSON_AddArrayToObject(root, "logs");

@@ -30,16 +30,17 @@ _leat() {
   command=${COMP_WORDS[at]-} place=$((at + 1))
   if [ "$COMP_CWORD" -eq "$at" ]; then
     mapfile -t COMPREPLY < <(compgen -W 'append tail tail-position fence log node health status session counters transfer
-      amnesia damage backup restore format recover inspect verify replica cluster help version --help --version --socket --config --json' -- "$word")
+      amnesia damage backup restore config doctor format recover inspect verify replica cluster help version --help --version --socket --config --json' -- "$word")
     return
   fi
   if [ "$command" = log ] || [ "$command" = session ] || [ "$command" = replica ] || [ "$command" = cluster ] ||
-    [ "$command" = node ]; then
+    [ "$command" = node ] || [ "$command" = config ]; then
     if [ "$COMP_CWORD" -eq "$place" ]; then
       local words='ls close'
       [ "$command" = session ] || words='create ls info configure allow trim move rm'
       [ "$command" != replica ] || words='export rebuild'
       [ "$command" != cluster ] || words='up status stop kill start add remove replace down'
+      [ "$command" != config ] || words=init
       [ "$command" != node ] || words='ls add replace remove cancel wait drain upgrade'
       mapfile -t COMPREPLY < <(compgen -W "$words" -- "$word")
       return
@@ -77,6 +78,9 @@ _leat() {
     'cluster down') options='--dir --purge' common='--json --help' ;;
     cluster\ *) options=--dir common='--json --help' ;;
     format) options='--config --join' common='--json --help' ;;
+    'config init')
+      options='--hosts --dir --net --interface --racks --mtu --cores --data-dir --metrics' common='--json --help' ;;
+    doctor) options=--config common='--json --help' ;;
     backup) options='--log --verify' ;;
     restore) options='--log --until --replicas --no-retention' ;;
     recover) options='--config --lost --report --dry-run --yes' common='--json --help' ;;

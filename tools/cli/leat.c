@@ -77,6 +77,8 @@ static const char usage[] =
     "  backup         copy logs to a directory, or verify such a copy\n"
     "  restore        restore a backup into a new cluster\n"
     "\n"
+    "  config init    write the configuration files of a new cluster\n"
+    "  doctor         check this host for a node\n"
     "  format         create a node's data directory\n"
     "  recover        bring a cluster back after the loss of a majority\n"
     "  inspect        show what a stopped node's data directory holds\n"
@@ -137,6 +139,8 @@ static const struct command {
     {"cluster remove", cli_cluster_remove},
     {"cluster replace", cli_cluster_replace},
     {"format", cli_format},
+    {"config init", cli_config_init},
+    {"doctor", cli_doctor},
     {"backup", cli_backup},
     {"restore", cli_restore},
     {"recover", cli_recover},
@@ -329,7 +333,7 @@ static bool is_group(const char *word)
 {
     return strcmp(word, "log") == 0 || strcmp(word, "session") == 0 ||
            strcmp(word, "replica") == 0 || strcmp(word, "cluster") == 0 ||
-           strcmp(word, "node") == 0;
+           strcmp(word, "node") == 0 || strcmp(word, "config") == 0;
 }
 
 /* The lines of the usage that are of "log ..." or "session ...". */

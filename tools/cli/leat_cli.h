@@ -105,13 +105,14 @@ struct cli_common {
     const char *name; /* of the command, for messages */
     const char *help;
     bool json;
-    bool local;             /* it manages a local cluster itself: no node is looked for */
-    bool offline;           /* it works on a data directory and has no use for a socket */
-    bool changes_catalogue; /* it needs the leader of log 0 */
-    char split_hint[160];   /* for an error: an option's value seems to be split in two arguments */
-    const char *config;     /* --config's file; NULL: none */
-    const char *socket;     /* resolved; NULL: the library's default */
-    char **operands;        /* what is not an option, in order */
+    bool local;               /* it manages a local cluster itself: no node is looked for */
+    bool offline;             /* it works on a data directory and has no use for a socket */
+    bool reads_config_itself; /* an invalid --config is no usage error */
+    bool changes_catalogue;   /* it needs the leader of log 0 */
+    char split_hint[160]; /* for an error: an option's value seems to be split in two arguments */
+    const char *config;   /* --config's file; NULL: none */
+    const char *socket;   /* resolved; NULL: the library's default */
+    char **operands;      /* what is not an option, in order */
     int operand_count;
     bool done;        /* nothing is left to do: exit_code is the end */
     char buffer[256]; /* of `socket` */
@@ -280,6 +281,8 @@ int cli_format(int count, char **arguments);
 int cli_transfer(int count, char **arguments);
 int cli_amnesia(int count, char **arguments);
 int cli_damage(int count, char **arguments);
+int cli_config_init(int count, char **arguments);
+int cli_doctor(int count, char **arguments);
 int cli_backup(int count, char **arguments);
 int cli_restore(int count, char **arguments);
 int cli_recover(int count, char **arguments);

@@ -205,7 +205,8 @@ static void counters_walk(const struct counters *counters, const char *path, con
 
 static void counters_of(const struct counters *counters, cJSON *root)
 {
-    static const char *const not_counters[] = {"node", "incarnation", "uptime_ms"};
+    static const char *const not_counters[] = {"node", "incarnation", "uptime_ms",
+                                               "cluster_time_ns"};
     cJSON *logs = cJSON_DetachItemFromObjectCaseSensitive(root, "logs");
     cJSON *workers = cJSON_DetachItemFromObjectCaseSensitive(root, "workers");
     cJSON *item;

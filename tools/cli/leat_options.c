@@ -107,7 +107,7 @@ static int common_read(struct cli_common *common, const struct cli_option *optio
     int exit_code = cli_arguments(common, all, option_count + 3, count, arguments);
     if (exit_code == CLI_OK)
         warn_of_unused(common);
-    if (exit_code == CLI_OK && common->config && !common->socket)
+    if (exit_code == CLI_OK && common->config && !common->socket && !common->reads_config_itself)
         exit_code = socket_of_config(common, common->config);
     if (!common->config && !common->socket && !common->local && cli_cluster_socket(common->buffer))
         common->socket = common->buffer;

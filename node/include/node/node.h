@@ -13,6 +13,9 @@
 int leat_node_check(const struct leat_config *config, const char *path, char *error,
                     unsigned error_bytes);
 
+/* What a DPDK port of this configuration needs for its packets. */
+unsigned leat_node_packet_memory_mib(const struct leat_config *config);
+
 /* Makes the node's data directory and logs (leat format). One line on failure. */
 int leat_node_format(const struct leat_config *config, char *error, unsigned error_bytes);
 

@@ -1,0 +1,152 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""leat config init and leat doctor. Cards, cores and paths are made up in namespaces, which needs root."""
+import json
+import os
+import shlex
+import subprocess
+import sys
+
+from cluster import LEAT, LEATD, PATIENCE, Skip, check, run_tests
+from members import address, healthy, settings, until
+
+CARD = "0000:3b:00.0"
+
+
+def leat(*words, code=0, before=()):
+    done = subprocess.run([*before, LEAT, *words, "--json"], capture_output=True, text=True, timeout=60 * PATIENCE,
+                          check=False)
+    check(code in (None, done.returncode), f"leat {words}: exit {done.returncode}: {done.stdout} {done.stderr}")
+    return json.loads(done.stdout), done.returncode
+
+
+def doctor(config, script=None):
+    """The findings by check. `script` first prepares private mount and network namespaces."""
+    if script and os.geteuid() != 0:
+        raise Skip("needs root")
+    before = ["unshare", "--mount", "--net", "sh", "-ec", script + '\nexec "$@"', "sh"] if script else []
+    result, code = leat("doctor", "--config", config, code=None, before=before)
+    check(code == (result["errors"] > 0), f"exit {code}: {result}")
+    found = {}
+    for finding in result["findings"]:
+        check(("fix" in finding) == (finding["status"] in ("warning", "error")), f"a fix for each problem: {finding}")
+        subprocess.run(["sh", "-n", "-c", finding.get("fix", "")], check=True)
+        found.setdefault(finding["check"], []).append(finding)
+    return found
+
+
+def expect(found, name, status, *parts):
+    check(any(row["status"] == status and all(part in row["text"] + row.get("fix", "") for part in parts)
+              for row in found[name]), f"{name} should be {status}, with {parts}: {found[name]}")
+
+
+def init(cluster, name, *options):
+    result = leat("config", "init", "--dir", os.path.join(cluster.dir, name), "--data-dir",
+                  os.path.join(cluster.dir, "data"), *options)[0]
+    return [node["config"] for node in result["nodes"]]
+
+
+def configurations(cluster):
+    hosts = [address(cluster, node.id) for node in cluster.nodes]
+    paths = init(cluster, "it's", "--hosts", f"{hosts[0]}, {hosts[1]}:7500,{hosts[2]}", "--racks", "a,b,c")
+    for node, path in zip(cluster.nodes, paths):
+        with open(path, encoding="utf-8") as file:
+            text = file.read().replace("/dev/shm/leat", cluster.arena).replace(f"{cluster.dir}/data", node.data)
+        with open(node.config, "w", encoding="utf-8") as file:
+            file.write(text + f"socket: {node.socket}\n")
+    healthy(cluster.start())
+    nodes = leat("node", "ls", "--socket", cluster.nodes[0].socket)[0]["nodes"]
+    check([(node["rack"], node["port"]) for node in nodes] == [("a", 7400), ("b", 7500), ("c", 7400)], f"{nodes}")
+    for path in init(cluster, "rack", "--hosts", "10.0.0.1", "--net", "pci", "--interface", CARD, "--cores", "0",
+                     "--mtu", "9000", "--metrics", ":9400"):
+        subprocess.run([LEATD, "--check", "-c", path], check=True, stdout=subprocess.DEVNULL)
+    refused = os.path.join(cluster.dir, "refused")
+    for options, part in ((["--hosts", "a,b"], "1, 3, 5 or 7"), ([], "--hosts is missing"),
+                          (["--hosts", "a,b,a"], "a"), (["--hosts", "a,b,c", "--racks", "x"], "one for each"),
+                          (["--hosts", "10.0.0.1", "--net", "pci"], "interface"),
+                          (["--hosts", "a", "--mtu", "9"], "mtu"),
+                          (["--hosts", "a", "--net", "tcp"], "udp"), (["--hosts", "a", "--metrics", "x"], "PORT")):
+        text = leat("config", "init", "--dir", refused, *options, code=2)[0]["text"]
+        check(part in text and not os.path.exists(refused), f"{options}: {text}")
+    text = leat("config", "init", "--dir", os.path.dirname(paths[0]), "--hosts", "a", code=1)[0]["text"]
+    check("exists" in text and len(os.listdir(os.path.dirname(paths[0]))) == 3, text)
+
+
+def before_and_after(cluster):
+    node = cluster.nodes[0]
+    before = sorted(os.listdir(cluster.dir))
+    found = doctor(node.config)
+    check(sorted(os.listdir(cluster.dir)) == before, "doctor changes nothing")
+    check(set(found) == {"config", "node", "card", "iommu", "huge_pages", "numa", "cores", "governor", "limits",
+                         "io_uring", "clock", "filesystem", "write_cache", "flush", "arenas", "path"}, f"{set(found)}")
+    expect(found, "node", "skipped")
+    expect(found, "io_uring", "ok")
+    check("a durable write of 4 KiB takes" in found["flush"][0]["text"], f"{found['flush']}")
+    healthy(cluster.start())
+    healthy(node)
+    found = doctor(node.config)
+    expect(found, "clock", "ok", "cluster's time")
+    check([row["status"] for row in found["peer"]] == ["ok", "ok"], f"{found['peer']}")
+    cluster.nodes[2].kill()
+    until(lambda: doctor(node.config)["peer"][1]["status"] == "error", "a peer that is not heard")
+    with open(node.config, "a", encoding="utf-8") as file:
+        file.write("nonsense: 1\n")
+    expect(doctor(node.config), "config", "error", "nonsense")
+
+
+def sysfs(files, links):
+    lines = ["mount -t tmpfs none /sys"]
+    for path, value in {**files, **links}.items():
+        lines.append(f"mkdir -p /sys/{os.path.dirname(path)}")
+        lines.append(f"ln -s {value} /sys/{path}" if path in links else f"echo {shlex.quote(value)} >/sys/{path}")
+    return "\n".join(lines)
+
+
+def cards_and_cores(cluster):
+    config = init(cluster, "rack", "--hosts", "10.0.0.1", "--net", "pci", "--interface", CARD, "--cores", "0")[0]
+    card, pages = f"bus/pci/devices/{CARD}", "kernel/mm/hugepages/hugepages-2048kB"
+    files = {f"{card}/vendor": "0x8086", f"{card}/numa_node": "1", "devices/system/node/online": "0-1",
+             "devices/system/node/node1/cpulist": "8-15", "devices/system/cpu/isolated": "",
+             "devices/system/cpu/cpu0/cpufreq/scaling_governor": "powersave", f"{pages}/free_hugepages": "2"}
+    expect(doctor(config, sysfs({}, {})), "card", "error", "no PCI device")
+    found = doctor(config, sysfs(files, {f"{card}/driver": "../ice"}) + "\nulimit -n 1024")
+    expect(found, "card", "error", "bound to ice", f"set-override {CARD} vfio-pci")
+    expect(found, "iommu", "warning", "intel_iommu=on")
+    expect(found, "huge_pages", "error", "4 MiB", "vm.nr_hugepages=")
+    expect(found, "numa", "warning", "8-15")
+    expect(found, "cores", "warning", "isolcpus=0 ")
+    expect(found, "governor", "warning", "powersave")
+    files.update({"devices/system/node/node1/cpulist": "0,8-15", "devices/system/cpu/isolated": "0-3",
+                  "devices/system/cpu/cpu0/cpufreq/scaling_governor": "performance", f"{pages}/free_hugepages": "512"})
+    found = doctor(config, sysfs(files, {f"{card}/driver": "../vfio-pci", f"{card}/iommu_group": "../12"}))
+    for name in ("card", "iommu", "huge_pages", "numa", "cores", "governor"):
+        expect(found, name, "ok")
+    found = doctor(config, sysfs({**files, f"{card}/vendor": "0x15b3"}, {f"{card}/driver": "../vfio-pci"}))
+    expect(found, "card", "error", "expected mlx5_core")
+    os.mkdir(os.path.join(cluster.dir, "data"))
+    expect(doctor(config, f"mount -t tmpfs none {cluster.dir}/data"), "filesystem", "error", "power cut")
+
+
+def paths(cluster):
+    """Node 2 is an address of the loopback interface, node 3 a silent neighbour."""
+    config = init(cluster, "udp", "--hosts", "10.9.0.1,10.9.0.2,10.8.0.3", "--mtu", "4000")[0]
+    network = "ip link set lo up; ip address add 10.9.0.1/32 dev lo; ip address add 10.9.0.2/32 dev lo\n"
+    found = doctor(config, network)
+    expect(found, "path", "ok", "node 2", "4000")
+    expect(found, "path", "error", "node 3", "unreachable")
+    found = doctor(config, network + "ip link set lo mtu 1500; ip link add v1 type veth peer v2; ip link set v1 up; "
+                                     "ip link set v2 up; ip route add 10.8.0.0/24 dev v1")
+    expect(found, "path", "error", "node 2", "does not carry")
+    expect(found, "path", "warning", "node 3", "does not answer")
+    expect(doctor(config, "ip link set lo up"), "path", "error", "no address of this host")
+
+
+TESTS = [
+    ("config init writes a cluster that runs", configurations, settings()),
+    ("doctor before and after a start", before_and_after, settings()),
+    ("doctor judges cards, pages and cores", cards_and_cores, settings(1)),
+    ("doctor tests the paths to the peers", paths, settings(1)),
+]
+
+if __name__ == "__main__":
+    sys.exit(run_tests(TESTS))
