@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Installs what Leat builds and runs with from Debian 12's packages, if anything is missing. Root or
-# sudo is needed only then. Usage: tools/deps.sh [--check] [--tests | --all-tests] [--compare] [--soak]
+# sudo is needed only then. Usage: tools/deps.sh [--check] [--tests | --all-tests] [--compare] [--package] [--soak]
 set -euo pipefail
 
 packages=(gcc g++ meson ninja-build pkg-config libdpdk-dev liburing-dev libisal-dev libyaml-dev
@@ -13,6 +13,7 @@ test_packages=(libcmocka-dev ccache git clang-format clang-tidy flake8 mypy shel
 all_test_packages=(clang libclang-rt-14-dev libfuse3-dev fuse3 qemu-system-x86 busybox-static cpio chromium)
 compare_packages=(g++ libuv1-dev libraft-dev libnats-dev nats-server etcd-server redis-server libhiredis-dev
   libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc)
+package_packages=(build-essential debhelper lintian)
 soak_packages=(mmdebstrap debian-archive-keyring)
 
 check_only=false
@@ -22,6 +23,7 @@ for argument in "$@"; do
     --tests) packages+=("${test_packages[@]}") ;;
     --all-tests) packages+=("${test_packages[@]}" "${all_test_packages[@]}") ;;
     --compare) packages+=("${compare_packages[@]}") ;;
+    --package) packages+=("${package_packages[@]}") ;;
     --soak) packages+=("${soak_packages[@]}") ;;
     *) echo "deps.sh: unknown option $argument" >&2; exit 2 ;;
   esac
