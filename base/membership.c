@@ -41,8 +41,9 @@ bool leat_placement_is_sane(const struct leat_placement_row *row, const struct l
 {
     if (row->holder_count > LEAT_HOLDERS_MAX || row->founder_count == 0 ||
         row->founder_count > LEAT_MEMBERS_MAX || row->factor == 0 ||
-        row->factor > LEAT_MEMBERS_MAX || row->moving > 1 || row->target == 0 ||
-        row->settled == 0 || !voters_are_sane(row->target, row->holder_count) ||
+        row->factor > LEAT_MEMBERS_MAX || row->former_factor > LEAT_MEMBERS_MAX ||
+        row->moving > 1 || row->target == 0 || row->settled == 0 ||
+        !voters_are_sane(row->target, row->holder_count) ||
         !voters_are_sane(row->settled, row->holder_count) || row->version == LEAT_NAME_MIRROR)
         return false;
     for (unsigned i = 0; i < row->founder_count; i++) {

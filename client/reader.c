@@ -298,6 +298,15 @@ static bool is_damage(int rc)
     return rc == LEAT_ECORRUPT || rc == LEAT_EIO;
 }
 
+/* The end of a copy that is still being made lies in the log's history. */
+static int await_copy(struct leat_reader *reader)
+{
+    if (!(__atomic_load_n(&reader->arena->flags, __ATOMIC_ACQUIRE) & LEAT_ARENA_COPYING))
+        return LEAT_OK;
+    int rc = leat_tail(reader->client, reader->log_id, LEAT_ACK_DURABLE, NULL, NULL);
+    return rc == LEAT_EDEADLINE || rc == LEAT_ENOLEADER ? LEAT_EAGAIN : rc;
+}
+
 int leat_reader_open(struct leat_client *client, uint32_t log, enum leat_from from, uint64_t value,
                      enum leat_ack level, struct leat_reader **ret_reader)
 {
@@ -319,6 +328,10 @@ int leat_reader_open(struct leat_client *client, uint32_t log, enum leat_from fr
     reader->segment = -1;
     reader->segment_base = reader->file_pos = READER_NO_SEGMENT;
     int rc = reader_map(reader);
+    if (rc == LEAT_OK && from == LEAT_FROM_END && (rc = await_copy(reader)) != LEAT_OK) {
+        leat_reader_close(reader);
+        return rc;
+    }
     if (rc == LEAT_OK)
         rc = reader_locate(reader);
     for (unsigned i = 0; i < 100 && rc == LEAT_EAGAIN && reader->arena; i++) {

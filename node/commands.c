@@ -152,6 +152,8 @@ static int command_run(struct node_worker *worker, struct node_command *command)
     if (rc != LEAT_OK)
         return rc;
     worker_wake(log);
+    if (command->user)
+        mirrors_mark_copying(log);
     if (command->user &&
         !(command->kind == NODE_COMMAND_TAIL && command->position == LEAT_CONTROL_TAIL_ANY))
         clients_use_log(log, command->rings);

@@ -79,7 +79,7 @@ static void life_check_environment(struct node_lifecycle *life)
 
 /* ---- the logs that run here ---- */
 
-static uint32_t running_find(const struct node_lifecycle *life, uint32_t log_id)
+uint32_t running_find(const struct node_lifecycle *life, uint32_t log_id)
 {
     for (uint32_t i = 0; i < life->running_count; i++) {
         if (life->running[i].log_id == log_id)
@@ -221,6 +221,7 @@ static void life_create_log(struct node_lifecycle *life, const struct leat_catal
                        "log %u (%s) cannot be created on this node: %s; will retry", row->log_id,
                        row->name, log ? error : "out of memory");
         log_free(log);
+        life->wanted_bytes = row->arena_bytes;
         retry_later(&life->creating, row->log_id);
         return;
     }
@@ -262,11 +263,12 @@ static bool life_configure_log(struct node_lifecycle *life, uint32_t at,
 }
 
 static void life_delete_log(struct node_lifecycle *life, uint32_t log_id, uint32_t worker,
-                            enum node_command_kind kind)
+                            enum node_command_kind kind, bool evicts)
 {
     struct life_slot *slot = &life->slots[worker];
     memset(&slot->command, 0, sizeof(slot->command));
     slot->command.kind = kind;
+    slot->command.evicts = evicts;
     slot->command.log_id = log_id;
     slot_start(life, worker);
 }
@@ -319,16 +321,19 @@ static bool life_delete_some(struct node_lifecycle *life)
 {
     bool left = false;
     uint64_t now_ns = leat_clock_monotonic_ns();
+    const struct life_running *victim = life_victim(life, now_ns);
+    life->wanted_bytes = 0;
     for (uint32_t i = 0; i < life->running_count; i++) {
+        bool evicts = victim == &life->running[i];
         uint32_t id = life->running[i].log_id, worker = life->running[i].worker;
         bool is_gone = id >= 2 && id <= catalogue_last_id(&life->catalogue) &&
                        !catalogue_find(&life->catalogue, id);
-        if ((!is_gone && !life_is_idle_mirror(life, &life->running[i], now_ns)) ||
+        if ((!is_gone && !evicts && !life_is_idle_mirror(life, &life->running[i], now_ns)) ||
             life_waits(life, &life->deleting, id))
             continue;
         if (!life->slots[worker].busy)
             life_delete_log(life, id, worker,
-                            is_gone ? NODE_COMMAND_LOG_DELETE : NODE_COMMAND_MIRROR_DELETE);
+                            is_gone ? NODE_COMMAND_LOG_DELETE : NODE_COMMAND_MIRROR_DELETE, evicts);
         left = true;
     }
     return left;

@@ -8,6 +8,7 @@
 #include "lifecycle_private.h"
 
 #define REPORT_RETRY_NS 100000000u
+#define EVICT_AFTER_NS  200000000u /* a command that used a mirror may be followed by another */
 
 struct log_placement life_placement(const struct node_lifecycle *life, uint32_t index)
 {
@@ -34,6 +35,39 @@ static bool life_has_room(const struct node_lifecycle *life, uint64_t arena_byte
     return arena_bytes <= life->workers[0]->env.arena_budget_bytes;
 }
 
+static bool life_is_mirror(const struct node_lifecycle *life, const struct life_running *running)
+{
+    return running->log_id != 0 && running->placement.leader_id != 0 &&
+           placement_name(&running->placement, life->config->node_id) == LEAT_NAME_MIRROR;
+}
+
+/* The mirror that has been without clients for longest; NULL: every mirror has some. */
+static const struct life_running *life_spare_mirror(const struct node_lifecycle *life,
+                                                    uint64_t *ret_unused_ns)
+{
+    const struct life_running *oldest = NULL;
+    *ret_unused_ns = UINT64_MAX;
+    for (uint32_t i = 0; i < life->running_count; i++) {
+        const struct life_running *running = &life->running[i];
+        uint64_t unused_ns =
+            atomic_load_explicit(&running->log->group.unused_ns, memory_order_relaxed);
+        if (life_is_mirror(life, running) && unused_ns != 0 && unused_ns < *ret_unused_ns) {
+            oldest = running;
+            *ret_unused_ns = unused_ns;
+        }
+    }
+    return oldest;
+}
+
+const struct life_running *life_victim(const struct node_lifecycle *life, uint64_t now_ns)
+{
+    uint64_t unused_ns;
+    if (!catalogue_has_nodes(&life->catalogue) || life_has_room(life, life->wanted_bytes))
+        return NULL;
+    const struct life_running *spare = life_spare_mirror(life, &unused_ns);
+    return spare && now_ns >= unused_ns + EVICT_AFTER_NS ? spare : NULL;
+}
+
 bool life_wants(struct node_lifecycle *life, uint32_t index)
 {
     const struct leat_catalogue_row *row = &life->catalogue.rows[index];
@@ -48,9 +82,13 @@ bool life_wants(struct node_lifecycle *life, uint32_t index)
         if (atomic_load_explicit(&parking->places[i].wanted_log, memory_order_relaxed) !=
             row->log_id)
             continue;
-        if (life_has_room(life, row->arena_bytes))
+        uint64_t unused_ns;
+        if (life_has_room(life, row->arena_bytes) || running_find(life, row->log_id) != UINT32_MAX)
             return true;
-        atomic_store_explicit(&parking->places[i].refused_log, row->log_id, memory_order_relaxed);
+        life->wanted_bytes = row->arena_bytes;
+        if (!life_spare_mirror(life, &unused_ns))
+            atomic_store_explicit(&parking->places[i].refused_log, row->log_id,
+                                  memory_order_relaxed);
     }
     return false;
 }
@@ -71,8 +109,7 @@ bool life_has_waiters(const struct node_lifecycle *life)
 bool life_is_idle_mirror(const struct node_lifecycle *life, const struct life_running *running,
                          uint64_t now_ns)
 {
-    return running->log_id != 0 && running->placement.leader_id != 0 &&
-           placement_name(&running->placement, life->config->node_id) == LEAT_NAME_MIRROR &&
+    return life_is_mirror(life, running) &&
            log_is_unused(atomic_load_explicit(&running->log->group.unused_ns, memory_order_relaxed),
                          now_ns, life->config);
 }

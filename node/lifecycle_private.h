@@ -64,6 +64,7 @@ struct node_lifecycle {
     bool reports;               /* that one is in flight */
     uint64_t report_ns;         /* none is begun before, after one has failed */
     uint32_t report_from;       /* the place in `running` after the last one that was reported */
+    uint64_t wanted_bytes;      /* an arena that the last round could not create */
     bool has_waiters;           /* as of this round: a client waits for a mirror */
     bool refused_disk;          /* the node table pins another disk for this node, as logged */
     struct life_slot slots[LEAT_WORKERS_MAX];
@@ -75,6 +76,9 @@ struct log_placement life_placement(const struct node_lifecycle *life, uint32_t 
 bool life_is_member(const struct node_lifecycle *life);
 /* This node holds the log of rows[index], or a client waits for a mirror that fits. */
 bool life_wants(struct node_lifecycle *life, uint32_t index);
+/* An unused mirror that must go before its time, for memory.budget; NULL: none. */
+const struct life_running *life_victim(const struct node_lifecycle *life, uint64_t now_ns);
+uint32_t running_find(const struct node_lifecycle *life, uint32_t log_id);
 bool life_has_waiters(const struct node_lifecycle *life);
 bool life_is_idle_mirror(const struct node_lifecycle *life, const struct life_running *running,
                          uint64_t now_ns);

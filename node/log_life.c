@@ -69,7 +69,8 @@ void life_created(struct node_worker *worker, uint64_t genesis_end, int64_t resu
 
 #define LIFE_RETURN_NS 10000000000u /* for the clients of the node's last incarnation */
 
-static bool life_is_idle_mirror(const struct node_worker *worker, const struct node_log *log)
+static bool life_is_idle_mirror(const struct node_worker *worker, const struct node_log *log,
+                                bool evicts)
 {
     uint64_t unused_ns = atomic_load_explicit(&log->group.unused_ns, memory_order_relaxed);
     uint64_t age_ns = worker->env.now_ns - worker->started_ns;
@@ -77,7 +78,8 @@ static bool life_is_idle_mirror(const struct node_worker *worker, const struct n
         return false;
     return log->core.name == LEAT_NAME_MIRROR && log->core.name_wanted == LEAT_NAME_MIRROR &&
            log->core.role != LEAT_LEADER &&
-           log_is_unused(unused_ns, worker->env.now_ns, worker->env.config) &&
+           (evicts ? unused_ns != 0
+                   : log_is_unused(unused_ns, worker->env.now_ns, worker->env.config)) &&
            !clients_have_appended(&worker->clients, log);
 }
 
@@ -86,8 +88,8 @@ int life_delete(struct node_worker *worker, struct node_command *command)
     struct node_log *log = worker_log(&worker->logs, command->log_id);
     if (!log)
         return LEAT_ENOLOG;
-    if (worker->deletion ||
-        (command->kind == NODE_COMMAND_MIRROR_DELETE && !life_is_idle_mirror(worker, log)))
+    if (worker->deletion || (command->kind == NODE_COMMAND_MIRROR_DELETE &&
+                             !life_is_idle_mirror(worker, log, command->evicts)))
         return LEAT_EAGAIN;
     clients_drop_log(&worker->clients, log);
     __atomic_fetch_or(&log->arena.header->flags, LEAT_ARENA_DELETED, __ATOMIC_RELEASE);

@@ -87,6 +87,15 @@ static bool mirror_is_ready(const struct node_log *log)
             core->commit_d > core->base_pos && log->applied.term != 0);
 }
 
+void mirrors_mark_copying(struct node_log *log)
+{
+    uint32_t *flags = &log->arena.header->flags;
+    if (!(log->core.voters.mask >> log->core.config.self & 1) && !mirror_is_ready(log))
+        __atomic_fetch_or(flags, LEAT_ARENA_COPYING, __ATOMIC_RELEASE);
+    else if (*flags & LEAT_ARENA_COPYING)
+        __atomic_fetch_and(flags, ~(uint32_t)LEAT_ARENA_COPYING, __ATOMIC_RELEASE);
+}
+
 /* NODE_COMMAND_LATER: it stays parked. */
 static int parked_verdict(struct node_worker *worker, struct node_parked *parked)
 {

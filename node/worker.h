@@ -131,6 +131,8 @@ unsigned commands_run(struct node_worker *worker);
 int mirrors_park(struct node_worker *worker, struct node_command *command);
 /* A parked command that can run now (*ret_error 0) or has failed; NULL: none. */
 struct node_command *mirrors_release(struct node_worker *worker, int *ret_error);
+/* Before a client's command: tells readers whether this copy's end is far from the log's. */
+void mirrors_mark_copying(struct node_log *log);
 
 /* log_life.c: logs that come and go while the node serves */
 int life_create(struct node_worker *worker, struct node_command *command);

@@ -294,8 +294,8 @@ resumes the wait.
 
 *backup* _DEST_ [*--log* _LOG_]...
 	Copies the durable records and the settings of all logs, or of the named ones, to the directory
-	_DEST_. A later run copies only new records, and continues an interrupted one. It exits with 1 if
-	records were trimmed before it could copy them. The other logs are still copied.
+	_DEST_. A later run copies only new records, and continues an interrupted one. If a log cannot
+	be copied, the command copies the others and fails. *--verify* and *restore* then warn of it.
 
 *backup* *--verify* _DEST_ [*--log* _LOG_]...
 	Checks every checksum in _DEST_. It needs no cluster. It exits with 5 if the backup is corrupt or

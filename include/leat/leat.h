@@ -266,7 +266,8 @@ struct leat_record {
 
 /* Follows a log at `level`: sees what is committed there, in order, without gaps. Errors: EAGAIN
  * (the node is away, or too slow to answer: poll and try again), EINVAL, ENOLOG, EACCESS, ENOMEM,
- * EFORK, ECORRUPT, EIO, and what ended the client. */
+ * EFORK, ECORRUPT, EIO, and what ended the client. While this node is still copying the log,
+ * LEAT_FROM_END waits up to 5 s for the copy and then returns EAGAIN. */
 LEAT_API int leat_reader_open(struct leat_client *client, uint32_t log, enum leat_from from,
                               uint64_t value, enum leat_ack level, struct leat_reader **ret_reader);
 /* Frees the reader, and the record that it gave last. To be called before leat_detach of its

@@ -52,14 +52,47 @@ static struct leat_node_row *change_node(const struct change *change, int index)
 
 /* ---- nodes that leave ---- */
 
+/* The newest one: the successor of a replacement that was cancelled keeps its `replaces`. */
 static int successor_of(const struct node_catalogue *catalogue, uint32_t node_id)
 {
+    int newest = -1;
     for (unsigned i = 0; i < LEAT_NODES_MAX && node_id != 0; i++) {
         const struct leat_node_row *row = &catalogue->nodes[i];
-        if (row->replaces == node_id && row->state != LEAT_NODE_LEAVING)
-            return (int)i;
+        if (row->replaces == node_id && row->state != LEAT_NODE_LEAVING &&
+            (newest < 0 || row->node_id > catalogue->nodes[newest].node_id))
+            newest = (int)i;
     }
-    return -1;
+    return newest;
+}
+
+/* Each replica of the node that is still wanted needs room on another node. */
+static int check_room(const struct change *change, unsigned node)
+{
+    const struct node_catalogue *catalogue = change->catalogue;
+    uint64_t others = planner_staying(catalogue) & ~node_bit(node);
+    struct node_loads loads;
+    planner_loads(catalogue, change->health, &loads);
+    for (uint32_t i = 1; i < catalogue->count; i++) { /* every node has the arena of log 0 */
+        const struct leat_placement_row *row = &catalogue->placements[i];
+        uint64_t target = placement_nodes(row, row->target), fitting = 0;
+        uint64_t arena_bytes = catalogue->rows[i].arena_bytes;
+        if (!(target & node_bit(node)) || (others & ~target) == 0)
+            continue;
+        for (uint64_t left = others & ~target; left != 0;) {
+            unsigned other = node_take(&left);
+            fitting |= planner_room(catalogue, &loads, other) >= arena_bytes ? node_bit(other) : 0;
+        }
+        if (fitting == 0)
+            return refuse(change, LEAT_EBUDGET,
+                          "no other node has %" PRIu64 " MiB of memory.budget left for log %s: add "
+                          "a node, replace this one, or delete a log",
+                          arena_bytes >> 20, catalogue->rows[i].name);
+        uint64_t kept = target & ~node_bit(node);
+        uint64_t chosen =
+            planner_choose(catalogue, &loads, kept, fitting, node_set_count(kept) + 1);
+        loads.arena_bytes[__builtin_ctzll(chosen & ~kept)] += arena_bytes;
+    }
+    return LEAT_OK;
 }
 
 /* Each log of the node needs a live majority now, and in the best set that it can move to. */
@@ -106,10 +139,11 @@ static int judge_remove(const struct change *change)
         memset(row, 0, sizeof(*row));
         return LEAT_OK;
     }
-    int rc =
-        row->state == LEAT_NODE_LEAVING ? LEAT_OK : check_quorums(change, (unsigned)index, false);
+    if (row->state == LEAT_NODE_LEAVING)
+        return LEAT_OK;
     row->state = LEAT_NODE_LEAVING;
-    return rc;
+    int rc = check_quorums(change, (unsigned)index, false);
+    return rc == LEAT_OK ? check_room(change, (unsigned)index) : rc;
 }
 
 static int judge_cancel_node(const struct change *change)
@@ -297,8 +331,6 @@ static int change_target(const struct change *change, const struct node_loads *l
             "new ones are up",
             node_set_count(voters & live), node_set_count(voters), node_set_count(target & live),
             node_set_count(target));
-    if (node_set_count(target) != node_set_count(placement_nodes(row, row->target)))
-        row->factor = (uint8_t)node_set_count(target);
     if (!placement_retarget(row, target))
         return refuse(
             change, LEAT_EINVAL,
@@ -362,6 +394,11 @@ static int judge_move(const struct change *change)
             return rc;
         target |= node_bit((unsigned)node);
     }
+    if (request->count != node_set_count(placement_nodes(row, row->target))) {
+        if (row->former_factor == 0)
+            row->former_factor = row->factor;
+        row->factor = (uint8_t)request->count;
+    }
     return change_target(change, &loads, row, target);
 }
 
@@ -373,6 +410,15 @@ static int judge_cancel_move(const struct change *change)
         return LEAT_ENOLOG;
     if (!row->moving)
         return refuse(change, LEAT_EINVAL, "log %" PRIu32 " is not moving", row->log_id);
+    if (row->former_factor == 0 &&
+        __builtin_popcount(row->target) > __builtin_popcount(row->settled))
+        return refuse(change, LEAT_EINVAL,
+                      "log %" PRIu32 " is growing to its replication factor of %u, and would begin "
+                      "again: use 'leat log move --to' to keep it on fewer nodes",
+                      row->log_id, row->factor);
+    if (row->former_factor != 0)
+        row->factor = (uint8_t)row->former_factor;
+    row->former_factor = 0;
     planner_loads(change->catalogue, change->health, &loads);
     return change_target(change, &loads, row, placement_nodes(row, row->settled));
 }

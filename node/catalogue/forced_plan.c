@@ -215,15 +215,27 @@ static bool config_has_voter(const struct leat_log_config *config, unsigned mask
     return false;
 }
 
-/* The survivors with a copy are a majority of that half. */
+/* A mirror or a later replica on the same node has promised nothing in this configuration. */
+static bool config_has_replica(const struct leat_log_config *config, unsigned mask,
+                               uint32_t node_id, uint32_t name)
+{
+    for (unsigned i = 0; i < config->count; i++) {
+        if (config->replicas[i].node_id == node_id)
+            return (mask >> i & 1) && config->replicas[i].name == name;
+    }
+    return false;
+}
+
+/* The surviving replicas are a majority of that half. */
 static bool half_survives(const struct planning *plan, const struct recovery_copy *best,
                           unsigned mask)
 {
     unsigned count = 0;
     for (uint32_t i = 0; i < plan->count; i++) {
         const struct recovery_copy *copy = copy_of(plan->reports[i], best->row.log_id);
-        count += copy && !copy->diverged && !copy->damaged &&
-                 config_has_voter(&best->config, mask, plan->reports[i]->node.node_id);
+        count +=
+            copy && !copy->diverged && !copy->damaged &&
+            config_has_replica(&best->config, mask, plan->reports[i]->node.node_id, copy->name);
     }
     return mask == 0 || 2 * count > (unsigned)__builtin_popcount(mask);
 }

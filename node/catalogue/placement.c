@@ -102,6 +102,7 @@ void placement_settle(struct leat_placement_row *row)
     uint64_t target = placement_nodes(row, row->target);
     placement_list(row, target, target, target);
     row->moving = 0;
+    row->former_factor = 0;
 }
 
 struct log_placement placement_resolve(const struct node_catalogue *catalogue,

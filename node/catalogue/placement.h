@@ -33,6 +33,13 @@ static inline uint64_t node_bit(unsigned row)
     return (uint64_t)1 << row;
 }
 
+static inline unsigned node_take(uint64_t *nodes)
+{
+    unsigned row = (unsigned)__builtin_ctzll(*nodes);
+    *nodes &= *nodes - 1;
+    return row;
+}
+
 static inline unsigned node_set_count(uint64_t nodes)
 {
     return (unsigned)__builtin_popcountll(nodes);

@@ -11,13 +11,6 @@
 #define PLANNER_INCOMING_MAX 2u /* replicas that one node receives at a time */
 #define PLANNER_WORKERS      16u
 
-static unsigned node_take(uint64_t *nodes)
-{
-    unsigned row = (unsigned)__builtin_ctzll(*nodes);
-    *nodes &= *nodes - 1;
-    return row;
-}
-
 static unsigned worker_of(const struct node_catalogue *catalogue, unsigned node, uint32_t log_id)
 {
     unsigned count = catalogue->nodes[node].worker_count;

@@ -127,6 +127,7 @@ static inline bool node_may_take_place(uint32_t uid, uint32_t own, uint32_t left
 struct node_command {
     enum node_command_kind kind;
     uint32_t log_id;
+    bool evicts; /* MIRROR_DELETE: placement.mirror_idle need not have passed */
     uint32_t node_id;
     uint64_t position;
     uint32_t uid;                 /* NODE_ADMIN_OPERATOR: who operates */

@@ -67,7 +67,7 @@ static const struct field leat_placement_row_fields[] = {
     F(leat_placement_row, founders, "the node ids in the genesis frame, sorted (MB11)"),
     F(leat_placement_row, rows, "the holders, as ascending rows of the node table"),
     F(leat_placement_row, names, "the holders' replica names"),
-    F(leat_placement_row, reserved, "zero"),
+    F(leat_placement_row, former_factor, "the factor that a cancelled move restores, or 0"),
 };
 
 static const struct field leat_vote_replica_fields[] = {

@@ -72,7 +72,7 @@
 #define RING_FLAGS(N) N(LEAT_RING_FLAG_CONDITION) N(LEAT_RING_FLAG_AGAIN)
 #define ARENA_FLAGS(N)                                                                             \
     N(LEAT_ARENA_ACCEPTS_REPLICATED)                                                               \
-    N(LEAT_ARENA_DELETED) N(LEAT_ARENA_DIVERGED) N(LEAT_ARENA_RESTORED)
+    N(LEAT_ARENA_DELETED) N(LEAT_ARENA_DIVERGED) N(LEAT_ARENA_RESTORED) N(LEAT_ARENA_COPYING)
 #define CONTROL_KINDS(N)                                                                           \
     N(LEAT_CONTROL_ATTACH)                                                                         \
     N(LEAT_CONTROL_LOG)                                                                            \

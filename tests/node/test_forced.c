@@ -135,9 +135,24 @@ static void a_diverged_copy_is_never_chosen(void **state)
     assert_int_equal(recovery_name(&order, 1, 1), LEAT_NAME_MIRROR);
 }
 
+static void a_mirror_is_no_surviving_voter(void **state)
+{
+    struct recovery_copy *copy = &reports[0].copies[1];
+    (void)state;
+    reports[1].copy_count = 1;
+    copy->config =
+        (struct leat_log_config){.epoch = 1, .voters = 1, .count = 1, .replicas = {{1, 0}}};
+    assert_int_equal(plan(3), LEAT_OK);
+    assert_int_equal(order.logs[1].outcome, RECOVERY_WHOLE);
+    copy->name = LEAT_NAME_MIRROR;
+    assert_int_equal(plan(3), LEAT_OK);
+    assert_int_equal(order.logs[1].outcome, RECOVERY_PARTIAL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(a_mirror_is_no_surviving_voter, set_up),
         cmocka_unit_test_setup(the_longest_copy_wins_although_it_knows_a_lower_commit, set_up),
         cmocka_unit_test_setup(a_later_branch_without_the_highest_commit_loses, set_up),
         cmocka_unit_test_setup(every_node_that_any_copy_names_is_accounted_for, set_up),

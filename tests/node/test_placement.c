@@ -265,9 +265,58 @@ static void only_the_first_disk_joins(void **state)
     assert_int_equal(ask(again), LEAT_ENODE);
 }
 
+static void a_cancelled_move_keeps_the_factor(void **state)
+{
+    const struct leat_cluster_request cancel = {.operation = LEAT_CLUSTER_CANCEL, .log_id = 1};
+    (void)state;
+    found("abc");
+    assert_int_equal(ask((struct leat_cluster_request){
+                         .operation = LEAT_CLUSTER_MOVE, .log_id = 1, .count = 1, .node_ids = {1}}),
+                     LEAT_OK);
+    assert_int_equal(catalogue_placement(&catalogue, 1)->factor, 1);
+    assert_int_equal(ask(cancel), LEAT_OK);
+    assert_int_equal(catalogue_placement(&catalogue, 1)->factor, 7);
+    settle();
+    assert_int_equal(add(4, 0), LEAT_OK);
+    arrive(4, 'd');
+    plan();
+    assert_int_equal(ask(cancel), LEAT_EINVAL);
+    assert_non_null(strstr(why, "is growing"));
+    settle();
+    assert_int_equal(target(1), 0xf);
+}
+
+static void a_removal_needs_room(void **state)
+{
+    (void)state;
+    found("abc");
+    assert_int_equal(create(1, 2048 * MIB), LEAT_OK);
+    assert_int_equal(create(1, 2048 * MIB), LEAT_OK);
+    assert_int_equal(ask_of(LEAT_CLUSTER_REMOVE, 1), LEAT_OK);
+    assert_int_equal(ask_of(LEAT_CLUSTER_CANCEL, 1), LEAT_OK);
+    assert_int_equal(create(1, 2048 * MIB), LEAT_OK);
+    assert_int_equal(ask_of(LEAT_CLUSTER_REMOVE, 1), LEAT_EBUDGET);
+    assert_non_null(strstr(why, "2048 MiB of memory.budget"));
+}
+
+static void a_second_replacement_can_be_cancelled(void **state)
+{
+    (void)state;
+    found("abc");
+    assert_int_equal(add(4, 3), LEAT_OK);
+    arrive(4, 'c');
+    assert_int_equal(ask_of(LEAT_CLUSTER_CANCEL, 3), LEAT_OK);
+    assert_int_equal(add(5, 3), LEAT_OK);
+    assert_int_equal(ask_of(LEAT_CLUSTER_CANCEL, 3), LEAT_OK);
+    assert_int_equal(catalogue_node(&catalogue, 5), -1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_cancelled_move_keeps_the_factor),
+        cmocka_unit_test(a_removal_needs_room),
+        cmocka_unit_test(a_second_replacement_can_be_cancelled),
         cmocka_unit_test(a_thousand_logs_spread_over_racks_and_nodes),
         cmocka_unit_test(a_node_receives_two_replicas_at_a_time),
         cmocka_unit_test(healing_needs_a_spare_and_few_silent_nodes),

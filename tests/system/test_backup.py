@@ -10,7 +10,7 @@ import subprocess
 import sys
 
 from cluster import LEAT, Cluster, check, run_tests, wait_for
-from members import MIB, Load, ask, create, lead, placement, refused, run, settings, spawn, until
+from members import MIB, Load, ask, create, lead, move, placement, refused, run, settings, spawn, until
 
 OWNER, READER = 65531, 65530
 CLIENTS = f"clients: {{uids: [{OWNER}, {READER}]}}\n"
@@ -181,6 +181,21 @@ def damage_is_found(cluster):
     trim_all(one, 1)
     refused(one, "backup", dest, saying=["were trimmed before they were copied"])
     check(rows(ask(one, "backup", "--verify", dest))["default"]["next_offset"] == 1, "the older records stay")
+    check("could not copy 1 of its logs" in verify(dest), "the failure is remembered")
+
+
+def trimmed_after_a_restore(cluster):
+    one = cluster.start()
+    dest = os.path.join(cluster.dir, "backup")
+    create(one, "pair", 3)
+    move(one, "pair", [1, 3])
+    append_mib(one, "pair", 2)
+    run(one, "backup", dest)
+    run(one, "log", "rm", "pair", "--yes")
+    check(b"had 2 replicas: it gets 3" in run(one, "restore", dest).stderr, "an even replication factor")
+    trim_all(one, "pair")
+    check(b"has trimmed log 'pair'" in run(one, "restore", dest).stderr, "a warning")
+    refused(one, "restore", dest, "--no-retention", saying=["has trimmed log 'pair'", "delete the log"])
 
 
 def stop_when(process, condition, what):
@@ -227,6 +242,7 @@ TESTS = [
     ("a backup under load restores with equal records and settings", under_load, settings(more=CLIENTS)),
     ("a restore up to a point in time, into fewer nodes", point_in_time, settings()),
     ("a corrupt backup and a gap are reported", damage_is_found, settings(1)),
+    ("a restore reports records that were trimmed since", trimmed_after_a_restore, settings()),
     ("an interrupted backup and restore continue", interruptions, settings(1)),
 ]
 

@@ -2,11 +2,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Logs are placed on some of the nodes, move, heal and are balanced, under audited load."""
 import collections
+import ctypes
 import glob
 import os
 import sys
 
-from cluster import PATIENCE, check, run_tests
+from cluster import LEAT, PATIENCE, check, run_tests
 from members import (Load, add, ask, audit, by_id, conclude, create, fill, forget, healthy, lead, move, outsider,
                      placement, refused, replicas, run, settings, spawn, until, view)
 from replicas import lines, overwrite, segment_files
@@ -101,6 +102,44 @@ def budgets_limit_placement(cluster):
     until(lambda: len(other.answer()["logs"]) == 4, "the node to create its replicas")
     answer = ask(other, "append", "--log", logs[0], code=1, data=b"record\n")
     check(answer["error"] == "LEAT_EBUDGET", f"{answer}")
+
+
+def unused_mirrors_are_evicted(cluster):
+    """Each node has room for two arenas besides those of logs 0 and 1."""
+    one = cluster.start()
+    healthy(one)
+    logs = [create(one, f"log{i}", on=[2 + i % 2]) for i in range(4)]
+    for log in logs:
+        run(one, "append", "--log", log, data=b"record\n")
+    run(one, "backup", os.path.join(cluster.dir, "backup"))
+    own = {create(one, f"own{i}", 1) for i in range(2)}
+    until(lambda: {row["log"] for row in one.answer()["logs"]} == {0, 1} | own, "replicas in place of the mirrors")
+
+
+def reader_at_the_end_of_a_new_mirror(cluster):
+    """The mirror cannot be filled while the only replica is down."""
+    cluster.start()
+    log = create(cluster.nodes[0], "orders", 1)
+    one = outsider(cluster, log)
+    holder = cluster.nodes[placement(one, log)["replicas"][0] - 1]
+    run(holder, "append", "--log", log, data=b"old\n")
+    holder.stop()
+    until(lambda: run(one, "tail-position", 0, code=None).returncode == 0, "a leader of log 0")
+    library = ctypes.CDLL(os.path.join(os.path.dirname(LEAT), "..", "client", "libleat.so"))
+    library.leat_reader_offset.restype = ctypes.c_uint64
+    library.leat_error_name.restype = ctypes.c_char_p
+    client, reader = ctypes.c_void_p(), ctypes.c_void_p()
+    options = (ctypes.c_char_p * 8)(one.socket.encode())
+    check(library.leat_attach(options, ctypes.byref(client)) == 0, "attach")
+
+    def open_at_end():
+        return library.leat_reader_open(client, log, 2, ctypes.c_uint64(0), 1, ctypes.byref(reader))
+    check(library.leat_error_name(open_at_end()) == b"LEAT_EAGAIN", "an empty mirror has no end yet")
+    holder.start()
+    until(lambda: open_at_end() == 0, "the copy")
+    check(library.leat_reader_offset(reader) == 1, "the reader begins behind the old record")
+    library.leat_reader_close(reader)
+    library.leat_detach(client)
 
 
 def clients_on_every_node(cluster):
@@ -327,6 +366,8 @@ TESTS = [
     ("commands work on a node without a copy", commands_without_a_copy, settings(mirror_idle="200ms")),
     ("an append times out if no mirror can be made", mirror_cannot_be_made, settings()),
     ("memory budgets limit replicas and mirrors", budgets_limit_placement, {**settings(), "budget": "8MiB"}),
+    ("unused mirrors are evicted", unused_mirrors_are_evicted, {**settings(), "budget": "8MiB"}),
+    ("a reader waits for the end of a new mirror", reader_at_the_end_of_a_new_mirror, settings()),
     ("clients append and read on nodes without a replica", clients_on_every_node, settings(5)),
     ("mirrors do not count for a majority", mirrors_do_not_count, settings(5)),
     ("clients stay attached while their node gains and loses a replica", clients_stay_attached, settings(5)),

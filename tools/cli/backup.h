@@ -60,6 +60,7 @@ struct backup {
     int directory;
     char cluster[LEAT_UUID_TEXT_BYTES];
     uint64_t finished_ns;
+    uint64_t failed_count;   /* logs that the last run could not copy */
     struct backup_log *logs; /* in order of id */
     size_t log_count;
     uint64_t moved_bytes;
@@ -138,8 +139,9 @@ int backup_log_range(const struct cli_common *common, struct leat_client *client
 
 /* ---- restore_records.c ---- */
 
-/* Is the cluster's log `restored_id` a prefix of what is to be restored? Changes nothing. */
-int restore_check(struct backup *backup, struct backup_log *log);
+/* Is the cluster's log `restored_id` a prefix of what is to be restored? Changes nothing. If it has
+ * trimmed some of those records, that is a warning, or with `wants_all` an error. */
+int restore_check(struct backup *backup, struct backup_log *log, bool wants_all);
 /* Makes the cluster's log `restored_id` hold the records from oldest_offset to end_offset. Records
  * that it has already must equal the backup's. */
 int restore_records(struct backup *backup, struct backup_log *log);

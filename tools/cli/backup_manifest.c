@@ -134,6 +134,7 @@ int backup_save(const struct backup *backup, const char *name)
     cli_add_number(root, "format", MANIFEST_FORMAT);
     cJSON_AddStringToObject(root, "cluster", backup->cluster);
     cli_add_number(root, "finished_ns", backup->finished_ns);
+    cli_add_number(root, "failed_logs", backup->failed_count);
     cJSON *logs = cJSON_AddArrayToObject(root, "logs");
     for (size_t i = 0; i < backup->log_count; i++)
         log_put(array_add_object(logs), &backup->logs[i]);
@@ -196,6 +197,7 @@ static int manifest_take(struct backup *backup, const char *name, const char *te
     (void)snprintf(backup->cluster, sizeof(backup->cluster), "%s",
                    cli_json_string(root, "cluster"));
     backup->finished_ns = cli_json_number(root, "finished_ns");
+    backup->failed_count = cli_json_number(root, "failed_logs");
     cJSON_ArrayForEach(item, cJSON_GetObjectItemCaseSensitive(root, "logs"))
     {
         size_t before = backup->log_count;
@@ -270,6 +272,11 @@ static int open_to_read(struct backup *backup)
     if (exit_code == CLI_OK && is_interrupted)
         cli_warn(backup->common, "the newest backup was interrupted: using the one of %s",
                  cli_date_text(backup->finished_ns, date));
+    if (exit_code == CLI_OK && backup->failed_count > 0)
+        cli_warn(backup->common,
+                 "the backup of %s could not copy %" PRIu64
+                 " of its logs: they are older or missing",
+                 cli_date_text(backup->finished_ns, date), backup->failed_count);
     return exit_code;
 }
 

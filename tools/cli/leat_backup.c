@@ -243,25 +243,33 @@ static void drop_unchosen(struct backup *backup)
     backup->log_count = kept;
 }
 
-/* A log that fails does not stop the others. It keeps the state of its last whole copy. */
+/* A log that fails does not stop the others. It keeps the state of its last whole copy, or is left
+ * out. A first backup finishes only if it has every log. */
 static int logs_copy(struct backup *backup)
 {
     int failure = CLI_OK;
     bool is_whole = true;
+    backup->failed_count = 0;
     for (size_t i = 0; i < backup->log_count && !cli_interrupted; i++) {
         struct backup_log *log = &backup->logs[i];
         int exit_code = log->selected ? log_copy(backup, log) : CLI_OK;
         failure = failure == CLI_OK ? exit_code : failure;
+        backup->failed_count += exit_code != CLI_OK;
         is_whole &= log->copied_ns != 0;
-        if (exit_code == CLI_UNREACHABLE || exit_code == CLI_UNKNOWN)
+        log->selected &= log->copied_ns != 0;
+        if (exit_code != CLI_OK && !cli_interrupted)
+            cli_say(exit_code, "backup: log '%s' was not copied", log->entry.name);
+        if (exit_code == CLI_UNREACHABLE)
             return exit_code;
     }
     cli_about_log = -1;
     if (cli_interrupted)
         return cli_fail(CLI_INTERRUPTED, LEAT_ECLOSED,
                         "backup: interrupted: run the command again to continue");
-    if (!is_whole)
-        return failure;
+    if (!is_whole && backup->finished_ns == 0)
+        return cli_say(failure, "backup: the backup is incomplete: run the command again, or "
+                                "choose logs with --log");
+    drop_unchosen(backup);
     backup->finished_ns = backup_now_ns();
     int exit_code = backup_save(backup, BACKUP_PARTIAL);
     if (exit_code == CLI_OK &&

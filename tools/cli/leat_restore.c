@@ -103,7 +103,7 @@ static int log_find(struct restore *restore, struct backup_log *log)
             "log '%s' exists and keeps its sizes, owner and levels, which differ from the backup's",
             found.name);
     log->restored_id = found.log;
-    return restore_check(&restore->backup, log);
+    return restore_check(&restore->backup, log, restore->no_retention);
 }
 
 /* The node decides, but only when the first record arrives. Its user owns the socket. */
@@ -157,8 +157,12 @@ static uint32_t log_replicas(const struct restore *restore, const struct backup_
         return (uint32_t)restore->replicas;
     if (log->replication_factor == LEAT_REPLICAS_MAX)
         return 0;
-    if (log->replication_factor <= restore->node_count)
-        return log->replication_factor;
+    uint32_t odd = log->replication_factor | 1;
+    if (odd != log->replication_factor && odd <= restore->node_count)
+        cli_warn(restore->backup.common, "log '%s' had %" PRIu32 " replicas: it gets %" PRIu32,
+                 log->entry.name, log->replication_factor, odd);
+    if (odd <= restore->node_count)
+        return odd;
     cli_warn(restore->backup.common, "log '%s' had %" PRIu32 " replicas: it gets one on every node",
              log->entry.name, log->replication_factor);
     return 0;
@@ -209,10 +213,11 @@ static int log_settle(const struct cli_common *common, const struct backup_log *
                             sizeof(why));
     if (rc == LEAT_OK && entry->retention_ns != 0 && log->end_offset > log->oldest_offset &&
         log->last_time_ns + entry->retention_ns < backup_now_ns())
-        cli_warn(common,
-                 "all records of log '%s' are older than its retention and will be trimmed: use "
-                 "--no-retention to keep them",
-                 entry->name);
+        cli_warn(
+            common,
+            "all records of log '%s' are older than its retention and will be trimmed: to keep "
+            "them, delete the log and restore it with --no-retention",
+            entry->name);
     return rc == LEAT_OK ? CLI_OK : fail_change(log, rc, why);
 }
 

@@ -16,13 +16,18 @@
 #define PROGRESS_RECORDS 1024u
 #define FRUITLESS_MAX    3u /* rounds in a row that add no record */
 
+#define TRIMMED_TEXT                                                                               \
+    "the cluster has trimmed log '%s' below offset %" PRIu64 ": to get those records, delete the " \
+    "log and restore it with --no-retention"
+
 struct import {
     struct backup *backup;
     struct backup_log *log;
     struct leat_client *client;
-    uint64_t equal_offset; /* the cluster's records below it equal the backup's */
-    uint64_t next_offset;  /* of the cluster's log */
-    int error;             /* of the first append that failed in this round */
+    uint64_t equal_offset;  /* the cluster's records below it equal the backup's */
+    uint64_t oldest_offset; /* of the cluster's log */
+    uint64_t next_offset;
+    int error; /* of the first append that failed in this round */
 };
 
 static int import_attach(struct import *import)
@@ -80,6 +85,7 @@ static int import_survey(struct import *import)
     uint64_t oldest = 0;
     int exit_code = backup_log_range(import->backup->common, import->client, log->restored_id,
                                      &oldest, &import->next_offset);
+    import->oldest_offset = oldest;
     if (exit_code != CLI_OK || import->next_offset == 0)
         return exit_code;
     if (oldest < log->first_offset || import->next_offset > log->end_offset)
@@ -90,14 +96,21 @@ static int import_survey(struct import *import)
     return exit_code;
 }
 
-int restore_check(struct backup *backup, struct backup_log *log)
+int restore_check(struct backup *backup, struct backup_log *log, bool wants_all)
 {
     struct import import = {.backup = backup, .log = log};
     int exit_code = cli_attach(backup->common, &import.client);
     if (exit_code == CLI_OK)
         exit_code = import_survey(&import);
     leat_detach(import.client);
-    return exit_code;
+    if (exit_code != CLI_OK || import.oldest_offset <= log->oldest_offset)
+        return exit_code;
+    if (wants_all)
+        return cli_fail(CLI_FAILED, LEAT_ETRIMMED, "restore: " TRIMMED_TEXT, log->entry.name,
+                        import.oldest_offset);
+    cli_warn(backup->common, TRIMMED_TEXT, log->entry.name, import.oldest_offset);
+    log->oldest_offset = import.oldest_offset;
+    return CLI_OK;
 }
 
 /* ---- appending ---- */

@@ -33,6 +33,7 @@ enum leat_arena_flag {
     LEAT_ARENA_DELETED = 2,            /* set once, while others may look: nothing comes any more */
     LEAT_ARENA_DIVERGED = 4,           /* set once, likewise: its records are not to be read (U2) */
     LEAT_ARENA_RESTORED = 8,           /* set once, likewise: a restore undid its records (U3) */
+    LEAT_ARENA_COPYING = 16, /* a mirror or learner that was far behind when a client last asked */
 };
 
 /* One writer, many readers: a cache line for itself. */

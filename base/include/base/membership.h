@@ -104,7 +104,7 @@ struct leat_placement_row {
     uint32_t founders[LEAT_MEMBERS_MAX]; /* node ids in the genesis frame, sorted (MB11) */
     uint8_t rows[LEAT_HOLDERS_MAX];      /* the holders, as ascending indexes of the node table */
     uint32_t names[LEAT_HOLDERS_MAX];
-    uint32_t reserved;
+    uint32_t former_factor; /* before a move that changed the factor, for its cancellation; or 0 */
 };
 _Static_assert(sizeof(struct leat_placement_row) == 112, "no padding");
 
