@@ -17,7 +17,7 @@ bool leat_config_listen_address(const char *text, struct sockaddr_storage *ret_a
         colon[1 + strspn(colon + 1, "0123456789")] != 0)
         return false;
     size_t length = (size_t)(colon - text);
-    unsigned long port = strtoul(colon + 1, NULL, 10);
+    unsigned long long port = strtoull(colon + 1, NULL, 10);
     if (port == 0 || port > UINT16_MAX)
         return false;
     memcpy(host, text, length);
