@@ -329,8 +329,8 @@ void cluster_relist(struct sim_node *node)
             config->nodes[config->node_count++] =
                 (struct leat_config_node){.id = i + 1, .ipv4 = roster_row(i)->address.ipv4};
     }
-    if (has_moved || config->node_count > count)
-        cluster_kill(node);
+    if ((has_moved || config->node_count > count) && cluster_kill(node))
+        cluster.refiled_ns = world.now_ns;
 }
 
 void cluster_readdress(struct sim_node *node)

@@ -150,7 +150,12 @@ static void create_logs(void)
 static bool converges(const char *which)
 {
     const char *why = "";
-    if (run_until(converged, CONVERGE_NS, &why) || world.failed || check_awaits_the_others())
+    bool has_converged = run_until(converged, CONVERGE_NS, &why);
+    /* A restart begins raft.recovery_wait anew, so the limit counts from the operator's. */
+    if (!has_converged && !world.failed && cluster.refiled_ns != 0 &&
+        cluster.refiled_ns + CONVERGE_NS > world.now_ns)
+        has_converged = run_until(converged, cluster.refiled_ns + CONVERGE_NS - world.now_ns, &why);
+    if (has_converged || world.failed || check_awaits_the_others())
         return true;
     clients_trace();
     check_trace();
