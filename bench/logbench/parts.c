@@ -4,6 +4,7 @@
  */
 #include "parts.h"
 
+#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -60,7 +61,7 @@ static void read_line_of(const char *path, const char *key, char *text, size_t t
 /* The device that holds a directory, by the mount table. */
 static void disk_of(const char *directory, char *text, size_t text_bytes)
 {
-    char real[512], line[1024], device[256], mount[256], type[64];
+    char real[PATH_MAX], line[1024], device[256], mount[256], type[64];
     size_t best = 0;
     snprintf(text, text_bytes, "unknown");
     if (!realpath(directory, real))
