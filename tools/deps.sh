@@ -10,7 +10,8 @@ packages=(gcc g++ meson ninja-build pkg-config libdpdk-dev liburing-dev libisal-
 # --tests: what tools/test.sh needs. --all-tests: also what tools/test.sh --all needs.
 test_packages=(libcmocka-dev ccache git clang-format clang-tidy flake8 mypy shellcheck abigail-tools
   e2fsprogs xfsprogs nftables valgrind prometheus)
-all_test_packages=(clang libclang-rt-14-dev libfuse3-dev fuse3 qemu-system-x86 busybox-static cpio chromium)
+all_test_packages=(clang libclang-rt-14-dev libfuse3-dev fuse3 qemu-system-x86 busybox-static cpio chromium
+  ansible-core mmdebstrap debian-archive-keyring)
 compare_packages=(g++ libuv1-dev libraft-dev libnats-dev nats-server etcd-server redis-server libhiredis-dev
   libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc)
 package_packages=(build-essential debhelper lintian)
@@ -21,7 +22,7 @@ for argument in "$@"; do
   case $argument in
     --check) check_only=true ;;
     --tests) packages+=("${test_packages[@]}") ;;
-    --all-tests) packages+=("${test_packages[@]}" "${all_test_packages[@]}") ;;
+    --all-tests) packages+=("${test_packages[@]}" "${all_test_packages[@]}" "${package_packages[@]}") ;;
     --compare) packages+=("${compare_packages[@]}") ;;
     --package) packages+=("${package_packages[@]}") ;;
     --soak) packages+=("${soak_packages[@]}") ;;

@@ -1,0 +1,19 @@
+# SPDX-License-Identifier: Apache-2.0
+# Required: leat_cluster (a UUID), and for each host leat_id and leat_ip. An id is never used twice.
+leat_rack: ""
+leat_joins: false  # the host is added to a running cluster
+leat_replaces: 0  # the id of the node that the host takes over from
+
+# A directory on the controller with the packages of one version, from tools/package.sh.
+leat_packages: "{{ playbook_dir }}/../../dist"
+
+leat_net: {kind: udp}  # the section net of leat.yaml(5)
+leat_cores: []  # one dedicated core for each worker; selects the rack profile
+leat_data_dir: /var/lib/leat/data
+leat_metrics: ""  # metrics.listen
+leat_client_gids: []  # groups whose members may use the node
+leat_settings: {}  # any other keys of leat.yaml(5), merged over the rest
+
+leat_huge_pages: "{{ 512 if leat_net.kind == 'pci' else 0 }}"  # of 2 MiB
+leat_health_seconds: 600  # how long a play waits for a healthy cluster
+leat_move_timeout: 24h  # and for a new node's replicas

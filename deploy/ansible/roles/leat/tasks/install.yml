@@ -1,0 +1,31 @@
+# SPDX-License-Identifier: Apache-2.0
+# Installing a package restarts no node. upgrade.yml does that.
+- name: Find the packages
+  ansible.builtin.set_fact:
+    leat_debs: >-
+      {{ query('fileglob', leat_packages + '/leat-server_*.deb', leat_packages + '/leat-tools_*.deb',
+               leat_packages + '/libleat0_*.deb') }}
+
+- name: Require one version of them
+  ansible.builtin.assert:
+    that: leat_debs | length == 3
+    fail_msg: "{{ leat_packages }} must hold one leat-server, leat-tools and libleat0: run tools/package.sh"
+    quiet: true
+
+- name: Copy the packages
+  ansible.builtin.copy:
+    src: "{{ item }}"
+    dest: /var/cache/leat/
+    mode: "0644"
+  loop: "{{ leat_debs }}"
+  loop_control: {label: "{{ item | basename }}"}
+
+- name: Install the packages
+  ansible.builtin.shell: |
+    set -- {% for deb in leat_debs %} /var/cache/leat/{{ deb | basename }}{% endfor %}
+
+    export DEBIAN_FRONTEND=noninteractive LC_ALL=C
+    apt-get install -s "$@" >/dev/null 2>&1 || apt-get update -qq
+    apt-get install -y "$@"
+  register: leat_install
+  changed_when: "'Setting up' in leat_install.stdout"

@@ -1,0 +1,30 @@
+# SPDX-License-Identifier: Apache-2.0
+- name: Check the inventory
+  ansible.builtin.assert:
+    that:
+      - leat_cluster | default('') | length > 0
+      - leat_id is defined and leat_ip is defined
+      - groups.leat | map('extract', hostvars, 'leat_id') | select('eq', leat_id) | list | length == 1
+    fail_msg: "set leat_cluster, and give each host a leat_ip and a leat_id of its own"
+    quiet: true
+
+- name: Read which node the data directory belongs to
+  ansible.builtin.shell: |
+    [ ! -e {{ (leat_data_dir + '/identity') | quote }} ] || sed -n 's/^node: *//p' /etc/leat/leat.yaml
+    systemctl is-enabled leat >&2 || true
+  register: leat_present
+  changed_when: false
+  check_mode: false
+
+# No play ever deletes data.
+- name: Refuse the data directory of another node
+  ansible.builtin.assert:
+    that: leat_present.stdout in ['', leat_id | string]
+    fail_msg: "{{ leat_data_dir }} belongs to node {{ leat_present.stdout }}: stop it and move the directory away"
+    quiet: true
+
+- name: Note what the host is
+  ansible.builtin.set_fact:
+    leat_formatted: "{{ leat_present.stdout != '' }}"
+    leat_has_run: "{{ leat_present.stdout != '' and leat_present.stderr == 'enabled' }}"
+    leat_founder: "{{ not (leat_joins | bool or leat_replaces | int > 0) }}"

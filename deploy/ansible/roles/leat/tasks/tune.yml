@@ -1,0 +1,102 @@
+# SPDX-License-Identifier: Apache-2.0
+# What leat doctor asks for. A changed kernel command line takes effect at the next boot.
+- name: Detect a container, whose kernel is not ours to tune
+  ansible.builtin.command: systemd-detect-virt --container
+  register: leat_container
+  changed_when: false
+  failed_when: false
+  check_mode: false
+
+- name: Set socket buffers and huge pages
+  ansible.builtin.copy:
+    dest: /etc/sysctl.d/60-leat.conf
+    mode: "0644"
+    content: |
+      net.core.rmem_max = 33554432
+      net.core.wmem_max = 33554432
+      {% if leat_huge_pages | int > 0 %}
+      vm.nr_hugepages = {{ leat_huge_pages }}
+      {% endif %}
+  register: leat_sysctl
+
+- name: Apply them
+  ansible.builtin.command: /lib/systemd/systemd-sysctl /etc/sysctl.d/60-leat.conf
+  when: leat_sysctl is changed and leat_container.rc != 0
+  changed_when: true
+
+- name: Give the service the privileges of its port
+  when: leat_net.kind in ['af_xdp', 'pci']
+  block:
+    - name: Create the unit's directory
+      ansible.builtin.file: {path: /etc/systemd/system/leat.service.d, state: directory, mode: "0755"}
+    - name: Extend the unit
+      ansible.builtin.copy:
+        dest: /etc/systemd/system/leat.service.d/port.conf
+        mode: "0644"
+        content: |
+          {% set capabilities = 'CAP_IPC_LOCK CAP_NET_ADMIN' +
+                                (' CAP_BPF CAP_PERFMON CAP_SYS_ADMIN' if leat_net.kind == 'af_xdp' else '') %}
+          [Service]
+          AmbientCapabilities={{ capabilities }}
+          CapabilityBoundingSet={{ capabilities }}
+      register: leat_unit
+    - name: Reload systemd
+      ansible.builtin.systemd: {daemon_reload: true}
+      when: leat_unit is changed
+
+- name: Hand the card to the node
+  when: leat_net.kind == 'pci'
+  block:
+    - name: Install driverctl
+      ansible.builtin.apt: {name: driverctl}
+    - name: Let the user leat open the card's IOMMU group
+      ansible.builtin.copy:
+        dest: /etc/udev/rules.d/60-leat.rules
+        mode: "0644"
+        content: |
+          SUBSYSTEM=="vfio", TEST=="/sys/kernel/iommu_groups/%k/devices/{{ leat_net.interface }}", OWNER="leat"
+    - name: Bind the card to vfio-pci, unless it is an mlx5 or the host uses it
+      ansible.builtin.shell: |
+        cd /sys/bus/pci/devices/{{ leat_net.interface | quote }} || exit 1
+        [ "$(cat vendor)" != 0x15b3 ] && [ "$(basename "$(readlink driver)")" != vfio-pci ] || exit 0
+        for name in $(ls net 2>/dev/null); do
+          if [ -n "$(ip -o address show dev "$name" scope global)" ] || [ -e "net/$name/master" ]; then
+            echo "the host uses $name: remove its addresses, or name another card" >&2
+            exit 1
+          fi
+        done
+        udevadm control --reload && driverctl set-override {{ leat_net.interface | quote }} vfio-pci && echo bound
+      register: leat_bind
+      changed_when: "'bound' in leat_bind.stdout"
+
+- name: Reserve the cores
+  when: leat_cores | length > 0 and leat_container.rc != 0
+  block:
+    - name: Run them at full speed
+      ansible.builtin.copy:
+        dest: /etc/tmpfiles.d/leat-governor.conf
+        mode: "0644"
+        content: |
+          {% for core in leat_cores %}
+          w- /sys/devices/system/cpu/cpu{{ core }}/cpufreq/scaling_governor - - - - performance
+          {% endfor %}
+      register: leat_governor
+    - name: Apply the governor
+      ansible.builtin.command: systemd-tmpfiles --create /etc/tmpfiles.d/leat-governor.conf
+      when: leat_governor is changed
+      changed_when: true
+    - name: Isolate them from the next boot on
+      ansible.builtin.copy:
+        dest: /etc/default/grub.d/leat.cfg
+        mode: "0644"
+        content: |
+          {% set cores = leat_cores | join(',') %}
+          GRUB_CMDLINE_LINUX="$GRUB_CMDLINE_LINUX isolcpus={{ cores }} nohz_full={{ cores }} rcu_nocbs={{ cores }}"
+          {% if leat_net.kind == 'pci' %}
+          GRUB_CMDLINE_LINUX="$GRUB_CMDLINE_LINUX intel_iommu=on iommu=pt"
+          {% endif %}
+      register: leat_grub
+    - name: Update the boot loader; reboot this host afterwards
+      ansible.builtin.command: update-grub
+      when: leat_grub is changed
+      changed_when: true

@@ -1,0 +1,144 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Builds the packages, and runs the playbooks of deploy/ansible against test hosts. Needs root and a Debian mirror.
+
+LEAT_TEST_PACKAGES and LEAT_TEST_IMAGE name packages and an image to reuse.
+"""
+import glob
+import json
+import os
+import re
+import sys
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+SOURCE = os.path.join(HERE, "..", "..")
+sys.path.insert(0, os.path.join(SOURCE, "tests", "system"))
+from cluster import Skip, check, run_tests  # noqa: E402
+from hosts import Host, Rack, make_image, own_cgroup, run  # noqa: E402
+from members import Load, audit  # noqa: E402
+
+NEXT = "+next"
+
+
+def next_version(packages, folder):
+    """The same programs under a higher version."""
+    os.mkdir(folder)
+    for package in packages:
+        tree = os.path.join(folder, "tree")
+        run("dpkg-deb", "--raw-extract", package, tree)
+        version = run("dpkg-deb", "--field", package, "Version").stdout.strip()
+        with open(os.path.join(tree, "DEBIAN", "control"), "r+", encoding="utf-8") as file:
+            text = file.read().replace(version, version + NEXT)
+            file.seek(0)
+            file.write(text)
+        run("dpkg-deb", "-Znone", "--build", tree, folder)
+        run("rm", "-r", tree)
+
+
+class Playbooks:
+    def __init__(self, cluster, packages):
+        self.path, self.hosts = os.path.join(cluster.dir, "inventory.json"), {}
+        self.variables = {
+            "leat_cluster": cluster.uuid, "leat_packages": packages, "leat_metrics": "127.0.0.1:9400",
+            "leat_net": {"kind": "af_packet", "interface": "eth0"}, "leat_health_seconds": 240,
+            "leat_settings": {"storage": {"scrub": "1MiB"}}, "ansible_become": False,
+            "ansible_ssh_executable": os.path.join(HERE, "shell.sh"), "ansible_ssh_transfer_method": "piped"}
+
+    def list(self, host, node_id, **variables):
+        host.id = node_id
+        self.hosts[host.name] = {"ansible_host": host.pid, "leat_id": node_id, "leat_ip": f"10.77.0.{node_id}",
+                                 **variables}
+
+    def play(self, name, *options, code=0):
+        """Returns the output, and how many tasks changed something."""
+        with open(self.path, "w", encoding="utf-8") as file:
+            json.dump({"leat": {"vars": self.variables, "hosts": self.hosts}}, file)
+        env = {**os.environ, "LC_ALL": "C.UTF-8", "ANSIBLE_HOME": os.path.dirname(self.path)}
+        out = run("ansible-playbook", "-i", self.path, name, *options, code=code, env=env,
+                  cwd=os.path.join(SOURCE, "deploy", "ansible")).stdout
+        return out, sum(map(int, re.findall(r" changed=(\d+)", out)))
+
+
+def process_of(host):
+    return host.shell("systemctl show leat --property MainPID,NRestarts --value").stdout.split()
+
+
+def form(books, hosts):
+    for node_id, host in enumerate(hosts, 1):
+        books.list(host, node_id, leat_rack=host.name)
+    check(books.play("site.yml")[1] > 0, "the first run changes the hosts")
+    out, changed = books.play("site.yml")
+    check(changed == 0, f"a second run changes nothing: {out}")
+    check(hosts[0].shell("ps=$(systemctl show leat -p MainPID --value); stat -c %U /proc/$ps").stdout == "leat\n",
+          "the node runs as the user leat")
+    result = json.loads(hosts[0].shell("leat doctor --json").stdout)
+    check(sum(row["check"] == "peer" for row in result["findings"]) == 2, f"{result}")
+    hosts[0].shell("leat log create audited && logbench append --attach /run/leat/leat.sock --seconds 1")
+    check(json.loads(hosts[1].shell("leat tail-position 1 --json").stdout)["next_offset"] > 0, "logbench's records")
+
+
+def replace(books, lost, new):
+    lost.power_off()
+    del books.hosts[lost.name]
+    books.list(new, lost.id)
+    check("has lost its data" in books.play("site.yml", code=2)[0], "an empty host cannot take an old id")
+    books.list(new, 4, leat_replaces=lost.id)
+    books.play("replace.yml")
+    nodes = json.loads(new.shell("leat node ls --json").stdout)["nodes"]
+    check([(node["id"], node["state"]) for node in nodes] == [(1, "active"), (2, "active"), (4, "active")], f"{nodes}")
+
+
+def upgrade(books, hosts, packages):
+    before = [process_of(host) for host in hosts]
+    books.variables["leat_packages"] = packages
+    hosts[2].shell("systemctl stop leat")
+    hosts[0].shell("while leat health >/dev/null; do sleep 0.1; done")
+    books.play("upgrade.yml", "-e", "leat_health_seconds=2", code=2)
+    check(process_of(hosts[0]) == before[0], "no node restarts in a cluster that is not healthy")
+    hosts[2].shell("systemctl start leat")
+    books.play("upgrade.yml")
+    for host, process in zip(hosts, before):
+        check(process_of(host) != process and "0" in process_of(host), f"{host.name} restarted, and never crashed")
+        check(host.shell("dpkg-query -W leat-server").stdout.strip().endswith(NEXT), f"the version of {host.name}")
+    out, changed = books.play("upgrade.yml")
+    check(changed == 0, f"a second upgrade changes nothing: {out}")
+
+
+def purge(host):
+    host.shell("apt-get purge -y leat-server leat-tools libleat0")
+    host.shell("! test -e /usr/bin/leatd && ! systemctl is-active leat")
+    host.shell("test -s /var/lib/leat/data/identity && test -s /etc/leat/leat.yaml")
+
+
+def deploy(cluster):
+    if os.geteuid() != 0 or not own_cgroup():
+        raise Skip("needs root and cgroup2")
+    dist = os.environ.get("LEAT_TEST_PACKAGES", os.path.join(cluster.dir, "dist"))
+    image = os.environ.get("LEAT_TEST_IMAGE", os.path.join(cluster.dir, "image"))
+    if not os.path.exists(dist):
+        run(os.path.join(SOURCE, "tools", "package.sh"), "--out", dist)
+    packages = [glob.glob(f"{dist}/{name}_*.deb")[0] for name in ("leat-server", "leat-tools", "libleat0")]
+    if not os.path.exists(image):
+        make_image(image, packages)
+    next_version(packages, os.path.join(cluster.dir, "next"))
+    with Rack(cluster.dir, image) as rack:
+        one, two, three, four = hosts = [Host(rack, f"db{i}") for i in range(1, 5)]
+        for host in hosts:
+            host.cluster = cluster
+            host.await_boot()
+        books = Playbooks(cluster, dist)
+        form(books, [one, two, three])
+        load = Load([one, two], [2])
+        replace(books, three, four)
+        load.advances()
+        upgrade(books, [one, two, four], os.path.join(cluster.dir, "next"))
+        load.stop()
+        for host in one, two, four:
+            audit(host, 2)
+        purge(four)
+
+
+TESTS = [("the playbooks install, form, replace and upgrade under load", deploy, {"count": 1})]
+
+if __name__ == "__main__":
+    sys.exit(run_tests(TESTS))
