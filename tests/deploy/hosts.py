@@ -4,6 +4,7 @@ import os
 import re
 import signal
 import subprocess
+import sys
 
 from cluster import PATIENCE, check, wait_for
 
@@ -96,7 +97,10 @@ class Rack:
         run("ip", "-n", self.namespace, "link", "add", "rack", "up", "type", "bridge")
         return self
 
-    def __exit__(self, *_):
+    def __exit__(self, failure, *_):
         for host in self.hosts:
+            if failure and host.pid and host.process.poll() is None:
+                said = host.shell("journalctl -u leat -n 15 -o cat", code=None).stdout
+                print("".join(f"# {host.name}: {line}\n" for line in said.splitlines()), end="", file=sys.stderr)
             host.close()
         run("ip", "netns", "delete", self.namespace, code=None)

@@ -25,7 +25,7 @@
   changed_when: true
 
 - name: Give the service the privileges of its port
-  when: leat_net.kind in ['af_xdp', 'pci']
+  when: leat_net.kind == 'af_xdp'
   block:
     - name: Create the unit's directory
       ansible.builtin.file: {path: /etc/systemd/system/leat.service.d, state: directory, mode: "0755"}
@@ -34,11 +34,9 @@
         dest: /etc/systemd/system/leat.service.d/port.conf
         mode: "0644"
         content: |
-          {% set capabilities = 'CAP_IPC_LOCK CAP_NET_ADMIN' +
-                                (' CAP_BPF CAP_PERFMON CAP_SYS_ADMIN' if leat_net.kind == 'af_xdp' else '') %}
           [Service]
-          AmbientCapabilities={{ capabilities }}
-          CapabilityBoundingSet={{ capabilities }}
+          AmbientCapabilities=CAP_BPF CAP_PERFMON CAP_SYS_ADMIN
+          CapabilityBoundingSet=CAP_BPF CAP_PERFMON CAP_SYS_ADMIN
       register: leat_unit
     - name: Reload systemd
       ansible.builtin.systemd: {daemon_reload: true}
