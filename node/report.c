@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "report.h"
 
+#include <errno.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "replication/quorum.h"
 
@@ -96,6 +98,17 @@ static void limits_report(const struct node_worker *first, const struct logs *lo
                 config->quota.disk_bytes == 0 ? " (no limit)" : "");
 }
 
+static void buffers_report(const struct node_worker *first)
+{
+    int reason = leat_storage_buffers_errno(first->env.storage);
+    if (leat_storage_buffers_registered(first->env.storage))
+        logger_line(first->env.out, LEAT_LOG_INFO, "buffers: registered with the kernel");
+    else
+        logger_line(first->env.out, LEAT_LOG_INFO,
+                    "buffers: not registered (%s): plain O_DIRECT writes",
+                    reason == ENOMEM || reason == 0 ? "RLIMIT_MEMLOCK" : strerror(reason));
+}
+
 void report_start(const struct node_worker *first)
 {
     const struct leat_config *config = first->env.config;
@@ -112,10 +125,7 @@ void report_start(const struct node_worker *first)
         first->env.out, LEAT_LOG_INFO, "huge pages: %s; arenas request transparent huge pages",
         leat_dataplane_has_huge_pages() ? "used for packet buffers" : "none for packet buffers");
     logger_line(first->env.out, LEAT_LOG_INFO, "disk: %s", config->data_dir);
-    logger_line(first->env.out, LEAT_LOG_INFO, "buffers: %s",
-                leat_storage_buffers_registered(first->env.storage)
-                    ? "registered with the kernel"
-                    : "not registered (RLIMIT_MEMLOCK): plain O_DIRECT writes");
+    buffers_report(first);
     const struct logs logs = logs_look(first);
     logger_line(first->env.out, LEAT_LOG_INFO,
                 "acknowledgement: durable, and replicated in %u of %u logs", logs.replicated,

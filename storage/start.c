@@ -46,6 +46,11 @@ bool leat_storage_buffers_registered(const struct leat_storage *storage)
     return storage->buffers_registered;
 }
 
+int leat_storage_buffers_errno(const struct leat_storage *storage)
+{
+    return storage->buffers_errno;
+}
+
 const struct leat_storage_counters *leat_storage_counters(const struct leat_storage *storage)
 {
     return &storage->counters;
@@ -133,6 +138,8 @@ static void begin_serving(struct leat_storage *storage, uint32_t index)
     missing_note_all(storage, index);
 }
 
+/* Before Linux 6.12, registering huge pages takes time quadratic in their number, and no buffer may
+ * exceed 1 GiB. Arenas that do not fit the limit are written unregistered. */
 static void register_buffers(struct leat_storage *storage)
 {
     struct iovec *buffers = calloc(ARENA_BUFFERS + storage->log_count, sizeof(*buffers));
@@ -142,18 +149,20 @@ static void register_buffers(struct leat_storage *storage)
     buffers[RECORD_BUFFERS] =
         (struct iovec){storage->journal.batches[0].record,
                        (size_t)storage->journal.batch_max * LEAT_JOURNAL_RECORD_BYTES_MAX};
+    uint64_t left_bytes = REGISTERED_BYTES_MAX;
     for (uint32_t i = 0; i < storage->log_count; i++) {
         struct log *log = &storage->logs[i];
-        if (log->begun)
-            buffers[count++] = (struct iovec){log->arena, log->arena_bytes};
+        if (!log->begun || log->arena_bytes > left_bytes)
+            continue;
+        left_bytes -= log->arena_bytes;
+        log->arena_buffer = (int)count;
+        buffers[count++] = (struct iovec){log->arena, log->arena_bytes};
     }
     storage->buffers_registered =
         leat_disk_register_buffers(storage->disk, buffers, count) == LEAT_OK;
-    for (uint32_t i = 0, next = ARENA_BUFFERS; i < storage->log_count; i++) {
-        struct log *log = &storage->logs[i];
-        if (log->begun)
-            log->arena_buffer = storage->buffers_registered ? (int)next++ : LEAT_DISK_NO_BUFFER;
-    }
+    storage->buffers_errno = storage->buffers_registered ? 0 : errno;
+    for (uint32_t i = 0; i < storage->log_count && !storage->buffers_registered; i++)
+        storage->logs[i].arena_buffer = LEAT_DISK_NO_BUFFER;
     free(buffers);
 }
 

@@ -37,25 +37,26 @@
 #include "storage/storage.h"
 #include "witness.h"
 
-#define IN_FLIGHT_DEFAULT  1u
-#define IN_FLIGHT_MAX      4u
-#define READS_MAX          32u
-#define PIECE_BYTES_MAX    (1u << 20) /* of a write in place */
-#define WHOLE_PER_RECORD   16u        /* logs begun anew in a record before they have to be */
-#define PIECES_PER_SUBMIT  8u         /* with hundreds of logs a submit else takes milliseconds */
-#define SEGMENT_FDS_MAX    (LEAT_DISK_DEPTH + 64u) /* more than requests: one is always free to go */
-#define AHEAD_MAX          8u
-#define RECORD_BUFFERS     0 /* registered buffers: all records, then each arena */
-#define ARENA_BUFFERS      1
-#define OPERATIONS_MAX     (LEAT_DISK_DEPTH)
-#define TRIES_MAX          1000u /* of one request that makes no progress */
-#define IDLE_FLOOR_NS      1000000ull
-#define PIN_WRITE_NS       500000000ull
-#define HELPER_WRITE_BYTES (1u << 20)
-#define REASON_BYTES       256u
-#define NO_LOG             UINT32_MAX
-#define NO_LINK            UINT32_MAX
-#define BATCH_HEAD_BYTES   sizeof(struct leat_journal_record)
+#define IN_FLIGHT_DEFAULT    1u
+#define IN_FLIGHT_MAX        4u
+#define READS_MAX            32u
+#define PIECE_BYTES_MAX      (1u << 20) /* of a write in place */
+#define WHOLE_PER_RECORD     16u        /* logs begun anew in a record before they have to be */
+#define PIECES_PER_SUBMIT    8u         /* with hundreds of logs a submit else takes milliseconds */
+#define SEGMENT_FDS_MAX      (LEAT_DISK_DEPTH + 64u) /* more than requests: one is always free to go */
+#define AHEAD_MAX            8u
+#define REGISTERED_BYTES_MAX (1ull << 30) /* of a worker's arenas */
+#define RECORD_BUFFERS       0            /* registered buffers: all records, then each arena */
+#define ARENA_BUFFERS        1
+#define OPERATIONS_MAX       (LEAT_DISK_DEPTH)
+#define TRIES_MAX            1000u /* of one request that makes no progress */
+#define IDLE_FLOOR_NS        1000000ull
+#define PIN_WRITE_NS         500000000ull
+#define HELPER_WRITE_BYTES   (1u << 20)
+#define REASON_BYTES         256u
+#define NO_LOG               UINT32_MAX
+#define NO_LINK              UINT32_MAX
+#define BATCH_HEAD_BYTES     sizeof(struct leat_journal_record)
 
 enum disk_slot { SLOT_LOCK, SLOT_JOURNAL, SLOT_VOTES, SLOT_COUNT };
 
@@ -376,6 +377,7 @@ struct leat_storage {
     int votes_fd;
     struct leat_disk *disk;
     bool buffers_registered;
+    int buffers_errno;
     bool read_only; /* inspection: not even the lock is signed */
     bool serving;   /* commit_begin is done */
     bool fenced;

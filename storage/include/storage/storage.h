@@ -117,8 +117,9 @@ const struct leat_lineage *leat_storage_lineage(const struct leat_storage *stora
  * deleted. */
 void leat_storage_stamp_at(struct leat_storage *storage, uint32_t index, struct leat_stamp *stamp);
 
-/* True when the arenas' memory was registered with the ring. */
+/* True when the arenas' memory was registered with the ring, up to 1 GiB. If not, the errno. */
 bool leat_storage_buffers_registered(const struct leat_storage *storage);
+int leat_storage_buffers_errno(const struct leat_storage *storage);
 
 /* ---- recovery ---- */
 
