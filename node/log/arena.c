@@ -51,12 +51,11 @@ int node_arena_place(const char *directory, char *error, unsigned error_bytes)
             return LEAT_OK; /* making it says why */
         *end = '\0';
     }
-    if (fs.f_type == TMPFS_MAGIC || fs.f_type == RAMFS_MAGIC || fs.f_type == HUGETLBFS_MAGIC)
+    if (fs.f_type == TMPFS_MAGIC || fs.f_type == RAMFS_MAGIC)
         return LEAT_OK;
-    snprintf(
-        error, error_bytes,
-        "memory.arena_dir: %s is on a disk; expected a directory on tmpfs, such as /dev/shm/leat",
-        directory);
+    snprintf(error, error_bytes,
+             "memory.arena_dir: %s is on %s; expected a directory on tmpfs, such as /dev/shm/leat",
+             directory, fs.f_type == HUGETLBFS_MAGIC ? "hugetlbfs" : "a disk");
     return LEAT_ESYSTEM;
 }
 
