@@ -1,24 +1,32 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Makes a clean Debian 12 with mmdebstrap, copies this source into it, and runs both of README's commands
+# Makes a clean Debian with mmdebstrap, copies this source into it, and runs both of README's commands
 # there: tools/demo.sh, tools/test.sh. Says of each whether it passed. As root; nothing is left behind: all
 # mounts and processes are in namespaces of their own and end with them.
 #
-# usage: tools/clean_debian.sh [--quick]
-#   --quick     tools/test.sh --quick
+# usage: tools/clean_debian.sh [--quick] [--release NAME]
+#   --quick         tools/test.sh --quick
+#   --release NAME  bookworm (Debian 12) or trixie (Debian 13) [bookworm]
 # Environment: LEAT_CLEAN_DIR, where the system goes, some 6 GB of a disk [/var/tmp]; LEAT_MIRROR, where its
 # packages come from [http://deb.debian.org/debian].
 # Exit code 0: both passed.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-quick=''
-case ${1:-} in
-  '') ;;
-  --quick) quick=' --quick' ;;
-  -h | --help) sed -n '3,12s/^# \{0,1\}//p' "$0"; exit 0 ;;
-  *) echo "clean_debian.sh: unknown option $1; see tools/clean_debian.sh --help" >&2; exit 2 ;;
-esac
+quick='' release=bookworm
+while [ $# -gt 0 ]; do
+  case $1 in
+    --quick) quick=' --quick' ;;
+    --release)
+      release=${2:-}
+      [[ $release =~ ^(bookworm|trixie)$ ]] ||
+        { echo "clean_debian.sh: --release is '$release', expected bookworm or trixie" >&2; exit 2; }
+      shift ;;
+    -h | --help) sed -n '3,13s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    *) echo "clean_debian.sh: unknown option $1; see tools/clean_debian.sh --help" >&2; exit 2 ;;
+  esac
+  shift
+done
 [ "$(id -u)" -eq 0 ] || { echo "clean_debian.sh: needs root, for a system of its own" >&2; exit 2; }
 
 say() { printf 'clean Debian: %s\n' "$*"; }
@@ -43,7 +51,8 @@ if [ -z "${LEAT_CLEAN_ROOT:-}" ]; then
   trap 'exit 129' HUP
   trap 'exit 130' INT
   trap 'exit 143' TERM
-  unshare --mount --pid --fork --kill-child --propagation private "tools/${0##*/}" ${quick:+--quick} &
+  unshare --mount --pid --fork --kill-child --propagation private "tools/${0##*/}" \
+    --release "$release" ${quick:+--quick} &
   inner=$!
   code=0
   wait "$inner" || code=$?
@@ -55,7 +64,7 @@ fi
 system=$LEAT_CLEAN_ROOT/system
 say "making it"
 mkdir "$system"
-mmdebstrap --quiet --mode=root --variant=minbase --include=ca-certificates bookworm "$system" \
+mmdebstrap --quiet --mode=root --variant=minbase --include=ca-certificates "$release" "$system" \
   "${LEAT_MIRROR:-http://deb.debian.org/debian}"
 [ -f /etc/resolv.conf ] && cp -L /etc/resolv.conf "$system/etc/resolv.conf"
 mkdir "$system/leat"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Installs what Leat builds and runs with from Debian 12's packages, if anything is missing. Root or
+# Installs what Leat builds and runs with from Debian's packages, if anything is missing. Root or
 # sudo is needed only then. Usage: tools/deps.sh [--check] [--tests | --all-tests] [--compare] [--package] [--soak]
 set -euo pipefail
 
@@ -10,7 +10,7 @@ packages=(gcc g++ meson ninja-build pkg-config libdpdk-dev liburing-dev libisal-
 # --tests: what tools/test.sh needs. --all-tests: also what tools/test.sh --all needs.
 test_packages=(libcmocka-dev ccache git clang-format clang-tidy flake8 mypy shellcheck abigail-tools
   e2fsprogs xfsprogs nftables valgrind prometheus)
-all_test_packages=(clang libclang-rt-14-dev libfuse3-dev fuse3 qemu-system-x86 busybox-static cpio chromium
+all_test_packages=(clang libclang-rt-dev libfuse3-dev fuse3 qemu-system-x86 busybox-static cpio chromium
   ansible-core mmdebstrap debian-archive-keyring)
 compare_packages=(g++ libuv1-dev libraft-dev libnats-dev nats-server etcd-server redis-server libhiredis-dev
   libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc)
