@@ -10,38 +10,60 @@ dataplane_udp_lib = static_library('leat_dataplane_udp',
   'udp_flow.c', 'udp_names.c', 'udp_open.c', 'udp_peers.c', 'udp_receive.c', 'udp_send.c', c_args: whole_objects,
   include_directories: inc_dataplane, dependencies: [base_dep, threads_dep], pic: true)
 
+# What the leat command needs too. It does not link with DPDK.
+dataplane_host_lib = static_library('leat_dataplane_host', 'buffers.c', 'card.c', 'interface.c', c_args: whole_objects,
+  include_directories: inc_dataplane, dependencies: base_dep, pic: true)
+
 dpdk_dep = dependency('libdpdk', version: '>=22.11')
+dpdk_shared = get_option('dpdk') == 'shared'
 dpdk_compile_dep = dpdk_dep.partial_dependency(compile_args: true, includes: true).as_system('system')
 dataplane_port_lib = static_library('leat_dataplane_port',
   'port_bell.c', 'port_device.c', 'port_eal.c', 'port_handover.c', 'port_memif.c', 'port_open.c',
-  'port_peers.c', 'port_receive.c', 'port_send.c', 'port_sockets.c', 'port_steer.c', 'port_watch.c', c_args: whole_objects,
+  'port_peers.c', 'port_plugins.c', 'port_receive.c', 'port_reset.c', 'port_send.c', 'port_sockets.c', 'port_steer.c',
+  'port_watch.c', 'port_xdp.c',
+  c_args: whole_objects + ['-DLEAT_DPDK_SHARED=@0@'.format(dpdk_shared.to_int())],
   include_directories: inc_dataplane,
   dependencies: [base_dep, dpdk_compile_dep],
   pic: true)
 
-# Static drivers, and only these (ADR 0010): a shared EAL loads every driver that is installed, at
-# each start. Drivers and the mempool's ring register themselves in constructors, hence
-# whole-archive; what they need comes from the group behind them.
-dpdk_drivers = ['mempool_ring', 'bus_vdev', 'bus_pci', 'net_memif', 'net_af_packet', 'net_af_xdp',
-  'net_e1000', 'net_igc', 'net_ixgbe', 'net_i40e', 'net_iavf', 'common_iavf', 'net_ice', 'net_virtio']
-dpdk_libraries = ['ethdev', 'net', 'mbuf', 'mempool', 'hash', 'rcu', 'ring', 'meter', 'pci', 'eal',
+# Drivers register themselves in constructors, so the linker must keep them although nothing calls them.
+# A shared EAL loads the drivers of cards itself (port_plugins.c).
+dpdk_drivers = ['mempool_ring', 'bus_vdev', 'net_memif', 'net_af_packet', 'net_af_xdp']
+dpdk_card_drivers = ['bus_pci', 'net_e1000', 'net_igc', 'net_ixgbe', 'net_i40e', 'net_iavf', 'common_iavf', 'net_ice',
+  'net_virtio']
+dpdk_libraries = ['ethdev', 'net', 'mbuf', 'mempool', 'hash', 'rcu', 'ring', 'meter', 'pci', 'eal', 'log', 'argparse',
   'kvargs', 'telemetry', 'security', 'cryptodev', 'vhost', 'dmadev']
-# One argument each: the build system would sort and merge separate ones.
-dpdk_link_whole = '-Wl,--whole-archive'
-foreach name : dpdk_drivers
-  dpdk_link_whole += ',-l:librte_@0@.a'.format(name)
+dpdk_dir = dpdk_dep.get_variable('libdir')
+dpdk_suffix = dpdk_shared ? 'so' : 'a'
+dpdk_files = {}
+foreach part, names : {'drivers': dpdk_drivers + (dpdk_shared ? [] : dpdk_card_drivers), 'libraries': dpdk_libraries}
+  # One argument for each part: meson would sort and merge separate ones.
+  files = ''
+  foreach name : names
+    file = 'librte_@0@.@1@'.format(name, dpdk_suffix)
+    # Only some releases of DPDK have these four.
+    if name not in ['log', 'argparse', 'net_igc', 'common_iavf'] or import('fs').exists(dpdk_dir / file)
+      files += ',-l:' + file
+    endif
+  endforeach
+  dpdk_files += {part: files}
 endforeach
-dpdk_link_group = '-Wl,--start-group'
-foreach name : dpdk_libraries
-  dpdk_link_group += ',-l:librte_@0@.a'.format(name)
-endforeach
-dpdk_link_args = ['-L' + dpdk_dep.get_variable('libdir'),
-  dpdk_link_whole + ',--no-whole-archive', dpdk_link_group + ',--end-group',
-  '-lxdp', '-lbpf', '-lnuma', '-lbsd', '-ldl', '-lm']
+dpdk_link_args = ['-L' + dpdk_dir]
+if dpdk_shared
+  dpdk_link_args += ['-Wl,--push-state,--no-as-needed@0@,--pop-state'.format(dpdk_files['drivers']),
+    '-Wl' + dpdk_files['libraries']]
+else
+  dpdk_link_args += ['-Wl,--whole-archive@0@,--no-whole-archive'.format(dpdk_files['drivers']),
+    '-Wl,--start-group@0@,--end-group'.format(dpdk_files['libraries']), '-lnuma']
+  if cc.get_define('RTE_HAS_LIBARCHIVE', dependencies: dpdk_compile_dep) != ''
+    dpdk_link_args += '-larchive'
+  endif
+endif
+dpdk_link_args += ['-lxdp', '-lbpf', '-lbsd', '-ldl', '-lm']
 
 # Messages, clock and idle without DPDK: for the simulator and for tools.
 dataplane_pure_dep = declare_dependency(link_with: dataplane_pure_lib,
   include_directories: inc_dataplane, dependencies: base_dep)
 # recvmsg, sendmsg, epoll_wait and connect of port_memif.c must win over libc's: they are in the program.
-dataplane_dep = declare_dependency(link_with: [dataplane_port_lib, dataplane_udp_lib], link_args: dpdk_link_args,
-  dependencies: [dataplane_pure_dep, threads_dep])
+dataplane_dep = declare_dependency(link_with: [dataplane_port_lib, dataplane_udp_lib, dataplane_host_lib],
+  link_args: dpdk_link_args, dependencies: [dataplane_pure_dep, threads_dep])

@@ -9,6 +9,8 @@
 enum {
     NET_ETHERTYPE_IPV4 = 0x0800,
     NET_ETHERTYPE_ARP = 0x0806,
+    NET_ETHERTYPE_VLAN = 0x8100,
+    NET_VLAN_ID_MASK = 0x0fff,
     NET_PROTOCOL_ICMP = 1,
     NET_PROTOCOL_UDP = 17,
     NET_ARP_REQUEST = 1,
@@ -87,6 +89,10 @@ void leat_net_init(struct leat_net *net, const struct leat_port_config *config,
     LEAT_ASSERT(config->peer_count <= LEAT_PORT_PEERS_MAX);
     *net = (struct leat_net){
         .ipv4 = config->ipv4,
+        .netmask = config->netmask,
+        .gateway = config->gateway,
+        .vlan = config->vlan,
+        .tag_bytes = config->vlan != 0 ? LEAT_NET_TAG_BYTES : 0,
         .udp_port_base = config->udp_port_base,
         .worker = config->worker,
         .worker_count = config->worker_count > 0 ? config->worker_count : 1,
@@ -113,6 +119,7 @@ void leat_net_set_peer(struct leat_net *net, unsigned index, const struct leat_p
         return;
     }
     peer->ipv4 = given->ipv4;
+    peer->next_hop = ((given->ipv4 ^ net->ipv4) & net->netmask) != 0 ? net->gateway : given->ipv4;
     peer->udp_port_base = net_port_base(net, given);
     memcpy(peer->mac, given->mac, sizeof(peer->mac));
     peer->state = net_mac_is_zero(peer->mac) ? LEAT_NET_ARP_ASKING : LEAT_NET_ARP_FIXED;
@@ -139,7 +146,7 @@ static uint16_t net_learn(struct leat_net *net, uint32_t ipv4, const uint8_t mac
     for (uint64_t left = net->learnable; left != 0;) {
         unsigned index = sources_take_first(&left);
         struct leat_net_peer *peer = &net->peers[index];
-        if (peer->ipv4 != ipv4)
+        if (peer->next_hop != ipv4)
             continue;
         peer->state = LEAT_NET_ARP_LEARNED;
         peer->heard_ns = net->now_ns;
@@ -154,7 +161,7 @@ void leat_net_learn(struct leat_net *net, uint32_t ipv4, const uint8_t mac[6])
     (void)net_learn(net, ipv4, mac);
 }
 
-/* Only what a peer says of itself is learned, and only unicast addresses. */
+/* Only what a peer or the gateway says of itself is learned, and only unicast addresses. */
 static void net_arp_learn(struct leat_net *net, uint32_t ipv4, const uint8_t mac[6])
 {
     uint16_t learner = (mac[0] & 1) != 0 || net_mac_is_zero(mac) ? 0 : net_learn(net, ipv4, mac);
@@ -179,6 +186,8 @@ static enum leat_net_action net_receive_arp(struct leat_net *net,
     if (net_get16(frame + NET_AT_ARP_OPERATION) != NET_ARP_REQUEST ||
         net_get32(frame + NET_AT_ARP_TARGET_IP) != net->ipv4)
         return LEAT_NET_NOTHING;
+    if (net_get32(frame + NET_AT_ARP_SENDER_IP) == net->ipv4)
+        return LEAT_NET_NOTHING; /* this node's announcement, heard on its other interface */
     memcpy(frame, frame + NET_AT_ARP_SENDER_MAC, 6);
     memcpy(frame + 6, net->mac, 6);
     net_put16(frame + NET_AT_ARP_OPERATION, NET_ARP_REPLY);
@@ -363,6 +372,30 @@ bool leat_net_headers_are_to(const struct leat_net *net, unsigned peer,
            worker < LEAT_WORKERS_MAX;
 }
 
+void leat_net_tag(const struct leat_net *net, uint8_t *tagged)
+{
+    memmove(tagged, tagged + LEAT_NET_TAG_BYTES, NET_AT_ETHERTYPE);
+    net_put16(tagged + NET_AT_ETHERTYPE, NET_ETHERTYPE_VLAN);
+    net_put16(tagged + NET_AT_ETHERTYPE + 2, net->vlan);
+}
+
+bool leat_net_untag(const struct leat_net *net, uint8_t *tagged, uint32_t frame_bytes)
+{
+    if (frame_bytes < LEAT_NET_ETHERNET_BYTES + LEAT_NET_TAG_BYTES ||
+        net_get16(tagged + NET_AT_ETHERTYPE) != NET_ETHERTYPE_VLAN ||
+        (net_get16(tagged + NET_AT_ETHERTYPE + 2) & NET_VLAN_ID_MASK) != net->vlan)
+        return false;
+    memmove(tagged + LEAT_NET_TAG_BYTES, tagged, NET_AT_ETHERTYPE);
+    return true;
+}
+
+void leat_net_change_mac(struct leat_net *net, const uint8_t mac[6])
+{
+    memcpy(net->mac, mac, sizeof(net->mac));
+    net->announcements = net->worker == 0 ? LEAT_NET_ANNOUNCEMENTS : 0;
+    net->announce_ns = 0;
+}
+
 static void net_write_arp_request(const struct leat_net *net, uint32_t target_ipv4,
                                   uint8_t frame[LEAT_NET_ARP_BYTES])
 {
@@ -392,13 +425,27 @@ static bool net_arp_peer_is_due(const struct leat_net_peer *peer, uint64_t now_n
 
 bool leat_net_arp_due(struct leat_net *net, uint64_t now_ns, uint8_t frame[LEAT_NET_ARP_BYTES])
 {
+    if (net->announcements > 0 && now_ns >= net->announce_ns) {
+        net->announcements--;
+        net->announce_ns = now_ns + LEAT_NET_ARP_RETRY_NS;
+        net->to_tell = (1ull << LEAT_PORT_PEERS_MAX) - 1;
+        net_write_arp_request(net, net->ipv4, frame);
+        return true;
+    }
+    while (net->to_tell != 0) {
+        const struct leat_net_peer *peer = &net->peers[sources_take_first(&net->to_tell)];
+        if (peer->state == LEAT_NET_ARP_UNUSED)
+            continue;
+        net_write_arp_request(net, peer->next_hop, frame);
+        return true;
+    }
     for (uint64_t left = net->learnable; left != 0;) {
         struct leat_net_peer *peer = &net->peers[sources_take_first(&left)];
         if (!net_arp_peer_is_due(peer, now_ns))
             continue;
         peer->was_asked = true;
         peer->asked_ns = now_ns;
-        net_write_arp_request(net, peer->ipv4, frame);
+        net_write_arp_request(net, peer->next_hop, frame);
         return true;
     }
     return false;

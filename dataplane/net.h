@@ -12,6 +12,8 @@
  *            A peer that says nothing for LEAT_NET_ARP_SILENCE_NS is asked for again, at most that
  *            often, and sent to as before: its card may have been replaced
  *
+ * For a peer outside the subnet, the entry holds the gateway's hardware address.
+ *
  * Tests: tests/dataplane/test_net.c.
  */
 #ifndef LEAT_DATAPLANE_NET_H
@@ -25,6 +27,8 @@
 #include "sources.h"
 
 #define LEAT_NET_ETHERNET_BYTES 14u
+#define LEAT_NET_TAG_BYTES      4u /* 802.1Q */
+#define LEAT_NET_ANNOUNCEMENTS  3u /* of a new hardware address, LEAT_NET_ARP_RETRY_NS apart */
 #define LEAT_NET_IPV4_BYTES     20u
 #define LEAT_NET_UDP_BYTES      8u
 #define LEAT_NET_ARP_BYTES      42u /* frame of an ARP packet, without padding */
@@ -42,7 +46,8 @@ enum leat_net_arp_state {
 };
 
 struct leat_net_peer {
-    uint32_t ipv4; /* host byte order */
+    uint32_t ipv4;     /* host byte order */
+    uint32_t next_hop; /* the address that ARP asks for: `ipv4` or the gateway */
     uint16_t udp_port_base;
     uint8_t mac[6];
     uint8_t state; /* enum leat_net_arp_state */
@@ -54,6 +59,12 @@ struct leat_net_peer {
 struct leat_net {
     uint8_t mac[6];
     uint32_t ipv4;
+    uint32_t netmask, gateway;
+    uint16_t vlan;
+    uint16_t tag_bytes;     /* LEAT_NET_TAG_BYTES with a VLAN, else 0 */
+    unsigned announcements; /* still to send */
+    uint64_t announce_ns;   /* when the next is due */
+    uint64_t to_tell;       /* a bit for each peer that is yet to get this announcement */
     uint16_t udp_port_base;
     uint16_t worker;
     uint16_t worker_count; /* datagrams to the ports of all of these are taken */
@@ -117,6 +128,16 @@ bool leat_net_headers_are_to(const struct leat_net *net, unsigned peer,
  * hardware address is known. */
 void leat_net_write_headers(const struct leat_net *net, unsigned peer, unsigned worker,
                             uint32_t payload_bytes, uint8_t headers[LEAT_NET_HEADERS_BYTES]);
+
+/* Sends from `mac` from now on. Worker 0 announces it by gratuitous ARP, and by a request to each
+ * peer, since af_xdp takes only the ARP packets for its own address. */
+void leat_net_change_mac(struct leat_net *net, const uint8_t mac[6]);
+
+/* Tags the frame that begins at `tagged` + LEAT_NET_TAG_BYTES. It then begins at `tagged`. */
+void leat_net_tag(const struct leat_net *net, uint8_t *tagged);
+
+/* The reverse. False: the frame is not in this port's VLAN, and is unchanged. */
+bool leat_net_untag(const struct leat_net *net, uint8_t *tagged, uint32_t frame_bytes);
 
 /* True when an ARP request is due: `frame` holds it. Call until it is false. */
 bool leat_net_arp_due(struct leat_net *net, uint64_t now_ns, uint8_t frame[LEAT_NET_ARP_BYTES]);

@@ -183,7 +183,7 @@ bool leat_port_wakes(const struct leat_port *port)
     if (port->udp)
         return !udp_has_unsent(port->udp);
     if (!port_is_memif(port))
-        return port->host->sockets.count > 0 && port->lanes[0].queued == 0;
+        return port->host->sockets.count > 0 && port->lanes[port->active].queued == 0;
     for (unsigned i = 0; i < port->device_count; i++) {
         const struct port_lane *lane = &port->lanes[i];
         if (!port->bell.state || (lane->was_up && !lane->bells) || lane->queued > 0)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Makes the devices that the workers of a node share (memif: one per peer; else one), their queues
- * and the pools that they receive into, and undoes it.
+ * Makes the devices that the workers of a node share (memif: one per peer; else one and its
+ * backup), their queues and the pools that they receive into, and undoes it.
  *
  *   pools -> devices attached, configured -> started (memif: the control thread does that)
  *
@@ -29,24 +29,11 @@
 #include "base/assert.h"
 #include "leat/error.h"
 
-#define DEVICE_ARGUMENT_BYTES     320u
-#define DEVICE_BUFFER_EXTRA_BYTES 448u /* headroom, an mbuf, the pool's own */
-#define DEVICE_PAGE_BYTES         4096u
-#define DEVICE_MEMORY_SPARE_MIB   24u /* the EAL's and the drivers' */
-#define DEVICE_RING               1024u
-/* RX: what the device's ring holds and what the worker has not given back (16 bursts). */
-#define DEVICE_RX_BUFFERS 2047u
-/* af_xdp: fill ring 4096, sends copied into the same memory 2048, held by the worker. */
-#define DEVICE_RX_BUFFERS_AF_XDP 8191u
-#define DEVICE_POOL_CACHE        64u
+#define DEVICE_ARGUMENT_BYTES 640u
+#define DEVICE_POOL_CACHE     64u
 /* Frames of copying drivers are placed so that the UDP payload (at 42) is 8-byte aligned. */
-#define DEVICE_FRAME_SHIFT 6u
-#define DEVICE_SHIFT_ROOM  8u
-/* A frame and af_packet's header fit one slot of its ring, 16 slots are whole pages, and a buffer
- * takes what the driver thinks a slot can hold; af_xdp's least is 2 KiB. */
-#define DEVICE_SLOT_SMALL     2048u /* up to an MTU of DEVICE_MTU_SMALL */
-#define DEVICE_SLOT_LARGE     9216u
-#define DEVICE_MTU_SMALL      1500u
+#define DEVICE_FRAME_SHIFT    6u
+#define DEVICE_SHIFT_ROOM     8u
 #define DEVICE_SLOTS_IN_BLOCK 16u
 
 const char *const port_device_drivers[] = {
@@ -104,6 +91,10 @@ const char *port_device_fault(const struct leat_port_config *config)
         return "memif_dir or interface is missing";
     if (config->kind != LEAT_PORT_MEMIF && strpbrk(config->interface, ",[]\"") != NULL)
         return "the interface's name holds one of ,[]\"";
+    if (config->backup != NULL &&
+        ((config->kind != LEAT_PORT_AF_PACKET && config->kind != LEAT_PORT_PCI) ||
+         strpbrk(config->backup, ",[]\"") != NULL))
+        return "only af_packet and pci take a backup, and its name holds none of ,[]\"";
     return device_peers_fault(config);
 }
 
@@ -127,11 +118,6 @@ static void device_shift_pool(struct rte_mempool *pool)
     rte_mempool_obj_iter(pool, device_shift_buffer, NULL);
 }
 
-static unsigned device_slot_bytes(unsigned mtu_bytes)
-{
-    return mtu_bytes <= DEVICE_MTU_SMALL ? DEVICE_SLOT_SMALL : DEVICE_SLOT_LARGE;
-}
-
 /* Buffers of a card lie within pages; those of virtual ports lie one after another, across pages
  * too. That saves 40 % of the memory, and af_xdp needs it: the driver registers count times size
  * bytes with the kernel, and what lies beyond is refused there and lost to the ring for good. */
@@ -142,7 +128,7 @@ static struct rte_mempool *device_pool_make(const char *name, unsigned count, un
     unsigned cache = count >= 4 * DEVICE_POOL_CACHE ? DEVICE_POOL_CACHE : 0;
     struct rte_mempool *pool = rte_mempool_create_empty(
         name, count, (unsigned)sizeof(struct rte_mbuf) + room_bytes, cache, sizeof(private),
-        SOCKET_ID_ANY, packed ? RTE_MEMPOOL_F_NO_IOVA_CONTIG : 0);
+        port_eal_numa_node(), packed ? RTE_MEMPOOL_F_NO_IOVA_CONTIG : 0);
     if (pool == NULL)
         return NULL;
     if (rte_mempool_set_ops_byname(pool, rte_mbuf_best_mempool_ops(), NULL) != 0) {
@@ -162,16 +148,9 @@ struct rte_mempool *port_device_pool(const struct port_host *host, const char *n
                                      unsigned count)
 {
     char full[RTE_MEMPOOL_NAMESIZE];
-    unsigned room = RTE_PKTMBUF_HEADROOM + device_slot_bytes(host->mtu_bytes);
+    unsigned room = RTE_PKTMBUF_HEADROOM + buffers_slot_bytes(host->mtu_bytes);
     snprintf(full, sizeof(full), "leat-%s-%u-%u", name, host->slot, queue);
     return device_pool_make(full, count, room, host->kind != LEAT_PORT_PCI);
-}
-
-/* Also what waits in other workers' rings. */
-static unsigned device_rx_buffers(enum leat_port_kind kind, unsigned worker_count)
-{
-    unsigned own = kind == LEAT_PORT_AF_XDP ? DEVICE_RX_BUFFERS_AF_XDP : DEVICE_RX_BUFFERS;
-    return own + (worker_count - 1) * LEAT_PORT_HANDOVER_MAX;
 }
 
 /* One per worker, but af_xdp makes a queue's memory of its pool. */
@@ -186,53 +165,36 @@ static struct rte_mempool *device_rx_pool(struct port_host *host, unsigned queue
     if (*pool != NULL)
         return *pool;
     *pool = port_device_pool(host, "rx", device_pool_of(host, queue),
-                             device_rx_buffers(host->kind, host->worker_count));
+                             buffers_rx_count(host->kind, host->worker_count, host->has_backup));
     if (*pool != NULL && (host->kind == LEAT_PORT_MEMIF || host->kind == LEAT_PORT_AF_PACKET))
         device_shift_pool(*pool); /* af_xdp computes addresses from the object's */
     return *pool;
 }
 
-unsigned leat_port_memory_mib(const struct leat_port_config *config)
-{
-    unsigned workers = config->worker_count > 0 ? config->worker_count : 1, pools = workers;
-    unsigned rx_queues;
-    uint64_t buffer_bytes = device_slot_bytes(config->mtu_bytes) + DEVICE_BUFFER_EXTRA_BYTES;
-    if (config->kind == LEAT_PORT_PCI) /* without huge pages none shares a page with another */
-        buffer_bytes =
-            (buffer_bytes + DEVICE_PAGE_BYTES - 1) / DEVICE_PAGE_BYTES * DEVICE_PAGE_BYTES;
-    if (config->kind == LEAT_PORT_AF_XDP && config->interface != NULL)
-        port_watch_queues(config->interface, &rx_queues, &pools);
-    if (pools < workers)
-        pools = workers;
-    uint64_t buffers = (uint64_t)pools * device_rx_buffers(config->kind, workers) +
-                       (uint64_t)workers * PORT_TX_BUFFERS;
-    return (unsigned)(buffers * buffer_bytes >> 20) + DEVICE_MEMORY_SPARE_MIB;
-}
-
 /* --- devices */
 
-static int device_xdp_queues(const struct leat_port_config *config, struct port_device *device,
-                             char *error, unsigned error_bytes)
+static int device_xdp_queues(struct port_device *device, char *error, unsigned error_bytes)
 {
     unsigned rx, combined;
-    port_watch_queues(config->interface, &rx, &combined);
+    interface_queues(device->interface, &rx, &combined);
     if (rx > combined)
-        return port_error(error, error_bytes, config->interface, NULL,
+        return port_error(error, error_bytes, device->interface, NULL,
                           "it spreads packets over receive queues that the driver cannot take: "
                           "ethtool -L makes them one",
                           LEAT_EINVAL);
     if (combined > PORT_QUEUES_MAX)
-        return port_error(error, error_bytes, config->interface, NULL,
+        return port_error(error, error_bytes, device->interface, NULL,
                           "it has more than 16 queues: ethtool -L makes them fewer", LEAT_EINVAL);
     device->rx_queue_count = device->tx_queue_count = (uint16_t)combined;
     return 0;
 }
 
+/* Leat's own arguments for the driver. `program_fd` is af_xdp's object file. */
 static int device_arguments(const struct port_host *host, const struct leat_port_config *config,
-                            struct port_device *device, char *arguments, char *error,
-                            unsigned error_bytes)
+                            struct port_device *device, int program_fd, char *arguments,
+                            char *error, unsigned error_bytes)
 {
-    unsigned slot_bytes = device_slot_bytes(config->mtu_bytes);
+    unsigned slot_bytes = buffers_slot_bytes(config->mtu_bytes);
     int used, rc;
     device->rx_queue_count = device->tx_queue_count = host->worker_count;
     switch (config->kind) {
@@ -241,15 +203,18 @@ static int device_arguments(const struct port_host *host, const struct leat_port
                                     error_bytes);
     case LEAT_PORT_AF_PACKET:
         used = snprintf(arguments, DEVICE_ARGUMENT_BYTES,
-                        "iface=%s,qpairs=%u,blocksz=%u,framesz=%u,framecnt=1024", config->interface,
+                        "iface=%s,qpairs=%u,blocksz=%u,framesz=%u,framecnt=1024", device->interface,
                         device->rx_queue_count, slot_bytes * DEVICE_SLOTS_IN_BLOCK, slot_bytes);
         break;
     case LEAT_PORT_AF_XDP:
-        rc = device_xdp_queues(config, device, error, error_bytes);
+        rc = device_xdp_queues(device, error, error_bytes);
         if (rc != 0)
             return rc;
-        used = snprintf(arguments, DEVICE_ARGUMENT_BYTES, "iface=%s,start_queue=0,queue_count=%u",
-                        config->interface, device->rx_queue_count);
+        /* In zero-copy mode the kernel discards buffers that span two pages, as these do. */
+        used =
+            snprintf(arguments, DEVICE_ARGUMENT_BYTES,
+                     "iface=%s,start_queue=0,queue_count=%u,force_copy=1,xdp_prog=/proc/self/fd/%d",
+                     device->interface, device->rx_queue_count, program_fd);
         break;
     default:
         used = snprintf(arguments, DEVICE_ARGUMENT_BYTES, "%s", "");
@@ -261,17 +226,53 @@ static int device_arguments(const struct port_host *host, const struct leat_port
     return 0;
 }
 
+static bool device_has_argument(const char *arguments, const char *key, size_t key_bytes)
+{
+    for (const char *at = arguments; *at != 0; at += strcspn(at, ","), at += *at == ',') {
+        if (strncmp(at, key, key_bytes) == 0 && at[key_bytes] == '=')
+            return true;
+    }
+    return false;
+}
+
+/* Appends the configured arguments. They must not replace one of Leat's. */
+static int device_add_arguments(const char *added, char *arguments, char *error,
+                                unsigned error_bytes)
+{
+    size_t used = strlen(arguments);
+    for (const char *at = added; *at != 0; at += strcspn(at, ","), at += *at == ',') {
+        size_t key_bytes = strcspn(at, "=,");
+        if (!device_has_argument(arguments, at, key_bytes))
+            continue;
+        snprintf(error, error_bytes, "net.arguments: Leat sets '%.*s' itself: remove it",
+                 (int)key_bytes, at);
+        return LEAT_EINVAL;
+    }
+    if (used + 1 + strlen(added) >= DEVICE_ARGUMENT_BYTES)
+        return port_error(error, error_bytes, "net.arguments", NULL, "too long", LEAT_EINVAL);
+    snprintf(arguments + used, DEVICE_ARGUMENT_BYTES - used, "%s%s", used > 0 ? "," : "", added);
+    return 0;
+}
+
 /* The drivers' own errors name neither a missing interface nor a missing privilege. */
-static int device_check_interface(const struct leat_port_config *config, char *error,
+static int device_check_interface(const struct leat_port_config *config,
+                                  const struct port_device *device, char *error,
                                   unsigned error_bytes)
 {
     bool xdp = config->kind == LEAT_PORT_AF_XDP;
     if (config->kind != LEAT_PORT_AF_PACKET && !xdp)
         return 0;
-    if (if_nametoindex(config->interface) == 0 && errno == ENODEV) {
+    if (if_nametoindex(device->interface) == 0 && errno == ENODEV) {
         snprintf(error, error_bytes,
-                 "net.interface: there is no interface '%.40s': name one that `ip link` lists",
-                 config->interface);
+                 "net.%s: there is no interface '%.40s': name one that `ip link` lists",
+                 device->peer == 0 ? "interface" : "backup", device->interface);
+        return LEAT_EINVAL;
+    }
+    if (xdp && interface_has_address(device->interface, config->ipv4)) {
+        snprintf(error, error_bytes,
+                 "net.interface: the host uses this node's ip on %.15s, and af_xdp would take all "
+                 "traffic to it: give the node an address of its own, or use net.kind udp",
+                 device->interface);
         return LEAT_EINVAL;
     }
     int fd = socket(xdp ? AF_XDP : AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
@@ -290,18 +291,18 @@ static int device_check_interface(const struct leat_port_config *config, char *e
 }
 
 /* A kernel interface must carry what is sent: it would be dropped, later and silently. */
-static int device_check_mtu(const struct leat_port_config *config, char *error,
-                            unsigned error_bytes)
+static int device_check_mtu(const struct leat_port_config *config, const struct port_device *device,
+                            char *error, unsigned error_bytes)
 {
     char why[PORT_ERROR_BYTES];
     if (config->kind != LEAT_PORT_AF_PACKET && config->kind != LEAT_PORT_AF_XDP)
         return 0;
-    unsigned mtu = port_watch_mtu(config->interface);
+    unsigned mtu = interface_mtu(device->interface);
     if (mtu == 0 || mtu >= config->mtu_bytes) /* 0: the driver says what is wrong */
         return 0;
     snprintf(why, sizeof(why), "its MTU is %u, configured are %u: ip link set %.15s mtu %u", mtu,
-             config->mtu_bytes, config->interface, config->mtu_bytes);
-    return port_error(error, error_bytes, config->interface, NULL, why, LEAT_EINVAL);
+             config->mtu_bytes, device->interface, config->mtu_bytes);
+    return port_error(error, error_bytes, device->interface, NULL, why, LEAT_EINVAL);
 }
 
 static int device_attach(const struct port_host *host, struct port_device *device,
@@ -309,8 +310,8 @@ static int device_attach(const struct port_host *host, struct port_device *devic
 {
     int rc;
     if (host->kind == LEAT_PORT_PCI) {
-        snprintf(device->name, sizeof(device->name), "%.63s", host->where);
-        rc = rte_eal_hotplug_add("pci", device->name, "");
+        memcpy(device->name, device->interface, sizeof(device->name));
+        rc = rte_eal_hotplug_add("pci", device->name, arguments);
     } else {
         snprintf(device->name, sizeof(device->name), "%s_%u_%u", port_device_drivers[host->kind],
                  host->slot, device->peer);
@@ -346,42 +347,47 @@ static void device_offloads(struct port_device *device, const struct rte_eth_dev
 
 static int device_queues(struct port_host *host, struct port_device *device)
 {
-    uint16_t rx_ring = DEVICE_RING, tx_ring = DEVICE_RING;
+    uint16_t rx_ring = BUFFERS_RING, tx_ring = BUFFERS_RING;
     if (rte_eth_dev_adjust_nb_rx_tx_desc(device->ethdev, &rx_ring, &tx_ring) != 0)
         return LEAT_ESYSTEM;
     for (uint16_t queue = 0; queue < device->rx_queue_count; queue++) {
         struct rte_mempool *pool = device_rx_pool(host, queue);
         if (pool == NULL)
             return LEAT_ENOMEM;
-        if (rte_eth_rx_queue_setup(device->ethdev, queue, rx_ring, SOCKET_ID_ANY, NULL, pool) != 0)
+        if (rte_eth_rx_queue_setup(device->ethdev, queue, rx_ring, (unsigned)port_eal_numa_node(),
+                                   NULL, pool) != 0)
             return LEAT_ESYSTEM;
     }
     for (uint16_t queue = 0; queue < device->tx_queue_count; queue++) {
-        if (rte_eth_tx_queue_setup(device->ethdev, queue, tx_ring, SOCKET_ID_ANY, NULL) != 0)
+        if (rte_eth_tx_queue_setup(device->ethdev, queue, tx_ring, (unsigned)port_eal_numa_node(),
+                                   NULL) != 0)
             return LEAT_ESYSTEM;
     }
     return 0;
 }
 
-static int device_configure(struct port_host *host, const struct leat_port_config *config,
-                            struct port_device *device)
+static int device_configure(struct port_host *host, struct port_device *device)
 {
     struct rte_eth_dev_info info;
     struct rte_eth_conf conf = {0};
     if (rte_eth_dev_info_get(device->ethdev, &info) != 0)
         return LEAT_ESYSTEM;
     if (host->kind == LEAT_PORT_PCI) {
-        conf.rxmode.mtu = config->mtu_bytes;
+        conf.rxmode.mtu = host->mtu_bytes;
         device_offloads(device, &info, &conf);
+        /* A virtual function receives only the VLANs that it asks for. */
+        device->filters_vlans =
+            host->vlan != 0 && (info.rx_offload_capa & RTE_ETH_RX_OFFLOAD_VLAN_FILTER) != 0;
+        if (device->filters_vlans)
+            conf.rxmode.offloads |= RTE_ETH_RX_OFFLOAD_VLAN_FILTER;
         port_steer_configure(device, &info, host->worker_count, &conf);
     }
-    if (device_wants_references(config) &&
-        (info.tx_offload_capa & RTE_ETH_TX_OFFLOAD_MULTI_SEGS) != 0) {
-        device->references = true;
+    if (device->references && (info.tx_offload_capa & RTE_ETH_TX_OFFLOAD_MULTI_SEGS) == 0)
+        device->references = false;
+    if (device->references)
         conf.txmode.offloads |= RTE_ETH_TX_OFFLOAD_MULTI_SEGS;
-    }
     if ((host->kind == LEAT_PORT_AF_XDP || host->kind == LEAT_PORT_PCI) &&
-        info.max_mtu < config->mtu_bytes)
+        info.max_mtu < host->mtu_bytes)
         return LEAT_EINVAL;
     if (rte_eth_dev_configure(device->ethdev, device->rx_queue_count, device->tx_queue_count,
                               &conf) != 0)
@@ -389,46 +395,95 @@ static int device_configure(struct port_host *host, const struct leat_port_confi
     return device_queues(host, device);
 }
 
-static int device_start(struct port_host *host, const struct leat_port_config *config,
-                        struct port_device *device)
+static int device_start(struct port_host *host, struct port_device *device,
+                        const char **ret_steering)
 {
-    if (rte_eth_dev_start(device->ethdev) != 0)
+    struct rte_ether_addr address;
+    uint64_t mac = 0;
+    if (rte_eth_dev_start(device->ethdev) != 0 ||
+        rte_eth_macaddr_get(device->ethdev, &address) != 0)
+        return LEAT_ESYSTEM;
+    if (device->filters_vlans && rte_eth_dev_vlan_filter(device->ethdev, host->vlan, 1) != 0)
         return LEAT_ESYSTEM;
     if (host->kind == LEAT_PORT_PCI)
-        host->steering = port_steer_start(device, config, host->worker_count);
+        *ret_steering = port_steer_start(device, host->udp_port_base, host->worker_count);
+    memcpy(&mac, address.addr_bytes, sizeof(address.addr_bytes));
+    atomic_store(&device->mac, mac);
     atomic_store(&device->running, true); /* whether it is up is port_watch.c's to say */
     return 0;
 }
 
-static int device_device(struct port_host *host, const struct leat_port_config *config,
-                         unsigned peer, char *error, unsigned error_bytes)
+int port_device_restart(struct port_device *device)
 {
-    char arguments[DEVICE_ARGUMENT_BYTES];
+    const char *steering;
+    struct rte_flow_error flow_error;
+    uint16_t tx_queue_count = device->tx_queue_count;
+    rte_flow_flush(device->ethdev, &flow_error);
+    int rc = rte_eth_dev_reset(device->ethdev);
+    if (rc == -ENOTSUP) /* such a driver resets the card when it stops and starts it */
+        rc = rte_eth_dev_stop(device->ethdev);
+    rc = rc == 0 ? device_configure(device->host, device) : LEAT_ESYSTEM;
+    if (device->tx_queue_count < tx_queue_count) { /* the workers keep their send queues */
+        device->tx_queue_count = tx_queue_count;
+        rc = LEAT_ESYSTEM;
+    }
+    return rc == 0 ? device_start(device->host, device, &steering) : rc;
+}
+
+static int device_set_up(struct port_host *host, struct port_device *device, const char *arguments,
+                         char *error, unsigned error_bytes)
+{
     struct port_log_capture capture;
-    struct port_device *device = &host->devices[host->device_count];
-    *device = (struct port_device){.peer = peer};
-    atomic_store(&device->datagram_bytes_max,
-                 config->mtu_bytes - LEAT_NET_IPV4_BYTES - LEAT_NET_UDP_BYTES);
-    int rc = device_arguments(host, config, device, arguments, error, error_bytes);
-    if (rc != 0)
-        return rc;
     port_log_capture_begin(&capture);
-    rc = device_attach(host, device, arguments);
-    if (rc == 0) {
+    int rc = device_attach(host, device, arguments);
+    bool attached = rc == 0;
+    if (attached) {
         host->device_count++;
-        rc = device_configure(host, config, device);
+        rc = device_configure(host, device);
     }
     if (rc == 0 && host->kind != LEAT_PORT_MEMIF)
-        rc = device_start(host, config, device);
+        rc = device_start(host, device, &host->steering);
     port_log_capture_end();
-    if (rc != 0)
-        return port_error(error, error_bytes, "opening the port", &capture,
-                          rc == LEAT_EINVAL ? "the device does not take this MTU"
-                          : rc == LEAT_ENOMEM
-                              ? "no memory for packet buffers: raise the dataplane's"
-                              : "the device cannot be set up",
-                          rc);
-    return 0;
+    if (rc == 0)
+        return 0;
+    port_error(error, error_bytes, "opening the port", &capture,
+               rc == LEAT_EINVAL   ? "the device does not take this MTU"
+               : rc == LEAT_ENOMEM ? "no memory for packet buffers: raise the dataplane's"
+                                   : "the device cannot be set up",
+               rc);
+    if (!attached && host->kind == LEAT_PORT_PCI)
+        port_eal_explain(device->interface, error, error_bytes);
+    return rc;
+}
+
+/* `index`: memif's peer; else 1 for the backup. */
+static int device_device(struct port_host *host, const struct leat_port_config *config,
+                         unsigned index, char *error, unsigned error_bytes)
+{
+    char arguments[DEVICE_ARGUMENT_BYTES];
+    struct port_device *device = &host->devices[host->device_count];
+    int program_fd = -1;
+    *device = (struct port_device){
+        .host = host, .peer = index, .references = device_wants_references(config)};
+    if (host->kind != LEAT_PORT_MEMIF)
+        snprintf(device->interface, sizeof(device->interface), "%s",
+                 index == 0 ? config->interface : config->backup);
+    atomic_store(&device->datagram_bytes_max,
+                 config->mtu_bytes - LEAT_NET_IPV4_BYTES - LEAT_NET_UDP_BYTES);
+    int rc = device_check_interface(config, device, error, error_bytes);
+    if (rc == 0)
+        rc = device_check_mtu(config, device, error, error_bytes);
+    if (rc == 0 && host->kind == LEAT_PORT_AF_XDP)
+        rc = port_xdp_open(host, config->ipv4, &program_fd, error, error_bytes);
+    if (rc == 0)
+        rc = device_arguments(host, config, device, program_fd, arguments, error, error_bytes);
+    if (rc == 0 && config->arguments != NULL)
+        rc = device_add_arguments(config->arguments, arguments, error, error_bytes);
+    if (rc == 0)
+        rc = device_set_up(host, device, arguments, error, error_bytes);
+    if (program_fd >= 0)
+        close(program_fd);
+    return rc;
 }
 
 int port_device_open_all(struct port_host *host, const struct leat_port_config *config, char *error,
@@ -438,10 +493,8 @@ int port_device_open_all(struct port_host *host, const struct leat_port_config *
                                            [LEAT_PORT_AF_PACKET] = "fanout, the rest handed over",
                                            [LEAT_PORT_AF_XDP] = "by interface queue, handed over",
                                            [LEAT_PORT_PCI] = ""};
-    unsigned count = host->kind == LEAT_PORT_MEMIF ? config->peer_count : 1;
-    int rc = device_check_interface(config, error, error_bytes);
-    if (rc == 0)
-        rc = device_check_mtu(config, error, error_bytes);
+    unsigned count = host->kind == LEAT_PORT_MEMIF ? config->peer_count : 1u + host->has_backup;
+    int rc = 0;
     host->steering = steering[host->kind];
     for (unsigned i = 0; i < count && rc == 0; i++)
         rc = device_device(host, config, i, error, error_bytes);
@@ -461,6 +514,8 @@ void port_device_close_all(struct port_host *host)
             rte_vdev_uninit(device->name);
     }
     port_log_capture_end();
+    if (host->xdp_claim >= 0)
+        close(host->xdp_claim);
     for (unsigned i = 0; i < PORT_QUEUES_MAX; i++)
         rte_mempool_free(host->rx_pools[i]);
 }

@@ -4,6 +4,7 @@
  * project that see an rte type (rule X1).
  *
  *   port_eal.c     starts and ends the EAL, quietly and without a file left behind
+ *   port_plugins.c which drivers a shared EAL loads
  *   port_open.c    opens and closes a worker's port, and the host of all workers' ports
  *   port_device.c  makes the host's devices, their queues and buffer pools
  *   port_steer.c   a PCI device's queues: flow rules, RSS, or one queue
@@ -14,11 +15,14 @@
  *   port_memif.c   memif's links: exclusion of control path and bursts, reconnection (rule X2)
  *   port_bell.c    doorbells between sleeping nodes of memif links
  *   port_sockets.c the kernel sockets of af_packet and af_xdp, for a sleeping worker
+ *   port_reset.c   starts a card again after it was reset
+ *   port_xdp.c     the XDP program that leaves the host's traffic to the kernel
  *   port_watch.c   what is looked at now and then, off the workers: links, MTUs, the device's drops
  */
 #ifndef LEAT_DATAPLANE_PORT_DPDK_H
 #define LEAT_DATAPLANE_PORT_DPDK_H
 
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -28,20 +32,21 @@
 #include <rte_flow.h>
 #include <rte_mbuf.h>
 
+#include "buffers.h"
 #include "dataplane/doorbell.h"
 #include "dataplane/port.h"
+#include "interface.h"
 #include "net.h"
 #include "udp.h"
 
-#define PORT_COUNT_MAX      64u /* ports of one process: its workers */
-#define PORT_NAME_BYTES     64u
-#define PORT_PATH_BYTES     108u /* sockaddr_un's */
-#define PORT_DESCRIBE_BYTES 256u
-#define PORT_QUEUES_MAX     LEAT_WORKERS_MAX /* of one device, in each direction */
-/* TX: a queue of 64 per device (448), a NIC's ring of 1024, and what another worker is to send. */
-#define PORT_TX_BUFFERS           (1535u + LEAT_PORT_HANDOVER_MAX)
+#define PORT_COUNT_MAX            64u /* ports of one process: its workers */
+#define PORT_NAME_BYTES           64u
+#define PORT_PATH_BYTES           108u /* sockaddr_un's */
+#define PORT_DESCRIBE_BYTES       256u
+#define PORT_QUEUES_MAX           LEAT_WORKERS_MAX /* of one device, in each direction */
 #define PORT_LOOK_NS              100000000u /* between looks at what is not looked at per pass */
 #define PORT_ERROR_BYTES          160u
+#define PORT_CAPTURE_BYTES        320u
 #define PORT_CHUNK_SHIFT          20u /* references are counted per 1 MiB of arena */
 #define PORT_CHUNKS_MAX           64u
 #define PORT_CHUNK_REFERENCES_MAX 60000u /* rte_mbuf_ext_shared_info counts in 16 bits */
@@ -56,15 +61,32 @@ struct port_chunk {
     bool used;
 };
 
+/* A card's recovery: see port_reset.c. */
+struct port_reset {
+    atomic_bool wanted;                 /* by the driver's event, or by port_watch.c */
+    atomic_uint round;                  /* raised once `running` and `up` are false */
+    atomic_uint seen[LEAT_WORKERS_MAX]; /* each worker's copy of `round`, made outside any burst */
+    atomic_bool done;                   /* by the thread */
+    atomic_uint count;                  /* of completed recoveries */
+    enum { PORT_RESET_IDLE, PORT_RESET_WAITING, PORT_RESET_WORKING } state;
+    unsigned failed_looks; /* in a row, at the card's statistics */
+    pthread_t thread;
+    atomic_bool cancelled;
+};
+
 /* A device, shared by the workers. Written by open and by the control thread only. */
 struct port_device {
+    struct port_host *host;
     char name[PORT_NAME_BYTES];
+    char interface[PORT_NAME_BYTES]; /* its name or PCI address; memif: empty */
+    _Atomic uint64_t mac;            /* its six bytes; a reset may change them */
     uint16_t ethdev;
     uint16_t rx_queue_count; /* queue q is polled by worker q % workers */
     uint16_t tx_queue_count; /* worker w sends on queue w, or through worker w % queues */
     unsigned peer;           /* memif: whom the link leads to */
     bool references;         /* sends payloads from where they lie */
     bool sums_ip, sums_udp;  /* computes checksums of what is sent */
+    bool filters_vlans;
     /* memif: written by the control thread, see port_memif.c */
     bool client;
     char path[PORT_PATH_BYTES]; /* of the link's socket */
@@ -74,6 +96,7 @@ struct port_device {
     /* written by port_watch.c */
     atomic_uint datagram_bytes_max; /* behind UDP, by the interface's MTU and the configured */
     _Atomic uint64_t rx_no_buffer, rx_missed;
+    struct port_reset reset;
 };
 
 /* One worker's end of a device. */
@@ -137,6 +160,11 @@ struct port_host {
     uint32_t node_id;
     uint16_t worker_count;
     uint16_t mtu_bytes;
+    uint16_t udp_port_base;
+    uint16_t vlan;
+    int xdp_claim;               /* a socket that claims the interface; -1: none */
+    bool has_backup;             /* devices[1] is the backup of devices[0] */
+    atomic_uint active;          /* which of the two sends; stored before their `up` */
     char where[PORT_PATH_BYTES]; /* interface or directory */
     unsigned slot;               /* worker 0's, for names */
     unsigned device_count;
@@ -164,6 +192,7 @@ struct leat_port {
     uint16_t worker, worker_count;
     uint16_t via;          /* the worker whose queue is sent on: mostly this one */
     unsigned device_count; /* the host's */
+    unsigned active;       /* the lane that sends; not used by memif */
     unsigned first_device; /* whose turn it is to be asked first */
     uint64_t look_ns;      /* when to look at what is not looked at per pass */
     struct port_lane lanes[LEAT_PORT_MEMIF_PEERS_MAX];
@@ -181,7 +210,7 @@ struct leat_port {
 
 static inline struct port_lane *port_lane_of(struct leat_port *port, unsigned peer)
 {
-    return &port->lanes[port->config.kind == LEAT_PORT_MEMIF ? peer : 0];
+    return &port->lanes[port->config.kind == LEAT_PORT_MEMIF ? peer : port->active];
 }
 
 static inline bool port_is_memif(const struct leat_port *port)
@@ -203,19 +232,48 @@ static inline struct source port_source(const struct rte_mbuf *mbuf)
 
 /* --- port_eal.c */
 
-/* Errors that DPDK logs on this thread between the two calls; `first` is the first line. Nested
+/* Errors that DPDK logs on this thread between the two calls, joined into one line. Nested
  * captures are not allowed. */
 struct port_log_capture {
-    char first[PORT_ERROR_BYTES];
+    char lines[PORT_CAPTURE_BYTES];
 };
 void port_log_capture_begin(struct port_log_capture *capture);
 void port_log_capture_end(void);
 
-/* Writes "what: the captured line or `why`". Returns `result`. */
+/* Writes "what: the captured lines or `why`". Returns `result`. */
 int port_error(char *error, unsigned error_bytes, const char *what,
                const struct port_log_capture *capture, const char *why, int result);
 
 bool port_eal_is_running(void);
+
+/* The NUMA node of packet memory, or SOCKET_ID_ANY. */
+int port_eal_numa_node(void);
+
+/* Adds the likely cause and its remedy to the error of a card that could not be opened. */
+void port_eal_explain(const char *address, char *error, unsigned error_bytes);
+
+/* --- port_plugins.c */
+
+void port_plugins_hide(bool hidden);
+
+/* How this build gets a driver that it lacks. */
+const char *port_plugins_remedy(void);
+
+/* --- port_reset.c */
+
+/* Before the host is watched, and after. */
+void port_reset_open(struct port_device *device);
+void port_reset_close(struct port_device *device);
+
+/* On the control thread, at each look. True: the card is out of service and must not be touched. */
+bool port_reset_step(struct port_device *device);
+
+/* --- port_xdp.c */
+
+/* Claims the host's interface, and builds the program for the node's address. The caller closes
+ * the descriptor of its object file. */
+int port_xdp_open(struct port_host *host, uint32_t ipv4, int *ret_program_fd, char *error,
+                  unsigned error_bytes);
 
 /* --- port_device.c */
 
@@ -228,6 +286,9 @@ const char *port_device_fault(const struct leat_port_config *config);
 int port_device_open_all(struct port_host *host, const struct leat_port_config *config, char *error,
                          unsigned error_bytes);
 void port_device_close_all(struct port_host *host);
+
+/* Resets a card that no worker uses, and starts it again. Returns 0 or a negative error. */
+int port_device_restart(struct port_device *device);
 
 struct rte_mempool *port_device_pool(const struct port_host *host, const char *name, unsigned queue,
                                      unsigned count);
@@ -242,8 +303,8 @@ void port_steer_configure(struct port_device *device, const struct rte_eth_dev_i
 
 /* Once it is started: flow rules by UDP port where it has them. Says in a few words what it does.
  */
-const char *port_steer_start(const struct port_device *device,
-                             const struct leat_port_config *config, uint16_t worker_count);
+const char *port_steer_start(const struct port_device *device, uint16_t udp_port_base,
+                             uint16_t worker_count);
 
 /* --- port_sockets.c */
 
@@ -259,10 +320,6 @@ void port_sockets_clear_errors(const struct port_sockets *sockets);
 /* Begins and ends looking after the host's devices. Calling thread: open's and close's. */
 void port_watch_add(struct port_host *host);
 void port_watch_remove(struct port_host *host);
-
-/* The interface's MTU in bytes, or 0; and how many receive queues it spreads packets over. */
-unsigned port_watch_mtu(const char *interface);
-void port_watch_queues(const char *interface, unsigned *ret_rx, unsigned *ret_combined);
 
 /* --- port_handover.c */
 

@@ -14,21 +14,24 @@
  */
 #include "port_dpdk.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <rte_eal.h>
 #include <rte_errno.h>
 #include <rte_log.h>
 #include <rte_mempool.h>
+#include <rte_version.h>
 
 #include "base/assert.h"
+#include "card.h"
 #include "leat/error.h"
 
 #define EAL_MEMORY_MIB_DEFAULT 64u
@@ -37,10 +40,13 @@
 #define EAL_RUNTIME_VARIABLE   "RUNTIME_DIRECTORY"
 #define EAL_RUNTIME_NOWHERE    "/dev/null"    /* not a directory: nothing can be made in it */
 #define EAL_PCI_NOTHING        "ffff:ff:1f.7" /* an address that no device has */
-#define EAL_HUGE_PAGES_PATH    "/sys/kernel/mm/hugepages"
+/* From DPDK 23.11 on, each small page is a VFIO mapping, and the kernel allows 65535. */
+#define EAL_SMALL_PAGES_MIB_MAX (RTE_VERSION >= RTE_VERSION_NUM(23, 11, 0, 0) ? 255u : UINT_MAX)
 
 static bool eal_running;
 static bool eal_huge_pages;
+static unsigned eal_memory_mib;
+static int eal_numa_node = SOCKET_ID_ANY;
 static FILE *eal_log;
 static _Thread_local struct port_log_capture *eal_capture;
 
@@ -53,11 +59,16 @@ static ssize_t eal_log_write(void *cookie, const char *text, size_t bytes)
     if (capture == NULL) {
         ssize_t written = write(STDERR_FILENO, text, bytes);
         (void)written; /* nobody to tell */
-    } else if (capture->first[0] == '\0') {
-        size_t take = bytes < sizeof(capture->first) ? bytes : sizeof(capture->first) - 1;
-        memcpy(capture->first, text, take);
-        capture->first[take] = '\0';
-        capture->first[strcspn(capture->first, "\n")] = '\0';
+        return (ssize_t)bytes;
+    }
+    for (size_t at = 0; at < bytes;) {
+        const char *end = memchr(text + at, '\n', bytes - at);
+        size_t length = end != NULL ? (size_t)(end - text) - at : bytes - at;
+        size_t used = strlen(capture->lines);
+        if (memmem(capture->lines, used, text + at, length) == NULL) /* not empty, not repeated */
+            snprintf(capture->lines + used, sizeof(capture->lines) - used, "%s%.*s",
+                     used > 0 ? "; " : "", (int)length, text + at);
+        at += length + 1;
     }
     return (ssize_t)bytes;
 }
@@ -65,7 +76,7 @@ static ssize_t eal_log_write(void *cookie, const char *text, size_t bytes)
 void port_log_capture_begin(struct port_log_capture *capture)
 {
     LEAT_ASSERT(eal_capture == NULL);
-    capture->first[0] = '\0';
+    capture->lines[0] = '\0';
     eal_capture = capture;
 }
 
@@ -78,7 +89,7 @@ void port_log_capture_end(void)
 int port_error(char *error, unsigned error_bytes, const char *what,
                const struct port_log_capture *capture, const char *why, int result)
 {
-    const char *text = capture != NULL && capture->first[0] != '\0' ? capture->first : why;
+    const char *text = capture != NULL && capture->lines[0] != '\0' ? capture->lines : why;
     snprintf(error, error_bytes, "%s: %s", what, text);
     return result;
 }
@@ -93,29 +104,57 @@ bool leat_dataplane_has_huge_pages(void)
     return eal_huge_pages;
 }
 
+int port_eal_numa_node(void)
+{
+    return eal_numa_node;
+}
+
+void port_eal_explain(const char *address, char *error, unsigned error_bytes)
+{
+    struct card card;
+    struct rlimit locked;
+    size_t used = strlen(error), left = error_bytes - used;
+    card_look(address, &card);
+    if (card.access == CARD_ABSENT)
+        snprintf(error + used, left, "; there is no card %s: name one that `lspci -D` lists",
+                 address);
+    else if (card.access == CARD_KERNEL && strncmp(card.driver, "mlx", 3) != 0)
+        snprintf(error + used, left,
+                 "; %s is bound to %s: run `driverctl set-override %s vfio-pci`", address,
+                 card.driver[0] ? card.driver : "no driver", address);
+    else if (geteuid() != 0 && getrlimit(RLIMIT_MEMLOCK, &locked) == 0 &&
+             locked.rlim_cur >> 20 < eal_memory_mib)
+        snprintf(error + used, left,
+                 "; the card needs %u MiB of locked memory: set LimitMEMLOCK=infinity",
+                 eal_memory_mib);
+    else
+        snprintf(error + used, left, "; if DPDK has no driver for %s, %s", address,
+                 port_plugins_remedy());
+}
+
 /* --- start */
 
-/* Free huge pages of any size, in MiB. */
-static uint64_t eal_huge_mib(void)
+/* Decides on the kind of pages and their NUMA node. Refuses what the card cannot work with. */
+static int eal_plan_memory(const struct leat_dataplane_config *config, const struct card *card,
+                           char *error, unsigned error_bytes)
 {
-    DIR *directory = opendir(EAL_HUGE_PAGES_PATH);
-    uint64_t mib = 0;
-    for (struct dirent *entry; directory != NULL && (entry = readdir(directory)) != NULL;) {
-        unsigned long kib, pages = 0;
-        char path[sizeof(EAL_HUGE_PAGES_PATH) + sizeof(entry->d_name) + 20];
-        if (sscanf(entry->d_name, "hugepages-%lukB", &kib) != 1)
-            continue;
-        snprintf(path, sizeof(path), EAL_HUGE_PAGES_PATH "/%s/free_hugepages", entry->d_name);
-        FILE *file = fopen(path, "r");
-        if (file == NULL)
-            continue;
-        if (fscanf(file, "%lu", &pages) == 1)
-            mib += (uint64_t)pages * kib / 1024u;
-        fclose(file);
-    }
-    if (directory != NULL)
-        closedir(directory);
-    return mib;
+    uint64_t free_mib = card_free_huge_mib(CARD_ANY_NODE);
+    eal_memory_mib = config->memory_mib ? config->memory_mib : EAL_MEMORY_MIB_DEFAULT;
+    eal_huge_pages = config->huge_pages && free_mib >= eal_memory_mib;
+    if (eal_huge_pages && card->numa_node >= 0 && card->numa_node < RTE_MAX_NUMA_NODES &&
+        card_free_huge_mib(card->numa_node) >= eal_memory_mib)
+        eal_numa_node = card->numa_node;
+    bool physical = card->access == CARD_PHYSICAL;
+    bool too_many = card->access == CARD_IOMMU && eal_memory_mib > EAL_SMALL_PAGES_MIB_MAX;
+    if (eal_huge_pages || (!physical && !too_many))
+        return 0;
+    snprintf(error, error_bytes,
+             "card %s needs %u MiB of huge pages, because %s; %lu MiB are free: %s%s", config->card,
+             eal_memory_mib, physical ? "it has no IOMMU" : "VFIO cannot map that many small pages",
+             (unsigned long)free_mib,
+             config->huge_pages ? "raise vm.nr_hugepages" : "set net.huge_pages to true",
+             physical ? ", or boot with intel_iommu=on" : "");
+    return LEAT_ENOMEM;
 }
 
 /* One lcore over all CPUs of `cpus`: "0@(0,1)". */
@@ -137,7 +176,7 @@ struct eal_arguments {
     int count;
     char *values[EAL_ARGUMENTS_MAX + 1];
     char lcores[EAL_LCORES_BYTES];
-    char memory[16];
+    char memory[16 + 2 * RTE_MAX_NUMA_NODES];
     char prefix[64];
 };
 
@@ -149,13 +188,14 @@ static void eal_add(struct eal_arguments *arguments, const char *value)
 }
 
 static void eal_make_arguments(struct eal_arguments *arguments, const cpu_set_t *cpus,
-                               const struct leat_dataplane_config *config)
+                               const struct leat_dataplane_config *config, const struct card *card)
 {
-    unsigned memory_mib = config->memory_mib ? config->memory_mib : EAL_MEMORY_MIB_DEFAULT;
+    size_t used = 0;
     *arguments = (struct eal_arguments){.count = 0};
-    eal_huge_pages = config->huge_pages && eal_huge_mib() >= memory_mib;
     eal_write_lcores(cpus, arguments->lcores, sizeof(arguments->lcores));
-    snprintf(arguments->memory, sizeof(arguments->memory), "%u", memory_mib);
+    for (int node = 0; node < eal_numa_node; node++) /* --socket-mem lists every node */
+        used += (size_t)snprintf(arguments->memory + used, sizeof(arguments->memory) - used, "0,");
+    snprintf(arguments->memory + used, sizeof(arguments->memory) - used, "%u", eal_memory_mib);
     if (config->file_prefix != NULL)
         snprintf(arguments->prefix, sizeof(arguments->prefix), "%s", config->file_prefix);
     else
@@ -164,10 +204,10 @@ static void eal_make_arguments(struct eal_arguments *arguments, const cpu_set_t 
     eal_add(arguments, "--no-shconf");
     eal_add(arguments, "--no-telemetry");
     eal_add(arguments, "--log-level=error");
-    eal_add(arguments, "--iova-mode=va");
+    eal_add(arguments, card->access == CARD_PHYSICAL ? "--iova-mode=pa" : "--iova-mode=va");
     /* --in-memory: huge pages are unlinked at once; it cannot be combined with --no-huge */
     eal_add(arguments, eal_huge_pages ? "--in-memory" : "--no-huge");
-    eal_add(arguments, "-m");
+    eal_add(arguments, eal_numa_node == SOCKET_ID_ANY ? "-m" : "--socket-mem");
     eal_add(arguments, arguments->memory);
     eal_add(arguments, "--lcores");
     eal_add(arguments, arguments->lcores);
@@ -210,6 +250,7 @@ int leat_dataplane_start(const struct leat_dataplane_config *config, char *error
     static bool tried;                     /* the EAL can be started once in a process's life */
     static struct eal_arguments arguments; /* the EAL keeps pointers into it */
     struct port_log_capture capture;
+    struct card card = {.access = CARD_ABSENT, .numa_node = CARD_ANY_NODE};
     cpu_set_t cpus;
     if (config->without_dpdk)
         return 0;
@@ -219,13 +260,24 @@ int leat_dataplane_start(const struct leat_dataplane_config *config, char *error
     tried = true;
     if (sched_getaffinity(0, sizeof(cpus), &cpus) != 0 || eal_open_log() != 0)
         return port_error(error, error_bytes, "starting DPDK", NULL, strerror(errno), LEAT_ESYSTEM);
-    eal_make_arguments(&arguments, &cpus, config);
+    if (config->card != NULL)
+        card_look(config->card, &card);
+    int rc = eal_plan_memory(config, &card, error, error_bytes);
+    if (rc != 0)
+        return rc;
+    eal_make_arguments(&arguments, &cpus, config, &card);
     port_log_capture_begin(&capture);
-    int rc = eal_init(&arguments);
+    port_plugins_hide(!config->pci);
+    rc = eal_init(&arguments);
+    port_plugins_hide(false);
     port_log_capture_end();
     if (rc != 0)
-        return port_error(error, error_bytes, "starting DPDK", &capture, rte_strerror(rc),
-                          rc == ENOMEM ? LEAT_ENOMEM : LEAT_ESYSTEM);
+        return port_error(
+            error, error_bytes,
+            card.access == CARD_PHYSICAL
+                ? "starting DPDK without an IOMMU, which needs CAP_SYS_ADMIN and CAP_SYS_RAWIO"
+                : "starting DPDK",
+            &capture, rte_strerror(rc), rc == ENOMEM ? LEAT_ENOMEM : LEAT_ESYSTEM);
     if (sched_setaffinity(0, sizeof(cpus), &cpus) != 0 || port_memif_start() != 0) {
         rte_eal_cleanup();
         return port_error(error, error_bytes, "starting DPDK", NULL,

@@ -83,7 +83,7 @@ bool port_handover_push(struct leat_port *port, unsigned to, const struct port_i
 
 void port_handover_learned(struct leat_port *port, unsigned peer)
 {
-    struct port_item item = {.ipv4 = port->net.peers[peer].ipv4, .kind = PORT_ITEM_ARP};
+    struct port_item item = {.ipv4 = port->net.peers[peer].next_hop, .kind = PORT_ITEM_ARP};
     memcpy(item.mac, port->net.peers[peer].mac, sizeof(item.mac));
     for (unsigned to = 0; to < port->worker_count; to++) {
         if (to != port->worker)

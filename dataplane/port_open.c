@@ -87,6 +87,10 @@ static int open_host(struct leat_port *port, const struct leat_port_config *conf
     host->node_id = config->node_id;
     host->worker_count = open_worker_count(config);
     host->mtu_bytes = config->mtu_bytes;
+    host->udp_port_base = config->udp_port_base;
+    host->vlan = config->vlan;
+    host->xdp_claim = -1;
+    host->has_backup = config->backup != NULL;
     host->slot = port->slot;
     port->host = host;
     int used = snprintf(host->where, sizeof(host->where), "%s", open_where(config));
@@ -101,7 +105,7 @@ static int open_host(struct leat_port *port, const struct leat_port_config *conf
     int rc = port_device_open_all(host, config, error, error_bytes);
     if (rc == 0 && config->sleeps && host->worker_count == 1)
         port_sockets_list(host->kind, &before, &host->sockets);
-    if (host->sockets.count != host->devices[0].rx_queue_count)
+    if (host->sockets.count != host->device_count * host->devices[0].rx_queue_count)
         host->sockets.count = 0;
     return rc;
 }
@@ -132,7 +136,7 @@ static int open_tx_pool(struct leat_port *port)
     struct rte_mempool **pool = &port->host->tx_pools[port->worker];
     unsigned count = port->config.tx_buffer_count;
     if (count == 0)
-        count = PORT_TX_BUFFERS;
+        count = buffers_tx_count(port->host->has_backup);
     if (*pool == NULL) /* else the worker's port was open before */
         *pool = port_device_pool(port->host, "tx", port->worker, count);
     port->tx_pool = *pool;
@@ -161,8 +165,8 @@ static void open_net(struct leat_port *port)
         for (unsigned i = 0; i < port->config.peer_count; i++)
             open_memif_mac(port->config.peers[i].node_id, port->config.peers[i].mac);
     } else {
-        int rc = rte_eth_macaddr_get(port->lanes[0].device->ethdev, &mac);
-        LEAT_ASSERT(rc == 0);
+        uint64_t bytes = atomic_load(&port->lanes[0].device->mac);
+        memcpy(mac.addr_bytes, &bytes, sizeof(mac.addr_bytes));
     }
     leat_net_init(&port->net, &port->config, mac.addr_bytes);
 }
@@ -178,6 +182,10 @@ static void open_describe(struct leat_port *port)
                         device == NULL || !device->sums_ip ? ""
                         : device->sums_udp                 ? ", IP and UDP checksums by the device"
                                                            : ", IP checksums by the device");
+    if (port_eal_numa_node() != SOCKET_ID_ANY && used > 0 &&
+        (unsigned)used < sizeof(port->describe))
+        used += snprintf(port->describe + used, sizeof(port->describe) - (unsigned)used,
+                         ", memory on NUMA node %d", port_eal_numa_node());
     if (port->worker_count > 1 && used > 0 && (unsigned)used < sizeof(port->describe))
         snprintf(port->describe + used, sizeof(port->describe) - (unsigned)used,
                  ", %u workers: received by %s%s", port->worker_count, port->host->steering,
@@ -225,6 +233,7 @@ static void open_finish(struct leat_port *port)
     struct port_host *host = port->host;
     host->ports[port->worker] = port;
     port->config.interface = port->config.memif_dir = NULL;
+    port->config.backup = port->config.arguments = NULL;
     if (port->worker != 0)
         return;
     host->next = open_hosts;

@@ -57,6 +57,17 @@ static bool receive_fits_link(const struct leat_port *port, const struct port_la
                                       datagram->source.ipv4 == port->config.peers[peer].ipv4);
 }
 
+/* Removes the tag, unless the driver has. False: the frame is not in the port's VLAN. */
+static bool receive_untag(const struct leat_port *port, struct rte_mbuf *mbuf)
+{
+    if (leat_net_untag(&port->net, rte_pktmbuf_mtod(mbuf, uint8_t *), rte_pktmbuf_data_len(mbuf)))
+        return rte_pktmbuf_adj(mbuf, LEAT_NET_TAG_BYTES) != NULL;
+    if (port->config.kind == LEAT_PORT_AF_XDP)
+        return true; /* most kernel drivers remove the tag, and XDP is not told */
+    return (mbuf->ol_flags & RTE_MBUF_F_RX_VLAN_STRIPPED) != 0 &&
+           (mbuf->vlan_tci & RTE_ETHER_MAX_VLAN_ID) == port->net.vlan;
+}
+
 enum receive_fate {
     RECEIVE_DONE,        /* the mbuf is to be freed */
     RECEIVE_TAKEN,       /* `packet` was filled and owns the mbuf */
@@ -67,17 +78,21 @@ static enum receive_fate receive_one(struct leat_port *port, struct port_lane *l
                                      struct rte_mbuf *mbuf, struct leat_packet *packet)
 {
     struct leat_net_datagram datagram;
-    uint8_t *frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
     if (mbuf->nb_segs != 1) {
         port->counters.rx_drop_segmented++;
         return RECEIVE_DONE;
     }
+    if (port->net.vlan != 0 && !receive_untag(port, mbuf)) {
+        port->counters.rx_drop_vlan++;
+        return RECEIVE_DONE;
+    }
+    uint8_t *frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
     switch (leat_net_receive(&port->net, &port->counters, frame, rte_pktmbuf_data_len(mbuf),
                              receive_checksum(mbuf), &datagram)) {
     case LEAT_NET_NOTHING:
         return RECEIVE_DONE;
     case LEAT_NET_REPLY:
-        port_send_frame(port, lane, frame, datagram.length_bytes);
+        port_send_frame(port, port_lane_of(port, lane->device->peer), frame, datagram.length_bytes);
         return RECEIVE_DONE;
     case LEAT_NET_DATAGRAM:
         break;
@@ -136,6 +151,22 @@ static unsigned receive_lane(struct leat_port *port, struct port_lane *lane,
     return taken;
 }
 
+/* Takes over which device sends, and its hardware address. */
+static void receive_follow_active(struct leat_port *port)
+{
+    unsigned active = atomic_load(&port->host->active);
+    uint64_t mac = atomic_load(&port->lanes[active].device->mac);
+    if (active != port->active) {
+        port_send_drop_all(port);
+        for (unsigned i = 0; i < LEAT_PORT_PEERS_MAX; i++)
+            port->bundles[i].flushes = UINT64_MAX; /* they were places in the other lane */
+        port->counters.failovers++;
+    }
+    if (active != port->active || memcmp(&mac, port->net.mac, sizeof(port->net.mac)) != 0)
+        leat_net_change_mac(&port->net, (const uint8_t *)&mac);
+    port->active = active;
+}
+
 static void receive_note_links(struct leat_port *port)
 {
     for (unsigned i = 0; i < port->device_count; i++) {
@@ -144,6 +175,8 @@ static void receive_note_links(struct leat_port *port)
         if (up == lane->was_up)
             continue;
         lane->was_up = up;
+        if (port->host->has_backup)
+            port->look_ns = 0; /* fail over in this pass */
         port_bell_follow_link(port, lane);
         if (up)
             port->counters.link_up++;
@@ -156,10 +189,13 @@ static void receive_note_links(struct leat_port *port)
 static void receive_look(struct leat_port *port, uint64_t now_ns)
 {
     uint8_t request[LEAT_NET_ARP_BYTES];
-    uint64_t no_buffer = 0, missed = 0;
+    uint64_t no_buffer = 0, missed = 0, resets = 0;
     port->look_ns = now_ns + PORT_LOOK_NS;
     for (unsigned i = 0; i < port->device_count; i++) {
-        const struct port_device *device = port->lanes[i].device;
+        struct port_device *device = port->lanes[i].device;
+        /* pairs with port_reset_step, which stops the device before it raises the round */
+        atomic_store(&device->reset.seen[port->worker], atomic_load(&device->reset.round));
+        resets += atomic_load_explicit(&device->reset.count, memory_order_relaxed);
         no_buffer += atomic_load_explicit(&device->rx_no_buffer, memory_order_relaxed);
         missed += atomic_load_explicit(&device->rx_missed, memory_order_relaxed);
     }
@@ -168,9 +204,12 @@ static void receive_look(struct leat_port *port, uint64_t now_ns)
     if (port->worker == 0) {
         port->counters.rx_no_buffer = no_buffer;
         port->counters.rx_missed = missed;
+        port->counters.device_resets = resets;
     }
+    if (!port_is_memif(port))
+        receive_follow_active(port);
     while (leat_net_arp_due(&port->net, now_ns, request)) {
-        port_send_frame(port, &port->lanes[0], request, sizeof(request));
+        port_send_frame(port, &port->lanes[port->active], request, sizeof(request));
         port->counters.tx_arp++;
     }
 }
@@ -237,7 +276,8 @@ bool leat_port_peer_is_up(const struct leat_port *port, unsigned peer)
         return udp_peer_is_up(port->udp, peer);
     if (!leat_net_peer_is_known(&port->net, peer))
         return false;
-    const struct port_device *device = port->lanes[port_is_memif(port) ? peer : 0].device;
+    const struct port_device *device =
+        port->lanes[port_is_memif(port) ? peer : port->active].device;
     return atomic_load_explicit(&device->up, memory_order_acquire);
 }
 

@@ -241,8 +241,9 @@ void port_send_drop_peer(struct leat_port *port, unsigned peer)
     unsigned kept = 0;
     for (unsigned i = 0; i < lane->queued; i++) {
         if (lane->queued_bytes[i] > 0 &&
-            leat_net_headers_are_to(&port->net, peer,
-                                    rte_pktmbuf_mtod(lane->queue[i], uint8_t *))) {
+            leat_net_headers_are_to(
+                &port->net, peer,
+                rte_pktmbuf_mtod_offset(lane->queue[i], uint8_t *, port->net.tag_bytes))) {
             port->counters.tx_drop_no_link++;
             rte_pktmbuf_free(lane->queue[i]);
         } else {
@@ -309,7 +310,11 @@ void port_send_frame(struct leat_port *port, struct port_lane *lane, const uint8
         lane->queued < LEAT_PORT_BURST_MAX ? rte_pktmbuf_alloc(port->tx_pool) : NULL;
     if (mbuf == NULL)
         return;
-    memcpy(rte_pktmbuf_append(mbuf, (uint16_t)frame_bytes), frame, frame_bytes);
+    uint8_t *start =
+        (uint8_t *)rte_pktmbuf_append(mbuf, (uint16_t)(port->net.tag_bytes + frame_bytes));
+    memcpy(start + port->net.tag_bytes, frame, frame_bytes);
+    if (port->net.tag_bytes != 0)
+        leat_net_tag(&port->net, start);
     send_queue(lane, mbuf, 0);
 }
 
@@ -366,11 +371,12 @@ static void send_payload(struct leat_port *port, bool refers, struct rte_mbuf *m
 
 /* The device fills in the IP header's checksum, and the UDP checksum from that of the pseudo header
  * that it finds there. Else UDP datagrams carry none: their own CRC is stronger. */
-static void send_offload(const struct port_device *device, struct rte_mbuf *mbuf, uint8_t *frame)
+static void send_offload(const struct port_device *device, struct rte_mbuf *mbuf, uint8_t *frame,
+                         unsigned tag_bytes)
 {
-    struct rte_ipv4_hdr *ip = (struct rte_ipv4_hdr *)(frame + LEAT_NET_ETHERNET_BYTES);
+    struct rte_ipv4_hdr *ip = (struct rte_ipv4_hdr *)(frame + LEAT_NET_ETHERNET_BYTES + tag_bytes);
     struct rte_udp_hdr *udp = (struct rte_udp_hdr *)(ip + 1);
-    mbuf->l2_len = LEAT_NET_ETHERNET_BYTES;
+    mbuf->l2_len = LEAT_NET_ETHERNET_BYTES + tag_bytes;
     mbuf->l3_len = LEAT_NET_IPV4_BYTES;
     mbuf->ol_flags |= RTE_MBUF_F_TX_IPV4 | RTE_MBUF_F_TX_IP_CKSUM;
     ip->hdr_checksum = 0;
@@ -390,9 +396,11 @@ static void send_headers(struct leat_port *port, const struct port_device *devic
                          unsigned worker, uint32_t datagram_bytes, struct rte_mbuf *mbuf)
 {
     uint8_t *frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
-    leat_net_write_headers(&port->net, peer, worker, datagram_bytes, frame);
+    leat_net_write_headers(&port->net, peer, worker, datagram_bytes, frame + port->net.tag_bytes);
+    if (port->net.tag_bytes != 0)
+        leat_net_tag(&port->net, frame);
     if (device->sums_ip)
-        send_offload(device, mbuf, frame);
+        send_offload(device, mbuf, frame, port->net.tag_bytes);
 }
 
 /* Puts the message into the datagram that was queued last for the same worker. False: it is not of
@@ -469,8 +477,9 @@ int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const
     if (mbuf == NULL)
         return send_refuse(&port->counters.tx_drop_no_buffer);
     send_headers(port, device, peer, worker, (uint32_t)bytes, mbuf);
-    memcpy(rte_pktmbuf_mtod_offset(mbuf, uint8_t *, LEAT_NET_HEADERS_BYTES), header, header_bytes);
-    mbuf->data_len = (uint16_t)(LEAT_NET_HEADERS_BYTES + header_bytes);
+    uint32_t net_bytes = LEAT_NET_HEADERS_BYTES + port->net.tag_bytes;
+    memcpy(rte_pktmbuf_mtod_offset(mbuf, uint8_t *, net_bytes), header, header_bytes);
+    mbuf->data_len = (uint16_t)(net_bytes + header_bytes);
     mbuf->pkt_len = mbuf->data_len;
     if (payload_bytes > 0)
         send_payload(port, refers, mbuf, payload, payload_bytes, arena, payload_pos);

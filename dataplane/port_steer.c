@@ -53,15 +53,15 @@ static bool steer_rule(uint16_t ethdev, uint16_t udp_port, uint16_t queue, bool 
     return rte_flow_create(ethdev, &attributes, pattern, actions, &error) != NULL;
 }
 
-const char *port_steer_start(const struct port_device *device,
-                             const struct leat_port_config *config, uint16_t worker_count)
+const char *port_steer_start(const struct port_device *device, uint16_t udp_port_base,
+                             uint16_t worker_count)
 {
     bool ruled = device->rx_queue_count == worker_count;
     if (device->rx_queue_count <= 1)
         return "one queue, handed over";
     for (uint16_t step = 0; step < 2 * worker_count && ruled; step++) {
         uint16_t worker = step % worker_count;
-        ruled = steer_rule(device->ethdev, (uint16_t)(config->udp_port_base + worker), worker,
+        ruled = steer_rule(device->ethdev, (uint16_t)(udp_port_base + worker), worker,
                            step >= worker_count); /* all are validated before one is made */
     }
     if (ruled)

@@ -4,103 +4,83 @@
  * interface carry, how much did the device drop by itself. The answers go into the shared device,
  * where workers read them as plain words.
  *
+ * Of an interface and its backup, the active one stays active until its link is down and the
+ * other's is up. A link that returns may not forward yet, so nothing switches back to it.
+ *
  * The virtual drivers of kernel interfaces do not follow their interface: it is asked itself.
  * memif's links are port_memif.c's; here only their drops are read.
  *
- * Threads: an alarm on the control thread; port_watch_mtu and _queues on any.
+ * Threads: an alarm on the control thread.
  * Tests: tests/dataplane/test_veth.c.
  */
 #include "port_dpdk.h"
 
-#include <linux/ethtool.h>
-#include <linux/sockios.h>
-#include <net/if.h>
-#include <stdio.h>
-#include <string.h>
-#include <sys/ioctl.h>
-#include <sys/socket.h>
-#include <unistd.h>
+#include <errno.h>
 
 #include <rte_alarm.h>
 
 #include "base/assert.h"
 
+#define WATCH_FAILED_LOOKS_MAX 10u /* then the card is reset */
+
 static struct port_host *watch_hosts[PORT_COUNT_MAX]; /* the control thread's */
 static unsigned watch_count;
 
-/* One question to the kernel about an interface. Returns true when `request` holds the answer. */
-static bool watch_ask(const char *interface, unsigned long question, struct ifreq *request)
+/* Returns true if the link is up. */
+static bool watch_interface(const struct port_host *host, struct port_device *device)
 {
-    int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    if (fd < 0)
-        return false;
-    snprintf(request->ifr_name, sizeof(request->ifr_name), "%.15s", interface);
-    int rc = ioctl(fd, question, request);
-    close(fd);
-    return rc == 0;
-}
-
-unsigned port_watch_mtu(const char *interface)
-{
-    struct ifreq request = {.ifr_mtu = 0};
-    return watch_ask(interface, SIOCGIFMTU, &request) && request.ifr_mtu > 0
-               ? (unsigned)request.ifr_mtu
-               : 0;
-}
-
-void port_watch_queues(const char *interface, unsigned *ret_rx, unsigned *ret_combined)
-{
-    struct ethtool_channels channels = {.cmd = ETHTOOL_GCHANNELS};
-    struct ifreq request = {.ifr_data = (void *)&channels};
-    if (!watch_ask(interface, SIOCETHTOOL, &request))
-        channels = (struct ethtool_channels){.rx_count = 1};
-    /* the driver knows combined channels only, and takes everything else for one */
-    *ret_combined =
-        channels.max_combined > 0 && channels.combined_count > 0 ? channels.combined_count : 1;
-    *ret_rx = channels.rx_count + channels.combined_count;
-}
-
-static void watch_interface(const struct port_host *host, struct port_device *device)
-{
-    struct ifreq request = {.ifr_flags = 0};
-    bool up = watch_ask(host->where, SIOCGIFFLAGS, &request) && (request.ifr_flags & IFF_UP) != 0 &&
-              (request.ifr_flags & IFF_RUNNING) != 0;
     port_sockets_clear_errors(&host->sockets);
-    unsigned mtu = port_watch_mtu(host->where);
+    unsigned mtu = interface_mtu(device->interface);
     if (mtu > host->mtu_bytes)
         mtu = host->mtu_bytes;
     if (mtu > LEAT_NET_IPV4_BYTES + LEAT_NET_UDP_BYTES)
         atomic_store_explicit(&device->datagram_bytes_max,
                               mtu - LEAT_NET_IPV4_BYTES - LEAT_NET_UDP_BYTES, memory_order_relaxed);
-    atomic_store_explicit(&device->up, up, memory_order_release);
+    return interface_is_up(device->interface);
 }
 
-static void watch_pci(struct port_device *device)
-{
-    struct rte_eth_link state = {.link_status = RTE_ETH_LINK_DOWN};
-    bool up = rte_eth_link_get_nowait(device->ethdev, &state) == 0 &&
-              state.link_status == RTE_ETH_LINK_UP;
-    atomic_store_explicit(&device->up, up, memory_order_release);
-}
-
-static void watch_drops(struct port_device *device)
+/* Returns false if the device does not answer. */
+static bool watch_drops(struct port_device *device)
 {
     struct rte_eth_stats stats;
-    if (rte_eth_stats_get(device->ethdev, &stats) != 0)
-        return;
+    int rc = rte_eth_stats_get(device->ethdev, &stats);
+    if (rc != 0)
+        return rc == -ENOTSUP;
     atomic_store_explicit(&device->rx_no_buffer, stats.rx_nombuf, memory_order_relaxed);
     atomic_store_explicit(&device->rx_missed, stats.imissed, memory_order_relaxed);
+    return true;
+}
+
+/* Returns true if the link is up. iavf raises no event for a reset that it notices during a request
+ * for statistics: it only refuses all later ones. */
+static bool watch_pci(struct port_device *device)
+{
+    struct rte_eth_link state = {.link_status = RTE_ETH_LINK_DOWN};
+    if (port_reset_step(device))
+        return false;
+    if (watch_drops(device))
+        device->reset.failed_looks = 0;
+    else if (++device->reset.failed_looks >= WATCH_FAILED_LOOKS_MAX)
+        atomic_store(&device->reset.wanted, true);
+    return rte_eth_link_get_nowait(device->ethdev, &state) == 0 &&
+           state.link_status == RTE_ETH_LINK_UP;
 }
 
 static void watch_host(struct port_host *host)
 {
-    for (unsigned i = 0; i < host->device_count; i++) {
-        if (host->kind == LEAT_PORT_PCI)
-            watch_pci(&host->devices[i]);
-        else if (host->kind != LEAT_PORT_MEMIF)
-            watch_interface(host, &host->devices[i]);
+    bool up[2] = {false, false};
+    for (unsigned i = 0; host->kind != LEAT_PORT_PCI && i < host->device_count; i++)
         watch_drops(&host->devices[i]);
-    }
+    if (host->kind == LEAT_PORT_MEMIF)
+        return;
+    for (unsigned i = 0; i < 1u + host->has_backup; i++)
+        up[i] = host->kind == LEAT_PORT_PCI ? watch_pci(&host->devices[i])
+                                            : watch_interface(host, &host->devices[i]);
+    unsigned active = atomic_load(&host->active) & 1;
+    if (!up[active] && up[1 - active])
+        atomic_store(&host->active, 1 - active);
+    for (unsigned i = 0; i < 1u + host->has_backup; i++)
+        atomic_store_explicit(&host->devices[i].up, up[i], memory_order_release);
 }
 
 static void watch_alarm(void *unused)
@@ -136,6 +116,8 @@ static void watch_remove(void *argument)
 
 void port_watch_add(struct port_host *host)
 {
+    for (unsigned i = 0; host->kind == LEAT_PORT_PCI && i < host->device_count; i++)
+        port_reset_open(&host->devices[i]);
     int rc = port_control_do(watch_add, host);
     LEAT_ASSERT(rc == 0); /* the control thread is ours and never waits */
 }
@@ -144,4 +126,6 @@ void port_watch_remove(struct port_host *host)
 {
     int rc = port_control_do(watch_remove, host);
     LEAT_ASSERT(rc == 0);
+    for (unsigned i = 0; host->kind == LEAT_PORT_PCI && i < host->device_count; i++)
+        port_reset_close(&host->devices[i]);
 }

@@ -34,10 +34,19 @@ socket: /run/leat/leat.sock
 net:
   # Required. udp: kernel sockets, needs no root, works across routers. The others use DPDK.
   # memif: shared memory between nodes of one host, needs no root, one trust domain, not
-  # for production. af_packet, af_xdp: a kernel interface. pci: a card bound to vfio-pci.
+  # for production. af_packet, af_xdp: a kernel interface. pci: a card (see hardware.md).
   kind: memif
   # af_packet and af_xdp: the interface's name; pci: the card's address, like 0000:3b:00.0.
   interface: veth-leat1
+  # af_packet and pci: a second interface, which takes over when the link is down.
+  # backup: veth-leat1b
+  # af_packet, af_xdp and pci: the router for peers outside this node's subnet. Set both or neither.
+  # gateway: 10.77.0.254
+  # netmask: 255.255.255.0
+  # af_packet, af_xdp and pci: the 802.1Q id of every frame, 1 to 4094.
+  # vlan: 300
+  # af_packet, af_xdp and pci: device arguments for DPDK's driver, as KEY=VALUE,KEY=VALUE.
+  # arguments: safe-mode-support=1
   # memif: the directory of the sockets, shared by all nodes of the host.
   memif_dir: run/memif
   # Worker w of a node listens on udp_port + w.

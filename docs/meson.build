@@ -37,5 +37,6 @@ endforeach
 # What the messages of leatd and the man pages send people to.
 install_data('leat.example.yaml', 'leat.single.yaml', 'leat.rack.yaml', 'guide.md', 'operations.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
-install_data('concepts.md', 'deployment.md', 'limits.md', install_dir: get_option('datadir') / 'doc' / 'leat')
+install_data('concepts.md', 'deployment.md', 'hardware.md', 'limits.md',
+  install_dir: get_option('datadir') / 'doc' / 'leat')
 install_data('../examples/hello.c', install_dir: get_option('datadir') / 'doc' / 'leat' / 'examples')

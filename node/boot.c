@@ -12,6 +12,7 @@
 
 #include "base/assert.h"
 #include "directories.h"
+#include "port_config.h"
 #include "worker.h"
 
 /* Until there is a node table, the file must list the founders. It may list later nodes too. */
@@ -131,24 +132,8 @@ static int boot_memory(struct node_worker *worker)
 void worker_port_config(const struct leat_config *config, uint32_t number,
                         struct leat_port_config *ret_port)
 {
-    static const enum leat_port_kind kinds[] = {
-        [LEAT_NET_MEMIF] = LEAT_PORT_MEMIF,   [LEAT_NET_AF_PACKET] = LEAT_PORT_AF_PACKET,
-        [LEAT_NET_AF_XDP] = LEAT_PORT_AF_XDP, [LEAT_NET_PCI] = LEAT_PORT_PCI,
-        [LEAT_NET_UDP] = LEAT_PORT_UDP,
-    };
-    *ret_port = (struct leat_port_config){
-        .kind = kinds[config->net],
-        .node_id = config->node_id,
-        .udp_port_base = config->udp_port_base,
-        .worker = (uint16_t)number,
-        .worker_count = (uint16_t)config->worker_count,
-        .mtu_bytes = config->mtu_bytes,
-        .socket_buffer_bytes = config->socket_buffer_bytes,
-        .bundles = true,
-        .sleeps = config->idle == LEAT_IDLE_BLOCK,
-        .interface = config->interface,
-        .memif_dir = config->memif_dir,
-    };
+    port_config_own(config, ret_port);
+    ret_port->worker = (uint16_t)number;
     for (uint32_t i = 0; i < config->node_count; i++) {
         const struct leat_config_node *node = &config->nodes[i];
         if (node->id == config->node_id) {

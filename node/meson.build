@@ -3,8 +3,8 @@
 # folders before it, and never worker.h. The worker needs the port's headers only; what it links
 # with comes once, with the executable.
 node_folders = {
-  'config': ['config.c', 'config_addresses.c', 'config_check.c', 'config_error.c', 'config_file.c', 'config_listen.c', 'config_values.c', 'config_yaml.c',
-             'directories.c', 'open_files.c'],
+  'config': ['config.c', 'config_addresses.c', 'config_check.c', 'config_error.c', 'config_file.c', 'config_listen.c',
+             'config_net.c', 'config_values.c', 'config_yaml.c', 'directories.c', 'open_files.c'],
   'common': ['held.c', 'logger.c', 'pause.c', 'shared.c'],
   'catalogue': ['access.c', 'catalogue.c', 'catalogue_state.c', 'changes.c', 'directory.c', 'placement.c', 'planner.c',
                 'forced.c', 'forced_plan.c'],
@@ -17,7 +17,7 @@ node_folders = {
   'control': ['control.c', 'control_events.c', 'control_limit.c', 'control_serve.c', 'control_socket.c', 'left.c',
               'rings.c', 'status_cluster.c', 'status_json.c'],
   '.': ['apply.c', 'boot.c', 'commands.c', 'format.c', 'lifecycle.c', 'lifecycle_place.c', 'log_boot.c', 'log_life.c',
-        'mirrors.c', 'node.c', 'pass.c', 'preflight.c', 'receive.c', 'recover.c', 'removed.c',
+        'mirrors.c', 'node.c', 'pass.c', 'port_config.c', 'preflight.c', 'receive.c', 'recover.c', 'removed.c',
         'report.c', 'sleep.c', 'status.c', 'status_view.c', 'trace.c'],
 }
 inc_node = include_directories('include')

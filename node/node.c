@@ -26,6 +26,7 @@
 #include "lifecycle.h"
 #include "open_files.h"
 #include "pause.h"
+#include "port_config.h"
 #include "recover.h"
 #include "report.h"
 #include "sleep.h"
@@ -502,12 +503,8 @@ static int node_make_lane(struct node *node, uint32_t number)
 static int node_start_dataplane(struct node *node)
 {
     char error[512];
-    struct leat_port_config port;
-    worker_port_config(node->config, 0, &port);
-    struct leat_dataplane_config dataplane = {.huge_pages = node->config->huge_pages,
-                                              .without_dpdk = port.kind == LEAT_PORT_UDP,
-                                              .pci = node->config->net == LEAT_NET_PCI,
-                                              .memory_mib = leat_port_memory_mib(&port)};
+    struct leat_dataplane_config dataplane;
+    port_config_dataplane(node->config, &dataplane);
     int rc = leat_dataplane_start(&dataplane, error, sizeof(error));
     if (rc != LEAT_OK)
         logger_line(&node->out, LEAT_LOG_ERROR, "%s", error);

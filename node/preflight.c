@@ -47,10 +47,3 @@ int node_look_around(const struct leat_config *config, struct node_logger *out)
         logger_line(out, LEAT_LOG_ERROR, "%s", error);
     return rc == LEAT_OK ? node_try_lcores(config, out) : rc;
 }
-
-unsigned leat_node_packet_memory_mib(const struct leat_config *config)
-{
-    struct leat_port_config port;
-    worker_port_config(config, 0, &port);
-    return leat_port_memory_mib(&port);
-}

@@ -16,6 +16,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/crc.h"
 #include "logs.h"
 #include "node/node.h"
@@ -240,8 +241,9 @@ static int report_make(const struct leat_config *config, struct recovery_report 
             " was not stopped cleanly, so its memory may hold more than its disk: start it, and "
             "stop it with SIGTERM",
             config->node_id);
-    peers_describe(config, (uint32_t)leat_config_node_index(config, config->node_id),
-                   &report->node);
+    int own = leat_config_node_index(config, config->node_id);
+    LEAT_ASSERT(own >= 0);
+    peers_describe(config, (uint32_t)own, &report->node);
     report->node.disk = storage.identity.node;
     report->incarnation = storage.incarnation;
     report->founder_count = storage.identity.member_count;

@@ -65,6 +65,12 @@ tokens.
 	Kind udp uses kernel sockets and needs no root. The other kinds use DPDK. One cluster may mix udp, af_packet,
 	af_xdp and pci.
 
+	These keys need kind af_packet, af_xdp or pci:++
+*gateway* and *netmask*: peers outside the node's subnet are reached through the gateway. The netmask may be a prefix length.++
+*vlan*: the 802.1Q id of every frame, 1 to 4094.++
+*backup*: a second interface, which takes over when the link is down. Not with af_xdp.++
+*arguments*: device arguments for DPDK's driver, as KEY=VALUE,KEY=VALUE.
+
 *storage*
 	*data_dir* (required): the data directory.++
 *journal*: the size of each worker's journal, 32MiB to 512MiB, fixed at format. Allow half a MiB for each busy log.++

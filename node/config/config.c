@@ -53,6 +53,11 @@ static const struct config_key config_keys[] = {
 
     {"net", "kind", CONFIG_CHOICE, true, FIELD(net), .choices = net_choices},
     {"net", "interface", CONFIG_WORD, false, FIELD(interface)},
+    {"net", "backup", CONFIG_WORD, false, FIELD(backup)},
+    {"net", "arguments", CONFIG_WORD, false, FIELD(arguments)},
+    {"net", "netmask", CONFIG_NETMASK, false, FIELD(netmask)},
+    {"net", "gateway", CONFIG_IPV4, false, FIELD(gateway)},
+    {"net", "vlan", CONFIG_UNSIGNED, false, FIELD(vlan), BOUNDS(1, 4094)},
     {"net", "memif_dir", CONFIG_PATH, false, FIELD(memif_dir)},
     {"net", "udp_port", CONFIG_UNSIGNED, false, FIELD(udp_port_base),
      BOUNDS(1024, 65000), DEFAULTS(7400, 7400)},

@@ -65,12 +65,15 @@ static int check_node_ids(struct config_reader *reader)
                 return config_fail(reader, reader->node_lines[i],
                                    "node id %" PRIu32 " appears twice, expected each id once",
                                    config->nodes[i].id);
-            if (!config_same_address(&config->nodes[i], &config->nodes[j]) &&
+            /* Peers behind one router share its address. */
+            bool own =
+                config->nodes[i].id == config->node_id || config->nodes[j].id == config->node_id;
+            if (own && !config_same_address(&config->nodes[i], &config->nodes[j]) &&
                 memcmp(config->nodes[i].mac, no_mac, sizeof(no_mac)) != 0 &&
                 memcmp(config->nodes[i].mac, config->nodes[j].mac, sizeof(no_mac)) == 0)
                 return config_fail(reader, reader->node_lines[i],
                                    "the mac of node %" PRIu32
-                                   " appears twice, expected one per node",
+                                   " appears twice, expected no peer with this node's mac",
                                    config->nodes[j].id);
         }
     }
@@ -209,7 +212,7 @@ static int check_budget(struct config_reader *reader)
                        budget, arena, other);
 }
 
-static bool is_pci_address(const char *text)
+bool config_is_pci_address(const char *text)
 {
     unsigned domain, bus, device, function;
     int length = 0;
@@ -260,7 +263,7 @@ static int check_net(struct config_reader *reader)
         return config_fail(reader, config_line(reader, "net", "interface", line),
                            "interface has no effect with kind udp: remove it; the node binds the "
                            "address of its entry in nodes");
-    if (config->net == LEAT_NET_PCI && !is_pci_address(config->interface))
+    if (config->net == LEAT_NET_PCI && !config_is_pci_address(config->interface))
         return config_fail(reader, config_line(reader, "net", "interface", line),
                            "interface is '%.40s', expected a card's address like 0000:3b:00.0",
                            config->interface);
@@ -340,6 +343,8 @@ int config_check(struct config_reader *reader)
         rc = check_budget(reader);
     if (rc == LEAT_OK)
         rc = check_net(reader);
+    if (rc == LEAT_OK)
+        rc = config_check_link(reader);
     if (rc == LEAT_OK)
         rc = check_places(reader);
     if (rc == LEAT_OK)

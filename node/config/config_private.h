@@ -28,6 +28,8 @@ enum config_type {
     CONFIG_RANGE, /* [time, time] */
     CONFIG_BOOL,
     CONFIG_CHOICE, /* one of `choices`; the number is its place */
+    CONFIG_IPV4,
+    CONFIG_NETMASK,
     CONFIG_WORD,
     CONFIG_PATH,
     CONFIG_IDS, /* a list of numbers; `at` is its count, `at_2` the list */
@@ -97,6 +99,7 @@ int config_read_value(struct config_reader *reader, yaml_document_t *document,
 bool config_value_unsigned(const char *text, uint64_t *ret_value);
 bool config_value_signed(const char *text, int64_t *ret_value);
 bool config_value_ipv4(const char *text, uint32_t *ret_ipv4);
+bool config_value_netmask(const char *text, uint32_t *ret_netmask);
 bool config_value_mac(const char *text, uint8_t ret_mac[6]);
 bool config_value_rack(const char *text, char ret_rack[LEAT_RACK_BYTES]);
 
@@ -104,6 +107,7 @@ bool config_value_rack(const char *text, char ret_rack[LEAT_RACK_BYTES]);
 void config_fit(struct config_reader *reader);
 /* Rules over several keys. Returns 0 or LEAT_ECONFIG. */
 int config_check(struct config_reader *reader);
+bool config_is_pci_address(const char *text);
 
 /* ---- config_addresses.c ---- */
 
@@ -111,6 +115,9 @@ int config_check(struct config_reader *reader);
 bool config_value_host(const char *text, struct leat_config_node *node);
 bool config_same_address(const struct leat_config_node *one, const struct leat_config_node *other);
 int config_check_addresses(struct config_reader *reader);
+
+/* config_net.c */
+int config_check_link(struct config_reader *reader);
 
 /* config_listen.c */
 int config_check_listen(struct config_reader *reader);

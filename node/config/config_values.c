@@ -37,6 +37,21 @@ bool config_value_ipv4(const char *text, uint32_t *ret_ipv4)
     return true;
 }
 
+bool config_value_netmask(const char *text, uint32_t *ret_netmask)
+{
+    struct in_addr address;
+    uint64_t bits;
+    uint32_t netmask = 0;
+    if (inet_pton(AF_INET, text, &address) == 1)
+        netmask = ntohl(address.s_addr);
+    else if (config_value_unsigned(text, &bits) && bits >= 1 && bits <= 32)
+        netmask = UINT32_MAX << (32 - bits);
+    if (netmask == 0 || (~netmask & (~netmask + 1)) != 0) /* ones, then zeros */
+        return false;
+    *ret_netmask = netmask;
+    return true;
+}
+
 bool config_value_rack(const char *text, char ret_rack[LEAT_RACK_BYTES])
 {
     static const char allowed[] =

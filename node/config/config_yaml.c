@@ -112,6 +112,10 @@ static const char *type_expected(enum config_type type)
         return "a list of numeric ids";
     case CONFIG_NODES:
         return "a list of {id, ip, mac}";
+    case CONFIG_IPV4:
+        return "an IPv4 address like 10.0.0.254";
+    case CONFIG_NETMASK:
+        return "a netmask like 255.255.255.0, or a prefix length like 24";
     case CONFIG_PATH:
         return "a path";
     default:
@@ -268,6 +272,18 @@ static int read_text(struct config_reader *reader, const yaml_node_t *node,
     if (is_path && has_variable(text, (size_t)length - node->data.scalar.length))
         return fail_key(reader, node, key, "a path without $: variables are not expanded");
     memcpy((char *)reader->config + key->at, text, (size_t)length + 1);
+    return LEAT_OK;
+}
+
+static int read_address(struct config_reader *reader, const yaml_node_t *node,
+                        const struct config_key *key)
+{
+    uint32_t value;
+    const char *text = config_node_is_text(node) ? config_node_text(node) : "";
+    if (!(key->type == CONFIG_IPV4 ? config_value_ipv4(text, &value)
+                                   : config_value_netmask(text, &value)))
+        return fail_key(reader, node, key, type_expected(key->type));
+    put_number(reader->config, key->at, key->bytes, value);
     return LEAT_OK;
 }
 
@@ -494,6 +510,9 @@ int config_read_value(struct config_reader *reader, yaml_document_t *document,
         return read_ids(reader, document, node, key);
     case CONFIG_RANGE:
         return read_range(reader, document, node, key);
+    case CONFIG_IPV4:
+    case CONFIG_NETMASK:
+        return read_address(reader, node, key);
     case CONFIG_WORD:
     case CONFIG_PATH:
         return read_text(reader, node, key);

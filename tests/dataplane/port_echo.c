@@ -19,7 +19,8 @@
  *   --peer-workers N,N   how many the peers have, in their order (default: as many)
  *   --gap-us N    time between sending passes (0)
  *   --bundles     messages of a pass share datagrams
- *   --tx-buffers N
+ *   --tx-buffers N                                 --backup WHERE
+ *   --resets      SIGUSR1 acts as a driver's report that the first card was reset
  *   --flood       payloads are neither filled nor compared: the time goes into the bursts
  */
 #include <errno.h>
@@ -330,6 +331,8 @@ static bool echo_flag(struct echo *echo, int option)
         return echo->config.reference_payloads = true;
     case 'B':
         return echo->config.bundles = true;
+    case 'x':
+        return echo_reset_on_signal();
     case 'v':
         return echo->verbose = true;
     default:
@@ -352,6 +355,9 @@ static bool echo_value(struct echo *echo, int option, const char *text)
         return true;
     case 'r':
         echo->run = (uint32_t)value;
+        return true;
+    case 'k':
+        echo->config.backup = text;
         return true;
     case 'i':
         echo->idle_name = text;
@@ -384,13 +390,16 @@ static bool echo_value(struct echo *echo, int option, const char *text)
 
 static int echo_options(struct echo *echo, int argc, char **argv)
 {
-    static const struct option options[] = {
-        {"page", 1, 0, 'p'},    {"ping", 1, 0, 'c'},         {"bytes", 1, 0, 'b'},
-        {"answer", 0, 0, 'a'},  {"idle", 1, 0, 'i'},         {"seconds", 1, 0, 's'},
-        {"window", 1, 0, 'w'},  {"mtu", 1, 0, 'm'},          {"flood", 0, 0, 'f'},
-        {"verbose", 0, 0, 'v'}, {"run", 1, 0, 'r'},          {"reference", 0, 0, 'R'},
-        {"workers", 1, 0, 'W'}, {"peer-workers", 1, 0, 'P'}, {"gap-us", 1, 0, 'g'},
-        {"bundles", 0, 0, 'B'}, {"tx-buffers", 1, 0, 't'},   {0, 0, 0, 0}};
+    static const struct option options[] = {{"page", 1, 0, 'p'},       {"ping", 1, 0, 'c'},
+                                            {"bytes", 1, 0, 'b'},      {"answer", 0, 0, 'a'},
+                                            {"idle", 1, 0, 'i'},       {"seconds", 1, 0, 's'},
+                                            {"window", 1, 0, 'w'},     {"mtu", 1, 0, 'm'},
+                                            {"flood", 0, 0, 'f'},      {"verbose", 0, 0, 'v'},
+                                            {"run", 1, 0, 'r'},        {"reference", 0, 0, 'R'},
+                                            {"workers", 1, 0, 'W'},    {"peer-workers", 1, 0, 'P'},
+                                            {"gap-us", 1, 0, 'g'},     {"bundles", 0, 0, 'B'},
+                                            {"tx-buffers", 1, 0, 't'}, {"backup", 1, 0, 'k'},
+                                            {"resets", 0, 0, 'x'},     {0, 0, 0, 0}};
     for (int c; (c = getopt_long(argc, argv, "", options, NULL)) != -1;) {
         if (!echo_flag(echo, c) && !echo_value(echo, c, optarg))
             return 2;
@@ -461,7 +470,7 @@ static int echo_open(unsigned worker, char *error, unsigned error_bytes)
 
 static int echo_open_all(const struct leat_dataplane_config *dataplane)
 {
-    char error[256];
+    char error[512];
     int rc = leat_dataplane_start(dataplane, error, sizeof(error));
     for (unsigned worker = 0; rc == 0 && worker < echoes[0].config.worker_count; worker++)
         rc = echo_open(worker, error, sizeof(error));
@@ -509,6 +518,7 @@ int main(int argc, char **argv)
     const struct leat_dataplane_config dataplane = {
         .memory_mib = leat_port_memory_mib(&echo->config),
         .huge_pages = echo->config.kind == LEAT_PORT_PCI,
+        .card = echo->config.kind == LEAT_PORT_PCI ? echo->config.interface : NULL,
         .pci = echo->config.kind == LEAT_PORT_PCI};
     sched_getaffinity(0, sizeof(before), &before);
     uint64_t begin_ns = leat_clock_monotonic_ns();

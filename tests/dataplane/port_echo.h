@@ -30,4 +30,7 @@ struct echo_page {
     struct leat_port_counters workers[LEAT_WORKERS_MAX]; /* each one's */
 };
 
+/* echo_reset.c. Before any other thread is started. */
+bool echo_reset_on_signal(void);
+
 #endif

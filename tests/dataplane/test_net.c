@@ -459,6 +459,66 @@ static void waits_in_vain_grow_rare(void **state)
     assert_int_equal(idle.yields, yields);
 }
 
+static void peers_outside_the_subnet_are_sent_to_through_the_gateway(void **state)
+{
+    (void)state;
+    struct leat_port_config config = {.ipv4 = SELF_IP,
+                                      .netmask = 0xffffff00,
+                                      .gateway = OTHER_IP,
+                                      .udp_port_base = PORT,
+                                      .peer_count = 2};
+    struct leat_net net;
+    uint8_t frame[LEAT_NET_HEADERS_BYTES];
+    config.peers[0].ipv4 = PEER_IP;
+    config.peers[1].ipv4 = PEER_IP + 0x100;
+    leat_net_init(&net, &config, self_mac);
+    assert_true(leat_net_arp_due(&net, 0, frame) && get32(frame + 38) == PEER_IP);
+    assert_true(leat_net_arp_due(&net, 0, frame) && get32(frame + 38) == OTHER_IP);
+    leat_net_learn(&net, OTHER_IP, peer_mac);
+    assert_false(leat_net_peer_is_known(&net, 0));
+    assert_true(leat_net_peer_is_known(&net, 1));
+    leat_net_write_headers(&net, 1, 0, 0, frame);
+    assert_memory_equal(frame, peer_mac, 6);
+    assert_int_equal(get32(frame + 30), PEER_IP + 0x100);
+}
+
+static void only_the_own_vlan_is_untagged(void **state)
+{
+    (void)state;
+    static const uint8_t plain[] = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 8, 0};
+    struct leat_net net = {.vlan = 300}, other = {.vlan = 301};
+    uint8_t frame[4 + sizeof(plain)];
+    memcpy(frame + 4, plain, sizeof(plain));
+    leat_net_tag(&net, frame);
+    assert_memory_equal(frame, plain, 12);
+    assert_int_equal(get32(frame + 12), 0x8100012c);
+    assert_false(leat_net_untag(&other, frame, sizeof(frame)));
+    assert_false(leat_net_untag(&net, frame, sizeof(frame) - 1));
+    assert_true(leat_net_untag(&net, frame, sizeof(frame)));
+    assert_memory_equal(frame + 4, plain, sizeof(plain));
+}
+
+static void a_new_hardware_address_is_announced_three_times(void **state)
+{
+    (void)state;
+    static const uint8_t new_mac[6] = {2, 0, 0, 0, 0, 7};
+    struct bench bench;
+    set_up(&bench, peer_mac);
+    bench.net.worker = 0;
+    leat_net_change_mac(&bench.net, new_mac);
+    for (uint64_t now_ns = 0; now_ns < 300 * MS; now_ns += 100 * MS) {
+        assert_true(leat_net_arp_due(&bench.net, now_ns, bench.frame));
+        assert_int_equal(get32(bench.frame + 38), SELF_IP);
+        bench.bytes = LEAT_NET_ARP_BYTES;
+        assert_int_equal(receive(&bench), LEAT_NET_NOTHING); /* heard on the other interface */
+        assert_true(leat_net_arp_due(&bench.net, now_ns, bench.frame));
+        assert_int_equal(get32(bench.frame + 38), PEER_IP);
+        assert_memory_equal(bench.frame + 22, new_mac, 6);
+        assert_false(leat_net_arp_due(&bench.net, now_ns, bench.frame));
+    }
+    assert_false(leat_net_arp_due(&bench.net, 1000 * MS, bench.frame));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -471,6 +531,9 @@ int main(void)
         cmocka_unit_test(arp_is_asked_again_until_answered),
         cmocka_unit_test(a_silent_peer_is_asked_for_again_and_sent_to_meanwhile),
         cmocka_unit_test(a_configured_address_is_never_overwritten),
+        cmocka_unit_test(peers_outside_the_subnet_are_sent_to_through_the_gateway),
+        cmocka_unit_test(only_the_own_vlan_is_untagged),
+        cmocka_unit_test(a_new_hardware_address_is_announced_three_times),
         cmocka_unit_test(echo_requests_are_answered),
         cmocka_unit_test(random_frames_are_survived),
         cmocka_unit_test(clocks_and_idling_go_on),

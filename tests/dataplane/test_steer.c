@@ -77,9 +77,8 @@ int rte_flow_flush(uint16_t port_id, struct rte_flow_error *error)
 
 static const char *start(uint16_t queues, uint16_t workers)
 {
-    const struct leat_port_config config = {.udp_port_base = PORT_BASE};
     struct port_device device = {.rx_queue_count = queues};
-    return port_steer_start(&device, &config, workers);
+    return port_steer_start(&device, PORT_BASE, workers);
 }
 
 static int begin(void **state)

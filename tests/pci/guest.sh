@@ -6,16 +6,28 @@
 # meanwhile. Then three nodes, a card each, are a cluster (cluster.sh). The kernel is unpacked from its
 # package, not installed.
 #
-# Usage: guest.sh PORT_ECHO LEATD LEAT   Exit 77: what it needs is not here, and why.
+# With --bare, the guest has no IOMMU and two NUMA nodes, and tests reset and failover instead (bare.sh).
+#
+# Usage: guest.sh [--bare] PORT_ECHO LEATD LEAT   Exit 77: what it needs is not here, and why.
 set -euo pipefail
 
+bare=''
+machine=(-smp 1 -m 384 -device 'intel-iommu,intremap=off,caching-mode=on,aw-bits=48')
+if [ "$1" = --bare ]; then
+  bare=yes
+  machine=(-smp '2,sockets=2' -m 768)
+  for node in 0 1; do
+    machine+=(-object "memory-backend-ram,id=memory$node,size=384M" -numa "node,cpus=$node,memdev=memory$node")
+  done
+  shift
+fi
 programs=("$@")
 here=$(cd "$(dirname "$0")" && pwd)
 PATH=$PATH:/usr/sbin:/sbin # mkfs.ext4, for who is not root
 limit_s=1500 # where this machine is emulated itself, and busy, 460 were too few
 modules=(irqbypass vfio vfio_virqfd vfio_iommu_type1 vfio-pci-core vfio-pci # each after what it needs
   virtio_ring virtio virtio_pci_legacy_dev virtio_pci_modern_dev virtio_pci virtio_blk
-  crc32c_generic crc16 mbcache jbd2 ext4)
+  crc32c_generic crc16 mbcache jbd2 ext4 uio uio_pci_generic)
 
 skip() { echo "1..0 # SKIP $1"; exit 77; }
 
@@ -36,26 +48,32 @@ if ! ls "$kept"/linux-image-*.deb >/dev/null 2>&1; then
   [ -n "$package" ] || skip "no package linux-image-amd64 is known"
   (cd "$kept" && timeout 120 apt-get download "$package" >/dev/null 2>&1) || skip "$package cannot be fetched"
 fi
-if [ ! -d "$kept/kernel" ]; then # a hundredth of the package, and whole once it has that name
+kernel=$kept/kernel-${#modules[@]}
+if [ ! -d "$kernel" ]; then # a hundredth of the package, and whole once it has that name
   unpacked=$(mktemp -d -p "$kept")
   dpkg-deb --fsys-tarfile "$(ls "$kept"/linux-image-*.deb | head -n 1)" |
     tar -x -C "$unpacked" --wildcards './boot/vmlinuz-*' -T <(printf '*/%s.ko\n' "${modules[@]}")
-  mv -T "$unpacked" "$kept/kernel" || rm -r "$unpacked" # another run was faster
+  mv -T "$unpacked" "$kernel" || rm -r "$unpacked" # another run was faster
 fi
 
 root=$work/root
 mkdir -p "$root"/{bin,proc,sys,dev,tmp,modules}
 cp "$(command -v busybox)" "$root/bin/busybox"
 ! ldd "$root/bin/busybox" >/dev/null 2>&1 || skip "busybox is not the static one (busybox-static)"
-cp "${programs[@]}" "$here/cluster.sh" "$root"
-ldd "${programs[@]}" | grep -o '[[:space:]]/[^ ]*' | sort -u | while read -r library; do
+cp "${programs[@]}" "$here/cluster.sh" "$here/bare.sh" "$root"
+plugins=() # a shared DPDK loads them at run time
+if [[ $(ldd "${programs[0]}") = *librte_eal* ]]; then
+  plugins=("$(pkg-config --variable=libdir libdpdk)"/dpdk/pmds-*/librte_{bus_pci,net_e1000}.so.*.*)
+  cp --parents "${plugins[@]}" "$root"
+fi
+ldd "${programs[@]}" "${plugins[@]}" | grep -o '[[:space:]]/[^ ]*' | sort -u | while read -r library; do
   mkdir -p "$root$(dirname "$library")"
   cp -L "$library" "$root$library"
 done
 for module in "${modules[@]}"; do
-  find "$kept/kernel/lib/modules" -name "$module.ko" -exec cp {} "$root/modules/" \;
+  find "$kernel/lib/modules" -name "$module.ko" -exec cp {} "$root/modules/" \;
 done
-{ head -n 1 "$here/init.sh"; echo "MODULES='${modules[*]}'"; tail -n +2 "$here/init.sh"; } > "$root/init"
+{ head -n 1 "$here/init.sh"; echo "MODULES='${modules[*]}' BARE=$bare"; tail -n +2 "$here/init.sh"; } > "$root/init"
 chmod +x "$root/init"
 (cd "$root" && find . | cpio -o -H newc --quiet) > "$work/initramfs"
 truncate -s 256M "$work/disk"
@@ -63,14 +81,13 @@ mkfs.ext4 -q -E lazy_itable_init=0,lazy_journal_init=0 "$work/disk"
 
 mkfifo "$work/monitor"
 exec 3<>"$work/monitor"
-timeout "$limit_s" qemu-system-x86_64 -machine q35 -accel tcg -cpu Westmere -smp 1 -m 384 \
+timeout "$limit_s" qemu-system-x86_64 -machine q35 -accel tcg -cpu Westmere "${machine[@]}" \
   -nodefaults -display none -no-reboot -serial file:"$work/serial" \
-  -device intel-iommu,intremap=off,caching-mode=on,aw-bits=48 \
   -netdev hubport,id=wire1,hubid=1 -device e1000e,id=card1,netdev=wire1,mac=02:00:00:00:00:01 \
-  -netdev hubport,id=wire2,hubid=1 -device e1000e,netdev=wire2,mac=02:00:00:00:00:02 \
+  -netdev hubport,id=wire2,hubid=1 -device e1000e,id=card2,netdev=wire2,mac=02:00:00:00:00:02 \
   -netdev hubport,id=wire3,hubid=1 -device e1000e,netdev=wire3,mac=02:00:00:00:00:03 \
   -drive file="$work/disk",format=raw,if=virtio,cache=unsafe \
-  -kernel "$kept"/kernel/boot/vmlinuz-* -initrd "$work/initramfs" \
+  -kernel "$kernel"/boot/vmlinuz-* -initrd "$work/initramfs" \
   -append "console=ttyS0 quiet intel_iommu=on panic=-1 mitigations=off init_on_alloc=0 cryptomgr.notests norandmaps" -monitor stdio <&3 >"$work/qemu" 2>&1 &
 qemu=$!
 
@@ -80,8 +97,12 @@ until_said() { # until_said PATTERN: fails when the guest has ended without
     sleep 0.1
   done
 }
-until_said '^ONE link up 1, down 0, good [1-9]' && echo 'set_link card1 off' >&3 &&
-  until_said '^ONE link up 1, down 1,' && echo 'set_link card1 on' >&3 || true
+if [ -n "$bare" ]; then
+  until_said '^BARE flows with .link up 3, down 1' && echo 'set_link card2 off' >&3 || true
+else
+  until_said '^ONE link up 1, down 0, good [1-9]' && echo 'set_link card1 off' >&3 &&
+    until_said '^ONE link up 1, down 1,' && echo 'set_link card1 on' >&3 || true
+fi
 status=0
 wait $qemu || status=$?
 qemu=
@@ -117,10 +138,32 @@ cluster() (
   echo "ok 2 - three nodes on e1000e cards are a cluster, also when its leader was killed"
 )
 
+without_iommu() (
+  grep -q '^BARE .*needs [0-9]* MiB of huge pages, because it has no IOMMU' "$work/lines" || fail 1 "small pages were not refused"
+  for who in ONE TWO; do
+    grep -q "^$who pci, .*memory on NUMA node 1" "$work/lines" || fail 1 "$who: no memory on the card's node"
+    [ "$(number $who good)" -ge 100 ] || fail 1 "$who received next to nothing"
+    [ "$(number $who bad)" -eq 0 ] || fail 1 "$who received damaged datagrams"
+  done
+  echo "ok 1 - cards work without an IOMMU, with huge pages of their NUMA node"
+)
+
+reset_and_failover() (
+  grep -q '^BARE all is well$' "$work/lines" || fail 2 "the last step is missing; qemu ended with $status"
+  [ "$(number ONE device_resets)" -eq 1 ] || fail 2 "ONE did not count one reset"
+  [ "$(number ONE failovers)" -eq 2 ] || fail 2 "ONE did not count two failovers"
+  echo "ok 2 - the backup takes over from a card that is reset, and that card from the backup"
+)
+
 echo "1..2"
 sound=true
-ports || sound=false
-cluster || sound=false
+if [ -n "$bare" ]; then
+  without_iommu || sound=false
+  reset_and_failover || sound=false
+else
+  ports || sound=false
+  cluster || sound=false
+fi
 $sound || { # meson shows what is on stderr
   { echo "# the guest's console:"; sed 's/^/# /' "$work/lines" | tail -n 200; } >&2
   exit 1

@@ -13,16 +13,21 @@ for module in $MODULES; do
   [ $module = vfio_iommu_type1 ] && parameters=allow_unsafe_interrupts=1
   [ -e /modules/$module.ko ] && { insmod /modules/$module.ko $parameters || echo "GUEST no $module"; }
 done
-cards=
+cards='' driver=vfio-pci
+[ -z "$BARE" ] || driver=uio_pci_generic
 for device in /sys/bus/pci/devices/*; do
   [ "$(cat "$device/vendor"):$(cat "$device/device")" = 0x8086:0x10d3 ] || continue
   address=${device##*/}
-  echo vfio-pci > "$device/driver_override"
+  echo $driver > "$device/driver_override"
   echo "$address" > /sys/bus/pci/drivers_probe
   echo "GUEST $address $(readlink "$device/driver") $(readlink "$device/iommu_group")"
   cards="$cards $address"
 done
 set -- $cards
+if [ -n "$BARE" ]; then
+  timeout 400 /bare.sh "$@" 2>&1
+  poweroff -f
+fi
 run() { # run WHO CARD SELF PEER: what it prints is on the console at once
   { /port_echo pci "$2" "$3" "$4" --seconds 300 --workers 2 --idle sleep --window 2 --verbose --bytes 1400
     echo "ended with $?"; } 2>&1 | while read -r line; do

@@ -62,7 +62,10 @@ struct leat_port_peer {
 struct leat_port_config {
     enum leat_port_kind kind;
     uint32_t node_id;
-    uint32_t ipv4; /* host byte order */
+    uint32_t ipv4;    /* host byte order */
+    uint32_t netmask; /* peers outside it are reached through `gateway`; 0: all are on the link */
+    uint32_t gateway;
+    uint16_t vlan; /* 802.1Q id of every frame; 0: untagged */
     uint16_t udp_port_base;
     uint16_t worker;       /* under worker_count */
     uint16_t worker_count; /* of this process; 0 means 1. The same in each of its ports */
@@ -73,6 +76,8 @@ struct leat_port_config {
     bool sleeps;  /* the worker sleeps until the port wakes it: leat_port_sleep_begin() */
     bool reference_payloads;      /* MEMIF: send from the arena though a copy is faster (tests) */
     const char *interface;        /* AF_PACKET, AF_XDP: kernel interface; PCI: device address */
+    const char *backup;           /* AF_PACKET, PCI: takes over when the link is down; NULL: none */
+    const char *arguments;        /* for DPDK's driver, as KEY=VALUE,...; NULL: none */
     const char *memif_dir;        /* MEMIF: directory of the links' sockets, shared by all nodes */
     const char *host;             /* UDP: this node's name, instead of `ipv4`; NULL: none */
     uint32_t socket_buffer_bytes; /* UDP: asked of the kernel, each way; 0: the default */
@@ -127,7 +132,10 @@ struct leat_packet {
     X(tx_gathered, "payloads copied into the packet buffer")                                       \
     X(tx_referenced, "payloads sent by reference")                                                 \
     X(link_up, "times a link came up")                                                             \
-    X(link_down, "times a link went down")
+    X(link_down, "times a link went down")                                                         \
+    X(rx_drop_vlan, "not in the configured VLAN")                                                  \
+    X(failovers, "times sending moved to the other interface")                                     \
+    X(device_resets, "times a card was reset and started again (worker 0 counts)")
 
 struct leat_port_counters {
 #define LEAT_PORT_COUNTER_FIELD(name, text) uint64_t name;
@@ -136,9 +144,10 @@ struct leat_port_counters {
 };
 
 struct leat_dataplane_config {
-    bool without_dpdk;       /* only ports of kind LEAT_PORT_UDP will be opened: no EAL */
-    bool pci;                /* a port of kind LEAT_PORT_PCI will be opened */
-    bool huge_pages;         /* take them when the system has some; else always without */
+    bool without_dpdk; /* only ports of kind LEAT_PORT_UDP will be opened: no EAL */
+    bool pci;          /* a port of kind LEAT_PORT_PCI will be opened */
+    const char *card;  /* its address, which decides where packet memory lies; NULL: unknown */
+    bool huge_pages;   /* take them when the system has some; else always without */
     const char *file_prefix; /* distinguishes processes; NULL: made from the process id */
     unsigned memory_mib;     /* for packet buffers, see leat_port_memory_mib; 0: 64 */
 };

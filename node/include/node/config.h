@@ -53,6 +53,10 @@ struct leat_config {
 
     enum leat_config_net net;
     char interface[LEAT_CONFIG_TEXT_BYTES]; /* af_packet, af_xdp, pci */
+    char backup[LEAT_CONFIG_TEXT_BYTES];    /* a second interface; empty: none */
+    char arguments[LEAT_CONFIG_TEXT_BYTES]; /* for DPDK's driver */
+    uint32_t netmask, gateway;              /* host byte order; 0: none */
+    uint16_t vlan;                          /* 0: untagged */
     char memif_dir[LEAT_CONFIG_TEXT_BYTES];
     uint16_t udp_port_base;
     uint16_t mtu_bytes;

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What sysfs says about a PCI card and about huge pages. Private to dataplane/.
+ * Threads: the one that opens ports. Tests: tests/pci.
+ */
+#ifndef LEAT_DATAPLANE_CARD_H
+#define LEAT_DATAPLANE_CARD_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define CARD_ANY_NODE (-1)
+
+enum card_access {
+    CARD_ABSENT,
+    CARD_KERNEL,   /* a kernel driver, as mlx5 needs, or none */
+    CARD_IOMMU,    /* vfio-pci behind an IOMMU */
+    CARD_PHYSICAL, /* vfio-pci without one, or uio: the card uses physical addresses */
+};
+
+struct card {
+    enum card_access access;
+    int numa_node;   /* or CARD_ANY_NODE */
+    char driver[32]; /* empty: none */
+};
+
+void card_look(const char *address, struct card *ret_card);
+
+/* Free huge pages of any size, on one NUMA node or on CARD_ANY_NODE. */
+uint64_t card_free_huge_mib(int numa_node);
+
+#endif

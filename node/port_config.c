@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Translates the node's configuration into its port's. The leat command uses it too, so it calls
+ * nothing that needs DPDK. Any thread.
+ */
+#include "port_config.h"
+
+#include "node/node.h"
+
+void port_config_own(const struct leat_config *config, struct leat_port_config *ret_port)
+{
+    static const enum leat_port_kind kinds[] = {
+        [LEAT_NET_MEMIF] = LEAT_PORT_MEMIF,   [LEAT_NET_AF_PACKET] = LEAT_PORT_AF_PACKET,
+        [LEAT_NET_AF_XDP] = LEAT_PORT_AF_XDP, [LEAT_NET_PCI] = LEAT_PORT_PCI,
+        [LEAT_NET_UDP] = LEAT_PORT_UDP,
+    };
+    *ret_port = (struct leat_port_config){
+        .kind = kinds[config->net],
+        .node_id = config->node_id,
+        .netmask = config->netmask,
+        .gateway = config->gateway,
+        .vlan = config->vlan,
+        .udp_port_base = config->udp_port_base,
+        .worker_count = (uint16_t)config->worker_count,
+        .mtu_bytes = config->mtu_bytes,
+        .socket_buffer_bytes = config->socket_buffer_bytes,
+        .bundles = true,
+        .sleeps = config->idle == LEAT_IDLE_BLOCK,
+        .interface = config->interface,
+        .backup = config->backup[0] ? config->backup : NULL,
+        .arguments = config->arguments[0] ? config->arguments : NULL,
+        .memif_dir = config->memif_dir,
+    };
+}
+
+void port_config_dataplane(const struct leat_config *config,
+                           struct leat_dataplane_config *ret_dataplane)
+{
+    bool pci = config->net == LEAT_NET_PCI;
+    *ret_dataplane = (struct leat_dataplane_config){
+        .without_dpdk = config->net == LEAT_NET_UDP,
+        .pci = pci,
+        .card = pci ? config->interface : NULL,
+        .huge_pages = config->huge_pages,
+        .memory_mib = leat_node_packet_memory_mib(config),
+    };
+}
+
+unsigned leat_node_packet_memory_mib(const struct leat_config *config)
+{
+    struct leat_port_config port;
+    port_config_own(config, &port);
+    return leat_port_memory_mib(&port);
+}
