@@ -61,9 +61,9 @@ mkdir -p "$root"/{bin,proc,sys,dev,tmp,modules}
 cp "$(command -v busybox)" "$root/bin/busybox"
 ! ldd "$root/bin/busybox" >/dev/null 2>&1 || skip "busybox is not the static one (busybox-static)"
 cp "${programs[@]}" "$here/cluster.sh" "$here/bare.sh" "$root"
-plugins=() # a shared DPDK loads them at run time
+plugins=() # a shared DPDK loads the driver at run time, and the driver its bus
 if [[ $(ldd "${programs[0]}") = *librte_eal* ]]; then
-  plugins=("$(pkg-config --variable=libdir libdpdk)"/dpdk/pmds-*/librte_{bus_pci,net_e1000}.so.*.*)
+  plugins=("$(pkg-config --variable=libdir libdpdk)"/dpdk/pmds-*/librte_net_e1000.so.*.*)
   cp --parents "${plugins[@]}" "$root"
 fi
 ldd "${programs[@]}" "${plugins[@]}" | grep -o '[[:space:]]/[^ ]*' | sort -u | while read -r library; do
