@@ -8,7 +8,9 @@ leatd = executable('leatd', leatd_sources,
   c_args: version_args + whole_objects, include_directories: [inc_leat, inc_base, inc_dataplane, inc_node],
   dependencies: [leatd_deps, node_links], link_args: whole_program,
   install: true)
-# leat does not link with DPDK, whose libraries would slow each start.
+# DPDK's libraries would slow each start of leat. It can do without them where link-time optimization drops the
+# parts of the node that send.
+leat_port_deps = whole_program.length() > 0 ? [] : [node_links]
 leat = executable('leat', 'cli/leat.c', 'cli/leat_admin.c', 'cli/leat_allow.c', 'cli/leat_append.c', 'cli/leat_input.c',
   'cli/leat_log.c', 'cli/leat_look.c', 'cli/leat_offline.c', 'cli/leat_options.c', 'cli/leat_replica.c',
   'cli/leat_status.c', 'cli/leat_tail.c', 'cli/leat_text.c',
@@ -22,6 +24,7 @@ leat = executable('leat', 'cli/leat.c', 'cli/leat_admin.c', 'cli/leat_allow.c', 
   'cli/cluster.c', 'cli/cluster_dir.c', 'cli/cluster_files.c', 'cli/cluster_process.c', 'cli/cluster_status.c',
   c_args: version_args + whole_objects, include_directories: [inc_leat, inc_base, inc_dataplane, inc_node, inc_storage],
   link_with: [node_libs, dataplane_host_lib, dataplane_pure_lib, replication_lib],
-  dependencies: [client_dep, storage_dep, cjson_dep, yaml_dep, threads_dep], link_args: whole_program, install: true)
+  dependencies: [client_dep, storage_dep, cjson_dep, yaml_dep, threads_dep, leat_port_deps],
+  link_args: whole_program, install: true)
 install_data('cli/leat.bash', rename: 'leat',
   install_dir: get_option('datadir') / 'bash-completion' / 'completions')
