@@ -83,6 +83,7 @@ static unsigned link_count;
 static bool control_alarm_set;
 static bool control_holds; /* the gate */
 static bool control_parked;
+static sem_t control_at_rest; /* posted when the parked thread has left DPDK's code */
 static struct link *control_connecting;
 static _Thread_local bool on_control_thread;
 
@@ -282,12 +283,16 @@ static void control_park(void *unused)
     control_parked = true;
 }
 
-/* The EAL's cleanup takes the memory away that its own interrupt thread goes on to read. */
+/* The EAL's cleanup frees memory that its own interrupt thread reads. That thread still runs DPDK's
+ * code after control_park has returned, so this waits until it is back in epoll_wait. */
 void port_memif_stop(void)
 {
     LEAT_ASSERT(link_count == 0);
+    sem_init(&control_at_rest, 0, 0);
     int rc = port_control_do(control_park, NULL);
     LEAT_ASSERT(rc == 0);
+    while (sem_wait(&control_at_rest) != 0)
+        LEAT_ASSERT(errno == EINTR);
 }
 
 /* --- interposed functions: the driver's calls come here, and everybody else's pass through */
@@ -341,6 +346,8 @@ __attribute__((visibility("default"))) int epoll_wait(int epfd, struct epoll_eve
     if (on_control_thread) {
         control_publish();
         control_open();
+        if (control_parked)
+            sem_post(&control_at_rest);
         while (control_parked)
             pause();
     } else if (libc_epoll_wait == NULL) {

@@ -23,6 +23,10 @@ test('dataplane-peers',
   executable('test_dataplane_peers', 'test_peers.c', dependencies: [dataplane_dep, cmocka_dep]),
   protocol: 'tap', env: dataplane_test_env, timeout: 120)
 
+test('dataplane-stop',
+  executable('test_dataplane_stop', 'test_stop.c', dependencies: [dataplane_dep, dpdk_compile_dep, cmocka_dep]),
+  protocol: 'tap', env: dataplane_test_env)
+
 port_echo_exe = executable('port_echo', 'port_echo.c', dependencies: [dataplane_dep, threads_dep],
   link_with: static_library('echo_reset', 'echo_reset.c', dependencies: [dataplane_pure_dep, dpdk_compile_dep],
     include_directories: inc_dataplane_private, build_by_default: false))
