@@ -46,7 +46,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include <rte_alarm.h>
 #include <rte_bus_vdev.h>
 #include <rte_pause.h>
 

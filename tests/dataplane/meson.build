@@ -24,7 +24,8 @@ test('dataplane-peers',
   protocol: 'tap', env: dataplane_test_env, timeout: 120)
 
 test('dataplane-stop',
-  executable('test_dataplane_stop', 'test_stop.c', dependencies: [dataplane_dep, dpdk_compile_dep, cmocka_dep]),
+  executable('test_dataplane_stop', 'test_stop.c',
+    include_directories: inc_dataplane_private, dependencies: [dataplane_dep, dpdk_compile_dep, cmocka_dep]),
   protocol: 'tap', env: dataplane_test_env)
 
 port_echo_exe = executable('port_echo', 'port_echo.c', dependencies: [dataplane_dep, threads_dep],

@@ -18,10 +18,7 @@
 #include <sched.h>
 #include <unistd.h>
 
-#include <rte_alarm.h>
-#include <rte_cycles.h>
-
-#include "dataplane/port.h"
+#include "port_dpdk.h"
 
 static atomic_bool stopped, ran_after_stop, alarms_done;
 
@@ -50,7 +47,7 @@ static void first_alarm(void *unused)
     (void)unused;
     wait_until_main_thread_sleeps_or_stopped(); /* it has set its own alarm */
     rte_eal_alarm_set(1, last_alarm, NULL);
-    rte_delay_us_block(10); /* until both are due */
+    usleep(1); /* until both are due */
 }
 
 static void stop_waits_for_the_interrupt_thread(void **state)
