@@ -503,6 +503,12 @@ int leat_replicas_survey(const char *directory, struct leat_survey *survey, char
     return rc;
 }
 
+int leat_inspect_identity(const char *directory, struct leat_identity *ret_identity, char *error,
+                          unsigned error_bytes)
+{
+    return identity_read(directory, ret_identity, error, error_bytes);
+}
+
 /* ---- one replica ---- */
 
 static int replica_open(const char *directory, uint32_t log_id, struct leat_storage **ret_storage,

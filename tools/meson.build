@@ -5,7 +5,7 @@ node_links = node_dep.partial_dependency(link_args: true, links: true)
 leatd_sources = files('daemon/leatd.c', 'daemon/http.c', 'daemon/metrics.c', 'daemon/notify.c')
 leatd_deps = [client_dep, cjson_dep, http_dep, systemd_dep]
 leatd = executable('leatd', leatd_sources,
-  c_args: version_args + whole_objects, include_directories: [inc_leat, inc_base, inc_dataplane, inc_node],
+  c_args: version_args + whole_objects, include_directories: [inc_leat, inc_base, inc_dataplane, inc_node, inc_storage],
   dependencies: [leatd_deps, node_links], link_args: whole_program,
   install: true)
 # DPDK's libraries would slow each start of leat. It can do without them where link-time optimization drops the
