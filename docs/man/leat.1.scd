@@ -295,20 +295,27 @@ resumes the wait.
 *backup* _DEST_ [*--log* _LOG_]...
 	Copies the durable records and the settings of all logs, or of the named ones, to the directory
 	_DEST_. A later run copies only new records, and continues an interrupted one. If a log cannot
-	be copied, the command copies the others and fails. *--verify* and *restore* then warn of it.
+	be copied, the command copies the others and fails. _DEST_ records that failure until the log is
+	copied or deleted.
 
 *backup* *--verify* _DEST_ [*--log* _LOG_]...
 	Checks every checksum in _DEST_. It needs no cluster. It exits with 5 if the backup is corrupt or
-	has never finished.
+	has never finished, or if the last copy of a checked log failed.
 
 *restore* _DEST_ [*--log* _LOG_]... [*--until* _TIME_] [*--replicas* _N_] [*--no-retention*]
 	Verifies the backup and restores it into a running cluster, as the node's user or root. A log
-	that exists must be empty or hold a prefix of the backup. A log that was deleted before the last
-	backup is restored only if it is named. *--until* omits later records and logs. *--replicas*
-	overrides the replication factors. *--no-retention* gives the logs no retention.
+	that exists must be empty or hold a prefix of the backup. If it needs no records, it is not
+	changed. Otherwise it must have the backup's owner, and it gets the backup's retention and
+	grants, with a warning if they differ. A log that was deleted before the last backup is restored
+	only if it is named, or if it existed at _TIME_. *--until* restores the logs and records of that
+	time. *--replicas* overrides the replication factors. *--no-retention* gives the restored logs no
+	retention. Without *--log*, the command restores what it can and exits with 5 if the last copy of
+	a log failed.
 
-With *--json* these commands print _path_, _cluster_, _finished_ns_, _copied_bytes_ and _logs_. Each
-log has log, name, first_offset, next_offset, copied_records, backup_ns and deleted.
+With *--json* these commands print _path_, _cluster_, _finished_ns_, _copied_bytes_, _logs_,
+_skipped_logs_ and _failed_logs_. Each of _logs_ has log, name, first_offset, next_offset,
+copied_records, backup_ns, deleted and settings_kept. The others have log and name, and a skipped
+log has a reason. If a failed log makes the command fail, the object also has _error_ and _text_.
 
 # DATA DIRECTORIES
 

@@ -7,6 +7,7 @@
  *   backup_report.c    selecting, verifying and listing a backup's logs; progress
  *   leat_backup.c      leat backup
  *   leat_restore.c     leat restore: logs and their settings
+ *   restore_until.c    leat restore: the logs and records of a point in time
  *   restore_records.c  leat restore: the records of one log
  *
  * Functions that return an int return CLI_OK, or an exit code after they printed the error.
@@ -38,6 +39,7 @@ struct backup_log {
     uint32_t replication_factor;
     uint32_t fence_epoch;
     bool deleted;           /* the cluster no longer has it */
+    uint64_t deleted_ns;    /* when a run first found it deleted; 0: not known */
     uint64_t copied_ns;     /* when end_offset was the log's end; 0: it was never copied whole */
     uint64_t first_offset;  /* of the first chunk */
     uint64_t oldest_offset; /* the oldest that the cluster held at copied_ns */
@@ -49,9 +51,21 @@ struct backup_log {
     size_t chunk_count;
 
     /* Not stored: */
+    struct leat_log_entry successor; /* another log that has this id in the cluster; id 0: none */
     bool selected;
+    bool selected_by_id;
+    const char
+        *skipped; /* why a restore leaves it out; NULL: it does not, or nobody asked for it */
+    bool keeps_settings; /* the cluster has it, and a restore leaves it as it is */
     uint32_t restored_id;
     uint64_t moved_records; /* by this command */
+};
+
+/* A log of the cluster whose last copy failed. The backup has an older copy of it, or none. */
+struct backup_failure {
+    uint32_t log;
+    uint64_t created_ns;
+    char name[LEAT_LOG_NAME_BYTES];
 };
 
 struct backup {
@@ -60,7 +74,8 @@ struct backup {
     int directory;
     char cluster[LEAT_UUID_TEXT_BYTES];
     uint64_t finished_ns;
-    uint64_t failed_count;   /* logs that the last run could not copy */
+    struct backup_failure *failures; /* at most one for each id */
+    size_t failure_count;
     struct backup_log *logs; /* in order of id */
     size_t log_count;
     uint64_t moved_bytes;
@@ -78,6 +93,11 @@ int backup_save(const struct backup *backup, const char *name);
 /* Finds a log or inserts an empty one. Moves the other logs. */
 struct backup_log *backup_log_at(struct backup *backup, uint32_t id);
 void backup_log_add_chunk(struct backup_log *log, const struct backup_chunk *chunk);
+/* Records or clears the failure of the cluster's log `entry`. */
+void backup_set_failed(struct backup *backup, const struct leat_log_entry *entry, bool has_failed);
+/* Creates a file for writing. It replaces a file or link of that name, and never writes through
+ * one. Returns a descriptor, or -1 and errno. */
+int backup_create_file(const struct backup *backup, const char *name);
 /* Reports errno about a file of the backup. */
 int backup_fail_file(const struct backup *backup, const char *verb, const char *name);
 /* realloc() that ends the process when there is no memory. */
@@ -120,6 +140,8 @@ void chunk_reader_end(struct chunk_reader *reader);
 /* ---- backup_report.c ---- */
 
 uint64_t backup_now_ns(void);
+/* The log that has this one's id in the cluster; NULL: none. */
+const struct leat_log_entry *backup_log_live(const struct backup_log *log);
 /* Selects the logs that --log names, or without names all that the cluster still had. */
 int backup_select(struct backup *backup, const struct cli_list *names, bool with_deleted);
 /* Reads every chunk of the selected logs. */
@@ -127,8 +149,9 @@ int backup_verify(struct backup *backup);
 /* Prints a line on stderr about once a second. */
 void backup_progress(struct backup *backup, const char *verb, const struct backup_log *log,
                      uint64_t offset, uint64_t end_offset);
-/* Lists the selected logs. */
-void backup_report(const struct backup *backup, const char *summary);
+/* Lists the selected and the skipped logs. If `needs_all` and a log's last copy failed, the result
+ * is CLI_DAMAGE, and `summary` is not printed. */
+int backup_report(const struct backup *backup, bool needs_all, const char *summary);
 
 /* ---- leat_backup.c ---- */
 
@@ -137,11 +160,23 @@ void backup_report(const struct backup *backup, const char *summary);
 int backup_log_range(const struct cli_common *common, struct leat_client *client, uint32_t log,
                      uint64_t *ret_oldest, uint64_t *ret_end);
 
+/* ---- restore_until.c ---- */
+
+/* The timestamp of one record. */
+int restore_time_at(struct backup *backup, const struct backup_log *log, uint64_t offset,
+                    uint64_t *ret_time_ns);
+/* For each selected name, or without `has_names` for every name, selects the log that had it at
+ * `until_ns`. */
+int restore_select_at(struct backup *backup, bool has_names, uint64_t until_ns);
+/* Limits a log to the records that it had at `until_ns`. */
+int restore_cut(struct backup *backup, struct backup_log *log, uint64_t until_ns);
+
 /* ---- restore_records.c ---- */
 
 /* Is the cluster's log `restored_id` a prefix of what is to be restored? Changes nothing. If it has
  * trimmed some of those records, that is a warning, or with `wants_all` an error. */
-int restore_check(struct backup *backup, struct backup_log *log, bool wants_all);
+int restore_check(struct backup *backup, struct backup_log *log, bool wants_all,
+                  uint64_t *ret_next_offset);
 /* Makes the cluster's log `restored_id` hold the records from oldest_offset to end_offset. Records
  * that it has already must equal the backup's. */
 int restore_records(struct backup *backup, struct backup_log *log);

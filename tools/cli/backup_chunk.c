@@ -82,8 +82,7 @@ int chunk_write(struct chunk_writer *writer, const struct leat_record *record)
         writer->chunk = (struct backup_chunk){.first_offset = record->offset};
         writer->written_bytes = writer->filled_bytes = 0;
         writer->descriptor =
-            openat(writer->backup->directory, chunk_name(writer->log, record->offset, name),
-                   O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+            backup_create_file(writer->backup, chunk_name(writer->log, record->offset, name));
         if (writer->descriptor < 0)
             return writer_fail(writer);
     }

@@ -31,6 +31,7 @@
     X("owner", entry.owner_uid)                                                                    \
     X("replication_factor", replication_factor)                                                    \
     X("fence_epoch", fence_epoch)                                                                  \
+    X("deleted_ns", deleted_ns)                                                                    \
     X("copied_ns", copied_ns)                                                                      \
     X("first_offset", first_offset)                                                                \
     X("oldest_offset", oldest_offset)                                                              \
@@ -73,7 +74,30 @@ void backup_log_add_chunk(struct backup_log *log, const struct backup_chunk *chu
     log->next_offset = chunk->first_offset + chunk->count;
 }
 
+void backup_set_failed(struct backup *backup, const struct leat_log_entry *entry, bool has_failed)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < backup->failure_count; i++) {
+        if (backup->failures[i].log != entry->log)
+            backup->failures[kept++] = backup->failures[i];
+    }
+    backup->failure_count = kept;
+    if (!has_failed)
+        return;
+    backup->failures = backup_grow(backup->failures, (kept + 1) * sizeof(*backup->failures));
+    struct backup_failure *failure = &backup->failures[backup->failure_count++];
+    *failure = (struct backup_failure){.log = entry->log, .created_ns = entry->created_ns};
+    memcpy(failure->name, entry->name, sizeof(failure->name));
+}
+
 /* ---- writing ---- */
+
+int backup_create_file(const struct backup *backup, const char *name)
+{
+    if (unlinkat(backup->directory, name, 0) != 0 && errno != ENOENT)
+        return -1;
+    return openat(backup->directory, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+}
 
 static cJSON *array_add_object(cJSON *array)
 {
@@ -113,8 +137,7 @@ static void log_put(cJSON *object, const struct backup_log *log)
 /* The directory is flushed before the rename too: the chunks' names must not be lost after it. */
 static bool manifest_write(const struct backup *backup, const char *rest, const char *name)
 {
-    int descriptor = openat(backup->directory, MANIFEST_TEMPORARY,
-                            O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    int descriptor = backup_create_file(backup, MANIFEST_TEMPORARY);
     if (descriptor < 0)
         return false;
     bool is_written =
@@ -134,7 +157,13 @@ int backup_save(const struct backup *backup, const char *name)
     cli_add_number(root, "format", MANIFEST_FORMAT);
     cJSON_AddStringToObject(root, "cluster", backup->cluster);
     cli_add_number(root, "finished_ns", backup->finished_ns);
-    cli_add_number(root, "failed_logs", backup->failed_count);
+    cJSON *failures = cJSON_AddArrayToObject(root, "failed_logs");
+    for (size_t i = 0; i < backup->failure_count; i++) {
+        cJSON *one = array_add_object(failures);
+        cli_add_number(one, "log", backup->failures[i].log);
+        cJSON_AddStringToObject(one, "name", backup->failures[i].name);
+        cli_add_number(one, "created_ns", backup->failures[i].created_ns);
+    }
     cJSON *logs = cJSON_AddArrayToObject(root, "logs");
     for (size_t i = 0; i < backup->log_count; i++)
         log_put(array_add_object(logs), &backup->logs[i]);
@@ -197,7 +226,13 @@ static int manifest_take(struct backup *backup, const char *name, const char *te
     (void)snprintf(backup->cluster, sizeof(backup->cluster), "%s",
                    cli_json_string(root, "cluster"));
     backup->finished_ns = cli_json_number(root, "finished_ns");
-    backup->failed_count = cli_json_number(root, "failed_logs");
+    cJSON_ArrayForEach(item, cJSON_GetObjectItemCaseSensitive(root, "failed_logs"))
+    {
+        struct leat_log_entry entry = {.log = (uint32_t)cli_json_number(item, "log"),
+                                       .created_ns = cli_json_number(item, "created_ns")};
+        (void)snprintf(entry.name, sizeof(entry.name), "%s", cli_json_string(item, "name"));
+        backup_set_failed(backup, &entry, true);
+    }
     cJSON_ArrayForEach(item, cJSON_GetObjectItemCaseSensitive(root, "logs"))
     {
         size_t before = backup->log_count;
@@ -272,11 +307,6 @@ static int open_to_read(struct backup *backup)
     if (exit_code == CLI_OK && is_interrupted)
         cli_warn(backup->common, "the newest backup was interrupted: using the one of %s",
                  cli_date_text(backup->finished_ns, date));
-    if (exit_code == CLI_OK && backup->failed_count > 0)
-        cli_warn(backup->common,
-                 "the backup of %s could not copy %" PRIu64
-                 " of its logs: they are older or missing",
-                 cli_date_text(backup->finished_ns, date), backup->failed_count);
     return exit_code;
 }
 
@@ -321,6 +351,7 @@ void backup_close(struct backup *backup)
     for (size_t i = 0; i < backup->log_count; i++)
         free(backup->logs[i].chunks);
     free(backup->logs);
+    free(backup->failures);
     if (backup->directory >= 0)
         close(backup->directory);
 }

@@ -84,6 +84,15 @@ static int fail_history(const struct copy *copy)
         copy->log->entry.name, copy->backup->path, copy->log->next_offset - 1);
 }
 
+static int fail_successor(const struct backup *backup, const struct backup_log *log)
+{
+    return cli_fail(CLI_FAILED, LEAT_EDIVERGED,
+                    "backup: log '%s' has number %" PRIu32
+                    ", under which %s holds an earlier log '%s', as after "
+                    "data directories were put back: back the cluster up to a new directory",
+                    log->successor.name, log->entry.log, backup->path, log->entry.name);
+}
+
 /* A log that no finished backup holds can begin at any offset. */
 static void copy_begin_anew(struct copy *copy)
 {
@@ -179,6 +188,8 @@ static int log_copy(struct backup *backup, struct backup_log *log)
     struct copy copy = {.backup = backup, .log = log};
     struct leat_client *client = NULL;
     uint64_t began_ns = backup_now_ns();
+    if (log->successor.log != 0)
+        return fail_successor(backup, log);
     int exit_code = cli_attach(backup->common, &client);
     if (exit_code == CLI_OK)
         exit_code = backup_log_range(backup->common, client, log->entry.log, &copy.oldest_offset,
@@ -202,6 +213,47 @@ static int log_copy(struct backup *backup, struct backup_log *log)
 
 /* ---- all logs ---- */
 
+/* Ids repeat after data directories were put back. A log that was copied never gives up its place.
+ */
+static void catalogue_take_log(struct backup *backup, const struct leat_log_entry *entry,
+                               const cJSON *view)
+{
+    struct backup_log *log = backup_log_at(backup, entry->log);
+    bool is_same =
+        log->entry.created_ns == entry->created_ns && strcmp(log->entry.name, entry->name) == 0;
+    if (!is_same && log->copied_ns != 0) {
+        log->successor = *entry;
+        return;
+    }
+    if (!is_same)
+        log->chunk_count = 0;
+    log->entry = *entry;
+    log->deleted = false;
+    log->deleted_ns = 0;
+    log->replication_factor =
+        (uint32_t)cli_json_number(cli_view_log(view, entry->log), "replication_factor");
+}
+
+/* A log that was deleted can never be copied, and a restore would leave it out. */
+static void failures_prune(struct backup *backup, const struct leat_log_entry *entries,
+                           size_t count)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < backup->failure_count; i++) {
+        const struct backup_failure *failure = &backup->failures[i];
+        bool exists = false;
+        for (size_t j = 0; j < count; j++)
+            exists |=
+                entries[j].log == failure->log && entries[j].created_ns == failure->created_ns;
+        if (exists)
+            backup->failures[kept++] = *failure;
+        else
+            cli_warn(backup->common, "log '%s' was deleted before it could be copied",
+                     failure->name);
+    }
+    backup->failure_count = kept;
+}
+
 static int catalogue_take(struct backup *backup, const cJSON *view)
 {
     size_t count = 0;
@@ -217,15 +269,17 @@ static int catalogue_take(struct backup *backup, const cJSON *view)
     int rc = leat_logs(backup->common->socket, entries, most, &count);
     for (size_t i = 0; i < backup->log_count; i++)
         backup->logs[i].deleted = true;
-    for (size_t i = 0; rc == LEAT_OK && i < count && i < most; i++) {
-        if (entries[i].log == 0)
-            continue;
-        struct backup_log *log = backup_log_at(backup, entries[i].log);
-        log->entry = entries[i];
-        log->deleted = false;
-        log->replication_factor =
-            (uint32_t)cli_json_number(cli_view_log(view, entries[i].log), "replication_factor");
+    count = rc != LEAT_OK ? 0 : count < most ? count : most;
+    for (size_t i = 0; i < count; i++) {
+        if (entries[i].log != 0)
+            catalogue_take_log(backup, &entries[i], view);
     }
+    for (size_t i = 0; i < backup->log_count; i++) {
+        if (backup->logs[i].deleted && backup->logs[i].deleted_ns == 0)
+            backup->logs[i].deleted_ns = backup_now_ns();
+    }
+    if (rc == LEAT_OK)
+        failures_prune(backup, entries, count);
     free(entries);
     return rc == LEAT_OK ? CLI_OK : cli_fail_look(backup->common, rc);
 }
@@ -244,21 +298,25 @@ static void drop_unchosen(struct backup *backup)
 }
 
 /* A log that fails does not stop the others. It keeps the state of its last whole copy, or is left
- * out. A first backup finishes only if it has every log. */
+ * out, and the manifest names it until it is copied. A first backup finishes only if it has every
+ * log. */
 static int logs_copy(struct backup *backup)
 {
     int failure = CLI_OK;
     bool is_whole = true;
-    backup->failed_count = 0;
     for (size_t i = 0; i < backup->log_count && !cli_interrupted; i++) {
         struct backup_log *log = &backup->logs[i];
-        int exit_code = log->selected ? log_copy(backup, log) : CLI_OK;
+        if (!log->selected)
+            continue;
+        const struct leat_log_entry *live = backup_log_live(log);
+        int exit_code = log_copy(backup, log);
         failure = failure == CLI_OK ? exit_code : failure;
-        backup->failed_count += exit_code != CLI_OK;
+        if (!cli_interrupted)
+            backup_set_failed(backup, live, exit_code != CLI_OK);
         is_whole &= log->copied_ns != 0;
         log->selected &= log->copied_ns != 0;
         if (exit_code != CLI_OK && !cli_interrupted)
-            cli_say(exit_code, "backup: log '%s' was not copied", log->entry.name);
+            cli_say(exit_code, "backup: log '%s' was not copied", live->name);
         if (exit_code == CLI_UNREACHABLE)
             return exit_code;
     }
@@ -281,7 +339,7 @@ static int logs_copy(struct backup *backup)
 
 static int backup_make(struct backup *backup, const struct cli_list *names)
 {
-    char summary[64];
+    char summary[96];
     char bytes[32];
     cJSON *view = NULL;
     int exit_code = cli_view_refresh(backup->common);
@@ -300,11 +358,22 @@ static int backup_make(struct backup *backup, const struct cli_list *names)
     exit_code = backup_save(backup, BACKUP_PARTIAL);
     if (exit_code == CLI_OK)
         exit_code = logs_copy(backup);
-    (void)snprintf(summary, sizeof(summary), "the backup is complete; %s were copied",
+    (void)snprintf(summary, sizeof(summary), "%s; %s were copied",
+                   backup->failure_count == 0 ? "the backup is complete"
+                                              : "the backup lacks other logs",
                    cli_about_bytes(backup->moved_bytes, bytes));
-    if (exit_code == CLI_OK)
-        backup_report(backup, summary);
-    return exit_code;
+    return exit_code == CLI_OK ? backup_report(backup, false, summary) : exit_code;
+}
+
+static bool selection_has_failed(const struct backup *backup)
+{
+    for (size_t i = 0; i < backup->log_count; i++) {
+        for (size_t j = 0; j < backup->failure_count && backup->logs[i].selected; j++) {
+            if (strcmp(backup->failures[j].name, backup->logs[i].entry.name) == 0)
+                return true;
+        }
+    }
+    return false;
 }
 
 static int backup_check(struct backup *backup, const struct cli_list *names)
@@ -316,9 +385,10 @@ static int backup_check(struct backup *backup, const struct cli_list *names)
         backup->logs[i].selected = true;
     if (exit_code == CLI_OK)
         exit_code = backup_verify(backup);
-    if (exit_code == CLI_OK)
-        backup_report(backup, "the backup is intact");
-    return exit_code;
+    if (exit_code != CLI_OK)
+        return exit_code;
+    return backup_report(backup, names->count == 0 || selection_has_failed(backup),
+                         names->count == 0 ? "the backup is intact" : "these logs are intact");
 }
 
 int cli_backup(int count, char **arguments)

@@ -96,13 +96,16 @@ static int import_survey(struct import *import)
     return exit_code;
 }
 
-int restore_check(struct backup *backup, struct backup_log *log, bool wants_all)
+int restore_check(struct backup *backup, struct backup_log *log, bool wants_all,
+                  uint64_t *ret_next_offset)
 {
     struct import import = {.backup = backup, .log = log};
     int exit_code = cli_attach(backup->common, &import.client);
     if (exit_code == CLI_OK)
         exit_code = import_survey(&import);
     leat_detach(import.client);
+    if (exit_code == CLI_OK)
+        *ret_next_offset = import.next_offset;
     if (exit_code != CLI_OK || import.oldest_offset <= log->oldest_offset)
         return exit_code;
     if (wants_all)
