@@ -49,6 +49,15 @@ def digest(rows):
     return hashlib.sha256(json.dumps(fields).encode()).hexdigest()
 
 
+def restorable(node, log):
+    """What a restore keeps of a log."""
+    rows = read_log(node, log)
+    info = leat(node, "log", "info", log)[0]
+    kept = "segment", "largest_entry", "retention_bytes", "retention_ns", "allowed", "writer_epoch", "next_offset"
+    return {"count": len(rows), "digest": digest([{**row, "position": 0} for row in rows]),
+            **{key: info[key] for key in kept}}
+
+
 def set_boot_id(cluster, preload):
     path = Path(cluster.dir, "boot_id")
     path.write_text(BOOT_ID + "\n", encoding="ascii")

@@ -2,10 +2,11 @@
 """Data directories of each release open with every record, and go on from there."""
 import json
 import os
+import shutil
 import sys
 from functools import partial
 
-from fixtures import HERE, RELEASES, digest, leat, read_log, record, records, run, set_boot_id, unpack
+from fixtures import HERE, RELEASES, digest, leat, read_log, record, records, restorable, run, set_boot_id, unpack
 import members
 from cluster import Node, check, run_tests
 
@@ -108,6 +109,21 @@ def format9_opens(cluster):
     members.conclude(cluster)
 
 
+def backup1_restores(cluster):
+    dest = os.path.join(cluster.dir, "backup")
+    shutil.unpack_archive(HERE / "backup1" / "backup.tar.xz", dest)
+    logs = json.loads((HERE / "backup1" / "logs.json").read_text(encoding="utf-8"))
+    done = run("backup", "--verify", dest)
+    check(done.returncode == 0, f"verify: {done.stdout} {done.stderr}")
+    node = cluster.start()
+    restored = {row["name"] for row in leat(node, "restore", dest)[0]["logs"]}
+    check(restored == set(logs) - {"deleted"}, f"{restored}")
+    leat(node, "restore", dest, "--log", "deleted")
+    for log, expected in logs.items():
+        found = restorable(node, log)
+        check(found == expected, f"log {log}: {found}")
+
+
 def case(release, name, arenas, title):
     manifest = json.loads((release / f"{name}.json").read_text(encoding="utf-8"))
     test = partial(opens, release / f"{name}.tar.xz", manifest, arenas)
@@ -119,4 +135,5 @@ sys.exit(run_tests([case(release, *how) for release in RELEASES for how in (
     ("killed", True, "killed, with its arenas"))] + [
     *((f"{release.name} replaces a node", partial(replaces_a_node, release), members.settings())
       for release in RELEASES),
+    ("backup format 1 restores", backup1_restores, members.settings(1)),
     ("storage format 9 opens", format9_opens, members.settings(0, racks="abccc"))]))
