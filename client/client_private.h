@@ -9,6 +9,7 @@
  *   log.c             what is known of each log: limits, sequences
  *   append.c          claim and publish in the ring, the table of appends
  *   batch.c           batches, built in a claim
+ *   txn.c             transactions; txn_read.c finds their records
  *   watch.c           limits, positions, leaders: what a log's arena header says
  *   results.c         completions, deadlines, results
  *   poll.c            the calls that poll or wait for them
@@ -100,10 +101,14 @@ struct client_rings {
  * by its deadline stays until then: it must go into a new ring too, or the session has a gap. */
 struct client_append {
     uint64_t sequence;
-    uint64_t user;
+    uint64_t user; /* of a transaction's later part: the count of its first */
     uint64_t start_ns;
     uint64_t deadline_ns;
-    uint64_t ring_pos; /* of its record in the current ring */
+    union {
+        uint64_t ring_pos; /* of its record in the current ring */
+        uint64_t
+            prepared_offset; /* of a part that was answered: the log's next offset at its vote */
+    };
     uint32_t payload_bytes;
     uint32_t log_place; /* in client.logs */
     uint32_t record_count;
@@ -113,6 +118,9 @@ struct client_append {
     bool answered;        /* the node is done with it */
     bool given_up;        /* with the session's end: never sent again */
     bool taken;           /* the application has the result */
+    /* A transaction's first part has its result. The later ones begin as ended and taken. */
+    uint8_t part;       /* its index plus one; 0: this is no part */
+    uint8_t votes_left; /* of the first part */
     struct leat_result result;
 };
 
@@ -182,6 +190,9 @@ struct leat_client {
     bool claim_is_batch;
     uint32_t batch_count;
     uint64_t batch_frames_bytes; /* what it takes in the log */
+
+    struct client_txn *txn;      /* NULL: none was begun yet */
+    uint64_t level_attach_count; /* when the node was last known to have feature level 3 */
 
     struct client_log *logs;
     uint32_t log_count;
@@ -387,6 +398,7 @@ void client_logs_begin(struct leat_client *client);
 struct client_wish {
     enum leat_ring_kind kind;
     bool conditional;
+    bool keyed; /* see client_require_level() */
     uint64_t condition;
     uint64_t offset; /* RESTORED: the one that the record must get */
     uint32_t record_count;
@@ -414,6 +426,13 @@ uint8_t *client_claimed(const struct leat_client *client);
 int client_publish(struct leat_client *client, const struct client_wish *wish,
                    uint64_t *ret_sequence);
 
+/* A transaction's parts lie side by side in the ring, and are published together. After room for
+ * all is reserved, each is entered in order, and its payload is written to the returned place. */
+int client_parts_reserve(struct leat_client *client, unsigned count, uint64_t extent);
+uint8_t *client_part_enter(struct leat_client *client, uint32_t place, uint32_t payload_bytes,
+                           const struct client_wish *wish, unsigned index);
+void client_parts_publish(struct leat_client *client);
+
 /* Asks the node to close the identity's session in a log, behind what was appended to it. Nobody is
  * told of the answer. EAGAIN: no room. */
 int client_close_session(struct leat_client *client, uint32_t place);
@@ -421,6 +440,17 @@ int client_close_session(struct leat_client *client, uint32_t place);
 /* Copies what the node has not answered from the former ring into the present, empty one. It fits:
  * it lay in a ring of the same size, and from the beginning it needs no SKIP. */
 void client_resubmit(struct leat_client *client, const struct client_rings *from);
+
+/* ---- txn.c ---- */
+
+/* Before the first transaction or keyed record of an attach: see leat_txn_begin. */
+int client_require_level(struct leat_client *client);
+/* Adds a record to the open transaction. Its bytes are to be written before the next call. */
+int client_txn_reserve(struct leat_client *client, uint32_t log_id, size_t length, bool keyed,
+                       void **ret_bytes);
+/* Makes the open transaction's commit fail with `error`, unless that is EAGAIN. Returns it. */
+int client_txn_fail(struct leat_client *client, uint32_t log_id, int error);
+void client_txn_free(struct leat_client *client);
 
 /* ---- session.c ---- */
 

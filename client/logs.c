@@ -180,6 +180,15 @@ int leat_log_delete(const char *socket, uint32_t log, char *explanation, size_t 
     return logs_change(socket, &change, LOGS_CHANGE_NS, NULL, explanation, explanation_bytes);
 }
 
+int leat_log_delete_forced(const char *socket, uint32_t log, char *explanation,
+                           size_t explanation_bytes)
+{
+    struct leat_catalogue_payload change = {.operation = LEAT_CATALOGUE_DELETE,
+                                            .reserved = LEAT_CATALOGUE_FORCED,
+                                            .row = {.log_id = log}};
+    return logs_change(socket, &change, LOGS_CHANGE_NS, NULL, explanation, explanation_bytes);
+}
+
 int leat_log_configure(const char *socket, uint32_t log, uint64_t retention_bytes,
                        uint64_t retention_ns, char *explanation, size_t explanation_bytes)
 {

@@ -156,6 +156,8 @@ static void inspect_frame(void *context, uint64_t position, const struct leat_fr
         [LEAT_FRAME_CONFIG] = "config",
         [LEAT_FRAME_CLUSTER] = "cluster",
         [LEAT_FRAME_ORIGIN] = "origin",
+        [LEAT_FRAME_PREPARE] = "prepare",
+        [LEAT_FRAME_DECIDE] = "decide",
     };
     const struct inspection *inspection = context;
     unsigned type = leat_frame_type(frame);

@@ -581,4 +581,6 @@ LEAT_API int leat_restore_append(struct leat_client *client, uint32_t log,
 }
 #endif
 
+#include "leat/txn.h"
+
 #endif

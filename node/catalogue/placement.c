@@ -176,7 +176,9 @@ static int apply_level(struct node_catalogue *catalogue, uint32_t level)
 {
     uint64_t founders = catalogue_nodes_in(catalogue, LEAT_NODE_ACTIVE);
     unsigned count = node_set_count(founders);
-    if (level != LEAT_FEATURE_LEVEL_MEMBERSHIP)
+    if (level == LEAT_FEATURE_LEVEL_TRANSACTIONS && catalogue_has_nodes(catalogue))
+        catalogue->feature_level = level;
+    else if (level != LEAT_FEATURE_LEVEL_MEMBERSHIP)
         return LEAT_ECORRUPT;
     if (catalogue_has_nodes(catalogue))
         return LEAT_OK;

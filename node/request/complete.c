@@ -159,6 +159,10 @@ void clients_complete(struct client_table *clients, uint32_t owner, struct node_
         completion.error = refused.error;
         completion.detail = refused.detail;
         completion.offset = UINT64_MAX;
+    } else if (leat_frame_type(frame) == LEAT_FRAME_PREPARE) {
+        const struct leat_part_head *vote = (const void *)(frame + 1);
+        completion.error = vote->error;
+        completion.detail = vote->detail;
     }
     client_end_slot(clients, client, number, &completion);
 }

@@ -239,11 +239,14 @@ static int session_fence(struct node_log *log, const struct leat_uuid *client, u
                       sizeof(refused));
 }
 
-static int session_seal(struct node_log *log, const struct leat_uuid *client, uint32_t session,
+static int session_seal(struct client_table *clients, struct node_log *log,
+                        const struct leat_uuid *client, uint32_t session,
                         const struct node_append *append)
 {
     if (append->kind == LEAT_RING_CLOSE)
         return session_close(log, session);
+    if (append->kind == LEAT_RING_PART)
+        return txn_prepare(clients->txns, log, session, append);
     if (append->kind == LEAT_RING_FENCE)
         return session_fence(log, client, session, append);
     return log_append_client(log, session, append);
@@ -271,6 +274,8 @@ enum append_verdict session_append(struct client_table *clients, struct node_log
     case LEAT_SESSION_NEXT:
         if (full)
             return APPEND_WAIT;
+        if (log->parts.are_present && txn_delays(log, session, append))
+            return APPEND_DELAYED;
         break;
     case LEAT_SESSION_LAST:
     case LEAT_SESSION_OLDER:
@@ -281,7 +286,7 @@ enum append_verdict session_append(struct client_table *clients, struct node_log
         LEAT_ASSERT(!"the session was found or opened");
     }
     uint64_t wanted = log->durable_wanted;
-    int rc = session_seal(log, client, session, append);
+    int rc = session_seal(clients, log, client, session, append);
     if (append->level == LEAT_LEVEL_REPLICATED) {
         log->durable_wanted = wanted; /* nobody waits for the disk */
         log->env->memory_ns = log->env->now_ns;
