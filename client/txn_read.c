@@ -65,6 +65,15 @@ int leat_reader_txn(struct leat_reader *reader, struct leat_txn_info *ret_info)
 
 /* ---- leat_txn_wait ---- */
 
+/* The node replaces the last four bytes of a client's identity by its user. */
+static bool is_own(const struct client_txn *txn, const struct leat_txn_info *info)
+{
+    struct leat_txn_name name;
+    memcpy(&name, info->id, sizeof(name));
+    return name.number == txn->name.number &&
+           memcmp(&name.client, &txn->name.client, sizeof(name.client) - sizeof(uint32_t)) == 0;
+}
+
 static int part_search(struct leat_reader *reader, const struct client_txn *txn,
                        struct client_txn_part *part, uint64_t deadline_ns)
 {
@@ -77,7 +86,7 @@ static int part_search(struct leat_reader *reader, const struct client_txn *txn,
             rc = leat_reader_txn(reader, &info);
         if (rc < 0)
             return rc;
-        if (rc == 1 && memcmp(info.id, &txn->name, sizeof(info.id)) == 0) {
+        if (rc == 1 && is_own(txn, &info)) {
             part->offset = info.first_offset;
             return LEAT_OK;
         }
