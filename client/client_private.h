@@ -10,6 +10,7 @@
  *   append.c          claim and publish in the ring, the table of appends
  *   batch.c           batches, built in a claim
  *   txn.c             transactions; txn_read.c finds their records
+ *   message.c         keys and headers
  *   watch.c           limits, positions, leaders: what a log's arena header says
  *   results.c         completions, deadlines, results
  *   poll.c            the calls that poll or wait for them
@@ -188,6 +189,7 @@ struct leat_client {
     uint32_t claim_room; /* BATCH: claim_bytes grows up to it */
     uint32_t claim_log;  /* place */
     bool claim_is_batch;
+    bool batch_is_keyed; /* as its first record */
     uint32_t batch_count;
     uint64_t batch_frames_bytes; /* what it takes in the log */
 
@@ -441,6 +443,11 @@ int client_close_session(struct leat_client *client, uint32_t place);
  * it lay in a ring of the same size, and from the beginning it needs no SKIP. */
 void client_resubmit(struct leat_client *client, const struct client_rings *from);
 
+/* ---- batch.c ---- */
+
+/* leat_batch_reserve. LEAT_EINVAL: the batch's earlier records differ in `keyed`. */
+int client_batch_reserve(struct leat_client *client, size_t length, bool keyed, void **ret_bytes);
+
 /* ---- txn.c ---- */
 
 /* Before the first transaction or keyed record of an attach: see leat_txn_begin. */
@@ -465,6 +472,11 @@ void client_goodbye_and_wait(struct leat_client *client);
 int client_start_and_wait(struct leat_client *client, uint32_t log_id, const void *data,
                           size_t length, const struct client_wish *wish,
                           struct leat_result *result);
+/* The same with another function in the place of client_start. */
+typedef int client_starter(struct leat_client *client, uint32_t log_id, const void *data,
+                           size_t length, const struct client_wish *wish, uint64_t *ret_sequence);
+int client_run(struct leat_client *client, client_starter *start, uint32_t log_id, const void *data,
+               size_t length, const struct client_wish *wish, struct leat_result *result);
 /* As of an append that never started: nothing is known. */
 void client_result_begin(struct leat_result *result, uint32_t log, const struct client_wish *wish);
 

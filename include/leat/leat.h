@@ -581,6 +581,7 @@ LEAT_API int leat_restore_append(struct leat_client *client, uint32_t log,
 }
 #endif
 
+#include "leat/topic.h"
 #include "leat/txn.h"
 
 #endif
