@@ -180,6 +180,7 @@ static cJSON *status_log_json(const struct node_status *status, const struct nod
     add(counters, "appends_no_space", log->log.appends_no_space);
     add(counters, "appends_denied", log->log.appends_denied);
     add(counters, "tail_questions", log->log.tail_questions);
+    add(counters, "part_reads", log->log.part_reads);
     add(counters, "tail_rounds", log->log.tail_rounds);
     if (status->one) {
         status_sessions_json(object, status);

@@ -140,6 +140,7 @@ struct node_log_counters {
     uint64_t naks_sent;
     uint64_t catchup_reads;
     uint64_t catchup_errors;
+    uint64_t part_reads; /* of PREPARE frames that had left the arena */
     uint64_t rollbacks;
     uint64_t forwards_in;
     uint64_t forward_gaps;

@@ -74,6 +74,7 @@ const struct leat_frame *part_fetch(struct txn_table *txns, struct node_log *log
     fetch->is_whole = frame != NULL;
     if (frame)
         return memcpy(fetch_frame(fetch), frame, row->length_bytes);
+    log->counters.part_reads++;
     fetch_read(fetch, log);
     return NULL;
 }
