@@ -96,6 +96,16 @@ static void found_look(unsigned node, const struct log *log, const struct leat_r
             (unsigned long)before->end_pos);
 }
 
+/* U1: a start admits that its vote slots name a journal record that it has not found. */
+static void witness_look(unsigned node, const struct leat_storage *storage,
+                         const struct leat_recovered *recovered)
+{
+    uint64_t newest = storage->image.rows[storage->image.row_count - 1].sequence;
+    if (storage->witness.acknowledged > newest && !recovered->lost_newest)
+        world_fail("U1", "node %u finds its journal to record %lu of %lu, and admits no loss",
+                   node + 1, (unsigned long)newest, (unsigned long)storage->witness.acknowledged);
+}
+
 /* A0: memory that was filled from the disk says that it has nothing, until the node serves: else
  * the next look at it, or the next start, takes for kept what may be lost. */
 static void filled_look(unsigned node, const struct log *log,
@@ -177,6 +187,7 @@ int __wrap_leat_storage_recover(struct leat_storage *storage, uint32_t index,
     disk_serves(storage->disk, storage);
     copies_found(node, storage, &storage->logs[index]);
     found_look(node, &storage->logs[index], ret_recovered);
+    witness_look(node, storage, ret_recovered);
     filled_look(node, &storage->logs[index], arena, ret_recovered);
     uncommitted_look(node, &storage->logs[index], ret_recovered);
     floor_look(node, &shown, ret_recovered);

@@ -256,7 +256,9 @@ static void run_phases(void)
     if (!run_until(readers_are_done, READ_NS, &why) && !world.failed)
         world_fail("L1", "the logs of a healed cluster cannot be read: %s", why);
     passing_audit_begin();
-    if (!run_until(passing_is_audited, READ_NS, &why) && !world.failed)
+    /* Convergence does not wait for these logs, whose election may take raft.recovery_wait. */
+    if (!run_until(passing_is_audited, READ_NS + cluster.nodes[0].config.recovery_wait_ns, &why) &&
+        !world.failed)
         world_fail("L1", "a healed cluster is asked for its logs, and %s", why);
     if (world.failed)
         return;
