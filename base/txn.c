@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Checks of the layouts in base/txn.h. Any thread. Tests: tests/unit/test_txn.c, tests/fuzz/.
+ * Checks of the layouts in base/txn.h. Any thread. Tests: tests/fuzz/part.c, tests/sim/.
  */
 #include "base/txn.h"
 
