@@ -25,7 +25,7 @@ static void seeds_parts(void)
     seed_end("part", "decide");
 }
 
-static void seeds_base(void)
+static void seeds_base_with_rows(void)
 {
     const struct leat_base_head head = {.version = LEAT_BASE_VERSION_PARTS,
                                         .log_id = 1,
@@ -59,5 +59,5 @@ static void seeds_base(void)
 void seeds_txn(void)
 {
     seeds_parts();
-    seeds_base();
+    seeds_base_with_rows();
 }
