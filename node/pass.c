@@ -339,8 +339,8 @@ static void pass_put_to_sleep(struct node_worker *worker)
     for (uint32_t i = 0; i < worker->logs.active_count; i++) {
         struct node_log *log = worker->logs.active[i];
         uint64_t due_ns = leat_core_deadline_ns(&log->core);
-        if (log->parts.are_present && txn_deadline_ns(log) < due_ns)
-            due_ns = txn_deadline_ns(log);
+        if (log->parts.are_present)
+            due_ns = txn_deadline_ns(log, due_ns);
         if (pass_stays_active(log) || due_ns <= worker->env.now_ns + PASS_NEXT_NS) {
             worker->logs.active[kept++] = log;
             continue;

@@ -225,7 +225,7 @@ unsigned txn_lead(struct txn_table *txns, struct node_log *log)
     return 1;
 }
 
-uint64_t txn_deadline_ns(const struct node_log *log)
+static uint64_t step_due_ns(const struct node_log *log)
 {
     const struct log_votes *votes = log->parts.votes;
     uint64_t retry_ns = log->env->now_ns + STEP_RETRY_NS;
@@ -236,4 +236,10 @@ uint64_t txn_deadline_ns(const struct node_log *log)
     if (votes->term != log->core.term || votes->has_news)
         return 0;
     return votes->is_incomplete && retry_ns < votes->due_ns ? retry_ns : votes->due_ns;
+}
+
+uint64_t txn_deadline_ns(const struct node_log *log, uint64_t due_ns)
+{
+    uint64_t step_ns = step_due_ns(log);
+    return step_ns < due_ns ? step_ns : due_ns;
 }

@@ -67,12 +67,15 @@ struct txn_table {
     struct txn_memo memos[TXN_MEMOS];
 };
 
+/* What the pass calls stays out of it, or plain appends pay for its registers. */
+#define TXN_ENTRY __attribute__((noinline))
+
 /* prepare.c */
 /* For a log whose parts.are_present. True: the session's next append waits for a decision. */
-bool txn_delays(struct node_log *log, uint32_t session, const struct node_append *append);
+TXN_ENTRY bool txn_delays(struct node_log *log, uint32_t session, const struct node_append *append);
 /* Seals the log's vote on a part. Returns 0, LEAT_EAGAIN, LEAT_EPROTO or LEAT_ETOOBIG. */
-int txn_prepare(struct txn_table *txns, struct node_log *log, uint32_t session,
-                const struct node_append *append);
+TXN_ENTRY int txn_prepare(struct txn_table *txns, struct node_log *log, uint32_t session,
+                          const struct node_append *append);
 
 /* votes.c */
 /* The log's votes, reset if this term is new to them. NULL: the log is not led here. */
@@ -89,22 +92,23 @@ void votes_tell(struct txn_table *txns, struct node_log *log, const struct leat_
 void votes_ask(struct txn_table *txns, struct node_log *log, const struct leat_part_row *row,
                const struct leat_participant *participants);
 /* A PREPARE or DECIDE frame was committed and applied. */
-void txn_applied(struct txn_table *txns, struct node_log *log, const struct leat_frame *frame,
-                 const void *payload);
-void txn_take(struct txn_table *txns, struct node_log *log, const struct leat_wire_note *note);
+TXN_ENTRY void txn_applied(struct txn_table *txns, struct node_log *log,
+                           const struct leat_frame *frame, const void *payload);
+TXN_ENTRY void txn_take(struct txn_table *txns, struct node_log *log,
+                        const struct leat_wire_note *note);
 /* For log 0's leader. True: the log refuses parts for good, and has none. Otherwise it is asked. */
-bool txn_drain(struct txn_table *txns, uint32_t log_id);
+TXN_ENTRY bool txn_drain(struct txn_table *txns, uint32_t log_id);
 
 /* decide.c */
 /* Once in a pass, for an active log whose parts.are_present. Returns the work done. */
-unsigned txn_lead(struct txn_table *txns, struct node_log *log);
-/* When txn_lead() has work next; UINT64_MAX: never. */
-uint64_t txn_deadline_ns(const struct node_log *log);
+TXN_ENTRY unsigned txn_lead(struct txn_table *txns, struct node_log *log);
+/* When txn_lead() has work next, or `due_ns` if that is sooner. */
+TXN_ENTRY uint64_t txn_deadline_ns(const struct node_log *log, uint64_t due_ns);
 
 /* route.c */
 void note_send(struct txn_table *txns, const struct leat_wire_note *note);
 /* Notes from this node's other workers. Returns how many. */
-unsigned notes_poll(struct txn_table *txns);
+TXN_ENTRY unsigned notes_poll(struct txn_table *txns);
 
 /* fetch.c */
 /* The row's PREPARE frame if the arena has it, else NULL. */
@@ -113,7 +117,7 @@ const struct leat_frame *part_in_arena(const struct node_log *log, const struct 
  * it is being read, and the log is woken afterwards. */
 const struct leat_frame *part_fetch(struct txn_table *txns, struct node_log *log,
                                     const struct leat_part_row *row);
-void part_read_done(struct txn_table *txns, int64_t result);
+TXN_ENTRY void part_read_done(struct txn_table *txns, int64_t result);
 
 static inline const struct leat_participant *part_participants(const struct leat_frame *frame)
 {
