@@ -37,6 +37,7 @@ class Client:
         result = (ctypes.c_uint64 * 16)()
         error = self.lib.leat_append(self.handle, log, text.encode(), ctypes.c_size_t(len(text)), ack,
                                      ctypes.c_uint64(30 * 10**9), result)
+        self.last_ack = result[5] & 0xffffffff
         return self.lib.leat_error_name(error).decode(), result[0]
 
     def append(self, text, log=1):
@@ -148,7 +149,11 @@ def idle_across_a_pause(cluster):
     follower = cluster.follower()
     durable, replicated = Client(follower), Client(follower)
     durable.append("a")
-    check(replicated.try_append("r", ack=REPLICATED)[0] == "LEAT_OK", "the replicated append")
+    count = 0
+    while count == 0 or replicated.last_ack != REPLICATED:  # a slow follower may hear of both commits at once
+        check(count < 1000, "no append is acknowledged from memory")
+        check(replicated.try_append("r", ack=REPLICATED)[0] == "LEAT_OK", "the replicated append")
+        count += 1
     cluster.level()
     follower.pause()
     wait_for(lambda: not sessions(leader), "the sessions to expire", every=0.1)
@@ -157,7 +162,7 @@ def idle_across_a_pause(cluster):
     check(durable.append("b") == 1, "no new session")
     error, _ = replicated.try_append("lost")
     check(error == "LEAT_ENOSESSION", f"after an acknowledgement from memory: {error}")
-    check(contents(follower) == "arb", contents(follower))
+    check(contents(follower) == "a" + "r" * count + "b", contents(follower))
 
 
 def gone_clients_give_way(cluster):
