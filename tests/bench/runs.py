@@ -16,7 +16,7 @@ os.environ["LEAT_BUILD"] = os.path.dirname(os.path.dirname(os.path.abspath(LOGBE
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.dirname(HERE))
 sys.path.insert(0, os.path.join(HERE, "..", "system"))
-from cluster import wait_for  # noqa: E402
+from cluster import Failure, wait_for  # noqa: E402
 
 MEMORY = ["--ack", "replicated"]  # no disk is waited for: those that tests share stand still for half a second now and then
 
@@ -29,8 +29,16 @@ def check(condition, text):
 OTHERS = set(glob.glob("/dev/shm/logbench-*"))  # of a run that was killed before, say
 
 
+def memory_left(before):
+    """What is new in /dev/shm and stays. Another logbench on this host removes its own."""
+    new = set(glob.glob("/dev/shm/logbench-*")) - before
+    with contextlib.suppress(Failure):
+        wait_for(lambda: not any(map(os.path.exists, new)), "other runs to end", 30)
+    return sorted(filter(os.path.exists, new))
+
+
 def left_behind(folder):
-    return os.listdir(folder) + sorted(set(glob.glob("/dev/shm/logbench-*")) - OTHERS)
+    return os.listdir(folder) + memory_left(OTHERS)
 
 
 def run(folder, *words, code=(0,)):
@@ -41,7 +49,7 @@ def run(folder, *words, code=(0,)):
     done = subprocess.run([LOGBENCH, *words, "--directory", folder, "--quiet"], capture_output=True, text=True, timeout=240)
     check(done.returncode in code, f"{words}: exit {done.returncode}: {done.stderr}")
     check(not os.listdir(folder), f"{words} left {os.listdir(folder)}")
-    check(set(glob.glob("/dev/shm/logbench-*")) <= before, f"{words} left memory")
+    check(not memory_left(before), f"{words} left memory")
     return done
 
 
