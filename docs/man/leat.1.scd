@@ -296,7 +296,8 @@ resumes the wait.
 	Copies the durable records and the settings of all logs, or of the named ones, to the directory
 	_DEST_. A later run copies only new records, and continues an interrupted one. If a log cannot
 	be copied, the command copies the others and fails. _DEST_ records that failure until the log is
-	copied or deleted.
+	copied or deleted. The logs of one run hold each transaction wholly or not at all, and a restore
+	keeps that, also with *--until*.
 
 *backup* *--verify* _DEST_ [*--log* _LOG_]...
 	Checks every checksum in _DEST_. It needs no cluster. It exits with 5 if the backup is corrupt or

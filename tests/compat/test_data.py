@@ -6,7 +6,8 @@ import shutil
 import sys
 from functools import partial
 
-from fixtures import HERE, RELEASES, digest, leat, read_log, record, records, restorable, run, set_boot_id, unpack
+from fixtures import (HERE, RELEASES, digest, leat, messages, read_log, record, records, restorable, run, set_boot_id,
+                      unpack)
 import members
 from cluster import Node, check, run_tests
 
@@ -124,6 +125,22 @@ def backup1_restores(cluster):
         check(found == expected, f"log {log}: {found}")
 
 
+def backup2_restores(cluster):
+    dest = os.path.join(cluster.dir, "backup")
+    shutil.unpack_archive(HERE / "backup2" / "backup.tar.xz", dest)
+    recorded = json.loads((HERE / "backup2" / "logs.json").read_text(encoding="utf-8"))
+    done = run("backup", "--verify", dest)
+    check(done.returncode == 0, f"verify: {done.stdout} {done.stderr}")
+    node = cluster.start()
+    until = leat(node, "restore", dest, "--until", recorded["until"])[0]
+    ends = {row["name"]: row["next_offset"] for row in until["logs"]}
+    check(ends == recorded["ends"], f"--until between the two parts of a transaction: {ends}")
+    leat(node, "restore", dest)
+    for log, expected in recorded["logs"].items():
+        found = messages(node, log)
+        check(found == expected, f"log {log}: {found}")
+
+
 def case(release, name, arenas, title):
     manifest = json.loads((release / f"{name}.json").read_text(encoding="utf-8"))
     test = partial(opens, release / f"{name}.tar.xz", manifest, arenas)
@@ -136,4 +153,5 @@ sys.exit(run_tests([case(release, *how) for release in RELEASES for how in (
     *((f"{release.name} replaces a node", partial(replaces_a_node, release), members.settings())
       for release in RELEASES),
     ("backup format 1 restores", backup1_restores, members.settings(1)),
+    ("backup format 2 restores", backup2_restores, members.settings(1)),
     ("storage format 9 opens", format9_opens, members.settings(0, racks="abccc"))]))

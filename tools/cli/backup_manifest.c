@@ -16,7 +16,7 @@
 #include "backup.h"
 #include "base/crc.h"
 
-#define MANIFEST_FORMAT    1u
+#define MANIFEST_FORMAT    2u
 #define MANIFEST_TEMPORARY "manifest.tmp"
 #define HEAD_FORMAT        "{\"crc32c\":\"%08" PRIx32 "\","
 #define HEAD_BYTES         21u
@@ -112,6 +112,8 @@ static void log_put(cJSON *object, const struct backup_log *log)
     cJSON_AddStringToObject(object, "name", log->entry.name);
     cJSON_AddBoolToObject(object, "deleted", log->deleted);
     cJSON_AddBoolToObject(object, "accepts_replicated", log->entry.accepts_replicated != 0);
+    cJSON_AddBoolToObject(object, "transactions", log->has_parts);
+    cJSON_AddBoolToObject(object, "open_end", log->has_open_end);
 #define PUT(name, field) cli_add_number(object, name, log->field);
     LOG_NUMBERS(PUT)
 #undef PUT
@@ -185,6 +187,8 @@ static bool log_take(struct backup_log *log, const cJSON *object)
     (void)snprintf(log->entry.name, sizeof(log->entry.name), "%s", cli_json_string(object, "name"));
     log->deleted = cli_json_number(object, "deleted") != 0;
     log->entry.accepts_replicated = cli_json_number(object, "accepts_replicated") != 0;
+    log->has_parts = cli_json_number(object, "transactions") != 0;
+    log->has_open_end = cli_json_number(object, "open_end") != 0;
 #define TAKE(name, field) log->field = (__typeof__(log->field))cli_json_number(object, name);
     LOG_NUMBERS(TAKE)
 #undef TAKE
@@ -222,7 +226,7 @@ static int manifest_take(struct backup *backup, const char *name, const char *te
                        leat_crc32c(0, text + HEAD_BYTES, bytes - HEAD_BYTES));
     cJSON *root = head[0] && memcmp(head, text, HEAD_BYTES) == 0 ? cli_parse_json(text) : NULL;
     uint64_t format = cli_json_number(root, "format");
-    bool is_sound = format == MANIFEST_FORMAT;
+    bool is_sound = format >= 1 && format <= MANIFEST_FORMAT;
     (void)snprintf(backup->cluster, sizeof(backup->cluster), "%s",
                    cli_json_string(root, "cluster"));
     backup->finished_ns = cli_json_number(root, "finished_ns");
@@ -242,7 +246,8 @@ static int manifest_take(struct backup *backup, const char *name, const char *te
     cJSON_Delete(root);
     if (format > MANIFEST_FORMAT)
         return cli_fail(CLI_FAILED, LEAT_EVERSION,
-                        "%s: %s has backup format %" PRIu64 ", and this version reads format %u",
+                        "%s: %s has backup format %" PRIu64
+                        ", and this version reads formats 1 to %u",
                         backup->common->name, backup->path, format, MANIFEST_FORMAT);
     return is_sound ? CLI_OK
                     : cli_fail(CLI_DAMAGE, LEAT_ECORRUPT, "%s: %s/%s is corrupt",
@@ -348,8 +353,10 @@ int backup_open(struct backup *backup, bool writes)
 
 void backup_close(struct backup *backup)
 {
-    for (size_t i = 0; i < backup->log_count; i++)
+    for (size_t i = 0; i < backup->log_count; i++) {
         free(backup->logs[i].chunks);
+        free(backup->logs[i].shifts);
+    }
     free(backup->logs);
     free(backup->failures);
     if (backup->directory >= 0)

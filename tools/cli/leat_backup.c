@@ -20,6 +20,7 @@ static const char help[] =
     "\n"
     "Copies the durable records and the settings of logs from a running cluster to the directory\n"
     "DEST. A later run with the same DEST copies only the new records. leat restore reads DEST.\n"
+    "The logs of one run hold each transaction wholly or not at all.\n"
     "\n"
     "  --log LOG  only this log; may be repeated, or list several with commas [all logs]\n"
     "  --verify   copy nothing: read DEST and check every checksum; needs no cluster\n"
@@ -62,6 +63,8 @@ struct copy {
     struct backup_log *log;
     struct leat_reader *reader;
     uint64_t oldest_offset, end_offset;
+    struct backup_traits traits; /* of the record that was read last */
+    uint64_t part_end_offset;    /* of the last transaction's records */
 };
 
 static int fail_gap(const struct copy *copy, uint64_t from, uint64_t to)
@@ -101,11 +104,29 @@ static void copy_begin_anew(struct copy *copy)
     log->first_offset = log->next_offset = copy->oldest_offset;
 }
 
+static int copy_traits(struct copy *copy, struct leat_record *record)
+{
+    struct leat_txn_info info;
+    int rc = record->offset < copy->part_end_offset ? 0 : backup_reader_txn(copy->reader, &info);
+    copy->traits.part.record_count = 0;
+    if (rc == 1) {
+        copy->part_end_offset = info.first_offset + info.record_count;
+        memcpy(copy->traits.part.id, info.id, sizeof(info.id));
+        copy->traits.part.record_count = (uint32_t)(copy->part_end_offset - record->offset);
+        copy->log->has_parts = true;
+    }
+    if (rc >= 0)
+        rc = leat_reader_stored(copy->reader, &record->data, &record->length);
+    copy->traits.is_keyed = rc == 1;
+    return rc < 0 ? rc : LEAT_OK;
+}
+
+/* Gives the record as it is stored. */
 static int copy_next(struct copy *copy, uint64_t offset, struct leat_record *ret_record)
 {
-    int rc = leat_reader_next(copy->reader, ret_record);
-    if (rc == LEAT_EAGAIN || rc == LEAT_EVERIFYING || rc == LEAT_ENONODE)
-        rc = leat_reader_wait(copy->reader, BACKUP_PATIENCE_NS, ret_record);
+    int rc = backup_reader_next(copy->reader, ret_record);
+    if (rc == LEAT_OK)
+        rc = copy_traits(copy, ret_record);
     if (rc == LEAT_ETRIMMED)
         return fail_gap(copy, offset, leat_reader_offset(copy->reader));
     return rc == LEAT_OK ? CLI_OK : cli_fail_error(copy->backup->common, rc);
@@ -161,7 +182,7 @@ static int copy_records(struct copy *copy)
          offset++) {
         exit_code = cli_interrupted ? CLI_INTERRUPTED : copy_next(copy, offset, &record);
         if (exit_code == CLI_OK)
-            exit_code = chunk_write(&writer, &record);
+            exit_code = chunk_write(&writer, &record, &copy->traits);
         if (exit_code == CLI_OK &&
             (writer.chunk.bytes >= BACKUP_CHUNK_BYTES || offset + 1 == copy->end_offset))
             exit_code = copy_chunk_end(copy, &writer, &record);
@@ -182,18 +203,29 @@ static int copy_fence(struct copy *copy)
     return exit_code;
 }
 
+/* Retention may have passed a planned offset meanwhile. */
+static uint64_t copy_limit(const struct copy *copy, uint64_t planned_offset)
+{
+    if (copy->log->plan.began_ns == 0)
+        return copy->end_offset;
+    return planned_offset > copy->oldest_offset ? planned_offset : copy->oldest_offset;
+}
+
 /* Each log has a client of its own, so that the node can drop a mirror that was read. */
 static int log_copy(struct backup *backup, struct backup_log *log)
 {
     struct copy copy = {.backup = backup, .log = log};
     struct leat_client *client = NULL;
-    uint64_t began_ns = backup_now_ns();
+    uint64_t began_ns = log->plan.began_ns != 0 ? log->plan.began_ns : backup_now_ns();
+    if (log->plan.exit_code != CLI_OK)
+        return log->plan.exit_code;
     if (log->successor.log != 0)
         return fail_successor(backup, log);
     int exit_code = cli_attach(backup->common, &client);
     if (exit_code == CLI_OK)
         exit_code = backup_log_range(backup->common, client, log->entry.log, &copy.oldest_offset,
                                      &copy.end_offset);
+    copy.end_offset = copy_limit(&copy, log->plan.next_offset);
     if (exit_code == CLI_OK)
         exit_code = copy_fence(&copy);
     if (exit_code == CLI_OK)
@@ -202,7 +234,8 @@ static int log_copy(struct backup *backup, struct backup_log *log)
         exit_code = copy_records(&copy);
     if (exit_code == CLI_OK) {
         log->copied_ns = began_ns;
-        log->end_offset = copy.end_offset;
+        log->end_offset = copy_limit(&copy, log->plan.end_offset);
+        log->has_open_end = log->plan.has_open_end;
         log->oldest_offset =
             copy.oldest_offset > log->first_offset ? copy.oldest_offset : log->first_offset;
     }
@@ -304,6 +337,7 @@ static int logs_copy(struct backup *backup)
 {
     int failure = CLI_OK;
     bool is_whole = true;
+    backup_plan(backup);
     for (size_t i = 0; i < backup->log_count && !cli_interrupted; i++) {
         struct backup_log *log = &backup->logs[i];
         if (!log->selected)

@@ -180,8 +180,12 @@ static int restore_prepare(struct restore *restore)
             log->entry.retention_bytes = log->entry.retention_ns = 0;
         if (log->selected && restore->has_until)
             exit_code = restore_cut(backup, log, restore->until_ns);
-        if (log->selected && exit_code == CLI_OK)
-            exit_code = log_find(restore, log);
+    }
+    if (exit_code == CLI_OK)
+        exit_code = restore_keep_whole(backup, restore->has_until ? &restore->until_ns : NULL);
+    for (size_t i = 0; i < backup->log_count && exit_code == CLI_OK; i++) {
+        if (backup->logs[i].selected)
+            exit_code = log_find(restore, &backup->logs[i]);
     }
     return exit_code;
 }
