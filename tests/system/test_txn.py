@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Transactions across logs, on real nodes."""
 import os
+import signal
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -249,6 +250,42 @@ def waiting(cluster):
     forgotten(cluster.nodes)
 
 
+def departed_client(cluster):
+    """The session of the undecided part is closed, and its number is free."""
+    a, b, client = committed_but_undecided(cluster)
+    one, two, three = cluster.nodes
+    client.process.stdin.close()
+    until(lambda: one.now(a)["sessions"] == 0, "the session to be closed")
+    other = Client(one)
+    other.call("append", a, "plain")
+    other.commit([(a, "other"), (1, "other")])
+    check(other.offsets()[a] == 2, "another client's transaction is published")
+    two.start()
+    holds(three, {a: ["first", "plain", "other", "held"], b: ["first", "held"]})
+
+
+def node_restarts(cluster):
+    """The client's node misses the vote of log a, and hands the part over again."""
+    a, b, client = separate_logs(cluster)
+    one, _, three = cluster.nodes
+    one.kill()
+    client.build([(a, "again"), (b, "again")])
+    client.send("commit")
+    until(lambda: undecided(three, b) == 1, "the vote of log b")
+    client.process.send_signal(signal.SIGSTOP)
+    cluster.nodes[1].pause()
+    one.start()
+    until(lambda: undecided(one, a) == 1, "the vote of log a")
+    three.power_cut()
+    cluster.nodes[1].go_on()
+    three.start()
+    holds(one, {a: ["first", "again"]})
+    client.process.send_signal(signal.SIGCONT)
+    client.answer()
+    check(client.offsets() == {a: 1, b: 1}, "the offsets")
+    holds(three, {a: ["first", "again"], b: ["first", "again"]})
+
+
 def restart(nodes):
     for node in nodes:
         node.power_cut()
@@ -361,6 +398,8 @@ TESTS = [
     ("the largest parts through a follower", large_parts, settings()),
     ("refused transactions append nothing", refusals, settings(1, more=f"clients: {{uids: [{USER}]}}\n")),
     ("tails and fences wait for an undecided transaction", waiting, settings()),
+    ("a departed client's undecided part delays no other client", departed_client, settings()),
+    ("a commit outlives its client's node", node_restarts, settings()),
     ("a lock survives a restart", lock_survives, settings()),
     ("an undecided transaction survives appends, a trim, a restart and a move", long_undecided, settings()),
     ("a transaction aborts when a part is lost", lost_part, settings()),
