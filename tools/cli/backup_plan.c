@@ -77,7 +77,7 @@ static int log_scan(struct plan *plan, size_t index, struct leat_client *client,
 {
     struct leat_reader *reader = NULL;
     struct leat_record record;
-    struct leat_txn_info info;
+    struct leat_txn_info info = {0};
     uint64_t part_end = 0;
     int rc = leat_reader_open(client, plan->backup->logs[index].entry.log, LEAT_FROM_OFFSET,
                               plan->tails[index], LEAT_ACK_DURABLE, &reader);
@@ -118,13 +118,14 @@ static int log_visit(struct plan *plan, size_t index, bool scans)
     return exit_code;
 }
 
-/* Rounds 0 and 1 visit every log. Later ones visit those that a mark names. */
+/* Rounds 0 and 1 visit every log. Later ones visit those that a mark names. Newer logs come first,
+ * because they may hold offsets into older ones, as a consumer's log does. */
 static void plan_round(struct plan *plan, unsigned round)
 {
     struct backup *backup = plan->backup;
     int exit_code = CLI_OK;
     memcpy(plan->covered, plan->tails, backup->log_count * sizeof(*plan->tails));
-    for (size_t i = 0; i < backup->log_count && !cli_interrupted; i++) {
+    for (size_t i = backup->log_count; i-- > 0 && !cli_interrupted;) {
         if (!is_planned(&backup->logs[i]) || (round > 1 && !plan->is_named[i]))
             continue;
         if (exit_code != CLI_UNREACHABLE)
