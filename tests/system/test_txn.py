@@ -8,7 +8,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 from cluster import PATIENCE, Skip, check, library, run_tests
-from members import MIB, ask, create, lead, move, placement, refused, run, settings, spawn, until, view
+from members import MIB, ask, create, healthy, lead, move, placement, refused, run, settings, spawn, until, view
 from transactions import PROGRAMS, Client, forgotten, texts, undecided, whole_streams
 
 USER = 65531
@@ -91,6 +91,15 @@ def rivals(cluster):
     holds(cluster.nodes[2], {a: winners + ["last"], b: winners + ["last"]})
 
 
+def streamed(clients, node, logs):
+    """The logs hold exactly the transactions that the clients' streams have committed."""
+    expected = set()
+    for name, ended in clients.items():
+        check(ended["committed"] + len(ended["refused"]) == ended["started"] and ended["committed"] > 0, f"{ended}")
+        expected |= {f"{name}.{number}" for number in set(range(ended["started"])) - set(ended["refused"])}
+    check(whole_streams([texts(node, log) for log in logs]) == expected, "the committed transactions")
+
+
 def pipelines(cluster):
     """Node 3 has no replica of two of the logs, and both workers host some."""
     cluster.start()
@@ -99,12 +108,38 @@ def pipelines(cluster):
     clients = {f"n{node.id}": Client(node) for node in cluster.nodes}
     for name, client in clients.items():
         client.send("stream", name, 1000, 200, *logs)
-    expected = set()
+    streamed({name: client.answer() for name, client in clients.items()}, cluster.nodes[2], logs)
+    forgotten(cluster.nodes)
+    cluster.verify_digests()
+
+
+def leaders_change(cluster):
+    """The clients' node stays up, so every outcome is known."""
+    logs = two_logs(cluster)
+    one, two, three = cluster.nodes
+    logs.append(create(one, "c"))
+    clients = {name: Client(three) for name in ("p", "q")}
     for name, client in clients.items():
-        ended = client.answer()
-        check(ended["committed"] + len(ended["refused"]) == 1000 and ended["committed"] > 0, f"{ended}")
-        expected |= {f"{name}.{number}" for number in set(range(1000)) - set(ended["refused"])}
-    check(whole_streams([texts(cluster.nodes[2], log) for log in logs]) == expected, "the committed transactions")
+        client.send("stream", name, 0, 100, *logs)
+
+    def advances():
+        goal = three.now(logs[0])["next_offset"] + 500
+        until(lambda: three.now(logs[0])["next_offset"] > goal, "more transactions")
+
+    for turn in range(6):
+        node = (one, two)[turn % 2]
+        lead(node, logs[turn % 3])
+        advances()
+        if turn % 3 == 2:
+            node.pause()
+            advances()
+            node.go_on()
+        else:
+            node.power_cut()
+            advances()
+            node.start()
+        healthy(node)
+    streamed({name: client.stop_stream() for name, client in clients.items()}, three, logs)
     forgotten(cluster.nodes)
     cluster.verify_digests()
 
@@ -143,7 +178,8 @@ def large_parts(cluster):
     a, b = two_logs(cluster)
     client = Client(cluster.nodes[2])
     size = largest_record(client, a, b)
-    check(size >= ask(cluster.nodes[0], "log", "info", a)["largest_entry"] - 56 - 48 - 2 * 16, f"txn.h promises more than {size} bytes")
+    entry = ask(cluster.nodes[0], "log", "info", a)["largest_entry"]
+    check(size >= entry - 56 - 48 - 2 * 16, f"txn.h promises more than {size} bytes")
     patterns = [f"{number}bcdefg" for number in range(2 * MIB // size)]  # four segments: each is written twice
     for pattern in patterns:
         client.commit([(a, pattern, size), (b, pattern, size)])
@@ -347,20 +383,24 @@ def lost_part(cluster):
 
 
 def late_part(cluster):
-    """The part for log b arrives after log a has given it up."""
+    """The parts for log b arrive after log a has given them up. They are more than the bars that b keeps by name."""
     a, b, client = separate_logs(cluster)
     one, two, three = cluster.nodes
     two.kill()
+    for _ in range(99):
+        client.build([(a, "late"), (b, "late")])
+        client.call("commit", 1, error="EDEADLINE")
     client.build([(a, "late"), (b, "late")])
     client.send("commit")
-    until(lambda: undecided(one, a) == 1, "the row of log a")
+    until(lambda: undecided(one, a) == 100, "the rows of log a")
     three.pause()
     two.start()
     until(lambda: undecided(one, a) == 0, "the abort")
     three.go_on()
     result = client.answer("ECONFLICT")
     check((result["outcome"], result["log"]) == ("no", b), f"{result}")
-    holds(three, {a: ["first"], b: ["first"]})
+    client.commit([(a, "new"), (b, "new")])
+    holds(three, {a: ["first", "new"], b: ["first", "new"]})
     forgotten(cluster.nodes)
 
 
@@ -394,6 +434,7 @@ TESTS = [
     ("commit, abort, conditions and offsets", commits, settings()),
     ("at most one of several rivals commits", rivals, settings()),
     ("pipelined transactions over two workers and mirrors", pipelines, settings(workers=2)),
+    ("pipelined transactions while leaders change", leaders_change, settings(workers=2)),
     ("64 logs", many_logs, settings(workers=2)),
     ("the largest parts through a follower", large_parts, settings()),
     ("refused transactions append nothing", refusals, settings(1, more=f"clients: {{uids: [{USER}]}}\n")),
@@ -403,7 +444,7 @@ TESTS = [
     ("a lock survives a restart", lock_survives, settings()),
     ("an undecided transaction survives appends, a trim, a restart and a move", long_undecided, settings()),
     ("a transaction aborts when a part is lost", lost_part, settings()),
-    ("a late part is refused", late_part, settings()),
+    ("late parts are refused", late_part, settings()),
     ("a deletion waits for an undecided transaction", deletion_waits, settings()),
     ("a forced deletion frees the other log", forced_deletion, settings()),
 ]

@@ -161,7 +161,7 @@ static int do_describe(void)
 {
     struct leat_reader *reader;
     struct leat_record record;
-    struct leat_txn_info info;
+    struct leat_txn_info info = {0};
     int rc =
         leat_reader_open(client, log_at(1), LEAT_FROM_OFFSET, number(2), LEAT_ACK_DURABLE, &reader);
     if (rc != LEAT_OK)
