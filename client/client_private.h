@@ -11,6 +11,7 @@
  *   batch.c           batches, built in a claim
  *   txn.c             transactions; txn_read.c finds their records
  *   message.c         keys and headers
+ *   topic*.c          topics, and consumer.c: see topic_private.h
  *   watch.c           limits, positions, leaders: what a log's arena header says
  *   results.c         completions, deadlines, results
  *   poll.c            the calls that poll or wait for them
@@ -376,6 +377,9 @@ struct leat_control_request client_request(enum leat_control_kind kind, uint32_t
  * when no answer comes in time: that hangs up. */
 int client_ask(struct leat_client *client, const struct leat_control_request *request,
                struct client_reply *ret_reply);
+
+/* logs.c: waits until the node has applied what log 0 has committed, if it lets this user ask. */
+void client_logs_refresh(const char *socket);
 
 /* ---- log.c ---- */
 
