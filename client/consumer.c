@@ -201,14 +201,46 @@ static int consumer_log_get(const struct leat_topic *topic, const char *name, ui
 
 /* ---- opening ---- */
 
+/* The local copy's end is known without a leader, but may lag. */
+static bool is_beyond_local_end(struct leat_client *client, uint32_t log, uint64_t offset)
+{
+    struct leat_reader *reader;
+    if (leat_reader_open(client, log, LEAT_FROM_END, 0, LEAT_ACK_DURABLE, &reader) != LEAT_OK)
+        return false;
+    bool is_beyond = offset > leat_reader_offset(reader);
+    leat_reader_close(reader);
+    return is_beyond;
+}
+
+/* After a restore, an offset can lie beyond its partition's end. The consumer would then skip the
+ * next records, so it goes back to the end. */
+static int consumer_clamp(struct leat_consumer *consumer, uint64_t deadline_ns)
+{
+    const struct leat_topic *topic = consumer->topic;
+    uint64_t offsets[LEAT_TOPIC_PARTITIONS];
+    bool has_moved = false;
+    for (uint32_t i = 0; i < topic->count; i++) {
+        uint64_t end = UINT64_MAX;
+        offsets[i] = consumer->stored.offsets[i];
+        if (offsets[i] > 0 && is_beyond_local_end(topic->client, topic->logs[i], offsets[i]))
+            (void)leat_tail(topic->client, topic->logs[i], LEAT_ACK_DURABLE, NULL, &end);
+        has_moved |= end < offsets[i];
+        offsets[i] = end < offsets[i] ? end : offsets[i];
+    }
+    int rc = has_moved ? stored_append(consumer, offsets, topic_time_left(deadline_ns)) : LEAT_OK;
+    return rc == LEAT_ECONDITION ? consumer_load(consumer, deadline_ns) : rc;
+}
+
 /* Returns 1 if this call stored the first offsets, and 0 if there were some. */
 static int consumer_begin(struct leat_consumer *consumer, enum leat_from from, uint64_t value,
                           uint64_t deadline_ns)
 {
     uint64_t offsets[LEAT_TOPIC_PARTITIONS];
     int rc = consumer_load(consumer, deadline_ns);
-    if (rc != LEAT_OK || consumer->stored.version > 0)
+    if (rc != LEAT_OK)
         return rc;
+    if (consumer->stored.version > 0)
+        return consumer_clamp(consumer, deadline_ns);
     for (uint32_t i = 0; i < consumer->topic->count && rc == LEAT_OK; i++)
         rc = leat_topic_offset(consumer->topic, i, from, value, topic_time_left(deadline_ns),
                                &offsets[i]);
