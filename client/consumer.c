@@ -14,6 +14,7 @@
 
 #include "reader_private.h"
 #include "topic_private.h"
+#include "txn_private.h"
 
 #define RETENTION_BYTES (4 * TOPIC_MIB)
 /* Aborted transactions also fill the log. The last record is written again when it is this far from
@@ -35,6 +36,9 @@ struct leat_consumer {
     uint32_t log;
     bool needs_rewind; /* `stored` may not be what the log has */
     struct stored stored;
+    /* Logs that have published all output of the consumer's other instances. */
+    uint32_t settled_logs[LEAT_LOGS_MAX];
+    uint32_t settled_count;
 };
 
 /* ---- the log's records ---- */
@@ -367,6 +371,35 @@ int leat_consumer_commit(struct leat_consumer *consumer, uint64_t timeout_ns)
     return rc;
 }
 
+static bool is_settled(const struct leat_consumer *consumer, uint32_t log)
+{
+    for (uint32_t i = 0; i < consumer->settled_count; i++) {
+        if (consumer->settled_logs[i] == log)
+            return true;
+    }
+    return false;
+}
+
+/* Another instance's transaction may be committed while one of its logs has not yet published it.
+ * This client's records could overtake it there. A tail waits for it. */
+static int outputs_settle(struct leat_consumer *consumer, uint64_t deadline_ns)
+{
+    struct leat_client *client = consumer->topic->client;
+    const struct client_txn *txn = client->txn;
+    for (unsigned i = 0; txn && txn->state == TXN_OPEN && txn->error == LEAT_OK && i < txn->count;
+         i++) {
+        uint32_t log = client->logs[txn->parts[i].place].log_id;
+        if (txn->parts[i].record_count == 0 || is_settled(consumer, log))
+            continue;
+        int rc = topic_log_end(client, log, deadline_ns, NULL, NULL);
+        if (rc != LEAT_OK) /* nothing was sent, so the outcome is "no" */
+            return rc == LEAT_EDEADLINE || rc == LEAT_ECLOSED ? LEAT_EAGAIN : rc;
+        consumer->settled_count %= LEAT_LOGS_MAX;
+        consumer->settled_logs[consumer->settled_count++] = log;
+    }
+    return LEAT_OK;
+}
+
 int leat_consumer_commit_txn(struct leat_consumer *consumer, uint64_t timeout_ns,
                              struct leat_result *result)
 {
@@ -375,13 +408,14 @@ int leat_consumer_commit_txn(struct leat_consumer *consumer, uint64_t timeout_ns
     char line[LINE_BYTES];
     (void)reader_offsets(consumer, offsets);
     size_t length = line_format(offsets, consumer->topic->count, line);
-    int rc = consumer->needs_rewind
-                 ? LEAT_EINVAL
-                 : leat_txn_expect(client, consumer->log, consumer->stored.version);
+    uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    int rc = consumer->needs_rewind ? LEAT_EINVAL : outputs_settle(consumer, deadline_ns);
+    if (rc == LEAT_OK)
+        rc = leat_txn_expect(client, consumer->log, consumer->stored.version);
     if (rc == LEAT_OK)
         rc = leat_txn_add(client, consumer->log, line, length);
     if (rc == LEAT_OK) {
-        rc = leat_txn_commit(client, timeout_ns, result);
+        rc = leat_txn_commit(client, topic_time_left(deadline_ns), result);
     } else {
         leat_txn_abort(client);
         client_result_begin(result, consumer->log, &(struct client_wish){.ack = LEAT_ACK_DURABLE});
@@ -397,7 +431,10 @@ int leat_consumer_rewind(struct leat_consumer *consumer, uint64_t timeout_ns)
 {
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
     const uint64_t *offsets = consumer->stored.offsets;
+    uint64_t version = consumer->stored.version;
     int rc = consumer_load(consumer, deadline_ns);
+    if (consumer->stored.version != version)
+        consumer->settled_count = 0;
     for (uint32_t i = 0; i < consumer->topic->count && rc == LEAT_OK; i++) {
         if (reader_offset(consumer, i) == offsets[i])
             continue;

@@ -61,6 +61,10 @@ and does not commit.
 exactly-once read-process-write. Either fails if another instance of the consumer has committed
 since this one loaded its offsets. Different consumers never conflict.
 
+Each log gets a consumer's output in the order of its commits, also from different instances. For
+that, *leat_consumer_commit_txn* calls *leat_tail*(3) once on each log that is new to it, and again
+after another instance has committed. If that times out, it fails with LEAT_EAGAIN.
+
 *leat_consumer_rewind* moves the reader to the stored offsets. Call it after a commit that failed or
 whose outcome is unknown, and after aborting a transaction.
 
