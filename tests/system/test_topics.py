@@ -81,7 +81,8 @@ def keys_and_headers(cluster):
     check([(r["partition"], r["key"], r["data"]) for r in found] ==
           [(0, "21", "3\n"), (6, "foobar", "1:2\n"), (6, "foobar", "4\n")], f"{found}")
     check(all(r["headers"] == [{"name": "by", "value": "ann"}] for r in found), f"{found}")
-    check(run(node, "tail", "--topic", "orders", "-n", 1, "--key-separator", "\\t").stdout == b"21\t3\nfoobar\t4\n", "-n")
+    check(run(node, "tail", "--topic", "orders", "-n", 1, "--key-separator", "\\t").stdout == b"21\t3\nfoobar\t4\n",
+          "-n")
     log = made["partitions"][6]["log"]
     check(run(node, "tail", "orders.6").stdout == b"1:2\n4\n", "a partition is a log")
     check(output_of(program(node, "old_reader", node.socket, log)) == b"0 1:2\n\n1 4\n\n",
@@ -110,7 +111,8 @@ def keys_and_headers(cluster):
 def administration(cluster):
     node = cluster.start()
     for words, saying in ((["t"], "--partitions is missing"), (["t", "--partitions", 513], "1 to 512"),
-                          (["9", "--partitions", 1], "expected a letter"), (["t" * 38, "--partitions", 1], "at most 37"),
+                          (["9", "--partitions", 1], "expected a letter"),
+                          (["t" * 38, "--partitions", 1], "at most 37"),
                           (["t", "--partitions", 2, "--replicas", 3], "1 node"),
                           (["t", "--partitions", 2, "--segment", "3MiB"], "a power of two")):
         refused(node, "topic", "create", *words, code=2, saying=[saying])
@@ -134,7 +136,8 @@ def administration(cluster):
     check(b"1 are missing" in run(node, "topic", "info", "t").stdout, "topic info")
     refused(node, "append", "--topic", "t", data=b"x\n", saying=["incomplete"])
     refused(node, "tail", "--topic", "t", saying=["incomplete"])
-    check(topic(node, "t", 3)["complete"] and ask(node, "log", "info", "t.2")["retention_bytes"] == 8 << 20, "completed")
+    check(topic(node, "t", 3)["complete"] and ask(node, "log", "info", "t.2")["retention_bytes"] == 8 << 20,
+          "completed")
     run(node, "tail", "--topic", "t", "--consumer", "c")
     run(node, "log", "rm", "t.0", "--yes")  # as after an interrupted rm
     refused(node, "topic", "create", "t", "--partitions", 3, saying=["partly deleted"])
@@ -155,7 +158,8 @@ def concurrent_creates(cluster):
     won = {count for count, rival in zip(counts, rivals) if rival.returncode == 0}
     check(len(won) == 1 and all(not text or "exists already" in text for text in said), f"{won} {said}")
     count = won.pop()
-    until(lambda: log_names(one) == {f"t.topic-{count}", *(f"t.{i}" for i in range(count))}, "one topic and no other log")
+    until(lambda: log_names(one) == {f"t.topic-{count}", *(f"t.{i}" for i in range(count))},
+          "one topic and no other log")
 
     creating = spawn(one, "topic", "create", "cut", "--partitions", 8, *SMALL)
     until(lambda: "cut.0" in log_names(one), "the first partition")
@@ -184,7 +188,8 @@ def consumers(cluster):
     cluster.leader()
     check(numbers_of(first + records(node, *tail, "billing")) == list(range(110)), "resuming")
     check(records(node, *tail, "billing") == [], "nothing is left")
-    check(numbers_of(records(node, *tail, "late", "--from", "start")) == list(range(100, 110)), "--from is for new ones")
+    check(numbers_of(records(node, *tail, "late", "--from", "start")) == list(range(100, 110)),
+          "--from is for new ones")
 
     follower = spawn(node, "tail", *tail, "billing", "-f")
     produce(node, name, [110])
@@ -239,7 +244,8 @@ def other_users(cluster):
     check(ask(node, "consumer", "ls", **owner)["consumers"][0]["lag"] == 0, "the owner sees the lag")
 
     run(node, "log", "create", "t.topic-1", "--segment", "1MiB", *keep, **stranger)
-    check([(row["partition_count"], row["owner"]) for row in ask(node, "topic", "ls")["topics"]] == [(2, OWNER)], "marker")
+    check([(row["partition_count"], row["owner"]) for row in ask(node, "topic", "ls")["topics"]] == [(2, OWNER)],
+          "marker")
     run(node, "log", "rm", "t.1", "--yes", **owner)
     run(node, "log", "create", "t.1", "--segment", "1MiB", "--allow", "everyone:append", *keep, **stranger)
     refused(node, "append", "--topic", "t", data=b"x\n", saying=["incomplete"], **owner)
@@ -254,7 +260,8 @@ def txn_command(cluster):
     done = ask(node, "txn", data=f"ann\t-5\n{bob}\t+5\tnote\nann\t\n".encode())
     check(done["logs"] == [{"log": ann, "name": "ann", "appended": 2, "first_offset": 0, "last_offset": 1},
                            {"log": bob, "name": "bob", "appended": 1, "first_offset": 0, "last_offset": 0}], f"{done}")
-    for data, saying in ((b"", "empty"), (b"ann\t1\nbob 1\n", "line 2 has no tab"), (b"ann\t1\n\n", "line 2 has no tab"),
+    for data, saying in ((b"", "empty"), (b"ann\t1\nbob 1\n", "line 2 has no tab"),
+                         (b"ann\t1\n\n", "line 2 has no tab"),
                          (b"ann\t1\nbop\t1\n", "no log is named 'bop'"), (b"ann\t1\n99\t1\n", "'99'"),
                          (b"0\t1\n", "catalogue"), (b"ann\t1\n" * 1025, "at most 1024 records"),
                          (b"ann\t1\nbob\t" + b"x" * (1 << 20), "line 2: log 'bob': the transaction's records")):
@@ -274,7 +281,8 @@ def undecided_transactions(cluster):
     create(one, "away", on=[3])
     run(one, "txn", data=b"here\t1\naway\t1\n")
     three.kill()
-    refused(one, "txn", "--if-offset", "here=1", "--timeout", 0.5, data=b"here\t2\naway\t2\n", code=4, saying=["or none"])
+    refused(one, "txn", "--if-offset", "here=1", "--timeout", 0.5, data=b"here\t2\naway\t2\n", code=4,
+            saying=["or none"])
 
     def waiting():
         rows = ask(one, "txn", "ls")["transactions"]
@@ -313,7 +321,8 @@ def examples(cluster):
         expected[target] += amount
     for transfer in transfers:
         output_of(transfer)
-    check(b"insufficient funds" in program(one, "example_bank", "ann", "bob", 999).communicate(timeout=60 * PATIENCE)[1], "funds")
+    overdraft = program(one, "example_bank", "ann", "bob", 999)
+    check(b"insufficient funds" in overdraft.communicate(timeout=60 * PATIENCE)[1], "an overdraft")
     until(lambda: {name: int(run(one, "tail", name, "-n", 1).stdout) for name in accounts} == expected, "the balances")
 
     def copied():
@@ -360,8 +369,9 @@ def one_node_dies(cluster):
         return all(row["leader"] for row in rows) and {row["log"]: row["leader"] for row in rows}
     leaders = until(led, "a leader for each partition")
     check(set(leaders.values()) == {1, 2, 3, 4, 5}, f"the leaders are not spread: {leaders}")
-    producer = subprocess.Popen([LEAT, "append", "--topic", "orders", "--key-separator", ":", "--json", "--timeout", "120",
-                                 "--socket", one.socket], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+    producer = subprocess.Popen([LEAT, "append", "--topic", "orders", "--key-separator", ":", "--json",
+                                 "--timeout", "120", "--socket", one.socket],
+                                stdin=subprocess.PIPE, stdout=subprocess.PIPE)
     cluster.helpers.append(producer)
     stop, sent = threading.Event(), []
     feeder = threading.Thread(target=feed, args=(producer, stop, sent), daemon=True)
@@ -369,7 +379,8 @@ def one_node_dies(cluster):
 
     def all_advance():
         before = [row.get("next_offset", 0) for row in partitions("orders")]
-        until(lambda: all(row.get("next_offset", 0) > old for row, old in zip(partitions("orders"), before)), "progress")
+        until(lambda: all(row.get("next_offset", 0) > old for row, old in zip(partitions("orders"), before)),
+              "progress")
     all_advance()
     check({row["worker"] for row in partitions("orders")} == {0, 1}, "the partitions are not spread over the workers")
     leaders = until(led, "a leader for each partition")
@@ -378,8 +389,10 @@ def one_node_dies(cluster):
     victim = by_id(cluster, max(singles.values()))
     victim.kill()
     for partition, holder in singles.items():  # these can never fail over
-        run(one, "append", "--log", f"single.{partition}", "--timeout", 0.2 if holder == victim.id else 60,
-            data=b"x\n", code=None if holder == victim.id else 0)
+        is_lost = holder == victim.id
+        done = run(one, "append", "--log", f"single.{partition}", "--timeout", 0.2 if is_lost else 60,
+                   data=b"x\n", code=None)
+        check((done.returncode != 0) == is_lost, f"partition {partition} on node {holder}: {done}")
     until(lambda: victim.id not in (led() or {0: victim.id}).values(), "new leaders")
     all_advance()
     stop.set()
@@ -388,7 +401,8 @@ def one_node_dies(cluster):
     check(producer.wait() == 0 and done["appended"] == 100 * len(sent), f"{done}")
     for log, leader in until(led, "the leaders").items():
         kept = (leader, by_id(cluster, leader).now(log)["term"]) == (leaders[log], terms[log])
-        check(kept == (leaders[log] != victim.id), f"log {log}: led by {leaders[log]}, now by {leader}; {victim.id} died")
+        check(kept == (leaders[log] != victim.id),
+              f"log {log}: led by {leaders[log]}, now by {leader}; {victim.id} died")
     found = records(one, "--topic", "orders")
     check(numbers_of(found) == list(range(100 * len(sent))), f"{len(found)} of {100 * len(sent)} records")
     check_key_order(found)

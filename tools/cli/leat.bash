@@ -2,18 +2,18 @@
 # bash completion of leat: commands, options, and the logs of the node that --socket, --config or
 # $LEAT_SOCKET names.
 _leat_names() { # _leat_names log|topic WORD...: their names, from the node that the words name
-  local kind=$1 options=() i
+  local kind=$1 node=() i
   shift
   for ((i = 1; i < $#; i++)); do
     case ${!i} in
       --socket | --config)
         local next=$((i + 1))
         [ "${!next}" != = ] || next=$((i + 2)) # --socket=PATH comes as three words
-        options=("${!i}" "${!next}")
+        node=("${!i}" "${!next}")
         ;;
     esac
   done
-  timeout 2 "${1:-leat}" "$kind" ls --names "${options[@]}" 2>/dev/null
+  timeout 2 "${1:-leat}" "$kind" ls --names "${node[@]}" 2>/dev/null
 }
 
 _leat() {

@@ -89,52 +89,57 @@ __attribute__((format(printf, 3, 4))) static int refuse(int exit_code, int error
 
 /* ---- the input ---- */
 
-/* Finds a log by its name or number. `where` begins a message. */
-static int log_find(struct txn_run *run, const char *where, const char *name,
-                    struct txn_log **ret_log)
+static void refuse_unknown_log(const struct txn_run *run, const char *where, const char *name)
+{
+    if (cli_is_topic(run->common, name))
+        refuse(CLI_FAILED, LEAT_ENOLOG,
+               "%s: '%s' is a topic, expected one of its partitions, such as %s.0", where, name,
+               name);
+    else
+        refuse(CLI_FAILED, LEAT_ENOLOG, "%s: no log is named '%s'%s: see leat log ls", where, name,
+               cli_log_suggestion(run->common, name));
+}
+
+/* Finds a log by its name or number. Returns NULL after a message that begins with `where`. */
+static struct txn_log *log_find(struct txn_run *run, const char *where, const char *name)
 {
     uint64_t number = UINT64_MAX;
     const struct leat_log_entry *entry = run->catalogue, *end = entry + run->catalogue_count;
     (void)cli_number(name, UINT32_MAX, &number);
     while (entry < end && entry->log != number && strcmp(entry->name, name) != 0)
         entry++;
-    if (entry == end && cli_is_topic(run->common, name))
-        return refuse(CLI_FAILED, LEAT_ENOLOG,
-                      "%s: '%s' is a topic, expected one of its partitions, such as %s.0", where,
-                      name, name);
-    if (entry == end)
-        return refuse(CLI_FAILED, LEAT_ENOLOG, "%s: no log is named '%s'%s: see leat log ls", where,
-                      name, cli_log_suggestion(run->common, name));
-    if (entry->log == 0)
-        return refuse(CLI_FAILED, LEAT_EINVAL,
-                      "%s: log 0 is the cluster's catalogue, expected another log", where);
-    unsigned index = 0;
-    while (index < run->log_count && run->logs[index].entry.log != entry->log)
-        index++;
-    if (index == LEAT_TXN_LOGS)
-        return refuse(CLI_FAILED, LEAT_ETOOBIG, "%s: a transaction has at most %u logs", where,
-                      LEAT_TXN_LOGS);
-    if (index == run->log_count) {
-        run->logs[run->log_count++] = (struct txn_log){.entry = *entry};
-        run->ring_bytes += PART_ROOM;
+    for (unsigned i = 0; entry < end && i < run->log_count; i++) {
+        if (run->logs[i].entry.log == entry->log)
+            return &run->logs[i];
     }
-    *ret_log = &run->logs[index];
-    return CLI_OK;
+    if (entry < end && entry->log != 0 && run->log_count < LEAT_TXN_LOGS) {
+        run->ring_bytes += PART_ROOM;
+        run->logs[run->log_count] = (struct txn_log){.entry = *entry};
+        return &run->logs[run->log_count++];
+    }
+    if (entry >= end)
+        refuse_unknown_log(run, where, name);
+    else if (entry->log == 0)
+        refuse(CLI_FAILED, LEAT_EINVAL,
+               "%s: log 0 is the cluster's catalogue, expected another log", where);
+    else
+        refuse(CLI_FAILED, LEAT_ETOOBIG, "%s: a transaction has at most %u logs", where,
+               LEAT_TXN_LOGS);
+    return NULL;
 }
 
 static int line_take(struct txn_run *run, const char *line, size_t length)
 {
     char where[32], name[2 * LEAT_LOG_NAME_BYTES];
-    struct txn_log *log = NULL;
     const char *tab = memchr(line, '\t', length);
     (void)snprintf(where, sizeof(where), "line %" PRIu32, run->record_count + 1);
     if (!tab || memchr(line, 0, (size_t)(tab - line)))
         return refuse(CLI_FAILED, LEAT_EINVAL,
                       "%s has no tab behind a log's name, expected LOG<TAB>RECORD", where);
     (void)snprintf(name, sizeof(name), "%.*s", (int)(tab - line), line);
-    int exit_code = log_find(run, where, name, &log);
-    if (exit_code != CLI_OK)
-        return exit_code;
+    struct txn_log *log = log_find(run, where, name);
+    if (!log)
+        return CLI_FAILED;
     length -= (size_t)(tab + 1 - line);
     run->ring_bytes += length + RECORD_ROOM;
     if (++log->record_count > LEAT_TXN_RECORDS)
@@ -206,16 +211,15 @@ static int input_take(struct txn_run *run)
 static int condition_take(struct txn_run *run, const char *text)
 {
     char name[2 * LEAT_LOG_NAME_BYTES];
-    struct txn_log *log = NULL;
     uint64_t offset;
     const char *equals = strchr(text, '=');
     if (!equals || !cli_number(equals + 1, UINT64_MAX - 1, &offset))
         return cli_usage(run->common, "--if-offset is '%s', expected LOG=N, such as orders=7",
                          text);
     (void)snprintf(name, sizeof(name), "%.*s", (int)(equals - text), text);
-    int exit_code = log_find(run, "--if-offset", name, &log);
-    if (exit_code != CLI_OK)
-        return exit_code;
+    struct txn_log *log = log_find(run, "--if-offset", name);
+    if (!log)
+        return CLI_FAILED;
     if (log->has_condition && log->condition != offset)
         return cli_usage(run->common, "--if-offset is given twice for '%s'", log->entry.name);
     log->has_condition = true;
