@@ -11,7 +11,7 @@ import random
 import subprocess
 import sys
 
-from cluster import PATIENCE, Skip, check, run_tests
+from cluster import PATIENCE, Failure, Skip, check, run_tests
 from members import by_id, create, healthy, move, placement, run, settings, until
 from transactions import PROGRAMS, forgotten, texts
 from wires import Wires, ip
@@ -38,6 +38,14 @@ class Teller:
     def transfers(self):
         return sum(outcome == "ok" and name[0] == "t" for name, outcome in self.outcomes().items())
 
+    def told(self):
+        """For a failure's report: its last outcomes, and its node's copies."""
+        with open(self.path, encoding="ascii") as lines:
+            last = collections.Counter(line.split()[-1] for line in lines.readlines()[-20:])
+        keys = "log", "role", "leader", "next_offset", "undecided_transactions"
+        copies = [[log[key] for key in keys] for log in (self.node.status() or {"logs": []})["logs"]]
+        return f"teller {self.node.id}: {self.transfers()} transfers, lately {dict(last)}; {keys}: {copies}"
+
     def stop(self):
         self.process.terminate()
         self.process.wait(60 * PATIENCE)
@@ -63,7 +71,10 @@ class Bank:
         def advanced():
             gains = [teller.transfers() - count for teller, count in zip(tellers, before)]
             return min(gains) > 0 and sum(gains) >= STEP
-        until(advanced, f"transfers of every teller {when}")
+        try:
+            until(advanced, f"transfers of every teller {when}")
+        except Failure as failure:
+            raise Failure("\n".join([str(failure), *(teller.told() for teller in tellers)])) from None
 
     def victim(self):
         """The leader of an account."""
