@@ -163,6 +163,21 @@ def many_logs(cluster):
     forgotten(cluster.nodes)
 
 
+def moved_log(cluster):
+    """Node 2 gets a log that is older than those that it leads already. Notes must still find it."""
+    cluster.start()
+    one, two, _ = cluster.nodes
+    moved, stays = create(one, "moved", on=[1]), create(one, "stays", on=[1])
+    until(lambda: not two.state(moved) and not two.state(stays), "node 2 to have no copy")
+    for name in "cd":
+        create(one, name, on=[2])
+    move(one, moved, [2])
+    client = Client(one)
+    client.commit([(stays, "both"), (moved, "both")])
+    check(client.offsets() == {stays: 0, moved: 0}, "the offsets")
+    forgotten(cluster.nodes)
+
+
 def largest_record(client, log, other):
     low, high = 0, MIB
     while high - low > 1:
@@ -436,6 +451,7 @@ TESTS = [
     ("pipelined transactions over two workers and mirrors", pipelines, settings(workers=2)),
     ("pipelined transactions while leaders change", leaders_change, settings(workers=2)),
     ("64 logs", many_logs, settings(workers=2)),
+    ("notes reach a log that has moved", moved_log, settings(mirror_idle="100ms")),
     ("the largest parts through a follower", large_parts, settings()),
     ("refused transactions append nothing", refusals, settings(1, more=f"clients: {{uids: [{USER}]}}\n")),
     ("tails and fences wait for an undecided transaction", waiting, settings()),
