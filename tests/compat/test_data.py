@@ -110,6 +110,25 @@ def format9_opens(cluster):
     members.conclude(cluster)
 
 
+def format10_opens(cluster):
+    """The undecided transaction commits. Log a reads its part from the segment before its newest BASE frame."""
+    manifest = json.loads((HERE / "format10/cluster.json").read_text(encoding="utf-8"))
+    cluster.uuid, cluster.nodes = manifest["cluster"], [Node(cluster, i) for i in (1, 2, 3)]
+    unpack(cluster, HERE / "format10/cluster.tar.xz", arenas=False)
+    done = run("verify", "--digest", *(node.data for node in cluster.nodes))
+    check(done.returncode == 0, f"verify: {done.stdout} {done.stderr}")
+    for node in cluster.nodes:
+        cluster.write_config(node)
+        node.start()
+    first = cluster.nodes[0]
+    members.healthy(first)
+    fillers = ["." * manifest["filler_bytes"]] * manifest["fillers"]
+    for log, expected in ("a", ["first", *fillers, "held"]), ("b", ["first", "held"]):
+        check([row["data"] for row in read_log(first, log)] == expected, f"log {log} has other records")
+    rest = leat(first, "tail", "--topic", "orders", "--consumer", "billing")
+    check([(row["key"], row["data"], len(row["headers"])) for row in rest] == [("ann", "two", 1)], f"{rest}")
+
+
 def backup1_restores(cluster):
     dest = os.path.join(cluster.dir, "backup")
     shutil.unpack_archive(HERE / "backup1" / "backup.tar.xz", dest)
@@ -154,4 +173,5 @@ sys.exit(run_tests([case(release, *how) for release in RELEASES for how in (
       for release in RELEASES),
     ("backup format 1 restores", backup1_restores, members.settings(1)),
     ("backup format 2 restores", backup2_restores, members.settings(1)),
-    ("storage format 9 opens", format9_opens, members.settings(0, racks="abccc"))]))
+    ("storage format 9 opens", format9_opens, members.settings(0, racks="abccc")),
+    ("storage format 10 opens", format10_opens, members.settings(0))]))
