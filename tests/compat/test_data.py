@@ -122,11 +122,11 @@ def format10_opens(cluster):
         node.start()
     first = cluster.nodes[0]
     members.healthy(first)
-    fillers = ["." * manifest["filler_bytes"]] * manifest["fillers"]
+    fillers = ["." * manifest["filler_bytes"] + "\n"] * manifest["fillers"]
     for log, expected in ("a", ["first", *fillers, "held"]), ("b", ["first", "held"]):
         check([row["data"] for row in read_log(first, log)] == expected, f"log {log} has other records")
     rest = leat(first, "tail", "--topic", "orders", "--consumer", "billing")
-    check([(row["key"], row["data"], len(row["headers"])) for row in rest] == [("ann", "two", 1)], f"{rest}")
+    check([(row["key"], row["data"], len(row["headers"])) for row in rest] == [("ann", "two\n", 1)], f"{rest}")
 
 
 def backup1_restores(cluster):
