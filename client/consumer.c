@@ -39,6 +39,7 @@ struct leat_consumer {
     /* Logs that have published all output of the consumer's other instances. */
     uint32_t settled_logs[LEAT_LOGS_MAX];
     uint32_t settled_count;
+    struct leat_uuid settled_as; /* the client's identity then */
 };
 
 /* ---- the log's records ---- */
@@ -386,6 +387,9 @@ static int outputs_settle(struct leat_consumer *consumer, uint64_t deadline_ns)
 {
     struct leat_client *client = consumer->topic->client;
     const struct client_txn *txn = client->txn;
+    if (!leat_uuid_equal(&consumer->settled_as, &client->id))
+        consumer->settled_count = 0; /* logs keep the order of one identity only */
+    consumer->settled_as = client->id;
     for (unsigned i = 0; txn && txn->state == TXN_OPEN && txn->error == LEAT_OK && i < txn->count;
          i++) {
         uint32_t log = client->logs[txn->parts[i].place].log_id;

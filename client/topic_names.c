@@ -72,12 +72,12 @@ uint32_t topic_marker_count(const struct leat_log_entry *entry, const char *topi
     return count <= LEAT_TOPIC_PARTITIONS && strlen(topic) < LEAT_TOPIC_NAME_BYTES ? count : 0;
 }
 
-/* A long source name is replaced by its beginning and its hash. */
+/* A long source name is replaced by its beginning and its hash. No name that is kept is as long. */
 void consumer_log_name(const char *source, bool is_log, const char *consumer,
                        char ret_name[LEAT_LOG_NAME_BYTES])
 {
     char shortened[SOURCE_BYTES + 1];
-    if (strlen(source) > SOURCE_BYTES) {
+    if (strlen(source) >= SOURCE_BYTES) {
         (void)snprintf(shortened, sizeof(shortened), "%.7s-%08" PRIx32, source,
                        leat_key_partition(source, strlen(source), UINT32_MAX));
         source = shortened;

@@ -11,7 +11,8 @@
  *
  * A log publishes its records one durable write after the commit. leat_txn_wait and leat_tail wait
  * for that. Until then, another client's append may get lower offsets. The client's own appends and
- * transactions keep their order in each log.
+ * transactions keep their order in each log. An error that makes the client renew its identity,
+ * such as LEAT_ENOSPACE, ends that order: call leat_tail on the log before appending again.
  *
  * Transactions that have a condition on each of their logs are serializable. Without conditions,
  * two concurrent transactions may be ordered differently in different logs.

@@ -29,10 +29,12 @@ struct log_votes {
     uint64_t since_ns;
     uint64_t due_ns; /* no row asks before */
     bool has_news;
-    bool is_incomplete; /* the last step lacked room or a frame */
-    bool may_commit;    /* some row was prepared by everybody */
+    bool is_incomplete;                   /* the last step lacked room or a frame */
+    bool may_commit;                      /* some row was prepared by everybody */
+    uint32_t bars_sealed, bars_committed; /* in this term; they index `askers` */
     uint64_t marked[(LEAT_PARTS_MAX + 63) / 64];
-    struct part_votes of[LEAT_PARTS_MAX]; /* by slot of the tail's table */
+    struct part_votes of[LEAT_PARTS_MAX];         /* by slot of the tail's table */
+    struct leat_wire_note askers[LEAT_PARTS_MAX]; /* answered when their bars are committed */
 };
 
 /* One mapping for each log. Only what transactions touch takes memory. */
@@ -43,11 +45,13 @@ struct log_parts_memory {
 };
 
 struct log_parts {
-    bool are_present;         /* the committed table or the tail's has a row */
-    bool needs_room;          /* a decision waits for the window, and goes before all appends */
-    uint64_t fence_ns;        /* when a fence last waited for undecided parts; 0: none waits */
-    uint64_t wanted_trim_pos; /* of size retention, if a row holds it up; else 0 */
-    uint64_t delayed_peers;   /* whose forwarded appends were dropped to wait for a decision */
+    bool are_present;           /* the committed table or the tail's has a row */
+    bool needs_room;            /* a decision waits for the window, and goes before all appends */
+    bool append_waits;          /* a plain append was delayed by the lock */
+    uint64_t unlocked_until_ns; /* no part locks the log before, unless that append has come */
+    uint64_t fence_ns;          /* when a fence last waited for undecided parts; 0: none waits */
+    uint64_t wanted_trim_pos;   /* of size retention, if a row holds it up; else 0 */
+    uint64_t delayed_peers;     /* whose forwarded appends were dropped to wait for a decision */
     struct log_votes *votes;
 };
 

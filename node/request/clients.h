@@ -156,6 +156,8 @@ void clients_refuse_from(struct client_table *clients, uint32_t owner, struct no
  */
 void clients_are_taken(struct client_table *clients, uint32_t owner, struct node_log *log,
                        uint64_t taken, uint64_t decided);
+/* The next append has reached the leader and waits for a transaction, so the path is sound. */
+void clients_are_delayed(struct client_table *clients, uint32_t owner, const struct node_log *log);
 /* The leader has dropped appends that waited for a transaction: they are forwarded again. */
 void clients_resume(struct client_table *clients, struct node_log *log);
 unsigned client_submit_all(struct client_table *clients, uint32_t owner);

@@ -166,6 +166,8 @@ void forward_take_reply(struct client_table *clients, struct node_log *log,
     }
     if (reply->error == LEAT_EAGAIN) {
         clients_are_taken(clients, owner, log, reply->expected_sequence - 1, 0);
+        if (reply->sequence == reply->expected_sequence)
+            clients_are_delayed(clients, owner, log);
         return;
     }
     if (reply->error == LEAT_ENOSPACE) { /* what comes before is sealed there: it may commit */

@@ -12,6 +12,7 @@
 
 #define CLIENT_ANSWER_NS        400000u /* in which one that sleeps between its looks has looked */
 #define CLIENT_FORWARDS_MOST    50u /* a second without progress: its way may lose long datagrams */
+#define CLIENT_FORWARDS_DELAYED 16u /* the count stays here while the leader delays them */
 #define CLIENT_FORWARD_RETRY_NS 20000000u /* without progress */
 #define CLIENT_FORWARDS_EACH    32u       /* that come again each time */
 
@@ -252,6 +253,13 @@ void clients_are_taken(struct client_table *clients, uint32_t owner, struct node
     if (taken > of_log->taken_sequence || taken >= of_log->sent_sequence)
         of_log->forwards = 0; /* nothing is wrong with the way */
     of_log->taken_sequence = taken;
+}
+
+void clients_are_delayed(struct client_table *clients, uint32_t owner, const struct node_log *log)
+{
+    struct client_log *of_log = &clients->all[owner].logs[log->index];
+    if (of_log->forwards > CLIENT_FORWARDS_DELAYED)
+        of_log->forwards = CLIENT_FORWARDS_DELAYED;
 }
 
 /* What the leader has is not sent again: it is asked how the oldest ended, and all of which it said

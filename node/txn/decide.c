@@ -8,7 +8,8 @@
 #include "base/assert.h"
 #include "txn.h"
 
-#define STEP_RETRY_NS 1000000u /* of a step that lacked room or a frame */
+#define STEP_RETRY_NS   1000000u /* of a step that lacked room or a frame */
+#define APPENDS_TURN_NS 1000000u /* for delayed appends to arrive again */
 
 static struct leat_decide_payload verdict_on(const struct leat_part_row *row,
                                              enum leat_verdict verdict)
@@ -216,11 +217,16 @@ unsigned txn_lead(struct txn_table *txns, struct node_log *log)
     log->parts.needs_room = false;
     votes->is_incomplete = !step_marked_rows(txns, log);
     if (votes->may_commit) {
-        votes->may_commit = !commit_rows(txns, log);
+        /* Records need a timestamp. */
+        votes->may_commit = log->env->clock_is_pending || !commit_rows(txns, log);
         votes->is_incomplete |= votes->may_commit;
     }
     if (log->chain.position == end_pos)
         return work;
+    if (log->parts.append_waits && !log->tail.parts->is_locked) {
+        log->parts.append_waits = false;
+        log->parts.unlocked_until_ns = log->env->now_ns + APPENDS_TURN_NS;
+    }
     resume_followers(log);
     return 1;
 }

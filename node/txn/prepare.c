@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "commands.h"
 #include "txn.h"
 
 #define FENCE_RETRY_NS 50000000u /* a fence that waits is sent again within this time */
@@ -18,6 +19,8 @@ static bool part_waits(const struct node_log *log, uint32_t session, bool has_co
     uint64_t fence_ns = log->parts.fence_ns;
     if (fence_ns != 0 && log->env->now_ns - fence_ns < FENCE_RETRY_NS)
         return true; /* TX9 */
+    if (has_condition && log->env->now_ns < log->parts.unlocked_until_ns)
+        return true;
     if (parts->undecided > 0 && (has_condition || parts->is_locked))
         return parts->undecided == parts->undecided_of[session - 1];
     return parts->count == LEAT_PARTS_MAX &&
@@ -47,6 +50,8 @@ bool txn_delays(struct node_log *log, uint32_t session, const struct node_append
         log->parts.fence_ns = parts->undecided > 0 ? log->env->now_ns : 0;
         return parts->undecided > 0; /* TX9 */
     }
+    log->parts.append_waits |= parts->is_locked;
+    log->parts.unlocked_until_ns = 0;
     return parts->is_locked || parts->undecided_of[session - 1] > 0; /* TX8, TX9 */
 }
 
@@ -60,6 +65,26 @@ static bool part_names_known_logs(const struct node_log *log, const struct leat_
             return false;
     }
     return true;
+}
+
+/* A row can make the logs that it names commit bars, so its user must be able to append to them.
+ * The leader does not know the user's groups, and assumes all. Returns 0, LEAT_EACCESS or
+ * LEAT_EAGAIN. */
+static int part_judge_access(const struct node_log *log, const struct leat_part_view *view)
+{
+    uint32_t uid = node_client_uid(&view->head.name.client);
+    for (unsigned i = 0; uid != NODE_ADMIN_OPERATOR && i < view->head.count; i++) {
+        struct leat_access rights;
+        uint64_t version = 1; /* odd, so never the table's */
+        bool is_known = false;
+        if (access_read(log->table->catalogue->access, view->participants[i].log_id, &version,
+                        &rights, &is_known) != ACCESS_NEW)
+            return LEAT_EAGAIN;
+        if (is_known &&
+            !(leat_access_verbs(&rights, uid, rights.ids, LEAT_GRANTS_MAX) & LEAT_ACCESS_APPEND))
+            return LEAT_EACCESS;
+    }
+    return LEAT_OK;
 }
 
 static void part_judge(const struct node_log *log, const struct node_append *append,
@@ -120,7 +145,12 @@ int txn_prepare(struct txn_table *txns, struct node_log *log, uint32_t session,
         .record_count = head->record_count,
         .count = head->count,
         .self = head->self};
+    rc = part_judge_access(log, &view);
+    if (rc == LEAT_EAGAIN)
+        return rc;
     part_judge(log, append, &view);
+    if (rc != LEAT_OK && head->error == LEAT_OK)
+        head->error = LEAT_ECONFLICT; /* this node may lack a new grant, so a retry can succeed */
     uint32_t bytes = append->payload_bytes;
     if (head->error == LEAT_OK) {
         head->slot = (uint16_t)leat_parts_free_slot(log->tail.parts);

@@ -208,6 +208,17 @@ static void note_answer(struct txn_table *txns, const struct leat_wire_note *ask
     note_send(txns, &answer);
 }
 
+/* Later bars may evict this one before its asker asks again. */
+static void bar_answer(struct txn_table *txns, struct log_votes *votes,
+                       const struct leat_txn_name *name)
+{
+    const struct leat_wire_note asked = votes->askers[votes->bars_committed % LEAT_PARTS_MAX];
+    if (votes->bars_committed == votes->bars_sealed || !leat_txn_name_equal(&asked.name, name))
+        return; /* an earlier leader sealed it */
+    votes->bars_committed++;
+    note_answer(txns, &asked, (struct leat_wire_note){.kind = LEAT_NOTE_ABSENT});
+}
+
 void txn_applied(struct txn_table *txns, struct node_log *log, const struct leat_frame *frame,
                  const void *payload)
 {
@@ -224,6 +235,8 @@ void txn_applied(struct txn_table *txns, struct node_log *log, const struct leat
             votes_mark(log, row->slot, PART_TELL);
         return;
     }
+    if (!prepares && decide->verdict == LEAT_VERDICT_BAR)
+        bar_answer(txns, log->parts.votes, name);
     if (!prepares && decide->verdict != LEAT_VERDICT_ABORT &&
         decide->verdict != LEAT_VERDICT_FORGET)
         return;
@@ -240,10 +253,12 @@ void txn_applied(struct txn_table *txns, struct node_log *log, const struct leat
 
 /* ---- hearing ---- */
 
-static void seal_verdict(struct node_log *log, const struct leat_decide_payload *decide)
+/* False: it is not sealed, and the asker will ask again. */
+static bool seal_verdict(struct node_log *log, const struct leat_decide_payload *decide)
 {
-    if (leat_core_may_append(&log->core) && log_has_level(log, LEAT_FEATURE_LEVEL_TRANSACTIONS))
-        (void)log_append(log, LEAT_FRAME_DECIDE, 0, 0, decide, sizeof(*decide)); /* asked again */
+    return leat_core_may_append(&log->core) &&
+           log_has_level(log, LEAT_FEATURE_LEVEL_TRANSACTIONS) &&
+           log_append(log, LEAT_FRAME_DECIDE, 0, 0, decide, sizeof(*decide)) == LEAT_OK;
 }
 
 /* TX3. A new leader first gives the parts that wait at other nodes time to arrive. */
@@ -272,7 +287,9 @@ static void take_without_row(struct txn_table *txns, struct node_log *log,
         .name = note->name,
         .position = note->began_pos < log->chain.position ? note->began_pos : log->chain.position,
         .verdict = LEAT_VERDICT_BAR};
-    seal_verdict(log, &bar);
+    struct log_votes *votes = log->parts.votes;
+    if (votes->bars_sealed - votes->bars_committed < LEAT_PARTS_MAX && seal_verdict(log, &bar))
+        votes->askers[votes->bars_sealed++ % LEAT_PARTS_MAX] = *note;
 }
 
 static void take_with_row(struct txn_table *txns, struct node_log *log,
@@ -301,7 +318,7 @@ static void take_close(struct txn_table *txns, struct node_log *log,
                        const struct leat_wire_note *note)
 {
     if (!log->tail.parts->is_closed)
-        seal_verdict(log, &(struct leat_decide_payload){.verdict = LEAT_VERDICT_CLOSE});
+        (void)seal_verdict(log, &(struct leat_decide_payload){.verdict = LEAT_VERDICT_CLOSE});
     if (log->committed.parts->is_closed && log->committed.parts->count == 0)
         note_answer(txns, note, (struct leat_wire_note){.kind = LEAT_NOTE_DRAINED});
 }

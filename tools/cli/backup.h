@@ -214,9 +214,10 @@ bool marks_reach_below(const struct backup_marks *marks, size_t index, const uin
 
 /* ---- backup_plan.c ---- */
 
-/* Sets the plan of every selected log, if there are several. Prints the errors of those that fail.
+/* Sets the plan of every selected log, if there are several or the backup is full. Prints the
+ * errors of those that fail.
  */
-void backup_plan(struct backup *backup);
+void backup_plan(struct backup *backup, bool is_full);
 /* leat_reader_txn that waits for the node. Returns 1, 0 or a negative error. */
 int backup_reader_txn(struct leat_reader *reader, struct leat_txn_info *ret_info);
 /* leat_reader_next that waits for the node. */

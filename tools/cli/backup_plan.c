@@ -176,12 +176,12 @@ static void *zeroed(size_t bytes)
     return memset(backup_grow(NULL, bytes), 0, bytes);
 }
 
-void backup_plan(struct backup *backup)
+void backup_plan(struct backup *backup, bool is_full)
 {
     size_t count = 0;
     for (size_t i = 0; i < backup->log_count; i++)
         count += is_planned(&backup->logs[i]);
-    if (count < 2)
+    if (count < (is_full ? 1 : 2)) /* a new log may join a full backup's only one */
         return;
     struct plan plan = {.backup = backup,
                         .tails = zeroed(backup->log_count * sizeof(*plan.tails)),

@@ -246,6 +246,8 @@ static int log_copy(struct backup *backup, struct backup_log *log)
 
 /* ---- all logs ---- */
 
+#define PLAN_ATTEMPTS 4
+
 /* Ids repeat after data directories were put back. A log that was copied never gives up its place.
  */
 static void catalogue_take_log(struct backup *backup, const struct leat_log_entry *entry,
@@ -337,7 +339,6 @@ static int logs_copy(struct backup *backup)
 {
     int failure = CLI_OK;
     bool is_whole = true;
-    backup_plan(backup);
     for (size_t i = 0; i < backup->log_count && !cli_interrupted; i++) {
         struct backup_log *log = &backup->logs[i];
         if (!log->selected)
@@ -371,15 +372,13 @@ static int logs_copy(struct backup *backup)
     return exit_code == CLI_OK ? failure : exit_code;
 }
 
-static int backup_make(struct backup *backup, const struct cli_list *names)
+static int logs_choose(struct backup *backup, const struct cli_list *names)
 {
-    char summary[96];
-    char bytes[32];
     cJSON *view = NULL;
     int exit_code = cli_view_refresh(backup->common);
     if (exit_code == CLI_OK)
         exit_code = cli_view(backup->common, &view);
-    if (exit_code == CLI_OK)
+    if (exit_code == CLI_OK && backup->directory < 0)
         exit_code = backup_open(backup, true);
     if (exit_code == CLI_OK)
         exit_code = catalogue_take(backup, view);
@@ -389,7 +388,45 @@ static int backup_make(struct backup *backup, const struct cli_list *names)
     if (exit_code != CLI_OK)
         return exit_code;
     drop_unchosen(backup);
-    exit_code = backup_save(backup, BACKUP_PARTIAL);
+    return backup_save(backup, BACKUP_PARTIAL);
+}
+
+/* An error is left to the copy, which meets it too. */
+static bool cluster_has_newer_log(const struct backup *backup)
+{
+    size_t count = 0, most = leat_limits()->logs_max;
+    struct leat_log_entry *entries = backup_grow(NULL, most * sizeof(*entries));
+    uint32_t newest = backup->log_count > 0 ? backup->logs[backup->log_count - 1].entry.log : 0;
+    bool is_newer = cli_view_refresh(backup->common) == CLI_OK &&
+                    leat_logs(backup->common->socket, entries, most, &count) == LEAT_OK &&
+                    count > 0 && count <= most && entries[count - 1].log > newest;
+    free(entries);
+    return is_newer;
+}
+
+/* A log that is created while the ends are chosen may share a transaction with an older log. */
+static int logs_plan(struct backup *backup, const struct cli_list *names)
+{
+    for (unsigned attempt = 1;; attempt++) {
+        int exit_code = logs_choose(backup, names);
+        if (exit_code != CLI_OK)
+            return exit_code;
+        backup_plan(backup, names->count == 0);
+        if (names->count > 0 || cli_interrupted || !cluster_has_newer_log(backup))
+            return CLI_OK;
+        if (attempt == PLAN_ATTEMPTS) {
+            cli_warn(backup->common, "logs are being created: this backup lacks the newest, and "
+                                     "their records of any transaction");
+            return CLI_OK;
+        }
+    }
+}
+
+static int backup_make(struct backup *backup, const struct cli_list *names)
+{
+    char summary[96];
+    char bytes[32];
+    int exit_code = logs_plan(backup, names);
     if (exit_code == CLI_OK)
         exit_code = logs_copy(backup);
     (void)snprintf(summary, sizeof(summary), "%s; %s were copied",

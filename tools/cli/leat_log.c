@@ -501,7 +501,13 @@ int cli_log_rm(int count, char **arguments)
         return exit_code;
     int rc = (force ? leat_log_delete_forced : leat_log_delete)(common.socket, log, explanation,
                                                                 sizeof(explanation));
-    return cli_operated(&common, rc, explanation);
+    exit_code = cli_operated(&common, rc, explanation);
+    if (rc == LEAT_EDEADLINE && !force)
+        cli_warn(&common,
+                 "log '%s' may refuse transactions from now on: run the command again, or add "
+                 "--force if the log has no quorum or no disk space",
+                 entry.name);
+    return exit_code;
 }
 
 /* ---- trim ---- */
