@@ -17,7 +17,7 @@
 #include "restore.h"
 #include "transact.h"
 
-#define CLIENTS_MAX     8u
+#define CLIENTS_MAX     9u /* the last is for the dishonest client */
 #define RESULTS_MAX     64u
 #define PAYLOAD_MAX     (64u << 10)
 #define BATCH_MAX       8u
