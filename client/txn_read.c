@@ -79,7 +79,7 @@ static int part_search(struct leat_reader *reader, const struct client_txn *txn,
 {
     for (;;) {
         struct leat_record record;
-        struct leat_txn_info info;
+        struct leat_txn_info info = {0};
         uint64_t now_ns = client_now_ns();
         int rc = leat_reader_wait(reader, now_ns < deadline_ns ? deadline_ns - now_ns : 0, &record);
         if (rc == LEAT_OK)

@@ -85,7 +85,7 @@ static void part_started(const struct leat_client *client, uint32_t identity,
 unsigned txn_start(struct leat_client *client, uint32_t identity, uint32_t extra_log)
 {
     struct sim_txn txn = {.told = LEAT_END_UNKNOWN};
-    uint32_t bytes[TXN_PARTS_MAX][PART_RECORDS_MAX];
+    uint32_t bytes[TXN_PARTS_MAX][PART_RECORDS_MAX] = {0};
     unsigned records = 0;
     int rc = leat_txn_begin(client);
     if (rc != LEAT_OK)

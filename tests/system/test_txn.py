@@ -242,10 +242,12 @@ def refusals(cluster):
     user = Client(node, user=USER)
     user.build([(shared, "refused"), (private, "refused")])
     run(node, "log", "allow", private, f"user:{USER}:read")
+    end = node.now(private)["durable"]
     check(user.call("commit", error="EACCESS")["outcome"] == "no", "access that was withdrawn meanwhile")
     Client(node, user=USER).commit([(shared, "allowed")])
     holds(node, {shared: ["allowed"], private: []})
     forgotten([node])
+    check(node.now(private)["durable"] == end, "the user has made the private log commit a frame")
 
 
 # ---- undecided transactions ----
