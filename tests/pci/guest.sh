@@ -12,7 +12,8 @@
 set -euo pipefail
 
 bare=''
-machine=(-smp 1 -m 384 -device 'intel-iommu,intremap=off,caching-mode=on,aw-bits=48')
+# Three sanitized nodes need more than 384 MiB.
+machine=(-smp 1 -m 1024 -device 'intel-iommu,intremap=off,caching-mode=on,aw-bits=48')
 if [ "$1" = --bare ]; then
   bare=yes
   machine=(-smp '2,sockets=2' -m 768)
