@@ -151,8 +151,30 @@ static bool frame_length_is_legal(const struct leat_log_shape *shape, uint64_t p
 static bool frame_may_hold_several(const struct leat_frame *frame, const void *payload)
 {
     return frame->session != 0 && frame->sequence != 0 &&
-           (frame->type_flags & LEAT_FRAME_FLAGS_BUILT) == 0 &&
+           (frame->type_flags & (LEAT_FRAME_FLAGS_BUILT & ~LEAT_FRAME_FLAG_KEYED)) == 0 &&
            leat_records_are_sound(frame, payload);
+}
+
+static bool frame_may_continue(const struct leat_frame *frame)
+{
+    bool of_transaction = leat_frame_type(frame) == LEAT_FRAME_DECIDE ||
+                          (frame->type_flags & LEAT_FRAME_FLAG_TRANSACTION);
+    return frame->sequence != 0 && (frame->session == 0) == of_transaction;
+}
+
+static bool frame_payload_is_sane(const struct leat_frame *frame, const void *payload)
+{
+    uint32_t payload_bytes = frame->length_bytes - LEAT_FRAME_HEADER_BYTES;
+    switch (leat_frame_type(frame)) {
+    case LEAT_FRAME_CONFIG:
+        return leat_log_config_is_sane(payload);
+    case LEAT_FRAME_PREPARE:
+        return leat_part_is_sane(payload, payload_bytes);
+    case LEAT_FRAME_DECIDE:
+        return leat_decide_is_sane(payload, payload_bytes);
+    default:
+        return true;
+    }
 }
 
 /* The rules of F1 that tie a frame to its place, beyond CRC and link. */
@@ -171,16 +193,14 @@ static bool frame_keeps_rules(const struct leat_log_shape *shape, const struct l
         (leat_frame_type(frame) != LEAT_FRAME_RECORD || leat_frame_more(frame) > 0 ||
          frame->session != chain->batch_session || frame->sequence != chain->batch_sequence))
         return false;
-    if ((frame->type_flags & LEAT_FRAME_FLAG_CONTINUES) &&
-        (frame->session == 0 || frame->sequence == 0))
+    if ((frame->type_flags & LEAT_FRAME_FLAG_CONTINUES) && !frame_may_continue(frame))
         return false;
     if (leat_frame_more(frame) > 0 && !frame_may_hold_several(frame, payload))
         return false;
     if (leat_frame_type(frame) == LEAT_FRAME_RECORD)
         return frame->term == chain->term;
     if (leat_frame_type(frame) != LEAT_FRAME_TERM)
-        return frame->term == chain->term &&
-               (leat_frame_type(frame) != LEAT_FRAME_CONFIG || leat_log_config_is_sane(payload));
+        return frame->term == chain->term && frame_payload_is_sane(frame, payload);
     struct leat_term_payload term;
     memcpy(&term, payload, sizeof(term));
     return frame->term > chain->term && term.term == frame->term &&
@@ -192,7 +212,8 @@ static bool frame_is_known(const struct leat_frame *frame)
     unsigned type = leat_frame_type(frame);
     uint32_t rest = type == LEAT_FRAME_RECORD
                         ? LEAT_FRAME_FLAGS_BUILT | LEAT_FRAME_MORE(LEAT_FRAME_RECORDS_MAX - 1)
-                        : 0;
+                    : type == LEAT_FRAME_DECIDE ? LEAT_FRAME_FLAG_CONTINUES
+                                                : 0;
     return type < 32 && (1u << type & LEAT_FRAME_TYPES_BUILT) != 0 &&
            (frame->type_flags & ~(type | rest)) == 0;
 }
@@ -346,19 +367,44 @@ static bool base_membership_is_sane(const struct leat_base *base)
     return true;
 }
 
+static bool base_parts_are_sane(const struct leat_base *base)
+{
+    const struct leat_base_head *head = base->head;
+    uint64_t used[(LEAT_PARTS_MAX + 63) / 64] = {0}, above_pos = 0;
+    if (!base->txn)
+        return true;
+    if (head->log_id == 0 || head->part_count > LEAT_PARTS_MAX ||
+        head->bar_count > LEAT_PARTS_BARRED || base->txn->is_closed > 1)
+        return false;
+    for (unsigned i = 0; i < head->part_count; i++) {
+        const struct leat_part_row *row = &base->part_rows[i];
+        if (row->slot >= LEAT_PARTS_MAX || (used[row->slot / 64] >> row->slot % 64 & 1) ||
+            row->position <= above_pos || row->position >= head->position ||
+            row->position % LEAT_FRAME_ALIGN != 0 || row->session == 0 ||
+            row->session > LEAT_SESSIONS_MAX || row->count > LEAT_TXN_LOGS_MAX ||
+            row->self >= row->count ||
+            row->length_bytes < LEAT_FRAME_HEADER_BYTES + leat_part_items_at(row->count) ||
+            row->length_bytes > LEAT_FRAME_HEADER_BYTES + head->entry_bytes_max)
+            return false;
+        used[row->slot / 64] |= 1ull << row->slot % 64;
+        above_pos = row->position;
+    }
+    return true;
+}
+
 int leat_base_parse(const void *payload, uint32_t length_bytes, struct leat_base *ret_base)
 {
     const struct leat_base_head *head = payload;
     if (length_bytes < sizeof(*head))
         return LEAT_ECORRUPT;
-    if (head->version != LEAT_BASE_VERSION && (head->version != LEAT_BASE_VERSION_MEMBERSHIP ||
-                                               head->feature_level > LEAT_FEATURE_LEVEL_MAX))
+    if (head->version != LEAT_BASE_VERSION &&
+        (!leat_base_has_config(head) || head->feature_level > LEAT_FEATURE_LEVEL_MAX))
         return LEAT_EVERSION;
     if (!base_head_is_sane(head) || leat_base_payload_bytes(head) != length_bytes)
         return LEAT_ECORRUPT;
     *ret_base = leat_base_parts(payload);
     bool is_sane = base_members_are_sane(ret_base) && base_sessions_are_sane(ret_base) &&
                    base_closed_are_sane(ret_base) && base_catalogue_is_sane(ret_base) &&
-                   base_membership_is_sane(ret_base);
+                   base_membership_is_sane(ret_base) && base_parts_are_sane(ret_base);
     return is_sane ? LEAT_OK : LEAT_ECORRUPT;
 }

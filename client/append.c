@@ -107,9 +107,11 @@ static void log_hold(struct client_log *log, uint64_t count)
     log->held++;
 }
 
-/* The record at `position` is whole but for its header. */
-static uint64_t append_enter(struct leat_client *client, uint32_t place, uint64_t position,
-                             uint32_t payload_bytes, const struct client_wish *wish)
+/* Writes the header of the record at `position`, and gives it a place in the table. */
+__attribute__((always_inline)) static inline uint64_t append_note(struct leat_client *client,
+                                                                  uint32_t place, uint64_t position,
+                                                                  uint32_t payload_bytes,
+                                                                  const struct client_wish *wish)
 {
     struct client_log *log = &client->logs[place];
     struct client_append *append = client_at(client, client->next);
@@ -118,7 +120,8 @@ static uint64_t append_enter(struct leat_client *client, uint32_t place, uint64_
         .payload_bytes = payload_bytes,
         .kind = (uint8_t)wish->kind,
         .level = (uint8_t)wish->ack,
-        .flags = wish->conditional ? LEAT_RING_FLAG_CONDITION : 0,
+        .flags = (uint16_t)(wish->conditional * LEAT_RING_FLAG_CONDITION |
+                            wish->keyed * LEAT_RING_FLAG_KEYED),
         .log_id = log->log_id,
         .writer_epoch = wish->record_count > 0 ? log->writer_epoch : wish->fence_epoch,
         .sequence = log->next_sequence,
@@ -147,9 +150,17 @@ static uint64_t append_enter(struct leat_client *client, uint32_t place, uint64_
     client->next++;
     client->in_flight++;
     memcpy(ring_at(client, &client->rings, position), &record, sizeof(record));
+    return log->next_sequence++;
+}
+
+/* The record at `position` is whole but for its header. */
+static uint64_t append_enter(struct leat_client *client, uint32_t place, uint64_t position,
+                             uint32_t payload_bytes, const struct client_wish *wish)
+{
+    uint64_t sequence = append_note(client, place, position, payload_bytes, wish);
     ring_publish(&client->rings, position + leat_ring_extent(payload_bytes),
                  wish->ack == LEAT_ACK_DURABLE);
-    return log->next_sequence++;
+    return sequence;
 }
 
 int client_start(struct leat_client *client, uint32_t log, const void *data, size_t length,
@@ -283,6 +294,43 @@ int leat_publish(struct leat_client *client, enum leat_ack ack, uint64_t timeout
     if (!client->claimed || client->claim_is_batch)
         return client_is_forked(client) ? LEAT_EFORK : LEAT_EINVAL;
     return client_publish(client, &wish, ret_sequence);
+}
+
+int client_parts_reserve(struct leat_client *client, unsigned count, uint64_t extent)
+{
+    uint64_t position;
+    if (client->first == client->next)
+        client_check_expiry(client, client_now_ns());
+    if (extent > client->ring_bytes)
+        return LEAT_ETOOBIG;
+    if (client->in_flight >= client->in_flight_max ||
+        client->next - client->first + count > client->table_count ||
+        client->identity != CLIENT_ID_GOOD)
+        return LEAT_EAGAIN;
+    return ring_reserve(client, extent, &position);
+}
+
+uint8_t *client_part_enter(struct leat_client *client, uint32_t place, uint32_t payload_bytes,
+                           const struct client_wish *wish, unsigned index)
+{
+    uint64_t position = client->rings.tail, first = client->next - index;
+    struct client_append *append = client_at(client, client->next);
+    append_note(client, place, position, payload_bytes, wish);
+    client->rings.tail += leat_ring_extent(payload_bytes);
+    append->part = (uint8_t)(index + 1);
+    client_at(client, first)->votes_left++;
+    if (index > 0) {
+        append->user = first;
+        append->ended = true;
+        client->in_flight--;
+        client_append_take(client, &client->logs[place], append);
+    }
+    return ring_at(client, &client->rings, position) + sizeof(struct leat_ring_record);
+}
+
+void client_parts_publish(struct leat_client *client)
+{
+    ring_publish(&client->rings, client->rings.tail, true);
 }
 
 int client_close_session(struct leat_client *client, uint32_t place)

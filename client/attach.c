@@ -293,6 +293,7 @@ void leat_detach(struct leat_client *client)
         client_log_unmap(&client->logs[i]);
         free(client->logs[i].places);
     }
+    client_txn_free(client);
     free(client->logs);
     free(client->log_places);
     free(client->appends);

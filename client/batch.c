@@ -51,12 +51,14 @@ static bool batch_is_plain(const struct leat_client *client)
            client->batch_frames_bytes == leat_batch_frame_extent(client->claim_bytes);
 }
 
-int leat_batch_reserve(struct leat_client *client, size_t length, void **ret_bytes)
+int client_batch_reserve(struct leat_client *client, size_t length, bool keyed, void **ret_bytes)
 {
     if (client_is_forked(client))
         return LEAT_EFORK;
-    if (!client->claimed || !client->claim_is_batch)
+    if (!client->claimed || !client->claim_is_batch ||
+        (client->batch_count > 0 && client->batch_is_keyed != keyed))
         return LEAT_EINVAL;
+    client->batch_is_keyed = keyed;
     if (length > client->claim_room || client->batch_count == LEAT_BATCH_RECORDS_MAX ||
         batch_is_plain(client))
         return LEAT_ETOOBIG;
@@ -84,6 +86,11 @@ int leat_batch_reserve(struct leat_client *client, size_t length, void **ret_byt
     return LEAT_OK;
 }
 
+int leat_batch_reserve(struct leat_client *client, size_t length, void **ret_bytes)
+{
+    return client_batch_reserve(client, length, false, ret_bytes);
+}
+
 int leat_batch_add(struct leat_client *client, const void *data, size_t length)
 {
     void *to;
@@ -104,6 +111,7 @@ static int batch_commit(struct leat_client *client, struct client_wish *wish,
         return LEAT_EINVAL;
     wish->kind = batch_is_plain(client) ? LEAT_RING_APPEND : LEAT_RING_BATCH;
     wish->record_count = client->batch_count;
+    wish->keyed = client->batch_is_keyed;
     LEAT_ASSERT(client->claim_bytes <= client->claim_room);
     return client_publish(client, wish, ret_sequence);
 }

@@ -9,6 +9,9 @@
  *   log.c             what is known of each log: limits, sequences
  *   append.c          claim and publish in the ring, the table of appends
  *   batch.c           batches, built in a claim
+ *   txn.c             transactions; txn_read.c finds their records
+ *   message.c         keys and headers
+ *   topic*.c          topics, and consumer.c: see topic_private.h
  *   watch.c           limits, positions, leaders: what a log's arena header says
  *   results.c         completions, deadlines, results
  *   poll.c            the calls that poll or wait for them
@@ -100,10 +103,14 @@ struct client_rings {
  * by its deadline stays until then: it must go into a new ring too, or the session has a gap. */
 struct client_append {
     uint64_t sequence;
-    uint64_t user;
+    uint64_t user; /* of a transaction's later part: the count of its first */
     uint64_t start_ns;
     uint64_t deadline_ns;
-    uint64_t ring_pos; /* of its record in the current ring */
+    union {
+        uint64_t ring_pos; /* of its record in the current ring */
+        uint64_t
+            prepared_offset; /* of a part that was answered: the log's next offset at its vote */
+    };
     uint32_t payload_bytes;
     uint32_t log_place; /* in client.logs */
     uint32_t record_count;
@@ -113,6 +120,9 @@ struct client_append {
     bool answered;        /* the node is done with it */
     bool given_up;        /* with the session's end: never sent again */
     bool taken;           /* the application has the result */
+    /* A transaction's first part has its result. The later ones begin as ended and taken. */
+    uint8_t part;       /* its index plus one; 0: this is no part */
+    uint8_t votes_left; /* of the first part */
     struct leat_result result;
 };
 
@@ -180,8 +190,12 @@ struct leat_client {
     uint32_t claim_room; /* BATCH: claim_bytes grows up to it */
     uint32_t claim_log;  /* place */
     bool claim_is_batch;
+    bool batch_is_keyed; /* as its first record */
     uint32_t batch_count;
     uint64_t batch_frames_bytes; /* what it takes in the log */
+
+    struct client_txn *txn;      /* NULL: none was begun yet */
+    uint64_t level_attach_count; /* when the node was last known to have feature level 3 */
 
     struct client_log *logs;
     uint32_t log_count;
@@ -364,6 +378,9 @@ struct leat_control_request client_request(enum leat_control_kind kind, uint32_t
 int client_ask(struct leat_client *client, const struct leat_control_request *request,
                struct client_reply *ret_reply);
 
+/* logs.c: waits until the node has applied what log 0 has committed, if it lets this user ask. */
+void client_logs_refresh(const char *socket);
+
 /* ---- log.c ---- */
 
 /* Maps `bytes` (0: all) of the log's arena, checks the header. */
@@ -387,6 +404,7 @@ void client_logs_begin(struct leat_client *client);
 struct client_wish {
     enum leat_ring_kind kind;
     bool conditional;
+    bool keyed; /* see client_require_level() */
     uint64_t condition;
     uint64_t offset; /* RESTORED: the one that the record must get */
     uint32_t record_count;
@@ -414,6 +432,13 @@ uint8_t *client_claimed(const struct leat_client *client);
 int client_publish(struct leat_client *client, const struct client_wish *wish,
                    uint64_t *ret_sequence);
 
+/* A transaction's parts lie side by side in the ring, and are published together. After room for
+ * all is reserved, each is entered in order, and its payload is written to the returned place. */
+int client_parts_reserve(struct leat_client *client, unsigned count, uint64_t extent);
+uint8_t *client_part_enter(struct leat_client *client, uint32_t place, uint32_t payload_bytes,
+                           const struct client_wish *wish, unsigned index);
+void client_parts_publish(struct leat_client *client);
+
 /* Asks the node to close the identity's session in a log, behind what was appended to it. Nobody is
  * told of the answer. EAGAIN: no room. */
 int client_close_session(struct leat_client *client, uint32_t place);
@@ -421,6 +446,22 @@ int client_close_session(struct leat_client *client, uint32_t place);
 /* Copies what the node has not answered from the former ring into the present, empty one. It fits:
  * it lay in a ring of the same size, and from the beginning it needs no SKIP. */
 void client_resubmit(struct leat_client *client, const struct client_rings *from);
+
+/* ---- batch.c ---- */
+
+/* leat_batch_reserve. LEAT_EINVAL: the batch's earlier records differ in `keyed`. */
+int client_batch_reserve(struct leat_client *client, size_t length, bool keyed, void **ret_bytes);
+
+/* ---- txn.c ---- */
+
+/* Before the first transaction or keyed record of an attach: see leat_txn_begin. */
+int client_require_level(struct leat_client *client);
+/* Adds a record to the open transaction. Its bytes are to be written before the next call. */
+int client_txn_reserve(struct leat_client *client, uint32_t log_id, size_t length, bool keyed,
+                       void **ret_bytes);
+/* Makes the open transaction's commit fail with `error`, unless that is EAGAIN. Returns it. */
+int client_txn_fail(struct leat_client *client, uint32_t log_id, int error);
+void client_txn_free(struct leat_client *client);
 
 /* ---- session.c ---- */
 
@@ -435,6 +476,11 @@ void client_goodbye_and_wait(struct leat_client *client);
 int client_start_and_wait(struct leat_client *client, uint32_t log_id, const void *data,
                           size_t length, const struct client_wish *wish,
                           struct leat_result *result);
+/* The same with another function in the place of client_start. */
+typedef int client_starter(struct leat_client *client, uint32_t log_id, const void *data,
+                           size_t length, const struct client_wish *wish, uint64_t *ret_sequence);
+int client_run(struct leat_client *client, client_starter *start, uint32_t log_id, const void *data,
+               size_t length, const struct client_wish *wish, struct leat_result *result);
 /* As of an append that never started: nothing is known. */
 void client_result_begin(struct leat_result *result, uint32_t log, const struct client_wish *wish);
 

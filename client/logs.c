@@ -180,6 +180,15 @@ int leat_log_delete(const char *socket, uint32_t log, char *explanation, size_t 
     return logs_change(socket, &change, LOGS_CHANGE_NS, NULL, explanation, explanation_bytes);
 }
 
+int leat_log_delete_forced(const char *socket, uint32_t log, char *explanation,
+                           size_t explanation_bytes)
+{
+    struct leat_catalogue_payload change = {.operation = LEAT_CATALOGUE_DELETE,
+                                            .reserved = LEAT_CATALOGUE_FORCED,
+                                            .row = {.log_id = log}};
+    return logs_change(socket, &change, LOGS_CHANGE_NS, NULL, explanation, explanation_bytes);
+}
+
 int leat_log_configure(const char *socket, uint32_t log, uint64_t retention_bytes,
                        uint64_t retention_ns, char *explanation, size_t explanation_bytes)
 {
@@ -298,6 +307,15 @@ int leat_log_find(const char *socket, const char *name, struct leat_log_entry *r
 }
 
 /* ---- the tail ---- */
+
+void client_logs_refresh(const char *socket)
+{
+    struct client_reply reply;
+    struct leat_control_request request = client_request(LEAT_CONTROL_TAIL, 0);
+    request.node_id = LEAT_ACK_DURABLE;
+    if (logs_ask(socket, &request, NULL, CLIENT_TAIL_NS, &reply) == LEAT_OK)
+        reply_close(&reply);
+}
 
 int leat_tail(struct leat_client *client, uint32_t log, enum leat_ack level, uint64_t *ret_position,
               uint64_t *ret_offset)

@@ -2,13 +2,15 @@
 client_map = meson.current_source_dir() / 'libleat.map'
 client_sources = files(
   'admin.c', 'append.c', 'attach.c', 'batch.c', 'clock.c', 'restore.c', 'cluster.c', 'connection.c', 'fork.c', 'lineage.c',
-  'log.c', 'logs.c', 'poll.c', 'reader.c', 'reader_bytes.c', 'reader_memory.c', 'reader_seek.c', 'request.c',
-  'results.c', 'session.c', 'sleep.c', 'wake.c', 'watch.c')
+  'log.c', 'logs.c', 'message.c', 'poll.c', 'reader.c', 'reader_bytes.c', 'reader_memory.c', 'reader_seek.c', 'request.c',
+  'results.c', 'session.c', 'sleep.c', 'txn.c', 'txn_read.c', 'wake.c', 'watch.c',
+  'consumer.c', 'topic.c', 'topic_admin.c', 'topic_names.c', 'topic_reader.c')
 libleat = both_libraries('leat', client_sources, c_args: whole_objects,
   include_directories: [inc_leat, inc_base], dependencies: base_dep,
   link_args: ['-Wl,--version-script,' + client_map, '-Wl,-u,leat_error_text'] + whole_program, link_depends: 'libleat.map',
   version: '0.1.0', soversion: '0', install: true)
-install_headers('../include/leat/leat.h', '../include/leat/error.h', subdir: 'leat')
+install_headers('../include/leat/leat.h', '../include/leat/error.h', '../include/leat/txn.h',
+  '../include/leat/topic.h', subdir: 'leat')
 # Our own programs and tests link the archive as it is built, with all its names.
 meson.add_install_script(files('../tools/localize.sh'), get_option('libdir'), client_map, find_program('objcopy'),
   find_program('ar'), cc.cmd_array())

@@ -48,8 +48,8 @@ void client_result_begin(struct leat_result *result, uint32_t log, const struct 
     };
 }
 
-int client_start_and_wait(struct leat_client *client, uint32_t log, const void *data, size_t length,
-                          const struct client_wish *wish, struct leat_result *result)
+int client_run(struct leat_client *client, client_starter *start, uint32_t log, const void *data,
+               size_t length, const struct client_wish *wish, struct leat_result *result)
 {
     struct client_wish left = *wish;
     uint64_t start_ns = client_now_ns();
@@ -59,7 +59,7 @@ int client_start_and_wait(struct leat_client *client, uint32_t log, const void *
     for (;;) {
         uint64_t now_ns = client_now_ns();
         left.timeout_ns = now_ns < deadline_ns ? deadline_ns - now_ns : 0;
-        int rc = client_start(client, log, data, length, &left, &result->sequence);
+        int rc = start(client, log, data, length, &left, &result->sequence);
         if (rc == LEAT_OK)
             break;
         result->error = rc;
@@ -82,6 +82,12 @@ int client_start_and_wait(struct leat_client *client, uint32_t log, const void *
     client_append_take(client, own, append);
     client_retire(client);
     return result->error;
+}
+
+int client_start_and_wait(struct leat_client *client, uint32_t log, const void *data, size_t length,
+                          const struct client_wish *wish, struct leat_result *result)
+{
+    return client_run(client, client_start, log, data, length, wish, result);
 }
 
 int leat_append(struct leat_client *client, uint32_t log, const void *data, size_t length,

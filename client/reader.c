@@ -415,6 +415,12 @@ static bool give_record(struct leat_reader *reader, struct leat_record *ret_reco
             note_durable(reader);
         ret_record->data = part.bytes;
         ret_record->length = part.length_bytes;
+        reader->stored = part;
+        if (reader->is_keyed) {
+            reader->prefix = leat_keyed_parse(part.bytes, part.length_bytes);
+            ret_record->data = (const uint8_t *)part.bytes + reader->prefix.value_at;
+            ret_record->length -= reader->prefix.value_at;
+        }
         reader->value = reader->next.offset;
         return true;
     }
@@ -425,6 +431,7 @@ static int reader_next(struct leat_reader *reader, struct leat_record *ret_recor
 {
     struct leat_frame frame;
     reader->is_at_end = false;
+    reader->stored.bytes = NULL;
     int rc = reader_ready(reader);
     bool deleted = reader->arena && client_arena_is_deleted(reader->arena); /* before the commit */
     while (rc == LEAT_OK) {
@@ -450,6 +457,7 @@ static int reader_next(struct leat_reader *reader, struct leat_record *ret_recor
         reader->next = (struct leat_record){
             .offset = frame.offset, .position = begin.position, .time_ns = frame.time_ns};
         reader->begin = begin;
+        reader->is_keyed = frame.type_flags & LEAT_FRAME_FLAG_KEYED;
     }
     if (rc == LEAT_EAGAIN && deleted)
         return LEAT_ENOLOG; /* all that it held was given */

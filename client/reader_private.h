@@ -13,6 +13,7 @@
 #ifndef LEAT_CLIENT_READER_PRIVATE_H
 #define LEAT_CLIENT_READER_PRIVATE_H
 
+#include "base/keyed.h"
 #include "base/records.h"
 #include "client_private.h"
 
@@ -65,9 +66,12 @@ struct leat_reader {
 
     uint8_t *buffer; /* one frame */
     uint64_t buffer_bytes;
-    struct leat_records records; /* in it, that are still to be given: */
-    struct leat_record next;     /* so is the first of them; `data` and `length` are not set */
-    struct leat_chain begin;     /* where that frame begins */
+    struct leat_records records;     /* in it, that are still to be given: */
+    struct leat_record next;         /* so is the first of them; `data` and `length` are not set */
+    struct leat_chain begin;         /* where that frame begins */
+    bool is_keyed;                   /* that frame is */
+    struct leat_part stored;         /* the record that the last call gave; bytes NULL: none */
+    struct leat_keyed_prefix prefix; /* of `stored`, if is_keyed */
 };
 
 /* It stands at the end of a frame of which some records are still to be given. */

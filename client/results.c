@@ -24,6 +24,7 @@ enum leat_end leat_outcome(int error)
     case LEAT_ELEVEL:
     case LEAT_ECONDITION: /* said when it is committed: for good */
     case LEAT_EFENCEDOUT:
+    case LEAT_ECONFLICT:
     case LEAT_EPERM:
     case LEAT_EACCESS:
     case LEAT_EVERSION:
@@ -108,6 +109,28 @@ struct client_append *client_append_find(struct leat_client *client, const struc
     return append;
 }
 
+/* TX5: a transaction has committed when every log has voted yes, and has aborted when one can never
+ * do so. Any other answer to a part leaves the outcome unknown. */
+static void part_take(struct leat_client *client, struct client_append *part,
+                      const struct leat_completion *completion, uint64_t now_ns)
+{
+    bool is_first = part->part == 1;
+    struct client_append *first = is_first ? part : client_at(client, part->user);
+    int error = completion->error == LEAT_EUNKNOWN ? LEAT_ECLOSED : completion->error;
+    if ((!is_first && part->user < client->first) || first->ended)
+        return;
+    if (error == LEAT_OK) {
+        part->prepared_offset = completion->offset;
+        if (--first->votes_left > 0)
+            return;
+    }
+    append_end(client, first, error, now_ns);
+    if (error != LEAT_OK) {
+        first->result.log = completion->log_id;
+        first->result.detail = completion->detail;
+    }
+}
+
 /* W8: what is unended in this log is lost or unknown, and the identity is spent; see leat.h for how
  * it goes on. */
 static void log_end_session(struct leat_client *client, struct client_log *log,
@@ -126,7 +149,9 @@ static void log_end_session(struct leat_client *client, struct client_log *log,
             (refused && append->sequence < completion->sequence))
             continue;
         append->given_up = true;
-        if (append->ended)
+        if (append->part != 0 && !append->answered)
+            part_take(client, append, completion, now_ns);
+        if (append->ended || append->part != 0)
             continue;
         append_end(client, append, completion->error, now_ns);
         append->result.last_sequence = completion->last_sequence;
@@ -149,7 +174,9 @@ static void completion_take(struct leat_client *client, const struct leat_comple
     client->acked_replicated |= completion->level == LEAT_LEVEL_REPLICATED;
     if (completion->error == LEAT_OK && append->fence_epoch > log->writer_epoch)
         log->writer_epoch = append->fence_epoch; /* though its deadline may have passed */
-    if (append->ended)
+    if (append->part != 0)
+        part_take(client, append, completion, now_ns);
+    if (append->ended || append->part != 0)
         return;
     append_end(client, append, error, now_ns);
     if (completion->error == LEAT_OK) {

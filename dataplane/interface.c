@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "interface.h"
 
-#include <arpa/inet.h>
-#include <ifaddrs.h>
 #include <linux/ethtool.h>
 #include <linux/sockios.h>
 #include <net/if.h>
@@ -49,22 +47,4 @@ bool interface_is_up(const char *interface)
     struct ifreq request = {.ifr_flags = 0};
     return interface_ask(interface, SIOCGIFFLAGS, &request) && (request.ifr_flags & IFF_UP) != 0 &&
            (request.ifr_flags & IFF_RUNNING) != 0;
-}
-
-bool interface_has_address(const char *interface, uint32_t ipv4)
-{
-    struct ifaddrs *all;
-    size_t length = strlen(interface);
-    bool found = false;
-    if (getifaddrs(&all) != 0)
-        return false;
-    for (const struct ifaddrs *one = all; one != NULL && !found; one = one->ifa_next) {
-        const struct sockaddr_in *address = (const void *)one->ifa_addr;
-        found = address != NULL && address->sin_family == AF_INET &&
-                ntohl(address->sin_addr.s_addr) == ipv4 &&
-                strcspn(one->ifa_name, ":") == length && /* eth0:1 is a label of eth0 */
-                strncmp(one->ifa_name, interface, length) == 0;
-    }
-    freeifaddrs(all);
-    return found;
 }

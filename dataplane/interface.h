@@ -16,7 +16,4 @@ void interface_queues(const char *interface, unsigned *ret_rx, unsigned *ret_com
 
 bool interface_is_up(const char *interface);
 
-/* True if the host itself uses `ipv4` on this interface. */
-bool interface_has_address(const char *interface, uint32_t ipv4);
-
 #endif

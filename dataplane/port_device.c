@@ -268,13 +268,6 @@ static int device_check_interface(const struct leat_port_config *config,
                  device->peer == 0 ? "interface" : "backup", device->interface);
         return LEAT_EINVAL;
     }
-    if (xdp && interface_has_address(device->interface, config->ipv4)) {
-        snprintf(error, error_bytes,
-                 "net.interface: the host uses this node's ip on %.15s, and af_xdp would take all "
-                 "traffic to it: give the node an address of its own, or use net.kind udp",
-                 device->interface);
-        return LEAT_EINVAL;
-    }
     int fd = socket(xdp ? AF_XDP : AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
     if (fd >= 0) {
         close(fd);

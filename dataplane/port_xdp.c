@@ -24,14 +24,17 @@
 #include <bpf/bpf.h>
 #include <bpf/btf.h>
 #include <bpf/libbpf.h>
+#include <xdp/libxdp.h>
 
 #include "leat/error.h"
 
-#define XDP_PROGRAM_NAME "leat_filter"
-#define XDP_MAP_NAME     "xsks_map" /* DPDK puts its sockets into the map of this name */
-#define XDP_CODE_MAX     32u
-#define XDP_BTF_MAX      1024u
-#define XDP_MAP_BYTES    32u /* its definition: four pointers */
+#define XDP_PROGRAM_NAME    "leat_filter"
+#define XDP_DEFAULT_NAME    "xsk_def_prog" /* what DPDK loads through libxdp, as in release 0.1.0 */
+#define XDP_DISPATCHER_NAME "xdp_dispatcher"
+#define XDP_MAP_NAME        "xsks_map" /* DPDK puts its sockets into the map of this name */
+#define XDP_CODE_MAX        32u
+#define XDP_BTF_MAX         1024u
+#define XDP_MAP_BYTES       32u /* its definition: four pointers */
 
 /* Registers. CONTEXT and END are also a helper's first and third argument. */
 enum { RESULT = 0, CONTEXT = 1, QUEUE = 2, END = 3, FRAME = 4, VALUE = 5, TYPE = 6 };
@@ -248,6 +251,20 @@ static bool xdp_claim(struct port_host *host, unsigned index)
            bind(host->xdp_claim, (const struct sockaddr *)&name, sizeof(name)) == 0;
 }
 
+/* Where it can, libxdp attaches a dispatcher, which may run the programs of others too. */
+static bool xdp_clear_dispatcher(unsigned index)
+{
+    struct xdp_multiprog *all = xdp_multiprog__get_from_ifindex((int)index);
+    if (libxdp_get_error(all) != 0)
+        return false;
+    struct xdp_program *first = xdp_multiprog__next_prog(NULL, all);
+    bool is_cleared = first != NULL && xdp_multiprog__program_count(all) == 1 &&
+                      strcmp(xdp_program__name(first), XDP_DEFAULT_NAME) == 0 &&
+                      xdp_multiprog__detach(all) == 0;
+    xdp_multiprog__close(all);
+    return is_cleared;
+}
+
 /* Detaches the program that a killed node left. False: the interface has another program. */
 static bool xdp_clear(unsigned index)
 {
@@ -259,10 +276,12 @@ static bool xdp_clear(unsigned index)
     int fd = bpf_prog_get_fd_by_id(id);
     if (fd < 0)
         return false;
-    bool own =
-        bpf_obj_get_info_by_fd(fd, &info, &bytes) == 0 && strcmp(info.name, XDP_PROGRAM_NAME) == 0;
+    (void)bpf_obj_get_info_by_fd(fd, &info, &bytes); /* a failure leaves the name empty */
     close(fd);
-    return own && bpf_xdp_detach((int)index, 0, NULL) == 0;
+    if (strcmp(info.name, XDP_DISPATCHER_NAME) == 0)
+        return xdp_clear_dispatcher(index);
+    return (strcmp(info.name, XDP_PROGRAM_NAME) == 0 || strcmp(info.name, XDP_DEFAULT_NAME) == 0) &&
+           bpf_xdp_detach((int)index, 0, NULL) == 0;
 }
 
 int port_xdp_open(struct port_host *host, uint32_t ipv4, int *ret_program_fd, char *error,

@@ -31,6 +31,7 @@ static const uint16_t wire_body_bytes[LEAT_WIRE_KIND_LAST + 1] = {
     [LEAT_WIRE_OPERATED] = sizeof(struct leat_wire_operated),
     [LEAT_WIRE_PROBE] = sizeof(struct leat_wire_probe),
     [LEAT_WIRE_REPORT] = sizeof(struct leat_wire_report),
+    [LEAT_WIRE_NOTE] = sizeof(struct leat_wire_note),
 };
 
 static uint32_t wire_header_crc(const struct leat_wire_header *header, const void *body)
@@ -107,10 +108,13 @@ static bool wire_forward_is_valid(const struct leat_wire_forward *forward, uint3
     const uint32_t restores = LEAT_FORWARD_ORIGIN | LEAT_FORWARD_RESTORED;
     const uint32_t flags_all = restores | LEAT_FORWARD_OLDEST | LEAT_FORWARD_REPLICATED |
                                LEAT_FORWARD_BATCH | LEAT_FORWARD_FENCE | LEAT_FORWARD_CONDITION |
-                               LEAT_FORWARD_AGAIN | LEAT_FORWARD_CLOSE;
-    const uint32_t kinds = LEAT_FORWARD_BATCH | LEAT_FORWARD_FENCE | LEAT_FORWARD_CLOSE | restores;
+                               LEAT_FORWARD_AGAIN | LEAT_FORWARD_CLOSE | LEAT_FORWARD_PART |
+                               LEAT_FORWARD_KEYED;
+    const uint32_t kinds =
+        LEAT_FORWARD_BATCH | LEAT_FORWARD_FENCE | LEAT_FORWARD_CLOSE | LEAT_FORWARD_PART | restores;
     const uint32_t kind = forward->flags & kinds;
-    const uint32_t without_bytes = kind & ~(LEAT_FORWARD_BATCH | LEAT_FORWARD_RESTORED);
+    const uint32_t without_bytes =
+        kind & ~(LEAT_FORWARD_BATCH | LEAT_FORWARD_RESTORED | LEAT_FORWARD_PART);
     if ((forward->flags & ~flags_all) != 0 ||
         (forward->condition != 0 && (forward->flags & (LEAT_FORWARD_CONDITION | restores)) == 0 &&
          forward->sequence != 1) ||
@@ -195,6 +199,17 @@ static bool wire_report_is_valid(const struct leat_wire_report *report, uint32_t
     return report->reserved == 0 && payload_bytes % sizeof(struct leat_wire_replica) == 0;
 }
 
+static bool wire_note_is_valid(const struct leat_wire_note *note, uint32_t payload_bytes)
+{
+    const unsigned flags_all = LEAT_NOTE_ABORTED | LEAT_NOTE_ASKS | LEAT_NOTE_INSISTS;
+    if (note->kind < LEAT_NOTE_VOTES || note->kind > LEAT_NOTE_RESUME || payload_bytes != 0 ||
+        (note->flags & ~(note->kind == LEAT_NOTE_VOTES ? flags_all : 0)) != 0 ||
+        (note->reserved[0] | note->reserved[1] | note->reserved[2]) != 0)
+        return false;
+    return note->kind > LEAT_NOTE_ABSENT ||
+           (note->count <= LEAT_TXN_LOGS_MAX && note->from < note->count && note->to < note->count);
+}
+
 static bool wire_body_is_valid(const struct leat_wire_header *header, const void *body)
 {
     if (header->number >> LEAT_WIRE_NUMBER_BITS != 0)
@@ -230,6 +245,8 @@ static bool wire_body_is_valid(const struct leat_wire_header *header, const void
         return wire_probe_is_valid(body, header->payload_bytes);
     case LEAT_WIRE_REPORT:
         return wire_report_is_valid(body, header->payload_bytes);
+    case LEAT_WIRE_NOTE:
+        return wire_note_is_valid(body, header->payload_bytes);
     }
     return false;
 }

@@ -20,6 +20,15 @@ man_pages = {
     'wait_position'],
   'leat_restore.3': ['restore_append', 'restore_create', 'restore_origin'],
   'leat_status.3': ['amnesia_accept', 'damage_accept', 'session_close', 'status_log', 'transfer', 'trim'],
+  'leat_txn.3': ['txn_begin', 'txn_add', 'txn_expect', 'txn_commit', 'txn_commit_start', 'txn_abort', 'txn_wait',
+    'reader_txn', 'log_delete_forced'],
+  'leat_message.3': ['message_start', 'message_append', 'txn_add_message', 'batch_add_message', 'reader_key',
+    'reader_headers', 'reader_stored', 'restore_append_stored'],
+  'leat_topic.3': ['topic_create', 'topic_delete', 'topic_configure', 'topic_allow', 'topics', 'topic_find',
+    'topic_open', 'topic_open_log', 'topic_close', 'topic_partitions', 'topic_log', 'topic_route', 'key_partition'],
+  'leat_consumer.3': ['topic_reader_open', 'topic_reader_close', 'topic_reader_next', 'topic_reader_wait',
+    'topic_reader_seek', 'topic_reader_of', 'topic_offset', 'consumer_open', 'consumer_close', 'consumer_reader',
+    'consumer_commit', 'consumer_commit_txn', 'consumer_rewind', 'consumers', 'consumer_offsets'],
   'leat_watch.3': ['events'],
   'leatd.8': [],
   'libleat.3': [],
@@ -37,6 +46,7 @@ endforeach
 # What the messages of leatd and the man pages send people to.
 install_data('leat.example.yaml', 'leat.single.yaml', 'leat.rack.yaml', 'guide.md', 'operations.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
-install_data('concepts.md', 'deployment.md', 'hardware.md', 'limits.md',
+install_data('concepts.md', 'deployment.md', 'hardware.md', 'limits.md', 'topics.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
-install_data('../examples/hello.c', install_dir: get_option('datadir') / 'doc' / 'leat' / 'examples')
+install_data('../examples/hello.c', '../examples/bank.c', '../examples/exactly_once.c',
+  install_dir: get_option('datadir') / 'doc' / 'leat' / 'examples')

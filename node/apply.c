@@ -69,6 +69,16 @@ static bool log_apply_config(struct node_log *log, const void *payload)
     return log->committed.config.epoch > epoch;
 }
 
+static bool log_apply_part(struct node_worker *worker, struct node_log *log, uint64_t position,
+                           const struct leat_frame *frame, const void *payload)
+{
+    if (log->id == 0 || leat_parts_apply(log->committed.parts, position, frame, payload) != LEAT_OK)
+        return false;
+    log_note_parts(log);
+    txn_applied(&worker->txns, log, frame, payload);
+    return true;
+}
+
 bool log_apply_frame(struct node_worker *worker, struct node_log *log, uint64_t position,
                      const struct leat_frame *frame, const void *payload)
 {
@@ -81,6 +91,9 @@ bool log_apply_frame(struct node_worker *worker, struct node_log *log, uint64_t 
         return log_apply_cluster(worker, log, payload);
     case LEAT_FRAME_CONFIG:
         return log_apply_config(log, payload);
+    case LEAT_FRAME_PREPARE:
+    case LEAT_FRAME_DECIDE:
+        return log_apply_part(worker, log, position, frame, payload);
     case LEAT_FRAME_TRIM:
         log_apply_trim(log, payload);
         return true;
@@ -118,7 +131,8 @@ static void log_complete(struct node_worker *worker, struct node_log *log, uint6
     if (!behind && (type == LEAT_FRAME_SESSION_OPEN || type == LEAT_FRAME_SESSION_CLOSE))
         log_apply_session(worker, log, frame, frame + 1);
     bool ends = type == LEAT_FRAME_RECORD || type == LEAT_FRAME_FENCE ||
-                type == LEAT_FRAME_REFUSED || type == LEAT_FRAME_ORIGIN;
+                type == LEAT_FRAME_REFUSED || type == LEAT_FRAME_ORIGIN ||
+                type == LEAT_FRAME_PREPARE;
     if (frame->session == 0 || !ends || (frame->type_flags & LEAT_FRAME_FLAG_CONTINUES))
         return;
     uint32_t owner = clients_owner(&worker->clients, log, frame->session, behind);

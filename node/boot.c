@@ -108,8 +108,9 @@ static int boot_memory(struct node_worker *worker)
     worker->logs.catchup = aligned_alloc(LEAT_BLOCK_BYTES, NODE_CATCHUPS_MAX * NODE_CATCHUP_BYTES);
     worker->logs.retention.block = aligned_alloc(LEAT_BLOCK_BYTES, NODE_BASE_BLOCKS_BYTES);
     worker->clients.all = boot_map(NODE_CLIENTS_MAX * sizeof(worker->clients.all[0]));
-    if (!worker->logs.base_scratch || !worker->logs.catchup || !worker->logs.retention.block ||
-        !worker->clients.all)
+    worker->txns.fetch.buffer = boot_map(TXN_FETCH_BYTES);
+    if (!worker->txns.fetch.buffer || !worker->logs.base_scratch || !worker->logs.catchup ||
+        !worker->logs.retention.block || !worker->clients.all)
         return LEAT_ENOMEM;
     for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++) {
         worker->clients.reassembly[i].bytes = boot_map(NODE_ENTRY_BYTES_MAX);
@@ -240,6 +241,7 @@ void worker_shut(struct node_worker *worker)
         log_free(worker->logs.all[l]);
     for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++)
         boot_unmap(worker->clients.reassembly[i].bytes, NODE_ENTRY_BYTES_MAX);
+    boot_unmap(worker->txns.fetch.buffer, TXN_FETCH_BYTES);
     trace_close(worker);
     free(worker->logs.base_scratch);
     free(worker->logs.catchup);

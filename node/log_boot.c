@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "base/assert.h"
@@ -283,7 +284,11 @@ struct node_log *log_new(void)
     memset(log, 0, sizeof(*log));
     log->committed.sessions = calloc(1, sizeof(*log->committed.sessions));
     log->tail.sessions = calloc(1, sizeof(*log->tail.sessions));
-    if (log->committed.sessions && log->tail.sessions)
+    struct log_parts_memory *memory = mmap(NULL, sizeof(*memory), PROT_READ | PROT_WRITE,
+                                           MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    if (memory != MAP_FAILED)
+        log_give_parts(log, memory);
+    if (log->committed.sessions && log->tail.sessions && log->committed.parts)
         return log;
     log_free(log);
     return NULL;
@@ -297,6 +302,8 @@ void log_free(struct node_log *log)
     free(log->boot);
     free(log->committed.sessions);
     free(log->tail.sessions);
+    if (log->committed.parts)
+        munmap(log->committed.parts, sizeof(struct log_parts_memory));
     free(log);
 }
 

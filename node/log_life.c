@@ -124,6 +124,7 @@ void life_tick(struct node_worker *worker)
         return;
     struct node_log *log = command->log;
     if (log_send_pending(log) || worker->logs.retention.log == log ||
+        worker->txns.fetch.reading == log ||
         leat_port_lowest_referenced(worker->env.port, log->index) != UINT64_MAX)
         return;
     leat_storage_log_delete(worker->env.storage, log->index);

@@ -443,9 +443,11 @@ static int node_make_queues(struct node *node, uint32_t number)
         if (!queues)
             return LEAT_ENOMEM;
         for (unsigned q = 0; q < 2; q++)
-            queues[q].head = queues[q].tail = 0;
+            queues[q].head = queues[q].tail = queues[q].notes.head = queues[q].notes.tail = 0;
         worker->clients.outbox[i] = other->clients.inbox[number] = &queues[0];
         worker->clients.inbox[i] = other->clients.outbox[number] = &queues[1];
+        worker->txns.outbox[i] = other->txns.inbox[number] = &queues[0].notes;
+        worker->txns.inbox[i] = other->txns.outbox[number] = &queues[1].notes;
         node->lanes[number].sleep.others[i] = &node->lanes[i].sleep.bell;
         node->lanes[i].sleep.others[number] = &node->lanes[number].sleep.bell;
     }

@@ -55,6 +55,8 @@ static void pass_take_life(struct node_worker *worker, const struct leat_storage
             retention_read_done(&worker->logs, event->result);
         else if (event->cookie == &worker->logs.repair_serve)
             repair_read_done(&worker->logs, event->result);
+        else if (event->cookie == &worker->txns.fetch)
+            part_read_done(&worker->txns, event->result);
         else
             life_read_done(worker, event);
         break;
@@ -95,6 +97,10 @@ static unsigned pass_storage(struct node_worker *worker)
             }
             if (events[i].cookie == &worker->logs.repair_serve) {
                 repair_read_done(&worker->logs, events[i].result);
+                break;
+            }
+            if (events[i].cookie == &worker->txns.fetch) {
+                part_read_done(&worker->txns, events[i].result);
                 break;
             }
             log_send_read_done(log, (unsigned)((struct node_send *)events[i].cookie - log->sends),
@@ -333,6 +339,8 @@ static void pass_put_to_sleep(struct node_worker *worker)
     for (uint32_t i = 0; i < worker->logs.active_count; i++) {
         struct node_log *log = worker->logs.active[i];
         uint64_t due_ns = leat_core_deadline_ns(&log->core);
+        if (log->parts.are_present)
+            due_ns = txn_deadline_ns(log, due_ns);
         if (pass_stays_active(log) || due_ns <= worker->env.now_ns + PASS_NEXT_NS) {
             worker->logs.active[kept++] = log;
             continue;
@@ -357,15 +365,20 @@ static void pass_begin(struct node_worker *worker)
         absence_note(&worker->logs, worker->env.now_ns - before_ns);
 }
 
-/* How far each busy log may be filled in this pass. */
-static void pass_measure_room(struct node_worker *worker)
+/* How far each busy log may be filled in this pass. Decisions of transactions take their room
+ * before the clients do. Returns the work done. */
+static unsigned pass_measure_room(struct node_worker *worker)
 {
+    unsigned work = 0;
     for (uint32_t i = 0; i < worker->logs.active_count; i++) {
         struct node_log *log = worker->logs.active[i];
         pass_settle_cut(log);
         log->needed_from = log_needed_from(log);
         log->leading.append_limit = log_share(log, true);
+        if (log->parts.are_present)
+            work += txn_lead(&worker->txns, log);
     }
+    return work;
 }
 
 static void pass_timers(struct node_worker *worker)
@@ -414,9 +427,9 @@ unsigned node_pass(struct node_worker *worker)
     if (!worker->env.closing)
         work += pass_receive(worker);
     trace_point(worker, LEAT_TRACE_RECEIVED);
-    pass_measure_room(worker);
+    work += pass_measure_room(worker);
     if (worker->env.config->worker_count > 1)
-        work += handover_poll(&worker->clients);
+        work += handover_poll(&worker->clients) + notes_poll(&worker->txns);
     work += clients_poll(&worker->clients);
     trace_point(worker, LEAT_TRACE_SEALED);
     pass_timers(worker);

@@ -52,6 +52,23 @@ static void pass_take_probe(struct node_worker *worker, unsigned index,
     peers_take_probe(&worker->peers, index, view, fingerprints, count);
 }
 
+/* A note is about a log, but its sender may have no copy, and so does not know the generation. */
+__attribute__((noinline)) static void pass_take_note(struct node_worker *worker,
+                                                     struct node_link *link,
+                                                     const struct leat_wire_view *view)
+{
+    const struct leat_wire_note *note = view->body;
+    struct node_log *log = worker_log(&worker->logs, note->to_log);
+    if (!peers_take_once(&worker->peers, link, view->header))
+        return;
+    if (!log)
+        worker->env.drops[LEAT_WIRE_DROP_LOG]++;
+    else if (note->kind != LEAT_NOTE_RESUME)
+        txn_take(&worker->txns, log, note);
+    else if (log->core.role == LEAT_FOLLOWER)
+        clients_resume(&worker->clients, log);
+}
+
 /* False for a heartbeat: a node that hears no more than those may sleep as if it heard nothing. */
 static bool pass_take_message(struct node_worker *worker, unsigned index,
                               const struct leat_wire_view *view)
@@ -77,6 +94,10 @@ static bool pass_take_message(struct node_worker *worker, unsigned index,
     if (view->header->kind == LEAT_WIRE_REPORT) {
         reports_take(&worker->logs, index, view);
         return false;
+    }
+    if (view->header->kind == LEAT_WIRE_NOTE) {
+        pass_take_note(worker, link, view);
+        return true;
     }
     struct node_log *log = worker_log(&worker->logs, view->header->log_id);
     if (!log || log->generation != view->header->log_generation ||

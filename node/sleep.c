@@ -64,7 +64,7 @@ static void sleep_wake_workers(struct node_sleep *sleep)
 {
     const struct node_worker *worker = sleep->worker;
     const struct leat_port_counters *port = leat_port_counters(worker->env.port);
-    uint64_t handovers = port->rx_handed_over + port->tx_handed_over;
+    uint64_t handovers = port->rx_handed_over + port->tx_handed_over + worker->txns.queued;
     for (uint32_t i = 0; i < worker->env.config->worker_count; i++) {
         if (!sleep->others[i])
             continue;

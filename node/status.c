@@ -14,6 +14,8 @@ static void status_fill_log(const struct node_log *log, struct node_status_log *
         .term = core->term,
         .leader_node = peers_node_id(log->peers, core->leader),
         .sessions = log->committed.sessions->count,
+        .parts = log->committed.parts->count,
+        .undecided_parts = log->committed.parts->undecided,
         .role = (uint8_t)core->role,
         .amnesiac = core->amnesiac,
         .damaged = core->damaged,
@@ -136,6 +138,36 @@ static bool status_fill_sessions(const struct node_log *log, uint32_t first,
     return end == LEAT_SESSIONS_MAX;
 }
 
+static void status_fill_part(const struct node_log *log, const struct leat_part_row *row,
+                             struct node_status_part *out)
+{
+    const struct leat_frame *prepare = part_in_arena(log, row);
+    const struct log_votes *votes = log->parts.votes;
+    bool leads =
+        log->core.role == LEAT_LEADER && log->tail_is_valid && votes->term == log->core.term;
+    const struct leat_part_row *newest =
+        leads ? leat_parts_find(log->tail.parts, &row->name) : NULL;
+    uint64_t heard = leads ? UINT64_MAX : 1ull << row->self;
+    if (newest)
+        heard = row->flags & LEAT_PART_COMMITTED ? votes_published(log, newest)
+                                                 : votes_prepared(log, newest);
+    *out = (struct node_status_part){
+        .row = *row,
+        .age_ns = newest ? log->env->now_ns - votes->of[newest->slot].since_ns : 0,
+        .waits_for = leat_txn_everyone(row->count) & ~heard,
+    };
+    for (unsigned i = 0; prepare && i < row->count; i++)
+        out->log_ids[i] = part_participants(prepare)[i].log_id;
+}
+
+static void status_fill_parts(const struct node_log *log, struct node_status *status)
+{
+    const struct leat_parts *parts = log->committed.parts;
+    for (const struct leat_part_row *row = leat_parts_linked(parts, parts->oldest);
+         row && status->part_count < STATUS_PARTS_MAX; row = leat_parts_newer(parts, row))
+        status_fill_part(log, row, &status->parts[status->part_count++]);
+}
+
 static void status_fill_one(const struct node_worker *worker, struct node_status *status)
 {
     const struct node_log *log = worker_log(&worker->logs, status->log_id);
@@ -143,6 +175,7 @@ static void status_fill_one(const struct node_worker *worker, struct node_status
     if (log && status->cursor == 0) {
         status_fill_log(log, &status->logs[status->log_count++]);
         status->workers[worker->env.number].log_count++;
+        status_fill_parts(log, status);
     }
     bool whole = !log || status_fill_sessions(log, first, status);
     status->cursor = whole ? STATUS_CURSOR_END : 1 + first + STATUS_SESSIONS_PER_PASS;

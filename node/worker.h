@@ -67,6 +67,7 @@ struct node_worker {
     struct node_parking parking;
     struct client_table clients;
     struct request_table requests;
+    struct txn_table txns;
     struct log_table logs;
     struct peer_table peers;
     struct catalogue_state catalogue;
@@ -79,6 +80,9 @@ static inline void worker_join_parts(struct node_worker *worker)
     worker->logs.env = &worker->env;
     worker->logs.peers = &worker->peers;
     worker->logs.catalogue = &worker->catalogue;
+    worker->txns.env = &worker->env;
+    worker->txns.logs = &worker->logs;
+    worker->clients.txns = worker->requests.txns = &worker->txns;
     worker->clients.env = &worker->env;
     worker->clients.logs = &worker->logs;
     worker->requests.env = &worker->env;

@@ -120,7 +120,10 @@ static int apply_record(struct leat_sessions *sessions, uint64_t position,
 {
     bool continues = (frame->type_flags & LEAT_FRAME_FLAG_CONTINUES) != 0;
     if (frame->session == 0)
-        return frame->sequence == 0 && !continues && !refused ? LEAT_OK : LEAT_ECORRUPT;
+        return (frame->sequence == 0 && !continues && !refused) ||
+                       (frame->type_flags & LEAT_FRAME_FLAG_TRANSACTION)
+                   ? LEAT_OK
+                   : LEAT_ECORRUPT;
     if (leat_sessions_judge(sessions, frame->session, frame->sequence) != LEAT_SESSION_NEXT)
         return LEAT_ECORRUPT;
     if (refused && !leat_refusal_is_known(refused->error))
@@ -137,6 +140,15 @@ static int apply_record(struct leat_sessions *sessions, uint64_t position,
     return LEAT_OK;
 }
 
+static int apply_vote(struct leat_sessions *sessions, uint64_t position,
+                      const struct leat_frame *frame, const void *payload)
+{
+    struct leat_part_head head;
+    memcpy(&head, payload, sizeof(head));
+    const struct leat_refused_payload refused = {.error = head.error, .detail = head.detail};
+    return apply_record(sessions, position, frame, head.error != LEAT_OK ? &refused : NULL);
+}
+
 int leat_sessions_apply(struct leat_sessions *sessions, uint64_t position,
                         const struct leat_frame *frame, const void *payload)
 {
@@ -150,6 +162,8 @@ int leat_sessions_apply(struct leat_sessions *sessions, uint64_t position,
     case LEAT_FRAME_REFUSED:
         memcpy(&refused, payload, sizeof(refused));
         return apply_record(sessions, position, frame, &refused);
+    case LEAT_FRAME_PREPARE:
+        return apply_vote(sessions, position, frame, payload);
     case LEAT_FRAME_SESSION_OPEN:
         memcpy(&session, payload, sizeof(session));
         return apply_open(sessions, frame, &session);

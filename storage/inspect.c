@@ -156,6 +156,8 @@ static void inspect_frame(void *context, uint64_t position, const struct leat_fr
         [LEAT_FRAME_CONFIG] = "config",
         [LEAT_FRAME_CLUSTER] = "cluster",
         [LEAT_FRAME_ORIGIN] = "origin",
+        [LEAT_FRAME_PREPARE] = "prepare",
+        [LEAT_FRAME_DECIDE] = "decide",
     };
     const struct inspection *inspection = context;
     unsigned type = leat_frame_type(frame);
@@ -501,6 +503,12 @@ int leat_replicas_survey(const char *directory, struct leat_survey *survey, char
         leat_storage_close(storage);
     }
     return rc;
+}
+
+int leat_inspect_identity(const char *directory, struct leat_identity *ret_identity, char *error,
+                          unsigned error_bytes)
+{
+    return identity_read(directory, ret_identity, error, error_bytes);
 }
 
 /* ---- one replica ---- */

@@ -27,7 +27,8 @@ CHAOS = [os.path.join(ROOT, "tests", "chaos", "run")]
 FUZZ = [os.path.join(ROOT, "tests", "fuzz", "run")]
 SIM_FAILURES_MAX = 3  # the rest of a broken build's seeds say no more
 SEEDS_OF_ALL_ROWS = 700  # so many meet each fault that the simulator has
-SELDOM = {"ring_rounds", "rollbacks", "rolled_back"}  # the small ring's; a few in a thousand seeds, and planted bugs need them
+# The small ring's; the others occur in a few of a thousand seeds, and planted bugs need them.
+SELDOM = {"ring_rounds", "rollbacks", "rolled_back", "txn_reads"}
 ON_REQUEST = {"restored", "origins"}  # need --set restore_ppm; the tests "sim restores" do that
 SHRINK_SECONDS = 120
 SEED_SECONDS = 120  # more than the simulator gives one seed

@@ -5,7 +5,7 @@ node_links = node_dep.partial_dependency(link_args: true, links: true)
 leatd_sources = files('daemon/leatd.c', 'daemon/http.c', 'daemon/metrics.c', 'daemon/notify.c')
 leatd_deps = [client_dep, cjson_dep, http_dep, systemd_dep]
 leatd = executable('leatd', leatd_sources,
-  c_args: version_args + whole_objects, include_directories: [inc_leat, inc_base, inc_dataplane, inc_node],
+  c_args: version_args + whole_objects, include_directories: [inc_leat, inc_base, inc_dataplane, inc_node, inc_storage],
   dependencies: [leatd_deps, node_links], link_args: whole_program,
   install: true)
 # DPDK's libraries would slow each start of leat. It can do without them where link-time optimization drops the
@@ -16,10 +16,13 @@ leat = executable('leat', 'cli/leat.c', 'cli/leat_admin.c', 'cli/leat_allow.c', 
   'cli/leat_status.c', 'cli/leat_tail.c', 'cli/leat_text.c',
   'cli/leat_arguments.c', 'cli/leat_quorum.c', 'cli/leat_tail_start.c',
   'cli/leat_health.c', 'cli/leat_join.c', 'cli/leat_move.c', 'cli/leat_node.c', 'cli/leat_recover.c', 'cli/leat_view.c', 'cli/leat_wait.c',
+  'cli/backup_marks.c', 'cli/backup_plan.c', 'cli/restore_txn.c',
   'cli/backup_chunk.c', 'cli/backup_manifest.c', 'cli/backup_report.c', 'cli/leat_backup.c', 'cli/leat_restore.c',
-  'cli/restore_records.c',
+  'cli/restore_records.c', 'cli/restore_until.c',
   'cli/doctor_card.c', 'cli/doctor_disk.c', 'cli/doctor_host.c', 'cli/doctor_peers.c', 'cli/leat_config.c',
   'cli/leat_doctor.c',
+  'cli/append_message.c', 'cli/append_report.c', 'cli/leat_consumer.c', 'cli/leat_topic.c', 'cli/leat_txn.c',
+  'cli/tail_output.c', 'cli/tail_topic.c', 'cli/txn_list.c',
   'cli/cluster_change.c', 'cli/cluster_config.c',
   'cli/cluster.c', 'cli/cluster_dir.c', 'cli/cluster_files.c', 'cli/cluster_process.c', 'cli/cluster_status.c',
   c_args: version_args + whole_objects, include_directories: [inc_leat, inc_base, inc_dataplane, inc_node, inc_storage],

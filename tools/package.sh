@@ -3,7 +3,7 @@
 # Usage: tools/package.sh [--out DIR] [--version VERSION]
 #
 # Builds Debian packages for this host's distribution and checks them with lintian.
-#   --out DIR          where the packages go [dist]
+#   --out DIR          where the packages go; they replace other versions [dist]
 #   --version VERSION  their version [Leat's, the number of commits and the newest commit]
 set -euo pipefail
 here=$PWD
@@ -56,5 +56,7 @@ echo "building leat $version"
 packages=()
 for name in leat-server leat-tools libleat0 libleat-dev; do packages+=("$work/${name}_"*.deb); done
 lintian --allow-root --fail-on error "${packages[@]}"
+# The Ansible role installs what it finds, and needs exactly one version.
+for name in leat-server leat-tools libleat0 libleat-dev; do rm -f "$out/$name"{,-dbgsym}_*.deb; done
 cp "$work"/*.deb "$out"
 for package in "${packages[@]}"; do echo "$out/${package##*/}"; done

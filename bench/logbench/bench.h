@@ -13,6 +13,7 @@
  *   breakdown.c where an append is when, by the nodes' own notes
  *   sustain.c  a log whose segments roll, are trimmed and made anew all the time
  *   failover.c the leader goes, by kill, pause or transfer, again and again
+ *   txn.c      transactions over two logs, beside plain appends
  *   length.c   a log that grows
  *   members.h  nodes that join, logs that move
  *   sweep.c    one measurement after another: sizes, windows, clients, logs, nodes
@@ -50,6 +51,7 @@ struct bench_options {
     unsigned founders;     /* of the nodes, those that are formatted first; 0: all */
     unsigned throttle_mib; /* with `founders`: placement.rebuild_rate */
     unsigned mtu_bytes;    /* with udp; 0: the nodes' default */
+    unsigned election_ms;  /* the shortest election timeout; 0: the profile's */
     const char *attach;
     const char *net;       /* the nodes' port; NULL with --attach: not asked for */
     const char *profile;   /* of the nodes' settings */
@@ -347,6 +349,8 @@ int sustain_run(const struct bench_options *options, struct bench_cluster *clust
                 struct bench_result *load, struct bench_sustain *ret_sustain);
 int failover_run(const struct bench_options *options, struct bench_cluster *cluster,
                  struct bench_failover *ret_failover);
+/* Measures, reports and stops its cluster. */
+int txn_run(const struct bench_options *options, struct bench_cluster *cluster);
 int sweep_run(const struct bench_options *options, const struct bench_lists *lists,
               struct bench_cluster *cluster, struct bench_limits *limits);
 /* Is there room for a log of `gib` on each node? Says so on stderr if not. */

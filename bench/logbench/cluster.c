@@ -154,6 +154,9 @@ static int write_config(const struct bench_options *options, const struct bench_
             options->scrub_hurries ? ", scrub: 64GiB" : "", memory, options->workers,
             place_node(options, index), options->trace ? "64MiB" : "0", place_idle(options),
             options->profile);
+    if (options->election_ms > 0) /* the measurement counts in them, and chooses leaders */
+        fprintf(file, "raft: {election_timeout: [%ums, %ums]}\nplacement: {balance_after: 0}\n",
+                options->election_ms, 2 * options->election_ms);
     if (options->founders > 0) /* the measurement chooses leaders, and wants empty nodes */
         fprintf(file, "placement: {rebuild_rate: %uMiB, balance_after: 0, mirror_idle: 100ms}\n",
                 options->throttle_mib);

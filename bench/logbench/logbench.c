@@ -152,6 +152,20 @@ static int run_failover(struct arguments *arguments)
     return failed;
 }
 
+static int run_txn(struct arguments *arguments)
+{
+    struct bench_options *options = &arguments->options;
+    options->logs = 2;
+    options->election_ms = strcmp(options->profile, "rack") == 0 ? 5 : 150; /* as the profiles */
+    if (arguments->lists.in_flights.count == 0)
+        options->in_flight = 1024;
+    if (options->nodes == 0)
+        options->nodes = 3;
+    if (options->nodes < 3)
+        return usage_error("txn needs 3, 5 or 7 nodes", NULL);
+    return txn_run(options, &running);
+}
+
 static void or_else(struct bench_list *list, struct bench_list otherwise)
 {
     if (list->count == 0)
@@ -213,12 +227,19 @@ static int run_move(struct arguments *arguments)
 static int run(int argc, char **argv)
 {
     static int (*const runs[])(struct arguments * arguments) = {
-        [COMMAND_LIMITS] = run_limits,       [COMMAND_APPEND] = run_append,
-        [COMMAND_TAIL] = run_tail,           [COMMAND_FAILOVER] = run_failover,
-        [COMMAND_BREAKDOWN] = run_breakdown, [COMMAND_SWEEP] = run_sweep,
-        [COMMAND_SCALE] = run_scale,         [COMMAND_SUSTAIN] = run_sustain,
-        [COMMAND_GROW] = run_grow,           [COMMAND_IDLE] = run_idle,
-        [COMMAND_REBUILD] = run_rebuild,     [COMMAND_MOVE] = run_move,
+        [COMMAND_LIMITS] = run_limits,
+        [COMMAND_APPEND] = run_append,
+        [COMMAND_TAIL] = run_tail,
+        [COMMAND_FAILOVER] = run_failover,
+        [COMMAND_BREAKDOWN] = run_breakdown,
+        [COMMAND_SWEEP] = run_sweep,
+        [COMMAND_SCALE] = run_scale,
+        [COMMAND_SUSTAIN] = run_sustain,
+        [COMMAND_GROW] = run_grow,
+        [COMMAND_IDLE] = run_idle,
+        [COMMAND_REBUILD] = run_rebuild,
+        [COMMAND_MOVE] = run_move,
+        [COMMAND_TXN] = run_txn,
     };
     struct arguments arguments;
     int rc = arguments_read(argc, argv, &arguments);

@@ -25,6 +25,7 @@ static const char usage[] =
     "       logbench breakdown [options]\n"
     "       logbench sustain [--share PERCENT] [--retain SIZE] [options]\n"
     "       logbench failover [--fault kill|pause|transfer] [--runs N] [options]\n"
+    "       logbench txn [--runs N] [options]\n"
     "       logbench sweep | scale [options]\n"
     "       logbench grow | idle [--nodes N] [options]\n"
     "       logbench rebuild [--length SIZE] [--throttle SIZE] [options]\n"
@@ -46,6 +47,8 @@ static const char usage[] =
     "failover  the leader is killed, stopped or asked to hand over, again and again, while a "
     "client\n"
     "          at another node appends: how long it waits\n"
+    "txn       transactions over two logs beside plain appends: latency, rate, and the time until\n"
+    "          they are decided after the client's node is killed\n"
     "sweep     append, over all combinations of sizes, appends in flight, clients and levels; "
     "each\n"
     "          of these options, --logs and --local may be a list: --size 64,1024\n"
@@ -61,7 +64,7 @@ static const char usage[] =
     "grow, idle, rebuild and move use udp. "
     "An option that a command does not use is refused.\n"
     "\n"
-    "  --local N         1, 3, 5 or 7 nodes on this host [breakdown, sustain, failover, sweep: 3]\n"
+    "  --local N         1, 3, 5 or 7 nodes on this host [3 where it is optional]\n"
     "  --nodes N         3 to 64: the size that the cluster grows to [grow, idle: 9]\n"
     "  --throttle SIZE   placement.rebuild_rate, a second; a bare number is MiB [100MiB]\n"
     "  --mtu BYTES       net.mtu of the nodes, 1280 to 9000 [rebuild: 1500]\n"
@@ -78,7 +81,7 @@ static const char usage[] =
     "                    sweep: both]\n"
     "  --size SIZE       of a record, like 64 or 1KiB [64; sweep: 32,64,288,1024,4096,65536]\n"
     "  --in-flight N     pending appends per client; also --inflight [1; with --rate or --share:\n"
-    "                    1024; scale, grow, rebuild: 64; sweep: 1,64,1024]\n"
+    "                    1024; scale, grow, rebuild: 64; txn: 1024; sweep: 1,64,1024]\n"
     "  --clients N       threads that append, each with its own rings [1; sweep: 1,4]\n"
     "  --readers N       threads that follow [1]\n"
     "  --logs N          the appends go round over N logs, all led by the clients' node [1]\n"
@@ -379,6 +382,10 @@ static const struct command commands[] = {
     [COMMAND_SCALE] = {"scale", false,
                        USES_NODES | USES_LOAD | BIT(OPTION_WORKERS) | BIT(OPTION_OVER) |
                            BIT(OPTION_LENGTH) | BIT(OPTION_NO_LIMITS)},
+    [COMMAND_TXN] = {"txn", false,
+                     (USES_NODES & ~BIT(OPTION_HTML)) | BIT(OPTION_LOCAL) | BIT(OPTION_SIZE) |
+                         BIT(OPTION_IN_FLIGHT) | BIT(OPTION_SECONDS) | BIT(OPTION_WARM) |
+                         BIT(OPTION_WORKERS) | BIT(OPTION_RUNS)},
     [COMMAND_GROW] = {"grow", false,
                       USES_MEMBERS | USES_LOAD | BIT(OPTION_NODES) | BIT(OPTION_RUNS) |
                           BIT(OPTION_WORKERS)},
@@ -549,7 +556,7 @@ int arguments_read(int argc, char **argv, struct arguments *ret_arguments)
     }
     if (optind == argc)
         return usage_error("say what to do: limits, append, tail, breakdown, sustain, failover, "
-                           "sweep, scale, grow, idle, rebuild or move",
+                           "txn, sweep, scale, grow, idle, rebuild or move",
                            NULL);
     if (!command_of(argv[optind], &arguments->command))
         return refuse_command(argv[optind]);

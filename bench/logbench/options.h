@@ -13,6 +13,7 @@ enum command_name {
     COMMAND_SWEEP,
     COMMAND_SCALE,
     COMMAND_SUSTAIN,
+    COMMAND_TXN,
     COMMAND_GROW, /* from here on: members.h */
     COMMAND_IDLE,
     COMMAND_REBUILD,

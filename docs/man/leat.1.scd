@@ -71,6 +71,14 @@ across a restart of the node.
 	A record is a line with its line ending (the default), follows a 4-byte little-endian length, or
 	is a piece of _SIZE_ bytes. The bytes are stored unchanged.
 
+*--topic* _TOPIC_
+	Appends to a topic. A record's key picks its partition. It excludes *--batch*, *--if-offset* and
+	*--writer-epoch*. The JSON summary has _topic_ and _partitions_ instead of the offsets.
+
+*--key-separator* _SEP_, *--key* _KEY_, *--header* _NAME_=_VALUE_
+	Each record of the input is a key, _SEP_ and a value; or every record gets _KEY_; and every
+	record gets up to eight headers. *\\t* means a tab. A record without _SEP_ stops the command.
+
 *--ack* *durable*|*replicated*
 	A record counts as appended when it is on the disks of a majority (the default), or in their
 	memory.
@@ -113,6 +121,21 @@ records survive.
 
 Raises the log's writer epoch. The log then rejects writers with a lower epoch.
 
+# TRANSACTIONS
+
+*txn* [_FILE_] [*--if-offset* _LOG_=_N_]... [*--timeout* _TIME_] [*-q*]
+	Appends to up to 64 logs atomically. Each line of _FILE_ or stdin is _LOG_, a tab, and a record,
+	which includes the line ending. The command returns when the records are readable on this node.
+	After a conflict it retries with random pauses until the timeout (10s), and then exits with 1
+	and *LEAT_ECONFLICT*. *--if-offset* commits only if _N_ is the log's next offset. After exit
+	code 1, 2 or 3 nothing was appended. After 4, all or nothing was. With *--json* the summary has
+	_committed_, _appended_, _conflicts_ and _logs_, each with _first_offset_ and _last_offset_. If
+	_committed_ is true and the exit code is 4, only the wait for the records has failed.
+
+*txn ls*
+	Lists the transactions that are undecided in a log with a copy on this node: their logs, the
+	logs that they lock, and the logs that they wait for, with those logs' leaders.
+
 # READING
 
 *tail* [_LOG_]
@@ -135,6 +158,19 @@ node without a replica, *tail* first waits until the node's mirror has copied th
 
 *--count* _N_
 	Stops after _N_ records.
+
+*--topic* _TOPIC_
+	Reads all partitions of a topic. *-n* and *--from* apply to each partition. Only the records of
+	one partition are ordered.
+
+*--consumer* _NAME_
+	Resumes at the offsets that the cluster stores under _NAME_. It stores new ones each second and
+	at the end, after it has written the records. *--from* places a new consumer. If another process
+	stores offsets of the same consumer meanwhile, *tail* exits with 1.
+
+*--key-separator* _SEP_
+	Prints a record's key and _SEP_ before it, if it has a key. *--json* always shows _key_ (or
+	_key_base64_) and _headers_, and for a topic _partition_.
 
 *--level* *durable*|*replicated*
 	What counts as committed.
@@ -190,9 +226,34 @@ Any node accepts these commands.
 *log trim* _LOG_ *--position* _P_|*--offset* _N_|*--keep-bytes* _SIZE_
 	Deletes the whole segments before that point. It succeeds if they are deleted already.
 
-*log rm* _LOG_ [*-y*|*--yes*]
-	Deletes a log and its records. It asks on a terminal, and requires *--yes* elsewhere. Aliases:
-	*log delete*, *log remove*.
+*log rm* _LOG_ [*-y*|*--yes*] [*--force*]
+	Deletes a log and its records. It asks on a terminal, and requires *--yes* elsewhere. It waits
+	until the log's transactions are decided. *--force* neither asks nor waits; an undecided
+	transaction may then commit in only some of its other logs. It is for the node's user and root.
+	Aliases: *log delete*, *log remove*.
+
+# MANAGING TOPICS
+
+A topic's partitions are the logs _NAME_.0, _NAME_.1 and so on. If a command that changes a topic is
+interrupted, run it again.
+
+*topic create* _NAME_ *--partitions* _N_
+	Creates a topic of 1 to 512 partitions, or completes it. It takes the options of *log create*,
+	which apply to each partition. The defaults are *--segment 4MiB* and *--arena 16MiB*.
+
+*topic ls* [*--names*], *topic info* _NAME_
+	List the topics, or show one with the leader and replicas of each partition.
+
+*topic configure* _NAME_, *topic allow* _NAME_ _GRANT_..., *topic rm* _NAME_ [*-y*|*--yes*]
+	Like the *log* commands, for all partitions. *topic rm* also deletes the topic's consumers.
+
+*consumer ls* [_NAME_] [*--topic* _TOPIC_|*--log* _LOG_] [*--partitions*]
+	Lists consumers and their lag: the number of records behind their stored offsets. The lag is
+	unknown if a log has no leader or may not be read. The JSON object then has _error_ instead of
+	_lag_.
+
+*consumer rm* _NAME_ [*--topic* _TOPIC_|*--log* _LOG_]
+	Deletes a consumer's stored offsets.
 
 # CHANGING THE NODES
 
@@ -295,20 +356,28 @@ resumes the wait.
 *backup* _DEST_ [*--log* _LOG_]...
 	Copies the durable records and the settings of all logs, or of the named ones, to the directory
 	_DEST_. A later run copies only new records, and continues an interrupted one. If a log cannot
-	be copied, the command copies the others and fails. *--verify* and *restore* then warn of it.
+	be copied, the command copies the others and fails. _DEST_ records that failure until the log is
+	copied or deleted. The logs of one run hold each transaction wholly or not at all, and a restore
+	keeps that, also with *--until*.
 
 *backup* *--verify* _DEST_ [*--log* _LOG_]...
 	Checks every checksum in _DEST_. It needs no cluster. It exits with 5 if the backup is corrupt or
-	has never finished.
+	has never finished, or if the last copy of a checked log failed.
 
 *restore* _DEST_ [*--log* _LOG_]... [*--until* _TIME_] [*--replicas* _N_] [*--no-retention*]
 	Verifies the backup and restores it into a running cluster, as the node's user or root. A log
-	that exists must be empty or hold a prefix of the backup. A log that was deleted before the last
-	backup is restored only if it is named. *--until* omits later records and logs. *--replicas*
-	overrides the replication factors. *--no-retention* gives the logs no retention.
+	that exists must be empty or hold a prefix of the backup. If it needs no records, it is not
+	changed. Otherwise it must have the backup's owner, and it gets the backup's retention and
+	grants, with a warning if they differ. A log that was deleted before the last backup is restored
+	only if it is named, or if it existed at _TIME_. *--until* restores the logs and records of that
+	time. *--replicas* overrides the replication factors. *--no-retention* gives the restored logs no
+	retention. Without *--log*, the command restores what it can and exits with 5 if the last copy of
+	a log failed.
 
-With *--json* these commands print _path_, _cluster_, _finished_ns_, _copied_bytes_ and _logs_. Each
-log has log, name, first_offset, next_offset, copied_records, backup_ns and deleted.
+With *--json* these commands print _path_, _cluster_, _finished_ns_, _copied_bytes_, _logs_,
+_skipped_logs_ and _failed_logs_. Each of _logs_ has log, name, first_offset, next_offset,
+copied_records, backup_ns, deleted and settings_kept. The others have log and name, and a skipped
+log has a reason. If a failed log makes the command fail, the object also has _error_ and _text_.
 
 # DATA DIRECTORIES
 

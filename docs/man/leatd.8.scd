@@ -23,7 +23,8 @@ directory once with *leat format* *--config* _FILE_.
 	The node's configuration. See *leat.yaml*(5).
 
 *--check*
-	Validates the configuration and exits. Changes nothing.
+	Validates the configuration and exits. Changes nothing. If the data directory is formatted,
+	*worker.count* must be the number that it was formatted for.
 
 *-h*, *--help*, *-V*, *--version*
 	Prints the usage or the version.

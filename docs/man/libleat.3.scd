@@ -15,7 +15,8 @@ cc ... $(pkg-config --cflags --libs leat)
 # DESCRIPTION
 
 libleat appends to and reads from logs through shared memory with the node on this host. leat/leat.h
-documents each function's units, errors and thread rules. These pages group the functions:
+and the headers that it includes document each function's units, errors and thread rules. These
+pages group the functions:
 
 *leat_attach*(3)
 	Connect to the node on this host.
@@ -31,6 +32,18 @@ documents each function's units, errors and thread rules. These pages group the 
 
 *leat_reader*(3)
 	Read and follow a log.
+
+*leat_txn*(3)
+	Append to several logs atomically.
+
+*leat_message*(3)
+	Write and read keys and headers.
+
+*leat_topic*(3)
+	Create topics and append to them.
+
+*leat_consumer*(3)
+	Read a topic, and store offsets in the cluster.
 
 *leat_log*(3)
 	Create, delete, configure and list logs.

@@ -10,7 +10,7 @@ logbench - measure a Leat cluster and the limits of its host
 
 *logbench* *limits* [_options_]++
 *logbench* *append* | *tail* *--local* _NODES_ | *--attach* _SOCKET_ [_options_]++
-*logbench* *breakdown* | *failover* | *sustain* | *sweep* | *scale* [_options_]++
+*logbench* *breakdown* | *failover* | *sustain* | *txn* | *sweep* | *scale* [_options_]++
 *logbench* *grow* | *idle* | *rebuild* | *move* [_options_]++
 *logbench* *--help*
 
@@ -48,6 +48,13 @@ veth pairs and a bridge in a private network namespace. *af_xdp* needs root, and
 *failover*
 	Repeatedly kills or pauses the leader, or transfers leadership. Measures how long a client at
 	another node waits, and counts failed appends.
+
+*txn*
+	Compares transactions over two logs with plain durable appends to the first of them. The client's
+	node leads the first log, and another node leads the second. Each part has one record of *--size*.
+	It measures the median latency with one in flight, and the rate with *--in-flight*. It then kills
+	the client's node under that load, *--runs* times, and measures the time until both logs have
+	decided all their parts. That time includes an election. Its unit is the shortest election timeout.
 
 *sweep*
 	Runs *append* for every combination of the given sizes, appends in flight, clients, levels, logs

@@ -61,7 +61,8 @@ extern "C" {
     X(LEAT_EDIVERGED, -46, "this node's replica has diverged from the cluster: use another node")  \
     X(LEAT_ERESTORED, -47,                                                                         \
       "the node's data was restored or formatted since this client attached: attach again")        \
-    X(LEAT_EREMOVED, -48, "this node was removed from the cluster: use another node")
+    X(LEAT_EREMOVED, -48, "this node was removed from the cluster: use another node")              \
+    X(LEAT_ECONFLICT, -49, "the transaction conflicted with another one, or was too slow: retry")
 
 enum leat_error {
 #define LEAT_ERROR_ENUM(name, value, sentence) name = value,

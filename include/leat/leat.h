@@ -542,7 +542,8 @@ LEAT_API int leat_cluster_drain(const char *socket, uint32_t node, int drained, 
                                 size_t explanation_bytes);
 
 /* Raises the feature level to the highest that this node supports, if all nodes support it. Every
- * other change does that first. Older versions of leatd cannot run in the cluster afterwards. */
+ * other change first raises it to 2. Older versions of leatd cannot run in the cluster afterwards.
+ */
 LEAT_API int leat_cluster_upgrade(const char *socket, uint32_t *ret_level, char *explanation,
                                   size_t explanation_bytes);
 
@@ -580,5 +581,8 @@ LEAT_API int leat_restore_append(struct leat_client *client, uint32_t log,
 #ifdef __cplusplus
 }
 #endif
+
+#include "leat/topic.h"
+#include "leat/txn.h"
 
 #endif

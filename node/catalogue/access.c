@@ -28,6 +28,7 @@ void access_publish(struct node_access_table *table, const struct node_catalogue
     }
     __atomic_store_n(&table->count, count, __ATOMIC_RELAXED);
     atomic_store_explicit(&table->version, version + 2, memory_order_release);
+    atomic_store_explicit(&table->last_id, catalogue_last_id(catalogue), memory_order_release);
 }
 
 enum access_look access_read(const struct node_access_table *table, uint32_t log_id,
@@ -56,4 +57,13 @@ enum access_look access_read(const struct node_access_table *table, uint32_t log
     *ret_is_known = low < count && row.log_id == log_id;
     *ret_access = row.access;
     return ACCESS_NEW;
+}
+
+bool access_was_deleted(const struct node_access_table *table, uint32_t log_id)
+{
+    struct leat_access access;
+    uint64_t version = 0;
+    bool is_known;
+    return access_was_created(table, log_id) &&
+           access_read(table, log_id, &version, &access, &is_known) == ACCESS_NEW && !is_known;
 }

@@ -22,6 +22,7 @@ struct node_access_row {
 struct node_access_table {
     _Atomic uint64_t version; /* 0: nothing was told yet */
     uint32_t count;
+    _Atomic uint32_t last_id;                   /* the highest that was ever given; it only rises */
     struct node_access_row rows[LEAT_LOGS_MAX]; /* by id */
     struct node_directory_table nodes;          /* has a version of its own */
 };
@@ -35,5 +36,13 @@ enum access_look { ACCESS_SAME, ACCESS_NEW, ACCESS_BUSY };
  * whether there is such a log. BUSY: it is being written, look again. Any worker. */
 enum access_look access_read(const struct node_access_table *table, uint32_t log_id,
                              uint64_t *version, struct leat_access *ret_access, bool *ret_is_known);
+
+/* Any worker. Both are false while this node does not know. */
+static inline bool access_was_created(const struct node_access_table *table, uint32_t log_id)
+{
+    /* acquire: pairs with access_publish(), which has written the log's row by then */
+    return log_id <= atomic_load_explicit(&table->last_id, memory_order_acquire);
+}
+bool access_was_deleted(const struct node_access_table *table, uint32_t log_id);
 
 #endif

@@ -176,10 +176,13 @@ static int apply_level(struct node_catalogue *catalogue, uint32_t level)
 {
     uint64_t founders = catalogue_nodes_in(catalogue, LEAT_NODE_ACTIVE);
     unsigned count = node_set_count(founders);
-    if (level != LEAT_FEATURE_LEVEL_MEMBERSHIP)
+    if (level < LEAT_FEATURE_LEVEL_MEMBERSHIP || level > LEAT_FEATURE_LEVEL_MAX)
         return LEAT_ECORRUPT;
-    if (catalogue_has_nodes(catalogue))
+    if (catalogue_has_nodes(catalogue)) {
+        if (level > catalogue->feature_level)
+            catalogue->feature_level = level;
         return LEAT_OK;
+    }
     if (count == 0 || count > LEAT_MEMBERS_MAX)
         return LEAT_ECORRUPT;
     for (uint32_t i = 0; i < catalogue->count; i++) {

@@ -36,6 +36,7 @@ struct client_slot {
     uint8_t kind;  /* enum leat_ring_kind: APPEND, BATCH, FENCE */
     bool conditional;
     bool again; /* a former node had it */
+    bool keyed;
     bool ended;
 };
 

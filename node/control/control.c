@@ -25,6 +25,35 @@
 #define LOOK_NS         100000
 #define PEER_GROUPS_MAX 1024u
 #define ACCEPT_REST_NS  100000000u
+#define RESERVE_MAX     4u /* the watchdog and the metrics: each has one open and one closing */
+
+/* The node's own threads ask through the socket too. When clients hold every connection or
+ * descriptor, those threads use the reserve, which no limit counts. They never attach. */
+struct control_with_reserve {
+    struct node_control control; /* first: the two have one address */
+    struct control_connection reserve[RESERVE_MAX];
+};
+
+/* Numbers the reserve's connections and then the clients', up to connection_count(). */
+static struct control_connection *connection_at(struct node_control *control, uint32_t index)
+{
+    return index < RESERVE_MAX ? &((struct control_with_reserve *)control)->reserve[index]
+                               : &control->connections[index - RESERVE_MAX];
+}
+
+static uint32_t connection_count(const struct node_control *control)
+{
+    return RESERVE_MAX + control->connections_high;
+}
+
+static bool all_have_left(struct node_control *control)
+{
+    for (uint32_t i = 0; i < connection_count(control); i++) {
+        if (connection_at(control, i)->state != CONTROL_FREE)
+            return false;
+    }
+    return true;
+}
 
 static uint64_t clock_now_ns(void)
 {
@@ -118,6 +147,23 @@ static struct control_connection *free_connection(struct node_control *control)
     return NULL;
 }
 
+/* NULL: the peer is refused, and the refusal is counted. */
+static struct control_connection *connection_place(struct node_control *control,
+                                                   const struct ucred *peer,
+                                                   const struct node_user *user, bool allowed)
+{
+    struct control_connection *connection = free_connection(control);
+    bool fits = connection && (user->operates || connection_fits(control, user->uid, allowed));
+    if (fits && limit_allows_connection(control, user->operates))
+        return connection;
+    for (uint32_t i = 0; i < RESERVE_MAX && peer->pid == getpid(); i++) {
+        if (connection_at(control, i)->state == CONTROL_FREE)
+            return connection_at(control, i);
+    }
+    control->refused_full += !fits;
+    return NULL;
+}
+
 static void connection_accept(struct node_control *control)
 {
     int descriptor = accept4(control->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
@@ -129,18 +175,15 @@ static void connection_accept(struct node_control *control)
         return;
     struct ucred peer;
     socklen_t bytes = sizeof(peer);
-    struct control_connection *connection = free_connection(control);
-    bool known = getsockopt(descriptor, SOL_SOCKET, SO_PEERCRED, &peer, &bytes) == 0;
-    struct node_user user = {0};
-    bool allowed = false;
-    if (known)
-        user = user_of(control->config, descriptor, &peer, &allowed);
-    if (!known || !connection || (!user.operates && !connection_fits(control, user.uid, allowed))) {
+    if (getsockopt(descriptor, SOL_SOCKET, SO_PEERCRED, &peer, &bytes) != 0) {
         control->refused_full++;
         close(descriptor);
         return;
     }
-    if (!limit_allows_connection(control, user.operates)) {
+    bool allowed = false;
+    struct node_user user = user_of(control->config, descriptor, &peer, &allowed);
+    struct control_connection *connection = connection_place(control, &peer, &user, allowed);
+    if (!connection) {
         close(descriptor);
         return;
     }
@@ -229,14 +272,14 @@ static void connection_look(struct node_control *control, struct control_connect
 /* ---- the loop ---- */
 
 struct loop_wait {
-    struct pollfd polls[CONTROL_CONNECTIONS_MAX + 2];
-    uint32_t connection[CONTROL_CONNECTIONS_MAX + 2];
+    struct pollfd polls[RESERVE_MAX + CONTROL_CONNECTIONS_MAX + 2];
+    uint32_t connection[RESERVE_MAX + CONTROL_CONNECTIONS_MAX + 2];
     nfds_t count;
     bool commands_out;
     bool events; /* somebody may have to be woken */
 };
 
-static void loop_fill(const struct node_control *control, struct loop_wait *wait)
+static void loop_fill(struct node_control *control, struct loop_wait *wait)
 {
     wait->polls[0] =
         (struct pollfd){.fd = control->stopping ? -1 : control->wake, .events = POLLIN};
@@ -245,8 +288,8 @@ static void loop_fill(const struct node_control *control, struct loop_wait *wait
     wait->count = 2;
     wait->commands_out = false;
     wait->events = false;
-    for (uint32_t i = 0; i < control->connections_high; i++) {
-        const struct control_connection *connection = &control->connections[i];
+    for (uint32_t i = 0; i < connection_count(control); i++) {
+        const struct control_connection *connection = connection_at(control, i);
         wait->commands_out |=
             connection->state == CONTROL_BUSY || connection->state == CONTROL_LEAVING;
         wait->events |= connection->events != NULL;
@@ -262,7 +305,7 @@ static void loop_fill(const struct node_control *control, struct loop_wait *wait
 static void loop_serve(struct node_control *control, const struct loop_wait *wait)
 {
     for (nfds_t i = 2; i < wait->count; i++) {
-        struct control_connection *connection = &control->connections[wait->connection[i]];
+        struct control_connection *connection = connection_at(control, wait->connection[i]);
         short events = wait->polls[i].revents;
         if (connection->state == CONTROL_IDLE && (events & POLLIN) &&
             !serve_request(control, connection))
@@ -287,8 +330,8 @@ static void loop_wake(struct node_control *control)
 
 static void loop_look(struct node_control *control)
 {
-    for (uint32_t i = 0; i < control->connections_high; i++) {
-        struct control_connection *connection = &control->connections[i];
+    for (uint32_t i = 0; i < connection_count(control); i++) {
+        struct control_connection *connection = connection_at(control, i);
         if (connection->state == CONTROL_FREE)
             continue;
         connection_look(control, connection);
@@ -329,7 +372,7 @@ static void *control_thread(void *context)
         socket_check(control);
         if (wait.events)
             loop_wake(control);
-        if (control->stopping && (control->connections_high == 0 || control->now_ns > stop_ns))
+        if (control->stopping && (all_have_left(control) || control->now_ns > stop_ns))
             return NULL;
     }
 }
@@ -350,15 +393,17 @@ int node_control_start(const struct leat_config *config, const struct leat_uuid 
                        struct node_commands *const *queues, struct node_control **ret_control,
                        char *error, unsigned error_bytes)
 {
-    struct node_control *control = calloc(1, sizeof(*control));
-    if (!control) {
+    struct control_with_reserve *whole = calloc(1, sizeof(*whole));
+    if (!whole) {
         snprintf(error, error_bytes, "out of memory for the control socket");
         return LEAT_ENOMEM;
     }
+    struct node_control *control = &whole->control;
     control->config = config;
     control->instance = *instance;
     LEAT_ASSERT(config->worker_count >= 1 && config->worker_count <= LEAT_WORKERS_MAX);
-    memcpy(control->queues, queues, config->worker_count * sizeof(*queues));
+    for (uint32_t i = 0; i < config->worker_count; i++)
+        control->queues[i] = queues[i];
     control->now_ns = clock_now_ns();
     snprintf(control->socket, sizeof(control->socket), "%s", config->socket);
     pthread_mutex_init(&control->socket_lock, NULL);
@@ -396,7 +441,7 @@ void node_control_stop(struct node_control *control)
     pthread_join(control->thread, NULL);
     close(control->listener);
     close(control->wake);
-    if (control->connections_high == 0)
+    if (all_have_left(control))
         free(control);
     /* else a worker that does not answer still holds rings and commands: they stay mapped */
 }

@@ -306,7 +306,7 @@ static bool serve_cluster(struct node_control *control, struct control_connectio
         leat_uuid_is_zero(&request->head.change.request) ||
         request->head.change.operation != (creates ? LEAT_CATALOGUE_CREATE : 0))
         return refuse(control, connection, LEAT_EINVAL, "unknown cluster operation");
-    if (!creates && !connection->user.operates)
+    if (!creates && operation != LEAT_CLUSTER_UPGRADE && !connection->user.operates)
         return refuse(control, connection, LEAT_EPERM, "only the node's user or root may do this");
     return push_command(control, connection, NODE_COMMAND_CHANGE, &request->head);
 }

@@ -13,6 +13,7 @@
 
 #define STATUS_LOGS_PER_PASS     32u
 #define STATUS_SESSIONS_PER_PASS 128u
+#define STATUS_PARTS_MAX         128u /* the oldest of a log */
 #define STATUS_CURSOR_END        UINT32_MAX
 
 struct node_status_log {
@@ -21,6 +22,7 @@ struct node_status_log {
     uint32_t term;
     uint32_t leader_node; /* 0: none known */
     uint32_t sessions;
+    uint32_t parts, undecided_parts;
     uint32_t damaged_segments;
     uint8_t role;
     bool amnesiac, damaged, uncertain, diverged, reconciled, accepts_replicated, mirror;
@@ -39,6 +41,13 @@ struct node_status_log {
 struct node_status_session {
     struct leat_session_row row;
     bool attached; /* its client is attached to this node now */
+};
+
+struct node_status_part {
+    struct leat_part_row row;
+    uint64_t age_ns;                     /* since this leader has the row; 0 on a follower */
+    uint64_t waits_for;                  /* participants, as far as this node knows */
+    uint32_t log_ids[LEAT_TXN_LOGS_MAX]; /* zeros if its PREPARE frame is not in memory */
 };
 
 #define STATUS_LATENCY_BOUNDS 19u
@@ -101,6 +110,8 @@ struct node_status {
     struct node_status_log logs[NODE_LOGS_MAX];
     uint32_t session_count; /* asked of one log */
     struct node_status_session sessions[LEAT_SESSIONS_MAX];
+    uint32_t part_count; /* asked of one log */
+    struct node_status_part parts[STATUS_PARTS_MAX];
     struct node_catalogue catalogue;          /* names, sizes, retention; filled by worker 0 */
     struct node_view_log view[LEAT_LOGS_MAX]; /* by row of the catalogue */
 };

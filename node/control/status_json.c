@@ -89,6 +89,33 @@ static void status_sessions_json(cJSON *object, const struct node_status *status
     }
 }
 
+static void status_parts_json(cJSON *object, const struct node_status *status)
+{
+    cJSON *rows = cJSON_AddArrayToObject(object, "transaction_rows");
+    for (uint32_t i = 0; i < status->part_count; i++) {
+        const struct node_status_part *part = &status->parts[i];
+        char client[LEAT_UUID_TEXT_BYTES];
+        cJSON *one = cJSON_CreateObject();
+        leat_uuid_format(&part->row.name.client, client);
+        cJSON_AddStringToObject(one, "client", client);
+        add(one, "number", part->row.name.number);
+        cJSON_AddStringToObject(one, "state",
+                                part->row.flags & LEAT_PART_COMMITTED ? "committed" : "prepared");
+        cJSON_AddBoolToObject(one, "locks", part->row.flags == LEAT_PART_LOCKS);
+        add(one, "position", part->row.position);
+        add(one, "age_ns", part->age_ns);
+        add(one, "log_count", part->row.count);
+        cJSON *logs = cJSON_AddArrayToObject(one, "logs");
+        cJSON *waits_for = cJSON_AddArrayToObject(one, "waits_for");
+        for (unsigned at = 0; at < part->row.count && part->log_ids[at] != 0; at++) {
+            cJSON_AddItemToArray(logs, cJSON_CreateNumber(part->log_ids[at]));
+            if (part->waits_for >> at & 1)
+                cJSON_AddItemToArray(waits_for, cJSON_CreateNumber(part->log_ids[at]));
+        }
+        cJSON_AddItemToArray(rows, one);
+    }
+}
+
 static cJSON *status_log_json(const struct node_status *status, const struct node_status_log *log)
 {
     static const char *const roles[] = {"follower", "pre-candidate", "candidate", "leader"};
@@ -107,6 +134,8 @@ static cJSON *status_log_json(const struct node_status *status, const struct nod
     add(object, "base", log->base_pos);
     add(object, "next_offset", log->next_offset);
     add(object, "sessions", log->sessions);
+    add(object, "transactions", log->parts);
+    add(object, "undecided_transactions", log->undecided_parts);
     add(object, "epoch", log->epoch);
     add(object, "writer_epoch", log->writer_epoch);
     if (row)
@@ -151,9 +180,12 @@ static cJSON *status_log_json(const struct node_status *status, const struct nod
     add(counters, "appends_no_space", log->log.appends_no_space);
     add(counters, "appends_denied", log->log.appends_denied);
     add(counters, "tail_questions", log->log.tail_questions);
+    add(counters, "part_reads", log->log.part_reads);
     add(counters, "tail_rounds", log->log.tail_rounds);
-    if (status->one)
+    if (status->one) {
         status_sessions_json(object, status);
+        status_parts_json(object, status);
+    }
     cJSON *peers = cJSON_AddArrayToObject(object, "followers");
     for (uint32_t i = 0; i < log->peer_count; i++) {
         cJSON *peer = cJSON_CreateObject();

@@ -86,6 +86,14 @@ void heartbeat_new_life(struct log_table *logs, unsigned index, unsigned other,
 
 /* ---- the own set ---- */
 
+/* In order of id, for node/txn/route.c. The table of logs has nearly that order. */
+static void led_insert(struct leat_wire_led *led, uint32_t count, const struct node_log *log)
+{
+    for (; count > 0 && led[count - 1].log_id > log->id; count--)
+        led[count] = led[count - 1];
+    led[count] = (struct leat_wire_led){log->id, log->core.term};
+}
+
 void heartbeat_update_led(struct log_table *logs)
 {
     uint32_t count = 0;
@@ -100,7 +108,7 @@ void heartbeat_update_led(struct log_table *logs)
     for (uint32_t i = 0; i < logs->count; i++) {
         const struct node_log *log = logs->all[i];
         if (log && log->core.role == LEAT_LEADER)
-            logs->led[count++] = (struct leat_wire_led){log->id, log->core.term};
+            led_insert(logs->led, count++, log);
     }
     logs->led_changed = false;
     logs->links_due_ns = 0;

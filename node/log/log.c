@@ -19,7 +19,7 @@
 #define LOG_UNTIMED_TYPES                                                                          \
     (1u << LEAT_FRAME_BASE | 1u << LEAT_FRAME_PAD | 1u << LEAT_FRAME_TERM |                        \
      1u << LEAT_FRAME_TRIM | 1u << LEAT_FRAME_SESSION_CLOSE | 1u << LEAT_FRAME_SESSION_OPEN |      \
-     1u << LEAT_FRAME_CONFIG | 1u << LEAT_FRAME_ORIGIN)
+     1u << LEAT_FRAME_CONFIG | 1u << LEAT_FRAME_ORIGIN | 1u << LEAT_FRAME_PREPARE)
 
 uint64_t log_needed_from(struct node_log *log)
 {
@@ -42,7 +42,10 @@ static void base_count(const struct node_log *log, const struct replicated_state
     head->feature_level = log->id == 0 ? catalogue->feature_level : 0;
     head->last_node_id = log->id == 0 ? catalogue->last_node_id : 0;
     head->config_epoch = state->config.epoch;
-    head->version = state->config.epoch > 1 || head->last_node_id != 0
+    head->part_count = (uint16_t)state->parts->count;
+    head->bar_count = (uint16_t)state->parts->bar_count;
+    head->version = !leat_parts_are_empty(state->parts) ? LEAT_BASE_VERSION_PARTS
+                    : state->config.epoch > 1 || head->last_node_id != 0
                         ? LEAT_BASE_VERSION_MEMBERSHIP
                         : LEAT_BASE_VERSION;
     head->session_count = (uint16_t)sessions->count;
@@ -90,9 +93,11 @@ static uint32_t base_payload(struct node_log *log, const struct leat_chain *chai
     rest += head->closed_count * sizeof(struct leat_session_closed);
     if (head->catalogue_count > 0) /* else there is none: worker 0 alone has it */
         memcpy(rest, catalogue->rows, head->catalogue_count * sizeof(catalogue->rows[0]));
-    if (head->version == LEAT_BASE_VERSION_MEMBERSHIP)
+    if (leat_base_has_config(head))
         base_membership(head, state, catalogue,
                         rest + head->catalogue_count * sizeof(catalogue->rows[0]));
+    if (head->version == LEAT_BASE_VERSION_PARTS)
+        leat_parts_store(state->parts, rest + sizeof(state->config));
     return leat_base_payload_bytes(head);
 }
 
@@ -100,6 +105,8 @@ void log_load_base(struct node_log *log, const struct leat_chain *chain, const v
 {
     struct leat_base base = leat_base_parts(payload);
     leat_sessions_load(log->committed.sessions, &base);
+    leat_parts_load(log->committed.parts, &base);
+    log_note_parts(log);
     for (uint32_t i = 0; i < LEAT_SESSIONS_MAX; i++)
         log->owners[i] = NODE_NO_CLIENT;
     if (log->id == 0) {
@@ -128,11 +135,17 @@ bool log_base_matches(struct node_log *log, const struct leat_frame *frame)
 /* ---- sealing ---- */
 
 /* What is kept as of the log's end, beside the sessions. */
-static void log_note_tail(struct node_log *log, const struct leat_frame *frame, const void *payload)
+static void log_note_tail(struct node_log *log, uint64_t position, const struct leat_frame *frame,
+                          const void *payload)
 {
     if (leat_frame_type(frame) == LEAT_FRAME_RECORD)
         return;
-    if (leat_frame_type(frame) == LEAT_FRAME_TRIM)
+    if (leat_frame_type(frame) == LEAT_FRAME_PREPARE ||
+        leat_frame_type(frame) == LEAT_FRAME_DECIDE) {
+        int rc = leat_parts_apply(log->tail.parts, position, frame, payload);
+        LEAT_ASSERT(rc == LEAT_OK); /* judged before it was sealed */
+        log_note_parts(log);
+    } else if (leat_frame_type(frame) == LEAT_FRAME_TRIM)
         memcpy(&log->tail.trim_pos, payload, sizeof(log->tail.trim_pos));
     else if (leat_frame_type(frame) == LEAT_FRAME_FENCE)
         memcpy(&log->tail.fence_epoch, payload, sizeof(log->tail.fence_epoch));
@@ -178,7 +191,7 @@ void log_seal(struct node_log *log, uint32_t type_flags, uint32_t session, uint6
     const void *sealed = log_at(log, position) + LEAT_FRAME_HEADER_BYTES;
     int rc = leat_sessions_apply(log->tail.sessions, position, &frame, sealed);
     LEAT_ASSERT(rc == LEAT_OK);
-    log_note_tail(log, &frame, sealed);
+    log_note_tail(log, position, &frame, sealed);
     log_note_frame(log, position, &frame, sealed);
 }
 
@@ -331,6 +344,9 @@ void log_rebuild_tail(struct node_log *log)
 {
     struct leat_chain chain = log->applied;
     *log->tail.sessions = *log->committed.sessions;
+    leat_parts_copy(log->tail.parts, log->committed.parts);
+    log->parts = (struct log_parts){.votes = log->parts.votes};
+    log_note_parts(log);
     log->tail.trim_pos = log->committed.trim_pos;
     log->tail.fence_epoch = log->committed.fence_epoch;
     log->tail.config = log->committed.config;
@@ -340,7 +356,7 @@ void log_rebuild_tail(struct node_log *log)
         const struct leat_frame *frame = log_frame(log, chain.position);
         int rc = leat_sessions_apply(log->tail.sessions, chain.position, frame, frame + 1);
         LEAT_ASSERT(rc == LEAT_OK);
-        log_note_tail(log, frame, frame + 1);
+        log_note_tail(log, chain.position, frame, frame + 1);
         chain_step(log, &chain, frame);
     }
     log->tail_is_valid = true;

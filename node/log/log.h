@@ -32,6 +32,7 @@
 #include "env.h"
 #include "history.h"
 #include "forced.h"
+#include "log_parts.h"
 #include "replication/core.h"
 #include "replication/leases.h"
 #include "replication/sessions.h"
@@ -139,6 +140,7 @@ struct node_log_counters {
     uint64_t naks_sent;
     uint64_t catchup_reads;
     uint64_t catchup_errors;
+    uint64_t part_reads; /* of PREPARE frames that had left the arena */
     uint64_t rollbacks;
     uint64_t forwards_in;
     uint64_t forward_gaps;
@@ -153,6 +155,7 @@ struct node_log_counters {
 /* The replicated state of a log as of one position. */
 struct replicated_state {
     struct leat_sessions *sessions;
+    struct leat_parts *parts;
     uint64_t trim_pos;
     uint64_t fence_epoch; /* writers of a lower epoch are shut out */
     struct leat_log_config config;
@@ -250,6 +253,7 @@ struct node_log {
     struct leat_chain chain;     /* at the log's end: sealed or verified; a batch's end */
     struct leat_chain applied;   /* at commitD: sessions, base frames, completions */
     struct leat_chain completed; /* at commitR, or behind: completions of that level */
+    struct log_parts parts;
     struct log_group group;
     struct log_leading leading;
     struct log_access access;
@@ -361,6 +365,7 @@ struct node_append {
     enum leat_ring_kind kind; /* APPEND, BATCH, FENCE */
     bool conditional;
     bool again; /* a former node had it */
+    bool keyed;
     uint32_t writer_epoch;
     uint64_t condition; /* conditional: the offset that the log must be at */
     const void *payload;
@@ -394,6 +399,26 @@ int log_append_client(struct node_log *log, uint32_t session, const struct node_
  * log. Returns 0, LEAT_EPROTO or LEAT_ETOOBIG. */
 int log_batch_parse(const struct node_log *log, const void *payload, uint32_t payload_bytes,
                     uint32_t *lengths, uint32_t *ret_count, uint64_t *ret_frames_bytes);
+/* The same for a transaction's part. */
+int log_part_parse(const struct node_log *log, const void *payload, uint32_t payload_bytes,
+                   struct leat_part_view *ret_view);
+/* Has this node heard that the cluster reached the feature level? */
+bool log_has_level(const struct node_log *log, uint32_t level);
+/* `memory` is zeroed. */
+static inline void log_give_parts(struct node_log *log, struct log_parts_memory *memory)
+{
+    log->committed.parts = &memory->committed;
+    log->tail.parts = &memory->tail;
+    log->parts.votes = &memory->votes;
+}
+/* After either table of parts has changed. */
+static inline void log_note_parts(struct node_log *log)
+{
+    log->parts.are_present = log->committed.parts->count > 0 ||
+                             (log->core.role == LEAT_LEADER && log->tail.parts->count > 0);
+}
+/* TX10: a leader trims no further than this. UINT64_MAX: no transaction is in the way. */
+uint64_t log_trim_limit(const struct node_log *log);
 /* What is told of an append whose sequence is in the session's committed row or below. Of an older
  * one only: LEAT_EUNKNOWN, recorded, or LEAT_ECLOSED when it may have been refused at that time. */
 int log_recorded_error(const struct node_log *log, const struct leat_session_row *row,

@@ -22,3 +22,14 @@ int log_batch_parse(const struct node_log *log, const void *payload, uint32_t pa
     *ret_frames_bytes = frames_bytes;
     return LEAT_OK;
 }
+
+int log_part_parse(const struct node_log *log, const void *payload, uint32_t payload_bytes,
+                   struct leat_part_view *ret_view)
+{
+    if (!leat_part_parse(payload, payload_bytes, ret_view))
+        return LEAT_EPROTO;
+    return leat_part_fits(payload_bytes, ret_view->records_bytes, ret_view->head.count,
+                          log->shape.entry_bytes_max)
+               ? LEAT_OK
+               : LEAT_ETOOBIG;
+}

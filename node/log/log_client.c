@@ -6,6 +6,18 @@
 #include "base/assert.h"
 #include "logs.h"
 
+/* The worker's copy of the node table follows only with the probes, so this reads worker 0's. */
+bool log_has_level(const struct node_log *log, uint32_t level)
+{
+    const struct node_directory *directory = &log->table->catalogue->access->nodes.directory;
+    return __atomic_load_n(&directory->feature_level, __ATOMIC_RELAXED) >= level;
+}
+
+static uint32_t append_flags(const struct node_append *append)
+{
+    return append->keyed ? LEAT_FRAME_FLAG_KEYED : 0u;
+}
+
 /* In one go and in one segment, so that what is published ends at the batch's end (ADR 0030). */
 static int log_append_batch(struct node_log *log, uint32_t flags, uint32_t session,
                             const struct node_append *append)
@@ -45,8 +57,8 @@ static int log_append_several(struct node_log *log, uint32_t session,
     node_arena_horizon(&log->arena, log->chain.position + frame_bytes); /* before it is written */
     uint32_t laid = leat_records_lay(payload, append->parts, append->records);
     LEAT_ASSERT(laid == append->payload_bytes);
-    log_seal(log, LEAT_FRAME_RECORD | LEAT_FRAME_MORE(append->records - 1), session,
-             append->sequence, payload, append->payload_bytes);
+    log_seal(log, LEAT_FRAME_RECORD | append_flags(append) | LEAT_FRAME_MORE(append->records - 1),
+             session, append->sequence, payload, append->payload_bytes);
     for (uint32_t i = 0; i < append->records; i++)
         bytes += append->parts[i].length_bytes;
     log_count_appends(log, append->records, bytes);
@@ -76,7 +88,7 @@ int log_recorded_error(const struct node_log *log, const struct leat_session_row
     if (append->sequence == row->last_sequence)
         return row->last_error;
     bool may_be_refused = append->conditional || append->kind == LEAT_RING_FENCE ||
-                          leat_ring_kind_restores(append->kind) ||
+                          append->kind == LEAT_RING_PART || leat_ring_kind_restores(append->kind) ||
                           append->writer_epoch < log->committed.fence_epoch;
     return may_be_refused ? LEAT_ECLOSED : LEAT_EUNKNOWN;
 }
@@ -99,7 +111,7 @@ static struct leat_refused_payload restore_judge(const struct node_log *log,
 
 static int restore_origin(struct node_log *log, uint32_t session, const struct node_append *append)
 {
-    if (log->peers->directory.feature_level < LEAT_FEATURE_LEVEL_MEMBERSHIP)
+    if (!log_has_level(log, LEAT_FEATURE_LEVEL_MEMBERSHIP))
         return LEAT_EAGAIN; /* release 0.1.0 could not read the frame */
     int rc = log_make_room(log, LEAT_FRAME_ORIGIN, LEAT_FRAME_HEADER_BYTES, 0);
     if (rc != LEAT_OK)
@@ -127,19 +139,22 @@ static int restore_append(struct node_log *log, uint32_t session, const struct n
     else if (append->records > 1)
         rc = log_append_several(log, session, append);
     else
-        rc = log_append(log, LEAT_FRAME_RECORD, session, append->sequence, append->payload,
-                        append->payload_bytes);
+        rc = log_append(log, LEAT_FRAME_RECORD | append_flags(append), session, append->sequence,
+                        append->payload, append->payload_bytes);
     log->env->stamp_ns = stamp_ns;
     return rc;
 }
 
 int log_append_client(struct node_log *log, uint32_t session, const struct node_append *append)
 {
+    if (append->keyed && !log_has_level(log, LEAT_FEATURE_LEVEL_TRANSACTIONS))
+        return LEAT_EAGAIN;
     if (leat_ring_kind_restores(append->kind))
         return restore_append(log, session, append);
     struct leat_refused_payload refused = log_judge(log, append);
     LEAT_ASSERT(append->records <= 1 || refused.error == LEAT_OK); /* see client_join() */
-    uint32_t flags = append->conditional ? LEAT_FRAME_FLAG_CONDITIONAL : 0u;
+    uint32_t flags =
+        append_flags(append) | (append->conditional ? LEAT_FRAME_FLAG_CONDITIONAL : 0u);
     if (refused.error != LEAT_OK)
         return log_append(log, LEAT_FRAME_REFUSED, session, append->sequence, &refused,
                           sizeof(refused));

@@ -60,6 +60,18 @@ void retention_let_go(struct node_log *log)
 
 /* ---- trimming, at the leader ---- */
 
+uint64_t log_trim_limit(const struct node_log *log)
+{
+    const struct leat_parts *committed = log->committed.parts, *tail = log->tail.parts;
+    if (!tail->was_used)
+        return UINT64_MAX;
+    /* Between what is applied and commitD may lie a row that only the tail has removed. */
+    uint64_t limit = log->applied.position;
+    if (leat_parts_position(committed, committed->oldest) < limit)
+        limit = leat_parts_position(committed, committed->oldest);
+    return leat_segment_base(&log->shape, limit);
+}
+
 static uint64_t retention_limit(const struct node_log *log)
 {
     uint64_t end = leat_segment_base(&log->shape, log->core.commit_d);
@@ -226,6 +238,8 @@ static void retention_roll(struct node_log *log)
 static void retention_trim(struct node_log *log, uint64_t trim_pos, const char *key, uint64_t limit,
                            const char *unit)
 {
+    if (trim_pos > log_trim_limit(log))
+        trim_pos = log_trim_limit(log);
     struct leat_trim_payload trim = {.trim_pos = trim_pos};
     if (trim_pos <= log->tail.trim_pos || trim_pos <= log->core.base_pos ||
         log_append(log, LEAT_FRAME_TRIM, 0, 0, &trim, sizeof(trim)) != LEAT_OK)
@@ -247,7 +261,9 @@ void retention_tick(struct node_log *log)
         return;
     log->retention.looked_ns = log->env->now_ns;
     uint64_t by_bytes = retention_by_bytes(log), limit = retention_limit(log);
-    retention_trim(log, by_bytes < limit ? by_bytes : limit, "size", log->retention.bytes, "bytes");
+    by_bytes = by_bytes < limit ? by_bytes : limit;
+    log->parts.wanted_trim_pos = by_bytes > log_trim_limit(log) ? by_bytes : 0;
+    retention_trim(log, by_bytes, "size", log->retention.bytes, "bytes");
     if (log->retention.ns == 0 || log->env->clock_is_pending)
         return;
     retention_mark(log);

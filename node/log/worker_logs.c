@@ -105,7 +105,7 @@ static bool log_looks_after_itself(const struct node_log *log)
 {
     return log->core.role == LEAT_LEADER &&
            (log->tail.sessions->count > 0 || log->retention.bytes > 0 || log->retention.ns > 0 ||
-            log->group.changes);
+            log->group.changes || log->parts.are_present);
 }
 
 void worker_put_to_sleep(struct node_log *log, uint64_t due_ns)

@@ -55,6 +55,15 @@ void peers_send_link(struct peer_table *peers, unsigned peer, unsigned to_worker
     peers_transmit(peers, peer, to_worker, &datagram.header, payload, LEAT_PORT_NO_ARENA, 0);
 }
 
+void peers_send_note(struct peer_table *peers, unsigned peer, const struct leat_wire_note *note)
+{
+    struct leat_wire_header header;
+    peers_header(peers, peer, LEAT_WIRE_NOTE, &header);
+    header.version = LEAT_WIRE_VERSION_MAX;
+    peers_send_link(peers, peer, peers_worker_of(&peers->all[peer], note->to_log), &header, note,
+                    sizeof(*note), NULL, 0);
+}
+
 unsigned peers_worker_of(const struct node_peer *peer, uint32_t log_id)
 {
     return node_worker_of(log_id, peer->worker_count);

@@ -192,6 +192,7 @@ int peers_transmit(struct peer_table *peers, unsigned peer, unsigned to_worker,
 void peers_send_link(struct peer_table *peers, unsigned peer, unsigned to_worker,
                      const struct leat_wire_header *header, const void *body, uint16_t body_bytes,
                      const void *payload, uint32_t payload_bytes);
+void peers_send_note(struct peer_table *peers, unsigned peer, const struct leat_wire_note *note);
 /* The same count of starts with other random bits is another life of the same disk: a copy that
  * runs beside the first, or an old one restored. */
 bool peers_life_is_older(uint64_t known, uint64_t said);

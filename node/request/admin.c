@@ -136,6 +136,20 @@ static int admin_judge(struct request_table *requests, struct leat_catalogue_pay
     return catalogue_judge(tail, &limits, requests->env->realtime_ns, payload, why, why_bytes);
 }
 
+/* TX11: a log is deleted only when it holds no part of a transaction, and takes none. */
+static int admin_drain(struct request_table *requests, const struct leat_catalogue_payload *asked,
+                       uint32_t uid, char *why, unsigned why_bytes)
+{
+    if (asked->reserved == LEAT_CATALOGUE_FORCED && uid != NODE_ADMIN_OPERATOR) {
+        snprintf(why, why_bytes, "only the node's user or root may force a deletion");
+        return LEAT_EPERM;
+    }
+    if (asked->reserved == LEAT_CATALOGUE_FORCED ||
+        requests->logs->catalogue->tail->feature_level < LEAT_FEATURE_LEVEL_TRANSACTIONS)
+        return LEAT_OK;
+    return txn_drain(requests->txns, asked->row.log_id) ? LEAT_OK : LEAT_EAGAIN;
+}
+
 /* At the leader. Returns 0 when it is written (or was), LEAT_EAGAIN to ask again, or a refusal. */
 static int admin_write(struct request_table *requests, const struct leat_catalogue_payload *asked,
                        const struct leat_cluster_request *cluster, uint32_t uid, char *why,
@@ -153,6 +167,8 @@ static int admin_write(struct request_table *requests, const struct leat_catalog
     if (cluster->operation != 0 && cluster->operation != LEAT_CLUSTER_CREATE)
         return cluster_write(requests, &asked->request, cluster, uid, why, why_bytes);
     int rc = admin_judge(requests, &payload, cluster, uid, &frame, why, why_bytes);
+    if (rc == LEAT_OK && asked->operation == LEAT_CATALOGUE_DELETE)
+        rc = admin_drain(requests, asked, uid, why, why_bytes);
     if (rc != LEAT_OK)
         return rc;
     if (!admin_has_descriptors(requests, requests->logs->catalogue->tail, &payload, why, why_bytes))
@@ -180,10 +196,21 @@ static int admin_write(struct request_table *requests, const struct leat_catalog
 
 /* ---- who asks here ---- */
 
+static bool admin_is_upgraded(const struct request_table *requests,
+                              const struct node_command *command)
+{
+    return command->cluster.operation == LEAT_CLUSTER_UPGRADE &&
+           requests->logs->catalogue->committed->feature_level == LEAT_FEATURE_LEVEL_MAX;
+}
+
 int admin_begin(struct request_table *requests, struct node_command *command)
 {
     if (!requests->admin)
         return LEAT_EWORKER;
+    if (admin_is_upgraded(requests, command)) { /* every client asks: it takes no place */
+        command->ret_position = LEAT_FEATURE_LEVEL_MAX;
+        return LEAT_OK;
+    }
     if (!admin_has_descriptors(requests, requests->logs->catalogue->committed, &command->change,
                                command->text, command->text_bytes))
         return LEAT_EBUDGET;
@@ -239,6 +266,10 @@ __attribute__((noinline)) static void admin_step(struct request_table *requests,
 {
     struct node_log *log = admin_log(requests);
     char why[LEAT_WIRE_TEXT_BYTES_MAX] = "";
+    if (admin_is_upgraded(requests, request->command)) {
+        admin_finish(request, LEAT_OK, "", LEAT_FEATURE_LEVEL_MAX);
+        return;
+    }
     if (requests->env->now_ns - request->began_ns > ADMIN_DEADLINE_NS) {
         admin_finish(request, LEAT_EDEADLINE,
                      log->core.leader == LEAT_CORE_NOBODY
@@ -246,6 +277,11 @@ __attribute__((noinline)) static void admin_step(struct request_table *requests,
                      : request->command->cluster.operation != 0
                          ? "timed out; the change may still take effect: check 'leat node ls' and "
                            "'leat log ls'"
+                     : request->command->change.operation == LEAT_CATALOGUE_DELETE &&
+                             log_has_level(log, LEAT_FEATURE_LEVEL_TRANSACTIONS)
+                         ? "timed out; the log may still be deleted: check 'leat log ls'. It needs "
+                           "a leader, disk space and no undecided transaction; 'leat log rm "
+                           "--force' does not wait"
                          : "timed out; the change may still take effect: check 'leat log ls'",
                      0);
         return;

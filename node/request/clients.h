@@ -45,6 +45,7 @@ struct node_reassembly {
 struct client_table {
     struct node_env *env;
     struct log_table *logs;
+    struct txn_table *txns;
     struct node_client *all; /* NODE_CLIENTS_MAX */
     uint32_t high;           /* slots ever used */
     uint32_t turn;           /* who is the first in this pass */
@@ -155,6 +156,10 @@ void clients_refuse_from(struct client_table *clients, uint32_t owner, struct no
  */
 void clients_are_taken(struct client_table *clients, uint32_t owner, struct node_log *log,
                        uint64_t taken, uint64_t decided);
+/* The next append has reached the leader and waits for a transaction, so the path is sound. */
+void clients_are_delayed(struct client_table *clients, uint32_t owner, const struct node_log *log);
+/* The leader has dropped appends that waited for a transaction: they are forwarded again. */
+void clients_resume(struct client_table *clients, struct node_log *log);
 unsigned client_submit_all(struct client_table *clients, uint32_t owner);
 
 /* session.c */
@@ -162,6 +167,7 @@ enum append_verdict {
     APPEND_SEALED,   /* in the log, or its refusal is: completes when that commits */
     APPEND_RECORDED, /* was in the log already */
     APPEND_WAIT,     /* no room now */
+    APPEND_DELAYED,  /* waits for a transaction */
     APPEND_GAP,      /* a sequence before it is missing */
     APPEND_REFUSED,  /* ret_error says why */
 };

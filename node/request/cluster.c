@@ -99,6 +99,25 @@ static int raise_check(struct request_table *requests, uint32_t leaves, char *wh
     return LEAT_OK;
 }
 
+/* Every release that can be in a node table reads level 3, unless it has announced otherwise. */
+static int upgrade_check(const struct request_table *requests,
+                         const struct node_catalogue *catalogue, char *why, unsigned why_bytes)
+{
+    for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
+        uint32_t node_id = catalogue->nodes[i].node_id;
+        const struct node_peer *peer =
+            node_id ? cluster_peer(requests->logs->peers, node_id) : NULL;
+        if (!peer || peer->feature_level == 0 || peer->feature_level >= LEAT_FEATURE_LEVEL_MAX)
+            continue;
+        snprintf(why, why_bytes,
+                 "this needs feature level %u, and node %" PRIu32
+                 " runs a release without it: upgrade that node first",
+                 LEAT_FEATURE_LEVEL_MAX, node_id);
+        return LEAT_EINVAL;
+    }
+    return LEAT_OK;
+}
+
 /* The catalogue that a request is judged by. Below level 2 that is a raised copy, so that a refused
  * request changes nothing. */
 static int cluster_catalogue(struct request_table *requests, uint32_t leaves,
@@ -175,11 +194,16 @@ int cluster_write(struct request_table *requests, const struct leat_uuid *id,
     uint32_t leaves = request->operation == LEAT_CLUSTER_REMOVE ? request->node.node_id
                       : request->operation == LEAT_CLUSTER_ADD  ? request->node.replaces
                                                                 : 0;
+    bool upgrades = request->operation == LEAT_CLUSTER_UPGRADE;
     if (uid != NODE_ADMIN_OPERATOR) {
+        if (upgrades && requests->logs->catalogue->tail->feature_level == LEAT_FEATURE_LEVEL_MAX)
+            return LEAT_EAGAIN; /* the asker's node will apply the level, and then answer itself */
         snprintf(why, why_bytes, "only the node's user or root may do this");
         return LEAT_EPERM;
     }
     int rc = cluster_catalogue(requests, leaves, &catalogue, why, why_bytes);
+    if (rc == LEAT_OK && upgrades)
+        rc = upgrade_check(requests, catalogue, why, why_bytes);
     if (rc != LEAT_OK)
         return rc;
     struct node_health health = cluster_health(requests, catalogue);

@@ -137,6 +137,22 @@ void clients_end(struct client_table *clients, uint32_t owner, uint32_t log_inde
     client_end_slot(clients, client, number, completion);
 }
 
+static void completion_note_refusal(const struct leat_frame *frame,
+                                    struct leat_completion *completion)
+{
+    if (leat_frame_type(frame) == LEAT_FRAME_REFUSED) {
+        struct leat_refused_payload refused; /* sealed or verified here */
+        memcpy(&refused, frame + 1, sizeof(refused));
+        completion->error = refused.error;
+        completion->detail = refused.detail;
+        completion->offset = UINT64_MAX;
+    } else if (leat_frame_type(frame) == LEAT_FRAME_PREPARE) {
+        const struct leat_part_head *vote = (const void *)(frame + 1);
+        completion->error = vote->error;
+        completion->detail = vote->detail;
+    }
+}
+
 void clients_complete(struct client_table *clients, uint32_t owner, struct node_log *log,
                       const struct leat_frame *frame, uint32_t more, uint64_t position,
                       enum leat_level level)
@@ -153,13 +169,8 @@ void clients_complete(struct client_table *clients, uint32_t owner, struct node_
         .offset = frame->offset + more,
         .level = (uint8_t)level,
     };
-    if (leat_frame_type(frame) == LEAT_FRAME_REFUSED) {
-        struct leat_refused_payload refused; /* sealed or verified here */
-        memcpy(&refused, frame + 1, sizeof(refused));
-        completion.error = refused.error;
-        completion.detail = refused.detail;
-        completion.offset = UINT64_MAX;
-    }
+    if (leat_frame_type(frame) != LEAT_FRAME_RECORD)
+        completion_note_refusal(frame, &completion);
     client_end_slot(clients, client, number, &completion);
 }
 

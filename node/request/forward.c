@@ -36,7 +36,8 @@ static uint32_t forward_flags(const struct node_append *append, bool oldest)
            (append->kind == LEAT_RING_CLOSE ? LEAT_FORWARD_CLOSE : 0u) |
            (append->kind == LEAT_RING_ORIGIN ? LEAT_FORWARD_ORIGIN : 0u) |
            (append->kind == LEAT_RING_RESTORED ? LEAT_FORWARD_RESTORED : 0u) |
-           (append->again ? LEAT_FORWARD_AGAIN : 0u) |
+           (append->kind == LEAT_RING_PART ? LEAT_FORWARD_PART : 0u) |
+           (append->keyed ? LEAT_FORWARD_KEYED : 0u) | (append->again ? LEAT_FORWARD_AGAIN : 0u) |
            (append->conditional ? LEAT_FORWARD_CONDITION : 0u);
 }
 
@@ -52,9 +53,11 @@ static struct node_append forward_wants(const struct leat_wire_forward *forward,
                 : forward->flags & LEAT_FORWARD_CLOSE    ? LEAT_RING_CLOSE
                 : forward->flags & LEAT_FORWARD_ORIGIN   ? LEAT_RING_ORIGIN
                 : forward->flags & LEAT_FORWARD_RESTORED ? LEAT_RING_RESTORED
+                : forward->flags & LEAT_FORWARD_PART     ? LEAT_RING_PART
                                                          : LEAT_RING_APPEND,
         .conditional = (forward->flags & LEAT_FORWARD_CONDITION) != 0,
         .again = (forward->flags & LEAT_FORWARD_AGAIN) != 0,
+        .keyed = (forward->flags & LEAT_FORWARD_KEYED) != 0,
         .writer_epoch = forward->writer_epoch,
         .condition = forward->condition,
         .payload = payload,
@@ -163,6 +166,8 @@ void forward_take_reply(struct client_table *clients, struct node_log *log,
     }
     if (reply->error == LEAT_EAGAIN) {
         clients_are_taken(clients, owner, log, reply->expected_sequence - 1, 0);
+        if (reply->sequence == reply->expected_sequence)
+            clients_are_delayed(clients, owner, log);
         return;
     }
     if (reply->error == LEAT_ENOSPACE) { /* what comes before is sealed there: it may commit */
@@ -257,6 +262,10 @@ static void forward_append(struct client_table *clients, struct node_log *log, u
             log->leading.crowded_ns[false] = log->env->now_ns;
         if (log_has_no_space(log))
             forward_answer(log, peer, forward, &row, LEAT_ENOSPACE);
+        return;
+    case APPEND_DELAYED:
+        log->parts.delayed_peers |= leat_member_bit(peer);
+        forward_answer(log, peer, forward, &row, LEAT_EAGAIN);
         return;
     case APPEND_REFUSED:
         forward_answer(log, peer, forward, NULL, error);

@@ -17,6 +17,7 @@
 #include <stdatomic.h>
 
 #include "commands.h"
+#include "txn.h"
 
 #define HANDOVER_MESSAGES_MAX                                                                      \
     4096u                          /* power of two; of a queue: records out, their answers to the  \
@@ -44,6 +45,7 @@ struct handover_queue {
     _Alignas(128) _Atomic uint32_t tail;
     _Alignas(128) _Atomic uint32_t head;
     struct handover_message messages[HANDOVER_MESSAGES_MAX];
+    struct note_queue notes; /* of transactions */
 };
 
 /* The place of the next message, or NULL: full. To be filled, then handover_push(). */

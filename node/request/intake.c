@@ -37,9 +37,12 @@ static bool record_keeps_protocol(const struct node_client *client,
         return true;
     if ((record->level != LEAT_LEVEL_DURABLE && record->level != LEAT_LEVEL_REPLICATED) ||
         record->sequence == 0 ||
-        (record->flags & ~(unsigned)(LEAT_RING_FLAG_CONDITION | LEAT_RING_FLAG_AGAIN)) != 0)
+        (record->flags &
+         ~(unsigned)(LEAT_RING_FLAG_CONDITION | LEAT_RING_FLAG_AGAIN | LEAT_RING_FLAG_KEYED)) != 0)
         return false;
     bool conditional = (record->flags & LEAT_RING_FLAG_CONDITION) != 0;
+    if (record->kind == LEAT_RING_APPEND && record->condition == 0)
+        return true;
     if (leat_ring_kind_restores(record->kind))
         return !conditional && (record->kind == LEAT_RING_RESTORED ||
                                 (record->payload_bytes == 0 && record->writer_epoch == 0));
@@ -50,7 +53,8 @@ static bool record_keeps_protocol(const struct node_client *client,
                record->sequence > 1;
     if (record->kind == LEAT_RING_FENCE)
         return !conditional && record->payload_bytes == 0 && record->writer_epoch != 0;
-    return record->kind == LEAT_RING_APPEND || record->kind == LEAT_RING_BATCH;
+    return record->kind == LEAT_RING_APPEND || record->kind == LEAT_RING_BATCH ||
+           (record->kind == LEAT_RING_PART && record->level == LEAT_LEVEL_DURABLE);
 }
 
 /* What an honest library never writes is known at once; what comes later is judged when sealed. */
@@ -64,6 +68,27 @@ static int batch_error(const struct node_client *client, const struct node_log *
                            &frames_bytes);
 }
 
+/* Not inlined: the view would lie on the stack for every record. */
+__attribute__((noinline)) static int part_error(const struct node_client *client,
+                                                const struct node_log *log,
+                                                const struct client_slot *slot)
+{
+    struct leat_part_view view;
+    struct node_append append = client_append(client, slot);
+    return log_part_parse(log, append.payload, append.payload_bytes, &view);
+}
+
+static int kind_error(const struct node_client *client, const struct node_log *log,
+                      const struct client_slot *record)
+{
+    if (leat_ring_kind_restores(record->kind) && !client->rings->user.operates)
+        return LEAT_EACCESS;
+    if ((record->kind == LEAT_RING_BATCH && batch_error(client, log, record) != LEAT_OK) ||
+        (record->kind == LEAT_RING_PART && part_error(client, log, record) != LEAT_OK))
+        return LEAT_EPROTO;
+    return LEAT_OK;
+}
+
 /* A record of a log of this worker gets its slot. An error that is the client's own breach of
  * protocol is EPROTO. */
 static int client_admit(struct client_table *clients, struct node_client *client, uint32_t log_id,
@@ -71,14 +96,13 @@ static int client_admit(struct client_table *clients, struct node_client *client
 {
     struct node_log *log = worker_log(clients->logs, log_id);
     int error = record_error(log, record);
+    if (error == LEAT_OK && record->kind != LEAT_RING_APPEND)
+        error = kind_error(client, log, record);
     if (error != LEAT_OK)
         return error;
-    if (leat_ring_kind_restores(record->kind) && !client->rings->user.operates)
-        return LEAT_EACCESS;
     struct client_log *of_log = &client->logs[log->index];
     /* rising; not always by one: after a reconnect only what has not ended is handed over again */
-    if (record->sequence < of_log->next_sequence ||
-        (record->kind == LEAT_RING_BATCH && batch_error(client, log, record) != LEAT_OK))
+    if (record->sequence < of_log->next_sequence)
         return LEAT_EPROTO;
     of_log->next_sequence = record->sequence + 1;
     if (record->again)
@@ -127,6 +151,7 @@ static bool client_take(struct client_table *clients, struct node_client *client
         .kind = record->kind,
         .conditional = (record->flags & LEAT_RING_FLAG_CONDITION) != 0,
         .again = (record->flags & LEAT_RING_FLAG_AGAIN) != 0,
+        .keyed = (record->flags & LEAT_RING_FLAG_KEYED) != 0,
     };
     client->taken += extent;
     if (record->kind == LEAT_RING_SKIP)

@@ -76,6 +76,8 @@ static int operate_trim(struct node_log *log, const struct leat_wire_operate *as
                  (unsigned long)position, log->id, (unsigned long)log->core.commit_d);
         return LEAT_EINVAL;
     }
+    if (trim.trim_pos > log->tail.trim_pos && trim.trim_pos > log_trim_limit(log))
+        return LEAT_EAGAIN;
     *ret_position = trim.trim_pos;
     snprintf(text, text_bytes, "trims to position %lu", (unsigned long)trim.trim_pos);
     if (trim.trim_pos > log->tail.trim_pos) {
@@ -207,6 +209,13 @@ static void operate_give_up(struct request_table *requests, struct node_operatio
     if (log->core.role == LEAT_LEADER && !commits)
         snprintf(operation->command->text, operation->command->text_bytes,
                  "this node still leads log %u; the transfer is in progress", log->id);
+    else if (known && operation->asked.operation == LEAT_OPERATE_TRIM &&
+             log->committed.parts->count > 0 &&
+             leat_parts_position(log->committed.parts, log->committed.parts->oldest) <
+                 leat_segment_base(&log->shape, operation->asked.position))
+        snprintf(operation->command->text, operation->command->text_bytes,
+                 "log %u holds an unfinished transaction below that position: see 'leat txn ls'",
+                 log->id);
     else if (known && commits)
         snprintf(operation->command->text, operation->command->text_bytes,
                  "node %u leads log %u and has not committed the operation, which may still take "

@@ -11,7 +11,7 @@
 #define LEAT_NODE_REQUESTS_H
 
 #include "commands.h"
-#include "logs.h"
+#include "txn.h"
 
 /* Questions of this node's clients where a log ends (tail.c). */
 #define NODE_TAILS_MAX 64u
@@ -23,6 +23,7 @@ struct node_tail_question {
     bool answered; /* target_pos is what this replica must reach */
     uint64_t request;
     uint64_t target_pos;
+    uint64_t durable_pos; /* and the parts prepared below this one must be decided */
     uint64_t began_ns;
     uint64_t asked_ns;
 };
@@ -71,6 +72,7 @@ struct node_admin {
 struct request_table {
     struct node_env *env;
     struct log_table *logs;
+    struct txn_table *txns;
     struct node_admin *admin; /* worker 0 only */
     uint32_t operation_count;
     uint64_t operation_request;

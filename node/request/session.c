@@ -172,6 +172,17 @@ static int session_make_room(struct client_table *clients, struct node_log *log,
     return session_reclaim(log, session, "a new client needs its place");
 }
 
+/* Undecided parts delay the appends of their session's number (TX9), also after that is closed. */
+static uint32_t session_choose(const struct node_log *log)
+{
+    const struct leat_parts *parts = log->tail.parts;
+    for (uint32_t i = 0; parts->undecided > 0 && i < LEAT_SESSIONS_MAX; i++) {
+        if (log->tail.sessions->rows[i].session == 0 && parts->undecided_of[i] == 0)
+            return i + 1;
+    }
+    return leat_sessions_free(log->tail.sessions);
+}
+
 /* Never a silent new session for an old one, in which the append may be already: not for a later
  * sequence; and where this client's may have been closed since it began, not for an append that a
  * former node had, and not for a node that has not applied that close (it ends the closed session's
@@ -201,8 +212,7 @@ static enum append_verdict session_open(struct client_table *clients, struct nod
             log->admission.refused[log->admission.refused_next++ % NODE_REFUSED] = *client;
         return APPEND_REFUSED;
     }
-    struct leat_session_payload payload = {.client = *client,
-                                           .session = leat_sessions_free(log->tail.sessions)};
+    struct leat_session_payload payload = {.client = *client, .session = session_choose(log)};
     leat_lease_reset(&log->admission.leases, payload.session);
     *ret_error =
         log_append(log, LEAT_FRAME_SESSION_OPEN, payload.session, 0, &payload, sizeof(payload));
@@ -239,11 +249,14 @@ static int session_fence(struct node_log *log, const struct leat_uuid *client, u
                       sizeof(refused));
 }
 
-static int session_seal(struct node_log *log, const struct leat_uuid *client, uint32_t session,
+static int session_seal(struct client_table *clients, struct node_log *log,
+                        const struct leat_uuid *client, uint32_t session,
                         const struct node_append *append)
 {
     if (append->kind == LEAT_RING_CLOSE)
         return session_close(log, session);
+    if (append->kind == LEAT_RING_PART)
+        return txn_prepare(clients->txns, log, session, append);
     if (append->kind == LEAT_RING_FENCE)
         return session_fence(log, client, session, append);
     return log_append_client(log, session, append);
@@ -271,6 +284,8 @@ enum append_verdict session_append(struct client_table *clients, struct node_log
     case LEAT_SESSION_NEXT:
         if (full)
             return APPEND_WAIT;
+        if (log->parts.are_present && txn_delays(log, session, append))
+            return APPEND_DELAYED;
         break;
     case LEAT_SESSION_LAST:
     case LEAT_SESSION_OLDER:
@@ -281,7 +296,7 @@ enum append_verdict session_append(struct client_table *clients, struct node_log
         LEAT_ASSERT(!"the session was found or opened");
     }
     uint64_t wanted = log->durable_wanted;
-    int rc = session_seal(log, client, session, append);
+    int rc = session_seal(clients, log, client, session, append);
     if (append->level == LEAT_LEVEL_REPLICATED) {
         log->durable_wanted = wanted; /* nobody waits for the disk */
         log->env->memory_ns = log->env->now_ns;

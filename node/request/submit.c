@@ -12,6 +12,7 @@
 
 #define CLIENT_ANSWER_NS        400000u /* in which one that sleeps between its looks has looked */
 #define CLIENT_FORWARDS_MOST    50u /* a second without progress: its way may lose long datagrams */
+#define CLIENT_FORWARDS_DELAYED 16u /* the count stays here while the leader delays them */
 #define CLIENT_FORWARD_RETRY_NS 20000000u /* without progress */
 #define CLIENT_FORWARDS_EACH    32u       /* that come again each time */
 
@@ -29,6 +30,7 @@ struct node_append client_append(const struct node_client *client, const struct 
         .kind = (enum leat_ring_kind)slot->kind,
         .conditional = slot->conditional,
         .again = slot->again,
+        .keyed = slot->keyed,
         .writer_epoch = slot->writer_epoch,
         .condition = slot->condition,
         .payload = client_payload(client, slot),
@@ -127,8 +129,9 @@ static bool client_may_join(const struct node_log *log, const struct client_log 
                             const struct client_slot *slot, const struct node_append *first,
                             uint32_t before)
 {
-    if (slot->kind != first->kind || slot->conditional || slot->again || slot->ended ||
-        slot->sequence <= of_log->former_sequence || slot->payload_bytes > UINT16_MAX)
+    if (slot->kind != first->kind || slot->keyed != first->keyed || slot->conditional ||
+        slot->again || slot->ended || slot->sequence <= of_log->former_sequence ||
+        slot->payload_bytes > UINT16_MAX)
         return false;
     if (slot->kind == LEAT_RING_APPEND)
         return slot->writer_epoch >= log->tail.fence_epoch;
@@ -207,6 +210,8 @@ static uint32_t client_seal(struct client_table *clients, uint32_t owner, struct
         if (log_has_no_space(log))
             client_end_from(clients, client, log, number);
         return 0;
+    case APPEND_DELAYED:
+        return 0;
     case APPEND_GAP:
         clients_end_session(clients, owner, log, LEAT_ESESSION, row.last_sequence);
         return 0;
@@ -248,6 +253,13 @@ void clients_are_taken(struct client_table *clients, uint32_t owner, struct node
     if (taken > of_log->taken_sequence || taken >= of_log->sent_sequence)
         of_log->forwards = 0; /* nothing is wrong with the way */
     of_log->taken_sequence = taken;
+}
+
+void clients_are_delayed(struct client_table *clients, uint32_t owner, const struct node_log *log)
+{
+    struct client_log *of_log = &clients->all[owner].logs[log->index];
+    if (of_log->forwards > CLIENT_FORWARDS_DELAYED)
+        of_log->forwards = CLIENT_FORWARDS_DELAYED;
 }
 
 /* What the leader has is not sent again: it is asked how the oldest ended, and all of which it said
@@ -381,6 +393,18 @@ void clients_doubt(struct client_table *clients, struct node_log *log)
         for (uint64_t number = of_log->first; number != CLIENT_NO_SLOT;
              number = client_slot_at(client, number)->next_of_log)
             client_slot_at(client, number)->again = true;
+    }
+}
+
+void clients_resume(struct client_table *clients, struct node_log *log)
+{
+    for (uint32_t i = 0; i < clients->high; i++) {
+        struct node_client *client = &clients->all[i];
+        struct client_log *of_log = &client->logs[log->index];
+        if (!client->rings || !(client->busy[log->index / 64] & 1ull << log->index % 64))
+            continue;
+        of_log->spares = false;
+        client_begin_again(of_log, of_log->role_epoch);
     }
 }
 

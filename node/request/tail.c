@@ -41,6 +41,7 @@ static void tail_answered(struct request_table *requests, struct node_log *log, 
             continue;
         question->answered = true;
         question->target_pos = question->replicated ? commit_r : commit_d;
+        question->durable_pos = commit_d;
     }
 }
 
@@ -148,6 +149,14 @@ static void tail_finish(struct request_table *requests, struct node_tail_questio
     atomic_store_explicit(&command->done, true, memory_order_release);
 }
 
+/* TX9: an acknowledged transaction is prepared below commitD, and its records come later. */
+static bool tail_awaits_parts(const struct node_log *log, uint64_t durable_pos)
+{
+    const struct leat_parts *parts = log->committed.parts;
+    return log->applied.position < durable_pos ||
+           leat_parts_position(parts, parts->oldest_undecided) < durable_pos;
+}
+
 static void tail_step(struct request_table *requests, struct node_tail_question *question)
 {
     struct node_log *log = worker_log(requests->logs, question->log_id);
@@ -160,7 +169,8 @@ static void tail_step(struct request_table *requests, struct node_tail_question 
     }
     const struct leat_chain *reached = question->replicated ? &log->completed : &log->applied;
     if (question->answered) {
-        if (reached->position < question->target_pos) {
+        if (reached->position < question->target_pos ||
+            tail_awaits_parts(log, question->durable_pos)) {
             worker_wake(log); /* what is committed in memory is gone over for whoever asks */
             return;
         }

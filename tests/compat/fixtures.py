@@ -11,6 +11,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent), str(HERE.parent / "system")]
 from cluster import LEAT, PATIENCE, check  # noqa: E402
+from transactions import Client  # noqa: E402
 
 RELEASES = sorted(path.parent for path in HERE.glob("*/libleat.abi"))
 BOOT_ID = "00000000-0000-4000-8000-00000000b007"
@@ -47,6 +48,22 @@ def digest(rows):
     """Of records as `leat tail --json` prints them, with their positions and times."""
     fields = [[row[key] for key in ("offset", "position", "time_ns", "data")] for row in rows]
     return hashlib.sha256(json.dumps(fields).encode()).hexdigest()
+
+
+def restorable(node, log):
+    """What a restore keeps of a log."""
+    rows = read_log(node, log)
+    info = leat(node, "log", "info", log)[0]
+    kept = "segment", "largest_entry", "retention_bytes", "retention_ns", "allowed", "writer_epoch", "next_offset"
+    return {"count": len(rows), "digest": digest([{**row, "position": 0} for row in rows]),
+            **{key: info[key] for key in kept}}
+
+
+def messages(node, log):
+    """The time, value, key and header of each record."""
+    client, number = Client(node), leat(node, "log", "info", log)[0]["log"]
+    rows = [(row, client.call("describe", number, row["offset"])) for row in read_log(node, log)]
+    return [[row["time_ns"], row["data"], more.get("key"), more.get("header")] for row, more in rows]
 
 
 def set_boot_id(cluster, preload):

@@ -2,10 +2,12 @@
 """Data directories of each release open with every record, and go on from there."""
 import json
 import os
+import shutil
 import sys
 from functools import partial
 
-from fixtures import HERE, RELEASES, digest, leat, read_log, record, records, run, set_boot_id, unpack
+from fixtures import (HERE, RELEASES, digest, leat, messages, read_log, record, records, restorable, run, set_boot_id,
+                      unpack)
 import members
 from cluster import Node, check, run_tests
 
@@ -108,6 +110,56 @@ def format9_opens(cluster):
     members.conclude(cluster)
 
 
+def format10_opens(cluster):
+    """The undecided transaction commits. Log a reads its part from the segment before its newest BASE frame."""
+    manifest = json.loads((HERE / "format10/cluster.json").read_text(encoding="utf-8"))
+    cluster.uuid, cluster.nodes = manifest["cluster"], [Node(cluster, i) for i in (1, 2, 3)]
+    unpack(cluster, HERE / "format10/cluster.tar.xz", arenas=False)
+    done = run("verify", "--digest", *(node.data for node in cluster.nodes))
+    check(done.returncode == 0, f"verify: {done.stdout} {done.stderr}")
+    for node in cluster.nodes:
+        cluster.write_config(node)
+        node.start()
+    first = cluster.nodes[0]
+    members.healthy(first)
+    fillers = ["." * manifest["filler_bytes"] + "\n"] * manifest["fillers"]
+    for log, expected in ("a", ["first", *fillers, "held"]), ("b", ["first", "held"]):
+        check([row["data"] for row in read_log(first, log)] == expected, f"log {log} has other records")
+    rest = leat(first, "tail", "--topic", "orders", "--consumer", "billing")
+    check([(row["key"], row["data"], len(row["headers"])) for row in rest] == [("ann", "two\n", 1)], f"{rest}")
+
+
+def backup1_restores(cluster):
+    dest = os.path.join(cluster.dir, "backup")
+    shutil.unpack_archive(HERE / "backup1" / "backup.tar.xz", dest)
+    logs = json.loads((HERE / "backup1" / "logs.json").read_text(encoding="utf-8"))
+    done = run("backup", "--verify", dest)
+    check(done.returncode == 0, f"verify: {done.stdout} {done.stderr}")
+    node = cluster.start()
+    restored = {row["name"] for row in leat(node, "restore", dest)[0]["logs"]}
+    check(restored == set(logs) - {"deleted"}, f"{restored}")
+    leat(node, "restore", dest, "--log", "deleted")
+    for log, expected in logs.items():
+        found = restorable(node, log)
+        check(found == expected, f"log {log}: {found}")
+
+
+def backup2_restores(cluster):
+    dest = os.path.join(cluster.dir, "backup")
+    shutil.unpack_archive(HERE / "backup2" / "backup.tar.xz", dest)
+    recorded = json.loads((HERE / "backup2" / "logs.json").read_text(encoding="utf-8"))
+    done = run("backup", "--verify", dest)
+    check(done.returncode == 0, f"verify: {done.stdout} {done.stderr}")
+    node = cluster.start()
+    until = leat(node, "restore", dest, "--until", recorded["until"])[0]
+    ends = {row["name"]: row["next_offset"] for row in until["logs"]}
+    check(ends == recorded["ends"], f"--until between the two parts of a transaction: {ends}")
+    leat(node, "restore", dest)
+    for log, expected in recorded["logs"].items():
+        found = messages(node, log)
+        check(found == expected, f"log {log}: {found}")
+
+
 def case(release, name, arenas, title):
     manifest = json.loads((release / f"{name}.json").read_text(encoding="utf-8"))
     test = partial(opens, release / f"{name}.tar.xz", manifest, arenas)
@@ -119,4 +171,7 @@ sys.exit(run_tests([case(release, *how) for release in RELEASES for how in (
     ("killed", True, "killed, with its arenas"))] + [
     *((f"{release.name} replaces a node", partial(replaces_a_node, release), members.settings())
       for release in RELEASES),
-    ("storage format 9 opens", format9_opens, members.settings(0, racks="abccc"))]))
+    ("backup format 1 restores", backup1_restores, members.settings(1)),
+    ("backup format 2 restores", backup2_restores, members.settings(1)),
+    ("storage format 9 opens", format9_opens, members.settings(0, racks="abccc")),
+    ("storage format 10 opens", format10_opens, members.settings(0))]))

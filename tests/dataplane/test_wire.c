@@ -194,11 +194,18 @@ static void make_report_of_half_a_replica(struct datagram *datagram)
           sizeof(struct leat_wire_replica) / 2);
 }
 
+static void make_note(struct datagram *datagram)
+{
+    begin(datagram, LEAT_WIRE_NOTE, sizeof(struct leat_wire_note), 0);
+    *(struct leat_wire_note *)body_of(datagram) =
+        (struct leat_wire_note){.kind = LEAT_NOTE_VOTES, .count = 2, .to = 1};
+}
+
 static void (*const makers[])(struct datagram *) = {
-    make_append,     make_reply,     make_hello,       make_heartbeat,
-    make_forward,    make_forwarded, make_admin,       make_tail,
-    make_tail_reply, make_repair,    make_repair_data, make_administered,
-    make_operate,    make_operated,  make_probe,       make_report,
+    make_append,      make_reply,        make_hello,   make_heartbeat,  make_forward,
+    make_forwarded,   make_admin,        make_tail,    make_tail_reply, make_repair,
+    make_repair_data, make_administered, make_operate, make_operated,   make_probe,
+    make_report,      make_note,
 };
 #define MAKERS (sizeof(makers) / sizeof(makers[0]))
 
@@ -434,6 +441,11 @@ static void each_body_field_is_checked(void **state)
     struct datagram datagram;
 #define BODY(maker, type, change)                                                                  \
     REFUSED(maker, struct type *body = body_of(&datagram); change, BODY)
+    BODY(make_note, leat_wire_note, body->kind = LEAT_NOTE_RESUME + 1);
+    BODY(make_note, leat_wire_note, body->from = 2);
+    BODY(make_note, leat_wire_note, body->to = 2);
+    BODY(make_note, leat_wire_note, body->count = LEAT_TXN_LOGS_MAX + 1);
+    BODY(make_note, leat_wire_note, body->flags = 8);
     BODY(make_append, leat_message, body->kind = 0);
     BODY(make_append, leat_message, body->kind = LEAT_MESSAGE_KIND_LAST + 1);
     BODY(make_append, leat_message, body->run_count = 1);

@@ -104,6 +104,15 @@ def upgrade(books, hosts, packages):
     check(changed == 0, f"a second upgrade changes nothing: {out}")
 
 
+def add(books, new):
+    books.list(new, 5, leat_joins=True)
+    books.play("add.yml")
+    nodes = json.loads(new.shell("leat node ls --json").stdout)["nodes"]
+    check([(node["id"], node["state"]) for node in nodes] == [(i, "active") for i in (1, 2, 4, 5)], f"{nodes}")
+    out, changed = books.play("add.yml")
+    check(changed == 0, f"a second run changes nothing: {out}")
+
+
 def purge(host):
     host.shell("apt-get purge -y leat-server leat-tools libleat0")
     host.shell("! test -e /usr/bin/leatd && ! systemctl is-active leat")
@@ -116,13 +125,17 @@ def deploy(cluster):
     dist = os.environ.get("LEAT_TEST_PACKAGES", os.path.join(cluster.dir, "dist"))
     image = os.environ.get("LEAT_TEST_IMAGE", os.path.join(cluster.dir, "image"))
     if not os.path.exists(dist):
+        older = os.path.join(dist, "leat-server_0.0.1_amd64.deb")
+        os.mkdir(dist)
+        run("touch", older)
         run(os.path.join(SOURCE, "tools", "package.sh"), "--out", dist)
+        check(not os.path.exists(older), "package.sh left an older version")
     packages = [glob.glob(f"{dist}/{name}_*.deb")[0] for name in ("leat-server", "leat-tools", "libleat0")]
     if not os.path.exists(image):
         make_image(image, packages)
     next_version(packages, os.path.join(cluster.dir, "next"))
     with Rack(cluster.dir, image) as rack:
-        one, two, three, four = hosts = [Host(rack, f"db{i}") for i in range(1, 5)]
+        one, two, three, four, five = hosts = [Host(rack, f"db{i}") for i in range(1, 6)]
         for host in hosts:
             host.cluster = cluster
             host.await_boot()
@@ -132,13 +145,14 @@ def deploy(cluster):
         replace(books, three, four)
         load.advances()
         upgrade(books, [one, two, four], os.path.join(cluster.dir, "next"))
+        add(books, five)
         load.stop()
         for host in one, two, four:
             audit(host, 2)
         purge(four)
 
 
-TESTS = [("the playbooks install, form, replace and upgrade under load", deploy, {"count": 1})]
+TESTS = [("the playbooks install, form, replace, upgrade and add under load", deploy, {"count": 1})]
 
 if __name__ == "__main__":
     sys.exit(run_tests(TESTS))

@@ -18,3 +18,13 @@ test('explorer-membership', membership_explorer, args: ['--selftest'], protocol:
   suite: ['unsanitized'])
 test('explorer-membership-deep', membership_explorer, args: ['--selftest-deep'], protocol: 'tap',
   timeout: 300, priority: 7, suite: ['unsanitized', 'slow'])
+
+transactions_explorer = executable('leat-transactions',
+  'transactions/apply.c', 'transactions/enabled.c', 'transactions/invariants.c', 'transactions/main.c',
+  'transactions/options.c', 'transactions/search.c', 'transactions/selftest.c', 'store.c',
+  override_options: ['optimization=3'])
+
+test('explorer-transactions', transactions_explorer, args: ['--selftest'], protocol: 'tap', timeout: 120,
+  suite: ['unsanitized'])
+test('explorer-transactions-deep', transactions_explorer, args: ['--selftest-deep'], protocol: 'tap',
+  timeout: 300, priority: 7, suite: ['unsanitized', 'slow'])

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The storage of a breadth-first search, for both models. Visited states are remembered by a 64-bit
+ * The storage of a breadth-first search, for all models. Visited states are remembered by a 64-bit
  * hash only, so two different states could be taken for one: with n states the chance is about
  * n * n / 2^65, which is one in 370,000 for ten million. Each remembered state keeps its parent and
  * event for the schedule.

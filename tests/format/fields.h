@@ -101,6 +101,8 @@ static const struct field leat_base_head_fields[] = {
       "of the newest SESSION_CLOSE that is not listed; 0: all are"),
     F(leat_base_head, feature_level, "version 5 of log 0; else zero"),
     F(leat_base_head, last_node_id, "likewise: the highest node id that was ever given"),
+    F(leat_base_head, part_count, "version 6: rows of transactions; else zero"),
+    F(leat_base_head, bar_count, "likewise: bars"),
     F(leat_base_head, reserved, "zero"),
 };
 

@@ -40,6 +40,7 @@ struct table {
 
 #include "fields.h"
 #include "fields_membership.h"
+#include "fields_txn.h"
 #include "numbers.h"
 
 static const struct table tables[] = {
@@ -102,6 +103,15 @@ static const struct table tables[] = {
     TABLE(leat_wire_operated),
     TABLE(leat_wire_probe),
     TABLE(leat_wire_report),
+    TABLE(leat_txn_name),
+    TABLE(leat_part_head),
+    TABLE(leat_participant),
+    TABLE(leat_part_item),
+    TABLE(leat_decide_payload),
+    TABLE(leat_base_txn),
+    TABLE(leat_part_bar),
+    TABLE(leat_part_row),
+    TABLE(leat_wire_note),
     TABLE(leat_wire_replica),
 };
 #define TABLE_COUNT (sizeof(tables) / sizeof(tables[0]))

@@ -23,7 +23,15 @@
     N(LEAT_FRAME_FLAG_CONTINUES)                                                                   \
     N(LEAT_FRAME_FLAG_CONDITIONAL)                                                                 \
     N(LEAT_FRAME_FLAG_TRANSACTION)                                                                 \
-    N(LEAT_FRAME_FLAG_ENCRYPTED)
+    N(LEAT_FRAME_FLAG_ENCRYPTED) N(LEAT_FRAME_FLAG_KEYED)
+#define PART_FLAGS(N) N(LEAT_PART_LOCKS) N(LEAT_PART_COMMITTED)
+#define VERDICTS(N)                                                                                \
+    N(LEAT_VERDICT_COMMIT)                                                                         \
+    N(LEAT_VERDICT_ABORT) N(LEAT_VERDICT_FORGET) N(LEAT_VERDICT_BAR) N(LEAT_VERDICT_CLOSE)
+#define NOTE_KINDS(N)                                                                              \
+    N(LEAT_NOTE_VOTES)                                                                             \
+    N(LEAT_NOTE_ABSENT) N(LEAT_NOTE_CLOSE) N(LEAT_NOTE_DRAINED) N(LEAT_NOTE_RESUME)
+#define NOTE_FLAGS(N) N(LEAT_NOTE_ABORTED) N(LEAT_NOTE_ASKS) N(LEAT_NOTE_INSISTS)
 #define BASE_FLAGS(N) N(LEAT_BASE_ACCEPTS_REPLICATED)
 #define CATALOGUE_OPERATIONS(N)                                                                    \
     N(LEAT_CATALOGUE_CREATE)                                                                       \
@@ -68,8 +76,9 @@
     N(LEAT_RING_APPEND)                                                                            \
     N(LEAT_RING_SKIP)                                                                              \
     N(LEAT_RING_BATCH)                                                                             \
-    N(LEAT_RING_FENCE) N(LEAT_RING_CLOSE) N(LEAT_RING_ORIGIN) N(LEAT_RING_RESTORED)
-#define RING_FLAGS(N) N(LEAT_RING_FLAG_CONDITION) N(LEAT_RING_FLAG_AGAIN)
+    N(LEAT_RING_FENCE)                                                                             \
+    N(LEAT_RING_CLOSE) N(LEAT_RING_ORIGIN) N(LEAT_RING_RESTORED) N(LEAT_RING_PART)
+#define RING_FLAGS(N) N(LEAT_RING_FLAG_CONDITION) N(LEAT_RING_FLAG_AGAIN) N(LEAT_RING_FLAG_KEYED)
 #define ARENA_FLAGS(N)                                                                             \
     N(LEAT_ARENA_ACCEPTS_REPLICATED)                                                               \
     N(LEAT_ARENA_DELETED) N(LEAT_ARENA_DIVERGED) N(LEAT_ARENA_RESTORED) N(LEAT_ARENA_COPYING)
@@ -105,7 +114,7 @@
     N(LEAT_WIRE_OPERATE)                                                                           \
     N(LEAT_WIRE_OPERATED)                                                                          \
     N(LEAT_WIRE_PROBE)                                                                             \
-    N(LEAT_WIRE_REPORT)
+    N(LEAT_WIRE_REPORT) N(LEAT_WIRE_NOTE)
 #define REPLICA_FLAGS(N) N(LEAT_REPLICA_DAMAGED) N(LEAT_REPLICA_PROGRESS)
 #define FORWARD_FLAGS(N)                                                                           \
     N(LEAT_FORWARD_OLDEST)                                                                         \
@@ -114,7 +123,8 @@
     N(LEAT_FORWARD_FENCE)                                                                          \
     N(LEAT_FORWARD_CONDITION)                                                                      \
     N(LEAT_FORWARD_AGAIN)                                                                          \
-    N(LEAT_FORWARD_CLOSE) N(LEAT_FORWARD_ORIGIN) N(LEAT_FORWARD_RESTORED)
+    N(LEAT_FORWARD_CLOSE)                                                                          \
+    N(LEAT_FORWARD_ORIGIN) N(LEAT_FORWARD_RESTORED) N(LEAT_FORWARD_PART) N(LEAT_FORWARD_KEYED)
 #define MESSAGE_KINDS(N)                                                                           \
     N(LEAT_MESSAGE_VOTE_REQUEST)                                                                   \
     N(LEAT_MESSAGE_VOTE_REPLY)                                                                     \
@@ -137,6 +147,8 @@
 #define ENUMS(LISTED)                                                                              \
     LISTED(leat_frame_type, 0, "LEAT_FRAME_", FRAME_TYPES, )                                       \
     LISTED(leat_frame_flag, 16, "LEAT_FRAME_FLAG_", FRAME_FLAGS, case LEAT_FRAME_FLAGS_BUILT:)     \
+    LISTED(leat_part_flag, 0, "LEAT_PART_", PART_FLAGS, )                                          \
+    LISTED(leat_verdict, 0, "LEAT_VERDICT_", VERDICTS, )                                           \
     LISTED(leat_base_flag, 0, "LEAT_BASE_", BASE_FLAGS, )                                          \
     LISTED(leat_catalogue_operation, 0, "LEAT_CATALOGUE_", CATALOGUE_OPERATIONS, )                 \
     LISTED(leat_log_config_flag, 0, "LEAT_CONFIG_", CONFIG_FLAGS, )                                \
@@ -155,6 +167,8 @@
     LISTED(leat_wire_kind, 0, "LEAT_WIRE_", WIRE_KINDS, )                                          \
     LISTED(leat_wire_replica_flag, 0, "LEAT_REPLICA_", REPLICA_FLAGS, )                            \
     LISTED(leat_wire_forward_flag, 0, "LEAT_FORWARD_", FORWARD_FLAGS, )                            \
+    LISTED(leat_wire_note_kind, 0, "LEAT_NOTE_", NOTE_KINDS, )                                     \
+    LISTED(leat_wire_note_flag, 0, "LEAT_NOTE_", NOTE_FLAGS, )                                     \
     LISTED(leat_message_kind, 0, "LEAT_MESSAGE_", MESSAGE_KINDS, )                                 \
     LISTED(leat_message_flag, 0, "LEAT_MESSAGE_", MESSAGE_FLAGS, )
 
@@ -168,6 +182,7 @@
     M("segment index", LEAT_INDEX_MAGIC, LEAT_INDEX_VERSION)                                       \
     M("base frame", 0, LEAT_BASE_VERSION)                                                          \
     M("base frame with a configuration", 0, LEAT_BASE_VERSION_MEMBERSHIP)                          \
+    M("base frame with transactions", 0, LEAT_BASE_VERSION_PARTS)                                  \
     M("arena", LEAT_ARENA_MAGIC, LEAT_ARENA_VERSION)                                               \
     M("trace", LEAT_TRACE_MAGIC, LEAT_TRACE_VERSION)                                               \
     M("control socket and rings", LEAT_CONTROL_MAGIC, LEAT_CONTROL_VERSION)                        \

@@ -6,6 +6,7 @@
 #include "base/base_frame.h"
 #include "fuzz.h"
 #include "placement.h"
+#include "replication/parts.h"
 #include "replication/sessions.h"
 
 static void base_sessions(const struct leat_base *base)
@@ -26,6 +27,17 @@ static void base_sessions(const struct leat_base *base)
         LEAT_ASSERT(row && memcmp(&row->client, &rows[i].client, sizeof(row->client)) == 0);
     }
     leat_sessions_free(&sessions);
+}
+
+static void base_parts(const struct leat_base *base)
+{
+    static struct leat_parts parts;
+    static uint64_t stored[LEAT_BASE_PAYLOAD_BYTES_MAX / sizeof(uint64_t)];
+    leat_parts_load(&parts, base);
+    leat_parts_store(&parts, stored);
+    LEAT_ASSERT(parts.count == base->head->part_count && parts.bar_count == base->head->bar_count);
+    LEAT_ASSERT(memcmp((const struct leat_base_txn *)stored + 1, base->bars,
+                       leat_base_txn_bytes(base->head) - sizeof(*base->txn)) == 0);
 }
 
 static void base_catalogue(const struct leat_base *base)
@@ -61,6 +73,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *input_bytes, size_t input_length)
         fuzz_touch(base.members, head->member_count * sizeof(*base.members));
         LEAT_ASSERT(!base.config || leat_log_config_is_sane(base.config));
         base_sessions(&base);
+        if (base.txn)
+            base_parts(&base);
         if (head->catalogue_count > 0)
             base_catalogue(&base);
     }

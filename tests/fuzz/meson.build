@@ -16,6 +16,7 @@ fuzz_targets = {
   'ethernet': {'deps': dataplane_pure_dep, 'includes': include_directories('../../dataplane')},
   'frames': {'deps': base_dep},
   'base': {'sources': fuzz_placement, 'deps': [base_dep, replication_dep], 'includes': fuzz_node_private},
+  'part': {'deps': [base_dep, replication_dep]},
   'placement': {'sources': fuzz_placement, 'deps': base_dep, 'includes': fuzz_node_private},
   'config': {'deps': node_front_dep},
   'catalogue': {'sources': files('../../node/catalogue/catalogue.c'), 'deps': base_dep,
@@ -61,7 +62,8 @@ foreach name, target : fuzz_targets
 endforeach
 
 # Makes the seeds of the corpora: fuzz_seeds tests/fuzz/corpus docs/leat.example.yaml
-fuzz_seeds = executable('fuzz_seeds', 'seeds.c', 'seeds_disk.c', 'seeds_membership.c', fuzz_recovery['sources'],
+fuzz_seeds = executable('fuzz_seeds', 'seeds.c', 'seeds_disk.c', 'seeds_membership.c', 'seeds_txn.c',
+  fuzz_recovery['sources'],
   dependencies: [fuzz_recovery['deps'], dataplane_pure_dep],
   include_directories: [fuzz_recovery['includes'], include_directories('../../dataplane')],
   c_args: fuzz_recovery['args'])

@@ -219,6 +219,9 @@ static void put_kind(unsigned kind)
     case LEAT_WIRE_REPORT:
         PUT(leat_wire_report, &replica, sizeof(replica), .to_incarnation = 1);
         break;
+    case LEAT_WIRE_NOTE:
+        PUT(leat_wire_note, NULL, 0, .to_log = 1, .kind = LEAT_NOTE_VOTES, .count = 2, .to = 1);
+        break;
     }
 #undef PUT
 }
@@ -525,5 +528,6 @@ int main(int argc, char **argv)
     seeds_votes();
     seeds_recovery();
     seeds_membership();
+    seeds_txn();
     return 0;
 }

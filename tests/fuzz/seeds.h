@@ -33,6 +33,8 @@ void seeds_journal(void);
 void seeds_votes(void);
 void seeds_recovery(void);
 void seeds_membership(void);
+/* seeds_txn.c */
+void seeds_txn(void);
 
 /* Append a CONFIG and a CLUSTER frame, and version 5 of log 0's genesis payload. */
 void seed_membership_frames(void);

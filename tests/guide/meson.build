@@ -6,3 +6,6 @@ test('guide', python, args: files('test_guide.py'),
 test('runbooks', python, args: [files('test_guide.py'), 'operations'], depends: [leatd, leat],
   env: environment({'LEAT_SOURCE': meson.project_source_root(), 'LEAT_BUILD': meson.project_build_root()}),
   protocol: 'tap', timeout: 300, is_parallel: false, suite: ['system', 'unsanitized', 'slow'])
+test('topics page', python, args: [files('test_guide.py'), 'topics'], depends: [leatd, leat],
+  env: environment({'LEAT_SOURCE': meson.project_source_root(), 'LEAT_BUILD': meson.project_build_root()}),
+  protocol: 'tap', timeout: 120, is_parallel: false, suite: ['system', 'unsanitized', 'slow'])

@@ -7,7 +7,7 @@ build: nothing else tells the shell where leat, leatd and libleat are. The ```te
 behind one is what it prints: `...` stands for anything, on a line or, alone, for lines. Also: nothing is left in
 /dev/shm; every key of the configuration is explained in the example and in the man page.
 
-With the argument `operations`, runs the runbooks of docs/operations.md in the same way instead."""
+With an argument such as `operations`, runs that page of docs/ in the same way instead."""
 import os
 import re
 import select
@@ -194,7 +194,7 @@ def explained_drops():
 def steps_of(name):
     with open(os.path.join(SOURCE, name), encoding="utf-8") as text:
         found = steps(text.read())
-    if name == "docs/operations.md":  # it assumes an installed leat
+    if name in ("docs/operations.md", "docs/topics.md"):  # they assume an installed leat
         return [[0, "sh source", 'export PATH="$PWD/build/tools:$PATH"\n', None], *found]
     return found if name != "README.md" else [step for step in found if step[1] in ("c", "sh", "sh source")]
 
@@ -227,7 +227,7 @@ def main():
     if os.path.exists("/run/leat/leat.sock"):  # README's commands would append to that node
         print("1..0 # SKIP a node is installed at /run/leat/leat.sock")
         return 77
-    names = ("docs/operations.md",) if sys.argv[1:] == ["operations"] else ("docs/guide.md", "README.md")
+    names = [f"docs/{name}.md" for name in sys.argv[1:]] or ["docs/guide.md", "README.md"]
     documents = {name: steps_of(name) for name in names}
     runs = sum(step[1] != "c frame" for found in documents.values() for step in found)
     print(f"1..{runs + len(documents) + 2}", flush=True)

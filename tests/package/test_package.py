@@ -12,6 +12,7 @@ import subprocess
 import sys
 import tempfile
 
+HEADERS = "leat.h", "error.h", "txn.h", "topic.h"
 LIBDIR = "lib"  # of the build, as it was configured
 SOURCE, BUILD = os.environ["LEAT_SOURCE"], os.environ["LEAT_BUILD"]
 sys.path.insert(0, os.path.join(SOURCE, "tests"))
@@ -29,7 +30,7 @@ def run(*arguments, **options):
 def declared():
     """The functions of include/leat: LEAT_API ones, and those marked by hand."""
     names = set()
-    for header in ("leat.h", "error.h"):
+    for header in HEADERS:
         with open(os.path.join(SOURCE, "include", "leat", header), encoding="utf-8") as text:
             code = re.sub(r"/\*.*?\*/", "", text.read(), flags=re.S)
         code = re.sub(r"^#define.*$", "", code, flags=re.M)
@@ -81,7 +82,7 @@ def compile_example(prefix, name, compiler, *flags, static=False):
 
 
 def headers_alone(prefix):
-    for header in ("leat.h", "error.h"):
+    for header in HEADERS:
         for compiler in (["cc", "-std=c11", "-xc"], ["c++", "-std=c++11", "-xc++"]):
             run(*compiler, "-Wall", "-Wextra", "-pedantic", "-Werror", "-fsyntax-only", "-include", f"leat/{header}",
                 "-I", os.path.join(prefix, "include"), os.devnull)
@@ -110,7 +111,8 @@ def installed(prefix):
     for name in ("bin/leat", "bin/leatd", "include/leat/leat.h", f"{LIBDIR}/libleat.a",
                  "share/bash-completion/completions/leat", "share/man/man1/leat.1", "share/man/man8/leatd.8",
                  "share/man/man5/leat.yaml.5", "share/man/man3/libleat.3", "share/doc/leat/leat.example.yaml",
-                 "share/man/man1/leat-cluster.1", "share/doc/leat/examples/hello.c"):
+                 "share/man/man1/leat-cluster.1", "share/doc/leat/examples/hello.c", "share/doc/leat/examples/bank.c",
+                 "share/doc/leat/examples/exactly_once.c", "share/doc/leat/topics.md"):
         check(os.path.exists(os.path.join(prefix, name)), f"{name} is not installed")
     check(run("pkg-config", "--modversion", "leat", env=environment(prefix)).strip(), "no version")
 
@@ -148,8 +150,10 @@ def default_build(prefix):
 
 
 def prototypes():
-    with open(os.path.join(SOURCE, "include", "leat", "leat.h"), encoding="utf-8") as text:
-        code = re.sub(r"/\*.*?\*/", "", text.read(), flags=re.S)
+    code = ""
+    for header in HEADERS:
+        with open(os.path.join(SOURCE, "include", "leat", header), encoding="utf-8") as text:
+            code += re.sub(r"/\*.*?\*/", "", text.read(), flags=re.S)
     return {re.search(r"(leat_\w+)\(", found).group(1): " ".join(found.split())
             for found in re.findall(r"^LEAT_API\s+([^;]*;)", code, flags=re.M)}
 

@@ -25,7 +25,7 @@ test('replication_sessions',
   executable('test_sessions', 'test_sessions.c', dependencies: [replication_dep, cmocka_dep]),
   protocol: 'tap', env: sessions_env, timeout: 60, suite: 'replication')
 
-foreach name : ['cluster_clock', 'leases']
+foreach name : ['cluster_clock', 'leases', 'parts']
   test('replication_' + name,
     executable('test_' + name, 'test_' + name + '.c', dependencies: [replication_dep, cmocka_dep]),
     protocol: 'tap', env: sessions_env, timeout: 60, suite: 'replication')

@@ -6,6 +6,7 @@
 #include "cluster.h"
 #include "draw.h"
 #include "sleep.h"
+#include "transact.h"
 
 uint64_t answers_close_ns;
 
@@ -62,11 +63,13 @@ void answers_take(struct sim_client *self, const struct leat_result *result)
     enum leat_end end = leat_outcome(result->error);
     if (self->dishonest)
         return;
-    if (self->closes)
-        close_look(self, result);
     if (result->error == LEAT_ESESSIONS)
         self->rests_until_ns =
             world.now_ns + world_log_uniform(STREAM_CLIENTS, 5 * SIM_MS, 500 * SIM_MS);
+    if (check_txn_result(result))
+        return;
+    if (self->closes)
+        close_look(self, result);
     if (end == LEAT_END_OK) {
         ledger_acked(result->user, result->ack == LEAT_ACK_DURABLE, result->position,
                      result->offset);

@@ -10,6 +10,7 @@
 #include "loss.h"
 #include "map.h"
 #include "restore.h"
+#include "transact.h"
 
 struct replica check_replicas[SIM_HOSTS_MAX][LEDGER_LOGS_MAX];
 struct truth check_truths[LEDGER_LOGS_MAX];
@@ -69,6 +70,7 @@ static void truth_advance(unsigned node, struct truth *truth, const struct node_
             check_trimmed(log->id, ((const struct leat_trim_payload *)(frame + 1))->trim_pos);
         if (leat_frame_type(frame) == LEAT_FRAME_BASE)
             check_base_time(log->id, begin, frame->time_ns);
+        check_txn_frame(log->id, begin, frame);
         restore_commit(log->id, &truth->end, frame);
         check_base(node, log->id, begin, frame);
         configs_commit(node, log, begin, frame);

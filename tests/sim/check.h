@@ -36,6 +36,12 @@
     X(origins)                                                                                     \
     X(conditions_met)                                                                              \
     X(fenced)                                                                                      \
+    X(txn_published)                                                                               \
+    X(txn_aborted)                                                                                 \
+    X(txn_barred)                                                                                  \
+    X(txn_conflicts)                                                                               \
+    X(txn_serialized)                                                                              \
+    X(txn_reads)                                                                                   \
     X(joint)                                                                                       \
     X(moves)                                                                                       \
     X(moves_redirected)                                                                            \

@@ -9,12 +9,27 @@
 
 static struct prefix {
     struct leat_sessions sessions; /* never loaded, so all of it was seen */
+    struct leat_parts parts;       /* likewise */
     uint64_t trim_pos, fence_epoch;
 } prefixes[LEDGER_LOGS_MAX];
 
 void check_base_begin(void)
 {
-    memset(prefixes, 0, sizeof(prefixes));
+    for (unsigned i = 0; i < LEDGER_LOGS_MAX; i++) { /* an unused table of parts stays untouched */
+        leat_sessions_init(&prefixes[i].sessions);
+        leat_parts_load(&prefixes[i].parts, &(struct leat_base){0});
+        prefixes[i].trim_pos = prefixes[i].fence_epoch = 0;
+    }
+}
+
+static bool base_parts_are_of(const struct leat_base *base, const struct leat_parts *parts)
+{
+    static uint64_t stored[LEAT_BASE_PAYLOAD_BYTES_MAX / sizeof(uint64_t)];
+    if (!base->txn)
+        return leat_parts_are_empty(parts);
+    leat_parts_store(parts, stored);
+    return base->head->part_count == parts->count && base->head->bar_count == parts->bar_count &&
+           memcmp(base->txn, stored, leat_base_txn_bytes(base->head)) == 0;
 }
 
 static bool base_is_of(const struct leat_base *base, const struct prefix *prefix)
@@ -24,7 +39,8 @@ static bool base_is_of(const struct leat_base *base, const struct prefix *prefix
     const struct leat_base_head *head = base->head;
     leat_sessions_list(&prefix->sessions, rows);
     leat_sessions_list_closed(&prefix->sessions, closed);
-    return head->trim_pos == prefix->trim_pos && head->fence_epoch == prefix->fence_epoch &&
+    return base_parts_are_of(base, &prefix->parts) && head->trim_pos == prefix->trim_pos &&
+           head->fence_epoch == prefix->fence_epoch &&
            head->closed_unknown_pos == prefix->sessions.closed_unknown_pos &&
            head->session_count == prefix->sessions.count &&
            head->closed_count == leat_sessions_closed_known(&prefix->sessions) &&
@@ -43,6 +59,9 @@ void check_base(unsigned node, uint32_t log, uint64_t position, const struct lea
         prefix->fence_epoch = ((const struct leat_fence_payload *)payload)->epoch;
     if (leat_sessions_apply(&prefix->sessions, position, frame, payload) != LEAT_OK)
         world_fail("T2", "node %u committed at %lu of log %u what does not fit the sessions",
+                   node + 1, (unsigned long)position, log);
+    if (leat_parts_apply(&prefix->parts, position, frame, payload) != LEAT_OK)
+        world_fail("T2", "node %u committed at %lu of log %u what does not fit the transactions",
                    node + 1, (unsigned long)position, log);
     struct leat_base base;
     if (type == LEAT_FRAME_BASE &&

@@ -15,8 +15,9 @@
 #include "leat/leat.h"
 #include "reader.h"
 #include "restore.h"
+#include "transact.h"
 
-#define CLIENTS_MAX     8u
+#define CLIENTS_MAX     9u /* the last is for the dishonest client */
 #define RESULTS_MAX     64u
 #define PAYLOAD_MAX     (64u << 10)
 #define BATCH_MAX       8u
@@ -183,6 +184,18 @@ static void wish_restore(struct sim_client *self, struct wish *wish, unsigned co
                       world_draw(STREAM_CLIENTS, leat_in_flight(self->client) + 1);
 }
 
+static bool actor_transact(struct sim_client *self)
+{
+    unsigned records = txn_start(self->client, actor_identity(self), 0);
+    for (uint32_t log = 1; log <= draw.logs && records > 0; log++) {
+        const struct client_log *used = client_log_find(self->client, log);
+        if (used && used->next_sequence == 2)
+            self->began_pos[log] = 0; /* it may have been a part that opened the session */
+    }
+    self->left -= self->left < records ? self->left : records;
+    return records > 0;
+}
+
 /* False: not now. */
 static bool actor_append(struct sim_client *self)
 {
@@ -192,6 +205,8 @@ static bool actor_append(struct sim_client *self)
         draw.payload_bytes < draw.entry_kib << 10 ? draw.payload_bytes : draw.entry_kib << 10;
     uint64_t sequence, number;
     struct wish wish;
+    if (txn_is_drawn() && actor_transact(self))
+        return true;
     wish_draw(&wish);
     if (world_chance(STREAM_CLIENTS, draw.batch_ppm))
         count = (unsigned)world_between(STREAM_CLIENTS, 2, BATCH_MAX);

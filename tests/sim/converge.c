@@ -28,6 +28,7 @@ void check_log_reached(const struct node_log *log)
     reached.naks += core->naks;
     reached.rollbacks += counters->rollbacks;
     reached.catchup_reads += counters->catchup_reads;
+    reached.txn_reads += counters->part_reads;
     reached.forwards_in += counters->forwards_in;
     reached.damages += counters->damages;
     reached.repairs += counters->repairs;

@@ -6,6 +6,7 @@
 #include "client_private.h"
 #include "cluster.h"
 #include "draw.h"
+#include "transact.h"
 
 /* One, or a batch of up to four. */
 static int dishonest_start(struct sim_client *self)
@@ -15,6 +16,8 @@ static int dishonest_start(struct sim_client *self)
              log = 1 + (uint32_t)world_draw(STREAM_CLIENTS, draw.logs);
     uint64_t more = world_draw(STREAM_CLIENTS, 8);
     memset(payload, 0xee, bytes);
+    if (txn_is_drawn())
+        return txn_start_unknown(self->client);
     if (more == 0 || more > 4)
         return leat_append_start(self->client, log, payload, bytes, LEAT_ACK_DURABLE, SIM_S, 0,
                                  NULL);

@@ -296,6 +296,18 @@ static void draw_reshaping(bool always)
         draw.nodes = 1;
 }
 
+/* Transactions need the node table, so they come with a change of membership. */
+static void draw_transactions(bool always)
+{
+    draw.txn_condition_ppm =
+        world_draw(STREAM_TXN, 2) ? world_log_uniform(STREAM_TXN, 20000, 1000000) : 0;
+    if (!always && (!draw_reshapes() || scene_is_strict() || world_draw(STREAM_TXN, 2)))
+        return;
+    draw.txn_ppm = world_log_uniform(STREAM_TXN, 50000, 1000000);
+    if (draw.logs < 2)
+        draw.logs = 2;
+}
+
 /* A node that joins later has no marks by which to tell an old copy of a disk (ADR 0080). */
 static void draw_reconcile(void)
 {
@@ -322,6 +334,7 @@ void draw_make(const struct sim_overrides *overrides)
     draw_membership();
     draw_scene(overrides);
     draw_reshaping(overrides && profile_reshapes(overrides->profile));
+    draw_transactions(overrides && profile_transacts(overrides->profile));
     draw_depth();
     draw_beside();
     if (LEAT_SESSIONS_MAX < SESSIONS_MANY && draw.session_s > 3) /* the dead make room in time */

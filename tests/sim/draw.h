@@ -91,6 +91,8 @@
     X(batch_ppm, "appends that are a batch of 2 to 8 records")                                     \
     X(condition_ppm, "appends under a condition")                                                  \
     X(restore_ppm, "single appends that restore a record; even logs then get an origin")           \
+    X(txn_ppm, "appends that are a transaction over up to four logs")                              \
+    X(txn_condition_ppm, "transactions with conditions")                                           \
     X(fence_ms, "a client shuts the others out of a log")                                          \
     X(readers, "processes that follow logs meanwhile")                                             \
     X(rollback_ms, "a copy is made of the disk of one of these, or an older one put back")         \
@@ -193,7 +195,8 @@ uint64_t draw_journal_bytes(void);
 
 static inline bool draw_reshapes(void)
 {
-    return draw.reshape_ms > 0 || draw.joiners > 0 || draw.idle_logs > 0 || draw.disaster;
+    return draw.reshape_ms > 0 || draw.joiners > 0 || draw.idle_logs > 0 || draw.disaster ||
+           draw.txn_ppm > 0;
 }
 
 /* How many nodes may be hurt or missing: a minority of every configuration. */

@@ -372,8 +372,10 @@ static void do_trim(void)
     uint32_t log = 1 + (uint32_t)world_draw(STREAM_FAULTS, draw.logs);
     unsigned leader = any_node()->host.number;
     (void)check_leader(log, &leader);
-    operator_wish(OPERATOR_TRIM, leader, log,
-                  world_draw(STREAM_FAULTS, ledger.logs[log].acked_pos + 1));
+    uint64_t position = world_draw(STREAM_FAULTS, ledger.logs[log].acked_pos + 1);
+    if (draw.txn_ppm > 0 && world_chance(STREAM_TXN, 500000))
+        position = ledger.logs[log].acked_pos; /* TX10: rows lie near the end */
+    operator_wish(OPERATOR_TRIM, leader, log, position);
 }
 
 static void do_close(void)

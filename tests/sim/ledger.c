@@ -260,7 +260,8 @@ static bool may_be_passed_over(const struct ledger_append *append, uint64_t sequ
     struct sim_map_key key = {append->log, append->identity, sequence};
     if (!map_get(&sequences, key, &number))
         return false;
-    return number == FENCE || ledger.appends[number].condition != LEDGER_NOWHERE ||
+    return number == FENCE || ledger.appends[number].of_txn ||
+           ledger.appends[number].condition != LEDGER_NOWHERE ||
            ledger.logs[append->log].fence_epoch > ledger.appends[number].epoch;
 }
 
@@ -359,6 +360,11 @@ void ledger_committed(uint32_t log_id, uint64_t begin, uint64_t end, uint64_t of
         return;
     }
     struct ledger_append *append = &ledger.appends[number];
+    if (append->of_txn && log->batch_next != number)
+        world_fail("ATOMIC", "append %lu lies at %lu of log %u without its DECIDE frame",
+                   (unsigned long)number, (unsigned long)begin, log_id);
+    if (append->of_txn)
+        sequence = append->sequence;
     if (append->found != LEDGER_NOWHERE && sequence == 1 && log->closed_pos > append->found)
         world_fail("C10",
                    "append %lu, the first of its session, lies at %lu of log %u, and again at %lu, "

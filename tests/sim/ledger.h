@@ -32,6 +32,7 @@ struct ledger_append {
     uint64_t condition;       /* the offset that its first record has to get; LEDGER_NOWHERE: any */
     uint32_t epoch;           /* of its writer */
     bool replicated;          /* asked for; else durable */
+    bool of_txn; /* its frame has no sequence; check_txn.c has what its client was told */
     /* what became of it */
     bool told_durable;  /* the level that was acknowledged */
     bool told_position; /* its own */

@@ -14,7 +14,7 @@ sim_commit = vcs_tag(command: ['git', 'describe', '--always', '--dirty', '--abbr
 
 sim_sources = files(
   'aim.c', 'answers.c', 'bounds.c', 'calls.c', 'check.c', 'check_base.c', 'check_frames.c', 'check_journal.c', 'check_lives.c', 'check_names.c', 'check_rules.c', 'check_said.c', 'check_words.c', 'client.c', 'clock.c', 'cluster.c', 'converge.c', 'copies.c', 'datagram.c', 'digests.c', 'disaster.c', 'disk.c',
-  'configs.c', 'dishonest.c', 'footprint.c', 'reshape.c', 'restore.c', 'roster.c', 'scenes_membership.c',
+  'configs.c', 'dishonest.c', 'footprint.c', 'reshape.c', 'restore.c', 'roster.c', 'scenes_membership.c', 'transact.c', 'check_txn.c',
   'draw.c', 'faults.c', 'files.c', 'former.c', 'garble.c', 'guests.c', 'hurt.c', 'image.c', 'ledger.c', 'main.c', 'map.c', 'memory.c', 'network.c', 'operator.c', 'options.c', 'passing.c',
   'loss.c', 'port.c', 'profile.c', 'reader.c', 'rot.c', 'run.c', 'scenes.c', 'scribble.c', 'shrink.c', 'sleep.c', 'sleep_client.c', 'sockets.c', 'starts.c', 'thread.c', 'window.c', 'world.c')
 sim_includes = [inc_node, inc_node_private, include_directories('../../storage', '../../client')]
@@ -69,6 +69,8 @@ test('sim restores', leat_sim,
 test('sim restores, fresh seeds', leat_sim,
   args: sim_args + ['--seeds', '40', '--profile', 'membership', '--set', 'restore_ppm=500000'],
   suite: ['sim', 'unsanitized', 'slow'], timeout: 600)
+test('sim transactions', leat_sim, args: sim_args + ['--seed', '1', '--seeds', '12', '--profile', 'transactions'],
+  suite: ['sim', 'unsanitized'], timeout: 600)
 test('sim is deterministic', leat_sim, args: sim_args + ['--seed', '101', '--seeds', '5', '--twice'],
   timeout: 300, suite: ['sim', 'unsanitized'])
 test('sim is deterministic, fresh seeds', leat_sim, args: sim_args + ['--seeds', '5', '--twice'],
@@ -84,6 +86,8 @@ if sim_variants
     timeout: 120, suite: ['sim', 'unsanitized'])
   test('sim small ring', leat_sim_small_ring, args: sim_args + ['--seed', '1', '--seeds', '16'],
     timeout: 300, suite: ['sim', 'unsanitized'])
+  test('sim few sessions, transactions', leat_sim_few_sessions,
+    args: sim_args + ['--seeds', '60', '--profile', 'transactions'], timeout: 600, suite: ['sim', 'unsanitized', 'slow'])
   test('sim few sessions', leat_sim_few_sessions, args: sim_args + ['--seed', '1', '--seeds', '16'],
     timeout: 300, suite: ['sim', 'unsanitized'])
 endif

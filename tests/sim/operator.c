@@ -11,6 +11,7 @@
 #include "ledger.h"
 #include "leat/leat.h"
 #include "reshape.h"
+#include "transact.h"
 
 #define ATTACH_NS (300 * SIM_MS)
 #define AWAY_NS   (20 * SIM_MS) /* between looks whether a node listens */
@@ -72,7 +73,10 @@ static void ask_tail(const char *socket, uint32_t log)
     if (!client)
         return;
     acked_pos = ledger.logs[log].acked_pos;
+    uint64_t asked_ns = world.now_ns;
     int rc = leat_tail(client, log, LEAT_ACK_DURABLE, &position, &offset);
+    if (rc == LEAT_OK)
+        check_txn_tail(log, asked_ns, offset);
     fault_counts.tail += rc == LEAT_OK;
     if (rc == LEAT_OK && (position < acked_pos || position > check_committed_end(log)))
         world_fail("C8",

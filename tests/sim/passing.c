@@ -10,6 +10,7 @@
 #include "draw.h"
 #include "guests.h"
 #include "leat/leat.h"
+#include "transact.h"
 
 #define PASSING_MAX 16u
 #define APPENDS_MAX 8u
@@ -58,6 +59,21 @@ static void passing_use(struct passing *log, const char *socket)
         leat_detach(client);
 }
 
+/* TX11: the log is deleted while transactions are in flight that join it with logs of the run. */
+static int passing_delete(const struct passing *log, const char *socket)
+{
+    struct leat_client *client = draw.txn_ppm > 0 ? operator_attach(socket) : NULL;
+    struct leat_result result;
+    uint32_t identity = client ? ledger_new_identity() : 0;
+    for (uint64_t left = client ? world_between(STREAM_TXN, 1, 8) : 0; left > 0; left--)
+        (void)txn_start(client, identity, log->id);
+    int rc = leat_log_delete(socket, log->id, NULL, 0);
+    while (client && leat_in_flight(client) > 0 && leat_wait(client, &result, 1, CALL_NS) == 1)
+        check_txn_result(&result);
+    leat_detach(client);
+    return rc;
+}
+
 static void *passing_main(void *context)
 {
     struct passing *log = context;
@@ -73,7 +89,7 @@ static void *passing_main(void *context)
     if (world_draw(STREAM_PASSING, 4) == 0)
         return NULL;
     log->state = DOUBTFUL;
-    if (leat_log_delete(socket, log->id, NULL, 0) == LEAT_OK)
+    if (passing_delete(log, socket) == LEAT_OK)
         log->state = GONE;
     return NULL;
 }

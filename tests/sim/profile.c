@@ -89,6 +89,7 @@ static const struct {
     {"process", "only deaths, power cuts, pauses, and clocks", PROCESS | CLOCK},
     {"clients", "only what clients and operators do", USERS},
     {"membership", "swarm, and an operator changes the membership in every run", ~0u},
+    {"transactions", "membership, and clients commit transactions in every run", ~0u},
     {"beyond", "swarm, and any disk may rot: right or halted is owed, not that it goes on", ~0u},
 };
 #define PROFILES (sizeof(profiles) / sizeof(profiles[0]))
@@ -111,7 +112,12 @@ const char *profile_name(unsigned profile)
 
 bool profile_reshapes(unsigned profile)
 {
-    return !strcmp(profiles[profile].name, "membership");
+    return !strcmp(profiles[profile].name, "membership") || profile_transacts(profile);
+}
+
+bool profile_transacts(unsigned profile)
+{
+    return !strcmp(profiles[profile].name, "transactions");
 }
 
 /* What is damaged on more disks than a minority nobody has to repair. */

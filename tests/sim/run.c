@@ -15,6 +15,7 @@
 #include "reader.h"
 #include "reshape.h"
 #include "roster.h"
+#include "transact.h"
 
 #define START_NS    (20 * SIM_S) /* for all nodes to be formatted and up, before any fault */
 #define CONVERGE_NS (60 * SIM_S) /* after the healing */
@@ -41,7 +42,8 @@ static bool converged(const char **ret_why)
     bool is_mended = reshape_has_mended(ret_why);
     if (is_mended)
         *ret_why = "appends have not ended";
-    return is_mended && clients_are_done() && passing_is_over() && check_converged(ret_why);
+    return is_mended && clients_are_done() && passing_is_over() && check_converged(ret_why) &&
+           check_txn_rows_are_gone(ret_why);
 }
 
 static bool all_listen(const char **ret_why)
@@ -251,6 +253,7 @@ static void run_phases(void)
     if (world.failed)
         return;
     ledger_audit();
+    check_txn_audit();
     run_quiet();
     readers_begin(true);
     if (!run_until(readers_are_done, READ_NS, &why) && !world.failed)

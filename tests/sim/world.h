@@ -36,6 +36,7 @@ enum sim_stream {
     STREAM_GARBLE,  /* requests that no library would make */
     STREAM_SLEEP,   /* who is preempted on its way to sleep, or wakes early */
     STREAM_RESHAPE, /* changes of membership and placement */
+    STREAM_TXN,     /* transactions */
     STREAM_COUNT,
 };
 

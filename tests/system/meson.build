@@ -5,6 +5,13 @@ hostile = executable('hostile', 'hostile.c', 'hostile_socket.c', dependencies: [
 sequencer = executable('sequencer', 'sequencer.c', dependencies: [client_dep, base_dep])
 tails = executable('tails', 'tails.c', dependencies: [client_dep, threads_dep])
 event_loop = executable('event_loop', 'event_loop.c', dependencies: [client_dep])
+transact = executable('transact', 'transact.c', dependencies: [client_dep])
+bank = executable('bank', 'bank.c', dependencies: [client_dep])
+old_reader = executable('old_reader', 'old_reader.c', link_with: libleat.get_shared_lib(),
+  include_directories: include_directories('../compat/b7d519a/include'))
+topic_programs = [executable('topics', 'topics.c', dependencies: [client_dep]),
+  executable('example_bank', '../../examples/bank.c', dependencies: [client_dep]),
+  executable('example_exactly_once', '../../examples/exactly_once.c', dependencies: [client_dep])]
 python = import('python').find_installation('python3')
 # meson would have malloc write to all that it gives, and thousands of nodes are started: the tests without nodes do that
 system_env = environment({'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'})
@@ -14,11 +21,14 @@ slow_tests = fs.read('slow.txt')
 alone = {'short': ['demo', 'namespaces'], 'slow': ['demo', 'hostile', 'failure', 'namespaces']}
 # Most nodes block when idle. These files cover the strategies that poll.
 idle_of = {'failure': 'yield', 'packets': 'sleep', 'clock': 'sleep'}
-system_depends = [leatd, leat, logbench, ledger, abuse, hostile, sequencer, tails, event_loop, libleat.get_shared_lib()]
+system_depends = [leatd, leat, logbench, ledger, abuse, hostile, sequencer, tails, event_loop, libleat.get_shared_lib(),
+  transact, bank, old_reader, topic_programs]
 foreach name, bound : {'disk': 600, 'namespaces': 300, 'repair': 400, 'failure': 600, 'storage': 300, 'packets': 300,
+    'topics': 400,
     'bad_input': 240, 'typed_input': 240, 'tail': 240, 'append': 240, 'logs': 400, 'cli': 240, 'hostile': 300,
     'demo': 300, 'access': 240, 'sessions': 240, 'clock': 240, 'environment': 240, 'limits': 240,
     'lost_files': 300, 'divergence': 300, 'restore': 240, 'cluster': 240, 'udp': 300, 'network': 300, 'block': 240,
+    'txn': 400, 'backup_txn': 400, 'bank': 600,
     'membership': 600, 'placement': 600, 'recover': 400, 'backup': 400, 'setup': 200, 'metrics': 400}
   foreach stage : slow_tests.contains('test_' + name + '.py: ') ? ['short', 'slow'] : ['short']
     test('system ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),

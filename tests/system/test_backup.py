@@ -5,15 +5,18 @@ import contextlib
 import glob
 import json
 import os
+import shutil
 import signal
 import subprocess
 import sys
+import time
 
-from cluster import LEAT, Cluster, check, run_tests, wait_for
+from cluster import LEAT, Cluster, check, library, run_tests, wait_for
 from members import MIB, Load, ask, create, lead, move, placement, refused, run, settings, spawn, until
 
 OWNER, READER = 65531, 65530
 CLIENTS = f"clients: {{uids: [{OWNER}, {READER}]}}\n"
+UNFINISHED_NS = 36500 * 86400 * 10**9 + 1  # the retention of a log that is being restored
 KEPT = ("segment", "arena", "largest_entry", "retention_bytes", "retention_ns", "owner", "allowed", "writer_epoch",
         "accepts_replicated", "next_offset")
 
@@ -119,9 +122,11 @@ def under_load(cluster):
 
 
 def point_in_time(cluster):
+    os.chmod(cluster.dir, 0o755)
     one = cluster.start()
     dest = os.path.join(cluster.dir, "backup")
-    create(one, "orders")
+    run(one, "log", "create", "orders", "--segment", "1MiB", "--retention-bytes", "8MiB", enter=as_user(OWNER))
+    run(one, "log", "configure", "orders", "--retention-bytes", 0)
     create(one, "gone")
     append(one, "gone", ["kept in the backup"])
     append(one, "orders", range(100))
@@ -135,7 +140,6 @@ def point_in_time(cluster):
         at = new.nodes[0]
         for path in [dest, *glob.glob(dest + "/*")]:
             os.chmod(path, 0o755)
-        os.chmod(cluster.dir, 0o755)
         run(at, "log", "create", "orders", "--segment", "1MiB", "--retention-bytes", "8MiB", enter=as_user(OWNER))
         run(at, "log", "configure", "orders", "--retention-bytes", 0)
         for socket_owner in (0, OWNER):  # the command refuses, and then the node
@@ -145,7 +149,7 @@ def point_in_time(cluster):
         check(records(at, "orders") == [], "that user restored no record")
         run(at, "log", "rm", "orders", "--yes")
         restored = rows(ask(at, "restore", dest, "--until", good[-1]["time_ns"]))
-        check(set(restored) == {"default", "orders"} and records(at, "orders") == good, f"until: {restored}")
+        check(set(restored) == {"default", "orders", "gone"} and records(at, "orders") == good, f"until: {restored}")
         run(at, "restore", dest, "--log", "gone,orders")
         check(records(at, "orders") == records(one, "orders") and len(records(at, "gone")) == 1, "the rest, by name")
         refused(at, "restore", dest, "--log", "order", saying=["has no log 'order'"])
@@ -180,8 +184,8 @@ def damage_is_found(cluster):
     append_mib(one, 1, 3)
     trim_all(one, 1)
     refused(one, "backup", dest, saying=["were trimmed before they were copied"])
-    check(rows(ask(one, "backup", "--verify", dest))["default"]["next_offset"] == 1, "the older records stay")
-    check("could not copy 1 of its logs" in verify(dest), "the failure is remembered")
+    check(rows(ask(one, "backup", "--verify", dest, code=5))["default"]["next_offset"] == 1, "the older records stay")
+    check("could not copy 1 of its logs" in verify(dest, code=5), "the failure is remembered")
 
 
 def trimmed_after_a_restore(cluster):
@@ -196,6 +200,159 @@ def trimmed_after_a_restore(cluster):
     trim_all(one, "pair")
     check(b"has trimmed log 'pair'" in run(one, "restore", dest).stderr, "a warning")
     refused(one, "restore", dest, "--no-retention", saying=["has trimmed log 'pair'", "delete the log"])
+
+
+def texts(node, log):
+    run(node, "tail-position", log)
+    return run(node, "tail", log).stdout.decode().split()
+
+
+def remove(node, *logs):
+    for log in logs:
+        run(node, "log", "rm", log, "--yes")
+
+
+def new_log(node, name, *lines):
+    log = create(node, name)
+    append(node, name, lines)
+    return log
+
+
+def repeated_ids(cluster):
+    one = cluster.start()
+    dest, snapshot = os.path.join(cluster.dir, "backup"), os.path.join(cluster.dir, "snapshot")
+    one.stop()
+    subprocess.run(["cp", "-a", "--sparse=always", one.data, snapshot], check=True)
+    one.start()
+    one.answer()
+    log = new_log(one, "secret", "private")
+    run(one, "backup", dest)
+    one.power_cut()
+    shutil.rmtree(one.data)
+    os.rename(snapshot, one.data)
+    one.start()
+    one.answer()
+    check(new_log(one, "public", "open") == log, "the id repeats")
+    run(one, "log", "allow", "public", f"user:{READER}:read")
+    run(one, "backup", dest, "--log", "default")
+    for options in ([], ["--log", "public"]):
+        refused(one, "backup", dest, *options, saying=["'public'", "earlier log 'secret'", "new directory"])
+    result = ask(one, "backup", "--verify", dest, code=5)
+    check(set(rows(result)) == {"default", "secret"} and result["failed_logs"] == [{"log": log, "name": "public"}],
+          f"{result}")
+    run(one, "restore", dest, "--log", "secret")
+    check(texts(one, "secret") == ["private"] and not ask(one, "log", "info", "secret")["allowed"], "the earlier log")
+
+
+def logs_of_a_time(cluster):
+    one = cluster.start()
+    dest, again = os.path.join(cluster.dir, "backup"), os.path.join(cluster.dir, "again")
+    early = new_log(one, "early", "e")
+    run(one, "backup", dest)
+    remove(one, "early")
+    run(one, "backup", dest)
+    new_log(one, "gone", "g")
+    new_log(one, "twice", "old")
+    time_ns = records(one, "twice")[0]["time_ns"]
+    append(one, "gone", ["too-late"])
+    run(one, "backup", dest)
+    remove(one, "gone", "twice")
+    second, later = new_log(one, "twice", "new"), new_log(one, "later", "l")
+    run(one, "backup", dest)
+    remove(one, "twice", "later")
+    refused(one, "restore", dest, "--until", time_ns, "--log", "later", saying=["'later' was created after --until"])
+    run(one, "restore", dest, "--until", time_ns, "--log", "twice")
+    check(texts(one, "twice") == ["old"], "a name means the log of that time")
+    skipped = {row["log"]: row["reason"] for row in ask(one, "restore", dest, "--until", time_ns)["skipped_logs"]}
+    check(set(skipped) == {early, second, later} and "deleted before" in skipped[early], f"{skipped}")
+    check(texts(one, "gone") == ["g"], "a log that was deleted later")
+    check(b"skipped: it was created after" in run(one, "restore", dest, "--until", time_ns).stdout, "the table")
+    run(one, "backup", again)
+    remove(one, "gone", "twice")
+    run(one, "restore", again, "--until", time_ns)
+    check(texts(one, "gone") + texts(one, "twice") == ["g", "old"], "logs that are newer than their records")
+
+
+def failures_are_kept(cluster):
+    one = cluster.start()
+    dest = os.path.join(cluster.dir, "backup")
+    new_log(one, "old", "o")
+    run(one, "backup", dest)
+    log, doomed = new_log(one, "new", "n"), new_log(one, "doomed", "d")
+    obstacles = [os.path.join(dest, f"log-{i}-{0:020}.chunk") for i in (log, doomed)]
+    for path in obstacles:
+        os.mkdir(path)
+    refused(one, "backup", dest, saying=["cannot write"])
+    remove(one, "doomed")
+    check(b"'doomed' was deleted before" in run(one, "backup", dest, "--log", "old").stderr, "a deleted log")
+    remove(one, "old")
+    for command in (["backup", "--verify"], ["restore"]):
+        result = ask(one, *command, dest, code=5)
+        check(result["failed_logs"] == [{"log": log, "name": "new"}] and "incomplete" in result["text"], f"{result}")
+        run(one, *command, dest, "--log", "old")
+        refused(one, *command, dest, "--log", "new", saying=["could not copy"], code=5)
+    check(texts(one, "old") == ["o"] and "backup is intact" not in verify(dest, code=5), "the other logs")
+    os.rmdir(obstacles[0])
+    outside = os.path.join(cluster.dir, "outside")
+    with open(outside, "w", encoding="ascii") as file:
+        file.write("untouched")
+    for path in (obstacles[0], os.path.join(dest, "manifest.tmp")):
+        os.symlink(outside, path)
+    run(one, "backup", dest, "--log", "new")
+    check("backup is intact" in verify(dest), "the copy clears the failure")
+    with open(outside, "rb") as file:
+        check(file.read() == b"untouched", "the backup wrote through a link")
+
+
+def live_settings(cluster):
+    def settings_of(log):
+        info = ask(one, "log", "info", log)
+        return [info[key] for key in ("retention_bytes", "retention_ns", "allowed", "writer_epoch")]
+    os.chmod(cluster.dir, 0o755)
+    one = cluster.start()
+    dest = os.path.join(cluster.dir, "backup")
+    log = new_log(one, "live", "a")
+    new_log(one, "lost", "b")
+    run(one, "log", "allow", "live", f"user:{READER}:read")
+    run(one, "log", "configure", "live", "--retention-age", "7d")
+    run(one, "backup", dest)
+    saved = settings_of("live")
+    library().allow(one, log)
+    run(one, "log", "configure", "live", "--retention-age", 0)
+    changed = settings_of("live")
+    remove(one, "lost")
+    check(b"keeps its own retention and grants" in run(one, "restore", dest).stderr, "a warning")
+    check(settings_of("live") == changed != saved and texts(one, "lost") == ["b"], "only the lost log is restored")
+    check(library().configure(one, log, 0, UNFINISHED_NS)[0] == 0, "as if interrupted after the last record")
+    run(one, "restore", dest)
+    check(settings_of("live") == saved, "an interrupted restore gets its settings")
+    remove(one, "live")
+    run(one, "log", "create", "live", "--segment", "1MiB", "--retention-bytes", "8MiB", enter=as_user(OWNER))
+    refused(one, "restore", dest, saying=[f"'live' belongs to user {OWNER}"])
+    check(texts(one, "live") == [], "another owner's log got records")
+    remove(one, "live")
+    create(one, "live")
+    check(b"replaces its retention and grants" in run(one, "restore", dest).stderr, "a warning")
+    check(settings_of("live") == saved, "a log that gets records gets the settings")
+
+
+def past_retention(cluster):
+    one = cluster.start()
+    dest = os.path.join(cluster.dir, "backup")
+    new_log(one, "aged", "old")
+    create(one, "large")
+    append_mib(one, "large", 4)
+    run(one, "backup", dest)
+    time_ns = records(one, "large")[-1]["time_ns"]
+    until(lambda: time.time_ns() > time_ns + 2 * 10**9, "the records to pass the retention")
+    append(one, "aged", ["young"])
+    run(one, "backup", dest)
+    run(one, "log", "configure", "aged", "--retention-age", "2s")
+    run(one, "log", "configure", "large", "--retention-bytes", "2MiB")
+    run(one, "backup", dest, "--log", "default")
+    remove(one, "aged", "large")
+    said = run(one, "restore", dest, "--until", time_ns).stderr.decode()
+    check(all(f"log '{name}' are past its retention" in said for name in ("aged", "large")), said)
 
 
 def stop_when(process, condition, what):
@@ -229,6 +386,7 @@ def interruptions(cluster):
         stop_when(restore, lambda: at.now()["next_offset"] > 0, "the first records")
         restore.kill()
         restore.wait()
+        check(ask(at, "log", "info", 1)["retention_ns"] == UNFINISHED_NS, "the log is marked")
         begun = ask(at, "tail-position", 1)["next_offset"]
         restore = spawn(at, "restore", dest)
         stop_when(restore, lambda: at.now()["next_offset"] > begun + 20000, "more records")
@@ -236,13 +394,19 @@ def interruptions(cluster):
         restore.send_signal(signal.SIGCONT)
         check(restore.wait() == 0, f"a restore through a change of leader: {restore.stderr.read()}")
         check(records(at, 1) == records(one, 1), "the records")
+        check(ask(at, "log", "info", 1)["retention_ns"] == 0, "the mark is gone")
 
 
 TESTS = [
     ("a backup under load restores with equal records and settings", under_load, settings(more=CLIENTS)),
-    ("a restore up to a point in time, into fewer nodes", point_in_time, settings()),
+    ("a restore up to a point in time, into fewer nodes", point_in_time, settings(more=CLIENTS)),
     ("a corrupt backup and a gap are reported", damage_is_found, settings(1)),
     ("a restore reports records that were trimmed since", trimmed_after_a_restore, settings()),
+    ("a log whose id repeats does not take over an earlier one", repeated_ids, settings(1)),
+    ("--until chooses the logs of that time", logs_of_a_time, settings(1)),
+    ("a failed copy is reported until it succeeds, and links are replaced", failures_are_kept, settings(1)),
+    ("a restore keeps the settings of live logs", live_settings, settings(1, more=CLIENTS)),
+    ("a restore warns of records that are past retention", past_retention, settings(1)),
     ("an interrupted backup and restore continue", interruptions, settings(1)),
 ]
 

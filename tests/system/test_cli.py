@@ -397,7 +397,9 @@ def completed(cluster):
     check(complete("tail", "--level", "r") == {"replicated"}, "a level")
     check(complete("tail", "--socket", node.socket, "--log", "o") == {"orders"}, "a log")
     check({"orders", "default"} <= complete("log", "info", "--socket", node.socket, "--log", ""), "all logs")
-    for command in ("append", "tail", "tail-position", "fence", "status", "counters", "transfer", "inspect", "verify"):
+    run("topic", "create", "events", "--partitions", "1", *before)
+    check(complete(*before, "tail", "--topic", "") == {"events"} == complete(*before, "topic", "info", ""), "a topic")
+    for command in ("append", "tail", "tail-position", "fence", "status", "counters", "transfer", "inspect", "verify", "txn"):
         help_text = run(command, "--help").decode()
         unknown = [o for o in complete(command, "--") if o != "--help" and o not in help_text]
         check(not unknown, f"{command} has no {unknown}")

@@ -1,18 +1,21 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """metrics.listen, the files of deploy/monitoring, and what leatd tells systemd."""
+import ctypes
 import http.client
 import json
 import os
 import re
+import select
 import signal
 import socket
 import subprocess
 import sys
 import urllib.parse
 
-from cluster import LEATD, PATIENCE, check, run_tests
+from cluster import LEATD, PATIENCE, check, library, run_tests
 from members import address, create, healthy, lead, run, settings, until
+from test_sessions import Options
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 MONITORING = os.path.join(HERE, "..", "..", "deploy", "monitoring")
@@ -131,6 +134,30 @@ def systemd_is_told(cluster):
         check(process.wait(60 * PATIENCE) == 0, "a clean stop")
 
 
+def clients_hold_every_connection(cluster):
+    node, lib, clients = cluster.nodes[0], library().lib, []
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+        manager.bind(os.path.join(cluster.dir, "notify"))
+        node.enter = ["env", f"NOTIFY_SOCKET={manager.getsockname()}", "WATCHDOG_USEC=200000"]
+        host = start(cluster)[1][node.id]
+        options = Options(node.socket.encode(), 64 << 10, 64, int(30e9 * PATIENCE))
+        try:
+            while len(clients) < 256:
+                client = ctypes.c_void_p()
+                check(lib.leat_attach(ctypes.byref(options), ctypes.byref(client)) == 0, f"client {len(clients)}")
+                clients.append(client)
+            check(node.status() is None, "the clients hold every connection")
+            check([get(host, path)[0] for path in ("/metrics", "/health")] == [200, 200], "metrics and health")
+            while select.select([manager], [], [], 0)[0]:
+                manager.recv(256)
+            manager.settimeout(30 * PATIENCE)
+            check([manager.recv(256) for _ in range(3)] == [b"WATCHDOG=1"] * 3, "the watchdog")
+        finally:
+            for client in clients:
+                lib.leat_detach(client)
+    node.stop()
+
+
 def prometheus_alerts(cluster):
     leader, hosts = start(cluster)
     config = os.path.join(cluster.dir, "prometheus.yml")
@@ -163,6 +190,7 @@ TESTS = [
     ("labels are escaped, and a bad address is refused", labels_and_refusals, settings(1)),
     ("each alert fires for its fault", rules, settings(1)),
     ("systemd hears of readiness and liveness", systemd_is_told, settings(workers=2)),
+    ("the watchdog and metrics work beside 256 clients", clients_hold_every_connection, settings(1)),
     ("Prometheus alerts when a node is killed", prometheus_alerts, settings()),
 ]
 

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """DPDK ports in network namespaces: gateway, VLAN, failover, driver arguments, and af_xdp beside the host."""
 import re
+import shlex
 import subprocess
 import sys
 
@@ -131,17 +132,44 @@ def xdp_beside_the_host(cluster):
         check("xdp" not in ip("ip", "-n", wires.names[1], "link", "show", "leat0"), "the stopped node left its program")
 
 
-def start_errors(cluster):
+def after_libxdp(call, bpffs):
+    """A prefix for leatd that first attaches a program. With a bpffs, libxdp uses its dispatcher if the kernel can."""
+    code = "import ctypes, socket; xdp = ctypes.CDLL('libxdp.so.1'); index = socket.if_nametoindex('leat0'); " \
+           f"assert {call} == 0"
+    mount = "mount -t bpf bpf /sys/fs/bpf\n" if bpffs else ""
+    return ["sh", "-ec", f'{mount}{shlex.join([sys.executable, "-c", code])}\nexec "$@"', "sh"]
+
+
+def xdp_as_the_release_left_it(cluster):
+    default = "xdp.xsk_setup_xdp_prog(index, ctypes.byref(ctypes.c_int()))"  # what DPDK calls without xdp_prog
+    other = "(setattr(xdp.xdp_program__find_file, 'restype', ctypes.c_void_p) or xdp.xdp_program__attach(" \
+            "ctypes.c_void_p(xdp.xdp_program__find_file(b'xdpfilt_alw_eth.o', None, None)), index, 0, 0))"
     with wired(cluster) as wires:
+        node = cluster.nodes[0]
+        enter = node.enter
+        give_address(wires, node, "10.77.0.1/24")
+        configure(cluster, ADDRESSES[:1], [AF_XDP])
+        node.format()
+        for bpffs in False, True:
+            node.enter = enter + after_libxdp(default, bpffs)
+            node.start()
+            wait_for(lambda: node.process.poll() is not None or node.status(), "the node to start")
+            node.stop()
+        check(node.says("the host uses this node's ip on leat0"), "a warning about the shared address")
+        node.enter = enter + after_libxdp(other, True)
+        node.start()
+        wait_for(lambda: node.ended("an XDP program that Leat cannot replace"), "another program to be refused")
+        node.process = None
+
+
+def start_errors(cluster):
+    with wired(cluster):
         node = cluster.nodes[0]
         node.format()
         for net, error in ((with_keys(AF_PACKET, "backup: absent0"), "net.backup: there is no interface 'absent0'"),
                            (with_keys(AF_PACKET, "arguments: 'qdisc_bypass=1,qpairs=4'"), "Leat sets 'qpairs' itself"),
                            (with_keys(AF_XDP, "arguments: busy_budget=-5"), "Invalid kvargs value"),  # a second line
-                           ("{kind: pci, interface: 'ffff:ff:1e.0'}", "there is no card ffff:ff:1e.0"),
-                           (AF_XDP, "the host uses this node's ip on leat0")):
-            if net == AF_XDP:
-                give_address(wires, node, "10.77.0.1/24")
+                           ("{kind: pci, interface: 'ffff:ff:1e.0'}", "there is no card ffff:ff:1e.0")):
             configure(cluster, ADDRESSES[:1], [net])
             node.start()
             wait_for(lambda: node.ended(error), error)
@@ -164,6 +192,7 @@ TESTS = [
     ("a VLAN's frames are tagged, and others are dropped", in_a_vlan, {}),
     ("a node fails over to its backup interface and back", fails_over, {"workers": 2}),
     ("af_xdp leaves the host's traffic to the kernel", xdp_beside_the_host, {}),
+    ("af_xdp starts where release 0.1.0 did", xdp_as_the_release_left_it, {"count": 1}),
     ("a link that cannot be set up names the cause", start_errors, {"count": 1}),
     ("only a node with a card loads the drivers of cards", loads_only_what_it_needs, {"count": 1}),
 ]

@@ -3,6 +3,7 @@
 """leat config init and leat doctor. Cards, cores and paths are made up in namespaces, which needs root."""
 import json
 import os
+import re
 import shlex
 import subprocess
 import sys
@@ -11,6 +12,7 @@ from cluster import LEAT, LEATD, PATIENCE, Skip, check, run_tests
 from members import address, healthy, settings, until
 
 CARD = "0000:3b:00.0"
+TUNE = os.path.join(os.path.dirname(__file__), "../../deploy/ansible/roles/leat/tasks/tune.yml")
 
 
 def leat(*words, code=0, before=()):
@@ -113,6 +115,9 @@ def cards_and_cores(cluster):
     expect(found, "card", "error", "bound to ice", f"set-override {CARD} vfio-pci")
     expect(found, "iommu", "warning", "intel_iommu=on")
     expect(found, "huge_pages", "error", "4 MiB", "vm.nr_hugepages=")
+    with open(TUNE, encoding="utf-8") as file:
+        role, own = (re.search(r"/etc/sysctl.d/\S+", text)[0] for text in (file.read(), found["huge_pages"][0]["fix"]))
+    check(own > role, f"{role} overrides {own}")
     expect(found, "numa", "warning", "8-15")
     expect(found, "cores", "warning", "isolcpus=0 ")
     expect(found, "governor", "warning", "powersave")
@@ -125,6 +130,33 @@ def cards_and_cores(cluster):
     expect(found, "card", "error", "expected mlx5_core")
     os.mkdir(os.path.join(cluster.dir, "data"))
     expect(doctor(config, f"mount -t tmpfs none {cluster.dir}/data"), "filesystem", "error", "power cut")
+
+
+def second_port(cluster):
+    node, other = cluster.nodes[0], "0000:af:00.0"
+    files = {"devices/system/node/online": "0-1", "devices/system/node/node1/cpulist": "8-15",
+             f"bus/pci/devices/{other}/vendor": "0x8086", f"bus/pci/devices/{other}/numa_node": "1"}
+    cluster.write_config(node, net=f"{{kind: pci, interface: '{CARD}', backup: '{other}'}}")
+    found = doctor(node.config, sysfs(files, {f"bus/pci/devices/{other}/driver": "../ice"}))
+    expect(found, "card", "error", f"set-override {other} vfio-pci")
+    expect(found, "iommu", "warning", other)
+    expect(found, "numa", "warning", other)
+    cluster.write_config(node, net="{kind: af_packet, interface: eth0, backup: eth1}")
+    found = doctor(node.config, sysfs({"class/net/eth0/mtu": "1500"}, {}))
+    expect(found, "card", "ok", "eth0")
+    expect(found, "card", "error", "no interface eth1", "net.backup")
+
+
+def check_knows_the_workers(cluster):
+    def checked(workers):
+        cluster.write_config(node, workers=workers)
+        return subprocess.run([LEATD, "--check", "-c", node.config], capture_output=True, text=True, check=False)
+    node = cluster.nodes[0]
+    check(checked(2).returncode == checked(1).returncode == 0, "any count before the format")
+    cluster.start()
+    done = checked(2)
+    check(done.returncode == 2 and "set worker.count to 1" in done.stderr, f"{done}")
+    check(checked(1).returncode == 0, "the formatted count")
 
 
 def paths(cluster):
@@ -145,6 +177,8 @@ TESTS = [
     ("config init writes a cluster that runs", configurations, settings()),
     ("doctor before and after a start", before_and_after, settings()),
     ("doctor judges cards, pages and cores", cards_and_cores, settings(1)),
+    ("doctor checks the second port", second_port, {"count": 1}),
+    ("leatd --check compares worker.count with the data directory", check_knows_the_workers, settings(1)),
     ("doctor tests the paths to the peers", paths, settings(1)),
 ]
 

@@ -5,8 +5,12 @@
  *   backup_manifest.c  the list of logs and chunks
  *   backup_chunk.c     the files that hold the records
  *   backup_report.c    selecting, verifying and listing a backup's logs; progress
+ *   backup_marks.c     ends of logs that divide no transaction
+ *   backup_plan.c      leat backup: how far each log is copied
  *   leat_backup.c      leat backup
  *   leat_restore.c     leat restore: logs and their settings
+ *   restore_until.c    leat restore: the logs and records of a point in time
+ *   restore_txn.c      leat restore: whole transactions
  *   restore_records.c  leat restore: the records of one log
  *
  * Functions that return an int return CLI_OK, or an exit code after they printed the error.
@@ -33,25 +37,66 @@ struct backup_chunk {
     uint32_t crc;
 };
 
+/* A transaction's records in one log. */
+struct backup_part {
+    uint8_t id[24];
+    uint32_t record_count;
+};
+
+/* What a chunk holds of a record beside its timestamp and its stored bytes. */
+struct backup_traits {
+    bool is_keyed;
+    struct backup_part part; /* that begins with this record; record_count 0: none does */
+};
+
+/* Records that a restore appends at a lower offset than they had. They reach to the next one's. */
+struct backup_shift {
+    uint64_t restored_offset;
+    uint64_t stored_offset;
+};
+
 struct backup_log {
     struct leat_log_entry entry;
     uint32_t replication_factor;
     uint32_t fence_epoch;
     bool deleted;           /* the cluster no longer has it */
+    uint64_t deleted_ns;    /* when a run first found it deleted; 0: not known */
     uint64_t copied_ns;     /* when end_offset was the log's end; 0: it was never copied whole */
     uint64_t first_offset;  /* of the first chunk */
     uint64_t oldest_offset; /* the oldest that the cluster held at copied_ns */
     uint64_t end_offset;
-    uint64_t next_offset;  /* behind the last chunk; above end_offset after a failed copy */
+    uint64_t next_offset;  /* behind the last chunk; may be above end_offset */
     uint64_t last_time_ns; /* of the record before next_offset */
     uint32_t last_crc;     /* of that record's data */
+    bool has_parts;        /* some chunk has a transaction's records */
+    bool has_open_end;     /* end_offset may divide transactions, whose rest is below next_offset */
     struct backup_chunk *chunks;
     size_t chunk_count;
 
     /* Not stored: */
+    struct leat_log_entry successor; /* another log that has this id in the cluster; id 0: none */
     bool selected;
+    bool selected_by_id;
+    const char
+        *skipped; /* why a restore leaves it out; NULL: it does not, or nobody asked for it */
+    bool keeps_settings; /* the cluster has it, and a restore leaves it as it is */
     uint32_t restored_id;
     uint64_t moved_records; /* by this command */
+    struct {
+        uint64_t began_ns; /* 0: the log is copied alone, to its end */
+        uint64_t end_offset, next_offset;
+        bool has_open_end;
+        int exit_code;
+    } plan;
+    struct backup_shift *shifts; /* in order */
+    size_t shift_count;
+};
+
+/* A log of the cluster whose last copy failed. The backup has an older copy of it, or none. */
+struct backup_failure {
+    uint32_t log;
+    uint64_t created_ns;
+    char name[LEAT_LOG_NAME_BYTES];
 };
 
 struct backup {
@@ -60,7 +105,8 @@ struct backup {
     int directory;
     char cluster[LEAT_UUID_TEXT_BYTES];
     uint64_t finished_ns;
-    uint64_t failed_count;   /* logs that the last run could not copy */
+    struct backup_failure *failures; /* at most one for each id */
+    size_t failure_count;
     struct backup_log *logs; /* in order of id */
     size_t log_count;
     uint64_t moved_bytes;
@@ -78,6 +124,11 @@ int backup_save(const struct backup *backup, const char *name);
 /* Finds a log or inserts an empty one. Moves the other logs. */
 struct backup_log *backup_log_at(struct backup *backup, uint32_t id);
 void backup_log_add_chunk(struct backup_log *log, const struct backup_chunk *chunk);
+/* Records or clears the failure of the cluster's log `entry`. */
+void backup_set_failed(struct backup *backup, const struct leat_log_entry *entry, bool has_failed);
+/* Creates a file for writing. It replaces a file or link of that name, and never writes through
+ * one. Returns a descriptor, or -1 and errno. */
+int backup_create_file(const struct backup *backup, const char *name);
 /* Reports errno about a file of the backup. */
 int backup_fail_file(const struct backup *backup, const char *verb, const char *name);
 /* realloc() that ends the process when there is no memory. */
@@ -97,7 +148,8 @@ struct chunk_writer {
 
 const char *chunk_name(uint32_t log, uint64_t first_offset, char name[BACKUP_NAME_BYTES]);
 /* Opens a chunk if none is open. */
-int chunk_write(struct chunk_writer *writer, const struct leat_record *record);
+int chunk_write(struct chunk_writer *writer, const struct leat_record *record,
+                const struct backup_traits *traits);
 /* Makes the open chunk durable and closes it. writer->chunk describes it. */
 int chunk_finish(struct chunk_writer *writer);
 /* Deletes the open chunk, if there is one, and frees the buffer. */
@@ -111,15 +163,19 @@ struct chunk_reader {
     size_t index;    /* of the next chunk to load */
     uint8_t *bytes;
     uint64_t capacity, size, at;
+    uint64_t stored_offset;      /* of the record at `at` */
+    struct backup_traits traits; /* of the record that was read last */
 };
 
-/* reader->offset must be below the log's next_offset. */
+/* reader->offset must be below the log's next_offset. Offsets follow the log's shifts. */
 int chunk_read(struct chunk_reader *reader, struct leat_record *ret_record);
 void chunk_reader_end(struct chunk_reader *reader);
 
 /* ---- backup_report.c ---- */
 
 uint64_t backup_now_ns(void);
+/* The log that has this one's id in the cluster; NULL: none. */
+const struct leat_log_entry *backup_log_live(const struct backup_log *log);
 /* Selects the logs that --log names, or without names all that the cluster still had. */
 int backup_select(struct backup *backup, const struct cli_list *names, bool with_deleted);
 /* Reads every chunk of the selected logs. */
@@ -127,8 +183,51 @@ int backup_verify(struct backup *backup);
 /* Prints a line on stderr about once a second. */
 void backup_progress(struct backup *backup, const char *verb, const struct backup_log *log,
                      uint64_t offset, uint64_t end_offset);
-/* Lists the selected logs. */
-void backup_report(const struct backup *backup, const char *summary);
+/* Lists the selected and the skipped logs. If `needs_all` and a log's last copy failed, the result
+ * is CLI_DAMAGE, and `summary` is not printed. */
+int backup_report(const struct backup *backup, bool needs_all, const char *summary);
+
+/* ---- backup_marks.c ---- */
+
+struct backup_mark {
+    struct backup_part part;
+    uint32_t log_index; /* in backup.logs, and in every array of ends */
+    uint64_t offset;
+    uint64_t time_ns;
+    size_t sibling; /* the transaction's next mark, in a ring */
+};
+
+struct backup_marks {
+    struct backup_mark *all;
+    size_t count, capacity;
+};
+
+void marks_add(struct backup_marks *marks, const struct backup_part *part, size_t log_index,
+               const struct leat_record *first);
+/* Sorts the marks by log and offset, and sets their siblings. Call it before the next three. */
+void marks_link(struct backup_marks *marks);
+/* Move the ends up or down, as little as possible, until they divide no known transaction. */
+void marks_raise(const struct backup_marks *marks, uint64_t *ends, size_t log_count);
+void marks_lower(const struct backup_marks *marks, uint64_t *ends, size_t log_count);
+/* Does some part of the mark's transaction lie below its log's end? */
+bool marks_reach_below(const struct backup_marks *marks, size_t index, const uint64_t *ends);
+
+/* ---- backup_plan.c ---- */
+
+/* Sets the plan of every selected log, if there are several or the backup is full. Prints the
+ * errors of those that fail.
+ */
+void backup_plan(struct backup *backup, bool is_full);
+/* leat_reader_txn that waits for the node. Returns 1, 0 or a negative error. */
+int backup_reader_txn(struct leat_reader *reader, struct leat_txn_info *ret_info);
+/* leat_reader_next that waits for the node. */
+int backup_reader_next(struct leat_reader *reader, struct leat_record *ret_record);
+
+/* ---- restore_txn.c ---- */
+
+/* Adjusts the selected logs' ends and shifts, so that each transaction is restored wholly or not at
+ * all. `until_ns` is NULL without --until. */
+int restore_keep_whole(struct backup *backup, const uint64_t *until_ns);
 
 /* ---- leat_backup.c ---- */
 
@@ -137,11 +236,23 @@ void backup_report(const struct backup *backup, const char *summary);
 int backup_log_range(const struct cli_common *common, struct leat_client *client, uint32_t log,
                      uint64_t *ret_oldest, uint64_t *ret_end);
 
+/* ---- restore_until.c ---- */
+
+/* The timestamp of one record. */
+int restore_time_at(struct backup *backup, const struct backup_log *log, uint64_t offset,
+                    uint64_t *ret_time_ns);
+/* For each selected name, or without `has_names` for every name, selects the log that had it at
+ * `until_ns`. */
+int restore_select_at(struct backup *backup, bool has_names, uint64_t until_ns);
+/* Limits a log to the records that it had at `until_ns`. */
+int restore_cut(struct backup *backup, struct backup_log *log, uint64_t until_ns);
+
 /* ---- restore_records.c ---- */
 
 /* Is the cluster's log `restored_id` a prefix of what is to be restored? Changes nothing. If it has
  * trimmed some of those records, that is a warning, or with `wants_all` an error. */
-int restore_check(struct backup *backup, struct backup_log *log, bool wants_all);
+int restore_check(struct backup *backup, struct backup_log *log, bool wants_all,
+                  uint64_t *ret_next_offset);
 /* Makes the cluster's log `restored_id` hold the records from oldest_offset to end_offset. Records
  * that it has already must equal the backup's. */
 int restore_records(struct backup *backup, struct backup_log *log);

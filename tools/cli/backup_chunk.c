@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A chunk holds consecutive records of one log. Each is a timestamp (8 bytes), a length (4 bytes)
- * and the data, little-endian and without padding. The manifest has the file's size and checksum.
+ * and the stored bytes, little-endian and without padding. The length's two high bits are flags.
+ * The manifest has the file's size and checksum.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -14,8 +15,16 @@
 
 #include "backup.h"
 #include "base/crc.h"
+#include "base/frame.h"
 
 #define BUFFER_BYTES (1u << 20)
+
+#define LENGTH_KEYED (1u << 31) /* the bytes begin with a key and headers */
+#define LENGTH_PART  (1u << 30) /* a struct backup_part precedes the bytes */
+#define LENGTH_BYTES (LENGTH_PART - 1)
+
+_Static_assert(LEAT_SEGMENT_BYTES_MAX / 4 <= LENGTH_BYTES, "format 1 never set the flags");
+_Static_assert(sizeof(struct backup_part) == 28, "no padding");
 
 struct __attribute__((packed)) record_head {
     uint64_t time_ns;
@@ -72,9 +81,12 @@ static int writer_put(struct chunk_writer *writer, const void *data, size_t leng
     return CLI_OK;
 }
 
-int chunk_write(struct chunk_writer *writer, const struct leat_record *record)
+int chunk_write(struct chunk_writer *writer, const struct leat_record *record,
+                const struct backup_traits *traits)
 {
-    struct record_head head = {record->time_ns, (uint32_t)record->length};
+    struct record_head head = {record->time_ns,
+                               (uint32_t)record->length | (traits->is_keyed ? LENGTH_KEYED : 0) |
+                                   (traits->part.record_count > 0 ? LENGTH_PART : 0)};
     if (writer->descriptor < 0) {
         char name[BACKUP_NAME_BYTES];
         if (!writer->buffer)
@@ -82,13 +94,14 @@ int chunk_write(struct chunk_writer *writer, const struct leat_record *record)
         writer->chunk = (struct backup_chunk){.first_offset = record->offset};
         writer->written_bytes = writer->filled_bytes = 0;
         writer->descriptor =
-            openat(writer->backup->directory, chunk_name(writer->log, record->offset, name),
-                   O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+            backup_create_file(writer->backup, chunk_name(writer->log, record->offset, name));
         if (writer->descriptor < 0)
             return writer_fail(writer);
     }
     writer->chunk.count++;
     int exit_code = writer_put(writer, &head, sizeof(head));
+    if (exit_code == CLI_OK && (head.length & LENGTH_PART))
+        exit_code = writer_put(writer, &traits->part, sizeof(traits->part));
     return exit_code == CLI_OK ? writer_put(writer, record->data, record->length) : exit_code;
 }
 
@@ -126,14 +139,18 @@ static int reader_corrupt(const struct chunk_reader *reader, const char *name, c
                     name, what);
 }
 
-/* Where record number `count` begins. Above the size if the records do not fit. */
-static uint64_t reader_skip(const struct chunk_reader *reader, uint64_t count)
+static uint64_t head_bytes(const struct record_head *head)
+{
+    return sizeof(*head) + (head->length & LENGTH_PART ? sizeof(struct backup_part) : 0);
+}
+
+/* Where `count` records end that begin at `at`. Above the size if they do not fit. */
+static uint64_t reader_skip(const struct chunk_reader *reader, uint64_t at, uint64_t count)
 {
     struct record_head head;
-    uint64_t at = 0;
     for (; count > 0 && at + sizeof(head) <= reader->size; count--) {
         memcpy(&head, reader->bytes + at, sizeof(head));
-        at += sizeof(head) + head.length;
+        at += head_bytes(&head) + (head.length & LENGTH_BYTES);
     }
     return count == 0 ? at : UINT64_MAX;
 }
@@ -165,19 +182,20 @@ static int reader_fill(struct chunk_reader *reader, int descriptor, const char *
         crc = leat_crc32c(crc, to, (size_t)bytes);
         reader->size += (uint64_t)bytes;
     }
-    if (crc != chunk->crc || reader_skip(reader, chunk->count) != chunk->bytes)
+    if (crc != chunk->crc || reader_skip(reader, 0, chunk->count) != chunk->bytes)
         return reader_corrupt(reader, name, "is corrupt: its checksum is wrong");
-    reader->at = reader_skip(reader, reader->offset - chunk->first_offset);
+    reader->at = 0;
+    reader->stored_offset = chunk->first_offset;
     return CLI_OK;
 }
 
-static int reader_load(struct chunk_reader *reader)
+static int reader_load(struct chunk_reader *reader, uint64_t offset)
 {
     char name[BACKUP_NAME_BYTES];
     const struct backup_chunk *chunk;
     do
         chunk = &reader->log->chunks[reader->index++];
-    while (chunk->first_offset + chunk->count <= reader->offset);
+    while (chunk->first_offset + chunk->count <= offset);
     chunk_name(reader->log->entry.log, chunk->first_offset, name);
     int descriptor = openat(reader->backup->directory, name, O_RDONLY | O_CLOEXEC);
     if (descriptor < 0)
@@ -188,18 +206,49 @@ static int reader_load(struct chunk_reader *reader)
     return exit_code;
 }
 
+static uint64_t offset_as_stored(const struct backup_log *log, uint64_t offset)
+{
+    size_t low = 0;
+    size_t high = log->shift_count;
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        if (log->shifts[middle].restored_offset <= offset)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    if (low == 0)
+        return offset;
+    return log->shifts[low - 1].stored_offset + (offset - log->shifts[low - 1].restored_offset);
+}
+
+static bool reader_holds(const struct chunk_reader *reader, uint64_t offset)
+{
+    if (reader->at == reader->size)
+        return false;
+    const struct backup_chunk *chunk = &reader->log->chunks[reader->index - 1];
+    return offset < chunk->first_offset + chunk->count;
+}
+
 int chunk_read(struct chunk_reader *reader, struct leat_record *ret_record)
 {
     struct record_head head;
-    int exit_code = reader->at == reader->size ? reader_load(reader) : CLI_OK;
+    uint64_t offset = offset_as_stored(reader->log, reader->offset);
+    int exit_code = reader_holds(reader, offset) ? CLI_OK : reader_load(reader, offset);
     if (exit_code != CLI_OK)
         return exit_code;
-    memcpy(&head, reader->bytes + reader->at, sizeof(head));
-    *ret_record = (struct leat_record){.data = reader->bytes + reader->at + sizeof(head),
-                                       .length = head.length,
+    reader->at = reader_skip(reader, reader->at, offset - reader->stored_offset);
+    const uint8_t *bytes = reader->bytes + reader->at;
+    memcpy(&head, bytes, sizeof(head));
+    reader->traits = (struct backup_traits){.is_keyed = (head.length & LENGTH_KEYED) != 0};
+    if (head.length & LENGTH_PART)
+        memcpy(&reader->traits.part, bytes + sizeof(head), sizeof(reader->traits.part));
+    *ret_record = (struct leat_record){.data = bytes + head_bytes(&head),
+                                       .length = head.length & LENGTH_BYTES,
                                        .offset = reader->offset++,
                                        .time_ns = head.time_ns};
-    reader->at += sizeof(head) + head.length;
+    reader->at += head_bytes(&head) + ret_record->length;
+    reader->stored_offset = offset + 1;
     return CLI_OK;
 }
 

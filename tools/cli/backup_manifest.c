@@ -16,7 +16,7 @@
 #include "backup.h"
 #include "base/crc.h"
 
-#define MANIFEST_FORMAT    1u
+#define MANIFEST_FORMAT    2u
 #define MANIFEST_TEMPORARY "manifest.tmp"
 #define HEAD_FORMAT        "{\"crc32c\":\"%08" PRIx32 "\","
 #define HEAD_BYTES         21u
@@ -31,6 +31,7 @@
     X("owner", entry.owner_uid)                                                                    \
     X("replication_factor", replication_factor)                                                    \
     X("fence_epoch", fence_epoch)                                                                  \
+    X("deleted_ns", deleted_ns)                                                                    \
     X("copied_ns", copied_ns)                                                                      \
     X("first_offset", first_offset)                                                                \
     X("oldest_offset", oldest_offset)                                                              \
@@ -73,7 +74,30 @@ void backup_log_add_chunk(struct backup_log *log, const struct backup_chunk *chu
     log->next_offset = chunk->first_offset + chunk->count;
 }
 
+void backup_set_failed(struct backup *backup, const struct leat_log_entry *entry, bool has_failed)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < backup->failure_count; i++) {
+        if (backup->failures[i].log != entry->log)
+            backup->failures[kept++] = backup->failures[i];
+    }
+    backup->failure_count = kept;
+    if (!has_failed)
+        return;
+    backup->failures = backup_grow(backup->failures, (kept + 1) * sizeof(*backup->failures));
+    struct backup_failure *failure = &backup->failures[backup->failure_count++];
+    *failure = (struct backup_failure){.log = entry->log, .created_ns = entry->created_ns};
+    memcpy(failure->name, entry->name, sizeof(failure->name));
+}
+
 /* ---- writing ---- */
+
+int backup_create_file(const struct backup *backup, const char *name)
+{
+    if (unlinkat(backup->directory, name, 0) != 0 && errno != ENOENT)
+        return -1;
+    return openat(backup->directory, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+}
 
 static cJSON *array_add_object(cJSON *array)
 {
@@ -88,6 +112,8 @@ static void log_put(cJSON *object, const struct backup_log *log)
     cJSON_AddStringToObject(object, "name", log->entry.name);
     cJSON_AddBoolToObject(object, "deleted", log->deleted);
     cJSON_AddBoolToObject(object, "accepts_replicated", log->entry.accepts_replicated != 0);
+    cJSON_AddBoolToObject(object, "transactions", log->has_parts);
+    cJSON_AddBoolToObject(object, "open_end", log->has_open_end);
 #define PUT(name, field) cli_add_number(object, name, log->field);
     LOG_NUMBERS(PUT)
 #undef PUT
@@ -113,8 +139,7 @@ static void log_put(cJSON *object, const struct backup_log *log)
 /* The directory is flushed before the rename too: the chunks' names must not be lost after it. */
 static bool manifest_write(const struct backup *backup, const char *rest, const char *name)
 {
-    int descriptor = openat(backup->directory, MANIFEST_TEMPORARY,
-                            O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    int descriptor = backup_create_file(backup, MANIFEST_TEMPORARY);
     if (descriptor < 0)
         return false;
     bool is_written =
@@ -134,7 +159,13 @@ int backup_save(const struct backup *backup, const char *name)
     cli_add_number(root, "format", MANIFEST_FORMAT);
     cJSON_AddStringToObject(root, "cluster", backup->cluster);
     cli_add_number(root, "finished_ns", backup->finished_ns);
-    cli_add_number(root, "failed_logs", backup->failed_count);
+    cJSON *failures = cJSON_AddArrayToObject(root, "failed_logs");
+    for (size_t i = 0; i < backup->failure_count; i++) {
+        cJSON *one = array_add_object(failures);
+        cli_add_number(one, "log", backup->failures[i].log);
+        cJSON_AddStringToObject(one, "name", backup->failures[i].name);
+        cli_add_number(one, "created_ns", backup->failures[i].created_ns);
+    }
     cJSON *logs = cJSON_AddArrayToObject(root, "logs");
     for (size_t i = 0; i < backup->log_count; i++)
         log_put(array_add_object(logs), &backup->logs[i]);
@@ -156,6 +187,8 @@ static bool log_take(struct backup_log *log, const cJSON *object)
     (void)snprintf(log->entry.name, sizeof(log->entry.name), "%s", cli_json_string(object, "name"));
     log->deleted = cli_json_number(object, "deleted") != 0;
     log->entry.accepts_replicated = cli_json_number(object, "accepts_replicated") != 0;
+    log->has_parts = cli_json_number(object, "transactions") != 0;
+    log->has_open_end = cli_json_number(object, "open_end") != 0;
 #define TAKE(name, field) log->field = (__typeof__(log->field))cli_json_number(object, name);
     LOG_NUMBERS(TAKE)
 #undef TAKE
@@ -193,11 +226,17 @@ static int manifest_take(struct backup *backup, const char *name, const char *te
                        leat_crc32c(0, text + HEAD_BYTES, bytes - HEAD_BYTES));
     cJSON *root = head[0] && memcmp(head, text, HEAD_BYTES) == 0 ? cli_parse_json(text) : NULL;
     uint64_t format = cli_json_number(root, "format");
-    bool is_sound = format == MANIFEST_FORMAT;
+    bool is_sound = format >= 1 && format <= MANIFEST_FORMAT;
     (void)snprintf(backup->cluster, sizeof(backup->cluster), "%s",
                    cli_json_string(root, "cluster"));
     backup->finished_ns = cli_json_number(root, "finished_ns");
-    backup->failed_count = cli_json_number(root, "failed_logs");
+    cJSON_ArrayForEach(item, cJSON_GetObjectItemCaseSensitive(root, "failed_logs"))
+    {
+        struct leat_log_entry entry = {.log = (uint32_t)cli_json_number(item, "log"),
+                                       .created_ns = cli_json_number(item, "created_ns")};
+        (void)snprintf(entry.name, sizeof(entry.name), "%s", cli_json_string(item, "name"));
+        backup_set_failed(backup, &entry, true);
+    }
     cJSON_ArrayForEach(item, cJSON_GetObjectItemCaseSensitive(root, "logs"))
     {
         size_t before = backup->log_count;
@@ -207,7 +246,8 @@ static int manifest_take(struct backup *backup, const char *name, const char *te
     cJSON_Delete(root);
     if (format > MANIFEST_FORMAT)
         return cli_fail(CLI_FAILED, LEAT_EVERSION,
-                        "%s: %s has backup format %" PRIu64 ", and this version reads format %u",
+                        "%s: %s has backup format %" PRIu64
+                        ", and this version reads formats 1 to %u",
                         backup->common->name, backup->path, format, MANIFEST_FORMAT);
     return is_sound ? CLI_OK
                     : cli_fail(CLI_DAMAGE, LEAT_ECORRUPT, "%s: %s/%s is corrupt",
@@ -272,11 +312,6 @@ static int open_to_read(struct backup *backup)
     if (exit_code == CLI_OK && is_interrupted)
         cli_warn(backup->common, "the newest backup was interrupted: using the one of %s",
                  cli_date_text(backup->finished_ns, date));
-    if (exit_code == CLI_OK && backup->failed_count > 0)
-        cli_warn(backup->common,
-                 "the backup of %s could not copy %" PRIu64
-                 " of its logs: they are older or missing",
-                 cli_date_text(backup->finished_ns, date), backup->failed_count);
     return exit_code;
 }
 
@@ -318,9 +353,12 @@ int backup_open(struct backup *backup, bool writes)
 
 void backup_close(struct backup *backup)
 {
-    for (size_t i = 0; i < backup->log_count; i++)
+    for (size_t i = 0; i < backup->log_count; i++) {
         free(backup->logs[i].chunks);
+        free(backup->logs[i].shifts);
+    }
     free(backup->logs);
+    free(backup->failures);
     if (backup->directory >= 0)
         close(backup->directory);
 }

@@ -18,32 +18,60 @@ uint64_t backup_now_ns(void)
 
 /* ---- choosing ---- */
 
+const struct leat_log_entry *backup_log_live(const struct backup_log *log)
+{
+    if (log->successor.log != 0)
+        return &log->successor;
+    return log->deleted ? NULL : &log->entry;
+}
+
 /* A name selects the log that has it now. If there is none, it selects the newest deleted one. */
-static struct backup_log *log_named(struct backup *backup, const char *word)
+static struct backup_log *log_named(struct backup *backup, const char *word, bool with_deleted)
 {
     struct backup_log *found = NULL;
     uint64_t id;
     bool is_number = cli_number(word, UINT32_MAX, &id);
     for (size_t i = 0; i < backup->log_count; i++) {
         struct backup_log *log = &backup->logs[i];
-        if (is_number ? log->entry.log == id : strcmp(log->entry.name, word) == 0)
+        const struct leat_log_entry *entry = with_deleted ? &log->entry : backup_log_live(log);
+        if (!entry || (is_number ? entry->log != id : strcmp(entry->name, word) != 0))
+            continue;
+        log->selected_by_id |= is_number;
+        if (!found || !log->deleted ||
+            (found->deleted && entry->created_ns >= found->entry.created_ns))
             found = log;
     }
     return found;
 }
 
+static bool has_failed(const struct backup *backup, const char *word)
+{
+    uint64_t id;
+    bool is_number = cli_number(word, UINT32_MAX, &id);
+    for (size_t i = 0; i < backup->failure_count; i++) {
+        const struct backup_failure *failure = &backup->failures[i];
+        if (is_number ? failure->log == id : strcmp(failure->name, word) == 0)
+            return true;
+    }
+    return false;
+}
+
 int backup_select(struct backup *backup, const struct cli_list *names, bool with_deleted)
 {
     for (size_t i = 0; i < backup->log_count; i++)
-        backup->logs[i].selected = names->count == 0 && !backup->logs[i].deleted;
+        backup->logs[i].selected = names->count == 0 && backup_log_live(&backup->logs[i]);
     for (unsigned i = 0; i < names->count; i++) {
         const char *rest = names->items[i];
         do {
             char word[BACKUP_NAME_BYTES];
             size_t length = strcspn(rest, ",");
             (void)snprintf(word, sizeof(word), "%.*s", (int)length, rest);
-            struct backup_log *log = log_named(backup, word);
-            if (!log || (log->deleted && !with_deleted))
+            struct backup_log *log = log_named(backup, word, with_deleted);
+            if (!log && with_deleted && has_failed(backup, word))
+                return cli_fail(CLI_DAMAGE, LEAT_ENOLOG,
+                                "%s: --log: %s has no log '%s': leat backup could not copy it",
+                                backup->common->name, backup->path, word);
+            if (!log)
                 return cli_fail(CLI_FAILED, LEAT_ENOLOG, "%s: --log: %s has no log '%s'",
                                 backup->common->name, with_deleted ? backup->path : "the cluster",
                                 word);
@@ -96,7 +124,17 @@ void backup_progress(struct backup *backup, const char *verb, const struct backu
             end_offset);
 }
 
-static void report_json(const struct backup *backup)
+static cJSON *add_named(cJSON *array, uint32_t id, const char *name)
+{
+    cJSON *one = cJSON_CreateObject();
+    cli_add_number(one, "log", id);
+    cJSON_AddStringToObject(one, "name", name);
+    cJSON_AddItemToArray(array, one);
+    return one;
+}
+
+/* `failure` is empty if the command succeeds. */
+static void report_json(const struct backup *backup, const char *failure)
 {
     cJSON *root = cJSON_CreateObject();
     cJSON_AddStringToObject(root, "path", backup->path);
@@ -104,30 +142,34 @@ static void report_json(const struct backup *backup)
     cli_add_number(root, "finished_ns", backup->finished_ns);
     cli_add_number(root, "copied_bytes", backup->moved_bytes);
     cJSON *logs = cJSON_AddArrayToObject(root, "logs");
+    cJSON *skipped = cJSON_AddArrayToObject(root, "skipped_logs");
+    cJSON *failed = cJSON_AddArrayToObject(root, "failed_logs");
+    for (size_t i = 0; i < backup->failure_count; i++)
+        (void)add_named(failed, backup->failures[i].log, backup->failures[i].name);
     for (size_t i = 0; i < backup->log_count; i++) {
         const struct backup_log *log = &backup->logs[i];
+        if (log->skipped)
+            cJSON_AddStringToObject(add_named(skipped, log->entry.log, log->entry.name), "reason",
+                                    log->skipped);
         if (!log->selected)
             continue;
-        cJSON *one = cJSON_CreateObject();
-        cli_add_number(one, "log", log->restored_id != 0 ? log->restored_id : log->entry.log);
-        cJSON_AddStringToObject(one, "name", log->entry.name);
+        cJSON *one = add_named(logs, log->restored_id != 0 ? log->restored_id : log->entry.log,
+                               log->entry.name);
         cli_add_number(one, "first_offset", log->oldest_offset);
         cli_add_number(one, "next_offset", log->end_offset);
         cli_add_number(one, "copied_records", log->moved_records);
         cli_add_number(one, "backup_ns", log->copied_ns);
         cJSON_AddBoolToObject(one, "deleted", log->deleted);
-        cJSON_AddItemToArray(logs, one);
+        cJSON_AddBoolToObject(one, "settings_kept", log->keeps_settings);
     }
+    if (failure[0])
+        cli_add_failure(root, LEAT_ENOLOG, failure);
     cli_put_json(root);
 }
 
-void backup_report(const struct backup *backup, const char *summary)
+static void report_table(const struct backup *backup)
 {
     char date[32];
-    if (backup->common->json) {
-        report_json(backup);
-        return;
-    }
     printf("%-5s %-20s %12s %12s %12s  %s\n", "log", "name", "first offset", "next offset",
            "copied", "backed up");
     for (size_t i = 0; i < backup->log_count; i++) {
@@ -138,5 +180,34 @@ void backup_report(const struct backup *backup, const char *summary)
                    log->oldest_offset, log->end_offset, log->moved_records,
                    cli_date_text(log->copied_ns, date), log->deleted ? " (deleted since)" : "");
     }
-    printf("%s: %s\n", backup->path, summary);
+    for (size_t i = 0; i < backup->log_count; i++) {
+        const struct backup_log *log = &backup->logs[i];
+        if (log->skipped)
+            printf("%-5" PRIu32 " %-20s skipped: %s\n", log->entry.log, log->entry.name,
+                   log->skipped);
+    }
+}
+
+int backup_report(const struct backup *backup, bool needs_all, const char *summary)
+{
+    char failure[512] = "";
+    cli_about_log = -1;
+    for (size_t i = 0; i < backup->failure_count; i++)
+        cli_warn(backup->common, "leat backup could not copy log '%s': it is older or missing",
+                 backup->failures[i].name);
+    if (needs_all && backup->failure_count > 0)
+        (void)snprintf(
+            failure, sizeof(failure),
+            "%s: %s is incomplete: leat backup could not copy %zu of its logs; the others are %s",
+            backup->common->name, backup->path, backup->failure_count,
+            backup->common->changes_catalogue ? "restored" : "intact");
+    if (backup->common->json)
+        report_json(backup, failure);
+    else
+        report_table(backup);
+    if (failure[0])
+        return cli_say(CLI_DAMAGE, "%s", failure);
+    if (!backup->common->json)
+        printf("%s: %s\n", backup->path, summary);
+    return CLI_OK;
 }

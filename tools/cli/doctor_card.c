@@ -33,24 +33,25 @@ static void check_iommu(struct doctor *doctor, const char *card)
     const char *group = card_link(card, "iommu_group", target);
     (void)doctor_read(name, PCI_DEVICE "/iommu_group/name", card);
     if (group[0] && !strstr(name, "noiommu")) {
-        doctor_say(doctor, "iommu", DOCTOR_OK, "the card is in IOMMU group %s", group);
+        doctor_say(doctor, "iommu", DOCTOR_OK, "%s is in IOMMU group %s", card, group);
         return;
     }
     doctor_say(doctor, "iommu", DOCTOR_WARNING,
-               "no IOMMU protects the host from the card; the node needs huge pages, CAP_SYS_ADMIN "
-               "and CAP_SYS_RAWIO");
+               "no IOMMU protects the host from %s; the node needs huge pages, CAP_SYS_ADMIN "
+               "and CAP_SYS_RAWIO",
+               card);
     doctor_fix(doctor, "echo 'GRUB_CMDLINE_LINUX=\"$GRUB_CMDLINE_LINUX intel_iommu=on iommu=pt\"' "
                        ">/etc/default/grub.d/leat-iommu.cfg && update-grub && reboot");
 }
 
 /* Mellanox cards stay on their kernel driver. All others need one for user space. */
-static void check_pci(struct doctor *doctor, const char *card)
+static void check_pci(struct doctor *doctor, const char *key, const char *card)
 {
     char vendor[DOCTOR_TEXT_BYTES];
     char target[PATH_MAX];
     if (!doctor_read(vendor, PCI_DEVICE "/vendor", card)) {
         doctor_say(doctor, "card", DOCTOR_ERROR, "there is no PCI device %s", card);
-        doctor_fix(doctor, "lspci -D -d ::0200  # and set net.interface to one of these");
+        doctor_fix(doctor, "lspci -D -d ::0200  # and set net.%s to one of these", key);
         return;
     }
     bool is_mellanox = strcmp(vendor, VENDOR_MLX) == 0;
@@ -69,7 +70,7 @@ static void check_pci(struct doctor *doctor, const char *card)
         check_iommu(doctor, card);
 }
 
-static void check_interface(struct doctor *doctor, const char *name)
+static void check_interface(struct doctor *doctor, const char *key, const char *name)
 {
     char mtu[DOCTOR_TEXT_BYTES];
     char state[DOCTOR_TEXT_BYTES];
@@ -77,7 +78,7 @@ static void check_interface(struct doctor *doctor, const char *name)
     (void)doctor_read(state, INTERFACE "/operstate", name);
     if (!doctor_read(mtu, INTERFACE "/mtu", name)) {
         doctor_say(doctor, "card", DOCTOR_ERROR, "there is no interface %s", name);
-        doctor_fix(doctor, "ip -brief link  # and set net.interface to one of these");
+        doctor_fix(doctor, "ip -brief link  # and set net.%s to one of these", key);
     } else if (strtoul(mtu, NULL, 10) < wanted) {
         doctor_say(doctor, "card", DOCTOR_ERROR, "%s has an MTU of %s, and net.mtu is %u", name,
                    mtu, wanted);
@@ -147,22 +148,23 @@ static void check_huge_pages(struct doctor *doctor)
     (void)doctor_read(pages, HUGE_PAGES, HUGE_PAGE_MIB * 1024, "nr_hugepages");
     doctor_say(doctor, "huge_pages", is_pci ? DOCTOR_ERROR : DOCTOR_WARNING,
                "%" PRIu64 " MiB are available, and the node needs %u", mib, needed_mib);
-    /* The kernel spreads pages over the NUMA nodes, and the node takes them from one. */
+    /* The kernel spreads pages over the NUMA nodes, and the node takes them from one. The
+     * file must sort after the Ansible role's 60-leat.conf. */
     doctor_fix(doctor,
-               "echo vm.nr_hugepages=%llu >/etc/sysctl.d/60-leat-pages.conf && sysctl --system",
+               "echo vm.nr_hugepages=%llu >/etc/sysctl.d/70-leat-pages.conf && sysctl --system",
                strtoull(pages, NULL, 10) + 2 * ((needed_mib - mib) / HUGE_PAGE_MIB + 1));
 }
 
-static void check_numa(struct doctor *doctor)
+static void check_numa(struct doctor *doctor, const char *card)
 {
     const struct leat_config *config = doctor->config;
     char node[DOCTOR_TEXT_BYTES] = "";
     char cores[DOCTOR_TEXT_BYTES];
     char nodes[DOCTOR_TEXT_BYTES];
     if (config->net == LEAT_NET_PCI)
-        (void)doctor_read(node, PCI_DEVICE "/numa_node", config->interface);
-    else if (config->interface[0])
-        (void)doctor_read(node, INTERFACE "/device/numa_node", config->interface);
+        (void)doctor_read(node, PCI_DEVICE "/numa_node", card);
+    else if (card[0])
+        (void)doctor_read(node, INTERFACE "/device/numa_node", card);
     if (!doctor_read(nodes, "/sys/devices/system/node/online") || strcmp(nodes, "0") == 0) {
         doctor_say(doctor, "numa", DOCTOR_OK, "the host has one NUMA node");
         return;
@@ -175,26 +177,33 @@ static void check_numa(struct doctor *doctor)
         if (doctor_list_has(cores, doctor_core(config, worker)))
             continue;
         doctor_say(doctor, "numa", DOCTOR_WARNING,
-                   "worker %" PRIu32 " is not pinned to the card's NUMA node %s", worker, node);
+                   "worker %" PRIu32 " is not pinned to NUMA node %s, which has %s", worker, node,
+                   card);
         doctor_fix(doctor, "editor %s  # and choose worker.lcores from %s", config->path, cores);
         return;
     }
-    doctor_say(doctor, "numa", DOCTOR_OK, "the card and the workers are on NUMA node %s", node);
+    doctor_say(doctor, "numa", DOCTOR_OK, "%s and the workers are on NUMA node %s", card, node);
 }
 
 void doctor_card(struct doctor *doctor)
 {
     const struct leat_config *config = doctor->config;
     if (config->net == LEAT_NET_PCI)
-        check_pci(doctor, config->interface);
+        check_pci(doctor, "interface", config->interface);
     else if (config->net == LEAT_NET_UDP)
         check_socket_buffers(doctor);
     else if (config->net == LEAT_NET_MEMIF)
         doctor_say(doctor, "card", DOCTOR_SKIPPED, "memif needs none");
     else
-        check_interface(doctor, config->interface);
+        check_interface(doctor, "interface", config->interface);
+    if (config->backup[0] && config->net == LEAT_NET_PCI)
+        check_pci(doctor, "backup", config->backup);
+    else if (config->backup[0])
+        check_interface(doctor, "backup", config->backup);
     if (config->net != LEAT_NET_PCI)
         doctor_say(doctor, "iommu", DOCTOR_SKIPPED, "only net.kind pci needs one");
     check_huge_pages(doctor);
-    check_numa(doctor);
+    check_numa(doctor, config->interface);
+    if (config->backup[0])
+        check_numa(doctor, config->backup);
 }

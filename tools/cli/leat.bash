@@ -1,23 +1,24 @@
 # SPDX-License-Identifier: Apache-2.0
 # bash completion of leat: commands, options, and the logs of the node that --socket, --config or
 # $LEAT_SOCKET names.
-_leat_logs() { # _leat_logs WORD...: names of the logs, of the node that the words name
-  local options=() i
+_leat_names() { # _leat_names log|topic WORD...: their names, from the node that the words name
+  local kind=$1 node=() i
+  shift
   for ((i = 1; i < $#; i++)); do
     case ${!i} in
       --socket | --config)
         local next=$((i + 1))
         [ "${!next}" != = ] || next=$((i + 2)) # --socket=PATH comes as three words
-        options=("${!i}" "${!next}")
+        node=("${!i}" "${!next}")
         ;;
     esac
   done
-  timeout 2 "${1:-leat}" log ls --names "${options[@]}" 2>/dev/null
+  timeout 2 "${1:-leat}" "$kind" ls --names "${node[@]}" 2>/dev/null
 }
 
 _leat() {
   local word=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD - 1]} command at=1 place
-  local common='--socket --config --json --help' options='' logs=false helps=false
+  local common='--socket --config --json --help' options='' logs=false topics=false helps=false
   COMPREPLY=()
   while [ "$at" -lt "$COMP_CWORD" ]; do # what may stand before the command
     case ${COMP_WORDS[at]} in
@@ -29,17 +30,19 @@ _leat() {
   done
   command=${COMP_WORDS[at]-} place=$((at + 1))
   if [ "$COMP_CWORD" -eq "$at" ]; then
-    mapfile -t COMPREPLY < <(compgen -W 'append tail tail-position fence log node health status session counters transfer
+    mapfile -t COMPREPLY < <(compgen -W 'append tail tail-position fence txn log topic consumer node health status session counters transfer
       amnesia damage backup restore config doctor format recover inspect verify replica cluster help version --help --version --socket --config --json' -- "$word")
     return
   fi
   if [ "$command" = log ] || [ "$command" = session ] || [ "$command" = replica ] || [ "$command" = cluster ] ||
-    [ "$command" = node ] || [ "$command" = config ]; then
+    [ "$command" = node ] || [ "$command" = config ] || [ "$command" = topic ] || [ "$command" = consumer ]; then
     if [ "$COMP_CWORD" -eq "$place" ]; then
       local words='ls close'
       [ "$command" = session ] || words='create ls info configure allow trim move rm'
       [ "$command" != replica ] || words='export rebuild'
       [ "$command" != cluster ] || words='up status stop kill start add remove replace down'
+      [ "$command" != topic ] || words='create ls info configure allow rm'
+      [ "$command" != consumer ] || words='ls rm'
       [ "$command" != config ] || words=init
       [ "$command" != node ] || words='ls add replace remove cancel wait drain upgrade'
       mapfile -t COMPREPLY < <(compgen -W "$words" -- "$word")
@@ -50,8 +53,9 @@ _leat() {
   $helps && return
   case $command in
     append) options='--log --ack --lines --length-prefix --raw --size --batch --if-offset --writer-epoch --timeout
-      --in-flight --quiet' ;;
-    tail) options='--log --from --last --count --follow --level --raw --lines --length-prefix' logs=true ;;
+      --in-flight --quiet --topic --key --key-separator --header' ;;
+    tail) options='--log --from --last --count --follow --level --raw --lines --length-prefix --topic --consumer
+      --key-separator' logs=true ;;
     tail-position) options=--level logs=true ;;
     fence) options=--timeout logs=true ;;
     'log create' | 'log add' | 'log new') options='--replicas --segment --arena --largest-entry --replicated --retention-bytes --retention-age --allow --timeout' ;;
@@ -60,7 +64,16 @@ _leat() {
     'log configure' | 'log set' | 'log config') options='--retention-bytes --retention-age' logs=true ;;
     'log allow') logs=true ;;
     'log trim') options='--position --offset --keep-bytes' logs=true ;;
-    'log rm' | 'log delete' | 'log remove') options=--yes logs=true ;;
+    'log rm' | 'log delete' | 'log remove') options='--yes --force' logs=true ;;
+    'topic create') options='--partitions --replicas --segment --arena --largest-entry --replicated --retention-bytes
+      --retention-age --allow --timeout' ;;
+    'topic ls' | topics) options=--names ;;
+    'topic info' | 'topic allow') topics=true ;;
+    'topic configure') options='--retention-bytes --retention-age' topics=true ;;
+    'topic rm') options=--yes topics=true ;;
+    'consumer ls' | consumers) options='--topic --log --partitions' ;;
+    'consumer rm') options='--topic --log' ;;
+    txn) options='--if-offset --timeout --quiet' ;;
     'log move') options='--to --from --cancel --no-wait --timeout' logs=true ;;
     'node add' | 'node replace') options='--rack --id' ;;
     'node remove' | 'node rm') options='--no-wait --timeout' ;;
@@ -90,7 +103,9 @@ _leat() {
     verify) options='--log --digest --begin --end' common='--json --help' ;;
   esac
   case $previous in
-    --log) mapfile -t COMPREPLY < <(compgen -W "$(_leat_logs "${COMP_WORDS[@]}")" -- "$word"); return ;;
+    --log) mapfile -t COMPREPLY < <(compgen -W "$(_leat_names log "${COMP_WORDS[@]}")" -- "$word"); return ;;
+    --topic) mapfile -t COMPREPLY < <(compgen -W "$(_leat_names topic "${COMP_WORDS[@]}")" -- "$word"); return ;;
+    --consumer | --key | --key-separator | --header | --if-offset) return ;;
     --ack | --level) mapfile -t COMPREPLY < <(compgen -W 'durable replicated' -- "$word"); return ;;
     --replicas) mapfile -t COMPREPLY < <(compgen -W '1 3 5 7' -- "$word"); return ;;
     --to | --rack | --id | --join) return ;;
@@ -107,7 +122,11 @@ _leat() {
   elif [[ $command = amnesia || $command = damage ]] && [ "$COMP_CWORD" -eq $((at + 1)) ]; then
     mapfile -t COMPREPLY < <(compgen -W accept -- "$word")
   elif $logs && [ "$COMP_CWORD" -eq "$place" ]; then
-    mapfile -t COMPREPLY < <(compgen -W "$(_leat_logs "${COMP_WORDS[@]}")" -- "$word")
+    mapfile -t COMPREPLY < <(compgen -W "$(_leat_names log "${COMP_WORDS[@]}")" -- "$word")
+  elif $topics && [ "$COMP_CWORD" -eq "$place" ]; then
+    mapfile -t COMPREPLY < <(compgen -W "$(_leat_names topic "${COMP_WORDS[@]}")" -- "$word")
+  elif [ "$command" = txn ] && [ "$COMP_CWORD" -eq "$place" ]; then
+    mapfile -t COMPREPLY < <(compgen -f -W ls -- "$word")
   else
     mapfile -t COMPREPLY < <(compgen -f -- "$word")
   fi

@@ -3,7 +3,7 @@
  * leat: what a person and a script do with a node. Commands by name, and how they fail.
  * One thread. Tests: tests/client/test_cli.sh, tests/system/test_cli.py.
  */
-#include "leat_cli.h"
+#include "leat_topic.h"
 
 #include <inttypes.h>
 #include <poll.h>
@@ -32,10 +32,12 @@ static struct {
 static const char usage[] =
     "usage: leat COMMAND [OPTION...]\n"
     "\n"
-    "  append         append records from a file or stdin to a log\n"
-    "  tail           print a log's records\n"
+    "  append         append records from a file or stdin to a log or topic\n"
+    "  tail           print the records of a log or topic\n"
     "  tail-position  print where a log ends, confirmed by a quorum\n"
     "  fence          reject appends from writers with an older epoch\n"
+    "  txn            append to several logs atomically\n"
+    "  txn ls         list the undecided transactions\n"
     "\n"
     "  log create     create a log\n"
     "  log ls         list the logs\n"
@@ -45,6 +47,15 @@ static const char usage[] =
     "  log trim       delete a log's oldest records\n"
     "  log move       move a log's replicas to other nodes\n"
     "  log rm         delete a log and all its records\n"
+    "\n"
+    "  topic create   create a topic: a stream that is partitioned over several logs\n"
+    "  topic ls       list the topics\n"
+    "  topic info     show a topic's settings and partitions\n"
+    "  topic configure  set a topic's retention\n"
+    "  topic allow    set who may use a topic besides its owner\n"
+    "  topic rm       delete a topic, its records and its consumers\n"
+    "  consumer ls    list the named consumers and their lag\n"
+    "  consumer rm    delete a consumer's stored offsets\n"
     "\n"
     "  node ls        list the cluster's nodes\n"
     "  node add       register a new node and print its token\n"
@@ -112,6 +123,16 @@ static const struct command {
     {"log trim", cli_trim},
     {"log rm", cli_log_rm},
     {"log move", cli_log_move},
+    {"topic create", cli_topic_create},
+    {"topic ls", cli_topic_ls},
+    {"topic info", cli_topic_info},
+    {"topic configure", cli_topic_configure},
+    {"topic allow", cli_topic_allow},
+    {"topic rm", cli_topic_rm},
+    {"consumer ls", cli_consumer_ls},
+    {"consumer rm", cli_consumer_rm},
+    {"txn ls", cli_txn_ls},
+    {"txn", cli_txn},
     {"node ls", cli_node_ls},
     {"node add", cli_node_add},
     {"node replace", cli_node_replace},
@@ -169,6 +190,13 @@ static const struct command aliases[] = {
     {"log append", cli_append},
     {"session list", cli_session_ls},
     {"sessions", cli_session_ls},
+    {"topic list", cli_topic_ls},
+    {"topics", cli_topic_ls},
+    {"topic describe", cli_topic_info},
+    {"topic delete", cli_topic_rm},
+    {"consumer list", cli_consumer_ls},
+    {"consumers", cli_consumer_ls},
+    {"consumer delete", cli_consumer_rm},
     {"node list", cli_node_ls},
     {"nodes", cli_node_ls},
     {"node rm", cli_node_remove},
@@ -232,6 +260,7 @@ int cli_exit_for(int error)
     case LEAT_ESESSION:
     case LEAT_EDELETED:
         return CLI_UNKNOWN;
+    case LEAT_ECONFLICT: /* certainly not appended, like a failed condition */
     default:
         return CLI_FAILED;
     }
@@ -333,7 +362,8 @@ static bool is_group(const char *word)
 {
     return strcmp(word, "log") == 0 || strcmp(word, "session") == 0 ||
            strcmp(word, "replica") == 0 || strcmp(word, "cluster") == 0 ||
-           strcmp(word, "node") == 0 || strcmp(word, "config") == 0;
+           strcmp(word, "node") == 0 || strcmp(word, "config") == 0 || strcmp(word, "topic") == 0 ||
+           strcmp(word, "consumer") == 0;
 }
 
 /* The lines of the usage that are of "log ..." or "session ...". */
@@ -419,6 +449,9 @@ static void options_behind(int count, char **arguments)
 {
     int before = options_before(count, arguments);
     int words = before + 2 < count && is_group(arguments[before + 1]) ? 2 : 1;
+    if (before + 2 < count && strcmp(arguments[before + 1], "txn") == 0 &&
+        strcmp(arguments[before + 2], "ls") == 0)
+        words = 2;
     if (before > 0 && strcmp(arguments[before + 1], "help") == 0)
         words = count - 1 - before; /* and what it is about */
     for (int i = 0; before > 0 && i < words; i++) {

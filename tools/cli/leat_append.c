@@ -3,6 +3,8 @@
  * leat append: cuts its input into records and keeps as many in flight as are allowed. The first
  * record that does not end well stops the reading; what is in flight then still ends.
  */
+#include "leat_append.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -13,23 +15,23 @@
 #include <unistd.h>
 
 #include "dataplane/clock.h"
-#include "leat_cli.h"
 
 #define RESULTS_MAX 256u
 #define ACKED_MAX   (1u << 19)   /* more that are on no disk lie in large arenas only */
 #define RECORD_MAX  (256u << 20) /* larger than any log's largest entry */
 #define RING_BYTES  (8u << 20)   /* the library's default */
-#define RING_RECORD 32u          /* bytes that a record takes in the ring beside its own */
 #define LOOK_MS     1000         /* a signal may come just before the sleep */
-
-_Static_assert(LEAT_BATCH_RECORDS == 1024, "as explain_too_big() says");
 
 static const char help[] =
     "usage: leat append [OPTION...] [FILE|-]\n"
     "\n"
-    "Appends the records of FILE or stdin to a log.\n"
+    "Appends the records of FILE or stdin to a log or a topic.\n"
     "\n"
     "  --log LOG         the log, by name or number [1]\n"
+    "  --topic TOPIC     a topic instead of a log; a record's key picks its partition\n"
+    "  --key-separator SEP  each record is a key, SEP and a value; '\\t' means a tab\n"
+    "  --key KEY         give every record this key\n"
+    "  --header NAME=VALUE  give every record this header; up to 8 times\n"
     "  --ack LEVEL       durable (on a majority's disks) or replicated (in memory) [durable]\n"
     "  --lines           one record per line, including its line ending [default]\n"
     "  --length-prefix   each record follows its length (4 bytes, little-endian)\n"
@@ -51,45 +53,8 @@ static const char help[] =
     "  printf 'hello\\n' | leat append\n"
     "  leat append --log orders --ack replicated --in-flight 4096 events.ndjson\n"
     "  printf 'debit 5\\ncredit 5\\n' | leat append --batch\n"
+    "  printf 'ann:bought 5\\n' | leat append --topic orders --key-separator :\n"
     "  echo 'I am first' | leat append --if-offset 0\n";
-
-/* An append that was acknowledged from memory: it can still be lost. */
-struct acked {
-    uint64_t sequence;
-    uint64_t record; /* of the input, the first of the append */
-    uint32_t record_count;
-};
-
-struct append_run {
-    struct leat_client *client;
-    size_t ring_bytes;
-    struct cli_input input;
-    uint32_t log;
-    enum leat_ack ack;
-    uint64_t timeout_ns;
-    uint64_t in_flight;
-    bool quiet, json;
-    bool batches;         /* records go in batches: */
-    uint64_t batch_count; /* of so many; 0: between empty lines */
-    bool conditional;
-    uint64_t first_condition;
-
-    struct acked *acked; /* the newest, by sequence; NULL: all are durable */
-    uint64_t acked_last; /* the newest one's sequence */
-    uint64_t batch_open; /* records in the open batch */
-    uint64_t started, ended, done, bytes;
-    uint64_t first_offset, last_offset; /* of the input's first record, of the last that ended well;
-                                           UINT64_MAX: it is in the log, but where is not known */
-    uint64_t begin_ns, shown_ns, interrupted_ns;
-    uint64_t
-        stuck_ns; /* since when a start has been refused with nothing in flight; 0: it is not */
-    uint64_t given_up; /* of `unknown`: nobody waited for them */
-    uint64_t unknown, refused;
-    uint64_t lost, lost_from; /* of `done`, from which record of the input on */
-    int error;                /* the first */
-    uint64_t error_record, error_detail;
-    char explanation[448]; /* of `error` */
-};
 
 /* ---- results ---- */
 
@@ -97,26 +62,25 @@ static void keep_acked(struct append_run *run, const struct leat_result *result)
 {
     if (!run->acked)
         return;
-    run->acked_last = result->sequence;
-    run->acked[result->sequence % ACKED_MAX] =
-        (struct acked){result->sequence, result->user, result->record_count};
+    run->acked[run->acked_count++ % ACKED_MAX] =
+        (struct acked){result->sequence, result->user, result->record_count, result->log};
 }
 
 /* What came after the session's last recorded append went with the memory of a majority (W8). */
-static void count_lost(struct append_run *run, uint64_t last_sequence)
+static void count_lost(struct append_run *run, const struct leat_result *result)
 {
-    if (!run->acked || run->lost > 0 || last_sequence >= run->acked_last)
-        return;
-    if (run->acked_last - last_sequence > ACKED_MAX)
-        last_sequence = run->acked_last - ACKED_MAX;
-    for (uint64_t sequence = run->acked_last; sequence > last_sequence; sequence--) {
-        const struct acked *acked = &run->acked[sequence % ACKED_MAX];
-        if (acked->sequence != sequence)
-            continue; /* it had not ended well */
+    for (uint64_t back = 1; back <= run->acked_count && back <= ACKED_MAX; back++) {
+        struct acked *acked = &run->acked[(run->acked_count - back) % ACKED_MAX];
+        if (acked->log != result->log)
+            continue;
+        if (acked->sequence <= result->last_sequence || acked->record_count == 0)
+            return;
+        if (run->lost == 0 || acked->record < run->lost_from)
+            run->lost_from = acked->record;
         run->lost += acked->record_count;
-        run->lost_from = acked->record;
+        run->done -= acked->record_count;
+        acked->record_count = 0;
     }
-    run->done -= run->lost;
 }
 
 static void take_error(struct append_run *run, const struct leat_result *result)
@@ -126,11 +90,12 @@ static void take_error(struct append_run *run, const struct leat_result *result)
     else
         run->refused += result->record_count;
     if (result->error == LEAT_ESESSION)
-        count_lost(run, result->last_sequence);
+        count_lost(run, result);
     if (run->error == LEAT_OK) {
         run->error = result->error;
         run->error_record = result->user;
         run->error_detail = result->detail;
+        cli_about_log = result->log;
     }
 }
 
@@ -146,8 +111,11 @@ static int take_results(struct append_run *run, bool wait)
             take_error(run, result);
             continue;
         }
-        run->last_offset = result->offset;
-        if (result->user == 0 && result->offset != UINT64_MAX)
+        if (run->topic)
+            append_partition_note(run, result);
+        else
+            run->last_offset = result->offset;
+        if (!run->topic && result->user == 0 && result->offset != UINT64_MAX)
             run->first_offset = result->offset - result->record_count + 1;
         run->done += result->record_count;
         keep_acked(run, result);
@@ -183,14 +151,15 @@ static bool is_full(struct append_run *run, int rc)
 
 static int start_record(struct append_run *run, size_t bytes)
 {
+    uint32_t log = run->topic ? leat_topic_route(run->topic, &run->message) : run->log;
     int rc;
     do {
         rc = run->conditional
                  ? leat_append_at(run->client, run->log, run->first_condition + run->started,
                                   run->input.record, bytes, run->ack, run->timeout_ns, run->started,
                                   NULL)
-                 : leat_append_start(run->client, run->log, run->input.record, bytes, run->ack,
-                                     run->timeout_ns, run->started, NULL);
+                 : leat_message_start(run->client, log, &run->message, run->ack, run->timeout_ns,
+                                      run->started, NULL);
     } while (is_full(run, rc));
     if (rc == LEAT_OK)
         run->started++;
@@ -223,8 +192,6 @@ static bool is_empty_line(const char *record, size_t bytes)
 static int batch_record(struct append_run *run, size_t bytes)
 {
     int rc = LEAT_OK;
-    if (run->batch_count == 0 && is_empty_line(run->input.record, bytes))
-        return commit_batch(run);
     if (run->batch_open == 0) {
         do
             rc = leat_batch_begin(run->client, run->log, 0, run->input.record_max);
@@ -232,11 +199,27 @@ static int batch_record(struct append_run *run, size_t bytes)
     }
     if (rc == LEAT_OK) {
         run->batch_open++; /* one that does not fit takes the batch with it */
-        rc = leat_batch_add(run->client, run->input.record, bytes);
+        do
+            rc = append_is_keyed(run) ? leat_batch_add_message(run->client, &run->message)
+                                      : leat_batch_add(run->client, run->input.record, bytes);
+        while (is_full(run, rc));
     }
     if (rc == LEAT_OK && run->batch_open == run->batch_count)
         rc = commit_batch(run);
     return rc;
+}
+
+static int take_record(struct append_run *run, size_t bytes)
+{
+    if (run->batches && run->batch_count == 0 && is_empty_line(run->input.record, bytes))
+        return commit_batch(run);
+    if (bytes > run->input.record_max) { /* it was cut off, and its separator may be missing */
+        run->batch_open += run->batches;
+        return LEAT_ETOOBIG;
+    }
+    if (!append_message_parse(run, bytes))
+        return LEAT_EINVAL;
+    return run->batches ? batch_record(run, bytes) : start_record(run, bytes);
 }
 
 static void start_failed(struct append_run *run, int rc)
@@ -244,7 +227,7 @@ static void start_failed(struct append_run *run, int rc)
     if (rc == LEAT_EAGAIN && (cli_interrupted || run->error != LEAT_OK))
         return; /* interrupted, or one before it failed */
     run->refused += run->batch_open > 0 ? run->batch_open : 1;
-    if (run->error != LEAT_OK)
+    if (run->error != LEAT_OK || run->input.broken[0])
         return;
     run->error = rc;
     run->error_record = run->started;
@@ -280,7 +263,7 @@ static void read_and_start(struct append_run *run)
     int more = 0, rc = LEAT_OK;
     while (!cli_interrupted && run->error == LEAT_OK && rc == LEAT_OK &&
            (more = cli_input_next(&run->input, &bytes)) > 0 && run->error == LEAT_OK) {
-        rc = run->batches ? batch_record(run, bytes) : start_record(run, bytes);
+        rc = take_record(run, bytes);
         if (rc != LEAT_OK)
             break;
         run->bytes += bytes;
@@ -322,140 +305,6 @@ static void append_all(struct append_run *run)
             break;
         }
     }
-}
-
-/* ---- how it is told ---- */
-
-/* `why` is empty when all went well. */
-static void report_json(const struct append_run *run, double seconds, const char *why)
-{
-    int error = run->error != LEAT_OK  ? run->error
-                : run->input.broken[0] ? LEAT_EIO
-                : run->given_up > 0    ? LEAT_EDEADLINE
-                                       : LEAT_OK;
-    cJSON *object = cJSON_CreateObject();
-    cli_add_number(object, "appended", run->done);
-    if (run->done > 0 && run->first_offset != UINT64_MAX)
-        cli_add_number(object, "first_offset", run->first_offset);
-    if (run->done > 0 && run->lost == 0 && run->last_offset != UINT64_MAX)
-        cli_add_number(object, "last_offset", run->last_offset);
-    cJSON_AddNumberToObject(object, "seconds", seconds);
-    cli_add_number(object, "refused", run->refused);
-    cli_add_number(object, "unknown", run->unknown);
-    if (run->lost > 0) {
-        cli_add_number(object, "lost", run->lost);
-        cli_add_number(object, "lost_from", run->lost_from);
-    }
-    if (why[0])
-        cli_add_failure(object, error, why);
-    else
-        cJSON_AddStringToObject(object, "error", leat_error_name(error));
-    cli_put_json(object);
-}
-
-static void report_done(const struct append_run *run, double seconds)
-{
-    fprintf(stderr, "appended %" PRIu64 " records in %.3f s, %.0f/s", run->done, seconds,
-            seconds > 0 ? (double)run->done / seconds : 0.0);
-    bool first = run->first_offset != UINT64_MAX, last = run->last_offset != UINT64_MAX;
-    if (first)
-        fprintf(stderr, ", offsets %" PRIu64, run->first_offset);
-    if (last)
-        fprintf(stderr, first ? " to %" PRIu64 : ", offsets up to %" PRIu64, run->last_offset);
-    fputs(first && !last ? " and up\n" : "\n", stderr);
-}
-
-/* A batch that did not fit was left open. */
-static void explain_too_big(struct append_run *run, char *text, size_t text_bytes)
-{
-    struct cli_input *input = &run->input;
-    char record[96], line[32] = "the record";
-    bool exact = cli_input_measure(input);
-    if (input->cut == CLI_LINES)
-        snprintf(line, sizeof(line), "line %" PRIu64, input->record_count);
-    snprintf(record, sizeof(record), "%s has %s%" PRIu64 " bytes", line, exact ? "" : "at least ",
-             input->last_bytes);
-    if (run->batch_open > LEAT_BATCH_RECORDS)
-        snprintf(text, text_bytes, "a batch holds at most 1024 records: use --batch N");
-    else if (input->record_max + RING_RECORD > run->ring_bytes)
-        snprintf(text, text_bytes,
-                 "%s; the record or batch is larger than the log's largest entry (%zu bytes) or "
-                 "the client's ring (%zu bytes: see quotas.memory)",
-                 record, input->record_max, run->ring_bytes - RING_RECORD);
-    else if (run->batch_open > 1 && input->last_bytes <= input->record_max)
-        snprintf(text, text_bytes,
-                 "with it the batch is larger than the log's largest entry (%zu bytes; each record "
-                 "after the first counts 48 bytes more): use smaller batches",
-                 input->record_max);
-    else
-        snprintf(
-            text, text_bytes,
-            "%s and is larger than the log's largest entry (%zu bytes): split it, or use a log "
-            "created with a higher --largest-entry",
-            record, input->record_max);
-}
-
-static void explain_error(struct append_run *run, const struct cli_common *common)
-{
-    char *text = run->explanation;
-    size_t bytes = sizeof(run->explanation);
-    const char *error = leat_error_text(run->error), *cause = cli_timeout_cause(common, run->error);
-    if (run->error == LEAT_ETOOBIG)
-        explain_too_big(run, text, bytes);
-    else if (run->error == LEAT_ECONDITION)
-        snprintf(text, bytes, "%s (it is %" PRIu64 ")", error, run->error_detail);
-    else if (run->error == LEAT_EFENCEDOUT)
-        snprintf(text, bytes, "%s (its epoch is %" PRIu64 ")", error, run->error_detail);
-    else if (run->error == LEAT_ENOSESSION && run->acked && run->done > 0)
-        snprintf(text, bytes,
-                 "%s (if a majority lost its memory, records counted as appended may be lost: "
-                 "check with leat tail)",
-                 error);
-    else if (cause || cli_advice(run->error)[0])
-        snprintf(text, bytes, cause ? "%s (%s)" : "%s%s", error,
-                 cause ? cause : cli_advice(run->error));
-    else
-        snprintf(text, bytes, "%s", error);
-}
-
-/* One line has it all; it is empty when all went well. */
-static void failure_text(const struct append_run *run, char *text, size_t text_bytes)
-{
-    char cause[768], lost[128] = "";
-    text[0] = 0;
-    if (run->error == LEAT_OK && !run->input.broken[0] && run->given_up == 0)
-        return;
-    if (run->error != LEAT_OK)
-        snprintf(cause, sizeof(cause), "record %" PRIu64 " of the input: %s", run->error_record,
-                 run->explanation);
-    else
-        snprintf(cause, sizeof(cause), "%s",
-                 run->input.broken[0] ? run->input.broken : "interrupted");
-    if (run->lost > 0)
-        snprintf(lost, sizeof(lost),
-                 ", %" PRIu64 " acknowledged and lost, from record %" PRIu64 " of the input on",
-                 run->lost, run->lost_from);
-    snprintf(text, text_bytes,
-             "%s; %" PRIu64 " appended, %" PRIu64 " certainly not appended, %" PRIu64 " unknown%s",
-             cause, run->done, run->refused, run->unknown, lost);
-}
-
-static int report(const struct append_run *run)
-{
-    char why[1280];
-    double seconds = (double)(leat_clock_monotonic_ns() - run->begin_ns) / 1e9;
-    failure_text(run, why, sizeof(why));
-    if (run->json)
-        report_json(run, seconds, why);
-    if (!run->quiet && isatty(STDERR_FILENO))
-        fputs("\r\033[K", stderr); /* the progress */
-    if (run->error != LEAT_OK || run->input.broken[0])
-        return cli_say(run->unknown > 0 ? CLI_UNKNOWN : CLI_FAILED, "%s", why);
-    if (run->given_up > 0)
-        return cli_say(CLI_INTERRUPTED, "%s", why);
-    if (!run->quiet && !run->json)
-        report_done(run, seconds);
-    return cli_interrupted ? CLI_INTERRUPTED : CLI_OK;
 }
 
 /* Room for a record, and for what is known of those that may be lost. */
@@ -500,9 +349,15 @@ static int append_run(struct append_run *run, const struct cli_common *common, u
     int rc = cli_attach_within(&attach, run->timeout_ns, &run->client);
     if (rc != LEAT_OK)
         return cli_fail_look(common, rc); /* nothing was appended */
-    int exit_code = CLI_OK;
     run->ring_bytes = attach.ring_bytes;
     append_fit_ring(run, &attach);
+    int exit_code = run->topic_name
+                        ? cli_topic_open(common, run->client, run->topic_name, &run->topic)
+                        : CLI_OK;
+    if (exit_code != CLI_OK) {
+        leat_detach(run->client);
+        return exit_code;
+    }
     run->begin_ns = leat_clock_monotonic_ns();
     if (epoch != 0)
         rc = leat_writer_epoch(run->client, run->log, epoch);
@@ -513,9 +368,11 @@ static int append_run(struct append_run *run, const struct cli_common *common, u
                              run->input.record_max);
     else
         append_all(run);
+    if (exit_code == CLI_OK)
+        exit_code = append_report(run, common);
+    leat_topic_close(run->topic);
     leat_detach(run->client);
-    explain_error(run, common);
-    return exit_code == CLI_OK ? report(run) : exit_code;
+    return exit_code;
 }
 
 /* CLI_OK, or an exit code after its line. */
@@ -533,6 +390,9 @@ static int append_check(struct append_run *run, const struct cli_common *common,
     if (epoch > UINT32_MAX)
         return cli_usage(common, "--writer-epoch is %" PRIu64 ", expected at most %" PRIu32, epoch,
                          UINT32_MAX);
+    if (run->topic_name && (batch || run->conditional || epoch != 0))
+        return cli_usage(common, "--batch, --if-offset and --writer-epoch apply to one log, not to "
+                                 "--topic: name a partition with --log, or use leat txn");
     if (run->conditional)
         run->in_flight = 1; /* behind a refused one the next one's condition may hold */
     run->batches = batch != NULL;
@@ -543,6 +403,26 @@ static int append_check(struct append_run *run, const struct cli_common *common,
     if (batch && !batch[0] && run->input.cut != CLI_LINES)
         return cli_usage(common, "--batch needs a number of records with --raw or --length-prefix");
     return CLI_OK;
+}
+
+/* Sets `log`. Partition 0 stands for a topic's sizes. */
+static int append_target(struct append_run *run, const struct cli_common *common, const char *log)
+{
+    struct leat_topic_entry topic;
+    uint32_t logs[LEAT_TOPIC_PARTITIONS] = {0};
+    if (run->topic_name && log)
+        return cli_usage(common, "expected at most one of --log and --topic");
+    if (run->topic_name) {
+        int exit_code = cli_topic_find(common, run->topic_name, &topic, logs);
+        run->log = logs[0];
+        return exit_code;
+    }
+    int exit_code = cli_log(common, log ? log : CLI_DEFAULT_LOG, &run->log);
+    if (exit_code != CLI_OK || run->log != 0)
+        return exit_code;
+    return cli_fail(
+        CLI_FAILED, LEAT_EINVAL,
+        "append: log 0 is the cluster's catalogue, expected another log: see leat log ls");
 }
 
 static int append_open(struct append_run *run, const struct cli_common *common)
@@ -571,11 +451,16 @@ int cli_append(int count, char **arguments)
         .first_offset = UINT64_MAX,
         .last_offset = UINT64_MAX,
     };
-    const char *log = CLI_DEFAULT_LOG, *batch = NULL;
+    const char *log = NULL, *batch = NULL;
+    struct cli_list headers = {0};
     bool lines = false, prefix = false, raw = false, sized = false, windowed = false;
     uint64_t epoch = 0;
     const struct cli_option options[] = {
         {"log", CLI_TEXT, &log, NULL},
+        {"topic", CLI_TEXT, &run.topic_name, NULL},
+        {"key", CLI_TEXT, &run.key, NULL},
+        {"key-separator", CLI_TEXT, &run.key_separator, NULL},
+        {"header", CLI_LIST, &headers, NULL},
         {"ack", CLI_LEVEL, &run.ack, NULL},
         {"lines", CLI_FLAG, &lines, NULL},
         {"length-prefix", CLI_FLAG, &prefix, NULL},
@@ -602,11 +487,9 @@ int cli_append(int count, char **arguments)
     run.json = common.json;
     exit_code = append_check(&run, &common, batch, epoch);
     if (exit_code == CLI_OK)
-        exit_code = cli_log(&common, log, &run.log);
-    if (exit_code == CLI_OK && run.log == 0)
-        exit_code = cli_fail(
-            CLI_FAILED, LEAT_EINVAL,
-            "append: log 0 is the cluster's catalogue, expected another log: see leat log ls");
+        exit_code = append_message_check(&run, &common, &headers);
+    if (exit_code == CLI_OK)
+        exit_code = append_target(&run, &common, log);
     if (exit_code == CLI_OK)
         exit_code = append_open(&run, &common);
     if (exit_code == CLI_OK)

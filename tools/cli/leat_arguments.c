@@ -18,9 +18,20 @@
 static const struct {
     const char *alias, *name;
 } aliases[] = {
-    {"-f", "follow"},    {"-F", "follow"},   {"-n", "last"},     {"-q", "quiet"},
-    {"-w", "watch"},     {"-y", "yes"},      {"-a", "all"},      {"--inflight", "in-flight"},
-    {"--since", "from"}, {"--level", "ack"}, {"--force", "yes"},
+    {"-f", "follow"},
+    {"-F", "follow"},
+    {"-n", "last"},
+    {"-q", "quiet"},
+    {"-w", "watch"},
+    {"-y", "yes"},
+    {"-a", "all"},
+    {"--inflight", "in-flight"},
+    {"--since", "from"},
+    {"--level", "ack"},
+    {"--force", "yes"},
+    /* These were unique prefixes in release 0.1.0. */
+    {"--t", "timeout"},
+    {"--con", "config"},
 };
 
 struct scan {

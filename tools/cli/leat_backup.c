@@ -20,6 +20,7 @@ static const char help[] =
     "\n"
     "Copies the durable records and the settings of logs from a running cluster to the directory\n"
     "DEST. A later run with the same DEST copies only the new records. leat restore reads DEST.\n"
+    "The logs of one run hold each transaction wholly or not at all.\n"
     "\n"
     "  --log LOG  only this log; may be repeated, or list several with commas [all logs]\n"
     "  --verify   copy nothing: read DEST and check every checksum; needs no cluster\n"
@@ -62,6 +63,8 @@ struct copy {
     struct backup_log *log;
     struct leat_reader *reader;
     uint64_t oldest_offset, end_offset;
+    struct backup_traits traits; /* of the record that was read last */
+    uint64_t part_end_offset;    /* of the last transaction's records */
 };
 
 static int fail_gap(const struct copy *copy, uint64_t from, uint64_t to)
@@ -84,6 +87,15 @@ static int fail_history(const struct copy *copy)
         copy->log->entry.name, copy->backup->path, copy->log->next_offset - 1);
 }
 
+static int fail_successor(const struct backup *backup, const struct backup_log *log)
+{
+    return cli_fail(CLI_FAILED, LEAT_EDIVERGED,
+                    "backup: log '%s' has number %" PRIu32
+                    ", under which %s holds an earlier log '%s', as after "
+                    "data directories were put back: back the cluster up to a new directory",
+                    log->successor.name, log->entry.log, backup->path, log->entry.name);
+}
+
 /* A log that no finished backup holds can begin at any offset. */
 static void copy_begin_anew(struct copy *copy)
 {
@@ -92,11 +104,29 @@ static void copy_begin_anew(struct copy *copy)
     log->first_offset = log->next_offset = copy->oldest_offset;
 }
 
+static int copy_traits(struct copy *copy, struct leat_record *record)
+{
+    struct leat_txn_info info;
+    int rc = record->offset < copy->part_end_offset ? 0 : backup_reader_txn(copy->reader, &info);
+    copy->traits.part.record_count = 0;
+    if (rc == 1) {
+        copy->part_end_offset = info.first_offset + info.record_count;
+        memcpy(copy->traits.part.id, info.id, sizeof(info.id));
+        copy->traits.part.record_count = (uint32_t)(copy->part_end_offset - record->offset);
+        copy->log->has_parts = true;
+    }
+    if (rc >= 0)
+        rc = leat_reader_stored(copy->reader, &record->data, &record->length);
+    copy->traits.is_keyed = rc == 1;
+    return rc < 0 ? rc : LEAT_OK;
+}
+
+/* Gives the record as it is stored. */
 static int copy_next(struct copy *copy, uint64_t offset, struct leat_record *ret_record)
 {
-    int rc = leat_reader_next(copy->reader, ret_record);
-    if (rc == LEAT_EAGAIN || rc == LEAT_EVERIFYING || rc == LEAT_ENONODE)
-        rc = leat_reader_wait(copy->reader, BACKUP_PATIENCE_NS, ret_record);
+    int rc = backup_reader_next(copy->reader, ret_record);
+    if (rc == LEAT_OK)
+        rc = copy_traits(copy, ret_record);
     if (rc == LEAT_ETRIMMED)
         return fail_gap(copy, offset, leat_reader_offset(copy->reader));
     return rc == LEAT_OK ? CLI_OK : cli_fail_error(copy->backup->common, rc);
@@ -152,7 +182,7 @@ static int copy_records(struct copy *copy)
          offset++) {
         exit_code = cli_interrupted ? CLI_INTERRUPTED : copy_next(copy, offset, &record);
         if (exit_code == CLI_OK)
-            exit_code = chunk_write(&writer, &record);
+            exit_code = chunk_write(&writer, &record, &copy->traits);
         if (exit_code == CLI_OK &&
             (writer.chunk.bytes >= BACKUP_CHUNK_BYTES || offset + 1 == copy->end_offset))
             exit_code = copy_chunk_end(copy, &writer, &record);
@@ -173,16 +203,29 @@ static int copy_fence(struct copy *copy)
     return exit_code;
 }
 
+/* Retention may have passed a planned offset meanwhile. */
+static uint64_t copy_limit(const struct copy *copy, uint64_t planned_offset)
+{
+    if (copy->log->plan.began_ns == 0)
+        return copy->end_offset;
+    return planned_offset > copy->oldest_offset ? planned_offset : copy->oldest_offset;
+}
+
 /* Each log has a client of its own, so that the node can drop a mirror that was read. */
 static int log_copy(struct backup *backup, struct backup_log *log)
 {
     struct copy copy = {.backup = backup, .log = log};
     struct leat_client *client = NULL;
-    uint64_t began_ns = backup_now_ns();
+    uint64_t began_ns = log->plan.began_ns != 0 ? log->plan.began_ns : backup_now_ns();
+    if (log->plan.exit_code != CLI_OK)
+        return log->plan.exit_code;
+    if (log->successor.log != 0)
+        return fail_successor(backup, log);
     int exit_code = cli_attach(backup->common, &client);
     if (exit_code == CLI_OK)
         exit_code = backup_log_range(backup->common, client, log->entry.log, &copy.oldest_offset,
                                      &copy.end_offset);
+    copy.end_offset = copy_limit(&copy, log->plan.next_offset);
     if (exit_code == CLI_OK)
         exit_code = copy_fence(&copy);
     if (exit_code == CLI_OK)
@@ -191,7 +234,8 @@ static int log_copy(struct backup *backup, struct backup_log *log)
         exit_code = copy_records(&copy);
     if (exit_code == CLI_OK) {
         log->copied_ns = began_ns;
-        log->end_offset = copy.end_offset;
+        log->end_offset = copy_limit(&copy, log->plan.end_offset);
+        log->has_open_end = log->plan.has_open_end;
         log->oldest_offset =
             copy.oldest_offset > log->first_offset ? copy.oldest_offset : log->first_offset;
     }
@@ -201,6 +245,49 @@ static int log_copy(struct backup *backup, struct backup_log *log)
 }
 
 /* ---- all logs ---- */
+
+#define PLAN_ATTEMPTS 4
+
+/* Ids repeat after data directories were put back. A log that was copied never gives up its place.
+ */
+static void catalogue_take_log(struct backup *backup, const struct leat_log_entry *entry,
+                               const cJSON *view)
+{
+    struct backup_log *log = backup_log_at(backup, entry->log);
+    bool is_same =
+        log->entry.created_ns == entry->created_ns && strcmp(log->entry.name, entry->name) == 0;
+    if (!is_same && log->copied_ns != 0) {
+        log->successor = *entry;
+        return;
+    }
+    if (!is_same)
+        log->chunk_count = 0;
+    log->entry = *entry;
+    log->deleted = false;
+    log->deleted_ns = 0;
+    log->replication_factor =
+        (uint32_t)cli_json_number(cli_view_log(view, entry->log), "replication_factor");
+}
+
+/* A log that was deleted can never be copied, and a restore would leave it out. */
+static void failures_prune(struct backup *backup, const struct leat_log_entry *entries,
+                           size_t count)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < backup->failure_count; i++) {
+        const struct backup_failure *failure = &backup->failures[i];
+        bool exists = false;
+        for (size_t j = 0; j < count; j++)
+            exists |=
+                entries[j].log == failure->log && entries[j].created_ns == failure->created_ns;
+        if (exists)
+            backup->failures[kept++] = *failure;
+        else
+            cli_warn(backup->common, "log '%s' was deleted before it could be copied",
+                     failure->name);
+    }
+    backup->failure_count = kept;
+}
 
 static int catalogue_take(struct backup *backup, const cJSON *view)
 {
@@ -217,15 +304,17 @@ static int catalogue_take(struct backup *backup, const cJSON *view)
     int rc = leat_logs(backup->common->socket, entries, most, &count);
     for (size_t i = 0; i < backup->log_count; i++)
         backup->logs[i].deleted = true;
-    for (size_t i = 0; rc == LEAT_OK && i < count && i < most; i++) {
-        if (entries[i].log == 0)
-            continue;
-        struct backup_log *log = backup_log_at(backup, entries[i].log);
-        log->entry = entries[i];
-        log->deleted = false;
-        log->replication_factor =
-            (uint32_t)cli_json_number(cli_view_log(view, entries[i].log), "replication_factor");
+    count = rc != LEAT_OK ? 0 : count < most ? count : most;
+    for (size_t i = 0; i < count; i++) {
+        if (entries[i].log != 0)
+            catalogue_take_log(backup, &entries[i], view);
     }
+    for (size_t i = 0; i < backup->log_count; i++) {
+        if (backup->logs[i].deleted && backup->logs[i].deleted_ns == 0)
+            backup->logs[i].deleted_ns = backup_now_ns();
+    }
+    if (rc == LEAT_OK)
+        failures_prune(backup, entries, count);
     free(entries);
     return rc == LEAT_OK ? CLI_OK : cli_fail_look(backup->common, rc);
 }
@@ -244,21 +333,25 @@ static void drop_unchosen(struct backup *backup)
 }
 
 /* A log that fails does not stop the others. It keeps the state of its last whole copy, or is left
- * out. A first backup finishes only if it has every log. */
+ * out, and the manifest names it until it is copied. A first backup finishes only if it has every
+ * log. */
 static int logs_copy(struct backup *backup)
 {
     int failure = CLI_OK;
     bool is_whole = true;
-    backup->failed_count = 0;
     for (size_t i = 0; i < backup->log_count && !cli_interrupted; i++) {
         struct backup_log *log = &backup->logs[i];
-        int exit_code = log->selected ? log_copy(backup, log) : CLI_OK;
+        if (!log->selected)
+            continue;
+        const struct leat_log_entry *live = backup_log_live(log);
+        int exit_code = log_copy(backup, log);
         failure = failure == CLI_OK ? exit_code : failure;
-        backup->failed_count += exit_code != CLI_OK;
+        if (!cli_interrupted)
+            backup_set_failed(backup, live, exit_code != CLI_OK);
         is_whole &= log->copied_ns != 0;
         log->selected &= log->copied_ns != 0;
         if (exit_code != CLI_OK && !cli_interrupted)
-            cli_say(exit_code, "backup: log '%s' was not copied", log->entry.name);
+            cli_say(exit_code, "backup: log '%s' was not copied", live->name);
         if (exit_code == CLI_UNREACHABLE)
             return exit_code;
     }
@@ -279,15 +372,13 @@ static int logs_copy(struct backup *backup)
     return exit_code == CLI_OK ? failure : exit_code;
 }
 
-static int backup_make(struct backup *backup, const struct cli_list *names)
+static int logs_choose(struct backup *backup, const struct cli_list *names)
 {
-    char summary[64];
-    char bytes[32];
     cJSON *view = NULL;
     int exit_code = cli_view_refresh(backup->common);
     if (exit_code == CLI_OK)
         exit_code = cli_view(backup->common, &view);
-    if (exit_code == CLI_OK)
+    if (exit_code == CLI_OK && backup->directory < 0)
         exit_code = backup_open(backup, true);
     if (exit_code == CLI_OK)
         exit_code = catalogue_take(backup, view);
@@ -297,14 +388,63 @@ static int backup_make(struct backup *backup, const struct cli_list *names)
     if (exit_code != CLI_OK)
         return exit_code;
     drop_unchosen(backup);
-    exit_code = backup_save(backup, BACKUP_PARTIAL);
+    return backup_save(backup, BACKUP_PARTIAL);
+}
+
+/* An error is left to the copy, which meets it too. */
+static bool cluster_has_newer_log(const struct backup *backup)
+{
+    size_t count = 0, most = leat_limits()->logs_max;
+    struct leat_log_entry *entries = backup_grow(NULL, most * sizeof(*entries));
+    uint32_t newest = backup->log_count > 0 ? backup->logs[backup->log_count - 1].entry.log : 0;
+    bool is_newer = cli_view_refresh(backup->common) == CLI_OK &&
+                    leat_logs(backup->common->socket, entries, most, &count) == LEAT_OK &&
+                    count > 0 && count <= most && entries[count - 1].log > newest;
+    free(entries);
+    return is_newer;
+}
+
+/* A log that is created while the ends are chosen may share a transaction with an older log. */
+static int logs_plan(struct backup *backup, const struct cli_list *names)
+{
+    for (unsigned attempt = 1;; attempt++) {
+        int exit_code = logs_choose(backup, names);
+        if (exit_code != CLI_OK)
+            return exit_code;
+        backup_plan(backup, names->count == 0);
+        if (names->count > 0 || cli_interrupted || !cluster_has_newer_log(backup))
+            return CLI_OK;
+        if (attempt == PLAN_ATTEMPTS) {
+            cli_warn(backup->common, "logs are being created: this backup lacks the newest, and "
+                                     "their records of any transaction");
+            return CLI_OK;
+        }
+    }
+}
+
+static int backup_make(struct backup *backup, const struct cli_list *names)
+{
+    char summary[96];
+    char bytes[32];
+    int exit_code = logs_plan(backup, names);
     if (exit_code == CLI_OK)
         exit_code = logs_copy(backup);
-    (void)snprintf(summary, sizeof(summary), "the backup is complete; %s were copied",
+    (void)snprintf(summary, sizeof(summary), "%s; %s were copied",
+                   backup->failure_count == 0 ? "the backup is complete"
+                                              : "the backup lacks other logs",
                    cli_about_bytes(backup->moved_bytes, bytes));
-    if (exit_code == CLI_OK)
-        backup_report(backup, summary);
-    return exit_code;
+    return exit_code == CLI_OK ? backup_report(backup, false, summary) : exit_code;
+}
+
+static bool selection_has_failed(const struct backup *backup)
+{
+    for (size_t i = 0; i < backup->log_count; i++) {
+        for (size_t j = 0; j < backup->failure_count && backup->logs[i].selected; j++) {
+            if (strcmp(backup->failures[j].name, backup->logs[i].entry.name) == 0)
+                return true;
+        }
+    }
+    return false;
 }
 
 static int backup_check(struct backup *backup, const struct cli_list *names)
@@ -316,9 +456,10 @@ static int backup_check(struct backup *backup, const struct cli_list *names)
         backup->logs[i].selected = true;
     if (exit_code == CLI_OK)
         exit_code = backup_verify(backup);
-    if (exit_code == CLI_OK)
-        backup_report(backup, "the backup is intact");
-    return exit_code;
+    if (exit_code != CLI_OK)
+        return exit_code;
+    return backup_report(backup, names->count == 0 || selection_has_failed(backup),
+                         names->count == 0 ? "the backup is intact" : "these logs are intact");
 }
 
 int cli_backup(int count, char **arguments)

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "leat_view.h"
+#include "leat_topic.h"
 
 #define LOGS_MAX   1024u /* as leat_limits() has it */
 #define TRIM_LOOKS 5u    /* of two seconds, while the node reads the segment through */
@@ -72,10 +72,15 @@ static const char configure_help[] =
     "  leat log configure orders --retention-age 0\n";
 
 static const char rm_help[] =
-    "usage: leat log rm LOG [-y | --yes] [--json] [--socket PATH | --config FILE]\n"
+    "usage: leat log rm LOG [-y | --yes] [--force] [--json] [--socket PATH | --config FILE]\n"
     "\n"
     "Permanently deletes a log and all its records on every node. On a terminal it asks for\n"
-    "confirmation. Elsewhere --yes is required.\n"
+    "confirmation. Elsewhere --yes is required. It waits until the log's transactions are "
+    "decided.\n"
+    "\n"
+    "  --force  neither ask nor wait, for a log that has lost its quorum. An undecided "
+    "transaction\n"
+    "           may then commit in only some of its other logs. For the node's user and root\n"
     "\n"
     "example:\n"
     "  leat log rm orders --yes\n";
@@ -106,10 +111,8 @@ static void log_allowed_json(cJSON *object, const struct leat_log_entry *entry)
     }
 }
 
-static void log_json(cJSON *object, const struct leat_log_entry *entry, const cJSON *view)
+void cli_add_settings(cJSON *object, const struct leat_log_entry *entry)
 {
-    cli_add_number(object, "log", entry->log);
-    cJSON_AddStringToObject(object, "name", entry->name);
     cli_add_number(object, "segment", entry->segment_bytes);
     cli_add_number(object, "arena", entry->arena_bytes);
     cli_add_number(object, "largest_entry", entry->entry_bytes_max);
@@ -119,6 +122,13 @@ static void log_json(cJSON *object, const struct leat_log_entry *entry, const cJ
     cli_add_number(object, "created_ns", entry->created_ns);
     cli_add_number(object, "owner", entry->owner_uid);
     log_allowed_json(object, entry);
+}
+
+static void log_json(cJSON *object, const struct leat_log_entry *entry, const cJSON *view)
+{
+    cli_add_number(object, "log", entry->log);
+    cJSON_AddStringToObject(object, "name", entry->name);
+    cli_add_settings(object, entry);
     cli_placement_put(object, cli_view_log(view, entry->log));
 }
 
@@ -252,7 +262,7 @@ int cli_log_create(int count, char **arguments)
 
 /* ---- ls, info ---- */
 
-static const char *retention_text(const struct leat_log_entry *entry, char buffer[80])
+const char *cli_retention_text(const struct leat_log_entry *entry, char buffer[80])
 {
     char bytes[32], age[32];
     if (entry->retention_bytes == 0 && entry->retention_ns == 0)
@@ -281,7 +291,7 @@ static void ls_table(const struct leat_log_entry *entries, size_t count, const c
                leat_size_text(entry->arena_bytes, arena),
                leat_size_text(entry->entry_bytes_max, largest),
                entry->accepts_replicated ? "yes" : "no", entry->owner_uid,
-               retention_text(entry, retention), cli_ids_text(&replicas, nodes));
+               cli_retention_text(entry, retention), cli_ids_text(&replicas, nodes));
     }
 }
 
@@ -323,13 +333,9 @@ int cli_log_ls(int count, char **arguments)
     return CLI_OK;
 }
 
-static void info_print(const struct leat_log_entry *entry, const cJSON *state,
-                       const cJSON *placement)
+void cli_settings_print(const struct leat_log_entry *entry)
 {
     char text[96];
-    uint64_t base_pos = cli_json_number(state, "base");
-    uint64_t commit_d = cli_json_number(state, "commit_durable");
-    printf("log            %" PRIu32 ", %s\n", entry->log, entry->name);
     if (entry->created_ns == 0)
         puts("created        with the cluster");
     else
@@ -339,11 +345,21 @@ static void info_print(const struct leat_log_entry *entry, const cJSON *state,
     printf("arena          %s\n", leat_size_text(entry->arena_bytes, text));
     printf("largest entry  %s\n", leat_size_text(entry->entry_bytes_max, text));
     printf("replicated     %s\n", entry->accepts_replicated ? "yes" : "no");
-    printf("retention      %s\n", retention_text(entry, text));
+    printf("retention      %s\n", cli_retention_text(entry, text));
     for (unsigned i = 0; i < LEAT_LOG_GRANTS; i++) {
         if (entry->grants[i].grantee != LEAT_GRANT_NOBODY)
             printf("allowed        %s\n", cli_grant_text(&entry->grants[i], text));
     }
+}
+
+static void info_print(const struct leat_log_entry *entry, const cJSON *state,
+                       const cJSON *placement)
+{
+    char text[96];
+    uint64_t base_pos = cli_json_number(state, "base");
+    uint64_t commit_d = cli_json_number(state, "commit_durable");
+    printf("log            %" PRIu32 ", %s\n", entry->log, entry->name);
+    cli_settings_print(entry);
     cli_placement_print(placement);
     if (state)
         printf("role here      %s, term %" PRIu64 ", worker %" PRIu64 "\n", cli_role(state),
@@ -444,20 +460,19 @@ int cli_log_configure(int count, char **arguments)
     char retention[80];
     if (rc == LEAT_OK)
         snprintf(explanation, sizeof(explanation), "log %s: retention %s", entry.name,
-                 retention_text(&entry, retention));
+                 cli_retention_text(&entry, retention));
     return cli_settled(&common, rc, explanation);
 }
 
-/* CLI_OK: go on. */
-static int rm_confirm(const struct cli_common *common, const struct leat_log_entry *entry)
+int cli_confirm_deletion(const struct cli_common *common, const char *name, const char *kind)
 {
     char answer[16] = "";
     if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
-        return cli_usage(common, "this deletes all records of '%s': --yes confirms", entry->name);
-    fprintf(stderr, "delete log %" PRIu32 ", %s, and all its records on every node? [y/N] ",
-            entry->log, entry->name);
+        return cli_usage(common, "this deletes all records of '%s': --yes confirms", name);
+    fprintf(stderr, "delete %s %s and all its records on every node? [y/N] ", kind, name);
     if (!fgets(answer, sizeof(answer), stdin) || (answer[0] != 'y' && answer[0] != 'Y'))
-        return cli_fail(CLI_FAILED, LEAT_EPERM, "log rm: not confirmed, nothing was done");
+        return cli_fail(CLI_FAILED, LEAT_EPERM, "%s: not confirmed, nothing was done",
+                        common->name);
     return CLI_OK;
 }
 
@@ -466,25 +481,33 @@ int cli_log_rm(int count, char **arguments)
     struct cli_common common = {.name = "log rm", .help = rm_help, .changes_catalogue = true};
     const char *option = NULL;
     char explanation[512] = "";
-    bool yes = false;
+    bool yes = false, force = false;
     struct leat_log_entry entry;
     uint32_t log;
     const struct cli_option options[] = {
         {"log", CLI_TEXT, &option, NULL},
         {"yes", CLI_FLAG, &yes, NULL},
+        {"force", CLI_FLAG, &force, NULL},
     };
-    int exit_code = cli_read(&common, options, 2, count, arguments);
+    int exit_code = cli_read(&common, options, 3, count, arguments);
     if (common.done)
         return exit_code;
     exit_code = cli_only_log(&common, option, false, &log);
     if (exit_code == CLI_OK)
         exit_code = log_entry(&common, log, &entry);
-    if (exit_code == CLI_OK && !yes)
-        exit_code = rm_confirm(&common, &entry);
+    if (exit_code == CLI_OK && !yes && !force)
+        exit_code = cli_confirm_deletion(&common, entry.name, "log");
     if (exit_code != CLI_OK)
         return exit_code;
-    int rc = leat_log_delete(common.socket, log, explanation, sizeof(explanation));
-    return cli_operated(&common, rc, explanation);
+    int rc = (force ? leat_log_delete_forced : leat_log_delete)(common.socket, log, explanation,
+                                                                sizeof(explanation));
+    exit_code = cli_operated(&common, rc, explanation);
+    if (rc == LEAT_EDEADLINE && !force)
+        cli_warn(&common,
+                 "log '%s' may refuse transactions from now on: run the command again, or add "
+                 "--force if the log has no quorum or no disk space",
+                 entry.name);
+    return exit_code;
 }
 
 /* ---- trim ---- */

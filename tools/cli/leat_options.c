@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "base/suggest.h"
-#include "leat_cli.h"
+#include "leat_topic.h"
 #include "node/config.h"
 
 int cli_usage(const struct cli_common *common, const char *format, ...)
@@ -158,6 +158,11 @@ int cli_log(const struct cli_common *common, const char *text, uint32_t *ret_log
         return cli_usage(common, "'%s' is too long for a log name, expected at most %u bytes", text,
                          LEAT_LOG_NAME_BYTES - 1);
     int rc = leat_log_find(common->socket, text, &entry);
+    if (rc == LEAT_ENOLOG && cli_is_topic(common, text))
+        return cli_fail(CLI_FAILED, rc,
+                        "%s: '%s' is a topic, not a log: use --topic or leat topic, or name a "
+                        "partition such as %s.0",
+                        common->name, text, text);
     if (rc == LEAT_ENOLOG)
         return cli_fail(CLI_FAILED, rc, "%s: no log is named '%s'%s: see leat log ls", common->name,
                         text, cli_log_suggestion(common, text));

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/keyed.h"
 #include "base/records.h"
 #include "leat_cli.h"
 #include "storage/inspect.h"
@@ -109,6 +110,11 @@ static void export_frame(void *context, uint64_t position, const struct leat_fra
     for (uint64_t offset = frame->offset; leat_records_next(&records, &part); offset++) {
         if (offset < options->from_offset)
             continue;
+        if (frame->type_flags & LEAT_FRAME_FLAG_KEYED) {
+            uint32_t value_at = leat_keyed_parse(part.bytes, part.length_bytes).value_at;
+            part = (struct leat_part){(const uint8_t *)part.bytes + value_at,
+                                      part.length_bytes - value_at};
+        }
         if (options->length_prefix)
             fwrite(&part.length_bytes, sizeof(part.length_bytes), 1, stdout);
         fwrite(part.bytes, 1, part.length_bytes, stdout);

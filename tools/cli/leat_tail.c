@@ -8,7 +8,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "leat_view.h"
+#include "leat_topic.h"
 
 static const char help[] =
     "usage: leat tail [LOG] [OPTION...]\n"
@@ -21,12 +21,16 @@ static const char help[] =
     "  --from WHERE     start, end, an offset, -N (the last N records), or a time [start]\n"
     "  --count N        stop after N records\n"
     "  --log LOG        the log, like the argument LOG\n"
+    "  --topic TOPIC    read all partitions of a topic; -n and --from apply to each of them\n"
+    "  --consumer NAME  resume at the offsets that the cluster stores under NAME, and store new\n"
+    "                   ones each second and at the end; --from places a new consumer\n"
     "  --level LEVEL    what counts as committed: durable or replicated [durable]\n"
     "  --raw            print the records' bytes unchanged [default]\n"
     "  --lines [N]      add a newline to records that lack one; N is like -n N\n"
     "  --length-prefix  print each record's length before it (4 bytes, little-endian)\n"
+    "  --key-separator SEP  print a record's key and SEP before it, if it has a key\n"
     "  --json           print one JSON object per record: offset, position, time_ns, and data\n"
-    "                   (or data_base64 if it is not UTF-8)\n"
+    "                   (or data_base64 if it is not UTF-8); also partition, key and headers\n"
     "  --socket PATH    the node's control socket\n"
     "  --config FILE    take the socket from a node's configuration\n"
     "\n"
@@ -36,11 +40,10 @@ static const char help[] =
     "examples:\n"
     "  leat tail orders -n 10 -f\n"
     "  leat tail orders --from -10m --json\n"
-    "  leat tail --from 100 --count 10\n";
+    "  leat tail --from 100 --count 10\n"
+    "  leat tail --topic orders --consumer billing -f\n";
 
 #define AWAY_NS 10000000000u /* for a node that is started again */
-
-enum form { FORM_RAW, FORM_LINES, FORM_LENGTH_PREFIX, FORM_JSON };
 
 struct tail_run {
     struct leat_client *client;
@@ -50,33 +53,10 @@ struct tail_run {
     uint64_t count, printed;
     bool follow, reached_end;
     enum leat_ack level;
-    enum form form;
+    struct cli_output output;
     bool torn; /* what was printed is not what the log is: some is missing, or was taken back */
     uint64_t away_ns; /* the node does not give what there is since then; 0: it does */
 };
-
-static void put_record(const struct leat_record *record, enum form form)
-{
-    const uint8_t *bytes = record->data;
-    if (form == FORM_JSON) {
-        bool text = cli_is_utf8(bytes, record->length);
-        printf("{\"offset\":%" PRIu64 ",\"position\":%" PRIu64 ",\"time_ns\":%" PRIu64 ",\"%s\":",
-               record->offset, record->position, record->time_ns, text ? "data" : "data_base64");
-        if (text)
-            cli_put_json_text(bytes, record->length);
-        else
-            cli_put_base64(bytes, record->length);
-        fputs("}\n", stdout);
-        return;
-    }
-    if (form == FORM_LENGTH_PREFIX) {
-        for (unsigned shift = 0; shift < 32; shift += 8)
-            putchar((int)(record->length >> shift & 0xff));
-    }
-    fwrite(bytes, 1, record->length, stdout);
-    if (form == FORM_LINES && (record->length == 0 || bytes[record->length - 1] != '\n'))
-        putchar('\n');
-}
 
 /* ---- reading ---- */
 
@@ -211,7 +191,7 @@ static int tail_all(const struct cli_common *common, struct tail_run *run,
         if (rc == LEAT_OK && record.offset >= run->end_offset)
             break;
         if (rc == LEAT_OK) {
-            put_record(&record, run->form);
+            cli_put_record(&run->output, reader, &record, CLI_NO_PARTITION);
             run->printed++;
             run->away_ns = 0;
         } else {
@@ -278,24 +258,63 @@ static int tail_start(const struct cli_common *common, const char *from, const c
     return cli_start_from(common, from ? from : "start", ret_start);
 }
 
+static int tail_log(const struct cli_common *common, const struct cli_tail_topic *options)
+{
+    struct tail_run run = {.log = options->log,
+                           .start = options->start,
+                           .end_offset = UINT64_MAX,
+                           .count = options->count,
+                           .follow = options->follow,
+                           .level = options->level,
+                           .output = options->output};
+    int exit_code = cli_attach(common, &run.client);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    exit_code = cli_mirror_await(common, run.client, run.log);
+    if (exit_code == CLI_OK)
+        exit_code = tail_read(common, &run);
+    leat_detach(run.client);
+    return exit_code;
+}
+
+static int tail_check(struct cli_common *common, const char *log, struct cli_tail_topic *tail)
+{
+    enum cli_form form = tail->output.form;
+    if (tail->topic && (log || common->operand_count > 0))
+        return cli_usage(common, "expected either LOG or --topic");
+    if (tail->consumer &&
+        (tail->start.kind == CLI_START_LAST || tail->start.kind == CLI_START_SKIP))
+        return cli_usage(common, "a consumer cannot start at the last N records: use --from with "
+                                 "start, end, an offset or a time, and --count N");
+    if (tail->consumer && tail->level != LEAT_ACK_DURABLE)
+        return cli_usage(common, "--consumer reads at --level durable only");
+    if (tail->output.key_separator && form == CLI_FORM_LENGTH_PREFIX)
+        return cli_usage(common, "expected at most one of --key-separator and --length-prefix");
+    int exit_code = cli_key_separator(common, &tail->output.key_separator);
+    return exit_code != CLI_OK || tail->topic ? exit_code
+                                              : cli_only_log(common, log, true, &tail->log);
+}
+
 int cli_tail(int count, char **arguments)
 {
     struct cli_common common = {.name = "tail", .help = help};
-    struct tail_run run = {
-        .count = UINT64_MAX, .end_offset = UINT64_MAX, .level = LEAT_ACK_DURABLE};
+    struct cli_tail_topic tail = {.count = UINT64_MAX, .level = LEAT_ACK_DURABLE};
     const char *log = NULL, *from = NULL, *last = NULL, *lines = NULL;
     bool prefix = false, raw = false;
     const struct cli_option options[] = {
         {"log", CLI_TEXT, &log, NULL},
-        {"from", CLI_TEXT, &from, NULL},
+        {"topic", CLI_TEXT, &tail.topic, NULL},
+        {"consumer", CLI_TEXT, &tail.consumer, NULL},
+        {"from", CLI_TEXT, &from, &tail.has_start},
         {"last", CLI_TEXT, &last, NULL},
-        {"count", CLI_NUMBER, &run.count, NULL},
-        {"follow", CLI_FLAG, &run.follow, NULL},
-        {"level", CLI_LEVEL, &run.level, NULL},
-        {"ack", CLI_LEVEL, &run.level, NULL}, /* the name it had first */
+        {"count", CLI_NUMBER, &tail.count, NULL},
+        {"follow", CLI_FLAG, &tail.follow, NULL},
+        {"level", CLI_LEVEL, &tail.level, NULL},
+        {"ack", CLI_LEVEL, &tail.level, NULL}, /* the name it had first */
         {"raw", CLI_FLAG, &raw, NULL},
         {"lines", CLI_MAYBE, &lines, NULL},
         {"length-prefix", CLI_FLAG, &prefix, NULL},
+        {"key-separator", CLI_TEXT, &tail.output.key_separator, NULL},
     };
     int exit_code =
         cli_read(&common, options, sizeof(options) / sizeof(options[0]), count, arguments);
@@ -304,26 +323,20 @@ int cli_tail(int count, char **arguments)
     if (common.json + (lines && !lines[0]) + prefix + raw > 1)
         return cli_usage(&common,
                          "expected at most one of --raw, --lines, --length-prefix and --json");
-    run.form = common.json     ? FORM_JSON
-               : prefix        ? FORM_LENGTH_PREFIX
-               : lines && !raw ? FORM_LINES
-                               : FORM_RAW;
+    tail.output.form = common.json     ? CLI_FORM_JSON
+                       : prefix        ? CLI_FORM_LENGTH_PREFIX
+                       : lines && !raw ? CLI_FORM_LINES
+                                       : CLI_FORM_RAW;
     if (from && common.operand_count > 0)
         snprintf(common.split_hint, sizeof(common.split_hint),
                  " (quote a time that contains a space)");
     exit_code =
         cli_operands_at_most(&common, log ? 0 : 1, log ? "no LOG besides --log" : "one LOG");
     if (exit_code == CLI_OK)
-        exit_code = tail_start(&common, from, last, lines, &run.start);
+        exit_code = tail_start(&common, from, last, lines, &tail.start);
     if (exit_code == CLI_OK)
-        exit_code = cli_only_log(&common, log, true, &run.log);
-    if (exit_code == CLI_OK)
-        exit_code = cli_attach(&common, &run.client);
+        exit_code = tail_check(&common, log, &tail);
     if (exit_code != CLI_OK)
         return exit_code;
-    exit_code = cli_mirror_await(&common, run.client, run.log);
-    if (exit_code == CLI_OK)
-        exit_code = tail_read(&common, &run);
-    leat_detach(run.client);
-    return exit_code;
+    return tail.topic || tail.consumer ? cli_tail_topic(&common, &tail) : tail_log(&common, &tail);
 }

@@ -69,8 +69,10 @@ static int import_compare(struct import *import, uint64_t from)
         if (exit_code != CLI_OK)
             break;
         rc = leat_reader_wait(reader, BACKUP_PATIENCE_NS, &have);
-        if (rc == LEAT_OK && (have.time_ns != want.time_ns || have.length != want.length ||
-                              memcmp(have.data, want.data, want.length) != 0))
+        if (rc == LEAT_OK &&
+            (leat_reader_stored(reader, &have.data, &have.length) != chunks.traits.is_keyed ||
+             have.time_ns != want.time_ns || have.length != want.length ||
+             memcmp(have.data, want.data, want.length) != 0))
             exit_code = fail_other_records(import);
     }
     leat_reader_close(reader);
@@ -96,13 +98,16 @@ static int import_survey(struct import *import)
     return exit_code;
 }
 
-int restore_check(struct backup *backup, struct backup_log *log, bool wants_all)
+int restore_check(struct backup *backup, struct backup_log *log, bool wants_all,
+                  uint64_t *ret_next_offset)
 {
     struct import import = {.backup = backup, .log = log};
     int exit_code = cli_attach(backup->common, &import.client);
     if (exit_code == CLI_OK)
         exit_code = import_survey(&import);
     leat_detach(import.client);
+    if (exit_code == CLI_OK)
+        *ret_next_offset = import.next_offset;
     if (exit_code != CLI_OK || import.oldest_offset <= log->oldest_offset)
         return exit_code;
     if (wants_all)
@@ -134,11 +139,11 @@ static void import_collect(struct import *import)
         import->error = count;
 }
 
-static void import_start(struct import *import, const struct leat_record *record)
+static void import_start(struct import *import, const struct leat_record *record, bool is_keyed)
 {
     for (;;) {
-        int rc = leat_restore_append(import->client, import->log->restored_id, record,
-                                     BACKUP_PATIENCE_NS);
+        int rc = leat_restore_append_stored(import->client, import->log->restored_id, record,
+                                            is_keyed, BACKUP_PATIENCE_NS);
         if (rc != LEAT_EAGAIN) {
             import->error = rc;
             return;
@@ -163,7 +168,7 @@ static int import_append(struct import *import)
         exit_code = chunk_read(&chunks, &record);
         if (exit_code != CLI_OK)
             break;
-        import_start(import, &record);
+        import_start(import, &record, chunks.traits.is_keyed);
         import->backup->moved_bytes += record.length;
     }
     chunk_reader_end(&chunks);

@@ -16,6 +16,7 @@
 #include "daemon.h"
 #include "leat/error.h"
 #include "node/node.h"
+#include "storage/inspect.h"
 
 /* documented in docs/operations.md */
 enum leatd_exit { EXIT_DONE = 0, EXIT_FAILED = 1, EXIT_USAGE = 2, EXIT_FENCED = 6 };
@@ -76,6 +77,22 @@ static int option_error(const char *word)
     for (const struct option *option = options; option->name; option++)
         leat_suggest(&suggestion, option->name);
     return usage_error("unknown option %s%s", word, leat_suggestion_text(&suggestion, "--"));
+}
+
+/* A start would refuse another number of workers, but only after the running node was stopped. */
+static bool fits_data_directory(const struct leat_config *config, const char *path)
+{
+    struct leat_identity identity;
+    char error[512];
+    int rc = leat_inspect_identity(config->data_dir, &identity, error, sizeof(error));
+    if (rc != LEAT_OK && rc != LEAT_EUNFORMATTED)
+        (void)fprintf(stderr, "leatd: warning: worker.count is not checked: %s\n", error);
+    if (rc != LEAT_OK || identity.worker_count == config->worker_count)
+        return true;
+    (void)fprintf(
+        stderr, "leatd: %s: %s was formatted for %u workers, not %u: set worker.count to %u\n",
+        path, config->data_dir, identity.worker_count, config->worker_count, identity.worker_count);
+    return false;
 }
 
 /* The threads beside the node inherit a mask without signals: the node's supervisor takes them. */
@@ -141,6 +158,8 @@ int main(int argc, char **argv)
         fprintf(stderr, "leatd: %s\n", error);
         return EXIT_USAGE;
     }
+    if (check && !fits_data_directory(&config, path))
+        return EXIT_USAGE;
     if (check) {
         printf("%s is valid: node %u of %u\n", path, config.node_id, config.node_count);
         return output_done();

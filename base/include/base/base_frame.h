@@ -6,7 +6,8 @@
  *
  * payload = struct leat_base_head, then members, sessions, closed sessions, catalogue entries.
  * Version 5 continues with the log's configuration and, in log 0, the node table and a placement
- * for each catalogue entry. A log uses it from its first CONFIG or CLUSTER frame on.
+ * for each catalogue entry. A log uses it from its first CONFIG or CLUSTER frame on. Version 6
+ * continues with the log's transaction parts (base/txn.h). A log uses it while it has any.
  */
 #ifndef LEAT_BASE_BASE_FRAME_H
 #define LEAT_BASE_BASE_FRAME_H
@@ -18,9 +19,11 @@
 #include "base/frame.h"
 #include "base/limits.h"
 #include "base/membership.h"
+#include "base/txn.h"
 
 #define LEAT_BASE_VERSION            4u
 #define LEAT_BASE_VERSION_MEMBERSHIP 5u
+#define LEAT_BASE_VERSION_PARTS      6u
 #define LEAT_LOGS_MAX                1024u
 
 enum leat_base_flag {
@@ -53,7 +56,9 @@ struct leat_base_head {
     uint64_t closed_unknown_pos; /* of the newest SESSION_CLOSE that is not listed; 0: all are */
     uint32_t feature_level;      /* version 5 of log 0; else 0 */
     uint32_t last_node_id;       /* likewise: the highest that was ever given */
-    uint64_t reserved;
+    uint16_t part_count;         /* version 6; else 0 */
+    uint16_t bar_count;          /* likewise */
+    uint32_t reserved;
 };
 _Static_assert(sizeof(struct leat_base_head) == 160, "no padding");
 
@@ -112,10 +117,12 @@ enum leat_catalogue_operation {
     LEAT_CATALOGUE_ALLOW = 4,     /* row.log_id, access: its grants */
 };
 
+#define LEAT_CATALOGUE_FORCED 1u /* the deletion does not wait for transactions */
+
 /* The payload of a CATALOGUE frame (log 0 only). */
 struct leat_catalogue_payload {
-    uint32_t operation; /* enum leat_catalogue_operation */
-    uint32_t reserved;
+    uint32_t operation;       /* enum leat_catalogue_operation */
+    uint32_t reserved;        /* zero; a request to delete may have LEAT_CATALOGUE_FORCED here */
     struct leat_uuid request; /* of the administrator who asked: tells retries apart */
     struct leat_catalogue_row row;
 };
@@ -157,14 +164,35 @@ _Static_assert(LEAT_BASE_WINDOW_BYTES + sizeof(struct leat_log_config) <=
 _Static_assert(LEAT_BASE_PAYLOAD_BYTES_MAX + LEAT_FRAME_HEADER_BYTES < LEAT_SEGMENT_BYTES_MIN / 4,
                "a base frame leaves the smallest segment its room");
 
+_Static_assert(sizeof(struct leat_base_txn) + LEAT_PARTS_BARRED * sizeof(struct leat_part_bar) +
+                       LEAT_PARTS_MAX * sizeof(struct leat_part_row) +
+                       sizeof(struct leat_log_config) <=
+                   LEAT_LOGS_MAX * LEAT_CATALOGUE_ROW_BYTES,
+               "parts fit where log 0 has its catalogue");
+
+static inline bool leat_base_has_config(const struct leat_base_head *head)
+{
+    return head->version == LEAT_BASE_VERSION_MEMBERSHIP ||
+           head->version == LEAT_BASE_VERSION_PARTS;
+}
+
+static inline uint32_t leat_base_txn_bytes(const struct leat_base_head *head)
+{
+    if (head->version != LEAT_BASE_VERSION_PARTS)
+        return 0;
+    return (uint32_t)(sizeof(struct leat_base_txn) +
+                      head->bar_count * sizeof(struct leat_part_bar) +
+                      head->part_count * sizeof(struct leat_part_row));
+}
+
 static inline uint32_t leat_base_payload_bytes(const struct leat_base_head *head)
 {
     size_t membership_bytes = 0;
-    if (head->version == LEAT_BASE_VERSION_MEMBERSHIP)
+    if (leat_base_has_config(head))
         membership_bytes = sizeof(struct leat_log_config) +
                            (head->log_id == 0 ? LEAT_NODES_MAX * sizeof(struct leat_node_row) : 0) +
                            head->catalogue_count * sizeof(struct leat_placement_row);
-    return (uint32_t)(sizeof(*head) + membership_bytes +
+    return (uint32_t)(sizeof(*head) + membership_bytes + leat_base_txn_bytes(head) +
                       head->member_count * sizeof(struct leat_base_member) +
                       head->session_count * sizeof(struct leat_session_row) +
                       head->closed_count * sizeof(struct leat_session_closed) +
@@ -181,6 +209,9 @@ struct leat_base {
     const struct leat_log_config *config;        /* NULL in version 4 */
     const struct leat_node_row *nodes;           /* likewise, and in other logs than 0 */
     const struct leat_placement_row *placements; /* likewise */
+    const struct leat_base_txn *txn;             /* NULL below version 6 */
+    const struct leat_part_bar *bars;
+    const struct leat_part_row *part_rows;
 };
 
 /* Of a payload that leat_base_parse accepted. */
@@ -191,11 +222,16 @@ static inline struct leat_base leat_base_parts(const void *payload)
     base.sessions = (const void *)(base.members + base.head->member_count);
     base.closed = (const void *)(base.sessions + base.head->session_count);
     base.catalogue = (const void *)(base.closed + base.head->closed_count);
-    if (base.head->version == LEAT_BASE_VERSION_MEMBERSHIP)
+    if (leat_base_has_config(base.head))
         base.config = (const void *)(base.catalogue + base.head->catalogue_count);
     if (base.config && base.head->log_id == 0) {
         base.nodes = (const void *)(base.config + 1);
         base.placements = (const void *)(base.nodes + LEAT_NODES_MAX);
+    }
+    if (base.head->version == LEAT_BASE_VERSION_PARTS) {
+        base.txn = (const void *)(base.config + 1);
+        base.bars = (const void *)(base.txn + 1);
+        base.part_rows = (const void *)(base.bars + base.head->bar_count);
     }
     return base;
 }

@@ -49,8 +49,8 @@ enum leat_frame_type {
     LEAT_FRAME_CATALOGUE = 8,     /* log 0's changes: struct leat_catalogue_payload */
     LEAT_FRAME_CONFIG = 9,        /* who votes: struct leat_log_config */
     LEAT_FRAME_FENCE = 10,        /* struct leat_fence_payload */
-    LEAT_FRAME_PREPARE = 11,      /* reserved: transactions over logs */
-    LEAT_FRAME_DECIDE = 12,       /* reserved: transactions over logs */
+    LEAT_FRAME_PREPARE = 11,      /* a vote on a part of a transaction: base/txn.h */
+    LEAT_FRAME_DECIDE = 12,       /* struct leat_decide_payload */
     LEAT_FRAME_REFUSED = 13,      /* struct leat_refused_payload: an append that did not hold */
     LEAT_FRAME_CLUSTER = 14,      /* log 0's nodes and placements: struct leat_cluster_payload */
     LEAT_FRAME_ORIGIN = 15,       /* no payload: its offset becomes an empty log's next offset */
@@ -61,15 +61,18 @@ enum leat_frame_type {
      1u << LEAT_FRAME_BASE | 1u << LEAT_FRAME_SESSION_OPEN | 1u << LEAT_FRAME_SESSION_CLOSE |      \
      1u << LEAT_FRAME_TRIM | 1u << LEAT_FRAME_CATALOGUE | 1u << LEAT_FRAME_FENCE |                 \
      1u << LEAT_FRAME_REFUSED | 1u << LEAT_FRAME_CONFIG | 1u << LEAT_FRAME_CLUSTER |               \
-     1u << LEAT_FRAME_ORIGIN)
+     1u << LEAT_FRAME_ORIGIN | 1u << LEAT_FRAME_PREPARE | 1u << LEAT_FRAME_DECIDE)
 
 enum leat_frame_flag {
-    LEAT_FRAME_FLAG_CONTINUES = 1 << 16,   /* RECORD: its batch goes on in the next frame; no
-                                              boundary that the core knows lies behind it */
+    LEAT_FRAME_FLAG_CONTINUES = 1 << 16, /* RECORD, DECIDE: its batch goes on in the next frame; no
+                                            boundary that the core knows lies behind it */
     LEAT_FRAME_FLAG_CONDITIONAL = 1 << 17, /* RECORD: was appended under an offset condition */
-    LEAT_FRAME_FLAG_TRANSACTION = 1 << 18, /* reserved */
+    LEAT_FRAME_FLAG_TRANSACTION = 1 << 18, /* RECORD: published by the DECIDE frame whose position
+                                              is its sequence; it has no session */
     LEAT_FRAME_FLAG_ENCRYPTED = 1 << 19,   /* reserved */
-    LEAT_FRAME_FLAGS_BUILT = LEAT_FRAME_FLAG_CONTINUES | LEAT_FRAME_FLAG_CONDITIONAL, /* RECORD */
+    LEAT_FRAME_FLAG_KEYED = 1 << 20,       /* RECORD: each record begins with a key and headers */
+    LEAT_FRAME_FLAGS_BUILT = LEAT_FRAME_FLAG_CONTINUES | LEAT_FRAME_FLAG_CONDITIONAL |
+                             LEAT_FRAME_FLAG_TRANSACTION | LEAT_FRAME_FLAG_KEYED, /* RECORD */
 };
 
 #define LEAT_FRAME_RECORDS_MAX      256u
@@ -132,7 +135,8 @@ _Static_assert(sizeof(struct leat_refused_payload) == 16, "no padding");
 
 static inline bool leat_refusal_is_known(int32_t error)
 {
-    return error == LEAT_ECONDITION || error == LEAT_EFENCEDOUT || error == LEAT_EPERM;
+    return error == LEAT_ECONDITION || error == LEAT_EFENCEDOUT || error == LEAT_EPERM ||
+           error == LEAT_ECONFLICT || error == LEAT_ENOLOG;
 }
 
 /* What a log's frames are checked against, fixed for a generation of the log. */

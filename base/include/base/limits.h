@@ -10,6 +10,10 @@
 #define LEAT_SESSIONS_MAX    1024u
 #define LEAT_SESSIONS_CLOSED 64u
 
+/* Transaction parts that a log holds at one time, and those that it bars by name. */
+#define LEAT_PARTS_MAX    1024u
+#define LEAT_PARTS_BARRED 64u
+
 /* Runs above the durable commit; a full table forbids candidacy (G3). */
 #define LEAT_RUNS_MAX 64u
 

@@ -15,10 +15,12 @@
 #define LEAT_MEMBERS_MAX 7u  /* voters of a log, and founders of a cluster */
 #define LEAT_HOLDERS_MAX 12u /* replicas of a log while it moves */
 
-/* Level 1 writes what release 0.1.0 reads. Level 2 adds CONFIG and CLUSTER frames. */
-#define LEAT_FEATURE_LEVEL_FIRST      1u
-#define LEAT_FEATURE_LEVEL_MEMBERSHIP 2u
-#define LEAT_FEATURE_LEVEL_MAX        LEAT_FEATURE_LEVEL_MEMBERSHIP
+/* Level 1 writes what release 0.1.0 reads. Level 2 adds CONFIG and CLUSTER frames. Level 3 adds
+ * transactions and keys. */
+#define LEAT_FEATURE_LEVEL_FIRST        1u
+#define LEAT_FEATURE_LEVEL_MEMBERSHIP   2u
+#define LEAT_FEATURE_LEVEL_TRANSACTIONS 3u
+#define LEAT_FEATURE_LEVEL_MAX          LEAT_FEATURE_LEVEL_TRANSACTIONS
 
 /* A replica's name is the placement version that added it (MB6). A mirror is a copy for the clients
  * of one node: it follows the leader, never votes, and is in no configuration. */
@@ -111,8 +113,8 @@ _Static_assert(sizeof(struct leat_placement_row) == 112, "no padding");
 /* ---- requests ---- */
 
 enum leat_cluster_operation {
-    /* Of operators. Each raises the feature level first if that is necessary. */
-    LEAT_CLUSTER_UPGRADE = 1, /* only that -> the level */
+    /* Of operators. Each raises the feature level to 2 first if that is necessary. */
+    LEAT_CLUSTER_UPGRADE = 1, /* to the highest -> the level. Any user may ask if it is reached. */
     /* node: address, rack, worker_count, replaces; node_id, or 0 for the next -> the node's id */
     LEAT_CLUSTER_ADD = 2,
     LEAT_CLUSTER_REMOVE = 3, /* node.node_id */

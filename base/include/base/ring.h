@@ -23,6 +23,10 @@
  * is the offset at which an empty log begins. RESTORED is a record: `condition` is its timestamp,
  * and `writer_epoch` holds the low 32 bits of the offset that it must get.
  *
+ * A PART record is one log's part of a transaction (base/txn.h). It completes when the log's vote
+ * is durable. Its completion has the position of the PREPARE frame, and the log's next offset
+ * there.
+ *
  * A client that waits for its descriptor (LEAT_CONTROL_EVENTS) stores `armed`, a value other than
  * `signaled`; the node's control thread looks every millisecond, and when there is something to be
  * seen makes the descriptor readable and then sets `signaled` to it. The worker has no part in it.
@@ -107,6 +111,7 @@ enum leat_ring_kind {
     LEAT_RING_CLOSE = 5,
     LEAT_RING_ORIGIN = 6,
     LEAT_RING_RESTORED = 7,
+    LEAT_RING_PART = 8,
 };
 
 static inline bool leat_ring_kind_restores(unsigned kind)
@@ -115,8 +120,10 @@ static inline bool leat_ring_kind_restores(unsigned kind)
 }
 
 enum leat_ring_flag {
-    LEAT_RING_FLAG_CONDITION = 1, /* APPEND, BATCH: only if the log's next offset is `condition` */
-    LEAT_RING_FLAG_AGAIN = 2,     /* a former node had it: it may be on its way into the log */
+    LEAT_RING_FLAG_CONDITION =
+        1, /* APPEND, BATCH, PART: only if the log's next offset is `condition` */
+    LEAT_RING_FLAG_AGAIN = 2, /* a former node had it: it may be on its way into the log */
+    LEAT_RING_FLAG_KEYED = 4, /* APPEND, BATCH, RESTORED: becomes LEAT_FRAME_FLAG_KEYED */
 };
 
 enum leat_level {

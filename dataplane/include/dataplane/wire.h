@@ -22,6 +22,7 @@
  *   OPERATED    struct leat_wire_operated  one line of text that explains
  *   PROBE       struct leat_wire_probe     reply: a uint32_t fingerprint per attached client
  *   REPORT      struct leat_wire_report    struct leat_wire_replica each; version 14
+ *   NOTE        struct leat_wire_note      -; version 14
  *
  * The header's CRC covers header and body. The payload of an APPEND is proved by the chain of
  * frames in it (ADR 0003), every other (RECONCILE_REPLY's runs too) by payload_crc.
@@ -60,7 +61,8 @@ enum leat_wire_kind {
     LEAT_WIRE_OPERATED = 13,
     LEAT_WIRE_PROBE = 14,
     LEAT_WIRE_REPORT = 15,
-    LEAT_WIRE_KIND_LAST = LEAT_WIRE_REPORT,
+    LEAT_WIRE_NOTE = 16,
+    LEAT_WIRE_KIND_LAST = LEAT_WIRE_NOTE,
 };
 
 struct leat_wire_header {
@@ -142,6 +144,8 @@ enum leat_wire_forward_flag {
     LEAT_FORWARD_CLOSE = 64,     /* asks for the session's end; no bytes */
     LEAT_FORWARD_ORIGIN = 128,   /* LEAT_RING_ORIGIN; no bytes */
     LEAT_FORWARD_RESTORED = 256, /* LEAT_RING_RESTORED */
+    LEAT_FORWARD_PART = 512,     /* LEAT_RING_PART */
+    LEAT_FORWARD_KEYED = 1024,   /* LEAT_RING_FLAG_KEYED */
 };
 
 /* A client's append on its way from a follower's host to the leader. Without any of its bytes: what
@@ -291,6 +295,38 @@ struct leat_wire_replica {
     uint64_t total_bytes; /* from the leader's base to its commitD */
 };
 _Static_assert(sizeof(struct leat_wire_replica) == 32, "no padding");
+
+enum leat_wire_note_kind {
+    LEAT_NOTE_VOTES = 1,   /* what the sender knows of a transaction */
+    LEAT_NOTE_ABSENT = 2,  /* the sender's log has no row of it, and will get none */
+    LEAT_NOTE_CLOSE = 3,   /* from log 0: refuse all parts, the log is to be deleted */
+    LEAT_NOTE_DRAINED = 4, /* to log 0: the log refuses all parts, and has none */
+    LEAT_NOTE_RESUME = 5,  /* to a follower: forward the appends again that waited for a decision */
+};
+
+enum leat_wire_note_flag {
+    LEAT_NOTE_ABORTED = 1,
+    LEAT_NOTE_ASKS = 2,    /* answer if you know more */
+    LEAT_NOTE_INSISTS = 4, /* bar the part if it has not arrived */
+};
+
+/* Between the leaders of two logs (docs/internals/transactions.md). `from`, `to` and the bits of
+ * the masks are indexes of the transaction's participants. */
+struct leat_wire_note {
+    struct leat_txn_name name;
+    uint32_t from_log;
+    uint32_t to_log;
+    uint64_t prepared;  /* their PREPARE frames are committed */
+    uint64_t published; /* their DECIDE frames are committed */
+    uint64_t began_pos; /* of the receiver's part */
+    uint8_t kind;       /* enum leat_wire_note_kind */
+    uint8_t flags;      /* enum leat_wire_note_flag */
+    uint8_t count;
+    uint8_t from;
+    uint8_t to;
+    uint8_t reserved[3];
+};
+_Static_assert(sizeof(struct leat_wire_note) == 64, "no padding");
 
 /* Fills magic, version (if it is zero), crc and payload_crc of a datagram whose other header
  * fields, body and payload are in place. */

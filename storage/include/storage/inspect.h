@@ -82,6 +82,10 @@ int leat_verify(const char *directory, const struct leat_verification *verificat
 int leat_replica_walk(const char *directory, uint32_t log_id, leat_frame_visit *visit,
                       void *context, char *error, unsigned error_bytes);
 
+/* Reads only the identity, which never changes, so the node may be running. */
+int leat_inspect_identity(const char *directory, struct leat_identity *ret_identity, char *error,
+                          unsigned error_bytes);
+
 struct leat_survey {
     void *context;
     leat_frame_visit *visit; /* the frames that a start would recover, from a BASE frame on */

@@ -10,6 +10,9 @@
 #define LEAT_SESSIONS_CLOSED 4u
 
 /* Runs above the durable commit; a full table forbids candidacy (G3). */
+#define LEAT_PARTS_MAX    8u
+#define LEAT_PARTS_BARRED 2u
+
 #define LEAT_RUNS_MAX 8u
 
 /* A client that has appends on their way in more logs than these fills their frames (ADR 0092). */

@@ -42,30 +42,14 @@
       ansible.builtin.systemd: {daemon_reload: true}
       when: leat_unit is changed
 
-- name: Hand the card to the node
-  when: leat_net.kind == 'pci'
-  block:
-    - name: Install driverctl
-      ansible.builtin.apt: {name: driverctl}
-    - name: Let the user leat open the card's IOMMU group
-      ansible.builtin.copy:
-        dest: /etc/udev/rules.d/60-leat.rules
-        mode: "0644"
-        content: |
-          SUBSYSTEM=="vfio", TEST=="/sys/kernel/iommu_groups/%k/devices/{{ leat_net.interface }}", OWNER="leat"
-    - name: Bind the card to vfio-pci, unless it is an mlx5 or the host uses it
-      ansible.builtin.shell: |
-        cd /sys/bus/pci/devices/{{ leat_net.interface | quote }} || exit 1
-        [ "$(cat vendor)" != 0x15b3 ] && [ "$(basename "$(readlink driver)")" != vfio-pci ] || exit 0
-        for name in $(ls net 2>/dev/null); do
-          if [ -n "$(ip -o address show dev "$name" scope global)" ] || [ -e "net/$name/master" ]; then
-            echo "the host uses $name: remove its addresses, or name another card" >&2
-            exit 1
-          fi
-        done
-        udevadm control --reload && driverctl set-override {{ leat_net.interface | quote }} vfio-pci && echo bound
-      register: leat_bind
-      changed_when: "'bound' in leat_bind.stdout"
+- name: Enable the IOMMU from the next boot on
+  ansible.builtin.copy:
+    dest: /etc/default/grub.d/leat-iommu.cfg
+    mode: "0644"
+    content: |
+      GRUB_CMDLINE_LINUX="$GRUB_CMDLINE_LINUX intel_iommu=on iommu=pt"
+  when: leat_net.kind == 'pci' and leat_container.rc != 0
+  register: leat_iommu
 
 - name: Reserve the cores
   when: leat_cores | length > 0 and leat_container.rc != 0
@@ -90,11 +74,51 @@
         content: |
           {% set cores = leat_cores | join(',') %}
           GRUB_CMDLINE_LINUX="$GRUB_CMDLINE_LINUX isolcpus={{ cores }} nohz_full={{ cores }} rcu_nocbs={{ cores }}"
-          {% if leat_net.kind == 'pci' %}
-          GRUB_CMDLINE_LINUX="$GRUB_CMDLINE_LINUX intel_iommu=on iommu=pt"
-          {% endif %}
       register: leat_grub
-    - name: Update the boot loader; reboot this host afterwards
-      ansible.builtin.command: update-grub
-      when: leat_grub is changed
-      changed_when: true
+
+- name: Update the boot loader; reboot this host afterwards
+  ansible.builtin.command: update-grub
+  when: leat_iommu is changed or leat_grub is changed
+  changed_when: true
+
+# vfio-pci takes a card only if the IOMMU is on, so the first run may leave that to the next.
+- name: Hand the cards to the node
+  when: leat_net.kind == 'pci'
+  vars:
+    leat_cards: "{{ [leat_net.interface, leat_net.backup | default('')] | select | list }}"
+  block:
+    - name: Install driverctl
+      ansible.builtin.apt: {name: driverctl}
+    - name: Let the user leat open the cards' devices
+      ansible.builtin.copy:
+        dest: /etc/udev/rules.d/60-leat.rules
+        mode: "0644"
+        content: |
+          {% for card in leat_cards %}
+          SUBSYSTEM=="vfio", TEST=="/sys/kernel/iommu_groups/%k/devices/{{ card }}", OWNER="leat"
+          SUBSYSTEM=="vfio", KERNEL=="noiommu-*", TEST=="/sys/kernel/iommu_groups/%n/devices/{{ card }}", OWNER="leat"
+          SUBSYSTEM=="uio", KERNELS=="{{ card }}", OWNER="leat"
+          {% endfor %}
+    - name: Bind each card to vfio-pci, unless it is an mlx5 or the host uses it
+      ansible.builtin.shell: |
+        cd /sys/bus/pci/devices/{{ item | quote }} || exit 1
+        [ "$(cat vendor)" != 0x15b3 ] || exit 0
+        case $(basename "$(readlink driver)") in vfio-pci | *uio*) exit 0 ;; esac
+        for name in $(ls net 2>/dev/null); do
+          if [ -n "$(ip -o address show dev "$name" scope global)" ] || [ -e "net/$name/master" ]; then
+            echo "the host uses $name: remove its addresses, or name another card" >&2
+            exit 1
+          fi
+        done
+        if [ ! -e iommu_group ] && ! grep -qs Y /sys/module/vfio/parameters/enable_unsafe_noiommu_mode; then
+          echo waits
+          exit 0
+        fi
+        udevadm control --reload && driverctl set-override {{ item | quote }} vfio-pci && echo bound
+      loop: "{{ leat_cards }}"
+      register: leat_bind
+      changed_when: "'bound' in leat_bind.stdout"
+    - name: Report the cards that wait for the IOMMU
+      ansible.builtin.debug:
+        msg: "The IOMMU is off, so a card is not bound. Reboot this host, and run the playbook again."
+      when: leat_bind.results | selectattr('stdout', 'defined') | selectattr('stdout', 'eq', 'waits') | list | length > 0

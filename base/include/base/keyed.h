@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The prefix of a record in a frame with LEAT_FRAME_FLAG_KEYED (docs/internals/format.md). Clients
+ * write it and nodes never check it, so every reader treats it as untrusted input.
+ * Tests: tests/system/test_topics.py.
+ */
+#ifndef LEAT_BASE_KEYED_H
+#define LEAT_BASE_KEYED_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+enum leat_keyed_flag {
+    LEAT_KEYED_HAS_KEY = 1, /* the key may still be empty */
+};
+
+/* The key follows, then the headers, then the value. Nothing is aligned. */
+struct leat_keyed_prefix {
+    uint32_t value_at; /* from the record's first byte */
+    uint16_t flags;    /* readers ignore unknown ones */
+    uint16_t header_count;
+    uint32_t key_bytes;
+};
+
+/* The name follows, then the value. */
+struct leat_keyed_header {
+    uint32_t name_bytes;
+    uint32_t value_bytes;
+};
+
+_Static_assert(sizeof(struct leat_keyed_prefix) == 12, "no padding");
+_Static_assert(sizeof(struct leat_keyed_header) == 8, "no padding");
+
+/* A malformed prefix is returned as zeros: the whole record is then its value. */
+static inline struct leat_keyed_prefix leat_keyed_parse(const uint8_t *record, size_t record_bytes)
+{
+    const struct leat_keyed_prefix none = {0};
+    struct leat_keyed_prefix prefix;
+    struct leat_keyed_header header;
+    if (record_bytes < sizeof(prefix))
+        return none;
+    memcpy(&prefix, record, sizeof(prefix));
+    if (prefix.value_at > record_bytes)
+        return none;
+    uint64_t at = sizeof(prefix) + (uint64_t)prefix.key_bytes;
+    for (unsigned i = 0; i < prefix.header_count; i++) {
+        if (at + sizeof(header) > prefix.value_at)
+            return none;
+        memcpy(&header, record + at, sizeof(header));
+        at += sizeof(header) + (uint64_t)header.name_bytes + header.value_bytes;
+    }
+    return at <= prefix.value_at ? prefix : none;
+}
+
+#endif

@@ -1,0 +1,190 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Writes and reads the key and headers of a record (base/keyed.h). A message is encoded straight
+ * into the ring, the batch or the transaction. Tests:
+ * tests/system/test_topics.py.
+ */
+#include <string.h>
+
+#include "base/keyed.h"
+#include "reader_private.h"
+
+/* ---- writing ---- */
+
+static bool message_is_plain(const struct leat_message *message)
+{
+    return !message->key && message->key_length == 0 && message->header_count == 0;
+}
+
+/* Each length is checked before it is added, so the total cannot wrap. */
+static int measure_field(const void *bytes, size_t length, uint64_t *total_bytes)
+{
+    if (length > 0 && !bytes)
+        return LEAT_EINVAL;
+    if (length > UINT32_MAX || *total_bytes + length > UINT32_MAX)
+        return LEAT_ETOOBIG;
+    *total_bytes += length;
+    return LEAT_OK;
+}
+
+/* Checks the message and the feature level. */
+static int message_admit(struct leat_client *client, const struct leat_message *message,
+                         size_t *ret_bytes)
+{
+    if (message->header_count > LEAT_MESSAGE_HEADERS)
+        return LEAT_ETOOBIG;
+    if (message->header_count > 0 && !message->headers)
+        return LEAT_EINVAL;
+    uint64_t bytes =
+        sizeof(struct leat_keyed_prefix) + message->header_count * sizeof(struct leat_keyed_header);
+    int rc = measure_field(message->key, message->key_length, &bytes);
+    if (rc == LEAT_OK)
+        rc = measure_field(message->value, message->value_length, &bytes);
+    for (size_t i = 0; i < message->header_count && rc == LEAT_OK; i++) {
+        const struct leat_header *header = &message->headers[i];
+        rc = measure_field(header->name, header->name_length, &bytes);
+        if (rc == LEAT_OK)
+            rc = measure_field(header->value, header->value_length, &bytes);
+    }
+    if (rc == LEAT_OK)
+        rc = client_require_level(client);
+    if (rc == LEAT_OK)
+        *ret_bytes = bytes;
+    return rc;
+}
+
+static uint8_t *put(uint8_t *to, const void *bytes, size_t length)
+{
+    if (length > 0)
+        memcpy(to, bytes, length);
+    return to + length;
+}
+
+static void message_encode(const struct leat_message *message, size_t bytes, uint8_t *to)
+{
+    const struct leat_keyed_prefix prefix = {
+        .value_at = (uint32_t)(bytes - message->value_length),
+        .flags = message->key ? LEAT_KEYED_HAS_KEY : 0,
+        .header_count = (uint16_t)message->header_count,
+        .key_bytes = (uint32_t)message->key_length,
+    };
+    to = put(to, &prefix, sizeof(prefix));
+    to = put(to, message->key, message->key_length);
+    for (size_t i = 0; i < message->header_count; i++) {
+        const struct leat_header *header = &message->headers[i];
+        const struct leat_keyed_header lengths = {(uint32_t)header->name_length,
+                                                  (uint32_t)header->value_length};
+        to = put(to, &lengths, sizeof(lengths));
+        to = put(to, header->name, header->name_length);
+        to = put(to, header->value, header->value_length);
+    }
+    put(to, message->value, message->value_length);
+}
+
+/* A client_starter whose `data` is a struct leat_message. */
+static int message_start(struct leat_client *client, uint32_t log, const void *data, size_t unused,
+                         const struct client_wish *wish, uint64_t *ret_sequence)
+{
+    const struct leat_message *message = data;
+    struct client_wish keyed = *wish;
+    size_t bytes;
+    (void)unused;
+    if (message_is_plain(message))
+        return client_start(client, log, message->value, message->value_length, wish, ret_sequence);
+    int rc = message_admit(client, message, &bytes);
+    if (rc == LEAT_OK)
+        rc = client_claim(client, log, bytes);
+    if (rc != LEAT_OK)
+        return rc;
+    message_encode(message, bytes, client_claimed(client));
+    keyed.keyed = true;
+    rc = client_publish(client, &keyed, ret_sequence);
+    if (rc != LEAT_OK)
+        leat_claim_abort(client);
+    return rc;
+}
+
+int leat_message_start(struct leat_client *client, uint32_t log, const struct leat_message *message,
+                       enum leat_ack ack, uint64_t timeout_ns, uint64_t user,
+                       uint64_t *ret_sequence)
+{
+    struct client_wish wish = wish_of_one(ack, timeout_ns, user);
+    return message_start(client, log, message, 0, &wish, ret_sequence);
+}
+
+int leat_message_append(struct leat_client *client, uint32_t log,
+                        const struct leat_message *message, enum leat_ack ack, uint64_t timeout_ns,
+                        struct leat_result *result)
+{
+    struct client_wish wish = wish_of_one(ack, timeout_ns, 0);
+    return client_run(client, message_start, log, message, 0, &wish, result);
+}
+
+int leat_batch_add_message(struct leat_client *client, const struct leat_message *message)
+{
+    size_t bytes;
+    void *to;
+    int rc = message_admit(client, message, &bytes);
+    if (rc == LEAT_OK)
+        rc = client_batch_reserve(client, bytes, true, &to);
+    if (rc == LEAT_OK)
+        message_encode(message, bytes, to);
+    return rc;
+}
+
+int leat_txn_add_message(struct leat_client *client, uint32_t log,
+                         const struct leat_message *message)
+{
+    size_t bytes;
+    void *to;
+    if (message_is_plain(message))
+        return leat_txn_add(client, log, message->value, message->value_length);
+    int rc = message_admit(client, message, &bytes);
+    if (rc != LEAT_OK)
+        return client_txn_fail(client, log, rc);
+    rc = client_txn_reserve(client, log, bytes, true, &to);
+    if (rc == LEAT_OK)
+        message_encode(message, bytes, to);
+    return rc;
+}
+
+/* ---- reading ---- */
+
+int leat_reader_stored(const struct leat_reader *reader, const void **ret_data, size_t *ret_length)
+{
+    if (!reader->stored.bytes)
+        return LEAT_EINVAL;
+    *ret_data = reader->stored.bytes;
+    *ret_length = reader->stored.length_bytes;
+    return reader->is_keyed;
+}
+
+int leat_reader_key(const struct leat_reader *reader, const void **ret_key, size_t *ret_length)
+{
+    if (!reader->stored.bytes)
+        return LEAT_EINVAL;
+    if (!reader->is_keyed || !(reader->prefix.flags & LEAT_KEYED_HAS_KEY))
+        return 0;
+    *ret_key = (const uint8_t *)reader->stored.bytes + sizeof(reader->prefix);
+    *ret_length = reader->prefix.key_bytes;
+    return 1;
+}
+
+int leat_reader_headers(const struct leat_reader *reader, struct leat_header *headers, unsigned max)
+{
+    if (!reader->stored.bytes)
+        return LEAT_EINVAL;
+    if (!reader->is_keyed || reader->prefix.header_count == 0)
+        return 0;
+    const char *at =
+        (const char *)reader->stored.bytes + sizeof(reader->prefix) + reader->prefix.key_bytes;
+    for (unsigned i = 0; i < reader->prefix.header_count && i < max; i++) {
+        struct leat_keyed_header lengths;
+        memcpy(&lengths, at, sizeof(lengths));
+        at += sizeof(lengths);
+        headers[i] = (struct leat_header){at, lengths.name_bytes, at + lengths.name_bytes,
+                                          lengths.value_bytes};
+        at += (size_t)lengths.name_bytes + lengths.value_bytes;
+    }
+    return reader->prefix.header_count;
+}
