@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What leat-kv and leat-sql share: options, the event loop, connections with TLS, users, grants and
+ * metrics. A process has one gateway. Every function and callback runs on the loop's thread, unless
+ * its comment says otherwise. No callback runs inside a call from the program.
+ */
+#ifndef LEAT_GATEWAY_H
+#define LEAT_GATEWAY_H
+
+#include <stdbool.h>
+#include <stdio.h>
+#include <uv.h>
+
+#include "leat/service.h"
+
+#define GATEWAY_NAME_BYTES     33u /* of a user, with the zero */
+#define GATEWAY_PASSWORD_BYTES 256u
+#define GATEWAY_OUTPUT_BYTES   (1u << 20) /* unsent bytes at which a connection is congested */
+
+struct gateway_connection;
+
+/* An option of the program: --NAME VALUE. Exactly one of `text` and `number` is set, and holds the
+ * default. A number may end in KiB, MiB or GiB. */
+struct gateway_option {
+    const char *name; /* NULL ends the table */
+    const char *help; /* such as "BYTES  the largest packet (16MiB)" */
+    const char **text;
+    uint64_t *number;
+    uint64_t min, max;
+};
+
+struct gateway_program {
+    const char *name;   /* "leat-kv" */
+    const char *prefix; /* of its metrics: "leat_kv" */
+    uint16_t port;      /* the default */
+    bool needs_dir;     /* --dir is required, and is created and locked */
+    bool starts_tls;    /* it calls gateway_start_tls; else a certificate means TLS from byte 0 */
+    const struct gateway_option *options;
+    const uint64_t *input_bytes; /* unconsumed input at which a connection is closed */
+    const void *busy;            /* sent to a connection beyond --max-connections */
+    size_t busy_bytes;
+
+    /* The node is attached, and users and logs are loaded. It may block. The program calls
+     * gateway_ready, now or later. A result other than 0 ends the process. */
+    int (*start)(void);
+    /* At shutdown, after every connection's `closed`. Closes the program's services and uv handles.
+     * The loop then runs until its queued work is done. */
+    void (*stop)(void);
+    /* Optional. Runs once in each loop iteration, after all input and callbacks, before output is
+     * sent and the loop sleeps. The place to append a batch. */
+    void (*flush)(void);
+    /* Optional. Adds metrics with gateway_metric. */
+    void (*metrics)(FILE *out);
+
+    /* Returns the program's state for a new connection, or NULL to close it. */
+    void *(*opened)(struct gateway_connection *connection);
+    /* Gets all unconsumed input, and returns how many bytes it consumed. It is called again while
+     * it consumes some, unless the connection is paused, congested or closing. */
+    size_t (*input)(void *session, const uint8_t *data, size_t length);
+    /* Optional. The connection was congested, and its output has been sent. */
+    void (*drained)(void *session);
+    /* The last callback. The connection is invalid afterwards. */
+    void (*closed)(void *session);
+};
+
+/* Parses the options, and runs the gateway or its `user` command. Returns the exit code. */
+int gateway_main(const struct gateway_program *program, int argc, char **argv);
+
+/* Starts to accept connections, prints the ready line and notifies systemd. */
+void gateway_ready(void);
+/* Shuts down with exit code 1. */
+void gateway_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/* Prints a line to stderr. Any thread. */
+void gateway_say(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
+uv_loop_t *gateway_loop(void);
+struct leat_host *gateway_host(void); /* the loop steps it */
+const char *gateway_socket(void);     /* the node's; any thread */
+const char *gateway_dir(void);        /* any thread */
+/* Options for leat_service_open with --timeout-ms and --snapshot-bytes filled in. */
+struct leat_service_options gateway_service_options(uint32_t log);
+/* While the sum of the changes is positive, commands are applied at once even if nothing waits. */
+void gateway_follow(int change);
+/* Writes PREFIX_name. A name that ends in _total is a counter, any other a gauge. */
+void gateway_metric(FILE *out, const char *name, const char *help, uint64_t value);
+
+/* ---- connections ---- */
+
+/* Copies bytes to the output, which is sent before the loop sleeps. */
+void gateway_write(struct gateway_connection *connection, const void *data, size_t length);
+/* A congested connection gets no input. A producer of long output should wait for `drained`. */
+bool gateway_is_congested(const struct gateway_connection *connection);
+/* A paused connection gets no input. After the pause it gets what is unconsumed. */
+void gateway_pause(struct gateway_connection *connection, bool paused);
+/* Sends the remaining output, for 5 s at most, and closes. `closed` follows later. */
+void gateway_close(struct gateway_connection *connection);
+/* Inside `input`: the bytes after those that this call consumes, and later output, are TLS. */
+void gateway_start_tls(struct gateway_connection *connection);
+bool gateway_has_tls(void); /* a certificate is configured */
+bool gateway_is_tls(const struct gateway_connection *connection);
+/* True if the connection must not log in without TLS: the gateway listens beyond loopback. */
+bool gateway_requires_tls(void);
+uint64_t gateway_connection_id(const struct gateway_connection *connection); /* from 1 */
+const char *gateway_peer(const struct gateway_connection *connection);       /* its IP address */
+
+/* ---- users and grants ---- */
+
+/* True if users are defined, or if the listening address forbids anonymous connections. */
+bool gateway_needs_login(void);
+/* Checks a password on another thread, and pauses the connection meanwhile. Without
+ * gateway_needs_login every name is accepted, as anonymous. `done` is not called if the connection
+ * closes first. A connection that needs a login and has none after 10 s is closed. */
+void gateway_login(struct gateway_connection *connection, const char *name, const void *password,
+                   size_t password_bytes, void (*done)(void *session, bool accepted));
+/* False before a needed login, and after the user was removed or changed. */
+bool gateway_is_logged_in(const struct gateway_connection *connection);
+/* The uid of the user. An anonymous connection has the gateway's own. */
+uint32_t gateway_uid(const struct gateway_connection *connection);
+/* Whether the connection is logged in and may do this to the log. Call it for every request. It
+ * reads a copy of the catalogue that is refreshed four times a second. */
+bool gateway_may(const struct gateway_connection *connection, uint32_t log, enum leat_may may);
+
+/* ---- logs ---- */
+
+/* The copy of the catalogue. The pointers are valid until the present callback returns. */
+const struct leat_log_entry *gateway_logs(size_t *ret_count);
+const struct leat_log_entry *gateway_log_find(const char *name); /* NULL: none */
+/* Calls `done` when the copy is as new as the local node's catalogue was at this call, or with the
+ * error of leat_logs. Errors: ENOMEM. */
+int gateway_logs_refresh(void (*done)(void *user, int error), void *user);
+/* For `start`, because it blocks: finds the log, or creates it with default settings. Prints the
+ * reason for an error. */
+int gateway_log_ensure(const char *name, uint32_t *ret_log);
+
+#endif
