@@ -291,6 +291,7 @@ void leat_detach(struct leat_client *client)
     client_rings_unmap(client, &client->claim_rings);
     for (uint32_t i = 0; i < client->log_count; i++) {
         client_log_unmap(&client->logs[i]);
+        client_tail_close(client, &client->logs[i]);
         free(client->logs[i].places);
     }
     client_txn_free(client);

@@ -126,6 +126,12 @@ struct client_append {
     struct leat_result result;
 };
 
+struct client_tail {
+    bool is_connected;
+    int socket;
+    uint64_t deadline_ns; /* of the query that is out; 0: none is */
+};
+
 struct client_log {
     uint32_t log_id;
     uint64_t attach_count; /* of the client when the limits were read; 0: never */
@@ -148,6 +154,7 @@ struct client_log {
     uint32_t ready_next;  /* place + 1 of the log behind it there; 0: it is the last */
     uint32_t places_mask; /* of as many places as it ever needed: see log_hold() */
     uint64_t *places;     /* sequence & places_mask -> count of the append; table_count of them */
+    struct client_tail tail;
 };
 
 struct leat_client {
@@ -446,6 +453,10 @@ int client_close_session(struct leat_client *client, uint32_t place);
 /* Copies what the node has not answered from the former ring into the present, empty one. It fits:
  * it lay in a ring of the same size, and from the beginning it needs no SKIP. */
 void client_resubmit(struct leat_client *client, const struct client_rings *from);
+
+/* ---- tail.c ---- */
+
+void client_tail_close(struct leat_client *client, struct client_log *log);
 
 /* ---- batch.c ---- */
 

@@ -17,7 +17,7 @@ man_pages = {
     'log_info', 'logs'],
   'leat_poll_fd.3': [],
   'leat_reader.3': ['reader_close', 'reader_next', 'reader_offset', 'reader_open', 'reader_wait', 'tail',
-    'wait_position'],
+    'tail_start', 'tail_poll', 'wait_position'],
   'leat_restore.3': ['restore_append', 'restore_create', 'restore_origin'],
   'leat_status.3': ['amnesia_accept', 'damage_accept', 'session_close', 'status_log', 'transfer', 'trim'],
   'leat_txn.3': ['txn_begin', 'txn_add', 'txn_expect', 'txn_commit', 'txn_commit_start', 'txn_abort', 'txn_wait',

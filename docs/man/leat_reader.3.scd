@@ -22,6 +22,10 @@ int leat_wait_position(struct leat_client *client, uint32_t log, uint64_t positi
         enum leat_ack level, uint64_t timeout_ns);
 int leat_tail(struct leat_client *client, uint32_t log, enum leat_ack level,
         uint64_t *ret_position, uint64_t *ret_offset);
+int leat_tail_start(struct leat_client *client, uint32_t log,
+        enum leat_ack level);
+int leat_tail_poll(struct leat_client *client, uint32_t log,
+        uint64_t *ret_position, uint64_t *ret_offset);
 ```
 
 # DESCRIPTION
@@ -40,6 +44,11 @@ on this node then see it.
 
 *leat_tail* returns the end of the log, confirmed by the leader and a majority. The result covers
 every append that was acknowledged before the call. It waits for up to 5 s.
+
+*leat_tail_start* starts the same query without waiting. A client has one query for each log, and a
+new one replaces it. *leat_tail_poll* returns 1 with the answer, 0 while there is none, or the
+query's error. After LEAT_ECLOSED, start the query again. The answer makes *leat_poll_fd*(3)
+readable, if that function was called before.
 
 # ERRORS
 

@@ -301,6 +301,16 @@ LEAT_API uint64_t leat_reader_offset(const struct leat_reader *reader);
 LEAT_API int leat_tail(struct leat_client *client, uint32_t log, enum leat_ack level,
                        uint64_t *ret_position, uint64_t *ret_offset);
 
+/* Starts a leat_tail without waiting. A client has one query for each log: a new one replaces it.
+ * The answer makes leat_poll_fd readable, if that was called before. Errors: EINVAL, ENOLOG,
+ * EACCESS, EAGAIN, ENONODE, ECLOSED, ESYSTEM. */
+LEAT_API int leat_tail_start(struct leat_client *client, uint32_t log, enum leat_ack level);
+
+/* Returns 1 with the query's answer, or 0 while there is none. An error ends the query: those of
+ * leat_tail, ECLOSED (start it again), and EINVAL (none was started). */
+LEAT_API int leat_tail_poll(struct leat_client *client, uint32_t log, uint64_t *ret_position,
+                            uint64_t *ret_offset);
+
 /* ---- logs ---- */
 
 #define LEAT_LOG_NAME_BYTES 48u /* with the zero */

@@ -46,7 +46,7 @@ struct gateway_program {
     /* At shutdown, after every connection's `closed`. Closes the program's services and uv handles.
      * The loop then runs until its queued work is done. */
     void (*stop)(void);
-    /* Optional. Runs once in each loop iteration, after all input and callbacks, before output is
+    /* Optional. Runs in each loop iteration, after all input and callbacks, before output is
      * sent and the loop sleeps. The place to append a batch. */
     void (*flush)(void);
     /* Optional. Adds metrics with gateway_metric. */
@@ -83,6 +83,21 @@ struct leat_service_options gateway_service_options(uint32_t log);
 void gateway_follow(int change);
 /* Writes PREFIX_name. A name that ends in _total is a counter, any other a gauge. */
 void gateway_metric(FILE *out, const char *name, const char *help, uint64_t value);
+
+/* ---- buffers ---- */
+
+struct gateway_buffer {
+    uint8_t *bytes;
+    size_t length, capacity;
+    bool has_failed; /* memory ran out, and bytes are missing */
+};
+
+/* Returns room for `more` bytes behind `length`, or NULL. */
+uint8_t *gateway_buffer_reserve(struct gateway_buffer *buffer, size_t more);
+void gateway_buffer_add(struct gateway_buffer *buffer, const void *data, size_t length);
+/* Removes the first bytes. A large buffer that becomes empty is freed. */
+void gateway_buffer_drop(struct gateway_buffer *buffer, size_t length);
+void gateway_buffer_release(struct gateway_buffer *buffer);
 
 /* ---- connections ---- */
 

@@ -95,9 +95,11 @@ LEAT_API int leat_host_open(const char *socket, struct leat_host **ret_host);
 LEAT_API void leat_host_close(struct leat_host *host);
 
 /* Does a bounded amount of work. Returns the milliseconds after which to call it again (0: now).
- * Also call it when leat_host_fd is readable, and after an append or a read, before sleeping. */
+ * Also call it when leat_host_fd is readable, and before sleeping if leat_host_is_due. */
 LEAT_API int leat_host_step(struct leat_host *host);
 LEAT_API int leat_host_fd(const struct leat_host *host);
+/* True if an open, an append or a read since the last step needs another. */
+LEAT_API bool leat_host_is_due(const struct leat_host *host);
 /* True if no append or read has been waiting lately. The caller may then ignore the descriptor,
  * and so apply the commands of other processes in batches. */
 LEAT_API bool leat_host_is_idle(const struct leat_host *host);
@@ -123,6 +125,9 @@ LEAT_API int leat_service_read(struct leat_service *service, void (*done)(void *
 /* The mark of the present state. Inside apply, it includes the command being applied. */
 LEAT_API void leat_service_mark(const struct leat_service *service,
                                 struct leat_service_mark *ret_mark);
+
+/* A paused service applies and restores nothing. Its appends and reads keep their timeouts. */
+LEAT_API void leat_service_pause(struct leat_service *service, bool paused);
 
 /* Takes a snapshot and trims the log soon, whatever the log's size. */
 LEAT_API void leat_service_snapshot(struct leat_service *service);

@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The parts of the gateway. Tests: tests/apps/test_gateway.py.
+ *
+ *   main.c          start, the loop's turn, shutdown
+ *   options.c       the command line, and the socket from the node's configuration
+ *   connection.c    accepting, buffers and back-pressure; tls.c: OpenSSL
+ *   users.c         the table of users, replayed from a log; user_command.c changes it
+ *   login.c         checking passwords
+ *   logs.c          the copy of the catalogue, and grants
+ *   metrics.c       the HTTP endpoint
+ */
+#ifndef LEAT_GATEWAY_PRIVATE_H
+#define LEAT_GATEWAY_PRIVATE_H
+
+#include "gateway.h"
+
+#define GATEWAY_EXIT_FAILED 1
+#define GATEWAY_EXIT_USAGE  2
+#define GATEWAY_GROUPS_MAX  64
+#define USERS_LOG           "gateway-users"
+#define USERS_MAX           1024u
+#define USER_HASH_BYTES     32u
+
+struct gateway_settings {
+    const char *config, *socket, *listen, *dir, *metrics, *certificate, *key;
+    uint64_t connections_max, timeout_ms, snapshot_bytes, uid;
+    bool allows_insecure;
+    struct sockaddr_storage address, metrics_address;
+    bool is_loopback;
+    const char *words[3]; /* the arguments that are no options */
+    unsigned word_count;
+};
+
+struct gateway_counters {
+    uint64_t connections, accepted, refused, failed_logins, tls_errors, received_bytes, sent_bytes;
+};
+
+extern const struct gateway_program *gateway_program;
+extern struct gateway_settings gateway_settings;
+extern struct gateway_counters gateway_counters;
+
+struct identity {
+    bool is_user; /* else anonymous */
+    uint32_t slot;
+    uint64_t version;
+    uint32_t uid;
+    int group_count;
+    gid_t groups[GATEWAY_GROUPS_MAX];
+};
+
+struct gateway_connection {
+    uv_tcp_t tcp;
+    uv_write_t write;
+    uv_shutdown_t shutdown;
+    struct gateway_connection *next, **link; /* in the list of all */
+    struct gateway_connection *next_due;
+    void *session; /* NULL after `closed` */
+    uint64_t id;
+    uint64_t deadline_ms; /* for the login, or for closing */
+    char peer[INET6_ADDRSTRLEN];
+    struct gateway_buffer input;
+    size_t consumed;
+    struct gateway_buffer output, wire, flying; /* as written; encrypted; inside uv_write */
+    struct ssl_st *tls;
+    bool is_due, has_input, is_reading, is_paused, was_congested, wants_tls;
+    bool is_closing, is_shut, is_at_eof, is_broken;
+    struct login *login; /* that is being checked */
+    struct identity identity;
+};
+
+/* One record of the users' log. */
+struct user_record {
+    uint32_t kind; /* enum user_change */
+    uint32_t uid;
+    uint32_t iterations; /* of PBKDF2-HMAC-SHA-256 */
+    char name[36];
+    uint8_t salt[16];
+    uint8_t hash[USER_HASH_BYTES];
+};
+_Static_assert(sizeof(struct user_record) == 96, "no padding");
+
+enum user_change { USER_SET = 1, USER_REMOVE = 2 };
+#define USER_ITERATIONS 200000u
+
+struct user {
+    struct user_record record;
+    uint64_t version; /* its record's offset plus one; 0: the slot is free */
+    bool has_digest;
+    uint8_t digest[USER_HASH_BYTES]; /* a quick hash of the verified password; only in memory */
+};
+
+/* options.c: returns -1 to go on, else the exit code. */
+int options_parse(int argc, char **argv);
+
+/* connection.c */
+bool connections_bind(void);
+bool connections_listen(char *ret_address, size_t address_bytes);
+void connection_touch(struct gateway_connection *connection);
+void connections_serve(void); /* gives input to the program */
+void connections_send(void);
+bool connections_are_due(void);
+void connections_sweep(void);
+void connections_stop(void);
+
+/* tls.c. The functions that return bool give false for a failure. */
+bool tls_load(void);
+void tls_unload(void);
+bool tls_open(struct gateway_connection *connection);
+bool tls_decrypt(struct gateway_connection *connection, const void *data, size_t length);
+bool tls_encrypt(struct gateway_connection *connection);
+void tls_close(struct gateway_connection *connection);
+
+/* users.c */
+int users_open(struct leat_host *host); /* blocks until the table is current */
+int users_change(struct leat_host *host, const struct user_record *record);
+int users_read(void (*done)(void *user, int error), void *user);
+unsigned users_count(void);
+struct user *users_at(uint32_t slot);
+struct user *users_find(const char *name, uint32_t *ret_slot);
+bool user_hash(const struct user_record *record, const void *password, size_t password_bytes,
+               uint8_t *ret_hash);
+
+/* user_command.c */
+int user_command(struct leat_host *host);
+
+/* login.c */
+void login_forget(struct gateway_connection *connection);
+
+/* logs.c */
+int logs_load(void); /* blocks */
+void logs_tick(void);
+void logs_release(void);
+int logs_ensure(const struct leat_log_entry *settings, struct leat_log_entry *ret_entry);
+bool logs_is_operator(uint32_t uid);
+
+/* metrics.c */
+bool metrics_start(void);
+void metrics_tick(void);
+void metrics_stop(void);
+
+#endif

@@ -1,0 +1,176 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Checks passwords. A login first waits for a read barrier on the users' log, and then for one of
+ * two places in libuv's thread pool. The rest of the pool stays free for other work.
+ *
+ * An unknown name costs the same hash as a wrong password. A password that was verified before is
+ * recognized by a quick hash, so that clients can reconnect cheaply.
+ */
+#include <grp.h>
+#include <openssl/crypto.h>
+#include <openssl/hmac.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "gateway_private.h"
+
+#define HASHING_MAX 2u
+
+struct login {
+    uv_work_t work;
+    struct login *next;
+    struct gateway_connection *connection; /* NULL: it has closed */
+    void (*done)(void *session, bool accepted);
+    char name[GATEWAY_NAME_BYTES];
+    uint8_t password[GATEWAY_PASSWORD_BYTES];
+    size_t password_bytes;
+    bool is_anonymous, is_accepted;
+    struct user user; /* a copy, for the other thread */
+    struct identity identity;
+};
+
+static struct login *waiting, **waiting_end = &waiting;
+static unsigned hashing;
+
+bool gateway_needs_login(void)
+{
+    return users_count() > 0 || gateway_requires_tls();
+}
+
+bool gateway_is_logged_in(const struct gateway_connection *connection)
+{
+    const struct identity *identity = &connection->identity;
+    return identity->is_user ? users_at(identity->slot)->version == identity->version
+                             : !gateway_needs_login();
+}
+
+uint32_t gateway_uid(const struct gateway_connection *connection)
+{
+    return connection->identity.is_user ? connection->identity.uid : geteuid();
+}
+
+void login_forget(struct gateway_connection *connection)
+{
+    if (connection->login)
+        connection->login->connection = NULL;
+    connection->login = NULL;
+}
+
+static void login_free(struct login *login)
+{
+    explicit_bzero(login, sizeof(*login));
+    free(login);
+}
+
+static void groups_find(struct identity *identity)
+{
+    struct passwd entry, *found = NULL;
+    char strings[4096];
+    int count = GATEWAY_GROUPS_MAX;
+    if (getpwuid_r(identity->uid, &entry, strings, sizeof(strings), &found) != 0 || !found)
+        return;
+    (void)getgrouplist(entry.pw_name, entry.pw_gid, identity->groups, &count);
+    identity->group_count = count < GATEWAY_GROUPS_MAX ? count : GATEWAY_GROUPS_MAX;
+}
+
+/* On a thread of the pool. */
+static void login_check(uv_work_t *work)
+{
+    struct login *login = work->data;
+    struct user *user = &login->user;
+    uint8_t digest[USER_HASH_BYTES], hash[USER_HASH_BYTES];
+    if (login->is_anonymous || !HMAC(EVP_sha256(), user->record.salt, sizeof(user->record.salt),
+                                     login->password, login->password_bytes, digest, NULL))
+        return;
+    login->is_accepted =
+        (user->has_digest && CRYPTO_memcmp(digest, user->digest, sizeof(digest)) == 0) ||
+        (user_hash(&user->record, login->password, login->password_bytes, hash) &&
+         CRYPTO_memcmp(hash, user->record.hash, sizeof(hash)) == 0 && user->version != 0);
+    memcpy(user->digest, digest, sizeof(digest));
+    if (login->is_accepted)
+        groups_find(&login->identity);
+}
+
+static void logins_start(void);
+
+static void login_checked(uv_work_t *work, int status)
+{
+    struct login *login = work->data;
+    struct gateway_connection *connection = login->connection;
+    struct user *user = users_at(login->identity.slot);
+    bool is_accepted = status == 0 && login->is_accepted && user->version == login->user.version;
+    if (is_accepted) {
+        user->has_digest = true;
+        memcpy(user->digest, login->user.digest, sizeof(user->digest));
+    }
+    is_accepted |= login->is_anonymous && !gateway_needs_login();
+    gateway_counters.failed_logins += !is_accepted;
+    if (connection) {
+        if (is_accepted)
+            connection->identity = login->identity;
+        connection->login = NULL;
+        connection->has_input = true;
+        connection_touch(connection);
+        login->done(connection->session, is_accepted);
+    }
+    login_free(login);
+    hashing--;
+    logins_start();
+}
+
+static void logins_start(void)
+{
+    while (waiting && hashing < HASHING_MAX) {
+        struct login *login = waiting;
+        waiting = login->next;
+        if (!waiting)
+            waiting_end = &waiting;
+        if (!login->connection) {
+            login_free(login);
+            continue;
+        }
+        const struct user *user = users_find(login->name, &login->identity.slot);
+        login->user = user ? *user : (struct user){.record.iterations = USER_ITERATIONS};
+        login->is_anonymous = !gateway_needs_login();
+        login->identity.is_user = !login->is_anonymous;
+        login->identity.version = login->user.version;
+        login->identity.uid = login->user.record.uid;
+        login->work.data = login;
+        hashing++;
+        (void)uv_queue_work(gateway_loop(), &login->work, login_check, login_checked);
+    }
+}
+
+/* If the barrier failed, the local table decides. The connection's requests will fail too. */
+static void login_enqueue(void *user, int error)
+{
+    struct login *login = user;
+    (void)error;
+    *waiting_end = login;
+    waiting_end = &login->next;
+    logins_start();
+}
+
+void gateway_login(struct gateway_connection *connection, const char *name, const void *password,
+                   size_t password_bytes, void (*done)(void *session, bool accepted))
+{
+    struct login *login = connection->login ? NULL : calloc(1, sizeof(*login));
+    if (!login) {
+        gateway_close(connection);
+        return;
+    }
+    login->connection = connection;
+    login->done = done;
+    /* Otherwise the name stays empty, which no user has. */
+    if (strlen(name) < sizeof(login->name) && password_bytes <= sizeof(login->password) &&
+        password_bytes > 0 && (connection->tls || !gateway_requires_tls())) {
+        memcpy(login->name, name, strlen(name) + 1);
+        memcpy(login->password, password, password_bytes);
+        login->password_bytes = password_bytes;
+    }
+    connection->login = login;
+    if (users_read(login_enqueue, login) != LEAT_OK)
+        login_enqueue(login, LEAT_OK);
+}

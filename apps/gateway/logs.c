@@ -1,0 +1,215 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A copy of the node's catalogue, and the grants in it. leat_logs blocks, so one refresh at a time
+ * runs in libuv's thread pool, into a second array.
+ */
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "gateway_private.h"
+
+#define ENSURE_NS       60000000000ull
+#define ENSURE_PAUSE_MS 50u
+
+struct catalogue {
+    struct leat_log_entry *entries;
+    size_t count;
+    uint32_t node_uid;
+};
+
+struct waiter {
+    struct waiter *next;
+    void (*done)(void *user, int error);
+    void *user;
+};
+
+static struct catalogue current, fresh;
+static uv_work_t work;
+static bool is_refreshing;
+static int refresh_error;
+static struct waiter *served, *queued; /* by the running refresh, and by the next */
+
+static int catalogue_read(struct catalogue *catalogue)
+{
+    struct stat status;
+    size_t max = leat_limits()->logs_max;
+    if (!catalogue->entries)
+        catalogue->entries = calloc(max, sizeof(*catalogue->entries));
+    if (!catalogue->entries)
+        return LEAT_ENOMEM;
+    if (stat(gateway_socket(), &status) != 0)
+        return LEAT_ENONODE;
+    catalogue->node_uid = status.st_uid;
+    int rc = leat_logs(gateway_socket(), catalogue->entries, max, &catalogue->count);
+    if (catalogue->count > max)
+        catalogue->count = max;
+    return rc;
+}
+
+int logs_load(void)
+{
+    return catalogue_read(&current);
+}
+
+void logs_release(void)
+{
+    free(current.entries);
+    free(fresh.entries);
+    current = fresh = (struct catalogue){0};
+}
+
+static void refresh_run(uv_work_t *request)
+{
+    (void)request;
+    refresh_error = catalogue_read(&fresh);
+}
+
+static void refresh_end(uv_work_t *request, int status)
+{
+    (void)request, (void)status;
+    if (refresh_error == LEAT_OK) {
+        struct catalogue former = current;
+        current = fresh;
+        fresh = former;
+    }
+    while (served) {
+        struct waiter waiter = *served;
+        free(served);
+        served = waiter.next;
+        waiter.done(waiter.user, refresh_error);
+    }
+    is_refreshing = false;
+    if (queued)
+        logs_tick();
+}
+
+void logs_tick(void)
+{
+    if (is_refreshing)
+        return;
+    is_refreshing = true;
+    served = queued;
+    queued = NULL;
+    (void)uv_queue_work(gateway_loop(), &work, refresh_run, refresh_end);
+}
+
+int gateway_logs_refresh(void (*done)(void *user, int error), void *user)
+{
+    struct waiter *waiter = malloc(sizeof(*waiter));
+    if (!waiter)
+        return LEAT_ENOMEM;
+    *waiter = (struct waiter){.next = queued, .done = done, .user = user};
+    queued = waiter;
+    logs_tick();
+    return LEAT_OK;
+}
+
+const struct leat_log_entry *gateway_logs(size_t *ret_count)
+{
+    *ret_count = current.count;
+    return current.entries;
+}
+
+const struct leat_log_entry *gateway_log_find(const char *name)
+{
+    for (size_t i = 0; i < current.count; i++) {
+        if (strcmp(current.entries[i].name, name) == 0)
+            return &current.entries[i];
+    }
+    return NULL;
+}
+
+/* ---- grants ---- */
+
+bool logs_is_operator(uint32_t uid)
+{
+    return uid == 0 || uid == current.node_uid;
+}
+
+static int log_compare(const void *log, const void *entry)
+{
+    uint32_t left = *(const uint32_t *)log, right = ((const struct leat_log_entry *)entry)->log;
+    return (left > right) - (left < right);
+}
+
+static bool grant_is_for(const struct leat_grant *grant, const struct identity *identity)
+{
+    for (int i = 0; grant->grantee == LEAT_GRANT_GROUP && i < identity->group_count; i++) {
+        if (identity->groups[i] == grant->id)
+            return true;
+    }
+    return grant->grantee == LEAT_GRANT_EVERYONE ||
+           (grant->grantee == LEAT_GRANT_USER && grant->id == identity->uid);
+}
+
+bool gateway_may(const struct gateway_connection *connection, uint32_t log, enum leat_may may)
+{
+    const struct identity *identity = &connection->identity;
+    if (!gateway_is_logged_in(connection))
+        return false;
+    if (!identity->is_user || logs_is_operator(identity->uid))
+        return true; /* the node judges the gateway's own rights */
+    const struct leat_log_entry *entry =
+        bsearch(&log, current.entries, current.count, sizeof(*entry), log_compare);
+    if (!entry)
+        return false;
+    uint32_t rights = entry->owner_uid == identity->uid ? LEAT_MAY_ADMIN : 0;
+    for (unsigned i = 0; i < LEAT_LOG_GRANTS; i++) {
+        if (grant_is_for(&entry->grants[i], identity))
+            rights |= entry->grants[i].may;
+    }
+    if (rights & LEAT_MAY_APPEND)
+        rights |= LEAT_MAY_READ;
+    return (rights & LEAT_MAY_ADMIN) || (rights & may) == (uint32_t)may;
+}
+
+/* ---- the gateway's own logs ---- */
+
+static bool is_passing(int error)
+{
+    return error == LEAT_OK || error == LEAT_EEXISTS || error == LEAT_EAGAIN ||
+           error == LEAT_EDEADLINE || error == LEAT_ECLOSED || error == LEAT_ENONODE ||
+           error == LEAT_ENOLEADER;
+}
+
+int logs_ensure(const struct leat_log_entry *settings, struct leat_log_entry *ret_entry)
+{
+    char explanation[256] = "";
+    uint64_t deadline_ns = uv_hrtime() + ENSURE_NS;
+    int rc;
+    do {
+        uint32_t log;
+        rc = logs_load();
+        const struct leat_log_entry *entry =
+            rc == LEAT_OK ? gateway_log_find(settings->name) : NULL;
+        if (entry) {
+            *ret_entry = *entry;
+            return LEAT_OK;
+        }
+        if (rc == LEAT_OK)
+            rc = leat_log_create(gateway_socket(), settings, ENSURE_NS, &log, explanation,
+                                 sizeof(explanation));
+        if (rc != LEAT_OK)
+            uv_sleep(ENSURE_PAUSE_MS);
+    } while (is_passing(rc) && uv_hrtime() < deadline_ns);
+    rc = rc == LEAT_OK ? LEAT_EDEADLINE : rc;
+    gateway_say("cannot find or create the log %s: %s", settings->name,
+                explanation[0] ? explanation : leat_error_text(rc));
+    return rc;
+}
+
+int gateway_log_ensure(const char *name, uint32_t *ret_log)
+{
+    struct leat_log_entry entry = {0};
+    if (strlen(name) >= sizeof(entry.name)) {
+        gateway_say("the log name %s has more than %zu bytes", name, sizeof(entry.name) - 1);
+        return LEAT_EINVAL;
+    }
+    memcpy(entry.name, name, strlen(name) + 1);
+    int rc = logs_ensure(&entry, &entry);
+    if (rc == LEAT_OK)
+        *ret_log = entry.log;
+    return rc;
+}

@@ -1,0 +1,266 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A gateway's start, its turn and its shutdown. The turn runs before the loop sleeps: it gives
+ * input to the program, lets it append its batch, steps the services and sends the output.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <systemd/sd-daemon.h>
+#include <unistd.h>
+
+#include "gateway_private.h"
+
+#define TICK_MS      250u
+#define ATTACH_TRIES 12 /* of 5 s each: the node may be starting too */
+
+const struct gateway_program *gateway_program;
+struct gateway_counters gateway_counters;
+
+static struct leat_host *host;
+static uv_prepare_t turn;
+static uv_poll_t host_watcher;
+static uv_timer_t wake_timer, tick_timer;
+static uv_signal_t signals[3];
+static bool is_watching, is_started, is_ready, wants_stop;
+static int followers, exit_code;
+
+uv_loop_t *gateway_loop(void)
+{
+    return uv_default_loop();
+}
+
+struct leat_host *gateway_host(void)
+{
+    return host;
+}
+
+const char *gateway_socket(void)
+{
+    return gateway_settings.socket;
+}
+
+const char *gateway_dir(void)
+{
+    return gateway_settings.dir;
+}
+
+struct leat_service_options gateway_service_options(uint32_t log)
+{
+    return (struct leat_service_options){.log = log,
+                                         .timeout_ns = gateway_settings.timeout_ms * 1000000u,
+                                         .snapshot_bytes = gateway_settings.snapshot_bytes};
+}
+
+void gateway_follow(int change)
+{
+    followers += change;
+}
+
+__attribute__((format(printf, 1, 0))) static void say(const char *format, va_list arguments)
+{
+    char line[1024];
+    (void)vsnprintf(line, sizeof(line), format, arguments);
+    (void)fprintf(stderr, "%s: %s\n", gateway_program->name, line);
+}
+
+void gateway_say(const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    say(format, arguments);
+    va_end(arguments);
+}
+
+void gateway_fail(const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    say(format, arguments);
+    va_end(arguments);
+    exit_code = GATEWAY_EXIT_FAILED;
+    wants_stop = true;
+}
+
+void gateway_ready(void)
+{
+    char address[INET6_ADDRSTRLEN + 16];
+    if (is_ready || wants_stop)
+        return;
+    is_ready = true;
+    if (!connections_listen(address, sizeof(address))) {
+        exit_code = GATEWAY_EXIT_FAILED;
+        wants_stop = true;
+        return;
+    }
+    printf("%s: ready at %s\n", gateway_program->name, address);
+    (void)fflush(stdout);
+    (void)sd_notify(0, "READY=1");
+}
+
+/* ---- the loop ---- */
+
+static void on_wake(uv_timer_t *timer)
+{
+    (void)timer; /* the turn follows */
+}
+
+static void on_host_event(uv_poll_t *watcher, int status, int events)
+{
+    (void)watcher, (void)status, (void)events;
+}
+
+static void on_tick(uv_timer_t *timer)
+{
+    (void)timer;
+    logs_tick();
+    connections_sweep();
+    metrics_tick();
+}
+
+static void on_signal(uv_signal_t *handle, int number)
+{
+    (void)handle;
+    if (number != SIGHUP)
+        wants_stop = true;
+    else if (gateway_has_tls() && tls_load())
+        gateway_say("reloaded the certificate");
+}
+
+static void shut_down(void)
+{
+    (void)sd_notify(0, "STOPPING=1");
+    wants_stop = true;
+    connections_stop();
+    metrics_stop();
+    if (is_started)
+        gateway_program->stop();
+    uv_close((uv_handle_t *)&turn, NULL);
+    uv_close((uv_handle_t *)&host_watcher, NULL);
+    uv_close((uv_handle_t *)&wake_timer, NULL);
+    uv_close((uv_handle_t *)&tick_timer, NULL);
+    for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++)
+        uv_unref((uv_handle_t *)&signals[i]); /* a second signal must not cut the shutdown short */
+}
+
+static void serve(void)
+{
+    connections_serve();
+    if (gateway_program->flush)
+        gateway_program->flush();
+}
+
+static void on_turn(uv_prepare_t *handle)
+{
+    (void)handle;
+    serve();
+    int wait_ms = leat_host_step(host);
+    serve();
+    connections_send();
+    if (wants_stop) {
+        shut_down();
+        return;
+    }
+    bool watches = followers > 0 || !leat_host_is_idle(host);
+    if (watches && !is_watching)
+        (void)uv_poll_start(&host_watcher, UV_READABLE, on_host_event);
+    else if (!watches && is_watching)
+        (void)uv_poll_stop(&host_watcher);
+    is_watching = watches;
+    if (connections_are_due() || leat_host_is_due(host))
+        wait_ms = 0;
+    (void)uv_timer_start(&wake_timer, on_wake, (uint64_t)wait_ms, 0);
+}
+
+static void loop_run(void)
+{
+    static const int numbers[] = {SIGTERM, SIGINT, SIGHUP};
+    uv_loop_t *loop = gateway_loop();
+    (void)uv_prepare_init(loop, &turn);
+    (void)uv_poll_init(loop, &host_watcher, leat_host_fd(host));
+    (void)uv_timer_init(loop, &wake_timer);
+    (void)uv_timer_init(loop, &tick_timer);
+    for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++) {
+        (void)uv_signal_init(loop, &signals[i]);
+        (void)uv_signal_start(&signals[i], on_signal, numbers[i]);
+    }
+    uv_update_time(loop);
+    (void)uv_timer_start(&tick_timer, on_tick, TICK_MS, TICK_MS);
+    if (is_started && metrics_start()) {
+        (void)uv_prepare_start(&turn, on_turn);
+    } else {
+        exit_code = GATEWAY_EXIT_FAILED;
+        shut_down();
+    }
+    (void)uv_run(loop, UV_RUN_DEFAULT);
+}
+
+/* ---- starting ---- */
+
+/* The lock lasts until the process ends. */
+static bool dir_lock(const char *dir)
+{
+    (void)mkdir(dir, 0700);
+    int descriptor = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (descriptor >= 0 && flock(descriptor, LOCK_EX | LOCK_NB) == 0)
+        return true;
+    gateway_say("cannot use --dir %s: %s", dir,
+                errno == EWOULDBLOCK ? "another gateway uses it" : strerror(errno));
+    return false;
+}
+
+static bool host_open(int tries)
+{
+    int rc = LEAT_ENONODE;
+    for (int i = 0; i < tries && (rc == LEAT_ENONODE || rc == LEAT_EDEADLINE); i++) {
+        if (i == 1)
+            gateway_say("waiting for the node at %s", gateway_socket());
+        rc = leat_host_open(gateway_socket(), &host);
+    }
+    if (rc != LEAT_OK)
+        gateway_say("cannot attach to %s: %s", gateway_socket(), leat_error_text(rc));
+    return rc == LEAT_OK && users_open(host) == LEAT_OK;
+}
+
+static int gateway_run(void)
+{
+    struct rlimit files;
+    if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
+        files.rlim_cur = files.rlim_max;
+        (void)setrlimit(RLIMIT_NOFILE, &files);
+    }
+    if (!tls_load() || (gateway_program->needs_dir && !dir_lock(gateway_dir())) ||
+        !connections_bind() || !host_open(ATTACH_TRIES))
+        return GATEWAY_EXIT_FAILED;
+    if (gateway_requires_tls() && users_count() == 0) {
+        gateway_say("--listen is beyond loopback, which needs TLS and users: run `%s user add "
+                    "NAME`, or give --allow-insecure",
+                    gateway_program->name);
+        return GATEWAY_EXIT_USAGE;
+    }
+    is_started = gateway_program->start() == 0;
+    loop_run();
+    return exit_code;
+}
+
+int gateway_main(const struct gateway_program *program, int argc, char **argv)
+{
+    gateway_program = program;
+    int code = options_parse(argc, argv);
+    if (code >= 0)
+        return code;
+    (void)signal(SIGPIPE, SIG_IGN);
+    if (gateway_settings.word_count == 0)
+        code = gateway_run();
+    else
+        code = host_open(1) ? user_command(host) : GATEWAY_EXIT_FAILED;
+    leat_host_close(host);
+    logs_release();
+    tls_unload();
+    return code;
+}

@@ -1,0 +1,267 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The command line. Of the node's configuration file, a gateway reads only the key `socket`.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <yaml.h>
+
+#include "gateway_private.h"
+
+#define GO_ON (-1)
+
+struct gateway_settings gateway_settings = {
+    .connections_max = 1024, .timeout_ms = 10000, .snapshot_bytes = 64u << 20, .uid = UINT32_MAX};
+
+static const struct gateway_option common_options[] = {
+    {"config", "FILE  the local node's configuration", .text = &gateway_settings.config},
+    {"socket", "PATH  the local node's socket, instead of --config",
+     .text = &gateway_settings.socket},
+    {"listen", "ADDRESS:PORT  where to accept clients (127.0.0.1)",
+     .text = &gateway_settings.listen},
+    {"dir", "DIRECTORY  for local files, which can be rebuilt", .text = &gateway_settings.dir},
+    {"tls-cert", "FILE  the certificate chain, as PEM", .text = &gateway_settings.certificate},
+    {"tls-key", "FILE  its private key, as PEM", .text = &gateway_settings.key},
+    {"metrics", "ADDRESS:PORT  where to serve /metrics (off)", .text = &gateway_settings.metrics},
+    {"max-connections", "COUNT  (1024)", NULL, &gateway_settings.connections_max, 1, 1000000},
+    {"timeout-ms", "MILLISECONDS  how long a request waits for the cluster (10000)", NULL,
+     &gateway_settings.timeout_ms, 100, 3600000},
+    {"snapshot-bytes", "BYTES  the least log growth between snapshots (64MiB)", NULL,
+     &gateway_settings.snapshot_bytes, 4096, 1ull << 50},
+    {"uid", "UID  user add: whose grants the user has (your own)", NULL, &gateway_settings.uid, 0,
+     UINT32_MAX - 1},
+    {0},
+};
+
+static void options_print(const struct gateway_option *option)
+{
+    for (; option && option->name; option++)
+        printf("  --%s %s\n", option->name, option->help);
+}
+
+static void usage_print(void)
+{
+    const char *name = gateway_program->name;
+    printf("Usage: %s [OPTION...]\n"
+           "       %s user add NAME [--uid UID] [OPTION...]   (reads the password from stdin)\n"
+           "       %s user remove NAME [OPTION...]\n"
+           "       %s user list [OPTION...]\n\n",
+           name, name, name, name);
+    options_print(common_options);
+    options_print(gateway_program->options);
+    printf("  --allow-insecure  listen beyond loopback without users or TLS\n"
+           "  --help, --version\n\nThe default port is %u. See %s(8).\n",
+           gateway_program->port, name);
+}
+
+static const struct gateway_option *option_find(const struct gateway_option *option,
+                                                const char *name, size_t length)
+{
+    for (; option && option->name; option++) {
+        if (strlen(option->name) == length && memcmp(option->name, name, length) == 0)
+            return option;
+    }
+    return NULL;
+}
+
+static bool number_parse(const char *text, uint64_t *ret_number)
+{
+    static const char *const units[] = {"", "KiB", "MiB", "GiB"};
+    char *end;
+    errno = 0;
+    uint64_t number = strtoull(text, &end, 10);
+    for (unsigned i = 0; i < 4 && errno == 0 && text[0] >= '0' && text[0] <= '9'; i++) {
+        if (strcmp(end, units[i]) == 0 && number <= UINT64_MAX >> (10 * i)) {
+            *ret_number = number << (10 * i);
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool option_set(const struct gateway_option *option, const char *value)
+{
+    uint64_t number;
+    if (option->text) {
+        *option->text = value;
+        return true;
+    }
+    if (!number_parse(value, &number) || number < option->min || number > option->max) {
+        gateway_say("--%s is '%s', expected a number from %" PRIu64 " to %" PRIu64, option->name,
+                    value, option->min, option->max);
+        return false;
+    }
+    *option->number = number;
+    return true;
+}
+
+/* Takes argv[*at], and its value. */
+static bool option_take(int argc, char **argv, int *at)
+{
+    const char *name = argv[*at] + 2;
+    size_t length = strcspn(name, "=");
+    const struct gateway_option *option = option_find(common_options, name, length);
+    if (!option)
+        option = option_find(gateway_program->options, name, length);
+    if (!option) {
+        gateway_say("unknown option --%s; see --help", name);
+        return false;
+    }
+    if (name[length] == '=')
+        return option_set(option, name + length + 1);
+    if (++*at < argc)
+        return option_set(option, argv[*at]);
+    gateway_say("--%s needs a value", name);
+    return false;
+}
+
+static bool address_parse(const char *option, const char *text, struct sockaddr_storage *ret)
+{
+    char host[INET6_ADDRSTRLEN + 2] = "";
+    const char *colon = strrchr(text, ':');
+    uint64_t port = 0;
+    size_t length = colon ? (size_t)(colon - text) : 0;
+    if (length > 0 && length < sizeof(host) && number_parse(colon + 1, &port) && port <= 65535)
+        memcpy(host, text, length);
+    if (host[0] == '[' && host[length - 1] == ']') {
+        host[length - 1] = 0;
+        if (uv_ip6_addr(host + 1, (int)port, (struct sockaddr_in6 *)ret) == 0)
+            return true;
+    } else if (uv_ip4_addr(strcmp(host, "localhost") == 0 ? "127.0.0.1" : host, (int)port,
+                           (struct sockaddr_in *)ret) == 0) {
+        return true;
+    }
+    gateway_say("%s is '%s', expected ADDRESS:PORT such as 127.0.0.1:%u or [::1]:%u", option, text,
+                gateway_program->port, gateway_program->port);
+    return false;
+}
+
+static bool is_loopback(const struct sockaddr_storage *address)
+{
+    if (address->ss_family == AF_INET)
+        return ntohl(((const struct sockaddr_in *)address)->sin_addr.s_addr) >> 24 == 127;
+    return IN6_IS_ADDR_LOOPBACK(&((const struct sockaddr_in6 *)address)->sin6_addr);
+}
+
+/* A relative path counts from the file's directory, as it does for the node. */
+static bool socket_from_document(yaml_document_t *document, const char *config)
+{
+    static char path[PATH_MAX];
+    const yaml_node_t *root = yaml_document_get_root_node(document);
+    if (!root || root->type != YAML_MAPPING_NODE)
+        return false;
+    gateway_settings.socket = LEAT_DEFAULT_SOCKET;
+    for (const yaml_node_pair_t *pair = root->data.mapping.pairs.start;
+         pair < root->data.mapping.pairs.top; pair++) {
+        const yaml_node_t *key = yaml_document_get_node(document, pair->key);
+        const yaml_node_t *value = yaml_document_get_node(document, pair->value);
+        if (key->type != YAML_SCALAR_NODE || strcmp((char *)key->data.scalar.value, "socket") != 0)
+            continue;
+        if (value->type != YAML_SCALAR_NODE)
+            return false;
+        const char *text = (const char *)value->data.scalar.value, *slash = strrchr(config, '/');
+        int prefix = text[0] != '/' && slash ? (int)(slash + 1 - config) : 0;
+        (void)snprintf(path, sizeof(path), "%.*s%s", prefix, config, text);
+        gateway_settings.socket = path;
+    }
+    return true;
+}
+
+static bool socket_from_config(const char *config)
+{
+    yaml_parser_t parser;
+    yaml_document_t document;
+    bool is_read = false;
+    FILE *file = fopen(config, "re");
+    if (!file) {
+        gateway_say("cannot read --config %s: %s", config, strerror(errno));
+        return false;
+    }
+    if (yaml_parser_initialize(&parser)) {
+        yaml_parser_set_input_file(&parser, file);
+        if (yaml_parser_load(&parser, &document)) {
+            is_read = socket_from_document(&document, config);
+            yaml_document_delete(&document);
+        }
+        yaml_parser_delete(&parser);
+    }
+    (void)fclose(file);
+    if (!is_read)
+        gateway_say("--config %s is not a node's configuration; see leat.yaml(5)", config);
+    return is_read;
+}
+
+static bool refuse(const char *sentence)
+{
+    gateway_say("%s", sentence);
+    return false;
+}
+
+static bool words_are_legal(const struct gateway_settings *settings)
+{
+    const char *const *words = settings->words;
+    if (settings->word_count < 2 || strcmp(words[0], "user") != 0)
+        return settings->word_count == 0;
+    if (settings->word_count == 2)
+        return strcmp(words[1], "list") == 0;
+    return settings->word_count == 3 &&
+           (strcmp(words[1], "add") == 0 || strcmp(words[1], "remove") == 0);
+}
+
+static bool settings_complete(struct gateway_settings *settings)
+{
+    static char listen[32];
+    if (!words_are_legal(settings))
+        return refuse("expected options only, or: user add NAME, user remove NAME, user list");
+    if (settings->config && settings->socket)
+        return refuse("give --config or --socket, not both");
+    if (!settings->certificate != !settings->key)
+        return refuse("give both --tls-cert and --tls-key");
+    if (settings->config && !socket_from_config(settings->config))
+        return false;
+    if (!settings->socket)
+        settings->socket = getenv("LEAT_SOCKET");
+    if (!settings->socket || !settings->socket[0])
+        settings->socket = LEAT_DEFAULT_SOCKET;
+    (void)snprintf(listen, sizeof(listen), "127.0.0.1:%u", gateway_program->port);
+    if (!settings->listen)
+        settings->listen = listen;
+    if (!address_parse("--listen", settings->listen, &settings->address) ||
+        (settings->metrics &&
+         !address_parse("--metrics", settings->metrics, &settings->metrics_address)))
+        return false;
+    settings->is_loopback = is_loopback(&settings->address);
+    if (settings->word_count > 0)
+        return true;
+    if (gateway_program->needs_dir && !settings->dir)
+        return refuse("give --dir, a directory for this gateway's local files");
+    if (gateway_requires_tls() && !settings->certificate)
+        return refuse("--listen is beyond loopback, which needs TLS and users: give --tls-cert and "
+                      "--tls-key, or --allow-insecure");
+    return true;
+}
+
+int options_parse(int argc, char **argv)
+{
+    struct gateway_settings *settings = &gateway_settings;
+    for (int at = 1; at < argc; at++) {
+        if (strcmp(argv[at], "--help") == 0 || strcmp(argv[at], "-h") == 0) {
+            usage_print();
+            return 0;
+        }
+        if (strcmp(argv[at], "--version") == 0) {
+            printf("%s %s\n", gateway_program->name, LEAT_VERSION);
+            return 0;
+        }
+        if (strcmp(argv[at], "--allow-insecure") == 0)
+            settings->allows_insecure = true;
+        else if (strncmp(argv[at], "--", 2) != 0)
+            settings->words[settings->word_count++ % 3] = argv[at];
+        else if (!option_take(argc, argv, &at))
+            return GATEWAY_EXIT_USAGE;
+    }
+    return settings_complete(settings) ? GO_ON : GATEWAY_EXIT_USAGE;
+}

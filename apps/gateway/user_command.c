@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * `user add`, `user remove` and `user list`. A password comes from stdin, never from an argument.
+ */
+#include <openssl/rand.h>
+#include <string.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include "gateway_private.h"
+
+#define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.@"
+
+static size_t password_read(char *password, int capacity)
+{
+    struct termios shown, hidden;
+    bool is_terminal = tcgetattr(STDIN_FILENO, &shown) == 0;
+    if (is_terminal) {
+        hidden = shown;
+        hidden.c_lflag = (shown.c_lflag & ~(tcflag_t)ECHO) | ECHONL;
+        (void)tcsetattr(STDIN_FILENO, TCSAFLUSH, &hidden);
+        (void)fputs("Password: ", stderr);
+    }
+    size_t length = fgets(password, capacity, stdin) ? strcspn(password, "\r\n") : 0;
+    if (is_terminal)
+        (void)tcsetattr(STDIN_FILENO, TCSANOW, &shown);
+    return length;
+}
+
+static bool verifier_fill(struct user_record *record)
+{
+    char password[GATEWAY_PASSWORD_BYTES + 2];
+    size_t length = password_read(password, sizeof(password));
+    record->uid = gateway_settings.uid == UINT32_MAX ? geteuid() : (uint32_t)gateway_settings.uid;
+    record->iterations = USER_ITERATIONS;
+    bool is_filled = length > 0 && length <= GATEWAY_PASSWORD_BYTES &&
+                     RAND_bytes(record->salt, sizeof(record->salt)) == 1 &&
+                     user_hash(record, password, length, record->hash);
+    explicit_bzero(password, sizeof(password));
+    if (!is_filled)
+        gateway_say("give a password of 1 to %u bytes as one line on stdin",
+                    GATEWAY_PASSWORD_BYTES);
+    return is_filled;
+}
+
+static int user_list(void)
+{
+    for (uint32_t slot = 0; slot < USERS_MAX; slot++) {
+        const struct user *user = users_at(slot);
+        if (user->version != 0)
+            printf("%s %u\n", user->record.name, user->record.uid);
+    }
+    return fflush(stdout) == 0 ? 0 : GATEWAY_EXIT_FAILED;
+}
+
+int user_command(struct leat_host *host)
+{
+    const char *verb = gateway_settings.words[1], *name = gateway_settings.words[2];
+    if (strcmp(verb, "list") == 0)
+        return user_list();
+    size_t length = strlen(name);
+    if (length == 0 || length >= GATEWAY_NAME_BYTES || strspn(name, NAME_CHARACTERS) != length) {
+        gateway_say("the user name '%s' must have 1 to %u letters, digits or _-.@", name,
+                    GATEWAY_NAME_BYTES - 1);
+        return GATEWAY_EXIT_USAGE;
+    }
+    struct user_record record = {.kind = strcmp(verb, "add") == 0 ? USER_SET : USER_REMOVE};
+    memcpy(record.name, name, length);
+    if (record.kind == USER_SET && !verifier_fill(&record))
+        return GATEWAY_EXIT_USAGE;
+    int rc = users_change(host, &record);
+    if (rc == LEAT_EQUOTA)
+        gateway_say("cannot add user %s: the limit is %u users", name, USERS_MAX);
+    else if (rc != LEAT_OK)
+        gateway_say("cannot %s user %s: %s", verb, name, leat_error_text(rc));
+    return rc == LEAT_OK ? 0 : GATEWAY_EXIT_FAILED;
+}

@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The users of all gateways of a cluster: a state machine over a private log. The log is small, so
+ * it has no snapshots. A slot's version changes with its user, which ends that user's logins.
+ */
+#include <openssl/evp.h>
+#include <poll.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "gateway_private.h"
+
+#define USERS_SEGMENT_BYTES (1u << 20)
+#define USERS_OPEN_TRIES    6
+#define WAITING             1
+
+static struct user users[USERS_MAX];
+static unsigned count;
+static struct leat_service *service;
+
+unsigned users_count(void)
+{
+    return count;
+}
+
+struct user *users_at(uint32_t slot)
+{
+    return &users[slot];
+}
+
+struct user *users_find(const char *name, uint32_t *ret_slot)
+{
+    for (uint32_t slot = 0; slot < USERS_MAX; slot++) {
+        if (users[slot].version != 0 && strcmp(users[slot].record.name, name) == 0) {
+            *ret_slot = slot;
+            return &users[slot];
+        }
+    }
+    return NULL;
+}
+
+bool user_hash(const struct user_record *record, const void *password, size_t password_bytes,
+               uint8_t *ret_hash)
+{
+    return PKCS5_PBKDF2_HMAC(password, (int)password_bytes, record->salt, sizeof(record->salt),
+                             (int)record->iterations, EVP_sha256(), USER_HASH_BYTES, ret_hash) == 1;
+}
+
+static int change_apply(const struct user_record *record, uint64_t version)
+{
+    uint32_t slot = 0;
+    struct user *user = users_find(record->name, &slot);
+    if (record->kind == USER_REMOVE) {
+        if (!user)
+            return LEAT_ENOTFOUND;
+        *user = (struct user){0};
+        count--;
+        return LEAT_OK;
+    }
+    if (!user) {
+        if (count == USERS_MAX)
+            return LEAT_EQUOTA;
+        while (users[slot].version != 0)
+            slot++;
+        count++;
+    }
+    users[slot] = (struct user){.record = *record, .version = version};
+    return LEAT_OK;
+}
+
+static int users_apply(void *context, const struct leat_command *command)
+{
+    struct user_record record;
+    (void)context;
+    if (command->length != sizeof(record))
+        return LEAT_EVERSION;
+    memcpy(&record, command->data, sizeof(record));
+    if (record.kind != USER_SET && record.kind != USER_REMOVE)
+        return LEAT_EVERSION;
+    record.name[GATEWAY_NAME_BYTES - 1] = 0;
+    int rc = change_apply(&record, command->offset + 1);
+    if (command->user)
+        *(int *)command->user = rc;
+    return LEAT_OK;
+}
+
+static void outcome_set(void *user, int error)
+{
+    *(int *)user = error;
+}
+
+static void users_failed(void *context, void *user, int error)
+{
+    (void)context;
+    outcome_set(user, error);
+}
+
+/* An empty table would admit anyone, so a log that was trimmed stops the gateway. */
+static int users_refuse_restore(void *context)
+{
+    (void)context;
+    return LEAT_ETRIMMED;
+}
+
+static int users_refuse_bytes(void *context, const void *data, size_t length)
+{
+    (void)data, (void)length;
+    return users_refuse_restore(context);
+}
+
+static void users_stopped(void *context, int error)
+{
+    (void)context;
+    gateway_fail("cannot follow the log " USERS_LOG ": %s", leat_error_text(error));
+}
+
+/* `outcome` belongs to an append or a read, which ends within its timeout. */
+static int outcome_await(struct leat_host *host, const int *outcome)
+{
+    for (;;) {
+        int wait_ms = leat_host_step(host);
+        if (*outcome != WAITING)
+            return *outcome;
+        (void)poll(&(struct pollfd){.fd = leat_host_fd(host), .events = POLLIN}, 1, wait_ms);
+    }
+}
+
+int users_read(void (*done)(void *user, int error), void *user)
+{
+    return leat_service_read(service, done, user);
+}
+
+int users_change(struct leat_host *host, const struct user_record *record)
+{
+    static int outcome;
+    outcome = WAITING;
+    int rc = leat_service_append(service, record, sizeof(*record), &outcome);
+    return rc != LEAT_OK ? rc : outcome_await(host, &outcome);
+}
+
+int users_open(struct leat_host *host)
+{
+    static const struct leat_machine machine = {.apply = users_apply,
+                                                .failed = users_failed,
+                                                .restore_begin = users_refuse_restore,
+                                                .restore_write = users_refuse_bytes,
+                                                .restore_end = users_refuse_restore,
+                                                .stopped = users_stopped};
+    static int outcome;
+    struct leat_log_entry log = {.name = USERS_LOG, .segment_bytes = USERS_SEGMENT_BYTES};
+    int rc = logs_ensure(&log, &log);
+    if (rc != LEAT_OK)
+        return rc;
+    if (!logs_is_operator(log.owner_uid) && log.owner_uid != geteuid()) {
+        gateway_say("the log " USERS_LOG " belongs to user %u, but must belong to root, the "
+                    "node's user or this user; run as its owner, or delete it",
+                    log.owner_uid);
+        return LEAT_EPERM;
+    }
+    rc = leat_service_open(
+        host, &(struct leat_service_options){.log = log.log, .machine = &machine}, &service);
+    for (int i = 0; rc == LEAT_OK || (rc == LEAT_EDEADLINE && i < USERS_OPEN_TRIES); i++) {
+        outcome = WAITING;
+        rc = users_read(outcome_set, &outcome);
+        if (rc == LEAT_OK && (rc = outcome_await(host, &outcome)) == LEAT_OK)
+            return LEAT_OK;
+    }
+    gateway_say("cannot read the log " USERS_LOG ": %s", leat_error_text(rc));
+    return rc;
+}
