@@ -308,13 +308,20 @@ int leat_log_find(const char *socket, const char *name, struct leat_log_entry *r
 
 /* ---- the tail ---- */
 
-void client_logs_refresh(const char *socket)
+int leat_logs_sync(const char *socket)
 {
     struct client_reply reply;
     struct leat_control_request request = client_request(LEAT_CONTROL_TAIL, 0);
     request.node_id = LEAT_ACK_DURABLE;
-    if (logs_ask(socket, &request, NULL, CLIENT_TAIL_NS, &reply) == LEAT_OK)
+    int rc = logs_ask(socket, &request, NULL, CLIENT_TAIL_NS, &reply);
+    if (rc == LEAT_OK)
         reply_close(&reply);
+    return rc;
+}
+
+void client_logs_refresh(const char *socket)
+{
+    (void)leat_logs_sync(socket);
 }
 
 int leat_tail(struct leat_client *client, uint32_t log, enum leat_ack level, uint64_t *ret_position,

@@ -14,7 +14,7 @@ man_pages = {
     'cluster_upgrade', 'log_move', 'log_move_cancel'],
   'leat_fence.3': ['writer_epoch'],
   'leat_log.3': ['log_allow', 'log_configure', 'log_create', 'log_create_replicas', 'log_delete', 'log_find',
-    'log_info', 'logs'],
+    'log_info', 'logs', 'logs_sync'],
   'leat_poll_fd.3': [],
   'leat_reader.3': ['reader_close', 'reader_next', 'reader_offset', 'reader_open', 'reader_wait', 'tail',
     'tail_start', 'tail_poll', 'wait_position'],

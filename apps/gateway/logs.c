@@ -63,7 +63,9 @@ void logs_release(void)
 static void refresh_run(uv_work_t *request)
 {
     (void)request;
-    refresh_error = catalogue_read(&fresh);
+    refresh_error = served ? leat_logs_sync(gateway_socket()) : LEAT_OK;
+    if (refresh_error == LEAT_OK || refresh_error == LEAT_EACCESS || refresh_error == LEAT_EPERM)
+        refresh_error = catalogue_read(&fresh);
 }
 
 static void refresh_end(uv_work_t *request, int status)

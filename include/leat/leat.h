@@ -400,6 +400,10 @@ LEAT_API int leat_log_allow(const char *socket, uint32_t log, const struct leat_
 LEAT_API int leat_logs(const char *socket, struct leat_log_entry *entries, size_t max,
                        size_t *ret_count);
 
+/* Waits until leat_logs shows every change that had ended, on any node, before this call. Errors:
+ * as of leat_logs, ENOLEADER, and EACCESS (only the node's user and root may ask). */
+LEAT_API int leat_logs_sync(const char *socket);
+
 /* The log of that name, or ENOLOG. Other errors as of leat_logs. */
 LEAT_API int leat_log_find(const char *socket, const char *name, struct leat_log_entry *ret_entry);
 

@@ -140,8 +140,8 @@ bool gateway_may(const struct gateway_connection *connection, uint32_t log, enum
 /* The copy of the catalogue. The pointers are valid until the present callback returns. */
 const struct leat_log_entry *gateway_logs(size_t *ret_count);
 const struct leat_log_entry *gateway_log_find(const char *name); /* NULL: none */
-/* Calls `done` when the copy is as new as the local node's catalogue was at this call, or with the
- * error of leat_logs. Errors: ENOMEM. */
+/* Calls `done` when the copy has every change that ended before this call, or with an error. A
+ * gateway that is not the node's user or root gets only its node's view. Errors: ENOMEM. */
 int gateway_logs_refresh(void (*done)(void *user, int error), void *user);
 /* For `start`, because it blocks: finds the log, or creates it with default settings. Prints the
  * reason for an error. */
