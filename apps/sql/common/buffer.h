@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Growing byte buffers, values and errors, which every part of leat-sql uses. Callers bound the
+ * sizes. An allocation that fails nevertheless ends the process.
+ */
+#ifndef SQL_BUFFER_H
+#define SQL_BUFFER_H
+
+#include <stdarg.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define COUNT_OF(array) (sizeof(array) / sizeof((array)[0]))
+#define PRINTF(index)   __attribute__((format(printf, index, (index) + 1)))
+
+struct buffer {
+    uint8_t *data;
+    size_t length, capacity;
+};
+
+enum value_type { VALUE_NULL, VALUE_INTEGER, VALUE_REAL, VALUE_TEXT, VALUE_BLOB };
+
+/* It does not own its bytes, and they need not end in a zero. */
+struct value {
+    enum value_type type;
+    int64_t integer;
+    double real;
+    const char *bytes;
+    size_t length;
+};
+
+/* An error for the client. */
+struct fault {
+    int code; /* MySQL's number (errors.h) */
+    char text[400];
+};
+
+void *memory_zeroed(size_t bytes);
+void *memory_resize(void *memory, size_t bytes);
+/* The copy ends in a zero. */
+char *memory_copy(const void *data, size_t length);
+
+/* Adds `length` bytes for the caller to fill. */
+uint8_t *buffer_extend(struct buffer *buffer, size_t length);
+void buffer_add(struct buffer *buffer, const void *data, size_t length);
+/* Adds the low `bytes` bytes of a number, least significant first. */
+void buffer_add_number(struct buffer *buffer, uint64_t number, unsigned bytes);
+void buffer_add_value(struct buffer *buffer, const struct value *value);
+/* Reads what buffer_add_value wrote, and returns the position after it. */
+size_t buffer_get_value(const struct buffer *buffer, size_t position, struct value *ret_value);
+/* Empties the buffer, and frees its memory if it is large. */
+void buffer_clear(struct buffer *buffer);
+void buffer_free(struct buffer *buffer);
+
+struct value value_text(const char *text); /* NULL gives VALUE_NULL */
+struct value value_integer(int64_t integer);
+struct value value_real(double real);
+
+uint64_t hash_bytes(uint64_t hash, const void *data, size_t length);
+
+/* Returns `code`. */
+int fault_set(struct fault *fault, int code, const char *format, ...) PRINTF(3);
+
+#endif

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The options and counters of leat-sql. server/main.c defines them.
+ */
+#ifndef SQL_SETTINGS_H
+#define SQL_SETTINGS_H
+
+#include <stdint.h>
+
+struct settings {
+    uint64_t packet_bytes;
+    uint64_t statement_ms;
+    uint64_t statement_bytes;
+    uint64_t idle_write_ms;
+    uint64_t cache_bytes;
+};
+
+struct counters {
+    uint64_t connections, statements, errors;
+    uint64_t commits, records, conflicts, reruns;
+    uint64_t snapshots, restores;
+};
+
+extern struct settings settings;
+extern struct counters counters;
+
+#endif

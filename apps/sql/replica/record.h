@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The records of a database's log: a header, then changed byte ranges of pages. A snapshot is a
+ * series of the same records. docs/internals/sql.md has the format.
+ */
+#ifndef SQL_RECORD_H
+#define SQL_RECORD_H
+
+#include "replica/store.h"
+
+#define RECORD_MAGIC 0x3151534cu /* "LSQ1" */
+/* The least room in which record_encode makes progress. */
+#define RECORD_BYTES_MIN (2 * PAGE_BYTES)
+
+enum record_flag {
+    RECORD_FIRST = 1, /* begins a transaction, and discards an unfinished one */
+    RECORD_LAST = 2,  /* commits it */
+};
+
+struct record_header {
+    uint32_t magic;
+    uint32_t flags;
+    uint64_t id;     /* random */
+    uint64_t parent; /* the id of the record that must be the last one applied; 0: none */
+    uint32_t page_count;
+    uint32_t reserved;
+};
+
+struct record_range {
+    uint32_t page;
+    uint16_t offset, length;
+};
+
+_Static_assert(sizeof(struct record_header) == 32, "the header has no padding");
+_Static_assert(sizeof(struct record_range) == 8, "a range has no padding");
+_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "records are little-endian");
+
+/* Validates the whole record. */
+bool record_parse(const void *data, size_t length, struct record_header *ret_header);
+/* Writes a valid record's ranges into the top layer. Returns false if the store failed. */
+bool record_apply(struct store *store, const void *data, size_t length);
+/* Adds the layer's changes from image *cursor on, while `out` stays within `bytes_max`. Returns
+ * false if the store failed. */
+bool record_encode(struct store *store, const struct layer *layer, uint32_t *cursor,
+                   struct buffer *out, size_t bytes_max);
+
+#endif
