@@ -169,7 +169,8 @@ static void tail_step(struct request_table *requests, struct node_tail_question 
     }
     const struct leat_chain *reached = question->replicated ? &log->completed : &log->applied;
     if (question->answered) {
-        if (reached->position < question->target_pos ||
+        /* A replica that is being installed has a position, but no offset yet. */
+        if (log->installing || reached->position < question->target_pos ||
             tail_awaits_parts(log, question->durable_pos)) {
             worker_wake(log); /* what is committed in memory is gone over for whoever asks */
             return;

@@ -95,7 +95,8 @@ static bool commit_rows(struct txn_table *txns, struct node_log *log)
         if ((row->flags & LEAT_PART_COMMITTED) || (*word & bit))
             continue;
         bool is_ready = votes_prepared(log, row) == leat_txn_everyone(row->count);
-        const struct leat_frame *prepare = is_ready ? part_fetch(txns, log, row) : NULL;
+        const struct leat_frame *prepare =
+            is_ready ? part_fetch(txns, log, row, FETCH_FOR_COMMIT) : NULL;
         if (!prepare) {
             *word |= bit;
             is_done = is_done && !is_ready;
@@ -118,7 +119,8 @@ static bool row_step(struct txn_table *txns, struct node_log *log, const struct 
     struct part_votes *known = &votes->of[row->slot];
     uint64_t everyone = leat_txn_everyone(row->count);
     bool is_committed = (row->flags & LEAT_PART_COMMITTED) != 0;
-    const struct leat_frame *prepare = known->duties != 0 ? part_fetch(txns, log, row) : NULL;
+    const struct leat_frame *prepare =
+        known->duties != 0 ? part_fetch(txns, log, row, FETCH_FOR_NOTES) : NULL;
     if (prepare) {
         unsigned duties = known->duties;
         known->duties = 0;
@@ -206,7 +208,7 @@ unsigned txn_lead(struct txn_table *txns, struct node_log *log)
 {
     struct log_votes *votes = votes_of(log);
     uint64_t end_pos = log->chain.position;
-    if (!votes || !leat_core_may_append(&log->core))
+    if (!votes || !may_decide(log))
         return 0;
     if (log->env->now_ns >= votes->due_ns)
         mark_due_rows(log);
@@ -237,7 +239,7 @@ static uint64_t step_due_ns(const struct node_log *log)
     uint64_t retry_ns = log->env->now_ns + STEP_RETRY_NS;
     if (log->core.role != LEAT_LEADER)
         return UINT64_MAX;
-    if (!log->tail_is_valid || !leat_core_may_append(&log->core))
+    if (!log->tail_is_valid || !may_decide(log))
         return retry_ns;
     if (votes->term != log->core.term || votes->has_news)
         return 0;

@@ -10,6 +10,7 @@
 
 #define FETCH_READ_BYTES (512u << 10)
 #define FETCH_KEEP_NS    5000000u  /* for the step that asked for the frame */
+#define FETCH_CLAIM_NS   50000000u /* a claim that is not renewed lapses */
 #define FETCH_RETRY_NS   20000000u /* after a failure */
 
 static uint64_t block_below(uint64_t position)
@@ -54,8 +55,23 @@ static void fetch_read(struct txn_fetch *fetch, struct node_log *log)
         fetch->reading = log;
 }
 
+/* A commit that finds the buffer busy with notes claims the next turn. */
+static bool fetch_take_turn(struct txn_fetch *fetch, uint64_t now_ns, enum fetch_purpose purpose)
+{
+    if (fetch->reading || now_ns < fetch->kept_until_ns) {
+        if (purpose == FETCH_FOR_COMMIT && fetch->purpose == FETCH_FOR_NOTES)
+            fetch->claimed_until_ns = now_ns + FETCH_CLAIM_NS;
+        return false;
+    }
+    if (purpose == FETCH_FOR_NOTES && now_ns < fetch->claimed_until_ns)
+        return false;
+    fetch->purpose = purpose;
+    fetch->claimed_until_ns = 0;
+    return true;
+}
+
 const struct leat_frame *part_fetch(struct txn_table *txns, struct node_log *log,
-                                    const struct leat_part_row *row)
+                                    const struct leat_part_row *row, enum fetch_purpose purpose)
 {
     struct txn_fetch *fetch = &txns->fetch;
     const struct leat_frame *frame = part_in_arena(log, row);
@@ -66,7 +82,7 @@ const struct leat_frame *part_fetch(struct txn_table *txns, struct node_log *log
         fetch->kept_until_ns = 0;
         return fetch_frame(fetch);
     }
-    if (fetch->reading || log->env->now_ns < fetch->kept_until_ns)
+    if (!fetch_take_turn(fetch, log->env->now_ns, purpose))
         return NULL;
     fetch->log_id = log->id;
     fetch->row = *row;

@@ -39,13 +39,18 @@ struct txn_memo {
     bool is_gone;    /* a committed frame refused, aborted or forgot it */
 };
 
+/* Notes are repeated without end, so they take turns with commits in the fetch buffer. */
+enum fetch_purpose { FETCH_FOR_NOTES, FETCH_FOR_COMMIT };
+
 struct txn_fetch {
     uint8_t *buffer; /* TXN_FETCH_BYTES */
     uint32_t log_id; /* 0: the buffer holds nothing */
     struct leat_part_row row;
-    struct node_log *reading; /* whose read is in flight; NULL: none is */
-    uint64_t read_pos;        /* the buffer is filled up to here */
-    uint64_t kept_until_ns;   /* no other frame replaces it before */
+    struct node_log *reading;  /* whose read is in flight; NULL: none is */
+    uint64_t read_pos;         /* the buffer is filled up to here */
+    uint64_t kept_until_ns;    /* no other frame replaces it before */
+    uint64_t claimed_until_ns; /* only a commit may take the buffer before */
+    enum fetch_purpose purpose;
     bool is_whole;
 };
 
@@ -116,8 +121,14 @@ const struct leat_frame *part_in_arena(const struct node_log *log, const struct 
 /* The row's PREPARE frame, valid until the next call. It survives the sealing of its records. NULL:
  * it is being read, and the log is woken afterwards. */
 const struct leat_frame *part_fetch(struct txn_table *txns, struct node_log *log,
-                                    const struct leat_part_row *row);
+                                    const struct leat_part_row *row, enum fetch_purpose purpose);
 TXN_ENTRY void part_read_done(struct txn_table *txns, int64_t result);
+
+/* A closing node seals no DECIDE frame, because it may have reported its disk as complete. */
+static inline bool may_decide(const struct node_log *log)
+{
+    return leat_core_may_append(&log->core) && !log->env->closing;
+}
 
 static inline const struct leat_participant *part_participants(const struct leat_frame *frame)
 {

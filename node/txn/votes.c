@@ -256,8 +256,7 @@ void txn_applied(struct txn_table *txns, struct node_log *log, const struct leat
 /* False: it is not sealed, and the asker will ask again. */
 static bool seal_verdict(struct node_log *log, const struct leat_decide_payload *decide)
 {
-    return leat_core_may_append(&log->core) &&
-           log_has_level(log, LEAT_FEATURE_LEVEL_TRANSACTIONS) &&
+    return may_decide(log) && log_has_level(log, LEAT_FEATURE_LEVEL_TRANSACTIONS) &&
            log_append(log, LEAT_FRAME_DECIDE, 0, 0, decide, sizeof(*decide)) == LEAT_OK;
 }
 

@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 #include <getopt.h>
+#include <malloc.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -165,5 +166,8 @@ int main(int argc, char **argv)
         return output_done();
     }
     leat_descriptors_raise();
+    /* glibc reserves 64 MiB of addresses at each thread's first allocation. Under RLIMIT_AS that
+     * would fail after the start, when the node can no longer refuse to run. */
+    mallopt(M_ARENA_MAX, 1);
     return run(&config);
 }
