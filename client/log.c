@@ -33,13 +33,14 @@ static int check_arena(const struct leat_arena_header *header, uint32_t log_id, 
     return LEAT_OK;
 }
 
-int client_map_arena(struct leat_client *client, uint32_t log_id, size_t bytes,
+static int map_arena(struct leat_client *client, uint32_t log_id, uint32_t purpose, size_t bytes,
                      const struct leat_arena_header **ret_header, size_t *ret_bytes,
                      unsigned *ret_verbs)
 {
     struct client_reply reply;
     struct stat status;
     struct leat_control_request request = client_request(LEAT_CONTROL_LOG, log_id);
+    request.node_id = purpose;
     int rc = client_ask(client, &request, &reply);
     if (rc != LEAT_OK)
         return rc;
@@ -65,6 +66,13 @@ int client_map_arena(struct leat_client *client, uint32_t log_id, size_t bytes,
     *ret_bytes = bytes;
     *ret_verbs = (unsigned)reply.head.offset;
     return LEAT_OK;
+}
+
+int client_map_arena(struct leat_client *client, uint32_t log_id, size_t bytes,
+                     const struct leat_arena_header **ret_header, size_t *ret_bytes,
+                     unsigned *ret_verbs)
+{
+    return map_arena(client, log_id, 0, bytes, ret_header, ret_bytes, ret_verbs);
 }
 
 static void log_place(struct leat_client *client, uint32_t place)
@@ -140,14 +148,14 @@ void client_log_unmap(struct client_log *log)
     log->header = NULL;
 }
 
-static int log_read_limits(struct leat_client *client, uint32_t place)
+static int log_read_limits(struct leat_client *client, uint32_t place, uint32_t purpose)
 {
     const struct leat_arena_header *header;
     size_t bytes;
     unsigned verbs;
     struct client_log *log = &client->logs[place];
     int rc =
-        client_map_arena(client, log->log_id, LEAT_ARENA_HEADER_BYTES, &header, &bytes, &verbs);
+        map_arena(client, log->log_id, purpose, LEAT_ARENA_HEADER_BYTES, &header, &bytes, &verbs);
     if (rc != LEAT_OK)
         return rc;
     log->verbs = verbs;
@@ -179,7 +187,7 @@ int client_log(struct leat_client *client, uint32_t log_id, uint32_t *ret_place)
     struct client_log *log = &client->logs[place];
     bool known = log->attach_count != 0;
     if (!known || (client->state == CLIENT_UP && log->attach_count != client->attach_count))
-        rc = log_read_limits(client, place);
+        rc = log_read_limits(client, place, 0);
     if (rc != LEAT_OK && !used)
         log_take_back(client);
     if (rc != LEAT_OK)
@@ -194,6 +202,6 @@ int client_log_to_append(struct leat_client *client, uint32_t log_id, uint32_t *
     if (rc != LEAT_OK || client->logs[*ret_place].verbs & LEAT_ACCESS_APPEND)
         return rc;
     if (client->state == CLIENT_UP) /* it may have been allowed since */
-        rc = log_read_limits(client, *ret_place);
+        rc = log_read_limits(client, *ret_place, LEAT_CONTROL_TO_APPEND);
     return rc != LEAT_OK || client->logs[*ret_place].verbs & LEAT_ACCESS_APPEND ? rc : LEAT_EACCESS;
 }

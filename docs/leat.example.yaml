@@ -85,6 +85,8 @@ memory:
 log:
   # The default is stderr. A failure to start is always printed there too.
   file: run/node1.log
+  # Administrative requests and refused access, as JSON lines. The default is the node's own log.
+  # audit: run/node1.audit.log
   # error, warning, info or debug.
   level: info
 

@@ -15,7 +15,7 @@ node_folders = {
   'txn': ['decide.c', 'fetch.c', 'prepare.c', 'route.c', 'votes.c'],
   'request': ['admin.c', 'clients.c', 'cluster.c', 'complete.c', 'doorbells.c', 'forward.c', 'handover.c', 'inbox.c', 'intake.c', 'operate.c',
               'session.c', 'submit.c', 'tail.c'],
-  'control': ['control.c', 'control_events.c', 'control_limit.c', 'control_serve.c', 'control_socket.c', 'left.c',
+  'control': ['audit.c', 'control.c', 'control_events.c', 'control_limit.c', 'control_serve.c', 'control_socket.c', 'left.c',
               'rings.c', 'status_cluster.c', 'status_json.c'],
   '.': ['apply.c', 'boot.c', 'commands.c', 'format.c', 'lifecycle.c', 'lifecycle_place.c', 'log_boot.c', 'log_life.c',
         'mirrors.c', 'node.c', 'pass.c', 'port_config.c', 'preflight.c', 'receive.c', 'recover.c', 'removed.c',

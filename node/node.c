@@ -369,6 +369,7 @@ static int node_start_front(struct node *node)
         return rc;
     }
     node_control_warn_by(node->control, node_warn, &node->out);
+    node_control_audit_to(node->control, &node->out);
     return lifecycle_start(node->config, &node->out, workers,
                            &node->background[NODE_BACKGROUND_LIFECYCLE], &node->lifecycle);
 }

@@ -353,18 +353,18 @@ resumes the wait.
 
 # BACKUPS
 
-*backup* _DEST_ [*--log* _LOG_]...
+*backup* _DEST_ [*--log* _LOG_]... [*--key-file* _FILE_]
 	Copies the durable records and the settings of all logs, or of the named ones, to the directory
 	_DEST_. A later run copies only new records, and continues an interrupted one. If a log cannot
 	be copied, the command copies the others and fails. _DEST_ records that failure until the log is
 	copied or deleted. The logs of one run hold each transaction wholly or not at all, and a restore
 	keeps that, also with *--until*.
 
-*backup* *--verify* _DEST_ [*--log* _LOG_]...
+*backup* *--verify* _DEST_ [*--log* _LOG_]... [*--key-file* _FILE_]
 	Checks every checksum in _DEST_. It needs no cluster. It exits with 5 if the backup is corrupt or
 	has never finished, or if the last copy of a checked log failed.
 
-*restore* _DEST_ [*--log* _LOG_]... [*--until* _TIME_] [*--replicas* _N_] [*--no-retention*]
+*restore* _DEST_ [*--log* _LOG_]... [*--until* _TIME_] [*--replicas* _N_] [*--no-retention*] [*--key-file* _FILE_]
 	Verifies the backup and restores it into a running cluster, as the node's user or root. A log
 	that exists must be empty or hold a prefix of the backup. If it needs no records, it is not
 	changed. Otherwise it must have the backup's owner, and it gets the backup's retention and
@@ -373,6 +373,10 @@ resumes the wait.
 	time. *--replicas* overrides the replication factors. *--no-retention* gives the restored logs no
 	retention. Without *--log*, the command restores what it can and exits with 5 if the last copy of
 	a log failed.
+
+*--key-file* encrypts a new backup with the secret in _FILE_, and every later use of that backup
+needs it. The secret is 32 to 1,024 random bytes, without trailing white space. Other users must
+have no access to _FILE_.
 
 With *--json* these commands print _path_, _cluster_, _finished_ns_, _copied_bytes_, _logs_,
 _skipped_logs_ and _failed_logs_. Each of _logs_ has log, name, first_offset, next_offset,

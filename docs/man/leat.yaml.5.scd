@@ -84,7 +84,8 @@ tokens.
 *budget*: the total size of all arenas.
 
 *log*
-	*file*, *level*: the node's own log. A failure to start is also printed on stderr.
+	*file*, *level*: the node's own log. A failure to start is also printed on stderr.++
+*audit*: the file of the audit log, which records administrative requests and refused access. Without it, these lines go to the node's own log, at every level.
 
 *worker*
 	*count* (1 to 16, fixed by format), *idle* (block, spin, yield or sleep), *lcore* (of worker 0) or *lcores*

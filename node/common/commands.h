@@ -68,7 +68,16 @@ struct node_rings {
     bool has_doorbells;
     int ring_fd; /* an eventfd that the client writes to */
     int wake_fd; /* a pipe's write end, so that the client cannot make a write block */
+    _Atomic uint64_t denied_count; /* appends that the workers refused, until they are audited */
+    _Atomic uint32_t denied_log;   /* of the last one */
 };
+
+static inline void rings_note_denied(struct node_rings *rings, uint32_t log_id)
+{
+    atomic_store_explicit(&rings->denied_log, log_id, memory_order_relaxed);
+    /* Pairs with the acquire in audit_appends(). */
+    atomic_fetch_add_explicit(&rings->denied_count, 1, memory_order_release);
+}
 
 /* A client's identity belongs to its user: the node puts the uid (NODE_ADMIN_OPERATOR: root or the
  * node's own) in the place of its last four bytes. So no user continues another's session, whatever

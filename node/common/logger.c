@@ -143,6 +143,20 @@ void logger_line(struct node_logger *out, enum leat_config_severity severity, co
     va_end(arguments);
 }
 
+__attribute__((format(printf, 2, 3))) static void logger_always(struct node_logger *out,
+                                                                const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    logger_write(out, LEAT_LOG_INFO, 0, format, arguments);
+    va_end(arguments);
+}
+
+void logger_audit(struct node_logger *out, const char *text)
+{
+    logger_always(out, "audit: %s", text);
+}
+
 void logger_limited(struct node_logger *out, struct logger_rate *rate, uint64_t now_ns,
                     enum leat_config_severity severity, const char *format, ...)
 {

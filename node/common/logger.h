@@ -48,6 +48,9 @@ void logger_flush(struct node_logger *out);
 void logger_line(struct node_logger *out, enum leat_config_severity severity, const char *format,
                  ...) __attribute__((format(printf, 3, 4)));
 
+/* A line of the audit log. No level hides it. */
+void logger_audit(struct node_logger *out, const char *text);
+
 /* State of one rate-limited place: at most one line a second. */
 struct logger_rate {
     uint64_t last_ns;

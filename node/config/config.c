@@ -85,6 +85,7 @@ static const struct config_key config_keys[] = {
      DEFAULTS(4 * GIB, 64 * GIB)},
 
     {"log", "file", CONFIG_PATH, false, FIELD(log_file)},
+    {"log", "audit", CONFIG_PATH, false, FIELD(audit_file)},
     {"log", "level", CONFIG_CHOICE, false, FIELD(log_severity), .choices = level_choices,
      DEFAULTS(LEAT_LOG_INFO, LEAT_LOG_INFO)},
 

@@ -312,7 +312,8 @@ static int check_places(struct config_reader *reader)
         bool written; /* whatever is there */
     } places[] = {{"memory", "arena_dir", config->arena_dir, false},
                   {"", "socket", config->socket, false},
-                  {"log", "file", config->log_file, true}};
+                  {"log", "file", config->log_file, true},
+                  {"log", "audit", config->audit_file, true}};
     char data[LEAT_CONFIG_TEXT_BYTES], path[LEAT_CONFIG_TEXT_BYTES];
     size_t data_line = config_line(reader, "storage", "data_dir", 1);
     plain_path(config->data_dir, data);

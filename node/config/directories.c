@@ -91,6 +91,7 @@ static int directories_go_over(const struct leat_config *config, bool makes, cha
         {"storage.data_dir", config->data_dir, false},
         {"socket", config->socket, false},
         {"log.file", config->log_file, false},
+        {"log.audit", config->audit_file, false},
         {"memory.arena_dir", config->arena_dir, true},
         {"net.memif_dir", config->net == LEAT_NET_MEMIF ? config->memif_dir : "", true},
     };

@@ -69,6 +69,11 @@ void node_control_warn_by(struct node_control *control, void (*warn)(void *, con
     atomic_store(&control->warn, warn); /* after its context: pairs with control_warn() */
 }
 
+void node_control_audit_to(struct node_control *control, struct node_logger *out)
+{
+    control->audit.out = out;
+}
+
 void control_warn(struct node_control *control, const char *line)
 {
     void (*warn)(void *, const char *) = atomic_load(&control->warn);
@@ -192,6 +197,7 @@ static void connection_accept(struct node_control *control)
         .state = CONTROL_IDLE,
         .descriptor = descriptor,
         .user = user,
+        .pid = peer.pid,
         .allowed = allowed,
         .heard_ns = control->now_ns,
         .client_region = -1,
@@ -206,6 +212,7 @@ static void connection_free(struct node_control *control, struct control_connect
 {
     struct left_rings left = {.uid = connection->user.uid, .bytes = connection->ring_memory_bytes};
     LEAT_ASSERT(!connection->queued && !connection->attached);
+    audit_appends(control, connection);
     events_free(connection->events);
     if (connection->rings)
         rings_free(connection->rings);
@@ -334,6 +341,7 @@ static void loop_look(struct node_control *control)
         struct control_connection *connection = connection_at(control, i);
         if (connection->state == CONTROL_FREE)
             continue;
+        audit_appends(control, connection);
         connection_look(control, connection);
         if (connection->state == CONTROL_IDLE &&
             (control->stopping ||
@@ -370,6 +378,7 @@ static void *control_thread(void *context)
         loop_look(control);
         left_look(&control->left, control->now_ns);
         socket_check(control);
+        audit_tick(control, control->stopping);
         if (wait.events)
             loop_wake(control);
         if (control->stopping && (all_have_left(control) || control->now_ns > stop_ns))
@@ -410,10 +419,11 @@ int node_control_start(const struct leat_config *config, const struct leat_uuid 
     control->socket_checked_ns = control->now_ns;
     control->listener = -1;
     control->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    control->audit.descriptor = -1;
     int rc = LEAT_ESYSTEM;
     if (control->wake < 0)
         snprintf(error, error_bytes, "the control socket: %s", strerror(errno));
-    else
+    else if (audit_open(control, error, error_bytes) == LEAT_OK)
         rc = socket_open(control, error, error_bytes);
     if (rc == LEAT_OK) {
         rc = thread_start(control);
@@ -428,6 +438,7 @@ int node_control_start(const struct leat_config *config, const struct leat_uuid 
         close(control->listener);
     if (control->wake >= 0)
         close(control->wake);
+    audit_close(control);
     free(control);
     return rc;
 }
@@ -441,6 +452,7 @@ void node_control_stop(struct node_control *control)
     pthread_join(control->thread, NULL);
     close(control->listener);
     close(control->wake);
+    audit_close(control);
     if (all_have_left(control))
         free(control);
     /* else a worker that does not answer still holds rings and commands: they stay mapped */

@@ -28,6 +28,10 @@ int node_control_start(const struct leat_config *config, const struct leat_uuid 
 void node_control_warn_by(struct node_control *control, void (*warn)(void *, const char *),
                           void *context);
 
+/* From now on audit lines go to `out`, unless log.audit takes them. Called once. */
+struct node_logger;
+void node_control_audit_to(struct node_control *control, struct node_logger *out);
+
 /* Stops taking connections and closes every one: attached clients see LEAT_ECLOSED. The worker
  * must still be running (it confirms each DETACH). Removes the socket. */
 void node_control_stop(struct node_control *control);

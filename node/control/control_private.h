@@ -21,9 +21,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/control.h"
 #include "control.h"
 #include "dataplane/port.h"
 #include "left.h"
+#include "logger.h"
 #include "rings.h"
 
 #define CONTROL_CONNECTIONS_MAX         256u
@@ -42,10 +44,12 @@ struct control_connection {
     enum control_state state;
     int descriptor;
     struct node_user user;
-    bool allowed;  /* may attach: what then, the logs say */
-    bool hung_up;  /* leaves when it is no longer BUSY */
-    bool attached; /* the worker has the rings */
-    bool queued;   /* `command` is in the worker's queue */
+    pid_t pid;
+    struct leat_control_cluster request; /* being served; kept for the audit log */
+    bool allowed;                        /* may attach: what then, the logs say */
+    bool hung_up;                        /* leaves when it is no longer BUSY */
+    bool attached;                       /* the worker has the rings */
+    bool queued;                         /* `command` is in the worker's queue */
     uint64_t heard_ns;
     uint64_t ring_memory_bytes;
     struct node_rings *rings;
@@ -60,6 +64,22 @@ struct control_connection {
     struct control_events *events;    /* EVENTS: what wakes the client; else NULL */
     struct node_command command;
     char line[CONTROL_LINE_BYTES]; /* what the command says of its end */
+};
+
+#define AUDIT_BUDGETS 16u
+
+/* Limits the audit lines about one user's failed requests. */
+struct audit_budget {
+    uint32_t uid;
+    uint64_t spent_until_ns;
+    uint64_t suppressed;
+};
+
+struct control_audit {
+    int descriptor;                  /* of log.audit; -1: none */
+    struct node_logger *_Atomic out; /* takes the lines otherwise; NULL: nothing does */
+    uint64_t reported_ns;
+    struct audit_budget budgets[AUDIT_BUDGETS];
 };
 
 struct node_control {
@@ -91,6 +111,7 @@ struct node_control {
     uint64_t dropped_slow;
     uint64_t refused_open_files;
 
+    struct control_audit audit;
     struct node_left left;
     uint32_t connections_high; /* those from here on are free */
     struct control_connection connections[CONTROL_CONNECTIONS_MAX];
@@ -98,6 +119,17 @@ struct node_control {
 
 /* control.c */
 void control_warn(struct node_control *control, const char *line);
+
+/* audit.c */
+int audit_open(struct node_control *control, char *error, unsigned error_bytes);
+void audit_close(struct node_control *control);
+/* The connection's request has ended. `result` is the reply's position. */
+void audit_request(struct node_control *control, const struct control_connection *connection,
+                   int error, uint64_t result);
+/* Reports the appends that the workers refused since the last call. */
+void audit_appends(struct node_control *control, struct control_connection *connection);
+/* Reports suppressed lines, once a second. */
+void audit_tick(struct node_control *control, bool is_last);
 
 /* control_socket.c: the listening socket and its file. */
 int socket_open(struct node_control *control, char *error, unsigned error_bytes);

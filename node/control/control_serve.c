@@ -82,6 +82,8 @@ static bool refuse(struct node_control *control, struct control_connection *conn
                    const char *text)
 {
     control->refused_requests++;
+    if (error == LEAT_EPERM)
+        audit_request(control, connection, error, 0);
     return reply_error(control, connection, error, text);
 }
 
@@ -316,6 +318,7 @@ static bool serve_checked(struct node_control *control, struct control_connectio
 {
     if (!connection->allowed) {
         control->refused_user++;
+        audit_request(control, connection, LEAT_EPERM, 0);
         reply_error(control, connection, LEAT_EPERM, "");
         return false;
     }
@@ -389,6 +392,7 @@ bool serve_request(struct node_control *control, struct control_connection *conn
     }
     if (request->kind == 0 || request->kind > LEAT_CONTROL_KIND_LAST)
         return refuse(control, connection, LEAT_EINVAL, "unknown request kind");
+    connection->request = packet.request;
     return serve_checked(control, connection, request);
 }
 
@@ -536,6 +540,11 @@ bool serve_done(struct node_control *control, struct control_connection *connect
 {
     struct node_command *command = &connection->command;
     LEAT_ASSERT(connection->state == CONTROL_BUSY);
+    bool may_not_append = connection->kind == LEAT_CONTROL_LOG && command->error == LEAT_OK &&
+                          connection->request.head.node_id == LEAT_CONTROL_TO_APPEND &&
+                          !(command->ret_offset & LEAT_ACCESS_APPEND);
+    audit_request(control, connection, may_not_append ? LEAT_EACCESS : command->error,
+                  command->ret_position);
     if (command->kind == NODE_COMMAND_STATUS)
         return status_done(control, connection);
     if (command->kind == NODE_COMMAND_CATALOGUE)

@@ -81,8 +81,10 @@ __attribute__((noinline)) static int part_error(const struct node_client *client
 static int kind_error(const struct node_client *client, const struct node_log *log,
                       const struct client_slot *record)
 {
-    if (leat_ring_kind_restores(record->kind) && !client->rings->user.operates)
+    if (leat_ring_kind_restores(record->kind) && !client->rings->user.operates) {
+        rings_note_denied(client->rings, log->id);
         return LEAT_EACCESS;
+    }
     if ((record->kind == LEAT_RING_BATCH && batch_error(client, log, record) != LEAT_OK) ||
         (record->kind == LEAT_RING_PART && part_error(client, log, record) != LEAT_OK))
         return LEAT_EPROTO;

@@ -110,6 +110,7 @@ static void client_deny(struct client_table *clients, struct node_client *client
                                              .offset = UINT64_MAX};
         if (!slot->ended) {
             log->counters.appends_denied++;
+            rings_note_denied(client->rings, log->id);
             client_end_slot(clients, client, number, &completion);
         }
         number = next;

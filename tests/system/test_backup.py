@@ -397,7 +397,57 @@ def interruptions(cluster):
         check(ask(at, "log", "info", 1)["retention_ns"] == 0, "the mark is gone")
 
 
+def write_key(path, text, mode=0o600):
+    with open(path, "w", encoding="ascii") as file:
+        file.write(text)
+    os.chmod(path, mode)
+    return path
+
+
+def encrypted(cluster):
+    node = cluster.start()
+    dest, clear = os.path.join(cluster.dir, "backup"), os.path.join(cluster.dir, "clear")
+    secret = os.urandom(32).hex()
+    key = write_key(os.path.join(cluster.dir, "key"), secret + "\n")
+    other = write_key(os.path.join(cluster.dir, "other"), os.urandom(32).hex())
+    run(node, "log", "create", "confidential")
+    for turn in range(2):
+        append(node, "confidential", (f"payload {turn} {i}" for i in range(100000)))
+        run(node, "backup", dest, "--key-file", key)
+    run(node, "backup", clear)
+    for path in glob.glob(f"{dest}/*"):
+        with open(path, "rb") as file:
+            stored = file.read()
+        check(not any(word in stored for word in (b"payload", b"confidential", secret.encode())), f"cleartext in {path}")
+
+    refused(node, "backup", dest, saying=["is encrypted", "--key-file"])
+    refused(node, "restore", dest, "--key-file", other, saying=["another key"])
+    refused(node, "restore", clear, "--key-file", key, saying=["is not encrypted"])
+    refused(node, "backup", dest, "--key-file", write_key(other, "short"), saying=["too short"])
+    refused(node, "backup", dest, "--key-file", write_key(other, secret, 0o644), saying=["other users"])
+    first, second = sorted(glob.glob(f"{dest}/*.chunk"))
+    for path, at in (first, 9), (first, 45), (first, 70000), (second, -1), (f"{dest}/manifest.json", 100):
+        with open(path, "rb") as file:
+            whole = file.read()
+        changed = bytearray(whole)
+        changed[at] ^= 1
+        for content, code in (changed, 5), (whole[:-1], 5), (whole, 0):
+            with open(path, "wb") as file:
+                file.write(content)
+            run(node, "backup", "--verify", dest, "--key-file", key, code=code)
+    os.rename(first, first + ".kept")
+    shutil.copy(second, first)  # of the same size
+    refused(node, "backup", "--verify", dest, "--key-file", key, code=5, saying=["fails authentication"])
+    os.rename(first + ".kept", first)
+
+    with another(1) as target:
+        run(target.nodes[0], "restore", dest, "--key-file", write_key(other, secret + "\r\n"))
+        check(run(target.nodes[0], "tail", "confidential").stdout == run(node, "tail", "confidential").stdout != b"",
+              "the restored records")
+
+
 TESTS = [
+    ("an encrypted backup hides its contents and detects changes", encrypted, settings(1)),
     ("a backup under load restores with equal records and settings", under_load, settings(more=CLIENTS)),
     ("a restore up to a point in time, into fewer nodes", point_in_time, settings(more=CLIENTS)),
     ("a corrupt backup and a gap are reported", damage_is_found, settings(1)),

@@ -80,7 +80,8 @@ def before_and_after(cluster):
     found = doctor(node.config)
     check(sorted(os.listdir(cluster.dir)) == before, "doctor changes nothing")
     check(set(found) == {"config", "node", "card", "iommu", "huge_pages", "numa", "cores", "governor", "limits",
-                         "io_uring", "clock", "filesystem", "write_cache", "flush", "arenas", "path"}, f"{set(found)}")
+                         "io_uring", "clock", "filesystem", "write_cache", "flush", "arenas", "path", "at_rest",
+                         "swap"}, f"{set(found)}")
     expect(found, "node", "skipped")
     expect(found, "io_uring", "ok")
     check("a durable write of 4 KiB takes" in found["flush"][0]["text"], f"{found['flush']}")
@@ -102,6 +103,28 @@ def sysfs(files, links):
         lines.append(f"mkdir -p /sys/{os.path.dirname(path)}")
         lines.append(f"ln -s {value} /sys/{path}" if path in links else f"echo {shlex.quote(value)} >/sys/{path}")
     return "\n".join(lines)
+
+
+def at_rest(cluster):
+    config = cluster.nodes[0].config
+    number = os.stat(cluster.dir).st_dev
+    device = f"dev/block/{os.major(number)}:{os.minor(number)}"
+    swaps = os.path.join(cluster.dir, "swaps")
+
+    def found(files, swap):
+        with open(swaps, "w", encoding="ascii") as file:
+            file.write("Filename\tType\n" + (f"{swap} partition 1 0 -2\n" if swap else ""))
+        return doctor(config, f"{sysfs(files, {})}\nmount --bind {swaps} /proc/swaps")
+    other = os.path.join(cluster.dir, "partition")  # only looked at, never opened
+    os.mknod(other, 0o060000, os.makedev(240, 77))
+    volume = {f"{device}/dm/uuid": "LVM-1", f"{device}/slaves/dm-0/dm/uuid": "CRYPT-LUKS2-1"}
+    expect(found({}, None), "at_rest", "ok", "is not encrypted")
+    expect(found({}, "/dev/zram0"), "swap", "ok", "no swap")
+    expect(found({f"{device}/dm/uuid": "CRYPT-VERITY-1"}, None), "at_rest", "ok", "is not encrypted")
+    expect(found({**volume, f"{device}/slaves/sdb/size": "1"}, None), "at_rest", "ok", "is not encrypted")
+    expect(found(volume, other), "at_rest", "ok", "is encrypted")
+    expect(found(volume, other), "swap", "warning", "is not encrypted", "swapoff")
+    expect(found(volume, config), "swap", "ok", "is encrypted")
 
 
 def cards_and_cores(cluster):
@@ -177,6 +200,7 @@ TESTS = [
     ("config init writes a cluster that runs", configurations, settings()),
     ("doctor before and after a start", before_and_after, settings()),
     ("doctor judges cards, pages and cores", cards_and_cores, settings(1)),
+    ("doctor reports dm-crypt under the data and swap", at_rest, settings(1)),
     ("doctor checks the second port", second_port, {"count": 1}),
     ("leatd --check compares worker.count with the data directory", check_knows_the_workers, settings(1)),
     ("doctor tests the paths to the peers", paths, settings(1)),

@@ -4,6 +4,7 @@
  *
  *   backup_manifest.c  the list of logs and chunks
  *   backup_chunk.c     the files that hold the records
+ *   backup_cipher.c    encryption of both
  *   backup_report.c    selecting, verifying and listing a backup's logs; progress
  *   backup_marks.c     ends of logs that divide no transaction
  *   backup_plan.c      leat backup: how far each log is copied
@@ -111,7 +112,35 @@ struct backup {
     size_t log_count;
     uint64_t moved_bytes;
     uint64_t progress_ns;
+    uint8_t secret[1025];
+    size_t secret_bytes; /* 0: the backup is not encrypted */
 };
+
+/* ---- backup_cipher.c ---- */
+
+/* An encrypted file is this head, the ciphertext and a tag. */
+struct cipher_head {
+    char magic[8];
+    uint8_t salt[32];
+    uint8_t check[16]; /* tells a wrong key from corruption */
+};
+
+#define CIPHER_TAG_BYTES   16u
+#define CIPHER_EXTRA_BYTES (sizeof(struct cipher_head) + CIPHER_TAG_BYTES)
+
+enum cipher_verdict { CIPHER_OPENED, CIPHER_WRONG_KEY, CIPHER_CORRUPT };
+
+/* Reads the secret of --key-file. `path` is NULL without that option. */
+int backup_key_load(struct backup *backup, const char *path);
+void *cipher_begin(const struct backup *backup, const char *name, struct cipher_head *ret_head);
+/* Encrypts the file's next bytes in place. */
+void cipher_apply(void *cipher, uint8_t *bytes, size_t size);
+/* Frees the cipher, which may be NULL if `ret_tag` is. */
+void cipher_end(void *cipher, uint8_t *ret_tag);
+bool cipher_recognizes(const void *file, size_t size);
+/* Verifies a whole file, and leaves its size - CIPHER_EXTRA_BYTES of cleartext at its start. */
+enum cipher_verdict cipher_open(const struct backup *backup, const char *name, uint8_t *file,
+                                size_t size);
 
 /* ---- backup_manifest.c ---- */
 
@@ -129,6 +158,8 @@ void backup_set_failed(struct backup *backup, const struct leat_log_entry *entry
 /* Creates a file for writing. It replaces a file or link of that name, and never writes through
  * one. Returns a descriptor, or -1 and errno. */
 int backup_create_file(const struct backup *backup, const char *name);
+/* False and errno if not all was written. */
+bool backup_write(int descriptor, const void *bytes, size_t size);
 /* Reports errno about a file of the backup. */
 int backup_fail_file(const struct backup *backup, const char *verb, const char *name);
 /* realloc() that ends the process when there is no memory. */
@@ -141,6 +172,7 @@ struct chunk_writer {
     uint32_t log;
     int descriptor; /* -1: no chunk is open */
     struct backup_chunk chunk;
+    void *cipher; /* of the open chunk; NULL: it is not encrypted */
     uint8_t *buffer;
     size_t filled_bytes;
     uint64_t written_bytes;

@@ -50,13 +50,10 @@ static int writer_fail(const struct chunk_writer *writer)
 static int writer_flush(struct chunk_writer *writer)
 {
     writer->chunk.crc = leat_crc32c(writer->chunk.crc, writer->buffer, writer->filled_bytes);
-    for (size_t done = 0; done < writer->filled_bytes;) {
-        ssize_t bytes =
-            write(writer->descriptor, writer->buffer + done, writer->filled_bytes - done);
-        if (bytes < 0 && errno != EINTR)
-            return writer_fail(writer);
-        done += bytes > 0 ? (size_t)bytes : 0;
-    }
+    if (writer->cipher)
+        cipher_apply(writer->cipher, writer->buffer, writer->filled_bytes);
+    if (!backup_write(writer->descriptor, writer->buffer, writer->filled_bytes))
+        return writer_fail(writer);
     /* Only starts the disk early. chunk_finish() waits for it and learns of errors. */
     (void)sync_file_range(writer->descriptor, (off_t)writer->written_bytes,
                           (off_t)writer->filled_bytes, SYNC_FILE_RANGE_WRITE);
@@ -81,25 +78,36 @@ static int writer_put(struct chunk_writer *writer, const void *data, size_t leng
     return CLI_OK;
 }
 
+static int writer_open(struct chunk_writer *writer, uint64_t first_offset)
+{
+    char name[BACKUP_NAME_BYTES];
+    struct cipher_head head;
+    if (!writer->buffer)
+        writer->buffer = backup_grow(NULL, BUFFER_BYTES);
+    writer->chunk = (struct backup_chunk){.first_offset = first_offset};
+    writer->written_bytes = writer->filled_bytes = 0;
+    writer->descriptor =
+        backup_create_file(writer->backup, chunk_name(writer->log, first_offset, name));
+    if (writer->descriptor < 0)
+        return writer_fail(writer);
+    if (writer->backup->secret_bytes == 0)
+        return CLI_OK;
+    writer->cipher = cipher_begin(writer->backup, name, &head);
+    writer->written_bytes = sizeof(head);
+    return backup_write(writer->descriptor, &head, sizeof(head)) ? CLI_OK : writer_fail(writer);
+}
+
 int chunk_write(struct chunk_writer *writer, const struct leat_record *record,
                 const struct backup_traits *traits)
 {
     struct record_head head = {record->time_ns,
                                (uint32_t)record->length | (traits->is_keyed ? LENGTH_KEYED : 0) |
                                    (traits->part.record_count > 0 ? LENGTH_PART : 0)};
-    if (writer->descriptor < 0) {
-        char name[BACKUP_NAME_BYTES];
-        if (!writer->buffer)
-            writer->buffer = backup_grow(NULL, BUFFER_BYTES);
-        writer->chunk = (struct backup_chunk){.first_offset = record->offset};
-        writer->written_bytes = writer->filled_bytes = 0;
-        writer->descriptor =
-            backup_create_file(writer->backup, chunk_name(writer->log, record->offset, name));
-        if (writer->descriptor < 0)
-            return writer_fail(writer);
-    }
+    int exit_code = writer->descriptor < 0 ? writer_open(writer, record->offset) : CLI_OK;
+    if (exit_code != CLI_OK)
+        return exit_code;
     writer->chunk.count++;
-    int exit_code = writer_put(writer, &head, sizeof(head));
+    exit_code = writer_put(writer, &head, sizeof(head));
     if (exit_code == CLI_OK && (head.length & LENGTH_PART))
         exit_code = writer_put(writer, &traits->part, sizeof(traits->part));
     return exit_code == CLI_OK ? writer_put(writer, record->data, record->length) : exit_code;
@@ -110,6 +118,13 @@ int chunk_finish(struct chunk_writer *writer)
     int exit_code = writer_flush(writer);
     if (exit_code != CLI_OK)
         return exit_code;
+    if (writer->cipher) {
+        uint8_t tag[CIPHER_TAG_BYTES];
+        cipher_end(writer->cipher, tag);
+        writer->cipher = NULL;
+        if (!backup_write(writer->descriptor, tag, sizeof(tag)))
+            return writer_fail(writer);
+    }
     if (fsync(writer->descriptor) != 0)
         return writer_fail(writer);
     /* A backup must not push the node's files out of the page cache. */
@@ -127,6 +142,7 @@ void chunk_writer_end(struct chunk_writer *writer)
         unlinkat(writer->backup->directory,
                  chunk_name(writer->log, writer->chunk.first_offset, name), 0);
     }
+    cipher_end(writer->cipher, NULL);
     free(writer->buffer);
 }
 
@@ -160,17 +176,19 @@ static int reader_fill(struct chunk_reader *reader, int descriptor, const char *
 {
     struct stat status;
     uint32_t crc = 0;
+    bool is_encrypted = reader->backup->secret_bytes > 0;
+    uint64_t size = chunk->bytes + (is_encrypted ? CIPHER_EXTRA_BYTES : 0);
     if (fstat(descriptor, &status) != 0)
         return backup_fail_file(reader->backup, "read", name);
-    if ((uint64_t)status.st_size != chunk->bytes)
+    if ((uint64_t)status.st_size != size)
         return reader_corrupt(reader, name, "is corrupt: its size is not the recorded one");
-    if (reader->capacity < chunk->bytes) {
-        reader->bytes = backup_grow(reader->bytes, chunk->bytes);
-        reader->capacity = chunk->bytes;
+    if (reader->capacity < size) {
+        reader->bytes = backup_grow(reader->bytes, size);
+        reader->capacity = size;
     }
     (void)posix_fadvise(descriptor, 0, 0, POSIX_FADV_SEQUENTIAL);
-    for (reader->size = 0; reader->size < chunk->bytes;) {
-        uint64_t left = chunk->bytes - reader->size;
+    for (reader->size = 0; reader->size < size;) {
+        uint64_t left = size - reader->size;
         uint8_t *to = reader->bytes + reader->size;
         ssize_t bytes = read(descriptor, to, left < BUFFER_BYTES ? left : BUFFER_BYTES);
         if (bytes == 0)
@@ -179,8 +197,16 @@ static int reader_fill(struct chunk_reader *reader, int descriptor, const char *
             continue;
         if (bytes < 0)
             return backup_fail_file(reader->backup, "read", name);
-        crc = leat_crc32c(crc, to, (size_t)bytes);
+        if (!is_encrypted)
+            crc = leat_crc32c(crc, to, (size_t)bytes);
         reader->size += (uint64_t)bytes;
+    }
+    if (is_encrypted) {
+        if (reader->size != size ||
+            cipher_open(reader->backup, name, reader->bytes, size) != CIPHER_OPENED)
+            return reader_corrupt(reader, name, "is corrupt: it fails authentication");
+        reader->size = chunk->bytes;
+        crc = leat_crc32c(0, reader->bytes, reader->size);
     }
     if (crc != chunk->crc || reader_skip(reader, 0, chunk->count) != chunk->bytes)
         return reader_corrupt(reader, name, "is corrupt: its checksum is wrong");

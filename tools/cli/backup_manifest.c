@@ -18,6 +18,7 @@
 
 #define MANIFEST_FORMAT    2u
 #define MANIFEST_TEMPORARY "manifest.tmp"
+#define CIPHER_NAME        "manifest" /* whichever name the file has */
 #define HEAD_FORMAT        "{\"crc32c\":\"%08" PRIx32 "\","
 #define HEAD_BYTES         21u
 
@@ -99,6 +100,17 @@ int backup_create_file(const struct backup *backup, const char *name)
     return openat(backup->directory, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 }
 
+bool backup_write(int descriptor, const void *bytes, size_t size)
+{
+    for (size_t done = 0; done < size;) {
+        ssize_t step = write(descriptor, (const uint8_t *)bytes + done, size - done);
+        if (step < 0 && errno != EINTR)
+            return false;
+        done += step > 0 ? (size_t)step : 0;
+    }
+    return true;
+}
+
 static cJSON *array_add_object(cJSON *array)
 {
     cJSON *object = cJSON_CreateObject();
@@ -136,15 +148,33 @@ static void log_put(cJSON *object, const struct backup_log *log)
     }
 }
 
+static bool text_write(const struct backup *backup, int descriptor, const char *rest)
+{
+    struct cipher_head head;
+    size_t size = HEAD_BYTES + strlen(rest);
+    uint8_t *text = backup_grow(NULL, size + CIPHER_TAG_BYTES);
+    bool is_written = true;
+    (void)snprintf((char *)text, size + 1, HEAD_FORMAT "%s", leat_crc32c(0, rest, strlen(rest)),
+                   rest);
+    if (backup->secret_bytes > 0) {
+        void *cipher = cipher_begin(backup, CIPHER_NAME, &head);
+        cipher_apply(cipher, text, size);
+        cipher_end(cipher, text + size);
+        size += CIPHER_TAG_BYTES;
+        is_written = backup_write(descriptor, &head, sizeof(head));
+    }
+    is_written = is_written && backup_write(descriptor, text, size);
+    free(text);
+    return is_written;
+}
+
 /* The directory is flushed before the rename too: the chunks' names must not be lost after it. */
 static bool manifest_write(const struct backup *backup, const char *rest, const char *name)
 {
     int descriptor = backup_create_file(backup, MANIFEST_TEMPORARY);
     if (descriptor < 0)
         return false;
-    bool is_written =
-        dprintf(descriptor, HEAD_FORMAT "%s", leat_crc32c(0, rest, strlen(rest)), rest) > 0 &&
-        fsync(descriptor) == 0;
+    bool is_written = text_write(backup, descriptor, rest) && fsync(descriptor) == 0;
     int error = errno;
     close(descriptor);
     errno = error;
@@ -254,6 +284,32 @@ static int manifest_take(struct backup *backup, const char *name, const char *te
                                backup->common->name, backup->path, name);
 }
 
+/* With a key, a cleartext manifest is refused: anybody could have written it. */
+static int manifest_open(struct backup *backup, const char *name, char *text, size_t bytes)
+{
+    const char *command = backup->common->name;
+    bool is_encrypted = cipher_recognizes(text, bytes);
+    if (is_encrypted && backup->secret_bytes == 0)
+        return cli_fail(CLI_FAILED, LEAT_EINVAL,
+                        "%s: %s is encrypted: give its key with --key-file", command, backup->path);
+    if (backup->secret_bytes == 0)
+        return manifest_take(backup, name, text, bytes);
+    if (text[0] == '{')
+        return cli_fail(CLI_FAILED, LEAT_EINVAL,
+                        "%s: %s is not encrypted: omit --key-file, or name another directory",
+                        command, backup->path);
+    enum cipher_verdict verdict = cipher_open(backup, CIPHER_NAME, (uint8_t *)text, bytes);
+    if (verdict == CIPHER_WRONG_KEY)
+        return cli_fail(CLI_FAILED, LEAT_EINVAL,
+                        "%s: %s is encrypted with another key than --key-file", command,
+                        backup->path);
+    if (verdict != CIPHER_OPENED)
+        return cli_fail(CLI_DAMAGE, LEAT_ECORRUPT, "%s: %s/%s is corrupt: it fails authentication",
+                        command, backup->path, name);
+    text[bytes - CIPHER_EXTRA_BYTES] = 0;
+    return manifest_take(backup, name, text, bytes - CIPHER_EXTRA_BYTES);
+}
+
 static int manifest_load(struct backup *backup, const char *name)
 {
     struct stat status;
@@ -265,7 +321,7 @@ static int manifest_load(struct backup *backup, const char *name)
     ssize_t bytes = read(descriptor, text, size);
     text[bytes > 0 ? bytes : 0] = 0;
     int exit_code = bytes < 0 ? backup_fail_file(backup, "read", name)
-                              : manifest_take(backup, name, text, (size_t)bytes);
+                              : manifest_open(backup, name, text, (size_t)bytes);
     close(descriptor);
     free(text);
     return exit_code;
@@ -359,6 +415,7 @@ void backup_close(struct backup *backup)
     }
     free(backup->logs);
     free(backup->failures);
+    explicit_bzero(backup->secret, sizeof(backup->secret));
     if (backup->directory >= 0)
         close(backup->directory);
 }

@@ -6,6 +6,7 @@
  *   doctor_card.c   card and driver, IOMMU, huge pages, NUMA
  *   doctor_host.c   cores, governor, limits, io_uring, clock
  *   doctor_disk.c   file systems, write cache, flush time
+ *   doctor_at_rest.c  encryption of the data directory and swap
  *   doctor_peers.c  reachability and path MTU
  *
  * One thread. Tests: tests/system/test_setup.py.
@@ -54,6 +55,7 @@ bool doctor_list_has(const char *list, long number);
 void doctor_card(struct doctor *doctor);
 void doctor_host(struct doctor *doctor);
 void doctor_disk(struct doctor *doctor);
+void doctor_at_rest(struct doctor *doctor, const char *data_path);
 void doctor_peers(struct doctor *doctor);
 
 #endif

@@ -220,4 +220,5 @@ void doctor_disk(struct doctor *doctor)
     check_write_cache(doctor, path);
     check_flush(doctor, path);
     check_arenas(doctor);
+    doctor_at_rest(doctor, path);
 }

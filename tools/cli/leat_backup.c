@@ -15,8 +15,8 @@
 #define PROGRESS_RECORDS 1024u
 
 static const char help[] =
-    "usage: leat backup DEST [--log LOG]...\n"
-    "       leat backup --verify DEST [--log LOG]...\n"
+    "usage: leat backup DEST [--log LOG]... [--key-file FILE]\n"
+    "       leat backup --verify DEST [--log LOG]... [--key-file FILE]\n"
     "\n"
     "Copies the durable records and the settings of logs from a running cluster to the directory\n"
     "DEST. A later run with the same DEST copies only the new records. leat restore reads DEST.\n"
@@ -24,6 +24,7 @@ static const char help[] =
     "\n"
     "  --log LOG  only this log; may be repeated, or list several with commas [all logs]\n"
     "  --verify   copy nothing: read DEST and check every checksum; needs no cluster\n"
+    "  --key-file FILE  encrypt DEST with the secret in FILE, made by 'openssl rand -hex 32'\n"
     "\n"
     "examples:\n"
     "  leat backup /mnt/backup/leat\n"
@@ -467,11 +468,13 @@ int cli_backup(int count, char **arguments)
     struct cli_common common = {.name = "backup", .help = help};
     struct cli_list names = {.count = 0};
     bool verify = false;
+    const char *key_file = NULL;
     const struct cli_option options[] = {
         {"log", CLI_LIST, &names, NULL},
         {"verify", CLI_FLAG, &verify, NULL},
+        {"key-file", CLI_TEXT, &key_file, NULL},
     };
-    int exit_code = cli_read(&common, options, 2, count, arguments);
+    int exit_code = cli_read(&common, options, 3, count, arguments);
     if (common.done)
         return exit_code;
     if (common.operand_count == 0)
@@ -480,7 +483,9 @@ int cli_backup(int count, char **arguments)
     if (exit_code != CLI_OK)
         return exit_code;
     struct backup backup = {.common = &common, .path = common.operands[0], .directory = -1};
-    exit_code = verify ? backup_check(&backup, &names) : backup_make(&backup, &names);
+    exit_code = backup_key_load(&backup, key_file);
+    if (exit_code == CLI_OK)
+        exit_code = verify ? backup_check(&backup, &names) : backup_make(&backup, &names);
     backup_close(&backup);
     return exit_code;
 }

@@ -10,6 +10,7 @@
 #include <strings.h>
 
 #include "leat_cli.h"
+#include "node/audit.h"
 #include "node/node.h"
 
 static const char recover_help[] =
@@ -195,8 +196,13 @@ int cli_recover(int count, char **arguments)
         return cli_usage(&common, "--json cannot ask: add --dry-run or --yes");
     if (leat_config_read(common.config, &config, text, sizeof(text)) != LEAT_OK)
         return cli_fail(CLI_USAGE, LEAT_ECONFIG, "%s", text);
-    if (lost)
-        return recover_store(&common, &config, lost, &dialogue);
+    if (lost) {
+        exit_code = recover_store(&common, &config, lost, &dialogue);
+        snprintf(text, sizeof(text), "--lost %.400s", lost);
+        if (!dialogue.dry_run && !leat_audit_command(&config, "recover", text, exit_code))
+            cli_warn(&common, "log.audit: cannot write to %s", config.audit_file);
+        return exit_code;
+    }
     int rc = leat_node_report(&config, report, text, sizeof(text));
     if (rc != LEAT_OK)
         return recover_fail(rc, text);

@@ -19,6 +19,7 @@
 
 static const char help[] =
     "usage: leat restore DEST [--log LOG]... [--until TIME] [--replicas N] [--no-retention]\n"
+    "                         [--key-file FILE]\n"
     "\n"
     "Restores a backup of leat backup into a running cluster that does not have its records.\n"
     "Offsets, timestamps, settings, owners, grants and fences are kept. Run the command again to\n"
@@ -28,6 +29,7 @@ static const char help[] =
     "  --until TIME  only the records stamped at or before TIME, such as '2026-11-24 15:50'\n"
     "  --replicas N  replicas of each log that is created: 1, 3, 5 or 7 [as in the backup]\n"
     "  --no-retention  give the logs no retention, so that old records are not trimmed\n"
+    "  --key-file FILE  the secret of an encrypted backup\n"
     "\n"
     "examples:\n"
     "  leat restore /mnt/backup/leat\n"
@@ -320,14 +322,16 @@ int cli_restore(int count, char **arguments)
     struct cli_common common = {.name = "restore", .help = help, .changes_catalogue = true};
     struct restore restore = {.backup = {.common = &common, .directory = -1}};
     const char *until = NULL;
+    const char *key_file = NULL;
     bool has_replicas = false;
     const struct cli_option options[] = {
         {"log", CLI_LIST, &restore.names, NULL},
         {"until", CLI_TEXT, &until, &restore.has_until},
         {"replicas", CLI_NUMBER, &restore.replicas, &has_replicas},
         {"no-retention", CLI_FLAG, &restore.no_retention, NULL},
+        {"key-file", CLI_TEXT, &key_file, NULL},
     };
-    int exit_code = cli_read(&common, options, 4, count, arguments);
+    int exit_code = cli_read(&common, options, 5, count, arguments);
     if (common.done)
         return exit_code;
     if (common.operand_count == 0)
@@ -346,7 +350,9 @@ int cli_restore(int count, char **arguments)
             "or 1795535400 (Unix time)%s",
             until, leat_parse_reason(parsed));
     restore.backup.path = common.operands[0];
-    exit_code = restore_run(&restore);
+    exit_code = backup_key_load(&restore.backup, key_file);
+    if (exit_code == CLI_OK)
+        exit_code = restore_run(&restore);
     backup_close(&restore.backup);
     return exit_code;
 }

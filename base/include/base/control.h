@@ -62,6 +62,8 @@ enum leat_control_kind {
 #define LEAT_CONTROL_TAIL_ANY  1u
 #define LEAT_CONTROL_DOUBT     1u
 #define LEAT_CONTROL_DOORBELLS 1u
+/* As LOG's node_id: the client is about to refuse an append, unless the grants have changed. */
+#define LEAT_CONTROL_TO_APPEND 1u
 
 struct leat_control_request {
     uint32_t magic;

@@ -44,10 +44,11 @@ struct leat_config {
     struct leat_config_node nodes[LEAT_NODES_MAX];
 
     char data_dir[LEAT_CONFIG_TEXT_BYTES];
-    char arena_dir[LEAT_CONFIG_TEXT_BYTES]; /* on tmpfs; default /dev/shm/leat-<uid> */
-    uint32_t arena_dir_line;                /* where the file names it; 0: nowhere */
-    char socket[LEAT_CONFIG_TEXT_BYTES];    /* control socket */
-    char log_file[LEAT_CONFIG_TEXT_BYTES];  /* empty: stderr */
+    char arena_dir[LEAT_CONFIG_TEXT_BYTES];  /* on tmpfs; default /dev/shm/leat-<uid> */
+    uint32_t arena_dir_line;                 /* where the file names it; 0: nowhere */
+    char socket[LEAT_CONFIG_TEXT_BYTES];     /* control socket */
+    char log_file[LEAT_CONFIG_TEXT_BYTES];   /* empty: stderr */
+    char audit_file[LEAT_CONFIG_TEXT_BYTES]; /* empty: the node's own log */
     enum leat_config_severity log_severity;
     char metrics_listen[LEAT_CONFIG_TEXT_BYTES]; /* empty: off */
 

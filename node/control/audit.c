@@ -1,0 +1,396 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The audit log: one JSON line for each administrative request and each refused access
+ * (docs/security.md). The node that the user called writes the line, when the outcome is known.
+ *
+ * Control thread. Tests: tests/system/test_audit.py.
+ */
+#include <cjson/cJSON.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "control_private.h"
+#include "leat/error.h"
+#include "node/audit.h"
+
+#define FAILURE_COST_NS  100000000ull /* ten lines a second */
+#define FAILURE_BURST_NS (200 * FAILURE_COST_NS)
+#define COUNT_OF(array)  (sizeof(array) / sizeof((array)[0]))
+
+/* ---- lines ---- */
+
+static cJSON *line_new(const struct leat_config *config, uint32_t uid, pid_t pid,
+                       const char *action, const char *result)
+{
+    char text[48];
+    struct timespec now;
+    struct tm parts;
+    cJSON *line = cJSON_CreateObject();
+    clock_gettime(CLOCK_REALTIME, &now);
+    size_t used = strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%S", gmtime_r(&now.tv_sec, &parts));
+    (void)snprintf(text + used, sizeof(text) - used, ".%06ldZ", now.tv_nsec / 1000);
+    cJSON_AddStringToObject(line, "time", text);
+    cJSON_AddNumberToObject(line, "node", config->node_id);
+    cJSON_AddNumberToObject(line, "uid", uid);
+    if (pid != 0)
+        cJSON_AddNumberToObject(line, "pid", pid);
+    cJSON_AddStringToObject(line, "action", action);
+    cJSON_AddStringToObject(line, "result", result);
+    return line;
+}
+
+/* A double would round values above 2^53. */
+static void add_integer(cJSON *line, const char *key, uint64_t value)
+{
+    char text[24];
+    (void)snprintf(text, sizeof(text), "%llu", (unsigned long long)value);
+    cJSON_AddRawToObject(line, key, text);
+}
+
+/* The bytes come from a client. They need not end, and need not be UTF-8. */
+static void add_untrusted(cJSON *line, const char *key, const char *bytes, size_t bytes_max)
+{
+    char text[128] = "";
+    for (size_t i = 0; i < bytes_max && i < sizeof(text) - 1 && bytes[i] != 0; i++)
+        text[i] = (char)(bytes[i] >= ' ' && bytes[i] <= '~' ? bytes[i] : '?');
+    cJSON_AddStringToObject(line, key, text);
+}
+
+/* The user who logged in, whom sudo does not hide. */
+static void add_login(cJSON *line, pid_t pid)
+{
+    char text[40];
+    (void)snprintf(text, sizeof(text), "/proc/%d/loginuid", (int)pid);
+    int descriptor = open(text, O_RDONLY | O_CLOEXEC);
+    if (descriptor < 0)
+        return;
+    ssize_t bytes = read(descriptor, text, sizeof(text) - 1);
+    close(descriptor);
+    text[bytes > 0 ? bytes : 0] = 0;
+    unsigned long uid = strtoul(text, NULL, 10);
+    if (bytes > 0 && uid < UINT32_MAX)
+        add_integer(line, "login_uid", uid);
+}
+
+/* One write, so that the lines of several processes do not mix. */
+static bool text_append(int descriptor, char *text)
+{
+    size_t bytes = strlen(text);
+    text[bytes] = '\n';
+    bool is_written = write(descriptor, text, bytes + 1) == (ssize_t)bytes + 1;
+    text[bytes] = 0;
+    return is_written;
+}
+
+bool leat_audit_command(const struct leat_config *config, const char *action, const char *arguments,
+                        int exit_code)
+{
+    if (config->audit_file[0] == 0)
+        return true;
+    /* The node creates the file. One that root created here would keep the node from starting. */
+    int descriptor = open(config->audit_file, O_WRONLY | O_APPEND | O_NOFOLLOW | O_CLOEXEC);
+    if (descriptor < 0)
+        return false;
+    cJSON *line = line_new(config, getuid(), getpid(), action, exit_code == 0 ? "ok" : "failed");
+    add_login(line, getpid());
+    cJSON_AddStringToObject(line, "arguments", arguments);
+    cJSON_AddNumberToObject(line, "exit_code", exit_code);
+    char *text = cJSON_PrintUnformatted(line);
+    bool is_written = text && text_append(descriptor, text);
+    free(text);
+    cJSON_Delete(line);
+    close(descriptor);
+    return is_written;
+}
+
+/* ---- the node's file ---- */
+
+static int file_open(const char *path)
+{
+    return open(path, O_WRONLY | O_CREAT | O_APPEND | O_NONBLOCK | O_CLOEXEC, 0640);
+}
+
+int audit_open(struct node_control *control, char *error, unsigned error_bytes)
+{
+    const char *path = control->config->audit_file;
+    control->audit.descriptor = path[0] ? file_open(path) : -1;
+    if (path[0] == 0 || control->audit.descriptor >= 0)
+        return LEAT_OK;
+    (void)snprintf(error, error_bytes, "log.audit: cannot open %s: %s", path, strerror(errno));
+    return LEAT_ESYSTEM;
+}
+
+void audit_close(struct node_control *control)
+{
+    if (control->audit.descriptor >= 0)
+        close(control->audit.descriptor);
+}
+
+/* A file that was rotated away is replaced, without a signal. */
+static void file_follow(struct node_control *control)
+{
+    struct stat named, opened;
+    const char *path = control->config->audit_file;
+    if (stat(path, &named) == 0 && fstat(control->audit.descriptor, &opened) == 0 &&
+        named.st_dev == opened.st_dev && named.st_ino == opened.st_ino)
+        return;
+    int descriptor = file_open(path);
+    if (descriptor < 0)
+        return;
+    close(control->audit.descriptor);
+    control->audit.descriptor = descriptor;
+}
+
+/* The node's own log takes the line if there is no file, or if the file cannot be written. */
+static void line_write(struct node_control *control, cJSON *line)
+{
+    char *text = cJSON_PrintUnformatted(line);
+    struct node_logger *out = control->audit.out;
+    cJSON_Delete(line);
+    if (control->audit.descriptor >= 0)
+        file_follow(control);
+    bool is_written =
+        text && control->audit.descriptor >= 0 && text_append(control->audit.descriptor, text);
+    if (text && !is_written && out)
+        logger_audit(out, text);
+    free(text);
+}
+
+/* ---- the limit on failures ---- */
+
+static void budget_report(struct node_control *control, struct audit_budget *budget)
+{
+    if (budget->suppressed == 0)
+        return;
+    cJSON *line = line_new(control->config, budget->uid, 0, "suppressed", "refused");
+    add_integer(line, "count", budget->suppressed);
+    budget->suppressed = 0;
+    line_write(control, line);
+}
+
+/* Each user has a budget, so that one user's flood hides no other's refusals. */
+static bool budget_take(struct node_control *control, uint32_t uid)
+{
+    struct audit_budget *budget = &control->audit.budgets[0];
+    for (unsigned i = 1; i < AUDIT_BUDGETS && budget->uid != uid; i++) {
+        struct audit_budget *other = &control->audit.budgets[i];
+        if (other->uid == uid || other->spent_until_ns < budget->spent_until_ns)
+            budget = other;
+    }
+    if (budget->uid != uid) {
+        budget_report(control, budget);
+        budget->uid = uid;
+    }
+    if (budget->spent_until_ns > control->now_ns + FAILURE_BURST_NS) {
+        budget->suppressed++;
+        return false;
+    }
+    if (budget->spent_until_ns < control->now_ns)
+        budget->spent_until_ns = control->now_ns;
+    budget->spent_until_ns += FAILURE_COST_NS;
+    return true;
+}
+
+void audit_tick(struct node_control *control, bool is_last)
+{
+    if (!is_last && control->now_ns - control->audit.reported_ns < 1000000000u)
+        return;
+    control->audit.reported_ns = control->now_ns;
+    for (unsigned i = 0; i < AUDIT_BUDGETS; i++)
+        budget_report(control, &control->audit.budgets[i]);
+}
+
+/* ---- requests ---- */
+
+static const char *name_in(const char *const *names, size_t count, uint32_t index)
+{
+    return index < count && names[index] ? names[index] : "unknown";
+}
+
+static const char *action_of(const struct leat_control_cluster *request)
+{
+    static const char *const of_kind[] = {
+        [LEAT_CONTROL_ATTACH] = "attach",
+        [LEAT_CONTROL_LOG] = "log read",
+        [LEAT_CONTROL_SEGMENT] = "log read",
+        [LEAT_CONTROL_STATUS] = "status",
+        [LEAT_CONTROL_TRANSFER] = "transfer",
+        [LEAT_CONTROL_AMNESIA_ACCEPT] = "amnesia accept",
+        [LEAT_CONTROL_TRIM] = "log trim",
+        [LEAT_CONTROL_READY] = "attach",
+        [LEAT_CONTROL_INDEX] = "log read",
+        [LEAT_CONTROL_TAIL] = "log read",
+        [LEAT_CONTROL_LOGS] = "log ls",
+        [LEAT_CONTROL_EVENTS] = "log read",
+        [LEAT_CONTROL_DAMAGE_ACCEPT] = "damage accept",
+        [LEAT_CONTROL_SESSION_CLOSE] = "session close",
+    };
+    static const char *const of_change[] = {
+        [LEAT_CATALOGUE_CREATE] = "log create",
+        [LEAT_CATALOGUE_DELETE] = "log rm",
+        [LEAT_CATALOGUE_CONFIGURE] = "log configure",
+        [LEAT_CATALOGUE_ALLOW] = "log allow",
+    };
+    static const char *const of_cluster[] = {
+        [LEAT_CLUSTER_UPGRADE] = "cluster upgrade", [LEAT_CLUSTER_ADD] = "node add",
+        [LEAT_CLUSTER_REMOVE] = "node remove",      [LEAT_CLUSTER_CANCEL] = "cancel",
+        [LEAT_CLUSTER_DRAIN] = "node drain",        [LEAT_CLUSTER_MOVE] = "log move",
+        [LEAT_CLUSTER_CREATE] = "log create",
+    };
+    if (request->head.kind == LEAT_CONTROL_CHANGE)
+        return name_in(of_change, COUNT_OF(of_change), request->head.change.operation);
+    if (request->head.kind == LEAT_CONTROL_CLUSTER)
+        return name_in(of_cluster, COUNT_OF(of_cluster), request->cluster.operation);
+    if (request->head.kind == LEAT_CONTROL_LOG && request->head.node_id == LEAT_CONTROL_TO_APPEND)
+        return "log append";
+    return name_in(of_kind, COUNT_OF(of_kind), request->head.kind);
+}
+
+static bool is_administrative(const struct control_connection *connection)
+{
+    switch (connection->request.head.kind) {
+    case LEAT_CONTROL_CLUSTER: /* other users only ask whether the level is reached */
+        return connection->request.cluster.operation != LEAT_CLUSTER_UPGRADE ||
+               connection->user.operates;
+    case LEAT_CONTROL_CHANGE:
+    case LEAT_CONTROL_TRIM:
+    case LEAT_CONTROL_TRANSFER:
+    case LEAT_CONTROL_AMNESIA_ACCEPT:
+    case LEAT_CONTROL_DAMAGE_ACCEPT:
+    case LEAT_CONTROL_SESSION_CLOSE:
+        return true;
+    default:
+        return false;
+    }
+}
+
+static void add_grants(cJSON *line, const struct leat_access *access)
+{
+    static const char *const whos[] = {"nobody", "user", "group", "everyone"};
+    static const char *const verbs[] = {"read", "append", "trim", "admin"};
+    cJSON *grants = cJSON_AddArrayToObject(line, "grants");
+    for (unsigned i = 0; i < LEAT_GRANTS_MAX; i++) {
+        char text[64];
+        char joint = ':';
+        if (access->grants[i] == 0)
+            continue;
+        int used =
+            snprintf(text, sizeof(text), "%s:%u", whos[access->grants[i] >> 4 & 3], access->ids[i]);
+        for (unsigned verb = 0; verb < COUNT_OF(verbs); verb++) {
+            if (!(access->grants[i] & 1u << verb))
+                continue;
+            used += snprintf(text + used, sizeof(text) - (size_t)used, "%c%s", joint, verbs[verb]);
+            joint = '+';
+        }
+        cJSON_AddItemToArray(grants, cJSON_CreateString(text));
+    }
+}
+
+static void add_change(cJSON *line, const struct leat_catalogue_payload *change, uint64_t new_id)
+{
+    bool creates = change->operation == LEAT_CATALOGUE_CREATE;
+    if (!creates || new_id != 0)
+        add_integer(line, "log", creates ? new_id : change->row.log_id);
+    if (creates)
+        add_untrusted(line, "name", change->row.name, sizeof(change->row.name));
+    if (creates || change->operation == LEAT_CATALOGUE_CONFIGURE) {
+        add_integer(line, "retention_bytes", change->row.retention_bytes);
+        add_integer(line, "retention_ns", change->row.retention_ns);
+    }
+    if (change->operation == LEAT_CATALOGUE_ALLOW)
+        add_grants(line, &change->row.access);
+    if (change->reserved & LEAT_CATALOGUE_FORCED)
+        cJSON_AddTrueToObject(line, "forced");
+}
+
+static void add_cluster(cJSON *line, const struct leat_cluster_request *request, uint64_t result)
+{
+    const struct leat_node_address *address = &request->node.address;
+    char text[24];
+    bool adds = request->operation == LEAT_CLUSTER_ADD;
+    if (request->log_id != 0)
+        add_integer(line, "log", request->log_id);
+    if (request->node.node_id != 0 || (adds && result != 0))
+        add_integer(line, "target_node", adds && result != 0 ? result : request->node.node_id);
+    if (request->node.replaces != 0)
+        add_integer(line, "replaces", request->node.replaces);
+    (void)snprintf(text, sizeof(text), "%u.%u.%u.%u", address->ipv4 >> 24,
+                   address->ipv4 >> 16 & 255, address->ipv4 >> 8 & 255, address->ipv4 & 255);
+    if (adds && address->ipv4 != 0)
+        cJSON_AddStringToObject(line, "address", text);
+    else if (adds)
+        add_untrusted(line, "address", address->host, sizeof(address->host));
+    if (request->operation == LEAT_CLUSTER_DRAIN)
+        cJSON_AddBoolToObject(line, "drained", (request->node.flags & LEAT_NODE_DRAINED) != 0);
+    if (request->operation != LEAT_CLUSTER_MOVE)
+        return;
+    cJSON *nodes = cJSON_AddArrayToObject(line, "replicas");
+    for (uint32_t i = 0; i < request->count && i < LEAT_MEMBERS_MAX; i++)
+        cJSON_AddItemToArray(nodes, cJSON_CreateNumber(request->node_ids[i]));
+}
+
+static void add_details(cJSON *line, const struct leat_control_cluster *request, uint64_t result)
+{
+    const struct leat_control_request *head = &request->head;
+    char client[LEAT_UUID_TEXT_BYTES];
+    if (head->kind == LEAT_CONTROL_CLUSTER && request->cluster.operation != LEAT_CLUSTER_CREATE)
+        add_cluster(line, &request->cluster, result);
+    else if (head->kind == LEAT_CONTROL_CLUSTER || head->kind == LEAT_CONTROL_CHANGE)
+        add_change(line, &head->change, result);
+    else if (head->kind != LEAT_CONTROL_ATTACH && head->kind != LEAT_CONTROL_STATUS &&
+             head->kind != LEAT_CONTROL_LOGS)
+        add_integer(line, "log", head->log_id);
+    if (head->kind == LEAT_CONTROL_TRIM)
+        add_integer(line, "position", head->position);
+    if (head->kind == LEAT_CONTROL_TRANSFER)
+        add_integer(line, "target_node", head->node_id);
+    if (head->kind == LEAT_CONTROL_SESSION_CLOSE) {
+        leat_uuid_format(&head->client, client);
+        cJSON_AddStringToObject(line, "client", client);
+    }
+}
+
+void audit_request(struct node_control *control, const struct control_connection *connection,
+                   int error, uint64_t result)
+{
+    bool is_refused = error == LEAT_EPERM || error == LEAT_EACCESS;
+    if (!is_refused && (error == LEAT_EAGAIN || !is_administrative(connection)))
+        return;
+    if (error != LEAT_OK && !connection->user.operates &&
+        !budget_take(control, connection->user.uid))
+        return;
+    cJSON *line = line_new(control->config, connection->user.uid, connection->pid,
+                           action_of(&connection->request),
+                           error == LEAT_OK ? "ok"
+                           : is_refused     ? "refused"
+                                            : "failed");
+    if (error != LEAT_OK)
+        cJSON_AddStringToObject(line, "error", leat_error_name(error));
+    if (!connection->hung_up)
+        add_login(line, connection->pid);
+    add_details(line, &connection->request, error == LEAT_OK ? result : 0);
+    line_write(control, line);
+}
+
+void audit_appends(struct node_control *control, struct control_connection *connection)
+{
+    struct node_rings *rings = connection->rings;
+    if (!rings || atomic_load_explicit(&rings->denied_count, memory_order_relaxed) == 0)
+        return;
+    /* Pairs with the release in rings_note_denied(). */
+    uint64_t count = atomic_exchange_explicit(&rings->denied_count, 0, memory_order_acquire);
+    if (!budget_take(control, connection->user.uid))
+        return;
+    cJSON *line =
+        line_new(control->config, connection->user.uid, connection->pid, "log append", "refused");
+    cJSON_AddStringToObject(line, "error", leat_error_name(LEAT_EACCESS));
+    add_integer(line, "log", atomic_load_explicit(&rings->denied_log, memory_order_relaxed));
+    add_integer(line, "count", count);
+    line_write(control, line);
+}
