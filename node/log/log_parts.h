@@ -6,6 +6,7 @@
 #ifndef LEAT_NODE_LOG_PARTS_H
 #define LEAT_NODE_LOG_PARTS_H
 
+#include "dataplane/wire.h"
 #include "replication/parts.h"
 
 enum part_duty {

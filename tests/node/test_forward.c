@@ -32,7 +32,8 @@ static int setup(void **state)
     worker_join_parts(worker);
     the_log->tail.sessions = calloc(1, sizeof(*the_log->tail.sessions));
     the_log->committed.sessions = calloc(1, sizeof(*the_log->committed.sessions));
-    assert_true(the_log->tail.sessions && the_log->committed.sessions);
+    the_log->tail.parts = calloc(1, sizeof(*the_log->tail.parts));
+    assert_true(the_log->tail.sessions && the_log->committed.sessions && the_log->tail.parts);
     log_bind(the_log, &worker->logs);
     the_log->id = 1;
     the_log->shape.entry_bytes_max = TOTAL;
@@ -54,6 +55,7 @@ static int teardown(void **state)
         free(worker->clients.reassembly[i].bytes);
     free(the_log->committed.sessions);
     free(the_log->tail.sessions);
+    free(the_log->tail.parts);
     free(the_log);
     free(worker);
     return 0;

@@ -287,15 +287,31 @@ static bool amnesiacs_elect(uint32_t id)
     return true;
 }
 
+/* U1: an uncertain election waits for every member, up to raft.recovery_wait. A learner that has
+ * not heard of its name yet cannot answer. */
+static bool election_awaits_a_newcomer(uint32_t id)
+{
+    const struct leat_log_config *config = configs_committed(id);
+    bool waits = false, lacks_name = false;
+    for (unsigned i = 0; config && i < config->count; i++) {
+        const struct replica *replica = &check_replicas[configs_host(config, i)][id];
+        lacks_name |= !replica->log || replica->name != config->replicas[i].name;
+        waits |=
+            replica->log && replica->log->core.now_ns < replica->log->core.recovery_deadline_ns;
+    }
+    return waits && lacks_name;
+}
+
 /* A majority that lost its memory elects by itself (W5). Fewer, and one that is gone or claims what
  * no other has, leave a log without a leader until somebody decides: so an operator does. */
 static void accept_amnesia(uint32_t id)
 {
-    if (amnesiacs_elect(id))
+    if (amnesiacs_elect(id) || election_awaits_a_newcomer(id))
         return;
     if (!anyone_is_hurt() && !runs_are_full(id)) {
         if (anyone_is_young()) /* where links are slow, a split vote takes that long */
             return;
+        check_trace();
         world_fail("L1", "log %u has no leader, though a majority has its memory and all nodes run",
                    id);
         return;

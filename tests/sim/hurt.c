@@ -58,15 +58,24 @@ void hurt_by_rot(void)
                  node, world_draw(STREAM_FAULTS, 2));
 }
 
+/* Beyond the atlas every disk may rot. A lost majority of nodes would need a forced recovery. */
+static struct sim_node *any_victim_to_lose(void)
+{
+    unsigned out = 0;
+    for (unsigned i = 0; i < cluster.count; i++)
+        out += !cluster.nodes[i].removed && cluster_is_out(&cluster.nodes[i]);
+    return draw.beyond && draw_reshapes() && out >= draw_minority() ? NULL : any_victim();
+}
+
 void hurt_by_wipe(void)
 {
-    struct sim_node *node = any_victim();
+    struct sim_node *node = any_victim_to_lose();
     fault_counts.wipe += node && hit(node, cluster_wipe(node));
 }
 
 void hurt_by_destruction(void)
 {
-    struct sim_node *node = any_victim();
+    struct sim_node *node = any_victim_to_lose();
     if (!node)
         return;
     fault_counts.destroy++;

@@ -36,7 +36,7 @@ def lines(path):
         return [json.loads(line) for line in file if line.endswith("\n")]
 
 
-def expect(node, **fields):
+def expect(node, /, **fields):
     def matching():
         return [line for line in lines(audit_path(node)) if fields.items() <= line.items()]
     wait_for(matching, f"an audit line with {fields}")
@@ -57,7 +57,7 @@ def actions(cluster):
     expect(two, action="log configure", retention_bytes=64 << 20)
     run(two, "log", "create", "orders", code=1)
     expect(two, action="log create", result="failed", error="LEAT_EEXISTS")
-    run(one, "node", "add", "--ip", "127.0.0.99")
+    run(one, "node", "add", "127.0.0.99")
     expect(one, action="node add", result="ok", target_node=4, address="127.0.0.99")
     count = len(lines(audit_path(two)))
     run(two, "append", "--log", "orders", data=b"a record\n")
@@ -128,9 +128,10 @@ def without_a_file(cluster):
 def offline(cluster):
     node = start(cluster, "{audit: FILE}")
     node.stop()
-    code = run(node, "recover", "--config", node.config, "--lost", "2", "--yes", code=None).returncode
+    code = subprocess.run([LEAT, "recover", "--config", node.config, "--lost", "1", "--yes"], capture_output=True,
+                          check=False).returncode
     line = expect(node, action="recover", result="failed", exit_code=code, uid=0)
-    check(line["arguments"] == "--lost 2", f"{line}")
+    check(line["arguments"] == "--lost 1", f"{line}")
 
 
 TESTS = [
