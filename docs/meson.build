@@ -46,7 +46,7 @@ endforeach
 # What the messages of leatd and the man pages send people to.
 install_data('leat.example.yaml', 'leat.single.yaml', 'leat.rack.yaml', 'guide.md', 'operations.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
-install_data('concepts.md', 'deployment.md', 'hardware.md', 'limits.md', 'topics.md',
+install_data('audit.md', 'concepts.md', 'deployment.md', 'hardware.md', 'limits.md', 'topics.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
 install_data('../examples/hello.c', '../examples/bank.c', '../examples/exactly_once.c',
   install_dir: get_option('datadir') / 'doc' / 'leat' / 'examples')

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The audit log: one JSON line for each administrative request and each refused access
- * (docs/security.md). The node that the user called writes the line, when the outcome is known.
+ * (docs/audit.md). The node that the user called writes the line, when the outcome is known.
  *
  * Control thread. Tests: tests/system/test_audit.py.
  */

@@ -194,7 +194,7 @@ static int format_joiner(const struct leat_config *config, char *error, unsigned
     static struct leat_format_config founding;
     char token[LEAT_JOIN_TOKEN_BYTES];
     for (unsigned i = 0; i < cluster.count && founding.member_count == 0; i++) {
-        if (cluster.nodes[i].formatted && !cluster.nodes[i].victim &&
+        if (cluster.nodes[i].formatted && (draw.beyond || !cluster.nodes[i].victim) &&
             leat_join_read_founding(cluster.nodes[i].config.data_dir, &founding) != LEAT_OK)
             founding.member_count = 0;
     }
