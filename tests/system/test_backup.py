@@ -418,7 +418,8 @@ def encrypted(cluster):
     for path in glob.glob(f"{dest}/*"):
         with open(path, "rb") as file:
             stored = file.read()
-        check(not any(word in stored for word in (b"payload", b"confidential", secret.encode())), f"cleartext in {path}")
+        check(not any(word in stored for word in (b"payload", b"confidential", secret.encode())),
+              f"cleartext in {path}")
 
     refused(node, "backup", dest, saying=["is encrypted", "--key-file"])
     refused(node, "restore", dest, "--key-file", other, saying=["another key"])
