@@ -3,3 +3,4 @@
 - import_playbook: install.yml
 - import_playbook: tune.yml
 - import_playbook: join.yml
+- import_playbook: gateways.yml

@@ -4,6 +4,7 @@
 - import_playbook: tune.yml
 - import_playbook: cluster.yml
 - import_playbook: join.yml
+- import_playbook: gateways.yml
 
 - name: Check the cluster
   hosts: leat

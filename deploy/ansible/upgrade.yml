@@ -20,3 +20,5 @@
       ansible.builtin.import_role: {name: leat, tasks_from: restart}
     - name: Check after
       ansible.builtin.import_role: {name: leat, tasks_from: healthy}
+    - name: Gateways
+      ansible.builtin.import_role: {name: leat, tasks_from: gateways}

@@ -8,7 +8,7 @@ leat-cluster - run a Leat cluster on this host
 
 # SYNOPSIS
 
-*leat cluster up* [*--nodes* _N_] [*--net* *memif*|*udp*] [*--replicated*] [*--no-start*]++
+*leat cluster up* [*--nodes* _N_] [*--net* *memif*|*udp*] [*--replicated*] [*--sql*] [*--kv*] [*--no-start*]++
 *leat cluster status*++
 *leat cluster start*|*stop*|*kill* _NODE_++
 *leat cluster add* [*--rack* _NAME_]++
@@ -94,6 +94,15 @@ node that was started in another way.
 *--replicated*
 	Lets the default log accept appends with *--ack replicated*.
 
+*--sql*, *--kv*
+	Runs *leat-sql*(8) or *leat-kv*(8) beside each node, on 127.0.0.1. *up* can add them to an
+	existing cluster. A gateway stops with its node. *up* and *start* start the missing ones when
+	the cluster has a quorum. *status* lists their addresses, in JSON as each node's *sql* and *kv*.
+
+*--sql-port* _PORT_, *--kv-port* _PORT_
+	The port beside node 1. Node N takes _PORT_ + N - 1. The defaults are 3306 and 6379. With 0,
+	each gateway takes a free port at each start. A running gateway keeps its port.
+
 *--no-start*
 	Writes and formats the nodes without starting them. You can then edit the configuration files,
 	except for what the format has fixed: the node ids, *worker.count*, *storage.journal* and
@@ -118,6 +127,10 @@ _DIR/nodeN.yaml_
 
 _DIR/dataN_, _DIR/nodeN.log_, _DIR/nodeN.pid_
 	Its data directory, its output and its process id.
+
+_DIR/nodeN.sql_, _DIR/nodeN.kv_
+	A gateway's local files. With _.log_, _.old_ and _.pid_ appended: its output, its output before
+	the last start, and its process id.
 
 _DIR/nodeN.sock_
 	Its control socket. If this path is too long for a socket, the socket is in the next directory.

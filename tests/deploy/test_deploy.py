@@ -18,6 +18,14 @@ from hosts import Host, Rack, make_image, own_cgroup, run  # noqa: E402
 from members import Load, audit  # noqa: E402
 
 NEXT = "+next"
+PACKAGES = "leat-server", "leat-tools", "leat-sql", "leat-kv", "libleat0"
+ASK_KV = """python3 -c '
+import socket, sys
+with socket.create_connection(("127.0.0.1", 6379)) as link, link.makefile("rw", newline="") as file:
+    file.write("AUTH app secret\\r\\n" + sys.argv[1] + "\\r\\n")
+    file.flush()
+    print(file.readline().strip(), file.readline().strip())
+' """
 
 
 def next_version(packages, folder):
@@ -42,6 +50,8 @@ class Playbooks:
             "leat_cluster": cluster.uuid, "leat_packages": packages, "leat_metrics": "127.0.0.1:9400",
             "leat_net": {"kind": "af_packet", "interface": "eth0"}, "leat_health_seconds": 240,
             "leat_settings": {"storage": {"scrub": "1MiB"}}, "ansible_become": False,
+            "leat_sql": True, "leat_kv": True, "leat_kv_metrics": "127.0.0.1:9402",
+            "leat_gateway_users": [{"name": "app", "password": "secret"}],
             "ansible_ssh_executable": os.path.join(HERE, "shell.sh"), "ansible_ssh_transfer_method": "piped"}
 
     def list(self, host, node_id, **variables):
@@ -61,6 +71,14 @@ class Playbooks:
 
 def process_of(host):
     return host.shell("systemctl show leat --property MainPID,NRestarts --value").stdout.split()
+
+
+def count_visits(hosts, before):
+    """One counter through each host's leat-kv. leat-sql is active only when it has replayed its log."""
+    for number, host in enumerate(hosts, before + 1):
+        answer = host.shell(ASK_KV + "'INCR visits'").stdout
+        check(answer == f"+OK :{number}\n", f"leat-kv on {host.name}: {answer}")
+        host.shell("systemctl is-active leat-sql")
 
 
 def form(books, hosts):
@@ -114,7 +132,7 @@ def add(books, new):
 
 
 def purge(host):
-    host.shell("apt-get purge -y leat-server leat-tools libleat0")
+    host.shell("apt-get purge -y " + " ".join(PACKAGES))
     host.shell("! test -e /usr/bin/leatd && ! systemctl is-active leat")
     host.shell("test -s /var/lib/leat/data/identity && test -s /etc/leat/leat.yaml")
 
@@ -130,7 +148,7 @@ def deploy(cluster):
         run("touch", older)
         run(os.path.join(SOURCE, "tools", "package.sh"), "--out", dist)
         check(not os.path.exists(older), "package.sh left an older version")
-    packages = [glob.glob(f"{dist}/{name}_*.deb")[0] for name in ("leat-server", "leat-tools", "libleat0")]
+    packages = [glob.glob(f"{dist}/{name}_*.deb")[0] for name in PACKAGES]
     if not os.path.exists(image):
         make_image(image, packages)
     next_version(packages, os.path.join(cluster.dir, "next"))
@@ -141,14 +159,17 @@ def deploy(cluster):
             host.await_boot()
         books = Playbooks(cluster, dist)
         form(books, [one, two, three])
-        load = Load([one, two], [2])
+        count_visits([one, two, three], 0)
+        log = json.loads(one.shell("leat log info audited --json").stdout)["log"]
+        load = Load([one, two], [log])
         replace(books, three, four)
         load.advances()
         upgrade(books, [one, two, four], os.path.join(cluster.dir, "next"))
         add(books, five)
+        count_visits([one, two, four, five], 3)
         load.stop()
         for host in one, two, four:
-            audit(host, 2)
+            audit(host, log)
         purge(four)
 
 

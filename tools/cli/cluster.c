@@ -18,7 +18,7 @@
 
 static const char up_help[] =
     "usage: leat cluster up [--nodes N] [--dir DIR] [--net memif|udp] [--replicated] [--no-start]\n"
-    "                       [--timeout TIME] [--json]\n"
+    "                       [--sql] [--kv] [--timeout TIME] [--json]\n"
     "\n"
     "Creates a cluster on this host, starts its nodes in the background and waits for a leader.\n"
     "Needs no root. If DIR already holds a cluster, starts those of its nodes that are stopped.\n"
@@ -28,6 +28,8 @@ static const char up_help[] =
     "  --net KIND      memif: DPDK over shared memory; udp: kernel sockets on loopback\n"
     "                  [memif, or udp for more than 7 nodes]\n"
     "  --replicated    let the default log accept appends with --ack replicated\n"
+    "  --sql, --kv     run leat-sql (MySQL protocol) or leat-kv (Redis protocol) beside each node\n"
+    "  --sql-port N, --kv-port N   of node 1; each next node takes the next; 0: any [3306, 6379]\n"
     "  --no-start      only write and format the nodes, so that you can edit DIR/nodeN.yaml;\n"
     "                  worker.count, storage.journal and default_log are fixed by "
     "then\n" TIMEOUT_HELP "\n"
@@ -318,6 +320,7 @@ static void up_put_next(const struct cluster *cluster, bool started)
     }
     put_command("echo hello | leat append", "--socket", socket);
     put_command("leat tail", "--socket", socket);
+    cluster_gateways_put_next(cluster);
     put_command("leat cluster status", "--dir", dir);
     put_command("leat cluster down", "--dir", dir);
 }
@@ -326,23 +329,35 @@ int cli_cluster_up(int count, char **arguments)
 {
     struct cluster_request request = {.common = {.name = "cluster up", .help = up_help}};
     struct wish wish = {.net = NULL};
+    struct gateway_wish gateways[CLUSTER_GATEWAY_KINDS] = {{.port = 0}};
     bool no_start = false;
     const struct cli_option options[] = {
         {"dir", CLI_TEXT, &request.dir, NULL},
         {"nodes", CLI_NUMBER, &wish.node_count, &wish.node_count_given},
         {"net", CLI_TEXT, &wish.net, NULL},
         {"replicated", CLI_FLAG, &wish.replicated, NULL},
+        {"sql", CLI_FLAG, &gateways[CLUSTER_SQL].is_on, NULL},
+        {"kv", CLI_FLAG, &gateways[CLUSTER_KV].is_on, NULL},
+        {"sql-port", CLI_NUMBER, &gateways[CLUSTER_SQL].port, &gateways[CLUSTER_SQL].has_port},
+        {"kv-port", CLI_NUMBER, &gateways[CLUSTER_KV].port, &gateways[CLUSTER_KV].has_port},
         {"no-start", CLI_FLAG, &no_start, NULL},
         {"timeout", CLI_SECONDS, &request.timeout_ns, NULL},
     };
-    int exit_code = cluster_request_read(&request, options, 6, 0, count, arguments);
+    int exit_code = cluster_request_read(&request, options, sizeof(options) / sizeof(options[0]), 0,
+                                         count, arguments);
     if (request.common.done)
         return exit_code;
     exit_code = wish_check(&request.common, &wish);
     if (exit_code == CLI_OK)
+        exit_code = cluster_gateways_check(&request.common, gateways);
+    if (exit_code == CLI_OK)
         exit_code = up_open(&request, &wish);
+    if (exit_code == CLI_OK)
+        exit_code = cluster_gateways_adopt(&request.cluster, gateways);
     if (exit_code == CLI_OK && !no_start)
         exit_code = up_start(&request);
+    if (exit_code == CLI_OK && !no_start)
+        exit_code = cluster_gateways_start(&request.cluster, request.timeout_ns);
     if (exit_code != CLI_OK)
         return exit_code;
     cluster_put_status(&request.cluster, request.common.json);
@@ -383,10 +398,13 @@ int cli_cluster_start(int count, char **arguments)
             CLI_FAILED, LEAT_ECONFIG,
             "cluster start: the cluster in %s is incomplete: run leat cluster up with this --dir",
             request.cluster.dir);
-    if (cluster_running(&request.cluster) >> index & 1)
-        return put_node_result(&request, index, "is already running");
-    exit_code = cluster_request_start(&request, UINT64_C(1) << index);
-    return exit_code == CLI_OK ? put_node_result(&request, index, "started") : exit_code;
+    bool runs = cluster_running(&request.cluster) >> index & 1;
+    exit_code = runs ? CLI_OK : cluster_request_start(&request, UINT64_C(1) << index);
+    if (exit_code == CLI_OK)
+        exit_code = cluster_gateways_start(&request.cluster, request.timeout_ns);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    return put_node_result(&request, index, runs ? "is already running" : "started");
 }
 
 static int node_end(struct cluster_request *request, int signal_number, int count, char **arguments)
@@ -401,11 +419,12 @@ static int node_end(struct cluster_request *request, int signal_number, int coun
         exit_code = cluster_refuse_unmanaged(&request->cluster, UINT64_C(1) << index);
     if (exit_code != CLI_OK)
         return exit_code;
-    if (cluster_pid(&request->cluster, index) == 0)
-        return put_node_result(request, index, "is already stopped");
+    bool runs = cluster_pid(&request->cluster, index) != 0;
     exit_code = cluster_stop(&request->cluster, UINT64_C(1) << index, signal_number);
     if (exit_code != CLI_OK)
         return exit_code;
+    if (!runs)
+        return put_node_result(request, index, "is already stopped");
     return put_node_result(request, index, signal_number == SIGKILL ? "killed" : "stopped");
 }
 

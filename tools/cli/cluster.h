@@ -7,6 +7,7 @@
  *   cluster_config.c   writing the nodes' configurations
  *   cluster_dir.c      the directory: cluster.json, the lock, finding the default cluster
  *   cluster_files.c    creating and deleting the nodes' files
+ *   cluster_gateways.c leat-sql and leat-kv beside the nodes
  *   cluster_process.c  starting, finding and stopping the nodes' processes
  *   cluster_status.c   asking the nodes; waiting until they serve
  *
@@ -16,6 +17,7 @@
  *   DIR/nodeN.log      its stdout and stderr
  *   DIR/nodeN.pid      locked by its process while that runs
  *   DIR/nodeN.sock     its control socket; in the runtime directory if DIR is too long for that
+ *   DIR/nodeN.sql*     its leat-sql: the cache, and .pid, .log and .old; likewise nodeN.kv*
  *   /dev/shm/leat-cluster-UUID/   the runtime directory: arenas and memif sockets
  *
  * Functions that return an int return CLI_OK, or an exit code after they printed the error.
@@ -48,6 +50,13 @@ struct cluster_change {
     char rack[LEAT_RACK_BYTES];
 };
 
+enum cluster_gateway_kind { CLUSTER_SQL, CLUSTER_KV, CLUSTER_GATEWAY_KINDS };
+
+struct cluster_gateway {
+    bool is_on;
+    unsigned port; /* beside node 1, and one higher for each further id; 0: any free ports */
+};
+
 struct cluster {
     const char *command; /* for messages */
     char dir[CLUSTER_DIR_BYTES];
@@ -64,6 +73,7 @@ struct cluster {
     bool complete;    /* every founder is formatted */
     unsigned grow_to; /* `up` still has to add nodes until there are so many; 0: none */
     struct cluster_change change;
+    struct cluster_gateway gateways[CLUSTER_GATEWAY_KINDS];
 };
 
 /* A set of nodes: bit i stands for node_ids[i]. */
@@ -165,6 +175,21 @@ int cluster_remove_files(const struct cluster *cluster);
 
 /* ---- cluster_process.c ---- */
 
+/* A node or a gateway. */
+struct cluster_process {
+    char name[40]; /* for messages */
+    char pid_path[CLUSTER_PATH_BYTES];
+    char log_path[CLUSTER_PATH_BYTES];
+};
+
+/* 0 if it does not run, or -1 if it runs in another PID namespace. */
+pid_t cluster_process_pid(const struct cluster_process *process);
+/* `remedy` says what to do if the program cannot be run. */
+int cluster_process_spawn(const struct cluster *cluster, const struct cluster_process *process,
+                          const char *const *words, const char *remedy);
+int cluster_process_fail_start(const struct cluster *cluster,
+                               const struct cluster_process *process);
+
 /* The node's process, 0 if it has none, or -1 if that runs in another PID namespace. */
 pid_t cluster_pid(const struct cluster *cluster, unsigned index);
 /* True if a process that `leat cluster` did not start uses the node's data directory. */
@@ -172,13 +197,40 @@ bool cluster_is_unmanaged(const struct cluster *cluster, unsigned index);
 /* The set of nodes that run, whoever started them. */
 uint64_t cluster_running(const struct cluster *cluster);
 int cluster_spawn(const struct cluster *cluster, unsigned index);
-/* Sends SIGTERM or SIGKILL to the running nodes of a set and waits until they have ended. */
+/* Sends SIGTERM or SIGKILL to a set of nodes and their gateways, and waits until they have ended.
+ */
 int cluster_stop(const struct cluster *cluster, uint64_t nodes, int signal_number);
 /* Reports that a node ended during its start, with the reason from its log. */
 int cluster_fail_start(const struct cluster *cluster, unsigned index);
 
+/* ---- cluster_gateways.c ---- */
+
+/* The options of `up` for one kind. */
+struct gateway_wish {
+    bool is_on, has_port;
+    uint64_t port;
+};
+
+int cluster_gateways_check(const struct cli_common *common, const struct gateway_wish *wishes);
+/* Turns on the kinds that are asked for, and saves that. */
+int cluster_gateways_adopt(struct cluster *cluster, const struct gateway_wish *wishes);
+void cluster_gateways_parse(struct cluster *cluster, const cJSON *root);
+void cluster_gateways_print(const struct cluster *cluster, cJSON *root);
+void cluster_gateway_process(const struct cluster *cluster, unsigned index, unsigned kind,
+                             struct cluster_process *ret_process);
+/* Starts the missing gateways of the nodes that serve, and waits until they are ready. */
+int cluster_gateways_start(const struct cluster *cluster, uint64_t timeout_ns);
+void cluster_gateways_add_status(const struct cluster *cluster, unsigned index, cJSON *row);
+void cluster_gateways_put_status(const struct cluster *cluster);
+/* Prints a client's command for each kind. */
+void cluster_gateways_put_next(const struct cluster *cluster);
+
 /* ---- cluster_status.c ---- */
 
+/* Sleeps between two looks. Fails if the command was interrupted. */
+int cluster_wait_step(const struct cluster *cluster);
+/* The set of nodes that run and are members. Empty if log 0 has no running majority. */
+uint64_t cluster_serving(const struct cluster *cluster);
 /* Waits until every node of the set answers. */
 int cluster_wait_started(const struct cluster *cluster, uint64_t nodes, uint64_t timeout_ns);
 /* Waits until every log with a running majority has a leader, and its running replicas have caught

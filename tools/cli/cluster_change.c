@@ -330,6 +330,8 @@ static int join_command(struct cluster_request *request, bool replaces, int coun
         cluster_refuse_unmanaged(&request->cluster, cluster_node_set(&request->cluster, old_id));
     if (exit_code == CLI_OK)
         exit_code = cluster_join(request, old_id, rack, &id);
+    if (exit_code == CLI_OK)
+        exit_code = cluster_gateways_start(&request->cluster, request->timeout_ns);
     if (exit_code != CLI_OK)
         return exit_code;
     if (replaces)

@@ -192,6 +192,7 @@ static bool state_parse(struct cluster *cluster, const cJSON *root)
     cluster->made_dir = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(root, "made_dir"));
     cluster->complete = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(root, "complete"));
     cluster->grow_to = (unsigned)cli_json_number(root, "grow_to");
+    cluster_gateways_parse(cluster, root);
     return cluster->node_count > 0 &&
            change_parse(cluster, cJSON_GetObjectItemCaseSensitive(root, "change"));
 }
@@ -250,6 +251,7 @@ static char *state_print(const struct cluster *cluster)
     cli_add_number(change, "replaces", cluster->change.replaces);
     cli_add_number(change, "restarting", cluster->change.restarting);
     cJSON_AddStringToObject(change, "rack", cluster->change.rack);
+    cluster_gateways_print(cluster, root);
     char *text = cJSON_PrintUnformatted(root);
     cJSON_Delete(root);
     return text;

@@ -17,7 +17,10 @@
 #include "node/node.h"
 
 static const char *const node_suffixes[] = {".log", ".pid", ".sock", ".new", ".yaml"};
-#define NODE_SUFFIX_COUNT (sizeof(node_suffixes) / sizeof(node_suffixes[0]))
+static const char *const gateway_suffixes[] = {".sql", ".sql.pid", ".sql.log", ".sql.old",
+                                               ".kv",  ".kv.pid",  ".kv.log",  ".kv.old"};
+#define GATEWAY_SUFFIX_COUNT (sizeof(gateway_suffixes) / sizeof(gateway_suffixes[0]))
+#define NODE_SUFFIX_COUNT    (sizeof(node_suffixes) / sizeof(node_suffixes[0]))
 
 static int files_fail(const struct cluster *cluster, const char *action, const char *path)
 {
@@ -99,6 +102,9 @@ static int remove_node(const struct cluster *cluster, unsigned index)
 {
     char path[CLUSTER_PATH_BYTES];
     int exit_code = remove_tree(cluster, cluster_data_path(cluster, index, path));
+    for (size_t i = 0; i < GATEWAY_SUFFIX_COUNT && exit_code == CLI_OK; i++)
+        exit_code =
+            remove_tree(cluster, cluster_node_path(cluster, index, gateway_suffixes[i], path));
     for (size_t i = 0; i < NODE_SUFFIX_COUNT && exit_code == CLI_OK; i++)
         exit_code = remove_file(cluster, cluster_node_path(cluster, index, node_suffixes[i], path));
     return exit_code;
@@ -157,6 +163,8 @@ int cluster_check_names(const struct cluster *cluster, unsigned index)
     bool taken = lstat(cluster_data_path(cluster, index, path), &status) == 0;
     for (size_t i = 0; i < NODE_SUFFIX_COUNT && !taken; i++)
         taken = lstat(cluster_node_path(cluster, index, node_suffixes[i], path), &status) == 0;
+    for (size_t i = 0; i < GATEWAY_SUFFIX_COUNT && !taken; i++)
+        taken = lstat(cluster_node_path(cluster, index, gateway_suffixes[i], path), &status) == 0;
     if (!taken)
         return CLI_OK;
     return cli_fail(CLI_FAILED, LEAT_EINUSE,

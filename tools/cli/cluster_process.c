@@ -26,12 +26,19 @@
 
 /* ---- finding ---- */
 
-pid_t cluster_pid(const struct cluster *cluster, unsigned index)
+static struct cluster_process node_process(const struct cluster *cluster, unsigned index)
 {
-    char path[CLUSTER_PATH_BYTES];
+    struct cluster_process process;
+    (void)snprintf(process.name, sizeof(process.name), "node %" PRIu32, cluster->node_ids[index]);
+    cluster_node_path(cluster, index, ".pid", process.pid_path);
+    cluster_node_path(cluster, index, ".log", process.log_path);
+    return process;
+}
+
+pid_t cluster_process_pid(const struct cluster_process *process)
+{
     struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
-    int fd =
-        open(cluster_node_path(cluster, index, ".pid", path), O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    int fd = open(process->pid_path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)
         return 0;
     bool held = fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
@@ -39,6 +46,12 @@ pid_t cluster_pid(const struct cluster *cluster, unsigned index)
     if (!held)
         return 0;
     return lock.l_pid > 0 ? lock.l_pid : -1;
+}
+
+pid_t cluster_pid(const struct cluster *cluster, unsigned index)
+{
+    struct cluster_process process = node_process(cluster, index);
+    return cluster_process_pid(&process);
 }
 
 bool cluster_is_unmanaged(const struct cluster *cluster, unsigned index)
@@ -94,13 +107,9 @@ static bool spawn_lock(const char *pid_path)
 }
 
 /* In the child. `started` closes at the exec; an error goes to the node's log. */
-static _Noreturn void spawn_child(const struct cluster *cluster, unsigned index, int log,
-                                  int started)
+static _Noreturn void spawn_child(const char *pid_path, const char *const *words,
+                                  const char *remedy, int log, int started)
 {
-    char config[CLUSTER_PATH_BYTES], pid_path[CLUSTER_PATH_BYTES], buffer[PATH_MAX];
-    const char *program = spawn_program(buffer);
-    cluster_node_path(cluster, index, ".yaml", config);
-    cluster_node_path(cluster, index, ".pid", pid_path);
     if (!spawn_detach(log) || dup2(started, STARTED_FD) < 0 ||
         fcntl(STARTED_FD, F_SETFD, FD_CLOEXEC) != 0) {
         dprintf(log, "cannot detach the process: %s\n", strerror(errno));
@@ -111,26 +120,25 @@ static _Noreturn void spawn_child(const struct cluster *cluster, unsigned index,
         dprintf(STDERR_FILENO, "cannot lock %s: %s\n", pid_path, strerror(errno));
         _exit(1);
     }
-    execlp(program, program, "--config", config, (char *)NULL);
-    dprintf(STDERR_FILENO, "cannot run %s: %s: install leatd beside leat, or set LEAT_LEATD\n",
-            program, strerror(errno));
+    execvp(words[0], (char *const *)words);
+    dprintf(STDERR_FILENO, "cannot run %s: %s: %s\n", words[0], strerror(errno), remedy);
     _exit(1);
 }
 
-int cluster_spawn(const struct cluster *cluster, unsigned index)
+int cluster_process_spawn(const struct cluster *cluster, const struct cluster_process *process,
+                          const char *const *words, const char *remedy)
 {
-    char path[CLUSTER_PATH_BYTES], byte;
+    const char *path = process->log_path;
+    char byte;
     int started[2] = {-1, -1};
-    int log = open(cluster_node_path(cluster, index, ".log", path),
-                   O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+    int log = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
     if (log < 0)
         return cli_fail(CLI_FAILED, LEAT_ESYSTEM, "%s: cannot open %s: %s", cluster->command, path,
                         strerror(errno));
-    dprintf(log, "leat %s: starting node %" PRIu32 "\n", cluster->command,
-            cluster->node_ids[index]);
+    dprintf(log, "leat %s: starting %s\n", cluster->command, process->name);
     pid_t child = pipe2(started, O_CLOEXEC) == 0 ? fork() : -1;
     if (child == 0)
-        spawn_child(cluster, index, log, started[1]);
+        spawn_child(process->pid_path, words, remedy, log, started[1]);
     int reason = errno;
     close(log);
     if (started[0] >= 0) {
@@ -143,6 +151,16 @@ int cluster_spawn(const struct cluster *cluster, unsigned index)
         return cli_fail(CLI_FAILED, LEAT_ESYSTEM, "%s: cannot start a process: %s",
                         cluster->command, strerror(reason));
     return CLI_OK;
+}
+
+int cluster_spawn(const struct cluster *cluster, unsigned index)
+{
+    char config[CLUSTER_PATH_BYTES], program[PATH_MAX];
+    struct cluster_process process = node_process(cluster, index);
+    const char *const words[] = {spawn_program(program), "--config",
+                                 cluster_node_path(cluster, index, ".yaml", config), NULL};
+    return cluster_process_spawn(cluster, &process, words,
+                                 "install leatd beside leat, or set LEAT_LEATD");
 }
 
 static const char *log_last_line(const char *path, char *text, size_t text_bytes)
@@ -160,13 +178,18 @@ static const char *log_last_line(const char *path, char *text, size_t text_bytes
     return newline ? newline + 1 : text;
 }
 
+int cluster_process_fail_start(const struct cluster *cluster, const struct cluster_process *process)
+{
+    char text[700];
+    return cli_fail(CLI_FAILED, LEAT_ENONODE, "%s: %s did not start: %s (from %s)",
+                    cluster->command, process->name,
+                    log_last_line(process->log_path, text, sizeof(text)), process->log_path);
+}
+
 int cluster_fail_start(const struct cluster *cluster, unsigned index)
 {
-    char path[CLUSTER_PATH_BYTES], text[700];
-    cluster_node_path(cluster, index, ".log", path);
-    return cli_fail(CLI_FAILED, LEAT_ENONODE, "%s: node %" PRIu32 " did not start: %s (from %s)",
-                    cluster->command, cluster->node_ids[index],
-                    log_last_line(path, text, sizeof(text)), path);
+    struct cluster_process process = node_process(cluster, index);
+    return cluster_process_fail_start(cluster, &process);
 }
 
 /* ---- stopping ---- */
@@ -176,13 +199,13 @@ static void process_signal(int pidfd, int signal_number)
     (void)syscall(SYS_pidfd_send_signal, pidfd, signal_number, NULL, 0); /* the wait tells */
 }
 
-/* A pidfd of the node's process. -1 with errno ESRCH: the node does not run. */
-static int process_open(const struct cluster *cluster, unsigned index)
+/* A pidfd of the process. -1 with errno ESRCH: it does not run. */
+static int process_open(const struct cluster_process *process)
 {
-    pid_t pid = cluster_pid(cluster, index);
+    pid_t pid = cluster_process_pid(process);
     errno = ESRCH;
     int pidfd = pid > 0 ? (int)syscall(SYS_pidfd_open, pid, 0) : -1;
-    if (pidfd < 0 || cluster_pid(cluster, index) == pid)
+    if (pidfd < 0 || cluster_process_pid(process) == pid)
         return pidfd;
     close(pidfd);
     errno = ESRCH;
@@ -199,41 +222,57 @@ static bool process_ends(int pidfd)
     return ready > 0;
 }
 
-static int process_wait(const struct cluster *cluster, unsigned index, int pidfd)
+static int process_wait(const struct cluster *cluster, const char *name, int pidfd)
 {
     if (process_ends(pidfd))
         return CLI_OK;
     process_signal(pidfd, SIGKILL);
-    cli_say(CLI_OK, "%s: node %" PRIu32 " did not stop in time and was killed", cluster->command,
-            cluster->node_ids[index]);
+    cli_say(CLI_OK, "%s: %s did not stop in time and was killed", cluster->command, name);
     if (process_ends(pidfd))
         return CLI_OK;
     return cli_fail(CLI_FAILED, LEAT_EDEADLINE,
-                    "%s: node %" PRIu32 " has not ended after SIGKILL: check the disk of %s",
-                    cluster->command, cluster->node_ids[index], cluster->dir);
+                    "%s: %s has not ended after SIGKILL: check the disk of %s", cluster->command,
+                    name, cluster->dir);
 }
 
-int cluster_stop(const struct cluster *cluster, uint64_t nodes, int signal_number)
+/* Stops one kind of gateway, or with CLUSTER_GATEWAY_KINDS the nodes themselves. */
+static int processes_stop(const struct cluster *cluster, uint64_t nodes, unsigned kind,
+                          int signal_number)
 {
+    struct cluster_process processes[LEAT_NODES_MAX];
     int pidfds[LEAT_NODES_MAX], exit_code = CLI_OK;
     unsigned count = cluster->node_count;
     for (unsigned i = 0; i < count; i++) {
         bool chosen = (nodes >> i & 1) != 0;
-        pidfds[i] = chosen ? process_open(cluster, i) : -1;
+        if (kind == CLUSTER_GATEWAY_KINDS)
+            processes[i] = node_process(cluster, i);
+        else
+            cluster_gateway_process(cluster, i, kind, &processes[i]);
+        pidfds[i] = chosen ? process_open(&processes[i]) : -1;
         if (pidfds[i] >= 0) {
             process_signal(pidfds[i], signal_number);
             process_signal(pidfds[i], SIGCONT);
         } else if (chosen && errno != ESRCH) {
-            exit_code = cli_fail(CLI_FAILED, LEAT_ESYSTEM, "%s: node %" PRIu32 ": pidfd_open: %s",
-                                 cluster->command, cluster->node_ids[i], strerror(errno));
+            exit_code = cli_fail(CLI_FAILED, LEAT_ESYSTEM, "%s: %s: pidfd_open: %s",
+                                 cluster->command, processes[i].name, strerror(errno));
         }
     }
     for (unsigned i = 0; i < count; i++) {
         if (pidfds[i] < 0)
             continue;
-        int waited = process_wait(cluster, i, pidfds[i]);
+        int waited = process_wait(cluster, processes[i].name, pidfds[i]);
         exit_code = exit_code == CLI_OK ? waited : exit_code;
         close(pidfds[i]);
+    }
+    return exit_code;
+}
+
+int cluster_stop(const struct cluster *cluster, uint64_t nodes, int signal_number)
+{
+    int exit_code = CLI_OK;
+    for (unsigned kind = 0; kind <= CLUSTER_GATEWAY_KINDS; kind++) {
+        int stopped = processes_stop(cluster, nodes, kind, signal_number);
+        exit_code = exit_code == CLI_OK ? stopped : exit_code;
     }
     return exit_code;
 }

@@ -113,7 +113,7 @@ static bool majority_runs(uint64_t replicas, uint64_t running)
 
 /* ---- waiting ---- */
 
-static int wait_step(const struct cluster *cluster)
+int cluster_wait_step(const struct cluster *cluster)
 {
     const struct timespec pause = {.tv_nsec = POLL_NS};
     nanosleep(&pause, NULL);
@@ -148,7 +148,7 @@ int cluster_wait_started(const struct cluster *cluster, uint64_t nodes, uint64_t
                             cluster->command, cluster->node_ids[late],
                             cluster_node_path(cluster, late, ".log", path));
         }
-        exit_code = wait_step(cluster);
+        exit_code = cluster_wait_step(cluster);
     }
     return exit_code;
 }
@@ -223,10 +223,27 @@ int cluster_wait_serving(const struct cluster *cluster, uint64_t timeout_ns)
                                  "keep running: see leat status and %s/node*.log",
                                  cluster->command, cluster->dir);
         else
-            exit_code = wait_step(cluster);
+            exit_code = cluster_wait_step(cluster);
     }
     snapshot_clear(&goal);
     return exit_code;
+}
+
+uint64_t cluster_serving(const struct cluster *cluster)
+{
+    struct snapshot now;
+    uint64_t running = cluster_running(cluster), nodes = 0;
+    snapshot_take(&now, cluster, running);
+    cJSON *view = snapshot_view(&now, cluster);
+    for (unsigned i = 0; i < cluster->node_count; i++) {
+        uint32_t id = cluster->node_ids[i];
+        if (now.nodes[i] && !cli_view_has_left(view, id) && id != cluster->change.joining)
+            nodes |= UINT64_C(1) << i;
+    }
+    bool has_quorum = majority_runs(replica_set(cluster, view, 0), running);
+    cJSON_Delete(view);
+    snapshot_clear(&now);
+    return has_quorum ? nodes : 0;
 }
 
 /* ---- printing ---- */
@@ -256,6 +273,7 @@ static cJSON *status_row(const struct cluster *cluster, unsigned index, bool run
     cJSON_AddStringToObject(row, "socket", cluster_socket(cluster, index, path));
     cJSON_AddStringToObject(row, "config", cluster_node_path(cluster, index, ".yaml", path));
     cJSON_AddStringToObject(row, "log_file", cluster_node_path(cluster, index, ".log", path));
+    cluster_gateways_add_status(cluster, index, row);
     return row;
 }
 
@@ -320,6 +338,7 @@ bool cluster_put_status(const struct cluster *cluster, bool json)
     else
         printf("no leader.\n\n");
     status_put_table(root);
+    cluster_gateways_put_status(cluster);
     cJSON_Delete(root);
     return leader != 0;
 }

@@ -85,7 +85,7 @@ _leat() {
     counters) options=--all ;;
     transfer) options=--to logs=true ;;
     amnesia | damage) place=$((place + 1)) logs=true ;;
-    'cluster up') options='--dir --nodes --net --replicated --no-start --timeout' common='--json --help' ;;
+    'cluster up') options='--dir --nodes --net --replicated --sql --kv --sql-port --kv-port --no-start --timeout' common='--json --help' ;;
     'cluster add' | 'cluster replace') options='--dir --rack --timeout' common='--json --help' ;;
     'cluster start' | 'cluster remove') options='--dir --timeout' common='--json --help' ;;
     'cluster down') options='--dir --purge' common='--json --help' ;;

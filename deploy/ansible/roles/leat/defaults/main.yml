@@ -14,6 +14,19 @@ leat_metrics: ""  # metrics.listen
 leat_client_gids: []  # groups whose members may use the node
 leat_settings: {}  # any other keys of leat.yaml(5), merged over the rest
 
+leat_sql: false  # run leat-sql beside the node
+leat_sql_listen: 127.0.0.1:3306
+leat_sql_metrics: ""  # ADDRESS:PORT
+leat_sql_options: ""  # further options of leat-sql(8)
+leat_kv: false
+leat_kv_listen: 127.0.0.1:6379
+leat_kv_metrics: ""
+leat_kv_options: ""
+# An address beyond loopback needs the next three. The files are on the controller.
+leat_gateway_tls_cert: ""
+leat_gateway_tls_key: ""
+leat_gateway_users: []  # of {name, password, uid}; missing users are added, others are not changed
+
 leat_huge_pages: "{{ 512 if leat_net.kind == 'pci' else 0 }}"  # of 2 MiB
 leat_health_seconds: 600  # how long a play waits for a healthy cluster
 leat_move_timeout: 24h  # and for a new node's replicas

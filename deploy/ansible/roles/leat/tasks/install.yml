@@ -1,15 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
 # Installing a package restarts no node. upgrade.yml does that.
+- name: Choose the packages
+  ansible.builtin.set_fact:
+    leat_names: >-
+      {{ ['leat-server', 'leat-tools', 'libleat0'] + (['leat-sql'] if leat_sql | bool else []) +
+         (['leat-kv'] if leat_kv | bool else []) }}
+
 - name: Find the packages
   ansible.builtin.set_fact:
     leat_debs: >-
-      {{ query('fileglob', leat_packages + '/leat-server_*.deb', leat_packages + '/leat-tools_*.deb',
-               leat_packages + '/libleat0_*.deb') }}
+      {{ query('fileglob', *([leat_packages + '/'] | product(leat_names, ['_*.deb']) | map('join'))) }}
 
 - name: Require one version of them
   ansible.builtin.assert:
-    that: leat_debs | length == 3
-    fail_msg: "{{ leat_packages }} must hold one leat-server, leat-tools and libleat0: run tools/package.sh"
+    that: leat_debs | length == leat_names | length
+    fail_msg: "{{ leat_packages }} must hold one each of {{ leat_names | join(', ') }}: run tools/package.sh"
     quiet: true
 
 - name: Copy the packages

@@ -1,0 +1,9 @@
+# SPDX-License-Identifier: Apache-2.0
+# Runs leat-sql and leat-kv on the hosts that have leat_sql or leat_kv. It restarts them one at a time.
+- name: Run the gateways
+  hosts: leat
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Gateways
+      ansible.builtin.import_role: {name: leat, tasks_from: gateways}
