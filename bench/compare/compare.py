@@ -23,6 +23,7 @@ import tempfile
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from busy import busy_processes  # noqa: E402
 from chart import draw  # noqa: E402
+import sets  # noqa: E402
 from systems import SYSTEMS, VARIANTS, VERSIONS, Failed, NotUp  # noqa: E402
 
 FIGURES = ("appends_per_s", "p50_us", "p99_us", "cpu_s_per_million", "client_cpu_share", "appends_per_s_client_free")
@@ -160,7 +161,9 @@ def arguments():
     parser.add_argument("--warm", type=float, default=1, metavar="S", help="before it [1]")
     parser.add_argument("--size", type=numbers, default=[64], metavar="B,...", help="payloads in bytes [64]")
     parser.add_argument("--inflight", type=numbers, default=[1, 4096], metavar="N,...", help="appends not ended at one time [1,4096]")
-    parser.add_argument("--systems", default=",".join(names), metavar="NAME,...",
+    parser.add_argument("--set", choices=sets.SETS, help="fixed rows instead: streams (Aeron Cluster, Kafka) or services (Galera, Redis, etcd's locks)")
+    parser.add_argument("--jvm-warm", type=float, default=12, metavar="S", help="load before a JVM's first row [12]")
+    parser.add_argument("--systems", metavar="NAME,...",
                         help=f"[all but {', '.join(kind.name for kind in VARIANTS)}]")
     names += [kind.name for kind in VARIANTS]
     parser.add_argument("--busy", type=int, default=0, metavar="N", help="CPU-bound processes beside each system [0]")
@@ -169,6 +172,12 @@ def arguments():
     parser.add_argument("--chart", metavar="FILE", help="the medians as an SVG")
     parser.add_argument("--list", action="store_true", help="the systems, and what their acknowledgement means")
     options = parser.parse_args()
+    if options.set:
+        names = sets.names(options.set)
+        if options.chart or options.busy or (options.size, options.inflight) != ([64], [1, 4096]):
+            parser.error("--set has its own loads, and takes none of --size, --inflight, --busy and --chart")
+    if options.systems is None:
+        options.systems = ",".join(names if options.set else [kind.name for kind in SYSTEMS])
     chosen = options.systems.split(",")
     unknown = set(chosen) - set(names)
     if unknown:
@@ -214,6 +223,8 @@ def main():
     options = arguments()
     if options.only_options:
         return 0
+    if options.set:
+        return sets.run(options, host(options.directory))
     versions = {kind.program: VERSIONS[kind.program]() for kind in options.kinds}
     for kind in options.kinds:
         print(f"{kind.name:16} {versions[kind.program]:24} {kind.durability}")

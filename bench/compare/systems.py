@@ -127,7 +127,7 @@ class Etcd(System):
     name, program, level = "etcd", "etcd", "durable"
     durability = "fsync of a majority's WAL before the acknowledgement"
 
-    def measure(self, point):
+    def start(self):
         ports = free_ports(6)
         peers = ",".join(f"n{i}=http://127.0.0.1:{ports[i]}" for i in range(3))
         for i in range(3):
@@ -136,7 +136,10 @@ class Etcd(System):
                        "--initial-cluster-state", "new", "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
                        "--listen-client-urls", client, "--advertise-client-urls", client, "--logger", "zap",
                        "--log-level", "error", "--quota-backend-bytes", str(8 << 30))
-        leader = self.wait(lambda: next((port for port in ports[3:] if self.leads(port)), None), "a leader")
+        return self.wait(lambda: next((port for port in ports[3:] if self.leads(port)), None), "a leader")
+
+    def measure(self, point):
+        leader = self.start()
         return self.load(f"127.0.0.1:{leader}", point, lambda: int(self.status(leader)["header"]["revision"]) - 1)
 
     @staticmethod
@@ -222,14 +225,18 @@ class RaftBatched(Raft):
 class Redis(System):
     program = "redis"
 
-    def measure(self, point):
+    def start(self):
         ports = free_ports(3)
         for i in range(3):
             replica = ["--replicaof", "127.0.0.1", str(ports[0])] if i else []
             self.spawn(i + 1, "redis-server", "--port", str(ports[i]), "--bind", "127.0.0.1", "--dir", self.place(i + 1),
                        "--save", "", "--repl-diskless-sync-delay", "0", *self.settings, *replica)
         self.wait(lambda: all(map(listens, ports)) and self.replicas(ports[0]) == 2, "both replicas")
-        return self.load(f"127.0.0.1:{ports[0]}", point, lambda: int(self.ask(ports[0], b"XLEN bench").lstrip(b":")))
+        return ports[0]
+
+    def measure(self, point):
+        port = self.start()
+        return self.load(f"127.0.0.1:{port}", point, lambda: int(self.ask(port, b"XLEN bench").lstrip(b":")))
 
     @staticmethod
     def ask(port, command):

@@ -1,0 +1,98 @@
+# SPDX-License-Identifier: Apache-2.0
+"""bench/compare.sh --set streams: Leat beside Aeron Cluster and Kafka, at full load and at fixed rates."""
+import json
+import os
+from collections.abc import Iterable
+from typing import Any
+
+from jvm import POINTS, AeronDurable, AeronMemory, Kafka, figures_of
+from workload import Contender, Figures, Results, call, column, markdown, spread, verdict
+
+FULL, SINGLE, _, STEADY, _ = (point.name for point in POINTS)
+ALONE = "against the machine"
+
+
+class Leat(Contender):
+    ack = "durable"
+    more: tuple[str, ...] = ()
+    level = "durable"
+    durability = "a majority has written it with O_DIRECT and flushed it"
+
+    def logbench(self, *words: object) -> Any:
+        return json.loads(call(os.path.join(self.build, "bench", "logbench"), *words, "--directory", self.folder,
+                               "--json", "--quiet", "--no-pin"))
+
+    def rows(self) -> Iterable[tuple[str, Figures]]:
+        for point in POINTS:
+            seen = self.logbench("append", "--local", 3, "--ack", self.ack, "--size", point.size,
+                                 "--inflight", point.inflight, *(("--rate", point.rate) if point.rate else ()),
+                                 "--warm", self.options.warm, "--seconds", self.options.seconds, "--no-limits",
+                                 *self.more)
+            latency = seen["latency_us"]
+            yield point.name, figures_of({**seen, "p50_us": latency["p50"], "p99_us": latency["p99"],
+                                          "p999_us": latency["p999"], "servers_cpu_s": seen["cpu_seconds"],
+                                          "client_cpu_s": seen["client_cpu_seconds"]})
+
+
+class LeatDurable(Leat):
+    name = "leat-durable"
+
+    def rows(self) -> Iterable[tuple[str, Figures]]:
+        yield from super().rows()
+        one = self.logbench("append", "--local", 3, "--ack", "durable", "--size", 64, "--inflight", 1,
+                            "--seconds", self.options.seconds)
+        large = self.logbench("sustain", "--size", 1024, "--inflight", 4096, "--seconds", 8)
+        few, many = self.logbench("sweep", "--logs", "1,256", "--ack", "durable", "--size", 64, "--clients", 1,
+                                  "--inflight", 4096, "--seconds", self.options.seconds, "--no-limits")["rows"]
+        yield ALONE, {"p50": one["latency_us"]["p50"], "bare p50": one["limits"]["disk_write_majority_us_p50"],
+                      "bytes": large["log_bytes_s_all_nodes"],
+                      "bare bytes": large["limits"]["disk_write_shared_large_bytes_s"],
+                      "256 logs": many["appends_per_s"], "one log": few["appends_per_s"]}
+
+
+class LeatUdp(Leat):
+    name, more = "leat-udp", ("--net", "udp")
+    durability = "as leat-durable, over UDP on loopback like Aeron"
+
+
+class LeatEncrypted(Leat):
+    name, more = "leat-encrypted", ("--encrypt",)
+    durability = "as leat-durable, with encrypted links"
+
+
+class LeatReplicated(Leat):
+    name, level, ack = "leat-replicated", "memory", "replicated"
+    durability = "a majority has verified it in shared memory, which outlives the processes"
+
+
+KINDS: list[type[Contender]] = [LeatDurable, LeatUdp, LeatEncrypted, AeronDurable, Kafka, LeatReplicated, AeronMemory]
+
+# The row's title; system, row and figure of the numerator; the same of the denominator; the bound; is it a floor?
+TARGETS = [
+    ("durable rate, over Aeron's", (LeatDurable, FULL, "rate"), (AeronDurable, FULL, "rate"), 4, True),
+    ("rate in memory, over Aeron's", (LeatReplicated, FULL, "rate"), (AeronMemory, FULL, "rate"), 3, True),
+    ("durable p50 at 100,000/s, over Aeron's", (LeatDurable, STEADY, "p50"), (AeronDurable, STEADY, "p50"), .25, False),
+    ("durable p99 at 100,000/s, over Aeron's", (LeatDurable, STEADY, "p99"), (AeronDurable, STEADY, "p99"), .5, False),
+    ("p99 in memory at 100,000/s, over Aeron's", (LeatReplicated, STEADY, "p99"), (AeronMemory, STEADY, "p99"),
+     .5, False),
+    ("durable rate, over Kafka's", (LeatDurable, FULL, "rate"), (Kafka, FULL, "rate"), 10, True),
+    ("durable p50 with 1 in flight, over Kafka's", (LeatDurable, SINGLE, "p50"), (Kafka, SINGLE, "p50"), .1, False),
+    ("the same, over bare writes until two of three are durable", (LeatDurable, ALONE, "p50"),
+     (LeatDurable, ALONE, "bare p50"), 1.1, False),
+    ("log bytes/s with 1 KiB records, over the disk's with 1 MiB blocks", (LeatDurable, ALONE, "bytes"),
+     (LeatDurable, ALONE, "bare bytes"), .75, True),
+    ("rate with 256 logs, over one log's", (LeatDurable, ALONE, "256 logs"), (LeatDurable, ALONE, "one log"), .8, True),
+]
+
+
+def report(results: Results) -> str:
+    figures = "rate", "p50", "p99", "p99.9", "cores"
+    measured = [[point.name, kind.name, *(spread(column(results, kind.name, point.name, name)) for name in figures)]
+                for point in POINTS for kind in KINDS if (kind.name, point.name) in results]
+    judged = [[title, f"at {'least' if is_floor else 'most'} {bound:g}",
+               *verdict(column(results, ours[0].name, *ours[1:]), column(results, theirs[0].name, *theirs[1:]),
+                        bound, is_floor)]
+              for title, ours, theirs, bound, is_floor in TARGETS]
+    return "\n\n".join([
+        markdown(["load", "system", "appends/s", "p50, us", "p99, us", "p99.9, us", "cores used"], measured),
+        markdown(["ratio within a round", "target", "result", "met"], [row for row in judged if row[2]])])
