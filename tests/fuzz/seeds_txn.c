@@ -37,7 +37,8 @@ static void seeds_base_with_rows(void)
                                         .part_count = 2,
                                         .bar_count = 1};
     const struct leat_base_member member = {.node_id = 1};
-    const struct leat_log_config config = {.epoch = 1, .voters = 1, .count = 1, .replicas = {{1}}};
+    const struct leat_log_config config = {
+        .epoch = 1, .voters = 1, .count = 1, .replicas = {{.node_id = 1}}};
     const struct leat_base_txn txn = {.floor_pos = 232};
     const struct leat_part_bar bar = {.name.number = 1, .began_pos = 512};
     struct leat_part_row row = {
