@@ -13,8 +13,8 @@ test_packages=(libcmocka-dev ccache git clang-format clang-tidy flake8 mypy shel
 all_test_packages=(clang libclang-rt-dev libfuse3-dev fuse3 qemu-system-x86 busybox-static cpio chromium
   ansible-core mmdebstrap debian-archive-keyring)
 compare_packages=(g++ libuv1-dev libraft-dev libnats-dev nats-server etcd-server redis-server libhiredis-dev
-  libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc mariadb-server galera-4 sysbench redis-tools maven
-  default-jdk-headless)
+  libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc mariadb-server galera-4 rsync lsof sysbench
+  redis-tools maven default-jdk-headless)
 package_packages=(build-essential debhelper lintian)
 soak_packages=(mmdebstrap debian-archive-keyring)
 

@@ -59,30 +59,29 @@ class Galera(Service):
         return b"Synced" in done.stdout
 
     def rows(self) -> Iterable[tuple[str, Figures]]:
-        ports = free_ports(9)
+        ports = free_ports(12)
         data = [os.path.join(self.place(i + 1), "data") for i in range(3)]
-        common = ["--no-defaults", f"--user={getpass.getuser()}", "--innodb-log-file-size=96M"]
+        user = "mysql" if os.geteuid() == 0 else getpass.getuser()  # the state transfer does not work as root
+        common = ["--no-defaults", f"--user={user}", "--innodb-log-file-size=96M"]
+        os.chmod(self.folder, 0o755)
+        for path in data:
+            os.mkdir(path)
+            shutil.chown(path, user)
         call("mariadb-install-db", *common, f"--datadir={data[0]}", "--skip-test-db",
              "--auth-root-authentication-method=normal")
-        for copy in data[1:]:
-            shutil.copytree(data[0], copy)  # equal copies need no state transfer
         for i in range(3):
             group = (f"gmcast.listen_addr=tcp://127.0.0.1:{ports[3 + i]};ist.recv_addr=127.0.0.1:{ports[6 + i]};"
                      "gcs.fc_limit=256;gcache.size=64M")
             self.spawn(i + 1, "/usr/sbin/mariadbd", *common, f"--datadir={data[i]}", "--bind-address=127.0.0.1",
-                       f"--port={ports[i]}", f"--socket={data[i]}/socket", "--binlog-format=ROW",
+                       f"--port={ports[i]}", f"--socket={data[i]}/mysql.sock", "--binlog-format=ROW",
                        "--innodb-autoinc-lock-mode=2", "--innodb-flush-log-at-trx-commit=1",
                        "--innodb-buffer-pool-size=512M", "--wsrep-on", "--wsrep-slave-threads=4",
                        "--wsrep-provider=/usr/lib/galera/libgalera_smm.so", f"--wsrep-provider-options={group}",
-                       "--wsrep-sst-method=skip", f"--wsrep-node-address=127.0.0.1:{ports[3 + i]}",
+                       "--wsrep-sst-method=rsync", f"--wsrep-sst-receive-address=127.0.0.1:{ports[9 + i]}",
+                       f"--wsrep-node-address=127.0.0.1:{ports[3 + i]}",
                        "--wsrep-cluster-address=gcomm://" + (f"127.0.0.1:{ports[3]}" if i else ""))
             self.wait(lambda port=ports[i]: listens(port) and self.is_synced(port), f"node {i + 1} to join")
         yield from self.sysbench(ports[0])
-
-    def close(self) -> None:
-        for node in self.nodes:
-            node.kill()
-        super().close()
 
 
 class Redis(Service, RedisAlways):
