@@ -10,6 +10,7 @@
 #include "html.h"
 #include "members.h"
 #include "options.h"
+#include "standard.h"
 
 static struct bench_cluster running; /* for the signal handler's sake */
 volatile sig_atomic_t bench_interrupted;
@@ -166,6 +167,17 @@ static int run_txn(struct arguments *arguments)
     return txn_run(options, &running);
 }
 
+/* Each node has its own disk, so one writer measures this one. */
+static int run_report(struct arguments *arguments)
+{
+    struct bench_limits limits = {0};
+    struct bench_options alone = arguments->options;
+    alone.nodes = 1;
+    if (!alone.no_limits && limits_measure(&alone, with_net(&alone, BENCH_LIMIT_ALL), &limits))
+        return 1;
+    return standard_run(&arguments->options, &running, &limits);
+}
+
 static void or_else(struct bench_list *list, struct bench_list otherwise)
 {
     if (list->count == 0)
@@ -240,6 +252,7 @@ static int run(int argc, char **argv)
         [COMMAND_REBUILD] = run_rebuild,
         [COMMAND_MOVE] = run_move,
         [COMMAND_TXN] = run_txn,
+        [COMMAND_REPORT] = run_report,
     };
     struct arguments arguments;
     int rc = arguments_read(argc, argv, &arguments);

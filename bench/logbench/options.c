@@ -14,6 +14,7 @@
 #include "dataplane/port.h"
 #include "members.h"
 #include "option_values.h"
+#include "standard.h"
 
 #define SUSTAIN_SECONDS 30
 #define OPEN_IN_FLIGHT  1024u
@@ -22,6 +23,7 @@
 static const char usage[] =
     "usage: logbench limits [--local NODES] [--size SIZE] [--directory DIR] [--json]\n"
     "       logbench append | tail   --local NODES | --attach SOCKET [options]\n"
+    "       logbench report --attach SOCKET [--html FILE] [--directory DIR] [--seconds TIME]\n"
     "       logbench breakdown [options]\n"
     "       logbench sustain [--share PERCENT] [--retain SIZE] [options]\n"
     "       logbench failover [--fault kill|pause|transfer] [--runs N] [options]\n"
@@ -39,6 +41,7 @@ static const char usage[] =
     "          same run\n"
     "tail      readers follow while clients append, then one replays the log: from files and from\n"
     "          memory\n"
+    "report    a standard set of loads on a deployed cluster, as one page [logbench.html]\n"
     "breakdown where the time of an append goes: the median of each stage of its way, by what\n"
     "          client and nodes noted\n"
     "sustain   the log keeps little, so that its segments roll, are trimmed, unlinked and made\n"
@@ -386,6 +389,9 @@ static const struct command commands[] = {
                      (USES_NODES & ~BIT(OPTION_HTML)) | BIT(OPTION_LOCAL) | BIT(OPTION_SIZE) |
                          BIT(OPTION_IN_FLIGHT) | BIT(OPTION_SECONDS) | BIT(OPTION_WARM) |
                          BIT(OPTION_WORKERS) | BIT(OPTION_RUNS)},
+    [COMMAND_REPORT] = {"report", false,
+                        USES_HOST | BIT(OPTION_ATTACH) | BIT(OPTION_HTML) | BIT(OPTION_SECONDS) |
+                            BIT(OPTION_WARM) | BIT(OPTION_NO_LIMITS)},
     [COMMAND_GROW] = {"grow", false,
                       USES_MEMBERS | USES_LOAD | BIT(OPTION_NODES) | BIT(OPTION_RUNS) |
                           BIT(OPTION_WORKERS)},
@@ -480,6 +486,12 @@ static int settle(struct arguments *arguments)
         options->seconds = 1;
     if (!(arguments->given & BIT(OPTION_SECONDS)) && arguments->command == COMMAND_SUSTAIN)
         options->seconds = SUSTAIN_SECONDS;
+    if (arguments->command == COMMAND_REPORT && !options->attach)
+        return usage_error("report needs --attach SOCKET, such as", "/run/leat/leat.sock");
+    if (arguments->command == COMMAND_REPORT && !(arguments->given & BIT(OPTION_SECONDS)))
+        options->seconds = STANDARD_SECONDS;
+    if (arguments->command == COMMAND_REPORT && !options->html)
+        options->html = STANDARD_PAGE;
     if (arguments->command >= COMMAND_GROW)
         settle_members(arguments);
     if (!options->attach && options->net && strcmp(options->net, "pci") == 0)
@@ -556,7 +568,7 @@ int arguments_read(int argc, char **argv, struct arguments *ret_arguments)
     }
     if (optind == argc)
         return usage_error("say what to do: limits, append, tail, breakdown, sustain, failover, "
-                           "txn, sweep, scale, grow, idle, rebuild or move",
+                           "txn, report, sweep, scale, grow, idle, rebuild or move",
                            NULL);
     if (!command_of(argv[optind], &arguments->command))
         return refuse_command(argv[optind]);

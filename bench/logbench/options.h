@@ -14,6 +14,7 @@ enum command_name {
     COMMAND_SCALE,
     COMMAND_SUSTAIN,
     COMMAND_TXN,
+    COMMAND_REPORT,
     COMMAND_GROW, /* from here on: members.h */
     COMMAND_IDLE,
     COMMAND_REBUILD,

@@ -10,6 +10,7 @@ logbench - measure a Leat cluster and the limits of its host
 
 *logbench* *limits* [_options_]++
 *logbench* *append* | *tail* *--local* _NODES_ | *--attach* _SOCKET_ [_options_]++
+*logbench* *report* *--attach* _SOCKET_ [*--html* _FILE_] [*--directory* _DIR_]++
 *logbench* *breakdown* | *failover* | *sustain* | *txn* | *sweep* | *scale* [_options_]++
 *logbench* *grow* | *idle* | *rebuild* | *move* [_options_]++
 *logbench* *--help*
@@ -17,8 +18,8 @@ logbench - measure a Leat cluster and the limits of its host
 # DESCRIPTION
 
 Except with *limits* and *--attach*, logbench starts a private cluster of this build's *leatd*(8) in
-a temporary directory below *--directory*, and removes it afterwards. With *--attach*, the records
-stay in that node's log *default*. *--help* lists the options. An option that a command does not use
+a temporary directory below *--directory*, and removes it afterwards. With *append* or *tail* and
+*--attach*, the records stay in that node's log *default*. *--help* lists the options. An option that a command does not use
 is refused.
 
 *--net* chooses the private cluster's network: *memif*, *udp* (on loopback), *af_packet* or *af_xdp*. The last two use
@@ -35,6 +36,14 @@ veth pairs and a bridge in a private network namespace. *af_xdp* needs root, and
 
 *tail*
 	Measures readers that follow the log during appends, and then one that replays it.
+
+*report*
+	Runs a standard set of loads against a deployed cluster, and writes one page, by default
+	_logbench.html_. Run it on a node's host, as root or the node's user, with *--directory* on that
+	node's disk. It creates a log that this node leads, keeps at most 1 GiB in it, and deletes it.
+	Each load runs for 10 seconds, with durable and then with replicated appends: 64 bytes with 1, 64
+	and 4,096 in flight, 1 KiB with 4,096, 64 KiB with 64, and 288 bytes at 10,000, 100,000 and
+	500,000 a second. The loads saturate the cluster and slow its other logs.
 
 *breakdown*
 	Prints the median time of each stage of an append.

@@ -527,7 +527,27 @@ def page(folder):
         check(os.listdir(place) == ["page.html"], f"left: {os.listdir(place)}")
 
 
-TESTS = [appends, networks, open_loop, stall_within, stall_at_the_end, lost_at_the_end, tail, counted_by_the_log, replay_of_files, breakdown, sustain,
+def report(folder):
+    """The standard set runs on a follower's host too, and leaves a page and no log."""
+    cluster = Cluster(3)
+    try:
+        leader = cluster.start()
+        socket = next(node for node in cluster.nodes if node is not leader).socket
+        with tempfile.TemporaryDirectory() as place:
+            path = os.path.join(place, "page.html")
+            out = run(folder, "report", "--attach", socket, "--html", path, "--seconds", "0.2", "--warm", "0", "--no-limits", "--json").stdout
+            rows = [json.loads(line) for line in out.splitlines()]
+            check(len({(row["ack"], row["size"], row["inflight"], row.get("rate")) for row in rows}) == 16, f"{len(rows)} loads")
+            check(all(row["appends"] > 0 and row["errors"] == 0 for row in rows), "a load did nothing")
+            check(drawn(path)[1]["measured"] == 17, "the page's table")
+        logs = subprocess.run([LEAT, "log", "ls", "--socket", socket], capture_output=True, text=True, check=True).stdout
+        check("default" in logs and "logbench" not in logs, logs)
+        check("needs --attach" in run(folder, "report", code=(2,)).stderr, "without a node")
+    finally:
+        cluster.close()
+
+
+TESTS = [report, appends, networks, open_loop, stall_within, stall_at_the_end, lost_at_the_end, tail, counted_by_the_log, replay_of_files, breakdown, sustain,
          sustain_sees_a_stall, sustain_counts_what_is_written, elections_are_marked, failover, sweep, sweep_outlasts_a_stall, scale, page,
          refused, unused, interrupted, interrupted_in_its_load, unread, killed]
 
