@@ -1,0 +1,253 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * leat-kv: a cache and lock service with the Redis protocol. This file joins the gateway, the
+ * service and the store.
+ */
+#include <inttypes.h>
+#include <time.h>
+
+#include "kv.h"
+
+#define TICK_MS 20u /* between two records that only advance the time */
+
+struct kv kv;
+
+static const char *log_name = "kv";
+static uint64_t budget_bytes, history_bytes = 16u << 20;
+static const uint64_t input_bytes = RESP_REQUEST_BYTES + 64;
+static struct store *loading; /* replaces kv.store when its snapshot is complete */
+static uint64_t ticked_ms;
+static int budget_append; /* its address marks the append of --max-memory */
+
+uint64_t kv_clock_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+/* ---- starting ---- */
+
+static void on_caught_up(void *user, int error)
+{
+    struct gateway_buffer record = {0};
+    char digits[24];
+    int rc = LEAT_OK;
+    (void)user;
+    if (error == LEAT_EDEADLINE) {
+        rc = leat_service_read(kv.service, on_caught_up, NULL);
+    } else if (error == LEAT_OK && budget_bytes != 0 && budget_bytes != kv.store->head.budget_bytes) {
+        int length = snprintf(digits, sizeof(digits), "%" PRIu64, budget_bytes);
+        command_encode(&record, CODE_BUDGET, &(struct text){(uint8_t *)digits, (size_t)length}, 1);
+        rc = record.has_failed
+                 ? LEAT_ENOMEM
+                 : leat_service_append(kv.service, record.bytes, record.length, &budget_append);
+        gateway_buffer_release(&record);
+    } else if (error == LEAT_OK) {
+        gateway_ready();
+    }
+    if (rc != LEAT_OK)
+        gateway_fail("cannot use the log %s: %s", log_name, leat_error_text(rc));
+}
+
+/* ---- the state machine ---- */
+
+static int machine_apply(void *context, const struct leat_command *command)
+{
+    if (command->user != &budget_append)
+        return batch_apply(context, command);
+    struct leat_command own = *command;
+    own.user = NULL;
+    gateway_ready();
+    return batch_apply(context, &own);
+}
+
+static void machine_failed(void *context, void *user, int error)
+{
+    if (user == &budget_append)
+        gateway_fail("cannot set --max-memory: %s", leat_error_text(error));
+    else
+        batch_failed(context, user, error);
+}
+
+static uint64_t machine_bytes(void *context)
+{
+    (void)context;
+    return sizeof(kv.store->head) + kv.store->used_bytes;
+}
+
+static int machine_snapshot_begin(void *context)
+{
+    (void)context;
+    return store_snapshot_begin(kv.store);
+}
+
+static int machine_snapshot_read(void *context, void *buffer, size_t capacity, size_t *ret_length)
+{
+    (void)context;
+    return store_snapshot_read(kv.store, buffer, capacity, ret_length);
+}
+
+static void machine_snapshot_end(void *context)
+{
+    (void)context;
+    store_snapshot_end(kv.store);
+}
+
+static int machine_restore_begin(void *context)
+{
+    (void)context;
+    store_free(loading);
+    loading = store_new();
+    return loading ? LEAT_OK : LEAT_ENOMEM;
+}
+
+static int machine_restore_write(void *context, const void *data, size_t length)
+{
+    (void)context;
+    return store_load(loading, data, length);
+}
+
+static int machine_restore_end(void *context)
+{
+    (void)context;
+    int rc = store_load_end(loading);
+    if (rc != LEAT_OK)
+        return rc;
+    store_free(kv.store);
+    kv.store = loading;
+    loading = NULL;
+    kv.store->changed = history_add;
+    history_reset(kv.store->head.revision);
+    return LEAT_OK;
+}
+
+static void machine_stopped(void *context, int error)
+{
+    (void)context;
+    gateway_fail("cannot follow the log %s: %s", log_name, leat_error_text(error));
+}
+
+static const struct leat_machine machine = {
+    .apply = machine_apply,
+    .failed = machine_failed,
+    .state_bytes = machine_bytes,
+    .snapshot_begin = machine_snapshot_begin,
+    .snapshot_read = machine_snapshot_read,
+    .snapshot_end = machine_snapshot_end,
+    .restore_begin = machine_restore_begin,
+    .restore_write = machine_restore_write,
+    .restore_end = machine_restore_end,
+    .stopped = machine_stopped,
+};
+
+/* ---- the program ---- */
+
+static int kv_start(void)
+{
+    struct leat_service_info info;
+    int rc = gateway_log_ensure(log_name, &kv.log);
+    if (rc != LEAT_OK)
+        return rc;
+    const struct leat_log_entry *entry = gateway_log_find(log_name);
+    if (entry->retention_bytes != 0 || entry->retention_ns != 0) {
+        gateway_say("the log %s has a retention limit, which would lose keys; remove the limit",
+                    log_name);
+        return LEAT_EINVAL;
+    }
+    struct leat_service_options options = gateway_service_options(kv.log);
+    options.machine = &machine;
+    kv.store = store_new();
+    rc = kv.store && history_open(history_bytes)
+             ? leat_service_open(gateway_host(), &options, &kv.service)
+             : LEAT_ENOMEM;
+    if (rc == LEAT_OK)
+        rc = leat_service_read(kv.service, on_caught_up, NULL);
+    if (rc != LEAT_OK) {
+        gateway_say("cannot open the log %s: %s", log_name, leat_error_text(rc));
+        return rc;
+    }
+    leat_service_info(kv.service, &info);
+    kv.command_bytes = info.command_bytes;
+    kv.store->changed = history_add;
+    kv.started_ms = uv_now(gateway_loop());
+    return LEAT_OK;
+}
+
+static void kv_stop(void)
+{
+    leat_service_cancel(kv.service);
+    leat_service_close(kv.service);
+    batches_release();
+    sessions_release();
+    store_free(kv.store);
+    store_free(loading);
+    history_close();
+}
+
+/* The loop turns at least every 20 ms, so expiry and deadlines need no timer. */
+static void kv_flush(void)
+{
+    uint64_t now_ms = uv_now(gateway_loop());
+    waiters_look();
+    if (now_ms - ticked_ms >= TICK_MS) {
+        struct leat_service_info info;
+        leat_service_info(kv.service, &info);
+        ticked_ms = now_ms;
+        if (info.is_ready && store_next_expiry(kv.store) <= kv_clock_ms())
+            batch_tick();
+    }
+    batch_flush();
+}
+
+static void kv_metrics(FILE *out)
+{
+    const struct store *store = kv.store;
+    struct leat_service_info info;
+    leat_service_info(kv.service, &info);
+    gateway_metric(out, "commands_total", "Requests from clients.", kv.commands);
+    gateway_metric(out, "records_total", "Batches of commands appended.", kv.records);
+    gateway_metric(out, "tails_total", "Tail queries, shared by reads.", info.tails);
+    gateway_metric(out, "keys", "Keys.", store->key_count);
+    gateway_metric(out, "locks", "Locks that are held.", store->lock_count);
+    gateway_metric(out, "waiters", "Requests that wait for a lock or a change.", waiters_count());
+    gateway_metric(out, "used_bytes", "Size of keys and locks.", store->used_bytes);
+    gateway_metric(out, "budget_bytes", "The memory budget.", store->head.budget_bytes);
+    gateway_metric(out, "expired_keys_total", "Keys that expired.", store->head.expired);
+    gateway_metric(out, "evicted_keys_total", "Keys that were evicted.", store->head.evicted);
+    gateway_metric(out, "applied_offset", "The next record to apply.", info.offset);
+    gateway_metric(out, "snapshot_offset", "Offset of the newest snapshot.", info.snapshot_offset);
+    gateway_metric(out, "snapshots_total", "Snapshots that this gateway wrote.", info.snapshots);
+    gateway_metric(out, "restores_total", "Snapshots that this gateway loaded.", info.restores);
+}
+
+int main(int argc, char **argv)
+{
+    static const char busy[] = "-ERR max number of clients reached\r\n";
+    static const struct gateway_option options[] = {
+        {"log", "NAME  the log that holds the keys; created if missing (kv)", .text = &log_name},
+        {"max-memory", "BYTES  sets the budget for all gateways of the log (at first 256MiB)", NULL,
+         &budget_bytes, 64u << 10, 1ull << 50},
+        {"history-bytes", "BYTES  of changes kept for LEAT.WATCH (16MiB)", NULL, &history_bytes,
+         4096, 1ull << 36},
+        {0},
+    };
+    static const struct gateway_program program = {
+        .name = "leat-kv",
+        .prefix = "leat_kv",
+        .port = 6379,
+        .options = options,
+        .input_bytes = &input_bytes,
+        .busy = busy,
+        .busy_bytes = sizeof(busy) - 1,
+        .start = kv_start,
+        .stop = kv_stop,
+        .flush = kv_flush,
+        .metrics = kv_metrics,
+        .opened = session_open,
+        .input = session_input,
+        .drained = session_drained,
+        .closed = session_close,
+    };
+    return gateway_main(&program, argc, argv);
+}

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A store as a stream of bytes: its head, then each entry in the order of revisions. While a
+ * snapshot is read, store.c keeps the removed entries that it has not reached. This file frees them.
+ */
+#include <string.h>
+
+#include "store.h"
+
+struct stored_entry {
+    uint64_t revision, expiry_ms;
+    uint32_t flags, key_bytes, value_bytes, zero;
+};
+_Static_assert(sizeof(struct stored_entry) == 32, "no padding");
+
+int store_snapshot_begin(struct store *store)
+{
+    gateway_buffer_release(&store->staged);
+    gateway_buffer_add(&store->staged, &store->head, sizeof(store->head));
+    store->snapshot_revision = store->head.revision;
+    store->unread = store->oldest;
+    return LEAT_OK;
+}
+
+static void unread_pass(struct store *store)
+{
+    struct entry *entry = store->unread;
+    store->unread =
+        entry->newer && entry->newer->revision <= store->snapshot_revision ? entry->newer : NULL;
+    if (entry->flags & ENTRY_DEAD)
+        store_unlist(store, entry);
+}
+
+int store_snapshot_read(struct store *store, void *buffer, size_t capacity, size_t *ret_length)
+{
+    struct gateway_buffer *staged = &store->staged;
+    for (; store->unread && staged->length < capacity; unread_pass(store)) {
+        const struct entry *entry = store->unread;
+        struct stored_entry stored = {.revision = entry->revision,
+                                      .expiry_ms = entry->expiry_ms,
+                                      .flags = entry->flags & ~(uint32_t)ENTRY_DEAD,
+                                      .key_bytes = entry->key_bytes,
+                                      .value_bytes = entry->value_bytes};
+        gateway_buffer_add(staged, &stored, sizeof(stored));
+        gateway_buffer_add(staged, entry->bytes, (size_t)entry->key_bytes + entry->value_bytes);
+    }
+    if (staged->has_failed)
+        return LEAT_ENOMEM;
+    *ret_length = staged->length < capacity ? staged->length : capacity;
+    if (*ret_length > 0)
+        memcpy(buffer, staged->bytes, *ret_length);
+    gateway_buffer_drop(staged, *ret_length);
+    return LEAT_OK;
+}
+
+void store_snapshot_end(struct store *store)
+{
+    while (store->unread)
+        unread_pass(store);
+    gateway_buffer_release(&store->staged);
+}
+
+/* Returns the bytes of the entry, 0 if it is incomplete, or an error. */
+static long entry_load(struct store *store, const uint8_t *bytes, size_t length)
+{
+    struct stored_entry stored;
+    uint64_t revision = store->head.revision;
+    if (length < sizeof(stored))
+        return 0;
+    memcpy(&stored, bytes, sizeof(stored));
+    if (stored.key_bytes > STORE_KEY_BYTES || stored.value_bytes > STORE_VALUE_BYTES ||
+        stored.flags >= ENTRY_DEAD || stored.revision > revision ||
+        stored.revision <= (store->newest ? store->newest->revision : 0) ||
+        ((stored.flags & ENTRY_LOCK) && stored.value_bytes != sizeof(uint64_t)))
+        return LEAT_ECORRUPT;
+    struct text key = {bytes + sizeof(stored), stored.key_bytes};
+    size_t total = sizeof(stored) + key.length + stored.value_bytes;
+    if (length < total)
+        return 0;
+    store->head.revision = stored.revision - 1;
+    store_put(store, key, (struct text){key.bytes + key.length, stored.value_bytes},
+              stored.expiry_ms, stored.flags);
+    store->head.revision = revision;
+    return store->has_failed ? LEAT_ENOMEM : (long)total;
+}
+
+int store_load(struct store *store, const void *data, size_t length)
+{
+    struct gateway_buffer *staged = &store->staged;
+    size_t at = 0;
+    long used = 0;
+    gateway_buffer_add(staged, data, length);
+    if (staged->has_failed)
+        return LEAT_ENOMEM;
+    if (!store->has_head) {
+        if (staged->length < sizeof(store->head))
+            return LEAT_OK;
+        memcpy(&store->head, staged->bytes, at = sizeof(store->head));
+        store->has_head = true;
+    }
+    if (store->head.version != 1)
+        return LEAT_EVERSION;
+    while (at < staged->length &&
+           (used = entry_load(store, staged->bytes + at, staged->length - at)) > 0)
+        at += (size_t)used;
+    gateway_buffer_drop(staged, at);
+    return used < 0 ? (int)used : LEAT_OK;
+}
+
+int store_load_end(struct store *store)
+{
+    return store->staged.length == 0 ? LEAT_OK : LEAT_ECORRUPT;
+}
