@@ -91,14 +91,14 @@ static void connection_destroy(struct gateway_connection *connection)
 
 /* ---- input ---- */
 
-static size_t unsent_bytes(const struct gateway_connection *connection)
+size_t gateway_unsent_bytes(const struct gateway_connection *connection)
 {
     return connection->output.length + connection->wire.length + connection->flying.length;
 }
 
 bool gateway_is_congested(const struct gateway_connection *connection)
 {
-    return unsent_bytes(connection) >= GATEWAY_OUTPUT_BYTES;
+    return gateway_unsent_bytes(connection) >= GATEWAY_OUTPUT_BYTES;
 }
 
 static bool takes_input(const struct gateway_connection *connection)
@@ -198,7 +198,7 @@ void connections_serve(void)
     for (struct gateway_connection *connection = due; connection;
          connection = connection->next_due) {
         if (connection->session && connection->was_congested && !connection->is_closing &&
-            unsent_bytes(connection) == 0) {
+            gateway_unsent_bytes(connection) == 0) {
             connection->was_congested = false;
             if (gateway_program->drained)
                 gateway_program->drained(connection->session);
@@ -278,9 +278,10 @@ static bool output_send(struct gateway_connection *connection)
 /* Whether connections_serve has something to do for it. */
 static bool needs_serving(const struct gateway_connection *connection)
 {
-    return connection->session && (connection->is_closing || connection->is_at_eof ||
-                                   (connection->has_input && takes_input(connection)) ||
-                                   (connection->was_congested && unsent_bytes(connection) == 0));
+    return connection->session &&
+           (connection->is_closing || connection->is_at_eof ||
+            (connection->has_input && takes_input(connection)) ||
+            (connection->was_congested && gateway_unsent_bytes(connection) == 0));
 }
 
 static void connection_send(struct gateway_connection *connection)

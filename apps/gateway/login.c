@@ -51,6 +51,11 @@ uint32_t gateway_uid(const struct gateway_connection *connection)
     return connection->identity.is_user ? connection->identity.uid : geteuid();
 }
 
+void gateway_logout(struct gateway_connection *connection)
+{
+    connection->identity = (struct identity){0};
+}
+
 void login_forget(struct gateway_connection *connection)
 {
     if (connection->login)

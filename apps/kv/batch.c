@@ -123,7 +123,8 @@ void batch_flush(void)
     failures_answer();
 }
 
-void batch_add(struct session *session, enum code code, const struct text *arguments, unsigned count)
+void batch_add(struct session *session, enum code code, const struct text *arguments,
+               unsigned count)
 {
     struct member member = {session, command_bytes(arguments, count)};
     size_t bytes = record.length + member.bytes;

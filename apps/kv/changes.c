@@ -37,7 +37,8 @@ static bool start_parse(struct call *call, uint64_t *ret_revision)
     int64_t revision = (int64_t)newest;
     if (call->resume_from != 0)
         revision = (int64_t)call->resume_from - 1;
-    else if (!text_is(call->arguments[1], "$") && !call_integer(call, call->arguments[1], &revision))
+    else if (!text_is(call->arguments[1], "$") &&
+             !call_integer(call, call->arguments[1], &revision))
         return false;
     *ret_revision = (uint64_t)revision;
     if (*ret_revision > newest)

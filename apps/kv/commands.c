@@ -9,7 +9,8 @@
 #define BUDGET_BYTES_MIN (64u << 10)
 
 const struct command commands[CODE_COUNT] = {
-#define COMMAND_ROW(code, function, name, fewest, most, flags) {name, function, fewest, most, flags},
+#define COMMAND_ROW(code, function, name, fewest, most, flags)                                     \
+    {name, function, fewest, most, flags},
     COMMANDS(COMMAND_ROW)
 #undef COMMAND_ROW
 };

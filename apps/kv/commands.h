@@ -89,9 +89,9 @@ struct call {
     enum code code;
     unsigned count;
     const struct text *arguments;
-    uint64_t now_ms; /* log time, or the gateway's clock for a read outside the log */
-    uint64_t offset; /* of the record */
-    bool met_due;    /* the reply depends on an entry whose expiry is not after now_ms */
+    uint64_t now_ms;      /* log time, or the gateway's clock for a read outside the log */
+    uint64_t offset;      /* of the record */
+    bool met_due;         /* the reply depends on an entry whose expiry is not after now_ms */
     uint64_t wait_ms;     /* the reply is a refusal, and the client would wait this long instead */
     uint64_t resume_from; /* LEAT.WATCH: the revision reached, plus one; 0: as the argument says */
 };

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The newest changes of keys, for LEAT.WATCH. Keys and values lie in a ring of bytes and never wrap.
- * A ring of rows indexes them. The oldest event is dropped when either ring is full.
+ * The newest changes of keys, for LEAT.WATCH. Keys and values lie in a ring of bytes and never
+ * wrap. A ring of rows indexes them. The oldest event is dropped when either ring is full.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -92,7 +92,9 @@ bool history_get(uint64_t number, struct event *ret_event)
         return false;
     const struct row *row = row_at(number);
     const uint8_t *key = ring + (row->position & (ring_bytes - 1));
-    *ret_event = (struct event){
-        row->revision, row->change, {key, row->key_bytes}, {key + row->key_bytes, row->value_bytes}};
+    *ret_event = (struct event){row->revision,
+                                row->change,
+                                {key, row->key_bytes},
+                                {key + row->key_bytes, row->value_bytes}};
     return true;
 }

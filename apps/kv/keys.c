@@ -45,7 +45,8 @@ void run_rename(struct call *call)
         reply_error(call->reply, "ERR no such key");
         return;
     }
-    if (moves && !call_put(call, call->arguments[1], entry_value(from), from->expiry_ms, from->flags))
+    if (moves &&
+        !call_put(call, call->arguments[1], entry_value(from), from->expiry_ms, from->flags))
         return;
     if (moves)
         store_remove(call->store, from, CHANGE_DEL);
@@ -100,14 +101,15 @@ void run_expire(struct call *call)
     unsigned conditions;
     uint64_t expiry_ms;
     if (!conditions_parse(call, &conditions) ||
-        !call_expiry(call, call->arguments[1], code == CODE_EXPIRE || code == CODE_EXPIREAT ? 1000 : 1,
-                     code == CODE_EXPIRE || code == CODE_PEXPIRE ? call->now_ms : 0, false,
-                     &expiry_ms))
+        !call_expiry(
+            call, call->arguments[1], code == CODE_EXPIRE || code == CODE_EXPIREAT ? 1000 : 1,
+            code == CODE_EXPIRE || code == CODE_PEXPIRE ? call->now_ms : 0, false, &expiry_ms))
         return;
     const struct entry *entry = call_find(call, call->arguments[0], 0);
     uint64_t former_ms = entry && entry->expiry_ms != 0 ? entry->expiry_ms : UINT64_MAX;
     unsigned met = (former_ms == UINT64_MAX ? IF_NONE : IF_SOME) |
-                   (expiry_ms > former_ms ? IF_LATER : 0) | (expiry_ms < former_ms ? IF_EARLIER : 0);
+                   (expiry_ms > former_ms ? IF_LATER : 0) |
+                   (expiry_ms < former_ms ? IF_EARLIER : 0);
     if (!entry || (conditions & ~met) != 0)
         reply_integer(call->reply, 0);
     else if (call_put(call, call->arguments[0], entry_value(entry), expiry_ms, entry->flags))
@@ -156,7 +158,8 @@ static void buckets_reply(struct call *call, size_t begin, size_t end, struct te
 {
     size_t at = call->reply->buffer.length, count = 0;
     for (size_t bucket = begin; bucket < end && !call->reply->is_too_long; bucket++) {
-        for (const struct entry *entry = call->store->buckets[bucket]; entry; entry = entry->chain) {
+        for (const struct entry *entry = call->store->buckets[bucket]; entry;
+             entry = entry->chain) {
             if ((entry->flags & ENTRY_LOCK) || !text_matches(pattern, entry_key(entry)))
                 continue;
             call->met_due |= entry->expiry_ms != 0 && entry->expiry_ms <= call->now_ms;
@@ -181,7 +184,8 @@ void run_scan(struct call *call)
     int64_t cursor, count = SCAN_COUNT;
     bool wants_strings = true;
     char digits[24];
-    if (!text_to_integer(call->arguments[0], &cursor) || (uint64_t)cursor >> SCAN_CURSOR_BITS != 0) {
+    if (!text_to_integer(call->arguments[0], &cursor) ||
+        (uint64_t)cursor >> SCAN_CURSOR_BITS != 0) {
         reply_error(call->reply, "ERR invalid cursor");
         return;
     }

@@ -36,7 +36,8 @@ static void on_caught_up(void *user, int error)
     (void)user;
     if (error == LEAT_EDEADLINE) {
         rc = leat_service_read(kv.service, on_caught_up, NULL);
-    } else if (error == LEAT_OK && budget_bytes != 0 && budget_bytes != kv.store->head.budget_bytes) {
+    } else if (error == LEAT_OK && budget_bytes != 0 &&
+               budget_bytes != kv.store->head.budget_bytes) {
         int length = snprintf(digits, sizeof(digits), "%" PRIu64, budget_bytes);
         command_encode(&record, CODE_BUDGET, &(struct text){(uint8_t *)digits, (size_t)length}, 1);
         rc = record.has_failed
@@ -64,10 +65,10 @@ static int machine_apply(void *context, const struct leat_command *command)
 
 static void machine_failed(void *context, void *user, int error)
 {
-    if (user == &budget_append)
-        gateway_fail("cannot set --max-memory: %s", leat_error_text(error));
-    else
+    if (user != &budget_append)
         batch_failed(context, user, error);
+    else if (error != LEAT_ECLOSED)
+        gateway_fail("cannot set --max-memory: %s", leat_error_text(error));
 }
 
 static uint64_t machine_bytes(void *context)

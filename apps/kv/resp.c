@@ -83,7 +83,8 @@ static uint8_t escape_take(const uint8_t **at, const uint8_t *end)
 
 static long inline_parse(const uint8_t *data, size_t length, struct request *request)
 {
-    const uint8_t *end = memchr(data, '\n', length < RESP_INLINE_BYTES ? length : RESP_INLINE_BYTES);
+    const uint8_t *end =
+        memchr(data, '\n', length < RESP_INLINE_BYTES ? length : RESP_INLINE_BYTES);
     if (!end)
         return length < RESP_INLINE_BYTES ? 0 : refuse(request, "too big inline request");
     uint8_t *out = request->unquoted;
@@ -157,7 +158,7 @@ static bool element_matches(struct text pattern, size_t *at, uint8_t byte)
         *at += bytes[*at] == '\\' && *at + 1 < pattern.length;
         uint8_t low = bytes[*at], high = low;
         if (*at + 2 < pattern.length && bytes[*at + 1] == '-' && bytes[*at + 2] != ']')
-            high = bytes[*at += 2];
+            high = bytes[ *at += 2];
         is_member |= (byte >= low && byte <= high) || (byte >= high && byte <= low);
     }
     *at += *at < pattern.length;

@@ -161,7 +161,8 @@ static void serve_client(const struct server_call *call)
     } else if (text_is(verb, "setinfo") && call->count == 3) {
         reply_status(call->reply, "OK");
     } else {
-        reply_error(call->reply, "ERR unknown subcommand: expected ID, GETNAME, SETNAME or SETINFO");
+        reply_error(call->reply,
+                    "ERR unknown subcommand: expected ID, GETNAME, SETNAME or SETINFO");
     }
 }
 
@@ -185,8 +186,8 @@ static void serve_info(const struct server_call *call)
         "# Replication\r\nrole:master\r\n\r\n# Cluster\r\ncluster_enabled:0\r\n\r\n"
         "# Keyspace\r\ndb0:keys=%" PRIu64 ",expires=%" PRIu64 ",avg_ttl=0\r\n",
         (int)getpid(), (uv_now(gateway_loop()) - kv.started_ms) / 1000, store->used_bytes,
-        store->head.budget_bytes, kv.log, log.offset, log.snapshot_offset, log.restores, kv.commands,
-        store->head.expired, store->head.evicted, waiters_count(), store->lock_count,
+        store->head.budget_bytes, kv.log, log.offset, log.snapshot_offset, log.restores,
+        kv.commands, store->head.expired, store->head.evicted, waiters_count(), store->lock_count,
         store->key_count, store->heap_count - store->lock_count);
     reply_string(call->reply, text);
 }
@@ -194,8 +195,11 @@ static void serve_info(const struct server_call *call)
 static void config_get(const struct server_call *call)
 {
     char budget[24];
-    const char *settings[][2] = {{"maxmemory", budget}, {"appendonly", "yes"},
-                                 {"appendfsync", "always"}, {"save", ""}, {"databases", "1"}};
+    const char *settings[][2] = {{"maxmemory", budget},
+                                 {"appendonly", "yes"},
+                                 {"appendfsync", "always"},
+                                 {"save", ""},
+                                 {"databases", "1"}};
     const size_t total = sizeof(settings) / sizeof(settings[0]);
     size_t count = 0;
     (void)snprintf(budget, sizeof(budget), "%" PRIu64, kv.store->head.budget_bytes);
@@ -276,11 +280,16 @@ bool server_run(struct session *session, const struct text *words, unsigned coun
         unsigned fewest, most, flags;
         bool is_open; /* needs no login */
     } table[] = {
-        {"auth", serve_auth, 1, 2, 0, true},           {"hello", serve_hello, 0, 6, 0, true},
-        {"quit", serve_quit, 0, ANY, 0, true},         {"reset", serve_reset, 0, 0, 0, true},
-        {"select", serve_select, 1, 1, 0, false},      {"client", serve_client, 1, ANY, 0, false},
-        {"info", serve_info, 0, ANY, READS, false},    {"config", serve_config, 2, 16, READS, false},
-        {"command", serve_command, 0, ANY, 0, false},  {"time", serve_time, 0, 0, 0, false},
+        {"auth", serve_auth, 1, 2, 0, true},
+        {"hello", serve_hello, 0, 6, 0, true},
+        {"quit", serve_quit, 0, ANY, 0, true},
+        {"reset", serve_reset, 0, 0, 0, true},
+        {"select", serve_select, 1, 1, 0, false},
+        {"client", serve_client, 1, ANY, 0, false},
+        {"info", serve_info, 0, ANY, READS, false},
+        {"config", serve_config, 2, 16, READS, false},
+        {"command", serve_command, 0, ANY, 0, false},
+        {"time", serve_time, 0, 0, 0, false},
         {"bgsave", serve_snapshot, 0, 1, ADMIN, false},
     };
     for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
@@ -288,7 +297,8 @@ bool server_run(struct session *session, const struct text *words, unsigned coun
             continue;
         struct server_call call = {session, session_reply(session), words + 1, count - 1};
         if (call.count < table[i].fewest || call.count > table[i].most)
-            reply_error(call.reply, "ERR wrong number of arguments for '%s' command", table[i].name);
+            reply_error(call.reply, "ERR wrong number of arguments for '%s' command",
+                        table[i].name);
         else if (table[i].is_open || session_may(session, table[i].flags))
             table[i].serve(&call);
         return true;

@@ -372,7 +372,8 @@ size_t session_input(void *state, const uint8_t *data, size_t length)
             gateway_close(session->connection);
             break;
         }
-        if (used < 0 || (request.count > 0 && !request_take(session, request.words, request.count))) {
+        if (used < 0 ||
+            (request.count > 0 && !request_take(session, request.words, request.count))) {
             session->is_stalled = true;
             gateway_pause(session->connection, true);
             break;

@@ -75,7 +75,8 @@ static struct entry **link_find(const struct store *store, uint64_t hash, struct
     struct entry **link = &store->buckets[hash >> (64 - store->bucket_bits)];
     for (const struct entry *entry; (entry = *link) != NULL; link = &(*link)->chain) {
         if (entry->hash == hash && entry->key_bytes == key.length &&
-            (entry->flags & ENTRY_LOCK) == space && memcmp(entry->bytes, key.bytes, key.length) == 0)
+            (entry->flags & ENTRY_LOCK) == space &&
+            memcmp(entry->bytes, key.bytes, key.length) == 0)
             break;
     }
     return link;

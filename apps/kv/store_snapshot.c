@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A store as a stream of bytes: its head, then each entry in the order of revisions. While a
- * snapshot is read, store.c keeps the removed entries that it has not reached. This file frees them.
+ * snapshot is read, store.c keeps the removed entries that it has not reached. This file frees
+ * them.
  */
 #include <string.h>
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Sessions whose LEAT.LOCK or LEAT.WATCH waits, oldest first. They are looked at when the store has
- * changed, and every few milliseconds for their deadlines. Waiting is not replicated: a waiter for a
- * lock appends its command again when the lock is free.
+ * changed, and every few milliseconds for their deadlines. Waiting is not replicated: a waiter for
+ * a lock appends its command again when the lock is free.
  */
 #include "kv.h"
 

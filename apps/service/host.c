@@ -105,14 +105,28 @@ int leat_service_open(struct leat_host *host, const struct leat_service_options 
     return LEAT_OK;
 }
 
-void service_stop(struct leat_service *service, int error)
+static void service_end(struct leat_service *service, int error)
 {
-    if (!service_runs(service))
-        return;
     service->error = error;
     snapshot_abandon(service);
     append_fail_all(service, error);
     barrier_fail_all(service, error);
+}
+
+void leat_service_cancel(struct leat_service *service)
+{
+    bool was_stepping = service->host->is_stepping;
+    service->host->is_stepping = true; /* a callback may close it */
+    if (service_runs(service))
+        service_end(service, LEAT_ECLOSED);
+    service->host->is_stepping = was_stepping;
+}
+
+void service_stop(struct leat_service *service, int error)
+{
+    if (!service_runs(service))
+        return;
+    service_end(service, error);
     if (!service->is_closed)
         service->options.machine->stopped(service->options.context, error);
 }
@@ -195,8 +209,11 @@ void leat_host_close(struct leat_host *host)
 {
     if (!host)
         return;
-    while (host->services)
-        leat_service_close(host->services);
+    for (struct leat_service *service = host->services; service; service = service->next) {
+        snapshot_abandon(service);
+        service->is_closed = true;
+    }
+    host_free_closed(host);
     leat_detach(host->client);
     free(host->socket);
     free(host);

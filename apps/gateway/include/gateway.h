@@ -105,6 +105,7 @@ void gateway_buffer_release(struct gateway_buffer *buffer);
 void gateway_write(struct gateway_connection *connection, const void *data, size_t length);
 /* A congested connection gets no input. A producer of long output should wait for `drained`. */
 bool gateway_is_congested(const struct gateway_connection *connection);
+size_t gateway_unsent_bytes(const struct gateway_connection *connection);
 /* A paused connection gets no input. After the pause it gets what is unconsumed. */
 void gateway_pause(struct gateway_connection *connection, bool paused);
 /* Sends the remaining output, for 5 s at most, and closes. `closed` follows later. */
@@ -127,6 +128,7 @@ bool gateway_needs_login(void);
  * closes first. A connection that needs a login and has none after 10 s is closed. */
 void gateway_login(struct gateway_connection *connection, const char *name, const void *password,
                    size_t password_bytes, void (*done)(void *session, bool accepted));
+void gateway_logout(struct gateway_connection *connection);
 /* False before a needed login, and after the user was removed or changed. */
 bool gateway_is_logged_in(const struct gateway_connection *connection);
 /* The uid of the user. An anonymous connection has the gateway's own. */

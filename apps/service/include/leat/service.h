@@ -3,7 +3,7 @@
  * libleat-service replays a log into a state machine. Every process that opens the same log sees
  * the same commands in the same order. docs/services.md has an example.
  *
- * Threads: a host and its services belong to one thread. Callbacks run only inside leat_host_step.
+ * Threads: a host and its services belong to one thread. Callbacks run inside leat_host_step.
  * A callback may call any function here except leat_host_step and leat_host_close.
  */
 #ifndef LEAT_SERVICE_H
@@ -107,6 +107,9 @@ LEAT_API bool leat_host_is_idle(const struct leat_host *host);
 /* Starts to replay a log. The log must have no retention limit. Errors: as leat_log_info. */
 LEAT_API int leat_service_open(struct leat_host *host, const struct leat_service_options *options,
                                struct leat_service **ret_service);
+/* Before leat_service_close, for a caller that frees memory in its callbacks: stops the service and
+ * ends its appends and reads now, with LEAT_ECLOSED or as unknown. `stopped` is not called. */
+LEAT_API void leat_service_cancel(struct leat_service *service);
 /* Calls snapshot_end if a view is open, and no callback afterwards. NULL is fine. */
 LEAT_API void leat_service_close(struct leat_service *service);
 

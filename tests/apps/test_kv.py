@@ -1,0 +1,252 @@
+# SPDX-License-Identifier: Apache-2.0
+"""leat-kv's commands, through real gateways and nodes."""
+import os
+import signal
+import subprocess
+import sys
+import threading
+
+from gateways import PATIENCE, Gateway, check, run_gateway_tests, start_gateways, wait_for
+from resp import Client, Error, code_of, encode, expect
+from cluster import LEAT, library
+
+# A command, and its reply or the code of its error.
+STORY = [
+    ("GET a", None), ("SET a 1", "OK"), ("SET a 2 NX", None), ("SET a 2 XX GET", "1"), ("SET b 1 XX", None),
+    ("SET a 1 NX XX", "ERR"), ("SET a 1 EX 0", "ERR"), ("SET a 1 EX 9223372036854775807", "ERR"), ("GET", "ERR"),
+    ("INCR a", 3), ("DECRBY a 5", -2), ("INCRBY a x", "ERR"), ("SET a 9223372036854775807", "OK"), ("INCR a", "ERR"),
+    ("SET f 10.50", "OK"), ("INCRBYFLOAT f 0.1", "10.6"), ("INCR f", "ERR"), ("INCRBYFLOAT f inf", "ERR"),
+    ("APPEND s abc", 3), ("SETRANGE s 5 z", 6), ("GET s", "abc\0\0z"), ("GETRANGE s 1 -4", "bc"), ("STRLEN s", 6),
+    ("SETRANGE s 1048576 z", "ERR"), ("MSET x 1 y 2", "OK"), ("MSETNX y 3 z 3", 0), ("MGET x y z", ["1", "2", None]),
+    ("MSET x 1 y", "ERR"), ("SETNX z 1", 1), ("GETSET z 2", "1"), ("GETDEL z", "2"), ("EXISTS x x z", 2),
+    ("RENAME x z", "OK"), ("RENAMENX z y", 0), ("RENAME x y", "ERR"), ("TYPE z", "string"), ("TYPE x", "none"),
+    ("TTL z", -1), ("TTL x", -2), ("EXPIREAT z 9000000000 XX", 0), ("EXPIREAT z 9000000000", 1),
+    ("EXPIREAT z 8000000000 GT", 0), ("INCR z", 2), ("SET z 5 KEEPTTL", "OK"), ("EXPIRETIME z", 9000000000),
+    ("GETEX z PERSIST", "5"), ("PERSIST z", 0), ("PEXPIRE z -1", 1), ("GET z", None), ("DEL a y nothing", 2),
+    ("KEYS [e-g]", ["f"]), ("DBSIZE", 2), ("LPUSH l 1", "ERR"), ("SELECT 1", "ERR"), ("PING", "PONG"),
+    ("EXEC", "ERR"), ("MULTI", "OK"), ("SET t 1", "QUEUED"), ("NOPE", "ERR"), ("EXEC", "EXECABORT"), ("GET t", None),
+    ("MULTI", "OK"), ("INCR t", "QUEUED"), ("GET t", "QUEUED"), ("EXEC", [1, "1"]), ("FLUSHALL", "OK"), ("DBSIZE", 0),
+]
+
+
+def commands(first, second):
+    for line, wanted in STORY:
+        expect((line, code_of(first(*line.split()))), (line, wanted))
+    expect([code_of(reply) for reply in second.pipeline([line.split() for line, _ in STORY])], [reply for _, reply in STORY])
+    for i in range(50):  # a read on another gateway sees the write that ended before it
+        expect((first("SET", "k", i), second("GET", "k")), ("OK", str(i)))
+    expect(second.pipeline([("GET", "k"), ("INCR", "k")] * 20), [item for i in range(49, 69) for item in (str(i), i + 1)])
+    expect(second("HELLO", 3)["proto"], 3)
+    second.send("GET", "nothing")
+    expect(second.input.readline(), b"_\r\n")
+    second.socket.sendall(b'set "a b" "\\x41\\n"\r\nget \'a b\'\n')
+    expect((second.read(), second.read()), ("OK", "A\n"))
+
+
+def transactions(first, second):
+    def commits(*interference):
+        first("WATCH", "w")
+        for words in interference:
+            second(*words)
+        return first.pipeline([("MULTI",), ("INCR", "commits"), ("EXEC",)])[2] is not None
+    check(commits() and commits(("SET", "other", 1)), "an unchanged key aborted the transaction")
+    check(not commits(("SET", "w", 1), ("DEL", "w")), "a key that came and went was not noticed")
+    check(not commits(("SET", "w", 1)) and not commits(("SET", "w", 1)) and not commits(("DEL", "w")), "a change was missed")
+    expect(second("GET", "commits"), "2")
+
+
+def expiry(first, second):
+    first("SET", "brief", 1, "PX", 30)
+    wait_for(lambda: second("GET", "brief") is None, "the key to expire")
+    expect(first("EXISTS", "brief"), 0)
+    revision = first.pipeline([("MULTI",), ("SET", "unread", 1, "PX", 30), ("LEAT.REVISION",), ("EXEC",)])[3][1]
+    expect(second("LEAT.WATCH", "unread", revision, "WAIT", 600000)[1], [[revision + 1, "expired", "unread", None]])
+
+
+def eviction(first, second):
+    first("FLUSHALL")
+    expect(first("CONFIG", "SET", "maxmemory", "128kb"), "OK")
+    token = first("LEAT.LOCK", "kept", 600000)
+    expect(first("SET", "classic", 1, "NX", "PX", 600000), "OK")
+    first.pipeline([("SET", f"e{i}", "x" * 1000) for i in range(400)])
+    expect(second("MGET", "e0", "e399", "classic"), [None, "x" * 1000, "1"])
+    expect(second("LEAT.HOLDER", "kept")[0], token)
+    check(second.info("used_memory") <= 128 << 10 and second.info("evicted_keys") > 250, second("INFO"))
+    expect(first.dump(), second.dump())
+    expect(code_of(first("SET", "huge", "x" * (128 << 10))), "OOM")
+    first("CONFIG", "SET", "maxmemory", "256mb")
+
+
+def stock_clients(ports):
+    def run(*arguments):
+        done = subprocess.run(arguments, capture_output=True, text=True, timeout=120 * PATIENCE)
+        check(done.returncode == 0 and not done.stderr, f"{arguments}: {done.stdout} {done.stderr}")
+        return done.stdout
+    expect(run("redis-cli", "-p", ports[0], "set", "cli", "hello"), "OK\n")
+    expect(run("redis-cli", "-3", "-p", ports[1], "get", "cli"), "hello\n")
+    run("/usr/bin/python3", os.path.join(os.path.dirname(os.path.abspath(__file__)), "redis_py.py"), *ports[:2])
+    report = run("redis-benchmark", "-p", ports[0], "-t", "ping,set,get,incr,mset", "-n", "1600", "-c", "10", "-P", "16", "--csv")
+    expect(len(report.splitlines()), 7)
+    expect(run("redis-cli", "-p", ports[2], "get", "counter:__rand_int__"), "1600\n")
+
+
+def test_commands(cluster):
+    gateways = start_gateways(cluster, "kv")
+    for part in commands, transactions, expiry, eviction:
+        part(Client(gateways[0].port), Client(gateways[1].port))
+    stock_clients([str(gateway.port) for gateway in gateways])
+
+
+def test_watch(cluster):
+    gateways = start_gateways(cluster, "kv", "--history-bytes", "64KiB")
+    writer, revision, seen = Client(gateways[0].port), 0, []
+    thread = threading.Thread(target=lambda: [writer("MSET", f"w/{i}", i, "other", i) for i in range(100)])
+    thread.start()
+    while len(seen) < 100:  # each call on a new connection, to the next gateway
+        revision, events = Client(gateways[revision % 3].port)("LEAT.WATCH", "w/", revision, "COUNT", 7, "WAIT", 600000)
+        seen += [event[1:] for event in events]
+    thread.join()
+    expect(seen, [["set", f"w/{i}", str(i)] for i in range(100)])
+    expect(writer("LEAT.WATCH", "w/", revision, "WAIT", 20), [200, []])
+    expect(code_of(writer("LEAT.WATCH", "w/", 201)), "ERR")
+    writer.pipeline([("SET", "other", "x" * 1000)] * 100)
+    expect(code_of(writer("LEAT.WATCH", "w/", revision)), "TRIMMED")
+    expect([event[3] for event in writer("LEAT.WATCH", "", 260)[1]], ["x" * 1000] * 40)
+
+
+def lock_command(gateway, *arguments, **options):
+    process = subprocess.Popen([LEAT, "lock", "--server", f"127.0.0.1:{gateway.port}", *arguments], text=True,
+                               stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, **options)
+    gateway.cluster.helpers.append(process)
+    return process
+
+
+def leases(first, second):
+    token = first("LEAT.LOCK", "l", 600000)
+    expect(second.pipeline([("LEAT.LOCK", "l", 1), ("LEAT.LOCK", "l", 1, "WAIT", 20), ("LEAT.UNLOCK", "l", token + 1),
+                            ("DEL", "l"), ("FLUSHALL",), ("LEAT.RENEW", "l", token, 600000)]), [None, None, 0, 0, "OK", 1])
+    second.send("LEAT.LOCK", "l", 50, "WAIT", 600000)
+    expect(first("LEAT.UNLOCK", "l", token), 1)
+    tokens = [token, second.read(), first("LEAT.LOCK", "l", 600000, "WAIT", 600000)]  # the second lease expires
+    tokens += first.pipeline([("LEAT.LOCK", "m", 1), ("LEAT.LOCK", "n", 1)])
+    check(tokens == sorted(set(tokens)), f"tokens do not rise: {tokens}")
+    expect(second("LEAT.RENEW", "l", tokens[1], 1000), 0)
+
+
+def test_locks(cluster):
+    gateways = start_gateways(cluster, "kv")
+    leases(Client(gateways[0].port), Client(gateways[1].port))
+    counter = os.path.join(cluster.dir, "counter")
+    script = f'n=$(cat {counter} 2>/dev/null); sleep 0.05; echo $((n + 1)) > {counter}; exit 7'
+    runs = [lock_command(gateway, "job", "--", "sh", "-c", script) for gateway in gateways * 2]
+    expect([run.wait(60 * PATIENCE) for run in runs], [7] * 6)
+    with open(counter, encoding="ascii") as file:
+        expect(file.read(), "6\n")
+    expect(lock_command(gateways[0], "--wait", "0", "l", "--", "true").wait(60 * PATIENCE), 75)
+    expect(lock_command(gateways[0], "job", "--", os.path.join(cluster.dir, "missing")).wait(60 * PATIENCE), 127)
+    expect(Client(gateways[0].port)("LEAT.HOLDER", "job"), None)
+
+
+def test_paused_holder(cluster):
+    gateways = start_gateways(cluster, "kv")
+    library().must_create(cluster.nodes[0], "guarded", segment_bytes=1 << 20)
+    script = ('trap "" TERM; "$0" fence --socket "$1" guarded $LEAT_LOCK_TOKEN >/dev/null && echo fenced && read -r line; '
+              'echo $line | "$0" append --socket "$1" --log guarded --writer-epoch $LEAT_LOCK_TOKEN >&2; echo "append: $?"')
+
+    def holder(index):
+        process = lock_command(gateways[index], "--lease", f"{int(1000 * PATIENCE)}ms", "writer", "--", "sh", "-c", script, LEAT,
+                               cluster.nodes[index].socket, start_new_session=True)
+        expect(process.stdout.readline(), "fenced\n")
+        return process
+    old = holder(0)
+    os.killpg(old.pid, signal.SIGSTOP)
+    try:
+        new = holder(1)
+        expect((new.communicate("new\n", 60 * PATIENCE)[0], new.returncode), ("append: 0\n", 0))
+    finally:
+        os.killpg(old.pid, signal.SIGCONT)
+    out, errors = old.communicate("late\n", 60 * PATIENCE)
+    check(out != "append: 0\n" and "fenced this one out" in errors and old.returncode == 75, f"{old.returncode} {out} {errors}")
+    expect(cli(cluster.nodes[0], "tail", "guarded", "--from", "0").stdout, "new\n")
+    wide_epochs(cluster)
+
+
+def cli(node, *arguments, text=""):
+    return subprocess.run([LEAT, *map(str, arguments), "--socket", node.socket], input=text, capture_output=True, text=True,
+                          timeout=60 * PATIENCE)
+
+
+def wide_epochs(cluster):
+    """Through every node, so that the epoch is also forwarded. Its low half alone would decide the other way."""
+    for high, node in enumerate(cluster.nodes, 1):
+        epoch = high << 60 | 5
+        expect(cli(node, "fence", "guarded", epoch).returncode, 0)
+        for attempt, is_taken in (epoch, True), (epoch + (1 << 32) - 5, True), (epoch - (1 << 32) + 1, False), (6, False):
+            done = cli(node, "append", "--log", "guarded", "--writer-epoch", attempt, text="x\ny\n")
+            check(done.returncode == 0 if is_taken else str(epoch) in done.stderr, f"epoch {attempt}: {done.stderr}")
+
+
+def test_snapshots(cluster):
+    cluster.start()
+    log = library().must_create(cluster.nodes[0], "kv", segment_bytes=1 << 20)
+    gateways = start_gateways(cluster, "kv", "--snapshot-bytes", "1MiB")
+    writer, model = Client(gateways[0].port), {}
+    token = writer("LEAT.LOCK", "held", 600000)
+    writer("SET", "ttl", 1, "PXAT", 9 << 40)
+    gateways[2].pause()
+
+    def write_until(condition):
+        def step():
+            number = writer("INCR", "rounds")
+            fresh = {f"k{(number * 97 + i * 13) % 1500}": f"{number}:{i}" * 200 for i in range(100)}
+            gone = f"k{number * 31 % 1500}"
+            replies = writer.pipeline([*(("SET", *pair) for pair in fresh.items()), ("DEL", gone)])
+            check(not any(isinstance(reply, Error) for reply in replies), replies)
+            model.update(fresh, rounds=str(number), ttl="1")
+            model.pop(gone, None)
+            return condition()
+        wait_for(step, "the log to be trimmed", 120)
+    write_until(lambda: all(node.now(log)["base"] > 4 << 20 for node in cluster.nodes))
+    gateways[2].go_on()
+    gateways[1].kill()
+    gateways[1].start()
+    revision = writer("LEAT.REVISION")
+    for gateway in gateways:
+        client = Client(gateway.port)
+        expect(client.dump(), model)
+        expect((client("LEAT.HOLDER", "held")[0], client("PEXPIRETIME", "ttl"), client("LEAT.REVISION")), (token, 9 << 40, revision))
+        check(gateway is gateways[0] or client.info("leat_restores") > 0, "the gateway did not load a snapshot")
+    for node in cluster.nodes:
+        node.power_cut()
+    for node in cluster.nodes:
+        node.start()
+    expect(writer.dump(), model)
+    check(writer("LEAT.LOCK", "next", 1) > token, "a token went back")
+    expect(Client(Gateway(cluster.nodes[0], "kv").start().port).dump(), model)
+
+
+def test_no_majority(cluster):
+    cluster.start()
+    gateway = Gateway(cluster.nodes[0], "kv", "--timeout-ms", str(int(1500 * PATIENCE))).start()
+    reader, writer = Client(gateway.port), Client(gateway.port)
+    expect(writer("SET", "k", 1), "OK")
+    for node in cluster.nodes[1:]:
+        node.pause()
+    reader.send("GET", "k")
+    writer.socket.sendall(encode("INCR", "k") + encode("PING"))
+    expect([code_of(reader.read()), code_of(writer.read()), writer.read()], ["TRYAGAIN", "UNKNOWN", "PONG"])
+    for node in cluster.nodes[1:]:
+        node.go_on()
+    wait_for(lambda: writer("SET", "after", 1) == "OK", "writes to work again")
+    check(reader("GET", "k") in ("1", "2"), "the unknown increment took effect more than once")
+
+
+if __name__ == "__main__":
+    sys.exit(run_gateway_tests([
+        ("commands, transactions, expiry, eviction and stock clients", test_commands, {}),
+        ("a watch resumes on any gateway without gaps", test_watch, {}),
+        ("locks, and leat lock", test_locks, {}),
+        ("a paused holder's late write is rejected", test_paused_holder, {}),
+        ("snapshots under writes, trimming and rebuilding", test_snapshots, {}),
+        ("without a majority, nothing stale is served", test_no_majority, {}),
+    ]))
