@@ -116,6 +116,7 @@ __attribute__((always_inline)) static inline uint64_t append_note(struct leat_cl
     struct client_log *log = &client->logs[place];
     struct client_append *append = client_at(client, client->next);
     uint64_t now_ns = client_now_ns();
+    uint64_t epoch = wish->record_count > 0 ? log->writer_epoch : wish->fence_epoch;
     struct leat_ring_record record = {
         .payload_bytes = payload_bytes,
         .kind = (uint8_t)wish->kind,
@@ -123,13 +124,15 @@ __attribute__((always_inline)) static inline uint64_t append_note(struct leat_cl
         .flags = (uint16_t)(wish->conditional * LEAT_RING_FLAG_CONDITION |
                             wish->keyed * LEAT_RING_FLAG_KEYED),
         .log_id = log->log_id,
-        .writer_epoch = wish->record_count > 0 ? log->writer_epoch : wish->fence_epoch,
+        .writer_epoch = (uint32_t)epoch,
         .sequence = log->next_sequence,
         .condition = wish->conditional ? wish->condition : append_began(log),
     };
     if (leat_ring_kind_restores(wish->kind)) {
         record.condition = wish->condition;
         record.writer_epoch = (uint32_t)wish->offset;
+    } else if (epoch > UINT32_MAX) {
+        leat_ring_widen(&record, epoch);
     }
     LEAT_ASSERT(position == client->rings.tail);
     *append = (struct client_append){
@@ -204,6 +207,11 @@ int leat_append_at(struct leat_client *client, uint32_t log, uint64_t offset, co
 }
 
 int leat_writer_epoch(struct leat_client *client, uint32_t log, uint32_t epoch)
+{
+    return leat_writer_epoch64(client, log, epoch);
+}
+
+int leat_writer_epoch64(struct leat_client *client, uint32_t log, uint64_t epoch)
 {
     uint32_t place;
     int rc = client_log(client, log, &place);

@@ -114,7 +114,7 @@ struct client_append {
     uint32_t payload_bytes;
     uint32_t log_place; /* in client.logs */
     uint32_t record_count;
-    uint32_t fence_epoch; /* FENCE: the epoch asked for; else 0 */
+    uint64_t fence_epoch; /* FENCE: the epoch asked for; else 0 */
     uint8_t level;        /* asked for */
     bool ended;           /* `result` holds */
     bool answered;        /* the node is done with it */
@@ -143,7 +143,7 @@ struct client_log {
     bool reopened;                          /* MAPPED: the new node has answered a request for it */
     uint32_t readers;                       /* open ones */
     uint64_t wake_attach_count;             /* when the node was asked to wake for it; 0: never */
-    uint32_t writer_epoch;                  /* that appends carry */
+    uint64_t writer_epoch;                  /* that appends carry */
     const struct leat_arena_header *header; /* one page, of the newest attach; NULL: never */
     struct leat_event told;                 /* the last event; kinds 0: none yet */
     uint64_t seen_version;                  /* client_arena_version() at the last leat_events */
@@ -415,7 +415,7 @@ struct client_wish {
     uint64_t condition;
     uint64_t offset; /* RESTORED: the one that the record must get */
     uint32_t record_count;
-    uint32_t fence_epoch;
+    uint64_t fence_epoch;
     enum leat_ack ack;
     uint64_t timeout_ns;
     uint64_t user;

@@ -110,6 +110,12 @@ int leat_append_if(struct leat_client *client, uint32_t log, uint64_t offset, co
 int leat_fence(struct leat_client *client, uint32_t log, uint32_t epoch, uint64_t timeout_ns,
                struct leat_result *result)
 {
+    return leat_fence64(client, log, epoch, timeout_ns, result);
+}
+
+int leat_fence64(struct leat_client *client, uint32_t log, uint64_t epoch, uint64_t timeout_ns,
+                 struct leat_result *result)
+{
     struct client_wish wish = {
         .kind = LEAT_RING_FENCE,
         .fence_epoch = epoch,

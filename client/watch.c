@@ -65,7 +65,7 @@ int leat_log_info(struct leat_client *client, uint32_t log_id, struct leat_log_i
         .batch_records_max = LEAT_BATCH_RECORDS_MAX,
         .sessions_max = LEAT_SESSIONS_MAX,
         .accepts_replicated = log->accepts_replicated,
-        .writer_epoch = log->writer_epoch,
+        .writer_epoch = log->writer_epoch < UINT32_MAX ? (uint32_t)log->writer_epoch : UINT32_MAX,
         .segment_bytes = header->segment_bytes,
         .arena_bytes = header->arena_bytes,
         .begin_position = client_load(&header->base_pos.value),

@@ -115,15 +115,19 @@ static bool wire_forward_is_valid(const struct leat_wire_forward *forward, uint3
     const uint32_t kind = forward->flags & kinds;
     const uint32_t without_bytes =
         kind & ~(LEAT_FORWARD_BATCH | LEAT_FORWARD_RESTORED | LEAT_FORWARD_PART);
-    if ((forward->flags & ~flags_all) != 0 ||
+    const uint64_t epoch = leat_forward_epoch(forward);
+    const uint32_t wide = epoch > UINT32_MAX && (kind & restores) == 0
+                              ? LEAT_FORWARD_WIDE | UINT32_MAX << LEAT_FORWARD_WIDE_SHIFT
+                              : 0;
+    if ((forward->flags & ~(flags_all | wide)) != 0 ||
         (forward->condition != 0 && (forward->flags & (LEAT_FORWARD_CONDITION | restores)) == 0 &&
-         forward->sequence != 1) ||
+         leat_forward_sequence(forward) != 1) ||
         ((kind & restores) != 0 && (forward->flags & LEAT_FORWARD_CONDITION) != 0) ||
         (kind & (kind - 1)) != 0 || /* one of them at most */
         (without_bytes &&
          ((forward->flags & LEAT_FORWARD_CONDITION) != 0 || forward->total_bytes != 0)) ||
-        (kind == LEAT_FORWARD_FENCE && forward->writer_epoch == 0) ||
-        (kind == LEAT_FORWARD_CLOSE && (forward->writer_epoch != 0 || forward->sequence <= 1)))
+        (kind == LEAT_FORWARD_FENCE && epoch == 0) ||
+        (kind == LEAT_FORWARD_CLOSE && (epoch != 0 || forward->sequence <= 1)))
         return false;
     if (payload_bytes == 0) /* the whole of one without bytes, or the question for what it became */
         return forward->begin_byte == 0;

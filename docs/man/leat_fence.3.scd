@@ -14,6 +14,9 @@ leat_fence - exclude older writers from a log
 int leat_fence(struct leat_client *client, uint32_t log, uint32_t epoch, uint64_t timeout_ns,
         struct leat_result *result);
 int leat_writer_epoch(struct leat_client *client, uint32_t log, uint32_t epoch);
+int leat_fence64(struct leat_client *client, uint32_t log, uint64_t epoch, uint64_t timeout_ns,
+        struct leat_result *result);
+int leat_writer_epoch64(struct leat_client *client, uint32_t log, uint64_t epoch);
 ```
 
 # DESCRIPTION
@@ -23,6 +26,14 @@ LEAT_EFENCEDOUT, and _detail_ is the log's epoch. This client's appends carry _e
 
 *leat_writer_epoch* sets the epoch that this client's appends carry, without setting a fence. Use it
 when the current writer reconnects.
+
+*leat_fence64* and *leat_writer_epoch64* take 64-bit epochs, such as the tokens of *leat-kv*(8). A
+log has one epoch for both pairs of functions. For an epoch of 2^32 or more:
+
+- The local node and the log's leader must support it. An older local node disconnects the client
+  with LEAT_EPROTO. An older leader ignores the append, which ends with LEAT_EDEADLINE.
+- A client must attach again before its 2^44th append to the log.
+- *leat_log_info* reports the client's epoch as UINT32_MAX.
 
 # ERRORS
 

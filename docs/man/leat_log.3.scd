@@ -23,6 +23,7 @@ int leat_log_configure(const char *socket, uint32_t log, uint64_t retention_byte
 int leat_log_allow(const char *socket, uint32_t log, const struct leat_grant *grants,
         unsigned count, char *explanation, size_t explanation_bytes);
 int leat_logs(const char *socket, struct leat_log_entry *entries, size_t max, size_t *ret_count);
+int leat_logs_sync(const char *socket);
 int leat_log_find(const char *socket, const char *name, struct leat_log_entry *ret_entry);
 int leat_log_info(struct leat_client *client, uint32_t log, struct leat_log_info *ret_info);
 ```
@@ -41,6 +42,9 @@ returns when the log accepts appends at this node. *leat_log_create_replicas* cr
 
 *leat_logs* lists the logs. *leat_log_find* finds one by name. *leat_log_info* returns a log's
 settings and its leader.
+
+*leat_logs_sync* waits until *leat_logs* shows every change that had ended on any node before the
+call. Only the node's user and root may call it.
 
 # ERRORS
 

@@ -227,6 +227,11 @@ LEAT_API int leat_fence(struct leat_client *client, uint32_t log, uint32_t epoch
  * writer that comes back under the epoch it once fenced with. 0: none. Errors: as leat_log_info. */
 LEAT_API int leat_writer_epoch(struct leat_client *client, uint32_t log, uint32_t epoch);
 
+/* The same with 64 bits, for the tokens of leat-kv's locks. leat_fence(3) has the limits. */
+LEAT_API int leat_fence64(struct leat_client *client, uint32_t log, uint64_t epoch,
+                          uint64_t timeout_ns, struct leat_result *result);
+LEAT_API int leat_writer_epoch64(struct leat_client *client, uint32_t log, uint64_t epoch);
+
 /* ---- waiting ---- */
 
 /* Until every append has ended; results stay to be taken. LEAT_EDEADLINE: not all have. */

@@ -29,8 +29,8 @@ struct client_slot {
     uint64_t condition;   /* conditional: the offset asked for */
     uint64_t next_of_log; /* number of the next slot of the same log, or none */
     uint64_t home_slot;   /* a guest's: its number at home */
+    uint64_t writer_epoch;
     uint32_t payload_bytes;
-    uint32_t writer_epoch;
     uint16_t log;  /* index */
     uint8_t level; /* enum leat_level asked for */
     uint8_t kind;  /* enum leat_ring_kind: APPEND, BATCH, FENCE */

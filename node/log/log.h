@@ -366,7 +366,7 @@ struct node_append {
     bool conditional;
     bool again; /* a former node had it */
     bool keyed;
-    uint32_t writer_epoch;
+    uint64_t writer_epoch;
     uint64_t condition; /* conditional: the offset that the log must be at */
     const void *payload;
     uint32_t payload_bytes;

@@ -45,7 +45,7 @@ static struct node_append forward_wants(const struct leat_wire_forward *forward,
                                         const void *payload)
 {
     return (struct node_append){
-        .sequence = forward->sequence,
+        .sequence = leat_forward_sequence(forward),
         .level =
             forward->flags & LEAT_FORWARD_REPLICATED ? LEAT_LEVEL_REPLICATED : LEAT_LEVEL_DURABLE,
         .kind = forward->flags & LEAT_FORWARD_BATCH      ? LEAT_RING_BATCH
@@ -58,7 +58,7 @@ static struct node_append forward_wants(const struct leat_wire_forward *forward,
         .conditional = (forward->flags & LEAT_FORWARD_CONDITION) != 0,
         .again = (forward->flags & LEAT_FORWARD_AGAIN) != 0,
         .keyed = (forward->flags & LEAT_FORWARD_KEYED) != 0,
-        .writer_epoch = forward->writer_epoch,
+        .writer_epoch = leat_forward_epoch(forward),
         .condition = forward->condition,
         .payload = payload,
         .payload_bytes = forward->total_bytes,
@@ -84,10 +84,15 @@ static bool forward_piece(struct node_log *log, const struct leat_uuid *client,
         .total_bytes = append->payload_bytes,
         .begin_byte = begin,
         .flags = forward_flags(append, oldest),
-        .writer_epoch = append->writer_epoch,
+        .writer_epoch = (uint32_t)append->writer_epoch,
         .condition = append->condition,
         .applied_pos = log->applied.position,
     };
+    if (append->writer_epoch > UINT32_MAX) {
+        uint32_t top = (uint32_t)(append->writer_epoch >> LEAT_WIDE_TOP_SHIFT);
+        datagram.body.sequence = leat_wide_sequence(append->sequence, append->writer_epoch);
+        datagram.body.flags |= LEAT_FORWARD_WIDE | top << LEAT_FORWARD_WIDE_SHIFT;
+    }
     /* the client may change its bytes meanwhile: the CRC is over what is copied out last,
      * so a torn piece is refused at the leader and the client's own loss */
     return peers_transmit(log->peers, peer, peers_worker_of(&log->peers->all[peer], log->id),
@@ -208,7 +213,7 @@ static void forward_answer(struct node_log *log, unsigned peer,
 {
     struct leat_wire_forwarded body = {
         .client = forward->client,
-        .sequence = forward->sequence,
+        .sequence = leat_forward_sequence(forward),
         .expected_sequence = row ? row->last_sequence + 1 : 1,
         .position = row ? row->last_position : 0,
         .offset = row ? row->last_offset : UINT64_MAX,
@@ -232,7 +237,7 @@ static void forward_tell(struct node_log *log, unsigned peer,
                                       leat_sessions_find(log->tail.sessions, client));
     if (committed && !newest)
         return;
-    if (committed && forward->sequence <= committed->last_sequence)
+    if (committed && leat_forward_sequence(forward) <= committed->last_sequence)
         forward_answer(log, peer, forward, committed, log_recorded_error(log, committed, append));
     else if (forward->flags & LEAT_FORWARD_OLDEST)
         forward_answer(log, peer, forward, newest, LEAT_EAGAIN);
@@ -306,12 +311,13 @@ static void forward_reassemble(struct client_table *clients, struct node_log *lo
     if (!buffer)
         return;
     if (forward->begin_byte == 0) {
-        buffer->begins = buffer->sequence == forward->sequence ? buffer->begins + 1 : 1;
-        buffer->sequence = forward->sequence;
+        buffer->begins =
+            buffer->sequence == leat_forward_sequence(forward) ? buffer->begins + 1 : 1;
+        buffer->sequence = leat_forward_sequence(forward);
         buffer->total_bytes = forward->total_bytes;
         buffer->filled_bytes = 0;
     }
-    if (buffer->total_bytes == 0 || buffer->sequence != forward->sequence ||
+    if (buffer->total_bytes == 0 || buffer->sequence != leat_forward_sequence(forward) ||
         buffer->total_bytes != forward->total_bytes || buffer->filled_bytes != forward->begin_byte)
         return;
     memcpy(buffer->bytes + forward->begin_byte, view->payload, view->payload_bytes);
@@ -330,7 +336,7 @@ void forward_take(struct client_table *clients, struct node_log *log, unsigned p
     if (!leat_core_may_append(&log->core) || clients->env->draining)
         return;
     if (log->id == 0 || forward->total_bytes > log->shape.entry_bytes_max ||
-        forward->begin_byte > forward->total_bytes || forward->sequence == 0 ||
+        forward->begin_byte > forward->total_bytes || leat_forward_sequence(forward) == 0 ||
         view->payload_bytes > forward->total_bytes - forward->begin_byte) {
         clients->env->drops[LEAT_WIRE_DROP_BODY]++;
         return;

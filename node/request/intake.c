@@ -27,8 +27,8 @@ static int record_error(const struct node_log *log, const struct client_slot *re
 }
 
 static bool record_keeps_protocol(const struct node_client *client,
-                                  const struct leat_ring_record *record, uint64_t extent,
-                                  uint64_t available)
+                                  const struct leat_ring_record *record, uint64_t epoch,
+                                  uint64_t extent, uint64_t available)
 {
     uint64_t room = client->rings->ring_bytes - (client->taken & (client->rings->ring_bytes - 1));
     if (extent > room || extent > available)
@@ -52,7 +52,7 @@ static bool record_keeps_protocol(const struct node_client *client,
         return !conditional && record->payload_bytes == 0 && record->writer_epoch == 0 &&
                record->sequence > 1;
     if (record->kind == LEAT_RING_FENCE)
-        return !conditional && record->payload_bytes == 0 && record->writer_epoch != 0;
+        return !conditional && record->payload_bytes == 0 && epoch != 0;
     return record->kind == LEAT_RING_APPEND || record->kind == LEAT_RING_BATCH ||
            (record->kind == LEAT_RING_PART && record->level == LEAT_LEVEL_DURABLE);
 }
@@ -140,7 +140,7 @@ static void client_hand_over(struct client_table *clients, struct node_client *c
 }
 
 static bool client_take(struct client_table *clients, struct node_client *client,
-                        const struct leat_ring_record *record, uint64_t extent)
+                        const struct leat_ring_record *record, uint64_t epoch, uint64_t extent)
 {
     struct client_slot slot = {
         .sequence = record->sequence,
@@ -148,7 +148,7 @@ static bool client_take(struct client_table *clients, struct node_client *client
         .ring_end = client->taken + extent,
         .condition = record->condition,
         .payload_bytes = record->payload_bytes,
-        .writer_epoch = record->writer_epoch,
+        .writer_epoch = epoch,
         .level = record->level,
         .kind = record->kind,
         .conditional = (record->flags & LEAT_RING_FLAG_CONDITION) != 0,
@@ -204,11 +204,13 @@ static int client_take_all(struct client_table *clients, struct node_client *cli
                rings->completion_count) {
         struct leat_ring_record record;
         shared_record(rings->records + (client->taken & (rings->ring_bytes - 1)), &record);
+        uint64_t epoch =
+            record.flags & LEAT_RING_FLAG_WIDE ? leat_ring_narrow(&record) : record.writer_epoch;
         uint64_t extent = leat_ring_extent(record.payload_bytes);
         if (record.kind != LEAT_RING_SKIP && !handover_has_room(clients, client, record.log_id))
             break; /* enough of it is on its way to that worker */
-        if (!record_keeps_protocol(client, &record, extent, tail - client->taken) ||
-            !client_take(clients, client, &record, extent))
+        if (!record_keeps_protocol(client, &record, epoch, extent, tail - client->taken) ||
+            !client_take(clients, client, &record, epoch, extent))
             return -1;
         taken++;
     }

@@ -240,7 +240,8 @@ static int session_fence(struct node_log *log, const struct leat_uuid *client, u
     if (rc == LEAT_OK)
         rc = log_append_client(log, session, append);
     if (rc == LEAT_OK)
-        log_audit(log, uid, "writers below epoch %u are fenced out", append->writer_epoch);
+        log_audit(log, uid, "writers below epoch %llu are fenced out",
+                  (unsigned long long)append->writer_epoch);
     if (rc != LEAT_EACCESS)
         return rc;
     struct leat_refused_payload refused = {.error = LEAT_EPERM,

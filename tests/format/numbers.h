@@ -78,7 +78,9 @@
     N(LEAT_RING_BATCH)                                                                             \
     N(LEAT_RING_FENCE)                                                                             \
     N(LEAT_RING_CLOSE) N(LEAT_RING_ORIGIN) N(LEAT_RING_RESTORED) N(LEAT_RING_PART)
-#define RING_FLAGS(N) N(LEAT_RING_FLAG_CONDITION) N(LEAT_RING_FLAG_AGAIN) N(LEAT_RING_FLAG_KEYED)
+#define RING_FLAGS(N)                                                                              \
+    N(LEAT_RING_FLAG_CONDITION)                                                                    \
+    N(LEAT_RING_FLAG_AGAIN) N(LEAT_RING_FLAG_KEYED) N(LEAT_RING_FLAG_WIDE)
 #define ARENA_FLAGS(N)                                                                             \
     N(LEAT_ARENA_ACCEPTS_REPLICATED)                                                               \
     N(LEAT_ARENA_DELETED) N(LEAT_ARENA_DIVERGED) N(LEAT_ARENA_RESTORED) N(LEAT_ARENA_COPYING)
@@ -124,7 +126,8 @@
     N(LEAT_FORWARD_CONDITION)                                                                      \
     N(LEAT_FORWARD_AGAIN)                                                                          \
     N(LEAT_FORWARD_CLOSE)                                                                          \
-    N(LEAT_FORWARD_ORIGIN) N(LEAT_FORWARD_RESTORED) N(LEAT_FORWARD_PART) N(LEAT_FORWARD_KEYED)
+    N(LEAT_FORWARD_ORIGIN)                                                                         \
+    N(LEAT_FORWARD_RESTORED) N(LEAT_FORWARD_PART) N(LEAT_FORWARD_KEYED) N(LEAT_FORWARD_WIDE)
 #define MESSAGE_KINDS(N)                                                                           \
     N(LEAT_MESSAGE_VOTE_REQUEST)                                                                   \
     N(LEAT_MESSAGE_VOTE_REPLY)                                                                     \

@@ -59,7 +59,7 @@ struct backup_shift {
 struct backup_log {
     struct leat_log_entry entry;
     uint32_t replication_factor;
-    uint32_t fence_epoch;
+    uint64_t fence_epoch;
     bool deleted;           /* the cluster no longer has it */
     uint64_t deleted_ns;    /* when a run first found it deleted; 0: not known */
     uint64_t copied_ns;     /* when end_offset was the log's end; 0: it was never copied whole */

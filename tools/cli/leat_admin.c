@@ -192,15 +192,15 @@ int cli_fence(int count, char **arguments)
         return cli_operands_at_most(&common, wanted, "LOG and EPOCH");
     if (common.operand_count < wanted)
         return cli_usage(&common, "an argument is missing, expected LOG and EPOCH");
-    if (!cli_number(common.operands[wanted - 1], UINT32_MAX, &epoch) || epoch == 0)
-        return cli_usage(&common, "EPOCH is '%s', expected a number from 1 to %" PRIu32,
-                         common.operands[wanted - 1], UINT32_MAX);
+    if (!cli_number(common.operands[wanted - 1], UINT64_MAX, &epoch) || epoch == 0)
+        return cli_usage(&common, "EPOCH is '%s', expected a number from 1 to %" PRIu64,
+                         common.operands[wanted - 1], UINT64_MAX);
     exit_code = cli_log_operand(&common, option, &log);
     if (exit_code == CLI_OK)
         exit_code = cli_attach(&common, &client);
     if (exit_code != CLI_OK)
         return exit_code;
-    (void)leat_fence(client, log, (uint32_t)epoch, timeout_ns, &result);
+    (void)leat_fence64(client, log, epoch, timeout_ns, &result);
     exit_code = fence_told(&common, epoch, &result);
     leat_detach(client);
     return exit_code;

@@ -341,7 +341,7 @@ static void append_fit_ring(struct append_run *run, struct leat_options *attach)
     run->ring_bytes = attach->ring_bytes;
 }
 
-static int append_run(struct append_run *run, const struct cli_common *common, uint32_t epoch)
+static int append_run(struct append_run *run, const struct cli_common *common, uint64_t epoch)
 {
     struct leat_options attach = {.socket = common->socket,
                                   .ring_bytes = RING_BYTES,
@@ -360,7 +360,7 @@ static int append_run(struct append_run *run, const struct cli_common *common, u
     }
     run->begin_ns = leat_clock_monotonic_ns();
     if (epoch != 0)
-        rc = leat_writer_epoch(run->client, run->log, epoch);
+        rc = leat_writer_epoch64(run->client, run->log, epoch);
     if (rc != LEAT_OK)
         exit_code = cli_fail_look(common, rc);
     else if (!append_memory(run))
@@ -387,9 +387,6 @@ static int append_check(struct append_run *run, const struct cli_common *common,
                          leat_size_text(run->input.piece_bytes, size));
     if (run->in_flight == 0 || run->in_flight > 65536)
         return cli_usage(common, "--in-flight is %" PRIu64 ", expected 1 to 65536", run->in_flight);
-    if (epoch > UINT32_MAX)
-        return cli_usage(common, "--writer-epoch is %" PRIu64 ", expected at most %" PRIu32, epoch,
-                         UINT32_MAX);
     if (run->topic_name && (batch || run->conditional || epoch != 0))
         return cli_usage(common, "--batch, --if-offset and --writer-epoch apply to one log, not to "
                                  "--topic: name a partition with --log, or use leat txn");
@@ -493,7 +490,7 @@ int cli_append(int count, char **arguments)
     if (exit_code == CLI_OK)
         exit_code = append_open(&run, &common);
     if (exit_code == CLI_OK)
-        exit_code = append_run(&run, &common, (uint32_t)epoch);
+        exit_code = append_run(&run, &common, epoch);
     if (run.input.descriptor > STDIN_FILENO)
         close(run.input.descriptor);
     cli_input_end(&run.input);

@@ -199,7 +199,7 @@ static int copy_fence(struct copy *copy)
     cJSON *state = NULL;
     int exit_code = cli_copy_state(copy->backup->common, copy->log->entry.log, &state);
     if (state)
-        copy->log->fence_epoch = (uint32_t)cli_json_number(state, "writer_epoch");
+        copy->log->fence_epoch = cli_json_number(state, "writer_epoch");
     cJSON_Delete(state);
     return exit_code;
 }

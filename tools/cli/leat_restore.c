@@ -238,7 +238,7 @@ static int log_fence(const struct cli_common *common, const struct backup_log *l
     int exit_code = cli_attach(common, &client);
     if (exit_code != CLI_OK)
         return exit_code;
-    int rc = leat_fence(client, log->restored_id, log->fence_epoch, BACKUP_PATIENCE_NS, &result);
+    int rc = leat_fence64(client, log->restored_id, log->fence_epoch, BACKUP_PATIENCE_NS, &result);
     leat_detach(client);
     /* LEAT_EFENCEDOUT: the log has this epoch already, or a higher one. */
     return rc == LEAT_OK || rc == LEAT_EFENCEDOUT ? CLI_OK : cli_fail_append(common, rc);

@@ -124,6 +124,7 @@ enum leat_ring_flag {
         1, /* APPEND, BATCH, PART: only if the log's next offset is `condition` */
     LEAT_RING_FLAG_AGAIN = 2, /* a former node had it: it may be on its way into the log */
     LEAT_RING_FLAG_KEYED = 4, /* APPEND, BATCH, RESTORED: becomes LEAT_FRAME_FLAG_KEYED */
+    LEAT_RING_FLAG_WIDE = 8,  /* the epoch has more than 32 bits: see leat_ring_widen() */
 };
 
 enum leat_level {
@@ -144,6 +145,42 @@ struct leat_ring_record {
     uint64_t condition;
 };
 _Static_assert(sizeof(struct leat_ring_record) == LEAT_RING_ALIGN, "one alignment unit");
+
+/* An epoch's bits 32 to 51 travel above the sequence's 44 bits, and its bits 52 to 63 in the flags.
+ * A smaller epoch needs neither. FORWARD messages do the same. */
+#define LEAT_WIDE_SEQUENCE_BITS 44u
+#define LEAT_WIDE_SEQUENCE_MASK ((1ull << LEAT_WIDE_SEQUENCE_BITS) - 1)
+#define LEAT_WIDE_TOP_SHIFT     52u
+#define LEAT_RING_WIDE_SHIFT    4u
+
+static inline uint64_t leat_wide_sequence(uint64_t sequence, uint64_t epoch)
+{
+    return (sequence & LEAT_WIDE_SEQUENCE_MASK) | epoch >> 32 << LEAT_WIDE_SEQUENCE_BITS;
+}
+
+static inline uint64_t leat_wide_epoch(uint32_t low, uint64_t sequence, uint64_t top)
+{
+    return low | sequence >> LEAT_WIDE_SEQUENCE_BITS << 32 | top << LEAT_WIDE_TOP_SHIFT;
+}
+
+static inline void leat_ring_widen(struct leat_ring_record *record, uint64_t epoch)
+{
+    record->sequence = leat_wide_sequence(record->sequence, epoch);
+    record->flags |= LEAT_RING_FLAG_WIDE | epoch >> LEAT_WIDE_TOP_SHIFT << LEAT_RING_WIDE_SHIFT;
+}
+
+/* Undoes leat_ring_widen(), and returns the epoch. An invalid record keeps the flag. */
+static inline uint64_t leat_ring_narrow(struct leat_ring_record *record)
+{
+    uint64_t epoch = leat_wide_epoch(record->writer_epoch, record->sequence,
+                                     record->flags >> LEAT_RING_WIDE_SHIFT);
+    if (epoch <= UINT32_MAX || record->kind == LEAT_RING_CLOSE ||
+        leat_ring_kind_restores(record->kind))
+        return record->writer_epoch;
+    record->sequence &= LEAT_WIDE_SEQUENCE_MASK;
+    record->flags &= LEAT_RING_FLAG_WIDE - 1;
+    return epoch;
+}
 
 #define LEAT_BATCH_RECORDS_MAX 1024u
 

@@ -33,6 +33,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/ring.h"
 #include "base/base_frame.h"
 #include "base/message.h"
 #include "base/uuid.h"
@@ -146,6 +147,7 @@ enum leat_wire_forward_flag {
     LEAT_FORWARD_RESTORED = 256, /* LEAT_RING_RESTORED */
     LEAT_FORWARD_PART = 512,     /* LEAT_RING_PART */
     LEAT_FORWARD_KEYED = 1024,   /* LEAT_RING_FLAG_KEYED */
+    LEAT_FORWARD_WIDE = 2048,    /* LEAT_RING_FLAG_WIDE; the epoch's top is in the highest flags */
 };
 
 /* A client's append on its way from a follower's host to the leader. Without any of its bytes: what
@@ -161,6 +163,22 @@ struct leat_wire_forward {
     uint64_t applied_pos; /* what the sender has applied of the log (ADR 0061) */
 };
 _Static_assert(sizeof(struct leat_wire_forward) == 56, "no padding");
+
+#define LEAT_FORWARD_WIDE_SHIFT 20u
+
+static inline uint64_t leat_forward_sequence(const struct leat_wire_forward *forward)
+{
+    return forward->flags & LEAT_FORWARD_WIDE ? forward->sequence & LEAT_WIDE_SEQUENCE_MASK
+                                              : forward->sequence;
+}
+
+static inline uint64_t leat_forward_epoch(const struct leat_wire_forward *forward)
+{
+    return forward->flags & LEAT_FORWARD_WIDE
+               ? leat_wide_epoch(forward->writer_epoch, forward->sequence,
+                                 forward->flags >> LEAT_FORWARD_WIDE_SHIFT)
+               : forward->writer_epoch;
+}
 
 /* The leader's word on a forwarded append that did not become a frame, or came again. EAGAIN: those
  * below expected_sequence became frames, and are not committed yet. */
