@@ -12,7 +12,7 @@ man_pages = {
   'leat_batch.3': ['batch_abort', 'batch_add', 'batch_begin', 'batch_commit', 'batch_commit_at', 'batch_reserve'],
   'leat_cluster.3': ['cluster_add', 'cluster_cancel', 'cluster_drain', 'cluster_remove', 'cluster_status',
     'cluster_upgrade', 'log_move', 'log_move_cancel'],
-  'leat_fence.3': ['writer_epoch'],
+  'leat_fence.3': ['writer_epoch', 'fence64', 'writer_epoch64'],
   'leat_log.3': ['log_allow', 'log_configure', 'log_create', 'log_create_replicas', 'log_delete', 'log_find',
     'log_info', 'logs', 'logs_sync'],
   'leat_poll_fd.3': [],
@@ -30,6 +30,7 @@ man_pages = {
     'topic_reader_seek', 'topic_reader_of', 'topic_offset', 'consumer_open', 'consumer_close', 'consumer_reader',
     'consumer_commit', 'consumer_commit_txn', 'consumer_rewind', 'consumers', 'consumer_offsets'],
   'leat_watch.3': ['events'],
+  'leat-kv.8': [],
   'leatd.8': [],
   'libleat.3': [],
   'logbench.1': [],
@@ -48,5 +49,6 @@ install_data('leat.example.yaml', 'leat.single.yaml', 'leat.rack.yaml', 'guide.m
   install_dir: get_option('datadir') / 'doc' / 'leat')
 install_data('audit.md', 'concepts.md', 'deployment.md', 'hardware.md', 'limits.md', 'topics.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
-install_data('../examples/hello.c', '../examples/bank.c', '../examples/exactly_once.c',
+install_data('gateways.md', 'kv.md', 'services.md', install_dir: get_option('datadir') / 'doc' / 'leat')
+install_data('../examples/counter.c', '../examples/hello.c', '../examples/bank.c', '../examples/exactly_once.c',
   install_dir: get_option('datadir') / 'doc' / 'leat' / 'examples')

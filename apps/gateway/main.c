@@ -235,7 +235,7 @@ static int gateway_run(void)
         (void)setrlimit(RLIMIT_NOFILE, &files);
     }
     if (!tls_load() || (gateway_program->needs_dir && !dir_lock(gateway_dir())) ||
-        !connections_bind() || !host_open(ATTACH_TRIES))
+        !host_open(ATTACH_TRIES))
         return GATEWAY_EXIT_FAILED;
     if (gateway_requires_tls() && users_count() == 0) {
         gateway_say("--listen is beyond loopback, which needs TLS and users: run `%s user add "
@@ -243,7 +243,7 @@ static int gateway_run(void)
                     gateway_program->name);
         return GATEWAY_EXIT_USAGE;
     }
-    is_started = gateway_program->start() == 0;
+    is_started = connections_bind() && gateway_program->start() == 0;
     loop_run();
     return exit_code;
 }

@@ -63,6 +63,30 @@ static bool options_are_legal(const struct leat_service_options *options)
             (machine->snapshot_begin && machine->snapshot_read && machine->snapshot_end));
 }
 
+static bool log_is_listed(const struct leat_host *host, uint32_t log)
+{
+    size_t count = 0, max = leat_limits()->logs_max;
+    struct leat_log_entry *entries = calloc(max, sizeof(*entries));
+    bool is_listed = false;
+    if (entries && leat_logs(host->socket, entries, max, &count) == LEAT_OK) {
+        for (size_t i = 0; i < count && i < max; i++)
+            is_listed |= entries[i].log == log;
+    }
+    free(entries);
+    return is_listed;
+}
+
+/* A node lists a new log a moment before it has created its replica. */
+static int log_await(const struct leat_host *host, uint32_t log, struct leat_log_info *ret_info)
+{
+    uint64_t deadline_ns = service_now_ns() + TIMEOUT_NS;
+    int rc;
+    while ((rc = leat_log_info(host->client, log, ret_info)) == LEAT_ENOLOG &&
+           service_now_ns() < deadline_ns && log_is_listed(host, log))
+        nanosleep(&(struct timespec){.tv_nsec = 2 * SERVICE_MS}, NULL);
+    return rc;
+}
+
 int leat_service_open(struct leat_host *host, const struct leat_service_options *options,
                       struct leat_service **ret_service)
 {
@@ -72,7 +96,7 @@ int leat_service_open(struct leat_host *host, const struct leat_service_options 
         return LEAT_EINVAL;
     if (service_find(host, options->log))
         return LEAT_EEXISTS;
-    int rc = leat_log_info(host->client, options->log, &log);
+    int rc = log_await(host, options->log, &log);
     if (rc != LEAT_OK)
         return rc;
     if (log.entry_bytes_max < 2 * sizeof(struct manifest))

@@ -119,7 +119,29 @@ records survive.
 
 *fence* _LOG_ _EPOCH_ [*--timeout* _TIME_]
 
-Raises the log's writer epoch. The log then rejects writers with a lower epoch.
+Raises the log's writer epoch. The log then rejects writers with a lower epoch. An epoch has 64 bits.
+
+*lock* [_OPTION_...] _NAME_ *--* _COMMAND_ [_ARGUMENT_...]
+
+Waits for the lock _NAME_ of *leat-kv*(8), runs _COMMAND_, renews the lease while it runs, and
+releases the lock. _COMMAND_ finds the fencing token in $LEAT_LOCK_TOKEN and the name in
+$LEAT_LOCK_NAME. If the lease is lost, _COMMAND_ gets SIGTERM, and SIGKILL after 5 s. The exit code is
+that of _COMMAND_, or 75 if the lock was not acquired or was lost.
+
+*--server* _HOST_:_PORT_
+	The gateway. The default is $LEAT_KV, then 127.0.0.1:6379.
+
+*--lease* _TIME_
+	How long the lock outlives a dead holder. The default is 10s.
+
+*--wait* _TIME_
+	Gives up after this time. 0 tries once. By default there is no limit.
+
+*--user* _NAME_
+	Logs in with the password in $LEAT_KV_PASSWORD.
+
+*--tls*, *--tls-ca* _FILE_
+	Uses TLS, and trusts the system's certificates or those in _FILE_.
 
 # TRANSACTIONS
 

@@ -18,6 +18,7 @@ fuzz_targets = {
   'base': {'sources': fuzz_placement, 'deps': [base_dep, replication_dep], 'includes': fuzz_node_private},
   'part': {'deps': [base_dep, replication_dep]},
   'placement': {'sources': fuzz_placement, 'deps': base_dep, 'includes': fuzz_node_private},
+  'resp': {'sources': kv_core_sources, 'deps': [base_dep, gateway_dep], 'includes': inc_kv},
   'config': {'deps': node_front_dep},
   'catalogue': {'sources': files('../../node/catalogue/catalogue.c'), 'deps': base_dep,
                 'includes': fuzz_node_private},

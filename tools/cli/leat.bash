@@ -30,7 +30,7 @@ _leat() {
   done
   command=${COMP_WORDS[at]-} place=$((at + 1))
   if [ "$COMP_CWORD" -eq "$at" ]; then
-    mapfile -t COMPREPLY < <(compgen -W 'append tail tail-position fence txn log topic consumer node health status session counters transfer
+    mapfile -t COMPREPLY < <(compgen -W 'append tail tail-position fence lock txn log topic consumer node health status session counters transfer
       amnesia damage backup restore config doctor format recover inspect verify replica cluster help version --help --version --socket --config --json' -- "$word")
     return
   fi
@@ -57,6 +57,7 @@ _leat() {
     tail) options='--log --from --last --count --follow --level --raw --lines --length-prefix --topic --consumer
       --key-separator' logs=true ;;
     tail-position) options=--level logs=true ;;
+    lock) options='--server --lease --wait --user --tls --tls-ca' ;;
     fence) options=--timeout logs=true ;;
     'log create' | 'log add' | 'log new') options='--replicas --segment --arena --largest-entry --replicated --retention-bytes --retention-age --allow --timeout' ;;
     'log ls' | 'log list' | logs | ls) options=--names ;;

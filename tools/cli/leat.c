@@ -36,6 +36,7 @@ static const char usage[] =
     "  tail           print the records of a log or topic\n"
     "  tail-position  print where a log ends, confirmed by a quorum\n"
     "  fence          reject appends from writers with an older epoch\n"
+    "  lock           run a command while holding a lock of leat-kv\n"
     "  txn            append to several logs atomically\n"
     "  txn ls         list the undecided transactions\n"
     "\n"
@@ -115,6 +116,7 @@ static const struct command {
     {"tail", cli_tail},
     {"tail-position", cli_tail_position},
     {"fence", cli_fence},
+    {"lock", cli_lock},
     {"log create", cli_log_create},
     {"log ls", cli_log_ls},
     {"log info", cli_log_info},

@@ -277,6 +277,7 @@ int cli_node_wait(int count, char **arguments);
 int cli_health(int count, char **arguments);
 int cli_trim(int count, char **arguments);
 int cli_fence(int count, char **arguments);
+int cli_lock(int count, char **arguments);
 int cli_format(int count, char **arguments);
 int cli_transfer(int count, char **arguments);
 int cli_amnesia(int count, char **arguments);

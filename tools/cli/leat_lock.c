@@ -75,10 +75,12 @@ static int lock_acquire(struct lock *lock, uint64_t wait_ns)
     const char *const words[] = {"LEAT.LOCK", lock->name, lock->lease_ms, "WAIT", wait_ms};
     for (uint64_t began_ns = lock_now_ns(), waited_ns = 0; waited_ns <= wait_ns;
          waited_ns = lock_now_ns() - began_ns) {
-        uint64_t slice_ns = wait_ns - waited_ns < WAIT_SLICE_NS ? wait_ns - waited_ns : WAIT_SLICE_NS;
+        uint64_t slice_ns =
+            wait_ns - waited_ns < WAIT_SLICE_NS ? wait_ns - waited_ns : WAIT_SLICE_NS;
         (void)snprintf(wait_ms, sizeof(wait_ms), "%" PRIu64, (uint64_t)(slice_ns / MS_NS));
         lock->since_ns = lock_now_ns();
-        bool is_answered = lock_link_ask(&lock->link, words, 5, lock->since_ns + slice_ns + REPLY_NS);
+        bool is_answered =
+            lock_link_ask(&lock->link, words, 5, lock->since_ns + slice_ns + REPLY_NS);
         if (cli_interrupted)
             return CLI_INTERRUPTED;
         if (!is_answered)
@@ -109,10 +111,12 @@ static void child_run(const struct lock *lock, char **command, const sigset_t *m
     (void)signal(SIGPIPE, SIG_DFL);
     (void)sigprocmask(SIG_SETMASK, mask, NULL);
     (void)unsetenv("LEAT_KV_PASSWORD");
-    if (setenv("LEAT_LOCK_TOKEN", lock->token, 1) == 0 && setenv("LEAT_LOCK_NAME", lock->name, 1) == 0)
+    if (setenv("LEAT_LOCK_TOKEN", lock->token, 1) == 0 &&
+        setenv("LEAT_LOCK_NAME", lock->name, 1) == 0)
         execvp(command[0], command);
     int error = errno;
-    _exit(cli_say(error == ENOENT ? 127 : 126, "lock: cannot run %s: %s", command[0], strerror(error)));
+    _exit(cli_say(error == ENOENT ? 127 : 126, "lock: cannot run %s: %s", command[0],
+                  strerror(error)));
 }
 
 /* Sleeps until the time or a signal, and passes on the signals that processes sent. A terminal's
@@ -194,14 +198,18 @@ int cli_lock(int count, char **arguments)
     struct lock lock = {.lease_ns = 10 * CLI_SECOND_NS, .link.server = getenv("LEAT_KV")};
     uint64_t wait_ns = UINT64_MAX;
     const struct cli_option options[] = {
-        {"server", CLI_TEXT, &lock.link.server, NULL}, {"lease", CLI_SECONDS, &lock.lease_ns, NULL},
-        {"wait", CLI_SECONDS, &wait_ns, NULL},         {"user", CLI_TEXT, &lock.link.user, NULL},
-        {"tls", CLI_FLAG, &lock.link.uses_tls, NULL},  {"tls-ca", CLI_TEXT, &lock.link.authority, NULL},
+        {"server", CLI_TEXT, &lock.link.server, NULL},
+        {"lease", CLI_SECONDS, &lock.lease_ns, NULL},
+        {"wait", CLI_SECONDS, &wait_ns, NULL},
+        {"user", CLI_TEXT, &lock.link.user, NULL},
+        {"tls", CLI_FLAG, &lock.link.uses_tls, NULL},
+        {"tls-ca", CLI_TEXT, &lock.link.authority, NULL},
     };
     int own = 0;
     while (own < count && strcmp(arguments[own], "--") != 0)
         own++;
-    int exit_code = cli_read(&common, options, sizeof(options) / sizeof(options[0]), own, arguments);
+    int exit_code =
+        cli_read(&common, options, sizeof(options) / sizeof(options[0]), own, arguments);
     if (common.done)
         return exit_code;
     if (common.operand_count != 1 || own + 1 >= count)

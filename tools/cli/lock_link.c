@@ -31,8 +31,8 @@ void lock_link_close(struct lock_link *link)
 static bool link_fail(struct lock_link *link, const char *reason)
 {
     unsigned long error = ERR_get_error();
-    const char *said = ERR_SYSTEM_ERROR(error) ? strerror(ERR_GET_REASON(error))
-                                               : ERR_reason_error_string(error);
+    const char *said =
+        ERR_SYSTEM_ERROR(error) ? strerror(ERR_GET_REASON(error)) : ERR_reason_error_string(error);
     (void)snprintf(link->line, sizeof(link->line), "%s", said ? said : reason);
     ERR_clear_error();
     lock_link_close(link);

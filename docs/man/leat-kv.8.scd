@@ -1,0 +1,88 @@
+leat-kv(8)
+
+; SPDX-License-Identifier: Apache-2.0
+
+# NAME
+
+leat-kv - replicated cache and lock service with the Redis protocol
+
+# SYNOPSIS
+
+*leat-kv* [_OPTION_...]
+
+*leat-kv user add* _NAME_ [*--uid* _UID_] [_OPTION_...]++
+*leat-kv user remove* _NAME_ [_OPTION_...]++
+*leat-kv user list* [_OPTION_...]
+
+# DESCRIPTION
+
+*leat-kv* serves the keys and locks in one log of the local node. Run one beside each node, as the
+node's user. Commands are linearizable, and a write is answered when it is durable on a majority.
+
+It supports Redis's commands for strings, counters, expiry, SCAN and transactions. It has no other
+data types, no scripts, and no publish and subscribe. /usr/share/doc/leat/kv.md lists the commands
+and limits.
+
+*user add* creates or changes a user of all gateways, and reads the password from stdin. The user
+has the grants of _UID_, by default the caller's. Once a user exists, every client must log in.
+
+# OPTIONS
+
+*--config* _FILE_, *--socket* _PATH_
+	The local node. The default is $LEAT_SOCKET, then /run/leat/leat.sock.
+
+*--listen* _ADDRESS_:_PORT_
+	Where clients connect. The default is 127.0.0.1:6379. An address beyond loopback needs TLS and
+	a user, or *--allow-insecure*.
+
+*--tls-cert* _FILE_, *--tls-key* _FILE_
+	Accept only TLS, with this certificate chain and key. SIGHUP reloads them.
+
+*--log* _NAME_
+	The log that holds the keys. It is created if it is missing. The default is kv.
+
+*--max-memory* _BYTES_
+	Sets the memory budget for all gateways of the log. A new log has 256MiB.
+
+*--history-bytes* _BYTES_
+	The changes kept for LEAT.WATCH, rounded down to a power of two. The default is 16MiB.
+
+*--metrics* _ADDRESS_:_PORT_
+	Serve Prometheus metrics at /metrics.
+
+*--max-connections* _COUNT_
+	The default is 1024.
+
+*--timeout-ms* _MILLISECONDS_
+	How long a request waits for the cluster. The default is 10000.
+
+*--snapshot-bytes* _BYTES_
+	The least growth of the log between two snapshots. The default is 64MiB.
+
+*--dir* _DIRECTORY_
+	Has no effect, because leat-kv keeps no files.
+
+# COMMANDS BEYOND REDIS
+
+*LEAT.LOCK* _name_ _lease-ms_ [*WAIT* _ms_]
+	Acquires a lock. Returns its fencing token, or nil.
+
+*LEAT.RENEW* _name_ _token_ _lease-ms_, *LEAT.UNLOCK* _name_ _token_
+	Return 1, or 0 if the token no longer holds the lock.
+
+*LEAT.HOLDER* _name_
+	Returns the token and the remaining milliseconds, or nil.
+
+*LEAT.WATCH* _prefix_ _revision_ [*COUNT* _n_] [*WAIT* _ms_]
+	Returns the revision for the next call, and the changes after _revision_. $ means the present.
+
+*LEAT.REVISION*
+	Returns the present revision.
+
+# EXIT STATUS
+
+0 after SIGTERM or SIGINT, 2 for a wrong or refused option, and 1 for any other failure.
+
+# SEE ALSO
+
+*leat*(1), *leatd*(8), *leat_fence*(3)

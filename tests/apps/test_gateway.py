@@ -1,0 +1,133 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What the gateways share, tested through leat-kv: options, users, TLS, grants, limits and metrics."""
+import os
+import socket
+import subprocess
+import sys
+
+from gateways import PATIENCE, Gateway, certificate, check, program, run_gateway_tests, start_gateways, wait_for
+from resp import Client, code_of, encode, expect
+from cluster import LEAT, Grant, library
+
+READ, APPEND = 1, 2
+
+
+def refused(code, words, *arguments):
+    done = subprocess.run([program("kv"), *arguments], input="", capture_output=True, text=True, timeout=60 * PATIENCE)
+    check(done.returncode == code and words in done.stderr, f"{arguments}: {done.returncode} {done.stderr}")
+
+
+def test_options(cluster):
+    """Each refusal comes before the gateway listens."""
+    cluster.start()
+    node, (cert, key) = ("--config", cluster.nodes[0].config), certificate(cluster)
+    refused(2, "unknown option --lisen", *node, "--lisen", "x")
+    refused(2, "ADDRESS:PORT", *node, "--listen", "6379")
+    refused(2, "from 1 to", *node, "--max-connections", "0")
+    refused(2, "cannot read --config", "--config", os.path.join(cluster.dir, "missing"))
+    refused(2, "needs TLS and users", *node, "--listen", "0.0.0.0:0")
+    refused(2, "user add", *node, "--listen", "0.0.0.0:0", "--tls-cert", cert, "--tls-key", key)
+    refused(1, "cannot use --tls-cert", *node, "--listen", "127.0.0.1:0", "--tls-cert", key, "--tls-key", key)
+    refused(2, "give a password", *node, "user", "add", "ann")
+    refused(1, "not found", *node, "user", "remove", "ann")
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+        manager.bind(os.path.join(cluster.dir, "notify"))
+        manager.settimeout(60 * PATIENCE)
+        os.environ["NOTIFY_SOCKET"] = manager.getsockname()
+        gateway = Gateway(cluster.nodes[0], "kv").spawn()
+        del os.environ["NOTIFY_SOCKET"]
+        expect(manager.recv(100), b"READY=1")
+    refused(1, "cannot listen", *node, "--listen", f"127.0.0.1:{gateway.ready().port}")
+    library().delete(cluster.nodes[0], Client(gateway.port).info("leat_log"))
+    expect(gateway.process.wait(60 * PATIENCE), 1)
+    check("cannot follow the log kv" in gateway.said(), gateway.said())
+    gateway.process = None
+
+
+def test_users(cluster):
+    cert, key = certificate(cluster)
+    gateways = start_gateways(cluster, "kv", "--tls-cert", cert, "--tls-key", key)
+    anonymous, ann, root = (Client(gateway.port, cert) for gateway in gateways)
+    expect(anonymous("SET", "big", "x" * 500000), "OK")
+    log = anonymous.info("leat_log")
+    gateways[0].user("add", "ann", "--uid", "54321", password="secret one")
+    gateways[0].user("add", "default", password="secret two")
+    expect(gateways[1].user("list"), f"ann 54321\ndefault {os.geteuid()}\n")
+    stored = subprocess.run([LEAT, "tail", "gateway-users", "--from", "0", "--socket", cluster.nodes[0].socket],
+                            capture_output=True, check=True, timeout=60 * PATIENCE).stdout
+    check(b"ann" in stored and b"secret" not in stored, "the users' log holds a password")
+    wait_for(lambda: code_of(anonymous("GET", "k")) == "NOAUTH", "anonymous access to end")
+    tries = [("AUTH", "ann", "secret two"), ("AUTH", "bob", "secret one"), ("AUTH", "ann", ""), ("PING",), ("INFO",),
+             ("AUTH", "ann", "secret one"), ("AUTH", "ann", "wrong"), ("PING",), ("GET", "k"), ("SET", "k", 1)]
+    expect([code_of(reply) for reply in ann.pipeline(tries)],
+           ["WRONGPASS"] * 3 + ["NOAUTH"] * 2 + ["OK", "WRONGPASS", "PONG", "NOPERM", "NOPERM"])
+    expect(root("HELLO", 3, "AUTH", "default", "secret two")["proto"], 3)
+    expect(root.pipeline([("GET", "big")] * 8), ["x" * 500000] * 8)
+    for grants, replies in ([Grant(1, 54321, READ)], [None, "NOPERM"]), ([Grant(1, 54321, APPEND)], [None, 0]), \
+            ([Grant(1, 54322, APPEND)], ["NOPERM", "NOPERM"]), ([Grant(3, 0, APPEND)], [None, 0]):
+        library().allow(cluster.nodes[0], log, *grants)
+        wait_for(lambda: [code_of(ann("GET", "k")), code_of(ann("DEL", "k"))] == replies, f"the replies {replies}")
+    expect(code_of(ann("CONFIG", "SET", "maxmemory", "1mb")), "NOPERM")
+    lock = [LEAT, "lock", "--server", f"127.0.0.1:{gateways[0].port}", "--user", "ann"]
+    for trust, password, code in (["--tls-ca", cert], "secret one", 0), (["--tls-ca", cert], "no", 1), (["--tls"], "secret one", 3):
+        done = subprocess.run([*lock, *trust, "l", "--", "true"], env={**os.environ, "LEAT_KV_PASSWORD": password},
+                              capture_output=True, text=True, timeout=60 * PATIENCE)
+        check(done.returncode == code, f"leat lock {trust}: {done.returncode} {done.stderr}")
+    done = subprocess.run(["redis-cli", "-p", str(gateways[0].port), "--tls", "--cacert", cert, "strlen", "big"], text=True,
+                          env={**os.environ, "REDISCLI_AUTH": "secret two"}, capture_output=True, timeout=60 * PATIENCE)
+    expect(done.stdout, "500000\n")
+    clear = Client(gateways[0].port)
+    clear.send("AUTH", "secret two")
+    check(b"OK" not in clear.input.read(), "a connection without TLS was served")
+    gateways[2].user("remove", "ann")
+    wait_for(lambda: code_of(ann("GET", "k")) == "NOAUTH", "the removed user's access to end")
+    expect([root("RESET"), code_of(root("GET", "k"))], ["RESET", "NOAUTH"])
+
+
+def bad_requests(port):
+    for request in b"*1\r\n$3000000\r\n", b"*70000\r\n", b"*1\r\n$-1\r\n", b"*1\r\n+x\r\n", b"x" * 40000, b'get "a\r\n':
+        client = Client(port)
+        client.socket.sendall(encode("INCR", "before") + request)
+        check(client.read() > 0 and client.read().startswith("ERR Protocol error") and client.is_closed(), request[:20])
+        client.close()
+
+
+def test_limits(cluster):
+    gateway, = start_gateways(cluster, "kv", "--max-connections", "3", "--max-memory", "8MiB", metrics=True)
+    bad_requests(gateway.port)
+    client, slow, third = (Client(gateway.port) for _ in range(3))
+    expect(third("CONFIG", "GET", "maxm*"), ["maxmemory", str(8 << 20)])
+    expect(Client(gateway.port).read(), "ERR max number of clients reached")
+    check("limit is" in client("SET", "k", "x" * 1500000) and "at most" in client("SET", "k" * 20000, 1), "no limit was named")
+    expect(client("SET", "k", "x" * 500000), "OK")
+    check("exceeds" in client("MGET", *["k"] * 100), "a reply of 50 MB was not refused")
+    sent = gateway.metric("sent_bytes_total")
+    slow.socket.sendall(encode("GET", "k") * 200)  # 100 MB, which wait until the client reads
+    wait_for(lambda: gateway.metric("sent_bytes_total") > sent, "the first replies")
+    expect(client("INCR", "before"), 7)
+    for _ in range(200):
+        expect(len(slow.read()), 500000)
+    records = gateway.metric("records_total")
+    expect(client.pipeline([("INCR", "n")] * 10000)[-1], 10000)
+    check(gateway.metric("records_total") - records < 1000, "commands were not batched")
+    expect([gateway.metric(name) for name in ("connections", "connections_refused_total", "keys")], [3, 1, 3])
+    done = subprocess.run(["promtool", "check", "metrics"], input=gateway.metrics_text(), capture_output=True, text=True)
+    check(done.returncode == 0, done.stderr)
+    cluster.nodes[0].kill()
+    client.send("INCR", "n")
+    slow.send("GET", "before")
+    cluster.nodes[0].start()
+    expect([client.read(), slow.read()], [10001, "7"])
+    third("LEAT.LOCK", "l", 600000)
+    third.send("LEAT.LOCK", "l", 1, "WAIT", 600000)
+    wait_for(lambda: gateway.metric("waiters") == 1, "the waiter")
+    third.close()
+    wait_for(lambda: gateway.metric("waiters") == 0, "the waiter to leave")
+
+
+if __name__ == "__main__":
+    sys.exit(run_gateway_tests([
+        ("options, readiness and a deleted log", test_options, {"count": 1}),
+        ("users, TLS and grants", test_users, {}),
+        ("limits, back-pressure, metrics and a node's restart", test_limits, {"count": 1}),
+    ]))

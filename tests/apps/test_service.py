@@ -1,0 +1,83 @@
+# SPDX-License-Identifier: Apache-2.0
+"""libleat-service, through examples/counter.c and with records that the test writes itself."""
+import os
+import re
+import struct
+import subprocess
+import sys
+
+from gateways import PATIENCE, PROGRAMS, check, run_gateway_tests, start_gateways
+from resp import Client, code_of, expect
+from cluster import LEAT, library
+
+COMMAND, SEAL, CHUNK = 1, 2, 3
+
+
+def counter(node, *arguments):
+    return subprocess.run([os.path.join(PROGRAMS, "tests", "apps", "example_counter"), "counter", *map(str, arguments)],
+                          env={**os.environ, "LEAT_SOCKET": node.socket}, capture_output=True, text=True, timeout=60 * PATIENCE)
+
+
+def leat(node, *arguments, data=b""):
+    done = subprocess.run([LEAT, *map(str, arguments), "--socket", node.socket], input=data, capture_output=True,
+                          timeout=60 * PATIENCE)
+    check(done.returncode == 0, f"leat {arguments}: {done.stderr}")
+    return done.stdout.decode()
+
+
+def session_of(node):
+    return re.search(r"[0-9a-f]{8}-[0-9a-f-]{27}", leat(node, "session", "ls", "kv", "--json")).group()
+
+
+def append(node, *records):
+    """Each is a kind, a writer, a generation and an amount."""
+    leat(node, "append", "--log", "counter", "--size", 40,
+         data=b"".join(struct.pack("<4sIQQQq", b"LSv1", kind, writer, 0, generation, amount)
+                       for kind, writer, generation, amount in records))
+
+
+def test_counter(cluster):
+    cluster.start()
+    first, second, _ = cluster.nodes
+    log = library().must_create(first, "counter", segment_bytes=1 << 20)
+
+    def fill_and_trim(*then):
+        leat(first, "append", "--log", "counter", "--size", 50000, data=b"x" * 2500000)  # foreign records are skipped
+        offset = first.now(log)["next_offset"]
+        expect(counter(first, *then).returncode, 0)
+        leat(first, "log", "trim", "counter", "--offset", offset)
+    expect(counter(first, 5, 7).stdout, "12\n")
+    append(first, (SEAL, 77, 0, 0), (COMMAND, 77, 0, 1000), (COMMAND, 78, 0, 100), (COMMAND, 77, 1, 200))
+    expect(counter(first, -2).stdout, "310\n")  # only the sealed writer's late command is void
+    fill_and_trim("snapshot", 1)
+    append(first, (COMMAND, 77, 0, 1000), (CHUNK, 79, 1, 5))  # the snapshot holds the seal; half a snapshot is ignored
+    expect(counter(second, 1).stdout, "312\n")
+    fill_and_trim()
+    done = counter(first)
+    check(done.returncode == 1 and "trimmed" in done.stderr, f"a log that lost its snapshot was served: {done.stdout}")
+
+
+def test_settling(cluster):
+    """The session is closed under the gateway, so libleat cannot tell the outcome. The seal settles it."""
+    gateway, = start_gateways(cluster, "kv")
+    node, client = cluster.nodes[0], Client(gateway.port)
+    total, refusals = 0, 0
+    while refusals == 0:
+        check(total < 1000000, "no append met the closed session")
+        expect(client("INCR", "n"), total + 1)
+        closing = subprocess.Popen([LEAT, "session", "close", "kv", session_of(node), "--socket", node.socket],
+                                   stdout=subprocess.DEVNULL)
+        total += 1
+        while closing.poll() is None:
+            replies = [code_of(reply) for reply in client.pipeline([("INCR", "n")] * 10)]
+            check(all(isinstance(reply, int) or reply == "TRYAGAIN" for reply in replies), replies)
+            refusals += replies.count("TRYAGAIN")
+            total += 10 - replies.count("TRYAGAIN")
+        expect((closing.returncode, client("GET", "n")), (0, str(total)))
+
+
+if __name__ == "__main__":
+    sys.exit(run_gateway_tests([
+        ("the example, seals, and restoring after a trim", test_counter, {}),
+        ("an unknown outcome is settled by the log", test_settling, {"count": 1}),
+    ]))
