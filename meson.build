@@ -50,7 +50,7 @@ inc_leat = include_directories('include')
 
 subdir('base')
 fs = import('fs')
-foreach folder : ['dataplane', 'replication', 'storage', 'client', 'node', 'tools', 'apps', 'bench', 'docs']
+foreach folder : ['crypto', 'dataplane', 'replication', 'storage', 'client', 'node', 'tools', 'apps', 'bench', 'docs']
   if fs.is_file(folder / 'meson.build')
     subdir(folder)
   endif

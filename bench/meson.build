@@ -13,7 +13,7 @@ micro_ops = executable('micro_ops', 'microbench/micro_ops.c', 'microbench/micro_
   'microbench/micro_port.c', 'microbench/micro_disk.c',
   build_by_default: with_tests, link_with: node_libs, c_args: whole_objects, link_args: whole_program,
   include_directories: [inc_node, inc_node_private, include_directories('../storage')],
-  dependencies: [dataplane_pure_dep, replication_dep, storage_without_disk_dep, yaml_dep, cjson_dep, threads_dep])
+  dependencies: [crypto_dep, dataplane_pure_dep, replication_dep, storage_without_disk_dep, yaml_dep, cjson_dep, threads_dep])
 if get_option('compare')
   subdir('compare')
 endif

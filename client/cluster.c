@@ -151,6 +151,14 @@ int leat_cluster_drain(const char *socket, uint32_t node, int drained, char *exp
                            explanation, explanation_bytes);
 }
 
+int leat_cluster_revoke(const char *socket, uint32_t node, uint64_t below_serial, char *explanation,
+                        size_t explanation_bytes)
+{
+    struct leat_cluster_request request = {.operation = LEAT_CLUSTER_REVOKE,
+                                           .node = {.node_id = node, .serial_min = below_serial}};
+    return operate(socket, &request, NULL, explanation, explanation_bytes);
+}
+
 int leat_cluster_upgrade(const char *socket, uint32_t *ret_level, char *explanation,
                          size_t explanation_bytes)
 {

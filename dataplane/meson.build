@@ -3,7 +3,7 @@
 inc_dataplane = include_directories('include')
 
 dataplane_pure_lib = static_library('leat_dataplane_pure',
-  'clock.c', 'doorbell.c', 'idle.c', 'net.c', 'sources.c', 'waitset.c', 'wire.c', c_args: whole_objects,
+  'clock.c', 'doorbell.c', 'idle.c', 'net.c', 'sealed.c', 'sources.c', 'waitset.c', 'wire.c', c_args: whole_objects,
   include_directories: inc_dataplane, dependencies: base_dep, pic: true)
 
 dataplane_udp_lib = static_library('leat_dataplane_udp',

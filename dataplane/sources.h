@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "dataplane/port.h"
+#include "dataplane/sealed.h"
 #include "dataplane/wire.h"
 
 #define SOURCES_CACHE_LOG2 8u
@@ -70,20 +71,33 @@ static inline unsigned sources_slot(struct source source)
     return key * 0x9e3779b1u >> (32 - SOURCES_CACHE_LOG2);
 }
 
-/* The sender that a datagram names; 0 if it does not begin with a message. */
+/* The sender that a sealed or handshake datagram names; 0 for any other. */
+static inline uint32_t sources_named_sealed(const uint8_t *data, uint32_t length_bytes)
+{
+    uint32_t words[2];
+    if (length_bytes < sizeof(struct leat_handshake_header))
+        return 0;
+    memcpy(words, data, sizeof(words));
+    return words[0] == LEAT_SEALED_MAGIC || words[0] == LEAT_HANDSHAKE_MAGIC ? words[1] : 0;
+}
+
+/* The sender that a datagram names; 0 if it names none. */
 static inline uint32_t sources_named(const uint8_t *data, uint32_t length_bytes)
 {
     uint32_t magic, from_node;
     if (length_bytes < sizeof(struct leat_wire_header))
-        return 0;
+        return sources_named_sealed(data, length_bytes);
     memcpy(&magic, data + offsetof(struct leat_wire_header, magic), sizeof(magic));
     memcpy(&from_node, data + offsetof(struct leat_wire_header, from_node), sizeof(from_node));
-    return magic == LEAT_WIRE_MAGIC ? from_node : 0;
+    return magic == LEAT_WIRE_MAGIC ? from_node : sources_named_sealed(data, length_bytes);
 }
 
+/* Or might be one: only the node can look into a sealed datagram. */
 static inline bool sources_is_hello(const uint8_t *data, uint32_t length_bytes)
 {
     uint16_t kind;
+    if (sources_named_sealed(data, length_bytes) != 0)
+        return true;
     if (sources_named(data, length_bytes) == 0)
         return false;
     memcpy(&kind, data + offsetof(struct leat_wire_header, kind), sizeof(kind));

@@ -13,6 +13,7 @@
 #include "base/assert.h"
 #include "directories.h"
 #include "port_config.h"
+#include "seal.h"
 #include "worker.h"
 
 /* Until there is a node table, the file must list the founders. It may list later nodes too. */
@@ -116,6 +117,12 @@ static int boot_memory(struct node_worker *worker)
         worker->clients.reassembly[i].bytes = boot_map(NODE_ENTRY_BYTES_MAX);
         if (!worker->clients.reassembly[i].bytes)
             return LEAT_ENOMEM;
+    }
+    if (worker->env.keyring) {
+        worker->peers.sealer = boot_map(sizeof(struct sealer));
+        if (!worker->peers.sealer)
+            return LEAT_ENOMEM;
+        worker->peers.sealer->keyring = worker->env.keyring;
     }
     if (worker->env.number != 0)
         return LEAT_OK;
@@ -242,6 +249,7 @@ void worker_shut(struct node_worker *worker)
     for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++)
         boot_unmap(worker->clients.reassembly[i].bytes, NODE_ENTRY_BYTES_MAX);
     boot_unmap(worker->txns.fetch.buffer, TXN_FETCH_BYTES);
+    boot_unmap(worker->peers.sealer, sizeof(struct sealer));
     trace_close(worker);
     free(worker->logs.base_scratch);
     free(worker->logs.catchup);

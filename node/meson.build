@@ -8,7 +8,8 @@ node_folders = {
   'common': ['held.c', 'logger.c', 'pause.c', 'shared.c'],
   'catalogue': ['access.c', 'catalogue.c', 'catalogue_state.c', 'changes.c', 'directory.c', 'placement.c', 'planner.c',
                 'forced.c', 'forced_plan.c'],
-  'peer': ['hello.c', 'marks.c', 'path.c', 'peers.c', 'probe.c', 'replay.c', 'roster.c'],
+  'peer': ['gate.c', 'hello.c', 'marks.c', 'path.c', 'peers.c', 'probe.c', 'replay.c', 'roster.c', 'seal.c'],
+  'secure': ['attempt.c', 'handshaker.c', 'requirement.c', 'sessions.c'],
   'log': ['absence.c', 'arena.c', 'assemble.c', 'balance.c', 'cut.c', 'heartbeats.c', 'history.c', 'links.c', 'log.c',
           'log_access.c', 'log_batch.c', 'log_client.c', 'members.c', 'peer_changes.c', 'reconfigure.c', 'repair.c', 'retention.c', 'send.c', 'slow_disk.c',
           'reports.c', 'worker_logs.c'],
@@ -23,11 +24,11 @@ node_folders = {
 }
 inc_node = include_directories('include')
 dataplane_headers = dataplane_dep.partial_dependency(compile_args: true, includes: true)
-inc_node_private = []
+inc_node_private = [inc_crypto]
 node_sources = []
 node_libs = []
 node_lib_of = {}
-foreach folder : ['config', 'common', 'catalogue', 'peer', 'log', 'txn', 'request', 'control', '.']
+foreach folder : ['config', 'common', 'catalogue', 'peer', 'secure', 'log', 'txn', 'request', 'control', '.']
   inc_node_private += include_directories(folder)
   sources = []
   foreach name : node_folders[folder]
@@ -45,5 +46,5 @@ endforeach
 node_front_dep = declare_dependency(link_with: [node_lib_of['control'], node_lib_of['common'], node_lib_of['config']],
   include_directories: inc_node, dependencies: [base_dep, dataplane_pure_dep, yaml_dep, cjson_dep, threads_dep])
 node_dep = declare_dependency(link_with: node_libs, include_directories: inc_node,
-  dependencies: [base_dep, dataplane_dep, replication_dep, storage_dep, yaml_dep, cjson_dep,
+  dependencies: [base_dep, crypto_dep, dataplane_dep, replication_dep, storage_dep, yaml_dep, cjson_dep,
                  threads_dep])

@@ -23,6 +23,7 @@
 
 #include "base/assert.h"
 #include "control.h"
+#include "handshaker.h"
 #include "lifecycle.h"
 #include "open_files.h"
 #include "pause.h"
@@ -66,6 +67,7 @@ struct node {
     struct node_lane lanes[LEAT_WORKERS_MAX];
     struct node_control *control;
     struct node_lifecycle *lifecycle;
+    struct handshaker *handshaker; /* NULL: links are cleartext */
     struct node_logger out;
     struct leat_uuid instance;
     struct recovery_order *recovery; /* NULL: none was ever forced */
@@ -376,7 +378,8 @@ static int node_start_front(struct node *node)
 
 static int node_start_threads(struct node *node)
 {
-    if (pthread_create(&node->helper, NULL, node_helper, node) != 0 ||
+    if (handshaker_start(node->handshaker) != LEAT_OK ||
+        pthread_create(&node->helper, NULL, node_helper, node) != 0 ||
         pthread_create(&node->supervisor, NULL, node_supervise, node) != 0)
         return LEAT_ENOMEM;
     report_start(node->lanes[0].worker);
@@ -480,6 +483,9 @@ static int node_make_lane(struct node *node, uint32_t number)
     worker->env.number = number;
     worker->env.config = node->config;
     worker->env.out = &node->out;
+    worker->env.keyring = handshaker_keyring(node->handshaker);
+    if (worker->env.keyring)
+        worker->env.keyring->workers[number].bell = &lane->sleep.bell;
     worker->env.instance = node->instance;
     worker->env.recovery = node->recovery;
     worker->env.recovery_is_new = node->recovery_is_new;
@@ -559,6 +565,8 @@ static int node_open(struct node *node, const struct leat_config *config)
     if (rc == LEAT_OK)
         rc = leat_uuid_random(&node->instance);
     if (rc == LEAT_OK)
+        rc = handshaker_open(config, &node->out, &node->handshaker);
+    if (rc == LEAT_OK)
         rc = node_start_dataplane(node);
     return rc;
 }
@@ -582,6 +590,7 @@ int leat_node_run(const struct leat_config *config)
         rc = node_serve(node);
     if (atomic_load(&node->fatal)) /* nothing is taken down: the caller ends the process at once */
         return LEAT_EFENCED;
+    handshaker_close(node->handshaker);
     for (uint32_t i = node->lane_count; i-- > 0;) {
         sleep_close(&node->lanes[i].sleep);
         worker_shut(node->lanes[i].worker);

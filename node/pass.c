@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "seal.h"
 #include "worker.h"
 
 #define PASS_EVENTS_MAX 256u
@@ -435,6 +436,8 @@ unsigned node_pass(struct node_worker *worker)
     pass_timers(worker);
     pass_logs(worker, &work);
     trace_point(worker, LEAT_TRACE_SENT);
+    if (worker->peers.sealer)
+        seal_flush(&worker->peers);
     leat_port_flush(worker->env.port);
     trace_point(worker, LEAT_TRACE_COMMIT_R);
     trace_point(worker, LEAT_TRACE_COMMIT_D);
@@ -449,6 +452,8 @@ unsigned node_pass(struct node_worker *worker)
         clients_tell(&worker->clients);
         work++;
     }
+    if (worker->peers.sealer && seal_end_pass(&worker->peers))
+        worker->logs.links_due_ns = 0;
     worker->passes++;
     worker->busy_passes += work > 0;
     return work;

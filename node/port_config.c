@@ -24,7 +24,7 @@ void port_config_own(const struct leat_config *config, struct leat_port_config *
         .worker_count = (uint16_t)config->worker_count,
         .mtu_bytes = config->mtu_bytes,
         .socket_buffer_bytes = config->socket_buffer_bytes,
-        .bundles = true,
+        .bundles = !leat_config_is_secure(config), /* the sealer bundles (peer/seal.c) */
         .sleeps = config->idle == LEAT_IDLE_BLOCK,
         .interface = config->interface,
         .backup = config->backup[0] ? config->backup : NULL,

@@ -3,6 +3,7 @@
  * The pass's step for packets: each message is checked and goes to the part that handles its kind.
  * Worker's thread. Tests: tests/node/test_receive.c, tests/sim/.
  */
+#include "seal.h"
 #include "worker.h"
 
 static void pass_take_log(struct node_worker *worker, struct node_log *log, unsigned peer,
@@ -182,6 +183,17 @@ static bool pass_take_packet(struct node_worker *worker, const struct leat_packe
     return works;
 }
 
+/* Replaces a packet by its messages. False: it has none that may be used. */
+__attribute__((noinline)) static bool pass_unseal(struct node_worker *worker,
+                                                  struct leat_packet *packet)
+{
+    bool is_lost = packet->peer == LEAT_PORT_STRANGER && logs_lack_leader(&worker->logs);
+    bool is_admitted = seal_admit(&worker->peers, packet, is_lost);
+    if (is_lost)
+        logs_follow_peers(&worker->logs); /* a handshake may have added a peer */
+    return is_admitted;
+}
+
 static void pass_verify(struct node_worker *worker, struct node_log *log)
 {
     bool was_installing = log->installing;
@@ -200,8 +212,10 @@ unsigned pass_receive(struct node_worker *worker)
     unsigned work = 0;
     if (count == 0)
         return 0;
-    for (unsigned i = 0; i < count; i++)
-        work += pass_take_packet(worker, &packets[i]);
+    for (unsigned i = 0; i < count; i++) {
+        if (!worker->peers.sealer || pass_unseal(worker, &packets[i]))
+            work += pass_take_packet(worker, &packets[i]);
+    }
     leat_port_release(worker->env.port, packets, count);
     for (uint32_t i = 0; i < worker->logs.active_count; i++) {
         struct node_log *log = worker->logs.active[i];

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "seal.h"
 #include "worker.h"
 
 static void status_fill_log(const struct node_log *log, struct node_status_log *out)
@@ -69,7 +70,22 @@ static void status_fill_peers(struct node_worker *worker, struct node_status *st
         status->peers[at].incarnation = link->incarnation;
         status->peers[at].heard_ago_ns = worker->env.now_ns - link->heard_ns;
         status->peers[at].mark = marks_kept(&worker->peers, peer->node_id, 0);
+        const struct keyring_peer *keys =
+            worker->peers.sealer ? seal_keys(&worker->peers, i) : NULL;
+        status->peers[at].serial = keys ? atomic_load(&keys->serial) : 0;
     }
+}
+
+static void status_fill_encryption(const struct keyring *keyring, struct node_status *status)
+{
+    memset(&status->encryption, 0, sizeof(status->encryption));
+    if (!keyring)
+        return;
+    status->encryption.is_configured = true;
+    status->encryption.is_required = atomic_load(&keyring->required);
+    status->encryption.serial = atomic_load(&keyring->own_serial);
+    for (unsigned i = 0; i < KEYRING_COUNTER_COUNT; i++)
+        status->encryption.counters[i] = atomic_load(&keyring->counters[i]);
 }
 
 static void status_fill_latency(const struct leat_histogram *histogram,
@@ -89,6 +105,7 @@ static void status_fill_worker(struct node_worker *worker, struct node_status_wo
     out->sleeps = worker->sleeps;
     out->client_violations = worker->clients.violations;
     out->short_paths = worker->peers.short_paths;
+    out->unsent_without_key = worker->peers.sealer ? worker->peers.sealer->unsent : 0;
     out->absences = worker->logs.absence.count;
     out->absence_max_ns = worker->logs.absence.max_ns;
     for (uint32_t i = 0; i < worker->clients.high; i++)
@@ -120,6 +137,7 @@ static void status_fill_node(struct node_worker *worker, struct node_status *sta
     status->worker_count = worker->env.config->worker_count;
     catalogue_copy(&status->catalogue, worker->catalogue.committed);
     status_fill_peers(worker, status);
+    status_fill_encryption(worker->env.keyring, status);
 }
 
 /* A slice of the log's session table; false when there is more. */

@@ -77,6 +77,8 @@ struct bench_options {
     const char *html; /* a page of what was measured; NULL: none */
     bool quiet;       /* no progress line */
     bool no_limits;
+    bool encrypt;
+    const char *rekey;  /* security.rekey; NULL: the default */
     bool trace;         /* nodes note how far their logs are, and each append is kept (breakdown) */
     bool scrub_hurries; /* no rate holds it back */
     bool no_pin;        /* the scheduler places nodes and clients */

@@ -154,6 +154,10 @@ static int write_config(const struct bench_options *options, const struct bench_
             options->scrub_hurries ? ", scrub: 64GiB" : "", memory, options->workers,
             place_node(options, index), options->trace ? "64MiB" : "0", place_idle(options),
             options->profile);
+    if (options->encrypt)
+        fprintf(file,
+                "security: {ca: ca.crt, certificate: node%u.crt, key: node%u.key, rekey: %s}\n",
+                index + 1, index + 1, options->rekey ? options->rekey : "600s");
     if (options->election_ms > 0) /* the measurement counts in them, and chooses leaders */
         fprintf(file, "raft: {election_timeout: [%ums, %ums]}\nplacement: {balance_after: 0}\n",
                 options->election_ms, 2 * options->election_ms);
@@ -175,6 +179,20 @@ static int format_node(const struct bench_cluster *cluster, unsigned index, cons
     return wait_for_end(spawn(arguments, log, NULL)) != 0;
 }
 
+/* The first node's certificate comes with the CA. */
+static int issue_certificate(const struct bench_cluster *cluster, unsigned index)
+{
+    char program[BENCH_PATH_BYTES], log[BENCH_PATH_BYTES + 32], id[16];
+    program_path("leat", program, sizeof(program));
+    snprintf(log, sizeof(log), "%s/node%u.log", cluster->directory, index + 1);
+    snprintf(id, sizeof(id), "%u", index + 1);
+    const char *init[] = {program,     "cert",        "init", "--dir", cluster->directory,
+                          "--cluster", cluster->uuid, NULL};
+    const char *issue[] = {program, "cert", "issue", "--dir", cluster->directory, id, NULL};
+    return (index == 0 && wait_for_end(spawn(init, log, NULL)) != 0) ||
+           wait_for_end(spawn(issue, log, NULL)) != 0;
+}
+
 int cluster_start_node(struct bench_cluster *cluster, unsigned index)
 {
     char program[BENCH_PATH_BYTES], config[BENCH_PATH_BYTES + 32], log[BENCH_PATH_BYTES + 32];
@@ -191,7 +209,8 @@ static int make_node(const struct bench_options *options, struct bench_cluster *
 {
     snprintf(cluster->sockets[index], sizeof(cluster->sockets[index]), "%s/node%u.sock",
              cluster->directory, index + 1);
-    return write_config(options, cluster, index) || format_node(cluster, index, token) ||
+    return (options->encrypt && issue_certificate(cluster, index)) ||
+           write_config(options, cluster, index) || format_node(cluster, index, token) ||
            cluster_start_node(cluster, index);
 }
 

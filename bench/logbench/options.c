@@ -77,6 +77,8 @@ static const char usage[] =
     "                    spin (here only if there is a core for each) [development]\n"
     "  --idle KIND       what an idle node does: block, yield, sleep or spin [as in the profile;\n"
     "                    block unless each node has a core]\n"
+    "  --encrypt         encrypt the links between the nodes\n"
+    "  --rekey TIME      the same, with new keys after 1s, 10s, 60s or 600s [600s]\n"
     "  --ack LEVEL       durable: on disk on a majority; replicated: in memory on one [durable;\n"
     "                    sweep: both]\n"
     "  --size SIZE       of a record, like 64 or 1KiB [64; sweep: 32,64,288,1024,4096,65536]\n"
@@ -141,6 +143,8 @@ enum option_code {
     OPTION_MTU,
     OPTION_NO_LIMITS,
     OPTION_NO_PIN,
+    OPTION_ENCRYPT,
+    OPTION_REKEY,
     OPTION_JSON,
     OPTION_HTML,
     OPTION_QUIET,
@@ -176,6 +180,8 @@ static const struct option long_options[] = {
     {"mtu", required_argument, NULL, OPTION_MTU},
     {"no-limits", no_argument, NULL, OPTION_NO_LIMITS},
     {"no-pin", no_argument, NULL, OPTION_NO_PIN},
+    {"encrypt", no_argument, NULL, OPTION_ENCRYPT},
+    {"rekey", required_argument, NULL, OPTION_REKEY},
     {"json", no_argument, NULL, OPTION_JSON},
     {"html", required_argument, NULL, OPTION_HTML},
     {"quiet", no_argument, NULL, OPTION_QUIET},
@@ -238,6 +244,7 @@ static int take_option(struct arguments *arguments, int code, const char *value)
     static const char *const faults[] = {"kill", "pause", "transfer", NULL};
     static const char *const overs[] = {"logs", "nodes", "clients", "length", NULL};
     static const char *const profiles[] = {"development", "rack", NULL};
+    static const char *const rekeys[] = {"1s", "10s", "60s", "600s", NULL};
     static const char *const idles[] = {"yield", "sleep", "spin", "block", NULL};
     static const char *const nets[] = {"memif", "af_packet", "af_xdp", "pci", "udp", NULL};
     struct bench_options *options = &arguments->options;
@@ -261,6 +268,10 @@ static int take_option(struct arguments *arguments, int code, const char *value)
         break;
     case OPTION_PROFILE:
         good = parse_choice(value, profiles, &options->profile);
+        break;
+    case OPTION_REKEY:
+        good = parse_choice(value, rekeys, &options->rekey);
+        options->encrypt = true;
         break;
     case OPTION_IDLE:
         good = parse_choice(value, idles, &options->idle);
@@ -334,6 +345,9 @@ static int take_option(struct arguments *arguments, int code, const char *value)
     case OPTION_NO_PIN:
         options->no_pin = true;
         break;
+    case OPTION_ENCRYPT:
+        options->encrypt = true;
+        break;
     case OPTION_JSON:
         options->json = true;
         break;
@@ -351,7 +365,8 @@ static int take_option(struct arguments *arguments, int code, const char *value)
 
 #define USES_HOST (BIT(OPTION_NET) | BIT(OPTION_DIRECTORY) | BIT(OPTION_JSON) | BIT(OPTION_QUIET))
 #define USES_NODES                                                                                 \
-    (USES_HOST | BIT(OPTION_PROFILE) | BIT(OPTION_IDLE) | BIT(OPTION_HTML) | BIT(OPTION_NO_PIN))
+    (USES_HOST | BIT(OPTION_PROFILE) | BIT(OPTION_IDLE) | BIT(OPTION_HTML) | BIT(OPTION_NO_PIN) |  \
+     BIT(OPTION_ENCRYPT) | BIT(OPTION_REKEY))
 #define USES_APPEND (BIT(OPTION_ACK) | BIT(OPTION_SIZE) | BIT(OPTION_IN_FLIGHT))
 #define USES_LOAD                                                                                  \
     (USES_APPEND | BIT(OPTION_CLIENTS) | BIT(OPTION_RATE) | BIT(OPTION_SECONDS) | BIT(OPTION_WARM))
@@ -359,7 +374,7 @@ static int take_option(struct arguments *arguments, int code, const char *value)
 /* A running node is as it is. */
 #define NOT_ATTACHED                                                                               \
     (BIT(OPTION_LOCAL) | BIT(OPTION_PROFILE) | BIT(OPTION_IDLE) | BIT(OPTION_WORKERS) |            \
-     BIT(OPTION_NO_PIN) | BIT(OPTION_LOGS))
+     BIT(OPTION_NO_PIN) | BIT(OPTION_LOGS) | BIT(OPTION_ENCRYPT) | BIT(OPTION_REKEY))
 
 static const struct command commands[] = {
     [COMMAND_LIMITS] = {"limits", false, USES_HOST | BIT(OPTION_LOCAL) | BIT(OPTION_SIZE)},

@@ -277,6 +277,7 @@ cJSON *run_json(const struct bench_options *options, const char *what)
     if (!options->attach) {
         cJSON_AddStringToObject(object, "profile", options->profile);
         cJSON_AddStringToObject(object, "idle", place_idle(options));
+        cJSON_AddBoolToObject(object, "encrypted", options->encrypt);
     }
     cJSON_AddStringToObject(object, "ack", options->replicated ? "replicated" : "durable");
     cJSON_AddNumberToObject(object, "size", options->size_bytes);

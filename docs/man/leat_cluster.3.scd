@@ -20,6 +20,8 @@ int leat_cluster_cancel(const char *socket, uint32_t node, char *explanation,
         size_t explanation_bytes);
 int leat_cluster_drain(const char *socket, uint32_t node, int drained, char *explanation,
         size_t explanation_bytes);
+int leat_cluster_revoke(const char *socket, uint32_t node, uint64_t below_serial,
+        char *explanation, size_t explanation_bytes);
 int leat_cluster_upgrade(const char *socket, uint32_t *ret_level, char *explanation,
         size_t explanation_bytes);
 int leat_log_move(const char *socket, uint32_t log, const uint32_t *nodes, unsigned count,
@@ -44,6 +46,9 @@ used again. *leat_cluster_cancel* cancels a node's join, replacement or removal.
 
 *leat_cluster_drain* makes a node transfer the leadership of its logs. It keeps its replicas. The
 drain lasts until a call with _drained_ 0.
+
+*leat_cluster_revoke* revokes a node's certificates whose serials are below _below_serial_. This
+cannot be undone.
 
 *leat_log_move* makes the _count_ nodes in _nodes_ the log's replicas. *leat_log_move_cancel*
 returns a moving log to its previous replicas.

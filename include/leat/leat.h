@@ -560,6 +560,10 @@ LEAT_API int leat_cluster_cancel(const char *socket, uint32_t node, char *explan
 LEAT_API int leat_cluster_drain(const char *socket, uint32_t node, int drained, char *explanation,
                                 size_t explanation_bytes);
 
+/* Revokes the node's certificates whose serials are below `below_serial`. This cannot be undone. */
+LEAT_API int leat_cluster_revoke(const char *socket, uint32_t node, uint64_t below_serial,
+                                 char *explanation, size_t explanation_bytes);
+
 /* Raises the feature level to the highest that this node supports, if all nodes support it. Every
  * other change first raises it to 2. Older versions of leatd cannot run in the cluster afterwards.
  */

@@ -177,6 +177,19 @@ static int judge_drain(const struct change *change)
     return LEAT_OK;
 }
 
+/* A revocation is never undone. */
+static int judge_revoke(const struct change *change)
+{
+    const struct leat_node_row *asked = &change->request->node;
+    int index = catalogue_node(change->catalogue, asked->node_id);
+    if (index < 0)
+        return refuse_node(change, asked->node_id);
+    struct leat_node_row *row = change_node(change, index);
+    if (asked->serial_min > row->serial_min)
+        row->serial_min = asked->serial_min;
+    return LEAT_OK;
+}
+
 /* ---- nodes that join ---- */
 
 static bool addresses_overlap(const struct leat_node_row *one, const struct leat_node_row *other)
@@ -453,6 +466,8 @@ int changes_judge(const struct node_catalogue *catalogue, const struct node_heal
         return request->node.node_id != 0 ? judge_cancel_node(&change) : judge_cancel_move(&change);
     case LEAT_CLUSTER_DRAIN:
         return judge_drain(&change);
+    case LEAT_CLUSTER_REVOKE:
+        return judge_revoke(&change);
     case LEAT_CLUSTER_MOVE:
         return judge_move(&change);
     case LEAT_CLUSTER_DESCRIBE:

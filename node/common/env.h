@@ -23,6 +23,7 @@
 #define NODE_CLIENTS_MAX 256u     /* as many as control connections; of any home */
 #define NODE_MEMORY_NS   1000000u /* who waited for memory may again */
 
+struct keyring;
 struct recovery_order;
 
 struct node_env {
@@ -31,6 +32,7 @@ struct node_env {
     uint64_t realtime_ns; /* cluster time; the wall clock until that is set */
     uint64_t stamp_ns;    /* cluster time; 0 until it is set */
     struct leat_port *port;
+    struct keyring *keyring; /* NULL: links are cleartext */
     struct leat_storage *storage;
     struct node_logger *out; /* the log for people */
     uint32_t number;         /* of the node's workers: it hosts the logs id % worker_count */

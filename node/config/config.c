@@ -144,6 +144,13 @@ static const struct config_key config_keys[] = {
     {"quotas", "disk", CONFIG_SIZE, false, FIELD(quota.disk_bytes), BOUNDS(0, 1 * PIB),
      DEFAULTS(16 * GIB, 16 * GIB), .bare_low = 1 * MIB},
 
+    {"security", "ca", CONFIG_PATH, false, FIELD(security.ca)},
+    {"security", "certificate", CONFIG_PATH, false, FIELD(security.certificate)},
+    {"security", "key", CONFIG_PATH, false, FIELD(security.key)},
+    {"security", "migrate", CONFIG_BOOL, false, FIELD(security.migrate), DEFAULTS(false, false)},
+    {"security", "rekey", CONFIG_TIME, false, FIELD(security.rekey_ns), BOUNDS(1 * S, DAY),
+     DEFAULTS(600 * S, 600 * S)},
+
     {"clients", "uids", CONFIG_IDS, false, FIELD(client.uid_count),
      .at_2 = offsetof(struct leat_config, client.uids), BOUNDS(0, UINT32_MAX - 1)},
     {"clients", "gids", CONFIG_IDS, false, FIELD(client.gid_count),
@@ -248,7 +255,7 @@ static void unknown_hint(const char *typed, const char *section, char *text, siz
 
 static int fail_unknown(struct config_reader *reader, const yaml_node_t *name, const char *section)
 {
-    char found[48], names[256], hint[128] = "";
+    char found[48], names[320], hint[128] = "";
     section_names(section, names, sizeof(names));
     if (config_node_is_text(name))
         unknown_hint(config_node_text(name), section, hint, sizeof(hint));

@@ -331,6 +331,24 @@ static int check_places(struct config_reader *reader)
     return LEAT_OK;
 }
 
+/* A section that lacks a file must not pass for "no encryption". */
+static int check_security(struct config_reader *reader)
+{
+    static const char *const keys[] = {"ca", "certificate", "key", "migrate", "rekey"};
+    size_t line = 0;
+    for (unsigned i = 0; i < sizeof(keys) / sizeof(keys[0]) && line == 0; i++)
+        line = config_line(reader, "security", keys[i], 0);
+    const char *const paths[] = {reader->config->security.ca, reader->config->security.certificate,
+                                 reader->config->security.key};
+    for (unsigned i = 0; i < sizeof(paths) / sizeof(paths[0]) && line != 0; i++) {
+        if (paths[i][0] == 0)
+            return config_fail(reader, line,
+                               "'security.%s' is missing: encryption needs ca, certificate and key",
+                               keys[i]);
+    }
+    return LEAT_OK;
+}
+
 int config_check(struct config_reader *reader)
 {
     int rc = check_nodes(reader);
@@ -350,5 +368,7 @@ int config_check(struct config_reader *reader)
         rc = check_places(reader);
     if (rc == LEAT_OK)
         rc = config_check_listen(reader);
+    if (rc == LEAT_OK)
+        rc = check_security(reader);
     return rc;
 }

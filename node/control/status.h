@@ -9,6 +9,7 @@
 #define LEAT_NODE_STATUS_H
 
 #include "catalogue.h"
+#include "keyring.h"
 #include "log.h"
 
 #define STATUS_LOGS_PER_PASS     32u
@@ -62,6 +63,7 @@ struct node_status_worker {
     uint32_t clients, log_count;
     uint64_t passes, busy_passes, rests, sleeps, client_violations, short_paths;
     uint64_t absences, absence_max_ns;
+    uint64_t unsent_without_key;
     uint64_t drops[LEAT_WIRE_DROP_COUNT];
     struct leat_port_counters port;
     struct leat_storage_counters storage;
@@ -95,6 +97,11 @@ struct node_status {
     uint64_t incarnation, uptime_ns;
     uint64_t cluster_time_ns; /* 0: not set yet */
     bool draining;
+    struct {
+        bool is_configured, is_required;
+        uint64_t serial;
+        uint64_t counters[KEYRING_COUNTER_COUNT];
+    } encryption;
     uint32_t peer_count;
     struct {
         uint32_t node_id;
@@ -102,7 +109,8 @@ struct node_status {
         uint32_t feature_level; /* 0: not known */
         uint32_t worker_count;
         uint64_t incarnation, heard_ago_ns;
-        uint32_t mark; /* the newest of this node's that is known to be on its disk (marks.c) */
+        uint64_t serial; /* of its certificate; 0: there is no session */
+        uint32_t mark;   /* the newest of this node's that is known to be on its disk (marks.c) */
     } peers[LEAT_NODES_MAX];
     uint32_t worker_count;
     struct node_status_worker workers[LEAT_WORKERS_MAX];

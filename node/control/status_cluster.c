@@ -189,6 +189,7 @@ static cJSON *view_node_json(const struct node_status *status, unsigned index,
     cJSON_AddBoolToObject(object, "up", up);
     add_address(object, status->config, row);
     add(object, "feature_level", feature_level);
+    add(object, "serial_min", row->serial_min);
     add(object, "replaces", row->replaces);
     add(object, "replicas", counts->replicas[index]);
     add(object, "leaders", counts->leaders[index]);

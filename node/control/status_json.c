@@ -293,6 +293,7 @@ static void status_sum(const struct node_status *status, struct node_status_work
         sum->clients += one->clients;
         sum->client_violations += one->client_violations;
         sum->short_paths += one->short_paths;
+        sum->unsent_without_key += one->unsent_without_key;
         sum->absences += one->absences;
         sum->absence_max_ns = larger(sum->absence_max_ns, one->absence_max_ns);
         for (unsigned i = 0; i < LEAT_WIRE_DROP_COUNT; i++)
@@ -321,12 +322,29 @@ static void status_peers_json(cJSON *root, const struct node_status *status)
         cJSON_AddBoolToObject(peer, "link", status->peers[i].up);
         cJSON_AddBoolToObject(peer, "known", status->peers[i].known);
         cJSON_AddBoolToObject(peer, "refused", status->peers[i].refused);
+        cJSON_AddBoolToObject(peer, "encrypted", status->peers[i].serial != 0);
+        add(peer, "serial", status->peers[i].serial);
         add(peer, "workers", status->peers[i].worker_count);
         add(peer, "incarnation", status->peers[i].incarnation);
         add(peer, "mark", status->peers[i].mark);
         add(peer, "heard_ms_ago", status->peers[i].heard_ago_ns / 1000000);
         cJSON_AddItemToArray(peers, peer);
     }
+}
+
+static void status_encryption_json(cJSON *root, const struct node_status *status, uint64_t unsent)
+{
+    cJSON_AddBoolToObject(root, "encrypted", status->encryption.is_required);
+    cJSON *object = cJSON_AddObjectToObject(root, "encryption");
+    cJSON_AddStringToObject(object, "state",
+                            status->encryption.is_required     ? "required"
+                            : status->encryption.is_configured ? "migrating"
+                                                               : "off");
+    add(object, "serial", status->encryption.serial);
+#define STATUS_KEYRING(name) add(object, #name, status->encryption.counters[KEYRING_##name]);
+    KEYRING_COUNTERS(STATUS_KEYRING)
+#undef STATUS_KEYRING
+    add(object, "unsent_without_key", unsent);
 }
 
 static int status_by_id(const void *a, const void *b)
@@ -356,6 +374,7 @@ char *node_status_json(struct node_status *status)
         cJSON_AddItemToArray(logs, status_log_json(status, &status->logs[i]));
     status_peers_json(root, status);
     status_sum(status, &sum);
+    status_encryption_json(root, status, sum.unsent_without_key);
     status_counters_json(root, &sum);
     cJSON *latencies = cJSON_AddArrayToObject(root, "latencies");
     status_latency_json(latencies, "commit", &sum.commit_latency);

@@ -4,6 +4,7 @@
  * and the schedule of heartbeats. Worker's thread. Tests: tests/system/, tests/sim/.
  */
 #include "logs.h"
+#include "seal.h"
 
 #define HELLO_INTERVAL_NS 100000000u
 #define HELLO_SILENT_NS   1000000000u
@@ -211,6 +212,8 @@ __attribute__((noinline)) void links_probe(struct log_table *logs, uint64_t wall
     peers_note_leader(logs->peers, logs_lack_leader(logs));
     peers_follow_table(logs->peers, &logs->catalogue->access->nodes, false);
     logs_follow_peers(logs);
+    if (logs->peers->sealer && logs->env->number == 0)
+        gate_publish_peers(logs->peers);
     balance_tick(logs);
     reports_tick(logs);
     if (logs->peers->clock.member_count == 0)

@@ -7,6 +7,7 @@
  * are tried again. Worker's thread.
  */
 #include "base/assert.h"
+#include "dataplane/sealed.h"
 #include "peers.h"
 
 #define PATH_SHORT_BYTES  548u         /* IPv4's 576, without its header and UDP's */
@@ -23,7 +24,9 @@ uint32_t path_datagram_bytes(struct peer_table *peers, unsigned index)
         peer->is_short = false;
         leat_port_bundle_limit(peers->env->port, index, UINT32_MAX);
     }
-    return peer->is_short && most > PATH_SHORT_BYTES ? PATH_SHORT_BYTES : most;
+    if (peer->is_short && most > PATH_SHORT_BYTES)
+        most = PATH_SHORT_BYTES;
+    return peers->sealer ? most - LEAT_SEALED_OVERHEAD_BYTES : most;
 }
 
 void path_stalls(struct peer_table *peers, unsigned index, unsigned other)

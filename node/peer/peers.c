@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "seal.h"
 
 #define PEER_BODY_MAX 72u
 
@@ -34,6 +35,8 @@ int peers_transmit(struct peer_table *peers, unsigned peer, unsigned to_worker,
                    uint64_t payload_pos)
 {
     leat_wire_seal(header, header + 1, payload);
+    if (peers->sealer)
+        return seal_stage(peers, peer, to_worker, header, payload);
     return leat_port_send(peers->env->port, peer, to_worker, header,
                           (uint32_t)sizeof(*header) + header->body_bytes, payload,
                           header->payload_bytes, arena, payload_pos);

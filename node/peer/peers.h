@@ -7,6 +7,7 @@
  *   hello.c       who is there: hello, pins
  *   probe.c       clocks and attached clients
  *   marks.c       what shows an older copy of a disk
+ *   seal.h        encryption
  *   path.c        what the way to a peer carries
  *
  * `peer` is an index of peer_table.all, `other` a worker of that peer. Worker's thread.
@@ -102,9 +103,12 @@ struct node_peer {
     uint64_t retired_ns; /* when the node table was first found without it */
 };
 
+struct sealer;
+
 struct peer_table {
     struct node_env *env;
-    uint32_t count; /* the highest index in use, plus one */
+    struct sealer *sealer; /* NULL: links are cleartext */
+    uint32_t count;        /* the highest index in use, plus one */
     uint8_t of_member[LEAT_NODES_MAX];
     uint32_t node_ids[LEAT_NODES_MAX]; /* by member index, this node's too; 0: free */
     uint64_t probe_due_ns;
@@ -168,6 +172,10 @@ void peers_note_leader(struct peer_table *peers, bool lacks_leader);
  * log 0 has no leader here, so the node table may be out of date. */
 int peers_take_stranger(struct peer_table *peers, const struct leat_packet *packet,
                         const struct leat_wire_view *view, bool is_lost);
+/* The same for a handshake, which nobody has authenticated. Its source only becomes one of the
+ * addresses at which a silent node is tried in turn. */
+void peers_propose_address(struct peer_table *peers, const struct leat_packet *packet,
+                           uint32_t node_id, uint8_t worker_count, bool is_lost);
 /* -1: the node has no index. */
 int peers_member_of(const struct peer_table *peers, uint32_t node_id);
 /* NULL: the node table does not list it. */

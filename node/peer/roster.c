@@ -10,11 +10,12 @@
 #include "base/assert.h"
 #include "peers.h"
 
-#define ROSTER_GRACE_NS    2000000000u  /* for a removed node to learn of its removal */
-#define ROSTER_STRANGER_NS 10000000000u /* a silent node that nothing lists is forgotten */
-#define ROSTER_ADDRESS_NS  1000000000u  /* each address of a silent node is tried for so long */
-#define ROSTER_LOST_NS     2000000000u
-#define ROSTER_LIVE_NS     1000000000u
+#define ROSTER_GRACE_NS     2000000000u  /* for a removed node to learn of its removal */
+#define ROSTER_STRANGER_NS  10000000000u /* a silent node that nothing lists is forgotten */
+#define ROSTER_ADDRESS_NS   1000000000u  /* each address of a silent node is tried for so long */
+#define ROSTER_LOST_NS      2000000000u
+#define ROSTER_LIVE_NS      1000000000u
+#define ROSTER_PROPOSED_MAX 4u /* unlisted nodes that have not proved who they are */
 
 /* ---- looking up ---- */
 
@@ -355,4 +356,34 @@ int peers_take_stranger(struct peer_table *peers, const struct leat_packet *pack
     roster_use_address(peers, (unsigned)(peer - peers->all), PEER_ADDRESS_HEARD);
     roster_count(peers);
     return (int)(peer - peers->all);
+}
+
+static unsigned roster_proposed_count(const struct peer_table *peers)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < peers->count; i++) {
+        const struct node_peer *peer = &peers->all[i];
+        count += peer->node_id != 0 && peer->worker_count == 0 &&
+                 !peers_row(peers, peer->node_id) &&
+                 leat_config_node_index(peers->env->config, peer->node_id) < 0;
+    }
+    return count;
+}
+
+void peers_propose_address(struct peer_table *peers, const struct leat_packet *packet,
+                           uint32_t node_id, uint8_t worker_count, bool is_lost)
+{
+    int member = peers_member_of(peers, node_id);
+    struct node_peer *peer = member >= 0 ? &peers->all[peers->of_member[member]] : NULL;
+    if (!peer && is_lost && !roster_is_retired(peers, node_id) &&
+        roster_proposed_count(peers) < ROSTER_PROPOSED_MAX)
+        peer = roster_add(peers, node_id);
+    if (!peer || peers_is_live(peers, peer))
+        return;
+    leat_port_source(peers->env->port, packet, &peer->heard_ipv4, &peer->heard_port);
+    peer->heard_workers = worker_count;
+    if (member >= 0)
+        return;
+    roster_use_address(peers, (unsigned)(peer - peers->all), PEER_ADDRESS_HEARD);
+    roster_count(peers);
 }

@@ -178,6 +178,11 @@ static void cluster_audit(const struct request_table *requests,
         logger_line(out, LEAT_LOG_INFO,
                     "log %" PRIu32 " has placement %" PRIu32 ", by the operator", request->log_id,
                     result);
+    else if (operation == LEAT_CLUSTER_REVOKE)
+        logger_line(out, LEAT_LOG_INFO,
+                    "node %" PRIu32 " has its certificates below serial %" PRIu64
+                    " revoked, by the operator",
+                    result, request->node.serial_min);
     else if (operation < LEAT_CLUSTER_MOVE)
         logger_line(out, LEAT_LOG_INFO, "node %" PRIu32 " %s, by the operator", result,
                     operation == LEAT_CLUSTER_DRAIN && request->node.flags == 0
@@ -191,9 +196,10 @@ int cluster_write(struct request_table *requests, const struct leat_uuid *id,
 {
     const struct node_catalogue *catalogue;
     struct leat_cluster_payload payload;
-    uint32_t leaves = request->operation == LEAT_CLUSTER_REMOVE ? request->node.node_id
-                      : request->operation == LEAT_CLUSTER_ADD  ? request->node.replaces
-                                                                : 0;
+    uint32_t leaves = request->operation == LEAT_CLUSTER_REMOVE   ? request->node.node_id
+                      : request->operation == LEAT_CLUSTER_ADD    ? request->node.replaces
+                      : request->operation == LEAT_CLUSTER_REVOKE ? request->node.node_id
+                                                                  : 0;
     bool upgrades = request->operation == LEAT_CLUSTER_UPGRADE;
     if (uid != NODE_ADMIN_OPERATOR) {
         if (upgrades && requests->logs->catalogue->tail->feature_level == LEAT_FEATURE_LEVEL_MAX)

@@ -63,6 +63,12 @@ def process_of(host):
     return host.shell("systemctl show leat --property MainPID,NRestarts --value").stdout.split()
 
 
+def check_encrypted(host):
+    status = json.loads(host.shell("leat status --json").stdout)
+    check(status["encrypted"] and any(peer["encrypted"] for peer in status["peers"]), f"{host.name}: {status}")
+    check(host.shell("stat -c '%U %a' /etc/leat/*.key").stdout == "leat 600\n", f"{host.name} has only its own key")
+
+
 def form(books, hosts):
     for node_id, host in enumerate(hosts, 1):
         books.list(host, node_id, leat_rack=host.name)
@@ -73,6 +79,8 @@ def form(books, hosts):
           "the node runs as the user leat")
     result = json.loads(hosts[0].shell("leat doctor --json").stdout)
     check(sum(row["check"] == "peer" for row in result["findings"]) == 2, f"{result}")
+    for host in hosts:
+        check_encrypted(host)
     hosts[0].shell("leat log create audited && logbench append --attach /run/leat/leat.sock --seconds 1")
     check(json.loads(hosts[1].shell("leat tail-position 1 --json").stdout)["next_offset"] > 0, "logbench's records")
 
@@ -84,6 +92,7 @@ def replace(books, lost, new):
     check("has lost its data" in books.play("site.yml", code=2)[0], "an empty host cannot take an old id")
     books.list(new, 4, leat_replaces=lost.id)
     books.play("replace.yml")
+    check_encrypted(new)
     nodes = json.loads(new.shell("leat node ls --json").stdout)["nodes"]
     check([(node["id"], node["state"]) for node in nodes] == [(1, "active"), (2, "active"), (4, "active")], f"{nodes}")
 
@@ -106,7 +115,10 @@ def upgrade(books, hosts, packages):
 
 def add(books, new):
     books.list(new, 5, leat_joins=True)
+    out = books.play("add.yml", "-e", "leat_certificates=" + books.path + ".elsewhere", code=2)[0]
+    check("ca.crt is missing" in out, f"a second CA must not be created: {out}")
     books.play("add.yml")
+    check_encrypted(new)
     nodes = json.loads(new.shell("leat node ls --json").stdout)["nodes"]
     check([(node["id"], node["state"]) for node in nodes] == [(i, "active") for i in (1, 2, 4, 5)], f"{nodes}")
     out, changed = books.play("add.yml")

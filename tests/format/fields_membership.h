@@ -39,7 +39,7 @@ static const struct field leat_node_row_fields[] = {
     F(leat_node_row, flags, "enum leat_node_flag"),
     F(leat_node_row, worker_count, "worker count"),
     F(leat_node_row, disk, "the UUID in its identity (MB10); zero: not known yet"),
-    F(leat_node_row, serial_min, "reserved: the lowest valid certificate serial"),
+    F(leat_node_row, serial_min, "the lowest valid certificate serial"),
     F(leat_node_row, budget_mib, "its memory.budget in MiB; 0: not known yet"),
     F(leat_node_row, replaces, "the node that it takes over from; 0: none"),
     F(leat_node_row, reserved, "zero"),

@@ -52,6 +52,8 @@
     X(replicas_deleted)                                                                            \
     X(recoveries)                                                                                  \
     X(floors)                                                                                      \
+    X(sealed)                                                                                      \
+    X(migrated)                                                                                    \
     X(digests)
 
 struct sim_reached {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "datagram.h"
+#include "sealing.h"
 
 #include <string.h>
 
@@ -131,7 +132,9 @@ static struct datagram *foreign(const struct datagram *beside)
 
 struct datagram *datagram_of_strangers(const struct datagram *beside)
 {
-    struct datagram *datagram = world_draw(STREAM_NETWORK, 2) ? garbage(beside) : foreign(beside);
+    struct datagram *datagram = world_draw(STREAM_NETWORK, 2)         ? garbage(beside)
+                                : sealing_is_cleartext(beside->bytes) ? foreign(beside)
+                                                                      : sealing_forge(beside);
     datagram->from = beside->from;
     datagram->to = beside->to;
     datagram->from_address = beside->from_address;

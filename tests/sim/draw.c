@@ -203,7 +203,8 @@ static void draw_scene(const struct sim_overrides *overrides)
     if (overrides && overrides->set[SIM_scene])
         draw.scene = overrides->value[SIM_scene];
     else if (draw.scene > scenes_drawn() ||
-             (overrides && overrides->profile != 0 && !profile_reshapes(overrides->profile)))
+             (overrides && overrides->profile != 0 && !profile_encrypts(overrides->profile) &&
+              !profile_reshapes(overrides->profile)))
         draw.scene = 0;
     else
         draw.loose = world_draw(STREAM_DRAW, 2);

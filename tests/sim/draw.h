@@ -154,6 +154,10 @@
     X(mirror_idle_ms, "placement.mirror_idle")                                                     \
     X(rebuild_kib_s, "placement.rebuild_rate")                                                     \
     X(aimed_config_ppm, "CONFIG frames after which voters lose power, stop or are cut off")        \
+    X(encrypt, "1: all nodes encrypt; 2: a node begins to at one of its starts")                   \
+    X(rekey_ms, "security.rekey")                                                                  \
+    X(epoch_bits, "a key seals 2 to the power of so many datagrams")                               \
+    X(reissue_ms, "a node's certificate is replaced")                                              \
     X(loose, "1: about a fourth of the scene's numbers are drawn instead")
 
 struct sim_draw {

@@ -16,9 +16,9 @@ sim_sources = files(
   'aim.c', 'answers.c', 'bounds.c', 'calls.c', 'check.c', 'check_base.c', 'check_frames.c', 'check_journal.c', 'check_lives.c', 'check_names.c', 'check_rules.c', 'check_said.c', 'check_words.c', 'client.c', 'clock.c', 'cluster.c', 'converge.c', 'copies.c', 'datagram.c', 'digests.c', 'disaster.c', 'disk.c',
   'configs.c', 'dishonest.c', 'footprint.c', 'reshape.c', 'restore.c', 'roster.c', 'scenes_membership.c', 'transact.c', 'check_txn.c',
   'draw.c', 'faults.c', 'files.c', 'former.c', 'garble.c', 'guests.c', 'hurt.c', 'image.c', 'ledger.c', 'main.c', 'map.c', 'memory.c', 'network.c', 'operator.c', 'options.c', 'passing.c',
-  'loss.c', 'port.c', 'profile.c', 'reader.c', 'rot.c', 'run.c', 'scenes.c', 'scribble.c', 'shrink.c', 'sleep.c', 'sleep_client.c', 'sockets.c', 'starts.c', 'thread.c', 'window.c', 'world.c')
+  'loss.c', 'port.c', 'profile.c', 'reader.c', 'rot.c', 'run.c', 'scenes.c', 'scribble.c', 'sealing.c', 'tls.c', 'shrink.c', 'sleep.c', 'sleep_client.c', 'sockets.c', 'starts.c', 'thread.c', 'window.c', 'world.c')
 sim_includes = [inc_node, inc_node_private, include_directories('../../storage', '../../client')]
-sim_deps = [dataplane_pure_dep, replication_dep, client_dep, yaml_dep, cjson_dep, threads_dep, cc.find_library('m')]
+sim_deps = [crypto_aead_dep, dataplane_pure_dep, replication_dep, client_dep, yaml_dep, cjson_dep, threads_dep, cc.find_library('m')]
 leat_sim = executable('leat-sim', sim_sources, sim_commit, c_args: sim_c_args,
   link_args: sim_link_args, link_with: node_libs, include_directories: sim_includes,
   dependencies: [storage_without_disk_dep] + sim_deps, override_options: ['optimization=3'])
@@ -51,7 +51,7 @@ leat_sim_few_sessions = executable('leat-sim-few-sessions', sim_sources, sim_com
   build_by_default: sim_variants)
 
 test('sim calls', find_program('calls.sh'), args: [leat_sim, files('wraps.txt', 'unsimulated.txt'), node_libs,
-  storage_lib, replication_lib, dataplane_pure_lib, base_lib, libleat.get_static_lib()],
+  storage_lib, crypto_aead_lib, replication_lib, dataplane_pure_lib, base_lib, libleat.get_static_lib()],
   protocol: 'tap', suite: ['sim', 'unsanitized'])
 
 test('planted bugs match the source', python, args: files('test_bug_list.py'), protocol: 'tap',
@@ -71,6 +71,10 @@ test('sim restores, fresh seeds', leat_sim,
   suite: ['sim', 'unsanitized', 'slow'], timeout: 600)
 test('sim transactions', leat_sim, args: sim_args + ['--seed', '1', '--seeds', '12', '--profile', 'transactions'],
   suite: ['sim', 'unsanitized'], timeout: 600)
+test('sim encryption', leat_sim, args: sim_args + ['--seed', '1', '--seeds', '10', '--profile', 'encryption'],
+  suite: ['sim', 'unsanitized'], timeout: 600)
+test('sim encryption, fresh seeds', leat_sim, args: sim_args + ['--seeds', '50', '--profile', 'encryption', '--twice'],
+  suite: ['sim', 'unsanitized', 'slow'], timeout: 900)
 test('sim is deterministic', leat_sim, args: sim_args + ['--seed', '101', '--seeds', '5', '--twice'],
   timeout: 300, suite: ['sim', 'unsanitized'])
 test('sim is deterministic, fresh seeds', leat_sim, args: sim_args + ['--seeds', '5', '--twice'],

@@ -13,10 +13,12 @@
 #include "check.h"
 #include "cluster.h"
 #include "datagram.h"
+#include "dataplane/sealed.h"
 #include "dataplane/wire.h"
 #include "faults.h"
 #include "leat/error.h"
 #include "network.h"
+#include "sealing.h"
 #include "sleep.h"
 
 #define RING_MAX     1024u /* datagrams that wait for a worker: more are dropped */
@@ -317,9 +319,10 @@ void leat_port_source(const struct leat_port *port, const struct leat_packet *pa
                       uint32_t *ret_ipv4, uint16_t *ret_udp_port)
 {
     const struct datagram *datagram = packet->cookie;
-    const struct leat_wire_header *header = packet->data;
+    const struct leat_wire_header *header = packet->data; /* of a sealed one: decrypted */
+    unsigned worker = sealing_is_cleartext(header) ? header->worker : 0;
     *ret_ipv4 = SIM_IPV4_FIRST + datagram->from_address;
-    *ret_udp_port = (uint16_t)(port->config.udp_port_base + header->worker);
+    *ret_udp_port = (uint16_t)(port->config.udp_port_base + worker);
 }
 
 static uint16_t peer_of(const struct leat_port *port, const struct datagram *datagram)
@@ -334,6 +337,9 @@ static uint16_t peer_of(const struct leat_port *port, const struct datagram *dat
 static bool is_hello(const struct datagram *datagram)
 {
     const struct leat_wire_header *header = (const void *)datagram->bytes;
+    if (datagram->length_bytes >= sizeof(struct leat_handshake_header) &&
+        (header->magic == LEAT_SEALED_MAGIC || header->magic == LEAT_HANDSHAKE_MAGIC))
+        return true;
     return datagram->length_bytes >= sizeof(*header) && header->kind == LEAT_WIRE_HELLO;
 }
 
@@ -423,7 +429,9 @@ int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const
         port->counters.tx_drop_no_link++;
         return LEAT_EAGAIN;
     }
-    check_sent(port->host, port->process, header, header_bytes);
+    if (port->config.bundles) /* else the node seals, and sealing.c sees its messages */
+        check_sent(port->host, port->process, header, header_bytes);
+    sealing_check_sent(port->host, header);
     struct pending *pending = pending_for(port, peer, worker);
     uint32_t at =
         (pending->length_bytes + LEAT_PORT_BUNDLE_ALIGN - 1) & ~(LEAT_PORT_BUNDLE_ALIGN - 1);

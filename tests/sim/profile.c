@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "draw.h"
+#include "sealing.h"
 
 enum subject { NETWORK = 1, DISK = 2, PROCESS = 4, CLOCK = 8, USERS = 16, DAMAGE = 32 };
 
@@ -90,6 +91,7 @@ static const struct {
     {"clients", "only what clients and operators do", USERS},
     {"membership", "swarm, and an operator changes the membership in every run", ~0u},
     {"transactions", "membership, and clients commit transactions in every run", ~0u},
+    {"encryption", "swarm, and links are encrypted or become so", ~0u},
     {"beyond", "swarm, and any disk may rot: right or halted is owed, not that it goes on", ~0u},
 };
 #define PROFILES (sizeof(profiles) / sizeof(profiles[0]))
@@ -120,6 +122,11 @@ bool profile_transacts(unsigned profile)
     return !strcmp(profiles[profile].name, "transactions");
 }
 
+bool profile_encrypts(unsigned profile)
+{
+    return !strcmp(profiles[profile].name, "encryption");
+}
+
 /* What is damaged on more disks than a minority nobody has to repair. */
 static void go_beyond(void)
 {
@@ -137,6 +144,8 @@ void profile_apply(unsigned profile)
     }
     if (!strcmp(profiles[profile].name, "beyond"))
         go_beyond();
+    if (profile_encrypts(profile))
+        sealing_draw();
 }
 
 void profiles_list(FILE *to)

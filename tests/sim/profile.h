@@ -12,6 +12,7 @@
 bool profile_find(const char *name, unsigned *ret_profile);
 const char *profile_name(unsigned profile);
 bool profile_reshapes(unsigned profile);
+bool profile_encrypts(unsigned profile);
 bool profile_transacts(unsigned profile);
 /* Changes `draw`, which was drawn. 0: leaves it as it is. */
 void profile_apply(unsigned profile);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "starts.h"
+#include "sealing.h"
 
 #include "draw.h"
 #include "faults.h"
@@ -44,6 +45,7 @@ static void addresses_swap(struct leat_config *config)
 void starts_configure(struct sim_node *node)
 {
     struct leat_config *config = &node->started_with;
+    sealing_configure(node);
     *config = node->config;
     node->mistake = SIM_NO_MISTAKE;
     if (!faults_are_on() || node->host.number == SIM_CLONE ||

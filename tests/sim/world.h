@@ -37,6 +37,7 @@ enum sim_stream {
     STREAM_SLEEP,   /* who is preempted on its way to sleep, or wakes early */
     STREAM_RESHAPE, /* changes of membership and placement */
     STREAM_TXN,     /* transactions */
+    STREAM_SEALING, /* encryption */
     STREAM_COUNT,
 };
 

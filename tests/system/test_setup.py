@@ -5,6 +5,7 @@ import json
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 
@@ -54,9 +55,15 @@ def configurations(cluster):
     for node, path in zip(cluster.nodes, paths):
         with open(path, encoding="utf-8") as file:
             text = file.read().replace("/dev/shm/leat", cluster.arena).replace(f"{cluster.dir}/data", node.data)
+        for name in "ca.crt", f"node{node.id}.crt", f"node{node.id}.key":
+            shutil.copy(os.path.join(os.path.dirname(path), name), cluster.dir)
         with open(node.config, "w", encoding="utf-8") as file:
             file.write(text + f"socket: {node.socket}\n")
     healthy(cluster.start())
+    check(all(node.answer()["encrypted"] for node in cluster.nodes), "links are encrypted by default")
+    expect(doctor(cluster.nodes[0].config), "encryption", "ok", "cleartext is refused")
+    plain = init(cluster, "plain", "--hosts", "10.0.0.1", "--no-encrypt")[0]
+    check(os.listdir(os.path.dirname(plain)) == ["node1.yaml"], "--no-encrypt writes no keys")
     nodes = leat("node", "ls", "--socket", cluster.nodes[0].socket)[0]["nodes"]
     check([(node["rack"], node["port"]) for node in nodes] == [("a", 7400), ("b", 7500), ("c", 7400)], f"{nodes}")
     for path in init(cluster, "rack", "--hosts", "10.0.0.1", "--net", "pci", "--interface", CARD, "--cores", "0",
@@ -71,7 +78,7 @@ def configurations(cluster):
         text = leat("config", "init", "--dir", refused, *options, code=2)[0]["text"]
         check(part in text and not os.path.exists(refused), f"{options}: {text}")
     text = leat("config", "init", "--dir", os.path.dirname(paths[0]), "--hosts", "a", code=1)[0]["text"]
-    check("exists" in text and len(os.listdir(os.path.dirname(paths[0]))) == 3, text)
+    check("exists" in text and len(os.listdir(os.path.dirname(paths[0]))) == 11, text)
 
 
 def before_and_after(cluster):
@@ -81,8 +88,9 @@ def before_and_after(cluster):
     check(sorted(os.listdir(cluster.dir)) == before, "doctor changes nothing")
     check(set(found) == {"config", "node", "card", "iommu", "huge_pages", "numa", "cores", "governor", "limits",
                          "io_uring", "clock", "filesystem", "write_cache", "flush", "arenas", "path", "at_rest",
-                         "swap"}, f"{set(found)}")
+                         "swap", "encryption"}, f"{set(found)}")
     expect(found, "node", "skipped")
+    expect(found, "encryption", "warning", "cleartext", "leat cert init")
     expect(found, "io_uring", "ok")
     check("a durable write of 4 KiB takes" in found["flush"][0]["text"], f"{found['flush']}")
     healthy(cluster.start())

@@ -18,7 +18,7 @@
 
 static const char up_help[] =
     "usage: leat cluster up [--nodes N] [--dir DIR] [--net memif|udp] [--replicated] [--no-start]\n"
-    "                       [--timeout TIME] [--json]\n"
+    "                       [--encrypt] [--timeout TIME] [--json]\n"
     "\n"
     "Creates a cluster on this host, starts its nodes in the background and waits for a leader.\n"
     "Needs no root. If DIR already holds a cluster, starts those of its nodes that are stopped.\n"
@@ -28,6 +28,7 @@ static const char up_help[] =
     "  --net KIND      memif: DPDK over shared memory; udp: kernel sockets on loopback\n"
     "                  [memif, or udp for more than 7 nodes]\n"
     "  --replicated    let the default log accept appends with --ack replicated\n"
+    "  --encrypt       encrypt the links, with a CA and certificates in DIR\n"
     "  --no-start      only write and format the nodes, so that you can edit DIR/nodeN.yaml;\n"
     "                  worker.count, storage.journal and default_log are fixed by "
     "then\n" TIMEOUT_HELP "\n"
@@ -178,6 +179,7 @@ struct wish {
     bool node_count_given;
     const char *net;
     bool replicated;
+    bool encrypt;
 };
 
 static int wish_check(const struct cli_common *common, const struct wish *wish)
@@ -206,6 +208,8 @@ static int wish_compare(const struct cluster *cluster, const struct wish *wish)
         snprintf(made, sizeof(made), "with --net %s", cluster->net);
     else if (wish->replicated && !cluster->replicated)
         snprintf(made, sizeof(made), "without --replicated");
+    else if (wish->encrypt && !cluster->encrypted)
+        snprintf(made, sizeof(made), "without --encrypt");
     if (!made[0])
         return CLI_OK;
     return cli_fail(CLI_USAGE, LEAT_EINVAL,
@@ -226,6 +230,7 @@ static int up_create(struct cluster *cluster, const struct wish *wish)
     snprintf(cluster->net, sizeof(cluster->net), "%s",
              is_large || (wish->net && strcasecmp(wish->net, "udp") == 0) ? "udp" : "memif");
     cluster->replicated = wish->replicated;
+    cluster->encrypted = wish->encrypt;
     int exit_code = cluster_create(cluster);
     if (exit_code != CLI_OK && cluster->made_dir)
         rmdir(cluster->dir);
@@ -332,10 +337,11 @@ int cli_cluster_up(int count, char **arguments)
         {"nodes", CLI_NUMBER, &wish.node_count, &wish.node_count_given},
         {"net", CLI_TEXT, &wish.net, NULL},
         {"replicated", CLI_FLAG, &wish.replicated, NULL},
+        {"encrypt", CLI_FLAG, &wish.encrypt, NULL},
         {"no-start", CLI_FLAG, &no_start, NULL},
         {"timeout", CLI_SECONDS, &request.timeout_ns, NULL},
     };
-    int exit_code = cluster_request_read(&request, options, 6, 0, count, arguments);
+    int exit_code = cluster_request_read(&request, options, 7, 0, count, arguments);
     if (request.common.done)
         return exit_code;
     exit_code = wish_check(&request.common, &wish);

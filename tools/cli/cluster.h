@@ -12,6 +12,7 @@
  *
  *   DIR/cluster.json   what `up` made; written first and deleted last
  *   DIR/nodeN.yaml     node N's configuration; the user may edit it
+ *   DIR/nodeN.crt, .key, DIR/ca.crt, ca.key   with --encrypt (leat_cert.h)
  *   DIR/dataN/         its data directory
  *   DIR/nodeN.log      its stdout and stderr
  *   DIR/nodeN.pid      locked by its process while that runs
@@ -60,6 +61,7 @@ struct cluster {
     uint32_t node_ids[LEAT_NODES_MAX];
     char net[16];
     bool replicated;  /* the default log accepts replicated appends */
+    bool encrypted;   /* `up` made a CA, and each node gets a certificate */
     bool made_dir;    /* `up` made DIR, so --purge removes it */
     bool complete;    /* every founder is formatted */
     unsigned grow_to; /* `up` still has to add nodes until there are so many; 0: none */

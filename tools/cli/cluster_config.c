@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "cluster.h"
+#include "leat_cert.h"
 
 #define MEMIF_NETWORK 0x0a4d0000u /* 10.77.0.0 */
 
@@ -102,6 +103,22 @@ static void put_own_keys(FILE *file, const struct cluster *cluster, unsigned ind
                   model ? leat_size_text(model->arena_budget_bytes, budget) : "");
 }
 
+/* The user may have turned encryption on in a cluster that was made without it. */
+static bool needs_certificate(const struct cluster *cluster, const struct leat_config *model)
+{
+    return model ? leat_config_is_secure(model) : cluster->encrypted;
+}
+
+static void put_security(FILE *file, uint32_t id, const struct leat_config *model)
+{
+    (void)fprintf(
+        file, "security: {ca: ca.crt, certificate: node%" PRIu32 ".crt, key: node%" PRIu32 ".key",
+        id, id);
+    if (model)
+        (void)fprintf(file, ", rekey: %llus", model->security.rekey_ns / CLI_SECOND_NS);
+    (void)fputs("}\n", file);
+}
+
 static void put_defaults(FILE *file, const struct cluster *cluster)
 {
     char runtime[CLUSTER_RUNTIME_BYTES];
@@ -129,7 +146,7 @@ static bool is_key(const char *line, const char *key)
 static bool is_own_key(const char *line)
 {
     static const char *const keys[] = {"cluster", "node",   "nodes", "socket",
-                                       "storage", "memory", "log"};
+                                       "storage", "memory", "log",   "security"};
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
         if (is_key(line, keys[i]))
             return true;
@@ -217,10 +234,17 @@ int cluster_config_create(const struct cluster *cluster, unsigned index,
                           const struct leat_config *model)
 {
     FILE *file;
-    int exit_code = draft_open(cluster, index, &file);
+    uint32_t id = cluster->node_ids[index];
+    bool is_secure = needs_certificate(cluster, model);
+    int exit_code =
+        is_secure ? cert_issue_node(cluster->command, cluster->dir, &cluster->uuid, id) : CLI_OK;
+    if (exit_code == CLI_OK)
+        exit_code = draft_open(cluster, index, &file);
     if (exit_code != CLI_OK)
         return exit_code;
     put_own_keys(file, cluster, index, model);
+    if (is_secure)
+        put_security(file, id, model);
     if (!model)
         put_defaults(file, cluster);
     return draft_commit(cluster, index, file, !model || copy_keys(file, cluster, model, true));

@@ -14,10 +14,25 @@
 #include <unistd.h>
 
 #include "cluster.h"
+#include "leat_cert.h"
 #include "node/node.h"
 
-static const char *const node_suffixes[] = {".log", ".pid", ".sock", ".new", ".yaml"};
-#define NODE_SUFFIX_COUNT (sizeof(node_suffixes) / sizeof(node_suffixes[0]))
+static const char *const node_suffixes[] = {".log",  ".pid", ".sock", ".new",
+                                            ".yaml", ".crt", ".key"};
+static const char *const authority_names[] = {"ca.crt", "ca.key"};
+
+/* The last two belong to an encrypted cluster only. */
+static size_t suffix_count(const struct cluster *cluster)
+{
+    return sizeof(node_suffixes) / sizeof(node_suffixes[0]) - (cluster->encrypted ? 0 : 2);
+}
+
+static const char *authority_path(const struct cluster *cluster, unsigned which,
+                                  char path[CLUSTER_PATH_BYTES])
+{
+    snprintf(path, CLUSTER_PATH_BYTES, "%s/%.8s", cluster->dir, authority_names[which]);
+    return path;
+}
 
 static int files_fail(const struct cluster *cluster, const char *action, const char *path)
 {
@@ -99,7 +114,7 @@ static int remove_node(const struct cluster *cluster, unsigned index)
 {
     char path[CLUSTER_PATH_BYTES];
     int exit_code = remove_tree(cluster, cluster_data_path(cluster, index, path));
-    for (size_t i = 0; i < NODE_SUFFIX_COUNT && exit_code == CLI_OK; i++)
+    for (size_t i = 0; i < suffix_count(cluster) && exit_code == CLI_OK; i++)
         exit_code = remove_file(cluster, cluster_node_path(cluster, index, node_suffixes[i], path));
     return exit_code;
 }
@@ -123,6 +138,8 @@ int cluster_remove_files(const struct cluster *cluster)
     int exit_code = CLI_OK;
     for (unsigned i = 0; i < cluster->node_count && exit_code == CLI_OK; i++)
         exit_code = remove_node(cluster, i);
+    for (unsigned i = 0; i < 2 && cluster->encrypted && exit_code == CLI_OK; i++)
+        exit_code = remove_file(cluster, authority_path(cluster, i, path));
     if (exit_code == CLI_OK && runtime_is_private(cluster_runtime_path(cluster, runtime)) &&
         !runtime_has_other_owner(cluster, owner))
         exit_code = remove_tree(cluster, runtime);
@@ -155,8 +172,10 @@ int cluster_check_names(const struct cluster *cluster, unsigned index)
     char path[CLUSTER_PATH_BYTES];
     struct stat status;
     bool taken = lstat(cluster_data_path(cluster, index, path), &status) == 0;
-    for (size_t i = 0; i < NODE_SUFFIX_COUNT && !taken; i++)
+    for (size_t i = 0; i < suffix_count(cluster) && !taken; i++)
         taken = lstat(cluster_node_path(cluster, index, node_suffixes[i], path), &status) == 0;
+    for (unsigned i = 0; i < 2 && cluster->encrypted && !cluster->complete && !taken; i++)
+        taken = lstat(authority_path(cluster, i, path), &status) == 0;
     if (!taken)
         return CLI_OK;
     return cli_fail(CLI_FAILED, LEAT_EINUSE,
@@ -212,6 +231,8 @@ int cluster_create(struct cluster *cluster)
     if (exit_code != CLI_OK)
         return exit_code;
     exit_code = cluster_prepare_runtime(cluster);
+    if (exit_code == CLI_OK && cluster->encrypted)
+        exit_code = cert_create_authority(cluster->command, cluster->dir, &cluster->uuid);
     for (unsigned i = 0; i < cluster->node_count && exit_code == CLI_OK; i++)
         exit_code = create_node(cluster, i);
     cluster->complete = exit_code == CLI_OK;

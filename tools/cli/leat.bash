@@ -31,11 +31,11 @@ _leat() {
   command=${COMP_WORDS[at]-} place=$((at + 1))
   if [ "$COMP_CWORD" -eq "$at" ]; then
     mapfile -t COMPREPLY < <(compgen -W 'append tail tail-position fence lock txn log topic consumer node health status session counters transfer
-      amnesia damage backup restore config doctor format recover inspect verify replica cluster help version --help --version --socket --config --json' -- "$word")
+      amnesia damage backup restore cert config doctor format recover inspect verify replica cluster help version --help --version --socket --config --json' -- "$word")
     return
   fi
   if [ "$command" = log ] || [ "$command" = session ] || [ "$command" = replica ] || [ "$command" = cluster ] ||
-    [ "$command" = node ] || [ "$command" = config ] || [ "$command" = topic ] || [ "$command" = consumer ]; then
+    [ "$command" = node ] || [ "$command" = cert ] || [ "$command" = config ] || [ "$command" = topic ] || [ "$command" = consumer ]; then
     if [ "$COMP_CWORD" -eq "$place" ]; then
       local words='ls close'
       [ "$command" = session ] || words='create ls info configure allow trim move rm'
@@ -44,6 +44,7 @@ _leat() {
       [ "$command" != topic ] || words='create ls info configure allow rm'
       [ "$command" != consumer ] || words='ls rm'
       [ "$command" != config ] || words=init
+      [ "$command" != cert ] || words='init issue ls revoke'
       [ "$command" != node ] || words='ls add replace remove cancel wait drain upgrade'
       mapfile -t COMPREPLY < <(compgen -W "$words" -- "$word")
       return
@@ -86,14 +87,18 @@ _leat() {
     counters) options=--all ;;
     transfer) options=--to logs=true ;;
     amnesia | damage) place=$((place + 1)) logs=true ;;
-    'cluster up') options='--dir --nodes --net --replicated --no-start --timeout' common='--json --help' ;;
+    'cluster up') options='--dir --nodes --net --replicated --encrypt --no-start --timeout' common='--json --help' ;;
     'cluster add' | 'cluster replace') options='--dir --rack --timeout' common='--json --help' ;;
     'cluster start' | 'cluster remove') options='--dir --timeout' common='--json --help' ;;
     'cluster down') options='--dir --purge' common='--json --help' ;;
     cluster\ *) options=--dir common='--json --help' ;;
     format) options='--config --join' common='--json --help' ;;
+    'cert init') options='--dir --cluster --config' common='--json --help' ;;
+    'cert issue') options='--dir --ca --ca-key --serial --cluster --config' common='--json --help' ;;
+    'cert ls') options='--dir' ;;
+    'cert revoke') options='--serial' ;;
     'config init')
-      options='--hosts --dir --net --interface --racks --mtu --cores --data-dir --metrics' common='--json --help' ;;
+      options='--hosts --dir --net --interface --racks --mtu --cores --data-dir --metrics --no-encrypt' common='--json --help' ;;
     doctor) options=--config common='--json --help' ;;
     backup) options='--log --verify --key-file' ;;
     restore) options='--log --until --replicas --no-retention --key-file' ;;

@@ -3,6 +3,7 @@
  * leat: what a person and a script do with a node. Commands by name, and how they fail.
  * One thread. Tests: tests/client/test_cli.sh, tests/system/test_cli.py.
  */
+#include "leat_cert.h"
 #include "leat_topic.h"
 
 #include <inttypes.h>
@@ -89,6 +90,11 @@ static const char usage[] =
     "  backup         copy logs to a directory, or verify such a copy\n"
     "  restore        restore a backup into a new cluster\n"
     "\n"
+    "  cert init      create the cluster's certificate authority\n"
+    "  cert issue     create a node's key and certificate\n"
+    "  cert ls        list certificates, in files or in use\n"
+    "  cert revoke    revoke a node's certificate\n"
+    "\n"
     "  config init    write the configuration files of a new cluster\n"
     "  doctor         check this host for a node\n"
     "  format         create a node's data directory\n"
@@ -161,6 +167,10 @@ static const struct command {
     {"cluster add", cli_cluster_add},
     {"cluster remove", cli_cluster_remove},
     {"cluster replace", cli_cluster_replace},
+    {"cert init", cli_cert_init},
+    {"cert issue", cli_cert_issue},
+    {"cert ls", cli_cert_ls},
+    {"cert revoke", cli_cert_revoke},
     {"format", cli_format},
     {"config init", cli_config_init},
     {"doctor", cli_doctor},
@@ -199,6 +209,7 @@ static const struct command aliases[] = {
     {"consumer list", cli_consumer_ls},
     {"consumers", cli_consumer_ls},
     {"consumer delete", cli_consumer_rm},
+    {"cert list", cli_cert_ls},
     {"node list", cli_node_ls},
     {"nodes", cli_node_ls},
     {"node rm", cli_node_remove},
@@ -364,8 +375,8 @@ static bool is_group(const char *word)
 {
     return strcmp(word, "log") == 0 || strcmp(word, "session") == 0 ||
            strcmp(word, "replica") == 0 || strcmp(word, "cluster") == 0 ||
-           strcmp(word, "node") == 0 || strcmp(word, "config") == 0 || strcmp(word, "topic") == 0 ||
-           strcmp(word, "consumer") == 0;
+           strcmp(word, "node") == 0 || strcmp(word, "cert") == 0 || strcmp(word, "config") == 0 ||
+           strcmp(word, "topic") == 0 || strcmp(word, "consumer") == 0;
 }
 
 /* The lines of the usage that are of "log ..." or "session ...". */

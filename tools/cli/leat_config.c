@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "leat_cert.h"
 #include "leat_cli.h"
 #include "node/config.h"
 
@@ -25,6 +26,9 @@ static const char help[] =
     "Writes DIR/node1.yaml and so on for a new cluster, one file for each host. It overwrites\n"
     "nothing. Install each file on its host as /etc/leat/leat.yaml.\n"
     "\n"
+    "Links are encrypted. The command also writes a CA, DIR/ca.crt and DIR/ca.key, and for each\n"
+    "node DIR/nodeN.crt and DIR/nodeN.key. A host needs its own two and ca.crt in /etc/leat.\n"
+    "\n"
     "  --hosts A,B,C       1, 3, 5 or 7 IPv4 addresses; with udp also names. :PORT may follow\n"
     "  --dir DIR           where the files go [.]\n"
     "  --net KIND          udp, af_packet, af_xdp or pci [udp]\n"
@@ -34,6 +38,7 @@ static const char help[] =
     "  --cores 2,3         dedicated cores, one for each worker; selects the rack profile\n"
     "  --data-dir DIR      [/var/lib/leat/data]\n"
     "  --metrics ADDR:PORT serve Prometheus metrics there, such as :9400 [off]\n"
+    "  --no-encrypt        leave the links in cleartext\n"
     "\n"
     "examples:\n"
     "  leat config init --hosts db1,db2,db3\n"
@@ -50,6 +55,8 @@ struct plan {
     struct words hosts, interfaces, racks, cores;
     const char *dir, *net, *data_dir, *metrics;
     uint64_t mtu;
+    bool no_encrypt;
+    struct leat_uuid uuid;
     char cluster[LEAT_UUID_TEXT_BYTES];
 };
 
@@ -125,6 +132,11 @@ static void put_file(FILE *file, const struct plan *plan, unsigned index)
     for (unsigned i = 0; i < plan->cores.count; i++)
         (void)fprintf(file, "%s%s%s", i == 0 ? "  lcores: [" : ", ", plan->cores.items[i],
                       i + 1 == plan->cores.count ? "]\n" : "");
+    if (!plan->no_encrypt)
+        (void)fprintf(file,
+                      "\n# The paths are relative to this file.\n"
+                      "security:\n  ca: ca.crt\n  certificate: node%u.crt\n  key: node%u.key\n",
+                      index + 1, index + 1);
     if (plan->metrics)
         put_quoted(file, "\nmetrics:\n  listen: ", plan->metrics, "\n");
     (void)fputs("\n# Who may use the node besides root and its own user, by number.\n"
@@ -167,6 +179,7 @@ static void report(const struct plan *plan)
     char path[PATH_MAX];
     cJSON *root = cJSON_CreateObject();
     cJSON_AddStringToObject(root, "cluster", plan->cluster);
+    cJSON_AddBoolToObject(root, "encrypted", !plan->no_encrypt);
     cJSON *nodes = cJSON_AddArrayToObject(root, "nodes");
     for (unsigned i = 0; i < plan->hosts.count; i++) {
         cJSON *node = cJSON_CreateObject();
@@ -182,10 +195,46 @@ static void report(const struct plan *plan)
         return;
     }
     cJSON_Delete(root);
-    printf("\nCopy each file to its host as /etc/leat/leat.yaml. Then run there, as root:\n"
-           "  leat doctor\n"
+    printf(
+        "\nCopy each file to its host as /etc/leat/leat.yaml.%s",
+        plan->no_encrypt
+            ? " Then run there, as root:\n"
+            : " Put ca.crt and the node's own\n.crt and .key beside it. Keep ca.key off the hosts: "
+              "it signs the certificates of new nodes.\nThen run on each host, as root:\n"
+              "  chown leat /etc/leat/node*.key && chmod 600 /etc/leat/node*.key\n");
+    printf("  leat doctor\n"
            "  runuser -u leat -- leat format --config /etc/leat/leat.yaml\n"
            "  systemctl enable --now leat\n");
+}
+
+/* Number 0 is the CA. */
+static const char *key_path(const struct plan *plan, unsigned number, unsigned is_key,
+                            char path[PATH_MAX])
+{
+    const char *suffix = is_key ? "key" : "crt";
+    if (number == 0)
+        (void)snprintf(path, PATH_MAX, "%s/ca.%s", plan->dir, suffix);
+    else
+        (void)snprintf(path, PATH_MAX, "%s/node%u.%s", plan->dir, number, suffix);
+    return path;
+}
+
+/* Writes all certificates and keys, or none. */
+static int keys_write(const struct plan *plan)
+{
+    char path[PATH_MAX];
+    unsigned file_count = 2 * (plan->hosts.count + 1);
+    for (unsigned i = 0; i < file_count; i++) {
+        if (access(key_path(plan, i / 2, i % 2, path), F_OK) == 0)
+            return cli_fail(CLI_FAILED, LEAT_EEXISTS,
+                            "config init: %s exists: name another --dir, or delete the file", path);
+    }
+    int exit_code = cert_create_authority("config init", plan->dir, &plan->uuid);
+    for (unsigned i = 0; i < plan->hosts.count && exit_code == CLI_OK; i++)
+        exit_code = cert_issue_node("config init", plan->dir, &plan->uuid, i + 1);
+    for (unsigned i = 0; i < file_count && exit_code != CLI_OK; i++)
+        unlink(key_path(plan, i / 2, i % 2, path));
+    return exit_code;
 }
 
 static int files_write(const struct plan *plan)
@@ -196,6 +245,8 @@ static int files_write(const struct plan *plan)
     bool made_dir = mkdir(plan->dir, 0755) == 0;
     for (unsigned i = 0; i < plan->hosts.count && exit_code == CLI_OK; i++)
         exit_code = file_prepare(plan, i);
+    if (exit_code == CLI_OK && !plan->no_encrypt)
+        exit_code = keys_write(plan);
     for (unsigned i = 0; i < plan->hosts.count; i++) {
         file_path(plan, i, ".new", from);
         if (exit_code == CLI_OK && rename(from, file_path(plan, i, "", to)) != 0)
@@ -247,13 +298,17 @@ int cli_config_init(int count, char **arguments)
                                .mtu = 1500};
     struct words *const words[] = {&plan.hosts, &plan.interfaces, &plan.racks, &plan.cores};
     struct cli_list lists[4] = {{.count = 0}};
-    struct leat_uuid uuid;
     const struct cli_option options[] = {
-        {"hosts", CLI_LIST, &lists[0], NULL},       {"interface", CLI_LIST, &lists[1], NULL},
-        {"racks", CLI_LIST, &lists[2], NULL},       {"cores", CLI_LIST, &lists[3], NULL},
-        {"dir", CLI_TEXT, &plan.dir, NULL},         {"net", CLI_TEXT, &plan.net, NULL},
-        {"mtu", CLI_NUMBER, &plan.mtu, NULL},       {"data-dir", CLI_TEXT, &plan.data_dir, NULL},
+        {"hosts", CLI_LIST, &lists[0], NULL},
+        {"interface", CLI_LIST, &lists[1], NULL},
+        {"racks", CLI_LIST, &lists[2], NULL},
+        {"cores", CLI_LIST, &lists[3], NULL},
+        {"dir", CLI_TEXT, &plan.dir, NULL},
+        {"net", CLI_TEXT, &plan.net, NULL},
+        {"mtu", CLI_NUMBER, &plan.mtu, NULL},
+        {"data-dir", CLI_TEXT, &plan.data_dir, NULL},
         {"metrics", CLI_TEXT, &plan.metrics, NULL},
+        {"no-encrypt", CLI_FLAG, &plan.no_encrypt, NULL},
     };
     int exit_code =
         cli_read(&plan.common, options, sizeof(options) / sizeof(options[0]), count, arguments);
@@ -266,10 +321,10 @@ int cli_config_init(int count, char **arguments)
         exit_code = plan_check(&plan);
     if (exit_code != CLI_OK)
         return exit_code;
-    if (leat_uuid_random(&uuid) != LEAT_OK)
+    if (leat_uuid_random(&plan.uuid) != LEAT_OK)
         return cli_fail(CLI_FAILED, LEAT_ESYSTEM,
                         "config init: the kernel gives no random numbers");
-    leat_uuid_format(&uuid, plan.cluster);
+    leat_uuid_format(&plan.uuid, plan.cluster);
     exit_code = files_write(&plan);
     if (exit_code == CLI_OK)
         report(&plan);

@@ -161,6 +161,7 @@ static void check_all(struct doctor *doctor, const char *path)
     if (doctor->config) {
         doctor_disk(doctor);
         doctor_peers(doctor);
+        doctor_links(doctor);
     }
 }
 

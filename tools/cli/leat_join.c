@@ -98,6 +98,8 @@ static void put_steps(const cJSON *node)
            cli_json_number(node, "port"), rack[0] ? ", rack: \"" : "", rack, rack[0] ? "\"" : "");
     if (cli_json_number(node, "replaces") != 0)
         printf("     Delete the entry of node %" PRIu64 ".\n", cli_json_number(node, "replaces"));
+    printf("     If it has a `security` section, name the files of: leat cert issue %" PRIu64 "\n",
+           id);
     printf("  2. leat format --config FILE --join %s\n"
            "  3. leatd --config FILE\n"
            "  4. leat node wait %" PRIu64 "\n",

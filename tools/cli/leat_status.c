@@ -45,10 +45,11 @@ static const cJSON *member(const cJSON *object, const char *name)
 static void put_node(FILE *out, const cJSON *root)
 {
     char uptime[32];
-    fprintf(out, "node %" PRIu64 "  up %s  incarnation %" PRIu64 "  clients %" PRIu64 "%s\n",
+    fprintf(out, "node %" PRIu64 "  up %s  incarnation %" PRIu64 "  clients %" PRIu64 "%s%s\n",
             cli_json_number(root, "node"),
             cli_about_ns(cli_json_number(root, "uptime_ms") * 1000000, uptime),
             cli_json_number(root, "incarnation"), cli_json_number(root, "clients"),
+            cJSON_IsTrue(member(root, "encrypted")) ? "  encrypted" : "",
             cli_json_number(root, "draining") ? "  draining" : "");
 }
 
@@ -154,6 +155,8 @@ static void put_drops(FILE *out, const cJSON *root)
     put_drops_of(out, member(root, "port"), "port ", "rx_missed", &any);
     put_drops_of(out, member(root, "control"), "control ", "refused", &any);
     put_drops_of(out, member(root, "control"), "control ", "dropped", &any);
+    put_drops_of(out, member(root, "encryption"), "handshakes ", "refused", &any);
+    put_drops_of(out, member(root, "encryption"), "handshakes ", "rejected", &any);
     put_drops_of(out, root, "", "client_violations", &any);
     put_drops_of(out, root, "", "short_paths", &any);
     put_drops_of(out, root, "", "absences", &any);

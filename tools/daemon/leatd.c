@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #include "base/descriptors.h"
@@ -121,7 +122,7 @@ int main(int argc, char **argv)
 {
     static struct leat_config config;
     const char *path = NULL;
-    char error[512];
+    char error[768];
     int check = 0;
     int option;
     leat_descriptors_fill();
@@ -157,6 +158,13 @@ int main(int argc, char **argv)
     if (leat_config_read(path, &config, error, sizeof(error)) != LEAT_OK ||
         leat_node_check(&config, path, error, sizeof(error)) != LEAT_OK) {
         fprintf(stderr, "leatd: %s\n", error);
+        return EXIT_USAGE;
+    }
+    /* No core dump, and no debugger of the same user, gets at the keys. */
+    if (leat_config_is_secure(&config))
+        (void)prctl(PR_SET_DUMPABLE, 0);
+    if (leat_node_check_security(&config, error, sizeof(error)) != LEAT_OK) {
+        fprintf(stderr, "leatd: %s: %s\n", path, error);
         return EXIT_USAGE;
     }
     if (check && !fits_data_directory(&config, path))

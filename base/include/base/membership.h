@@ -81,7 +81,7 @@ struct leat_node_row {
     uint8_t flags; /* enum leat_node_flag */
     uint16_t worker_count;
     struct leat_uuid disk; /* its data directory's (MB10); zero: not known yet */
-    uint64_t serial_min;   /* reserved: the lowest valid certificate serial */
+    uint64_t serial_min;   /* the lowest valid certificate serial */
     uint32_t budget_mib;   /* for arenas; 0: not known yet */
     uint32_t replaces;     /* the node that it takes over from; 0: none */
     uint32_t reserved;
@@ -127,7 +127,9 @@ enum leat_cluster_operation {
     /* Of nodes. */
     LEAT_CLUSTER_DESCRIBE = 8, /* node: its disk, address, rack, worker count and budget */
     LEAT_CLUSTER_MOVED = 9,    /* log_id, version: its final configuration is committed */
-    LEAT_CLUSTER_OPERATION_LAST = LEAT_CLUSTER_MOVED,
+    /* Of operators. */
+    LEAT_CLUSTER_REVOKE = 10, /* node.node_id, node.serial_min */
+    LEAT_CLUSTER_OPERATION_LAST = LEAT_CLUSTER_REVOKE,
 };
 
 /* Goes to the leader of log 0, which answers with CLUSTER frames or a refusal. */

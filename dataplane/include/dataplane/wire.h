@@ -370,7 +370,11 @@ void leat_wire_seal(struct leat_wire_header *header, const void *body, const voi
     X(LOG, "for an unknown log or generation")                                                     \
     X(BODY, "invalid: a field is out of range")                                                    \
     X(UNRECONCILED, "log data that arrived before reconciliation")                                 \
-    X(WINDOW, "outside the replication window")
+    X(WINDOW, "outside the replication window")                                                    \
+    X(CLEARTEXT, "not encrypted, although the link must be")                                       \
+    X(SESSION, "sealed with an unknown session or key")                                            \
+    X(TAG, "sealed, but forged, modified or truncated")                                            \
+    X(HANDSHAKE, "a handshake that is malformed, lacks the token, or exceeds the rate")
 
 enum leat_wire_drop {
 #define LEAT_WIRE_DROP_ENUM(name, text) LEAT_WIRE_DROP_##name,

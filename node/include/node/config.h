@@ -114,7 +114,21 @@ struct leat_config {
         uid_t uids[LEAT_CONFIG_IDS_MAX]; /* beside the node's own uid and root */
         gid_t gids[LEAT_CONFIG_IDS_MAX];
     } client;
+
+    struct {
+        char ca[LEAT_CONFIG_TEXT_BYTES]; /* empty: links are cleartext */
+        char certificate[LEAT_CONFIG_TEXT_BYTES];
+        char key[LEAT_CONFIG_TEXT_BYTES];
+        bool migrate; /* cleartext is accepted until all peers encrypt */
+        uint64_t rekey_ns;
+        uint32_t epoch_bits; /* 0: LEAT_SEALED_EPOCH_BITS; the file has no key for it */
+    } security;
 };
+
+static inline bool leat_config_is_secure(const struct leat_config *config)
+{
+    return config->security.ca[0] != 0;
+}
 
 /* Reads and checks a file. On failure `error` is one line: file, line, what was found and what was
  * expected; nothing else happened. Returns 0, LEAT_ECONFIG or LEAT_ESYSTEM (cannot be read). */

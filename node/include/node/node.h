@@ -13,6 +13,13 @@
 int leat_node_check(const struct leat_config *config, const char *path, char *error,
                     unsigned error_bytes);
 
+/* Checks the files of the `security` section, or that the node may run without one. Returns 0, or
+ * LEAT_ECONFIG and one line. */
+int leat_node_check_security(const struct leat_config *config, char *error, unsigned error_bytes);
+
+/* False: the node has no `security` section, or has yet to finish its migration. */
+bool leat_node_refuses_cleartext(const struct leat_config *config);
+
 /* What a DPDK port of this configuration needs for its packets. */
 unsigned leat_node_packet_memory_mib(const struct leat_config *config);
 

@@ -23,8 +23,21 @@
     fail_msg: "{{ leat_data_dir }} belongs to node {{ leat_present.stdout }}: stop it and move the directory away"
     quiet: true
 
+- name: Read whether the node encrypts
+  ansible.builtin.shell: |
+    if grep -qs '^security:' /etc/leat/leat.yaml; then echo configured; fi
+    if grep -qs '^  migrate: true' /etc/leat/leat.yaml; then echo migrates; fi
+    if [ -e {{ (leat_data_dir + '/encrypted') | quote }} ]; then echo required; fi
+  register: leat_links
+  changed_when: false
+  check_mode: false
+
 - name: Note what the host is
   ansible.builtin.set_fact:
     leat_formatted: "{{ leat_present.stdout != '' }}"
     leat_has_run: "{{ leat_present.stdout != '' and leat_present.stderr == 'enabled' }}"
+    leat_has_certificate: "{{ leat_present.stdout != '' and 'configured' in leat_links.stdout_lines }}"
+    leat_takes_cleartext: >-
+      {{ leat_present.stdout != '' and 'required' not in leat_links.stdout_lines and
+         ('configured' not in leat_links.stdout_lines or 'migrates' in leat_links.stdout_lines) }}
     leat_founder: "{{ not (leat_joins | bool or leat_replaces | int > 0) }}"
