@@ -14,6 +14,7 @@ micro_ops = executable('micro_ops', 'microbench/micro_ops.c', 'microbench/micro_
   build_by_default: with_tests, link_with: node_libs, c_args: whole_objects, link_args: whole_program,
   include_directories: [inc_node, inc_node_private, include_directories('../storage')],
   dependencies: [crypto_dep, dataplane_pure_dep, replication_dep, storage_without_disk_dep, yaml_dep, cjson_dep, threads_dep])
+executable('cipher', 'cipher.c', dependencies: [crypto_aead_dep, libcrypto_dep], build_by_default: with_tests)
 if get_option('compare')
   subdir('compare')
 endif

@@ -8,7 +8,7 @@ leat-cluster - run a Leat cluster on this host
 
 # SYNOPSIS
 
-*leat cluster up* [*--nodes* _N_] [*--net* *memif*|*udp*] [*--replicated*] [*--no-start*]++
+*leat cluster up* [*--nodes* _N_] [*--net* *memif*|*udp*] [*--replicated*] [*--encrypt*] [*--no-start*]++
 *leat cluster status*++
 *leat cluster start*|*stop*|*kill* _NODE_++
 *leat cluster add* [*--rack* _NAME_]++
@@ -93,6 +93,10 @@ node that was started in another way.
 
 *--replicated*
 	Lets the default log accept appends with *--ack replicated*.
+
+*--encrypt*
+	Encrypts the links. The CA and the nodes' certificates are kept in the cluster's directory. Nodes
+	that are added later get a certificate too.
 
 *--no-start*
 	Writes and formats the nodes without starting them. You can then edit the configuration files,

@@ -364,7 +364,9 @@ resumes the wait.
 	overwrites nothing. *--net* is udp, af_packet, af_xdp or pci. *--interface* names one interface or
 	card, or one for each host. *--racks* has one name for each host. *--cores* lists a core for each
 	worker and selects the rack profile. *--mtu*, *--data-dir* and *--metrics* set *net.mtu*,
-	*storage.data_dir* and *metrics.listen*. *--json* prints _cluster_ and _nodes_.
+	*storage.data_dir* and *metrics.listen*. *--json* prints _cluster_, _encrypted_ and _nodes_. Unless
+	*--no-encrypt* is given, it also writes a CA and each node's certificate and key, as *cert init* and
+	*cert issue* do.
 
 *doctor* [*--config* _FILE_]
 	Checks the host for the node of _FILE_, by default /etc/leat/leat.yaml, before or after its start.
@@ -372,6 +374,22 @@ resumes the wait.
 	pings the peers. *--json* prints _errors_, _warnings_ and _findings_. A finding has _check_,
 	_status_ (ok, skipped, warning or error) and _text_. A warning or error also has _fix_, a command.
 	It exits with 1 if there is an error.
+
+# CERTIFICATES
+
+*cert init* *--cluster* _UUID_ | *--config* _FILE_ [*--dir* _DIR_]
+	Creates a CA for the cluster, as _DIR_/ca.crt and _DIR_/ca.key. It overwrites nothing.
+
+*cert issue* _NODE_... [*--dir* _DIR_] [*--ca* _FILE_ *--ca-key* _FILE_] [*--serial* _N_] [*--cluster* _UUID_]
+	Creates or replaces _DIR_/nodeN.crt and _DIR_/nodeN.key for each node. *--ca* and *--ca-key* name an
+	existing CA, which also needs *--cluster* or *--config*. The serial defaults to the seconds since 1970.
+
+*cert ls* [_FILE_...] [*--dir* _DIR_]
+	Lists the certificates in the files or in _DIR_. *--json* prints _certificates_. Without either, it asks
+	a node for the serial that each node uses and for the revoked ones. *--json* then prints _nodes_.
+
+*cert revoke* _FILE_ | _NODE_ *--serial* _N_
+	Revokes a node's certificate and its older ones, in the whole cluster. This cannot be undone.
 
 # BACKUPS
 

@@ -123,6 +123,12 @@ tokens.
 	*sessions*, *memory*, *logs*, *disk*: limits for each user other than root and the node's user. Unless
 	*disk* is 0, each of the user's logs needs a retention in bytes, and their sum must fit.
 
+*security*
+	*ca*, *certificate*, *key*: PEM files that encrypt and authenticate the links between nodes. Without them
+	the links are cleartext. The node reloads the files when they change. Only its owner may have access to
+	the key. *migrate*: accept cleartext until every other node encrypts. *rekey*: the time after which each
+	link gets new keys, 10m by default.
+
 *clients*
 	*uids*, *gids*: who may attach, besides root and the node's user. *leat log allow* grants access to logs.
 

@@ -21,6 +21,9 @@ a temporary directory below *--directory*, and removes it afterwards. With *--at
 stay in that node's log *default*. *--help* lists the options. An option that a command does not use
 is refused.
 
+*--encrypt* encrypts the private cluster's links. *--rekey* _TIME_ does the same, with new keys after 1s, 10s, 60s
+or 600s.
+
 *--net* chooses the private cluster's network: *memif*, *udp* (on loopback), *af_packet* or *af_xdp*. The last two use
 veth pairs and a bridge in a private network namespace. *af_xdp* needs root, and *af_packet* needs root or user namespaces.
 

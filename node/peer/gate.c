@@ -8,10 +8,12 @@
  */
 #include <string.h>
 
+#include "leat/error.h"
 #include "seal.h"
 
 #define GATE_TOKEN_NS     60000000000u /* a token that was overheard is of use for so long */
 #define GATE_CHALLENGE_NS 200000u      /* between challenges to a peer whose link works */
+#define GATE_EXCUSE_NS    1000000000u
 #define GATE_BUDGET_NS    20000000u
 #define GATE_BUDGET       (2 * LEAT_PIECES_MAX) /* a flight of each of two handshakes */
 
@@ -98,7 +100,16 @@ static bool gate_spend(struct seal_peer *state, uint64_t now_ns)
     return true;
 }
 
-/* False: refused. */
+/* An honest peer's first datagram lacks the token too, so one a second is not counted. */
+static bool gate_excuses(struct seal_peer *state, uint64_t now_ns)
+{
+    if (state->excused_ns != 0 && now_ns - state->excused_ns < GATE_EXCUSE_NS)
+        return false;
+    state->excused_ns = now_ns;
+    return true;
+}
+
+/* False: it counts as refused. */
 static bool gate_pass(struct peer_table *peers, const struct keyring_datagram *item)
 {
     struct keyring *keyring = peers->sealer->keyring;
@@ -108,7 +119,7 @@ static bool gate_pass(struct peer_table *peers, const struct keyring_datagram *i
     if (header->echo != gate_token(peers, item->peer)) {
         if (!challenges)
             gate_challenge(peers, item->peer, header->token);
-        return false;
+        return gate_excuses(state, peers->env->now_ns);
     }
     if (challenges && header->token == state->peer_token)
         return true;

@@ -27,6 +27,7 @@ struct seal_peer {
     uint64_t tokens_ns;
     uint64_t peer_token;
     uint64_t challenged_ns;
+    uint64_t excused_ns;
     uint64_t budget_ns;
     uint32_t budget;
 };

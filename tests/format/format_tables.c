@@ -40,6 +40,7 @@ struct table {
 
 #include "fields.h"
 #include "fields_membership.h"
+#include "fields_sealed.h"
 #include "fields_txn.h"
 #include "numbers.h"
 
@@ -112,6 +113,8 @@ static const struct table tables[] = {
     TABLE(leat_part_bar),
     TABLE(leat_part_row),
     TABLE(leat_wire_note),
+    TABLE(leat_sealed_header),
+    TABLE(leat_handshake_header),
     TABLE(leat_wire_replica),
 };
 #define TABLE_COUNT (sizeof(tables) / sizeof(tables[0]))

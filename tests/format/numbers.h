@@ -57,7 +57,7 @@
     N(LEAT_CLUSTER_MOVE)                                                                           \
     N(LEAT_CLUSTER_CREATE)                                                                         \
     N(LEAT_CLUSTER_DESCRIBE)                                                                       \
-    N(LEAT_CLUSTER_MOVED)
+    N(LEAT_CLUSTER_MOVED) N(LEAT_CLUSTER_REVOKE)
 #define ACCESS_VERBS(N)                                                                            \
     N(LEAT_ACCESS_READ) N(LEAT_ACCESS_APPEND) N(LEAT_ACCESS_TRIM) N(LEAT_ACCESS_ADMIN)
 #define ACCESS_WHO(N) N(LEAT_ACCESS_USER) N(LEAT_ACCESS_GROUP) N(LEAT_ACCESS_EVERYONE)

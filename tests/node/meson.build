@@ -27,3 +27,8 @@ test('node-view',
     link_args: ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=path_datagram_bytes',
       '-Wl,--wrap=leat_storage_damaged_segments']),
   protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'], suite: 'node')
+
+test('node-seal',
+  executable('test_seal', 'test_seal.c', seal_rig_sources, include_directories: inc_node_private,
+    dependencies: [seal_rig_deps, libcrypto_dep, cmocka_dep]),
+  protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'], suite: 'node')

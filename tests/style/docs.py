@@ -10,7 +10,7 @@ sys.path.insert(0, str(ROOT / "tests"))
 import tap  # noqa: E402
 
 FOLDERS = ("base", "bench", "client", "dataplane", "docs", "examples", "include", "node",
-           "replication", "storage", "tests", "tools")
+           "crypto", "replication", "storage", "tests", "tools")
 SUFFIXES = (".c", ".h", ".py", ".sh", ".md", ".scd", ".toml", ".trace", ".yaml", ".build")
 FROZEN = "tests/compat/b7d519a/"  # a release's files, which never change
 RULE = re.compile(r"(?<![\w%-])((?:CE|CM|PR|RB|WK|[ABCDEFGHJKLMNOPRSTUVWX])[0-9]{1,2}[abc]?)\b")
