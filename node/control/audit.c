@@ -328,6 +328,8 @@ static void add_cluster(cJSON *line, const struct leat_cluster_request *request,
         add_untrusted(line, "address", address->host, sizeof(address->host));
     if (request->operation == LEAT_CLUSTER_DRAIN)
         cJSON_AddBoolToObject(line, "drained", (request->node.flags & LEAT_NODE_DRAINED) != 0);
+    if (request->operation == LEAT_CLUSTER_REVOKE)
+        add_integer(line, "below_serial", request->node.serial_min);
     if (request->operation != LEAT_CLUSTER_MOVE)
         return;
     cJSON *nodes = cJSON_AddArrayToObject(line, "replicas");
