@@ -63,6 +63,30 @@ static bool options_are_legal(const struct leat_service_options *options)
             (machine->snapshot_begin && machine->snapshot_read && machine->snapshot_end));
 }
 
+static bool log_is_listed(const struct leat_host *host, uint32_t log)
+{
+    size_t count = 0, max = leat_limits()->logs_max;
+    struct leat_log_entry *entries = calloc(max, sizeof(*entries));
+    bool is_listed = false;
+    if (entries && leat_logs(host->socket, entries, max, &count) == LEAT_OK) {
+        for (size_t i = 0; i < count && i < max; i++)
+            is_listed |= entries[i].log == log;
+    }
+    free(entries);
+    return is_listed;
+}
+
+/* A node lists a new log a moment before it has created its replica. */
+static int log_await(const struct leat_host *host, uint32_t log, struct leat_log_info *ret_info)
+{
+    uint64_t deadline_ns = service_now_ns() + TIMEOUT_NS;
+    int rc;
+    while ((rc = leat_log_info(host->client, log, ret_info)) == LEAT_ENOLOG &&
+           service_now_ns() < deadline_ns && log_is_listed(host, log))
+        nanosleep(&(struct timespec){.tv_nsec = 2 * SERVICE_MS}, NULL);
+    return rc;
+}
+
 int leat_service_open(struct leat_host *host, const struct leat_service_options *options,
                       struct leat_service **ret_service)
 {
@@ -72,7 +96,7 @@ int leat_service_open(struct leat_host *host, const struct leat_service_options 
         return LEAT_EINVAL;
     if (service_find(host, options->log))
         return LEAT_EEXISTS;
-    int rc = leat_log_info(host->client, options->log, &log);
+    int rc = log_await(host, options->log, &log);
     if (rc != LEAT_OK)
         return rc;
     if (log.entry_bytes_max < 2 * sizeof(struct manifest))
@@ -105,14 +129,28 @@ int leat_service_open(struct leat_host *host, const struct leat_service_options 
     return LEAT_OK;
 }
 
-void service_stop(struct leat_service *service, int error)
+static void service_end(struct leat_service *service, int error)
 {
-    if (!service_runs(service))
-        return;
     service->error = error;
     snapshot_abandon(service);
     append_fail_all(service, error);
     barrier_fail_all(service, error);
+}
+
+void leat_service_cancel(struct leat_service *service)
+{
+    bool was_stepping = service->host->is_stepping;
+    service->host->is_stepping = true; /* a callback may close it */
+    if (service_runs(service))
+        service_end(service, LEAT_ECLOSED);
+    service->host->is_stepping = was_stepping;
+}
+
+void service_stop(struct leat_service *service, int error)
+{
+    if (!service_runs(service))
+        return;
+    service_end(service, error);
     if (!service->is_closed)
         service->options.machine->stopped(service->options.context, error);
 }
@@ -195,8 +233,11 @@ void leat_host_close(struct leat_host *host)
 {
     if (!host)
         return;
-    while (host->services)
-        leat_service_close(host->services);
+    for (struct leat_service *service = host->services; service; service = service->next) {
+        snapshot_abandon(service);
+        service->is_closed = true;
+    }
+    host_free_closed(host);
     leat_detach(host->client);
     free(host->socket);
     free(host);

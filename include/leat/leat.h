@@ -227,6 +227,11 @@ LEAT_API int leat_fence(struct leat_client *client, uint32_t log, uint32_t epoch
  * writer that comes back under the epoch it once fenced with. 0: none. Errors: as leat_log_info. */
 LEAT_API int leat_writer_epoch(struct leat_client *client, uint32_t log, uint32_t epoch);
 
+/* The same with 64 bits, for the tokens of leat-kv's locks. leat_fence(3) has the limits. */
+LEAT_API int leat_fence64(struct leat_client *client, uint32_t log, uint64_t epoch,
+                          uint64_t timeout_ns, struct leat_result *result);
+LEAT_API int leat_writer_epoch64(struct leat_client *client, uint32_t log, uint64_t epoch);
+
 /* ---- waiting ---- */
 
 /* Until every append has ended; results stay to be taken. LEAT_EDEADLINE: not all have. */
@@ -554,6 +559,10 @@ LEAT_API int leat_cluster_cancel(const char *socket, uint32_t node, char *explan
 /* A drained node transfers the leadership of its logs and keeps its replicas. 0 ends the drain. */
 LEAT_API int leat_cluster_drain(const char *socket, uint32_t node, int drained, char *explanation,
                                 size_t explanation_bytes);
+
+/* Revokes the node's certificates whose serials are below `below_serial`. This cannot be undone. */
+LEAT_API int leat_cluster_revoke(const char *socket, uint32_t node, uint64_t below_serial,
+                                 char *explanation, size_t explanation_bytes);
 
 /* Raises the feature level to the highest that this node supports, if all nodes support it. Every
  * other change first raises it to 2. Older versions of leatd cannot run in the cluster afterwards.

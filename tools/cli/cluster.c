@@ -18,7 +18,7 @@
 
 static const char up_help[] =
     "usage: leat cluster up [--nodes N] [--dir DIR] [--net memif|udp] [--replicated] [--no-start]\n"
-    "                       [--sql] [--kv] [--timeout TIME] [--json]\n"
+    "                       [--encrypt] [--sql] [--kv] [--timeout TIME] [--json]\n"
     "\n"
     "Creates a cluster on this host, starts its nodes in the background and waits for a leader.\n"
     "Needs no root. If DIR already holds a cluster, starts those of its nodes that are stopped.\n"
@@ -28,6 +28,7 @@ static const char up_help[] =
     "  --net KIND      memif: DPDK over shared memory; udp: kernel sockets on loopback\n"
     "                  [memif, or udp for more than 7 nodes]\n"
     "  --replicated    let the default log accept appends with --ack replicated\n"
+    "  --encrypt       encrypt the links, with a CA and certificates in DIR\n"
     "  --sql, --kv     run leat-sql (MySQL protocol) or leat-kv (Redis protocol) beside each node\n"
     "  --sql-port N, --kv-port N   of node 1; each next node takes the next; 0: any [3306, 6379]\n"
     "  --no-start      only write and format the nodes, so that you can edit DIR/nodeN.yaml;\n"
@@ -180,6 +181,7 @@ struct wish {
     bool node_count_given;
     const char *net;
     bool replicated;
+    bool encrypt;
 };
 
 static int wish_check(const struct cli_common *common, const struct wish *wish)
@@ -208,6 +210,8 @@ static int wish_compare(const struct cluster *cluster, const struct wish *wish)
         snprintf(made, sizeof(made), "with --net %s", cluster->net);
     else if (wish->replicated && !cluster->replicated)
         snprintf(made, sizeof(made), "without --replicated");
+    else if (wish->encrypt && !cluster->encrypted)
+        snprintf(made, sizeof(made), "without --encrypt");
     if (!made[0])
         return CLI_OK;
     return cli_fail(CLI_USAGE, LEAT_EINVAL,
@@ -228,6 +232,7 @@ static int up_create(struct cluster *cluster, const struct wish *wish)
     snprintf(cluster->net, sizeof(cluster->net), "%s",
              is_large || (wish->net && strcasecmp(wish->net, "udp") == 0) ? "udp" : "memif");
     cluster->replicated = wish->replicated;
+    cluster->encrypted = wish->encrypt;
     int exit_code = cluster_create(cluster);
     if (exit_code != CLI_OK && cluster->made_dir)
         rmdir(cluster->dir);
@@ -336,6 +341,7 @@ int cli_cluster_up(int count, char **arguments)
         {"nodes", CLI_NUMBER, &wish.node_count, &wish.node_count_given},
         {"net", CLI_TEXT, &wish.net, NULL},
         {"replicated", CLI_FLAG, &wish.replicated, NULL},
+        {"encrypt", CLI_FLAG, &wish.encrypt, NULL},
         {"sql", CLI_FLAG, &gateways[CLUSTER_SQL].is_on, NULL},
         {"kv", CLI_FLAG, &gateways[CLUSTER_KV].is_on, NULL},
         {"sql-port", CLI_NUMBER, &gateways[CLUSTER_SQL].port, &gateways[CLUSTER_SQL].has_port},

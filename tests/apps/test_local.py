@@ -1,0 +1,83 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""leat cluster up --sql --kv, and the README's SQL commands."""
+import contextlib
+import json
+import os
+import re
+import socket
+import subprocess
+import sys
+
+from gateways import PATIENCE, check, run_tests
+from cluster import LEAT, Skip
+
+README = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "README.md")
+
+
+def call(*words, code=0, **options):
+    done = subprocess.run(list(map(str, words)), capture_output=True, text=True, timeout=120 * PATIENCE, check=False,
+                          **options)
+    check(done.returncode == code, f"{words}: exit {done.returncode}: {done.stdout} {done.stderr}")
+    return done.stdout + done.stderr * (code != 0)
+
+
+@contextlib.contextmanager
+def local(cluster):
+    path = os.path.join(cluster.dir, "local")
+    try:
+        yield lambda *words, **options: call(LEAT, "cluster", *words, "--dir", path, **options)
+    finally:
+        call(LEAT, "cluster", "down", "--purge", "--dir", path)
+    check(not os.path.exists(path), "--purge left files")
+
+
+def ports(command, kind):
+    nodes = json.loads(command("status", "--json"))["nodes"]
+    return {node["node"]: int(node[kind].split(":")[1]) for node in nodes if kind in node}
+
+
+def listens(port):
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
+def lifecycle(cluster):
+    with local(cluster) as command, socket.create_server(("127.0.0.1", 0)) as taken:
+        command("up", "--net", "udp", "--kv-port", 0)
+        check("mariadb -h 127.0.0.1 -P " in command("up", "--sql-port", 0), "a hint for the new gateway")
+        sql, kv = ports(command, "sql"), ports(command, "kv")
+        check(list(sql) == list(kv) == [1, 2, 3], f"{sql} {kv}")
+        call("redis-cli", "-p", kv[1], "SET", "kept", "yes")
+        command("kill", 1)
+        check(list(ports(command, "sql")) == [2, 3] and not listens(sql[1]) and not listens(kv[1]),
+              "the gateways end with their node")
+        command("start", 1)
+        command("add")
+        for port in ports(command, "kv").values():
+            check(call("redis-cli", "-p", port, "GET", "kept") == "yes\n", "the value through each node")
+        check(list(ports(command, "sql")) == [1, 2, 3, 4], "a new node gets gateways")
+        command("stop", 1)
+        said = command("up", "--kv-port", taken.getsockname()[1], code=1)
+        check("leat-kv of node 1 did not start" in said and "--kv-port" in said, said)
+        check("expected 0 to" in command("up", "--kv-port", 70000, code=2), "a port out of range")
+
+
+def readme(cluster):
+    """In a network namespace, where the default ports are free."""
+    if os.geteuid() != 0:
+        raise Skip("needs root")
+    with open(README, encoding="utf-8") as file:
+        commands = re.search(r"```sh sql\n(.*?)```", file.read(), re.S)[1]
+    check(len(commands.splitlines()) == 3, commands)
+    script = f"ip link set lo up\ntrap 'leat cluster down --purge >/dev/null' EXIT\n{commands}"
+    out = call("unshare", "--net", "sh", "-ec", script,
+               env={"PATH": f"{os.path.dirname(LEAT)}:/usr/sbin:/usr/bin", "HOME": cluster.dir})
+    check(out.endswith("\nname\ntea\n"), out)
+
+
+TESTS = [("gateways start and stop with their nodes", lifecycle, {"count": 1}),
+         ("the README's SQL commands work", readme, {"count": 1})]
+
+if __name__ == "__main__":
+    sys.exit(run_tests(TESTS))
