@@ -8,7 +8,7 @@ packages=(gcc g++ meson ninja-build pkg-config libdpdk-dev liburing-dev libisal-
   libcjson-dev libbpf-dev libxdp-dev libnuma-dev libbsd-dev libmicrohttpd-dev libsystemd-dev
   libuv1-dev libssl-dev libipsec-mb-dev iproute2 util-linux scdoc python3)
 # --tests: what tools/test.sh needs. --all-tests: also what tools/test.sh --all needs.
-test_packages=(libcmocka-dev ccache git clang-format clang-tidy flake8 mypy shellcheck abigail-tools
+test_packages=(libcmocka-dev libhiredis-dev ccache git clang-format clang-tidy flake8 mypy shellcheck abigail-tools
   e2fsprogs xfsprogs nftables valgrind prometheus openssl redis-tools python3-redis)
 all_test_packages=(clang libclang-rt-dev libfuse3-dev fuse3 qemu-system-x86 busybox-static cpio chromium
   golang-go ansible-core mmdebstrap debian-archive-keyring)

@@ -51,7 +51,7 @@ class Service(Contender):
 
 class Galera(Service):
     name = "galera"
-    durability = "all nodes have certified it, and the one that answers has flushed it; the others flush when they apply"
+    durability = "all nodes have it in order, and the one that answers has flushed it; the others flush later"
 
     def is_synced(self, port: int) -> bool:
         done = subprocess.run(["mariadb", "--no-defaults", "-h127.0.0.1", f"-P{port}", "-uroot", "-Ne",
@@ -140,7 +140,8 @@ class LeatKv(Gateway):
 KINDS: list[type[Contender]] = [LeatSql, Galera, LeatKv, Redis, EtcdLock]
 
 # The row, its figure and unit, the two systems, and how many times better Leat is to be.
-TARGETS = [(INSERT, "rate", "transactions/s", LeatSql, Galera, 2), (READ_WRITE, "rate", "transactions/s", LeatSql, Galera, 1),
+TARGETS = [(INSERT, "rate", "transactions/s", LeatSql, Galera, 2),
+           (READ_WRITE, "rate", "transactions/s", LeatSql, Galera, 1),
            (SET, "rate", "commands/s", LeatKv, Redis, 2), (STOCK_SET, "rate", "commands/s", LeatKv, Redis, 0),
            (LOCK, "p50", "p50 in us", LeatKv, EtcdLock, 3)]
 
