@@ -23,11 +23,11 @@
 #include <sanitizer/asan_interface.h>
 #define LEAVE_STACK(saved, bottom, bytes) __sanitizer_start_switch_fiber(saved, bottom, bytes)
 #define ENTER_STACK(saved, bottom, bytes) __sanitizer_finish_switch_fiber(saved, bottom, bytes)
-#define FORGET_STACK(bottom, bytes) __asan_unpoison_memory_region(bottom, bytes)
+#define FORGET_STACK(bottom, bytes)       __asan_unpoison_memory_region(bottom, bytes)
 #else
 #define LEAVE_STACK(saved, bottom, bytes) ((void)(saved), (void)(bottom), (void)(bytes))
 #define ENTER_STACK(saved, bottom, bytes) ((void)(saved), (void)(bottom), (void)(bytes))
-#define FORGET_STACK(bottom, bytes) ((void)0)
+#define FORGET_STACK(bottom, bytes)       ((void)0)
 #endif
 
 #define STACK_BYTES (8u << 20) /* address space; SQLite expects a thread's usual stack */

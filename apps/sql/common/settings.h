@@ -16,9 +16,8 @@ struct settings {
 };
 
 struct counters {
-    uint64_t connections, statements, errors;
+    uint64_t statements, errors;
     uint64_t commits, records, conflicts, reruns;
-    uint64_t snapshots, restores;
 };
 
 extern struct settings settings;

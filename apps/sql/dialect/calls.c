@@ -36,7 +36,8 @@ static const struct function {
     {"|REPEAT|", "ti", LIKE_FIRST, "leat_repeat($1, $2)"},
     {"|SPACE|", "i", KIND_TEXT, "leat_repeat(' ', $1)"},
     {"|LPAD|", "sis", LIKE_FIRST,
-     "iif($2 < 0, NULL, substr(substr(leat_repeat($3, $2), 1, max($2 - length($1), 0)) || $1, 1, $2))"},
+     "iif($2 < 0, NULL, substr(substr(leat_repeat($3, $2), 1, max($2 - length($1), 0)) || $1, 1, "
+     "$2))"},
     {"|RPAD|", "sis", LIKE_FIRST, "iif($2 < 0, NULL, substr($1 || leat_repeat($3, $2), 1, $2))"},
     {"|INSTR|", "ff", KIND_INTEGER, "instr($1, $2)"},
     {"|LOCATE|", "ff", KIND_INTEGER, "instr($2, $1)"},
@@ -106,8 +107,9 @@ static struct expression as_integer(struct translator *translator, struct expres
     expression = as_number(translator, expression);
     if (expression.type.kind <= KIND_INTEGER)
         return expression;
-    return expression_of(format(translator->parser, "leat_exact(leat_round(%s, 0, 0), 0)", expression.sql),
-                         KIND_INTEGER);
+    return expression_of(
+        format(translator->parser, "leat_exact(leat_round(%s, 0, 0), 0)", expression.sql),
+        KIND_INTEGER);
 }
 
 static struct expression convert(struct translator *translator, struct expression argument,
@@ -138,7 +140,8 @@ static struct expression expand(struct translator *translator, const struct func
         if (function->arguments[i] == 'm' || function->arguments[i] == 'f')
             merged = type_merge(merged, call->arguments[i].type);
     for (unsigned i = 0; i < call->count; i++)
-        call->arguments[i] = convert(translator, call->arguments[i], function->arguments[i], merged);
+        call->arguments[i] =
+            convert(translator, call->arguments[i], function->arguments[i], merged);
     for (const char *at = function->sql; *at; at++) {
         if (*at == '$')
             string_add(translator->parser, &sql, "%s", call->arguments[*++at - '1'].sql);
@@ -176,7 +179,8 @@ static struct expression variadic(struct translator *translator, const struct ca
     const char *pattern = is_concat                           ? "(%s)"
                           : joins                             ? "leat_join(%s)"
                           : is_coalesce                       ? "coalesce(%s, NULL)"
-                          : word_in(call->name, "|GREATEST|") ? "max(%s)" : "min(%s)";
+                          : word_in(call->name, "|GREATEST|") ? "max(%s)"
+                                                              : "min(%s)";
     const char *sql = format(parser, pattern, list.text);
     if (type.kind == KIND_BLOB)
         sql = format(parser, "CAST(%s AS BLOB)", sql);
@@ -190,7 +194,8 @@ static struct expression rounding(struct translator *translator, const struct ca
     bool truncates = word_in(call->name, "|TRUNCATE|"), is_whole;
     struct type type = {.kind = number.type.kind, .scale = scale ? number.type.scale : 0};
     if (scale && scale->literal && scale->type.kind == KIND_INTEGER && type.kind == KIND_DECIMAL) {
-        int64_t digits = number_parse(scale->literal->text, scale->literal->length, &is_whole).integer;
+        int64_t digits =
+            number_parse(scale->literal->text, scale->literal->length, &is_whole).integer;
         type.scale = scale->is_negated ? 0 : digits < type.scale ? (uint32_t)digits : type.scale;
     }
     const char *sql = format(translator->parser, "leat_round(%s, %s, %u)", number.sql,
@@ -208,9 +213,11 @@ static const char *window(struct translator *translator)
         return "";
     string_add(parser, &sql, " OVER (");
     if (take(parser, "PARTITION BY")) {
-        string_add(parser, &sql, "PARTITION BY %s", collated(translator, translate_expression(translator)));
+        string_add(parser, &sql, "PARTITION BY %s",
+                   collated(translator, translate_expression(translator)));
         while (take(parser, ","))
-            string_add(parser, &sql, ", %s", collated(translator, translate_expression(translator)));
+            string_add(parser, &sql, ", %s",
+                       collated(translator, translate_expression(translator)));
     }
     const struct table *result = translator->scope ? translator->scope->result : NULL;
     if (result)
@@ -232,10 +239,13 @@ static struct expression group_concat(struct translator *translator, struct expr
     struct parser *parser = translator->parser;
     struct expression text = as_text(translator, argument);
     const char *separator = "";
-    if (peek(parser, "ORDER BY") || (is_distinct && peek(parser, "SEPARATOR")) || text.type.kind == KIND_BLOB)
-        parser_refuse(parser, "GROUP_CONCAT with ORDER BY, with bytes, or with DISTINCT and SEPARATOR");
+    if (peek(parser, "ORDER BY") || (is_distinct && peek(parser, "SEPARATOR")) ||
+        text.type.kind == KIND_BLOB)
+        parser_refuse(parser,
+                      "GROUP_CONCAT with ORDER BY, with bytes, or with DISTINCT and SEPARATOR");
     if (take(parser, "SEPARATOR"))
-        separator = format(parser, ", %s", expression_value(translator, value_text(expect_label(parser))).sql);
+        separator = format(parser, ", %s",
+                           expression_value(translator, value_text(expect_label(parser))).sql);
     expect(parser, ")");
     const char *sql = format(parser, "group_concat(%s%s%s)", is_distinct ? "DISTINCT " : "",
                              collated(translator, text), separator);
@@ -282,8 +292,9 @@ static struct expression window_function(struct translator *translator, const st
     for (unsigned i = 0; i < call->count; i++)
         string_add(translator->parser, &list, i ? ", %s" : "%s", call->arguments[i].sql);
     if (call->count > 0 && !word_in(call->name, "|NTILE|"))
-        result.type = call->count == 3 ? type_merge(call->arguments[0].type, call->arguments[2].type)
-                                       : call->arguments[0].type;
+        result.type = call->count == 3
+                          ? type_merge(call->arguments[0].type, call->arguments[2].type)
+                          : call->arguments[0].type;
     result.sql = format(translator->parser, "%s(%s)%s", call->name, list.text, window(translator));
     return result;
 }
@@ -310,7 +321,8 @@ static struct expression cast(struct translator *translator)
         bool truncates = !kind_is_number(value.type.kind);
         take_any(parser, "|INTEGER|INT|");
         value = expression_of(format(parser, "leat_exact(leat_round(%s, 0, %u), %u)",
-                                     as_number(translator, value).sql, truncates, is_unsigned), KIND_INTEGER);
+                                     as_number(translator, value).sql, truncates, is_unsigned),
+                              KIND_INTEGER);
     } else if (take(parser, "DECIMAL")) {
         struct type type = {.kind = KIND_DECIMAL};
         if (take(parser, "(")) {
@@ -319,13 +331,17 @@ static struct expression cast(struct translator *translator)
             expect(parser, ")");
         }
         value = (struct expression){
-            format(parser, "leat_round(%s, %u, 0)", as_number(translator, value).sql, type.scale), .type = type};
+            format(parser, "leat_round(%s, %u, 0)", as_number(translator, value).sql, type.scale),
+            .type = type};
     } else if (take_any(parser, "|DOUBLE|REAL|")) {
-        value = expression_of(format(parser, "(%s + 0.0)", as_number(translator, value).sql), KIND_REAL);
+        value = expression_of(format(parser, "(%s + 0.0)", as_number(translator, value).sql),
+                              KIND_REAL);
     } else if (take(parser, "CHAR")) {
-        value = expression_of(format(parser, "CAST(%s AS TEXT)", as_text(translator, value).sql), KIND_TEXT);
+        value = expression_of(format(parser, "CAST(%s AS TEXT)", as_text(translator, value).sql),
+                              KIND_TEXT);
     } else if (take(parser, "BINARY")) {
-        value = expression_of(as_type(translator, value, (struct type){.kind = KIND_BLOB}), KIND_BLOB);
+        value =
+            expression_of(as_type(translator, value, (struct type){.kind = KIND_BLOB}), KIND_BLOB);
     } else if (take_any(parser, "|DATE|DATETIME|TIME|")) {
         value = as_temporal(translator, value, type_name_find(parser->token[-1].text)->kind);
     } else {
@@ -352,13 +368,15 @@ struct expression expression_interval(struct translator *translator, struct expr
     if (units[i].seconds != 1)
         amount = as_integer(translator, amount);
     bool keeps_date = units[i].seconds % 86400 == 0;
-    struct type type = {.kind = keeps_date && date.type.kind == KIND_DATE ? KIND_DATE : KIND_DATETIME,
+    struct type type = {.kind =
+                            keeps_date && date.type.kind == KIND_DATE ? KIND_DATE : KIND_DATETIME,
                         .scale = amount.type.kind > KIND_INTEGER ? 7 : date.type.scale};
     if (!kind_is_temporal(date.type.kind))
         type = (struct type){.kind = KIND_TEXT};
-    const char *sql = format(parser, "leat_add_time(%s, %s%s, %u, %u)",
-                             type.kind == KIND_DATETIME ? as_temporal(translator, date, type.kind).sql : date.sql,
-                             subtracts ? "-" : "", amount.sql, units[i].months, units[i].seconds);
+    const char *sql =
+        format(parser, "leat_add_time(%s, %s%s, %u, %u)",
+               type.kind == KIND_DATETIME ? as_temporal(translator, date, type.kind).sql : date.sql,
+               subtracts ? "-" : "", amount.sql, units[i].months, units[i].seconds);
     return (struct expression){.sql = sql, .type = type};
 }
 
@@ -366,7 +384,8 @@ static struct expression inserted_value(struct translator *translator)
 {
     struct parser *parser = translator->parser;
     const char *name = expect_name(parser);
-    const struct column *column = translator->inserted ? table_column(translator->inserted, name) : NULL;
+    const struct column *column =
+        translator->inserted ? table_column(translator->inserted, name) : NULL;
     if (!column)
         parser_fail(parser, ER_UNKNOWN_COLUMN, "Unknown column '%s' in VALUES()", name);
     expect(parser, ")");
@@ -378,13 +397,17 @@ static struct expression plain_call(struct translator *translator, struct call *
     struct parser *parser = translator->parser;
     const struct expression *arguments = call->arguments;
     bool is_known = false;
-    if (translator->is_check && word_in(call->name, "|UUID|RAND|RANDOM|RANDOM_BYTES|RANDOMBLOB|SLEEP|"))
+    if (translator->is_check &&
+        word_in(call->name, "|UUID|RAND|RANDOM|RANDOM_BYTES|RANDOMBLOB|SLEEP|"))
         parser_refuse(parser, "this function in a CHECK constraint");
     for (size_t i = 0; i < COUNT_OF(session_functions) && translator->variable; i++)
         if (call->count == 0 && word_in(call->name, session_functions[i][0]))
-            return expression_value(translator, translator->variable(translator->context, session_functions[i][1], true));
+            return expression_value(
+                translator,
+                translator->variable(translator->context, session_functions[i][1], true));
     if (call->count == 0 && word_in(call->name, "|UNIX_TIMESTAMP|"))
-        *PARSER_APPEND(parser, call->arguments, call->count) = expression_now(translator, KIND_DATETIME, 0);
+        *PARSER_APPEND(parser, call->arguments, call->count) =
+            expression_now(translator, KIND_DATETIME, 0);
     for (size_t i = 0; i < COUNT_OF(functions); i++) {
         if (!word_in(call->name, functions[i].names))
             continue;
@@ -407,7 +430,8 @@ static struct expression plain_call(struct translator *translator, struct call *
     if (word_in(call->name, "|ROW_NUMBER|RANK|DENSE_RANK|NTILE|LAG|LEAD|FIRST_VALUE|LAST_VALUE|"))
         return window_function(translator, call);
     parser_fail(parser, is_known ? ER_ARGUMENT_COUNT : ER_DOES_NOT_EXIST,
-                "FUNCTION %s with %u arguments does not exist in leat-sql", call->name, call->count);
+                "FUNCTION %s with %u arguments does not exist in leat-sql", call->name,
+                call->count);
 }
 
 static bool current_time(struct translator *translator, struct expression *ret_expression)
@@ -419,7 +443,8 @@ static bool current_time(struct translator *translator, struct expression *ret_e
         return false;
     const char *name = parser->token++->text;
     enum kind kind = word_in(name, "|CURRENT_DATE|UTC_DATE|CURDATE|")   ? KIND_DATE
-                     : word_in(name, "|CURRENT_TIME|UTC_TIME|CURTIME|") ? KIND_TIME : KIND_DATETIME;
+                     : word_in(name, "|CURRENT_TIME|UTC_TIME|CURTIME|") ? KIND_TIME
+                                                                        : KIND_DATETIME;
     *ret_expression = expression_now(translator, kind, optional_scale(parser));
     return true;
 }

@@ -20,8 +20,10 @@ static const char *for_column(struct translator *translator, const struct column
     enum kind kind = column->type.kind;
     if (value.literal && kind_is_number(kind) && value.type.kind == KIND_BLOB)
         return as_number(translator, value).sql;
-    if (value.literal && value.type.kind == KIND_REAL && kind != KIND_REAL && !strpbrk(value.literal->text, "eE"))
-        return format(translator->parser, "'%s%s'", value.is_negated ? "-" : "", value.literal->text);
+    if (value.literal && value.type.kind == KIND_REAL && kind != KIND_REAL &&
+        !strpbrk(value.literal->text, "eE"))
+        return format(translator->parser, "'%s%s'", value.is_negated ? "-" : "",
+                      value.literal->text);
     if (kind_is_number(kind) && value.type.kind != KIND_TEXT && value.type.kind != KIND_BLOB)
         return as_number(translator, value).sql;
     if (kind == KIND_TIME && value.type.kind == KIND_DATETIME)
@@ -66,7 +68,8 @@ static const char *required_default(struct translator *translator, const struct 
 {
     const char *sql = translate_default(translator, column);
     if (!sql)
-        parser_fail(translator->parser, ER_NO_DEFAULT, "Field '%s' doesn't have a default value", column->name);
+        parser_fail(translator->parser, ER_NO_DEFAULT, "Field '%s' doesn't have a default value",
+                    column->name);
     return sql;
 }
 
@@ -104,7 +107,8 @@ static const struct column *add_column(struct translator *translator, const stru
 static bool is_in_foreign_key(const struct table *table, const struct column *column)
 {
     for (unsigned k = 0; k < table->key_count; k++)
-        for (unsigned i = 0; table->keys[k].kind == KEY_FOREIGN && i < table->keys[k].part_count; i++)
+        for (unsigned i = 0; table->keys[k].kind == KEY_FOREIGN && i < table->keys[k].part_count;
+             i++)
             if (strcasecmp(table->keys[k].parts[i].column, column->name) == 0)
                 return true;
     return false;
@@ -130,7 +134,8 @@ static const char *assignments(struct translator *translator, const struct sourc
         translator->changes_reference |= is_in_foreign_key(table, column);
     } while (take(parser, ","));
     translator->assigned_count = 0;
-    for (const struct column *column = table->columns; column < table->columns + table->column_count; column++) {
+    for (const struct column *column = table->columns;
+         column < table->columns + table->column_count; column++) {
         bool is_due = column->updates_to_now;
         for (unsigned i = 0; i < count; i++)
             is_due &= assigned[i] != column;
@@ -163,7 +168,8 @@ static const char *value_rows(struct translator *translator, struct insert *inse
                 wrong_count(parser);
             if (i > 0)
                 expect(parser, ",");
-            string_add(parser, &sql, i ? ",%s" : "%s", column_value(translator, insert->columns[i]));
+            string_add(parser, &sql, i ? ",%s" : "%s",
+                       column_value(translator, insert->columns[i]));
         }
         if (peek(parser, ","))
             wrong_count(parser);
@@ -178,9 +184,11 @@ static const char *value_assignments(struct translator *translator, struct inser
 {
     struct string sql = {0};
     do {
-        const struct column *column = add_column(translator, source, &insert->columns, &insert->count);
+        const struct column *column =
+            add_column(translator, source, &insert->columns, &insert->count);
         expect(translator->parser, "=");
-        string_add(translator->parser, &sql, sql.length ? ", %s" : "VALUES (%s", column_value(translator, column));
+        string_add(translator->parser, &sql, sql.length ? ", %s" : "VALUES (%s",
+                   column_value(translator, column));
     } while (take(translator->parser, ","));
     return format(translator->parser, "%s)", sql.text);
 }
@@ -200,7 +208,8 @@ static const char *value_query(struct translator *translator, const struct inser
         string_add(parser, &items, i ? ", %s AS column%u" : "%s AS column%u",
                    for_column(translator, insert->columns[i], item), i + 1);
     }
-    return format(parser, "WITH leat_rows(%s) AS (%s) SELECT %s FROM leat_rows", names.text, query, items.text);
+    return format(parser, "WITH leat_rows(%s) AS (%s) SELECT %s FROM leat_rows", names.text, query,
+                  items.text);
 }
 
 static const char *insert_source(struct translator *translator, struct insert *insert,
@@ -219,7 +228,8 @@ static const char *insert_source(struct translator *translator, struct insert *i
         for (; insert->count < insert->table->column_count; insert->count++)
             insert->columns[insert->count] = &insert->table->columns[insert->count];
     }
-    return take_any(parser, "|VALUES|VALUE|") ? value_rows(translator, insert) : value_query(translator, insert);
+    return take_any(parser, "|VALUES|VALUE|") ? value_rows(translator, insert)
+                                              : value_query(translator, insert);
 }
 
 static const char *on_duplicate(struct translator *translator, const struct source *source)
@@ -233,7 +243,8 @@ static const char *on_duplicate(struct translator *translator, const struct sour
         return NULL;
     translator->scope = &scope;
     translator->inserted = source->table;
-    const char *sql = format(parser, " ON CONFLICT DO UPDATE SET %s", assignments(translator, source));
+    const char *sql =
+        format(parser, " ON CONFLICT DO UPDATE SET %s", assignments(translator, source));
     translator->scope = NULL;
     return sql;
 }
@@ -248,11 +259,13 @@ static const char *insert_statement(struct translator *translator, bool replaces
     struct source source = {.alias = table->name, .table = table};
     struct string items = {0};
     const char *rows = insert_source(translator, &insert, &source);
-    for (const struct column *column = table->columns; column < table->columns + table->column_count; column++) {
+    for (const struct column *column = table->columns;
+         column < table->columns + table->column_count; column++) {
         unsigned i = 0;
         while (i < insert.count && insert.columns[i] != column)
             i++;
-        const char *value = i < insert.count ? format(parser, "column%u", i + 1) : required_default(translator, column);
+        const char *value = i < insert.count ? format(parser, "column%u", i + 1)
+                                             : required_default(translator, column);
         if (column->is_auto)
             value = format(parser, "leat_auto(%s, %u)", value, translator->keeps_zero);
         string_separate(parser, &items);
@@ -260,8 +273,9 @@ static const char *insert_statement(struct translator *translator, bool replaces
     }
     const char *conflict = replaces ? NULL : on_duplicate(translator, &source);
     translator->changes_reference = true;
-    return format(parser, "%s INTO %q SELECT %s FROM (%s) WHERE 1%s", replaces ? "REPLACE" : "INSERT",
-                  table->name, items.text, rows, !conflict && ignores ? " ON CONFLICT DO NOTHING" : conflict);
+    return format(parser, "%s INTO %q SELECT %s FROM (%s) WHERE 1%s",
+                  replaces ? "REPLACE" : "INSERT", table->name, items.text, rows,
+                  !conflict && ignores ? " ON CONFLICT DO NOTHING" : conflict);
 }
 
 /* ---- UPDATE and DELETE ---- */
@@ -272,11 +286,13 @@ static const char *update_or_delete(struct translator *translator)
     struct source source = {.table = target_table(translator)};
     struct scope scope = {.sources = &source, .source_count = 1};
     struct string sql = {0};
-    source.alias = take(parser, "AS") || token_is_name(parser->token) ? expect_name(parser) : source.table->name;
+    source.alias = take(parser, "AS") || token_is_name(parser->token) ? expect_name(parser)
+                                                                      : source.table->name;
     if (peek_any(parser, "|,|JOIN|INNER|LEFT|RIGHT|CROSS|USING|"))
         parser_refuse(parser, "UPDATE and DELETE with several tables");
     translator->scope = &scope;
-    string_add(parser, &sql, "%s %q", translator->is_delete ? "DELETE FROM" : "UPDATE", source.table->name);
+    string_add(parser, &sql, "%s %q", translator->is_delete ? "DELETE FROM" : "UPDATE",
+               source.table->name);
     const char *set = "";
     if (!translator->is_delete) {
         expect(parser, "SET");

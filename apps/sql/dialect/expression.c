@@ -9,10 +9,11 @@
 
 /* ---- arithmetic ---- */
 
-static struct expression exact_integer(struct translator *translator, const char *sql, bool is_unsigned)
+static struct expression exact_integer(struct translator *translator, const char *sql,
+                                       bool is_unsigned)
 {
-    struct expression result =
-        expression_of(format(translator->parser, "leat_exact(%s, %u)", sql, is_unsigned), KIND_INTEGER);
+    struct expression result = expression_of(
+        format(translator->parser, "leat_exact(%s, %u)", sql, is_unsigned), KIND_INTEGER);
     result.type.is_unsigned = is_unsigned;
     return result;
 }
@@ -29,7 +30,8 @@ struct expression expression_arithmetic(struct translator *translator, const cha
     if (strchr("&|<>", symbol[0])) {
         if (!is_integer)
             parser_refuse(parser, "bit operators on values other than integers");
-        return exact_integer(translator, format(parser, "%s %s %s", left.sql, symbol, right.sql), true);
+        return exact_integer(translator, format(parser, "%s %s %s", left.sql, symbol, right.sql),
+                             true);
     }
     if (word_in(symbol, "|DIV|")) {
         const char *pattern = is_integer ? "%s / %s" : "leat_round(%s * 1.0 / %s, 0, 1)";
@@ -45,7 +47,8 @@ struct expression expression_arithmetic(struct translator *translator, const cha
     } else {
         result.sql = format(parser, "(%s %s %s)", left.sql, symbol, right.sql);
         if (is_integer)
-            return exact_integer(translator, result.sql, left.type.is_unsigned || right.type.is_unsigned);
+            return exact_integer(translator, result.sql,
+                                 left.type.is_unsigned || right.type.is_unsigned);
         if (symbol[0] == '*')
             result.type.scale = left.type.scale + right.type.scale;
     }
@@ -71,8 +74,8 @@ static struct expression unary(struct translator *translator)
     } else if (take(parser, "!")) {
         result = expression_of(format(parser, "(NOT %s)", unary(translator).sql), KIND_INTEGER);
     } else if (take(parser, "BINARY")) {
-        result = expression_of(as_type(translator, unary(translator), (struct type){.kind = KIND_BLOB}),
-                               KIND_BLOB);
+        result = expression_of(
+            as_type(translator, unary(translator), (struct type){.kind = KIND_BLOB}), KIND_BLOB);
     } else if (peek(parser, "~")) {
         parser_refuse(parser, "the operator ~");
     } else {
@@ -115,7 +118,8 @@ static struct expression arithmetic(struct translator *translator, int level_min
         if (level == 4 && take(parser, "INTERVAL"))
             left = expression_interval(translator, left, symbol[0] == '-');
         else
-            left = expression_arithmetic(translator, symbol, left, arithmetic(translator, level + 1));
+            left =
+                expression_arithmetic(translator, symbol, left, arithmetic(translator, level + 1));
     }
     parser->depth = depth;
     return left;
@@ -138,8 +142,9 @@ static struct expression comparable(struct translator *translator, struct expres
     if (kind_is_number(other.kind))
         return as_number(translator, expression);
     if (other.kind == KIND_DATE && is_string(kind))
-        return expression_of(format(translator->parser, "leat_temporal(%s, %u)", expression.sql, KIND_NULL),
-                             KIND_DATE);
+        return expression_of(
+            format(translator->parser, "leat_temporal(%s, %u)", expression.sql, KIND_NULL),
+            KIND_DATE);
     if ((kind_is_temporal(other.kind) && is_string(kind)) || other.kind == KIND_TIME ||
         (kind == KIND_DATE && other.kind == KIND_DATETIME))
         return as_temporal(translator, expression, other.kind);
@@ -167,8 +172,9 @@ struct expression expression_compare(struct translator *translator, const char *
 {
     struct expression a = comparable(translator, left, right.type);
     struct expression b = comparable(translator, right, left.type);
-    return expression_of(format(translator->parser, "(%s %s %s)", left_side(translator, a, b), symbol, b.sql),
-                         KIND_INTEGER);
+    return expression_of(
+        format(translator->parser, "(%s %s %s)", left_side(translator, a, b), symbol, b.sql),
+        KIND_INTEGER);
 }
 
 static const char *in_query(struct translator *translator, struct expression left)
@@ -203,29 +209,36 @@ static const char *in_list(struct translator *translator, struct expression left
         string_separate(parser, &list);
         string_add(parser, &list, "%s", comparable(translator, item, left.type).sql);
     } while (take(parser, ","));
-    return format(parser, "%s IN (%s)", collated(translator, subject.sql ? subject : left), list.text);
+    return format(parser, "%s IN (%s)", collated(translator, subject.sql ? subject : left),
+                  list.text);
 }
 
 static const char *like(struct translator *translator, struct expression left)
 {
     struct expression text = as_text(translator, left);
     struct expression pattern = as_text(translator, arithmetic(translator, 1));
-    const char *escape = take(translator->parser, "ESCAPE") ? as_text(translator, unary(translator)).sql : "'\\'";
+    const char *escape =
+        take(translator->parser, "ESCAPE") ? as_text(translator, unary(translator)).sql : "'\\'";
     struct type type = type_merge(text.type, pattern.type);
-    enum like_mode mode = type.kind == KIND_BLOB ? LIKE_BYTES : type.is_binary ? LIKE_EXACT : LIKE_FOLDED;
-    return format(translator->parser, "leat_like(%s, %s, %s, %u)", text.sql, pattern.sql, escape, mode);
+    enum like_mode mode = type.kind == KIND_BLOB ? LIKE_BYTES
+                          : type.is_binary       ? LIKE_EXACT
+                                                 : LIKE_FOLDED;
+    return format(translator->parser, "leat_like(%s, %s, %s, %u)", text.sql, pattern.sql, escape,
+                  mode);
 }
 
 static struct expression predicate(struct translator *translator)
 {
     struct parser *parser = translator->parser;
     struct expression left = arithmetic(translator, 1);
-    bool is_negated = take(parser, "NOT IN") || take(parser, "NOT BETWEEN") || take(parser, "NOT LIKE");
+    bool is_negated =
+        take(parser, "NOT IN") || take(parser, "NOT BETWEEN") || take(parser, "NOT LIKE");
     const char *sql;
     parser->token -= is_negated;
     if (take(parser, "IN")) {
         expect(parser, "(");
-        sql = peek_any(parser, "|SELECT|WITH|") ? in_query(translator, left) : in_list(translator, left);
+        sql = peek_any(parser, "|SELECT|WITH|") ? in_query(translator, left)
+                                                : in_list(translator, left);
         expect(parser, ")");
     } else if (take(parser, "BETWEEN")) {
         const char *low = expression_compare(translator, ">=", left, arithmetic(translator, 1)).sql;
@@ -254,7 +267,8 @@ static struct expression comparison(struct translator *translator)
             const char *negation = take(parser, "NOT") ? "NOT " : "";
             const char *pattern = take_any(parser, "|NULL|UNKNOWN|") ? "(%s IS %sNULL)"
                                   : take(parser, "TRUE")             ? "((NOT %s) IS %s0)"
-                                  : take(parser, "FALSE")            ? "((NOT %s) IS %s1)" : NULL;
+                                  : take(parser, "FALSE")            ? "((NOT %s) IS %s1)"
+                                                                     : NULL;
             if (!pattern)
                 parser_syntax(parser);
             left = expression_of(format(parser, pattern, left.sql, negation), KIND_INTEGER);
@@ -301,7 +315,8 @@ static struct expression exclusive(struct translator *translator)
     while (take(parser, "XOR")) {
         parser_descend(parser);
         const char *right = chain(translator, "AND", "&&", negation).sql;
-        left = expression_of(format(parser, "((NOT %s) <> (NOT %s))", left.sql, right), KIND_INTEGER);
+        left =
+            expression_of(format(parser, "((NOT %s) <> (NOT %s))", left.sql, right), KIND_INTEGER);
     }
     parser->depth = depth;
     return left;

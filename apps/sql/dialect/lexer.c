@@ -156,7 +156,8 @@ static void scan_number(struct lexer *lexer, struct token *token)
     if (ahead(lexer, length) == '.')
         length = span(lexer, length + 1, true);
     if (tolower(ahead(lexer, length)) == 'e') {
-        size_t digits = length + 1 + (ahead(lexer, length + 1) == '-' || ahead(lexer, length + 1) == '+');
+        size_t digits =
+            length + 1 + (ahead(lexer, length + 1) == '-' || ahead(lexer, length + 1) == '+');
         if (isdigit(ahead(lexer, digits)))
             length = span(lexer, digits, true);
     }
@@ -184,9 +185,9 @@ static void scan_variable(struct lexer *lexer, struct token *token)
 
 static void scan_symbol(struct lexer *lexer, struct token *token)
 {
-    static const char *const symbols[] = {",",  "(",  ")",  "=",  "<=>", "<=", ">=", "<>", "!=", "<<",
-                                          ">>", "||", "&&", ":=", "->",  "<",  ">",  "+",  "-",  "*",
-                                          "/",  "%",  ".",  "&",  "|",   "^",  "~",  "!"};
+    static const char *const symbols[] = {
+        ",",  "(", ")", "=", "<=>", "<=", ">=", "<>", "!=", "<<", ">>", "||", "&&", ":=",
+        "->", "<", ">", "+", "-",   "*",  "/",  "%",  ".",  "&",  "|",  "^",  "~",  "!"};
     for (size_t i = 0; i < COUNT_OF(symbols); i++) {
         size_t length = 0;
         while (symbols[i][length] && symbols[i][length] == ahead(lexer, length))

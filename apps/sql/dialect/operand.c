@@ -87,7 +87,8 @@ struct expression expression_now(struct translator *translator, enum kind kind, 
     for (unsigned i = 0; i < scale; i++)
         unit /= 10;
     int64_t micros = floor_to(translator->now_micros, unit);
-    size_t length = temporal_format(kind, kind == KIND_TIME ? micros % MICROS_PER_DAY : micros, -1, text);
+    size_t length =
+        temporal_format(kind, kind == KIND_TIME ? micros % MICROS_PER_DAY : micros, -1, text);
     struct expression now =
         expression_value(translator, value_text(parser_copy(translator->parser, text, length)));
     now.type = (struct type){.kind = kind, .scale = scale};
@@ -104,7 +105,8 @@ static struct expression number_literal(struct translator *translator, bool is_n
     size_t scale = point ? strlen(point + 1) : 0;
     bool is_real = strpbrk(text, "eE") || scale > DECIMAL_SCALE_MAX;
     if (!is_real && value.type == VALUE_REAL) {
-        const char *first = token->text + strspn(token->text, "0."), *end = token->text + token->length;
+        const char *first = token->text + strspn(token->text, "0."),
+                   *end = token->text + token->length;
         while (end > first && point && end[-1] == '0')
             end--;
         is_real = (size_t)(end - first) - (point && point > first) > EXACT_DIGITS;
@@ -176,7 +178,8 @@ struct expression as_text(struct translator *translator, struct expression expre
         parser_refuse(translator->parser, "a BIT value as text");
     bool is_single = type.declared && type.declared->field == FIELD_FLOAT;
     return expression_of(format(translator->parser, "leat_text(%s, %u, %u, %u)", expression.sql,
-                                type.kind, type.scale, is_single), KIND_TEXT);
+                                type.kind, type.scale, is_single),
+                         KIND_TEXT);
 }
 
 struct expression as_temporal(struct translator *translator, struct expression expression,
@@ -200,14 +203,15 @@ struct type type_merge(struct type left, struct type right)
         return left.kind == KIND_NULL ? right : left;
     struct type merged = {.kind = left.kind > right.kind ? left.kind : right.kind,
                           .scale = left.scale > right.scale ? left.scale : right.scale};
-    bool are_dates = left.kind + right.kind == KIND_DATE + KIND_DATETIME && merged.kind == KIND_DATETIME;
+    bool are_dates =
+        left.kind + right.kind == KIND_DATE + KIND_DATETIME && merged.kind == KIND_DATETIME;
     if (left.kind == KIND_BLOB || right.kind == KIND_BLOB)
         merged.kind = KIND_BLOB;
     else if (merged.kind == KIND_ENUM ||
              (left.kind != right.kind && !kind_is_number(merged.kind) && !are_dates))
         merged.kind = KIND_TEXT;
-    merged.is_binary = (left.kind == KIND_TEXT && left.is_binary) ||
-                       (right.kind == KIND_TEXT && right.is_binary);
+    merged.is_binary =
+        (left.kind == KIND_TEXT && left.is_binary) || (right.kind == KIND_TEXT && right.is_binary);
     return merged;
 }
 
@@ -225,7 +229,8 @@ const char *as_type(struct translator *translator, struct expression expression,
 
 const char *collated(struct translator *translator, struct expression expression)
 {
-    if (expression.column || (expression.type.kind != KIND_TEXT && expression.type.kind != KIND_ENUM))
+    if (expression.column ||
+        (expression.type.kind != KIND_TEXT && expression.type.kind != KIND_ENUM))
         return expression.sql;
     return format(translator->parser, "(%s COLLATE %s)", expression.sql,
                   expression.type.is_binary ? "BINARY" : COLLATION);
@@ -238,7 +243,8 @@ struct expression expression_column(struct translator *translator, const struct 
 {
     for (unsigned i = 0; i < translator->assigned_count; i++)
         if (translator->assigned[i] == column && !source->sql_alias && !translator->scope->outer)
-            parser_refuse(translator->parser, "reading a column that the same SET clause has assigned");
+            parser_refuse(translator->parser,
+                          "reading a column that the same SET clause has assigned");
     const char *alias = source->sql_alias ? source->sql_alias : source->alias;
     const char *sql = is_qualified ? format(translator->parser, "%q.%q", alias, column->name)
                                    : format(translator->parser, "%q", column->name);
@@ -305,7 +311,8 @@ static struct expression case_expression(struct translator *translator)
         if (!is_last) {
             expect(parser, "WHEN");
             struct expression test = translate_expression(translator);
-            branch.condition = subject.sql ? expression_compare(translator, "=", subject, test).sql : test.sql;
+            branch.condition =
+                subject.sql ? expression_compare(translator, "=", subject, test).sql : test.sql;
             expect(parser, "THEN");
         }
         branch.result = translate_expression(translator);
@@ -357,7 +364,9 @@ static bool prefixed_literal(struct translator *translator, struct expression *r
     struct parser *parser = translator->parser;
     if (parser->token[1].kind != TOKEN_STRING && parser->token[1].kind != TOKEN_BYTES)
         return false;
-    enum kind kind = peek(parser, "DATE") ? KIND_DATE : peek(parser, "TIME") ? KIND_TIME : KIND_DATETIME;
+    enum kind kind = peek(parser, "DATE")   ? KIND_DATE
+                     : peek(parser, "TIME") ? KIND_TIME
+                                            : KIND_DATETIME;
     if (take(parser, "_BINARY"))
         *ret_literal = string_literal(translator, VALUE_BLOB);
     else if (take_any(parser, "|_UTF8|_UTF8MB3|_UTF8MB4|"))
@@ -414,8 +423,9 @@ struct expression expression_primary(struct translator *translator)
         if (!translator->variable)
             parser_syntax(parser);
         parser->token++;
-        return expression_value(translator, translator->variable(translator->context, token->text,
-                                                                 token->kind == TOKEN_SYSTEM_VARIABLE));
+        return expression_value(translator,
+                                translator->variable(translator->context, token->text,
+                                                     token->kind == TOKEN_SYSTEM_VARIABLE));
     case TOKEN_WORD:
         return word_operand(translator);
     case TOKEN_NAME:

@@ -22,8 +22,10 @@ struct block {
 /* The reserved words that this grammar needs, and those that begin a construct which it refuses. */
 static const char reserved[] =
     "|ALL|AND|AS|ASC|BETWEEN|BINARY|BY|CASE|CHECK|COLLATE|CONSTRAINT|CROSS|DEFAULT|DESC|DISTINCT|"
-    "DIV|ELSE|EXCEPT|EXISTS|FALSE|FOR|FORCE|FOREIGN|FROM|FULL|FULLTEXT|GROUP|HAVING|IGNORE|IN|INDEX|"
-    "INNER|INTERSECT|INTERVAL|INTO|IS|JOIN|KEY|LATERAL|LEFT|LIKE|LIMIT|LOCK|MOD|NATURAL|NOT|NULL|ON|"
+    "DIV|ELSE|EXCEPT|EXISTS|FALSE|FOR|FORCE|FOREIGN|FROM|FULL|FULLTEXT|GROUP|HAVING|IGNORE|IN|"
+    "INDEX|"
+    "INNER|INTERSECT|INTERVAL|INTO|IS|JOIN|KEY|LATERAL|LEFT|LIKE|LIMIT|LOCK|MOD|NATURAL|NOT|NULL|"
+    "ON|"
     "OR|ORDER|OUTER|OVER|PARTITION|PRIMARY|REGEXP|RIGHT|RLIKE|SELECT|SEPARATOR|SET|SPATIAL|"
     "STRAIGHT_JOIN|THEN|TRUE|UNION|UNIQUE|USE|USING|VALUES|WHEN|WHERE|WINDOW|WITH|XOR|";
 
@@ -127,7 +129,8 @@ char *parser_copy(struct parser *parser, const char *text, size_t length)
 
 /* ---- strings ---- */
 
-void string_add_bytes(struct parser *parser, struct string *string, const char *bytes, size_t length)
+void string_add_bytes(struct parser *parser, struct string *string, const char *bytes,
+                      size_t length)
 {
     if (string->length + length >= string->capacity) {
         string->capacity = 2 * string->length + length + 48;
@@ -277,7 +280,8 @@ const char *take_any(struct parser *parser, const char *list)
 
 bool token_is_name(const struct token *token)
 {
-    return token->kind == TOKEN_NAME || (token->kind == TOKEN_WORD && !word_in(token->text, reserved));
+    return token->kind == TOKEN_NAME ||
+           (token->kind == TOKEN_WORD && !word_in(token->text, reserved));
 }
 
 const char *expect_label(struct parser *parser)

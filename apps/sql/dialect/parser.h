@@ -31,8 +31,8 @@ enum token_kind {
 
 struct token {
     enum token_kind kind;
-    uint32_t length;  /* of `text`; of a parameter: its index */
-    const char *text; /* without quotes and escapes; ends in a zero */
+    uint32_t length;         /* of `text`; of a parameter: its index */
+    const char *text;        /* without quotes and escapes; ends in a zero */
     const char *begin, *end; /* in the source */
 };
 
@@ -68,14 +68,15 @@ void parser_descend(struct parser *parser);
 void *parser_allocate(struct parser *parser, size_t bytes); /* zeroed */
 /* Returns an array with room for one more than `count` elements. */
 void *parser_grow(struct parser *parser, void *array, size_t count, size_t element_bytes);
-#define PARSER_APPEND(parser, array, count) \
+#define PARSER_APPEND(parser, array, count)                                                        \
     ((array) = parser_grow(parser, array, count, sizeof(*(array))), &(array)[(count)++])
 char *parser_copy(struct parser *parser, const char *text, size_t length);
 
 /* Formats know %s, %u, %q (an identifier in backticks) and %L (a string literal for MySQL). */
 const char *format(struct parser *parser, const char *pattern, ...);
 void string_add(struct parser *parser, struct string *string, const char *pattern, ...);
-void string_add_bytes(struct parser *parser, struct string *string, const char *bytes, size_t length);
+void string_add_bytes(struct parser *parser, struct string *string, const char *bytes,
+                      size_t length);
 /* Adds ", " unless the string is empty. */
 void string_separate(struct parser *parser, struct string *string);
 

@@ -165,13 +165,16 @@ static const char *joined_tables(struct translator *translator)
             has_comma = true;
             continue;
         }
-        if ((side ? take(parser, "OUTER") : take_any(parser, "|INNER|CROSS|") != NULL) || side || is_natural)
+        if ((side ? take(parser, "OUTER") : take_any(parser, "|INNER|CROSS|") != NULL) || side ||
+            is_natural)
             expect(parser, "JOIN");
         else if (!take_any(parser, "|JOIN|STRAIGHT_JOIN|"))
             return sql.text;
-        string_add(parser, &sql, "%s %s JOIN %s", is_natural ? " NATURAL" : "", side, table_factor(translator));
+        string_add(parser, &sql, "%s %s JOIN %s", is_natural ? " NATURAL" : "", side,
+                   table_factor(translator));
         /* In MySQL a comma binds less tightly than JOIN, and in SQLite equally. */
-        if (has_comma && (is_natural || peek(parser, "USING") || (side && word_in(side, "|RIGHT|"))))
+        if (has_comma &&
+            (is_natural || peek(parser, "USING") || (side && word_in(side, "|RIGHT|"))))
             parser_refuse(parser, "this join after a comma");
         translator->scope->has_using |= is_natural || peek(parser, "USING");
         if (take(parser, "ON")) {
@@ -215,7 +218,8 @@ static void add_all_columns(struct translator *translator, struct select *select
                          expression_column(translator, source, &source->table->columns[i], true));
     }
     if (select->result.column_count == before)
-        parser_fail(translator->parser, ER_DROP_NO_TABLE, "Unknown table '%s'", alias ? alias : "*");
+        parser_fail(translator->parser, ER_DROP_NO_TABLE, "Unknown table '%s'",
+                    alias ? alias : "*");
 }
 
 static void select_item(struct translator *translator, struct select *select)
@@ -236,7 +240,8 @@ static void select_item(struct translator *translator, struct select *select)
     const char *name;
     if (take(parser, "AS") || token_is_name(parser->token) || parser->token->kind == TOKEN_STRING)
         name = expect_label(parser);
-    else if ((item.column && last->kind != TOKEN_SYMBOL) || (last == first && last->kind == TOKEN_STRING))
+    else if ((item.column && last->kind != TOKEN_SYMBOL) ||
+             (last == first && last->kind == TOKEN_STRING))
         name = last->text;
     else
         name = parser_source(parser, first);
@@ -262,7 +267,8 @@ const char *translate_where(struct translator *translator)
 static bool ends_term(const struct token *token)
 {
     return token->kind == TOKEN_END || token_is(token, ",") || token_is(token, ")") ||
-           (token->kind == TOKEN_WORD && word_in(token->text, "|ASC|DESC|LIMIT|FOR|LOCK|HAVING|ORDER|UNION|"));
+           (token->kind == TOKEN_WORD &&
+            word_in(token->text, "|ASC|DESC|LIMIT|FOR|LOCK|HAVING|ORDER|UNION|"));
 }
 
 /* Parses a term of GROUP BY or ORDER BY, which may name an item of the select list. */
@@ -282,8 +288,8 @@ static const char *sort_term(struct translator *translator, bool is_order)
             parser->token += column != NULL;
         }
     }
-    struct expression term =
-        column ? translator->scope->items[column - result->columns] : translate_expression(translator);
+    struct expression term = column ? translator->scope->items[column - result->columns]
+                                    : translate_expression(translator);
     if (is_order && term.type.kind == KIND_ENUM) {
         struct string sql = {0};
         string_add(parser, &sql, "CASE %s", term.sql);
@@ -360,7 +366,8 @@ static void plain_select(struct translator *translator, struct select *select)
     struct parser *parser = translator->parser;
     struct string tail = {0};
     expect(parser, "SELECT");
-    select->head = !take(parser, "ALL") && take(parser, "DISTINCT") ? "SELECT DISTINCT " : "SELECT ";
+    select->head =
+        !take(parser, "ALL") && take(parser, "DISTINCT") ? "SELECT DISTINCT " : "SELECT ";
     take_any(parser, "|SQL_NO_CACHE|SQL_CACHE|");
     const struct token *list = parser->token, *from = find_from(list), *after = NULL;
     if (from) {
@@ -446,14 +453,15 @@ static void print_select(struct translator *translator, struct string *sql,
         struct type type = result->columns[i].type;
         if (item.type.kind != type.kind || item.type.is_binary != type.is_binary)
             item = (struct expression){.sql = as_type(translator, item, type), .type = type};
-        string_add(translator->parser, sql, i ? ", %s AS %q" : "%s AS %q", collated(translator, item),
-                   result->columns[i].name);
+        string_add(translator->parser, sql, i ? ", %s AS %q" : "%s AS %q",
+                   collated(translator, item), result->columns[i].name);
     }
     string_add(translator->parser, sql, "%s", select->tail);
 }
 
 /* Parses the rest of a UNION, EXCEPT or INTERSECT, and merges its types into first->result. */
-static const char *compound(struct translator *translator, struct select *first, struct scope *outer)
+static const char *compound(struct translator *translator, struct select *first,
+                            struct scope *outer)
 {
     struct parser *parser = translator->parser;
     struct term {
@@ -465,11 +473,13 @@ static const char *compound(struct translator *translator, struct select *first,
     for (const char *word; (word = take_any(parser, "|UNION|EXCEPT|INTERSECT|"));) {
         if (count > 0 && word_in(word, "|INTERSECT|"))
             parser_refuse(parser, "INTERSECT after another set operator without parentheses");
-        struct term term = {.operator = format(parser, take(parser, "ALL") ? " %s ALL " : " %s ", word)};
+        struct term term = {.operator=
+                                format(parser, take(parser, "ALL") ? " %s ALL " : " %s ", word)};
         take(parser, "DISTINCT");
         term.select = query_term(translator, outer);
         if (term.select->result.column_count != first->result.column_count)
-            parser_fail(parser, ER_VALUE_COUNT, "The SELECT statements have different numbers of columns");
+            parser_fail(parser, ER_VALUE_COUNT,
+                        "The SELECT statements have different numbers of columns");
         for (unsigned i = 0; i < first->result.column_count; i++) {
             struct column *column = &first->result.columns[i];
             *column = (struct column){column->name,
@@ -500,7 +510,8 @@ static const char *with_clause(struct translator *translator)
             *PARSER_APPEND(parser, names, name_count) = expect_name(parser);
         expect(parser, name_count ? ") AS (" : "AS (");
         struct table result;
-        const char *body = query(translator, &result, names, name_count, is_recursive ? name : NULL);
+        const char *body =
+            query(translator, &result, names, name_count, is_recursive ? name : NULL);
         expect(parser, ")");
         result.name = name;
         *PARSER_APPEND(parser, translator->common_tables, translator->common_count) = result;
@@ -527,7 +538,8 @@ static const char *query(struct translator *translator, struct table *result, co
         select->result.columns[i].name = names[i];
     if (recursive_name) {
         select->result.name = recursive_name;
-        *PARSER_APPEND(parser, translator->common_tables, translator->common_count) = select->result;
+        *PARSER_APPEND(parser, translator->common_tables, translator->common_count) =
+            select->result;
     }
     if (peek_any(parser, "|UNION|EXCEPT|INTERSECT|")) {
         const char *all = compound(translator, select, outer);

@@ -126,7 +126,8 @@ static void skip_index_options(struct parser *parser)
         continue;
 }
 
-void table_add_index(struct parser *parser, struct table *table, enum key_kind kind, const char *name)
+void table_add_index(struct parser *parser, struct table *table, enum key_kind kind,
+                     const char *name)
 {
     skip_index_options(parser);
     parse_parts(parser, add_key(parser, table, kind, name));
@@ -187,11 +188,13 @@ static void parse_key(struct parser *parser, struct table *table)
         expect(parser, "REFERENCES");
         parse_reference(parser, key);
     } else {
-        enum key_kind kind = take(parser, "PRIMARY") ? KEY_PRIMARY
-                             : take(parser, "UNIQUE") ? KEY_UNIQUE : KEY_PLAIN;
+        enum key_kind kind = take(parser, "PRIMARY")  ? KEY_PRIMARY
+                             : take(parser, "UNIQUE") ? KEY_UNIQUE
+                                                      : KEY_PLAIN;
         if (!take_any(parser, "|KEY|INDEX|") && kind != KEY_UNIQUE)
             parser_syntax(parser);
-        table_add_index(parser, table, kind, token_is_name(parser->token) ? expect_name(parser) : name);
+        table_add_index(parser, table, kind,
+                        token_is_name(parser->token) ? expect_name(parser) : name);
     }
 }
 
@@ -241,7 +244,8 @@ static void parse_size(struct parser *parser, struct type *type)
             type->length = type->declared->size;
     } else if (field != FIELD_BLOB && field != FIELD_DATE) {
         type->length = (uint32_t)expect_number(parser, field == FIELD_VAR_STRING ? 0xffff
-                                                       : field == FIELD_BIT      ? 64 : 255);
+                                                       : field == FIELD_BIT      ? 64
+                                                                                 : 255);
     }
     expect(parser, ")");
 }
@@ -387,8 +391,9 @@ static bool parse_option(struct parser *parser, struct table *table)
     take(parser, "DEFAULT");
     if (collation_parse(parser, &table->is_binary))
         return true;
-    const char *option = take_any(parser, "|ENGINE|AUTO_INCREMENT|COMMENT|ROW_FORMAT|KEY_BLOCK_SIZE|"
-                                          "STATS_PERSISTENT|PAGE_CHECKSUM|MAX_ROWS|ALGORITHM|LOCK|");
+    const char *option =
+        take_any(parser, "|ENGINE|AUTO_INCREMENT|COMMENT|ROW_FORMAT|KEY_BLOCK_SIZE|"
+                         "STATS_PERSISTENT|PAGE_CHECKSUM|MAX_ROWS|ALGORITHM|LOCK|");
     if (!option)
         return false;
     take(parser, "=");
@@ -442,7 +447,8 @@ static void name_key(struct parser *parser, const struct table *table, struct ke
     bool is_index = key->kind <= KEY_PLAIN;
     for (unsigned number = 1; !key->name; number++) {
         const char *name =
-            !is_index ? format(parser, key->kind == KEY_CHECK ? "%s_chk_%u" : "%s_ibfk_%u", table->name, number)
+            !is_index ? format(parser, key->kind == KEY_CHECK ? "%s_chk_%u" : "%s_ibfk_%u",
+                               table->name, number)
                       : format(parser, number == 1 ? "%s" : "%s_%u", key->parts[0].column, number);
         if (strlen(name) > NAME_LENGTH_MAX)
             name = format(parser, "key_%u", number);
@@ -461,8 +467,9 @@ void table_finish(struct parser *parser, struct table *table)
             if (!column)
                 parser_fail(parser, ER_KEY_COLUMN, "Key column '%s' doesn't exist in table",
                             key->parts[i].column);
-            if (key->parts[i].prefix && (key->kind == KEY_PRIMARY || key->kind == KEY_FOREIGN ||
-                                         (column->type.kind != KIND_TEXT && column->type.kind != KIND_BLOB)))
+            if (key->parts[i].prefix &&
+                (key->kind == KEY_PRIMARY || key->kind == KEY_FOREIGN ||
+                 (column->type.kind != KIND_TEXT && column->type.kind != KIND_BLOB)))
                 parser_refuse(parser, "a prefix length in this key");
             if (key->kind == KEY_PRIMARY)
                 column->is_required = column->is_key = true;
@@ -470,12 +477,15 @@ void table_finish(struct parser *parser, struct table *table)
         name_key(parser, table, key);
     }
     const struct key *primary = table_primary_key(table);
-    for (struct column *column = table->columns; column < table->columns + table->column_count; column++)
-        if (column->is_auto && (column->type.kind != KIND_INTEGER || !primary || primary->part_count != 1 ||
-                                table_column(table, primary->parts[0].column) != column))
-            parser_fail(parser, ER_AUTO_KEY,
-                        "The AUTO_INCREMENT column '%s' must be an integer and the whole primary key",
-                        column->name);
+    for (struct column *column = table->columns; column < table->columns + table->column_count;
+         column++)
+        if (column->is_auto &&
+            (column->type.kind != KIND_INTEGER || !primary || primary->part_count != 1 ||
+             table_column(table, primary->parts[0].column) != column))
+            parser_fail(
+                parser, ER_AUTO_KEY,
+                "The AUTO_INCREMENT column '%s' must be an integer and the whole primary key",
+                column->name);
 }
 
 /* ---- ALTER TABLE ---- */
@@ -541,7 +551,8 @@ static void alter_drop(struct parser *parser, struct table *table)
         const char *name = expect_name(parser);
         struct column *column = table_column(table, name);
         if (!column)
-            parser_fail(parser, ER_DROP_NO_KEY, "Can't DROP '%s'; check that the column exists", name);
+            parser_fail(parser, ER_DROP_NO_KEY, "Can't DROP '%s'; check that the column exists",
+                        name);
         remove_column(parser, table, column, NULL);
     }
 }

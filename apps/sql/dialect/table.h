@@ -72,7 +72,8 @@ struct table table_load(struct parser *parser, const char *name, const char *def
 /* Parses the changes of an ALTER TABLE. */
 void table_alter(struct parser *parser, struct table *table);
 /* Parses "(columns) options" and adds the index. */
-void table_add_index(struct parser *parser, struct table *table, enum key_kind kind, const char *name);
+void table_add_index(struct parser *parser, struct table *table, enum key_kind kind,
+                     const char *name);
 void table_drop_key(struct parser *parser, struct table *table, const char *name, bool is_index);
 /* Validates the table, and names the keys that have no name. */
 void table_finish(struct parser *parser, struct table *table);

@@ -20,8 +20,9 @@ static bool has_collation(const struct type *type)
 
 const char *type_print(struct parser *parser, const struct type *type)
 {
-    static const char *const of_kind[] = {"binary(0)", "bigint", "decimal", "double", "longtext",
-                                          "longtext", "longblob", "date", "datetime", "time", "row"};
+    static const char *const of_kind[] = {"binary(0)", "bigint",   "decimal",  "double",
+                                          "longtext",  "longtext", "longblob", "date",
+                                          "datetime",  "time",     "row"};
     if (!type->declared)
         return of_kind[type->kind];
     struct string text = {0};
@@ -46,7 +47,8 @@ static void print_column(struct parser *parser, struct string *text, const struc
                          const struct column *column)
 {
     const char *now =
-        format(parser, column->type.scale ? "CURRENT_TIMESTAMP(%u)" : "CURRENT_TIMESTAMP", column->type.scale);
+        format(parser, column->type.scale ? "CURRENT_TIMESTAMP(%u)" : "CURRENT_TIMESTAMP",
+               column->type.scale);
     string_add(parser, text, "%q %s", column->name, type_print(parser, &column->type));
     if (has_collation(&column->type) && column->type.is_binary != table->is_binary)
         string_add(parser, text, " COLLATE %s", collation_name(column->type.is_binary));
@@ -54,7 +56,9 @@ static void print_column(struct parser *parser, struct string *text, const struc
         string_add(parser, text, " NOT NULL");
     if (column->fallback || column->defaults_to_now || !column->is_required)
         string_add(parser, text, " DEFAULT %s",
-                   column->fallback ? column->fallback : column->defaults_to_now ? now : "NULL");
+                   column->fallback          ? column->fallback
+                   : column->defaults_to_now ? now
+                                             : "NULL");
     if (column->updates_to_now)
         string_add(parser, text, " ON UPDATE %s", now);
     if (column->is_auto)
@@ -116,8 +120,10 @@ const char *table_print(struct parser *parser, const struct table *table)
 
 static const char *affinity(const struct type *type)
 {
-    static const char *const of_kind[] = {[KIND_INTEGER] = "INTEGER", [KIND_DECIMAL] = "NUMERIC",
-                                          [KIND_REAL] = "REAL", [KIND_BLOB] = "BLOB"};
+    static const char *const of_kind[] = {[KIND_INTEGER] = "INTEGER",
+                                          [KIND_DECIMAL] = "NUMERIC",
+                                          [KIND_REAL] = "REAL",
+                                          [KIND_BLOB] = "BLOB"};
     if (has_collation(type) && !type->is_binary)
         return "TEXT COLLATE " COLLATION;
     return type->kind < COUNT_OF(of_kind) && of_kind[type->kind] ? of_kind[type->kind] : "TEXT";
@@ -134,9 +140,9 @@ const char *table_print_sqlite(struct parser *parser, const struct table *table)
         row_id = NULL;
     for (unsigned i = 0; i < table->column_count; i++) {
         const struct column *column = &table->columns[i];
-        string_add(parser, &text, "%s%q %s%s%s%s", i ? ", " : "(", column->name, affinity(&column->type),
-                   column->is_required ? " NOT NULL" : "", column == row_id ? " PRIMARY KEY" : "",
-                   column->is_auto ? " AUTOINCREMENT" : "");
+        string_add(parser, &text, "%s%q %s%s%s%s", i ? ", " : "(", column->name,
+                   affinity(&column->type), column->is_required ? " NOT NULL" : "",
+                   column == row_id ? " PRIMARY KEY" : "", column->is_auto ? " AUTOINCREMENT" : "");
         if (strcmp(column->type.declared->name, "json") == 0)
             string_add(parser, &text, " CONSTRAINT %q CHECK (%q IS NULL OR json_valid(%q))",
                        column->name, column->name, column->name);

@@ -101,7 +101,8 @@ int text_compare(const char *left, size_t left_length, const char *right, size_t
 
 static uint32_t like_next(const struct value *text, size_t *at, enum like_mode mode)
 {
-    return mode == LIKE_BYTES ? (uint8_t)text->bytes[(*at)++] : text_next(text->bytes, text->length, at);
+    return mode == LIKE_BYTES ? (uint8_t)text->bytes[(*at)++]
+                              : text_next(text->bytes, text->length, at);
 }
 
 int text_like(const struct value *text, const struct value *pattern, uint32_t escape,

@@ -13,9 +13,9 @@
 struct expression {
     const char *sql; /* needs no further parentheses */
     struct type type;
-    const struct column *column;  /* if it is just a column */
-    const struct token *literal;  /* if it is just a number or bytes */
-    bool is_negated;              /* that literal */
+    const struct column *column; /* if it is just a column */
+    const struct token *literal; /* if it is just a number or bytes */
+    bool is_negated;             /* that literal */
 };
 
 /* A table in a FROM clause. */
@@ -39,8 +39,8 @@ struct translator {
     struct parser *parser;
     /* Set by the caller. */
     const struct schema *schema;
-    const char *database;         /* that the statement runs in */
-    const char *default_database; /* of names without one; NULL: none */
+    const char *database;           /* that the statement runs in */
+    const char *default_database;   /* of names without one; NULL: none */
     const struct value *parameters; /* NULL: they are not known yet */
     int64_t now_micros;
     bool keeps_zero; /* NO_AUTO_VALUE_ON_ZERO */
@@ -60,7 +60,7 @@ struct translator {
     unsigned common_count, view_count;
     bool binds_literals; /* so that statements which differ only in them share one plan */
     bool is_check;
-    const struct table *inserted; /* VALUES(column) refers to it */
+    const struct table *inserted;   /* VALUES(column) refers to it */
     const struct column **assigned; /* by the present SET clause so far */
     unsigned assigned_count;
 };

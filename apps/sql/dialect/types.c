@@ -54,9 +54,9 @@ static const struct type_name type_names[] = {
 const struct type_name *type_name_find(const char *name)
 {
     static const char *const synonyms[][2] = {
-        {"integer", "int"},     {"bool", "tinyint"}, {"boolean", "tinyint"}, {"numeric", "decimal"},
-        {"dec", "decimal"},     {"real", "double"},  {"character", "char"},  {"nchar", "char"},
-        {"nvarchar", "varchar"}};
+        {"integer", "int"},     {"bool", "tinyint"}, {"boolean", "tinyint"},
+        {"numeric", "decimal"}, {"dec", "decimal"},  {"real", "double"},
+        {"character", "char"},  {"nchar", "char"},   {"nvarchar", "varchar"}};
     for (size_t i = 0; i < COUNT_OF(synonyms); i++)
         if (strcasecmp(name, synonyms[i][0]) == 0)
             name = synonyms[i][1];
@@ -333,7 +333,8 @@ static bool temporal_parse(enum kind kind, const struct value *value, int64_t *r
 {
     if (value->type != VALUE_TEXT && value->type != VALUE_BLOB)
         return false;
-    return (kind == KIND_TIME ? time_parse : datetime_parse)(value->bytes, value->length, ret_micros);
+    return (kind == KIND_TIME ? time_parse : datetime_parse)(value->bytes, value->length,
+                                                             ret_micros);
 }
 
 /* ---- showing ---- */
@@ -400,7 +401,8 @@ static int convert_integer(const struct type *type, struct value *value)
         min = 1901;
         max = 2155;
     }
-    return value->type != VALUE_INTEGER || value->integer < min || value->integer > max ? ER_RANGE : 0;
+    return value->type != VALUE_INTEGER || value->integer < min || value->integer > max ? ER_RANGE
+                                                                                        : 0;
 }
 
 static int convert_fraction(const struct type *type, struct value *value)
@@ -438,15 +440,17 @@ static int convert_temporal(const struct type *type, struct value *value, char *
 
 static int convert_enum(const struct type *type, struct value *value)
 {
-    if (value->type == VALUE_INTEGER && value->integer >= 1 && value->integer <= type->member_count) {
+    if (value->type == VALUE_INTEGER && value->integer >= 1 &&
+        value->integer <= type->member_count) {
         *value = value_text(type->members[value->integer - 1]);
         return 0;
     }
     for (unsigned i = 0; value->type >= VALUE_TEXT && i < type->member_count; i++) {
         struct value member = value_text(type->members[i]);
-        if (type->is_binary ? member.length == value->length &&
-                                  memcmp(member.bytes, value->bytes, member.length) == 0
-                            : text_compare(member.bytes, member.length, value->bytes, value->length) == 0) {
+        if (type->is_binary
+                ? member.length == value->length &&
+                      memcmp(member.bytes, value->bytes, member.length) == 0
+                : text_compare(member.bytes, member.length, value->bytes, value->length) == 0) {
             *value = member;
             return 0;
         }
@@ -507,8 +511,10 @@ int type_convert(const struct type *type, const char *name, struct value *value,
     case ER_UNSUPPORTED:
         return fault_set(fault, ER_RANGE,
                          "Out of range value for column '%s': a DECIMAL holds at most %d "
-                         "significant digits", name, EXACT_DIGITS);
+                         "significant digits",
+                         name, EXACT_DIGITS);
     default:
-        return fault_set(fault, code, "Incorrect %s value for column '%s'", type->declared->name, name);
+        return fault_set(fault, code, "Incorrect %s value for column '%s'", type->declared->name,
+                         name);
     }
 }

@@ -31,19 +31,40 @@ enum kind {
 
 /* Column types of the protocol. */
 enum field {
-    FIELD_OLD_DECIMAL = 0, FIELD_TINY = 1, FIELD_SHORT = 2, FIELD_LONG = 3, FIELD_FLOAT = 4,
-    FIELD_DOUBLE = 5, FIELD_NULL = 6, FIELD_TIMESTAMP = 7, FIELD_LONGLONG = 8, FIELD_INT24 = 9,
-    FIELD_DATE = 10, FIELD_TIME = 11, FIELD_DATETIME = 12, FIELD_YEAR = 13, FIELD_VARCHAR = 15,
-    FIELD_BIT = 16, FIELD_JSON = 245, FIELD_DECIMAL = 246, FIELD_ENUM = 247, FIELD_SET = 248,
-    FIELD_TINY_BLOB = 249, FIELD_MEDIUM_BLOB = 250, FIELD_LONG_BLOB = 251, FIELD_BLOB = 252,
-    FIELD_VAR_STRING = 253, FIELD_STRING = 254,
+    FIELD_OLD_DECIMAL = 0,
+    FIELD_TINY = 1,
+    FIELD_SHORT = 2,
+    FIELD_LONG = 3,
+    FIELD_FLOAT = 4,
+    FIELD_DOUBLE = 5,
+    FIELD_NULL = 6,
+    FIELD_TIMESTAMP = 7,
+    FIELD_LONGLONG = 8,
+    FIELD_INT24 = 9,
+    FIELD_DATE = 10,
+    FIELD_TIME = 11,
+    FIELD_DATETIME = 12,
+    FIELD_YEAR = 13,
+    FIELD_VARCHAR = 15,
+    FIELD_BIT = 16,
+    FIELD_JSON = 245,
+    FIELD_DECIMAL = 246,
+    FIELD_ENUM = 247,
+    FIELD_SET = 248,
+    FIELD_TINY_BLOB = 249,
+    FIELD_MEDIUM_BLOB = 250,
+    FIELD_LONG_BLOB = 251,
+    FIELD_BLOB = 252,
+    FIELD_VAR_STRING = 253,
+    FIELD_STRING = 254,
 };
 
 struct type_name {
     const char *name;
     enum kind kind;
     enum field field;
-    uint32_t size; /* bits of an integer; most bytes of a TEXT or BLOB type; else the default length */
+    uint32_t
+        size; /* bits of an integer; most bytes of a TEXT or BLOB type; else the default length */
 };
 
 struct type {
@@ -76,7 +97,8 @@ struct value number_round(const struct value *number, int scale, bool truncates)
 /* Microseconds since 1970, from YYYY-MM-DD and an optional time. */
 bool datetime_parse(const char *text, size_t length, int64_t *ret_micros);
 bool time_parse(const char *text, size_t length, int64_t *ret_micros);
-/* With a negative `scale`, the stored form. Returns the length, or 0 outside the years 1 to 9999. */
+/* With a negative `scale`, the stored form. Returns the length, or 0 outside the years 1 to 9999.
+ */
 size_t temporal_format(enum kind kind, int64_t micros, int scale, char *text);
 /* Rounds towards minus infinity. */
 int64_t floor_to(int64_t number, int64_t unit);

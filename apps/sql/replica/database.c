@@ -51,7 +51,8 @@ static void collect(struct database *database)
 {
     struct view *oldest = NULL;
     for (struct view *view = database->views; view; view = view->next)
-        if (!view->is_lost && view->version < (oldest ? oldest->version : database->applied->version))
+        if (!view->is_lost &&
+            view->version < (oldest ? oldest->version : database->applied->version))
             oldest = view;
     store_collect(&database->store, oldest ? oldest->version : database->applied->version);
     if (oldest && oldest != &database->snapshot &&
@@ -68,7 +69,7 @@ void view_open_reader(struct view *view, struct database *database)
     link_view(view, database);
 }
 
-enum wake view_open_writer(struct view *view, struct database *database, uint64_t deadline_ns)
+enum wake database_await_turn(struct database *database, uint64_t deadline_ns)
 {
     bool has_turn = !database->writers.first && !database->is_writer_woken;
     while (!database->error && !(has_turn && is_writable(database))) {
@@ -78,13 +79,15 @@ enum wake view_open_writer(struct view *view, struct database *database, uint64_
         database->is_writer_woken = false;
         has_turn = true;
     }
-    if (database->error)
-        return WAKE_FAILED;
+    return database->error ? WAKE_FAILED : WAKE_OK;
+}
+
+void view_open_writer(struct view *view, struct database *database)
+{
     *view = (struct view){.base = database->store.top->version, .is_writer = true};
     view->version = store_push(&database->store)->version;
     link_view(view, database);
     database->writer = view;
-    return WAKE_OK;
 }
 
 void view_close(struct view *view)
@@ -191,7 +194,8 @@ enum wake database_await(struct database *database, uint64_t version, uint64_t d
 
 static struct record_header new_header(struct database *database, uint64_t parent)
 {
-    return (struct record_header){.magic = RECORD_MAGIC, .id = ++database->next_id, .parent = parent};
+    return (struct record_header){
+        .magic = RECORD_MAGIC, .id = ++database->next_id, .parent = parent};
 }
 
 static void append_fence(struct database *database, uint64_t now_ns)
@@ -230,7 +234,8 @@ static void append_chunk(struct database *database)
 {
     struct leat_service_info info;
     leat_service_info(database->service, &info);
-    size_t bytes_max = info.command_bytes < RECORD_BYTES_MAX ? info.command_bytes : RECORD_BYTES_MAX;
+    size_t bytes_max =
+        info.command_bytes < RECORD_BYTES_MAX ? info.command_bytes : RECORD_BYTES_MAX;
     unsigned count = database->flight_count;
     struct record_header header =
         new_header(database, count ? database->flights[count - 1] : database->last_id);
@@ -322,7 +327,8 @@ static int apply(void *context, const struct leat_command *command)
     }
     bool is_own = database->flight_count > 0 && database->flights[0] == header.id;
     if (is_own) {
-        memmove(database->flights, database->flights + 1, --database->flight_count * sizeof(uint64_t));
+        memmove(database->flights, database->flights + 1,
+                --database->flight_count * sizeof(uint64_t));
         if (database->is_unsettled)
             database->progress_ns = 0; /* a fence in flight now has a stale parent */
     } else {

@@ -20,7 +20,7 @@ struct view {
     struct database *database; /* NULL: closed */
     struct view *next, *previous;
     uint64_t version;
-    uint64_t base; /* the last committed version that it includes */
+    uint64_t base;       /* the last committed version that it includes */
     uint32_t page_count; /* of a reader */
     bool is_writer;
     bool is_lost; /* its pages are gone; it can only be closed */
@@ -34,6 +34,7 @@ struct database {
     struct leat_service *service; /* NULL: stopped, or the empty database of `SELECT 1` */
     int error;                    /* that stopped it */
     int append_error;             /* of the last commits that ended with WAKE_FAILED */
+    uint64_t stopped_ns;
     struct store store;
     struct engine *idle_engines;
     uint64_t page_epoch;   /* rises when pages that SQLite may have cached are discarded */
@@ -52,9 +53,9 @@ struct database {
     struct queue writers, commits, barriers;
     uint64_t barriers_begun, barriers_ended;
 
-    struct layer *sealed;  /* the newest layer that takes no more commits */
-    struct layer *sending; /* a layer of which only some records were appended */
-    uint32_t cursor;       /* in `sending` */
+    struct layer *sealed;          /* the newest layer that takes no more commits */
+    struct layer *sending;         /* a layer of which only some records were appended */
+    uint32_t cursor;               /* in `sending` */
     uint64_t flights[FLIGHTS_MAX]; /* ids of records appended and not yet applied, oldest first */
     unsigned flight_count;
     uint64_t next_id;
@@ -82,12 +83,15 @@ void database_flush(struct database *database, uint64_t now_ns);
 enum wake database_barrier(struct database *database);
 /* Waits until the version of a view or commit is applied (DB5). */
 enum wake database_await(struct database *database, uint64_t version, uint64_t deadline_ns);
+/* Waits until the database has no writer and may have one. */
+enum wake database_await_turn(struct database *database, uint64_t deadline_ns);
 
 /* Views the applied state. */
 void view_open_reader(struct view *view, struct database *database);
-/* Waits for the database's single writer's place, and views all local commits. */
-enum wake view_open_writer(struct view *view, struct database *database, uint64_t deadline_ns);
-/* Closes a writer's view that is not lost. Returns the version to await, or 0 if it wrote nothing. */
+/* Takes the writer's place right after database_await_turn, and views all local commits. */
+void view_open_writer(struct view *view, struct database *database);
+/* Closes a writer's view that is not lost. Returns the version to await, or 0 if it wrote nothing.
+ */
 uint64_t view_commit(struct view *view);
 /* Discards a writer's changes. A closed view is fine. */
 void view_close(struct view *view);

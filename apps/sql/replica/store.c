@@ -102,12 +102,14 @@ static bool spill(struct frame *frame)
         return false;
     if (store->free_slots.length) {
         store->free_slots.length -= sizeof(image->slot);
-        memcpy(&image->slot, store->free_slots.data + store->free_slots.length, sizeof(image->slot));
+        memcpy(&image->slot, store->free_slots.data + store->free_slots.length,
+               sizeof(image->slot));
     } else {
         image->slot = store->slot_count++;
     }
     errno = ENOSPC; /* the cause of a short write */
-    if (pwrite(store->file, frame->bytes, PAGE_BYTES, (off_t)image->slot * PAGE_BYTES) == PAGE_BYTES)
+    if (pwrite(store->file, frame->bytes, PAGE_BYTES, (off_t)image->slot * PAGE_BYTES) ==
+        PAGE_BYTES)
         return true;
     release_slot(store, image);
     return false;
@@ -182,7 +184,8 @@ static uint8_t *write_new(struct store *store, uint32_t page, bool keep)
         memcpy(before, from, PAGE_BYTES);
     }
     struct image *image = memory_resize(NULL, sizeof(*image));
-    *image = (struct image){.older = store->newest[page], .page = page, .frame = NONE, .slot = NONE};
+    *image =
+        (struct image){.older = store->newest[page], .page = page, .frame = NONE, .slot = NONE};
     uint8_t *bytes = load(store, image, false);
     if (!bytes) {
         free(image);

@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * An engine is one SQLite connection whose file is a view of a database. A transaction borrows an
+ * engine and returns it, so its page cache, schema and prepared statements serve the next one.
+ * Everything but engines_init, engines_free and engines_close runs on a fiber, and may yield.
+ */
+#ifndef SQL_ENGINE_H
+#define SQL_ENGINE_H
+
+#include "dialect/table.h"
+#include "replica/database.h"
+
+#define PLANS_MAX     128u
+#define FUNCTIONS_MAX 32u
+
+struct sqlite3_value;
+
+/* What the last statement did to the rows of its own table. */
+struct effects {
+    uint64_t inserted, deleted, matched, changed;
+    int64_t next_auto;       /* the next AUTO_INCREMENT value */
+    int64_t first_generated; /* 0: none */
+    int64_t generated_id;    /* the first of them that was inserted */
+    int64_t last_id;         /* of the last row inserted or updated */
+};
+
+struct engine {
+    struct engine *next;
+    struct database *database;
+    struct view view; /* the borrower opens it */
+    struct sqlite3 *sqlite;
+    uint64_t page_epoch, schema_epoch;
+    bool forgets_pages; /* at the next read */
+    bool is_spent;      /* it is closed when it is returned */
+    bool has_begun;     /* engine_begin has succeeded for this view */
+    bool checks_references;
+
+    struct schema schema;
+    struct parser schema_arena;
+    uint32_t cookie;
+    const struct table *altered; /* leat_store's table beyond the schema's last */
+    struct plan {
+        char *sql;
+        struct sqlite3_stmt *statement;
+    } plans[PLANS_MAX];
+    struct binding {
+        struct engine *engine;
+        const struct function *function;
+    } bindings[FUNCTIONS_MAX];
+
+    uint64_t deadline_ns;
+    int64_t memory_bytes; /* allocated since engine_begin */
+    unsigned page_accesses;
+    struct effects effects;
+    struct fault fault; /* why a function or the file failed */
+    struct buffer scratch;
+};
+
+/* Gets each row. Returns 0, or an error that it has put into `fault`. */
+typedef int row_handler(void *context, const struct value *row, unsigned count,
+                        struct fault *fault);
+
+struct request {
+    const char *sql;
+    const struct value *values;
+    unsigned value_count;
+    row_handler *on_row; /* may be NULL */
+    void *context;
+    bool only_prepares;
+};
+
+/* Temporary files go to `directory`. Returns false if SQLite cannot start. */
+bool engines_init(const char *directory);
+void engines_free(void);
+/* Closes the database's idle engines. */
+void engines_close(struct database *database);
+
+struct engine *engine_borrow(struct database *database);
+/* Calls engine_end first. */
+void engine_return(struct engine *engine);
+
+/* Loads the schema of the view just opened, and begins a writer's transaction. */
+int engine_begin(struct engine *engine, struct fault *fault);
+/* Rolls back and closes the view, if it is open. */
+void engine_end(struct engine *engine);
+/* Closes the view on success. *ret_version is that of view_commit. */
+int engine_commit(struct engine *engine, uint64_t *ret_version, struct fault *fault);
+/* Whether an error made SQLite roll back the writer's whole transaction. */
+bool engine_has_aborted(const struct engine *engine);
+void engine_check_references(struct engine *engine, bool checks);
+
+int engine_run(struct engine *engine, const struct request *request, struct fault *fault);
+/* Runs a query that gives one integer, or no row. */
+int engine_integer(struct engine *engine, const char *sql, int64_t *ret_integer,
+                   struct fault *fault);
+
+/* ---- for vfs.c and functions.c ---- */
+
+#define VFS_NAME "leat"
+
+bool vfs_register(void);
+/* The next database file that SQLite opens is this engine's. */
+void vfs_expect(struct engine *engine);
+struct value value_of_sqlite(struct sqlite3_value *value);
+bool functions_register(struct engine *engine);
+/* Lets other fibers run if it is time. Returns false if the statement must stop. */
+bool engine_pulse(struct engine *engine);
+bool engine_sleep(struct engine *engine, uint64_t duration_ns);
+
+#endif

@@ -1,0 +1,199 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A SQLite VFS whose database file is an engine's view. SQLite keeps its journals in memory, and
+ * its temporary files are real ones. Locks do nothing, because a view never changes under a reader
+ * and a database has one writer.
+ */
+#include <errno.h>
+#include <sqlite3.h>
+#include <string.h>
+
+#include "replica/engine.h"
+
+#define CHANGE_COUNTER_OFFSET 24
+#define ACCESSES_PER_PULSE    64u
+
+struct file {
+    sqlite3_file base;
+    struct engine *engine;
+};
+
+static sqlite3_vfs vfs, *system_vfs;
+static struct engine *expected;
+
+static struct engine *usable_engine(sqlite3_file *file)
+{
+    struct engine *engine = ((struct file *)file)->engine;
+    if (++engine->page_accesses % ACCESSES_PER_PULSE == 0)
+        engine_pulse(engine); /* some single instructions of SQLite read a whole table */
+    return engine->view.database && !engine->view.is_lost ? engine : NULL;
+}
+
+static int store_failed(struct engine *engine, int code)
+{
+    fault_set(&engine->fault, ER_STORAGE, "The page file in --dir failed: %s", strerror(errno));
+    return code;
+}
+
+static int file_read(sqlite3_file *file, void *to, int length, sqlite3_int64 position)
+{
+    struct engine *engine = usable_engine(file);
+    unsigned offset = (unsigned)(position % PAGE_BYTES);
+    if (!engine || offset + (unsigned)length > PAGE_BYTES)
+        return SQLITE_IOERR_READ;
+    /* SQLite keeps its cache if the change counter is the same, but a discarded commit and the one
+     * that replaced it can have the same counter. */
+    if (position == CHANGE_COUNTER_OFFSET && engine->forgets_pages) {
+        engine->forgets_pages = false;
+        memset(to, 0xff, (size_t)length);
+        return SQLITE_OK;
+    }
+    if (position / PAGE_BYTES >= view_page_count(&engine->view)) {
+        memset(to, 0, (size_t)length);
+        return SQLITE_IOERR_SHORT_READ;
+    }
+    const uint8_t *page = store_read(&engine->database->store, (uint32_t)(position / PAGE_BYTES),
+                                     engine->view.version);
+    if (!page)
+        return store_failed(engine, SQLITE_IOERR_READ);
+    memcpy(to, page + offset, (size_t)length);
+    return SQLITE_OK;
+}
+
+static int file_write(sqlite3_file *file, const void *from, int length, sqlite3_int64 position)
+{
+    struct engine *engine = usable_engine(file);
+    if (!engine || !engine->view.is_writer || length != PAGE_BYTES || position % PAGE_BYTES)
+        return SQLITE_IOERR_WRITE;
+    if (position / PAGE_BYTES >= PAGES_MAX)
+        return SQLITE_FULL;
+    uint8_t *page = store_write(&engine->database->store, (uint32_t)(position / PAGE_BYTES), false);
+    if (!page)
+        return store_failed(engine, SQLITE_IOERR_WRITE);
+    memcpy(page, from, PAGE_BYTES);
+    return SQLITE_OK;
+}
+
+/* A rollback can take back the transaction's own growth. Committed pages never go. */
+static int file_truncate(sqlite3_file *file, sqlite3_int64 bytes)
+{
+    struct engine *engine = usable_engine(file);
+    if (!engine || !engine->view.is_writer ||
+        bytes / PAGE_BYTES < engine->database->store.top->below->page_count)
+        return SQLITE_IOERR_TRUNCATE;
+    store_truncate(&engine->database->store, (uint32_t)(bytes / PAGE_BYTES));
+    return SQLITE_OK;
+}
+
+static int file_size(sqlite3_file *file, sqlite3_int64 *ret_bytes)
+{
+    struct engine *engine = usable_engine(file);
+    if (!engine)
+        return SQLITE_IOERR_FSTAT;
+    *ret_bytes = (sqlite3_int64)view_page_count(&engine->view) * PAGE_BYTES;
+    return SQLITE_OK;
+}
+
+static int file_nothing(sqlite3_file *file)
+{
+    (void)file;
+    return 0;
+}
+
+static int file_ignore(sqlite3_file *file, int argument)
+{
+    (void)file;
+    (void)argument;
+    return SQLITE_OK;
+}
+
+static int file_is_reserved(sqlite3_file *file, int *ret_is_reserved)
+{
+    (void)file;
+    *ret_is_reserved = 0;
+    return SQLITE_OK;
+}
+
+static int file_control(sqlite3_file *file, int operation, void *argument)
+{
+    (void)file;
+    (void)operation;
+    (void)argument;
+    return SQLITE_NOTFOUND;
+}
+
+static const sqlite3_io_methods methods = {
+    .iVersion = 1,
+    .xClose = file_nothing,
+    .xRead = file_read,
+    .xWrite = file_write,
+    .xTruncate = file_truncate,
+    .xSync = file_ignore,
+    .xFileSize = file_size,
+    .xLock = file_ignore,
+    .xUnlock = file_ignore,
+    .xCheckReservedLock = file_is_reserved,
+    .xFileControl = file_control,
+    .xSectorSize = file_nothing,
+    .xDeviceCharacteristics = file_nothing,
+};
+
+static int vfs_open(sqlite3_vfs *self, const char *name, sqlite3_file *file, int flags,
+                    int *ret_flags)
+{
+    (void)self;
+    if (!name)
+        return system_vfs->xOpen(system_vfs, NULL, file, flags, ret_flags);
+    file->pMethods = NULL;
+    if (!(flags & SQLITE_OPEN_MAIN_DB) || !expected)
+        return SQLITE_CANTOPEN;
+    *(struct file *)file = (struct file){.base.pMethods = &methods, .engine = expected};
+    expected = NULL;
+    if (ret_flags)
+        *ret_flags = flags;
+    return SQLITE_OK;
+}
+
+static int vfs_delete(sqlite3_vfs *self, const char *name, int syncs)
+{
+    (void)self;
+    (void)name;
+    (void)syncs;
+    return SQLITE_OK;
+}
+
+static int vfs_access(sqlite3_vfs *self, const char *name, int flags, int *ret_exists)
+{
+    (void)self;
+    (void)name;
+    (void)flags;
+    *ret_exists = 0;
+    return SQLITE_OK;
+}
+
+static int vfs_path(sqlite3_vfs *self, const char *name, int bytes, char *path)
+{
+    (void)self;
+    sqlite3_snprintf(bytes, path, "%s", name);
+    return SQLITE_OK;
+}
+
+void vfs_expect(struct engine *engine)
+{
+    expected = engine;
+}
+
+bool vfs_register(void)
+{
+    system_vfs = sqlite3_vfs_find(NULL);
+    if (!system_vfs)
+        return false;
+    vfs = *system_vfs;
+    vfs.zName = VFS_NAME;
+    vfs.szOsFile += (int)sizeof(struct file);
+    vfs.xOpen = vfs_open;
+    vfs.xDelete = vfs_delete;
+    vfs.xAccess = vfs_access;
+    vfs.xFullPathname = vfs_path;
+    return sqlite3_vfs_register(&vfs, 0) == SQLITE_OK;
+}

@@ -1,0 +1,298 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The databases. Each is the log "sql.NAME", and the gateway replays all that it may read. A
+ * database that has stopped stays in the list until nothing refers to it.
+ */
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "server/session.h"
+
+#define CHANGE_TIMEOUT_NS (12000ull * NS_PER_MS)
+#define REOPEN_NS         (5000ull * NS_PER_MS)
+
+/* Work that a fiber waits for. Whichever of the two ends last frees it. */
+struct job {
+    uv_work_t work;
+    struct queue waiter;
+    bool is_done, is_abandoned;
+    struct leat_log_entry log; /* to create; with an id: to delete */
+    struct leat_grant grant;
+    int error;
+    char explanation[200];
+};
+
+static struct database *databases, *empty;
+static bool is_stopping;
+
+int catalog_start(void)
+{
+    return database_open("", gateway_dir(), NULL, NULL, &empty);
+}
+
+static struct database *open_database(const struct leat_log_entry *log, int *ret_error)
+{
+    struct database *database = databases;
+    while (database && database->log != log->log)
+        database = database->next;
+    if (database)
+        return database;
+    struct leat_service_options options = gateway_service_options(log->log);
+    *ret_error = is_stopping ? LEAT_ECLOSED
+                             : database_open(log->name + strlen(LOG_PREFIX), gateway_dir(),
+                                             gateway_host(), &options, &database);
+    if (!database)
+        return NULL;
+    database->next = databases;
+    return databases = database;
+}
+
+/* A database that failed is kept for a while, so that it is not replayed again and again. */
+static void free_stopped(uint64_t now_ns)
+{
+    for (struct database **link = &databases; *link;) {
+        struct database *database = *link;
+        if (database->error && !database->stopped_ns) {
+            database->stopped_ns = now_ns;
+            if (database->error != LEAT_ENOLOG && !is_stopping)
+                gateway_say("database %s stopped: %s", database->name,
+                            leat_error_text(database->error));
+        }
+        if (!database->error || database->references > 1 ||
+            (!is_stopping && now_ns - database->stopped_ns < REOPEN_NS)) {
+            link = &database->next;
+            continue;
+        }
+        *link = database->next;
+        engines_close(database);
+        database_free(database);
+    }
+}
+
+void catalog_flush(bool scans)
+{
+    uint64_t now_ns = clock_ns();
+    for (struct database *database = databases; database; database = database->next)
+        database_flush(database, now_ns);
+    if (!scans)
+        return;
+    free_stopped(now_ns);
+    size_t count;
+    const struct leat_log_entry *logs = gateway_logs(&count);
+    int ignored;
+    for (size_t i = 0; i < count; i++)
+        if (strncmp(logs[i].name, LOG_PREFIX, strlen(LOG_PREFIX)) == 0)
+            open_database(&logs[i], &ignored);
+}
+
+void catalog_stop(void)
+{
+    is_stopping = true;
+    for (struct database *database = databases; database; database = database->next)
+        database_stop(database, LEAT_ECLOSED);
+}
+
+void catalog_free(void)
+{
+    catalog_stop();
+    free_stopped(1);
+    if (empty) {
+        engines_close(empty);
+        database_free(empty);
+    }
+}
+
+void catalog_metrics(FILE *out)
+{
+    uint64_t count = 0, bytes = 0, snapshots = 0, restores = 0;
+    for (struct database *database = databases; database; database = database->next) {
+        struct leat_service_info info;
+        if (!database->service)
+            continue;
+        leat_service_info(database->service, &info);
+        count++;
+        bytes += (uint64_t)database->applied->page_count * PAGE_BYTES;
+        snapshots += info.snapshots;
+        restores += info.restores;
+    }
+    gateway_metric(out, "databases", "Databases that this gateway replays.", count);
+    gateway_metric(out, "database_bytes", "The size of those databases.", bytes);
+    gateway_metric(out, "database_snapshots", "Snapshots that this gateway wrote of them.",
+                   snapshots);
+    gateway_metric(out, "database_restores", "Snapshots that this gateway loaded of them.",
+                   restores);
+}
+
+/* ---- jobs ---- */
+
+static void end_job(void *user, int error)
+{
+    struct job *job = user;
+    job->error = error;
+    job->is_done = true;
+    if (job->is_abandoned)
+        free(job);
+    else
+        queue_wake_first(&job->waiter);
+}
+
+/* Frees the job. Returns its error, and copies its explanation. */
+static int await_job(struct session *session, struct job *job, char *explanation)
+{
+    if (!job->is_done)
+        queue_wait(&job->waiter, 0, FIBER_FOREVER);
+    if (!job->is_done) {
+        job->is_abandoned = true;
+        parser_fail(&session->statement.parser, ER_INTERRUPTED, "The connection was closed");
+    }
+    int error = job->error;
+    snprintf(explanation, sizeof(job->explanation), "%s",
+             job->explanation[0] ? job->explanation : leat_error_text(error));
+    free(job);
+    return error;
+}
+
+void catalog_refresh(struct session *session)
+{
+    struct job *job = memory_zeroed(sizeof(*job));
+    char explanation[sizeof(job->explanation)];
+    job->error = is_stopping ? LEAT_ECLOSED : gateway_logs_refresh(end_job, job);
+    job->is_done = job->error != 0;
+    if (await_job(session, job, explanation))
+        parser_fail(&session->statement.parser, ER_UNAVAILABLE,
+                    "The list of databases is unavailable: %s", explanation);
+}
+
+/* On a thread of libuv's pool. */
+static void change_log(uv_work_t *work)
+{
+    struct job *job = work->data;
+    const char *socket = gateway_socket();
+    if (job->log.log) {
+        job->error =
+            leat_log_delete(socket, job->log.log, job->explanation, sizeof(job->explanation));
+        return;
+    }
+    uint32_t log;
+    job->error = leat_log_create(socket, &job->log, CHANGE_TIMEOUT_NS, &log, job->explanation,
+                                 sizeof(job->explanation));
+    if (!job->error && job->grant.grantee)
+        job->error =
+            leat_log_allow(socket, log, &job->grant, 1, job->explanation, sizeof(job->explanation));
+}
+
+static void changed_log(uv_work_t *work, int status)
+{
+    struct job *job = work->data;
+    end_job(job, status ? LEAT_ECLOSED : job->error);
+}
+
+/* Returns `tolerated` or 0. */
+static int run_change(struct session *session, const struct leat_log_entry *log, int tolerated)
+{
+    struct job *job = memory_zeroed(sizeof(*job));
+    char explanation[sizeof(job->explanation)];
+    uint32_t uid = session->connection ? gateway_uid(session->connection) : geteuid();
+    job->work.data = job;
+    job->log = *log;
+    if (uid != geteuid())
+        job->grant = (struct leat_grant){LEAT_GRANT_USER, uid, LEAT_MAY_ADMIN};
+    if (!session->connection ||
+        uv_queue_work(gateway_loop(), &job->work, change_log, changed_log) != 0)
+        end_job(job, LEAT_ECLOSED);
+    int error = await_job(session, job, explanation);
+    if (error && error != tolerated)
+        parser_fail(&session->statement.parser, log->log ? ER_UNAVAILABLE : ER_CREATE_DATABASE,
+                    "Can't %s the log '%s': %s", log->log ? "delete" : "create", log->name,
+                    explanation);
+    catalog_refresh(session);
+    return error;
+}
+
+/* ---- statements ---- */
+
+static const struct leat_log_entry *find_log(const char *name)
+{
+    char log_name[LEAT_LOG_NAME_BYTES] = LOG_PREFIX;
+    size_t length = strlen(name);
+    if (length >= DATABASE_NAME_BYTES)
+        return NULL;
+    memcpy(log_name + strlen(LOG_PREFIX), name, length + 1);
+    return gateway_log_find(log_name);
+}
+
+static void check(struct session *session, uint32_t log, const char *name, enum leat_may may)
+{
+    if (!session->connection || !gateway_may(session->connection, log, may))
+        parser_fail(&session->statement.parser, ER_DATABASE_DENIED,
+                    "Access denied for user '%s' to database '%s'", session->user, name);
+}
+
+void catalog_check(struct session *session, const struct database *database, enum leat_may may)
+{
+    if (!database->error) /* its views are lost otherwise */
+        check(session, database->log, database->name, may);
+}
+
+struct database *catalog_find(struct session *session, const char *name, enum leat_may may)
+{
+    struct parser *parser = &session->statement.parser;
+    if (!name)
+        return empty;
+    for (bool is_fresh = false;; is_fresh = true) {
+        const struct leat_log_entry *log = find_log(name);
+        int error = LEAT_ENOLOG;
+        struct database *database = log ? open_database(log, &error) : NULL;
+        if (database)
+            error = database->error;
+        bool is_allowed =
+            log && session->connection && gateway_may(session->connection, log->log, may);
+        if (database && !error && is_allowed)
+            return database;
+        if (!is_fresh) {
+            catalog_refresh(session);
+            continue;
+        }
+        if (!log || error == LEAT_ENOLOG)
+            parser_fail(parser, ER_UNKNOWN_DATABASE, "Unknown database '%.100s'", name);
+        check(session, log->log, name, may);
+        parser_fail(parser, ER_UNAVAILABLE, "Database '%s' is unavailable: %s", name,
+                    leat_error_text(error));
+    }
+}
+
+bool catalog_create(struct session *session, const char *name, bool may_exist)
+{
+    static const char allowed[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
+    struct parser *parser = &session->statement.parser;
+    struct leat_log_entry log = {0};
+    if (name[strspn(name, allowed)] || strlen(name) >= DATABASE_NAME_BYTES)
+        parser_fail(parser, ER_DATABASE_NAME,
+                    "Incorrect database name '%s': use at most %u letters, digits, '_' and '-'",
+                    name, DATABASE_NAME_BYTES - 1);
+    snprintf(log.name, sizeof(log.name), LOG_PREFIX "%s", name);
+    catalog_refresh(session);
+    if (!find_log(name) && run_change(session, &log, LEAT_EEXISTS) == 0)
+        return true;
+    if (!may_exist)
+        parser_fail(parser, ER_DATABASE_EXISTS, "Can't create database '%s'; database exists",
+                    name);
+    return false;
+}
+
+void catalog_drop(struct session *session, const char *name, bool may_be_missing)
+{
+    catalog_refresh(session);
+    const struct leat_log_entry *log = find_log(name);
+    if (log) {
+        struct leat_log_entry copy = *log;
+        check(session, log->log, name, LEAT_MAY_ADMIN);
+        if (run_change(session, &copy, LEAT_ENOLOG) == 0)
+            return;
+    }
+    if (!may_be_missing)
+        parser_fail(&session->statement.parser, ER_DROP_NO_DATABASE,
+                    "Can't drop database '%s'; database doesn't exist", name);
+}

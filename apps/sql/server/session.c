@@ -1,0 +1,196 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A connection's life: it logs in, and then executes one command at a time. The gateway's callbacks
+ * only collect input and wake the fiber. The fiber frees the session after the connection closed.
+ */
+#include "server/session.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define LOGIN_PACKET_BYTES (64u << 10)
+#define SEND_TIMEOUT_NS    (60000ull * NS_PER_MS)
+
+unsigned session_status(const struct session *session)
+{
+    return (session->transaction.is_open ? STATUS_IN_TRANSACTION : 0) |
+           (session->autocommits ? STATUS_AUTOCOMMIT : 0) |
+           (session->statement.has_more ? STATUS_MORE_RESULTS : 0);
+}
+
+bool session_keep(struct session *session, size_t old_bytes, size_t new_bytes)
+{
+    if (new_bytes > old_bytes &&
+        session->kept_bytes - old_bytes + new_bytes > 2 * settings.packet_bytes)
+        return false;
+    session->kept_bytes += new_bytes - old_bytes;
+    return true;
+}
+
+/* A writer that waits for its client keeps all other writers waiting. */
+static uint64_t client_deadline(const struct session *session, uint64_t otherwise_ns)
+{
+    return transaction_is_writer(session) ? clock_ns() + settings.idle_write_ms * NS_PER_MS
+                                          : otherwise_ns;
+}
+
+bool session_send(struct session *session)
+{
+    if (session->connection && session->output.bytes.length)
+        gateway_write(session->connection, session->output.bytes.data,
+                      session->output.bytes.length);
+    buffer_clear(&session->output.bytes);
+    while (session->connection && !session->must_close &&
+           gateway_is_congested(session->connection)) {
+        uint64_t deadline_ns = client_deadline(session, clock_ns() + SEND_TIMEOUT_NS);
+        session->must_close = queue_wait(&session->events, 0, deadline_ns) != WAKE_OK;
+    }
+    return session->connection && !session->must_close;
+}
+
+bool session_receive(struct session *session)
+{
+    if (!session_send(session))
+        return false;
+    assembler_reset(&session->input);
+    if (session->is_paused)
+        gateway_pause(session->connection, false);
+    session->is_paused = false;
+    while (session->connection && !session->input.is_complete)
+        if (queue_wait(&session->events, 0, client_deadline(session, FIBER_FOREVER)) ==
+            WAKE_TIMEOUT)
+            transaction_doom(session);
+    if (!session->connection)
+        return false;
+    session->output.sequence = (uint8_t)(session->input.header[3] + 1);
+    if (!session->input.is_too_large)
+        return true;
+    struct fault fault;
+    fault_set(&fault, ER_PACKET_SIZE, "Got a packet bigger than --max-packet (%llu bytes)",
+              (unsigned long long)settings.packet_bytes);
+    wire_error(&session->output, &fault);
+    return false;
+}
+
+static void run_query(struct session *session, const char *text, size_t length)
+{
+    for (bool has_more = true; has_more;) {
+        size_t used = statement_run(session, text, length);
+        has_more = used > 0 && session->statement.has_more;
+        statement_finish(session, used > 0);
+        text += used;
+        length -= used;
+        if (has_more) {
+            has_more = session_send(session);
+            fiber_share(clock_ns());
+        }
+    }
+}
+
+static void reset(struct session *session)
+{
+    transaction_rollback(session);
+    prepared_free_all(session);
+    variables_reset(session);
+}
+
+static void run_command(struct session *session)
+{
+    static const char statistics[] = "leat-sql: see its metrics";
+    struct cursor cursor = {session->input.packet.data, session->input.packet.length, false};
+    enum command command = (enum command)cursor_number(&cursor, 1);
+    struct output *output = &session->output;
+    struct fault fault;
+    if (command == COMMAND_QUERY) {
+        run_query(session, (const char *)cursor.at, cursor.left);
+    } else if (command >= COMMAND_PREPARE && command <= COMMAND_RESET_STATEMENT) {
+        prepared_command(session, command, &cursor);
+    } else if (command == COMMAND_QUIT) {
+        session->must_close = true;
+    } else if (command == COMMAND_USE) {
+        if (statement_use(session, (const char *)cursor.at, cursor.left))
+            wire_ok(output, 0, 0, session_status(session), NULL);
+    } else if (command == COMMAND_PING || command == COMMAND_RESET) {
+        if (command == COMMAND_RESET)
+            reset(session);
+        wire_ok(output, 0, 0, session_status(session), NULL);
+    } else if (command == COMMAND_SET_OPTION) {
+        session->capabilities &= ~(uint32_t)CLIENT_MULTI_STATEMENTS;
+        session->capabilities |= cursor_number(&cursor, 2) == 0 ? CLIENT_MULTI_STATEMENTS : 0;
+        wire_eof(output, session_status(session));
+    } else if (command == COMMAND_STATISTICS) {
+        wire_packet(output, statistics, sizeof(statistics) - 1);
+    } else {
+        fault_set(&fault, ER_UNKNOWN_COMMAND, "leat-sql does not support the command %u", command);
+        wire_error(output, &fault);
+    }
+}
+
+static void run(void *context)
+{
+    struct session *session = context;
+    variables_reset(session);
+    session->is_logged_in = login_run(session);
+    while (session->is_logged_in && session_receive(session))
+        run_command(session);
+    reset(session);
+    session->must_close = true;
+    session_send(session);
+    if (session->connection)
+        gateway_close(session->connection);
+    while (session->connection)
+        queue_wait(&session->events, 0, FIBER_FOREVER);
+    buffer_free(&session->input.packet);
+    buffer_free(&session->output.bytes);
+    buffer_free(&session->transaction.reads);
+    free(session);
+}
+
+void *session_opened(struct gateway_connection *connection)
+{
+    struct session *session = memory_zeroed(sizeof(*session));
+    session->connection = connection;
+    session->id = (uint32_t)gateway_connection_id(connection);
+    session->input.is_complete = true; /* no input before the greeting */
+    session->fiber = fiber_start(run, session);
+    if (!session->fiber) {
+        free(session);
+        return NULL;
+    }
+    return session;
+}
+
+size_t session_input(void *context, const uint8_t *data, size_t length)
+{
+    struct session *session = context;
+    struct assembler *input = &session->input;
+    if (input->is_complete) {
+        session->is_paused = true;
+        gateway_pause(session->connection, true);
+        return 0;
+    }
+    size_t used = assembler_feed(
+        input, data, length, session->is_logged_in ? settings.packet_bytes : LOGIN_PACKET_BYTES);
+    if (!input->is_complete)
+        return used;
+    if (!session->capabilities && wire_is_tls_request(&input->packet) && gateway_has_tls() &&
+        !gateway_is_tls(session->connection)) {
+        gateway_start_tls(session->connection);
+        assembler_reset(input);
+    } else {
+        queue_wake_first(&session->events);
+    }
+    return used;
+}
+
+void session_drained(void *context)
+{
+    queue_wake_first(&((struct session *)context)->events);
+}
+
+void session_closed(void *context)
+{
+    struct session *session = context;
+    session->connection = NULL;
+    fiber_cancel(session->fiber);
+}

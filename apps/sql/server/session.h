@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A client's connection, and what the files of server/ offer each other. Each session runs on its
+ * own fiber. While it executes a statement, a function that returns void fails by parser_fail.
+ */
+#ifndef SQL_SESSION_H
+#define SQL_SESSION_H
+
+#include "common/settings.h"
+#include "dialect/translate.h"
+#include "gateway.h"
+#include "replica/engine.h"
+#include "server/wire.h"
+
+#define LOG_PREFIX "sql."
+
+struct session;
+
+enum access {
+    ACCESS_READ,
+    ACCESS_LOCK, /* a read that makes its transaction the writer */
+    ACCESS_WRITE,
+    ACCESS_SCHEMA, /* a write in a transaction of its own */
+    ACCESS_PEEK,   /* a read that begins no transaction */
+};
+
+struct transaction {
+    struct engine *engine; /* NULL until a statement uses a database */
+    bool is_open;
+    bool is_read_only;
+    bool is_doomed; /* it was rolled back, and the client does not know yet */
+    bool has_written;
+    struct buffer reads; /* to repeat if it becomes the writer */
+    bool has_unlisted_reads;
+    unsigned eager_count; /* transactions that will be the writer from their start */
+};
+
+/* The statement being executed. */
+struct statement {
+    struct parser parser;
+    const char *text;
+    size_t length, used;
+    const struct token *first;
+    struct translator translator;
+    const struct value *parameters;
+    const char *default_database; /* NULL: none */
+    const char *database;         /* that it runs in; NULL: none */
+    struct database *replica;
+    struct engine *engine;
+    enum access access;
+    void (*body)(struct session *session);
+    const struct token *body_token;
+    int64_t now_micros;
+    bool is_binary;      /* it was prepared */
+    bool only_describes; /* it is being prepared */
+    bool has_more;       /* another follows in the same packet */
+    bool met_dropped_database;
+
+    struct result_column *columns; /* NULL: it returns no rows */
+    unsigned column_count;
+    size_t held_from;      /* where its unsent rows begin in the output */
+    uint8_t held_sequence; /* and the sequence number there */
+    uint64_t row_hash;
+    struct buffer captured; /* the result of statement_evaluate */
+    uint64_t affected, insert_id;
+    int64_t generated_id;
+    const char *info;
+};
+
+struct session {
+    struct gateway_connection *connection; /* NULL: closed */
+    struct fiber *fiber;
+    struct queue events;
+    struct assembler input;
+    struct output output;
+    bool is_paused, is_logged_in, must_close;
+    bool outcome_is_unknown; /* of a commit; an error would say that it failed */
+    enum { LOGIN_PENDING, LOGIN_ACCEPTED, LOGIN_REFUSED } login;
+    uint32_t id, capabilities;
+    char user[GATEWAY_NAME_BYTES];
+    char database[DATABASE_NAME_BYTES]; /* "": none */
+
+    struct prepared *prepared;
+    uint32_t prepared_count, last_prepared_id;
+    struct variable *variables;
+    size_t kept_bytes; /* of prepared statements and variables */
+    bool autocommits, checks_references, keeps_zero, is_read_only, has_table_locks;
+    int64_t last_insert_id, row_count;
+
+    struct transaction transaction;
+    struct statement statement;
+};
+
+/* session.c */
+void *session_opened(struct gateway_connection *connection);
+size_t session_input(void *context, const uint8_t *data, size_t length);
+void session_drained(void *context);
+void session_closed(void *context);
+/* Sends the output and waits for the next packet. Returns false if the connection must close. */
+bool session_receive(struct session *session);
+/* Hands the output to the connection, and waits while that is congested. */
+bool session_send(struct session *session);
+unsigned session_status(const struct session *session);
+/* Accounts for memory that the session keeps between statements. */
+bool session_keep(struct session *session, size_t old_bytes, size_t new_bytes);
+
+/* login.c */
+bool login_run(struct session *session);
+void login_free(void);
+
+/* prepared.c: handles a COM_STMT_* packet after its command byte */
+void prepared_command(struct session *session, enum command command, struct cursor *cursor);
+void prepared_free_all(struct session *session);
+
+/* statement.c */
+/* Executes the first statement of the text with the modes set in session->statement. Returns the
+ * bytes used, or 0 after an error, which it has sent. The caller calls statement_finish. */
+size_t statement_run(struct session *session, const char *text, size_t length);
+/* Sends the end of a successful statement's reply if `replies`, and frees the statement. */
+void statement_finish(struct session *session, bool replies);
+/* Selects the default database, or sends an error and returns false. */
+bool statement_use(struct session *session, const char *name, size_t length);
+/* Runs `body` and returns whether it ended without an error. */
+bool statement_try(struct session *session, void (*body)(struct session *session));
+/* Runs SQLite text without results in the statement's engine. */
+void statement_execute(struct session *session, const char *sql);
+/* The value of the expression at the parser. It may not read tables. */
+struct value statement_evaluate(struct session *session);
+void result_begin(struct session *session, const struct table *result);
+/* `names` are separated by commas. A name that begins with # is of an integer column. */
+void result_begin_names(struct session *session, const char *names);
+int result_row(void *context, const struct value *row, unsigned count, struct fault *fault);
+void result_add(struct session *session, const struct value *row);
+
+/* transaction.c */
+/* Runs `body` with an engine for statement.database. It may run more than once. */
+void transaction_run(struct session *session, enum access access,
+                     void (*body)(struct session *session));
+/* Waits until what the statement has read is certain to commit (DB5). */
+int transaction_confirm(struct session *session, struct fault *fault);
+void transaction_note_read(struct session *session, const struct request *request);
+uint64_t transaction_hash_row(uint64_t hash, const struct value *row, unsigned count);
+void transaction_commit(struct session *session);
+void transaction_rollback(struct session *session);
+/* Rolls back behind the client's back. Its next statement gets ER_CONFLICT. */
+void transaction_doom(struct session *session);
+bool transaction_is_writer(const struct session *session);
+
+/* catalog.c */
+int catalog_start(void);
+void catalog_stop(void);
+void catalog_free(void);
+/* With `scans`, also opens new databases and frees dropped ones. */
+void catalog_flush(bool scans);
+void catalog_metrics(FILE *out);
+/* NULL gives the empty database. The result is valid until the fiber next waits. */
+struct database *catalog_find(struct session *session, const char *name, enum leat_may may);
+void catalog_check(struct session *session, const struct database *database, enum leat_may may);
+void catalog_refresh(struct session *session);
+/* Returns whether it created the database. */
+bool catalog_create(struct session *session, const char *name, bool may_exist);
+void catalog_drop(struct session *session, const char *name, bool may_be_missing);
+
+/* schema.c: CREATE, DROP, ALTER, RENAME and TRUNCATE */
+void schema_statement(struct session *session);
+
+/* show.c: SHOW, DESCRIBE and PRAGMA */
+void show_statement(struct session *session);
+
+/* variables.c */
+void variables_set(struct session *session);
+struct value variables_get(void *context, const char *name, bool is_system);
+/* NULL beyond the last. */
+const char *variables_name(size_t index);
+/* Also restores the session's defaults. */
+void variables_reset(struct session *session);
+
+#endif

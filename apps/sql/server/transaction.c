@@ -1,0 +1,423 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Strictly serializable transactions.
+ *
+ * A transaction reads a snapshot, taken after a barrier (DB1). At its first write it becomes the
+ * database's one writer at this gateway. If the snapshot is stale by then, its reads run again, and
+ * only a different result is a conflict. The writer works on top of unconfirmed commits, so nothing
+ * that it has seen leaves before they are applied (DB5).
+ */
+#include <string.h>
+
+#include "server/session.h"
+
+#define READS_BYTES_MAX (1u << 20)
+#define EAGER_COUNT     16u
+
+static _Noreturn void conflict(struct session *session)
+{
+    counters.conflicts++;
+    transaction_rollback(session);
+    session->transaction.eager_count = EAGER_COUNT;
+    parser_fail(&session->statement.parser, ER_CONFLICT,
+                "The transaction conflicted with another one or was rolled back; try restarting "
+                "transaction");
+}
+
+static _Noreturn void unavailable(struct session *session, const struct database *database,
+                                  int error)
+{
+    struct statement *statement = &session->statement;
+    if (database->error == LEAT_ENOLOG) {
+        statement->met_dropped_database = !session->transaction.engine;
+        parser_fail(&statement->parser, ER_UNKNOWN_DATABASE, "Unknown database '%s'",
+                    database->name);
+    }
+    parser_fail(&statement->parser, ER_UNAVAILABLE,
+                "Database '%s' is unavailable, and nothing was changed: %s", database->name,
+                database->error || error
+                    ? leat_error_text(database->error ? database->error : error)
+                    : "this node has no majority or is catching up");
+}
+
+static uint64_t deadline(void)
+{
+    return clock_ns() + settings.statement_ms * NS_PER_MS;
+}
+
+static bool is_ready(const struct database *database, uint64_t *ret_offset)
+{
+    struct leat_service_info info = {.is_ready = true};
+    if (database->service)
+        leat_service_info(database->service, &info);
+    *ret_offset = info.offset;
+    return info.is_ready;
+}
+
+/* Waits beyond the barrier's own timeout while the replay makes progress. */
+static void barrier(struct session *session, struct database *database)
+{
+    uint64_t deadline_ns = deadline(), before, after;
+    for (is_ready(database, &before); database_barrier(database) != WAKE_OK; before = after) {
+        is_ready(database, &after);
+        if (database->error || after == before || fiber_is_canceled() || clock_ns() > deadline_ns)
+            unavailable(session, database, 0);
+    }
+}
+
+static void start_engine(struct session *session, struct engine *engine)
+{
+    if (engine_begin(engine, &session->statement.parser.fault))
+        parser_throw(&session->statement.parser);
+}
+
+static void await_turn(struct session *session, struct database *database)
+{
+    enum wake reason = database_await_turn(database, deadline());
+    if (reason == WAKE_TIMEOUT)
+        parser_fail(&session->statement.parser, ER_LOCK_WAIT,
+                    "Lock wait timeout exceeded; try restarting transaction");
+    if (reason != WAKE_OK)
+        unavailable(session, database, 0);
+}
+
+/* The time allowed for a large transaction: a second for 4 MiB. */
+static uint64_t sending_ns(const struct database *database)
+{
+    uint64_t pages = 0;
+    for (const struct layer *layer = database->applied->above; layer; layer = layer->above)
+        pages += layer->image_count;
+    return pages * NS_PER_MS;
+}
+
+/* Returns false if the commit was lost for certain. */
+static bool await_commit(struct session *session, struct database *database, uint64_t version)
+{
+    uint64_t timeout_ns = gateway_service_options(database->log).timeout_ns;
+    enum wake reason =
+        database_await(database, version, clock_ns() + timeout_ns + sending_ns(database));
+    if (reason == WAKE_OK || reason == WAKE_LOST)
+        return reason == WAKE_OK;
+    if (reason == WAKE_FAILED)
+        unavailable(session, database, database->append_error);
+    session->must_close = session->outcome_is_unknown = true;
+    parser_fail(&session->statement.parser, ER_UNAVAILABLE, "The outcome of the commit is unknown");
+}
+
+/* ---- one execution of a statement's body ---- */
+
+static void run_body(struct session *session)
+{
+    struct statement *statement = &session->statement;
+    struct engine *engine = statement->engine;
+    if (!engine->has_begun)
+        start_engine(session, engine);
+    engine->deadline_ns = deadline();
+    statement->row_hash = 0;
+    statement->parser.token = statement->body_token;
+    statement->parser.depth = 0;
+    statement->translator = (struct translator){.parser = &statement->parser,
+                                                .schema = &engine->schema,
+                                                .database = statement->database,
+                                                .default_database = statement->default_database,
+                                                .parameters = statement->parameters,
+                                                .now_micros = statement->now_micros,
+                                                .keeps_zero = session->keeps_zero,
+                                                .variable = variables_get,
+                                                .context = session};
+    statement->body(session);
+}
+
+/* ---- statements outside a transaction ---- */
+
+/* Returns false if the statement must run again. */
+static bool try_write(struct session *session, bool has_barrier)
+{
+    struct statement *statement = &session->statement;
+    struct engine *engine = statement->engine;
+    struct database *database = engine->database;
+    struct fault *fault = &statement->parser.fault;
+    uint64_t base = engine->view.base, version = 0;
+    if (statement_try(session, run_body))
+        engine_commit(engine, &version, fault);
+    engine_end(engine); /* it yields only while the view is open */
+    bool is_lost = engine->view.is_lost;
+    statement->engine = NULL;
+    engine_return(engine); /* so that the next writer finds its cache warm */
+    if (version)
+        return await_commit(session, database, version);
+    /* It wrote nothing, so it is a read, and the log will not tell whether its view was stale. */
+    if (fault->code == ER_TIMEOUT || fault->code == ER_MEMORY || fault->code == ER_INTERRUPTED)
+        parser_throw(&statement->parser);
+    if (is_lost || !has_barrier || database_await(database, base, deadline()) != WAKE_OK)
+        return false;
+    if (fault->code)
+        parser_throw(&statement->parser);
+    return true;
+}
+
+static void write_alone(struct session *session)
+{
+    struct statement *statement = &session->statement;
+    struct database *database = statement->replica;
+    uint64_t deadline_ns = deadline(), offset;
+    for (bool has_barrier = !is_ready(database, &offset);; has_barrier = true) {
+        if (has_barrier)
+            barrier(session, database);
+        await_turn(session, database);
+        statement->engine = engine_borrow(database);
+        view_open_writer(&statement->engine->view, database);
+        if (try_write(session, has_barrier))
+            return;
+        counters.reruns++;
+        if (clock_ns() > deadline_ns)
+            conflict(session);
+    }
+}
+
+/* ---- statements in a transaction ---- */
+
+uint64_t transaction_hash_row(uint64_t hash, const struct value *row, unsigned count)
+{
+    for (const struct value *value = row; value < row + count; value++) {
+        hash += value->type + 1;
+        if (value->type >= VALUE_TEXT)
+            hash = hash_bytes(hash, value->bytes, value->length);
+        else
+            hash = hash_bytes(
+                hash, value->type == VALUE_REAL ? (const void *)&value->real : &value->integer, 8);
+    }
+    return hash;
+}
+
+static int hash_row(void *context, const struct value *row, unsigned count, struct fault *fault)
+{
+    (void)fault;
+    *(uint64_t *)context = transaction_hash_row(*(uint64_t *)context, row, count);
+    return 0;
+}
+
+void transaction_note_read(struct session *session, const struct request *request)
+{
+    struct transaction *transaction = &session->transaction;
+    struct statement *statement = &session->statement;
+    if (statement->engine != transaction->engine || transaction_is_writer(session) ||
+        transaction->has_unlisted_reads || request->only_prepares)
+        return;
+    struct value head[] = {{VALUE_TEXT, .bytes = request->sql, .length = strlen(request->sql) + 1},
+                           value_integer((int64_t)statement->row_hash),
+                           value_integer(request->value_count)};
+    for (size_t i = 0; i < COUNT_OF(head) + request->value_count; i++)
+        buffer_add_value(&transaction->reads,
+                         i < COUNT_OF(head) ? &head[i] : &request->values[i - COUNT_OF(head)]);
+    transaction->has_unlisted_reads = transaction->reads.length > READS_BYTES_MAX;
+}
+
+static bool reads_are_unchanged(struct session *session)
+{
+    const struct transaction *transaction = &session->transaction;
+    const struct buffer *reads = &transaction->reads;
+    struct fault ignored;
+    for (size_t at = 0; !transaction->has_unlisted_reads && at < reads->length;) {
+        struct value sql, expected, count;
+        uint64_t hash = 0;
+        at = buffer_get_value(
+            reads, buffer_get_value(reads, buffer_get_value(reads, at, &sql), &expected), &count);
+        struct value *values =
+            parser_allocate(&session->statement.parser, (size_t)count.integer * sizeof(*values));
+        for (int64_t i = 0; i < count.integer; i++)
+            at = buffer_get_value(reads, at, &values[i]);
+        struct request request = {sql.bytes, values, (unsigned)count.integer,
+                                  hash_row,  &hash,  false};
+        if (engine_run(transaction->engine, &request, &ignored) ||
+            hash != (uint64_t)expected.integer)
+            return false;
+    }
+    return !transaction->has_unlisted_reads;
+}
+
+static void become_writer(struct session *session)
+{
+    struct engine *engine = session->transaction.engine;
+    await_turn(session, engine->database);
+    if (engine->view.is_lost)
+        conflict(session);
+    uint64_t snapshot = engine->view.version;
+    view_close(&engine->view);
+    view_open_writer(&engine->view, engine->database);
+    if (engine_begin(engine, &session->statement.parser.fault) ||
+        (engine->view.base != snapshot && !reads_are_unchanged(session)))
+        conflict(session);
+}
+
+static void join_transaction(struct session *session)
+{
+    struct transaction *transaction = &session->transaction;
+    struct statement *statement = &session->statement;
+    struct database *database = statement->replica;
+    bool writes = statement->access == ACCESS_WRITE || statement->access == ACCESS_LOCK;
+    if (transaction->engine) {
+        if (writes && !transaction_is_writer(session))
+            become_writer(session);
+        return;
+    }
+    barrier(session, database);
+    writes |= transaction->eager_count > 0 && !transaction->is_read_only && session->connection &&
+              gateway_may(session->connection, database->log, LEAT_MAY_APPEND);
+    if (writes)
+        await_turn(session, database);
+    transaction->engine = engine_borrow(database);
+    (writes ? view_open_writer : view_open_reader)(&transaction->engine->view, database);
+}
+
+int transaction_confirm(struct session *session, struct fault *fault)
+{
+    struct engine *engine = session->statement.engine;
+    if (!engine)
+        return 0;
+    if (engine->view.is_lost ||
+        database_await(engine->database, engine->view.base, deadline()) != WAKE_OK ||
+        engine->view.is_lost)
+        return fault_set(fault, ER_CONFLICT,
+                         "The transaction was rolled back; try restarting transaction");
+    return 0;
+}
+
+static void run_inside(struct session *session)
+{
+    struct transaction *transaction = &session->transaction;
+    struct statement *statement = &session->statement;
+    struct fault *fault = &statement->parser.fault;
+    join_transaction(session);
+    struct engine *engine = transaction->engine;
+    transaction->has_written |= statement->access == ACCESS_WRITE;
+    statement->engine = engine;
+    bool is_done = !engine->view.is_lost && statement_try(session, run_body);
+    bool is_confirmed = transaction_confirm(session, fault) == 0;
+    statement->engine = NULL;
+    if (!is_confirmed)
+        conflict(session);
+    if (is_done)
+        return;
+    transaction->has_unlisted_reads = true;
+    if (!engine->has_begun || engine_has_aborted(engine))
+        transaction_doom(session);
+    parser_throw(&statement->parser);
+}
+
+static void run_alone(struct session *session)
+{
+    struct statement *statement = &session->statement;
+    if (statement->access == ACCESS_WRITE || statement->access == ACCESS_SCHEMA) {
+        write_alone(session);
+        return;
+    }
+    barrier(session, statement->replica);
+    statement->engine = engine_borrow(statement->replica);
+    view_open_reader(&statement->engine->view, statement->replica);
+    run_body(session);
+}
+
+void transaction_run(struct session *session, enum access access,
+                     void (*body)(struct session *session))
+{
+    struct transaction *transaction = &session->transaction;
+    struct statement *statement = &session->statement;
+    struct parser *parser = &statement->parser;
+    bool writes = access == ACCESS_WRITE || access == ACCESS_SCHEMA;
+    enum leat_may may = writes || access == ACCESS_LOCK ? LEAT_MAY_APPEND : LEAT_MAY_READ;
+    if (writes && !statement->database)
+        parser_fail(parser, ER_NO_DATABASE, "No database selected");
+    if (writes && (transaction->is_open ? transaction->is_read_only : session->is_read_only))
+        parser_fail(parser, ER_READ_ONLY, "Cannot execute statement in a READ ONLY transaction");
+    if (transaction->is_doomed && statement->database)
+        conflict(session);
+    struct database *database = transaction->engine ? transaction->engine->database : NULL;
+    bool is_inside =
+        database && statement->database && strcmp(database->name, statement->database) == 0;
+    if (is_inside) {
+        catalog_check(session, database, may);
+    } else {
+        is_inside = statement->database && access != ACCESS_SCHEMA && access != ACCESS_PEEK &&
+                    (transaction->is_open || !session->autocommits);
+        if (is_inside && database)
+            parser_refuse(parser, "a transaction in more than one database; commit first");
+        database = catalog_find(session, statement->database, may);
+    }
+    if (is_inside && !transaction->is_open) {
+        transaction->is_open = true;
+        transaction->is_read_only = session->is_read_only;
+    }
+    statement->replica = database;
+    statement->access = access;
+    statement->body = body;
+    statement->body_token = parser->token;
+    database->references++;
+    bool is_done = statement_try(session, is_inside ? run_inside : run_alone);
+    if (statement->engine)
+        engine_return(statement->engine);
+    statement->engine = NULL;
+    database->references--;
+    if (!is_done)
+        parser_throw(parser);
+}
+
+/* ---- ending ---- */
+
+bool transaction_is_writer(const struct session *session)
+{
+    return session->transaction.engine && session->transaction.engine->view.is_writer;
+}
+
+void transaction_rollback(struct session *session)
+{
+    struct transaction *transaction = &session->transaction;
+    if (transaction->engine) {
+        engine_return(transaction->engine);
+        if (transaction->eager_count > 0)
+            transaction->eager_count = transaction->has_written ? transaction->eager_count - 1 : 0;
+    }
+    buffer_clear(&transaction->reads);
+    *transaction =
+        (struct transaction){.reads = transaction->reads, .eager_count = transaction->eager_count};
+}
+
+void transaction_doom(struct session *session)
+{
+    transaction_rollback(session);
+    session->transaction.is_open = session->transaction.is_doomed = true;
+}
+
+static void commit_writer(struct session *session)
+{
+    struct engine *engine = session->transaction.engine;
+    struct database *database = engine->database;
+    struct parser *parser = &session->statement.parser;
+    uint64_t version = 0;
+    if (session->transaction.has_written)
+        catalog_check(session, database, LEAT_MAY_APPEND);
+    if (engine->view.is_lost || engine_commit(engine, &version, &parser->fault) == ER_CONFLICT)
+        conflict(session);
+    if (parser->fault.code)
+        parser_throw(parser);
+    transaction_rollback(session); /* only returns the engine now */
+    if (version && !await_commit(session, database, version))
+        conflict(session);
+}
+
+void transaction_commit(struct session *session)
+{
+    if (session->transaction.is_doomed)
+        conflict(session);
+    struct database *database =
+        transaction_is_writer(session) ? session->transaction.engine->database : NULL;
+    bool is_done = true;
+    if (database) {
+        database->references++;
+        is_done = statement_try(session, commit_writer);
+        database->references--;
+    }
+    transaction_rollback(session);
+    if (!is_done)
+        parser_throw(&session->statement.parser);
+}

@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * SET, and user and system variables. A system variable takes only values that leat-sql honours, or
+ * that cannot change the meaning of a statement.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/session.h"
+
+#define VARIABLES_MAX 1024u
+#define ANY           ""
+#define SWITCH        "|0|1|"
+#define UTF8          "|UTF8MB4|UTF8MB3|UTF8|"
+#define COLLATIONS                                                                                 \
+    "|UTF8MB4_GENERAL_CI|UTF8MB4_0900_AI_CI|UTF8MB4_UNICODE_CI|UTF8MB4_UNICODE_520_CI|"            \
+    "UTF8MB4_UCA1400_AI_CI|UTF8_GENERAL_CI|UTF8MB3_GENERAL_CI|UTF8_UNICODE_CI|"
+#define ISOLATIONS "|SERIALIZABLE|REPEATABLE-READ|READ-COMMITTED|READ-UNCOMMITTED|"
+#define MODES                                                                                      \
+    "||STRICT_TRANS_TABLES|STRICT_ALL_TABLES|TRADITIONAL|NO_ENGINE_SUBSTITUTION|NO_ZERO_DATE|"     \
+    "NO_ZERO_IN_DATE|ERROR_FOR_DIVISION_BY_ZERO|ONLY_FULL_GROUP_BY|NO_AUTO_CREATE_USER|"           \
+    "NO_AUTO_VALUE_ON_ZERO|"
+
+struct variable {
+    struct variable *next;
+    char *name;
+    bool is_system;
+    struct buffer value;
+};
+
+static const struct system_variable {
+    const char *name;
+    const char *initial; /* digits are an integer */
+    const char *allowed; /* NULL: it cannot be set */
+} system_variables[] = {
+    {"auto_increment_increment", "1", "|1|"},
+    {"auto_increment_offset", "1", "|1|"},
+    {"autocommit", "1", SWITCH},
+    {"character_set_client", "utf8mb4", UTF8},
+    {"character_set_connection", "utf8mb4", UTF8},
+    {"character_set_database", "utf8mb4", UTF8},
+    {"character_set_results", "utf8mb4", UTF8 "NULL|BINARY|"},
+    {"character_set_server", "utf8mb4", UTF8},
+    {"collation_connection", "utf8mb4_general_ci", COLLATIONS},
+    {"collation_database", "utf8mb4_general_ci", NULL},
+    {"collation_server", "utf8mb4_general_ci", NULL},
+    {"default_storage_engine", "InnoDB", "|INNODB|"},
+    {"foreign_key_checks", "1", SWITCH},
+    {"init_connect", "", NULL},
+    {"interactive_timeout", "31536000", ANY},
+    {"last_insert_id", "0", NULL},
+    {"license", "Apache-2.0", NULL},
+    {"lower_case_table_names", "2", NULL},
+    {"max_allowed_packet", "0", NULL},
+    {"net_buffer_length", "16384", NULL},
+    {"net_read_timeout", "30", ANY},
+    {"net_write_timeout", "60", ANY},
+    {"note_verbosity", "", ANY},
+    {"performance_schema", "0", NULL},
+    {"pseudo_thread_id", "0", NULL},
+    {"query_cache_size", "0", NULL},
+    {"query_cache_type", "OFF", NULL},
+    {"read_only", "0", NULL},
+    {"sql_auto_is_null", "0", "|0|"},
+    {"sql_log_bin", "1", SWITCH},
+    {"sql_mode", "STRICT_TRANS_TABLES,NO_ZERO_IN_DATE,NO_ZERO_DATE,NO_ENGINE_SUBSTITUTION", MODES},
+    {"sql_notes", "1", SWITCH},
+    {"sql_quote_show_create", "1", "|1|"},
+    {"sql_safe_updates", "0", "|0|"},
+    {"system_time_zone", "UTC", NULL},
+    {"time_zone", "+00:00", "|+00:00|+0:00|UTC|SYSTEM|"},
+    {"transaction_isolation", "SERIALIZABLE", ISOLATIONS},
+    {"transaction_read_only", "0", SWITCH},
+    {"tx_isolation", "SERIALIZABLE", ISOLATIONS},
+    {"unique_checks", "1", SWITCH},
+    {"version", SERVER_VERSION "-leat", NULL},
+    {"version_comment", "leat-sql " LEAT_VERSION, NULL},
+    {"wait_timeout", "31536000", ANY},
+};
+
+const char *variables_name(size_t index)
+{
+    return index < COUNT_OF(system_variables) ? system_variables[index].name : NULL;
+}
+
+static const struct system_variable *find_system(struct parser *parser, const char *name)
+{
+    const char *dot = strchr(name, '.');
+    if (dot && word_in(parser_copy(parser, name, (size_t)(dot - name)), "|SESSION|LOCAL|GLOBAL|"))
+        name = dot + 1;
+    for (size_t i = 0; i < COUNT_OF(system_variables); i++)
+        if (strcasecmp(system_variables[i].name, name) == 0)
+            return &system_variables[i];
+    parser_fail(parser, ER_UNKNOWN_VARIABLE, "Unknown system variable '%.100s'", name);
+}
+
+static struct value initial_value(const struct system_variable *variable)
+{
+    const char *text = variable->initial;
+    return text[0] && !text[strspn(text, "0123456789")] ? value_integer(strtoll(text, NULL, 10))
+                                                        : value_text(text);
+}
+
+static struct variable *find(const struct session *session, const char *name, bool is_system)
+{
+    struct variable *variable = session->variables;
+    while (variable && (variable->is_system != is_system || strcasecmp(variable->name, name) != 0))
+        variable = variable->next;
+    return variable;
+}
+
+struct value variables_get(void *context, const char *name, bool is_system)
+{
+    struct session *session = context;
+    struct parser *parser = &session->statement.parser;
+    struct value value = value_text(NULL);
+    if (is_system) {
+        if (strcmp(name, "leat_database") == 0)
+            return value_text(session->database[0] ? session->database : NULL);
+        if (strcmp(name, "leat_user") == 0)
+            return value_text(format(parser, "%s@%s", session->user, "%"));
+        if (strcmp(name, "leat_row_count") == 0)
+            return value_integer(session->row_count);
+        const struct system_variable *system = find_system(parser, name);
+        name = system->name;
+        value = strcmp(name, "last_insert_id") == 0 ? value_integer(session->last_insert_id)
+                : strcmp(name, "max_allowed_packet") == 0
+                    ? value_integer((int64_t)settings.packet_bytes)
+                : strcmp(name, "pseudo_thread_id") == 0 ? value_integer(session->id)
+                                                        : initial_value(system);
+    }
+    const struct variable *variable = find(session, name, is_system);
+    if (variable)
+        buffer_get_value(&variable->value, 0, &value);
+    return value;
+}
+
+static void store(struct session *session, const char *name, bool is_system, struct value value)
+{
+    struct variable *variable = find(session, name, is_system);
+    size_t old_bytes = variable ? variable->value.length : 0;
+    struct buffer copy = {0};
+    unsigned count = 0;
+    for (const struct variable *other = session->variables; !variable && other; other = other->next)
+        count++;
+    buffer_add_value(&copy, &value);
+    if (count >= VARIABLES_MAX || strlen(name) > NAME_LENGTH_MAX ||
+        !session_keep(session, old_bytes, copy.length)) {
+        buffer_free(&copy);
+        parser_fail(&session->statement.parser, ER_MEMORY,
+                    "The connection's variables are too many or too large");
+    }
+    if (!variable) {
+        variable = memory_zeroed(sizeof(*variable));
+        *variable =
+            (struct variable){session->variables, memory_copy(name, strlen(name)), is_system, {0}};
+        session->variables = variable;
+    }
+    buffer_free(&variable->value);
+    variable->value = copy;
+}
+
+void variables_reset(struct session *session)
+{
+    while (session->variables) {
+        struct variable *variable = session->variables;
+        session->variables = variable->next;
+        session_keep(session, variable->value.length, 0);
+        buffer_free(&variable->value);
+        free(variable->name);
+        free(variable);
+    }
+    session->autocommits = session->checks_references = true;
+    session->keeps_zero = session->is_read_only = session->has_table_locks = false;
+    session->last_insert_id = 0;
+}
+
+static void check_value(struct parser *parser, const struct system_variable *variable,
+                        const char *text)
+{
+    bool is_list = strcmp(variable->name, "sql_mode") == 0;
+    if (!variable->allowed)
+        parser_fail(parser, ER_VARIABLE_VALUE, "Variable '%s' is a read only variable",
+                    variable->name);
+    for (const char *end = text; variable->allowed[0]; text = end + 1) {
+        end = strchrnul(text, is_list ? ',' : 0);
+        const char *item = parser_copy(parser, text, (size_t)(end - text));
+        if (!word_in(item, variable->allowed))
+            parser_fail(parser, ER_VARIABLE_VALUE,
+                        "Variable '%s' can't be set to the value of '%.100s' in leat-sql",
+                        variable->name, item);
+        if (!*end)
+            return;
+    }
+}
+
+static void set_system(struct session *session, const char *name, struct value value)
+{
+    struct parser *parser = &session->statement.parser;
+    const struct system_variable *variable = find_system(parser, name);
+    char scalar[SCALAR_TEXT_BYTES];
+    struct value shown = value.type == VALUE_NULL ? value_text("NULL")
+                                                  : type_format(&(struct type){0}, &value, scalar);
+    const char *text = parser_copy(parser, shown.bytes, shown.length);
+    if (word_in(text, "|ON|OFF|0|1|")) {
+        value = value_integer(word_in(text, "|ON|1|"));
+        text = value.integer ? "1" : "0";
+    }
+    check_value(parser, variable, text);
+    name = variable->name;
+    if (strcmp(name, "autocommit") == 0 && value.integer && !session->autocommits)
+        transaction_commit(session);
+    store(session, name, true, value);
+    if (strcmp(name, "autocommit") == 0)
+        session->autocommits = value.integer;
+    else if (strcmp(name, "foreign_key_checks") == 0)
+        session->checks_references = value.integer;
+    else if (strcmp(name, "transaction_read_only") == 0)
+        session->is_read_only = value.integer;
+    else if (strcmp(name, "sql_mode") == 0)
+        session->keeps_zero = strcasestr(text, "NO_AUTO_VALUE_ON_ZERO") != NULL;
+}
+
+static void set_transaction(struct session *session, bool is_for_session)
+{
+    struct parser *parser = &session->statement.parser;
+    do {
+        if (take(parser,
+                 "ISOLATION LEVEL")) { /* every level gets serializability, which includes it */
+            const char *level = expect_label(parser);
+            if (!word_in(level, "|SERIALIZABLE|"))
+                level = format(parser, "%s-%s", level, expect_label(parser));
+            check_value(parser, find_system(parser, "transaction_isolation"), level);
+            if (is_for_session)
+                set_system(session, "transaction_isolation", value_text(level));
+        } else if (is_for_session && (take(parser, "READ ONLY") || take(parser, "READ WRITE"))) {
+            set_system(session, "transaction_read_only",
+                       value_integer(token_is(parser->token - 1, "ONLY")));
+        } else {
+            parser_syntax(parser);
+        }
+    } while (take(parser, ","));
+}
+
+static void set_variable(struct session *session)
+{
+    struct parser *parser = &session->statement.parser;
+    const struct token *name = parser->token;
+    bool is_system = name->kind != TOKEN_USER_VARIABLE;
+    if (peek_any(parser, "|GLOBAL|PERSIST|") ||
+        (is_system && strncasecmp(name->text, "global.", 7) == 0))
+        parser_refuse(parser, "SET GLOBAL");
+    if (name->kind == TOKEN_USER_VARIABLE || name->kind == TOKEN_SYSTEM_VARIABLE)
+        parser->token++;
+    else
+        expect_name(parser);
+    if (!take_any(parser, "|=|:=|"))
+        parser_syntax(parser);
+    const struct token *next = parser->token;
+    bool is_word = is_system && next->kind == TOKEN_WORD &&
+                   !peek_any(parser, "|TRUE|FALSE|NULL|") &&
+                   (next[1].kind == TOKEN_END || token_is(next + 1, ","));
+    if (!is_system)
+        store(session, name->text, false, statement_evaluate(session));
+    else if (take(parser, "DEFAULT"))
+        set_system(session, name->text, initial_value(find_system(parser, name->text)));
+    else
+        set_system(session, name->text,
+                   is_word ? value_text(expect_label(parser)) : statement_evaluate(session));
+}
+
+void variables_set(struct session *session)
+{
+    struct parser *parser = &session->statement.parser;
+    do {
+        bool is_for_session = take_any(parser, "|SESSION|LOCAL|") != NULL;
+        if (take(parser, "TRANSACTION")) {
+            set_transaction(session, is_for_session);
+        } else if (take_any(parser, "|NAMES|CHARSET|") || take(parser, "CHARACTER SET")) {
+            set_system(session, "character_set_client", value_text(expect_label(parser)));
+            if (take(parser, "COLLATE"))
+                set_system(session, "collation_connection", value_text(expect_label(parser)));
+        } else {
+            set_variable(session);
+        }
+    } while (take(parser, ","));
+    expect_end(parser);
+}

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The packets of the MySQL client/server protocol. This file has no I/O. Every parser checks its
+ * bounds and returns false on malformed input.
+ */
+#ifndef SQL_WIRE_H
+#define SQL_WIRE_H
+
+#include "dialect/types.h"
+
+#define SCRAMBLE_BYTES 20u
+#define FRAME_BYTES    0xffffffu /* a frame of this length is continued by the next */
+
+enum capability {
+    CLIENT_LONG_PASSWORD = 1,
+    CLIENT_FOUND_ROWS = 1 << 1,
+    CLIENT_LONG_FLAG = 1 << 2,
+    CLIENT_WITH_DATABASE = 1 << 3,
+    CLIENT_PROTOCOL_41 = 1 << 9,
+    CLIENT_TLS = 1 << 11,
+    CLIENT_TRANSACTIONS = 1 << 13,
+    CLIENT_SECURE_CONNECTION = 1 << 15,
+    CLIENT_MULTI_STATEMENTS = 1 << 16,
+    CLIENT_MULTI_RESULTS = 1 << 17,
+    CLIENT_PLUGIN = 1 << 19,
+    CLIENT_ATTRIBUTES = 1 << 20,
+    CLIENT_LONG_RESPONSE = 1 << 21,
+};
+
+enum status {
+    STATUS_IN_TRANSACTION = 1,
+    STATUS_AUTOCOMMIT = 2,
+    STATUS_MORE_RESULTS = 8,
+};
+
+enum command {
+    COMMAND_QUIT = 1,
+    COMMAND_USE = 2,
+    COMMAND_QUERY = 3,
+    COMMAND_FIELD_LIST = 4,
+    COMMAND_STATISTICS = 9,
+    COMMAND_PING = 14,
+    COMMAND_PREPARE = 22,
+    COMMAND_EXECUTE = 23,
+    COMMAND_LONG_DATA = 24,
+    COMMAND_CLOSE = 25,
+    COMMAND_RESET_STATEMENT = 26,
+    COMMAND_SET_OPTION = 27,
+    COMMAND_RESET = 31,
+};
+
+/* Joins frames into a packet. */
+struct assembler {
+    struct buffer packet;
+    uint8_t header[4];
+    unsigned header_bytes;
+    size_t frame_left;
+    bool is_complete;
+    bool is_too_large; /* its bytes were dropped */
+};
+
+/* Reads from the front. After too long a read `is_bad` is set, and every result is empty. */
+struct cursor {
+    const uint8_t *at;
+    size_t left;
+    bool is_bad;
+};
+
+struct login {
+    uint32_t capabilities;
+    unsigned collation;
+    const char *user, *database, *plugin; /* in the packet; "": none */
+    struct value response;
+};
+
+struct output {
+    struct buffer bytes;
+    size_t packet_begin;
+    uint8_t sequence;
+};
+
+/* A column of a result. */
+struct result_column {
+    const char *name;
+    struct type type;
+    bool is_required, is_key, is_auto;
+};
+
+/* Consumes input until a packet is complete, and returns how much. */
+size_t assembler_feed(struct assembler *assembler, const uint8_t *data, size_t length,
+                      size_t bytes_max);
+void assembler_reset(struct assembler *assembler);
+
+uint64_t cursor_number(struct cursor *cursor, unsigned bytes);
+bool wire_is_tls_request(const struct buffer *packet);
+bool wire_parse_login(const struct buffer *packet, struct login *ret_login);
+/* Parses COM_STMT_EXECUTE after its statement id. `types` has two bytes for each parameter and is
+ * kept between executions. A value that is not VALUE_NULL on entry was sent as long data. `texts`
+ * has TEMPORAL_PARAMETER_BYTES for each parameter. */
+#define TEMPORAL_PARAMETER_BYTES 48u
+bool wire_parse_parameters(struct cursor *cursor, unsigned count, struct buffer *types,
+                           struct value *values, char *texts);
+
+void wire_begin(struct output *output);
+void wire_end(struct output *output);
+void wire_packet(struct output *output, const void *data, size_t length);
+void wire_greeting(struct output *output, uint32_t id, uint32_t capabilities, const char *scramble,
+                   const char *plugin);
+void wire_ok(struct output *output, uint64_t affected, uint64_t insert_id, unsigned status,
+             const char *info);
+void wire_eof(struct output *output, unsigned status);
+void wire_error(struct output *output, const struct fault *fault);
+void wire_count(struct output *output, unsigned count);
+void wire_column(struct output *output, const struct result_column *column);
+/* Returns false, and writes nothing, if a value does not have its column's type. */
+bool wire_row(struct output *output, const struct result_column *columns, const struct value *row,
+              unsigned count, bool is_binary);
+
+#endif
