@@ -1,0 +1,53 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Stock clients for the tests of leat-sql. They need Debian's Python, which has PyMySQL."""
+import os
+import subprocess
+import sys
+
+import pymysql
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.dirname(HERE))
+from gateways import PATIENCE, check  # noqa: E402
+
+
+def connect(gateway, database="db", **options):
+    return pymysql.connect(**{"host": "127.0.0.1", "port": gateway.port, "user": "root", "database": database,
+                              "autocommit": True, "read_timeout": 120 * PATIENCE, **options})
+
+
+def rows(connection, sql, *arguments):
+    with connection.cursor() as cursor:
+        cursor.execute(sql, arguments or None)
+        return list(cursor.fetchall())
+
+
+def error_of(action, *arguments, **options):
+    """MySQL's error number, or None."""
+    try:
+        action(*arguments, **options)
+    except pymysql.MySQLError as error:
+        return error.args[0]
+    return None
+
+
+def equal(actual, expected):
+    check(actual == expected, f"got {str(actual)[:2000]}, expected {str(expected)[:2000]}")
+
+
+def run(*command, **options):
+    done = subprocess.run(command, capture_output=True, text=True, timeout=240 * PATIENCE, **options)
+    check(done.returncode == 0, f"{command[0]} ended with {done.returncode}: {done.stdout[-2000:]}{done.stderr[-2000:]}")
+    return done.stdout
+
+
+def mariadb(gateway, script, *options):
+    return run("mariadb", "--no-defaults", "-h127.0.0.1", f"-P{gateway.port}", "-uroot", "-N", *options, input=script)
+
+
+def new_database(gateway, *statements):
+    """Creates the database `db`, and returns a connection to it."""
+    connection = connect(gateway, None)
+    for sql in ("CREATE DATABASE db", "USE db", *statements):
+        rows(connection, sql)
+    return connection

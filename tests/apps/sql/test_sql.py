@@ -1,0 +1,188 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: Apache-2.0
+"""leat-sql with the mariadb client and PyMySQL."""
+import datetime
+import decimal
+import os
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+import pymysql
+
+from clients import HERE, connect, equal, error_of, mariadb, new_database, rows
+from gateways import PATIENCE, Gateway, certificate, check, run_gateway_tests, start_gateways, wait_for
+
+ENDLESS = "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) "
+
+
+def stock_clients(cluster):
+    first, second, third = start_gateways(cluster, "sql")
+    mariadb(first, "CREATE DATABASE db; CREATE TABLE db.t (id INT AUTO_INCREMENT PRIMARY KEY, v TEXT);"
+                   "INSERT INTO db.t (v) VALUES ('hello')")
+    equal(mariadb(second, "SELECT * FROM t", "db"), "1\thello\n")
+    mariadb(third, "INSERT INTO t (v) VALUES (CONCAT(random(), RAND(), NOW(6), UUID()))", "db")
+    equal(len({mariadb(gateway, "SELECT * FROM db.t") for gateway in (first, second, third)}), 1)
+    mariadb(first, "DROP DATABASE db; CREATE DATABASE db; CREATE TABLE db.fresh (a INT)")
+    equal(mariadb(second, "SHOW TABLES FROM db"), "fresh\n")
+
+    with open(os.path.join(HERE, "dump.sql"), encoding="utf-8") as dump:
+        mariadb(first, dump.read())
+    shop = connect(third, "shop")
+    equal(rows(shop, "SELECT * FROM people"), [(0, "O'Neil; \"Zoë\"", b"a\0\r\n\\", 1), (1, "B", b"\xff\0", None)])
+    equal(rows(shop, "SELECT total, changed FROM orders NATURAL JOIN paid"),
+          [(decimal.Decimal("19.90"), datetime.datetime(2024, 5, 6, 7, 8, 9))])
+    rows(shop, "INSERT INTO people (name, photo) VALUES (%s, %s)", "\\'😀", bytes(range(256)))
+    equal(rows(shop, "SELECT name, photo FROM people WHERE id = 2"), [("\\'😀", bytes(range(256)))])
+    rows(shop, "DELETE FROM people WHERE id = 1")
+    rows(shop, "INSERT INTO orders (person) VALUES (2)")
+    equal(rows(shop, "SELECT id FROM orders ORDER BY id"), [(1,), (50,)])
+
+
+def outcome(connection, sql, expected):
+    with connection.cursor() as cursor:
+        try:
+            cursor.execute(sql)
+        except pymysql.MySQLError as error:
+            return f"error {error.args[0]}" + ("" if expected == f"error {error.args[0]}" else f" {error.args[1]}")
+        if expected.startswith(("affected", "id ")):
+            return f"id {cursor.lastrowid}" if expected.startswith("id") else f"affected {cursor.rowcount}"
+        return ";".join("|".join("NULL" if value is None else value.decode() for value in row) for row in cursor.fetchall())
+
+
+def dialect(cluster):
+    gateway, = start_gateways(cluster, "sql")
+    new_database(gateway)
+    connection, wrong = connect(gateway, conv={}, use_unicode=False), []
+    with open(os.path.join(HERE, "dialect.txt"), encoding="utf-8") as lines:
+        for sql, _, expected in (line.rstrip("\n").partition(" => ") for line in lines if not line.startswith("#")):
+            actual = outcome(connection, sql, expected)
+            if actual != expected:
+                wrong.append(f"{sql}\n    got {actual}, expected {expected}")
+    check(not wrong, "\n".join(wrong))
+
+
+def transfer(gateway, count):
+    """Reads and then writes, so that a lost update would change the sum."""
+    connection = connect(gateway, autocommit=False)
+    while count:
+        try:
+            balance = rows(connection, "SELECT v FROM t WHERE id = 1")[0][0]
+            rows(connection, "UPDATE t SET v = %s WHERE id = 1", balance + 1)
+            rows(connection, "UPDATE t SET v = v - 1 WHERE id = 2")
+            connection.commit()
+            count -= 1
+        except pymysql.OperationalError as error:
+            equal(error.args[0], 1213)
+
+
+def transactions(cluster):
+    gateways = start_gateways(cluster, "sql")
+    a = new_database(gateways[0], "CREATE TABLE t (id INT PRIMARY KEY, v INT)", "INSERT INTO t VALUES (1, 0), (2, 0)")
+    for b in connect(gateways[0]), connect(gateways[1]):
+        # A change to rows that the transaction did not read is no conflict. Write skew is one.
+        for read, error in (1, None), (2, 1213):
+            a = connect(gateways[0], autocommit=False)
+            before = rows(a, "SELECT v FROM t WHERE id = %s", read)
+            rows(b, "UPDATE t SET v = v + 1 WHERE id = 2")
+            equal(rows(a, "SELECT v FROM t WHERE id = %s", read), before)
+            equal(error_of(rows, a, "UPDATE t SET v = v + 1 WHERE id = 1") or error_of(a.commit), error)
+    equal(rows(b, "SELECT v FROM t"), [(2,), (4,)])
+    rows(a, "UPDATE t SET v = 100")
+    equal(rows(connect(gateways[0]), "SELECT v FROM t"), [(2,), (4,)])
+    rows(b, "UPDATE t SET v = 0")
+    equal(error_of(a.commit), 1213)
+    with ThreadPoolExecutor(6) as pool:
+        list(pool.map(transfer, gateways * 2, [15] * 6))
+    equal(rows(b, "SELECT v FROM t"), [(90,), (-90,)])
+
+
+def no_majority(cluster):
+    gateway = start_gateways(cluster, "sql", "--timeout-ms", str(int(500 * PATIENCE)), metrics=True)[0]
+    writer = new_database(gateway, "CREATE TABLE t (id INT PRIMARY KEY)")
+    others = [connect(gateway) for _ in range(3)]
+    rows(others[0], "BEGIN")
+    rows(others[0], "SELECT 1 FROM t WHERE id = 0")
+    for node in cluster.nodes[1:]:
+        node.pause()
+    commits = gateway.metric("commits_total")
+    with ThreadPoolExecutor(4) as pool:
+        insert = pool.submit(error_of, rows, writer, "INSERT INTO t VALUES (1)")
+        wait_for(lambda: gateway.metric("commits_total") > commits, "the local commit")
+        # Neither the unconfirmed row (DB5) nor the old state (DB1) may show.
+        reads = [pool.submit(error_of, rows, *pair) for pair in zip(
+            others, ["SELECT * FROM t FOR UPDATE", "SELECT * FROM t", "DELETE FROM t WHERE id = 2"])]
+        equal([read.result() in (1213, 1297) for read in reads], [True] * 3)
+        equal(insert.result(), 2013)  # its outcome is unknown, so the connection closes
+    for node in cluster.nodes[1:]:
+        node.go_on()
+    wait_for(lambda: error_of(lambda: rows(connect(gateway), "INSERT INTO t VALUES (2)")) in (None, 1062), "a write")
+
+
+def limits(cluster):
+    cluster.start()
+    gateway = Gateway(cluster.nodes[0], "sql", "--max-packet", "1MiB", "--statement-memory", "16MiB", "--cache", "1MiB",
+                      "--idle-write-ms", str(int(500 * PATIENCE)), "--statement-ms", str(int(2000 * PATIENCE))).start()
+    db = new_database(gateway, "CREATE TABLE t (id INT PRIMARY KEY, v LONGBLOB)")
+    equal(error_of(rows, connect(gateway), "SELECT %s", "x" * (2 << 20)), 1153)
+    equal(error_of(rows, db, "SELECT REPEAT('x', 2000000)"), 1037)
+    equal(error_of(rows, db, "SELECT " + "1," * 400000 + "1"), 1037)
+    equal(error_of(rows, db, "SELECT " + "(" * 5000 + "1" + ")" * 5000), 1235)
+    with ThreadPoolExecutor(1) as pool:
+        slow = pool.submit(error_of, rows, connect(gateway), ENDLESS + "SELECT COUNT(*) FROM n")
+        for i in range(20):
+            rows(db, "INSERT INTO t VALUES (%s, RANDOM_BYTES(1000000))", i) if i < 3 else rows(db, "SELECT id FROM t")
+        check(not slow.done(), "the slow statement blocked another connection")
+        equal(slow.result(), 3024)
+    idle = connect(gateway, autocommit=False)
+    rows(idle, "DELETE FROM t")
+    equal(error_of(rows, db, "INSERT INTO t VALUES (1, '')"), 1062)
+    equal(error_of(idle.commit), 1213)
+    with connect(gateway).cursor(pymysql.cursors.SSCursor) as cursor:
+        cursor.execute(ENDLESS + "SELECT REPEAT('x', 100000) FROM n LIMIT 400")
+        equal(sum(len(row[0]) for row in cursor), 40000000)
+    equal(rows(db, "PRAGMA integrity_check"), [("ok",)])
+
+
+def users(cluster):
+    cluster.start()
+    cert, key = certificate(cluster)
+    gateway = Gateway(cluster.nodes[0], "sql", "--tls-cert", cert, "--tls-key", key)
+    gateway.user("add", "ann", "--uid", "4001", password="a secret of more than twenty bytes")
+    gateway.user("add", "bob", "--uid", "4002", password="other")
+    gateway.start()
+    ann = {"user": "ann", "password": "a secret of more than twenty bytes", "ssl_ca": cert}
+    rows(connect(gateway, None, **ann), "CREATE DATABASE db")
+    rows(connect(gateway, **ann), "CREATE TABLE t (a INT)")
+    for tls in "--skip-ssl", f"--ssl-ca={cert}":  # without TLS the password travels under RSA
+        equal(mariadb(gateway, "SELECT COUNT(*) FROM db.t", "-uann", "-p" + ann["password"], tls), "0\n")
+    equal(error_of(connect, gateway), 1045)
+    equal(error_of(connect, gateway, **{**ann, "password": "wrong"}), 1045)
+    bob = connect(gateway, None, user="bob", password="other", ssl_ca=cert)
+    equal([error_of(rows, bob, sql) for sql in ("SELECT * FROM db.t", "DELETE FROM db.t", "DROP DATABASE db")], [1044] * 3)
+    equal(rows(bob, "SHOW DATABASES"), [])
+
+
+def example(cluster):
+    gateways = start_gateways(cluster, "sql")
+    program = subprocess.Popen([sys.executable, os.path.join(HERE, "..", "..", "..", "examples", "sql_threads.py"),
+                                "--rows", "150", *(f"127.0.0.1:{gateway.port}" for gateway in gateways)],
+                               stdout=subprocess.PIPE, text=True)
+    cluster.helpers.append(program)
+    check(program.stdout.readline().startswith("thread"), "the example made no progress")
+    gateways[0].kill()
+    gateways[0].node.kill()
+    output = program.communicate(timeout=120 * PATIENCE)[0]
+    check(program.returncode == 0 and "moving to" in output and "1200 rows" in output, output)
+
+
+if __name__ == "__main__":
+    sys.exit(run_gateway_tests([
+        ("stock clients write through one node, read through another and load a dump", stock_clients, {}),
+        ("MySQL's dialect is translated or refused", dialect, {"count": 1}),
+        ("transactions are serializable across gateways", transactions, {}),
+        ("without a majority nothing is acknowledged or shown", no_majority, {}),
+        ("limits of size, memory and time", limits, {"count": 1}),
+        ("users, TLS and grants", users, {"count": 1}),
+        ("the threaded example survives the loss of a node", example, {}),
+    ]))
