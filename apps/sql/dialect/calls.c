@@ -257,6 +257,8 @@ static struct expression aggregate(struct translator *translator, const char *na
     struct parser *parser = translator->parser;
     bool is_count = word_in(name, "|COUNT|"), is_sum = word_in(name, "|SUM|");
     bool is_distinct = take(parser, "DISTINCT");
+    if (translator->scope)
+        translator->scope->is_grouped = true;
     struct expression argument = expression_of("*", KIND_NULL);
     if (!is_count || is_distinct || !take(parser, "*")) {
         struct scope none = {0}, *scope = translator->scope ? translator->scope : &none;

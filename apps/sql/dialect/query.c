@@ -384,17 +384,24 @@ static void plain_select(struct translator *translator, struct select *select)
         parser_syntax(parser);
     if (from)
         parser->token = after;
-    string_add(parser, &tail, "%s", translate_where(translator));
+    const char *where = translate_where(translator);
+    string_add(parser, &tail, "%s", where);
     select->scope.result = &select->result;
     select->scope.items = select->items;
     if (take(parser, "GROUP BY")) {
+        select->scope.is_grouped = true;
         string_add(parser, &tail, " GROUP BY %s", sort_term(translator, false));
         while (take(parser, ","))
             string_add(parser, &tail, ", %s", sort_term(translator, false));
     }
     if (take(parser, "HAVING")) {
         select->scope.prefers_aliases = true;
-        string_add(parser, &tail, " HAVING %s", translate_expression(translator).sql);
+        const char *condition = translate_expression(translator).sql;
+        string_add(parser, &tail, " %s %s",
+                   select->scope.is_grouped ? "HAVING"
+                   : where[0]               ? "AND"
+                                            : "WHERE",
+                   condition);
         select->scope.prefers_aliases = false;
     }
     select->tail = tail.text;

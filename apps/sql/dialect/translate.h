@@ -33,6 +33,7 @@ struct scope {
     const struct table *result; /* the select list, once its aliases may be used */
     const struct expression *items;
     bool prefers_aliases;
+    bool is_grouped; /* by GROUP BY, or by an aggregate */
 };
 
 struct translator {
