@@ -9,9 +9,10 @@ packages=(gcc g++ meson ninja-build pkg-config libdpdk-dev liburing-dev libisal-
   libuv1-dev libsqlite3-dev libssl-dev libipsec-mb-dev iproute2 util-linux scdoc python3)
 # --tests: what tools/test.sh needs. --all-tests: also what tools/test.sh --all needs.
 test_packages=(libcmocka-dev ccache git clang-format clang-tidy flake8 mypy shellcheck abigail-tools
-  e2fsprogs xfsprogs nftables valgrind prometheus openssl redis-tools python3-redis)
+  e2fsprogs xfsprogs nftables valgrind prometheus openssl redis-tools python3-redis
+  mariadb-client python3-pymysql)
 all_test_packages=(clang libclang-rt-dev libfuse3-dev fuse3 qemu-system-x86 busybox-static cpio chromium
-  golang-go ansible-core mmdebstrap debian-archive-keyring)
+  sysbench default-jdk-headless maven python3-pip golang-go ansible-core mmdebstrap debian-archive-keyring)
 compare_packages=(g++ libuv1-dev libraft-dev libnats-dev nats-server etcd-server redis-server libhiredis-dev
   libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc)
 package_packages=(build-essential debhelper lintian)

@@ -19,6 +19,8 @@ fuzz_targets = {
   'part': {'deps': [base_dep, replication_dep]},
   'placement': {'sources': fuzz_placement, 'deps': base_dep, 'includes': fuzz_node_private},
   'resp': {'sources': kv_core_sources, 'deps': [base_dep, gateway_dep], 'includes': inc_kv},
+  'mysql': {'deps': [base_dep, sql_core_dep]},
+  'dialect': {'deps': [base_dep, sql_core_dep]},
   'config': {'deps': node_front_dep},
   'catalogue': {'sources': files('../../node/catalogue/catalogue.c'), 'deps': base_dep,
                 'includes': fuzz_node_private},

@@ -1,0 +1,100 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: Apache-2.0
+"""leat-sql with mysql-connector-python, Connector/J and sysbench. The drivers go to a cache outside the tree."""
+import datetime
+import decimal
+import importlib
+import os
+import re
+import sys
+import tempfile
+
+from clients import HERE, connect, equal, new_database, rows, run
+from gateways import Gateway, certificate, check, run_gateway_tests, start_gateways
+
+CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME", os.path.expanduser("~/.cache")), "leat")
+CONNECTOR_PYTHON = "mysql-connector-python==9.1.0"
+CONNECTOR_J = "com.mysql:mysql-connector-j:9.1.0"
+
+
+def cached(name, fetch):
+    path = os.path.join(CACHE, re.sub(r"\W+", "-", name))
+    if not os.path.exists(path):
+        os.makedirs(CACHE, exist_ok=True)
+        partial = tempfile.mkdtemp(dir=CACHE)
+        fetch(partial)
+        os.rename(partial, path)
+    return path
+
+
+def open_then_secured(cluster):
+    """Yields a gateway and a password: first without users, then with a user and TLS."""
+    gateway, = start_gateways(cluster, "sql")
+    new_database(gateway)
+    yield gateway, ""
+    gateway.user("add", "root", password="secret")
+    gateway.stop()
+    cert, key = certificate(cluster)
+    yield Gateway(cluster.nodes[0], "sql", "--tls-cert", cert, "--tls-key", key).start(), "secret"
+
+
+def connector_python(cluster):
+    sys.path.insert(0, cached(CONNECTOR_PYTHON, lambda path: run(
+        sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--target", path, CONNECTOR_PYTHON)))
+    connector = importlib.import_module("mysql.connector")
+    row = ("it's é", decimal.Decimal("19.90"), datetime.datetime(2024, 2, 29, 1, 2, 3, 456), datetime.date(1999, 1, 2),
+           datetime.timedelta(hours=30, seconds=1), 0.1, -5, None)
+    for gateway, password in open_then_secured(cluster):
+        for is_pure, is_prepared in (True, False), (True, True), (False, False), (False, True):
+            connection = connector.connect(host="127.0.0.1", port=gateway.port, user="root", password=password,
+                                           database="db", use_pure=is_pure)
+            cursor = connection.cursor(prepared=is_prepared)
+            cursor.execute("DROP TABLE IF EXISTS p")
+            cursor.execute("CREATE TABLE p (id INT AUTO_INCREMENT PRIMARY KEY, a VARCHAR(9), b DECIMAL(6,2), c DATETIME(6),"
+                           " d DATE, e TIME, f DOUBLE, g SMALLINT, h INT)")
+            for end in connection.commit, connection.rollback:
+                cursor.execute("INSERT INTO p VALUES (NULL, %s, %s, %s, %s, %s, %s, %s, %s)", row)
+                end()
+            connection.reset_session()
+            cursor = connection.cursor(prepared=is_prepared)
+            cursor.execute("SELECT * FROM p WHERE g < %s", (0,))
+            equal(cursor.fetchall(), [(1, *row)])
+            connection.close()
+
+
+def connector_j(cluster):
+    jars = cached(CONNECTOR_J, lambda path: run(
+        "mvn", "-B", "-q", "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy", f"-Dartifact={CONNECTOR_J}",
+        f"-DoutputDirectory={path}", cwd=path))
+    for gateway, password in open_then_secured(cluster):
+        for option in "rewriteBatchedStatements=true", "useServerPrepStmts=true&emulateUnsupportedPstmts=false":
+            url = f"jdbc:mysql://127.0.0.1:{gateway.port}/db?user=root&password={password}&{option}"
+            equal(run("java", "-cp", os.path.join(jars, "*"), os.path.join(HERE, "Driver.java"), url), "done\n")
+
+
+def sysbench(cluster):
+    gateways = start_gateways(cluster, "sql")
+    new_database(gateways[0])
+
+    def bench(test, command, *options):
+        return run("sysbench", test, "--mysql-host=127.0.0.1", f"--mysql-port={gateways[0].port}", "--mysql-user=root",
+                   "--mysql-db=db", "--tables=2", "--table-size=2000", *options, command)
+    bench("oltp_read_write", "prepare", "--threads=2")
+    for test in ("oltp_read_only", "oltp_point_select", "oltp_read_write", "oltp_write_only", "oltp_update_index",
+                 "oltp_update_non_index", "select_random_points", "select_random_ranges", "oltp_insert", "oltp_delete"):
+        output = bench(test, "run", "--threads=8", "--events=200", "--time=0")
+        check(re.search(r"transactions:\s+200 ", output), output)
+        if test == "select_random_ranges":
+            equal(rows(connect(gateways[1]), "SELECT COUNT(*) FROM sbtest1"), [(2000,)])
+    for sql in "SELECT * FROM sbtest1", "SELECT * FROM sbtest2", "PRAGMA integrity_check":
+        equal(len({tuple(rows(connect(gateway), sql)) for gateway in gateways}), 1)
+    equal(rows(connect(gateways[2]), "PRAGMA integrity_check"), [("ok",)])
+    bench("oltp_read_write", "cleanup")
+
+
+if __name__ == "__main__":
+    sys.exit(run_gateway_tests([
+        ("mysql-connector-python", connector_python, {"count": 1}),
+        ("Connector/J", connector_j, {"count": 1}),
+        ("sysbench's oltp tests", sysbench, {}),
+    ]))

@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * leat-sql's packet parsers. The first byte is a count of parameters, and the second the size of
+ * the pieces in which the frames arrive. Each packet is parsed as a login, as the parameters of a
+ * prepared statement, and as a record of a database's log. The parameters are written as a row.
+ */
+#include "fuzz.h"
+#include "replica/record.h"
+#include "server/wire.h"
+
+#define PACKET_BYTES_MAX 4096u
+#define PAGES_APPLIED    32u
+
+static void parse_login(const struct buffer *packet)
+{
+    struct login login;
+    if (wire_is_tls_request(packet) || !wire_parse_login(packet, &login))
+        return;
+    fuzz_touch(login.user, strlen(login.user));
+    fuzz_touch(login.database, strlen(login.database));
+    fuzz_touch(login.plugin, strlen(login.plugin));
+    fuzz_touch(login.response.bytes, login.response.length);
+}
+
+static void parse_parameters(const struct buffer *packet, unsigned count, struct buffer *types)
+{
+    struct cursor cursor = {packet->data, packet->length, false};
+    struct value *values = memory_zeroed(count * sizeof(*values));
+    char *texts = memory_zeroed(count * TEMPORAL_PARAMETER_BYTES);
+    struct output output = {0};
+    bool is_valid = wire_parse_parameters(&cursor, count, types, values, texts);
+    for (unsigned i = 0; is_valid && i < count; i++) {
+        for (enum kind kind = KIND_NULL; kind < KIND_ROW; kind++) {
+            struct result_column column = {.name = "", .type = {.kind = kind, .scale = i % 7}};
+            wire_row(&output, &column, &values[i], 1, false);
+            wire_row(&output, &column, &values[i], 1, true);
+        }
+    }
+    buffer_free(&output.bytes);
+    free(texts);
+    free(values);
+}
+
+/* What a record changed must encode to a valid record again. */
+static void parse_record(const struct buffer *packet)
+{
+    struct record_header header;
+    struct store store;
+    struct buffer copy = {0};
+    uint32_t cursor = 0;
+    if (!record_parse(packet->data, packet->length, &header) || header.page_count > PAGES_APPLIED)
+        return;
+    store_cache_init(PAGES_APPLIED * PAGE_BYTES);
+    store_init(&store, "");
+    store_push(&store);
+    LEAT_ASSERT(record_apply(&store, packet->data, packet->length));
+    buffer_add(&copy, &header, sizeof(header));
+    LEAT_ASSERT(record_encode(&store, store.top, &cursor, &copy, SIZE_MAX));
+    LEAT_ASSERT(record_parse(copy.data, copy.length, &header));
+    buffer_free(&copy);
+    store_free(&store);
+    store_cache_free();
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length)
+{
+    struct fuzz_input input = {bytes, length};
+    unsigned count = fuzz_u8(&input) % 20;
+    size_t piece = fuzz_u8(&input) + 1u;
+    struct assembler assembler = {0};
+    struct buffer types = {0};
+    while (input.left > 0) {
+        size_t used = assembler_feed(&assembler, input.bytes,
+                                     input.left < piece ? input.left : piece, PACKET_BYTES_MAX);
+        LEAT_ASSERT(used > 0 && assembler.packet.length <= PACKET_BYTES_MAX);
+        input.bytes += used;
+        input.left -= used;
+        if (!assembler.is_complete)
+            continue;
+        struct buffer exact = {0};
+        exact.data =
+            fuzz_rest(&(struct fuzz_input){assembler.packet.data ? assembler.packet.data : bytes,
+                                           assembler.packet.length},
+                      &exact.length);
+        parse_login(&exact);
+        parse_parameters(&exact, count, &types);
+        parse_record(&exact);
+        buffer_free(&exact);
+        assembler_reset(&assembler);
+    }
+    buffer_free(&assembler.packet);
+    buffer_free(&types);
+    return 0;
+}
