@@ -103,7 +103,8 @@ void view_close(struct view *view)
     if (view->next)
         view->next->previous = view->previous;
     view->database = NULL;
-    admit_writer(database);
+    if (view->is_writer)
+        admit_writer(database);
 }
 
 uint64_t view_commit(struct view *view)

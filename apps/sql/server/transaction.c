@@ -81,21 +81,23 @@ static void await_turn(struct session *session, struct database *database)
         unavailable(session, database, 0);
 }
 
-/* The time allowed for a large transaction: a second for 4 MiB. */
-static uint64_t sending_ns(const struct database *database)
+/* Waits for --timeout-ms, and a second more for each 4 MiB that is still unconfirmed. */
+static enum wake await_version(struct database *database, uint64_t version)
 {
+    if (version <= database->applied->version)
+        return WAKE_OK;
     uint64_t pages = 0;
     for (const struct layer *layer = database->applied->above; layer; layer = layer->above)
         pages += layer->image_count;
-    return pages * NS_PER_MS;
+    return database_await(database, version,
+                          clock_ns() + gateway_service_options(database->log).timeout_ns +
+                              pages * NS_PER_MS);
 }
 
 /* Returns false if the commit was lost for certain. */
 static bool await_commit(struct session *session, struct database *database, uint64_t version)
 {
-    uint64_t timeout_ns = gateway_service_options(database->log).timeout_ns;
-    enum wake reason =
-        database_await(database, version, clock_ns() + timeout_ns + sending_ns(database));
+    enum wake reason = await_version(database, version);
     if (reason == WAKE_OK || reason == WAKE_LOST)
         return reason == WAKE_OK;
     if (reason == WAKE_FAILED)
@@ -149,7 +151,7 @@ static bool try_write(struct session *session, bool has_barrier)
     /* It wrote nothing, so it is a read, and the log will not tell whether its view was stale. */
     if (fault->code == ER_TIMEOUT || fault->code == ER_MEMORY || fault->code == ER_INTERRUPTED)
         parser_throw(&statement->parser);
-    if (is_lost || !has_barrier || database_await(database, base, deadline()) != WAKE_OK)
+    if (is_lost || !has_barrier || await_version(database, base) != WAKE_OK)
         return false;
     if (fault->code)
         parser_throw(&statement->parser);
@@ -275,8 +277,7 @@ int transaction_confirm(struct session *session, struct fault *fault)
     struct engine *engine = session->statement.engine;
     if (!engine)
         return 0;
-    if (engine->view.is_lost ||
-        database_await(engine->database, engine->view.base, deadline()) != WAKE_OK ||
+    if (engine->view.is_lost || await_version(engine->database, engine->view.base) != WAKE_OK ||
         engine->view.is_lost)
         return fault_set(fault, ER_CONFLICT,
                          "The transaction was rolled back; try restarting transaction");
