@@ -31,7 +31,7 @@ def session_of(node):
 
 def append(node, *records):
     """Each is a kind, a writer, a generation and an amount."""
-    leat(node, "append", "--log", "counter", "--size", 40,
+    leat(node, "append", "--log", "counter", "--raw", "--size", 40,
          data=b"".join(struct.pack("<4sIQQQq", b"LSv1", kind, writer, 0, generation, amount)
                        for kind, writer, generation, amount in records))
 
@@ -42,7 +42,7 @@ def test_counter(cluster):
     log = library().must_create(first, "counter", segment_bytes=1 << 20)
 
     def fill_and_trim(*then):
-        leat(first, "append", "--log", "counter", "--size", 50000, data=b"x" * 2500000)  # foreign records are skipped
+        leat(first, "append", "--log", "counter", "--raw", "--size", 50000, data=b"x" * 2500000)  # foreign records are skipped
         offset = first.now(log)["next_offset"]
         expect(counter(first, *then).returncode, 0)
         leat(first, "log", "trim", "counter", "--offset", offset)
