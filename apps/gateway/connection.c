@@ -14,7 +14,6 @@
 #include "gateway_private.h"
 
 #define READ_BYTES   (64u << 10) /* also the input limit while paused, and before a login */
-#define LOGIN_MS     10000u
 #define CLOSE_MS     5000u
 #define REFUSALS_MAX 64u /* refused connections that linger */
 #define KEEPALIVE_S  60u
@@ -327,7 +326,7 @@ static void connection_greet(struct gateway_connection *connection)
     if (uv_tcp_getpeername(&connection->tcp, (struct sockaddr *)&peer, &peer_bytes) == 0)
         (void)uv_ip_name((struct sockaddr *)&peer, connection->peer, sizeof(connection->peer));
     connection->id = ++last_id;
-    connection->deadline_ms = uv_now(gateway_loop()) + LOGIN_MS;
+    connection->deadline_ms = uv_now(gateway_loop()) + gateway_settings.timeout_ms;
     bool is_tls = gateway_has_tls() && !gateway_program->starts_tls;
     if (gateway_counters.connections >= gateway_settings.connections_max) {
         gateway_counters.refused++;
@@ -411,7 +410,7 @@ void connections_sweep(void)
     uint64_t now_ms = uv_now(gateway_loop());
     for (struct gateway_connection *connection = all; connection; connection = connection->next) {
         if (!connection->is_closing && (gateway_is_logged_in(connection) || connection->login))
-            connection->deadline_ms = now_ms + LOGIN_MS;
+            connection->deadline_ms = now_ms + gateway_settings.timeout_ms;
         else if (now_ms >= connection->deadline_ms)
             connection_break(connection);
     }

@@ -31,10 +31,17 @@ uint64_t kv_clock_ms(void)
 static void on_caught_up(void *user, int error)
 {
     struct gateway_buffer record = {0};
+    struct leat_service_info info;
     char digits[24];
     int rc = LEAT_OK;
     (void)user;
-    if (error == LEAT_EDEADLINE) {
+    leat_service_info(kv.service, &info);
+    if (error == LEAT_OK && info.skipped > 0 && kv.store->head.revision == 0) {
+        gateway_fail(
+            "the log %s holds other records, which a trim would delete; give --log a new name",
+            log_name);
+        leat_service_cancel(kv.service);
+    } else if (error == LEAT_EDEADLINE) {
         rc = leat_service_read(kv.service, on_caught_up, NULL);
     } else if (error == LEAT_OK && budget_bytes != 0 &&
                budget_bytes != kv.store->head.budget_bytes) {

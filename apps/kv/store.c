@@ -239,6 +239,7 @@ void store_remove(struct store *store, struct entry *entry, enum change change)
 
 void store_expire(struct store *store, uint64_t now_ms)
 {
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): a removal replaces the heap's top */
     while (store->heap_count > 0 && store->heap[0]->expiry_ms <= now_ms)
         store_remove(store, store->heap[0], CHANGE_EXPIRED);
 }

@@ -63,15 +63,13 @@ static bool options_are_legal(const struct leat_service_options *options)
             (machine->snapshot_begin && machine->snapshot_read && machine->snapshot_end));
 }
 
-static bool log_is_listed(const struct leat_host *host, uint32_t log)
+bool host_lists_log(const struct leat_host *host, uint32_t log)
 {
     size_t count = 0, max = leat_limits()->logs_max;
     struct leat_log_entry *entries = calloc(max, sizeof(*entries));
-    bool is_listed = false;
-    if (entries && leat_logs(host->socket, entries, max, &count) == LEAT_OK) {
-        for (size_t i = 0; i < count && i < max; i++)
-            is_listed |= entries[i].log == log;
-    }
+    bool is_listed = !entries || leat_logs(host->socket, entries, max, &count) != LEAT_OK;
+    for (size_t i = 0; !is_listed && i < count && i < max; i++)
+        is_listed = entries[i].log == log;
     free(entries);
     return is_listed;
 }
@@ -82,7 +80,7 @@ static int log_await(const struct leat_host *host, uint32_t log, struct leat_log
     uint64_t deadline_ns = service_now_ns() + TIMEOUT_NS;
     int rc;
     while ((rc = leat_log_info(host->client, log, ret_info)) == LEAT_ENOLOG &&
-           service_now_ns() < deadline_ns && log_is_listed(host, log))
+           service_now_ns() < deadline_ns && host_lists_log(host, log))
         nanosleep(&(struct timespec){.tv_nsec = 2 * SERVICE_MS}, NULL);
     return rc;
 }

@@ -250,6 +250,15 @@ static int reader_failed(struct leat_service *service, int error)
     case LEAT_ETRIMMED:
         replay_rebuild(service);
         return LEAT_OK;
+    case LEAT_ENOLOG:
+        if (!host_lists_log(service->host, service->options.log))
+            return error;
+        /* Only this node's replica is gone, because it was moved. A new reader gets a mirror. */
+        leat_reader_close(service->reader);
+        service->reader = NULL;
+        if (service->phase == REPLAY_LOAD)
+            replay_rebuild(service);
+        return LEAT_OK;
     case LEAT_ENONODE:
     case LEAT_ECLOSED:
     case LEAT_EVERIFYING:

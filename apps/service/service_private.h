@@ -168,6 +168,8 @@ static inline void *queue_at(const struct queue *queue, uint64_t number, size_t 
 /* host.c */
 uint64_t service_now_ns(void);
 int queue_reserve(struct queue *queue, size_t item_bytes);
+/* Blocks. Also true if the node cannot say. */
+bool host_lists_log(const struct leat_host *host, uint32_t log);
 void service_stop(struct leat_service *service, int error);
 
 /* append.c */

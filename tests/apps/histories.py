@@ -161,7 +161,7 @@ def run_history(cluster, kind, log_name, connect, *options, prepare=None, inspec
         try:
             for (name, begin, end), role in itertools.product(faults(wires), ("leader", "follower")):
                 load.progresses(gateways)
-                victim = wait_for(lambda: next((g for g in gateways if g.node.now(log)["role"] == role), None), f"a {role}")
+                victim = wait_for(lambda: next((g for g in gateways if g.node.now(log)["role"] == role), None), role)
                 print(f"# {name}: node {victim.node.id}, a {role}", flush=True)
                 begin(victim)
                 load.progresses([gateway for gateway in gateways if gateway is not victim], 80)
@@ -169,7 +169,8 @@ def run_history(cluster, kind, log_name, connect, *options, prepare=None, inspec
             load.progresses(gateways)
         finally:
             load.stop()
-        print(f"# {len(load.history)} operations, {sum(row['return'] is None for row in load.history)} unknown", flush=True)
+        unknown = sum(row["return"] is None for row in load.history)
+        print(f"# {len(load.history)} operations, {unknown} unknown", flush=True)
         result = verdict(cluster, load.history)
         check(result == "Ok", f"{result}: {[row for row in load.history if row['key'] == result.split()[-1]]}")
         stale_read(load, gateways)

@@ -28,7 +28,8 @@ class Client:
         self.socket = socket.create_connection(("127.0.0.1", port), seconds)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if certificate:
-            self.socket = ssl.create_default_context(cafile=certificate).wrap_socket(self.socket, server_hostname="127.0.0.1")
+            context = ssl.create_default_context(cafile=certificate)
+            self.socket = context.wrap_socket(self.socket, server_hostname="127.0.0.1")
         self.input = self.socket.makefile("rb")
 
     def close(self):

@@ -30,6 +30,8 @@ def test_options(cluster):
     refused(1, "cannot use --tls-cert", *node, "--listen", "127.0.0.1:0", "--tls-cert", key, "--tls-key", key)
     refused(2, "give a password", *node, "user", "add", "ann")
     refused(1, "not found", *node, "user", "remove", "ann")
+    subprocess.run([LEAT, "append", "-q", "--socket", cluster.nodes[0].socket], input=b"precious\n", check=True)
+    refused(1, "holds other records", *node, "--listen", "127.0.0.1:0", "--log", "default")
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
         manager.bind(os.path.join(cluster.dir, "notify"))
         manager.settimeout(60 * PATIENCE)
@@ -47,20 +49,22 @@ def test_options(cluster):
 def test_users(cluster):
     cert, key = certificate(cluster)
     gateways = start_gateways(cluster, "kv", "--tls-cert", cert, "--tls-key", key)
-    anonymous, ann, root = (Client(gateway.port, cert) for gateway in gateways)
+    anonymous = Client(gateways[1].port, cert)
     expect(anonymous("SET", "big", "x" * 500000), "OK")
     log = anonymous.info("leat_log")
     gateways[0].user("add", "ann", "--uid", "54321", password="secret one")
+    wait_for(lambda: code_of(anonymous("GET", "k")) == "NOAUTH", "anonymous access to end")
     gateways[0].user("add", "default", password="secret two")
     expect(gateways[1].user("list"), f"ann 54321\ndefault {os.geteuid()}\n")
     stored = subprocess.run([LEAT, "tail", "gateway-users", "--from", "0", "--socket", cluster.nodes[0].socket],
                             capture_output=True, check=True, timeout=60 * PATIENCE).stdout
     check(b"ann" in stored and b"secret" not in stored, "the users' log holds a password")
-    wait_for(lambda: code_of(anonymous("GET", "k")) == "NOAUTH", "anonymous access to end")
     tries = [("AUTH", "ann", "secret two"), ("AUTH", "bob", "secret one"), ("AUTH", "ann", ""), ("PING",), ("INFO",),
              ("AUTH", "ann", "secret one"), ("AUTH", "ann", "wrong"), ("PING",), ("GET", "k"), ("SET", "k", 1)]
+    ann = Client(gateways[1].port, cert)
     expect([code_of(reply) for reply in ann.pipeline(tries)],
            ["WRONGPASS"] * 3 + ["NOAUTH"] * 2 + ["OK", "WRONGPASS", "PONG", "NOPERM", "NOPERM"])
+    root = Client(gateways[2].port, cert)
     expect(root("HELLO", 3, "AUTH", "default", "secret two")["proto"], 3)
     expect(root.pipeline([("GET", "big")] * 8), ["x" * 500000] * 8)
     for grants, replies in ([Grant(1, 54321, READ)], [None, "NOPERM"]), ([Grant(1, 54321, APPEND)], [None, 0]), \
@@ -69,12 +73,14 @@ def test_users(cluster):
         wait_for(lambda: [code_of(ann("GET", "k")), code_of(ann("DEL", "k"))] == replies, f"the replies {replies}")
     expect(code_of(ann("CONFIG", "SET", "maxmemory", "1mb")), "NOPERM")
     lock = [LEAT, "lock", "--server", f"127.0.0.1:{gateways[0].port}", "--user", "ann"]
-    for trust, password, code in (["--tls-ca", cert], "secret one", 0), (["--tls-ca", cert], "no", 1), (["--tls"], "secret one", 3):
+    for trust, password, code in ((["--tls-ca", cert], "secret one", 0), (["--tls-ca", cert], "no", 1),
+                                  (["--tls"], "secret one", 3)):
         done = subprocess.run([*lock, *trust, "l", "--", "true"], env={**os.environ, "LEAT_KV_PASSWORD": password},
                               capture_output=True, text=True, timeout=60 * PATIENCE)
         check(done.returncode == code, f"leat lock {trust}: {done.returncode} {done.stderr}")
-    done = subprocess.run(["redis-cli", "-p", str(gateways[0].port), "--tls", "--cacert", cert, "strlen", "big"], text=True,
-                          env={**os.environ, "REDISCLI_AUTH": "secret two"}, capture_output=True, timeout=60 * PATIENCE)
+    done = subprocess.run(["redis-cli", "-p", str(gateways[0].port), "--tls", "--cacert", cert, "strlen", "big"],
+                          env={**os.environ, "REDISCLI_AUTH": "secret two"}, capture_output=True, text=True,
+                          timeout=60 * PATIENCE)
     expect(done.stdout, "500000\n")
     clear = Client(gateways[0].port)
     clear.send("AUTH", "secret two")
@@ -98,7 +104,8 @@ def test_limits(cluster):
     client, slow, third = (Client(gateway.port) for _ in range(3))
     expect(third("CONFIG", "GET", "maxm*"), ["maxmemory", str(8 << 20)])
     expect(Client(gateway.port).read(), "ERR max number of clients reached")
-    check("limit is" in client("SET", "k", "x" * 1500000) and "at most" in client("SET", "k" * 20000, 1), "no limit was named")
+    check("limit is" in client("SET", "k", "x" * 1500000), "a large value was not refused")
+    check("at most" in client("SET", "k" * 20000, 1), "a large key was not refused")
     expect(client("SET", "k", "x" * 500000), "OK")
     check("exceeds" in client("MGET", *["k"] * 100), "a reply of 50 MB was not refused")
     sent = gateway.metric("sent_bytes_total")
@@ -111,7 +118,8 @@ def test_limits(cluster):
     expect(client.pipeline([("INCR", "n")] * 10000)[-1], 10000)
     check(gateway.metric("records_total") - records < 1000, "commands were not batched")
     expect([gateway.metric(name) for name in ("connections", "connections_refused_total", "keys")], [3, 1, 3])
-    done = subprocess.run(["promtool", "check", "metrics"], input=gateway.metrics_text(), capture_output=True, text=True)
+    done = subprocess.run(["promtool", "check", "metrics"], input=gateway.metrics_text(), capture_output=True,
+                          text=True)
     check(done.returncode == 0, done.stderr)
     cluster.nodes[0].kill()
     client.send("INCR", "n")

@@ -32,10 +32,12 @@ STORY = [
 def commands(first, second):
     for line, wanted in STORY:
         expect((line, code_of(first(*line.split()))), (line, wanted))
-    expect([code_of(reply) for reply in second.pipeline([line.split() for line, _ in STORY])], [reply for _, reply in STORY])
+    replies = second.pipeline([line.split() for line, _ in STORY])
+    expect([code_of(reply) for reply in replies], [reply for _, reply in STORY])
     for i in range(50):  # a read on another gateway sees the write that ended before it
         expect((first("SET", "k", i), second("GET", "k")), ("OK", str(i)))
-    expect(second.pipeline([("GET", "k"), ("INCR", "k")] * 20), [item for i in range(49, 69) for item in (str(i), i + 1)])
+    expect(second.pipeline([("GET", "k"), ("INCR", "k")] * 20),
+           [item for i in range(49, 69) for item in (str(i), i + 1)])
     expect(second("HELLO", 3)["proto"], 3)
     second.send("GET", "nothing")
     expect(second.input.readline(), b"_\r\n")
@@ -51,7 +53,8 @@ def transactions(first, second):
         return first.pipeline([("MULTI",), ("INCR", "commits"), ("EXEC",)])[2] is not None
     check(commits() and commits(("SET", "other", 1)), "an unchanged key aborted the transaction")
     check(not commits(("SET", "w", 1), ("DEL", "w")), "a key that came and went was not noticed")
-    check(not commits(("SET", "w", 1)) and not commits(("SET", "w", 1)) and not commits(("DEL", "w")), "a change was missed")
+    for change in ("SET", "w", 1), ("SET", "w", 1), ("DEL", "w"):
+        check(not commits(change), f"{change} was not noticed")
     expect(second("GET", "commits"), "2")
 
 
@@ -85,7 +88,8 @@ def stock_clients(ports):
     expect(run("redis-cli", "-p", ports[0], "set", "cli", "hello"), "OK\n")
     expect(run("redis-cli", "-3", "-p", ports[1], "get", "cli"), "hello\n")
     run("/usr/bin/python3", os.path.join(os.path.dirname(os.path.abspath(__file__)), "redis_py.py"), *ports[:2])
-    report = run("redis-benchmark", "-p", ports[0], "-t", "ping,set,get,incr,mset", "-n", "1600", "-c", "10", "-P", "16", "--csv")
+    report = run("redis-benchmark", "-p", ports[0], "-t", "ping,set,get,incr,mset", "-n", "1600",
+                 "-c", "10", "-P", "16", "--csv")
     expect(len(report.splitlines()), 7)
     expect(run("redis-cli", "-p", ports[2], "get", "counter:__rand_int__"), "1600\n")
 
@@ -124,7 +128,8 @@ def lock_command(gateway, *arguments, **options):
 def leases(first, second):
     token = first("LEAT.LOCK", "l", 600000)
     expect(second.pipeline([("LEAT.LOCK", "l", 1), ("LEAT.LOCK", "l", 1, "WAIT", 20), ("LEAT.UNLOCK", "l", token + 1),
-                            ("DEL", "l"), ("FLUSHALL",), ("LEAT.RENEW", "l", token, 600000)]), [None, None, 0, 0, "OK", 1])
+                            ("DEL", "l"), ("FLUSHALL",), ("LEAT.RENEW", "l", token, 600000)]),
+           [None, None, 0, 0, "OK", 1])
     second.send("LEAT.LOCK", "l", 50, "WAIT", 600000)
     expect(first("LEAT.UNLOCK", "l", token), 1)
     tokens = [token, second.read(), first("LEAT.LOCK", "l", 600000, "WAIT", 600000)]  # the second lease expires
@@ -150,12 +155,13 @@ def test_locks(cluster):
 def test_paused_holder(cluster):
     gateways = start_gateways(cluster, "kv")
     library().must_create(cluster.nodes[0], "guarded", segment_bytes=1 << 20)
-    script = ('trap "" TERM; "$0" fence --socket "$1" guarded $LEAT_LOCK_TOKEN >/dev/null && echo fenced && read -r line; '
-              'echo $line | "$0" append --socket "$1" --log guarded --writer-epoch $LEAT_LOCK_TOKEN >&2; echo "append: $?"')
+    script = ('trap "" TERM; "$0" fence --socket "$1" guarded $LEAT_LOCK_TOKEN >/dev/null && echo fenced; '
+              'read -r line; echo $line | "$0" append --socket "$1" --log guarded --writer-epoch $LEAT_LOCK_TOKEN >&2; '
+              'echo "append: $?"')
 
     def holder(index):
-        process = lock_command(gateways[index], "--lease", f"{int(1000 * PATIENCE)}ms", "writer", "--", "sh", "-c", script, LEAT,
-                               cluster.nodes[index].socket, start_new_session=True)
+        process = lock_command(gateways[index], "--lease", f"{int(1000 * PATIENCE)}ms", "writer", "--",
+                               "sh", "-c", script, LEAT, cluster.nodes[index].socket, start_new_session=True)
         expect(process.stdout.readline(), "fenced\n")
         return process
     old = holder(0)
@@ -166,14 +172,15 @@ def test_paused_holder(cluster):
     finally:
         os.killpg(old.pid, signal.SIGCONT)
     out, errors = old.communicate("late\n", 60 * PATIENCE)
-    check(out != "append: 0\n" and "fenced this one out" in errors and old.returncode == 75, f"{old.returncode} {out} {errors}")
+    check(out != "append: 0\n" and "fenced this one out" in errors and old.returncode == 75,
+          f"{old.returncode} {out} {errors}")
     expect(cli(cluster.nodes[0], "tail", "guarded", "--from", "0").stdout, "new\n")
     wide_epochs(cluster)
 
 
 def cli(node, *arguments, text=""):
-    return subprocess.run([LEAT, *map(str, arguments), "--socket", node.socket], input=text, capture_output=True, text=True,
-                          timeout=60 * PATIENCE)
+    return subprocess.run([LEAT, *map(str, arguments), "--socket", node.socket], input=text, capture_output=True,
+                          text=True, timeout=60 * PATIENCE)
 
 
 def wide_epochs(cluster):
@@ -181,7 +188,8 @@ def wide_epochs(cluster):
     for high, node in enumerate(cluster.nodes, 1):
         epoch = high << 60 | 5
         expect(cli(node, "fence", "guarded", epoch).returncode, 0)
-        for attempt, is_taken in (epoch, True), (epoch + (1 << 32) - 5, True), (epoch - (1 << 32) + 1, False), (6, False):
+        for attempt, is_taken in ((epoch, True), (epoch + (1 << 32) - 5, True), (epoch - (1 << 32) + 1, False),
+                                  (6, False)):
             done = cli(node, "append", "--log", "guarded", "--writer-epoch", attempt, text="x\ny\n")
             check(done.returncode == 0 if is_taken else str(epoch) in done.stderr, f"epoch {attempt}: {done.stderr}")
 
@@ -214,7 +222,8 @@ def test_snapshots(cluster):
     for gateway in gateways:
         client = Client(gateway.port)
         expect(client.dump(), model)
-        expect((client("LEAT.HOLDER", "held")[0], client("PEXPIRETIME", "ttl"), client("LEAT.REVISION")), (token, 9 << 40, revision))
+        expect((client("LEAT.HOLDER", "held")[0], client("PEXPIRETIME", "ttl"), client("LEAT.REVISION")),
+               (token, 9 << 40, revision))
         check(gateway is gateways[0] or client.info("leat_restores") > 0, "the gateway did not load a snapshot")
     for node in cluster.nodes:
         node.power_cut()
@@ -241,6 +250,24 @@ def test_no_majority(cluster):
     check(reader("GET", "k") in ("1", "2"), "the unknown increment took effect more than once")
 
 
+def test_move(cluster):
+    gateways = start_gateways(cluster, "kv")
+    clients = [Client(gateway.port) for gateway in gateways]
+    total = 0
+    for nodes in "2", "1,2,3":
+        move = subprocess.Popen([LEAT, "log", "move", "kv", "--to", nodes, "--socket", cluster.nodes[1].socket],
+                                stdout=subprocess.DEVNULL)
+        cluster.helpers.append(move)
+        for is_over in iter(lambda: move.poll() is not None, None):
+            for client in clients:
+                reply = code_of(client("INCR", "n"))
+                check(reply in (total + 1, "TRYAGAIN"), f"{reply} after {total}")
+                total += reply != "TRYAGAIN"
+            if is_over:
+                break
+        expect((move.returncode, [client("GET", "n") for client in clients]), (0, [str(total)] * 3))
+
+
 if __name__ == "__main__":
     sys.exit(run_gateway_tests([
         ("commands, transactions, expiry, eviction and stock clients", test_commands, {}),
@@ -248,5 +275,6 @@ if __name__ == "__main__":
         ("locks, and leat lock", test_locks, {}),
         ("a paused holder's late write is rejected", test_paused_holder, {}),
         ("snapshots under writes, trimming and rebuilding", test_snapshots, {}),
+        ("gateways go on while their log moves", test_move, {}),
         ("without a majority, nothing stale is served", test_no_majority, {}),
     ]))

@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """libleat-service, through examples/counter.c and with records that the test writes itself."""
+import json
 import os
 import re
 import struct
 import subprocess
 import sys
 
-from gateways import PATIENCE, PROGRAMS, check, run_gateway_tests, start_gateways
+from gateways import PATIENCE, PROGRAMS, check, run_gateway_tests, start_gateways, wait_for
 from resp import Client, code_of, expect
 from cluster import LEAT, library
 
@@ -15,7 +16,8 @@ COMMAND, SEAL, CHUNK = 1, 2, 3
 
 def counter(node, *arguments):
     return subprocess.run([os.path.join(PROGRAMS, "tests", "apps", "example_counter"), "counter", *map(str, arguments)],
-                          env={**os.environ, "LEAT_SOCKET": node.socket}, capture_output=True, text=True, timeout=60 * PATIENCE)
+                          env={**os.environ, "LEAT_SOCKET": node.socket}, capture_output=True, text=True,
+                          timeout=60 * PATIENCE)
 
 
 def leat(node, *arguments, data=b""):
@@ -42,15 +44,18 @@ def test_counter(cluster):
     log = library().must_create(first, "counter", segment_bytes=1 << 20)
 
     def fill_and_trim(*then):
-        leat(first, "append", "--log", "counter", "--raw", "--size", 50000, data=b"x" * 2500000)  # foreign records are skipped
-        offset = first.now(log)["next_offset"]
+        """The filling is not the library's, so it is skipped."""
+        leat(first, "append", "--log", "counter", "--raw", "--size", 50000, data=b"x" * 2500000)
+        end = json.loads(leat(first, "tail-position", "counter", "--json"))
         expect(counter(first, *then).returncode, 0)
-        leat(first, "log", "trim", "counter", "--offset", offset)
+        leat(first, "log", "trim", "counter", "--offset", end["next_offset"] - 1)
+        wait_for(lambda: all(node.now(log)["base"] > end["position"] - (1200 << 10) for node in cluster.nodes),
+                 "the trim")
     expect(counter(first, 5, 7).stdout, "12\n")
     append(first, (SEAL, 77, 0, 0), (COMMAND, 77, 0, 1000), (COMMAND, 78, 0, 100), (COMMAND, 77, 1, 200))
     expect(counter(first, -2).stdout, "310\n")  # only the sealed writer's late command is void
     fill_and_trim("snapshot", 1)
-    append(first, (COMMAND, 77, 0, 1000), (CHUNK, 79, 1, 5))  # the snapshot holds the seal; half a snapshot is ignored
+    append(first, (COMMAND, 77, 0, 1000), (CHUNK, 79, 1, 5))  # the snapshot has the seal; half a snapshot is ignored
     expect(counter(second, 1).stdout, "312\n")
     fill_and_trim()
     done = counter(first)

@@ -125,7 +125,7 @@ const char *gateway_peer(const struct gateway_connection *connection);       /* 
 bool gateway_needs_login(void);
 /* Checks a password on another thread, and pauses the connection meanwhile. Without
  * gateway_needs_login every name is accepted, as anonymous. `done` is not called if the connection
- * closes first. A connection that needs a login and has none after 10 s is closed. */
+ * closes first. A connection that needs a login and has none after --timeout-ms is closed. */
 void gateway_login(struct gateway_connection *connection, const char *name, const void *password,
                    size_t password_bytes, void (*done)(void *session, bool accepted));
 void gateway_logout(struct gateway_connection *connection);
