@@ -62,6 +62,8 @@ static const struct sim_bounds table[] = {
     {"beyond", 0, 1, SIM_ANY},
     {"same_bytes", 0, 1, SIM_ANY},
     {"loose", 0, 1, SIM_ANY},
+    {"encrypt", 0, 2, SIM_ANY},
+    {"epoch_bits", 0, 24, SIM_ANY},
     {"all_clocks", 0, 1, SIM_ANY},
     {"_ppm", 0, 1000000, SIM_ANY},
     {"_ms", 0, 60 * MINUTE_MS, SIM_ANY},
