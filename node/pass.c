@@ -415,6 +415,14 @@ static void pass_apply(struct node_worker *worker)
     }
 }
 
+__attribute__((noinline)) static void pass_end_sealed(struct node_worker *worker)
+{
+    if (atomic_load_explicit(&worker->env.keyring->disk_failed, memory_order_relaxed))
+        node_fatal(worker, LEAT_EIO, "cannot store %s/encrypted", worker->env.config->data_dir);
+    else if (seal_end_pass(&worker->peers))
+        worker->logs.links_due_ns = 0;
+}
+
 unsigned node_pass(struct node_worker *worker)
 {
     unsigned work = 0;
@@ -452,8 +460,8 @@ unsigned node_pass(struct node_worker *worker)
         clients_tell(&worker->clients);
         work++;
     }
-    if (worker->peers.sealer && seal_end_pass(&worker->peers))
-        worker->logs.links_due_ns = 0;
+    if (worker->peers.sealer)
+        pass_end_sealed(worker);
     worker->passes++;
     worker->busy_passes += work > 0;
     return work;

@@ -93,6 +93,7 @@ enum keyring_counter {
 struct keyring {
     uint32_t epoch_bits;
     atomic_bool required;        /* by the thread: cleartext is refused; never cleared (SE5) */
+    atomic_bool disk_failed;     /* by the thread: a flush of the data directory failed (V4) */
     atomic_bool knows_peers;     /* by worker 0: `wanted_id` is set for all of them */
     _Atomic uint64_t generation; /* by the thread: rises when a session comes or goes */
     _Atomic uint64_t own_serial;

@@ -155,16 +155,21 @@ static bool peer_tick(struct handshaker *handshaker, struct secure_peer *peer)
 static void requirement_tick(struct handshaker *handshaker, bool all_are_sealed)
 {
     struct keyring *keyring = &handshaker->keyring;
-    if (handshaker->is_stored || !(all_are_sealed || atomic_load(&keyring->required)))
+    if (handshaker->is_stored || atomic_load(&keyring->disk_failed) ||
+        !(all_are_sealed || atomic_load(&keyring->required)))
         return;
     handshaker->is_stored = requirement_store(handshaker->config);
-    if (!handshaker->is_stored)
+    if (!handshaker->is_stored && errno == EIO) { /* a second flush would prove nothing */
+        atomic_store(&keyring->disk_failed, true);
+        leat_doorbell_ring(keyring->workers[0].bell);
+    } else if (!handshaker->is_stored) {
         logger_limited(handshaker->out, &handshaker->store_rate, handshaker->now_ns,
                        LEAT_LOG_WARNING, "cannot create %s/encrypted: %s",
                        handshaker->config->data_dir, strerror(errno));
-    else if (!atomic_exchange(&keyring->required, true))
+    } else if (!atomic_exchange(&keyring->required, true)) {
         logger_line(handshaker->out, LEAT_LOG_INFO,
                     "all links are encrypted: refusing cleartext from now on");
+    }
 }
 
 uint64_t handshaker_step(struct handshaker *handshaker, uint64_t now_ns)

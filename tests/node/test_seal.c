@@ -90,7 +90,7 @@ static void a_second_library_opens_every_length_and_epoch(void **state)
 {
     (void)state;
     static const uint8_t payload[RIG_DATAGRAM_BYTES] = TEXT;
-    struct rig_datagram datagram;
+    struct rig_datagram datagram = {.length_bytes = 0};
     rig_connect();
     uint32_t most = path_datagram_bytes(rig.nodes[0].peers, 0) - sizeof(struct leat_wire_header);
     for (uint32_t bytes = sizeof(TEXT); bytes <= most; bytes++) {

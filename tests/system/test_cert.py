@@ -13,7 +13,8 @@ from cluster import LEAT, LEATD, PATIENCE, Skip, check, run_tests
 from members import ask, healthy, refused, run, settings
 from test_encryption import authority, cert, configure, put
 
-SCRIPT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../deploy/ansible/roles/leat/files/certificate.sh")
+SCRIPT = os.path.join(os.path.dirname(os.path.abspath(__file__)),
+                      "../../deploy/ansible/roles/leat/files/certificate.sh")
 NOBODY = 65534
 
 
