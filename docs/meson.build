@@ -31,6 +31,7 @@ man_pages = {
     'consumer_commit', 'consumer_commit_txn', 'consumer_rewind', 'consumers', 'consumer_offsets'],
   'leat_watch.3': ['events'],
   'leat-kv.8': [],
+  'leat-sql.8': [],
   'leatd.8': [],
   'libleat.3': [],
   'logbench.1': [],
@@ -49,6 +50,6 @@ install_data('leat.example.yaml', 'leat.single.yaml', 'leat.rack.yaml', 'guide.m
   install_dir: get_option('datadir') / 'doc' / 'leat')
 install_data('audit.md', 'concepts.md', 'deployment.md', 'hardware.md', 'limits.md', 'topics.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
-install_data('gateways.md', 'kv.md', 'services.md', install_dir: get_option('datadir') / 'doc' / 'leat')
+install_data('gateways.md', 'kv.md', 'services.md', 'sql.md', install_dir: get_option('datadir') / 'doc' / 'leat')
 install_data('../examples/counter.c', '../examples/hello.c', '../examples/bank.c', '../examples/exactly_once.c',
   install_dir: get_option('datadir') / 'doc' / 'leat' / 'examples')
