@@ -123,7 +123,7 @@ def rebuild(cluster):
         check(written < 8 * mebibytes, "no snapshot was taken")
         rows(db, "UPDATE t SET data = RANDOM_BYTES(32768) WHERE id > %s LIMIT 32", written % mebibytes * 32)
         written += 1
-    wait_for(lambda: cluster.nodes[0].now(log)["first_offset"] > 0, "the trim", 120)
+    wait_for(lambda: cluster.nodes[0].now(log)["base"] > 0, "the trim", 120)
     rows(db, "DELETE FROM t WHERE id = 1")
     digests = "SELECT id, MD5(data) FROM t"
     expected = rows(db, digests)
