@@ -291,13 +291,15 @@ static bool amnesiacs_elect(uint32_t id)
  * not heard of its name yet cannot answer. */
 static bool election_awaits_a_newcomer(uint32_t id)
 {
-    const struct leat_log_config *config = configs_committed(id);
+    const struct leat_log_config *config;
     bool waits = false, lacks_name = false;
-    for (unsigned i = 0; config && i < config->count; i++) {
-        const struct replica *replica = &check_replicas[configs_host(config, i)][id];
-        lacks_name |= !replica->log || replica->name != config->replicas[i].name;
-        waits |=
-            replica->log && replica->log->core.now_ns < replica->log->core.recovery_deadline_ns;
+    for (unsigned index = 0; (config = configs_in_play(id, index)); index++) {
+        for (unsigned i = 0; i < config->count; i++) {
+            const struct replica *replica = &check_replicas[configs_host(config, i)][id];
+            const struct leat_core *core = replica->log ? &replica->log->core : NULL;
+            lacks_name |= !core || replica->name != config->replicas[i].name;
+            waits |= core && core->now_ns < core->recovery_deadline_ns;
+        }
     }
     return waits && lacks_name;
 }
