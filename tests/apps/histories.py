@@ -9,6 +9,7 @@ A test supplies connect(gateway), which returns an object with these methods. A 
     close()
 A method raises Refused if it certainly had no effect, and Unknown or OSError otherwise.
 """
+import contextlib
 import itertools
 import json
 import os
@@ -35,7 +36,7 @@ class Unknown(Exception):
 
 
 def verdict(cluster, history):
-    """ "Ok", or "Illegal KEY". Go fetches the pinned module into its cache, outside the tree."""
+    """Returns "Ok" or "Illegal KEY". Go fetches the pinned module into its cache, outside the tree."""
     program = os.path.join(cluster.dir, "checker")
     if not os.path.exists(program):
         built = subprocess.run(["/usr/bin/go", "build", "-buildvcs=false", "-o", program, "."], cwd=CHECKER, text=True,
@@ -133,17 +134,25 @@ def faults(wires):
 def stale_read(load, gateways):
     """Reads through a client that caches, after another client's write."""
     class Caching:
-        value = None
+        reader = value = None
 
         def read(self, key):
-            self.value = reader.read(key) if self.value is None else self.value
+            self.value = self.reader.read(key) if self.value is None else self.value
             return self.value
-    reader, writer, caching = load.connect(gateways[0]), load.connect(gateways[1]), Caching()
-    for value in 1, 2:
-        load.operate(writer, "write", "stale", value)
-        load.operate(caching, "read", "stale")
-    reader.close()
-    writer.close()
+
+    def attempt():
+        """The gateways' short timeout may end it. A fresh key keeps its unknown write out of the next attempt."""
+        key, caching = f"stale{next(load.numbers)}", Caching()
+        try:
+            with contextlib.closing(load.connect(gateways[0])) as caching.reader, \
+                    contextlib.closing(load.connect(gateways[1])) as writer:
+                for value in 1, 2:
+                    load.operate(writer, "write", key, value)
+                    load.operate(caching, "read", key)
+        except (Refused, Unknown, OSError):
+            return None
+        return key
+    return wait_for(attempt, "a stale read")
 
 
 def run_history(cluster, kind, log_name, connect, *options, prepare=None, inspect=None):
@@ -173,8 +182,8 @@ def run_history(cluster, kind, log_name, connect, *options, prepare=None, inspec
         print(f"# {len(load.history)} operations, {unknown} unknown", flush=True)
         result = verdict(cluster, load.history)
         check(result == "Ok", f"{result}: {[row for row in load.history if row['key'] == result.split()[-1]]}")
-        stale_read(load, gateways)
-        check(verdict(cluster, load.history) == "Illegal stale", "the checker accepted a stale read")
+        key = stale_read(load, gateways)
+        check(verdict(cluster, load.history) == f"Illegal {key}", "the checker accepted a stale read")
         if inspect:
             inspect(gateways)
         for gateway in gateways:

@@ -143,7 +143,7 @@ def test_locks(cluster):
     leases(Client(gateways[0].port), Client(gateways[1].port))
     counter = os.path.join(cluster.dir, "counter")
     script = f'n=$(cat {counter} 2>/dev/null); sleep 0.05; echo $((n + 1)) > {counter}; exit 7'
-    runs = [lock_command(gateway, "job", "--", "sh", "-c", script) for gateway in gateways * 2]
+    runs = [lock_command(gateway, "--lease", "10min", "job", "--", "sh", "-c", script) for gateway in gateways * 2]
     expect([run.wait(60 * PATIENCE) for run in runs], [7] * 6)
     with open(counter, encoding="ascii") as file:
         expect(file.read(), "6\n")
@@ -159,15 +159,15 @@ def test_paused_holder(cluster):
               'read -r line; echo $line | "$0" append --socket "$1" --log guarded --writer-epoch $LEAT_LOCK_TOKEN >&2; '
               'echo "append: $?"')
 
-    def holder(index):
-        process = lock_command(gateways[index], "--lease", f"{int(1000 * PATIENCE)}ms", "writer", "--",
+    def holder(index, lease):
+        process = lock_command(gateways[index], "--lease", lease, "writer", "--",
                                "sh", "-c", script, LEAT, cluster.nodes[index].socket, start_new_session=True)
         expect(process.stdout.readline(), "fenced\n")
         return process
-    old = holder(0)
+    old = holder(0, f"{int(1500 * PATIENCE)}ms")
     os.killpg(old.pid, signal.SIGSTOP)
     try:
-        new = holder(1)
+        new = holder(1, "10min")
         expect((new.communicate("new\n", 60 * PATIENCE)[0], new.returncode), ("append: 0\n", 0))
     finally:
         os.killpg(old.pid, signal.SIGCONT)
@@ -238,7 +238,7 @@ def test_no_majority(cluster):
     cluster.start()
     gateway = Gateway(cluster.nodes[0], "kv", "--timeout-ms", str(int(1500 * PATIENCE))).start()
     reader, writer = Client(gateway.port), Client(gateway.port)
-    expect(writer("SET", "k", 1), "OK")
+    wait_for(lambda: writer("SET", "j", 1) == "OK", "a write within the short timeout")
     for node in cluster.nodes[1:]:
         node.pause()
     reader.send("GET", "k")
@@ -246,8 +246,9 @@ def test_no_majority(cluster):
     expect([code_of(reader.read()), code_of(writer.read()), writer.read()], ["TRYAGAIN", "UNKNOWN", "PONG"])
     for node in cluster.nodes[1:]:
         node.go_on()
-    wait_for(lambda: writer("SET", "after", 1) == "OK", "writes to work again")
-    check(reader("GET", "k") in ("1", "2"), "the unknown increment took effect more than once")
+    wait_for(lambda: writer("SET", "j", 2) == "OK", "writes to work again")
+    value = Client(Gateway(cluster.nodes[1], "kv").start().port)("GET", "k")
+    check(value in (None, "1"), f"after one unknown increment the value is {value}")
 
 
 def test_move(cluster):

@@ -2,7 +2,7 @@
 """leat-kv is linearizable under faults. Needs root for network namespaces."""
 import sys
 
-from gateways import check, run_gateway_tests
+from gateways import check, run_gateway_tests, wait_for
 from histories import Refused, Unknown, run_history
 from resp import Client, Error, expect
 
@@ -36,9 +36,14 @@ class Registers:
 
 
 def replicas_are_equal(gateways):
+    def dumps():
+        """None if a read met the gateways' short timeout."""
+        keys = clients[0]("KEYS", "*")
+        rows = [client.pipeline([("DBSIZE",), ("LEAT.REVISION",), ("MGET", *keys)]) for client in clients]
+        return None if any(isinstance(reply, Error) for reply in sum(rows, [keys])) else rows
     clients = [Client(gateway.port) for gateway in gateways]
-    for client in clients[1:]:
-        expect(client.dump(), clients[0].dump())
+    rows = wait_for(dumps, "the contents of all gateways")
+    expect(rows, [rows[0]] * len(rows))
     check(clients[0].info("leat_snapshot_offset") > 0, "no snapshot was taken")
 
 

@@ -88,6 +88,15 @@ def headers_alone(prefix):
                 "-I", os.path.join(prefix, "include"), os.devnull)
 
 
+def service_example(prefix, node):
+    env = {**environment(prefix), "LEAT_SOCKET": node.socket}
+    words = run("pkg-config", f"--define-variable=prefix={prefix}", "--cflags", "--libs", "leat-service", env=env).split()
+    counter = os.path.join(prefix, "counter")
+    run("cc", "-Wall", "-Wextra", "-Werror", "-o", counter, os.path.join(prefix, "share/doc/leat/examples/counter.c"), *words)
+    run(os.path.join(prefix, "bin", "leat"), "log", "create", "counter", env=env, timeout=60)
+    check(run(counter, "counter", "5", "7", env=env, timeout=60) == "12\n", "the counter's total")
+
+
 def example(prefix):
     programs = [compile_example(prefix, "hello-c", ["cc"], "-std=c11", "-pedantic"),
                 compile_example(prefix, "hello-c++", ["c++", "-xc++"], "-std=c++11"),
@@ -100,6 +109,7 @@ def example(prefix):
         for offset, program in enumerate(programs):
             out = run(program, node.socket, env=environment(prefix), timeout=60)
             check(out == f"appended at offset {offset}\nread back: hello\n", f"{program}: {out}")
+        service_example(prefix, node)
         done = subprocess.run([programs[0], os.path.join(cluster.dir, "nowhere")], env=environment(prefix),
                               capture_output=True, text=True, timeout=60, check=False)
         check(done.returncode == 1 and done.stderr.startswith("hello: attach: "), f"without a node: {done}")
@@ -146,7 +156,7 @@ def default_build(prefix):
     targets = json.loads(run("meson", "introspect", build, "--targets"))
     programs = {target["name"]: target["installed"] for target in targets
                 if target["type"] == "executable" and target["build_by_default"]}
-    check(programs == {"leat": True, "leatd": True, "logbench": True}, f"built by default: {programs}")
+    check(programs == dict.fromkeys(("leat", "leatd", "logbench", "leat-kv", "leat-sql"), True), f"built by default: {programs}")
 
 
 def prototypes():

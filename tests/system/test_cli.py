@@ -384,7 +384,7 @@ def completed(cluster):
         return set(done.stdout.split())
     check(complete("ta") == {"tail", "tail-position"}, "a command")
     before = ("--socket", node.socket)  # it may stand there, and so may help
-    check(complete(*before, "lo") == {"log"} and complete("--json", "--socket", "=", node.socket, "ta") == complete("ta"), "behind options")
+    check(complete(*before, "lo") == {"log", "lock"} and complete("--json", "--socket", "=", node.socket, "ta") == complete("ta"), "behind options")
     check(complete(*before, "log", "r") == {"rm"} and complete(*before, "log", "info", "o") == {"orders"}, "a log behind options")
     check(complete(*before, "amnesia", "") == {"accept"} and complete(*before, "amnesia", "accept", "o") == {"orders"}, "accept")
     check("orders" in run(*before, "log", "ls", "--names").decode().split(), "an option before the command")
