@@ -73,7 +73,15 @@ static void start_engine(struct session *session, struct engine *engine)
 
 static void await_turn(struct session *session, struct database *database)
 {
-    enum wake reason = database_await_turn(database, deadline());
+    uint64_t deadline_ns = deadline(), step_ns = gateway_service_options(database->log).timeout_ns;
+    enum wake reason;
+    do {
+        uint64_t step_end_ns = clock_ns() + step_ns;
+        reason =
+            database_await_turn(database, step_end_ns < deadline_ns ? step_end_ns : deadline_ns);
+        if (reason == WAKE_TIMEOUT && !database->writer)
+            barrier(session, database); /* the log holds it up; fail if there is no majority */
+    } while (reason == WAKE_TIMEOUT && clock_ns() < deadline_ns);
     if (reason == WAKE_TIMEOUT)
         parser_fail(&session->statement.parser, ER_LOCK_WAIT,
                     "Lock wait timeout exceeded; try restarting transaction");

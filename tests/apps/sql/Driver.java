@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Connector/J against leat-sql. Usage: java -cp JAR Driver.java URL
+// Connector/J against leat-sql. Usage: java -cp JAR Driver.java URL...
 import java.math.BigDecimal;
 import java.sql.*;
 import java.time.LocalDateTime;
@@ -11,10 +11,16 @@ public class Driver {
             throw new AssertionError(what);
     }
 
-    public static void main(String[] arguments) throws Exception {
+    public static void main(String[] urls) throws Exception {
+        for (String url : urls)
+            use(url);
+        System.out.println("done");
+    }
+
+    static void use(String url) throws Exception {
         LocalDateTime at = LocalDateTime.of(2024, 2, 29, 1, 2, 3, 456000000);
         byte[] bytes = {0, -1, 39, 92};
-        try (Connection connection = DriverManager.getConnection(arguments[0])) {
+        try (Connection connection = DriverManager.getConnection(url)) {
             Statement statement = connection.createStatement();
             statement.execute("DROP TABLE IF EXISTS j");
             statement.execute("CREATE TABLE j (id BIGINT AUTO_INCREMENT PRIMARY KEY, name VARCHAR(20) UNIQUE,"
@@ -54,6 +60,5 @@ public class Driver {
             check(row.getObject("at").equals(at) && row.getObject("flag").equals(true), "datetime and boolean");
             check(Arrays.equals(row.getBytes("data"), bytes) && connection.isValid(60), "bytes");
         }
-        System.out.println("done");
     }
 }

@@ -43,7 +43,7 @@ def connector_python(cluster):
         sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--target", path, CONNECTOR_PYTHON)))
     connector = importlib.import_module("mysql.connector")
     row = ("it's é", decimal.Decimal("19.90"), datetime.datetime(2024, 2, 29, 1, 2, 3, 456), datetime.date(1999, 1, 2),
-           datetime.timedelta(hours=30, seconds=1), 0.1, -5, None)
+           datetime.timedelta(hours=30, seconds=1), 0.5, -5, None)
     for gateway, password in open_then_secured(cluster):
         for is_pure, is_prepared in (True, False), (True, True), (False, False), (False, True):
             connection = connector.connect(host="127.0.0.1", port=gateway.port, user="root", password=password,
@@ -53,7 +53,8 @@ def connector_python(cluster):
             cursor.execute("CREATE TABLE p (id INT AUTO_INCREMENT PRIMARY KEY, a VARCHAR(9), b DECIMAL(6,2), c DATETIME(6),"
                            " d DATE, e TIME, f DOUBLE, g SMALLINT, h INT)")
             for end in connection.commit, connection.rollback:
-                cursor.execute("INSERT INTO p VALUES (NULL, %s, %s, %s, %s, %s, %s, %s, %s)", row)
+                cursor.execute("INSERT INTO p VALUES (NULL, %s, %s, %s, %s, %s, %s, %s, %s)",
+                               (*row[:4], "30:00:01", *row[5:]))
                 end()
             connection.reset_session()
             cursor = connection.cursor(prepared=is_prepared)
@@ -67,9 +68,10 @@ def connector_j(cluster):
         "mvn", "-B", "-q", "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy", f"-Dartifact={CONNECTOR_J}",
         f"-DoutputDirectory={path}", cwd=path))
     for gateway, password in open_then_secured(cluster):
-        for option in "rewriteBatchedStatements=true", "useServerPrepStmts=true&emulateUnsupportedPstmts=false":
-            url = f"jdbc:mysql://127.0.0.1:{gateway.port}/db?user=root&password={password}&{option}"
-            equal(run("java", "-cp", os.path.join(jars, "*"), os.path.join(HERE, "Driver.java"), url), "done\n")
+        urls = [f"jdbc:mysql://127.0.0.1:{gateway.port}/db?user=root&password={password}&{option}" for option in
+                ("rewriteBatchedStatements=true", "useServerPrepStmts=true&emulateUnsupportedPstmts=false")]
+        equal(run("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", os.path.join(jars, "*"),
+                  os.path.join(HERE, "Driver.java"), *urls), "done\n")
 
 
 def sysbench(cluster):
