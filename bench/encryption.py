@@ -71,8 +71,8 @@ def main() -> int:
     all_met = True
     print("| figure | cleartext | encrypted | ratio | target |\n|---|---|---|---|---|")
     for figure in FIGURES:
-        command = [logbench, "append", "--json", "--quiet", "--no-limits", "--seconds", str(arguments.seconds),
-                   *figure.options.split(), *more]
+        command = [logbench, "append", "--local", "3", "--json", "--quiet", "--no-limits",
+                   "--seconds", str(arguments.seconds), *figure.options.split(), *more]
         clear: list[float] = []
         sealed: list[float] = []
         for number in range(arguments.rounds):

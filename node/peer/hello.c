@@ -58,22 +58,6 @@ static bool genesis_differs(const struct hello_logs *own, const struct leat_wire
     return false;
 }
 
-/* Pinned: what this node remembers of the peer's disk; NULL: it never met it. */
-static const struct leat_peer_pin *peers_pinned(const struct peer_table *peers, uint32_t node_id)
-{
-    const struct leat_peer_pin *pin = leat_storage_peer_pin(peers->env->storage, node_id);
-    return pin && !leat_uuid_is_zero(&pin->node) ? pin : NULL;
-}
-
-const struct leat_uuid *peers_known_disk(const struct peer_table *peers, uint32_t node_id)
-{
-    const struct leat_node_row *row = peers_row(peers, node_id);
-    const struct leat_peer_pin *pin = peers_pinned(peers, node_id);
-    if (row && !leat_uuid_is_zero(&row->disk)) /* MB10 */
-        return &row->disk;
-    return pin ? &pin->node : NULL;
-}
-
 /* A disk of this cluster, and the one that is known under this id. */
 static bool peers_disk_is_known(struct peer_table *peers, const struct hello_logs *own,
                                 uint32_t node_id, struct node_link *link,

@@ -180,6 +180,10 @@ void peers_propose_address(struct peer_table *peers, const struct leat_packet *p
 int peers_member_of(const struct peer_table *peers, uint32_t node_id);
 /* NULL: the node table does not list it. */
 const struct leat_node_row *peers_row(const struct peer_table *peers, uint32_t node_id);
+/* What this node remembers of the peer's disk; NULL: it never met it. */
+const struct leat_peer_pin *peers_pinned(const struct peer_table *peers, uint32_t node_id);
+/* The node's data directory, by the node table or else by its pin; NULL: not known. */
+const struct leat_uuid *peers_known_disk(const struct peer_table *peers, uint32_t node_id);
 uint64_t peers_silent_ns(const struct peer_table *peers, const struct node_peer *peer);
 bool peers_is_live(const struct peer_table *peers, const struct node_peer *peer);
 /* config->nodes[index], for the node table and for the port. Any thread. */
@@ -212,8 +216,6 @@ unsigned peers_worker_of(const struct node_peer *peer, uint32_t log_id);
 struct node_link *peers_link(struct peer_table *peers, unsigned peer, uint32_t log_id);
 
 /* hello.c */
-/* The node's data directory, by the node table or else by its pin; NULL: not known. */
-const struct leat_uuid *peers_known_disk(const struct peer_table *peers, uint32_t node_id);
 void peers_send_hello(struct peer_table *peers, const struct hello_logs *own, unsigned peer,
                       unsigned other, bool ask);
 /* False, and counted: the hello is malformed, replayed, or from a disk that is refused. */

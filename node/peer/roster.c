@@ -37,6 +37,21 @@ const struct leat_node_row *peers_row(const struct peer_table *peers, uint32_t n
     return NULL;
 }
 
+const struct leat_peer_pin *peers_pinned(const struct peer_table *peers, uint32_t node_id)
+{
+    const struct leat_peer_pin *pin = leat_storage_peer_pin(peers->env->storage, node_id);
+    return pin && !leat_uuid_is_zero(&pin->node) ? pin : NULL;
+}
+
+const struct leat_uuid *peers_known_disk(const struct peer_table *peers, uint32_t node_id)
+{
+    const struct leat_node_row *row = peers_row(peers, node_id);
+    const struct leat_peer_pin *pin = peers_pinned(peers, node_id);
+    if (row && !leat_uuid_is_zero(&row->disk)) /* MB10 */
+        return &row->disk;
+    return pin ? &pin->node : NULL;
+}
+
 static bool roster_is_retired(const struct peer_table *peers, uint32_t node_id)
 {
     return recovery_bans(peers->env->recovery, node_id) ||

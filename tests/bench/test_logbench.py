@@ -42,6 +42,8 @@ def appends(folder):
     check(sum(line["appends"]) == seen["appends"], "the time line does not add up")
     check(sum(n > 0 for n in line["appends"]) > 1, f"all in one moment: {line}")
     check(seen["limits"]["disk_write_shared_us_p50"] > 0 and seen["ratio_to_limit"] > 0, f"limits: {seen['limits']}")
+    sealed = measured(folder, "append", "--local", "3", "--seconds", "1", "--no-limits", "--encrypt", *MEMORY)
+    check(sealed["encrypted"] and not seen["encrypted"] and sealed["appends"] > 0 == sealed["errors"], f"{sealed}")
     text = run(folder, "append", "--local", "1", "--seconds", "2", "--no-limits").stdout
     check("appends/s" in text and "the slowest 100 ms" in text, f"for people: {text}")
 
