@@ -256,36 +256,45 @@ bool leat_host_is_idle(const struct leat_host *host)
     return host->now_ns > host->busy_ns + HOST_IDLE_NS;
 }
 
-static void host_take_results(struct leat_host *host)
+/* Returns false if there was none. libleat has then armed the descriptor. */
+static bool host_take_results(struct leat_host *host)
 {
     struct leat_result results[RESULTS_MAX];
-    for (int count; (count = leat_poll(host->client, results, RESULTS_MAX)) > 0;) {
-        for (int i = 0; i < count; i++) {
-            struct leat_service *service = service_find(host, results[i].log);
-            if (!service || !service_runs(service))
-                continue;
-            if ((results[i].user & 7) >= RECORD_CHUNK)
-                snapshot_take_result(service, &results[i]);
-            else if (results[i].error != LEAT_OK)
-                append_take_result(service, &results[i]);
-        }
+    int count = leat_poll(host->client, results, RESULTS_MAX);
+    for (int i = 0; i < count; i++) {
+        struct leat_service *service = service_find(host, results[i].log);
+        if (!service || !service_runs(service))
+            continue;
+        if ((results[i].user & 7) >= RECORD_CHUNK)
+            snapshot_take_result(service, &results[i]);
+        else if (results[i].error != LEAT_OK)
+            append_take_result(service, &results[i]);
+    }
+    return count > 0;
+}
+
+static void services_step(struct leat_host *host, void (*step)(struct leat_service *service))
+{
+    for (struct leat_service *service = host->services; service; service = service->next) {
+        if (service_runs(service))
+            step(service);
     }
 }
 
 int leat_host_step(struct leat_host *host)
 {
-    static void (*const steps[])(struct leat_service *) = {replay_step, barrier_step, append_step,
-                                                           snapshot_step, barrier_ask};
     host->now_ns = service_now_ns();
     host->wait_ms = HOST_WAIT_MS;
     host->is_stepping = true;
-    host_take_results(host);
-    for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
-        for (struct leat_service *service = host->services; service; service = service->next) {
-            if (service_runs(service))
-                steps[i](service);
-        }
-    }
+    /* Arming while results or records are unread costs a timer, so both are taken before it. */
+    bool has_results = host_take_results(host);
+    services_step(host, replay_step);
+    while (has_results)
+        has_results = host_take_results(host);
+    services_step(host, barrier_step);
+    services_step(host, append_step);
+    services_step(host, snapshot_step);
+    services_step(host, barrier_ask);
     host->is_stepping = host->is_due = false;
     host_free_closed(host);
     return host->wait_ms;
