@@ -4,6 +4,7 @@
  * only fault is a CRC is sealed and looked at again.
  */
 #include "dataplane/wire.h"
+#include "dataplane/sealed.h"
 #include "fuzz.h"
 
 #define SELF_NODE 2u
@@ -36,6 +37,26 @@ static void wire_accepted(const uint8_t *bytes, uint32_t length, const struct le
     fuzz_touch(view->payload, view->payload_bytes);
 }
 
+/* The same bytes as a datagram of an encrypted link. */
+static void wire_encrypted(const uint8_t *bytes, uint32_t length, bool fit)
+{
+    struct leat_sealed_header sealed;
+    struct leat_handshake made = {.piece = {0}};
+    struct leat_handshake read;
+    if (leat_sealed_parse(bytes, length, &sealed))
+        LEAT_ASSERT(length > LEAT_SEALED_OVERHEAD_BYTES);
+    if (fit) {
+        memcpy(&made, bytes, length < sizeof(made) ? length : sizeof(made));
+        length = leat_handshake_finish(&made);
+        bytes = (const uint8_t *)&made;
+    }
+    if (leat_handshake_parse(bytes, length, SELF_NODE, &read) &&
+        read.header.flight != LEAT_FLIGHT_CHALLENGE)
+        LEAT_ASSERT(read.header.piece < LEAT_PIECES_MAX &&
+                    read.header.piece * LEAT_PIECE_BYTES + length - sizeof(read.header) <=
+                        read.header.flight_bytes);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *input_bytes, size_t input_length)
 {
     struct fuzz_input input = {input_bytes, input_length};
@@ -44,6 +65,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *input_bytes, size_t input_length)
     bool fit = fuzz_u8(&input) & FUZZ_FIT;
     uint8_t *bytes = fuzz_rest(&input, &length);
     uint32_t at = 0;
+    wire_encrypted(bytes, (uint32_t)length, fit);
     do {
         uint32_t left = (uint32_t)length - at;
         int drop = wire_parse(bytes + at, left, fit, &view);
