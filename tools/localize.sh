@@ -8,7 +8,7 @@ archive=$MESON_INSTALL_DESTDIR_PREFIX/$1/libleat.a map=$2 objcopy=$3 ar=$4
 shift 4
 temporary=$(mktemp -d)
 trap 'rm -rf "$temporary"' EXIT
-grep -o 'leat_[a-z_]*;' "$map" | tr -d ';' >"$temporary/names"
+grep -o 'leat_[a-z0-9_]*;' "$map" | tr -d ';' >"$temporary/names"
 "$@" -r -nostdlib -fno-lto -o "$temporary/libleat.o" -Wl,--whole-archive "$archive" -Wl,--no-whole-archive
 "$objcopy" --remove-section='.gnu.lto_*' --remove-section='.gnu.debuglto_*' --keep-global-symbols="$temporary/names" "$temporary/libleat.o"
 rm "$archive"
