@@ -241,14 +241,18 @@ const char *collated(struct translator *translator, struct expression expression
 struct expression expression_column(struct translator *translator, const struct source *source,
                                     const struct column *column, bool is_qualified)
 {
-    for (unsigned i = 0; i < translator->assigned_count; i++)
-        if (translator->assigned[i] == column && !source->sql_alias && !translator->scope->outer)
-            parser_refuse(translator->parser,
-                          "reading a column that the same SET clause has assigned");
     const char *alias = source->sql_alias ? source->sql_alias : source->alias;
     const char *sql = is_qualified ? format(translator->parser, "%q.%q", alias, column->name)
                                    : format(translator->parser, "%q", column->name);
     return (struct expression){.sql = sql, .type = column->type, .column = column};
+}
+
+static void refuse_assigned(struct translator *translator, const struct column *column)
+{
+    for (unsigned i = 0; i < translator->assigned_count; i++)
+        if (translator->assigned[i] == column)
+            parser_refuse(translator->parser,
+                          "reading a column that the same SET clause has assigned");
 }
 
 static bool find_alias(const struct scope *scope, const char *name, struct expression *ret_found)
@@ -280,6 +284,8 @@ static struct expression column_reference(struct translator *translator)
             const struct column *column = table_column(source->table, name);
             if (column && found.sql && !scope->has_using)
                 parser_fail(parser, ER_AMBIGUOUS, "Column '%s' is ambiguous", name);
+            if (column && !scope->outer && !source->sql_alias)
+                refuse_assigned(translator, column);
             if (column)
                 found = expression_column(translator, source, column,
                                           qualifier || !(scope->has_using || translator->is_check));

@@ -68,6 +68,11 @@ int result_row(void *context, const struct value *row, unsigned count, struct fa
         return 0;
     if (session->transaction.engine && !transaction_is_writer(session))
         statement->row_hash = transaction_hash_row(statement->row_hash, row, count);
+    size_t bytes = 0;
+    for (unsigned i = 0; i < count; i++)
+        bytes += row[i].length;
+    if (bytes > settings.packet_bytes)
+        return fault_set(fault, ER_MEMORY, "A row of the result is larger than --max-packet");
     if (!wire_row(&session->output, statement->columns, row, count, statement->is_binary))
         return fault_set(fault, ER_OVERFLOW, "A value does not fit the type of its result column");
     if (session->output.bytes.length < HELD_BYTES)

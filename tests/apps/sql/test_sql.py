@@ -98,11 +98,13 @@ def transactions(cluster):
 
 
 def no_majority(cluster):
-    gateway = start_gateways(cluster, "sql", "--timeout-ms", str(int(500 * PATIENCE)), metrics=True)[0]
-    writer = new_database(gateway, "CREATE TABLE t (id INT PRIMARY KEY)")
-    others = [connect(gateway) for _ in range(3)]
+    cluster.start()
+    patient = Gateway(cluster.nodes[0], "sql").start()
+    new_database(patient, "CREATE TABLE t (id INT PRIMARY KEY)")
+    gateway = Gateway(cluster.nodes[0], "sql", "--timeout-ms", str(int(1000 * PATIENCE)), metrics=True).start()
+    writer, *others = [connect(gateway) for _ in range(4)]
     rows(others[0], "BEGIN")
-    rows(others[0], "SELECT 1 FROM t WHERE id = 0")
+    wait_for(lambda: error_of(rows, others[0], "SELECT 1 FROM t WHERE id = 0") is None, "the transaction's snapshot")
     for node in cluster.nodes[1:]:
         node.pause()
     commits = gateway.metric("commits_total")
@@ -122,18 +124,24 @@ def no_majority(cluster):
 def limits(cluster):
     cluster.start()
     gateway = Gateway(cluster.nodes[0], "sql", "--max-packet", "1MiB", "--statement-memory", "16MiB", "--cache", "1MiB",
-                      "--idle-write-ms", str(int(500 * PATIENCE)), "--statement-ms", str(int(2000 * PATIENCE))).start()
+                      "--idle-write-ms", str(int(1000 * PATIENCE)), "--statement-ms", "600000", metrics=True).start()
     db = new_database(gateway, "CREATE TABLE t (id INT PRIMARY KEY, v LONGBLOB)")
     equal(error_of(rows, connect(gateway), "SELECT %s", "x" * (2 << 20)), 1153)
     equal(error_of(rows, db, "SELECT REPEAT('x', 2000000)"), 1037)
     equal(error_of(rows, db, "SELECT " + "1," * 400000 + "1"), 1037)
     equal(error_of(rows, db, "SELECT " + "(" * 5000 + "1" + ")" * 5000), 1235)
-    with ThreadPoolExecutor(1) as pool:
-        slow = pool.submit(error_of, rows, connect(gateway), ENDLESS + "SELECT COUNT(*) FROM n")
-        for i in range(20):
-            rows(db, "INSERT INTO t VALUES (%s, RANDOM_BYTES(1000000))", i) if i < 3 else rows(db, "SELECT id FROM t")
-        check(not slow.done(), "the slow statement blocked another connection")
-        equal(slow.result(), 3024)
+    slow, statements = connect(gateway), gateway.metric("statements_total")
+    slow._execute_command(pymysql.constants.COMMAND.COM_QUERY, ENDLESS + "SELECT COUNT(*) FROM n")
+    wait_for(lambda: gateway.metric("statements_total") > statements, "the endless statement to start")
+    for i in range(3):
+        rows(db, "INSERT INTO t VALUES (%s, RANDOM_BYTES(1000000))", i)
+    slow._force_close()
+    rows(db, "CREATE TABLE large (v LONGBLOB)")
+    rows(db, "INSERT INTO large " + ENDLESS + "SELECT REPEAT('x', 900000) FROM n LIMIT 20")
+    equal(error_of(rows, db, "UPDATE large SET v = REPEAT('y', 900000)"), 1037)
+    equal(rows(db, "SELECT DISTINCT LEFT(v, 1) FROM large"), [(b"x",)])
+    hasty = Gateway(cluster.nodes[0], "sql", "--statement-ms", "200").start()
+    equal(error_of(rows, connect(hasty, None, autocommit=None), ENDLESS + "SELECT COUNT(*) FROM n"), 3024)
     idle = connect(gateway, autocommit=False)
     rows(idle, "DELETE FROM t")
     equal(error_of(rows, db, "INSERT INTO t VALUES (1, '')"), 1062)

@@ -65,20 +65,28 @@ class Registers:
             self.connection.close()
 
 
+def eventually(gateway, sql, database="db"):
+    """Repeats a statement while the gateway's short timeout ends it."""
+    def attempt():
+        try:
+            return [rows(connect(gateway, database), sql)]
+        except pymysql.OperationalError as error:
+            check(error.args[0] in (1213, 1297, 2013), error)
+            return None
+    return wait_for(attempt, sql)[0]
+
+
 def history(cluster):
     def prepare(gateways):
-        sql = "CREATE TABLE registers (k VARCHAR(20) PRIMARY KEY, v BIGINT, noise BLOB, at DATETIME(6), KEY (v))"
-        client = connect(gateways[0], None)
-        for statement in "CREATE DATABASE IF NOT EXISTS db", "USE db", sql:
-            wait_for(lambda: error_of(rows, client, statement) is None, statement)
+        eventually(gateways[0], "CREATE DATABASE IF NOT EXISTS db", None)
+        eventually(gateways[0], "CREATE TABLE IF NOT EXISTS registers"
+                                " (k VARCHAR(20) PRIMARY KEY, v BIGINT, noise BLOB, at DATETIME(6), KEY (v))")
 
     def inspect(gateways):
         # A write whose outcome was unknown can no longer commit after this one.
-        wait_for(lambda: error_of(lambda: rows(connect(gateways[0]), "REPLACE registers (k, v) VALUES ('end', 1)")) is None,
-                 "the last write")
-        for gateway in gateways:
-            equal(rows(connect(gateway), "PRAGMA integrity_check"), [("ok",)])
-        equal(len({tuple(rows(connect(gateway), "SELECT * FROM registers")) for gateway in gateways}), 1)
+        eventually(gateways[0], "REPLACE registers (k, v) VALUES ('end', random())")
+        equal([eventually(gateway, "PRAGMA integrity_check") for gateway in gateways], [[("ok",)]] * 3)
+        equal(len({tuple(eventually(gateway, "SELECT * FROM registers")) for gateway in gateways}), 1)
     run_history(cluster, "sql", "sql.db", Registers, "--snapshot-bytes", "1MiB", "--cache", "1MiB",
                 prepare=prepare, inspect=inspect)
 
