@@ -71,8 +71,7 @@ def main() -> int:
     client.run("CREATE TABLE IF NOT EXISTS example.events (run CHAR(32), thread INT, number INT,"
                " created DATETIME DEFAULT CURRENT_TIMESTAMP, PRIMARY KEY (run, thread, number))")
     with ThreadPoolExecutor(options.threads) as pool:
-        for done in [pool.submit(work, options.addresses, run, thread, options.rows) for thread in range(options.threads)]:
-            done.result()
+        list(pool.map(lambda thread: work(options.addresses, run, thread, options.rows), range(options.threads)))
     total = client.run("SELECT COUNT(*) FROM example.events WHERE run = %s", run)[0][0]
     print(f"{total} rows, of {options.threads * options.rows} inserted")
     return 0 if total == options.threads * options.rows else 1

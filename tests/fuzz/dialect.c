@@ -76,8 +76,15 @@ static void translate(const struct schema *schema)
 
 static void run(const char *text, size_t length)
 {
-    struct table tables[] = {table_load(&parser, "t", definition),
-                             table_load(&parser, "v", "AS SELECT id, price * 2 AS twice FROM t")};
+    static struct parser arena;
+    static struct table tables[2]; /* constant after the first run */
+    if (!tables[0].name) {
+        parser_init(&arena, 1u << 20);
+        if (setjmp(arena.escape))
+            abort();
+        tables[0] = table_load(&arena, "t", definition);
+        tables[1] = table_load(&arena, "v", "AS SELECT id, price * 2 AS twice FROM t");
+    }
     convert(tables, (struct value){VALUE_TEXT, .bytes = text, .length = length});
     parser_scan(&parser, text, length);
     if (peek(&parser, "ALTER") || (peek(&parser, "(") && !peek_query(&parser)))

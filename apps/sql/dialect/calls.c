@@ -134,6 +134,8 @@ static struct expression convert(struct translator *translator, struct expressio
 static struct expression expand(struct translator *translator, const struct function *function,
                                 struct call *call)
 {
+    if (call->count == 0)
+        return expression_of(function->sql, function->result);
     struct type merged = {0};
     struct string sql = {0};
     for (unsigned i = 0; i < call->count; i++)

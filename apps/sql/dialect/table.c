@@ -38,7 +38,7 @@ struct column *table_auto_column(const struct table *table)
 
 struct key *table_primary_key(const struct table *table)
 {
-    for (unsigned i = 0; i < table->key_count; i++)
+    for (unsigned i = 0; table->keys && i < table->key_count; i++)
         if (table->keys[i].kind == KEY_PRIMARY)
             return &table->keys[i];
     return NULL;

@@ -199,8 +199,10 @@ static int run_change(struct session *session, const struct leat_log_entry *log,
     if (uid != geteuid())
         job->grant = (struct leat_grant){LEAT_GRANT_USER, uid, LEAT_MAY_ADMIN};
     if (!session->connection ||
-        uv_queue_work(gateway_loop(), &job->work, change_log, changed_log) != 0)
-        end_job(job, LEAT_ECLOSED);
+        uv_queue_work(gateway_loop(), &job->work, change_log, changed_log) != 0) {
+        job->error = LEAT_ECLOSED;
+        job->is_done = true;
+    }
     int error = await_job(session, job, explanation);
     if (error && error != tolerated)
         parser_fail(&session->statement.parser, log->log ? ER_UNAVAILABLE : ER_CREATE_DATABASE,

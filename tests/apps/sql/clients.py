@@ -37,7 +37,7 @@ def equal(actual, expected):
 
 def run(*command, **options):
     done = subprocess.run(command, capture_output=True, text=True, timeout=240 * PATIENCE, **options)
-    check(done.returncode == 0, f"{command[0]} ended with {done.returncode}: {done.stdout[-2000:]}{done.stderr[-2000:]}")
+    check(done.returncode == 0, f"{command[0]}: exit {done.returncode}: {done.stdout[-2000:]}{done.stderr[-2000:]}")
     return done.stdout
 
 

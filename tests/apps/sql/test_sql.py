@@ -47,7 +47,7 @@ def outcome(connection, sql, expected):
             return f"error {error.args[0]}" + ("" if expected == f"error {error.args[0]}" else f" {error.args[1]}")
         if expected.startswith(("affected", "id ")):
             return f"id {cursor.lastrowid}" if expected.startswith("id") else f"affected {cursor.rowcount}"
-        return ";".join("|".join("NULL" if value is None else value.decode() for value in row) for row in cursor.fetchall())
+        return ";".join("|".join("NULL" if value is None else value.decode() for value in row) for row in cursor)
 
 
 def dialect(cluster):
@@ -167,7 +167,8 @@ def users(cluster):
     equal(error_of(connect, gateway), 1045)
     equal(error_of(connect, gateway, **{**ann, "password": "wrong"}), 1045)
     bob = connect(gateway, None, user="bob", password="other", ssl_ca=cert)
-    equal([error_of(rows, bob, sql) for sql in ("SELECT * FROM db.t", "DELETE FROM db.t", "DROP DATABASE db")], [1044] * 3)
+    for sql in "SELECT * FROM db.t", "DELETE FROM db.t", "DROP DATABASE db":
+        equal(error_of(rows, bob, sql), 1044)
     equal(rows(bob, "SHOW DATABASES"), [])
 
 

@@ -50,8 +50,8 @@ def connector_python(cluster):
                                            database="db", use_pure=is_pure)
             cursor = connection.cursor(prepared=is_prepared)
             cursor.execute("DROP TABLE IF EXISTS p")
-            cursor.execute("CREATE TABLE p (id INT AUTO_INCREMENT PRIMARY KEY, a VARCHAR(9), b DECIMAL(6,2), c DATETIME(6),"
-                           " d DATE, e TIME, f DOUBLE, g SMALLINT, h INT)")
+            cursor.execute("CREATE TABLE p (id INT AUTO_INCREMENT PRIMARY KEY, a VARCHAR(9), b DECIMAL(6,2),"
+                           " c DATETIME(6), d DATE, e TIME, f DOUBLE, g SMALLINT, h INT)")
             for end in connection.commit, connection.rollback:
                 cursor.execute("INSERT INTO p VALUES (NULL, %s, %s, %s, %s, %s, %s, %s, %s)",
                                (*row[:4], "30:00:01", *row[5:]))

@@ -53,7 +53,8 @@ class Registers:
 
     def add(self, key, amount):
         def body():
-            self.run("INSERT INTO registers (k, v) VALUES (%s, %s) ON DUPLICATE KEY UPDATE v = v + VALUES(v)", key, amount)
+            self.run("INSERT INTO registers (k, v) VALUES (%s, %s) ON DUPLICATE KEY UPDATE v = v + VALUES(v)",
+                     key, amount)
             return self.read(key)
         return self.in_transaction(body)
 
@@ -113,7 +114,8 @@ def large_transactions(cluster):
     rows(connect(gateways[1]), "SELECT COUNT(*) FROM t")
     rows(connect(gateways[1]), fill, 60, 4)
     for gateway in gateways:
-        equal(rows(connect(gateway), "SELECT batch, COUNT(*) FROM t GROUP BY batch"), [(0, 60), (1, 60), (2, 60), (4, 60)])
+        equal(rows(connect(gateway), "SELECT batch, COUNT(*) FROM t GROUP BY batch"),
+              [(0, 60), (1, 60), (2, 60), (4, 60)])
         equal(rows(connect(gateway), "PRAGMA integrity_check"), [("ok",)])
 
 
