@@ -7,6 +7,7 @@
 #include <string.h>
 
 #define BUDGET_BYTES_MIN (64u << 10)
+#define OVERDRAFT_BYTES  (32u << 20) /* of a transaction; it affects how a log is applied */
 
 const struct command commands[CODE_COUNT] = {
 #define COMMAND_ROW(code, function, name, fewest, most, flags)                                     \
@@ -146,6 +147,10 @@ void run_exec(struct call *call)
     for (; decode_into(&rest, &inner, arguments) && inner.code != CODE_EXEC; count++) {
         inner.resume_from = 0;
         call_run(&inner);
+        /* A short command such as SETRANGE can create a large value. */
+        if (call->store->used_bytes > call->store->head.budget_bytes + OVERDRAFT_BYTES &&
+            (commands[inner.code].flags & WRITES))
+            store_evict(call->store);
     }
     call->met_due |= inner.met_due;
     reply_array_at(call->reply, at, count);

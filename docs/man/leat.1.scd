@@ -125,8 +125,8 @@ Raises the log's writer epoch. The log then rejects writers with a lower epoch. 
 
 Waits for the lock _NAME_ of *leat-kv*(8), runs _COMMAND_, renews the lease while it runs, and
 releases the lock. _COMMAND_ finds the fencing token in $LEAT_LOCK_TOKEN and the name in
-$LEAT_LOCK_NAME. If the lease is lost, _COMMAND_ gets SIGTERM, and SIGKILL after 5 s. The exit code is
-that of _COMMAND_, or 75 if the lock was not acquired or was lost.
+$LEAT_LOCK_NAME. If renewals fail, _COMMAND_ and its descendants get SIGTERM, and SIGKILL before the
+lease ends. The exit code is that of _COMMAND_, or 75 if the lock was not acquired or was lost.
 
 *--server* _HOST_:_PORT_
 	The gateway. The default is $LEAT_KV, then 127.0.0.1:6379.

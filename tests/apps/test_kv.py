@@ -10,6 +10,8 @@ from gateways import PATIENCE, Gateway, check, run_gateway_tests, start_gateways
 from resp import Client, Error, code_of, encode, expect
 from cluster import LEAT, library
 
+SHORT_LEASE = f"{int(4000 * PATIENCE)}ms"
+
 # A command, and its reply or the code of its error.
 STORY = [
     ("GET a", None), ("SET a 1", "OK"), ("SET a 2 NX", None), ("SET a 2 XX GET", "1"), ("SET b 1 XX", None),
@@ -77,6 +79,11 @@ def eviction(first, second):
     check(second.info("used_memory") <= 128 << 10 and second.info("evicted_keys") > 250, second("INFO"))
     expect(first.dump(), second.dump())
     expect(code_of(first("SET", "huge", "x" * (128 << 10))), "OOM")
+    first("CONFIG", "SET", "maxmemory", "2mb")
+    growth = [("SETRANGE", f"g{i}", (1 << 20) - 1, "x") for i in range(40)]
+    count = first.pipeline([("MULTI",), *growth, ("DBSIZE",), ("EXEC",)])[-1][-1]
+    check(count < 36, f"a transaction held {count} values of 1 MiB within a budget of 2 MiB")
+    expect(sorted(second("KEYS", "*")), ["classic", "g39"])
     first("CONFIG", "SET", "maxmemory", "256mb")
 
 
@@ -152,26 +159,53 @@ def test_locks(cluster):
     expect(Client(gateways[0].port)("LEAT.HOLDER", "job"), None)
 
 
+def test_descendants(cluster):
+    """The worker is the command's grandchild. It ends by itself only when the test's pipe closes."""
+    gateway, = start_gateways(cluster, "kv")
+    client = Client(gateway.port)
+
+    def holder(name, lease, trap=""):
+        process = lock_command(gateway, "--lease", lease, name, "--",
+                               "sh", "-c", f"sh -c '{trap} echo $$; read -r line'; true")
+        return process, f"/proc/{int(process.stdout.readline())}"
+    process, worker = holder("terminated", "10min")
+    process.terminate()
+    expect((process.wait(60 * PATIENCE), os.path.exists(worker), client("LEAT.HOLDER", "terminated")),
+           (128 + signal.SIGTERM, False, None))
+    process, worker = holder("killed", "10min")
+    process.kill()
+    wait_for(lambda: not os.path.exists(worker), "the worker of a killed leat lock to end")
+    process, worker = holder("stopped", SHORT_LEASE, 'trap "" TERM;')
+    process.send_signal(signal.SIGSTOP)
+    try:
+        wait_for(lambda: not os.path.exists(worker), "the worker of a stopped leat lock to end")
+    finally:
+        process.send_signal(signal.SIGCONT)
+    expect(process.wait(60 * PATIENCE), 75)
+
+
 def test_paused_holder(cluster):
     gateways = start_gateways(cluster, "kv")
     library().must_create(cluster.nodes[0], "guarded", segment_bytes=1 << 20)
-    script = ('trap "" TERM; "$0" fence --socket "$1" guarded $LEAT_LOCK_TOKEN >/dev/null && echo fenced; '
-              'read -r line; echo $line | "$0" append --socket "$1" --log guarded --writer-epoch $LEAT_LOCK_TOKEN >&2; '
+    script = ('"$0" fence --socket "$1" guarded $LEAT_LOCK_TOKEN >/dev/null && echo $$; read -r line; '
+              'echo $line | "$0" append --socket "$1" --log guarded --writer-epoch $LEAT_LOCK_TOKEN >&2; '
               'echo "append: $?"')
 
     def holder(index, lease):
         process = lock_command(gateways[index], "--lease", lease, "writer", "--",
                                "sh", "-c", script, LEAT, cluster.nodes[index].socket, start_new_session=True)
-        expect(process.stdout.readline(), "fenced\n")
-        return process
-    old = holder(0, f"{int(1500 * PATIENCE)}ms")
+        return process, int(process.stdout.readline())
+    old, shell = holder(0, SHORT_LEASE)
     os.killpg(old.pid, signal.SIGSTOP)
     try:
-        new = holder(1, "10min")
+        new, _ = holder(1, "10min")
         expect((new.communicate("new\n", 60 * PATIENCE)[0], new.returncode), ("append: 0\n", 0))
+        os.kill(shell, signal.SIGCONT)  # it writes before leat lock can stop it
+        print("late", file=old.stdin, flush=True)
+        out = old.stdout.readline()
     finally:
         os.killpg(old.pid, signal.SIGCONT)
-    out, errors = old.communicate("late\n", 60 * PATIENCE)
+    errors = old.communicate(timeout=60 * PATIENCE)[1]
     check(out != "append: 0\n" and "fenced this one out" in errors and old.returncode == 75,
           f"{old.returncode} {out} {errors}")
     expect(cli(cluster.nodes[0], "tail", "guarded", "--from", "0").stdout, "new\n")
@@ -274,6 +308,7 @@ if __name__ == "__main__":
         ("commands, transactions, expiry, eviction and stock clients", test_commands, {}),
         ("a watch resumes on any gateway without gaps", test_watch, {}),
         ("locks, and leat lock", test_locks, {}),
+        ("no descendant outlives leat lock's lease", test_descendants, {"count": 1}),
         ("a paused holder's late write is rejected", test_paused_holder, {}),
         ("snapshots under writes, trimming and rebuilding", test_snapshots, {}),
         ("gateways go on while their log moves", test_move, {}),

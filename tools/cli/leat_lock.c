@@ -4,32 +4,29 @@
  * before the request that granted or renewed it was sent, so it ends here no later than in the log.
  * Tests: tests/apps/test_kv.py.
  */
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "lock_link.h"
+#include "lock_keeper.h"
 
 #define MS_NS         1000000ull
 #define REPLY_NS      (15 * CLI_SECOND_NS) /* beyond the time that a request may wait */
 #define WAIT_SLICE_NS (10 * CLI_SECOND_NS) /* of one request, so that a dead gateway is noticed */
 #define RETRY_NS      (50 * MS_NS)
-#define KILL_NS       (5 * CLI_SECOND_NS)
 #define NAME_BYTES    1024u
-#define EXIT_NOT_HELD 75 /* EX_TEMPFAIL */
 
 static const char help[] =
     "usage: leat lock [OPTION...] NAME -- COMMAND [ARGUMENT...]\n"
     "\n"
     "Waits for the lock NAME of leat-kv, runs COMMAND, renews the lease while it runs, and\n"
-    "releases the lock. COMMAND finds the fencing token in $LEAT_LOCK_TOKEN. If the lease is\n"
-    "lost, COMMAND gets SIGTERM, and SIGKILL after 5 s. The exit code is COMMAND's, or 75 if\n"
-    "the lock was not acquired or was lost.\n"
+    "releases the lock. COMMAND finds the fencing token in $LEAT_LOCK_TOKEN. If renewals fail,\n"
+    "COMMAND and its descendants get SIGTERM, and SIGKILL before the lease ends. The exit code\n"
+    "is COMMAND's, or 75 if the lock was not acquired or was lost.\n"
     "\n"
     "  --server HOST:PORT  the gateway (default: $LEAT_KV, then 127.0.0.1:6379)\n"
     "  --lease TIME        how long the lock outlives a dead holder (default: 10s)\n"
@@ -99,91 +96,72 @@ static int lock_acquire(struct lock *lock, uint64_t wait_ns)
                             line + (line[0] == '-'));
         }
     }
-    return cli_fail(EXIT_NOT_HELD, LEAT_EDEADLINE, "lock: could not acquire %s within --wait",
+    return cli_fail(LOCK_EXIT_NOT_HELD, LEAT_EDEADLINE, "lock: could not acquire %s within --wait",
                     lock->name);
 }
 
-static void child_run(const struct lock *lock, char **command, const sigset_t *mask, pid_t parent)
-{
-    /* Without this process nothing renews the lease. */
-    if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent)
-        _exit(EXIT_NOT_HELD);
-    (void)signal(SIGPIPE, SIG_DFL);
-    (void)sigprocmask(SIG_SETMASK, mask, NULL);
-    (void)unsetenv("LEAT_KV_PASSWORD");
-    if (setenv("LEAT_LOCK_TOKEN", lock->token, 1) == 0 &&
-        setenv("LEAT_LOCK_NAME", lock->name, 1) == 0)
-        execvp(command[0], command);
-    int error = errno;
-    _exit(cli_say(error == ENOENT ? 127 : 126, "lock: cannot run %s: %s", command[0],
-                  strerror(error)));
-}
-
-/* Sleeps until the time or a signal, and passes on the signals that processes sent. A terminal's
- * signals reach the child by themselves. */
-static void child_await(pid_t child, const sigset_t *signals, uint64_t until_ns)
-{
-    siginfo_t info;
-    uint64_t now_ns = lock_now_ns(), wait_ns = until_ns > now_ns ? until_ns - now_ns : 0;
-    struct timespec wait = {.tv_nsec = wait_ns < CLI_SECOND_NS ? (long)wait_ns : 999999999};
-    int number = sigtimedwait(signals, &info, &wait);
-    if (number > 0 && number != SIGCHLD && info.si_code != SI_KERNEL)
-        (void)kill(child, number);
-}
-
-static int child_end(const struct lock *lock, pid_t child, const sigset_t *signals)
-{
-    uint64_t kill_ns = lock_now_ns() + KILL_NS;
-    (void)kill(child, SIGTERM);
-    while (waitpid(child, NULL, WNOHANG) == 0) {
-        if (lock_now_ns() >= kill_ns) {
-            (void)kill(child, SIGKILL);
-            kill_ns += KILL_NS;
-        }
-        child_await(child, signals, kill_ns);
-    }
-    return cli_fail(EXIT_NOT_HELD, LEAT_EFENCEDOUT,
-                    "lock: the lease of %s was lost, so the command was stopped", lock->name);
-}
-
-static int child_supervise(struct lock *lock, pid_t child, const sigset_t *signals)
+/* Renews the lease until the keeper ends, and returns its wait status. Signals that processes sent
+ * are passed on. A terminal's signals reach the command by themselves. */
+static int keeper_supervise(struct lock *lock, const struct lock_keeper *keeper, pid_t pid)
 {
     uint64_t renew_ns = lock->since_ns + lock->lease_ns / 3;
     int status = 0;
     for (;;) {
-        uint64_t end_ns = lock->since_ns + lock->lease_ns;
-        child_await(child, signals, renew_ns < end_ns ? renew_ns : end_ns);
-        uint64_t now_ns = lock_now_ns();
-        if (now_ns >= end_ns)
-            return child_end(lock, child, signals);
-        if (waitpid(child, &status, WNOHANG) == child)
-            return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
-        if (now_ns < renew_ns)
+        siginfo_t info;
+        int number = lock_signal_await(&keeper->signals, renew_ns, &info);
+        if (number != 0 && number != SIGCHLD && info.si_code != SI_KERNEL)
+            (void)kill(pid, number);
+        if (waitpid(pid, &status, WNOHANG) == pid)
+            return status;
+        if (lock_now_ns() < renew_ns)
             continue;
-        int renewed = lock_renew(lock, end_ns);
-        if (renewed == 0)
-            return child_end(lock, child, signals);
-        renew_ns = renewed == 1 ? lock->since_ns + lock->lease_ns / 3 : lock_now_ns() + RETRY_NS;
+        uint64_t end_ns = lock->since_ns + lock->lease_ns;
+        int renewed = lock_now_ns() < end_ns ? lock_renew(lock, end_ns) : 0;
+        if (renewed == 1) {
+            atomic_store(keeper->end_ns, lock->since_ns + lock->lease_ns);
+            renew_ns = lock->since_ns + lock->lease_ns / 3;
+        } else if (renewed == 0) {
+            atomic_store(keeper->end_ns, 0);
+            (void)kill(pid, SIGCHLD); /* wakes it */
+            renew_ns = UINT64_MAX;
+        } else {
+            renew_ns = lock_now_ns() + RETRY_NS;
+        }
     }
 }
 
 static int lock_hold(struct lock *lock, char **command)
 {
-    static const int numbers[] = {SIGCHLD, SIGTERM, SIGINT, SIGHUP, SIGQUIT};
+    static const int numbers[] = {SIGCHLD, SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2};
     const char *const release[] = {"LEAT.UNLOCK", lock->name, lock->token};
-    sigset_t signals, former;
-    sigemptyset(&signals);
+    struct lock_keeper keeper = {.name = lock->name,
+                                 .token = lock->token,
+                                 .command = command,
+                                 .lease_ns = lock->lease_ns,
+                                 .parent = getpid()};
+    keeper.end_ns =
+        mmap(NULL, sizeof(uint64_t), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (keeper.end_ns == MAP_FAILED)
+        return cli_fail(CLI_FAILED, LEAT_ENOMEM, "lock: out of memory");
+    atomic_store(keeper.end_ns, lock->since_ns + lock->lease_ns);
+    sigemptyset(&keeper.signals);
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
-        sigaddset(&signals, numbers[i]);
+        sigaddset(&keeper.signals, numbers[i]);
     (void)signal(SIGCHLD, SIG_DFL);
-    (void)sigprocmask(SIG_BLOCK, &signals, &former);
-    pid_t parent = getpid(), child = cli_interrupted ? -1 : fork();
-    if (child == 0)
-        child_run(lock, command, &former, parent);
-    int exit_code = child > 0         ? child_supervise(lock, child, &signals)
+    (void)sigprocmask(SIG_BLOCK, &keeper.signals, &keeper.former);
+    pid_t pid = cli_interrupted ? -1 : fork();
+    if (pid == 0) {
+        int code = lock_keeper_run(&keeper);
+        (void)fflush(NULL);
+        _exit(code);
+    }
+    int status = pid > 0 ? keeper_supervise(lock, &keeper, pid) : 0;
+    if (WIFSIGNALED(status)) /* the command's children may still run, so the lock stays held */
+        return 128 + WTERMSIG(status);
+    int exit_code = pid > 0           ? WEXITSTATUS(status)
                     : cli_interrupted ? CLI_INTERRUPTED
                                       : cli_fail(CLI_FAILED, LEAT_ESYSTEM, "lock: cannot fork");
-    (void)sigprocmask(SIG_SETMASK, &former, NULL);
+    (void)sigprocmask(SIG_SETMASK, &keeper.former, NULL);
     uint64_t end_ns = lock->since_ns + lock->lease_ns;
     if (lock_now_ns() < end_ns &&
         (!lock_link_ask(&lock->link, release, 3, end_ns) || lock->link.line[0] != ':'))
