@@ -66,6 +66,7 @@ struct gateway_connection {
     bool is_due, has_input, is_reading, is_paused, was_congested, wants_tls;
     bool is_closing, is_shut, is_at_eof, is_broken;
     struct login *login; /* that is being checked */
+    unsigned refused_logins;
     struct identity identity;
 };
 

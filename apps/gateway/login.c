@@ -16,7 +16,8 @@
 
 #include "gateway_private.h"
 
-#define HASHING_MAX 2u
+#define HASHING_MAX  2u
+#define REFUSALS_MAX 8u /* of a connection; each attempt renews its time for logging in */
 
 struct login {
     uv_work_t work;
@@ -119,6 +120,8 @@ static void login_checked(uv_work_t *work, int status)
         connection->has_input = true;
         connection_touch(connection);
         login->done(connection->session, is_accepted);
+        if (!is_accepted && ++connection->refused_logins >= REFUSALS_MAX)
+            gateway_close(connection);
     }
     login_free(login);
     hashing--;

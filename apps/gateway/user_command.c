@@ -73,5 +73,8 @@ int user_command(struct leat_host *host)
         gateway_say("cannot add user %s: the limit is %u users", name, USERS_MAX);
     else if (rc != LEAT_OK)
         gateway_say("cannot %s user %s: %s", verb, name, leat_error_text(rc));
+    else if (users_count() == 0)
+        gateway_say("warning: no user is left, so gateways on loopback or with --allow-insecure "
+                    "admit anyone");
     return rc == LEAT_OK ? 0 : GATEWAY_EXIT_FAILED;
 }

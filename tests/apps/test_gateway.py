@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the gateways share, tested through leat-kv: options, users, TLS, grants, limits and metrics."""
 import os
+import pwd
+import signal
 import socket
 import subprocess
 import sys
@@ -90,6 +92,34 @@ def test_users(cluster):
     expect([root("RESET"), code_of(root("GET", "k"))], ["RESET", "NOAUTH"])
 
 
+def test_access(cluster):
+    """The IPv4-mapped address is on the loopback interface, but the gateway counts it as beyond loopback."""
+    cluster.start()
+    node, beyond, nobody = cluster.nodes[0], ("--listen", "[::ffff:127.0.0.1]:0"), pwd.getpwnam("nobody")
+    insecure = Gateway(node, "kv", *beyond, "--allow-insecure").start()
+    log = Client(insecure.port).info("leat_log")
+    insecure.user("add", "ann", "--uid", str(nobody.pw_uid), password="secret")
+    guesser = Client(insecure.port)
+    expect([code_of(guesser("AUTH", "ann", i)) for i in range(8)], ["WRONGPASS"] * 8)
+    guesser.send("PING")
+    check(guesser.is_closed(), "a connection could guess without end")
+    cert, key = certificate(cluster)
+    secure = Gateway(node, "kv", *beyond, "--tls-cert", cert, "--tls-key", key).start()
+    ann = Client(secure.port, cert)
+    expect(ann("AUTH", "ann", "secret"), "OK")
+    certificate(cluster)  # replaces both files
+    secure.process.send_signal(signal.SIGHUP)
+    wait_for(lambda: "reloaded the certificate" in secure.said(), "the reload")
+    stranger = Client(secure.port, cert)
+    for gid, reply in (nobody.pw_gid, "OK"), (54321, "NOPERM"):
+        library().allow(node, log, Grant(2, gid, APPEND))
+        wait_for(lambda: code_of(ann("SET", "k", 1)) == reply, f"{reply} with a grant for the group {gid}")
+    secure.user("remove", "ann")
+    expect([code_of(stranger("AUTH", "ann", "secret")), code_of(stranger("GET", "k")), code_of(ann("GET", "k"))],
+           ["WRONGPASS", "NOAUTH", "NOAUTH"])
+    wait_for(lambda: Client(insecure.port)("GET", "k") == "1", "--allow-insecure to admit anyone again")
+
+
 def bad_requests(port):
     for request in b"*1\r\n$3000000\r\n", b"*70000\r\n", b"*1\r\n$-1\r\n", b"*1\r\n+x\r\n", b"x" * 40000, b'get "a\r\n':
         client = Client(port)
@@ -137,5 +167,6 @@ if __name__ == "__main__":
     sys.exit(run_gateway_tests([
         ("options, readiness and a deleted log", test_options, {"count": 1}),
         ("users, TLS and grants", test_users, {}),
+        ("beyond loopback, groups, guessing and a new certificate", test_access, {"count": 1}),
         ("limits, back-pressure, metrics and a node's restart", test_limits, {"count": 1}),
     ]))
