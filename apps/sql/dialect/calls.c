@@ -62,7 +62,7 @@ static const struct function {
     {"|LN|LOG|", "n", KIND_REAL, "ln($1)"},
     {"|LOG|", "nn", KIND_REAL, "(ln($2) / ln($1))"},
     {"|LOG2|", "n", KIND_REAL, "log2($1)"},
-    {"|LOG10|", "n", KIND_REAL, "log10($1)"},
+    {"|LOG10|", "n", KIND_REAL, "leat_log10($1)"},
     {"|SIN|", "n", KIND_REAL, "sin($1)"},
     {"|COS|", "n", KIND_REAL, "cos($1)"},
     {"|TAN|", "n", KIND_REAL, "tan($1)"},
@@ -81,8 +81,6 @@ static const struct function {
     {"|DAYOFWEEK|", "d", KIND_INTEGER, "(strftime('%w', substr($1, 1, 10)) + 1)"},
     {"|DATEDIFF|", "dd", KIND_INTEGER,
      "((unixepoch(substr($1, 1, 10)) - unixepoch(substr($2, 1, 10))) / 86400)"},
-    {"|UNIX_TIMESTAMP|", "d", KIND_INTEGER, "unixepoch(substr($1, 1, 19))"},
-    {"|FROM_UNIXTIME|", "i", KIND_DATETIME, "iif($1 < 0, NULL, datetime($1, 'unixepoch'))"},
     {"|DATE_FORMAT|", "ds", KIND_TEXT, "leat_date_format($1, $2)"},
 };
 
@@ -203,6 +201,31 @@ static struct expression rounding(struct translator *translator, const struct ca
     const char *sql = format(translator->parser, "leat_round(%s, %s, %u)", number.sql,
                              scale ? as_integer(translator, *scale).sql : "0", truncates);
     return (struct expression){.sql = sql, .type = type};
+}
+
+/* Both directions keep the fraction of a second. */
+static struct expression to_unix_time(struct translator *translator, struct expression time)
+{
+    bool is_whole_literal = time.sql[0] == '\'' && !strchr(time.sql, '.');
+    time = as_temporal(translator, time, KIND_DATETIME);
+    const char *sql = format(translator->parser, "unixepoch(substr(%s, 1, 19))", time.sql);
+    if (time.type.scale == 0 || is_whole_literal)
+        return expression_of(sql, KIND_INTEGER);
+    sql = format(translator->parser, "(%s + ('0' || substr(%s, 20)))", sql, time.sql);
+    if (time.type.scale > 6)
+        return expression_of(sql, KIND_REAL);
+    return (struct expression){sql, .type = {.kind = KIND_DECIMAL, .scale = time.type.scale}};
+}
+
+static struct expression from_unix_time(struct translator *translator, struct expression seconds)
+{
+    seconds = as_number(translator, seconds);
+    unsigned scale =
+        seconds.type.kind == KIND_REAL || seconds.type.scale > 6 ? 6 : seconds.type.scale;
+    const char *sql =
+        format(translator->parser, "iif(%s < 0, NULL, leat_add_time('1970-01-01', %s, 0, 1))",
+               seconds.sql, seconds.sql);
+    return (struct expression){sql, .type = {.kind = KIND_DATETIME, .scale = scale}};
 }
 
 /* ---- aggregates and windows ---- */
@@ -409,9 +432,11 @@ static struct expression plain_call(struct translator *translator, struct call *
             return expression_value(
                 translator,
                 translator->variable(translator->context, session_functions[i][1], true));
-    if (call->count == 0 && word_in(call->name, "|UNIX_TIMESTAMP|"))
-        *PARSER_APPEND(parser, call->arguments, call->count) =
-            expression_now(translator, KIND_DATETIME, 0);
+    if (call->count <= 1 && word_in(call->name, "|UNIX_TIMESTAMP|"))
+        return to_unix_time(translator,
+                            arguments ? *arguments : expression_now(translator, KIND_DATETIME, 0));
+    if (arguments && call->count == 1 && word_in(call->name, "|FROM_UNIXTIME|"))
+        return from_unix_time(translator, *arguments);
     for (size_t i = 0; i < COUNT_OF(functions); i++) {
         if (!word_in(call->name, functions[i].names))
             continue;

@@ -18,6 +18,14 @@ static struct expression exact_integer(struct translator *translator, const char
     return result;
 }
 
+/* Scales both operands to integers, because 0.3 and 0.1 as doubles leave a remainder. */
+static const char *decimal_remainder(struct parser *parser, const char *left, const char *right,
+                                     unsigned scale)
+{
+    return format(parser, "(mod(leat_round(%s * 1e%u, 0, 0), leat_round(%s * 1e%u, 0, 0)) / 1e%u)",
+                  left, scale, right, scale, scale);
+}
+
 struct expression expression_arithmetic(struct translator *translator, const char *symbol,
                                         struct expression left, struct expression right)
 {
@@ -39,7 +47,9 @@ struct expression expression_arithmetic(struct translator *translator, const cha
     }
     if (word_in(symbol, "|%|MOD|")) {
         result.sql = is_integer ? format(parser, "(%s %s %s)", left.sql, "%", right.sql)
-                                : format(parser, "mod(%s, %s)", left.sql, right.sql);
+                     : merged.kind == KIND_DECIMAL
+                         ? decimal_remainder(parser, left.sql, right.sql, merged.scale)
+                         : format(parser, "mod(%s, %s)", left.sql, right.sql);
     } else if (symbol[0] == '/') {
         result.sql = format(parser, "(%s * 1.0 / %s)", left.sql, right.sql);
         result.type.kind = merged.kind == KIND_REAL ? KIND_REAL : KIND_DECIMAL;
@@ -54,8 +64,10 @@ struct expression expression_arithmetic(struct translator *translator, const cha
     }
     if (result.type.scale > DECIMAL_SCALE_MAX)
         result.type.scale = DECIMAL_SCALE_MAX;
-    if (result.type.kind == KIND_DECIMAL && symbol[0] != '/')
-        result.sql = format(parser, "leat_round(%s, %u, 0)", result.sql, result.type.scale);
+    /* As in MySQL, a quotient keeps more digits than it shows. */
+    if (result.type.kind == KIND_DECIMAL)
+        result.sql = format(parser, "leat_round(%s, %u, 0)", result.sql,
+                            symbol[0] == '/' ? DECIMAL_SCALE_MAX : result.type.scale);
     return result;
 }
 
@@ -167,9 +179,29 @@ static const char *left_side(struct translator *translator, struct expression le
     return collated(translator, left);
 }
 
+/* Converts the values of a row for a comparison with another row. */
+static struct expression comparable_row(struct translator *translator, struct expression row,
+                                        struct expression other, bool is_left)
+{
+    struct string sql = {0};
+    if (!row.items || row.item_count != other.item_count)
+        return row;
+    for (unsigned i = 0; i < row.item_count; i++) {
+        struct expression mine = comparable(translator, row.items[i], other.items[i].type);
+        struct expression theirs = comparable(translator, other.items[i], row.items[i].type);
+        string_separate(translator->parser, &sql);
+        string_add(translator->parser, &sql, "%s",
+                   is_left ? left_side(translator, mine, theirs) : mine.sql);
+    }
+    row.sql = format(translator->parser, "(%s)", sql.text);
+    return row;
+}
+
 struct expression expression_compare(struct translator *translator, const char *symbol,
                                      struct expression left, struct expression right)
 {
+    left = comparable_row(translator, left, right, true);
+    right = comparable_row(translator, right, left, false);
     struct expression a = comparable(translator, left, right.type);
     struct expression b = comparable(translator, right, left.type);
     return expression_of(
@@ -198,8 +230,11 @@ static const char *in_list(struct translator *translator, struct expression left
     struct parser *parser = translator->parser;
     struct string list = {0};
     struct expression subject = {0};
+    bool is_binary = false;
     do {
-        struct expression item = translate_expression(translator);
+        struct expression item =
+            comparable_row(translator, translate_expression(translator), left, false);
+        is_binary |= item.type.kind == KIND_TEXT && item.type.is_binary;
         struct expression converted = comparable(translator, left, item.type);
         if (item.type.kind != KIND_NULL) {
             if (subject.sql && subject.type.kind != converted.type.kind)
@@ -209,8 +244,13 @@ static const char *in_list(struct translator *translator, struct expression left
         string_separate(parser, &list);
         string_add(parser, &list, "%s", comparable(translator, item, left.type).sql);
     } while (take(parser, ","));
-    return format(parser, "%s IN (%s)", collated(translator, subject.sql ? subject : left),
-                  list.text);
+    if (!subject.sql)
+        subject = left;
+    if (is_binary && !subject.type.is_binary) {
+        subject.type.is_binary = true;
+        subject.column = NULL;
+    }
+    return format(parser, "%s IN (%s)", collated(translator, subject), list.text);
 }
 
 static const char *like(struct translator *translator, struct expression left)

@@ -354,11 +354,18 @@ static struct expression parenthesized(struct translator *translator)
                                                                 : translate_expression(translator);
     if (peek(parser, ",")) {
         struct string row = {0};
+        struct expression *items = NULL;
+        unsigned count = 0;
+        *PARSER_APPEND(parser, items, count) = first;
         string_add(parser, &row, "(%s", first.sql);
-        while (take(parser, ","))
-            string_add(parser, &row, ", %s", translate_expression(translator).sql);
+        while (take(parser, ",")) {
+            struct expression item = translate_expression(translator);
+            *PARSER_APPEND(parser, items, count) = item;
+            string_add(parser, &row, ", %s", item.sql);
+        }
         string_add(parser, &row, ")");
-        first = expression_of(row.text, KIND_ROW);
+        first = (struct expression){row.text, .type.kind = KIND_ROW, .items = items,
+                                    .item_count = count};
     }
     expect(parser, ")");
     return first;

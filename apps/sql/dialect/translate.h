@@ -16,6 +16,9 @@ struct expression {
     const struct column *column; /* if it is just a column */
     const struct token *literal; /* if it is just a number or bytes */
     bool is_negated;             /* that literal */
+
+    const struct expression *items; /* if it is a row such as (a, b) */
+    unsigned item_count;
 };
 
 /* A table in a FROM clause. */

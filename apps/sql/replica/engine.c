@@ -224,17 +224,36 @@ static void forget_plan(struct plan *plan)
     *plan = (struct plan){0};
 }
 
+static bool is_plan_of(const struct plan *plan, const char *sql)
+{
+    return plan->sql && strcmp(plan->sql, sql) == 0;
+}
+
+/* A text has two slots, so that two texts with one hash do not evict each other. Returns its plan,
+ * or an empty one. */
+static struct plan *find_plan(struct engine *engine, const char *sql, size_t length)
+{
+    struct plan *pair = &engine->plans[hash_bytes(0, sql, length) % (PLANS_MAX / 2) * 2];
+    if (is_plan_of(&pair[1], sql))
+        return &pair[1];
+    if (pair[0].sql && !is_plan_of(&pair[0], sql)) {
+        forget_plan(&pair[1]);
+        pair[1] = pair[0];
+        pair[0] = (struct plan){0};
+    }
+    return pair;
+}
+
 int engine_run(struct engine *engine, const struct request *request, struct fault *fault)
 {
     size_t length = strlen(request->sql);
     struct plan once = {0}, *plan = &once;
     int code = 0;
-    if (length <= PLAN_SQL_BYTES_MAX)
-        plan = &engine->plans[hash_bytes(0, request->sql, length) % PLANS_MAX];
     engine->fault.code = 0;
     running = engine;
-    if (!plan->sql || strcmp(plan->sql, request->sql) != 0) {
-        forget_plan(plan);
+    if (length <= PLAN_SQL_BYTES_MAX)
+        plan = find_plan(engine, request->sql, length);
+    if (!plan->sql) {
         if (sqlite3_prepare_v2(engine->sqlite, request->sql, -1, &plan->statement, NULL) !=
             SQLITE_OK)
             code = failed(engine, fault);

@@ -10,7 +10,7 @@
 #include "dialect/table.h"
 #include "replica/database.h"
 
-#define PLANS_MAX     128u
+#define PLANS_MAX     256u
 #define FUNCTIONS_MAX 32u
 
 struct sqlite3_value;

@@ -139,6 +139,13 @@ static struct value run_round(const struct call *call)
                         call->arguments[2].integer);
 }
 
+/* SQLite's log10 is not exact for powers of ten. */
+static struct value run_log10(const struct call *call)
+{
+    double number = real_of(call->arguments);
+    return number > 0 ? value_real(log10(number)) : null;
+}
+
 static struct value run_sleep(const struct call *call)
 {
     double seconds = fmin(fmax(real_of(call->arguments), 0), 1e6);
@@ -402,6 +409,7 @@ static const struct function functions[] = {
     {"leat_exact", 2, PURE, run_exact},
     {"leat_whole", 1, PURE, run_whole},
     {"leat_round", 3, PURE, run_round},
+    {"leat_log10", 1, PURE, run_log10},
     {"leat_sleep", 1, 0, run_sleep},
     {"leat_text", 4, PURE, run_text},
     {"leat_characters", 1, PURE, run_characters},

@@ -228,7 +228,12 @@ static void run_savepoint(struct session *session)
         continue;
     const char *name = expect_name(parser);
     expect_end(parser);
-    statement_execute(session, format(parser, "%s %q", verb, name));
+    /* Outside a transaction SQLite would begin one, and keep its cache for the engine's next user.
+     */
+    if (transaction_is_writer(session))
+        statement_execute(session, format(parser, "%s %q", verb, name));
+    else if (strcmp(verb, "SAVEPOINT") != 0)
+        parser_fail(parser, ER_DOES_NOT_EXIST, "SAVEPOINT %.100s does not exist", name);
 }
 
 static void begin(struct session *session)
@@ -437,10 +442,12 @@ size_t statement_run(struct session *session, const char *text, size_t length)
     statement->text = text;
     statement->length = length;
     counters.statements++;
-    /* A database that was dropped may have been created again through another node. */
+    /* A database that was dropped may have been created again through another node. A statement
+     * that ended a transaction must not run again: a second COMMIT would succeed. */
+    bool may_repeat = !session->transaction.engine;
     if (statement_try(session, scan) &&
         (statement_try(session, dispatch) ||
-         (statement->met_dropped_database && statement_try(session, dispatch))))
+         (may_repeat && statement->met_dropped_database && statement_try(session, dispatch))))
         return statement->used;
     send_error(session);
     return 0;

@@ -29,7 +29,7 @@ static _Noreturn void unavailable(struct session *session, const struct database
 {
     struct statement *statement = &session->statement;
     if (database->error == LEAT_ENOLOG) {
-        statement->met_dropped_database = !session->transaction.engine;
+        statement->met_dropped_database = true;
         parser_fail(&statement->parser, ER_UNKNOWN_DATABASE, "Unknown database '%s'",
                     database->name);
     }
@@ -253,9 +253,10 @@ static void become_writer(struct session *session)
     if (engine->view.is_lost)
         conflict(session);
     uint64_t snapshot = engine->view.version;
+    uint32_t cookie = engine->cookie; /* the reads were translated for this schema */
     view_close(&engine->view);
     view_open_writer(&engine->view, engine->database);
-    if (engine_begin(engine, &session->statement.parser.fault) ||
+    if (engine_begin(engine, &session->statement.parser.fault) || engine->cookie != cookie ||
         (engine->view.base != snapshot && !reads_are_unchanged(session)))
         conflict(session);
 }

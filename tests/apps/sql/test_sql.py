@@ -96,6 +96,33 @@ def transactions(cluster):
         list(pool.map(transfer, gateways * 2, [15] * 6))
     equal(rows(b, "SELECT v FROM t"), [(90,), (-90,)])
 
+    # A savepoint outside a transaction holds no snapshot.
+    rows(b, "SAVEPOINT s")
+    equal(rows(b, "SELECT v FROM t"), [(90,), (-90,)])
+    rows(connect(gateways[0]), "UPDATE t SET v = id")
+    equal(rows(b, "SELECT v FROM t"), [(1,), (2,)])
+
+    # A read also changes when its view is replaced.
+    rows(b, "CREATE VIEW chosen AS SELECT v FROM t WHERE id = 1")
+    a = connect(gateways[0], autocommit=False)
+    equal(rows(a, "SELECT v FROM chosen"), [(1,)])
+    rows(connect(gateways[0]), "CREATE OR REPLACE VIEW chosen AS SELECT v FROM t WHERE id = 2")
+    equal(error_of(rows, a, "UPDATE t SET v = 0 WHERE id = 1"), 1213)
+
+
+def dropped_database(cluster):
+    first, second = start_gateways(cluster, "sql")[:2]
+    admin = new_database(first, "CREATE TABLE t (a INT)")
+    writer = connect(second, autocommit=False)
+    rows(writer, "INSERT INTO t VALUES (1)")
+    second.pause()
+    for sql in "DROP DATABASE db", "CREATE DATABASE db", "CREATE TABLE db.t (a INT)":
+        rows(admin, sql)
+    writer._execute_command(pymysql.constants.COMMAND.COM_QUERY, "COMMIT")
+    second.go_on()
+    check(error_of(writer._read_ok_packet) is not None, "a commit to a dropped database was acknowledged")
+    equal(rows(connect(second), "SELECT * FROM t"), [])
+
 
 def no_majority(cluster):
     cluster.start()
@@ -190,6 +217,7 @@ if __name__ == "__main__":
         ("stock clients write through one node, read through another and load a dump", stock_clients, {}),
         ("MySQL's dialect is translated or refused", dialect, {"count": 1}),
         ("transactions are serializable across gateways", transactions, {}),
+        ("a transaction does not outlive its database", dropped_database, {}),
         ("without a majority nothing is acknowledged or shown", no_majority, {}),
         ("limits of size, memory and time", limits, {"count": 1}),
         ("users, TLS and grants", users, {"count": 1}),
