@@ -9,6 +9,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -143,10 +144,17 @@ static int pair_create(const struct key_pair *authority, const struct leat_certi
     return rc;
 }
 
+/* The process is about to hold a CA's key, so it must never write a core dump. */
+static void keys_hide(void)
+{
+    (void)prctl(PR_SET_DUMPABLE, 0);
+}
+
 int leat_authority_create(const struct leat_key_files *authority, const struct leat_uuid *cluster,
                           char *error, unsigned error_bytes)
 {
     const struct leat_certificate_name name = {.cluster = *cluster};
+    keys_hide();
     bool has_key = access(authority->key, F_OK) == 0;
     if (!has_key && access(authority->certificate, F_OK) != 0)
         return pair_create(NULL, &name, authority, error, error_bytes);
@@ -160,6 +168,7 @@ int leat_authority_issue(const struct leat_key_files *authority,
                          const struct leat_key_files *node, char *error, unsigned error_bytes)
 {
     int rc = LEAT_ECONFIG;
+    keys_hide();
     STACK_OF(X509) *all = pem_read_certificates(authority->certificate, error, error_bytes);
     struct key_pair issuer = {.key = all ? pem_read_key(authority->key, true, error, error_bytes)
                                          : NULL};

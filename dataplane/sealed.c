@@ -11,6 +11,10 @@
 #include "dataplane/port.h"
 #include "dataplane/wire.h"
 
+_Static_assert(LEAT_SEALED_FLOW_BYTES == LEAT_SEALED_OVERHEAD_BYTES + LEAT_PORT_FLOW_BYTES &&
+                   LEAT_SEALED_FLOW_BYTES < sizeof(struct leat_wire_header),
+               "no other message, sealed or not, has that length");
+
 uint32_t leat_handshake_piece_bytes(const struct leat_handshake_header *header)
 {
     uint32_t begin = header->piece * LEAT_PIECE_BYTES;
@@ -53,8 +57,9 @@ bool leat_sealed_parse(const void *bytes, uint32_t length_bytes,
                        struct leat_sealed_header *ret_header)
 {
     struct leat_sealed_header header;
-    if (length_bytes < LEAT_SEALED_OVERHEAD_BYTES + sizeof(struct leat_wire_header) ||
-        length_bytes > LEAT_PORT_MTU_MAX)
+    if (length_bytes != LEAT_SEALED_FLOW_BYTES &&
+        (length_bytes < LEAT_SEALED_OVERHEAD_BYTES + sizeof(struct leat_wire_header) ||
+         length_bytes > LEAT_PORT_MTU_MAX))
         return false;
     memcpy(&header, bytes, sizeof(header));
     if (header.magic != LEAT_SEALED_MAGIC || header.version != LEAT_SEALED_VERSION ||

@@ -31,6 +31,8 @@
 #include "sources.h"
 #include "udp_flow.h"
 
+_Static_assert(sizeof(struct udp_flow_message) == LEAT_PORT_FLOW_BYTES, "as the guard expects");
+
 #define UDP_HEADERS_BYTES 28u    /* IPv4 and UDP */
 #define UDP_PAYLOAD_MAX   65507u /* of one packet before segmentation */
 #define UDP_SEGMENTS_MAX  64u    /* the least limit of any kernel with GSO */
@@ -93,6 +95,7 @@ struct udp_inbox {
 struct udp_port {
     int fd;
     struct leat_port_counters *counters;
+    struct leat_flow_guard guard;
     uint64_t now_ns, look_ns;
     uint32_t datagram_bytes_max;
     uint32_t buffer_bytes; /* for receiving, as the kernel counts */
@@ -147,7 +150,8 @@ int udp_send(struct udp_port *port, unsigned peer, unsigned worker, const void *
 bool udp_is_full(struct udp_port *port, unsigned peer);
 void udp_flush(struct udp_port *port);
 bool udp_has_unsent(const struct udp_port *port);
-void udp_send_flow(struct udp_port *port, struct udp_peer *peer, unsigned worker,
+/* False: the guard has no key for it. */
+bool udp_send_flow(struct udp_port *port, struct udp_peer *peer, unsigned worker,
                    const struct udp_flow_message *message);
 
 static inline bool udp_peer_is_up(const struct udp_port *port, unsigned peer)

@@ -12,6 +12,7 @@
  *
  * Only a KNOWN link is limited. A DPDK node ignores these messages and stays UNKNOWN. A lost
  * message delays the sender until the next MARK; no record's safety depends on any of this.
+ * On an encrypted link the messages are sealed (struct leat_flow_guard).
  *
  * Pure: no socket, clock or allocation. Tests: tests/dataplane/test_udp.c.
  */

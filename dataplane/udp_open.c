@@ -166,6 +166,7 @@ int udp_open(const struct leat_port_config *config, struct leat_port_counters *c
         return LEAT_ENOMEM;
     port->fd = -1;
     port->counters = counters;
+    port->guard = config->flow_guard;
     port->datagram_bytes_max = config->mtu_bytes - UDP_HEADERS_BYTES;
     port->bundles = config->bundles;
     port->port_base = config->udp_port_base;

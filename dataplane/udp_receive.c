@@ -110,17 +110,31 @@ static struct receive_packet receive_next_packet(struct udp_port *port)
     return packet;
 }
 
+static bool receive_is_flow(const struct udp_port *port, const uint8_t *data, uint32_t length_bytes)
+{
+    const uint32_t magic = LEAT_SEALED_MAGIC;
+    return udp_flow_is_message(data, length_bytes) ||
+           (length_bytes == LEAT_SEALED_FLOW_BYTES && port->guard.context &&
+            memcmp(data, &magic, sizeof(magic)) == 0);
+}
+
 static void receive_flow(struct udp_port *port, const struct receive_packet *packet, unsigned index,
-                         const uint8_t *data)
+                         const void *data, uint32_t length_bytes)
 {
     struct udp_peer *peer = &port->peers[index];
     unsigned worker = packet->source.udp_port - peer->port_base;
     LEAT_DASSERT(worker < LEAT_WORKERS_MAX);
+    const struct leat_packet came = {
+        .data = data, .length_bytes = length_bytes, .peer = (uint16_t)index};
+    if (port->guard.context)
+        data = port->guard.open(port->guard.context, &came, worker);
+    if (!data)
+        return; /* the guard has counted it */
     struct udp_flow_message echo;
     enum udp_flow_result result =
         udp_flow_take(&peer->flows[worker], data, port->now_ns, port->budget_bytes, &echo);
     if (result == UDP_FLOW_ANSWER)
-        udp_send_flow(port, peer, worker, &echo);
+        (void)udp_send_flow(port, peer, worker, &echo);
     port->counters->rx_drop_udp += result == UDP_FLOW_INVALID;
 }
 
@@ -138,8 +152,8 @@ static bool receive_datagram(struct udp_port *port, const struct receive_packet 
         port->counters->rx_drop_udp++;
         return false;
     }
-    if (udp_flow_is_message(data, length_bytes)) {
-        receive_flow(port, packet, peer, data);
+    if (peer != LEAT_PORT_STRANGER && receive_is_flow(port, data, length_bytes)) {
+        receive_flow(port, packet, peer, data, length_bytes);
         return false;
     }
     if ((uintptr_t)data % LEAT_PORT_BUNDLE_ALIGN != 0) {

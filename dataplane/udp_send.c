@@ -182,15 +182,24 @@ static struct udp_datagram *queue_add(struct udp_port *port, struct udp_peer *pe
     return datagram;
 }
 
-void udp_send_flow(struct udp_port *port, struct udp_peer *peer, unsigned worker,
+bool udp_send_flow(struct udp_port *port, struct udp_peer *peer, unsigned worker,
                    const struct udp_flow_message *message)
 {
+    const struct leat_flow_guard *guard = &port->guard;
+    uint8_t sealed[LEAT_SEALED_FLOW_BYTES];
+    uint32_t bytes = sizeof(*message);
+    if (guard->context)
+        bytes =
+            guard->seal(guard->context, (unsigned)(peer - port->peers), worker, message, sealed);
+    if (bytes == 0)
+        return false;
     struct udp_datagram *datagram = queue_add(port, peer, worker);
     if (!datagram)
-        return; /* as if it were lost */
-    memcpy(datagram->bytes, message, sizeof(*message));
-    datagram->length_bytes = sizeof(*message);
+        return true; /* as if it were lost */
+    memcpy(datagram->bytes, guard->context ? (const void *)sealed : message, bytes);
+    datagram->length_bytes = (uint16_t)bytes;
     datagram->is_flow = true;
+    return true;
 }
 
 static void queue_mark_if_due(struct udp_port *port, struct udp_peer *peer, unsigned worker)
@@ -199,7 +208,8 @@ static void queue_mark_if_due(struct udp_port *port, struct udp_peer *peer, unsi
         return;
     struct udp_flow_message mark =
         udp_flow_mark(&peer->flows[worker], port->now_ns, port->budget_bytes);
-    udp_send_flow(port, peer, worker, &mark);
+    /* Without a key it stays due, so that a new session is limited from its first datagram. */
+    peer->flows[worker].was_marked = udp_send_flow(port, peer, worker, &mark);
 }
 
 bool udp_is_full(struct udp_port *port, unsigned index)

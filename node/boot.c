@@ -159,6 +159,8 @@ static int boot_port(struct node_worker *worker, char *error, unsigned error_byt
     const struct leat_config *config = worker->env.config;
     struct leat_port_config port;
     worker_port_config(config, worker->env.number, &port);
+    if (worker->peers.sealer)
+        port.flow_guard = seal_flow_guard(&worker->peers);
     peers_open(&worker->peers);
     if (config->net == LEAT_NET_MEMIF && config->memif_dir[0] != 0 &&
         !directory_make(config->memif_dir, DIRECTORY_OF_NODE)) {

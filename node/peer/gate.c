@@ -26,8 +26,9 @@ void gate_publish_peers(struct peer_table *peers)
         uint32_t node_id = i < peers->count ? peers->all[i].node_id : 0;
         const struct leat_node_row *row = peers_row(peers, node_id);
         uint64_t serial_min = row ? row->serial_min : 0;
+        /* A removed node loses its row before its place here, and must stay revoked meanwhile. */
         if (atomic_load(&keys->wanted_id) == node_id &&
-            atomic_load(&keys->serial_min) == serial_min)
+            atomic_load(&keys->serial_min) >= serial_min)
             continue;
         atomic_store(&keys->serial_min, serial_min);
         atomic_store(&keys->wanted_id, node_id);
@@ -75,14 +76,16 @@ void gate_send(struct peer_table *peers)
     }
 }
 
-/* A silent peer's challenges are not limited: a flood would use up the limit, and starve it. */
+/* A silent peer's challenges are not limited: a flood would use up the limit, and starve it. A full
+ * link still gets a few, because a restarted peer needs a session before it can confirm receipt. */
 static void gate_challenge(struct peer_table *peers, unsigned peer, uint64_t token)
 {
     struct seal_peer *state = seal_peer(peers, peer);
     struct leat_handshake challenge = {.header = {.flight = LEAT_FLIGHT_CHALLENGE}};
     bool works = peers_silent_ns(peers, &peers->all[peer]) < 2 * peers->env->config->heartbeat_ns;
-    if ((works && peers->env->now_ns - state->challenged_ns < GATE_CHALLENGE_NS) ||
-        leat_port_is_full(peers->env->port, peer))
+    uint64_t since_ns = peers->env->now_ns - state->challenged_ns;
+    if ((works && since_ns < GATE_CHALLENGE_NS) ||
+        (since_ns < GATE_BUDGET_NS && leat_port_is_full(peers->env->port, peer)))
         return;
     state->challenged_ns = peers->env->now_ns;
     gate_transmit(peers, peer, &challenge, token);

@@ -104,6 +104,13 @@ static uint32_t seal_datagram(struct peer_table *peers, struct keyring_session *
     return text_bytes + LEAT_SEALED_OVERHEAD_BYTES;
 }
 
+/* NULL: there is no session to send with. */
+static struct keyring_session *seal_session(struct peer_table *peers, unsigned peer)
+{
+    struct keyring_peer *keys = seal_keys(peers, peer);
+    return keys ? session_of(&keys->sending, peers->all[peer].node_id) : NULL;
+}
+
 static void seal_send(struct peer_table *peers, unsigned peer)
 {
     struct sealer *sealer = peers->sealer;
@@ -113,8 +120,7 @@ static void seal_send(struct peer_table *peers, unsigned peer)
     state->staged_bytes = 0;
     if (bytes == 0)
         return;
-    struct keyring_peer *keys = seal_keys(peers, peer);
-    struct keyring_session *session = keys ? session_of(&keys->sending, state->node_id) : NULL;
+    struct keyring_session *session = seal_session(peers, peer);
     if (session) {
         state->sends_sealed = true;
         bytes = seal_datagram(peers, session, state->staged_worker, datagram, bytes);
@@ -301,9 +307,53 @@ bool seal_admit(struct peer_table *peers, struct leat_packet *packet, bool is_lo
         peers->env->drops[drop]++;
         return false;
     }
+    if (packet->length_bytes == LEAT_SEALED_FLOW_BYTES)
+        return false; /* only a UDP port has a use for it */
     if (packet->peer != LEAT_PORT_STRANGER)
         seal_peer(peers, packet->peer)->hears_sealed = true;
     packet->data = peers->sealer->opened;
     packet->length_bytes -= LEAT_SEALED_OVERHEAD_BYTES;
     return true;
+}
+
+/* ---- the flow control of a UDP port ---- */
+
+static uint32_t flow_seal(void *context, unsigned peer, unsigned worker, const void *message,
+                          uint8_t *ret_datagram)
+{
+    struct peer_table *peers = context;
+    struct keyring_session *session = seal_session(peers, peer);
+    if (session) {
+        memcpy(ret_datagram + SEAL_HEADER_BYTES, message, LEAT_PORT_FLOW_BYTES);
+        return seal_datagram(peers, session, worker, ret_datagram, LEAT_PORT_FLOW_BYTES);
+    }
+    if (seal_peer(peers, peer)->sends_sealed || seal_is_required(peers->sealer)) /* SE5 */
+        return 0;
+    memcpy(ret_datagram, message, LEAT_PORT_FLOW_BYTES);
+    return LEAT_PORT_FLOW_BYTES;
+}
+
+/* The UDP source port gave `worker`. It is not authenticated, so the header must agree. */
+static const void *flow_open(void *context, const struct leat_packet *packet, unsigned worker)
+{
+    struct peer_table *peers = context;
+    struct leat_sealed_header header;
+    int drop = LEAT_WIRE_DROP_TAG;
+    if (packet->length_bytes == LEAT_PORT_FLOW_BYTES) {
+        if (!seal_is_required(peers->sealer) && !seal_peer(peers, packet->peer)->hears_sealed)
+            return packet->data;
+        drop = LEAT_WIRE_DROP_CLEARTEXT;
+    } else if (leat_sealed_parse(packet->data, packet->length_bytes, &header)) {
+        drop = header.from_worker == worker ? open_datagram(peers, packet, &header)
+                                            : LEAT_WIRE_DROP_FROM;
+    }
+    if (drop < 0)
+        return peers->sealer->opened;
+    peers->env->drops[drop]++;
+    return NULL;
+}
+
+struct leat_flow_guard seal_flow_guard(struct peer_table *peers)
+{
+    return (struct leat_flow_guard){peers, flow_seal, flow_open};
 }

@@ -57,6 +57,8 @@ void seal_flush(struct peer_table *peers);
 bool seal_admit(struct peer_table *peers, struct leat_packet *packet, bool is_lost);
 /* Flushes, and releases the sessions. True: they have changed, and hellos may be due. */
 bool seal_end_pass(struct peer_table *peers);
+/* Lets a UDP port seal and open its flow control messages. */
+struct leat_flow_guard seal_flow_guard(struct peer_table *peers);
 
 /* gate.c */
 /* Tells the handshake thread which peers there are, and which certificates are revoked. */

@@ -288,6 +288,51 @@ static void foreign_and_damaged_echoes_change_nothing(void **state)
     assert_int_equal(sender.budget_bytes, 50000);
 }
 
+/* Stands for the sealer: a "sealed" message is the magic number, padding, and the message. */
+struct guard_state {
+    bool has_key;
+    unsigned refused;
+};
+
+static uint32_t guard_seal(void *context, unsigned peer, unsigned worker, const void *message,
+                           uint8_t *ret_datagram)
+{
+    const uint32_t head[10] = {LEAT_SEALED_MAGIC};
+    (void)peer, (void)worker;
+    memcpy(ret_datagram, head, sizeof(head));
+    memcpy(ret_datagram + sizeof(head), message, LEAT_PORT_FLOW_BYTES);
+    return ((struct guard_state *)context)->has_key ? LEAT_SEALED_FLOW_BYTES : 0;
+}
+
+static const void *guard_open(void *context, const struct leat_packet *packet, unsigned worker)
+{
+    bool is_sealed = packet->length_bytes == LEAT_SEALED_FLOW_BYTES;
+    (void)worker;
+    ((struct guard_state *)context)->refused += !is_sealed;
+    return is_sealed ? (const uint8_t *)packet->data + LEAT_SEALED_OVERHEAD_BYTES : NULL;
+}
+
+static void a_guard_sees_all_flow_control(void **state)
+{
+    static struct guard_state guard;
+    rig.ports[1]->guard = (struct leat_flow_guard){&guard, guard_seal, guard_open};
+    assert_int_equal(send_numbered(1, 100), 0);
+    deliver(1);
+    for (unsigned round = 0; guard.refused == 0; round++) {
+        assert_true(round < ROUNDS_MAX);
+        pass(1);
+    }
+    assert_false(udp_flow_is_known(&rig.ports[1]->peers[0].flows[0], rig.now_ns));
+
+    rig.ports[0]->guard = rig.ports[1]->guard;
+    rig.now_ns += UDP_FLOW_REFRESH_NS;
+    pass(0);
+    assert_int_equal(send_numbered(1, 100), 0); /* its MARK finds no key, and stays due */
+    guard.has_key = true;
+    a_slow_receiver_loses_nothing(state);
+    assert_int_equal(guard.refused, 1);
+}
+
 static void a_datagram_from_no_peer_is_counted(void **state)
 {
     char error[256];
@@ -323,6 +368,7 @@ int main(void)
         TEST(a_silent_peer_stops_limiting),
         TEST(a_full_socket_holds_up_only_its_peer),
         TEST(foreign_and_damaged_echoes_change_nothing),
+        TEST(a_guard_sees_all_flow_control),
         TEST(a_datagram_from_no_peer_is_counted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

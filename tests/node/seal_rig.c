@@ -49,7 +49,7 @@ void leat_port_bundle_limit(struct leat_port *port, unsigned peer, uint32_t byte
 bool leat_port_is_full(struct leat_port *port, unsigned peer)
 {
     (void)port, (void)peer;
-    return rig.queued == RIG_QUEUE_MAX;
+    return rig.is_full || rig.queued == RIG_QUEUE_MAX;
 }
 
 const struct leat_node_row *peers_row(const struct peer_table *peers, uint32_t node_id)
@@ -160,6 +160,7 @@ void rig_open(uint32_t epoch_bits)
     if (!directory[0])
         files_make();
     rig.now_ns = 1000000000000u;
+    rig.is_full = false;
     rig.queued = 0;
     node_start(0, epoch_bits);
     node_start(1, epoch_bits);

@@ -32,6 +32,7 @@ struct rig_node {
 struct rig {
     struct rig_node nodes[2];
     uint64_t now_ns;
+    bool is_full; /* what the ports say */
     unsigned queued;
     struct rig_datagram queue[RIG_QUEUE_MAX]; /* sent, and not delivered yet */
 };

@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/prctl.h>
 
 #include <cmocka.h>
 #include <openssl/evp.h>
@@ -231,6 +232,91 @@ static void a_revocation_ends_the_session(void **state)
     assert_true(rig_counter(0, KEYRING_rejected_by_peer) > 0);
 }
 
+static void a_removal_does_not_undo_a_revocation(void **state)
+{
+    (void)state;
+    rig.nodes[1].peers->directory.nodes[0] = (struct leat_node_row){.node_id = 1, .serial_min = 11};
+    rig_step();
+    rig.nodes[1].peers->directory.nodes[0] = (struct leat_node_row){.node_id = 0};
+    for (unsigned round = 0; round < 100; round++) {
+        rig_step();
+        rig_deliver_all();
+        assert_null(rig.nodes[1].env.keyring->peers[0].sending);
+    }
+    assert_true(rig_counter(1, KEYRING_refused_revoked) > 0);
+}
+
+static const char flow[LEAT_PORT_FLOW_BYTES] = "FLOW and its counts";
+
+/* From the first node to the second. */
+static struct rig_datagram flow_sealed(void)
+{
+    const struct leat_flow_guard guard = seal_flow_guard(rig.nodes[0].peers);
+    struct rig_datagram datagram = {.to = 1};
+    datagram.length_bytes = guard.seal(guard.context, 0, 0, flow, datagram.bytes);
+    return datagram;
+}
+
+static const void *flow_opened(const struct rig_datagram *datagram, unsigned worker)
+{
+    const struct leat_flow_guard guard = seal_flow_guard(rig.nodes[datagram->to].peers);
+    const struct leat_packet packet = {.data = datagram->bytes,
+                                       .length_bytes = datagram->length_bytes};
+    return guard.open(guard.context, &packet, worker);
+}
+
+static void flow_control_is_sealed(void **state)
+{
+    (void)state;
+    rig_connect();
+    struct rig_datagram real = flow_sealed();
+    struct rig_datagram next = sealed(0);
+    assert_int_equal(real.length_bytes, LEAT_SEALED_FLOW_BYTES);
+    assert_int_equal(header_of(&next)->counter, header_of(&real)->counter + 1);
+    for (uint32_t bit = 0; bit < 8 * real.length_bytes; bit++) {
+        struct rig_datagram changed = real;
+        changed.bytes[bit / 8] ^= (uint8_t)(1u << bit % 8);
+        assert_null(flow_opened(&changed, 0));
+    }
+    assert_null(flow_opened(&real, 1));
+    assert_memory_equal(flow_opened(&real, 0), flow, sizeof(flow));
+    assert_null(flow_opened(&real, 0));
+    assert_int_equal(drops(1, LEAT_WIRE_DROP_REPLAYED), 1);
+
+    uint64_t forged = drops(1, LEAT_WIRE_DROP_TAG);
+    real = flow_sealed();
+    assert_false(rig_deliver(&real)); /* as by a DPDK port */
+    assert_int_equal(drops(1, LEAT_WIRE_DROP_TAG), forged);
+}
+
+static void flow_control_is_cleartext_only_before_a_migration(void **state)
+{
+    (void)state;
+    assert_int_equal(flow_sealed().length_bytes, 0);
+    rig.nodes[0].env.keyring->required = false;
+    struct rig_datagram clear = flow_sealed();
+    assert_null(flow_opened(&clear, 0));
+    rig.nodes[1].env.keyring->required = false;
+    assert_memory_equal(flow_opened(&clear, 0), flow, sizeof(flow));
+    rig.nodes[1].peers->sealer->peers[0] = (struct seal_peer){.node_id = 1, .hears_sealed = true};
+    assert_null(flow_opened(&clear, 0));
+    assert_int_equal(drops(1, LEAT_WIRE_DROP_CLEARTEXT), 2);
+}
+
+static void a_full_link_does_not_prevent_a_handshake(void **state)
+{
+    (void)state;
+    rig.is_full = true;
+    rig_connect();
+    talk();
+}
+
+static void a_process_with_a_ca_key_writes_no_core_dump(void **state)
+{
+    (void)state;
+    assert_int_equal(prctl(PR_GET_DUMPABLE), 0); /* the rig has issued certificates */
+}
+
 /* Handshake datagrams for `to` in its peer's name. The answers go to the real peer. */
 static void flood(unsigned to, uint64_t echo)
 {
@@ -291,6 +377,11 @@ int main(void)
         TEST(se4_rotations_lose_no_datagram),
         TEST(se5_cleartext_is_neither_sent_nor_taken),
         TEST(a_revocation_ends_the_session),
+        TEST(a_removal_does_not_undo_a_revocation),
+        TEST(flow_control_is_sealed),
+        TEST(flow_control_is_cleartext_only_before_a_migration),
+        TEST(a_full_link_does_not_prevent_a_handshake),
+        TEST(a_process_with_a_ca_key_writes_no_core_dump),
         TEST(a_flood_does_not_starve_a_handshake),
         TEST(a_flood_with_the_token_does_not_end_a_session),
     };

@@ -9,6 +9,7 @@ import sys
 from cluster import CALM, LEAT, LEATD, PATIENCE, check, run_tests
 from members import Load, add, address, ask, conclude, healthy, prepare, run, settings, until, view
 from relay import CLEARTEXT, HANDSHAKE, HANDSHAKE_HEADER, SEALED, Relay, handshake
+from test_setup import doctor, expect
 from test_udp import AF_PACKET, AF_XDP, UDP, give_address, lose_each_in_turn, wired
 
 NAME, RECORD = "confidential-name", b"confidential-record"
@@ -100,6 +101,7 @@ def forge(relay, target, sender):
     rises(target, "drops", "REPLAYED", lambda: relay.send(sender.id, target.id, real()))
     rises(target, "drops", "SESSION",
           lambda: relay.send(sender.id, target.id, relay.newest(target.id, sender.id, SEALED)))
+    rises(target, "drops", "CLEARTEXT", lambda: relay.send(sender.id, target.id, b"FLOW" + bytes(20)))
     before = target.answer()["drops"]
     until(lambda: reflect() or any(count(target, "drops", why) > before[why] for why in ("TAG", "SESSION")),
           "a reflection under the peer's name to be refused")
@@ -131,7 +133,8 @@ def attacks(cluster):
         load.stop()
         check(terms(cluster) == before, "the attacks caused an election")
         check(is_visible(cluster, relay, NAME) == (False, False), "the capture shows a name or a record")
-        check({data[:4] for _, _, data in relay.seen} == {SEALED, HANDSHAKE, b"FLOW"}, "other kinds of datagrams")
+        check({data[:4] for _, _, data in relay.seen} == {SEALED, HANDSHAKE}, "other kinds of datagrams")
+        check(any(data[:4] == SEALED and len(data) == 64 for _, _, data in relay.seen), "no sealed flow control")
         check(max(len(data) for _, _, data in relay.seen) <= 1472, "a datagram exceeds the MTU")
         conclude(cluster)
 
@@ -200,6 +203,7 @@ def migrate_and_rotate(cluster):
         since = len(relay.seen)
         one.start()
         check(one.answer()["encrypted"], "a restart must not accept cleartext again")
+        expect(doctor(one.config), "encryption", "warning", "security.migrate is still set")
         rises(one, "drops", "CLEARTEXT", lambda: relay.send(2, 1, relay.newest(2, 1, CLEARTEXT)))
         healthy(one)
         rotate(cluster, load)

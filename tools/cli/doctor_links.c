@@ -37,6 +37,11 @@ void doctor_links(struct doctor *doctor)
         doctor_fix(doctor, "leat cert issue --help");
     } else if (leat_config_is_secure(config) && !check_key_owner(doctor)) {
         return;
+    } else if (is_required && config->security.migrate) {
+        doctor_say(doctor, "encryption", DOCTOR_WARNING,
+                   "cleartext is refused, but security.migrate is still set: with a new data "
+                   "directory this node would accept cleartext again");
+        doctor_fix(doctor, "delete 'migrate' from %s", config->path);
     } else if (is_required) {
         doctor_say(doctor, "encryption", DOCTOR_OK,
                    "links are encrypted, and cleartext is refused");

@@ -59,6 +59,21 @@ struct leat_port_peer {
 /* MEMIF: a link's socket in memif_dir, of the lower id, the higher one, and the count of queues. */
 #define LEAT_PORT_MEMIF_SOCKET "%s/%u-%u-q%u.sock"
 
+/* UDP: the port's flow control messages (dataplane/udp_flow.h) pass through the node, which has the
+ * keys. The port calls both functions on the worker, also from within leat_port_send(). */
+#define LEAT_PORT_FLOW_BYTES 24u
+struct leat_packet;
+struct leat_flow_guard {
+    void *context; /* NULL: the messages travel as they are */
+    /* Writes a message's datagram, of at most LEAT_SEALED_FLOW_BYTES. Returns its length, or 0 if
+     * there is no key. */
+    uint32_t (*seal)(void *context, unsigned peer, unsigned worker, const void *message,
+                     uint8_t *ret_datagram);
+    /* Returns the message in a datagram from the port of the peer's `worker`, or NULL if the
+     * datagram is refused. */
+    const void *(*open)(void *context, const struct leat_packet *packet, unsigned worker);
+};
+
 struct leat_port_config {
     enum leat_port_kind kind;
     uint32_t node_id;
@@ -81,6 +96,7 @@ struct leat_port_config {
     const char *memif_dir;        /* MEMIF: directory of the links' sockets, shared by all nodes */
     const char *host;             /* UDP: this node's name, instead of `ipv4`; NULL: none */
     uint32_t socket_buffer_bytes; /* UDP: asked of the kernel, each way; 0: the default */
+    struct leat_flow_guard flow_guard;
     struct leat_port_peer peers[LEAT_PORT_PEERS_MAX];
 };
 
@@ -167,7 +183,7 @@ void leat_dataplane_stop(void);
 unsigned leat_port_memory_mib(const struct leat_port_config *config);
 
 /* Worker 0's opens the devices, the others' attach to them by kind, node id and where. Of all
- * ports of a node only `worker` and `reference_payloads` may differ. */
+ * ports of a node only `worker`, `reference_payloads` and `flow_guard` may differ. */
 int leat_port_open(const struct leat_port_config *config, struct leat_port **ret_port, char *error,
                    unsigned error_bytes);
 void leat_port_close(struct leat_port *port);

@@ -3,6 +3,7 @@
  * The datagrams of encrypted links (docs/internals/encryption.md). Little-endian.
  *
  *   sealed      struct leat_sealed_header / messages of wire.h, encrypted / tag
+ *   sealed flow the same, with one message of udp_flow.h; its length tells it from the others
  *   handshake   struct leat_handshake_header / a piece of a TLS flight
  *
  * Both begin with a magic number and the sender's node id. Pure; any thread.
@@ -17,6 +18,7 @@
 #define LEAT_HANDSHAKE_MAGIC       0x4b48534cu /* "LSHK" */
 #define LEAT_SEALED_VERSION        1u
 #define LEAT_SEALED_OVERHEAD_BYTES 40u /* header and tag */
+#define LEAT_SEALED_FLOW_BYTES     64u
 #define LEAT_SEALED_EPOCH_BITS     24u /* a key seals 2^24 datagrams (SE4) */
 
 #define LEAT_PIECE_BYTES 480u /* with its header, a piece fits the smallest IPv4 path */
