@@ -10,7 +10,7 @@ from cluster import CALM, LEAT, LEATD, PATIENCE, check, run_tests
 from members import Load, add, address, ask, conclude, healthy, prepare, run, settings, until, view
 from relay import CLEARTEXT, HANDSHAKE, HANDSHAKE_HEADER, SEALED, Relay, handshake
 from test_setup import doctor, expect
-from test_udp import AF_PACKET, AF_XDP, UDP, give_address, lose_each_in_turn, wired
+from test_udp import AF_PACKET, AF_XDP, UDP, give_address, lose_each_in_turn, one_address, overflow_nothing, wired
 
 NAME, RECORD = "confidential-name", b"confidential-record"
 
@@ -285,6 +285,14 @@ def every_port(cluster):
         lose_each_in_turn(cluster)
 
 
+def small_buffers(cluster):
+    authority(cluster)
+    cluster.settings["addresses"] = one_address(2)
+    for node in cluster.nodes:
+        cluster.write_config(node, net="{kind: udp, socket_buffer: 416KiB}", more=section(cluster, node.id))
+    overflow_nothing(cluster)
+
+
 def memif(cluster):
     leader = start(cluster, more=", rekey: 1s")
     run(leader, "log", "create", "second")
@@ -302,6 +310,7 @@ TESTS = [
     ("encryption is turned on and the CA is rotated under load", migrate_and_rotate, settings()),
     ("joining needs a certificate, and a removed node is locked out", join_and_leave, settings(workers=2)),
     ("udp, af_packet and af_xdp encrypt", every_port, {}),
+    ("sealed flow control protects small socket buffers", small_buffers, {"workers": 2}),
     ("memif encrypts with two workers", memif, {"workers": 2}),
 ]
 

@@ -161,6 +161,10 @@ def workers_on_one_address(cluster):
 def small_buffers(cluster):
     """With the buffer that an unprivileged user gets by default, a full window and a catch-up cause no loss storm."""
     configure(cluster, one_address(1), ["{kind: udp, socket_buffer: 416KiB}"] * 3)
+    overflow_nothing(cluster)
+
+
+def overflow_nothing(cluster):
     leader = cluster.start()
     check(leader.says("receive buffer 416 KiB"), leader.last_lines(20))
     late = cluster.follower()
