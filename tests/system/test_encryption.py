@@ -9,7 +9,8 @@ import sys
 from cluster import CALM, LEAT, LEATD, PATIENCE, check, run_tests
 from members import Load, add, address, ask, conclude, healthy, prepare, run, settings, until, view
 from relay import CLEARTEXT, HANDSHAKE, HANDSHAKE_HEADER, SEALED, Relay, handshake
-from test_udp import AF_PACKET, AF_XDP, UDP, give_address, lose_each_in_turn, wired
+from test_setup import doctor, expect
+from test_udp import AF_PACKET, AF_XDP, UDP, give_address, lose_each_in_turn, one_address, overflow_nothing, wired
 
 NAME, RECORD = "confidential-name", b"confidential-record"
 
@@ -100,6 +101,7 @@ def forge(relay, target, sender):
     rises(target, "drops", "REPLAYED", lambda: relay.send(sender.id, target.id, real()))
     rises(target, "drops", "SESSION",
           lambda: relay.send(sender.id, target.id, relay.newest(target.id, sender.id, SEALED)))
+    rises(target, "drops", "CLEARTEXT", lambda: relay.send(sender.id, target.id, b"FLOW" + bytes(20)))
     before = target.answer()["drops"]
     until(lambda: reflect() or any(count(target, "drops", why) > before[why] for why in ("TAG", "SESSION")),
           "a reflection under the peer's name to be refused")
@@ -131,7 +133,8 @@ def attacks(cluster):
         load.stop()
         check(terms(cluster) == before, "the attacks caused an election")
         check(is_visible(cluster, relay, NAME) == (False, False), "the capture shows a name or a record")
-        check({data[:4] for _, _, data in relay.seen} == {SEALED, HANDSHAKE, b"FLOW"}, "other kinds of datagrams")
+        check({data[:4] for _, _, data in relay.seen} == {SEALED, HANDSHAKE}, "other kinds of datagrams")
+        check(any(data[:4] == SEALED and len(data) == 64 for _, _, data in relay.seen), "no sealed flow control")
         check(max(len(data) for _, _, data in relay.seen) <= 1472, "a datagram exceeds the MTU")
         conclude(cluster)
 
@@ -200,6 +203,7 @@ def migrate_and_rotate(cluster):
         since = len(relay.seen)
         one.start()
         check(one.answer()["encrypted"], "a restart must not accept cleartext again")
+        expect(doctor(one.config), "encryption", "warning", "security.migrate is still set")
         rises(one, "drops", "CLEARTEXT", lambda: relay.send(2, 1, relay.newest(2, 1, CLEARTEXT)))
         healthy(one)
         rotate(cluster, load)
@@ -281,6 +285,14 @@ def every_port(cluster):
         lose_each_in_turn(cluster)
 
 
+def small_buffers(cluster):
+    authority(cluster)
+    cluster.settings["addresses"] = one_address(2)
+    for node in cluster.nodes:
+        cluster.write_config(node, net="{kind: udp, socket_buffer: 416KiB}", more=section(cluster, node.id))
+    overflow_nothing(cluster)
+
+
 def memif(cluster):
     leader = start(cluster, more=", rekey: 1s")
     run(leader, "log", "create", "second")
@@ -298,6 +310,7 @@ TESTS = [
     ("encryption is turned on and the CA is rotated under load", migrate_and_rotate, settings()),
     ("joining needs a certificate, and a removed node is locked out", join_and_leave, settings(workers=2)),
     ("udp, af_packet and af_xdp encrypt", every_port, {}),
+    ("sealed flow control protects small socket buffers", small_buffers, {"workers": 2}),
     ("memif encrypts with two workers", memif, {"workers": 2}),
 ]
 
