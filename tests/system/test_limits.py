@@ -158,9 +158,9 @@ def option_ranges(cluster):
                               ("--size", 1, 256 * MIB)):
         for value, code in ((low - 1, 2), (low, 0), (high, 0), (high + 1, 2)):
             leat(node, "append", "--raw", option, value, code=code, data=b"x")
-    for epoch, code in ((0, 2), (1, 0), (1, 1), (2**64, 2), (2**32 - 1, 0), (2**64 - 1, 0)):
+    for epoch, code in ((0, 2), (1, 0), (1, 1), (2**64 - 1, 2), (2**32 - 1, 0), (2**64 - 2, 0)):
         leat(node, "fence", 1, epoch, code=code)
-    for epoch, code in ((2**32 - 1, 1), (2**64 - 2, 1), (2**64 - 1, 0), (2**64, 2)):
+    for epoch, code in ((2**32 - 1, 1), (2**64 - 3, 1), (2**64 - 2, 0), (2**64, 2)):
         leat(node, "append", "--writer-epoch", epoch, code=code, data=b"x\n")
 
 

@@ -192,9 +192,9 @@ int cli_fence(int count, char **arguments)
         return cli_operands_at_most(&common, wanted, "LOG and EPOCH");
     if (common.operand_count < wanted)
         return cli_usage(&common, "an argument is missing, expected LOG and EPOCH");
-    if (!cli_number(common.operands[wanted - 1], UINT64_MAX, &epoch) || epoch == 0)
+    if (!cli_number(common.operands[wanted - 1], UINT64_MAX - 1, &epoch) || epoch == 0)
         return cli_usage(&common, "EPOCH is '%s', expected a number from 1 to %" PRIu64,
-                         common.operands[wanted - 1], UINT64_MAX);
+                         common.operands[wanted - 1], UINT64_MAX - 1);
     exit_code = cli_log_operand(&common, option, &log);
     if (exit_code == CLI_OK)
         exit_code = cli_attach(&common, &client);
