@@ -159,19 +159,19 @@ default_log:
   # Whether appends may ask to be acknowledged from the memory of a majority.
   replicated: false
 
-# Encrypts and authenticates the links between nodes (docs/security.md). Without this section they
+# Encrypts and authenticates the links between nodes (docs/security.md). Without these keys they
 # are cleartext. The node reloads the three files when they change.
-# security:
-#   # One or more CA certificates, in PEM.
-#   ca: ca.crt
-#   # This node's certificate, from `leat cert issue`. Intermediate CAs may follow it.
-#   certificate: node1.crt
-#   # Its private key. Only its owner may have access to the file.
-#   key: node1.key
-#   # Accepts cleartext until every other node encrypts. Set it to convert a running cluster.
-#   migrate: false
-#   # The time after which each link gets new keys.
-#   rekey: 10m
+security:
+  # One or more CA certificates, in PEM.
+  # ca: ca.crt
+  # This node's certificate, from `leat cert issue`. Intermediate CAs may follow it.
+  # certificate: node1.crt
+  # Its private key. Only its owner may have access to the file.
+  # key: node1.key
+  # Accepts cleartext until every other node encrypts. Set it to convert a running cluster.
+  # migrate: false
+  # The time after which each link gets new keys.
+  # rekey: 10m
 
 # Who may attach and create logs, besides root and the node's user. `leat log allow` grants access
 # to other users' logs.
