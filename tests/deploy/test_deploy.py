@@ -173,7 +173,7 @@ def deploy(cluster):
         form(books, [one, two, three])
         count_visits([one, two, three], 0)
         log = json.loads(one.shell("leat log info audited --json").stdout)["log"]
-        load = Load([one, two], [log])
+        load = Load([one, two], [log], rate=25)  # it runs for many minutes, and Ansible needs the cores
         replace(books, three, four)
         load.advances()
         upgrade(books, [one, two, four], os.path.join(cluster.dir, "next"))

@@ -176,12 +176,12 @@ def wipe(node):
 class Load:
     """Audited appends to each of `logs` through each of `nodes`. Every append must be acknowledged."""
 
-    def __init__(self, nodes, logs=(1,)):
+    def __init__(self, nodes, logs=(1,), rate=500):
         self.ledgers = []
         for node in nodes:
             for log in logs:
                 self.ledgers.append(node.cluster.ledger())
-                self.ledgers[-1].start(node, log=log, threads=1, inflight=16, size=1000, rate=500,
+                self.ledgers[-1].start(node, log=log, threads=1, inflight=16, size=1000, rate=rate,
                                        timeout_ms=int(60000 * PATIENCE))
         self.advances()
 
