@@ -18,8 +18,8 @@ README = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "R
 def call(*words, code=0, **options):
     done = subprocess.run(list(map(str, words)), capture_output=True, text=True, timeout=120 * PATIENCE, check=False,
                           **options)
-    check(done.returncode == code, f"{words}: exit {done.returncode}: {done.stdout} {done.stderr}")
-    return done.stdout + done.stderr * (code != 0)
+    check(code in (None, done.returncode), f"{words}: exit {done.returncode}: {done.stdout} {done.stderr}")
+    return done.stdout + done.stderr * bool(code)
 
 
 @contextlib.contextmanager
@@ -33,7 +33,7 @@ def local(cluster):
 
 
 def ports(command, kind):
-    nodes = json.loads(command("status", "--json"))["nodes"]
+    nodes = json.loads(command("status", "--json", code=None))["nodes"]  # it fails during an election
     return {node["node"]: int(node[kind].split(":")[1]) for node in nodes if kind in node}
 
 
