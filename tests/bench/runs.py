@@ -43,7 +43,7 @@ def left_behind(folder):
 
 def run(folder, *words, code=(0,)):
     """The nodes sleep where they find nothing: the cores are other tests' too."""
-    if words and words[0] != "limits" and "--attach" not in words and "--idle" not in words:
+    if words and words[0] not in ("limits", "report") and "--attach" not in words and "--idle" not in words:
         words = (*words, "--idle", "sleep")
     before = set(glob.glob("/dev/shm/logbench-*"))
     done = subprocess.run([LOGBENCH, *words, "--directory", folder, "--quiet"], capture_output=True, text=True, timeout=240)
