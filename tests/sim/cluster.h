@@ -43,8 +43,9 @@ struct sim_cluster {
     struct sim_node nodes[SIM_HOSTS_MAX];
     struct sim_node *cloned; /* an old copy of its disk runs there, or will */
     uint64_t starts, fences;
-    bool ends;           /* who is down stays down */
-    uint64_t refiled_ns; /* when the operator last restarted a node with new addresses */
+    bool ends;            /* who is down stays down */
+    uint64_t refiled_ns;  /* when the operator last restarted a node with new addresses */
+    uint64_t accepted_ns; /* when the operator last accepted amnesia; 0: never */
 };
 extern struct sim_cluster cluster;
 

@@ -323,6 +323,7 @@ static void accept_amnesia(uint32_t id)
             continue;
         world_trace("node %u is told to accept its amnesia of log %u", i + 1, id);
         check_memory_given_up(id);
+        cluster.accepted_ns = world.now_ns;
         operator_wish(OPERATOR_ACCEPT_AMNESIA, i, id, 0);
     }
 }

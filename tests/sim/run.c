@@ -153,10 +153,11 @@ static bool converges(const char *which)
 {
     const char *why = "";
     bool has_converged = run_until(converged, CONVERGE_NS, &why);
-    /* A restart begins raft.recovery_wait anew, so the limit counts from the operator's. */
-    if (!has_converged && !world.failed && cluster.refiled_ns != 0 &&
-        cluster.refiled_ns + CONVERGE_NS > world.now_ns)
-        has_converged = run_until(converged, cluster.refiled_ns + CONVERGE_NS - world.now_ns, &why);
+    /* raft.recovery_wait begins again when the operator restarts a node or accepts amnesia. */
+    uint64_t helped_ns =
+        cluster.refiled_ns > cluster.accepted_ns ? cluster.refiled_ns : cluster.accepted_ns;
+    if (!has_converged && !world.failed && helped_ns != 0 && helped_ns + CONVERGE_NS > world.now_ns)
+        has_converged = run_until(converged, helped_ns + CONVERGE_NS - world.now_ns, &why);
     if (has_converged || world.failed || check_awaits_the_others())
         return true;
     clients_trace();
