@@ -178,12 +178,29 @@ static int load_document(struct config_reader *reader, const struct source *sour
     return rc;
 }
 
+/* Reads until the end of the file, or until the limit is exceeded. The file may be a pipe, so its
+ * size is not known beforehand. False: out of memory. */
+static bool read_source(FILE *file, struct source *source)
+{
+    for (size_t capacity = 8192; source->length <= FILE_BYTES_MAX; capacity *= 2) {
+        unsigned char *grown = realloc(source->bytes, capacity);
+        if (!grown) {
+            free(source->bytes);
+            return false;
+        }
+        source->bytes = grown;
+        source->length += fread(grown + source->length, 1, capacity - source->length, file);
+        if (source->length < capacity)
+            break;
+    }
+    return true;
+}
+
 int config_load(struct config_reader *reader, FILE *file, yaml_document_t *ret_document)
 {
-    struct source source = {.bytes = malloc(FILE_BYTES_MAX + 1)};
-    if (!source.bytes)
+    struct source source = {0};
+    if (!read_source(file, &source))
         return config_fail(reader, 1, "out of memory");
-    source.length = fread(source.bytes, 1, FILE_BYTES_MAX + 1, file);
     int rc = source.length > FILE_BYTES_MAX
                  ? config_fail(reader, 0,
                                "the file is larger than 1MiB, expected a configuration of at most "

@@ -13,6 +13,14 @@
 #include "leat/error.h"
 #include "node/config.h"
 
+/* One input frees about 200 KiB of libyaml's buffers. With the default quarantine of 256 MiB every
+ * allocation touches new pages, and page faults take a third of the time. */
+const char *__asan_default_options(void); /* NOLINT: the name is ASan's */
+const char *__asan_default_options(void)  /* NOLINT */
+{
+    return "quarantine_size_mb=8";
+}
+
 static bool is_text(const char *text)
 {
     return strnlen(text, LEAT_CONFIG_TEXT_BYTES) < LEAT_CONFIG_TEXT_BYTES;
