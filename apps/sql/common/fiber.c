@@ -52,7 +52,7 @@ static struct {
     const void *stack;
     size_t stack_bytes;
     struct fiber *running, *alive;
-    uint64_t slice_begin_ns;
+    uint64_t slice_begin_ns, poll_until_ns;
     struct queue ready, yielded;
     void (*on_ready)(void);
 } loop;
@@ -147,6 +147,18 @@ bool fibers_run(void)
         resume(fiber);
     }
     return loop.yielded.first != NULL;
+}
+
+void fibers_poll_for(uint64_t duration_ns)
+{
+    loop.poll_until_ns = clock_ns() + duration_ns;
+}
+
+bool fibers_want_polling(void)
+{
+    if (loop.poll_until_ns && clock_ns() >= loop.poll_until_ns)
+        loop.poll_until_ns = 0;
+    return loop.poll_until_ns != 0;
 }
 
 void fibers_expire(uint64_t now_ns)

@@ -34,6 +34,9 @@ uint64_t clock_ns(void);
 void fibers_init(void (*on_ready)(void));
 /* Runs the ready fibers, except those that yield meanwhile. Returns whether any is still ready. */
 bool fibers_run(void);
+/* Asks the event loop to poll instead of sleeping for so long. */
+void fibers_poll_for(uint64_t duration_ns);
+bool fibers_want_polling(void);
 /* Wakes the fibers whose deadline has passed. */
 void fibers_expire(uint64_t now_ns);
 

@@ -3,6 +3,8 @@
  * leat-sql: a replicated SQL database with the MySQL protocol. This file ties its fibers and
  * databases to the gateway's event loop.
  */
+#include <sched.h>
+
 #include "server/session.h"
 
 #define TICK_MS        10u
@@ -36,11 +38,13 @@ static const char busy[] = "\x17\0\0\0\xff\x10\x04Too many connections";
 
 static uv_idle_t awake; /* active while a fiber is ready, so that the loop does not sleep */
 static uv_timer_t ticker;
-static bool is_running;
+static bool is_running, is_polling;
 
 static void stay_awake(uv_idle_t *handle)
 {
     (void)handle;
+    if (is_polling)
+        sched_yield(); /* the awaited client may need this core */
 }
 
 static void on_ready(void)
@@ -53,7 +57,9 @@ static void flush(void)
 {
     if (!is_running)
         return;
-    if (fibers_run())
+    bool has_ready = fibers_run();
+    is_polling = !has_ready && fibers_want_polling();
+    if (has_ready || is_polling)
         on_ready();
     else
         uv_idle_stop(&awake);

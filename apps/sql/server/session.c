@@ -10,6 +10,7 @@
 
 #define LOGIN_PACKET_BYTES (64u << 10)
 #define SEND_TIMEOUT_NS    (60000ull * NS_PER_MS)
+#define WRITER_POLL_NS     150000u
 
 unsigned session_status(const struct session *session)
 {
@@ -56,6 +57,9 @@ bool session_receive(struct session *session)
     if (session->is_paused)
         gateway_pause(session->connection, false);
     session->is_paused = false;
+    /* Other writers wait for this client's next statement, so a wake-up would delay them all. */
+    if (transaction_is_writer(session) && session->transaction.engine->database->writers.first)
+        fibers_poll_for(WRITER_POLL_NS);
     while (session->connection && !session->input.is_complete)
         if (queue_wait(&session->events, 0, client_deadline(session, FIBER_FOREVER)) ==
             WAKE_TIMEOUT)

@@ -32,6 +32,7 @@ struct transaction {
     bool has_written;
     struct buffer reads; /* to repeat if it becomes the writer */
     bool has_unlisted_reads;
+    uint64_t applied_at_start; /* the database's applied version */
     unsigned eager_count; /* transactions that will be the writer from their start */
 };
 
@@ -61,6 +62,7 @@ struct statement {
     size_t held_from;      /* where its unsent rows begin in the output */
     uint8_t held_sequence; /* and the sequence number there */
     uint64_t row_hash;
+    bool is_applied_result; /* its rows do not depend on unconfirmed commits */
     struct buffer captured; /* the result of statement_evaluate */
     uint64_t affected, insert_id;
     int64_t generated_id;

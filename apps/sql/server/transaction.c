@@ -4,8 +4,8 @@
  *
  * A transaction reads a snapshot, taken after a barrier (DB1). At its first write it becomes the
  * database's one writer at this gateway. If the snapshot is stale by then, its reads run again, and
- * only a different result is a conflict. The writer works on top of unconfirmed commits, so nothing
- * that it has seen leaves before they are applied (DB5).
+ * only a different result is a conflict. The writer works on top of unconfirmed commits, so a result
+ * that depends on them does not leave before they are applied (DB5).
  */
 #include <string.h>
 
@@ -207,12 +207,48 @@ static int hash_row(void *context, const struct value *row, unsigned count, stru
     return 0;
 }
 
+static bool has_result(struct engine *engine, struct request request, uint64_t expected_hash)
+{
+    struct fault ignored;
+    uint64_t hash = 0;
+    request.on_row = hash_row;
+    request.context = &hash;
+    return engine_run(engine, &request, &ignored) == 0 && hash == expected_hash;
+}
+
+/* DB5: a writer's query need not wait if the applied version gives the same result. All such
+ * queries of a transaction use one version, so their results are consistent with each other even if
+ * the unconfirmed commits are lost. */
+static bool is_applied_result(struct session *session, const struct request *request)
+{
+    struct transaction *transaction = &session->transaction;
+    struct engine *writer = transaction->engine;
+    uint64_t applied = writer->database->applied->version;
+    struct fault ignored;
+    if (transaction->has_written || writer->view.is_lost || writer->view.base <= applied ||
+        transaction->applied_at_start != applied ||
+        database_cookie(writer->database, applied) != writer->cookie)
+        return false;
+    struct engine *reader = engine_borrow(writer->database);
+    view_open_reader(&reader->view, writer->database);
+    bool is_same = !reader->view.is_lost && engine_begin(reader, &ignored) == 0 &&
+                   has_result(reader, *request, session->statement.row_hash) &&
+                   !reader->view.is_lost;
+    engine_return(reader);
+    return is_same;
+}
+
 void transaction_note_read(struct session *session, const struct request *request)
 {
     struct transaction *transaction = &session->transaction;
     struct statement *statement = &session->statement;
-    if (statement->engine != transaction->engine || transaction_is_writer(session) ||
-        transaction->has_unlisted_reads || request->only_prepares)
+    if (statement->engine != transaction->engine || request->only_prepares)
+        return;
+    if (transaction_is_writer(session)) {
+        statement->is_applied_result = is_applied_result(session, request);
+        return;
+    }
+    if (transaction->has_unlisted_reads)
         return;
     struct value head[] = {{VALUE_TEXT, .bytes = request->sql, .length = strlen(request->sql) + 1},
                            value_integer((int64_t)statement->row_hash),
@@ -227,20 +263,16 @@ static bool reads_are_unchanged(struct session *session)
 {
     const struct transaction *transaction = &session->transaction;
     const struct buffer *reads = &transaction->reads;
-    struct fault ignored;
     for (size_t at = 0; !transaction->has_unlisted_reads && at < reads->length;) {
         struct value sql, expected, count;
-        uint64_t hash = 0;
         at = buffer_get_value(
             reads, buffer_get_value(reads, buffer_get_value(reads, at, &sql), &expected), &count);
         struct value *values =
             parser_allocate(&session->statement.parser, (size_t)count.integer * sizeof(*values));
         for (int64_t i = 0; i < count.integer; i++)
             at = buffer_get_value(reads, at, &values[i]);
-        struct request request = {sql.bytes, values, (unsigned)count.integer,
-                                  hash_row,  &hash,  false};
-        if (engine_run(transaction->engine, &request, &ignored) ||
-            hash != (uint64_t)expected.integer)
+        struct request request = {sql.bytes, values, .value_count = (unsigned)count.integer};
+        if (!has_result(transaction->engine, request, (uint64_t)expected.integer))
             return false;
     }
     return !transaction->has_unlisted_reads;
@@ -278,6 +310,7 @@ static void join_transaction(struct session *session)
     if (writes)
         await_turn(session, database);
     transaction->engine = engine_borrow(database);
+    transaction->applied_at_start = database->applied->version;
     (writes ? view_open_writer : view_open_reader)(&transaction->engine->view, database);
 }
 
@@ -302,8 +335,10 @@ static void run_inside(struct session *session)
     struct engine *engine = transaction->engine;
     transaction->has_written |= statement->access == ACCESS_WRITE;
     statement->engine = engine;
+    statement->is_applied_result = false;
     bool is_done = !engine->view.is_lost && statement_try(session, run_body);
-    bool is_confirmed = transaction_confirm(session, fault) == 0;
+    bool is_confirmed =
+        (is_done && statement->is_applied_result) || transaction_confirm(session, fault) == 0;
     statement->engine = NULL;
     if (!is_confirmed)
         conflict(session);

@@ -129,15 +129,20 @@ def no_majority(cluster):
     patient = Gateway(cluster.nodes[0], "sql").start()
     new_database(patient, "CREATE TABLE t (id INT PRIMARY KEY)")
     gateway = Gateway(cluster.nodes[0], "sql", "--timeout-ms", str(int(1000 * PATIENCE)), metrics=True).start()
-    writer, *others = [connect(gateway) for _ in range(4)]
-    rows(others[0], "BEGIN")
-    wait_for(lambda: error_of(rows, others[0], "SELECT 1 FROM t WHERE id = 0") is None, "the transaction's snapshot")
+    writer, elsewhere, *others = [connect(gateway) for _ in range(5)]
+    for reader in elsewhere, others[0]:
+        rows(reader, "BEGIN")
+        wait_for(lambda reader=reader: error_of(rows, reader, "SELECT 1 FROM t WHERE id = 0") is None,
+                 "the transaction's snapshot")
     for node in cluster.nodes[1:]:
         node.pause()
     commits = gateway.metric("commits_total")
     with ThreadPoolExecutor(4) as pool:
         insert = pool.submit(error_of, rows, writer, "INSERT INTO t VALUES (1)")
         wait_for(lambda: gateway.metric("commits_total") > commits, "the local commit")
+        # A result that the unconfirmed row does not affect need not wait for it.
+        equal(rows(elsewhere, "SELECT * FROM t WHERE id = 2 FOR UPDATE"), [])
+        rows(elsewhere, "ROLLBACK")
         # Neither the unconfirmed row (DB5) nor the old state (DB1) may show.
         reads = [pool.submit(error_of, rows, *pair) for pair in zip(
             others, ["SELECT * FROM t FOR UPDATE", "SELECT * FROM t", "DELETE FROM t WHERE id = 2"])]
