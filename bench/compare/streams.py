@@ -19,8 +19,10 @@ class Leat(Contender):
     durability = "a majority has written it with O_DIRECT and flushed it"
 
     def logbench(self, *words: object) -> Any:
-        return json.loads(call(os.path.join(self.build, "bench", "logbench"), *words, "--directory", self.folder,
-                               "--json", "--quiet", "--no-pin"))
+        """The last object that it prints. A sweep prints each row before its summary."""
+        out = call(os.path.join(self.build, "bench", "logbench"), *words, "--directory", self.folder,
+                   "--json", "--quiet", "--no-pin")
+        return json.loads(out.splitlines()[-1])
 
     def rows(self) -> Iterable[tuple[str, Figures]]:
         for point in POINTS:
