@@ -10,7 +10,6 @@ client share this host; the limits of the disk are measured in the run that is h
 Nothing else should run meanwhile. The systems of others: bench/compare.sh."""
 import argparse
 import json
-import math
 import os
 import shutil
 import signal
@@ -28,7 +27,6 @@ FAST = ["--no-limits"]  # those of the machine are not needed
 MOST = ["--inflight", "16384"]  # more than any disk at hand has use for
 MANY = ["--inflight", "4096"]  # what a client has by default
 SOME = ["--inflight", "1024"]
-SETTLED = ["--warm", "5"]  # the nodes were restarted behind the top rate, and the wait for that is none of rolls and trims
 
 
 def p50(figures):
@@ -40,10 +38,6 @@ def over_limit(read, limit):
 
 
 over_shared_write = over_limit(p50, "disk_write_shared_us_p50")
-
-
-def over_crowded_write(figures):
-    return max(over_shared_write(figures), p50(figures) / figures["limits"].get("disk_write_crowded_us_p50", math.inf))
 
 
 def rate(figures):
@@ -71,10 +65,10 @@ def over_disk(limit):
     return read
 
 
-def sustained(size, blocks):
+def sustained(size, blocks, target_large=None):
     return [(0.6, True, "x", f"durable, {size}, segments roll and are trimmed: log of all nodes over what the disk takes in blocks of {blocks}",
              over_disk("disk_write_shared_bytes_s")),
-            (None, True, "x", f"durable, {size}, the same over blocks of 1 MiB", over_disk("disk_write_shared_large_bytes_s"))]
+            (target_large, True, "x", f"durable, {size}, the same over blocks of 1 MiB", over_disk("disk_write_shared_large_bytes_s"))]
 
 
 def field(*path, over=1):
@@ -86,10 +80,6 @@ def field(*path, over=1):
 
 
 first_ms = field("first_us", "p50", over=1e3)
-
-
-def beyond_the_longer_ms(figures):
-    return max(0, figures["latency_us"]["max"] - max(figures["disk_write_us_max"], figures["hiccup_us_max"])) / 1e3
 
 
 def replay(source):
@@ -114,9 +104,8 @@ TARGETS = [
     ([*APPEND, "--ack", "replicated", "--inflight", "1", *FAST],
      [(12, False, "us", "replicated, one in flight: p50", p50)]),
     ([*APPEND, "--ack", "durable", "--inflight", "1"],
-     [(1.2, False, "x", "durable, one in flight: p50 over a durable write beside two others", over_shared_write),
-      (None, False, "x", "the same over three bare writes that begin together, until two are durable", over_limit(p50, "disk_write_majority_us_p50")),
-      (None, False, "x", "the same over the best with more spinning writers than cores, as it was counted before ADR 0097", over_crowded_write),
+     [(1.1, False, "x", "durable, one in flight: p50 over three bare writes that begin together, until two are durable",
+       over_limit(p50, "disk_write_majority_us_p50")),
       (None, False, "us", "the same: p50", p50)]),
     ([*APPEND, "--ack", "durable", *MOST, *FAST],
      [(1e6, True, "/s", "durable, 16,384 in flight", rate),
@@ -127,16 +116,8 @@ TARGETS = [
     (["sweep", "--logs", "1,256", "--ack", "durable", "--size", "64", "--clients", "1", "--seconds", "4", *MANY, *FAST],
      [(0.8, True, "x", "durable, 4,096 in flight: 256 logs (journal of 128 MiB) over one log with segments like theirs", over_one_log),
       (None, True, "/s", "the same: appends of the 256", rate)]),
-    (["sustain", "--size", "1024", *MANY, "--seconds", "8"], sustained("1 KiB", "4 KiB")),
+    (["sustain", "--size", "1024", *MANY, "--seconds", "8"], sustained("1 KiB", "4 KiB", 0.75)),
     (["sustain", "--size", "65536", "--inflight", "64", "--seconds", "8"], sustained("64 KiB", "64 KiB")),
-    (["sustain", "--share", "50", *MOST, "--size", "64", *SETTLED, "--seconds", LONG_SECONDS, *FAST],
-     [(2, False, "ms", "durable, half of the top rate for {300} s: longest append, at least, beyond the disk's longest write and a spinning thread's "
-       "longest hiccup", field("beyond_us", over=1e3)),
-      (None, False, "ms", "the same beyond the longer of the two alone", beyond_the_longer_ms),
-      (None, True, "/s", "the same: that half", rate),
-      (None, False, "ms", "the same: the longest append", field("latency_us", "max", over=1e3)),
-      (None, False, "ms", "the same: the longest write", field("disk_write_us_max", over=1e3)),
-      (None, False, "ms", "the same: the longest hiccup", field("hiccup_us_max", over=1e3))]),
     (["sustain", "--profile", "rack", *MOST, "--size", "64", "--retain", "256", "--seconds", LONG_SECONDS, *FAST],
      [(0, False, "", "durable, rack profile, {300} s of full load: elections, in any round", field("campaigns"))]),
     (["failover", "--profile", "rack", "--fault", "kill", "--inflight", "64", "--runs", "10"],

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from jvm import POINTS, AeronDurable, AeronMemory, Kafka, figures_of
-from workload import Contender, Figures, Results, call, column, markdown, spread, verdict
+from workload import Contender, Figures, Results, call, column, markdown, settle, spread, verdict
 
 FULL, SINGLE, _, STEADY, _ = (point.name for point in POINTS)
 ALONE = "against the machine"
@@ -15,12 +15,14 @@ ALONE = "against the machine"
 class Leat(Contender):
     ack = "durable"
     more: tuple[str, ...] = ()
+    launcher: tuple[str, ...] = ()
     level = "durable"
     durability = "a majority has written it with O_DIRECT and flushed it"
 
     def logbench(self, *words: object) -> Any:
         """The last object that it prints. A sweep prints each row before its summary."""
-        out = call(os.path.join(self.build, "bench", "logbench"), *words, "--directory", self.folder,
+        settle()
+        out = call(*self.launcher, os.path.join(self.build, "bench", "logbench"), *words, "--directory", self.folder,
                    "--json", "--quiet", "--no-pin")
         return json.loads(out.splitlines()[-1])
 
@@ -62,12 +64,18 @@ class LeatEncrypted(Leat):
     durability = "as leat-durable, with encrypted links"
 
 
+class LeatOneCore(Leat):
+    name, launcher = "leat-one-core", ("taskset", "--cpu-list", str(max(os.sched_getaffinity(0))))
+    durability = "as leat-durable, with the nodes and the client on one core, which stays under a host's CPU quota"
+
+
 class LeatReplicated(Leat):
     name, level, ack = "leat-replicated", "memory", "replicated"
     durability = "a majority has verified it in shared memory, which outlives the processes"
 
 
-KINDS: list[type[Contender]] = [LeatDurable, LeatUdp, LeatEncrypted, AeronDurable, Kafka, LeatReplicated, AeronMemory]
+KINDS: list[type[Contender]] = [LeatDurable, LeatUdp, LeatEncrypted, LeatOneCore, AeronDurable, Kafka,
+                                LeatReplicated, AeronMemory]
 
 # The row's title; system, row and figure of the numerator; the same of the denominator; the bound; is it a floor?
 TARGETS = [
