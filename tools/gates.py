@@ -30,6 +30,7 @@ SEEDS_OF_ALL_ROWS = 700  # so many meet each fault that the simulator has
 # The small ring's; the others occur in a few of a thousand seeds, and planted bugs need them.
 SELDOM = {"ring_rounds", "rollbacks", "rolled_back", "txn_reads"}
 ON_REQUEST = {"restored", "origins"}  # need --set restore_ppm; the tests "sim restores" do that
+ENCRYPTED = {"sealed", "migrated"}  # only the profile "encryption" reaches these, and it must
 SHRINK_SECONDS = 120
 SEED_SECONDS = 120  # more than the simulator gives one seed
 CHAOS_GROUPS = 4
@@ -164,9 +165,11 @@ def sim(name, build, count, first=None, jobs=2, options=(), program="leat-sim"):
     for row in record.rows:
         sim_failure(record, [*program, "--seed", str(row["seed"])], row, build)
     del injected["-"]
-    due = set(met) - SELDOM - ON_REQUEST if record.counts["seeds"] >= SEEDS_OF_ALL_ROWS else set()
+    due = set(met) - SELDOM - ON_REQUEST - ENCRYPTED if record.counts["seeds"] >= SEEDS_OF_ALL_ROWS else set()
     if command[0].endswith("small-ring") and record.counts["seeds"] > 0:
         due.add("ring_rounds")
+    if "encryption" in options and record.counts["seeds"] > 0:
+        due |= ENCRYPTED
     missed = sorted(what for what in due if met[what] == 0)
     if missed:
         record.failure(f"never met: {', '.join(missed)}")
@@ -289,6 +292,7 @@ def arguments():
     parser.add_argument("--seed", type=int, help="the first one of the simulator, the one of chaos (default: fresh)")
     parser.add_argument("--simulator", default="leat-sim", metavar="NAME",
                         help="of the build's tests/sim: leat-sim, leat-sim-small-ring, leat-sim-few-sessions")
+    parser.add_argument("--profile", metavar="NAME", help="the simulator's (default: its own default)")
     parser.add_argument("--minutes", type=float, default=1, help="of load, all rows of chaos together")
     parser.add_argument("--core", action="store_true", help="hunt the planted bugs with the consensus core's tests")
     parser.add_argument("--all-rows", action="store_true")
@@ -305,7 +309,8 @@ def main():
     name, build = given.name or given.gate, os.path.abspath(given.build)
     signal.signal(signal.SIGINT, on_signal)
     signal.signal(signal.SIGTERM, on_signal)
-    run = {"sim": lambda: sim(name, build, given.count, given.seed, given.jobs, program=given.simulator),
+    run = {"sim": lambda: sim(name, build, given.count, given.seed, given.jobs,
+                              ["--profile", given.profile] if given.profile else [], given.simulator),
            "planted": lambda: planted(name, build, ["--no-rebuild", *(["--core"] if given.core else [])], given.jobs),
            "chaos": lambda: chaos(name, build, given.minutes, given.seed, given.all_rows),
            "fuzz": lambda: fuzz(name, build, given.seconds, given.jobs)}

@@ -24,7 +24,7 @@ import tap  # noqa: E402
 
 SUMMARY = os.path.join(ROOT, "tools", "test_summary.py")
 SEED = ('{{"seed":{seed},"failed":{failed},"invariant":"{invariant}","events":100,"appends":20,"acked":10,'
-        '"virtual_s":36.0,"halted":false,"reached":{{"cuts":1,"digests":0,"ring_rounds":0}},"faults":{{"P1 crash":2,"P2 mid_pass":0,"P2 ambush":0,"- transfer":1}}}}')
+        '"virtual_s":36.0,"halted":false,"reached":{{"cuts":1,"digests":0,"ring_rounds":0,"sealed":0}},"faults":{{"P1 crash":2,"P2 mid_pass":0,"P2 ambush":0,"- transfer":1}}}}')
 
 
 class Failure(Exception):
@@ -181,6 +181,12 @@ def sim_misses_a_row(folder):
     simulator(folder, [(seed, "") for seed in range(gates.SEEDS_OF_ALL_ROWS)], 0)
     done = quietly(gates.sim, "sim", folder, gates.SEEDS_OF_ALL_ROWS, 1)
     check([failure["name"] for failure in done["failed"]] == ["never met: P2 ambush, P2 mid_pass, digests"], str(done["failed"]))
+
+
+def sim_misses_encryption(folder):
+    simulator(folder, [(1, "")], 0)
+    done = quietly(gates.sim, "sim", folder, 1, 1, options=["--profile", "encryption"])
+    check([failure["name"] for failure in done["failed"]] == ["never met: migrated, sealed"], str(done["failed"]))
 
 
 def sim_sees_a_failed_seed(folder):
@@ -468,7 +474,8 @@ def main():
              summary_sees_a_gate_that_left_nothing, summary_sees_a_gate_without_a_number, summary_excuses_what_needs_root,
              summary_says_why_at_the_end,
              turns_that_were_cut_short_make_no_whole_one,
-             sim_counts, sim_misses_a_row, sim_sees_a_failed_seed, sim_sees_a_crash, sim_keeps_what_became_smaller,
+             sim_counts, sim_misses_a_row, sim_misses_encryption,
+             sim_sees_a_failed_seed, sim_sees_a_crash, sim_keeps_what_became_smaller,
              nothing_to_run_is_refused, planted_counts, chaos_counts, fuzz_counts,
              a_soak_reports_every_part, a_soak_adds_up_turns, a_soak_shows_a_failure,
              a_soak_fails_when_too_little_ran, a_soak_goes_on_after_a_part_that_cannot_run,
