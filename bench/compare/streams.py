@@ -19,19 +19,19 @@ class Leat(Contender):
     level = "durable"
     durability = "a majority has written it with O_DIRECT and flushed it"
 
-    def logbench(self, *words: object) -> Any:
-        """The last object that it prints. A sweep prints each row before its summary."""
+    def logbench(self, *words: object) -> list[Any]:
+        """The objects that it prints: one, or one for each row of a sweep."""
         settle()
         out = call(*self.launcher, os.path.join(self.build, "bench", "logbench"), *words, "--directory", self.folder,
                    "--json", "--quiet", "--no-pin")
-        return json.loads(out.splitlines()[-1])
+        return [json.loads(line) for line in out.splitlines()]
 
     def rows(self) -> Iterable[tuple[str, Figures]]:
         for point in POINTS:
             seen = self.logbench("append", "--local", 3, "--ack", self.ack, "--size", point.size,
                                  "--inflight", point.inflight, *(("--rate", point.rate) if point.rate else ()),
                                  "--warm", self.options.warm, "--seconds", self.options.seconds, "--no-limits",
-                                 *self.more)
+                                 *self.more)[0]
             latency = seen["latency_us"]
             yield point.name, figures_of({**seen, "p50_us": latency["p50"], "p99_us": latency["p99"],
                                           "p999_us": latency["p999"], "servers_cpu_s": seen["cpu_seconds"],
@@ -44,10 +44,10 @@ class LeatDurable(Leat):
     def rows(self) -> Iterable[tuple[str, Figures]]:
         yield from super().rows()
         one = self.logbench("append", "--local", 3, "--ack", "durable", "--size", 64, "--inflight", 1,
-                            "--seconds", self.options.seconds)
-        large = self.logbench("sustain", "--size", 1024, "--inflight", 4096, "--seconds", 8)
+                            "--seconds", self.options.seconds)[0]
+        large = self.logbench("sustain", "--size", 1024, "--inflight", 4096, "--seconds", 8)[0]
         few, many = self.logbench("sweep", "--logs", "1,256", "--ack", "durable", "--size", 64, "--clients", 1,
-                                  "--inflight", 4096, "--seconds", self.options.seconds, "--no-limits")["rows"]
+                                  "--inflight", 4096, "--seconds", self.options.seconds, "--no-limits")
         yield ALONE, {"p50": one["latency_us"]["p50"], "bare p50": one["limits"]["disk_write_majority_us_p50"],
                       "bytes": large["log_bytes_s_all_nodes"],
                       "bare bytes": large["limits"]["disk_write_shared_large_bytes_s"],
