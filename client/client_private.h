@@ -86,6 +86,7 @@ struct client_doorbells {
     int own_fd;
     uint64_t worker_ticket; /* the last one that was rung */
     uint64_t drained;       /* bytes read from own_fd */
+    bool newest_is_durable; /* of the records in the ring */
 };
 
 struct client_rings {

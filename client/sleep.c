@@ -10,12 +10,14 @@
 #include "client_private.h"
 
 #define SLEEP_MAX_NS (100 * CLIENT_MS)
+#define SLEEP_MANY   8u /* durable appends in flight; their results come a disk write apart */
 
 /* ---- the client wakes the worker (WK2) ---- */
 
 void client_ring_doorbell(struct client_rings *rings, bool durable)
 {
     static const uint64_t one = 1;
+    rings->doorbells.newest_is_durable = durable;
     /* The tail before the load of the ticket: pairs with the fence in doorbells_sleep_begin(). */
     __atomic_thread_fence(__ATOMIC_SEQ_CST);
     uint64_t ticket = __atomic_load_n(&rings->answers->worker_sleeps.value, __ATOMIC_RELAXED);
@@ -74,6 +76,8 @@ static void sleep_until(struct leat_client *client, uint64_t until_ns)
 /* False: the caller has spun for long enough. */
 static bool sleep_spin(struct leat_client *client, struct client_pace *pace)
 {
+    if (client->in_flight >= SLEEP_MANY && client->rings.doorbells.newest_is_durable)
+        return false;
     uint64_t now_ns = client_now_ns();
     if (pace->spins_since_ns == 0)
         pace->spins_since_ns = now_ns;

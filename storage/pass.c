@@ -340,8 +340,11 @@ static uint64_t queue_lazy_times(const struct leat_storage *storage)
     return 1 + (storage->queues.queue_length - 1) / LEAT_STORAGE_LAZY_LOGS;
 }
 
+/* More than a journal entry holds costs a segment write too, so it waits for the longest time. */
 static uint64_t queue_lazy_ns(const struct leat_storage *storage)
 {
+    if (storage->queues.lazy_bytes > LEAT_JOURNAL_TAIL_BYTES_MAX)
+        return (uint64_t)LEAT_STORAGE_LAZY_MOST * LEAT_STORAGE_LAZY_NS;
     return min_u64(queue_lazy_times(storage), LEAT_STORAGE_LAZY_MOST) * LEAT_STORAGE_LAZY_NS;
 }
 
@@ -352,7 +355,8 @@ static bool queue_is_due(const struct leat_storage *storage, uint64_t now_ns)
         return false;
     if (storage->queues.urgent)
         return true;
-    return storage->queues.lazy_bytes >= queue_lazy_times(storage) * LEAT_STORAGE_LAZY_BYTES ||
+    uint64_t times = max_u64(queue_lazy_times(storage), LEAT_STORAGE_LAZY_MOST);
+    return storage->queues.lazy_bytes >= times * LEAT_STORAGE_LAZY_BYTES ||
            now_ns - storage->queues.lazy_since_ns >= queue_lazy_ns(storage);
 }
 

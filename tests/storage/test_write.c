@@ -83,11 +83,18 @@ static void a_lazy_write_waits_for_others(void **state)
     assert_int_equal(turns_until_written(rig), 1);
     rig_settle(rig);
     assert_int_equal(rig->logs[1].reported_end, rig->logs[1].chain.position);
-    rig_append(rig, 1, LEAT_STORAGE_LAZY_BYTES - 1000);
+    rig_append(rig, 1, LEAT_JOURNAL_TAIL_BYTES_MAX + 1); /* needs a segment write too */
     rig_write_lazily(rig, 1);
-    rig_turn(rig);
+    assert_in_range(turns_until_written(rig), LEAT_STORAGE_LAZY_MOST * bound,
+                    LEAT_STORAGE_LAZY_MOST * bound + 2);
+    rig_settle(rig);
+    for (unsigned i = 0; i < LEAT_STORAGE_LAZY_MOST; i++)
+        rig_append(rig, 1, LEAT_STORAGE_LAZY_BYTES - 1000);
+    rig_write_lazily(rig, 1);
     uint64_t writes = fake.writes;
-    rig_append(rig, 0, 1000); /* or when there is enough */
+    rig_turn(rig);
+    assert_int_equal(fake.writes, writes);
+    rig_append(rig, 0, LEAT_STORAGE_LAZY_MOST * 1000); /* or when there is enough */
     rig_write_lazily(rig, 0);
     rig_turn(rig);
     assert_true(fake.writes > writes);

@@ -250,13 +250,14 @@ uint64_t leat_storage_bytes_held(const struct leat_storage *storage, uint32_t in
 void leat_storage_write(struct leat_storage *storage, uint32_t index, uint64_t write_seq,
                         const struct leat_chain *end);
 
-/* As above for bytes whose durability nobody waits for: the write may wait for others, up to
- * LEAT_STORAGE_LAZY_NS or until LEAT_STORAGE_LAZY_BYTES are waiting. Submitting a durable write
- * costs the core ten times what a packet does, so appends at the replicated level leave it to few.
- * A record has an entry of 136 bytes and more for each log it speaks of: with more than
- * LEAT_STORAGE_LAZY_LOGS of them waiting both bounds grow with their number, the first
- * LEAT_STORAGE_LAZY_MOST times at most. No log waits with more than an eighth of its arena, which
- * is half of the largest window. */
+/* As above, for bytes whose durability nobody waits for. Submitting a durable write costs the core
+ * ten times what a packet does, so such a write waits for others:
+ * - for LEAT_STORAGE_LAZY_NS for each LEAT_STORAGE_LAZY_LOGS logs that wait, since each needs an
+ *   entry of 136 bytes in the record, but at most LEAT_STORAGE_LAZY_MOST times as long;
+ * - for that longest time once more bytes wait than a journal entry holds;
+ * - but only until LEAT_STORAGE_LAZY_BYTES wait for each LEAT_STORAGE_LAZY_LOGS logs, and at least
+ *   LEAT_STORAGE_LAZY_MOST times as many.
+ * No log waits with more than an eighth of its arena, which is half of the largest window. */
 #define LEAT_STORAGE_LAZY_NS    1000000u
 #define LEAT_STORAGE_LAZY_BYTES (64u << 10)
 #define LEAT_STORAGE_LAZY_LOGS  16u
