@@ -168,6 +168,9 @@ static void pass_write(struct node_log *log, const struct leat_core_effects *eff
         /* an installed log's core does not know the run that its base lies in; the frame does */
         LEAT_ASSERT(effects->write_end == log->chain.position &&
                     effects->write_last_term <= log->chain.term);
+        /* Appends wait for the disk once the window is full. */
+        wanted = wanted ||
+                 effects->write_end - log->core.durable_pos >= log->core.config.window_bytes / 2;
         (wanted ? leat_storage_write : leat_storage_write_lazily)(storage, log->index,
                                                                   effects->write_seq, &log->chain);
         log->write_asked = effects->write_end;
