@@ -31,6 +31,8 @@ struct log_votes {
     uint64_t due_ns; /* no row asks before */
     bool has_news;
     bool is_incomplete;                   /* the last step lacked room or a frame */
+    bool parts_follow_closely;            /* the last came before the decision ahead was durable */
+    uint64_t decided_pos;                 /* the end of the records that were published last */
     bool may_commit;                      /* some row was prepared by everybody */
     uint32_t bars_sealed, bars_committed; /* in this term; they index `askers` */
     uint64_t marked[(LEAT_PARTS_MAX + 63) / 64];

@@ -61,13 +61,15 @@ static int seal_commit(struct node_log *log, const struct leat_part_row *row,
                       LEAT_TERM_FRAME_BYTES);
     if (rc != LEAT_OK)
         return rc;
-    uint64_t position = log->chain.position;
+    uint64_t position = log->chain.position, wanted = log->durable_wanted;
     bool continues = view.head.record_count > 0;
     log_seal(log, LEAT_FRAME_DECIDE | (continues ? LEAT_FRAME_FLAG_CONTINUES : 0u), 0,
              continues ? position : 0, &payload, bytes);
     seal_records(log, &view, (const uint8_t *)(prepare + 1) + leat_part_items_at(view.head.count),
                  position);
-    log->durable_wanted = log->chain.position;
+    /* A write of its own would delay the next part. If none comes, a lazy write publishes them. */
+    log->durable_wanted = log->parts.votes->parts_follow_closely ? wanted : log->chain.position;
+    log->parts.votes->decided_pos = log->chain.position;
     return LEAT_OK;
 }
 

@@ -83,6 +83,7 @@ void votes_begin(struct txn_table *txns, struct node_log *log, const struct leat
     const struct txn_memo *memo = memo_find(txns, log, &row->name);
     struct part_votes *known =
         votes_reset(log, row->slot, log->env->now_ns + log->env->config->heartbeat_ns / 4);
+    log->parts.votes->parts_follow_closely = log->core.commit_d < log->parts.votes->decided_pos;
     if (!memo)
         return;
     known->prepared = memo->prepared & leat_txn_everyone(row->count) & ~bit_of(row->self);
