@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Is it slower than before? Builds two commits side by side and runs logbench on them in turns, A B A B, so that
+"""Is it slower than before? Builds two commits side by side and runs logbench on them in turns, A B B A, so that
 what the machine does meanwhile falls on both. Prints for each figure the medians, the spread of both, and the
 verdict: a loss is one when the median of either lies outside what the other showed.
 
@@ -29,6 +29,20 @@ RUNS = [
     (["--ack", "replicated", "--inflight", "1024"],
      [("replicated, 1,024 in flight: appends/s", ("appends_per_s",), True),
       ("the same: us of cpu an append", ("cpu_us_per_append",), False)]),
+]
+WIDE_RUNS = [
+    (["--ack", "durable", "--inflight", "16"], [("durable, 16 in flight: appends/s", ("appends_per_s",), True)]),
+    (["--ack", "durable", "--inflight", "4096"], [("durable, 4,096 in flight: appends/s", ("appends_per_s",), True)]),
+    (["--ack", "replicated", "--inflight", "4096"],
+     [("replicated, 4,096 in flight: appends/s", ("appends_per_s",), True)]),
+    (["--ack", "durable", "--inflight", "4096", "--size", "288", "--rate", "100000"],
+     [("durable, 288 B at 100,000/s: p50, us", ("latency_us", "p50"), False)]),
+    (["--ack", "replicated", "--inflight", "4096", "--size", "288", "--rate", "100000"],
+     [("replicated, 288 B at 100,000/s: p50, us", ("latency_us", "p50"), False)]),
+    (["--ack", "durable", "--inflight", "4096", "--size", "1024"],
+     [("durable, 1 KiB, 4,096 in flight: appends/s", ("appends_per_s",), True)]),
+    (["--ack", "durable", "--inflight", "4096", "--logs", "256"],
+     [("durable, 256 logs, 4,096 in flight: appends/s", ("appends_per_s",), True)]),
 ]
 
 
@@ -99,17 +113,27 @@ def judge(old, new, more_is_better):
     return change, "within the spread"
 
 
+def judge_rounds(old, new, more_is_better, bound):
+    """Like judge(), by the median of the ratios within each round. A loss is a change beyond `bound` percent."""
+    change = (statistics.median(after / before for before, after in zip(old, new)) - 1) * 100
+    if abs(change) <= bound:
+        return change, "within the bound"
+    return change, "gain" if (change > 0) == more_is_better else "LOSS"
+
+
 def show(values):
     return f"{statistics.median(values):>12,.2f}  ({min(values):,.2f} to {max(values):,.2f})"
 
 
 def measure(sides, given, scratch):
     """Returns by figure: the values of both sides."""
-    values = {name: ([], []) for _, figures in RUNS for name, _, _ in figures}
+    values = {name: ([], []) for _, figures in given.runs for name, _, _ in figures}
+    idle = ["--idle", given.idle] if given.idle else []
     for turn in range(given.rounds):
-        for options, figures in RUNS:
-            for number, side in enumerate(sides):
-                done = side.run(options, given.seconds, scratch)
+        for options, figures in given.runs:
+            for number in (turn % 2, 1 - turn % 2):
+                os.sync()  # the previous run's deletions stall the disk
+                done = sides[number].run(options + idle, given.seconds, scratch)
                 for name, place, _ in figures:
                     values[name][number].append(take(done, place))
         print(f"round {turn + 1} of {given.rounds}", file=sys.stderr, flush=True)
@@ -124,7 +148,12 @@ def main():
     parser.add_argument("--rounds", type=int, default=5, metavar="N", help="of all, on both (default 5)")
     parser.add_argument("--seconds", type=float, default=2, metavar="S", help="of a single run (default 2)")
     parser.add_argument("--directory", default="/var/tmp", metavar="DIR", help="on a real disk (default %(default)s)")
+    parser.add_argument("--wide", action="store_true", help="also fixed rates, deep windows, 1 KiB and 256 logs")
+    parser.add_argument("--idle", metavar="MODE", help="logbench's --idle for both (default: each side's own)")
+    parser.add_argument("--bound", type=float, metavar="PERCENT",
+                        help="a loss is a median change within the rounds beyond this, whatever the spread")
     given = parser.parse_args()
+    given.runs = RUNS + WIDE_RUNS if given.wide else RUNS
     if given.rounds < 3:
         parser.error("--rounds is 3 at least: there is no spread without")
     for number in (signal.SIGINT, signal.SIGTERM):
@@ -139,11 +168,12 @@ def main():
     finally:
         shutil.rmtree(scratch, ignore_errors=True)
     lost = False
-    print(f"A: {sides[0].name}\nB: {sides[1].name}\n{given.rounds} rounds, A B A B, {given.seconds:g} s each; median "
+    print(f"A: {sides[0].name}\nB: {sides[1].name}\n{given.rounds} rounds, A B B A, {given.seconds:g} s each; median "
           "(least to most)")
-    for name, _, more_is_better in (figure for _, figures in RUNS for figure in figures):
+    for name, _, more_is_better in (figure for _, figures in given.runs for figure in figures):
         old, new = values[name]
-        change, verdict = judge(old, new, more_is_better)
+        change, verdict = (judge(old, new, more_is_better) if given.bound is None
+                           else judge_rounds(old, new, more_is_better, given.bound))
         lost = lost or verdict == "LOSS"
         print(f"{name}\n  A {show(old)}\n  B {show(new)}  {change:+.1f} %: {verdict}")
     return 1 if lost else 0

@@ -5,6 +5,7 @@ import glob
 import json
 import os
 import shutil
+import socket
 import uuid
 from collections.abc import Iterable
 from typing import NamedTuple
@@ -30,6 +31,8 @@ class Point(NamedTuple):
 
 POINTS = [Point(64, 4096), Point(64, 1), *(Point(288, 4096, rate) for rate in (10_000, 100_000, 500_000))]
 
+ONE_CORE = ("taskset", "--cpu-list", str(max(os.sched_getaffinity(0))))
+
 
 def figures_of(seen: Figures) -> Figures:
     """Of the JSON object of a driver."""
@@ -49,7 +52,8 @@ def prepare(build: str) -> str:
         shutil.rmtree(folder, ignore_errors=True)
         os.makedirs(folder)
         shutil.copy(os.path.join(SOURCES, "pom.xml"), folder)
-        call("mvn", "--batch-mode", "--quiet", COPY_GOAL, f"-DoutputDirectory={libraries}", cwd=folder)
+        call("mvn", "--batch-mode", "--quiet", "--strict-checksums", COPY_GOAL, f"-DoutputDirectory={libraries}",
+             cwd=folder)
         call("javac", "-Xlint:all,-path", "-Werror", "-cp", class_path, "-d", folder,
              *(source for source in sources if source.endswith(".java")))
         with open(stamp, "w", encoding="utf-8"):
@@ -59,21 +63,30 @@ def prepare(build: str) -> str:
 
 def versions(build: str) -> list[str]:
     found = [glob.glob(os.path.join(build, "jvm", "lib", name)) for name in ("aeron-all-*", "kafka_*")]
-    return [os.path.basename(path).removesuffix(".jar") for paths in found for path in paths]
+    return [*(os.path.basename(path).removesuffix(".jar") for paths in found for path in paths),
+            call("java", "--version").splitlines()[0]]
 
 
 class Jvm(Contender):
+    # Light loads run first, so that they do not inherit a heavy load's backlog or garbage.
+    ORDER = sorted(POINTS, key=lambda point: point.rate or point.inflight * 1000)
+    launcher: tuple[str, ...] = ()
+    single_warming: float = 1 / 3  # of --jvm-warm
+
     def java(self, *words: str) -> list[str]:
-        return [*JAVA, "-cp", prepare(self.build), *words]
+        return [*self.launcher, *JAVA, "-cp", prepare(self.build), *words]
 
     def drive(self, *words: str) -> list[Figures]:
-        """Runs all points in one JVM, after a load that warms the JIT of the client and the nodes."""
-        warming = [f"{point.size}:{point.inflight}:{point.rate}:0:{self.options.jvm_warm / 2}"
-                   for point in (POINTS[0], POINTS[3])]
+        """Runs the points of ORDER in one JVM, after loads that warm the JIT of the client and the nodes."""
+        warming = [f"{point.size}:{point.inflight}:{point.rate}:0:{self.options.jvm_warm * share}"
+                   for point, share in ((POINTS[0], 1 / 3), (POINTS[1], self.single_warming), (POINTS[3], 1 / 3))]
         points = [f"{point.size}:{point.inflight}:{point.rate}:{self.options.warm}:{self.options.seconds}"
-                  for point in POINTS]
+                  for point in self.ORDER]
         out = call(*self.java(*words), self.pids(), *warming, *points)
         return [json.loads(line) for line in out.splitlines() if line.startswith("{")]
+
+    def named(self, seen: list[Figures]) -> list[tuple[str, Figures]]:
+        return [(point.name, figures_of(one)) for point, one in zip(self.ORDER, seen[-len(POINTS):])]
 
     def close(self) -> None:
         for node in self.nodes:
@@ -95,8 +108,7 @@ class Aeron(Jvm):
             "aeron.cluster.log.channel": "aeron:udp?term-length=16m|mtu=32k",
             "aeron.rcv.initial.window.length": "2m", "aeron.socket.so_rcvbuf": "2m", "aeron.socket.so_sndbuf": "2m",
             "aeron.archive.file.sync.level": self.sync_level, "aeron.archive.catalog.file.sync.level": self.sync_level,
-            "aeron.cluster.file.sync.level": self.sync_level, "aeron.cluster.session.timeout": "60s",
-            "aeron.cluster.service.idle.strategy": self.YIELD}
+            "aeron.cluster.file.sync.level": self.sync_level, "aeron.cluster.session.timeout": "60s"}
         return [f"-D{name}={value}" for name, value in settings.items()]
 
     def memory(self, number: int) -> str:
@@ -107,15 +119,14 @@ class Aeron(Jvm):
             return "role LEADER" in log.read()
 
     def rows(self) -> Iterable[tuple[str, Figures]]:
-        ports = free_ports(15)
+        ports = free_ports(15, socket.SOCK_DGRAM)
         members = "|".join(",".join([str(i), *(f"127.0.0.1:{port}" for port in ports[5 * i:5 * i + 5])])
                            for i in range(3))
         for i in range(3):
             self.spawn(i + 1, *self.java(*self.properties(), "AeronNode", str(i), self.place(i + 1), self.memory(i),
                                          members))
         self.wait(self.leads, "a leader")
-        seen = self.drive(*self.properties(), "AeronLoad", self.memory(0))
-        return [(point.name, figures_of(one)) for point, one in zip(POINTS, seen[-len(POINTS):])]
+        return self.named(self.drive(*self.properties(), "AeronLoad", self.memory(0)))
 
     def close(self) -> None:
         super().close()
@@ -128,6 +139,11 @@ class AeronDurable(Aeron):
     durability = "a majority's archives have synced it (file sync level 1), and the leader's service has answered"
 
 
+class AeronOneCore(AeronDurable):
+    name, launcher = "aeron-one-core", ONE_CORE
+    durability = "as aeron-durable, with the nodes and the client on one core"
+
+
 class AeronMemory(Aeron):
     name, level = "aeron-memory", "memory"
     durability = "in the page cache of a majority (file sync level 0), and the leader's service has answered"
@@ -136,6 +152,7 @@ class AeronMemory(Aeron):
 class Kafka(Jvm):
     name, level = "kafka", "durable"
     durability = "all three in-sync replicas have flushed it (acks=all, flush.messages=1)"
+    single_warming = 5  # the JIT counts requests, and only this load makes thousands of them
 
     def configure(self, number: int, ports: list[int]) -> str:
         voters = ",".join(f"{i + 1}@127.0.0.1:{port}" for i, port in enumerate(ports[3:]))
@@ -164,4 +181,4 @@ class Kafka(Jvm):
         acknowledged = sum(one["acknowledged"] for one in seen)
         if acknowledged != end["records"]:
             raise Failed(f"kafka: the client counted {acknowledged} appends, the partition has {end['records']}")
-        return [(point.name, figures_of(one)) for point, one in zip(POINTS, seen[-len(POINTS):])]
+        return self.named(seen)

@@ -32,8 +32,8 @@ def run(options: argparse.Namespace, host: dict[str, Any]) -> int:
     failure = None
     try:
         run_rounds(options, kinds, results)
-    except (NotUp, Failed) as error:
-        failure = str(error)
+    except (NotUp, Failed, KeyboardInterrupt) as error:
+        failure = str(error) or "interrupted"
         print(f"compare: {failure}; the tables have what was measured before", file=sys.stderr)
     print("\n" + chosen.report(results))
     if options.json:

@@ -2,14 +2,17 @@
 """bench/compare.sh --set streams: Leat beside Aeron Cluster and Kafka, at full load and at fixed rates."""
 import json
 import os
+import statistics
 from collections.abc import Iterable
 from typing import Any
 
-from jvm import POINTS, AeronDurable, AeronMemory, Kafka, figures_of
+from jvm import ONE_CORE, POINTS, AeronDurable, AeronMemory, AeronOneCore, Kafka, Point, figures_of
+from systems import Failed
 from workload import Contender, Figures, Results, call, column, markdown, settle, spread, verdict
 
 FULL, SINGLE, _, STEADY, _ = (point.name for point in POINTS)
 ALONE = "against the machine"
+KEEPS_UP = 0.95  # of the offered rate
 
 
 class Leat(Contender):
@@ -24,7 +27,10 @@ class Leat(Contender):
         settle()
         out = call(*self.launcher, os.path.join(self.build, "bench", "logbench"), *words, "--directory", self.folder,
                    "--json", "--quiet", "--no-pin")
-        return [json.loads(line) for line in out.splitlines()]
+        seen = [json.loads(line) for line in out.splitlines()]
+        if any(one["errors"] for one in seen):
+            raise Failed(f"{self.name}: appends failed in logbench {words[0]}")
+        return seen
 
     def rows(self) -> Iterable[tuple[str, Figures]]:
         for point in POINTS:
@@ -46,11 +52,13 @@ class LeatDurable(Leat):
         one = self.logbench("append", "--local", 3, "--ack", "durable", "--size", 64, "--inflight", 1,
                             "--seconds", self.options.seconds)[0]
         large = self.logbench("sustain", "--size", 1024, "--inflight", 4096, "--seconds", 8)[0]
+        if large["log_bytes"] < 3 * large["prepared_bytes_max"] or not large["timeline"]["trims"]:
+            raise Failed(f"{self.name}: the log did not outgrow its prepared segments, or was not trimmed")
         few, many = self.logbench("sweep", "--logs", "1,256", "--ack", "durable", "--size", 64, "--clients", 1,
                                   "--inflight", 4096, "--seconds", self.options.seconds, "--no-limits")
         yield ALONE, {"p50": one["latency_us"]["p50"], "bare p50": one["limits"]["disk_write_majority_us_p50"],
-                      "bytes": large["log_bytes_s_all_nodes"],
-                      "bare bytes": large["limits"]["disk_write_shared_large_bytes_s"],
+                      "bytes": large["log_bytes_s_all_nodes"] / 1e6,
+                      "bare bytes": large["limits"]["disk_write_shared_large_bytes_s"] / 1e6,
                       "256 logs": many["appends_per_s"], "one log": few["appends_per_s"]}
 
 
@@ -65,7 +73,7 @@ class LeatEncrypted(Leat):
 
 
 class LeatOneCore(Leat):
-    name, launcher = "leat-one-core", ("taskset", "--cpu-list", str(max(os.sched_getaffinity(0))))
+    name, launcher = "leat-one-core", ONE_CORE
     durability = "as leat-durable, with the nodes and the client on one core, which stays under a host's CPU quota"
 
 
@@ -74,8 +82,14 @@ class LeatReplicated(Leat):
     durability = "a majority has verified it in shared memory, which outlives the processes"
 
 
-KINDS: list[type[Contender]] = [LeatDurable, LeatUdp, LeatEncrypted, LeatOneCore, AeronDurable, Kafka,
-                                LeatReplicated, AeronMemory]
+class LeatMemoryUdp(LeatReplicated):
+    name, more = "leat-memory-udp", LeatUdp.more
+    durability = "as leat-replicated, over UDP on loopback like Aeron"
+
+
+KINDS: list[type[Contender]] = [LeatDurable, LeatUdp, LeatEncrypted, AeronDurable, Kafka, LeatOneCore, AeronOneCore,
+                                LeatReplicated, LeatMemoryUdp, AeronMemory]
+OVER_UDP = {LeatDurable: LeatUdp, LeatReplicated: LeatMemoryUdp}
 
 # The row's title; system, row and figure of the numerator; the same of the denominator; the bound; is it a floor?
 TARGETS = [
@@ -89,20 +103,41 @@ TARGETS = [
     ("durable p50 with 1 in flight, over Kafka's", (LeatDurable, SINGLE, "p50"), (Kafka, SINGLE, "p50"), .1, False),
     ("the same, over bare writes until two of three are durable", (LeatDurable, ALONE, "p50"),
      (LeatDurable, ALONE, "bare p50"), 1.1, False),
-    ("log bytes/s with 1 KiB records, over the disk's with 1 MiB blocks", (LeatDurable, ALONE, "bytes"),
+    ("log MB/s with 1 KiB records, over the disk's with 1 MiB blocks", (LeatDurable, ALONE, "bytes"),
      (LeatDurable, ALONE, "bare bytes"), .75, True),
     ("rate with 256 logs, over one log's", (LeatDurable, ALONE, "256 logs"), (LeatDurable, ALONE, "one log"), .8, True),
 ]
 
 
+def is_overloaded(results: Results, system: str, row: str) -> bool:
+    """The latency of a system that falls behind a fixed rate only reflects the length of the run."""
+    offered = next((point.rate for point in POINTS if point.name == row), 0)
+    rates = column(results, system, row, "rate")
+    return bool(rates) and statistics.median(rates) < KEEPS_UP * offered
+
+
+def measured(results: Results, point: Point, system: str) -> list[str]:
+    rate, p50, p99, p999, cores = (spread(column(results, system, point.name, name))
+                                   for name in ("rate", "p50", "p99", "p99.9", "cores"))
+    latencies = ["overloaded", "", ""] if is_overloaded(results, system, point.name) else [p50, p99, p999]
+    return [point.name, system, rate, *latencies, cores]
+
+
+def values(results: Results, kind: type[Contender], row: str, figure: str) -> list[float]:
+    return [] if is_overloaded(results, kind.name, row) else column(results, kind.name, row, figure)
+
+
 def report(results: Results) -> str:
-    figures = "rate", "p50", "p99", "p99.9", "cores"
-    measured = [[point.name, kind.name, *(spread(column(results, kind.name, point.name, name)) for name in figures)]
-                for point in POINTS for kind in KINDS if (kind.name, point.name) in results]
-    judged = [[title, f"at {'least' if is_floor else 'most'} {bound:g}",
-               *verdict(column(results, ours[0].name, *ours[1:]), column(results, theirs[0].name, *theirs[1:]),
-                        bound, is_floor)]
-              for title, ours, theirs, bound, is_floor in TARGETS]
+    judged = []
+    for title, (kind, row, figure), other, bound, is_floor in TARGETS:
+        ours, theirs = values(results, kind, row, figure), values(results, *other)
+        over_udp = verdict(values(results, OVER_UDP[kind], row, figure), theirs, bound, is_floor)[0]
+        if ours and theirs:
+            judged.append([title, spread(ours), spread(theirs), f"at {'least' if is_floor else 'most'} {bound:g}",
+                           *verdict(ours, theirs, bound, is_floor), over_udp])
     return "\n\n".join([
-        markdown(["load", "system", "appends/s", "p50, us", "p99, us", "p99.9, us", "cores used"], measured),
-        markdown(["ratio within a round", "target", "result", "met"], [row for row in judged if row[2]])])
+        markdown(["load", "system", "appends/s", "p50, us", "p99, us", "p99.9, us", "cores used"],
+                 [measured(results, point, kind.name) for point in POINTS for kind in KINDS
+                  if (kind.name, point.name) in results]),
+        markdown(["measurement", "Leat over memif", "yardstick", "target", "ratio within a round", "met",
+                  "ratio over UDP"], judged)])

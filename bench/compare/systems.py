@@ -21,9 +21,9 @@ class Failed(Exception):
     """It was up, and could not be measured."""
 
 
-def free_ports(count):
+def free_ports(count, kind=socket.SOCK_STREAM):
     """Ports of loopback that nobody listens on now."""
-    sockets = [socket.socket() for _ in range(count)]
+    sockets = [socket.socket(type=kind) for _ in range(count)]
     try:
         for each in sockets:
             each.bind(("127.0.0.1", 0))

@@ -112,6 +112,7 @@ bool report_point(const struct bench_options *options, const struct bench_limits
                us(leat_histogram_at(latency, 0.5)), us(leat_histogram_at(latency, 0.99)),
                us(latency->max_ns),
                (double)result->appends * options->size_bytes / result->seconds / 1e6);
+        print_rate(options, result);
         if (result->log_gib > 0)
             printf("      behind %u GiB of log; all killed, %.2f s to the first append\n",
                    result->log_gib, result->restart_seconds);

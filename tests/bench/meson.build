@@ -17,6 +17,8 @@ test('bench compare', import('python').find_installation('python3'),
   env: system_env, protocol: 'tap', timeout: 300, is_parallel: false, suite: ['system', 'unsanitized', 'slow']) # two private clusters would see each other's memory
 test('bench targets', import('python').find_installation('python3'), args: files('test_targets.py'),
   protocol: 'tap', timeout: 60, suite: 'unsanitized')
+test('bench verdicts', import('python').find_installation('python3'), args: files('test_verdicts.py'),
+  protocol: 'tap', timeout: 60, suite: 'unsanitized')
 # a budget is of one compiler and one way of building
 if get_option('optimization') == '2' and get_option('b_sanitize') == 'none' and meson.get_compiler('c').get_id() == 'gcc'
   test('bench budget', import('python').find_installation('python3'),

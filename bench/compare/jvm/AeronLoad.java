@@ -41,7 +41,7 @@ public final class AeronLoad implements EgressListener {
         }
     }
 
-    public static void main(String[] arguments) throws IOException {
+    public static void main(String[] arguments) throws IOException, InterruptedException {
         AeronLoad client = new AeronLoad();
         AeronCluster.Context context = new AeronCluster.Context()
             .aeronDirectoryName(arguments[0]).ingressChannel("aeron:ipc").ingressEndpoints(null)

@@ -47,7 +47,7 @@ public final class KafkaLoad {
         Map<String, Object> servers = Map.of("bootstrap.servers", arguments[0]);
         Map<String, Object> settings = Map.of(
             "bootstrap.servers", arguments[0], "acks", "all", "enable.idempotence", true,
-            "linger.ms", 0, "batch.size", 256 << 10, "buffer.memory", 128L << 20);
+            "linger.ms", 0, "batch.size", 900 << 10, "buffer.memory", 128L << 20);
         TopicPartition partition = new TopicPartition(TOPIC, 0);
         try (Admin admin = Admin.create(servers)) {
             while (admin.describeCluster().nodes().get().size() < 3) {

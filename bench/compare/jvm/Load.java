@@ -15,12 +15,13 @@ final class Load {
     private static final long SECOND_NS = 1_000_000_000L;
     private static final long DRAIN_NS = 60 * SECOND_NS;
     private static final double TICKS_PER_SECOND = 100;
+    private static long[] latencies = new long[1 << 24];
 
     final int size;
     private final int window;
     private final long rate;
     private final String[] pids;
-    private final long beganNs = System.nanoTime();
+    private final long beganNs;
     private final long fromNs;
     private final long toNs;
     private final double[] cpu = new double[2];
@@ -29,11 +30,12 @@ final class Load {
     private volatile long ended;
     private long appends;
     private long errors;
-    private long[] latencies = new long[1 << 22];
     private int latencyCount;
 
     /** A point is SIZE:INFLIGHT:RATE:WARM:SECONDS. Rate 0 keeps the window full. */
-    Load(String point, String serverPids) {
+    Load(String point, String serverPids) throws IOException, InterruptedException {
+        settle();
+        beganNs = System.nanoTime();
         String[] parts = point.split(":");
         size = Integer.parseInt(parts[0]);
         window = Integer.parseInt(parts[1]);
@@ -41,6 +43,13 @@ final class Load {
         pids = serverPids.split(",");
         fromNs = beganNs + (long) (Double.parseDouble(parts[3]) * SECOND_NS);
         toNs = fromNs + (long) (Double.parseDouble(parts[4]) * SECOND_NS);
+    }
+
+    /** The previous point's writeback must not stall this one. */
+    private static void settle() throws IOException, InterruptedException {
+        if (new ProcessBuilder("sync").inheritIO().start().waitFor() != 0) {
+            throw new IOException("sync failed");
+        }
     }
 
     private static double cpuSeconds(String pid) throws IOException {
@@ -67,7 +76,7 @@ final class Load {
         return started - ended >= window;
     }
 
-    /** The stamp of the next append, or 0 if none may start now. A backlog is dropped at the end. */
+    /** The stamp of the next append, or 0 if none may start now. None starts after the end. */
     long next() {
         long due = dueNs();
         long now = System.nanoTime();
@@ -78,16 +87,21 @@ final class Load {
         started++;
     }
 
+    private void record(long stamp, long now) {
+        if (stamp < fromNs) {
+            return;
+        }
+        if (latencyCount == latencies.length) {
+            latencies = Arrays.copyOf(latencies, 2 * latencyCount);
+        }
+        latencies[latencyCount++] = now - stamp;
+    }
+
     void end(long stamp, boolean good) {
         long now = System.nanoTime();
         errors += good ? 0 : 1;
         appends += good && now >= fromNs && now < toNs ? 1 : 0;
-        if (good && now >= fromNs) {
-            if (latencyCount == latencies.length) {
-                latencies = Arrays.copyOf(latencies, 2 * latencyCount);
-            }
-            latencies[latencyCount++] = now - stamp;
-        }
+        record(stamp, now);
         ended = ended + 1;
     }
 
@@ -107,6 +121,10 @@ final class Load {
     }
 
     void report() {
+        long now = System.nanoTime();
+        for (; rate != 0 && dueNs() < toNs; started++) {
+            record(dueNs(), now); // an append that was never started would not have ended sooner
+        }
         Arrays.sort(latencies, 0, latencyCount);
         System.out.printf(Locale.ROOT,
             "{\"acknowledged\":%d,\"appends\":%d,\"errors\":%d,\"seconds\":%.3f,\"p50_us\":%.2f,"
