@@ -66,14 +66,15 @@ def test_settling(cluster):
     """The session is closed under the gateway, so libleat cannot tell the outcome. The seal settles it."""
     gateway, = start_gateways(cluster, "kv")
     node, client = cluster.nodes[0], Client(gateway.port)
-    total, refusals = 0, 0
+    expect(client("INCR", "n"), 1)
+    total, refusals = 1, 0
     while refusals == 0:
         check(total < 1000000, "no append met the closed session")
-        expect(client("INCR", "n"), total + 1)
         closing = subprocess.Popen([LEAT, "session", "close", "kv", session_of(node), "--socket", node.socket],
                                    stdout=subprocess.DEVNULL)
-        total += 1
-        while closing.poll() is None:
+        is_closed = False
+        while not is_closed:
+            is_closed = closing.poll() is not None  # the last pipeline follows the close
             replies = [code_of(reply) for reply in client.pipeline([("INCR", "n")] * 10)]
             check(all(isinstance(reply, int) or reply == "TRYAGAIN" for reply in replies), replies)
             refusals += replies.count("TRYAGAIN")
