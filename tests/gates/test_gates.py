@@ -443,7 +443,7 @@ echo '{{"errors":0,"appends":5,"appends_per_s":100,"latency_us":{{"p50":7}},"cpu
     values = quietly(ab.measure, sides, type("Given", (), {"rounds": 3, "seconds": 1, "runs": ab.RUNS, "idle": None}),
                      folder)
     with open(os.path.join(folder, "order"), encoding="utf-8") as file:
-        check(file.read().split() == ["A", "B"] * 12, "not in turns")
+        check(file.read().split() == ["A", "B"] * 4 + ["B", "A"] * 4 + ["A", "B"] * 4, "not in turns")
     check(len(values) == 5 and all(len(row) == 3 for pair in values.values() for row in pair), str(values))
 
 
