@@ -8,17 +8,20 @@ usage: test_summary.py [--must NAME]... EXPECTED_SKIPS EXPECTED_COUNTS LOG...
 A test without TAP output counts as one. A test that printed no result, printed fewer than its plan,
 ended by a signal or a timeout, or exited with an error counts as failed even if every line it did print
 is good. --must NAME: that build or gate must have run, and at least as much as EXPECTED_COUNTS says.
-Whoever is not root lacks what says "needs root", and nothing else.
+Whoever is not root lacks what says "needs root". A system other than Debian 12 lacks what says
+"needs Debian 12". Nothing else is excused.
 """
 import argparse
 import json
 import os
+import platform
 import re
 import sys
 
 RESULT = re.compile(r"^(not )?ok\b\s*\d*\s*-?\s*(.*?)\s*(?:#\s*(skip|todo)\b\s*(.*))?$", re.I)
 PLAN = re.compile(r"^1\.\.(\d+)")
 NEEDS_ROOT = "needs root"
+NEEDS_DEBIAN_12 = "needs Debian 12"
 
 
 def read_tap(text):
@@ -116,12 +119,19 @@ def read_skips(path):
     return {name.strip(): note.strip() == NEEDS_ROOT for name, _, note in rows if name.strip()}
 
 
+def is_debian_12():
+    release = platform.freedesktop_os_release()
+    return (release["ID"], release.get("VERSION_ID")) == ("debian", "12")
+
+
 def compare_skips(total, expected, is_root):
     """Returns how many tests of each build or gate were left out because they need root."""
     lacking = {}
     for where, name, reason in total.skips:
         if not is_root and (reason.startswith(NEEDS_ROOT) or expected.get(name)):
             lacking[where] = lacking.get(where, 0) + 1
+        elif reason.startswith(NEEDS_DEBIAN_12) and not is_debian_12():
+            continue
         elif expected.get(name, True):
             total.failed.append(f"skipped without being expected: {name}")
     return lacking

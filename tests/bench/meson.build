@@ -22,6 +22,6 @@ test('bench verdicts', import('python').find_installation('python3'), args: file
 # a budget is of one compiler and one way of building
 if get_option('optimization') == '2' and get_option('b_sanitize') == 'none' and meson.get_compiler('c').get_id() == 'gcc'
   test('bench budget', import('python').find_installation('python3'),
-    args: [files('test_micro.py'), meson.project_build_root()], depends: micro_ops,
+    args: [files('test_micro.py'), meson.project_build_root(), meson.get_compiler('c').version()], depends: micro_ops,
     protocol: 'tap', timeout: 400, priority: 4, suite: 'unsanitized')
 endif

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Instructions an operation hold their budget, and bench/micro would say if they did not (TAP).
-Usage: test_micro.py BUILD"""
+Usage: test_micro.py BUILD GCC_VERSION"""
 import json
 import os
 import runpy
@@ -81,4 +81,7 @@ TESTS = [held, growth_is_told, a_gain_that_could_be_lost_again_is_told, an_opera
 
 
 if __name__ == "__main__":
+    if not sys.argv[2].startswith("12."):
+        print(f"1..1\nok 1 - held # SKIP needs Debian 12: the budget counts the instructions of gcc 12, not {sys.argv[2]}")
+        sys.exit(0)
     sys.exit(tap.run_tests(TESTS))

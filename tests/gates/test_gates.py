@@ -52,7 +52,7 @@ def quietly(function, *arguments, **options):
 
 # ---- the summary ----
 
-def summary(folder, counts, logs, must=("plain",), skips="", user=0):
+def summary(folder, counts, logs, must=("plain",), skips="", user=0, debian="12"):
     """Returns its exit status and output, for logs by their paths below `folder`."""
     paths = []
     for name, rows in logs.items():
@@ -63,7 +63,8 @@ def summary(folder, counts, logs, must=("plain",), skips="", user=0):
     for name, text in (("skips", skips), ("counts", counts)):
         with open(os.path.join(folder, name), "w", encoding="utf-8") as file:
             file.write(text)
-    code = f"import os, runpy, sys; os.geteuid = lambda: {user}; sys.argv = sys.argv[1:]; " \
+    code = f"import os, platform, runpy, sys; os.geteuid = lambda: {user}; sys.argv = sys.argv[1:]; " \
+           f"platform.freedesktop_os_release = lambda: dict(ID='debian', VERSION_ID='{debian}'); " \
            "runpy.run_path(sys.argv[0], run_name='__main__')"
     done = subprocess.run([sys.executable, "-c", code, SUMMARY, *(word for name in must for word in ("--must", name)),
                            os.path.join(folder, "skips"), os.path.join(folder, "counts"), *paths],
@@ -117,6 +118,14 @@ def summary_sees_a_gate_without_a_number(folder):
     code, out = summary(folder, "plain.subtests 2\n", {BESIDE: [TWO_GOOD], GATE: [record()]},
                         ("plain", "sim-release"))
     check(code == 1 and "failed: sim-release: nothing says how much of it must run" in out, out)
+
+
+def summary_excuses_what_needs_debian_12(folder):
+    for debian, reason, expected in (("13", "needs Debian 12: why", 0), ("12", "needs Debian 12: why", 1),
+                                     ("13", "no time", 1)):
+        test = meson_test("two", f"1..2\nok 1 - a\nok 2 - b # SKIP {reason}\n")
+        code, out = summary(folder, "plain.subtests 1\n", {BESIDE: [test]}, debian=debian)
+        check(code == expected, f"Debian {debian}, {reason}: {out}")
 
 
 def summary_excuses_what_needs_root(folder):
@@ -473,7 +482,7 @@ def the_fault_model_is_what_is_played(_folder):
 def main():
     tests = [summary_adds_all, summary_sees_fewer_subtests, summary_sees_fewer_seeds,
              summary_sees_a_gate_that_left_nothing, summary_sees_a_gate_without_a_number, summary_excuses_what_needs_root,
-             summary_says_why_at_the_end,
+             summary_excuses_what_needs_debian_12, summary_says_why_at_the_end,
              turns_that_were_cut_short_make_no_whole_one,
              sim_counts, sim_misses_a_row, sim_misses_encryption,
              sim_sees_a_failed_seed, sim_sees_a_crash, sim_keeps_what_became_smaller,

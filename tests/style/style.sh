@@ -18,7 +18,12 @@ result() { # result NAME OUTPUT: ok when there is none
 }
 failed=0
 echo 1..7
-result "clang-format" "$(clang-format --dry-run -Werror "${sources[@]}" 2>&1 | grep error: | grep -v tests/format/fields.h)"
+if [[ $(clang-format --version) =~ version\ ([0-9]+) && ${BASH_REMATCH[1]} != 14 ]]; then
+  number=1
+  echo "ok 1 - clang-format # SKIP needs Debian 12: clang-format ${BASH_REMATCH[1]} formats differently from 14"
+else
+  result "clang-format" "$(clang-format --dry-run -Werror "${sources[@]}" 2>&1 | grep error: | grep -v tests/format/fields.h)"
+fi
 result "every source has an SPDX line" "$(grep -L 'SPDX-License-Identifier: Apache-2.0' "${sources[@]}")"
 result "rte_ headers in the port's files only" \
   "$(grep -lE '#include [<"]rte_' "${sources[@]}" | grep -vE '^dataplane/port_')"

@@ -13,9 +13,9 @@
 #define LEAT_AEAD_SECRET_BYTES 32u
 #define LEAT_AEAD_TAG_BYTES    16u
 
-/* Round keys and hash tables. */
+/* Round keys and hash tables. intel-ipsec-mb 2.0 needs 1,280 bytes. */
 struct leat_aead_key {
-    _Alignas(64) uint8_t opaque[1024];
+    _Alignas(64) uint8_t opaque[1280];
 };
 
 /* Before any other call, while the process has one thread that uses this module. Returns 0,
