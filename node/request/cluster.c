@@ -45,9 +45,9 @@ static struct leat_cluster_payload raise_step(const struct request_table *reques
 {
     const struct leat_identity *identity = leat_storage_identity(requests->env->storage);
     const struct peer_table *peers = requests->logs->peers;
-    for (uint16_t i = 0; i < identity->member_count; i++) {
+    for (uint32_t i = 0; i < identity->member_count; i++) {
         uint32_t node_id = identity->member_ids[i];
-        struct leat_cluster_payload payload = {.effect = LEAT_EFFECT_NODE, .index = i};
+        struct leat_cluster_payload payload = {.effect = LEAT_EFFECT_NODE, .index = (uint16_t)i};
         const struct node_peer *peer = cluster_peer(peers, node_id);
         const struct leat_uuid *disk =
             peer ? peers_known_disk(peers, node_id) : &requests->env->node;

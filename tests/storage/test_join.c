@@ -110,7 +110,10 @@ static void flip(const char *name, long offset)
     char path[1024];
     snprintf(path, sizeof(path), "%s/w0/log-0.1/%s", rig.directory, name);
     FILE *file = fopen(path, "r+");
-    assert_non_null(file);
+    if (!file) {
+        fail_msg("cannot open %s", path);
+        return;
+    }
     assert_int_equal(fseek(file, offset, SEEK_SET), 0);
     int byte = fgetc(file);
     assert_int_equal(fseek(file, offset, SEEK_SET), 0);

@@ -85,8 +85,10 @@ def existing_authorities(cluster):
     call(cluster, *"openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=root -keyout root.key -out root.crt".split())
     call(cluster, *"openssl req -newkey rsa:2048 -nodes -subj /CN=middle -keyout middle.key -out middle.csr".split(),
          "-addext", "basicConstraints=critical,CA:TRUE")
+    has_dates = "-not_after" in subprocess.getoutput("openssl x509 -help")  # those versions refuse -days -1
+    expired = "-not_before 20200101000000Z -not_after 20200102000000Z" if has_dates else "-days -1"
     call(cluster, *"openssl x509 -req -in middle.csr -CA root.crt -CAkey root.key -copy_extensions copy".split(),
-         "-days", "-1", "-out", "middle.crt")
+         *expired.split(), "-out", "middle.crt")
     for node_id, name in (2, "root"), (3, "middle"):
         cert(cluster, "issue", node_id, "--ca", f"{cluster.dir}/{name}.crt", "--ca-key", f"{cluster.dir}/{name}.key")
     put(cluster, "node3.crt", "node3.crt", "middle.crt")
