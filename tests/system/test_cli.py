@@ -20,6 +20,7 @@ import threading
 import time
 
 from cluster import LEAT, LEATD, PATIENCE, check, run_tests, wait_for
+from test_sessions import Client
 
 
 def run(*arguments, code=0, data=None):
@@ -241,7 +242,12 @@ def written(cluster):
     done = described_append(node, b"old\n", code=1)
     check(done["error"] == "LEAT_EFENCEDOUT", str(done))
     check(described_append(cluster.nodes[1], b"new\n", "--writer-epoch", "3")["appended"] == 1, "epoch 3")
-    sessions = left_behind(cluster, node, [(b"young\n", ["--writer-epoch", "3"]), (b"old\n", ["--writer-epoch", "2"])])
+    old = Client(node)  # a refused `leat append` would close its session before it can be listed
+    check(old.lib.leat_writer_epoch(old.handle, 1, 2) == 0, "leat_writer_epoch")
+    check(old.try_append("old")[0] == "LEAT_EFENCEDOUT", "a writer of epoch 2 was not refused")
+    old.die()
+    wait_for(lambda: not any(s["attached"] for s in described(node, "session", "ls")["sessions"]), "it to be gone")
+    sessions = left_behind(cluster, node, [(b"young\n", ["--writer-epoch", "3"])])
     check({s["last_error"] for s in sessions} >= {"LEAT_OK", "LEAT_EFENCEDOUT"}, str(sessions))
 
     def times(rows):
@@ -324,7 +330,7 @@ def watched_on_a_terminal(cluster):
 
 
 def left_behind(cluster, node, wishes):
-    """Clients that append a record each and are killed: their sessions stay, but of who was refused and is already leaving.
+    """Clients that append a record each and are killed: their sessions stay.
     wishes: (line, options). Returns the sessions while all were there."""
     def listed():
         return described(node, "session", "ls", "--log", "default")["sessions"]
