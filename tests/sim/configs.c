@@ -111,7 +111,8 @@ static bool replica_holds(const struct node_log *log, const struct config_frame 
         return frame->is_committed;
     while (run > 0 && log->core.runs[run - 1].first_pos > frame->position)
         run--;
-    return run > 0 && log->core.runs[run - 1].term == frame->term;
+    /* The core forgets only committed runs. After corruption, they can lie above `applied`. */
+    return run > 0 ? log->core.runs[run - 1].term == frame->term : frame->is_committed;
 }
 
 /* The newest in this replica's log that begins below `position`. */
