@@ -288,7 +288,8 @@ static void actor_step(struct sim_client *self)
     bool started = false, rests = self->rests_until_ns > world.now_ns;
     if (self->fences && leat_in_flight(self->client) == 0)
         actor_fence(self);
-    while (self->left > 0 && !self->fences && !rests &&
+    /* At a node that is cut off, starting an append to an unknown log takes seconds. */
+    while (self->left > 0 && !self->fences && !rests && !(all.hurry && self->switches) &&
            (all.hurry || self->due_ns <= world.now_ns) &&
            leat_in_flight(self->client) < draw.in_flight && actor_append(self)) {
         self->due_ns += world_exponential(STREAM_CLIENTS, draw.safety_ms * SIM_MS / share) /
