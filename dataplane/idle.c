@@ -44,7 +44,12 @@ void leat_idle_sleep(struct leat_idle *idle)
 
 void leat_idle_give_way(struct leat_idle *idle)
 {
-    if (idle->strategy == LEAT_IDLE_YIELD || idle->strategy == LEAT_IDLE_SLEEP)
+    if (idle->strategy == LEAT_IDLE_BLOCK) {
+        if (!leat_spin_goes_on(&idle->spin, idle->worked_ns, idle->worked_ns))
+            return;
+        idle->yielded_ns = idle->worked_ns;
+    }
+    if (idle->strategy != LEAT_IDLE_SPIN)
         idle_yield(idle);
 }
 

@@ -306,11 +306,9 @@ static void lane_loop(struct node_lane *lane)
         if (worker->env.number == 0)
             node_advance_phase(node);
         lane_follow_phase(lane);
-        if (worker->env.waitset) {
+        if (worker->env.waitset)
             sleep_after_pass(&lane->sleep, work);
-            continue;
-        }
-        if (!lane_rests(lane, work))
+        else if (!lane_rests(lane, work))
             leat_idle_step(&lane->idle, worker->env.now_ns, work, worker->env.expect_ns);
         if (worker->clients.move && work > 0)
             leat_idle_give_way(&lane->idle);

@@ -16,6 +16,7 @@
 #include "base/spin.h"
 #include "dataplane/clock.h"
 #include "dataplane/doorbell.h"
+#include "dataplane/idle.h"
 #include "dataplane/waitset.h"
 
 #define HOUR_NS 3600000000000ull
@@ -136,6 +137,39 @@ static void slow_yields_pause_the_spin(void **state)
     assert_int_equal(spin.pause_ns, LEAT_SPIN_PAUSE_MIN_NS);
 }
 
+static bool spins_after(unsigned quick_yields, unsigned slow_yields)
+{
+    struct leat_spin spin = {0};
+    uint64_t now_ns = HOUR_NS;
+    for (unsigned i = 0; i < quick_yields; i++)
+        leat_spin_note_yield(&spin, now_ns, now_ns);
+    for (unsigned i = 0; i < slow_yields; i++, now_ns += 3 * MS)
+        leat_spin_note_yield(&spin, now_ns, now_ns + 3 * MS);
+    return leat_spin_goes_on(&spin, now_ns, now_ns);
+}
+
+static void quick_yields_excuse_one_slow_yield(void **state)
+{
+    (void)state;
+    assert_true(spins_after(LEAT_SPIN_QUICK_YIELDS, 1));
+    assert_true(spins_after(10 * LEAT_SPIN_QUICK_YIELDS, 1));
+    assert_false(spins_after(LEAT_SPIN_QUICK_YIELDS - 1, 1));
+    assert_false(spins_after(10 * LEAT_SPIN_QUICK_YIELDS, 2));
+}
+
+static void a_blocking_worker_gives_way_unless_its_spin_is_paused(void **state)
+{
+    struct leat_idle idle;
+    (void)state;
+    leat_idle_init(&idle, LEAT_IDLE_BLOCK, 1, 1);
+    assert_false(leat_idle_blocks(&idle, HOUR_NS, 1, 0, true));
+    leat_idle_give_way(&idle);
+    assert_int_equal(idle.yields, 1);
+    assert_false(leat_idle_blocks(&idle, HOUR_NS + 3 * MS, 1, 0, true)); /* that yield was slow */
+    leat_idle_give_way(&idle);
+    assert_int_equal(idle.yields, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -143,6 +177,8 @@ int main(void)
         cmocka_unit_test(only_a_sleeper_costs_a_write),
         cmocka_unit_test(an_earlier_deadline_moves_the_timer),
         cmocka_unit_test(slow_yields_pause_the_spin),
+        cmocka_unit_test(quick_yields_excuse_one_slow_yield),
+        cmocka_unit_test(a_blocking_worker_gives_way_unless_its_spin_is_paused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

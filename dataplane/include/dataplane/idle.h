@@ -76,7 +76,8 @@ bool leat_idle_blocks(struct leat_idle *idle, uint64_t now_ns, unsigned work_cou
 void leat_idle_sleep(struct leat_idle *idle);
 
 /* After a pass that gave work to a process which may share the core: yields at once, without
- * another pass that would find nothing. Who spins has the core for itself, and keeps it. */
+ * another pass that would find nothing. Who spins has the core for itself, and keeps it.
+ * BLOCK does not yield while its spin is paused. */
 void leat_idle_give_way(struct leat_idle *idle);
 
 #endif
