@@ -87,8 +87,13 @@ class LeatMemoryUdp(LeatReplicated):
     durability = "as leat-replicated, over UDP on loopback like Aeron"
 
 
+class LeatMemoryOneCore(LeatReplicated):
+    name, launcher = "leat-memory-one-core", ONE_CORE
+    durability = "as leat-replicated, with the nodes and the client on one core"
+
+
 KINDS: list[type[Contender]] = [LeatDurable, LeatUdp, LeatEncrypted, AeronDurable, Kafka, LeatOneCore, AeronOneCore,
-                                LeatReplicated, LeatMemoryUdp, AeronMemory]
+                                LeatReplicated, LeatMemoryUdp, LeatMemoryOneCore, AeronMemory]
 OVER_UDP = {LeatDurable: LeatUdp, LeatReplicated: LeatMemoryUdp}
 
 # The row's title; system, row and figure of the numerator; the same of the denominator; the bound; is it a floor?
