@@ -76,7 +76,7 @@ static void reports_send_part(struct peer_table *peers, unsigned index, unsigned
 {
     struct leat_wire_header header;
     peers_header(peers, index, LEAT_WIRE_REPORT, &header);
-    header.version = LEAT_WIRE_VERSION_MAX;
+    header.version = LEAT_WIRE_VERSION_NAMES;
     peers_send_link(peers, index, other, &header, report, sizeof(*report), replicas,
                     count * (uint32_t)sizeof(*replicas));
     report->first += count;
@@ -117,7 +117,7 @@ void reports_tick(struct log_table *logs)
         const struct node_peer *peer = &logs->peers->all[index];
         uint64_t bit = leat_member_bit(index);
         if ((table->own_count == 0 && (table->told & bit) == 0) ||
-            peer->wire_version < LEAT_WIRE_VERSION_MAX || !peers_is_live(logs->peers, peer))
+            peer->wire_version < LEAT_WIRE_VERSION_NAMES || !peers_is_live(logs->peers, peer))
             continue;
         for (unsigned other = 0; other < peer->worker_count; other++) {
             if (peer->links[other].known && link_is_needed(logs->peers, peer, other))

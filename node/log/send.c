@@ -39,7 +39,7 @@ static void send_datagram(struct node_log *log, const struct leat_message *messa
     datagram.header.body_bytes = sizeof(*message);
     datagram.header.payload_bytes = payload_bytes;
     datagram.header.version =
-        (message->from_name | message->to_name) != 0 ? LEAT_WIRE_VERSION_MAX : LEAT_WIRE_VERSION;
+        (message->from_name | message->to_name) != 0 ? LEAT_WIRE_VERSION_NAMES : LEAT_WIRE_VERSION;
     datagram.message = *message;
     peers_transmit(log->peers, peer, to_worker, &datagram.header, payload, arena, payload_pos);
 }

@@ -25,7 +25,7 @@ void peers_send_hello(struct peer_table *peers, const struct hello_logs *own, un
         .genesis_crc = {own->genesis_crc[0], own->genesis_crc[1]},
     };
     peers_header(peers, peer, LEAT_WIRE_HELLO, &header);
-    header.version = hello.recovery != 0 ? LEAT_WIRE_VERSION_MAX : LEAT_WIRE_VERSION;
+    header.version = hello.recovery != 0 ? LEAT_WIRE_VERSION_NAMES : LEAT_WIRE_VERSION;
     peers_send_link(peers, peer, other, &header, &hello, sizeof(hello), NULL, 0);
     peers->all[peer].links[other].hello_sent_ns = peers->env->now_ns;
 }

@@ -62,7 +62,7 @@ void peers_send_note(struct peer_table *peers, unsigned peer, const struct leat_
 {
     struct leat_wire_header header;
     peers_header(peers, peer, LEAT_WIRE_NOTE, &header);
-    header.version = LEAT_WIRE_VERSION_MAX;
+    header.version = LEAT_WIRE_VERSION_NAMES;
     peers_send_link(peers, peer, peers_worker_of(&peers->all[peer], note->to_log), &header, note,
                     sizeof(*note), NULL, 0);
 }

@@ -246,9 +246,9 @@ static void admin_ask_leader(struct request_table *requests, struct node_admin_r
     if (command->cluster.operation == 0) {
         peers_send(log, index, LEAT_WIRE_ADMIN, &body, sizeof(body), &payload,
                    sizeof(payload.change));
-    } else if (leader->wire_version >= LEAT_WIRE_VERSION_MAX) {
+    } else if (leader->wire_version >= LEAT_WIRE_VERSION_NAMES) {
         peers_header(log->peers, index, LEAT_WIRE_ADMIN, &header);
-        header.version = LEAT_WIRE_VERSION_MAX;
+        header.version = LEAT_WIRE_VERSION_NAMES;
         header.log_generation = log->generation;
         peers_send_link(log->peers, index, 0, &header, &body, sizeof(body), &payload,
                         sizeof(payload));

@@ -190,4 +190,4 @@
     M("trace", LEAT_TRACE_MAGIC, LEAT_TRACE_VERSION)                                               \
     M("control socket and rings", LEAT_CONTROL_MAGIC, LEAT_CONTROL_VERSION)                        \
     M("datagram", LEAT_WIRE_MAGIC, LEAT_WIRE_VERSION)                                              \
-    M("datagram of membership", LEAT_WIRE_MAGIC, LEAT_WIRE_VERSION_MAX)
+    M("datagram of membership", LEAT_WIRE_MAGIC, LEAT_WIRE_VERSION_NAMES)

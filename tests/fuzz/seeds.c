@@ -246,7 +246,7 @@ void seeds_wire(void)
     const struct leat_message named = {
         .kind = LEAT_MESSAGE_VOTE_REQUEST, .from_name = 1, .to_name = 2};
     seed_u8(FUZZ_FIT);
-    wire_version = LEAT_WIRE_VERSION_MAX;
+    wire_version = LEAT_WIRE_VERSION_NAMES;
     put_message(LEAT_WIRE_ADMIN, &admin, sizeof(admin), both, sizeof(both));
     put_message(LEAT_WIRE_LOG, &named, sizeof(named), NULL, 0);
     seed_end("wire", "version-14");

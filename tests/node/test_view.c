@@ -55,7 +55,7 @@ int __wrap_leat_port_send(struct leat_port *port, unsigned peer, unsigned worker
     memcpy(bytes + header_bytes, payload, payload_bytes);
     assert_int_equal(
         leat_wire_parse(bytes, header_bytes + payload_bytes, &sender->env.cluster, 9, &parsed), -1);
-    assert_int_equal(parsed.header->version, LEAT_WIRE_VERSION_MAX);
+    assert_int_equal(parsed.header->version, LEAT_WIRE_VERSION_NAMES);
     reports_take(&viewers[worker]->logs, 0, &parsed);
     messages++;
     return LEAT_OK;

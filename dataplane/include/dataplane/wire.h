@@ -40,7 +40,9 @@
 
 #define LEAT_WIRE_MAGIC          0x5441454cu /* "LEAT" */
 #define LEAT_WIRE_VERSION        13u         /* of every message that it can express */
-#define LEAT_WIRE_VERSION_MAX    14u         /* adds replicas' names and requests about nodes */
+#define LEAT_WIRE_VERSION_NAMES  14u         /* adds replicas' names and requests about nodes */
+#define LEAT_WIRE_VERSION_RELAY  15u         /* adds relayed notes, and news of disks and histories */
+#define LEAT_WIRE_VERSION_MAX    LEAT_WIRE_VERSION_RELAY
 #define LEAT_WIRE_NUMBER_BITS    48u
 #define LEAT_WIRE_ALIGN          8u /* where a message in a datagram begins: a multiple of it */
 #define LEAT_WIRE_TEXT_BYTES_MAX 256u
