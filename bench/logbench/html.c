@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "html.h"
 
 #define HTML_PLACE "@RUNS@"
@@ -61,7 +62,7 @@ int html_end(bool whole)
 {
     if (!html.file)
         return 0;
-    char *runs = cJSON_PrintUnformatted(html.runs);
+    char *runs = leat_json_print(html.runs);
     const char *place = strstr(html_page, HTML_PLACE);
     fwrite(html_page, 1, (size_t)(place - html_page), html.file);
     put_json(runs);

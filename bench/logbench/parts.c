@@ -12,6 +12,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "html.h"
 
 static bool progress_stands;
@@ -128,7 +129,7 @@ cJSON *limits_json(const struct bench_limits *limits)
 /* Takes it: to stdout, onto the page, or both. */
 void emit(const struct bench_options *options, cJSON *object)
 {
-    char *text = options->json ? cJSON_PrintUnformatted(object) : NULL;
+    char *text = options->json ? leat_json_print(object) : NULL;
     if (text)
         puts(text);
     free(text);

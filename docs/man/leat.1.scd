@@ -480,8 +480,8 @@ the exit code. A request that fails because too few nodes are reachable says *no
 the missing nodes.
 
 With *--json*, an error is also the last object on stdout. It has _error_ (a name from
-leat/error.h), _text_ and, if it is known, the number of the _log_. Integers are exact. Nanoseconds
-since 1970 do not fit a double, so *jq* before 1.7 rounds them.
+leat/error.h), _text_ and, if it is known, the number of the _log_. Integers have all their digits
+and no exponent. Nanoseconds since 1970 do not fit a double, so *jq* before 1.7 rounds them.
 
 If stdout is closed or its disk is full, the exit code is 1. If its reader exits (*leat tail |
 head*), the command ends quietly with 0. So do *tail* and *status --watch* on SIGINT.

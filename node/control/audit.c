@@ -15,6 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "control_private.h"
 #include "leat/error.h"
 #include "node/audit.h"
@@ -45,14 +46,6 @@ static cJSON *line_new(const struct leat_config *config, uint32_t uid, pid_t pid
     return line;
 }
 
-/* A double would round values above 2^53. */
-static void add_integer(cJSON *line, const char *key, uint64_t value)
-{
-    char text[24];
-    (void)snprintf(text, sizeof(text), "%llu", (unsigned long long)value);
-    cJSON_AddRawToObject(line, key, text);
-}
-
 /* The bytes come from a client. They need not end, and need not be UTF-8. */
 static void add_untrusted(cJSON *line, const char *key, const char *bytes, size_t bytes_max)
 {
@@ -75,7 +68,7 @@ static void add_login(cJSON *line, pid_t pid)
     text[bytes > 0 ? bytes : 0] = 0;
     unsigned long uid = strtoul(text, NULL, 10);
     if (bytes > 0 && uid < UINT32_MAX)
-        add_integer(line, "login_uid", uid);
+        leat_json_add_integer(line, "login_uid", uid);
 }
 
 /* One write, so that the lines of several processes do not mix. */
@@ -101,7 +94,7 @@ bool leat_audit_command(const struct leat_config *config, const char *action, co
     add_login(line, getpid());
     cJSON_AddStringToObject(line, "arguments", arguments);
     cJSON_AddNumberToObject(line, "exit_code", exit_code);
-    char *text = cJSON_PrintUnformatted(line);
+    char *text = leat_json_print(line);
     bool is_written = text && text_append(descriptor, text);
     free(text);
     cJSON_Delete(line);
@@ -150,7 +143,7 @@ static void file_follow(struct node_control *control)
 /* The node's own log takes the line if there is no file, or if the file cannot be written. */
 static void line_write(struct node_control *control, cJSON *line)
 {
-    char *text = cJSON_PrintUnformatted(line);
+    char *text = leat_json_print(line);
     struct node_logger *out = control->audit.out;
     cJSON_Delete(line);
     if (control->audit.descriptor >= 0)
@@ -169,7 +162,7 @@ static void budget_report(struct node_control *control, struct audit_budget *bud
     if (budget->suppressed == 0)
         return;
     cJSON *line = line_new(control->config, budget->uid, 0, "suppressed", "refused");
-    add_integer(line, "count", budget->suppressed);
+    leat_json_add_integer(line, "count", budget->suppressed);
     budget->suppressed = 0;
     line_write(control, line);
 }
@@ -296,12 +289,12 @@ static void add_change(cJSON *line, const struct leat_catalogue_payload *change,
 {
     bool creates = change->operation == LEAT_CATALOGUE_CREATE;
     if (!creates || new_id != 0)
-        add_integer(line, "log", creates ? new_id : change->row.log_id);
+        leat_json_add_integer(line, "log", creates ? new_id : change->row.log_id);
     if (creates)
         add_untrusted(line, "name", change->row.name, sizeof(change->row.name));
     if (creates || change->operation == LEAT_CATALOGUE_CONFIGURE) {
-        add_integer(line, "retention_bytes", change->row.retention_bytes);
-        add_integer(line, "retention_ns", change->row.retention_ns);
+        leat_json_add_integer(line, "retention_bytes", change->row.retention_bytes);
+        leat_json_add_integer(line, "retention_ns", change->row.retention_ns);
     }
     if (change->operation == LEAT_CATALOGUE_ALLOW)
         add_grants(line, &change->row.access);
@@ -315,11 +308,12 @@ static void add_cluster(cJSON *line, const struct leat_cluster_request *request,
     char text[24];
     bool adds = request->operation == LEAT_CLUSTER_ADD;
     if (request->log_id != 0)
-        add_integer(line, "log", request->log_id);
+        leat_json_add_integer(line, "log", request->log_id);
     if (request->node.node_id != 0 || (adds && result != 0))
-        add_integer(line, "target_node", adds && result != 0 ? result : request->node.node_id);
+        leat_json_add_integer(line, "target_node",
+                              adds && result != 0 ? result : request->node.node_id);
     if (request->node.replaces != 0)
-        add_integer(line, "replaces", request->node.replaces);
+        leat_json_add_integer(line, "replaces", request->node.replaces);
     (void)snprintf(text, sizeof(text), "%u.%u.%u.%u", address->ipv4 >> 24,
                    address->ipv4 >> 16 & 255, address->ipv4 >> 8 & 255, address->ipv4 & 255);
     if (adds && address->ipv4 != 0)
@@ -329,7 +323,7 @@ static void add_cluster(cJSON *line, const struct leat_cluster_request *request,
     if (request->operation == LEAT_CLUSTER_DRAIN)
         cJSON_AddBoolToObject(line, "drained", (request->node.flags & LEAT_NODE_DRAINED) != 0);
     if (request->operation == LEAT_CLUSTER_REVOKE)
-        add_integer(line, "below_serial", request->node.serial_min);
+        leat_json_add_integer(line, "below_serial", request->node.serial_min);
     if (request->operation != LEAT_CLUSTER_MOVE)
         return;
     cJSON *nodes = cJSON_AddArrayToObject(line, "replicas");
@@ -347,11 +341,11 @@ static void add_details(cJSON *line, const struct leat_control_cluster *request,
         add_change(line, &head->change, result);
     else if (head->kind != LEAT_CONTROL_ATTACH && head->kind != LEAT_CONTROL_STATUS &&
              head->kind != LEAT_CONTROL_LOGS)
-        add_integer(line, "log", head->log_id);
+        leat_json_add_integer(line, "log", head->log_id);
     if (head->kind == LEAT_CONTROL_TRIM)
-        add_integer(line, "position", head->position);
+        leat_json_add_integer(line, "position", head->position);
     if (head->kind == LEAT_CONTROL_TRANSFER)
-        add_integer(line, "target_node", head->node_id);
+        leat_json_add_integer(line, "target_node", head->node_id);
     if (head->kind == LEAT_CONTROL_SESSION_CLOSE) {
         leat_uuid_format(&head->client, client);
         cJSON_AddStringToObject(line, "client", client);
@@ -392,7 +386,8 @@ void audit_appends(struct node_control *control, struct control_connection *conn
     cJSON *line =
         line_new(control->config, connection->user.uid, connection->pid, "log append", "refused");
     cJSON_AddStringToObject(line, "error", leat_error_name(LEAT_EACCESS));
-    add_integer(line, "log", atomic_load_explicit(&rings->denied_log, memory_order_relaxed));
-    add_integer(line, "count", count);
+    leat_json_add_integer(line, "log",
+                          atomic_load_explicit(&rings->denied_log, memory_order_relaxed));
+    leat_json_add_integer(line, "count", count);
     line_write(control, line);
 }

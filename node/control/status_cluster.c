@@ -7,6 +7,7 @@
 #include <cjson/cJSON.h>
 #include <stdlib.h>
 
+#include "base/json.h"
 #include "placement.h"
 #include "status.h"
 #include "storage/join.h"
@@ -19,7 +20,7 @@ struct view_counts {
 
 static void add(cJSON *object, const char *name, uint64_t value)
 {
-    cJSON_AddNumberToObject(object, name, (double)value);
+    leat_json_add_integer(object, name, value);
 }
 
 static bool row_is_log(const struct leat_catalogue_row *row)
@@ -223,7 +224,7 @@ char *status_cluster_json(struct node_status *status)
     for (unsigned i = 0, count = view_ids(catalogue, rows, ids); i < count; i++)
         cJSON_AddItemToArray(
             nodes, view_node_json(status, (unsigned)catalogue_node(catalogue, ids[i]), &counts));
-    char *text = cJSON_PrintUnformatted(root);
+    char *text = leat_json_print(root);
     cJSON_Delete(root);
     return text;
 }

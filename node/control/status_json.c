@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "base/control.h"
 #include "commands.h"
 #include "status.h"
@@ -47,16 +48,9 @@ bool node_status_next(struct node_status *status, uint32_t worker_count, uint32_
 
 /* ---- JSON ---- */
 
-/* Positions fit a double exactly up to 2^53 bytes, eight petabytes; times do not. */
 static void add(cJSON *object, const char *name, uint64_t value)
 {
-    char text[24];
-    if (value <= 1ull << 53) {
-        cJSON_AddNumberToObject(object, name, (double)value);
-        return;
-    }
-    snprintf(text, sizeof(text), "%" PRIu64, value);
-    cJSON_AddRawToObject(object, name, text);
+    leat_json_add_integer(object, name, value);
 }
 
 static void status_row_json(cJSON *object, const struct leat_catalogue_row *row)
@@ -387,7 +381,7 @@ char *node_status_json(struct node_status *status)
         status_counters_json(worker, &status->workers[w]);
         cJSON_AddItemToArray(workers, worker);
     }
-    char *text = cJSON_PrintUnformatted(root);
+    char *text = leat_json_print(root);
     cJSON_Delete(root);
     return text;
 }

@@ -18,7 +18,8 @@ def compile_sources(root, sources, folder, include=None):
 
 
 def compile_library(root, folder):
-    sources = sorted(str(path.relative_to(root)) for part in ("client", "base") for path in root.glob(f"{part}/*.c"))
+    sources = sorted(str(path.relative_to(root)) for part in ("client", "base") for path in root.glob(f"{part}/*.c")
+                     if path.name != "json.c")  # not part of libleat
     return compile_sources(root, sources, folder)
 
 

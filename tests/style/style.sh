@@ -17,7 +17,7 @@ result() { # result NAME OUTPUT: ok when there is none
   fi
 }
 failed=0
-echo 1..7
+echo 1..8
 if [[ $(clang-format --version) =~ version\ ([0-9]+) && ${BASH_REMATCH[1]} != 14 ]]; then
   number=1
   echo "ok 1 - clang-format # SKIP needs Debian 12: clang-format ${BASH_REMATCH[1]} formats differently from 14"
@@ -32,4 +32,6 @@ result "liburing in one file" \
 result "files under 620 lines" "$(wc -l "${sources[@]}" | awk '$2 != "total" && $1 > 620')"
 result "no include of a source file" "$(grep -nE '#include ".*\.c"' "${sources[@]}")"
 result "no include in node/ goes round the build's order" "$(grep -rnE '#include "[^"]*\.\./' node)"
+result "JSON is printed, and parsed by leat, only through base/json.h" \
+  "$(grep -n 'cJSON_Print' "${sources[@]}" | grep -vE '^(base/json.c|tests/)'; grep -rn 'cJSON_Parse' tools/cli)"
 exit $failed

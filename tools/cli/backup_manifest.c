@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "backup.h"
 #include "base/crc.h"
 
@@ -199,7 +200,7 @@ int backup_save(const struct backup *backup, const char *name)
     cJSON *logs = cJSON_AddArrayToObject(root, "logs");
     for (size_t i = 0; i < backup->log_count; i++)
         log_put(array_add_object(logs), &backup->logs[i]);
-    char *text = cJSON_PrintUnformatted(root);
+    char *text = leat_json_print(root);
     int exit_code = text && manifest_write(backup, text + 1, name)
                         ? CLI_OK
                         : backup_fail_file(backup, "write", name);

@@ -17,6 +17,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cluster.h"
 #include "leat_view.h"
 
@@ -254,7 +255,7 @@ static char *state_print(const struct cluster *cluster)
     cli_add_number(change, "restarting", cluster->change.restarting);
     cJSON_AddStringToObject(change, "rack", cluster->change.rack);
     cluster_gateways_print(cluster, root);
-    char *text = cJSON_PrintUnformatted(root);
+    char *text = leat_json_print(root);
     cJSON_Delete(root);
     return text;
 }

@@ -292,14 +292,13 @@ static void put_in_place(const cJSON *root)
 static int status_once(const struct cli_common *common, const uint32_t *log, bool in_place)
 {
     cJSON *root;
-    char *text = NULL;
-    int exit_code = cli_state(common, log, &root, &text);
+    int exit_code = cli_state(common, log, &root, NULL);
     if (exit_code != CLI_OK)
         return exit_code;
     if (!common->json)
         cli_note_voters(common, log ? *log : 0, root);
     if (common->json)
-        puts(text);
+        cli_put_json(cJSON_Duplicate(root, true));
     else if (in_place)
         put_in_place(root);
     else
@@ -307,7 +306,6 @@ static int status_once(const struct cli_common *common, const uint32_t *log, boo
     if (!ferror(stdout)) /* else it was interrupted, maybe, and would wait for its reader again */
         fflush(stdout);
     cJSON_Delete(root);
-    free(text);
     return CLI_OK;
 }
 

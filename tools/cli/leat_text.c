@@ -9,6 +9,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/json.h"
 #include "leat_view.h"
 
 /* Length of the UTF-8 sequence at `at`; 0: none (RFC 3629: no overlong forms, no surrogates). */
@@ -77,77 +78,26 @@ void cli_put_base64(const uint8_t *bytes, size_t length)
     putchar('"');
 }
 
-/* ---- JSON with whole numbers ----
- *
- * cJSON keeps numbers as doubles, into which nanoseconds since 1970 do not fit: long ones are raw
- * items here, their digits as they came.
- */
-
-#define DIGITS_OF_A_DOUBLE 15u
+/* ---- JSON ---- */
 
 void cli_add_number(cJSON *object, const char *name, uint64_t value)
 {
-    char digits[24];
-    snprintf(digits, sizeof(digits), "%" PRIu64, value);
-    cJSON_AddRawToObject(object, name, digits);
-}
-
-/* A copy in which long whole numbers are texts that begin with '#', as none of the node's does. */
-static char *text_with_marks(const char *text)
-{
-    char *copy = malloc(2 * strlen(text) + 1), *to = copy;
-    bool quoted = false;
-    while (copy && *text) {
-        size_t length = quoted ? 0 : strspn(text, "0123456789+-.eE");
-        bool marked = length > DIGITS_OF_A_DOUBLE && strspn(text, "0123456789") == length;
-        if (length == 0) {
-            if (quoted && text[0] == '\\' && text[1])
-                *to++ = *text++;
-            else if (text[0] == '"')
-                quoted = !quoted;
-            length = 1;
-        }
-        to += sprintf(to, marked ? "\"#%.*s\"" : "%.*s", (int)length, text);
-        text += length;
-    }
-    if (copy)
-        *to = 0;
-    return copy;
-}
-
-static void json_unmark(cJSON *item)
-{
-    cJSON *child;
-    if (cJSON_IsString(item) && item->valuestring[0] == '#') {
-        memmove(item->valuestring, item->valuestring + 1, strlen(item->valuestring));
-        item->type = cJSON_Raw;
-    }
-    cJSON_ArrayForEach(child, item) json_unmark(child);
+    leat_json_add_integer(object, name, value);
 }
 
 cJSON *cli_parse_json(const char *text)
 {
-    char *marked = text_with_marks(text);
-    cJSON *root = marked ? cJSON_Parse(marked) : NULL;
-    free(marked);
-    if (root)
-        json_unmark(root);
-    return root;
+    return leat_json_parse(text);
 }
 
 bool cli_json_value(const cJSON *item, uint64_t *ret_value)
 {
-    if (cJSON_IsRaw(item))
-        return cli_number(item->valuestring, UINT64_MAX, ret_value);
-    if (!cJSON_IsNumber(item) || item->valuedouble < 0)
-        return false;
-    *ret_value = (uint64_t)item->valuedouble;
-    return true;
+    return leat_json_integer(item, ret_value);
 }
 
 void cli_put_json(cJSON *object)
 {
-    char *text = cJSON_PrintUnformatted(object);
+    char *text = leat_json_print(object);
     if (text)
         puts(text);
     cJSON_free(text);
