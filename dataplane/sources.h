@@ -92,7 +92,7 @@ static inline uint32_t sources_named(const uint8_t *data, uint32_t length_bytes)
     return magic == LEAT_WIRE_MAGIC ? from_node : sources_named_sealed(data, length_bytes);
 }
 
-/* Or might be one: only the node can look into a sealed datagram. */
+/* Or a CONFLICT, or might be one: only the node can look into a sealed datagram. */
 static inline bool sources_is_hello(const uint8_t *data, uint32_t length_bytes)
 {
     uint16_t kind;
@@ -101,7 +101,7 @@ static inline bool sources_is_hello(const uint8_t *data, uint32_t length_bytes)
     if (sources_named(data, length_bytes) == 0)
         return false;
     memcpy(&kind, data + offsetof(struct leat_wire_header, kind), sizeof(kind));
-    return kind == LEAT_WIRE_HELLO;
+    return kind == LEAT_WIRE_HELLO || kind == LEAT_WIRE_CONFLICT;
 }
 
 /* A peer's index, LEAT_PORT_STRANGER or SOURCES_NONE. A HELLO that names another node than the

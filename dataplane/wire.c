@@ -32,6 +32,7 @@ static const uint16_t wire_body_bytes[LEAT_WIRE_KIND_LAST + 1] = {
     [LEAT_WIRE_PROBE] = sizeof(struct leat_wire_probe),
     [LEAT_WIRE_REPORT] = sizeof(struct leat_wire_report),
     [LEAT_WIRE_NOTE] = sizeof(struct leat_wire_note),
+    [LEAT_WIRE_CONFLICT] = sizeof(struct leat_wire_conflict),
 };
 
 static uint32_t wire_header_crc(const struct leat_wire_header *header, const void *body)
@@ -214,6 +215,14 @@ static bool wire_note_is_valid(const struct leat_wire_note *note, uint32_t paylo
            (note->count <= LEAT_TXN_LOGS_MAX && note->from < note->count && note->to < note->count);
 }
 
+static bool wire_conflict_is_valid(const struct leat_wire_conflict *conflict,
+                                   uint32_t payload_bytes)
+{
+    return conflict->finding <= LEAT_CONFLICT_LAST &&
+           conflict->expelled <= LEAT_CONFLICT_NOT_JOINED &&
+           (conflict->flags & ~LEAT_CONFLICT_ASKS) == 0 && payload_bytes == 0;
+}
+
 static bool wire_body_is_valid(const struct leat_wire_header *header, const void *body)
 {
     if (header->number >> LEAT_WIRE_NUMBER_BITS != 0)
@@ -251,6 +260,8 @@ static bool wire_body_is_valid(const struct leat_wire_header *header, const void
         return wire_report_is_valid(body, header->payload_bytes);
     case LEAT_WIRE_NOTE:
         return wire_note_is_valid(body, header->payload_bytes);
+    case LEAT_WIRE_CONFLICT:
+        return wire_conflict_is_valid(body, header->payload_bytes);
     }
     return false;
 }

@@ -62,7 +62,8 @@ extern "C" {
     X(LEAT_ERESTORED, -47,                                                                         \
       "the node's data was restored or formatted since this client attached: attach again")        \
     X(LEAT_EREMOVED, -48, "this node was removed from the cluster: use another node")              \
-    X(LEAT_ECONFLICT, -49, "the transaction conflicted with another one, or was too slow: retry")
+    X(LEAT_ECONFLICT, -49, "the transaction conflicted with another one, or was too slow: retry")  \
+    X(LEAT_ESTRANDED, -50, "this node was removed from the cluster while the append was in flight")
 
 enum leat_error {
 #define LEAT_ERROR_ENUM(name, value, sentence) name = value,

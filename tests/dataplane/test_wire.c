@@ -201,11 +201,18 @@ static void make_note(struct datagram *datagram)
         (struct leat_wire_note){.kind = LEAT_NOTE_VOTES, .count = 2, .to = 1};
 }
 
+static void make_conflict(struct datagram *datagram)
+{
+    begin(datagram, LEAT_WIRE_CONFLICT, sizeof(struct leat_wire_conflict), 0);
+    *(struct leat_wire_conflict *)body_of(datagram) =
+        (struct leat_wire_conflict){.finding = LEAT_CONFLICT_LAST, .flags = LEAT_CONFLICT_ASKS};
+}
+
 static void (*const makers[])(struct datagram *) = {
-    make_append,      make_reply,        make_hello,   make_heartbeat,  make_forward,
-    make_forwarded,   make_admin,        make_tail,    make_tail_reply, make_repair,
-    make_repair_data, make_administered, make_operate, make_operated,   make_probe,
-    make_report,      make_note,
+    make_append,      make_reply,        make_hello,    make_heartbeat,  make_forward,
+    make_forwarded,   make_admin,        make_tail,     make_tail_reply, make_repair,
+    make_repair_data, make_administered, make_operate,  make_operated,   make_probe,
+    make_report,      make_note,         make_conflict,
 };
 #define MAKERS (sizeof(makers) / sizeof(makers[0]))
 
@@ -446,6 +453,9 @@ static void each_body_field_is_checked(void **state)
     BODY(make_note, leat_wire_note, body->to = 2);
     BODY(make_note, leat_wire_note, body->count = LEAT_TXN_LOGS_MAX + 1);
     BODY(make_note, leat_wire_note, body->flags = 8);
+    BODY(make_conflict, leat_wire_conflict, body->finding = LEAT_CONFLICT_LAST + 1);
+    BODY(make_conflict, leat_wire_conflict, body->expelled = LEAT_CONFLICT_FOREIGN);
+    BODY(make_conflict, leat_wire_conflict, body->flags = 2);
     BODY(make_append, leat_message, body->kind = 0);
     BODY(make_append, leat_message, body->kind = LEAT_MESSAGE_KIND_LAST + 1);
     BODY(make_append, leat_message, body->run_count = 1);

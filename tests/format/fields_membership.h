@@ -100,3 +100,14 @@ static const struct field leat_wire_replica_fields[] = {
     F(leat_wire_replica, done_bytes, "PROGRESS: durable at that node"),
     F(leat_wire_replica, total_bytes, "PROGRESS: from the leader's base to its commitD"),
 };
+
+static const struct field leat_wire_conflict_fields[] = {
+    F(leat_wire_conflict, node, "as in the sender's HELLO"),
+    F(leat_wire_conflict, genesis_crc, "likewise"),
+    F(leat_wire_conflict, recovery, "likewise"),
+    F(leat_wire_conflict, finding,
+      "enum leat_conflict: what the sender holds against the receiver"),
+    F(leat_wire_conflict, expelled, "enum leat_conflict: why the sender has stopped serving"),
+    F(leat_wire_conflict, flags, "1: please answer"),
+    F(leat_wire_conflict, to_incarnation, "of the message that is answered; 0: none is"),
+};

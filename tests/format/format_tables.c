@@ -113,6 +113,7 @@ static const struct table tables[] = {
     TABLE(leat_part_bar),
     TABLE(leat_part_row),
     TABLE(leat_wire_note),
+    TABLE(leat_wire_conflict),
     TABLE(leat_sealed_header),
     TABLE(leat_handshake_header),
     TABLE(leat_wire_replica),

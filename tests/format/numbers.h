@@ -83,7 +83,8 @@
     N(LEAT_RING_FLAG_AGAIN) N(LEAT_RING_FLAG_KEYED) N(LEAT_RING_FLAG_WIDE)
 #define ARENA_FLAGS(N)                                                                             \
     N(LEAT_ARENA_ACCEPTS_REPLICATED)                                                               \
-    N(LEAT_ARENA_DELETED) N(LEAT_ARENA_DIVERGED) N(LEAT_ARENA_RESTORED) N(LEAT_ARENA_COPYING)
+    N(LEAT_ARENA_DELETED)                                                                          \
+    N(LEAT_ARENA_DIVERGED) N(LEAT_ARENA_RESTORED) N(LEAT_ARENA_COPYING) N(LEAT_ARENA_EXPELLED)
 #define CONTROL_KINDS(N)                                                                           \
     N(LEAT_CONTROL_ATTACH)                                                                         \
     N(LEAT_CONTROL_LOG)                                                                            \
@@ -116,7 +117,11 @@
     N(LEAT_WIRE_OPERATE)                                                                           \
     N(LEAT_WIRE_OPERATED)                                                                          \
     N(LEAT_WIRE_PROBE)                                                                             \
-    N(LEAT_WIRE_REPORT) N(LEAT_WIRE_NOTE)
+    N(LEAT_WIRE_REPORT) N(LEAT_WIRE_NOTE) N(LEAT_WIRE_CONFLICT)
+#define CONFLICTS(N)                                                                               \
+    N(LEAT_CONFLICT_REMOVED)                                                                       \
+    N(LEAT_CONFLICT_BANNED) N(LEAT_CONFLICT_NOT_JOINED) N(LEAT_CONFLICT_FOREIGN)                   \
+        N(LEAT_CONFLICT_OTHER_DISK) N(LEAT_CONFLICT_OTHER_PLAN)
 #define REPLICA_FLAGS(N) N(LEAT_REPLICA_DAMAGED) N(LEAT_REPLICA_PROGRESS)
 #define FORWARD_FLAGS(N)                                                                           \
     N(LEAT_FORWARD_OLDEST)                                                                         \
@@ -169,6 +174,7 @@
     LISTED(leat_control_kind, 0, "LEAT_CONTROL_", CONTROL_KINDS, )                                 \
     LISTED(leat_wire_kind, 0, "LEAT_WIRE_", WIRE_KINDS, )                                          \
     LISTED(leat_wire_replica_flag, 0, "LEAT_REPLICA_", REPLICA_FLAGS, )                            \
+    LISTED(leat_conflict, 0, "LEAT_CONFLICT_", CONFLICTS, )                                        \
     LISTED(leat_wire_forward_flag, 0, "LEAT_FORWARD_", FORWARD_FLAGS, )                            \
     LISTED(leat_wire_note_kind, 0, "LEAT_NOTE_", NOTE_KINDS, )                                     \
     LISTED(leat_wire_note_flag, 0, "LEAT_NOTE_", NOTE_FLAGS, )                                     \

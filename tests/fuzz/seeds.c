@@ -222,6 +222,9 @@ static void put_kind(unsigned kind)
     case LEAT_WIRE_NOTE:
         PUT(leat_wire_note, NULL, 0, .to_log = 1, .kind = LEAT_NOTE_VOTES, .count = 2, .to = 1);
         break;
+    case LEAT_WIRE_CONFLICT:
+        PUT(leat_wire_conflict, NULL, 0, .finding = LEAT_CONFLICT_BANNED, .to_incarnation = 1);
+        break;
     }
 #undef PUT
 }

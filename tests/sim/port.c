@@ -340,7 +340,8 @@ static bool is_hello(const struct datagram *datagram)
     if (datagram->length_bytes >= sizeof(struct leat_handshake_header) &&
         (header->magic == LEAT_SEALED_MAGIC || header->magic == LEAT_HANDSHAKE_MAGIC))
         return true;
-    return datagram->length_bytes >= sizeof(*header) && header->kind == LEAT_WIRE_HELLO;
+    return datagram->length_bytes >= sizeof(*header) &&
+           (header->kind == LEAT_WIRE_HELLO || header->kind == LEAT_WIRE_CONFLICT);
 }
 
 unsigned leat_port_receive(struct leat_port *port, uint64_t now_ns, struct leat_packet *packets,

@@ -34,6 +34,9 @@ enum leat_arena_flag {
     LEAT_ARENA_DIVERGED = 4,           /* set once, likewise: its records are not to be read (U2) */
     LEAT_ARENA_RESTORED = 8,           /* set once, likewise: a restore undid its records (U3) */
     LEAT_ARENA_COPYING = 16, /* a mirror or learner that was far behind when a client last asked */
+    /* Until the next start: the node has left the cluster (MB15). It comes with DIVERGED, which
+     * stops a reader of release 0.2.0 too. */
+    LEAT_ARENA_EXPELLED = 32,
 };
 
 /* One writer, many readers: a cache line for itself. */

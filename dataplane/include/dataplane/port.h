@@ -215,8 +215,9 @@ unsigned leat_port_receive(struct leat_port *port, uint64_t now_ns, struct leat_
  * index without a peer drops the message. */
 int leat_port_set_peer(struct leat_port *port, unsigned index, const struct leat_port_peer *peer);
 
-/* While set, a datagram from an unknown address is delivered if it begins with a HELLO. Its peer is
- * LEAT_PORT_STRANGER. So is that of a HELLO from a peer's address that names another node. */
+/* While set, a datagram from an unknown address is delivered if it begins with a HELLO or a
+ * CONFLICT. Its peer is LEAT_PORT_STRANGER. So is that of a HELLO from a peer's address that names
+ * another node. */
 void leat_port_admit_strangers(struct leat_port *port, bool admit);
 
 /* The address and UDP port that a stranger's packet came from. Before the packet is released. */

@@ -23,6 +23,7 @@
  *   PROBE       struct leat_wire_probe     reply: a uint32_t fingerprint per attached client
  *   REPORT      struct leat_wire_report    struct leat_wire_replica each; version 14
  *   NOTE        struct leat_wire_note      -; version 14
+ *   CONFLICT    struct leat_wire_conflict  -; version 15
  *
  * The header's CRC covers header and body. The payload of an APPEND is proved by the chain of
  * frames in it (ADR 0003), every other (RECONCILE_REPLY's runs too) by payload_crc.
@@ -41,7 +42,7 @@
 #define LEAT_WIRE_MAGIC          0x5441454cu /* "LEAT" */
 #define LEAT_WIRE_VERSION        13u         /* of every message that it can express */
 #define LEAT_WIRE_VERSION_NAMES  14u         /* adds replicas' names and requests about nodes */
-#define LEAT_WIRE_VERSION_RELAY  15u         /* adds relayed notes, and news of disks and histories */
+#define LEAT_WIRE_VERSION_RELAY  15u /* adds relayed notes, and news of disks and histories */
 #define LEAT_WIRE_VERSION_MAX    LEAT_WIRE_VERSION_RELAY
 #define LEAT_WIRE_NUMBER_BITS    48u
 #define LEAT_WIRE_ALIGN          8u /* where a message in a datagram begins: a multiple of it */
@@ -65,7 +66,8 @@ enum leat_wire_kind {
     LEAT_WIRE_PROBE = 14,
     LEAT_WIRE_REPORT = 15,
     LEAT_WIRE_NOTE = 16,
-    LEAT_WIRE_KIND_LAST = LEAT_WIRE_NOTE,
+    LEAT_WIRE_CONFLICT = 17,
+    LEAT_WIRE_KIND_LAST = LEAT_WIRE_CONFLICT,
 };
 
 struct leat_wire_header {
@@ -347,6 +349,32 @@ struct leat_wire_note {
     uint8_t reserved[3];
 };
 _Static_assert(sizeof(struct leat_wire_note) == 64, "no padding");
+
+/* Why one node will not work with another. The first three can expel a node (MB15). */
+enum leat_conflict {
+    LEAT_CONFLICT_NONE = 0,
+    LEAT_CONFLICT_REMOVED = 1,    /* the node table has freed its row */
+    LEAT_CONFLICT_BANNED = 2,     /* a forced recovery has declared it lost */
+    LEAT_CONFLICT_NOT_JOINED = 3, /* it was to join, and has founded a cluster instead */
+    LEAT_CONFLICT_FOREIGN = 4,    /* its cluster has this UUID, but was founded differently */
+    LEAT_CONFLICT_OTHER_DISK = 5, /* another data directory is known under its id */
+    LEAT_CONFLICT_OTHER_PLAN = 6, /* it survived a forced recovery, and lacks the plan */
+    LEAT_CONFLICT_LAST = LEAT_CONFLICT_OTHER_PLAN,
+};
+
+#define LEAT_CONFLICT_ASKS 1u /* a flag: the receiver shall answer with its own */
+
+/* Between the workers 0 of two nodes that do not share a history. */
+struct leat_wire_conflict {
+    struct leat_uuid node; /* the sender's, like the next two as in a HELLO */
+    uint32_t genesis_crc[2];
+    uint32_t recovery;
+    uint8_t finding;  /* enum leat_conflict: what the sender holds against the receiver */
+    uint8_t expelled; /* enum leat_conflict: why the sender has stopped serving */
+    uint16_t flags;
+    uint64_t to_incarnation; /* of the message that is answered; 0: none is */
+};
+_Static_assert(sizeof(struct leat_wire_conflict) == 40, "no padding");
 
 /* Fills magic, version (if it is zero), crc and payload_crc of a datagram whose other header
  * fields, body and payload are in place. */
