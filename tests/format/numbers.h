@@ -119,9 +119,11 @@
     N(LEAT_WIRE_PROBE)                                                                             \
     N(LEAT_WIRE_REPORT) N(LEAT_WIRE_NOTE) N(LEAT_WIRE_CONFLICT)
 #define CONFLICTS(N)                                                                               \
+    N(LEAT_CONFLICT_NONE)                                                                          \
     N(LEAT_CONFLICT_REMOVED)                                                                       \
-    N(LEAT_CONFLICT_BANNED) N(LEAT_CONFLICT_NOT_JOINED) N(LEAT_CONFLICT_FOREIGN)                   \
-        N(LEAT_CONFLICT_OTHER_DISK) N(LEAT_CONFLICT_OTHER_PLAN)
+    N(LEAT_CONFLICT_BANNED)                                                                        \
+    N(LEAT_CONFLICT_NOT_JOINED) N(LEAT_CONFLICT_FOREIGN) N(LEAT_CONFLICT_OTHER_DISK)               \
+        N(LEAT_CONFLICT_OTHER_PLAN)
 #define REPLICA_FLAGS(N) N(LEAT_REPLICA_DAMAGED) N(LEAT_REPLICA_PROGRESS)
 #define FORWARD_FLAGS(N)                                                                           \
     N(LEAT_FORWARD_OLDEST)                                                                         \
