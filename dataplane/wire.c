@@ -31,6 +31,7 @@ static const uint16_t wire_body_bytes[LEAT_WIRE_KIND_LAST + 1] = {
     [LEAT_WIRE_OPERATED] = sizeof(struct leat_wire_operated),
     [LEAT_WIRE_PROBE] = sizeof(struct leat_wire_probe),
     [LEAT_WIRE_REPORT] = sizeof(struct leat_wire_report),
+    [LEAT_WIRE_USAGE] = sizeof(struct leat_wire_usage),
     [LEAT_WIRE_NOTE] = sizeof(struct leat_wire_note),
     [LEAT_WIRE_CONFLICT] = sizeof(struct leat_wire_conflict),
 };
@@ -199,6 +200,12 @@ static bool wire_probe_is_valid(const struct leat_wire_probe *probe, uint32_t pa
            probe->client_first + payload_bytes / sizeof(uint32_t) <= probe->client_total;
 }
 
+static bool wire_usage_is_valid(const struct leat_wire_usage *usage, uint32_t payload_bytes)
+{
+    return usage->count <= LEAT_LOGS_MAX && payload_bytes % sizeof(struct leat_wire_copy) == 0 &&
+           usage->first + payload_bytes / sizeof(struct leat_wire_copy) <= usage->count;
+}
+
 static bool wire_report_is_valid(const struct leat_wire_report *report, uint32_t payload_bytes)
 {
     return report->reserved == 0 && payload_bytes % sizeof(struct leat_wire_replica) == 0;
@@ -256,6 +263,8 @@ static bool wire_body_is_valid(const struct leat_wire_header *header, const void
         return wire_operated_is_valid(body, header->payload_bytes);
     case LEAT_WIRE_PROBE:
         return wire_probe_is_valid(body, header->payload_bytes);
+    case LEAT_WIRE_USAGE:
+        return wire_usage_is_valid(body, header->payload_bytes);
     case LEAT_WIRE_REPORT:
         return wire_report_is_valid(body, header->payload_bytes);
     case LEAT_WIRE_NOTE:

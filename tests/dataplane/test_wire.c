@@ -188,6 +188,14 @@ static void make_report(struct datagram *datagram)
           2 * sizeof(struct leat_wire_replica));
 }
 
+static void make_usage(struct datagram *datagram)
+{
+    struct leat_wire_usage *usage = body_of(datagram);
+    begin(datagram, LEAT_WIRE_USAGE, sizeof(*usage), 2 * sizeof(struct leat_wire_copy));
+    usage->first = 1;
+    usage->count = 3;
+}
+
 static void make_report_of_half_a_replica(struct datagram *datagram)
 {
     begin(datagram, LEAT_WIRE_REPORT, sizeof(struct leat_wire_report),
@@ -209,10 +217,10 @@ static void make_conflict(struct datagram *datagram)
 }
 
 static void (*const makers[])(struct datagram *) = {
-    make_append,      make_reply,        make_hello,    make_heartbeat,  make_forward,
-    make_forwarded,   make_admin,        make_tail,     make_tail_reply, make_repair,
-    make_repair_data, make_administered, make_operate,  make_operated,   make_probe,
-    make_report,      make_note,         make_conflict,
+    make_append,      make_reply,        make_hello,   make_heartbeat,  make_forward,
+    make_forwarded,   make_admin,        make_tail,    make_tail_reply, make_repair,
+    make_repair_data, make_administered, make_operate, make_operated,   make_probe,
+    make_report,      make_usage,        make_note,    make_conflict,
 };
 #define MAKERS (sizeof(makers) / sizeof(makers[0]))
 
@@ -491,6 +499,8 @@ static void each_body_field_is_checked(void **state)
     BODY(make_probe, leat_wire_probe, body->client_first = 2);
     BODY(make_probe, leat_wire_probe, body->client_total = LEAT_WIRE_CLIENTS_MAX + 1);
     BODY(make_report, leat_wire_report, body->reserved = 1);
+    BODY(make_usage, leat_wire_usage, body->first = 2);
+    BODY(make_usage, leat_wire_usage, body->count = LEAT_LOGS_MAX + 1);
     REFUSED(make_report_of_half_a_replica, (void)header, BODY);
     BODY(make_forwarded, leat_wire_forwarded, body->error = 1);
     BODY(make_admin, leat_wire_admin, body->reserved = 1);

@@ -66,7 +66,8 @@ static const struct field leat_placement_row_fields[] = {
     F(leat_placement_row, moving, "1 until the log has confirmed the target (MB9)"),
     F(leat_placement_row, founders, "the node ids in the genesis frame, sorted (MB11)"),
     F(leat_placement_row, rows, "the holders, as ascending rows of the node table"),
-    F(leat_placement_row, names, "the holders' replica names"),
+    F(leat_placement_row, names,
+      "the holders' replica names; the last, if unused: enum leat_chooser"),
     F(leat_placement_row, former_factor, "the factor that a cancelled move restores, or 0"),
 };
 
@@ -90,6 +91,20 @@ static const struct field leat_wire_report_fields[] = {
     F(leat_wire_report, to_incarnation, "the receiver's"),
     F(leat_wire_report, first, "index of the first entry that follows; 0 replaces the last report"),
     F(leat_wire_report, reserved, "zero"),
+};
+
+static const struct field leat_wire_usage_fields[] = {
+    F(leat_wire_usage, to_incarnation, "the receiver's"),
+    F(leat_wire_usage, free_bytes, "of the data directory's file system"),
+    F(leat_wire_usage, total_bytes, "its size"),
+    F(leat_wire_usage, flags, "enum leat_wire_disk_flag; a receiver ignores others"),
+    F(leat_wire_usage, first, "index of the first entry that follows"),
+    F(leat_wire_usage, count, "entries of the whole list"),
+};
+
+static const struct field leat_wire_copy_fields[] = {
+    F(leat_wire_copy, log_id, "log id"),
+    F(leat_wire_copy, size_mib, "of its segment files on the sender's disk"),
 };
 
 static const struct field leat_wire_replica_fields[] = {

@@ -117,6 +117,8 @@ static const struct table tables[] = {
     TABLE(leat_sealed_header),
     TABLE(leat_handshake_header),
     TABLE(leat_wire_replica),
+    TABLE(leat_wire_usage),
+    TABLE(leat_wire_copy),
 };
 #define TABLE_COUNT (sizeof(tables) / sizeof(tables[0]))
 

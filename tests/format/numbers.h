@@ -57,7 +57,7 @@
     N(LEAT_CLUSTER_MOVE)                                                                           \
     N(LEAT_CLUSTER_CREATE)                                                                         \
     N(LEAT_CLUSTER_DESCRIBE)                                                                       \
-    N(LEAT_CLUSTER_MOVED) N(LEAT_CLUSTER_REVOKE)
+    N(LEAT_CLUSTER_MOVED) N(LEAT_CLUSTER_REVOKE) N(LEAT_CLUSTER_UNPIN)
 #define ACCESS_VERBS(N)                                                                            \
     N(LEAT_ACCESS_READ) N(LEAT_ACCESS_APPEND) N(LEAT_ACCESS_TRIM) N(LEAT_ACCESS_ADMIN)
 #define ACCESS_WHO(N) N(LEAT_ACCESS_USER) N(LEAT_ACCESS_GROUP) N(LEAT_ACCESS_EVERYONE)
@@ -117,14 +117,18 @@
     N(LEAT_WIRE_OPERATE)                                                                           \
     N(LEAT_WIRE_OPERATED)                                                                          \
     N(LEAT_WIRE_PROBE)                                                                             \
-    N(LEAT_WIRE_REPORT) N(LEAT_WIRE_NOTE) N(LEAT_WIRE_CONFLICT)
+    N(LEAT_WIRE_REPORT) N(LEAT_WIRE_NOTE) N(LEAT_WIRE_CONFLICT) N(LEAT_WIRE_USAGE)
 #define CONFLICTS(N)                                                                               \
     N(LEAT_CONFLICT_NONE)                                                                          \
     N(LEAT_CONFLICT_REMOVED)                                                                       \
     N(LEAT_CONFLICT_BANNED)                                                                        \
-    N(LEAT_CONFLICT_NOT_JOINED) N(LEAT_CONFLICT_FOREIGN) N(LEAT_CONFLICT_OTHER_DISK)               \
-        N(LEAT_CONFLICT_OTHER_PLAN)
-#define REPLICA_FLAGS(N) N(LEAT_REPLICA_DAMAGED) N(LEAT_REPLICA_PROGRESS)
+    N(LEAT_CONFLICT_NOT_JOINED)                                                                    \
+    N(LEAT_CONFLICT_FOREIGN) N(LEAT_CONFLICT_OTHER_DISK) N(LEAT_CONFLICT_OTHER_PLAN)
+#define REPLICA_FLAGS(N)                                                                           \
+    N(LEAT_REPLICA_DAMAGED)                                                                        \
+    N(LEAT_REPLICA_PROGRESS) N(LEAT_REPLICA_BEHIND) N(LEAT_REPLICA_STALLED) N(LEAT_REPLICA_LOCKED)
+#define CHOOSERS(N)   N(LEAT_CHOOSER_UNKNOWN) N(LEAT_CHOOSER_PLANNER) N(LEAT_CHOOSER_OPERATOR)
+#define DISK_FLAGS(N) N(LEAT_DISK_FULL) N(LEAT_DISK_STUCK)
 #define FORWARD_FLAGS(N)                                                                           \
     N(LEAT_FORWARD_OLDEST)                                                                         \
     N(LEAT_FORWARD_REPLICATED)                                                                     \
@@ -177,6 +181,8 @@
     LISTED(leat_wire_kind, 0, "LEAT_WIRE_", WIRE_KINDS, )                                          \
     LISTED(leat_wire_replica_flag, 0, "LEAT_REPLICA_", REPLICA_FLAGS, )                            \
     LISTED(leat_conflict, 0, "LEAT_CONFLICT_", CONFLICTS, )                                        \
+    LISTED(leat_wire_disk_flag, 0, "LEAT_DISK_", DISK_FLAGS, )                                     \
+    LISTED(leat_chooser, 0, "LEAT_CHOOSER_", CHOOSERS, )                                           \
     LISTED(leat_wire_forward_flag, 0, "LEAT_FORWARD_", FORWARD_FLAGS, )                            \
     LISTED(leat_wire_note_kind, 0, "LEAT_NOTE_", NOTE_KINDS, )                                     \
     LISTED(leat_wire_note_flag, 0, "LEAT_NOTE_", NOTE_FLAGS, )                                     \

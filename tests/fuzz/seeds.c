@@ -216,6 +216,9 @@ static void put_kind(unsigned kind)
     case LEAT_WIRE_PROBE:
         PUT(leat_wire_probe, "abcd", 4, .flags = LEAT_PROBE_REPLY, .client_total = 1);
         break;
+    case LEAT_WIRE_USAGE:
+        PUT(leat_wire_usage, "abcdefgh", 8, .to_incarnation = 1, .count = 1);
+        break;
     case LEAT_WIRE_REPORT:
         PUT(leat_wire_report, &replica, sizeof(replica), .to_incarnation = 1);
         break;

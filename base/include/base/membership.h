@@ -92,6 +92,14 @@ _Static_assert(sizeof(struct leat_node_row) == 192, "no padding");
 
 /* ---- placement ---- */
 
+/* Who chose a log's target. It is kept in the last entry of `names` while that is unused. Release
+ * 0.2.0 stores that entry unchanged, and clears it when it changes the holders. */
+enum leat_chooser {
+    LEAT_CHOOSER_UNKNOWN = 0,
+    LEAT_CHOOSER_PLANNER = 1,
+    LEAT_CHOOSER_OPERATOR = 2, /* the log is pinned */
+};
+
 /* Where one log lives. The masks have a bit for each holder. */
 struct leat_placement_row {
     uint32_t log_id;
@@ -129,7 +137,8 @@ enum leat_cluster_operation {
     LEAT_CLUSTER_MOVED = 9,    /* log_id, version: its final configuration is committed */
     /* Of operators. */
     LEAT_CLUSTER_REVOKE = 10, /* node.node_id, node.serial_min */
-    LEAT_CLUSTER_OPERATION_LAST = LEAT_CLUSTER_REVOKE,
+    LEAT_CLUSTER_UNPIN = 11,  /* log_id: the planner may move it again */
+    LEAT_CLUSTER_OPERATION_LAST = LEAT_CLUSTER_UNPIN,
 };
 
 /* Goes to the leader of log 0, which answers with CLUSTER frames or a refusal. */

@@ -24,6 +24,7 @@
  *   REPORT      struct leat_wire_report    struct leat_wire_replica each; version 14
  *   NOTE        struct leat_wire_note      -; version 14
  *   CONFLICT    struct leat_wire_conflict  -; version 15
+ *   USAGE       struct leat_wire_usage     struct leat_wire_copy each; version 15
  *
  * The header's CRC covers header and body. The payload of an APPEND is proved by the chain of
  * frames in it (ADR 0003), every other (RECONCILE_REPLY's runs too) by payload_crc.
@@ -67,7 +68,8 @@ enum leat_wire_kind {
     LEAT_WIRE_REPORT = 15,
     LEAT_WIRE_NOTE = 16,
     LEAT_WIRE_CONFLICT = 17,
-    LEAT_WIRE_KIND_LAST = LEAT_WIRE_CONFLICT,
+    LEAT_WIRE_USAGE = 18,
+    LEAT_WIRE_KIND_LAST = LEAT_WIRE_USAGE,
 };
 
 struct leat_wire_header {
@@ -306,6 +308,10 @@ _Static_assert(sizeof(struct leat_wire_report) == 16, "no padding");
 enum leat_wire_replica_flag {
     LEAT_REPLICA_DAMAGED = 1,  /* the sender's own is damaged, diverged, or has damaged segments */
     LEAT_REPLICA_PROGRESS = 2, /* the sender leads the log, which moves: the sizes are set */
+    /* The others are sent only to a node that reads version 15. */
+    LEAT_REPLICA_BEHIND = 4,  /* that voter lacks what was committed seconds ago, or is not heard */
+    LEAT_REPLICA_STALLED = 8, /* the sender leads the log, and its appends do not commit */
+    LEAT_REPLICA_LOCKED = 16, /* the sender leads the log, and its appends wait for a transaction */
 };
 
 struct leat_wire_replica {
@@ -317,6 +323,29 @@ struct leat_wire_replica {
     uint64_t total_bytes; /* from the leader's base to its commitD */
 };
 _Static_assert(sizeof(struct leat_wire_replica) == 32, "no padding");
+
+enum leat_wire_disk_flag {
+    LEAT_DISK_FULL = 1,  /* it has no room for the next segment of some log */
+    LEAT_DISK_STUCK = 2, /* a write has been in flight for seconds */
+};
+
+/* A node's disk, from its worker 0 to the other nodes' worker 0. A long list is sent in parts. */
+struct leat_wire_usage {
+    uint64_t to_incarnation;
+    uint64_t free_bytes;
+    uint64_t total_bytes;
+    uint32_t flags; /* enum leat_wire_disk_flag; a receiver ignores others */
+    uint16_t first; /* place of the first copy that follows */
+    uint16_t count; /* of the whole list */
+};
+_Static_assert(sizeof(struct leat_wire_usage) == 32, "no padding");
+
+/* A replica or mirror that has more than one segment file. */
+struct leat_wire_copy {
+    uint32_t log_id;
+    uint32_t size_mib;
+};
+_Static_assert(sizeof(struct leat_wire_copy) == 8, "no padding");
 
 enum leat_wire_note_kind {
     LEAT_NOTE_VOTES = 1,   /* what the sender knows of a transaction */
