@@ -6,7 +6,7 @@
 
 bool table_bars(const struct table *table, unsigned txn)
 {
-    return table->is_closed || txn < table->floor || table->bar == bit(txn);
+    return table->is_closed || began_pos(txn) < table->floor || table->bar == began_pos(txn) + 1;
 }
 
 static void table_publish(const struct model *model, unsigned log, struct table *table,
@@ -25,13 +25,11 @@ static void table_publish(const struct model *model, unsigned log, struct table 
     table->next_offset++;
 }
 
-static void table_bar(const struct model *model, struct table *table, unsigned txn)
+static void table_bar(const struct model *model, struct table *table, uint8_t position)
 {
-    for (unsigned evicted = 0; evicted < TXNS_MAX && has(model, RULE_TX3_FLOOR); evicted++) {
-        if (table->bar == bit(evicted) && table->floor <= evicted)
-            table->floor = (uint8_t)(evicted + 1);
-    }
-    table->bar = bit(txn);
+    if (has(model, RULE_TX3_FLOOR) && table->floor < table->bar)
+        table->floor = table->bar;
+    table->bar = position + 1;
 }
 
 static void table_apply(const struct model *model, unsigned log, struct table *table,
@@ -62,6 +60,9 @@ static void table_apply(const struct model *model, unsigned log, struct table *t
         table->committed &= ~own;
         break;
     case FRAME_BAR:
+        table_bar(model, table, began_pos(frame.txn));
+        break;
+    case FRAME_OTHER_BAR:
         table_bar(model, table, frame.txn);
         break;
     case FRAME_APPEND:
@@ -99,6 +100,14 @@ static bool is_absent(const struct model *model, const struct table *committed,
            (has_memos && (table->voted & bit(txn)));
 }
 
+/* An answer reaches whoever leads the asker's log by then. Its position of 0 is below any floor. */
+static bool answer_is_barred(unsigned log, const struct table *committed, const struct table *tail,
+                             unsigned txn, const struct statements *said)
+{
+    return (said->asked & bit(log)) && (said->prepared & ~bit(log)) && committed->floor > 0 &&
+           !((rows_of(committed) | rows_of(tail)) & bit(txn));
+}
+
 /* note_of_row() in node/txn/votes.c. A row without its PREPARE frame does not know whom to ask. */
 static void row_speak(const struct model *model, unsigned log, const struct table *committed,
                       const struct table *tail, unsigned txn, struct statements *said)
@@ -111,6 +120,7 @@ static void row_speak(const struct model *model, unsigned log, const struct tabl
         said->published |= bit(log);
     if ((tail->undecided & bit(txn)) && (said->absent & ~bit(log)))
         said->is_aborted = true;
+    said->asked |= has(model, RULE_TX3_ANSWER) ? 0 : bit(log);
     said->insists |= has(model, RULE_TX3_INSIST) && !(tail->trimmed & bit(txn));
 }
 
@@ -125,7 +135,8 @@ void leader_speak(const struct model *model, unsigned log, const struct leader *
             continue;
         if (rows_of(&tail) & bit(txn))
             row_speak(model, log, committed, &tail, txn, &said[txn]);
-        if (is_absent(model, committed, &tail, txn, has_memos))
+        if (is_absent(model, committed, &tail, txn, has_memos) ||
+            answer_is_barred(log, committed, &tail, txn, &said[txn]))
             said[txn].absent |= bit(log);
         if (completed->voted & ~completed->refused & bit(txn))
             said[txn].client_yes |= bit(log);
@@ -166,6 +177,7 @@ static void seal(const struct model *model, struct state *state, struct leader *
     state->spent[BUDGET_FENCES] += frame.kind == FRAME_FENCE;
     state->spent[BUDGET_TRIMS] += frame.kind == FRAME_TRIM;
     state->spent[BUDGET_DELETIONS] += frame.kind == FRAME_CLOSE;
+    state->spent[BUDGET_BARS] += frame.kind == FRAME_OTHER_BAR;
 }
 
 static void leader_cut(struct leader *leader, unsigned count)

@@ -33,6 +33,7 @@ static bool votes_yes(const struct model *model, unsigned log, const struct tabl
 {
     uint8_t condition = model->condition[txn][log];
     if (table_bars(tail, txn) || tail->is_fenced || (rows_of(tail) & bit(txn)) ||
+        (unsigned)__builtin_popcount(rows_of(tail)) == model->rows ||
         (is_locked(model, log, tail) && has(model, RULE_TX8_PARTS)))
         return false;
     return condition == NO_CONDITION ||
@@ -91,6 +92,10 @@ static void requests_list(const struct model *model, const struct state *state, 
         add(events, seal, FRAME_TRIM, passed);
     if (may_spend(model, state, BUDGET_DELETIONS) && !tail.is_closed && has(model, RULE_TX11_CLOSE))
         add(events, seal, FRAME_CLOSE, 0);
+    if (may_spend(model, state, BUDGET_BARS)) {
+        add(events, seal, FRAME_OTHER_BAR, 0);
+        add(events, seal, FRAME_OTHER_BAR, began_pos(TXNS_MAX));
+    }
 }
 
 static void seals_list(const struct model *model, const struct state *state, struct event seal,

@@ -17,6 +17,8 @@ static int usage(void)
          "  fences=0..9     fences that shut the transactions' writers out (0)\n"
          "  trims=0..9      trims (0)\n"
          "  deletions=0..9  deletions of a log (0)\n"
+         "  bars=0..9       bars of other transactions; a log keeps one bar by name (0)\n"
+         "  rows=1..2       parts that a log holds at one time (2)\n"
          "  window=1..3     uncommitted frames of a leader (2)\n"
          "  without=RULE    switches a rule off; may be repeated\n"
          "exit status: 0 no violation, 1 violation, 2 bad input, 3 too many states\n"

@@ -29,6 +29,7 @@ enum rule {
     RULE_TX3_BAR,
     RULE_TX3_INSIST,
     RULE_TX3_FLOOR,
+    RULE_TX3_ANSWER,
     RULE_TX3_ROW,
     RULE_TX3_ONCE,
     RULE_TX4_WAIT,
@@ -69,11 +70,13 @@ enum budget {
     BUDGET_FENCES,
     BUDGET_TRIMS,
     BUDGET_DELETIONS,
+    BUDGET_BARS,
     BUDGET_COUNT,
 };
 
 struct model {
     unsigned log_count, txn_count, window;
+    unsigned rows;             /* that a log holds */
     uint8_t logs_of[TXNS_MAX]; /* a bit for each participant */
     uint8_t condition[TXNS_MAX][LOGS_MAX];
     uint8_t budgets[BUDGET_COUNT];
@@ -93,22 +96,24 @@ enum frame_kind {
     FRAME_FENCE,
     FRAME_TRIM,
     FRAME_CLOSE,
+    FRAME_OTHER_BAR, /* of a transaction outside the model */
     FRAME_KINDS,
 };
 
 struct frame {
     uint8_t kind;
-    uint8_t txn; /* FRAME_TRIM: a bit for each PREPARE frame that it passes */
+    uint8_t txn; /* TRIM: a bit for each PREPARE frame that it passes; OTHER_BAR: its began_pos */
 };
 
-/* A function of a log's frames. The masks have a bit for each transaction. The began_pos of a
- * transaction is its number, and one bar is kept by name. */
+/* A function of a log's frames. The masks have a bit for each transaction. One bar is kept by
+ * name, and each name has its own began_pos. */
 struct table {
     uint8_t voted, refused; /* the session table's memory */
     uint8_t undecided, committed;
     uint8_t published;
     uint8_t trimmed;
-    uint8_t bar, floor;
+    uint8_t bar; /* its began_pos, plus one; 0: none */
+    uint8_t floor;
     uint8_t next_offset;
     uint8_t first_published;
     bool is_fenced, is_closed;
@@ -132,6 +137,7 @@ struct log {
 /* What was said about one transaction. The masks have a bit for each log. */
 struct statements {
     uint8_t prepared, published, absent;
+    uint8_t asked; /* only without TX3-answer */
     bool is_aborted, insists;
     uint8_t client_yes;
     bool client_no;
@@ -165,6 +171,7 @@ struct result {
     bool exhausted;
     size_t states;
     size_t finished; /* states in which a transaction is published everywhere and forgotten */
+    size_t floors;   /* states in which a log has a floor after a change of leader */
     unsigned length;
     struct event schedule[SCHEDULE_MAX];
 };
@@ -182,6 +189,12 @@ extern const char *const verdict_texts[VERDICT_COUNT];
 static inline uint8_t bit(unsigned index)
 {
     return (uint8_t)(1u << index);
+}
+
+/* Other transactions began before the model's, at 0, or after them. */
+static inline uint8_t began_pos(unsigned txn)
+{
+    return (uint8_t)(txn + 1);
 }
 
 static inline bool has(const struct model *model, enum rule rule)

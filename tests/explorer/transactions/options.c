@@ -21,6 +21,8 @@ const struct rule_entry rule_entries[RULE_COUNT] = {
                          "txns=AB", VERDICT_STUCK},
     [RULE_TX3_FLOOR] = {"TX3-floor", "an evicted bar raises the floor", "txns=AB,AB",
                         VERDICT_FALSE_OK},
+    [RULE_TX3_ANSWER] = {"TX3-answer", "a floor bars only a position that a question has stated",
+                         "txns=AB elections=1 bars=2", VERDICT_FALSE_OK},
     [RULE_TX3_ROW] = {"TX3-row", "a log with the row never says absent, whatever it bars",
                       "txns=AB deletions=1", VERDICT_FALSE_OK},
     [RULE_TX3_ONCE] = {"TX3-once", "a repeated part gets no second vote", "txns=AB",
@@ -77,8 +79,8 @@ static bool txns_parse(const char *text, struct model *model)
 
 static bool word_parse(const char *key, const char *value, struct model *model)
 {
-    static const char *const budgets[BUDGET_COUNT] = {"elections", "appends", "fences", "trims",
-                                                      "deletions"};
+    static const char *const budgets[BUDGET_COUNT] = {"elections", "appends",   "fences",
+                                                      "trims",     "deletions", "bars"};
     unsigned digit = value[0] && !value[1] ? (unsigned)(value[0] - '0') : 10;
     for (unsigned at = 0; at < BUDGET_COUNT; at++) {
         if (strcmp(key, budgets[at]) == 0) {
@@ -96,6 +98,10 @@ static bool word_parse(const char *key, const char *value, struct model *model)
         model->window = digit;
         return digit >= 1 && digit <= WINDOW_MAX;
     }
+    if (strcmp(key, "rows") == 0) {
+        model->rows = digit;
+        return digit >= 1 && digit <= TXNS_MAX;
+    }
     if (strcmp(key, "deposed") == 0) {
         model->has_deposed = strcmp(value, "yes") == 0;
         return model->has_deposed || strcmp(value, "no") == 0;
@@ -107,7 +113,7 @@ bool model_parse(const char *text, struct model *ret)
 {
     char word[64];
     int used = 0;
-    *ret = (struct model){.window = 2};
+    *ret = (struct model){.window = 2, .rows = TXNS_MAX};
     memset(ret->condition, NO_CONDITION, sizeof ret->condition);
     for (; sscanf(text, "%63s%n", word, &used) == 1; text += used) {
         char *value = strchr(word, '=');

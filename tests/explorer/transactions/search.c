@@ -36,6 +36,8 @@ static void expand(struct search *search, const struct state *state, uint32_t id
         return;
     }
     search->result->finished += is_finished(search->model, state);
+    for (unsigned log = 0; log < LOGS_MAX && state->spent[BUDGET_ELECTIONS] > 0; log++)
+        search->result->floors += state->logs[log].leader.committed.floor > 0;
     events_list(search->model, state, &events);
     for (unsigned at = 0; at < events.count; at++) {
         struct origin origin = {.parent = id, .event = events.event[at]};
@@ -88,7 +90,7 @@ static void event_print(struct event event)
 {
     static const char *const frames[FRAME_KINDS] = {
         "PREPARE(yes)", "PREPARE(no)", "COMMIT", "records", "ABORT", "FORGET",
-        "BAR",          "a record",    "FENCE",  "TRIM",    "CLOSE"};
+        "BAR",          "a record",    "FENCE",  "TRIM",    "CLOSE", "another transaction's BAR"};
     printf("#   %c: ", 'A' + event.node);
     if (event.kind == EVENT_SEAL || event.kind == EVENT_SEAL_DEPOSED) {
         printf("the %sleader seals %s", event.kind == EVENT_SEAL ? "" : "deposed ",

@@ -13,6 +13,8 @@ static const char *const quick[] = {
     "txns=ABC elections=1 deposed=yes",
     "txns=ABC elections=1 deletions=1",
     "txns=A0B0,A1B1 elections=1",
+    "txns=AB elections=1 deposed=yes bars=2",
+    "txns=AB,AB elections=1 rows=1",
     NULL,
 };
 
@@ -23,10 +25,15 @@ static const char *const deep[] = {
     "txns=AB,AB elections=2 window=3",
     "txns=A0B1,A1B0 elections=1 appends=1",
     "txns=AB,BC elections=1 deposed=yes",
+    "txns=AB elections=2 deposed=yes bars=2",
+    "txns=ABC elections=1 bars=2",
+    "txns=A0B elections=1 trims=1 deletions=1 bars=2",
+    "txns=AB,AB elections=1 rows=1 bars=1",
     NULL,
 };
 
-/* A search that passes has exhausted its bounds, and has seen a transaction to its end. */
+/* A search that passes has exhausted its bounds, and has seen a transaction to its end. With
+ * other transactions' bars, it has also met a floor under a new leader. */
 static bool expect(unsigned number, const char *text, enum verdict verdict)
 {
     struct model model;
@@ -35,7 +42,8 @@ static bool expect(unsigned number, const char *text, enum verdict verdict)
     if (ok) {
         search_run(&model, STATES_MAX, &result);
         ok = result.verdict == verdict &&
-             (verdict != VERDICT_OK || (result.exhausted && result.finished != 0));
+             (verdict != VERDICT_OK || (result.exhausted && result.finished != 0 &&
+                                        (model.budgets[BUDGET_BARS] == 0 || result.floors != 0)));
         if (!ok)
             result_print(&result);
     }
