@@ -216,7 +216,7 @@ static bool wire_note_is_valid(const struct leat_wire_note *note, uint32_t paylo
     const unsigned flags_all = LEAT_NOTE_ABORTED | LEAT_NOTE_ASKS | LEAT_NOTE_INSISTS;
     if (note->kind < LEAT_NOTE_VOTES || note->kind > LEAT_NOTE_RESUME || payload_bytes != 0 ||
         (note->flags & ~(note->kind == LEAT_NOTE_VOTES ? flags_all : 0)) != 0 ||
-        (note->reserved[0] | note->reserved[1] | note->reserved[2]) != 0)
+        note->reserved != 0 || note->reach > LEAT_NODES_MAX || note->hops > note->reach)
         return false;
     return note->kind > LEAT_NOTE_ABSENT ||
            (note->count <= LEAT_TXN_LOGS_MAX && note->from < note->count && note->to < note->count);

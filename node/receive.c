@@ -54,7 +54,7 @@ static void pass_take_probe(struct node_worker *worker, unsigned index,
 }
 
 /* A note is about a log, but its sender may have no copy, and so does not know the generation. */
-__attribute__((noinline)) static void pass_take_note(struct node_worker *worker,
+__attribute__((noinline)) static void pass_take_note(struct node_worker *worker, unsigned index,
                                                      struct node_link *link,
                                                      const struct leat_wire_view *view)
 {
@@ -62,11 +62,11 @@ __attribute__((noinline)) static void pass_take_note(struct node_worker *worker,
     struct node_log *log = worker_log(&worker->logs, note->to_log);
     if (!peers_take_once(&worker->peers, link, view->header))
         return;
-    if (!log)
+    if (!log && note->hops == 0)
         worker->env.drops[LEAT_WIRE_DROP_LOG]++;
-    else if (note->kind != LEAT_NOTE_RESUME)
-        txn_take(&worker->txns, log, note);
-    else if (log->core.role == LEAT_FOLLOWER)
+    if (note->kind != LEAT_NOTE_RESUME)
+        note_receive(&worker->txns, note, index);
+    else if (log && log->core.role == LEAT_FOLLOWER)
         clients_resume(&worker->clients, log);
 }
 
@@ -97,7 +97,7 @@ static bool pass_take_message(struct node_worker *worker, unsigned index,
         return false;
     }
     if (view->header->kind == LEAT_WIRE_NOTE) {
-        pass_take_note(worker, link, view);
+        pass_take_note(worker, index, link, view);
         return true;
     }
     struct node_log *log = worker_log(&worker->logs, view->header->log_id);

@@ -29,7 +29,7 @@ struct node_trace {
     uint64_t written;
 };
 
-#define NODE_PARKED_MAX 64u
+#define NODE_PARKED_MAX LEAT_TABLE_SIZE(64u, 2u)
 
 /* A command that waits for a copy of its log (mirrors.c). */
 struct node_parked {

@@ -31,6 +31,7 @@ SEEDS_OF_ALL_ROWS = 700  # so many meet each fault that the simulator has
 SELDOM = {"ring_rounds", "rollbacks", "rolled_back", "txn_reads"}
 ON_REQUEST = {"restored", "origins"}  # need --set restore_ppm; the tests "sim restores" do that
 ENCRYPTED = {"sealed", "migrated"}  # only the profile "encryption" reaches these, and it must
+SMALL_TABLES = "full_"  # begins the names of what leat-sim-few-sessions must reach with transactions
 SHRINK_SECONDS = 120
 SEED_SECONDS = 120  # more than the simulator gives one seed
 CHAOS_GROUPS = 4
@@ -166,6 +167,10 @@ def sim(name, build, count, first=None, jobs=2, options=(), program="leat-sim"):
         sim_failure(record, [*program, "--seed", str(row["seed"])], row, build)
     del injected["-"]
     due = set(met) - SELDOM - ON_REQUEST - ENCRYPTED if record.counts["seeds"] >= SEEDS_OF_ALL_ROWS else set()
+    overflows = {what for what in met if what.startswith(SMALL_TABLES)}
+    due -= overflows
+    if command[0].endswith("few-sessions") and "transactions" in options:
+        due |= overflows
     if command[0].endswith("small-ring") and record.counts["seeds"] > 0:
         due.add("ring_rounds")
     if "encryption" in options and record.counts["seeds"] > 0:

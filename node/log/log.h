@@ -37,7 +37,7 @@
 #include "replication/leases.h"
 #include "replication/sessions.h"
 
-#define NODE_INTERVALS_MAX 64u
+#define NODE_INTERVALS_MAX LEAT_TABLE_SIZE(64u, 2u)
 #define NODE_NO_CLIENT     UINT32_MAX
 #define NODE_PADS          8u
 /* Of the arena, kept free for the BASE and TERM frames of a later leader, whatever else waits. */

@@ -21,6 +21,7 @@ struct part_votes {
     uint64_t since_ns; /* this leader has had the row */
     uint64_t ask_ns;
     bool is_aborted;
+    uint8_t asks;   /* so far; it wraps */
     uint8_t duties; /* enum part_duty */
 };
 

@@ -23,9 +23,10 @@
 
 #define NODE_PLACES        (2u * NODE_LOGS_MAX) /* power of two */
 #define NODE_CATCHUP_BYTES (1u << 20)           /* two reads */
-#define NODE_CATCHUPS_MAX  16u  /* peers that are sent bytes from disk at one time, over all logs */
-#define NODE_SEND_BURST    256u /* datagrams per peer and pass */
-#define NODE_LOOK_NS       1000000000u /* a log that leads looks after its sessions as often */
+#define NODE_CATCHUPS_MAX                                                                          \
+    LEAT_TABLE_SIZE(16u, 1u) /* peers that are sent bytes from disk at one time, over all logs */
+#define NODE_SEND_BURST 256u /* datagrams per peer and pass */
+#define NODE_LOOK_NS    1000000000u /* a log that leads looks after its sessions as often */
 
 /* A BASE frame that is read to know how old a segment is (retention.c). */
 #define NODE_BASE_BLOCKS_BYTES                                                                     \

@@ -17,7 +17,7 @@
 #include "handover.h"
 #include "logs.h"
 
-#define NODE_REASSEMBLY_MAX  4u /* large forwarded records at one time */
+#define NODE_REASSEMBLY_MAX  LEAT_TABLE_SIZE(4u, 1u) /* large forwarded records at one time */
 #define NODE_ENTRY_BYTES_MAX (LEAT_SEGMENT_BYTES_MAX / 4)
 /* Records that are taken in a pass: shared by the clients that are attached, each of which gets
  * some. What one client costs the others is its share. */

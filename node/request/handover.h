@@ -20,9 +20,10 @@
 #include "txn.h"
 
 #define HANDOVER_MESSAGES_MAX                                                                      \
-    4096u                          /* power of two; of a queue: records out, their answers to the  \
-                                      other side's, and an attach and a detach per client */
-#define HANDOVER_RECORDS_MAX 1536u /* out at one time, to one worker; clients have equal shares */
+    4096u /* power of two; of a queue: records out, their answers to the                           \
+             other side's, and an attach and a detach per client */
+/* out at one time, to one worker; clients have equal shares */
+#define HANDOVER_RECORDS_MAX LEAT_TABLE_SIZE(1536u, 8u)
 
 enum handover_kind {
     HANDOVER_RECORD,

@@ -14,7 +14,7 @@
 #include "txn.h"
 
 /* Questions of this node's clients where a log ends (tail.c). */
-#define NODE_TAILS_MAX 64u
+#define NODE_TAILS_MAX LEAT_TABLE_SIZE(64u, 2u)
 
 struct node_tail_question {
     struct node_command *command; /* NULL: free */
@@ -29,7 +29,7 @@ struct node_tail_question {
 };
 
 /* Trims and transfers that wait for a leader's word (operate.c). */
-#define NODE_OPERATIONS_MAX 16u
+#define NODE_OPERATIONS_MAX LEAT_TABLE_SIZE(16u, 2u)
 
 struct node_operation {
     struct node_command *command; /* NULL: free */
@@ -43,7 +43,7 @@ struct node_operation {
 };
 
 /* Changes of the catalogue that wait (admin.c). */
-#define NODE_ADMIN_REQUESTS 32u
+#define NODE_ADMIN_REQUESTS LEAT_TABLE_SIZE(32u, 4u)
 #define NODE_ADMIN_PACES    32u
 
 struct node_admin_request {

@@ -10,6 +10,7 @@
 
 #define STEP_RETRY_NS   1000000u /* of a step that lacked room or a frame */
 #define APPENDS_TURN_NS 1000000u /* for delayed appends to arrive again */
+#define TURN_STRIDE     389u     /* odd, so that the turn visits every slot */
 
 static struct leat_decide_payload verdict_on(const struct leat_part_row *row,
                                              enum leat_verdict verdict)
@@ -191,6 +192,8 @@ static void mark_due_rows(struct node_log *log)
             due_ns = known->ask_ns;
     }
     votes->due_ns = due_ns > soonest_ns ? due_ns : soonest_ns;
+    if (!votes->is_incomplete) /* a full queue drops the last notes, so the order varies */
+        votes->turn = (votes->turn + TURN_STRIDE) % LEAT_PARTS_MAX;
 }
 
 /* ---- the step ---- */

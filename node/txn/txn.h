@@ -7,6 +7,7 @@
  *   votes.c    what a leader knows of the other participants, and the notes that carry it
  *   decide.c   DECIDE frames, and the leader's step in a pass
  *   route.c    how a note reaches another log's leader
+ *   drain.c    log 0's leader asks a log to end its transactions, and then deletes it
  *   fetch.c    PREPARE frames that have left the arena
  *
  * Worker's thread. Tests: tests/sim/, tests/system/test_txn.py.
@@ -18,9 +19,9 @@
 
 #include "logs.h"
 
-#define TXN_QUEUE_NOTES  1024u /* a power of two */
-#define TXN_MEMOS        2048u
-#define TXN_DRAINED_LOGS 32u
+#define TXN_QUEUE_NOTES  LEAT_TABLE_SIZE(1024u, 2u) /* a power of two */
+#define TXN_MEMOS        LEAT_TABLE_SIZE(2048u, 4u)
+#define TXN_DRAINED_LOGS LEAT_TABLE_SIZE(32u, 1u)
 #define TXN_FETCH_BYTES  (LEAT_SEGMENT_BYTES_MAX / 4 + 3 * LEAT_BLOCK_BYTES)
 
 /* From one worker to another. A note that finds it full is lost, like a datagram. */
@@ -58,13 +59,25 @@ struct txn_fetch {
 struct txn_drain {
     uint32_t log_id;
     bool is_drained;
+    uint8_t asks;
     uint64_t asked_ns;
+    uint64_t kept_until_ns; /* no other log takes the place before */
+};
+
+/* How often the bounded tables overflowed, and notes took a detour. */
+struct txn_counters {
+    uint64_t memos_evicted;
+    uint64_t notes_dropped; /* by a full queue */
+    uint64_t notes_relayed; /* for other nodes */
+    uint64_t drains_delayed;
 };
 
 struct txn_table {
     struct node_env *env;
     struct log_table *logs;
-    uint64_t queued; /* notes for other workers, ever */
+    uint64_t queued;  /* notes for other workers, ever */
+    uint64_t detours; /* relays that were chosen, ever */
+    struct txn_counters counters;
     struct note_queue *inbox[LEAT_WORKERS_MAX];
     struct note_queue *outbox[LEAT_WORKERS_MAX];
     struct txn_fetch fetch;
@@ -101,6 +114,12 @@ TXN_ENTRY void txn_applied(struct txn_table *txns, struct node_log *log,
                            const struct leat_frame *frame, const void *payload);
 TXN_ENTRY void txn_take(struct txn_table *txns, struct node_log *log,
                         const struct leat_wire_note *note);
+/* False: the note asks nothing of a log that is known to be deleted. */
+bool votes_answer_for_deleted(struct txn_table *txns, const struct leat_wire_note *note);
+
+/* drain.c */
+/* The log has said that it is drained. */
+void drain_take(struct txn_table *txns, uint32_t log_id);
 /* For log 0's leader. True: the log refuses parts for good, and has none. Otherwise it is asked. */
 TXN_ENTRY bool txn_drain(struct txn_table *txns, uint32_t log_id);
 
@@ -112,6 +131,11 @@ TXN_ENTRY uint64_t txn_deadline_ns(const struct node_log *log, uint64_t due_ns);
 
 /* route.c */
 void note_send(struct txn_table *txns, const struct leat_wire_note *note);
+/* The `reach` of a question that was asked so often before. */
+uint8_t note_reach(const struct txn_table *txns, uint8_t asks);
+/* A note from that peer, other than RESUME. */
+TXN_ENTRY void note_receive(struct txn_table *txns, const struct leat_wire_note *note,
+                            unsigned from_peer);
 /* Notes from this node's other workers. Returns how many. */
 TXN_ENTRY unsigned notes_poll(struct txn_table *txns);
 

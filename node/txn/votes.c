@@ -12,8 +12,6 @@
 
 #include "txn.h"
 
-#define DRAIN_RETRY_NS 2000000u
-
 static uint64_t bit_of(unsigned index)
 {
     return 1ull << index;
@@ -36,8 +34,10 @@ static struct txn_memo *memo_make(struct txn_table *txns, const struct node_log 
                                   const struct leat_txn_name *name)
 {
     struct txn_memo *memo = memo_place(txns, log, name);
-    if (!memo_find(txns, log, name))
-        *memo = (struct txn_memo){.name = *name, .log_id = log->id};
+    if (memo_find(txns, log, name))
+        return memo;
+    txns->counters.memos_evicted += memo->log_id != 0;
+    *memo = (struct txn_memo){.name = *name, .log_id = log->id};
     return memo;
 }
 
@@ -193,6 +193,7 @@ void votes_ask(struct txn_table *txns, struct node_log *log, const struct leat_p
         if (access_was_deleted(log->table->catalogue->access, participants[index].log_id))
             votes_learn_absent(log, row, index); /* TX11 */
     }
+    note.reach = note_reach(txns, log->parts.votes->of[row->slot].asks++);
     note.flags |= LEAT_NOTE_ASKS | (insists ? LEAT_NOTE_INSISTS : 0);
     note_send_to(txns, note, insists || row->self == 0 || silent == 0 ? silent : 1, participants);
 }
@@ -206,6 +207,8 @@ static void note_answer(struct txn_table *txns, const struct leat_wire_note *ask
     answer.to = asked->from;
     answer.from_log = asked->to_log;
     answer.to_log = asked->from_log;
+    answer.began_pos = LEAT_NOTE_NO_POSITION;
+    answer.reach = asked->reach;
     note_send(txns, &answer);
 }
 
@@ -257,8 +260,16 @@ void txn_applied(struct txn_table *txns, struct node_log *log, const struct leat
 /* False: it is not sealed, and the asker will ask again. */
 static bool seal_verdict(struct node_log *log, const struct leat_decide_payload *decide)
 {
-    return may_decide(log) && log_has_level(log, LEAT_FEATURE_LEVEL_TRANSACTIONS) &&
+    return may_decide(log) &&
            log_append(log, LEAT_FRAME_DECIDE, 0, 0, decide, sizeof(*decide)) == LEAT_OK;
+}
+
+/* TX3. Only a question is sure to carry the position of its part. Release 0.2.0 sends 0 in an
+ * answer, which lies below every floor. */
+static bool note_is_barred(const struct leat_parts *parts, const struct leat_wire_note *note)
+{
+    uint64_t began_pos = note->flags & LEAT_NOTE_ASKS ? note->began_pos : LEAT_NOTE_NO_POSITION;
+    return leat_parts_bar(parts, &note->name, began_pos);
 }
 
 /* TX3. A new leader first gives the parts that wait at other nodes time to arrive. */
@@ -268,8 +279,7 @@ static void take_without_row(struct txn_table *txns, struct node_log *log,
     const struct txn_memo *known = memo_find(txns, log, &note->name);
     if (leat_parts_find(log->committed.parts, &note->name))
         return; /* the frame that removes it is not committed yet */
-    if ((known && known->is_gone) ||
-        leat_parts_bar(log->committed.parts, &note->name, note->began_pos)) {
+    if ((known && known->is_gone) || note_is_barred(log->committed.parts, note)) {
         bool is_news = note->published == 0 && !(note->flags & LEAT_NOTE_ABORTED);
         if (note->kind == LEAT_NOTE_VOTES && (is_news || note->flags & LEAT_NOTE_ASKS))
             note_answer(txns, note, (struct leat_wire_note){.kind = LEAT_NOTE_ABSENT});
@@ -280,9 +290,10 @@ static void take_without_row(struct txn_table *txns, struct node_log *log,
     memo->is_aborted |= note->kind == LEAT_NOTE_ABSENT || note->flags & LEAT_NOTE_ABORTED;
     uint64_t led_ns = log->env->now_ns - log->parts.votes->since_ns;
     if (!(note->flags & LEAT_NOTE_INSISTS) || led_ns < log->env->config->election_min_ns / 8 ||
-        leat_parts_bar(log->tail.parts, &note->name, note->began_pos))
+        note_is_barred(log->tail.parts, note))
         return;
-    /* Only a false position lies beyond the log's end. It must not raise the floor that far. */
+    /* The asker's row proves the feature level, of which this node may not have heard.
+     * Only a false position lies beyond the log's end. It must not raise the floor that far. */
     const struct leat_decide_payload bar = {
         .name = note->name,
         .position = note->began_pos < log->chain.position ? note->began_pos : log->chain.position,
@@ -317,7 +328,7 @@ static void take_with_row(struct txn_table *txns, struct node_log *log,
 static void take_close(struct txn_table *txns, struct node_log *log,
                        const struct leat_wire_note *note)
 {
-    if (!log->tail.parts->is_closed)
+    if (!log->tail.parts->is_closed && log_has_level(log, LEAT_FEATURE_LEVEL_TRANSACTIONS))
         (void)seal_verdict(log, &(struct leat_decide_payload){.verdict = LEAT_VERDICT_CLOSE});
     if (log->committed.parts->is_closed && log->committed.parts->count == 0)
         note_answer(txns, note, (struct leat_wire_note){.kind = LEAT_NOTE_DRAINED});
@@ -325,8 +336,8 @@ static void take_close(struct txn_table *txns, struct node_log *log,
 
 void txn_take(struct txn_table *txns, struct node_log *log, const struct leat_wire_note *note)
 {
-    for (unsigned i = 0; note->kind == LEAT_NOTE_DRAINED && i < TXN_DRAINED_LOGS; i++)
-        txns->drains[i].is_drained |= txns->drains[i].log_id == note->from_log;
+    if (note->kind == LEAT_NOTE_DRAINED)
+        drain_take(txns, note->from_log);
     if (note->kind == LEAT_NOTE_DRAINED || log->id == 0 || !votes_of(log))
         return;
     worker_wake(log);
@@ -341,18 +352,12 @@ void txn_take(struct txn_table *txns, struct node_log *log, const struct leat_wi
         take_without_row(txns, log, note);
 }
 
-bool txn_drain(struct txn_table *txns, uint32_t log_id)
+/* TX11. The asker's node may be cut off from log 0's leader, and so not know of the deletion. */
+bool votes_answer_for_deleted(struct txn_table *txns, const struct leat_wire_note *note)
 {
-    struct txn_drain *drain = &txns->drains[0];
-    for (unsigned i = 1; i < TXN_DRAINED_LOGS && drain->log_id != log_id; i++) {
-        if (txns->drains[i].log_id == log_id || txns->drains[i].asked_ns < drain->asked_ns)
-            drain = &txns->drains[i];
-    }
-    if (drain->log_id != log_id)
-        *drain = (struct txn_drain){.log_id = log_id};
-    if (!drain->is_drained && txns->env->now_ns - drain->asked_ns >= DRAIN_RETRY_NS) {
-        drain->asked_ns = txns->env->now_ns;
-        note_send(txns, &(struct leat_wire_note){.to_log = log_id, .kind = LEAT_NOTE_CLOSE});
-    }
-    return drain->is_drained;
+    if (!(note->flags & LEAT_NOTE_ASKS) ||
+        !access_was_deleted(txns->logs->catalogue->access, note->to_log))
+        return false;
+    note_answer(txns, note, (struct leat_wire_note){.kind = LEAT_NOTE_ABSENT});
+    return true;
 }

@@ -42,6 +42,22 @@
     X(txn_conflicts)                                                                               \
     X(txn_serialized)                                                                              \
     X(txn_reads)                                                                                   \
+    X(txn_relayed)                                                                                 \
+    X(txn_late_at_new_leader)                                                                      \
+    X(full_bars)                                                                                   \
+    X(full_rows)                                                                                   \
+    X(full_memos)                                                                                  \
+    X(full_note_queue)                                                                             \
+    X(full_drains)                                                                                 \
+    X(full_sessions)                                                                               \
+    X(full_intervals)                                                                              \
+    X(full_tails)                                                                                  \
+    X(full_operations)                                                                             \
+    X(full_parking)                                                                                \
+    X(full_catchups)                                                                               \
+    X(full_reassembly)                                                                             \
+    X(full_admin)                                                                                  \
+    X(full_handover)                                                                               \
     X(joint)                                                                                       \
     X(moves)                                                                                       \
     X(moves_redirected)                                                                            \

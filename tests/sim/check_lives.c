@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "check_private.h"
+#include "notes.h"
 #include "disaster.h"
 #include "sleep.h"
 #include "starts.h"
@@ -108,6 +109,8 @@ unsigned __wrap_node_pass(struct node_worker *worker)
     }
     logs_look(node, worker);
     disaster_check(node, worker);
+    notes_check();
+    check_overflows(worker);
     return work;
 }
 

@@ -161,4 +161,7 @@ void check_words_forgiven(uint32_t log_id);
 /* converge.c: adds what a log's life reached. */
 void check_log_reached(const struct node_log *log);
 
+/* overflows.c: after a pass. */
+void check_overflows(struct node_worker *worker);
+
 #endif

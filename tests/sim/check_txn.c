@@ -2,6 +2,7 @@
  *
  * ATOMIC: a transaction is committed when all its logs have committed a yes. Then every log
  * publishes its records, and otherwise none does. Its client is told nothing else.
+ * TX3: a log calls a part absent only if it has no row of it and can never get one.
  * SERIAL: the transactions with a condition on every log have one order in all logs.
  */
 #include <stdlib.h>
@@ -18,6 +19,10 @@ static struct {
     struct sim_map indexes;         /* by name */
     uint64_t rows[LEDGER_LOGS_MAX]; /* the dishonest client's too */
     uint64_t published[LEDGER_LOGS_MAX];
+    struct {
+        uint64_t began_pos[LEAT_PARTS_BARRED]; /* of the newest bars */
+        uint64_t count, floor_pos;
+    } bars[LEDGER_LOGS_MAX];
 } all;
 
 /* The node replaces the last four bytes of the client's identity. */
@@ -44,6 +49,12 @@ void check_txn_started(uint64_t user, const struct sim_txn *txn, const struct le
 {
     all.txns[user & ~TXN_USER_BIT] = *txn;
     map_put(&all.indexes, key_of(name), user & ~TXN_USER_BIT);
+}
+
+const struct sim_txn *check_txn_named(const struct leat_txn_name *name)
+{
+    uint64_t index;
+    return map_get(&all.indexes, key_of(name), &index) ? &all.txns[index] : NULL;
 }
 
 /* Fails if what is known of the transaction so far contradicts itself. */
@@ -87,9 +98,8 @@ bool check_txn_result(const struct leat_result *result)
 
 /* ---- committed frames ---- */
 
-/* NULL: the dishonest client's. */
-static struct sim_part *part_of(uint32_t log, const struct leat_txn_name *name,
-                                struct sim_txn **ret_txn)
+static struct sim_part *part_find(uint32_t log, const struct leat_txn_name *name,
+                                  struct sim_txn **ret_txn)
 {
     uint64_t index;
     if (map_get(&all.indexes, key_of(name), &index)) {
@@ -99,9 +109,47 @@ static struct sim_part *part_of(uint32_t log, const struct leat_txn_name *name,
                 return &all.txns[index].parts[i];
         }
     }
-    if (draw.scribble_ms == 0)
-        world_fail("ATOMIC", "log %u has a part that nobody started", log);
     return NULL;
+}
+
+/* NULL: the dishonest client's. */
+static struct sim_part *part_of(uint32_t log, const struct leat_txn_name *name,
+                                struct sim_txn **ret_txn)
+{
+    struct sim_part *part = part_find(log, name, ret_txn);
+    if (!part && draw.scribble_ms == 0)
+        world_fail("ATOMIC", "log %u has a part that nobody started", log);
+    return part;
+}
+
+static bool is_barred(const struct sim_part *part)
+{
+    return part->barred || part->began_pos < all.bars[part->log].floor_pos;
+}
+
+static void bar_look(uint32_t log, const struct leat_decide_payload *bar)
+{
+    struct sim_txn *txn;
+    struct sim_part *part = part_find(log, &bar->name, &txn);
+    uint64_t *oldest = &all.bars[log].began_pos[all.bars[log].count % LEAT_PARTS_BARRED];
+    reached.txn_barred++;
+    if (part)
+        part->barred = true;
+    if (all.bars[log].count++ >= LEAT_PARTS_BARRED) {
+        reached.full_bars++;
+        if (all.bars[log].floor_pos <= *oldest)
+            all.bars[log].floor_pos = *oldest + 1;
+    }
+    *oldest = bar->position;
+}
+
+void check_txn_absent(uint32_t log, const struct leat_txn_name *name)
+{
+    struct sim_txn *txn;
+    const struct sim_part *part = ledger.is_closed ? NULL : part_find(log, name, &txn);
+    if (part && (part->prepared ? part->has_row : !part->aborted && !is_barred(part)))
+        world_fail("TX3", "log %u calls transaction %ld absent, and %s", log, txn - all.txns,
+                   part->prepared ? "has its row" : "can still vote for it");
 }
 
 static void prepare_look(uint32_t log, uint64_t position, const struct leat_part_head *head)
@@ -113,6 +161,9 @@ static void prepare_look(uint32_t log, uint64_t position, const struct leat_part
         return;
     if (part->prepared || part->aborted)
         world_fail("C1", "log %u votes on transaction %ld a second time", log, txn - all.txns);
+    if (head->error == LEAT_OK && is_barred(part))
+        world_fail("TX3", "log %u votes for transaction %ld, which it has barred", log,
+                   txn - all.txns);
     part->prepared = part->has_row = head->error == LEAT_OK;
     part->aborted = !part->prepared;
     part->prepared_pos = position;
@@ -147,7 +198,8 @@ static void decide_look(uint32_t log, const struct leat_frame *frame)
 {
     const struct leat_decide_payload *decide = (const void *)(frame + 1);
     struct sim_txn *txn;
-    reached.txn_barred += decide->verdict == LEAT_VERDICT_BAR;
+    if (decide->verdict == LEAT_VERDICT_BAR)
+        bar_look(log, decide);
     if (decide->verdict == LEAT_VERDICT_BAR || decide->verdict == LEAT_VERDICT_CLOSE)
         return;
     struct sim_part *part = part_of(log, &decide->name, &txn);

@@ -305,6 +305,10 @@ static void draw_transactions(bool always)
     if (!always && (!draw_reshapes() || scene_is_strict() || world_draw(STREAM_TXN, 2)))
         return;
     draw.txn_ppm = world_log_uniform(STREAM_TXN, 50000, 1000000);
+    if (world_draw(STREAM_TXN, 4) != 0)
+        draw.lost_parts_ms = world_log_uniform(STREAM_TXN, 200, 2000);
+    if (world_draw(STREAM_TXN, 4) != 0)
+        draw.late_note_ppm = world_log_uniform(STREAM_TXN, 1000, 100000);
     if (draw.logs < 2)
         draw.logs = 2;
 }

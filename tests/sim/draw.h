@@ -93,6 +93,8 @@
     X(restore_ppm, "single appends that restore a record; even logs then get an origin")           \
     X(txn_ppm, "appends that are a transaction over up to four logs")                              \
     X(txn_condition_ppm, "transactions with conditions")                                           \
+    X(lost_parts_ms, "forwarded parts of transactions do not reach a log for a while")             \
+    X(late_note_ppm, "passes in which a leader gets an old note again; a new leader gets many")    \
     X(fence_ms, "a client shuts the others out of a log")                                          \
     X(readers, "processes that follow logs meanwhile")                                             \
     X(rollback_ms, "a copy is made of the disk of one of these, or an older one put back")         \

@@ -17,6 +17,7 @@
 #include "garble.h"
 #include "hurt.h"
 #include "network.h"
+#include "notes.h"
 #include "passing.h"
 #include "reshape.h"
 #include "starts.h"
@@ -462,6 +463,7 @@ static const struct fault {
     {hurt_by_rollback, SIM_rollback_ms},
     {hurt_by_clone, SIM_clone_ms},
     {do_bad_link, SIM_bad_link_ms},
+    {notes_lose_parts, SIM_lost_parts_ms},
     {do_passing, SIM_passing_ms},
     {do_tail, SIM_tail_ms},
     {do_rush, SIM_rush_ms},

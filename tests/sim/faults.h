@@ -31,14 +31,18 @@ extern struct sim_disk_faults disk_faults;
     X(short_memory, P5)                                                                            \
     X(loss, N1)                                                                                    \
     X(bad_link, N1)                                                                                \
+    X(lost_part, N1)                                                                               \
     X(burst, N1)                                                                                   \
     X(twice, N2)                                                                                   \
     X(replay, N2)                                                                                  \
+    X(late_note, N2)                                                                               \
+    X(deposed_question, N2)                                                                        \
     X(reorder, N3)                                                                                 \
     X(damage, N4)                                                                                  \
     X(partition, N5)                                                                               \
     X(one_way, N6)                                                                                 \
     X(partial, N7)                                                                                 \
+    X(detour, N7)                                                                                  \
     X(small, N8)                                                                                   \
     X(too_long, N8)                                                                                \
     X(clog, N9)                                                                                    \

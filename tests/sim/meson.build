@@ -15,6 +15,7 @@ sim_commit = vcs_tag(command: ['git', 'describe', '--always', '--dirty', '--abbr
 sim_sources = files(
   'aim.c', 'answers.c', 'bounds.c', 'calls.c', 'check.c', 'check_base.c', 'check_frames.c', 'check_journal.c', 'check_lives.c', 'check_names.c', 'check_rules.c', 'check_said.c', 'check_words.c', 'client.c', 'clock.c', 'cluster.c', 'converge.c', 'copies.c', 'datagram.c', 'digests.c', 'disaster.c', 'disk.c',
   'configs.c', 'dishonest.c', 'footprint.c', 'reshape.c', 'restore.c', 'roster.c', 'scenes_membership.c', 'transact.c', 'check_txn.c',
+  'detours.c', 'notes.c', 'overflows.c',
   'draw.c', 'faults.c', 'files.c', 'former.c', 'garble.c', 'guests.c', 'hurt.c', 'image.c', 'ledger.c', 'main.c', 'map.c', 'memory.c', 'network.c', 'operator.c', 'options.c', 'passing.c',
   'loss.c', 'port.c', 'profile.c', 'reader.c', 'rot.c', 'run.c', 'scenes.c', 'scribble.c', 'sealing.c', 'tls.c', 'shrink.c', 'sleep.c', 'sleep_client.c', 'sockets.c', 'starts.c', 'thread.c', 'window.c', 'world.c')
 sim_includes = [inc_node, inc_node_private, include_directories('../../storage', '../../client')]
@@ -91,7 +92,7 @@ if sim_variants
   test('sim small ring', leat_sim_small_ring, args: sim_args + ['--seed', '1', '--seeds', '16'],
     timeout: 300, suite: ['sim', 'unsanitized'])
   test('sim few sessions, transactions', leat_sim_few_sessions,
-    args: sim_args + ['--seeds', '60', '--profile', 'transactions'], timeout: 600, suite: ['sim', 'unsanitized', 'slow'])
+    args: sim_args + ['--seed', '1', '--seeds', '6', '--profile', 'transactions'], timeout: 600, suite: ['sim', 'unsanitized'])
   test('sim few sessions', leat_sim_few_sessions, args: sim_args + ['--seed', '1', '--seeds', '16'],
     timeout: 300, suite: ['sim', 'unsanitized'])
 endif

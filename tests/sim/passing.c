@@ -65,6 +65,8 @@ static int passing_delete(const struct passing *log, const char *socket)
     struct leat_client *client = draw.txn_ppm > 0 ? operator_attach(socket) : NULL;
     struct leat_result result;
     uint32_t identity = client ? ledger_new_identity() : 0;
+    if (client) /* deletions meet, and contend for the places of their drains */
+        thread_sleep(SIM_S - world.now_ns % SIM_S);
     for (uint64_t left = client ? world_between(STREAM_TXN, 1, 8) : 0; left > 0; left--)
         (void)txn_start(client, identity, log->id);
     int rc = leat_log_delete(socket, log->id, NULL, 0);

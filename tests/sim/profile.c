@@ -68,6 +68,8 @@ static const struct {
     {SIM_aimed_ahead_ppm, PROCESS},
     {SIM_clone_ms, DAMAGE},
     {SIM_bad_link_ms, NETWORK},
+    {SIM_lost_parts_ms, NETWORK},
+    {SIM_late_note_ppm, NETWORK},
     {SIM_passing_ms, USERS},
     {SIM_mistake_ppm, USERS},
     {SIM_short_memory_ppm, PROCESS},

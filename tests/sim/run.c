@@ -11,6 +11,7 @@
 #include "disaster.h"
 #include "ledger.h"
 #include "network.h"
+#include "notes.h"
 #include "passing.h"
 #include "reader.h"
 #include "reshape.h"
@@ -168,6 +169,19 @@ static bool converges(const char *which)
     return false;
 }
 
+static void run_detours(void)
+{
+    const char *why = "";
+    if (!detours_begin())
+        return;
+    if (!run_until(detours_are_over, 2 * CONVERGE_NS, &why) && !world.failed) {
+        check_trace();
+        world_fail("TX12", "some links are cut, every log has a majority, and %s", why);
+    }
+    network_join();
+    (void)converges("a cluster whose links are back");
+}
+
 static void run_start(void)
 {
     const char *why = "";
@@ -245,6 +259,7 @@ static void run_phases(void)
         cluster_all_back();
     if (world.failed || !converges("a healed cluster"))
         return;
+    run_detours();
     clients_close();
     if (!run_until(converged, CONVERGE_NS, &why) && !world.failed)
         world_fail("L3", "a healed cluster does not take each client's last append: %s", why);

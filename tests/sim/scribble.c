@@ -8,6 +8,7 @@
 #include "client.h"
 #include "draw.h"
 #include "faults.h"
+#include "notes.h"
 #include "shared.h"
 #include "worker.h"
 
@@ -70,5 +71,6 @@ bool __wrap_forward_record(struct node_log *log, const struct leat_uuid *client,
                            const struct node_append *append, bool oldest)
 {
     scribble_now();
-    return __real_forward_record(log, client, append, oldest);
+    return notes_part_is_lost(log->id, append) ||
+           __real_forward_record(log, client, append, oldest);
 }

@@ -3,9 +3,11 @@
 
 #include <string.h>
 
+#include "client.h"
 #include "txn_private.h"
 
 #define PART_RECORDS_MAX 3u
+#define RESULT_NS        (12 * SIM_S) /* above the longest timeout */
 
 bool txn_is_drawn(void)
 {
@@ -63,10 +65,11 @@ static int part_add(struct leat_client *client, struct sim_part *part, uint32_t 
     return rc;
 }
 
-static void part_started(const struct leat_client *client, uint32_t identity,
-                         const struct sim_part *part, const uint32_t *bytes)
+static void part_started(const struct leat_client *client, uint32_t identity, struct sim_part *part,
+                         const uint32_t *bytes)
 {
     const struct client_log *log = client_log_find(client, part->log);
+    part->began_pos = log->header->commit_d.value;
     struct ledger_append append = {.log = part->log,
                                    .identity = identity,
                                    .sequence = log->next_sequence - 1,
@@ -127,4 +130,21 @@ int txn_start_unknown(struct leat_client *client)
         rc = leat_txn_commit_start(client, SIM_S, 0);
     leat_txn_abort(client);
     return rc;
+}
+
+void txn_commit_some(const char *socket, void (*before)(void))
+{
+    struct leat_client *client = operator_attach(socket);
+    struct leat_result result;
+    if (!client)
+        return;
+    for (uint32_t log = 1; log <= draw.logs; log++) /* a new mirror needs the leader of log 0 */
+        (void)leat_tail(client, log, LEAT_ACK_DURABLE, NULL, NULL);
+    before();
+    uint32_t identity = ledger_new_identity();
+    for (uint64_t left = world_between(STREAM_TXN, 1, 8); left > 0; left--)
+        (void)txn_start(client, identity, 0);
+    while (leat_in_flight(client) > 0 && leat_wait(client, &result, 1, RESULT_NS) == 1)
+        check_txn_result(&result);
+    leat_detach(client);
 }

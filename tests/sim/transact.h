@@ -22,9 +22,10 @@ struct sim_part {
     uint32_t records;
     uint64_t number;    /* of its first record in the ledger */
     uint64_t condition; /* LEDGER_NOWHERE: none */
-    bool is_followed;   /* the ledger sees its log; else the rest stays zero */
+    uint64_t began_pos;
+    bool is_followed; /* the ledger sees its log; else the rest stays zero */
     /* by committed frames */
-    bool prepared, published, aborted, has_row;
+    bool prepared, published, aborted, has_row, barred;
     uint64_t prepared_pos, offset;
     uint64_t order; /* among the log's published parts */
 };
@@ -44,6 +45,8 @@ bool txn_is_drawn(void);
 unsigned txn_start(struct leat_client *client, uint32_t identity, uint32_t extra_log);
 /* One that the ledger does not know, for the dishonest client. */
 int txn_start_unknown(struct leat_client *client);
+/* Attaches a client, calls `before`, commits a few transactions and waits for their results. */
+void txn_commit_some(const char *socket, void (*before)(void));
 
 /* check_txn.c */
 /* The `user` for a transaction that is about to be started. */
@@ -53,6 +56,10 @@ void check_txn_started(uint64_t user, const struct sim_txn *txn, const struct le
 bool check_txn_result(const struct leat_result *result);
 /* Each committed frame of a followed log, in order. */
 void check_txn_frame(uint32_t log, uint64_t position, const struct leat_frame *frame);
+/* NULL: it is the dishonest client's. */
+const struct sim_txn *check_txn_named(const struct leat_txn_name *name);
+/* A leader of the log has said that the part is absent. */
+void check_txn_absent(uint32_t log, const struct leat_txn_name *name);
 /* A tail query that began at asked_ns has returned this next offset. */
 void check_txn_tail(uint32_t log, uint64_t asked_ns, uint64_t offset);
 bool check_txn_rows_are_gone(const char **ret_why);

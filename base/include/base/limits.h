@@ -6,6 +6,9 @@
 #ifndef LEAT_BASE_LIMITS_H
 #define LEAT_BASE_LIMITS_H
 
+/* The size of another table, and the size at which it overflows in most simulator runs. */
+#define LEAT_TABLE_SIZE(size, small) (size)
+
 /* Sessions of a log; and of so many that were closed last it is known whose they were. */
 #define LEAT_SESSIONS_MAX    1024u
 #define LEAT_SESSIONS_CLOSED 64u

@@ -361,6 +361,8 @@ enum leat_wire_note_flag {
     LEAT_NOTE_INSISTS = 4, /* bar the part if it has not arrived */
 };
 
+#define LEAT_NOTE_NO_POSITION UINT64_MAX /* no floor covers it */
+
 /* Between the leaders of two logs (docs/internals/transactions.md). `from`, `to` and the bits of
  * the masks are indexes of the transaction's participants. */
 struct leat_wire_note {
@@ -369,13 +371,15 @@ struct leat_wire_note {
     uint32_t to_log;
     uint64_t prepared;  /* their PREPARE frames are committed */
     uint64_t published; /* their DECIDE frames are committed */
-    uint64_t began_pos; /* of the receiver's part */
+    uint64_t began_pos; /* of the receiver's part, or LEAT_NOTE_NO_POSITION */
     uint8_t kind;       /* enum leat_wire_note_kind */
     uint8_t flags;      /* enum leat_wire_note_flag */
     uint8_t count;
     uint8_t from;
     uint8_t to;
-    uint8_t reserved[3];
+    uint8_t reach; /* how many nodes may relay the note, and its answer; version 15 */
+    uint8_t hops;  /* how many still may, the receiver included */
+    uint8_t reserved;
 };
 _Static_assert(sizeof(struct leat_wire_note) == 64, "no padding");
 

@@ -5,6 +5,8 @@
 #ifndef LEAT_BASE_LIMITS_H
 #define LEAT_BASE_LIMITS_H
 
+#define LEAT_TABLE_SIZE(size, small) (small)
+
 /* Sessions of a log; and of so many that were closed last it is known whose they were. */
 #define LEAT_SESSIONS_MAX    8u
 #define LEAT_SESSIONS_CLOSED 4u

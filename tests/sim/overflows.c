@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Counts how often a worker's bounded tables are full. tools/gates.py requires of the simulator
+ * with small tables that each of them was. check_txn.c counts the bars that give way to a floor.
+ */
+#include "check_private.h"
+
+static bool reassembly_is_full(const struct client_table *clients)
+{
+    unsigned used = 0;
+    for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++)
+        used += clients->reassembly[i].total_bytes != 0;
+    return used == NODE_REASSEMBLY_MAX;
+}
+
+static void log_look(const struct node_log *log)
+{
+    reached.full_rows += log->committed.parts->count == LEAT_PARTS_MAX;
+    reached.full_sessions += log->committed.sessions->count == LEAT_SESSIONS_MAX;
+    reached.full_intervals += log->assembler.count == NODE_INTERVALS_MAX;
+}
+
+void check_overflows(struct node_worker *worker)
+{
+    const struct txn_counters txn = worker->txns.counters;
+    worker->txns.counters = (struct txn_counters){0};
+    reached.txn_relayed += txn.notes_relayed;
+    if (LEAT_TABLE_SIZE(true, false))
+        return;
+    reached.full_memos += txn.memos_evicted;
+    reached.full_note_queue += txn.notes_dropped;
+    reached.full_drains += txn.drains_delayed;
+    reached.full_tails += worker->env.tail_count == NODE_TAILS_MAX;
+    reached.full_operations += worker->requests.operation_count == NODE_OPERATIONS_MAX;
+    reached.full_parking += worker->parking.count == NODE_PARKED_MAX;
+    reached.full_catchups += __builtin_popcount(worker->logs.catchup_used) == NODE_CATCHUPS_MAX;
+    reached.full_reassembly += reassembly_is_full(&worker->clients);
+    reached.full_admin +=
+        worker->requests.admin && worker->requests.admin->waiting == NODE_ADMIN_REQUESTS;
+    for (uint32_t i = 0; i < worker->env.config->worker_count; i++)
+        reached.full_handover += worker->clients.handed[i] == HANDOVER_RECORDS_MAX;
+    for (uint32_t i = 0; i < worker->logs.active_count; i++)
+        log_look(worker->logs.active[i]);
+}
