@@ -20,4 +20,4 @@ import('pkgconfig').generate(libleat.get_shared_lib(), name: 'leat', filebase: '
   description: 'client library of Leat, a replicated log', subdirs: [])
 # Our own programs take the static one.
 client_dep = declare_dependency(link_with: libleat.get_static_lib(),
-  include_directories: inc_leat, dependencies: base_dep)
+  include_directories: [inc_leat, include_directories('include')], dependencies: base_dep)

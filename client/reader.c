@@ -443,6 +443,9 @@ static int reader_next(struct leat_reader *reader, struct leat_record *ret_recor
             break;
         if (given_is_lost(reader))
             return roll_back(reader);
+        if (reader->observer)
+            reader->observer(reader->observer_context, begin.position, &frame,
+                             reader->buffer + LEAT_FRAME_HEADER_BYTES);
         if (leat_frame_type(&frame) != LEAT_FRAME_RECORD || frame.time_ns < reader->time_from_ns ||
             frame.offset + leat_frame_more(&frame) < reader->value) {
             note_durable(reader); /* or damage behind it would pass for a cut */

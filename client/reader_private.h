@@ -15,6 +15,7 @@
 
 #include "base/keyed.h"
 #include "base/records.h"
+#include "include/client/inspect.h"
 #include "client_private.h"
 
 #define READER_PIECE_BYTES (1u << 20)
@@ -30,6 +31,8 @@ struct leat_reader {
     bool is_at_end;  /* the last call read all that was committed; `arena` is mapped */
     struct leat_reader *next_open; /* of the client */
     enum leat_ack level;
+    client_frame_observer *observer; /* NULL: none */
+    void *observer_context;
 
     const struct leat_arena_header *arena; /* NULL: not mapped */
     const uint8_t *bytes;

@@ -63,6 +63,13 @@ int leat_reader_txn(struct leat_reader *reader, struct leat_txn_info *ret_info)
     return 1;
 }
 
+void client_reader_observe(struct leat_reader *reader, client_frame_observer *observer,
+                           void *context)
+{
+    reader->observer = observer;
+    reader->observer_context = context;
+}
+
 /* ---- leat_txn_wait ---- */
 
 /* The node replaces the last four bytes of a client's identity by its user. */

@@ -454,6 +454,12 @@ These commands work on the data directory of a stopped node.
 	range that is committed in every directory, and whether the digests are _equal_. It compares
 	the log's replicas only: mirrors and learners are checked, but not compared.
 
+*verify* *--transactions* [*--timeout* _TIME_]
+	Reads every log through a running node, and lists the transactions whose logs have decided
+	differently. The exit code is then 5. The JSON object has the counts _agreed_ and _not_compared_,
+	and the array _split_. Each element has _id_, _time_ns_ and _logs_, with each log's _decision_:
+	committed, aborted, refused, prepared, missing or unknown. _TIME_ bounds each wait (30s).
+
 *replica export* _LOG_ _DIR_ [*--from* _OFFSET_] [*--length-prefix*]
 	Prints the replica's records as *tail* does, including uncommitted ones. If the replica is
 	corrupt, it prints the intact records and exits with 5.

@@ -129,6 +129,25 @@ def format10_opens(cluster):
     check([(row["key"], row["data"], len(row["headers"])) for row in rest] == [("ann", "two\n", 1)], f"{rest}")
 
 
+def split_is_found(cluster):
+    """Release 0.2.0 has committed the last transaction in log x and aborted it in log y."""
+    cluster.uuid = json.loads((HERE / "split/cluster.json").read_text(encoding="utf-8"))["cluster"]
+    cluster.nodes = [Node(cluster, i) for i in range(1, 6)]
+    unpack(cluster, HERE / "split/cluster.tar.xz", arenas=False)
+    for node in cluster.nodes:
+        cluster.write_config(node)
+        node.start()
+    node = cluster.nodes[4]
+    members.until(lambda: members.run(node, "tail-position", "y", code=None).returncode == 0, "log y")
+    report = leat(node, "verify", "--transactions", code=5)[0]
+    found = [[(log["name"], log["decision"], log["records"], log.get("first_offset")) for log in split["logs"]]
+             for split in report["split"]]
+    check(found == [[("x", "committed", 1, 2), ("y", "aborted", 1, None)]], f"{report}")
+    check(report["agreed"] > 64 and report["not_compared"] == 0, f"{report}")
+    text = members.run(node, "verify", "--transactions", code=5).stdout.decode()
+    check("(y): aborted, 1 record\n" in text and "transactions: 1 split" in text, text)
+
+
 def backup1_restores(cluster):
     dest = os.path.join(cluster.dir, "backup")
     shutil.unpack_archive(HERE / "backup1" / "backup.tar.xz", dest)
@@ -171,6 +190,7 @@ sys.exit(run_tests([case(release, *how) for release in RELEASES for how in (
     ("killed", True, "killed, with its arenas"))] + [
     *((f"{release.name} replaces a node", partial(replaces_a_node, release), members.settings())
       for release in RELEASES),
+    ("a transaction that 0.2.0 split is found", split_is_found, members.settings(0)),
     ("backup format 1 restores", backup1_restores, members.settings(1)),
     ("backup format 2 restores", backup2_restores, members.settings(1)),
     ("storage format 9 opens", format9_opens, members.settings(0, racks="abccc")),

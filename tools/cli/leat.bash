@@ -106,7 +106,7 @@ _leat() {
     inspect) options='--identity --logs --votes --journal --segments --frames' common='--json --help' ;;
     'replica export') options='--from --length-prefix' common=--help ;;
     'replica rebuild') common='--json --help' ;;
-    verify) options='--log --digest --begin --end' common='--json --help' ;;
+    verify) options='--log --digest --begin --end --transactions' common='--json --help' ;;
   esac
   case $previous in
     --log) mapfile -t COMPREPLY < <(compgen -W "$(_leat_names log "${COMP_WORDS[@]}")" -- "$word"); return ;;

@@ -289,6 +289,7 @@ int cli_restore(int count, char **arguments);
 int cli_recover(int count, char **arguments);
 int cli_inspect(int count, char **arguments);
 int cli_verify(int count, char **arguments);
+int cli_verify_transactions(int count, char **arguments);
 int cli_replica_export(int count, char **arguments);
 int cli_replica_rebuild(int count, char **arguments);
 int cli_cluster_up(int count, char **arguments);

@@ -28,6 +28,7 @@ static const char inspect_help[] =
 
 static const char verify_help[] =
     "usage: leat verify [--log LOG [--begin P] [--end P]] [--digest] [--json] DIR...\n"
+    "       leat verify --transactions\n"
     "\n"
     "Checks every frame in the data directories of stopped nodes, and prints the intact range\n"
     "of each log. The exit code is 5 for corruption, for digests that differ, and for a log\n"
@@ -37,6 +38,7 @@ static const char verify_help[] =
     "  --log LOG           only this log, by name or number\n"
     "  --begin P, --end P  the range of positions to digest\n"
     "  --json              print a JSON object for each log and directory\n"
+    "  --transactions      compare the decisions of each transaction's logs, on a running node\n"
     "\n"
     "examples:\n"
     "  leat verify data/node1\n"
@@ -460,6 +462,8 @@ int cli_verify(int count, char **arguments)
         {"begin", CLI_NUMBER, &verify.begin_pos, &verify.has_begin},
         {"end", CLI_NUMBER, &verify.end_pos, &verify.has_end},
     };
+    if (cli_asks_for("--transactions", NULL, count, arguments))
+        return cli_verify_transactions(count, arguments);
     int exit_code = cli_read(&common, options, 4, count, arguments);
     if (common.done)
         return exit_code;

@@ -1,0 +1,41 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Cuts links between nodes on loopback. The test program runs in a network namespace of its own."""
+import os
+import subprocess
+import sys
+
+from cluster import Skip
+from members import address
+
+RULES = """
+table ip leat {
+    set cut { type ipv4_addr . ipv4_addr; }
+    chain input { type filter hook input priority 0; ip saddr . ip daddr @cut drop; }
+}
+"""
+
+
+def enter_namespace():
+    """Starts this program again inside. Without the right to do that, cut() skips its test."""
+    if os.environ.get("LEAT_TEST_NAMESPACE") == str(os.getpid()):
+        subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+        subprocess.run(["nft", "-f", "-"], input=RULES, text=True, check=True)
+    elif subprocess.run(["unshare", "--net", "true"], capture_output=True, check=False).returncode == 0:
+        os.environ["LEAT_TEST_NAMESPACE"] = str(os.getpid())
+        os.execvp("unshare", ["unshare", "--net", sys.executable, *sys.argv])
+
+
+def nft(*words):
+    if os.environ.get("LEAT_TEST_NAMESPACE") != str(os.getpid()):
+        raise Skip("cutting a link needs a network namespace")
+    subprocess.run(["nft", *words], check=True)
+
+
+def cut(cluster, *pairs):
+    """Each pair of node ids loses its link, in both directions."""
+    ways = [f"{address(cluster, a)} . {address(cluster, b)}" for pair in pairs for a, b in (pair, pair[::-1])]
+    nft("add", "element", "ip", "leat", "cut", "{" + ", ".join(ways) + "}")
+
+
+def mend():
+    nft("flush", "set", "ip", "leat", "cut")
