@@ -27,6 +27,28 @@ static int step_pad(struct leat_reader *reader, const struct leat_frame *frame)
     return LEAT_OK;
 }
 
+/* Only a RECORD holds records. A count or a record's flag on another type says that it does too. */
+static bool may_hold_records(const struct leat_frame *frame)
+{
+    const uint32_t flags = LEAT_FRAME_FLAG_CONDITIONAL | LEAT_FRAME_FLAG_TRANSACTION |
+                           LEAT_FRAME_FLAG_ENCRYPTED | LEAT_FRAME_FLAG_KEYED;
+    return leat_frame_records(frame) > 0 || (frame->type_flags & flags) != 0;
+}
+
+int reader_check(const struct leat_reader *reader, struct leat_chain *chain, uint64_t extent)
+{
+    struct leat_frame frame;
+    int rc = leat_frame_check(&reader->shape, chain, reader->buffer, extent, &extent);
+    if (rc != LEAT_EVERSION)
+        return rc;
+    memcpy(&frame, reader->buffer, sizeof(frame)); /* its link and its CRC are correct */
+    if (may_hold_records(&frame) || frame.offset != chain->next_offset ||
+        frame.time_ns < chain->last_time_ns)
+        return LEAT_EVERSION;
+    leat_chain_advance(chain, &frame, extent);
+    return READER_UNKNOWN;
+}
+
 /* The frame in `buffer`. A chain that was begun within a run learns where that began from the TERM
  * frame that ends it. */
 static int step_frame(struct leat_reader *reader, const struct leat_frame *frame, uint64_t extent)
@@ -38,9 +60,11 @@ static int step_frame(struct leat_reader *reader, const struct leat_frame *frame
         memcpy(&term, reader->buffer + LEAT_FRAME_HEADER_BYTES, sizeof(term));
         chain.run_first_pos = term.previous_first_pos;
     }
-    int rc = leat_frame_check(&reader->shape, &chain, reader->buffer, extent, &extent);
-    if (rc != LEAT_OK)
+    int rc = reader_check(reader, &chain, extent);
+    if (rc < 0)
         return rc;
+    if (rc == READER_UNKNOWN)
+        reader->unknown_end = chain.position;
     reader->chain = chain;
     reader->is_proved = true;
     return LEAT_OK;
@@ -89,6 +113,9 @@ static int step_copied(struct leat_reader *reader, struct leat_frame *ret_frame)
         if (rc == LEAT_EAGAIN)
             rc = LEAT_ECHAIN; /* between two copies its length changed */
     }
+    if (rc == LEAT_ECHAIN && position != 0 && position == reader->unknown_end &&
+        frame.previous_crc == reader->chain.crc && frame.offset > reader->chain.next_offset)
+        return LEAT_EVERSION; /* the unknown frame took offsets */
     if (rc == LEAT_OK)
         *ret_frame = frame;
     return rc;
@@ -413,9 +440,14 @@ static bool give_record(struct leat_reader *reader, struct leat_record *ret_reco
             continue;
         if (reader->records.given == reader->records.count)
             note_durable(reader);
+        if (ret_record->offset < reader->known.end_offset &&
+            ret_record->time_ns <= reader->known.time_ns)
+            continue;
+        reader->known.end_offset = 0;
         ret_record->data = part.bytes;
         ret_record->length = part.length_bytes;
         reader->stored = part;
+        reader->last_given = (struct reader_given){reader->next.offset, ret_record->time_ns};
         if (reader->is_keyed) {
             reader->prefix = leat_keyed_parse(part.bytes, part.length_bytes);
             ret_record->data = (const uint8_t *)part.bytes + reader->prefix.value_at;
@@ -477,11 +509,22 @@ static int reader_next(struct leat_reader *reader, struct leat_record *ret_recor
     return rc == LEAT_OK ? reader_next(reader, ret_record) : rc;
 }
 
+static uint64_t next_offset(const struct leat_reader *reader)
+{
+    return reader->placed && !reader_is_within_frame(reader) &&
+                   reader->chain.next_offset > reader->value
+               ? reader->chain.next_offset
+               : reader->value;
+}
+
 /* Damage on the node's disk is mostly repaired from its peers within a moment, once it is known. */
 int leat_reader_next(struct leat_reader *reader, struct leat_record *ret_record)
 {
     struct client_pace pace = {0};
     int rc = reader_next(reader, ret_record);
+    while (rc == LEAT_ETRIMMED && reader->known.end_offset != 0 &&
+           next_offset(reader) <= reader->known.end_offset)
+        rc = reader_next(reader, ret_record); /* it would have passed over those records */
     if (!is_damage(rc))
         return rc;
     uint64_t deadline_ns = client_now_ns() + READER_PATIENCE_NS;
@@ -512,8 +555,6 @@ int leat_reader_wait(struct leat_reader *reader, uint64_t timeout_ns,
 
 uint64_t leat_reader_offset(const struct leat_reader *reader)
 {
-    return reader->placed && !reader_is_within_frame(reader) &&
-                   reader->chain.next_offset > reader->value
-               ? reader->chain.next_offset
-               : reader->value;
+    uint64_t offset = next_offset(reader);
+    return offset > reader->known.end_offset ? offset : reader->known.end_offset;
 }

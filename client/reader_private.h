@@ -23,6 +23,12 @@
 #define READER_PATIENCE_NS (2000 * CLIENT_MS) /* with a node that reads a segment or repairs it */
 #define READER_RUN_UNKNOWN UINT64_MAX         /* of a chain that was begun within a run */
 #define READER_LOOKS       100u /* in a row at what moves meanwhile; then it is for the next call */
+#define READER_UNKNOWN     1    /* a frame of a later version that holds no records */
+
+struct reader_given {
+    uint64_t end_offset; /* behind the record; 0: there is none */
+    uint64_t time_ns;
+};
 
 struct leat_reader {
     struct leat_client *client;
@@ -56,10 +62,15 @@ struct leat_reader {
     struct leat_chain given; /* where it had come before the node's last start: the log is walked
                                 again up to there; position 0: it need not be */
     struct leat_chain sure;  /* `durable` as it was then: where it goes on if that is lost */
-    uint64_t committed; /* durable up to there, as was seen once: that stays, whatever a node that
-                           starts again says at first */
-    uint64_t batch_end; /* of the batch that the reader is in, at most: it was committed whole */
-    int pending;        /* an error to be told by the next call */
+    uint64_t committed;   /* durable up to there, as was seen once: that stays, whatever a node that
+                             starts again says at first */
+    uint64_t batch_end;   /* of the batch that the reader is in, at most: it was committed whole */
+    uint64_t unknown_end; /* of the last unknown frame that was skipped */
+    struct reader_given last_given;
+    /* A consumer's: records below this offset are passed over, until one is later than this time.
+     */
+    struct reader_given known;
+    int pending; /* an error to be told by the next call */
 
     int segment; /* descriptor; -1 */
     uint64_t segment_base;
@@ -120,6 +131,10 @@ void reader_memory(void *to, const uint8_t *from, uint64_t length);
 int reader_locate(struct leat_reader *reader);
 
 /* ---- reader.c ---- */
+
+/* leat_frame_check() of the frame in `buffer`. It also passes an unknown frame that holds no
+ * records, and then returns READER_UNKNOWN. */
+int reader_check(const struct leat_reader *reader, struct leat_chain *chain, uint64_t extent);
 
 /* Reads, checks and passes the frame at the chain; it then lies in `buffer`, but for a PAD, of
  * which the header does. EAGAIN: at the tail, and nowhere else. ENONODE: there is more, which

@@ -29,6 +29,28 @@ static bool seek_is_behind(const struct seek *seek, uint64_t next_offset, uint64
     return seek->by_time ? last_time_ns < seek->value : next_offset <= seek->value;
 }
 
+/* The chain before the frame in `buffer`, from its header alone. */
+static int header_chain(struct leat_reader *reader, uint64_t position, uint64_t extent,
+                        struct leat_chain *ret_chain)
+{
+    struct leat_frame frame;
+    memcpy(&frame, reader->buffer, sizeof(frame));
+    struct leat_chain chain = {
+        .position = position,
+        .next_offset = frame.offset,
+        .last_time_ns = frame.time_ns,
+        .run_first_pos = READER_RUN_UNKNOWN,
+        .term = frame.term,
+        .crc = frame.previous_crc,
+    };
+    struct leat_chain probe = chain;
+    int rc = reader_check(reader, &probe, extent);
+    if (rc < 0)
+        return rc == LEAT_EAGAIN ? LEAT_ECHAIN : rc;
+    *ret_chain = chain;
+    return LEAT_OK;
+}
+
 /* The chain at a segment's beginning. ECHAIN: there is no BASE frame that says so. */
 static int base_chain(struct leat_reader *reader, uint64_t base, struct leat_chain *ret_chain)
 {
@@ -45,7 +67,14 @@ static int base_chain(struct leat_reader *reader, uint64_t base, struct leat_cha
     rc = reader_copy(reader, base, extent, reader->buffer);
     if (rc != LEAT_OK)
         return rc;
-    return leat_chain_at_base(&reader->shape, base, reader->buffer, extent, ret_chain);
+    struct leat_base parsed;
+    rc = leat_chain_at_base(&reader->shape, base, reader->buffer, extent, ret_chain);
+    if (rc == LEAT_EVERSION ||
+        (rc == LEAT_ECHAIN &&
+         leat_base_parse(reader->buffer + sizeof(frame),
+                         frame.length_bytes - LEAT_FRAME_HEADER_BYTES, &parsed) == LEAT_EVERSION))
+        return header_chain(reader, base, extent, ret_chain); /* a later storage format */
+    return rc;
 }
 
 /* ---- the segment ---- */
@@ -100,22 +129,7 @@ static int frame_chain(struct leat_reader *reader, uint64_t position, struct lea
     if (extent > reader->buffer_bytes)
         return LEAT_ECHAIN;
     rc = reader_copy(reader, position, extent, reader->buffer);
-    if (rc != LEAT_OK)
-        return rc;
-    memcpy(&frame, reader->buffer, sizeof(frame));
-    struct leat_chain chain = {
-        .position = position,
-        .next_offset = frame.offset,
-        .last_time_ns = frame.time_ns,
-        .run_first_pos = READER_RUN_UNKNOWN,
-        .term = frame.term,
-        .crc = frame.previous_crc,
-    };
-    struct leat_chain probe = chain;
-    rc = leat_frame_check(&reader->shape, &probe, reader->buffer, extent, &extent);
-    if (rc == LEAT_OK)
-        *ret_chain = chain;
-    return rc == LEAT_EAGAIN ? LEAT_ECHAIN : rc;
+    return rc == LEAT_OK ? header_chain(reader, position, extent, ret_chain) : rc;
 }
 
 enum seek_side { SEEK_BEFORE, SEEK_BEHIND, SEEK_UNUSABLE };

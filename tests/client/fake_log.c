@@ -125,7 +125,7 @@ static void log_seal_base(struct fake_log *log)
         struct leat_base_head head;
         struct leat_base_member member;
     } base = {
-        .head = {.version = LEAT_BASE_VERSION,
+        .head = {.version = log->base_version != 0 ? log->base_version : LEAT_BASE_VERSION,
                  .cluster = log->cluster,
                  .log = log->header->log,
                  .log_id = 1,
@@ -174,6 +174,12 @@ uint64_t fake_log_records(struct fake_log *log, const struct leat_part *records,
     uint32_t bytes = leat_records_lay(payload, records, count);
     log_make_room(log, LEAT_FRAME_HEADER_BYTES + bytes);
     return log_seal(log, LEAT_FRAME_RECORD | LEAT_FRAME_MORE(count - 1), payload, bytes);
+}
+
+void fake_log_frame(struct fake_log *log, uint32_t type_flags)
+{
+    log_make_room(log, LEAT_FRAME_HEADER_BYTES + 8);
+    log_seal(log, type_flags, "8 bytes", 8);
 }
 
 void fake_log_term(struct fake_log *log, uint32_t term)

@@ -33,9 +33,10 @@ struct fake_log {
     struct leat_arena_header *header;
     uint8_t *bytes;
     uint64_t *hints;
-    bool hinted;      /* writes the arena's hints */
-    bool index_flips; /* a bit of each segment's index is wrong */
-    int index_error;  /* instead of an index */
+    bool hinted;           /* writes the arena's hints */
+    bool index_flips;      /* a bit of each segment's index is wrong */
+    uint32_t base_version; /* of the next BASE frames; 0: the first one */
+    int index_error;       /* instead of an index */
     struct leat_log_shape shape;
     struct leat_chain chain;
     struct leat_uuid cluster;
@@ -48,6 +49,8 @@ void fake_log_close(struct fake_log *log);
 uint64_t fake_log_record(struct fake_log *log, const void *data, uint32_t length);
 /* The same for several in one frame, which FAKE_ENTRY_BYTES hold. */
 uint64_t fake_log_records(struct fake_log *log, const struct leat_part *records, uint32_t count);
+/* Seals a frame with these type and flag bits, and 8 bytes of payload. */
+void fake_log_frame(struct fake_log *log, uint32_t type_flags);
 void fake_log_term(struct fake_log *log, uint32_t term);
 void fake_log_commit(struct fake_log *log, uint64_t durable, uint64_t replicated);
 void fake_log_cut(struct fake_log *log, const struct leat_chain *to);

@@ -380,6 +380,52 @@ static void test_no_such_log(void **state)
     leat_reader_close(NULL);
 }
 
+#define LATER_TYPE 200u
+#define LATER_FLAG (1u << 30)
+
+static void test_unknown_frames_without_records(void **state)
+{
+    (void)state;
+    node->log.base_version = 99;
+    while (node->log.chain.position < 4 * FAKE_SEGMENT_BYTES) {
+        fake_log_frame(&node->log, LATER_TYPE);
+        write_records(3);
+        fake_log_frame(&node->log, LEAT_FRAME_FENCE | LATER_FLAG);
+        commit_all();
+    }
+    for (uint64_t first = 0; first < written; first += written / 5) {
+        struct leat_reader *reader = open_reader(LEAT_FROM_OFFSET, first, LEAT_ACK_DURABLE);
+        expect(reader, first, written);
+        expect_error(reader, LEAT_EAGAIN);
+        leat_reader_close(reader);
+    }
+}
+
+static void test_unknown_frames_with_records(void **state)
+{
+    (void)state;
+    /* The last type does not say that it takes an offset. The next frame shows it. */
+    const uint32_t types[] = {LEAT_FRAME_RECORD | LATER_FLAG, LATER_TYPE | LEAT_FRAME_MORE(1),
+                              LATER_TYPE | LEAT_FRAME_FLAG_KEYED, LATER_TYPE};
+    write_records(2);
+    commit_all();
+    const struct leat_chain before = node->log.chain;
+    for (unsigned i = 0; i < 4; i++) {
+        struct leat_reader *reader = open_reader(LEAT_FROM_START, 0, LEAT_ACK_REPLICATED);
+        fake_log_frame(&node->log, types[i]);
+        if (types[i] == LATER_TYPE) {
+            node->log.chain.next_offset++;
+            write_records(1);
+        }
+        fake_log_commit(&node->log, before.position, node->log.chain.position);
+        expect(reader, 0, 2);
+        expect_error(reader, LEAT_EVERSION);
+        expect_error(reader, LEAT_EVERSION);
+        leat_reader_close(reader);
+        fake_log_cut(&node->log, &before);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -401,6 +447,8 @@ int main(void)
         WITH_NODE(test_deleted_while_read),
         WITH_NODE(test_restored_while_read),
         WITH_NODE(test_no_such_log),
+        WITH_NODE(test_unknown_frames_without_records),
+        WITH_NODE(test_unknown_frames_with_records),
         WITH_JOINED(test_empty_log_then_live),
         WITH_JOINED(test_levels),
         WITH_JOINED(test_from_files_into_the_arena),
