@@ -32,6 +32,7 @@ static void status_fill_log(const struct node_log *log, struct node_status_log *
         .commit_d = core->commit_d,
         .base_pos = core->base_pos,
         .next_offset = log->applied.next_offset,
+        .time_ns = log->applied.last_time_ns,
         .epoch = log->arena.header->epoch.value,
         .writer_epoch = log->committed.fence_epoch,
         .core = core->counters,

@@ -581,7 +581,12 @@ LEAT_API int leat_log_move_cancel(const char *socket, uint32_t log, char *explan
 /* ---- restoring a backup ----
  *
  * These calls keep a record's offset and timestamp. They are for the node's user and root: the
- * appends of others end with LEAT_EACCESS. A log with a fence refuses them (LEAT_EFENCEDOUT). */
+ * appends of others end with LEAT_EACCESS. A log with a fence refuses them (LEAT_EFENCEDOUT),
+ * unless its retention is LEAT_RETENTION_RESTORING. */
+
+/* A retention_ns of 100 years and 1 ns marks a log that is being restored. Ordinary appends and
+ * transactions wait until the mark is gone. Services and consumers do not open such a log. */
+#define LEAT_RETENTION_RESTORING (36500ull * 86400 * 1000000000 + 1)
 
 /* leat_log_create_replicas for the user `settings->owner_uid`. Other callers own their log. */
 LEAT_API int leat_restore_create(const char *socket, const struct leat_log_entry *settings,

@@ -28,7 +28,7 @@ struct node_status_log {
     uint8_t role;
     bool amnesiac, damaged, uncertain, diverged, reconciled, accepts_replicated, mirror;
     uint64_t memory_pos, durable_pos, commit_r, commit_d, base_pos, next_offset, epoch,
-        writer_epoch;
+        writer_epoch, time_ns;
     struct leat_core_counters core;
     struct node_log_counters log;
     uint32_t peer_count;

@@ -127,6 +127,8 @@ static cJSON *view_log_json(const struct node_status *status, uint32_t index,
     add_ids(object, "replicas", catalogue, settled);
     add_ids(object, "target", catalogue, target);
     cJSON_AddBoolToObject(object, "moving", placement->moving);
+    cJSON_AddBoolToObject(object, "restoring",
+                          catalogue->rows[index].retention_ns == LOG_RETENTION_RESTORING);
     add(object, "leader", log->leader);
     add(object, "preferred_leader", placement->leader_id);
     add_ids(object, "damaged", catalogue, view_damaged(status, log) & holders);
@@ -214,6 +216,7 @@ char *status_cluster_json(struct node_status *status)
     add(root, "node_id", status->node_id);
     add(root, "feature_level", has_nodes ? catalogue->feature_level : LEAT_FEATURE_LEVEL_FIRST);
     add(root, "last_node_id", catalogue->last_node_id);
+    add(root, "last_log_id", catalogue_last_id(catalogue));
     cJSON *nodes = cJSON_AddArrayToObject(root, "nodes");
     cJSON *logs = cJSON_AddArrayToObject(root, "logs");
     for (uint32_t i = 0; i < catalogue->count; i++) {

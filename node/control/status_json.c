@@ -127,6 +127,7 @@ static cJSON *status_log_json(const struct node_status *status, const struct nod
     add(object, "commit_durable", log->commit_d);
     add(object, "base", log->base_pos);
     add(object, "next_offset", log->next_offset);
+    add(object, "time_ns", log->time_ns);
     add(object, "sessions", log->sessions);
     add(object, "transactions", log->parts);
     add(object, "undecided_transactions", log->undecided_parts);

@@ -395,6 +395,15 @@ int log_append(struct node_log *log, uint32_t type_flags, uint32_t session, uint
 /* log_client.c. Seals a client's append of `session`: its frame, a batch's frames, or the REFUSED
  * frame that its condition or its writer's epoch earned it. Also LEAT_EPROTO: not a batch. */
 int log_append_client(struct node_log *log, uint32_t session, const struct node_append *append);
+
+/* LEAT_RETENTION_RESTORING of leat/leat.h, which the node cannot include. */
+#define LOG_RETENTION_RESTORING (36500ull * 86400 * 1000000000 + 1)
+
+static inline bool log_is_being_restored(const struct node_log *log)
+{
+    return log->retention.ns == LOG_RETENTION_RESTORING;
+}
+
 /* A batch's records: their lengths (room for LEAT_BATCH_RECORDS_MAX), and what they take in the
  * log. Returns 0, LEAT_EPROTO or LEAT_ETOOBIG. */
 int log_batch_parse(const struct node_log *log, const void *payload, uint32_t payload_bytes,

@@ -95,12 +95,12 @@ int log_recorded_error(const struct node_log *log, const struct leat_session_row
 
 /* ---- restoring a backup ---- */
 
-/* A restore is a writer without an epoch. */
+/* A restore is a writer without an epoch. It passes a fence only while all other writers wait. */
 static struct leat_refused_payload restore_judge(const struct node_log *log,
                                                  const struct node_append *append)
 {
     uint64_t next_offset = log->chain.next_offset;
-    if (log->tail.fence_epoch != 0)
+    if (log->tail.fence_epoch != 0 && !log_is_being_restored(log))
         return (struct leat_refused_payload){.error = LEAT_EFENCEDOUT,
                                              .detail = log->tail.fence_epoch};
     if (append->kind == LEAT_RING_ORIGIN ? next_offset != 0

@@ -167,7 +167,7 @@ enum append_verdict {
     APPEND_SEALED,   /* in the log, or its refusal is: completes when that commits */
     APPEND_RECORDED, /* was in the log already */
     APPEND_WAIT,     /* no room now */
-    APPEND_DELAYED,  /* waits for a transaction */
+    APPEND_DELAYED,  /* waits for a transaction or a restore */
     APPEND_GAP,      /* a sequence before it is missing */
     APPEND_REFUSED,  /* ret_error says why */
 };

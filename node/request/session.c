@@ -263,6 +263,13 @@ static int session_seal(struct client_table *clients, struct node_log *log,
     return log_append_client(log, session, append);
 }
 
+/* A restore sets the log's fence itself. */
+static bool append_disturbs_restore(const struct node_append *append)
+{
+    return !leat_ring_kind_restores(append->kind) && append->kind != LEAT_RING_CLOSE &&
+           append->kind != LEAT_RING_FENCE;
+}
+
 enum append_verdict session_append(struct client_table *clients, struct node_log *log,
                                    const struct leat_uuid *client, const struct node_append *append,
                                    uint64_t applied_pos, bool oldest,
@@ -286,6 +293,8 @@ enum append_verdict session_append(struct client_table *clients, struct node_log
         if (full)
             return APPEND_WAIT;
         if (log->parts.are_present && txn_delays(log, session, append))
+            return APPEND_DELAYED;
+        if (log_is_being_restored(log) && append_disturbs_restore(append))
             return APPEND_DELAYED;
         break;
     case LEAT_SESSION_LAST:
