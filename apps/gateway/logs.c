@@ -3,6 +3,7 @@
  * A copy of the node's catalogue, and the grants in it. leat_logs blocks, so one refresh at a time
  * runs in libuv's thread pool, into a second array.
  */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -180,13 +181,20 @@ int logs_ensure(const struct leat_log_entry *settings, struct leat_log_entry *re
 {
     char explanation[256] = "";
     uint64_t deadline_ns = uv_hrtime() + ENSURE_NS;
+    bool has_told = false;
     int rc;
     do {
         uint32_t log;
         rc = logs_load();
         const struct leat_log_entry *entry =
             rc == LEAT_OK ? gateway_log_find(settings->name) : NULL;
-        if (entry) {
+        if (entry && entry->retention_ns == LEAT_RETENTION_RESTORING) {
+            if (!has_told)
+                gateway_say("waiting for leat restore to finish the log %s", settings->name);
+            has_told = true;
+            (void)snprintf(explanation, sizeof(explanation), "leat restore has not finished it");
+            rc = LEAT_EAGAIN;
+        } else if (entry) {
             *ret_entry = *entry;
             return LEAT_OK;
         }

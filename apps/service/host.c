@@ -63,15 +63,34 @@ static bool options_are_legal(const struct leat_service_options *options)
             (machine->snapshot_begin && machine->snapshot_read && machine->snapshot_end));
 }
 
-bool host_lists_log(const struct leat_host *host, uint32_t log)
+static int host_find_log(const struct leat_host *host, uint32_t log,
+                         struct leat_log_entry *ret_entry)
 {
     size_t count = 0, max = leat_limits()->logs_max;
     struct leat_log_entry *entries = calloc(max, sizeof(*entries));
-    bool is_listed = !entries || leat_logs(host->socket, entries, max, &count) != LEAT_OK;
-    for (size_t i = 0; !is_listed && i < count && i < max; i++)
-        is_listed = entries[i].log == log;
+    int rc = entries ? leat_logs(host->socket, entries, max, &count) : LEAT_ENOMEM;
+    size_t at = 0;
+    while (rc == LEAT_OK && at < count && at < max && entries[at].log != log)
+        at++;
+    if (rc == LEAT_OK && (at == count || at == max))
+        rc = LEAT_ENOLOG;
+    if (rc == LEAT_OK)
+        *ret_entry = entries[at];
     free(entries);
-    return is_listed;
+    return rc;
+}
+
+bool host_lists_log(const struct leat_host *host, uint32_t log)
+{
+    struct leat_log_entry entry;
+    return host_find_log(host, log, &entry) != LEAT_ENOLOG;
+}
+
+int host_log_is_restoring(const struct leat_host *host, uint32_t log)
+{
+    struct leat_log_entry entry;
+    int rc = host_find_log(host, log, &entry);
+    return rc == LEAT_OK ? entry.retention_ns == LEAT_RETENTION_RESTORING : rc;
 }
 
 /* A node lists a new log a moment before it has created its replica. */
@@ -97,6 +116,8 @@ int leat_service_open(struct leat_host *host, const struct leat_service_options 
     int rc = log_await(host, options->log, &log);
     if (rc != LEAT_OK)
         return rc;
+    if (host_log_is_restoring(host, options->log) == 1)
+        return LEAT_EAGAIN;
     if (log.entry_bytes_max < 2 * sizeof(struct manifest))
         return LEAT_ETOOBIG;
     if (getrandom(&writer, sizeof(writer), 0) != sizeof(writer))

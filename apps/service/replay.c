@@ -10,6 +10,7 @@
 #define STEP_BYTES      (4u << 20) /* read in one step */
 #define RECORD_OVERHEAD 512u       /* counted for each record */
 #define OTHER_WRITES_NS (5000 * SERVICE_MS)
+#define SEEK_REST_NS    (100 * SERVICE_MS)
 
 /* A record that this library did not write gets the kind 0. */
 static struct record_head head_of(const struct leat_record *record)
@@ -41,6 +42,8 @@ void replay_rebuild(struct leat_service *service)
     phase_enter(service, REPLAY_SEEK);
     service->oldest_offset = service->ready_offset = UINT64_MAX;
     service->found.head.magic = 0;
+    service->may_give_up = false;
+    service->snapshot.located_offset = service->snapshot.located_position = 0;
     service->info.is_ready = service->needs_seal = service->seal_is_sent = false;
     snapshot_abandon(service);
     append_fail_sent(service, LEAT_EDEADLINE); /* they may be inside the snapshot */
@@ -129,6 +132,7 @@ static int follow(struct leat_service *service, const struct leat_record *record
 static void verify(struct leat_service *service, const struct leat_record *record)
 {
     struct record_head head = head_of(record);
+    service->state.position = record->position; /* it differs after a restore */
     if (fingerprint_of(&head) == service->state.fingerprint &&
         record->time_ns == service->state.time_ns)
         service->phase = REPLAY_FOLLOW;
@@ -171,13 +175,28 @@ static int seek(struct leat_service *service, const struct leat_record *record)
     return LEAT_OK;
 }
 
+/* The snapshot may still be on its way from a backup. So the service stops only at a tail that it
+ * asked for after it had found the log not being restored. */
+static int seek_without_snapshot(struct leat_service *service)
+{
+    if (service->host->now_ns < service->seek_rest_ns)
+        return LEAT_OK;
+    bool is_settled = host_log_is_restoring(service->host, service->options.log) == 0;
+    if (is_settled && service->may_give_up)
+        return LEAT_ETRIMMED;
+    service->may_give_up = is_settled && !service->tail_is_out;
+    service->ready_offset = UINT64_MAX;
+    service->seek_rest_ns = service->host->now_ns + SEEK_REST_NS;
+    return LEAT_OK;
+}
+
 static int seek_at_end(struct leat_service *service)
 {
     uint64_t end = leat_reader_offset(service->reader);
     if (service->found.head.magic == 0) {
         if (end < service->ready_offset)
             return LEAT_OK; /* this node lags */
-        return end == 0 ? restore_empty(service) : LEAT_ETRIMMED;
+        return end == 0 ? restore_empty(service) : seek_without_snapshot(service);
     }
     if (!service->load_hash)
         service->load_hash = EVP_MD_CTX_new();

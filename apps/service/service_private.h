@@ -89,6 +89,8 @@ struct snapshot {
     unsigned in_flight;
     uint64_t rest_until_ns; /* after a failure, or while another process writes one */
     uint64_t looked_ns;
+    /* Where the newest snapshot begins. A manifest's own position is wrong in a restored log. */
+    uint64_t located_offset, located_position;
 };
 
 struct trim {
@@ -114,6 +116,8 @@ struct leat_service {
     struct leat_reader *reader;
     uint64_t oldest_offset; /* SEEK: of the first record; UINT64_MAX: none was read */
     struct manifest found;  /* SEEK, LOAD; magic 0: none */
+    bool may_give_up;       /* SEEK: ready_offset is newer than the end of any restore */
+    uint64_t seek_rest_ns;  /* SEEK: when to ask again whether the log is being restored */
     uint64_t loaded_chunks;
     EVP_MD_CTX *load_hash;
 
@@ -170,6 +174,8 @@ uint64_t service_now_ns(void);
 int queue_reserve(struct queue *queue, size_t item_bytes);
 /* Blocks. Also true if the node cannot say. */
 bool host_lists_log(const struct leat_host *host, uint32_t log);
+/* Blocks. Returns 1 if leat restore has not finished the log, 0, or an error of leat_logs. */
+int host_log_is_restoring(const struct leat_host *host, uint32_t log);
 void service_stop(struct leat_service *service, int error);
 
 /* append.c */

@@ -130,6 +130,27 @@ static void snapshot_write(struct leat_service *service)
         service->host->busy_ns = service->host->now_ns;
 }
 
+/* False: the place of the newest snapshot is not known yet. A later step tries again. */
+static bool snapshot_locate(struct leat_service *service, const struct leat_log_info *log)
+{
+    struct snapshot *snapshot = &service->snapshot;
+    struct leat_reader *reader = NULL;
+    struct leat_record record = {0};
+    uint64_t offset = service->state.snapshot_offset;
+    if (snapshot->located_offset == offset)
+        return true;
+    int rc = leat_reader_open(service->host->client, service->options.log, LEAT_FROM_OFFSET, offset,
+                              LEAT_ACK_DURABLE, &reader);
+    if (rc == LEAT_OK)
+        rc = leat_reader_next(reader, &record);
+    leat_reader_close(reader);
+    if (rc != LEAT_OK && rc != LEAT_ETRIMMED)
+        return false;
+    snapshot->located_offset = offset;
+    snapshot->located_position = rc == LEAT_OK ? record.position : log->begin_position;
+    return true;
+}
+
 static bool snapshot_is_due(const struct leat_service *service, bool leads)
 {
     if (service->host->now_ns < service->snapshot.rest_until_ns)
@@ -140,8 +161,8 @@ static bool snapshot_is_due(const struct leat_service *service, bool leads)
     uint64_t growth = 2 * state_bytes > service->options.snapshot_bytes
                           ? 2 * state_bytes
                           : service->options.snapshot_bytes;
-    return service->state.position - service->state.snapshot_position >
-           state_bytes + (leads ? growth : 2 * growth);
+    return service->state.position >
+           service->snapshot.located_position + state_bytes + (leads ? growth : 2 * growth);
 }
 
 /* ---- trimming ---- */
@@ -170,7 +191,7 @@ void trim_join(struct leat_service *service)
 static void trim_step(struct leat_service *service, const struct leat_log_info *log)
 {
     struct trim *trim = &service->trim;
-    uint64_t position = service->state.snapshot_position;
+    uint64_t position = service->snapshot.located_position;
     if (trim->is_running) {
         if (atomic_load_explicit(&trim->is_done, memory_order_acquire))
             trim_join(service);
@@ -196,9 +217,10 @@ void snapshot_step(struct leat_service *service)
         leat_log_info(service->host->client, service->options.log, &log) == LEAT_OK) {
         bool leads = log.role == LEAT_ROLE_LEADER;
         snapshot->looked_ns = service->host->now_ns;
-        if (leads || service->info.snapshots > 0)
+        bool is_located = snapshot_locate(service, &log);
+        if (is_located && (leads || service->info.snapshots > 0))
             trim_step(service, &log);
-        if (snapshot->id == 0 && snapshot_is_due(service, leads))
+        if (is_located && snapshot->id == 0 && snapshot_is_due(service, leads))
             snapshot_begin(service);
     }
     if (snapshot->id != 0)

@@ -38,6 +38,10 @@ static struct database *open_database(const struct leat_log_entry *log, int *ret
         database = database->next;
     if (database)
         return database;
+    if (log->retention_ns == LEAT_RETENTION_RESTORING) {
+        *ret_error = LEAT_EAGAIN;
+        return NULL;
+    }
     struct leat_service_options options = gateway_service_options(log->log);
     *ret_error = is_stopping ? LEAT_ECLOSED
                              : database_open(log->name + strlen(LOG_PREFIX), gateway_dir(),
@@ -260,7 +264,8 @@ struct database *catalog_find(struct session *session, const char *name, enum le
             parser_fail(parser, ER_UNKNOWN_DATABASE, "Unknown database '%.100s'", name);
         check(session, log->log, name, may);
         parser_fail(parser, ER_UNAVAILABLE, "Database '%s' is unavailable: %s", name,
-                    leat_error_text(error));
+                    log->retention_ns == LEAT_RETENTION_RESTORING ? "it is being restored"
+                                                                  : leat_error_text(error));
     }
 }
 
