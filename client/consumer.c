@@ -1,140 +1,39 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Named consumers (topic_private.h). Each record of a consumer's log is one line of decimal
- * offsets, one for each partition. Only the last record counts, so size retention bounds the log. A
- * commit is conditional on the log's next offset, the consumer's version. Tests:
- * tests/system/test_topics.py.
+ * Named consumers (consumer_private.h). A commit is conditional on the next offset of the
+ * consumer's log, its version. Tests: tests/system/test_topics.py and test_consumers.py.
  */
-#include <errno.h>
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "consumer_private.h"
 #include "reader_private.h"
-#include "topic_private.h"
 #include "txn_private.h"
 
 #define RETENTION_BYTES (4 * TOPIC_MIB)
 /* Aborted transactions also fill the log. The last record is written again when it is this far from
  * the end, long before retention could trim it. */
 #define RENEW_BYTES TOPIC_MIB
-#define LINE_BYTES  (LEAT_TOPIC_PARTITIONS * sizeof("18446744073709551615") + 1)
-
-_Static_assert(LINE_BYTES + 4096 <= CONSUMER_ENTRY_BYTES, "a line fits a transaction's part");
-
-struct stored {
-    uint64_t version;      /* the log's next offset; 0: it has no record yet */
-    uint64_t behind_bytes; /* from the last record to the log's end */
-    uint64_t offsets[LEAT_TOPIC_PARTITIONS];
-};
 
 struct leat_consumer {
     struct leat_topic *topic;
     struct leat_topic_reader *reader;
     uint32_t log;
     bool needs_rewind; /* `stored` may not be what the log has */
-    struct stored stored;
+    struct consumer_stored stored;
+    struct consumer_resume resumes[LEAT_TOPIC_PARTITIONS]; /* while its readers are placed */
     /* Logs that have published all output of the consumer's other instances. */
     uint32_t settled_logs[LEAT_LOGS_MAX];
     uint32_t settled_count;
     struct leat_uuid settled_as; /* the client's identity then */
 };
 
-/* ---- the log's records ---- */
-
-static size_t line_format(const uint64_t *offsets, uint32_t count, char line[LINE_BYTES])
+static int consumer_store(struct leat_consumer *consumer, const struct consumer_places *places,
+                          uint64_t timeout_ns)
 {
-    size_t length = 0;
-    for (uint32_t i = 0; i < count; i++)
-        length += (size_t)snprintf(line + length, LINE_BYTES - length, "%" PRIu64 "%c", offsets[i],
-                                   i + 1 < count ? ' ' : '\n');
-    return length;
-}
-
-static int line_parse(const struct leat_record *record, uint32_t count, uint64_t *offsets)
-{
-    char line[LINE_BYTES], *at = line;
-    if (record->length >= sizeof(line))
-        return LEAT_ECORRUPT;
-    memcpy(line, record->data, record->length);
-    line[record->length] = 0;
-    for (uint32_t i = 0; i < count; i++) {
-        if (*at < '0' || *at > '9')
-            return LEAT_ECORRUPT;
-        errno = 0;
-        offsets[i] = strtoull(at, &at, 10);
-        if (errno != 0 || *at++ != (i + 1 < count ? ' ' : '\n'))
-            return LEAT_ECORRUPT;
-    }
-    return at == line + record->length ? LEAT_OK : LEAT_ECORRUPT;
-}
-
-static int stored_read(const struct leat_topic *topic, uint32_t log, uint64_t deadline_ns,
-                       struct stored *stored)
-{
-    struct leat_reader *reader;
-    struct leat_record record;
-    uint64_t end_pos;
-    int rc = topic_log_end(topic->client, log, deadline_ns, &end_pos, &stored->version);
-    if (rc != LEAT_OK || stored->version == 0)
-        return rc;
-    rc = leat_reader_open(topic->client, log, LEAT_FROM_OFFSET, stored->version - 1,
-                          LEAT_ACK_DURABLE, &reader);
-    if (rc != LEAT_OK)
-        return rc;
-    rc = leat_reader_wait(reader, topic_time_left(deadline_ns), &record);
-    if (rc == LEAT_OK) {
-        stored->behind_bytes = end_pos - record.position;
-        rc = line_parse(&record, topic->count, stored->offsets);
-    }
-    leat_reader_close(reader);
-    return rc;
-}
-
-static int stored_load(const struct leat_topic *topic, uint32_t log, uint64_t deadline_ns,
-                       struct stored *stored)
-{
-    int rc;
-    do
-        rc = stored_read(topic, log, deadline_ns, stored);
-    while (topic_retries(topic->client, rc, deadline_ns));
-    return rc == LEAT_EAGAIN || rc == LEAT_EVERIFYING || rc == LEAT_ENONODE ? LEAT_EDEADLINE : rc;
-}
-
-static void stored_advance(struct leat_consumer *consumer, const uint64_t *offsets)
-{
-    memmove(consumer->stored.offsets, offsets, consumer->topic->count * sizeof(*offsets));
-    consumer->stored.version++;
-    consumer->stored.behind_bytes = 0;
-}
-
-static int stored_append(struct leat_consumer *consumer, const uint64_t *offsets,
-                         uint64_t timeout_ns)
-{
-    char line[LINE_BYTES];
-    struct leat_result result;
-    size_t length = line_format(offsets, consumer->topic->count, line);
-    int rc = leat_append_if(consumer->topic->client, consumer->log, consumer->stored.version, line,
-                            length, LEAT_ACK_DURABLE, timeout_ns, &result);
-    if (leat_outcome(rc) != LEAT_END_OK)
-        return rc;
-    stored_advance(consumer, offsets);
-    return LEAT_OK;
-}
-
-/* Loads the offsets, and renews their record if it is due. */
-static int consumer_load(struct leat_consumer *consumer, uint64_t deadline_ns)
-{
-    struct stored *stored = &consumer->stored;
-    int rc;
-    do {
-        rc = stored_load(consumer->topic, consumer->log, deadline_ns, stored);
-        if (rc == LEAT_OK && stored->version > 0 && stored->behind_bytes > RENEW_BYTES)
-            rc = stored_append(consumer, stored->offsets, topic_time_left(deadline_ns));
-    } while (rc == LEAT_ECONDITION);
-    return rc;
+    return stored_append(consumer->topic, consumer->log, &consumer->stored, places, timeout_ns);
 }
 
 /* ---- finding and creating the log ---- */
@@ -178,26 +77,73 @@ static int consumer_check_owner(const struct leat_topic *topic, const struct lea
                          entry->name, owner);
 }
 
-/* A log that is older than a partition has the offsets of a deleted one. It is replaced. */
+/* A consumer must not judge its offsets by half of a log, nor take the name of a log that the
+ * restore is about to create. */
+static int consumer_await_restore(const struct leat_topic *topic, const char *name,
+                                  uint64_t deadline_ns, const struct topic_why *why)
+{
+    struct topic_catalogue *catalogue = NULL;
+    char log_name[LEAT_LOG_NAME_BYTES];
+    int rc;
+    consumer_log_name(topic->name, topic->is_log, name, log_name);
+    do {
+        rc = topic_catalogue_read(topic->client->path, &catalogue);
+        for (size_t i = 0; rc == LEAT_OK && i < catalogue->count; i++) {
+            const struct leat_log_entry *entry = &catalogue->entries[i];
+            if (entry->retention_ns != LEAT_RETENTION_RESTORING)
+                continue;
+            bool is_needed = strcmp(entry->name, log_name) == 0;
+            for (uint32_t j = 0; j < topic->count; j++)
+                is_needed |= topic->logs[j] == entry->log;
+            if (is_needed)
+                rc = topic_explain(why, LEAT_EAGAIN, "leat restore has not finished the log '%s'",
+                                   entry->name);
+        }
+    } while (rc == LEAT_EAGAIN && topic_pause(deadline_ns));
+    free(catalogue);
+    return rc;
+}
+
+/* By another instance, while this one read the log. */
+static bool consumer_was_replaced(const struct leat_topic *topic, const char *name, uint32_t log)
+{
+    struct leat_log_entry entry;
+    int rc = consumer_find(topic, name, &entry);
+    return rc == LEAT_ENOTFOUND || (rc == LEAT_OK && entry.log != log);
+}
+
+struct consumer_log {
+    uint32_t log;
+    uint64_t created_ns; /* 0: this call created it */
+    bool is_replacement;
+};
+
+/* A log with the offsets of a deleted topic is replaced. */
 static int consumer_log_get(const struct leat_topic *topic, const char *name, uint64_t deadline_ns,
-                            uint32_t *ret_log, const struct topic_why *why)
+                            struct consumer_log *got, const struct topic_why *why)
 {
     do {
-        struct leat_log_entry entry;
+        struct leat_log_entry entry = {0};
         int rc = consumer_find(topic, name, &entry);
         if (rc == LEAT_EEXISTS)
             return topic_explain(why, rc, "the log '%s' is not a consumer's: choose another name",
                                  entry.name);
         if (rc == LEAT_OK)
             rc = consumer_check_owner(topic, &entry, why);
-        if (rc == LEAT_OK && entry.log > topic->newest_log) {
-            *ret_log = entry.log;
+        if (rc == LEAT_OK)
+            rc = history_is_shared(topic, entry.log, deadline_ns);
+        if (rc == 1) {
+            got->log = entry.log;
+            got->created_ns = entry.created_ns;
             return LEAT_OK;
         }
-        if (rc == LEAT_OK)
+        got->is_replacement |= rc == 0;
+        if (rc == 0)
             rc = topic_log_delete(topic->client->path, entry.log, why);
         if (rc == LEAT_OK || rc == LEAT_ENOTFOUND)
-            rc = consumer_create(topic, name, deadline_ns, ret_log, why);
+            rc = consumer_create(topic, name, deadline_ns, &got->log, why);
+        if (rc == LEAT_ENOLOG && consumer_was_replaced(topic, name, entry.log))
+            continue;
         if (rc != LEAT_EEXISTS && rc != LEAT_EAGAIN)
             return rc;
     } while (topic_pause(deadline_ns));
@@ -206,54 +152,117 @@ static int consumer_log_get(const struct leat_topic *topic, const char *name, ui
 
 /* ---- opening ---- */
 
-/* The local copy's end is known without a leader, but may lag. */
-static bool is_beyond_local_end(struct leat_client *client, uint32_t log, uint64_t offset)
+/* A reader that has not yet reported trimmed records keeps its offset, so that a later one does. */
+static uint64_t reader_offset(const struct leat_consumer *consumer, uint32_t partition)
 {
-    struct leat_reader *reader;
-    if (leat_reader_open(client, log, LEAT_FROM_END, 0, LEAT_ACK_DURABLE, &reader) != LEAT_OK)
-        return false;
-    bool is_beyond = offset > leat_reader_offset(reader);
-    leat_reader_close(reader);
-    return is_beyond;
+    const struct leat_reader *reader = leat_topic_reader_of(consumer->reader, partition);
+    if (reader->pending != LEAT_ETRIMMED)
+        return leat_reader_offset(reader);
+    return reader->value > reader->known.end_offset ? reader->value : reader->known.end_offset;
 }
 
-/* After a restore, an offset can lie beyond its partition's end. The consumer would then skip the
- * next records, so it goes back to the end. */
-static int consumer_clamp(struct leat_consumer *consumer, uint64_t deadline_ns)
+static bool reader_is_at_stored(const struct leat_consumer *consumer, uint32_t partition)
+{
+    return consumer->reader &&
+           reader_offset(consumer, partition) == consumer->stored.places.offsets[partition];
+}
+
+/* Sets `resumes`. Stores them if an offset goes back, or if the last record is due for renewal.
+ * `why` is told of an offset that goes back. */
+static int consumer_check_offsets(struct leat_consumer *consumer, uint64_t deadline_ns,
+                                  const struct topic_why *why)
 {
     const struct leat_topic *topic = consumer->topic;
-    uint64_t offsets[LEAT_TOPIC_PARTITIONS];
-    bool has_moved = false;
+    struct consumer_stored *stored = &consumer->stored;
+    struct consumer_places places;
+    bool is_due = stored->behind_bytes > RENEW_BYTES ||
+                  (consumer->log < topic->oldest_log && stored->source_ns != topic->created_ns);
     for (uint32_t i = 0; i < topic->count; i++) {
-        uint64_t end = UINT64_MAX;
-        offsets[i] = consumer->stored.offsets[i];
-        if (offsets[i] > 0 && is_beyond_local_end(topic->client, topic->logs[i], offsets[i]))
-            (void)leat_tail(topic->client, topic->logs[i], LEAT_ACK_DURABLE, NULL, &end);
-        has_moved |= end < offsets[i];
-        offsets[i] = end < offsets[i] ? end : offsets[i];
+        struct consumer_resume *resume = &consumer->resumes[i];
+        *resume = (struct consumer_resume){.offset = stored->places.offsets[i],
+                                           .stamp = stored->places.stamps[i]};
+        int rc = reader_is_at_stored(consumer, i)
+                     ? LEAT_OK
+                     : history_resume(topic, stored, i, true, deadline_ns, resume);
+        if (rc != LEAT_OK)
+            return rc;
+        if (resume->offset != stored->places.offsets[i]) {
+            is_due = true;
+            topic_explain(why, LEAT_OK,
+                          "log %" PRIu32 " no longer has the records that were consumed up to "
+                          "offset %" PRIu64 ": the consumer goes back to offset %" PRIu64,
+                          topic->logs[i], stored->places.offsets[i], resume->offset);
+        }
+        places.offsets[i] = resume->offset;
+        places.stamps[i] = resume->stamp;
     }
-    int rc = has_moved ? stored_append(consumer, offsets, topic_time_left(deadline_ns)) : LEAT_OK;
-    return rc == LEAT_ECONDITION ? consumer_load(consumer, deadline_ns) : rc;
+    if (is_due)
+        return consumer_store(consumer, &places, topic_time_left(deadline_ns));
+    memcpy(stored->places.stamps, places.stamps, topic->count * sizeof(places.stamps[0]));
+    return LEAT_OK;
+}
+
+/* Loads the offsets and sets `resumes`, unless the log is empty. */
+static int consumer_load(struct leat_consumer *consumer, uint64_t deadline_ns,
+                         const struct topic_why *why)
+{
+    int rc;
+    do {
+        rc = stored_load(consumer->topic, consumer->log, deadline_ns, &consumer->stored);
+        if (rc == LEAT_ECORRUPT || rc == LEAT_ETRIMMED)
+            topic_explain(why, rc, "log %" PRIu32 " does not end with offsets: delete the consumer",
+                          consumer->log);
+        if (rc == LEAT_OK && consumer->stored.version > 0)
+            rc = consumer_check_offsets(consumer, deadline_ns, why);
+    } while (rc == LEAT_ECONDITION);
+    return rc;
 }
 
 /* Returns 1 if this call stored the first offsets, and 0 if there were some. */
 static int consumer_begin(struct leat_consumer *consumer, enum leat_from from, uint64_t value,
-                          uint64_t deadline_ns)
+                          uint64_t deadline_ns, const struct topic_why *why)
+{
+    struct consumer_places places;
+    int rc = consumer_load(consumer, deadline_ns, why);
+    if (rc != LEAT_OK || consumer->stored.version > 0)
+        return rc;
+    for (uint32_t i = 0; i < consumer->topic->count; i++) {
+        rc = leat_topic_offset(consumer->topic, i, from, value, topic_time_left(deadline_ns),
+                               &places.offsets[i]);
+        if (rc != LEAT_OK)
+            return rc;
+        places.stamps[i] = history_stamp(consumer->topic, i, places.offsets[i]);
+        consumer->resumes[i] = (struct consumer_resume){.offset = places.offsets[i]};
+    }
+    rc = consumer_store(consumer, &places, topic_time_left(deadline_ns));
+    if (rc == LEAT_ECONDITION)
+        return consumer_load(consumer, deadline_ns, why);
+    return rc == LEAT_OK ? 1 : rc;
+}
+
+static uint64_t resume_first_offset(const struct consumer_resume *resume)
+{
+    return resume->is_unchecked && resume->local_end < resume->offset ? resume->local_end
+                                                                      : resume->offset;
+}
+
+static void reader_resume(const struct leat_consumer *consumer, uint32_t partition)
+{
+    const struct consumer_resume *resume = &consumer->resumes[partition];
+    if (resume->is_unchecked)
+        leat_topic_reader_of(consumer->reader, partition)->known =
+            (struct reader_given){resume->offset, resume->limit_ns};
+}
+
+static int consumer_open_reader(struct leat_consumer *consumer)
 {
     uint64_t offsets[LEAT_TOPIC_PARTITIONS];
-    int rc = consumer_load(consumer, deadline_ns);
-    if (rc != LEAT_OK)
-        return rc;
-    if (consumer->stored.version > 0)
-        return consumer_clamp(consumer, deadline_ns);
+    for (uint32_t i = 0; i < consumer->topic->count; i++)
+        offsets[i] = resume_first_offset(&consumer->resumes[i]);
+    int rc = topic_reader_open_at(consumer->topic, offsets, &consumer->reader);
     for (uint32_t i = 0; i < consumer->topic->count && rc == LEAT_OK; i++)
-        rc = leat_topic_offset(consumer->topic, i, from, value, topic_time_left(deadline_ns),
-                               &offsets[i]);
-    if (rc == LEAT_OK)
-        rc = stored_append(consumer, offsets, topic_time_left(deadline_ns));
-    if (rc == LEAT_ECONDITION)
-        return consumer_load(consumer, deadline_ns);
-    return rc == LEAT_OK ? 1 : rc;
+        reader_resume(consumer, i);
+    return rc;
 }
 
 /* Before a log is created, so that a refused call leaves none behind. */
@@ -281,11 +290,13 @@ int leat_consumer_open(struct leat_topic *topic, const char *name, enum leat_fro
 {
     const struct topic_why why = {explanation, explanation_bytes};
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
-    uint32_t log = 0;
+    struct consumer_log got = {0};
     topic_explain(&why, LEAT_OK, "%s", "");
     int rc = consumer_check(topic, name, from, deadline_ns, &why);
     if (rc == LEAT_OK)
-        rc = consumer_log_get(topic, name, deadline_ns, &log, &why);
+        rc = consumer_await_restore(topic, name, deadline_ns, &why);
+    if (rc == LEAT_OK)
+        rc = consumer_log_get(topic, name, deadline_ns, &got, &why);
     if (rc != LEAT_OK)
         return rc;
     topic_explain(&why, LEAT_OK, "%s", "");
@@ -293,13 +304,17 @@ int leat_consumer_open(struct leat_topic *topic, const char *name, enum leat_fro
     if (!consumer)
         return LEAT_ENOMEM;
     consumer->topic = topic;
-    consumer->log = log;
-    int is_new = consumer_begin(consumer, from, value, deadline_ns);
-    rc = is_new < 0 ? is_new
-                    : topic_reader_open_at(topic, consumer->stored.offsets, &consumer->reader);
-    if (is_new == LEAT_ECORRUPT || is_new == LEAT_ETRIMMED)
-        topic_explain(&why, rc, "log %" PRIu32 " does not end with offsets: delete the consumer",
-                      log);
+    consumer->log = got.log;
+    if (from == LEAT_FROM_END && got.created_ns != 0) {
+        /* If the log is empty, a forced recovery may have lost its offsets. */
+        from = LEAT_FROM_TIME;
+        value = got.created_ns;
+    }
+    int is_new = consumer_begin(consumer, from, value, deadline_ns, &why);
+    rc = is_new < 0 ? is_new : consumer_open_reader(consumer);
+    if (rc == LEAT_OK && got.is_replacement)
+        topic_explain(&why, rc, "the stored offsets were those of a deleted %s: they are discarded",
+                      topic->is_log ? "log" : "topic");
     if (rc != LEAT_OK) {
         free(consumer);
         return rc;
@@ -324,50 +339,58 @@ int leat_consumer_offsets(struct leat_topic *topic, const char *name, uint64_t t
                           uint64_t *ret_offsets)
 {
     struct leat_log_entry entry;
-    struct stored stored;
+    struct consumer_stored stored = {0};
+    uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
     if (!topic_name_is_legal(name, LEAT_CONSUMER_NAME_BYTES, "-_"))
         return LEAT_ENOTFOUND;
     int rc = consumer_find(topic, name, &entry);
-    if (rc == LEAT_EEXISTS || (rc == LEAT_OK && entry.log < topic->newest_log))
-        return LEAT_ENOTFOUND;
-    if (rc == LEAT_OK)
-        rc = stored_load(topic, entry.log, client_deadline(client_now_ns(), timeout_ns), &stored);
     if (rc != LEAT_OK)
-        return rc;
-    if (stored.version == 0)
-        return LEAT_ENOTFOUND;
-    memcpy(ret_offsets, stored.offsets, topic->count * sizeof(*ret_offsets));
+        return rc == LEAT_EEXISTS ? LEAT_ENOTFOUND : rc;
+    rc = history_is_shared(topic, entry.log, deadline_ns);
+    if (rc <= 0)
+        return rc == 0 ? LEAT_ENOTFOUND : rc;
+    rc = stored_load(topic, entry.log, deadline_ns, &stored);
+    if (rc != LEAT_OK || stored.version == 0)
+        return rc == LEAT_OK ? LEAT_ENOTFOUND : rc;
+    for (uint32_t i = 0; i < topic->count; i++) {
+        /* A partition that cannot be read now leaves its offset as it is stored. */
+        struct consumer_resume resume = {.offset = stored.places.offsets[i]};
+        (void)history_resume(topic, &stored, i, false, client_now_ns(), &resume);
+        ret_offsets[i] = resume.offset;
+    }
     return LEAT_OK;
 }
 
 /* ---- committing ---- */
 
-/* A reader that has not yet reported trimmed records keeps its offset, so that a later one does. */
-static uint64_t reader_offset(const struct leat_consumer *consumer, uint32_t partition)
-{
-    const struct leat_reader *reader = leat_topic_reader_of(consumer->reader, partition);
-    return reader->pending == LEAT_ETRIMMED ? reader->value : leat_reader_offset(reader);
-}
-
 /* Returns whether they differ from the stored ones. */
-static bool reader_offsets(const struct leat_consumer *consumer, uint64_t *offsets)
+static bool reader_places(const struct leat_consumer *consumer, struct consumer_places *places)
 {
+    const struct consumer_places *stored = &consumer->stored.places;
     bool have_moved = false;
     for (uint32_t i = 0; i < consumer->topic->count; i++) {
-        offsets[i] = reader_offset(consumer, i);
-        have_moved |= offsets[i] != consumer->stored.offsets[i];
+        const struct reader_given *last = &leat_topic_reader_of(consumer->reader, i)->last_given;
+        uint64_t offset = places->offsets[i] = reader_offset(consumer, i);
+        if (offset > 0 && offset == last->end_offset)
+            places->stamps[i] = last->time_ns;
+        else if (offset == stored->offsets[i])
+            places->stamps[i] = stored->stamps[i];
+        else
+            places->stamps[i] = history_stamp(consumer->topic, i, offset);
+        have_moved |= offset != stored->offsets[i] || (places->stamps[i] != stored->stamps[i] &&
+                                                       stored->stamps[i] != STAMP_UNKNOWN);
     }
     return have_moved;
 }
 
 int leat_consumer_commit(struct leat_consumer *consumer, uint64_t timeout_ns)
 {
-    uint64_t offsets[LEAT_TOPIC_PARTITIONS];
+    struct consumer_places places;
     if (consumer->needs_rewind)
         return LEAT_EINVAL;
-    if (!reader_offsets(consumer, offsets))
+    if (!reader_places(consumer, &places))
         return LEAT_OK;
-    int rc = stored_append(consumer, offsets, timeout_ns);
+    int rc = consumer_store(consumer, &places, timeout_ns);
     consumer->needs_rewind = rc != LEAT_OK;
     return rc;
 }
@@ -408,16 +431,12 @@ int leat_consumer_commit_txn(struct leat_consumer *consumer, uint64_t timeout_ns
                              struct leat_result *result)
 {
     struct leat_client *client = consumer->topic->client;
-    uint64_t offsets[LEAT_TOPIC_PARTITIONS];
-    char line[LINE_BYTES];
-    (void)reader_offsets(consumer, offsets);
-    size_t length = line_format(offsets, consumer->topic->count, line);
+    struct consumer_places places;
+    (void)reader_places(consumer, &places);
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
     int rc = consumer->needs_rewind ? LEAT_EINVAL : outputs_settle(consumer, deadline_ns);
     if (rc == LEAT_OK)
-        rc = leat_txn_expect(client, consumer->log, consumer->stored.version);
-    if (rc == LEAT_OK)
-        rc = leat_txn_add(client, consumer->log, line, length);
+        rc = stored_add(consumer->topic, consumer->log, &consumer->stored, &places);
     if (rc == LEAT_OK) {
         rc = leat_txn_commit(client, topic_time_left(deadline_ns), result);
     } else {
@@ -427,24 +446,28 @@ int leat_consumer_commit_txn(struct leat_consumer *consumer, uint64_t timeout_ns
     }
     consumer->needs_rewind = rc != LEAT_OK;
     if (rc == LEAT_OK)
-        stored_advance(consumer, offsets);
+        stored_advance(consumer->topic, &consumer->stored, &places);
     return rc;
 }
 
 int leat_consumer_rewind(struct leat_consumer *consumer, uint64_t timeout_ns)
 {
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
-    const uint64_t *offsets = consumer->stored.offsets;
     uint64_t version = consumer->stored.version;
-    int rc = consumer_load(consumer, deadline_ns);
+    int rc = consumer_load(consumer, deadline_ns, &(struct topic_why){0});
+    if (rc == LEAT_OK && consumer->stored.version == 0)
+        rc = LEAT_ETRIMMED; /* a forced recovery has emptied the log */
     if (consumer->stored.version != version)
         consumer->settled_count = 0;
     for (uint32_t i = 0; i < consumer->topic->count && rc == LEAT_OK; i++) {
-        if (reader_offset(consumer, i) == offsets[i])
+        if (reader_is_at_stored(consumer, i))
             continue;
         do
-            rc = leat_topic_reader_seek(consumer->reader, i, offsets[i]);
+            rc = leat_topic_reader_seek(consumer->reader, i,
+                                        resume_first_offset(&consumer->resumes[i]));
         while (topic_retries(consumer->topic->client, rc, deadline_ns));
+        if (rc == LEAT_OK)
+            reader_resume(consumer, i);
     }
     consumer->needs_rewind = rc != LEAT_OK;
     return rc == LEAT_EAGAIN ? LEAT_EDEADLINE : rc;

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
+inc_client = include_directories('include')
 client_map = meson.current_source_dir() / 'libleat.map'
 client_sources = files(
   'admin.c', 'append.c', 'attach.c', 'batch.c', 'clock.c', 'restore.c', 'cluster.c', 'connection.c', 'fork.c', 'lineage.c',
   'log.c', 'logs.c', 'message.c', 'poll.c', 'reader.c', 'reader_bytes.c', 'reader_memory.c', 'reader_seek.c', 'request.c',
   'results.c', 'session.c', 'sleep.c', 'tail.c', 'txn.c', 'txn_read.c', 'wake.c', 'watch.c',
-  'consumer.c', 'topic.c', 'topic_admin.c', 'topic_names.c', 'topic_reader.c')
+  'consumer.c', 'consumer_history.c', 'consumer_stored.c', 'topic.c', 'topic_admin.c', 'topic_names.c', 'topic_reader.c')
 libleat = both_libraries('leat', client_sources, c_args: whole_objects,
   include_directories: [inc_leat, inc_base], dependencies: base_dep,
   link_args: ['-Wl,--version-script,' + client_map, '-Wl,-u,leat_error_text'] + whole_program, link_depends: 'libleat.map',

@@ -15,6 +15,7 @@
 /* ---- opening ---- */
 
 static int topic_make(struct leat_client *client, const char *name,
+                      const struct leat_log_entry *oldest,
                       const struct leat_log_entry *const *parts, uint32_t count,
                       struct leat_topic **ret_topic)
 {
@@ -28,9 +29,10 @@ static int topic_make(struct leat_client *client, const char *name,
     topic->count = count;
     for (uint32_t i = 0; i < count; i++) {
         topic->logs[i] = parts[i]->log;
-        if (topic->newest_log < topic->logs[i])
-            topic->newest_log = topic->logs[i];
+        oldest = parts[i]->log < oldest->log ? parts[i] : oldest;
     }
+    topic->oldest_log = oldest->log;
+    topic->created_ns = oldest->created_ns;
     if (leat_uuid_random(&random) == LEAT_OK) /* short-lived writers spread too */
         topic->sticky = leat_key_partition(&random, sizeof(random), count);
     *ret_topic = topic;
@@ -44,9 +46,9 @@ int leat_topic_open(struct leat_client *client, const char *name, struct leat_to
         return LEAT_EFORK;
     int rc = topic_catalogue_find(client->path, name, &catalogue);
     if (rc == LEAT_OK)
-        rc = catalogue->missing > 0
-                 ? LEAT_ENOLOG
-                 : topic_make(client, name, catalogue->parts, catalogue->partitions, ret_topic);
+        rc = catalogue->missing > 0 ? LEAT_ENOLOG
+                                    : topic_make(client, name, catalogue->marker, catalogue->parts,
+                                                 catalogue->partitions, ret_topic);
     free(catalogue);
     return rc;
 }
@@ -61,7 +63,7 @@ int leat_topic_open_log(struct leat_client *client, uint32_t log, struct leat_to
     for (size_t i = 0; rc == LEAT_OK && log != 0 && i < catalogue->count; i++)
         entry = catalogue->entries[i].log == log ? &catalogue->entries[i] : entry;
     if (rc == LEAT_OK)
-        rc = entry ? topic_make(client, entry->name, &entry, 1, ret_topic) : LEAT_ENOLOG;
+        rc = entry ? topic_make(client, entry->name, entry, &entry, 1, ret_topic) : LEAT_ENOLOG;
     if (rc == LEAT_OK)
         (*ret_topic)->is_log = true;
     free(catalogue);

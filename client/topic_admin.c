@@ -58,9 +58,9 @@ static int topic_delete_selected(const char *socket, const struct topic_catalogu
             rc = topic_log_delete(socket, catalogue->parts[i]->log, why);
     }
     const struct leat_log_entry *end = catalogue->entries + catalogue->count;
-    for (const struct leat_log_entry *log = catalogue->marker + 1; log < end && rc == LEAT_OK;
-         log++) {
-        if (consumer_name_of(log, name, false) || topic_marker_count(log, name) > 0)
+    for (const struct leat_log_entry *log = catalogue->entries; log < end && rc == LEAT_OK; log++) {
+        if (consumer_name_of(log, name, false) ||
+            (log != catalogue->marker && topic_marker_count(log, name) > 0))
             rc = topic_log_delete(socket, log->log, why);
         rc = rc == LEAT_EPERM ? LEAT_OK : rc;
     }

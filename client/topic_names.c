@@ -72,6 +72,21 @@ uint32_t topic_marker_count(const struct leat_log_entry *entry, const char *topi
     return count <= LEAT_TOPIC_PARTITIONS && strlen(topic) < LEAT_TOPIC_NAME_BYTES ? count : 0;
 }
 
+uint32_t topic_partition_number(const struct leat_log_entry *entry, const char *topic)
+{
+    return name_number(entry->name, topic, ".");
+}
+
+uint32_t topic_of_marker(const struct leat_log_entry *entry, char ret_topic[LEAT_LOG_NAME_BYTES])
+{
+    const char *dot = strrchr(entry->name, '.');
+    if (!dot)
+        return 0;
+    memset(ret_topic, 0, LEAT_LOG_NAME_BYTES);
+    memcpy(ret_topic, entry->name, (size_t)(dot - entry->name));
+    return topic_marker_count(entry, ret_topic);
+}
+
 /* A long source name is replaced by its beginning and its hash. No name that is kept is as long. */
 void consumer_log_name(const char *source, bool is_log, const char *consumer,
                        char ret_name[LEAT_LOG_NAME_BYTES])
@@ -87,8 +102,7 @@ void consumer_log_name(const char *source, bool is_log, const char *consumer,
                    consumer);
 }
 
-/* The consumer's name if the log looks like that of any consumer, else NULL. */
-static const char *consumer_name_in(const struct leat_log_entry *entry)
+const char *consumer_name_in(const struct leat_log_entry *entry)
 {
     const char *dot = strrchr(entry->name, '.');
     if (entry->segment_bytes != CONSUMER_SEGMENT_BYTES ||
@@ -139,8 +153,8 @@ bool topic_select(struct topic_catalogue *catalogue, const char *name)
         return false;
     catalogue->partitions = catalogue->missing = topic_marker_count(entry, name);
     memset(catalogue->parts, 0, sizeof(catalogue->parts));
-    for (; entry < end; entry++) {
-        uint32_t partition = name_number(entry->name, name, ".");
+    for (entry = catalogue->entries; entry < end; entry++) {
+        uint32_t partition = topic_partition_number(entry, name);
         if (partition >= catalogue->partitions || entry->owner_uid != catalogue->marker->owner_uid)
             continue;
         catalogue->parts[partition] = entry;
@@ -166,12 +180,7 @@ static bool topic_select_marker(struct topic_catalogue *catalogue,
                                 const struct leat_log_entry *entry,
                                 char ret_name[LEAT_LOG_NAME_BYTES])
 {
-    const char *dot = strrchr(entry->name, '.');
-    if (!dot)
-        return false;
-    memset(ret_name, 0, LEAT_LOG_NAME_BYTES);
-    memcpy(ret_name, entry->name, (size_t)(dot - entry->name));
-    return topic_marker_count(entry, ret_name) > 0 && topic_select(catalogue, ret_name) &&
+    return topic_of_marker(entry, ret_name) > 0 && topic_select(catalogue, ret_name) &&
            catalogue->marker == entry;
 }
 
@@ -218,28 +227,19 @@ int leat_topic_find(const char *socket, const char *name, struct leat_topic_entr
     return rc;
 }
 
-static bool topic_precedes(const struct topic_catalogue *catalogue, uint32_t log)
-{
-    for (uint32_t i = 0; i < catalogue->partitions; i++) {
-        if (catalogue->parts[i] && catalogue->parts[i]->log > log)
-            return false;
-    }
-    return true;
-}
-
-/* A consumer's source is older than its log. */
 static struct leat_consumer_entry consumer_entry(struct topic_catalogue *catalogue,
                                                  const struct leat_log_entry *log)
 {
     struct leat_consumer_entry entry = {.log = log->log, .owner_uid = log->owner_uid};
     char topic[LEAT_LOG_NAME_BYTES];
     (void)snprintf(entry.name, sizeof(entry.name), "%s", consumer_name_in(log));
-    for (const struct leat_log_entry *older = catalogue->entries; older < log; older++) {
-        if (consumer_name_of(log, older->name, true)) {
-            memcpy(entry.source, older->name, sizeof(entry.source));
-            entry.source_log = older->log;
-        } else if (topic_select_marker(catalogue, older, topic) &&
-                   consumer_name_of(log, topic, false) && topic_precedes(catalogue, log->log)) {
+    for (size_t i = 0; i < catalogue->count; i++) {
+        const struct leat_log_entry *source = &catalogue->entries[i];
+        if (consumer_name_of(log, source->name, true)) {
+            memcpy(entry.source, source->name, sizeof(entry.source));
+            entry.source_log = source->log;
+        } else if (topic_select_marker(catalogue, source, topic) &&
+                   consumer_name_of(log, topic, false)) {
             memcpy(entry.source, topic, sizeof(entry.source));
         }
     }

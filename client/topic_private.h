@@ -7,14 +7,14 @@
  *   NAME.tc.C      the offsets of the topic's consumer C; LOG.lc.C for a consumer of a plain log
  *
  * Of several markers for one name, the one with the lowest id counts. A partition counts only if it
- * has the marker's owner and a higher id. A consumer counts only if its id is above those of all
- * its partitions. The catalogue alone therefore defines a topic, and no log has to be available.
+ * has the marker's owner. The catalogue alone therefore defines a topic, and no log has to be
+ * available. A consumer that is older than its topic may be a deleted topic's: its records tell.
  *
  *   topic_names.c   finds topics and consumers in a copy of the catalogue
  *   topic_admin.c   creates, changes and deletes a topic
  *   topic.c         an open topic: routes messages, resolves offsets
  *   topic_reader.c  follows all partitions
- *   consumer.c      stored offsets
+ *   consumer.c      named consumers (consumer_private.h)
  *
  * Tests: tests/system/test_topics.py.
  */
@@ -22,6 +22,7 @@
 #define LEAT_CLIENT_TOPIC_PRIVATE_H
 
 #include "client_private.h"
+#include "include/client/topic_names.h"
 
 #define TOPIC_MIB ((uint64_t)1 << 20)
 
@@ -34,7 +35,8 @@ struct leat_topic {
     char name[LEAT_LOG_NAME_BYTES];
     bool is_log; /* from leat_topic_open_log */
     uint32_t owner_uid;
-    uint32_t newest_log;
+    uint32_t oldest_log;   /* of its marker and partitions */
+    uint64_t created_ns;   /* of that log */
     uint32_t sticky;       /* the partition for messages without a key */
     uint64_t sticky_bytes; /* that it may still take */
     uint32_t count;
@@ -66,15 +68,6 @@ const struct leat_log_entry *topic_catalogue_named(const struct topic_catalogue 
 
 /* A letter, then letters, digits and the characters of `others`. */
 bool topic_name_is_legal(const char *name, size_t bytes_max, const char *others);
-void topic_marker_name(const char *topic, uint32_t partitions, char ret_name[LEAT_LOG_NAME_BYTES]);
-void topic_partition_name(const char *topic, uint32_t partition,
-                          char ret_name[LEAT_LOG_NAME_BYTES]);
-/* The number of partitions if the log is a marker of `topic`, else 0. */
-uint32_t topic_marker_count(const struct leat_log_entry *entry, const char *topic);
-void consumer_log_name(const char *source, bool is_log, const char *consumer,
-                       char ret_name[LEAT_LOG_NAME_BYTES]);
-/* The consumer's name if the log holds the offsets of a consumer of `source`, else NULL. */
-const char *consumer_name_of(const struct leat_log_entry *entry, const char *source, bool is_log);
 
 /* ---- topic_admin.c ---- */
 

@@ -196,7 +196,9 @@ struct leat_consumer;
  * new consumer is created, and starts at `from` and `value` in each partition. Returns 1 if it is
  * new, and 0 if it resumes. It needs the right to read the topic. Errors: those of leat_log_create
  * and of a reader, EPERM (the consumer is another user's), ECORRUPT or ETRIMMED (its log holds no
- * offsets: delete the consumer). */
+ * offsets: delete the consumer), EAGAIN (leat restore has not finished one of the logs).
+ * If a forced recovery or a restore has given consumed offsets to other records, the consumer goes
+ * back to the first of them. `explanation` then says so, and is otherwise empty on success. */
 LEAT_API int leat_consumer_open(struct leat_topic *topic, const char *name, enum leat_from from,
                                 uint64_t value, uint64_t timeout_ns,
                                 struct leat_consumer **ret_consumer, char *explanation,

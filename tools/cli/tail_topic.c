@@ -66,6 +66,8 @@ static int consumer_open(struct tail *tail, enum leat_from from)
                                 TIMEOUT_NS, &tail->consumer, explanation, sizeof(explanation));
     if (rc < 0)
         return cli_settled(tail->common, rc, explanation);
+    if (explanation[0])
+        cli_warn(tail->common, "consumer '%s': %s", options->consumer, explanation);
     if (rc == 0 && options->has_start)
         cli_warn(tail->common,
                  "--from has no effect: the consumer '%s' resumes at its stored offsets (leat "

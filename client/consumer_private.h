@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What the files of a named consumer share (docs/internals/format.md has its records).
+ *
+ *   consumer_stored.c   reads and writes the consumer's log
+ *   consumer_history.c  compares stored offsets with what the partitions hold now
+ *   consumer.c          the public calls
+ */
+#ifndef LEAT_CLIENT_CONSUMER_PRIVATE_H
+#define LEAT_CLIENT_CONSUMER_PRIVATE_H
+
+#include "topic_private.h"
+
+/* A stamp is the timestamp of the record before an offset. It tells that record from another one
+ * that got the same offset after a forced recovery or a restore. */
+#define STAMP_UNKNOWN 0u
+#define STAMP_AHEAD   UINT64_MAX /* that record had not been appended yet */
+
+struct consumer_places {
+    uint64_t offsets[LEAT_TOPIC_PARTITIONS];
+    uint64_t stamps[LEAT_TOPIC_PARTITIONS];
+};
+
+struct consumer_stored {
+    uint64_t version;      /* the log's next offset; 0: it has no record yet */
+    uint64_t behind_bytes; /* from the last record to the log's end */
+    uint64_t time_ns;      /* of the last record */
+    uint64_t source_ns;    /* the topic's created_ns when it was written; 0: not known */
+    struct consumer_places places;
+};
+
+/* ---- consumer_stored.c ---- */
+
+int stored_load(const struct leat_topic *topic, uint32_t log, uint64_t deadline_ns,
+                struct consumer_stored *stored);
+/* Appends `places` if the log still has the version of `stored`, and then advances `stored`. */
+int stored_append(const struct leat_topic *topic, uint32_t log, struct consumer_stored *stored,
+                  const struct consumer_places *places, uint64_t timeout_ns);
+/* Adds the same to the client's open transaction. Call stored_advance() when that has committed. */
+int stored_add(const struct leat_topic *topic, uint32_t log, const struct consumer_stored *stored,
+               const struct consumer_places *places);
+void stored_advance(const struct leat_topic *topic, struct consumer_stored *stored,
+                    const struct consumer_places *places);
+
+/* ---- consumer_history.c ---- */
+
+/* Where a consumer resumes in one partition. */
+struct consumer_resume {
+    uint64_t offset, stamp;
+    /* This node lags and no leader answers. The reader begins at `local_end`, and passes over the
+     * records below `offset` unless they are later than `limit_ns`. */
+    bool is_unchecked;
+    uint64_t local_end, limit_ns;
+};
+
+/* The stamp of an offset, as far as this node can tell at once. */
+uint64_t history_stamp(const struct leat_topic *topic, uint32_t partition, uint64_t offset);
+/* The stored offset, or a lower one if the records below it are not those that were consumed.
+ * With `asks_leader`, an offset beyond the partition's end is lowered too. */
+int history_resume(const struct leat_topic *topic, const struct consumer_stored *stored,
+                   uint32_t partition, bool asks_leader, uint64_t deadline_ns,
+                   struct consumer_resume *ret_resume);
+/* Returns 1 if `log` holds offsets into this topic, or 0 if they are of a deleted one. */
+int history_is_shared(const struct leat_topic *topic, uint32_t log, uint64_t deadline_ns);
+
+#endif
