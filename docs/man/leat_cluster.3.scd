@@ -57,7 +57,7 @@ returns a moving log to its previous replicas.
 
 *leat_cluster_status* returns a JSON object, which the caller frees. It has *cluster* (the UUID),
 *node_id* (the node that answered), *feature_level*, *last_node_id* (the highest id that was ever
-given), and two arrays.
+given), *last_log_id* (the same for logs), and two arrays.
 
 *nodes*
 	*id*, *state* (joining, active or leaving), *drained*, *up*, *address*, *port*, *rack*,
@@ -67,6 +67,7 @@ given), and two arrays.
 *logs*
 	*id*, *name*, *replication_factor*, *version* (of its placement), *moving*, *leader* (0 if there
 	is none) and *preferred_leader*. *replicas*, *target* and *damaged* are arrays of node ids.
+	*restoring* is true while *leat restore* has not finished the log.
 	*rebuilding* has *node*, *done_bytes* and *total_bytes* for each replica that is being copied.
 
 # ERRORS

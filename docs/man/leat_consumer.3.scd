@@ -56,6 +56,10 @@ letter, then letters, digits, hyphens or underscores, 27 bytes at most. *leat_co
 at _from_ and _value_. *leat_consumer_reader* returns its reader. *leat_consumer_close* frees both,
 and does not commit.
 
+After a forced recovery or a restore, other records may have the offsets that were consumed. Opening
+and rewinding then move the consumer back to the first of them. A successful *leat_consumer_open*
+says so in _explanation_, and also if it discarded the offsets of a deleted topic.
+
 *leat_consumer_commit* stores the offsets behind all records that the reader has given.
 *leat_consumer_commit_txn* adds them to the client's open transaction and commits that, which gives
 exactly-once read-process-write. Either fails if another instance of the consumer has committed
@@ -84,6 +88,9 @@ LEAT_EINVAL
 
 LEAT_EPERM
 	The consumer belongs to another user, who is neither root nor the topic's owner.
+
+LEAT_EAGAIN
+	From opening: *leat restore* did not finish the topic or the consumer within the timeout.
 
 LEAT_ENOTFOUND
 	There is no such consumer.

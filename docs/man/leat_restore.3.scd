@@ -35,6 +35,9 @@ log's leader does not answer.
 _offset_ and _time_ns_ of the record. The result's _user_ is the offset. Log time never goes back, so
 a timestamp below the log's newest is raised to that.
 
+A log whose _retention_ns_ is LEAT_RETENTION_RESTORING is being restored. Its leader delays all
+ordinary appends and transactions until the log has another retention.
+
 # ERRORS
 
 LEAT_EACCESS
@@ -45,7 +48,7 @@ LEAT_ECONDITION
 	low 32 bits of a record's offset are compared.
 
 LEAT_EFENCEDOUT
-	The log has a fence.
+	The log has a fence, and its retention is not LEAT_RETENTION_RESTORING.
 
 LEAT_EINVAL
 	_offset_ is 2^63 or more.

@@ -4,7 +4,7 @@ apps_depends = [leatd, leat, libleat.get_shared_lib()]
 example_counter = executable('example_counter', '../../examples/counter.c', include_directories: [inc_leat, inc_service],
   link_with: [libservice, libleat.get_shared_lib()])
 
-foreach name, suite : {'service': [], 'gateway': [], 'kv': [], 'kv_history': ['slow']}
+foreach name, suite : {'service': [], 'gateway': [], 'kv': [], 'kv_backup': [], 'kv_history': ['slow']}
   test('apps ' + name, python, args: files('test_' + name + '.py'), depends: [apps_depends, leat_kv, example_counter],
     env: apps_env, protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'] + suite)
 endforeach

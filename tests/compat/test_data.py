@@ -10,6 +10,7 @@ from fixtures import (HERE, RELEASES, digest, leat, messages, read_log, record, 
                       unpack)
 import members
 from cluster import Node, check, run_tests
+from test_backup import records as restored_records
 
 
 def check_records(node, log, expected, level):
@@ -179,6 +180,22 @@ def backup2_restores(cluster):
         check(found == expected, f"log {log}: {found}")
 
 
+def backup3_restores(cluster):
+    dest = os.path.join(cluster.dir, "backup")
+    shutil.unpack_archive(HERE / "backup3" / "backup.tar.xz", dest)
+    recorded = json.loads((HERE / "backup3" / "logs.json").read_text(encoding="utf-8"))
+    done = run("backup", "--verify", dest)
+    check(done.returncode == 0, f"verify: {done.stdout} {done.stderr}")
+    node = cluster.start()
+    leat(node, "restore", dest, "--until", recorded["early"][-1]["time_ns"])
+    check(restored_records(node, "orders") == recorded["early"], "the span before the gap")
+    members.run(node, "log", "rm", "orders", "--yes")
+    leat(node, "restore", dest)
+    found = [[row["offset"], row["time_ns"], len(row["data"])] for row in restored_records(node, "orders")]
+    check(found == recorded["late"], f"the span behind the gap: {found}")
+    check(members.run(node, "tail", "orders", "--consumer", "billing").stdout == b"fourth\n", "the consumer")
+
+
 def case(release, name, arenas, title):
     manifest = json.loads((release / f"{name}.json").read_text(encoding="utf-8"))
     test = partial(opens, release / f"{name}.tar.xz", manifest, arenas)
@@ -193,5 +210,6 @@ sys.exit(run_tests([case(release, *how) for release in RELEASES for how in (
     ("a transaction that 0.2.0 split is found", split_is_found, members.settings(0)),
     ("backup format 1 restores", backup1_restores, members.settings(1)),
     ("backup format 2 restores", backup2_restores, members.settings(1)),
+    ("backup format 3 restores", backup3_restores, members.settings(1)),
     ("storage format 9 opens", format9_opens, members.settings(0, racks="abccc")),
     ("storage format 10 opens", format10_opens, members.settings(0))]))

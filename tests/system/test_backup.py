@@ -179,13 +179,6 @@ def damage_is_found(cluster):
         with open(path, "wb") as file:
             file.write(whole)
     check(len(ask(one, "node", "ls")["logs"]) == 2, "a corrupt backup creates no log")
-    append(one, 1, ["first"])
-    run(one, "backup", dest)
-    append_mib(one, 1, 3)
-    trim_all(one, 1)
-    refused(one, "backup", dest, saying=["were trimmed before they were copied"])
-    check(rows(ask(one, "backup", "--verify", dest, code=5))["default"]["next_offset"] == 1, "the older records stay")
-    check("could not copy 1 of its logs" in verify(dest, code=5), "the failure is remembered")
 
 
 def trimmed_after_a_restore(cluster):
@@ -234,12 +227,10 @@ def repeated_ids(cluster):
     one.answer()
     check(new_log(one, "public", "open") == log, "the id repeats")
     run(one, "log", "allow", "public", f"user:{READER}:read")
-    run(one, "backup", dest, "--log", "default")
-    for options in ([], ["--log", "public"]):
+    for options in ([], ["--log", "public"], ["--log", "default"]):
         refused(one, "backup", dest, *options, saying=["'public'", "earlier log 'secret'", "new directory"])
-    result = ask(one, "backup", "--verify", dest, code=5)
-    check(set(rows(result)) == {"default", "secret"} and result["failed_logs"] == [{"log": log, "name": "public"}],
-          f"{result}")
+    result = ask(one, "backup", "--verify", dest)
+    check(set(rows(result)) == {"default", "secret"} and not rows(result)["secret"]["deleted"], f"{result}")
     run(one, "restore", dest, "--log", "secret")
     check(texts(one, "secret") == ["private"] and not ask(one, "log", "info", "secret")["allowed"], "the earlier log")
 
@@ -451,7 +442,7 @@ TESTS = [
     ("an encrypted backup hides its contents and detects changes", encrypted, settings(1)),
     ("a backup under load restores with equal records and settings", under_load, settings(more=CLIENTS)),
     ("a restore up to a point in time, into fewer nodes", point_in_time, settings(more=CLIENTS)),
-    ("a corrupt backup and a gap are reported", damage_is_found, settings(1)),
+    ("a corrupt backup is reported", damage_is_found, settings(1)),
     ("a restore reports records that were trimmed since", trimmed_after_a_restore, settings()),
     ("a log whose id repeats does not take over an earlier one", repeated_ids, settings(1)),
     ("--until chooses the logs of that time", logs_of_a_time, settings(1)),

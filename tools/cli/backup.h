@@ -5,22 +5,27 @@
  *   backup_manifest.c  the list of logs and chunks
  *   backup_chunk.c     the files that hold the records
  *   backup_cipher.c    encryption of both
- *   backup_report.c    selecting, verifying and listing a backup's logs; progress
+ *   backup_select.c    the logs that --log, --topic and --database mean
+ *   backup_report.c    verifying and listing a backup's logs; progress
+ *   backup_usable.c    whether a service or a consumer could use a range of records
  *   backup_marks.c     ends of logs that divide no transaction
  *   backup_plan.c      leat backup: how far each log is copied
+ *   backup_copy.c      leat backup: the records of one log
  *   leat_backup.c      leat backup
  *   leat_restore.c     leat restore: logs and their settings
+ *   restore_target.c   leat restore: what the cluster has already
  *   restore_until.c    leat restore: the logs and records of a point in time
  *   restore_txn.c      leat restore: whole transactions
  *   restore_records.c  leat restore: the records of one log
  *
  * Functions that return an int return CLI_OK, or an exit code after they printed the error.
- * One thread. Tests: tests/system/test_backup.py.
+ * One thread. Tests: tests/system/test_backup*.py, tests/apps/test_restore_services.py.
  */
 #ifndef LEAT_TOOLS_BACKUP_H
 #define LEAT_TOOLS_BACKUP_H
 
 #include "base/uuid.h"
+#include "client/topic_names.h"
 #include "leat_cli.h"
 
 #define BACKUP_MANIFEST    "manifest.json" /* the last backup that finished */
@@ -28,6 +33,21 @@
 #define BACKUP_CHUNK_BYTES (64u << 20)     /* a chunk ends with the record that reaches this size */
 #define BACKUP_NAME_BYTES  64u
 #define BACKUP_PATIENCE_NS (30 * CLI_SECOND_NS) /* without progress */
+
+#define BACKUP_AGAIN (-1) /* beside the exit codes: see backup_copy() */
+
+#define BACKUP_DATABASE_PREFIX "sql." /* of the log of a database of leat-sql */
+
+#define BACKUP_NAMES_HELP                                                                          \
+    "  --log LOG        only this log and its consumers [all logs]\n"                              \
+    "  --topic TOPIC    only this topic and its consumers\n"                                       \
+    "  --database NAME  only this database of leat-sql; these three options may be combined and\n" \
+    "                   repeated, or list several names with commas\n"
+
+#define BACKUP_OTHER_HISTORY                                                                       \
+    ". The cluster's history has changed, as after leat recover, leat format or putting data "     \
+    "directories back. The backup is unchanged: restore from it what was lost, and back the "      \
+    "cluster up to a new directory"
 
 #define RESTORE_DENIED "restore: only the node's user and root may restore"
 
@@ -56,6 +76,12 @@ struct backup_shift {
     uint64_t stored_offset;
 };
 
+/* Consecutive records that were once a log's whole copy. Trimmed records are missing behind it. */
+struct backup_span {
+    uint64_t first_offset, end_offset;
+    uint64_t copied_ns;
+};
+
 struct backup_log {
     struct leat_log_entry entry;
     uint32_t replication_factor;
@@ -63,7 +89,7 @@ struct backup_log {
     bool deleted;           /* the cluster no longer has it */
     uint64_t deleted_ns;    /* when a run first found it deleted; 0: not known */
     uint64_t copied_ns;     /* when end_offset was the log's end; 0: it was never copied whole */
-    uint64_t first_offset;  /* of the first chunk */
+    uint64_t first_offset;  /* of the span that ends at end_offset */
     uint64_t oldest_offset; /* the oldest that the cluster held at copied_ns */
     uint64_t end_offset;
     uint64_t next_offset;  /* behind the last chunk; may be above end_offset */
@@ -71,17 +97,29 @@ struct backup_log {
     uint32_t last_crc;     /* of that record's data */
     bool has_parts;        /* some chunk has a transaction's records */
     bool has_open_end;     /* end_offset may divide transactions, whose rest is below next_offset */
-    struct backup_chunk *chunks;
+    bool is_service;       /* libleat-service wrote some record */
+    uint64_t snapshot_offset;    /* of a complete snapshot below end_offset; 0: none is known */
+    struct backup_chunk *chunks; /* in order of offset */
     size_t chunk_count;
+    struct backup_span *earlier; /* in order of offset */
+    size_t earlier_count;
 
     /* Not stored: */
-    struct leat_log_entry successor; /* another log that has this id in the cluster; id 0: none */
     bool selected;
     bool selected_by_id;
+    bool is_implied;         /* selected as a part of a topic, or as a consumer */
+    const char *lack;        /* what the last pass's copy lacked; NULL: nothing */
+    bool is_urgent;          /* it is copied first in this pass */
+    uint64_t missed_records; /* that were trimmed since the last run, and never copied */
     const char
         *skipped; /* why a restore leaves it out; NULL: it does not, or nobody asked for it */
     bool keeps_settings; /* the cluster has it, and a restore leaves it as it is */
     uint32_t restored_id;
+    struct {
+        struct leat_log_entry entry; /* before the restore; id 0: the cluster lacked the log */
+        uint64_t fence_epoch;
+        bool is_changed; /* its settings may differ from `entry` now */
+    } found;
     uint64_t moved_records; /* by this command */
     struct {
         uint64_t began_ns; /* 0: the log is copied alone, to its end */
@@ -110,6 +148,7 @@ struct backup {
     size_t failure_count;
     struct backup_log *logs; /* in order of id */
     size_t log_count;
+    bool has_other_history; /* the cluster contradicts the backup */
     uint64_t moved_bytes;
     uint64_t progress_ns;
     uint8_t secret[1025];
@@ -153,6 +192,9 @@ int backup_save(const struct backup *backup, const char *name);
 /* Finds a log or inserts an empty one. Moves the other logs. */
 struct backup_log *backup_log_at(struct backup *backup, uint32_t id);
 void backup_log_add_chunk(struct backup_log *log, const struct backup_chunk *chunk);
+void backup_log_add_span(struct backup_log *log, const struct backup_span *span);
+/* The end of the consecutive chunks that begin at `offset`. */
+uint64_t backup_log_reach(const struct backup_log *log, uint64_t offset);
 /* Records or clears the failure of the cluster's log `entry`. */
 void backup_set_failed(struct backup *backup, const struct leat_log_entry *entry, bool has_failed);
 /* Creates a file for writing. It replaces a file or link of that name, and never writes through
@@ -199,17 +241,40 @@ struct chunk_reader {
     struct backup_traits traits; /* of the record that was read last */
 };
 
-/* reader->offset must be below the log's next_offset. Offsets follow the log's shifts. */
+/* A chunk must hold reader->offset. Offsets follow the log's shifts. */
 int chunk_read(struct chunk_reader *reader, struct leat_record *ret_record);
 void chunk_reader_end(struct chunk_reader *reader);
+
+/* ---- backup_select.c ---- */
+
+struct backup_names {
+    struct cli_list logs, topics, databases;
+};
+
+enum backup_scope {
+    BACKUP_OF_CLUSTER,   /* a name means a log that the cluster has */
+    BACKUP_OF_DIRECTORY, /* or else the newest deleted one */
+    BACKUP_OF_ANY_TIME,  /* and a topic means all logs that it ever had, for restore_select_at() */
+};
+
+bool backup_has_names(const struct backup_names *names);
+/* Selects the named logs, or without names all that the cluster still had. */
+int backup_select(struct backup *backup, const struct backup_names *names, enum backup_scope scope);
+/* Did the last copy of a selected log, or of one of its consumers, fail? */
+bool backup_selection_has_failed(const struct backup *backup);
+
+/* ---- backup_usable.c ---- */
+
+bool backup_is_service_record(const struct leat_record *record);
+/* Says what the log's records from `first` to `end` lack to be of use; NULL: nothing. */
+int backup_find_lack(struct backup *backup, struct backup_log *log, uint64_t first, uint64_t end,
+                     const char **ret_lack);
+/* Fails if the restorable records of a selected log lack something. */
+int backup_require_usable(struct backup *backup);
 
 /* ---- backup_report.c ---- */
 
 uint64_t backup_now_ns(void);
-/* The log that has this one's id in the cluster; NULL: none. */
-const struct leat_log_entry *backup_log_live(const struct backup_log *log);
-/* Selects the logs that --log names, or without names all that the cluster still had. */
-int backup_select(struct backup *backup, const struct cli_list *names, bool with_deleted);
 /* Reads every chunk of the selected logs. */
 int backup_verify(struct backup *backup);
 /* Prints a line on stderr about once a second. */
@@ -261,8 +326,11 @@ int backup_reader_next(struct leat_reader *reader, struct leat_record *ret_recor
  * all. `until_ns` is NULL without --until. */
 int restore_keep_whole(struct backup *backup, const uint64_t *until_ns);
 
-/* ---- leat_backup.c ---- */
+/* ---- backup_copy.c ---- */
 
+/* Copies a log up to its planned end, or without a plan up to its end. Returns BACKUP_AGAIN and
+ * sets `lack` if a later end is needed. The log then keeps the state of its last whole copy. */
+int backup_copy(struct backup *backup, struct backup_log *log);
 /* The offsets that a log of the cluster holds: from *ret_oldest to a durable end that a quorum
  * confirmed. */
 int backup_log_range(const struct cli_common *common, struct leat_client *client, uint32_t log,
@@ -279,10 +347,23 @@ int restore_select_at(struct backup *backup, bool has_names, uint64_t until_ns);
 /* Limits a log to the records that it had at `until_ns`. */
 int restore_cut(struct backup *backup, struct backup_log *log, uint64_t until_ns);
 
+/* ---- restore_target.c ---- */
+
+struct restore_target {
+    bool is_other_cluster;
+    bool wants_all; /* see restore_check() */
+};
+
+/* Compares the selected logs with the cluster's, and sets `restored_id`, `found` and
+ * `keeps_settings`. Refuses what could not be completed. Changes nothing. */
+int restore_survey(struct backup *backup, const struct restore_target *target);
+
 /* ---- restore_records.c ---- */
 
 /* Is the cluster's log `restored_id` a prefix of what is to be restored? Changes nothing. If it has
- * trimmed some of those records, that is a warning, or with `wants_all` an error. */
+ * trimmed some of those records, that is a warning, or with `wants_all` an error. A consumer's log
+ * may differ: *ret_next_offset is then RESTORE_DIFFERS. */
+#define RESTORE_DIFFERS UINT64_MAX
 int restore_check(struct backup *backup, struct backup_log *log, bool wants_all,
                   uint64_t *ret_next_offset);
 /* Makes the cluster's log `restored_id` hold the records from oldest_offset to end_offset. Records

@@ -17,11 +17,12 @@
 #include "backup.h"
 #include "base/crc.h"
 
-#define MANIFEST_FORMAT    2u
-#define MANIFEST_TEMPORARY "manifest.tmp"
-#define CIPHER_NAME        "manifest" /* whichever name the file has */
-#define HEAD_FORMAT        "{\"crc32c\":\"%08" PRIx32 "\","
-#define HEAD_BYTES         21u
+#define MANIFEST_FORMAT     3u
+#define FORMAT_WITHOUT_GAPS 2u /* which release 0.2.0 reads */
+#define MANIFEST_TEMPORARY  "manifest.tmp"
+#define CIPHER_NAME         "manifest" /* whichever name the file has */
+#define HEAD_FORMAT         "{\"crc32c\":\"%08" PRIx32 "\","
+#define HEAD_BYTES          21u
 
 #define LOG_NUMBERS(X)                                                                             \
     X("largest_entry", entry.entry_bytes_max)                                                      \
@@ -38,6 +39,7 @@
     X("first_offset", first_offset)                                                                \
     X("oldest_offset", oldest_offset)                                                              \
     X("end_offset", end_offset)                                                                    \
+    X("snapshot_offset", snapshot_offset)                                                          \
     X("last_time_ns", last_time_ns)                                                                \
     X("last_crc32c", last_crc)
 
@@ -74,6 +76,30 @@ void backup_log_add_chunk(struct backup_log *log, const struct backup_chunk *chu
     log->chunks = backup_grow(log->chunks, (log->chunk_count + 1) * sizeof(*log->chunks));
     log->chunks[log->chunk_count++] = *chunk;
     log->next_offset = chunk->first_offset + chunk->count;
+}
+
+void backup_log_add_span(struct backup_log *log, const struct backup_span *span)
+{
+    log->earlier = backup_grow(log->earlier, (log->earlier_count + 1) * sizeof(*log->earlier));
+    log->earlier[log->earlier_count++] = *span;
+}
+
+uint64_t backup_log_reach(const struct backup_log *log, uint64_t offset)
+{
+    for (size_t i = 0; i < log->chunk_count; i++) {
+        if (log->chunks[i].first_offset == offset)
+            offset += log->chunks[i].count;
+    }
+    return offset;
+}
+
+static bool log_has_gaps(const struct backup_log *log)
+{
+    if (log->earlier_count > 0 || log->chunk_count == 0)
+        return log->earlier_count > 0;
+    const struct backup_chunk *last = &log->chunks[log->chunk_count - 1];
+    return log->chunks[0].first_offset != log->first_offset ||
+           backup_log_reach(log, log->first_offset) != last->first_offset + last->count;
 }
 
 void backup_set_failed(struct backup *backup, const struct leat_log_entry *entry, bool has_failed)
@@ -127,6 +153,7 @@ static void log_put(cJSON *object, const struct backup_log *log)
     cJSON_AddBoolToObject(object, "accepts_replicated", log->entry.accepts_replicated != 0);
     cJSON_AddBoolToObject(object, "transactions", log->has_parts);
     cJSON_AddBoolToObject(object, "open_end", log->has_open_end);
+    cJSON_AddBoolToObject(object, "service", log->is_service);
 #define PUT(name, field) cli_add_number(object, name, log->field);
     LOG_NUMBERS(PUT)
 #undef PUT
@@ -140,9 +167,17 @@ static void log_put(cJSON *object, const struct backup_log *log)
         cli_add_number(one, "id", grant->id);
         cli_add_number(one, "may", grant->may);
     }
+    cJSON *earlier = cJSON_AddArrayToObject(object, "earlier_spans");
+    for (size_t i = 0; i < log->earlier_count; i++) {
+        cJSON *one = array_add_object(earlier);
+        cli_add_number(one, "first_offset", log->earlier[i].first_offset);
+        cli_add_number(one, "end_offset", log->earlier[i].end_offset);
+        cli_add_number(one, "copied_ns", log->earlier[i].copied_ns);
+    }
     cJSON *chunks = cJSON_AddArrayToObject(object, "chunks");
     for (size_t i = 0; i < log->chunk_count; i++) {
         cJSON *one = array_add_object(chunks);
+        cli_add_number(one, "first_offset", log->chunks[i].first_offset);
         cli_add_number(one, "records", log->chunks[i].count);
         cli_add_number(one, "bytes", log->chunks[i].bytes);
         cli_add_number(one, "crc32c", log->chunks[i].crc);
@@ -187,7 +222,10 @@ static bool manifest_write(const struct backup *backup, const char *rest, const 
 int backup_save(const struct backup *backup, const char *name)
 {
     cJSON *root = cJSON_CreateObject();
-    cli_add_number(root, "format", MANIFEST_FORMAT);
+    bool has_gaps = false;
+    for (size_t i = 0; i < backup->log_count; i++)
+        has_gaps |= log_has_gaps(&backup->logs[i]);
+    cli_add_number(root, "format", has_gaps ? MANIFEST_FORMAT : FORMAT_WITHOUT_GAPS);
     cJSON_AddStringToObject(root, "cluster", backup->cluster);
     cli_add_number(root, "finished_ns", backup->finished_ns);
     cJSON *failures = cJSON_AddArrayToObject(root, "failed_logs");
@@ -211,6 +249,48 @@ int backup_save(const struct backup *backup, const char *name)
 
 /* ---- reading ---- */
 
+/* Before format 3, a chunk begins where the one before it ends. */
+static bool chunks_take(struct backup_log *log, const cJSON *object)
+{
+    const cJSON *item;
+    log->next_offset = log->first_offset;
+    cJSON_ArrayForEach(item, cJSON_GetObjectItemCaseSensitive(object, "chunks"))
+    {
+        struct backup_chunk chunk = {.first_offset = log->next_offset,
+                                     .count = cli_json_number(item, "records"),
+                                     .bytes = cli_json_number(item, "bytes"),
+                                     .crc = (uint32_t)cli_json_number(item, "crc32c")};
+        if (cJSON_HasObjectItem(item, "first_offset"))
+            chunk.first_offset = cli_json_number(item, "first_offset");
+        if (chunk.count == 0 || chunk.count > chunk.bytes || chunk.bytes > UINT32_MAX ||
+            chunk.first_offset > UINT64_MAX - chunk.count ||
+            (log->chunk_count > 0 && chunk.first_offset < log->next_offset))
+            return false;
+        backup_log_add_chunk(log, &chunk);
+    }
+    if (log->next_offset < log->first_offset) /* the newest span is empty */
+        log->next_offset = log->first_offset;
+    return true;
+}
+
+static bool spans_take(struct backup_log *log, const cJSON *object)
+{
+    const cJSON *item;
+    cJSON_ArrayForEach(item, cJSON_GetObjectItemCaseSensitive(object, "earlier_spans"))
+    {
+        struct backup_span span = {cli_json_number(item, "first_offset"),
+                                   cli_json_number(item, "end_offset"),
+                                   cli_json_number(item, "copied_ns")};
+        if (span.first_offset > span.end_offset ||
+            span.end_offset > backup_log_reach(log, span.first_offset))
+            return false;
+        backup_log_add_span(log, &span);
+    }
+    return log->copied_ns == 0 ||
+           (log->first_offset <= log->oldest_offset && log->oldest_offset <= log->end_offset &&
+            log->end_offset <= backup_log_reach(log, log->first_offset));
+}
+
 static bool log_take(struct backup_log *log, const cJSON *object)
 {
     const cJSON *item;
@@ -220,6 +300,7 @@ static bool log_take(struct backup_log *log, const cJSON *object)
     log->entry.accepts_replicated = cli_json_number(object, "accepts_replicated") != 0;
     log->has_parts = cli_json_number(object, "transactions") != 0;
     log->has_open_end = cli_json_number(object, "open_end") != 0;
+    log->is_service = cli_json_number(object, "service") != 0;
 #define TAKE(name, field) log->field = (__typeof__(log->field))cli_json_number(object, name);
     LOG_NUMBERS(TAKE)
 #undef TAKE
@@ -232,20 +313,7 @@ static bool log_take(struct backup_log *log, const cJSON *object)
                                 .id = (uint32_t)cli_json_number(item, "id"),
                                 .may = (uint32_t)cli_json_number(item, "may")};
     }
-    log->next_offset = log->first_offset;
-    cJSON_ArrayForEach(item, cJSON_GetObjectItemCaseSensitive(object, "chunks"))
-    {
-        struct backup_chunk chunk = {.first_offset = log->next_offset,
-                                     .count = cli_json_number(item, "records"),
-                                     .bytes = cli_json_number(item, "bytes"),
-                                     .crc = (uint32_t)cli_json_number(item, "crc32c")};
-        if (chunk.count == 0 || chunk.count > chunk.bytes || chunk.bytes > UINT32_MAX)
-            return false;
-        backup_log_add_chunk(log, &chunk);
-    }
-    return log->copied_ns == 0 ||
-           (log->first_offset <= log->oldest_offset && log->oldest_offset <= log->end_offset &&
-            log->end_offset <= log->next_offset);
+    return chunks_take(log, object) && spans_take(log, object);
 }
 
 static int manifest_take(struct backup *backup, const char *name, const char *text, size_t bytes)
@@ -412,6 +480,7 @@ void backup_close(struct backup *backup)
 {
     for (size_t i = 0; i < backup->log_count; i++) {
         free(backup->logs[i].chunks);
+        free(backup->logs[i].earlier);
         free(backup->logs[i].shifts);
     }
     free(backup->logs);

@@ -47,7 +47,7 @@ int backup_reader_txn(struct leat_reader *reader, struct leat_txn_info *ret_info
 
 static bool is_planned(const struct backup_log *log)
 {
-    return log->selected && log->successor.log == 0 && log->plan.exit_code == CLI_OK;
+    return log->selected && log->plan.exit_code == CLI_OK;
 }
 
 static int log_by_id(const void *id, const void *log)
@@ -179,8 +179,11 @@ static void *zeroed(size_t bytes)
 void backup_plan(struct backup *backup, bool is_full)
 {
     size_t count = 0;
-    for (size_t i = 0; i < backup->log_count; i++)
+    for (size_t i = 0; i < backup->log_count; i++) {
         count += is_planned(&backup->logs[i]);
+        backup->logs[i].plan.began_ns = 0;
+        backup->logs[i].plan.has_open_end = false;
+    }
     if (count < (is_full ? 1 : 2)) /* a new log may join a full backup's only one */
         return;
     struct plan plan = {.backup = backup,

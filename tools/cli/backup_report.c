@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What leat backup and leat restore share: choosing logs, progress and the result.
+ * What leat backup and leat restore share: checksums, progress and the result.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -14,72 +14,6 @@ uint64_t backup_now_ns(void)
     struct timespec now;
     clock_gettime(CLOCK_REALTIME, &now);
     return (uint64_t)now.tv_sec * CLI_SECOND_NS + (uint64_t)now.tv_nsec;
-}
-
-/* ---- choosing ---- */
-
-const struct leat_log_entry *backup_log_live(const struct backup_log *log)
-{
-    if (log->successor.log != 0)
-        return &log->successor;
-    return log->deleted ? NULL : &log->entry;
-}
-
-/* A name selects the log that has it now. If there is none, it selects the newest deleted one. */
-static struct backup_log *log_named(struct backup *backup, const char *word, bool with_deleted)
-{
-    struct backup_log *found = NULL;
-    uint64_t id;
-    bool is_number = cli_number(word, UINT32_MAX, &id);
-    for (size_t i = 0; i < backup->log_count; i++) {
-        struct backup_log *log = &backup->logs[i];
-        const struct leat_log_entry *entry = with_deleted ? &log->entry : backup_log_live(log);
-        if (!entry || (is_number ? entry->log != id : strcmp(entry->name, word) != 0))
-            continue;
-        log->selected_by_id |= is_number;
-        if (!found || !log->deleted ||
-            (found->deleted && entry->created_ns >= found->entry.created_ns))
-            found = log;
-    }
-    return found;
-}
-
-static bool has_failed(const struct backup *backup, const char *word)
-{
-    uint64_t id;
-    bool is_number = cli_number(word, UINT32_MAX, &id);
-    for (size_t i = 0; i < backup->failure_count; i++) {
-        const struct backup_failure *failure = &backup->failures[i];
-        if (is_number ? failure->log == id : strcmp(failure->name, word) == 0)
-            return true;
-    }
-    return false;
-}
-
-int backup_select(struct backup *backup, const struct cli_list *names, bool with_deleted)
-{
-    for (size_t i = 0; i < backup->log_count; i++)
-        backup->logs[i].selected = names->count == 0 && backup_log_live(&backup->logs[i]);
-    for (unsigned i = 0; i < names->count; i++) {
-        const char *rest = names->items[i];
-        do {
-            char word[BACKUP_NAME_BYTES];
-            size_t length = strcspn(rest, ",");
-            (void)snprintf(word, sizeof(word), "%.*s", (int)length, rest);
-            struct backup_log *log = log_named(backup, word, with_deleted);
-            if (!log && with_deleted && has_failed(backup, word))
-                return cli_fail(CLI_DAMAGE, LEAT_ENOLOG,
-                                "%s: --log: %s has no log '%s': leat backup could not copy it",
-                                backup->common->name, backup->path, word);
-            if (!log)
-                return cli_fail(CLI_FAILED, LEAT_ENOLOG, "%s: --log: %s has no log '%s'",
-                                backup->common->name, with_deleted ? backup->path : "the cluster",
-                                word);
-            log->selected = true;
-            rest += length;
-        } while (*rest++ == ',');
-    }
-    return CLI_OK;
 }
 
 /* ---- verifying ---- */
@@ -158,6 +92,7 @@ static void report_json(const struct backup *backup, const char *failure)
         cli_add_number(one, "first_offset", log->oldest_offset);
         cli_add_number(one, "next_offset", log->end_offset);
         cli_add_number(one, "copied_records", log->moved_records);
+        cli_add_number(one, "missed_records", log->missed_records);
         cli_add_number(one, "backup_ns", log->copied_ns);
         cJSON_AddBoolToObject(one, "deleted", log->deleted);
         cJSON_AddBoolToObject(one, "settings_kept", log->keeps_settings);

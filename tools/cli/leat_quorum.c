@@ -78,6 +78,11 @@ bool cli_quorum_problem(const struct cli_common *common, uint32_t log, char text
                        log);
         found = true;
     }
+    if (!found && cli_json_number(state, "retention_ns") == LEAT_RETENTION_RESTORING) {
+        (void)snprintf(text, CLI_QUORUM_BYTES,
+                       "log %" PRIu32 " takes no appends until leat restore has finished it", log);
+        found = true;
+    }
     cJSON_Delete(root);
     return found;
 }

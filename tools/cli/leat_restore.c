@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * leat restore. It verifies the backup and the cluster before it changes anything. A log gets its
- * fence, grants and retention after its records: until then only its owner can use a new log.
- * A log of the cluster that needs no records keeps its settings.
+ * leat restore. It verifies the backup and the cluster before it changes anything. It then creates
+ * or marks all logs, restores their records, and last gives them their fences, grants and
+ * retention. A marked log (LEAT_RETENTION_RESTORING) trims nothing and holds other writers back. If
+ * a step fails, the logs that the cluster had get their settings back, and new ones stay marked.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -13,37 +14,34 @@
 #include "backup.h"
 #include "leat_view.h"
 
-/* The retention of a log while it is restored: 100 years and 1 ns. It trims nothing, and it tells
- * the next run that the log still lacks its settings. */
-#define UNFINISHED_NS (36500ull * 86400 * CLI_SECOND_NS + 1)
-
 static const char help[] =
-    "usage: leat restore DEST [--log LOG]... [--until TIME] [--replicas N] [--no-retention]\n"
-    "                         [--key-file FILE]\n"
+    "usage: leat restore DEST [--log LOG]... [--topic TOPIC]... [--database NAME]...\n"
+    "                         [--until TIME] [--replicas N] [--no-retention] [--key-file FILE]\n"
     "\n"
     "Restores a backup of leat backup into a running cluster that does not have its records.\n"
     "Offsets, timestamps, settings, owners, grants and fences are kept. Run the command again to\n"
     "continue an interrupted restore. A log that has all its records already is not changed.\n"
-    "\n"
-    "  --log LOG     only this log; may be repeated, or list several with commas [all logs]\n"
-    "  --until TIME  only the records stamped at or before TIME, such as '2026-11-24 15:50'\n"
-    "  --replicas N  replicas of each log that is created: 1, 3, 5 or 7 [as in the backup]\n"
-    "  --no-retention  give the logs no retention, so that old records are not trimmed\n"
+    "\n" BACKUP_NAMES_HELP
+    "  --until TIME     only the records stamped at or before TIME, such as '2026-11-24 15:50'\n"
+    "  --replicas N     replicas of each log that is created: 1, 3, 5 or 7 [as in the backup]\n"
+    "  --no-retention   give the logs no retention, so that old records are not trimmed\n"
     "  --key-file FILE  the secret of an encrypted backup\n"
     "\n"
     "examples:\n"
     "  leat restore /mnt/backup/leat\n"
+    "  leat restore /mnt/backup/leat --topic events --database shop\n"
     "  leat restore /mnt/backup/leat --log orders --until '1h ago'\n";
 
 struct restore {
     struct backup backup;
-    struct cli_list names;
+    struct backup_names names;
     uint64_t until_ns;
     uint64_t replicas;
     bool has_until;
     bool no_retention;
-    bool is_other_cluster;
+    struct restore_target target;
     unsigned node_count;
+    uint64_t feature_level;
 };
 
 static int fail_change(const struct backup_log *log, int rc, const char *why)
@@ -54,94 +52,6 @@ static int fail_change(const struct backup_log *log, int rc, const char *why)
 
 /* ---- before anything changes ---- */
 
-static bool grants_include(const struct leat_log_entry *whole, const struct leat_log_entry *part)
-{
-    for (unsigned i = 0; i < LEAT_LOG_GRANTS; i++) {
-        const struct leat_grant *want = &part->grants[i];
-        bool is_found = want->grantee == LEAT_GRANT_NOBODY;
-        for (unsigned j = 0; j < LEAT_LOG_GRANTS; j++) {
-            const struct leat_grant *have = &whole->grants[j];
-            is_found |=
-                have->grantee == want->grantee && have->id == want->id && have->may == want->may;
-        }
-        if (!is_found)
-            return false;
-    }
-    return true;
-}
-
-/* Which of the settings that a restore changes differ; NULL: none. */
-static const char *settings_differ(const struct leat_log_entry *entry,
-                                   const struct leat_log_entry *other)
-{
-    bool same_grants = grants_include(entry, other) && grants_include(other, entry);
-    if (entry->retention_bytes == other->retention_bytes &&
-        entry->retention_ns == other->retention_ns)
-        return same_grants ? NULL : "grants";
-    return same_grants ? "retention" : "retention and grants";
-}
-
-/* Decides whether the restore changes a log that the cluster has. A new cluster's default log is
- * never created, so it takes the backup's settings even if there are no records. */
-static int log_judge(const struct restore *restore, struct backup_log *log,
-                     const struct leat_log_entry *found, uint64_t next_offset)
-{
-    const struct cli_common *common = restore->backup.common;
-    const char *difference = settings_differ(found, &log->entry);
-    bool is_default = found->log == LEAT_DEFAULT_LOG;
-    bool is_unfinished = found->retention_ns == UNFINISHED_NS;
-    log->keeps_settings = !is_unfinished && next_offset == log->end_offset &&
-                          !(is_default && next_offset == 0 && restore->is_other_cluster);
-    if (!log->keeps_settings && !is_default && found->owner_uid != log->entry.owner_uid)
-        return cli_fail(CLI_FAILED, LEAT_EEXISTS,
-                        "restore: log '%s' belongs to user %" PRIu32
-                        ", and that of the backup to user %" PRIu32
-                        ": delete the log, or choose other logs with --log",
-                        found->name, found->owner_uid, log->entry.owner_uid);
-    if (found->accepts_replicated != log->entry.accepts_replicated ||
-        found->segment_bytes != log->entry.segment_bytes ||
-        found->arena_bytes != log->entry.arena_bytes || found->owner_uid != log->entry.owner_uid)
-        cli_warn(
-            common,
-            "log '%s' exists and keeps its sizes, owner and levels, which differ from the backup's",
-            found->name);
-    if (difference && log->keeps_settings)
-        cli_warn(common, "log '%s' needs no records and keeps its own %s, not the backup's",
-                 found->name, difference);
-    else if (difference && !is_unfinished)
-        cli_warn(common, "log '%s' exists, and the restore replaces its %s", found->name,
-                 difference);
-    return CLI_OK;
-}
-
-static int log_find(struct restore *restore, struct backup_log *log)
-{
-    const struct cli_common *common = restore->backup.common;
-    struct leat_log_entry found;
-    uint64_t next_offset = 0;
-    for (const struct backup_log *other = restore->backup.logs; other < log; other++) {
-        if (other->selected && strcmp(other->entry.name, log->entry.name) == 0)
-            return cli_usage(common, "logs %" PRIu32 " and %" PRIu32 " are both named '%s'",
-                             other->entry.log, log->entry.log, log->entry.name);
-    }
-    int rc = leat_log_find(common->socket, log->entry.name, &found);
-    if (rc == LEAT_ENOLOG)
-        return CLI_OK;
-    if (rc != LEAT_OK)
-        return cli_fail_look(common, rc);
-    if (found.entry_bytes_max < log->entry.entry_bytes_max)
-        return cli_fail(CLI_FAILED, LEAT_ETOOBIG,
-                        "restore: log '%s' takes records of %" PRIu32
-                        " bytes, and that of the backup took %" PRIu32 ": %s",
-                        found.name, found.entry_bytes_max, log->entry.entry_bytes_max,
-                        found.log == LEAT_DEFAULT_LOG
-                            ? "format the cluster with the old cluster's default_log settings"
-                            : "delete the log");
-    log->restored_id = found.log;
-    int exit_code = restore_check(&restore->backup, log, restore->no_retention, &next_offset);
-    return exit_code == CLI_OK ? log_judge(restore, log, &found, next_offset) : exit_code;
-}
-
 /* The node decides, but only when the first record arrives. Its user owns the socket. */
 static bool may_restore(const struct cli_common *common)
 {
@@ -150,46 +60,71 @@ static bool may_restore(const struct cli_common *common)
            status.st_uid == geteuid();
 }
 
-static int restore_prepare(struct restore *restore)
+static int cluster_look(struct restore *restore)
 {
-    struct backup *backup = &restore->backup;
+    const struct backup *backup = &restore->backup;
     cJSON *view = NULL;
-    if (!may_restore(backup->common))
-        return cli_fail(CLI_FAILED, LEAT_EPERM, RESTORE_DENIED);
-    int exit_code = backup_open(backup, false);
-    if (exit_code == CLI_OK)
-        exit_code = backup_select(backup, &restore->names, true);
-    if (exit_code == CLI_OK)
-        exit_code = cli_view_refresh(backup->common);
+    int exit_code = cli_view_refresh(backup->common);
     if (exit_code == CLI_OK)
         exit_code = cli_view(backup->common, &view);
     restore->node_count = cli_view_ids(view, "active").count;
-    restore->is_other_cluster = strcmp(cli_json_string(view, "cluster"), backup->cluster) != 0;
+    restore->feature_level = cli_json_number(view, "feature_level");
+    restore->target = (struct restore_target){
+        .is_other_cluster = strcmp(cli_json_string(view, "cluster"), backup->cluster) != 0,
+        .wants_all = restore->no_retention};
     cJSON_Delete(view);
     if (exit_code == CLI_OK && restore->replicas > restore->node_count)
         return cli_usage(backup->common, "--replicas is %" PRIu64 ", and the cluster has %u node%s",
                          restore->replicas, restore->node_count,
                          restore->node_count == 1 ? "" : "s");
+    return exit_code;
+}
+
+/* Sets the records and the retention that a log is to get. */
+static int log_shape(struct restore *restore, struct backup_log *log)
+{
+    struct backup *backup = &restore->backup;
+    uint64_t reach = backup_log_reach(log, log->first_offset);
+    if (reach != log->next_offset) /* a failed copy has left chunks behind a gap */
+        log->last_time_ns = UINT64_MAX;
+    log->next_offset = reach;
+    if (!restore->has_until && !backup_has_names(&restore->names) && log->deleted)
+        log->skipped = "it was deleted before the last backup";
+    if (log->selected && log->entry.retention_ns == LEAT_RETENTION_RESTORING) {
+        cli_warn(backup->common,
+                 "log '%s' was copied while it was being restored: it may lack "
+                 "records, and gets no retention",
+                 log->entry.name);
+        log->entry.retention_ns = 0;
+    }
+    return log->selected && restore->has_until ? restore_cut(backup, log, restore->until_ns)
+                                               : CLI_OK;
+}
+
+static int restore_prepare(struct restore *restore)
+{
+    struct backup *backup = &restore->backup;
+    if (!may_restore(backup->common))
+        return cli_fail(CLI_FAILED, LEAT_EPERM, RESTORE_DENIED);
+    int exit_code = backup_open(backup, false);
+    if (exit_code == CLI_OK)
+        exit_code = backup_select(backup, &restore->names,
+                                  restore->has_until ? BACKUP_OF_ANY_TIME : BACKUP_OF_DIRECTORY);
+    if (exit_code == CLI_OK)
+        exit_code = cluster_look(restore);
     if (exit_code == CLI_OK && restore->has_until)
-        exit_code = restore_select_at(backup, restore->names.count > 0, restore->until_ns);
+        exit_code = restore_select_at(backup, backup_has_names(&restore->names), restore->until_ns);
     if (exit_code == CLI_OK)
         exit_code = backup_verify(backup);
-    for (size_t i = 0; i < backup->log_count && exit_code == CLI_OK; i++) {
-        struct backup_log *log = &backup->logs[i];
-        if (!restore->has_until && restore->names.count == 0 && log->deleted)
-            log->skipped = "it was deleted before the last backup";
-        if (restore->no_retention)
-            log->entry.retention_bytes = log->entry.retention_ns = 0;
-        if (log->selected && restore->has_until)
-            exit_code = restore_cut(backup, log, restore->until_ns);
-    }
+    for (size_t i = 0; i < backup->log_count && exit_code == CLI_OK; i++)
+        exit_code = log_shape(restore, &backup->logs[i]);
     if (exit_code == CLI_OK)
         exit_code = restore_keep_whole(backup, restore->has_until ? &restore->until_ns : NULL);
-    for (size_t i = 0; i < backup->log_count && exit_code == CLI_OK; i++) {
-        if (backup->logs[i].selected)
-            exit_code = log_find(restore, &backup->logs[i]);
-    }
-    return exit_code;
+    if (exit_code == CLI_OK)
+        exit_code = backup_require_usable(backup);
+    for (size_t i = 0; i < backup->log_count && restore->no_retention; i++)
+        backup->logs[i].entry.retention_bytes = backup->logs[i].entry.retention_ns = 0;
+    return exit_code == CLI_OK ? restore_survey(backup, &restore->target) : exit_code;
 }
 
 /* ---- one log ---- */
@@ -212,13 +147,15 @@ static uint32_t log_replicas(const struct restore *restore, const struct backup_
     return 0;
 }
 
-static int log_create(const struct restore *restore, struct backup_log *log)
+static int log_create(struct restore *restore, struct backup_log *log)
 {
     const struct cli_common *common = restore->backup.common;
     struct leat_log_entry settings = log->entry;
     char why[512] = "";
+    if (log->restored_id != 0)
+        return CLI_OK;
     settings.retention_bytes = 0;
-    settings.retention_ns = UNFINISHED_NS;
+    settings.retention_ns = LEAT_RETENTION_RESTORING;
     memset(settings.grants, 0, sizeof(settings.grants));
     int rc = leat_restore_create(common->socket, &settings, log_replicas(restore, log),
                                  BACKUP_PATIENCE_NS, &log->restored_id, why, sizeof(why));
@@ -244,16 +181,18 @@ static int log_fence(const struct cli_common *common, const struct backup_log *l
     return rc == LEAT_OK || rc == LEAT_EFENCEDOUT ? CLI_OK : cli_fail_append(common, rc);
 }
 
-static int log_settle(const struct cli_common *common, const struct backup_log *log)
+/* A log that keeps its settings still gets a fence that it has lost. */
+static int log_settle(struct restore *restore, struct backup_log *log)
 {
+    const struct cli_common *common = restore->backup.common;
     const struct leat_log_entry *entry = &log->entry;
     char why[512] = "";
-    int exit_code = log->fence_epoch != 0 ? log_fence(common, log) : CLI_OK;
-    if (exit_code != CLI_OK)
+    int exit_code = log->fence_epoch > log->found.fence_epoch ? log_fence(common, log) : CLI_OK;
+    if (exit_code != CLI_OK || log->keeps_settings)
         return exit_code;
     int rc = leat_log_allow(common->socket, log->restored_id, entry->grants, LEAT_LOG_GRANTS, why,
                             sizeof(why));
-    if (rc == LEAT_OK) /* last, because it ends UNFINISHED_NS */
+    if (rc == LEAT_OK) /* last, because it ends LEAT_RETENTION_RESTORING */
         rc = leat_log_configure(common->socket, log->restored_id, entry->retention_bytes,
                                 entry->retention_ns, why, sizeof(why));
     return rc == LEAT_OK ? CLI_OK : fail_change(log, rc, why);
@@ -281,24 +220,86 @@ static int log_warn_of_retention(struct backup *backup, const struct backup_log 
     return exit_code;
 }
 
-static int log_restore(struct restore *restore, struct backup_log *log)
+static int log_mark(struct restore *restore, struct backup_log *log)
+{
+    char why[512] = "";
+    if (log->found.entry.log == 0 || log->keeps_settings)
+        return CLI_OK;
+    log->found.is_changed = true;
+    int rc = leat_log_configure(restore->backup.common->socket, log->restored_id, 0,
+                                LEAT_RETENTION_RESTORING, why, sizeof(why));
+    return rc == LEAT_OK ? CLI_OK : fail_change(log, rc, why);
+}
+
+static int log_fill(struct restore *restore, struct backup_log *log)
 {
     struct backup *backup = &restore->backup;
     uint64_t before_bytes = backup->moved_bytes;
-    char why[512] = "";
+    if (log->keeps_settings)
+        return CLI_OK;
+    int exit_code = restore_records(backup, log);
+    return exit_code == CLI_OK
+               ? log_warn_of_retention(backup, log, backup->moved_bytes - before_bytes)
+               : exit_code;
+}
+
+/* ---- all logs ---- */
+
+static int logs_each(struct restore *restore, int (*step)(struct restore *, struct backup_log *))
+{
     int exit_code = CLI_OK;
-    if (log->restored_id == 0) {
-        exit_code = log_create(restore, log);
-    } else { /* its retention would trim the old records as they arrive */
-        int rc = leat_log_configure(backup->common->socket, log->restored_id, 0, UNFINISHED_NS, why,
-                                    sizeof(why));
-        exit_code = rc == LEAT_OK ? CLI_OK : fail_change(log, rc, why);
+    for (size_t i = 0; i < restore->backup.log_count && exit_code == CLI_OK; i++) {
+        if (restore->backup.logs[i].selected)
+            exit_code = cli_interrupted ? CLI_INTERRUPTED : step(restore, &restore->backup.logs[i]);
     }
-    if (exit_code == CLI_OK)
-        exit_code = restore_records(backup, log);
-    if (exit_code == CLI_OK)
-        exit_code = log_warn_of_retention(backup, log, backup->moved_bytes - before_bytes);
-    return exit_code == CLI_OK ? log_settle(backup->common, log) : exit_code;
+    return exit_code;
+}
+
+/* Any user may expect a restored topic or transaction's log to take keys and transactions. */
+static int level_raise(const struct restore *restore)
+{
+    const struct backup *backup = &restore->backup;
+    char topic[LEAT_LOG_NAME_BYTES];
+    char why[256] = "";
+    bool is_needed = false;
+    for (size_t i = 0; i < backup->log_count; i++) {
+        const struct backup_log *log = &backup->logs[i];
+        is_needed |= log->selected && !log->keeps_settings &&
+                     (log->has_parts || topic_of_marker(&log->entry, topic) > 0);
+    }
+    if (!is_needed || restore->feature_level >= LEAT_FEATURE_LEVEL_TRANSACTIONS)
+        return CLI_OK;
+    int rc = leat_cluster_upgrade(backup->common->socket, NULL, why, sizeof(why));
+    return rc == LEAT_OK
+               ? CLI_OK
+               : cli_fail(cli_exit_for(rc), rc, "restore: cannot raise the feature level: %s",
+                          why[0] ? why : leat_error_text(rc));
+}
+
+/* Puts the settings of the cluster's own logs back. With `removes_new`, the new logs are still
+ * empty and are deleted. After the first error it only says what is left. */
+static void restore_undo(const struct backup *backup, bool removes_new)
+{
+    const char *socket = backup->common->socket;
+    int rc = LEAT_OK;
+    for (size_t i = backup->log_count; i-- > 0;) {
+        const struct backup_log *log = &backup->logs[i];
+        const struct leat_log_entry *old = &log->found.entry;
+        if (removes_new && log->restored_id != 0 && old->log == 0 && rc == LEAT_OK)
+            rc = leat_log_delete(socket, log->restored_id, NULL, 0);
+        if (!log->found.is_changed)
+            continue;
+        if (rc == LEAT_OK || rc == LEAT_ENOLOG)
+            rc = leat_log_allow(socket, old->log, old->grants, LEAT_LOG_GRANTS, NULL, 0);
+        if (rc == LEAT_OK)
+            rc = leat_log_configure(socket, old->log, old->retention_bytes, old->retention_ns, NULL,
+                                    0);
+        if (rc != LEAT_OK && rc != LEAT_ENOLOG)
+            cli_warn(backup->common,
+                     "cannot put the settings of log '%s' back (%s): it takes no appends until a "
+                     "restore completes, or leat log configure sets its retention",
+                     old->name, leat_error_text(rc));
+    }
 }
 
 static int restore_run(struct restore *restore)
@@ -307,14 +308,25 @@ static int restore_run(struct restore *restore)
     int exit_code = restore_prepare(restore);
     if (exit_code != CLI_OK)
         return exit_code;
-    for (size_t i = 0; i < backup->log_count && exit_code == CLI_OK; i++) {
-        if (backup->logs[i].selected && !backup->logs[i].keeps_settings)
-            exit_code = cli_interrupted ? CLI_INTERRUPTED : log_restore(restore, &backup->logs[i]);
+    exit_code = logs_each(restore, log_create);
+    if (exit_code == CLI_OK)
+        exit_code = level_raise(restore);
+    if (exit_code == CLI_OK)
+        exit_code = logs_each(restore, log_mark);
+    bool is_refused = exit_code == CLI_FAILED;
+    if (exit_code == CLI_OK)
+        exit_code = logs_each(restore, log_fill);
+    if (exit_code == CLI_OK)
+        exit_code = logs_each(restore, log_settle);
+    if (exit_code != CLI_OK) {
+        restore_undo(backup, is_refused);
+        return cli_say(exit_code, "restore: %s",
+                       is_refused ? "nothing was restored"
+                                  : "the restore is incomplete, and its new logs take no appends: "
+                                    "run the command again to continue");
     }
-    if (exit_code != CLI_OK)
-        return cli_say(exit_code, "restore: the restore is incomplete: run the command again to "
-                                  "continue");
-    return backup_report(backup, restore->names.count == 0, "the restore is complete");
+    bool needs_all = !backup_has_names(&restore->names) || backup_selection_has_failed(backup);
+    return backup_report(backup, needs_all, "the restore is complete");
 }
 
 int cli_restore(int count, char **arguments)
@@ -325,13 +337,15 @@ int cli_restore(int count, char **arguments)
     const char *key_file = NULL;
     bool has_replicas = false;
     const struct cli_option options[] = {
-        {"log", CLI_LIST, &restore.names, NULL},
+        {"log", CLI_LIST, &restore.names.logs, NULL},
+        {"topic", CLI_LIST, &restore.names.topics, NULL},
+        {"database", CLI_LIST, &restore.names.databases, NULL},
         {"until", CLI_TEXT, &until, &restore.has_until},
         {"replicas", CLI_NUMBER, &restore.replicas, &has_replicas},
         {"no-retention", CLI_FLAG, &restore.no_retention, NULL},
         {"key-file", CLI_TEXT, &key_file, NULL},
     };
-    int exit_code = cli_read(&common, options, 5, count, arguments);
+    int exit_code = cli_read(&common, options, 7, count, arguments);
     if (common.done)
         return exit_code;
     if (common.operand_count == 0)

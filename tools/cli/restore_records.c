@@ -6,6 +6,7 @@
  */
 #include <inttypes.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "backup.h"
 #include "base/ring.h"
@@ -14,7 +15,10 @@
 #define IN_FLIGHT_MAX    32768u
 #define RESULTS_MAX      256u
 #define PROGRESS_RECORDS 1024u
-#define FRUITLESS_MAX    3u /* rounds in a row that add no record */
+#define FRUITLESS_MAX    3u                  /* rounds in a row that add no record */
+#define MARK_NS          (5 * CLI_SECOND_NS) /* for the log's leader to hear of the mark */
+#define MARK_PAUSE_US    10000u
+#define IMPORT_DIFFERS   (-2) /* beside the exit codes */
 
 #define TRIMMED_TEXT                                                                               \
     "the cluster has trimmed log '%s' below offset %" PRIu64 ": to get those records, delete the " \
@@ -27,7 +31,9 @@ struct import {
     uint64_t equal_offset;  /* the cluster's records below it equal the backup's */
     uint64_t oldest_offset; /* of the cluster's log */
     uint64_t next_offset;
-    int error; /* of the first append that failed in this round */
+    bool may_differ; /* other records are IMPORT_DIFFERS, and no error */
+    bool is_probing; /* a round appends one record */
+    int error;       /* of the first append that failed in this round */
 };
 
 static int import_attach(struct import *import)
@@ -46,9 +52,11 @@ static int import_attach(struct import *import)
 
 static int fail_other_records(const struct import *import)
 {
+    if (import->may_differ)
+        return IMPORT_DIFFERS;
     return cli_fail(CLI_FAILED, LEAT_EEXISTS,
-                    "restore: log '%s' holds other records or timestamps than the backup: restore "
-                    "into a cluster that no application uses yet, or choose other logs with --log",
+                    "restore: log '%s' holds other records or timestamps than the backup: delete "
+                    "it, restore into a new cluster, or choose other logs with --log",
                     import->log->entry.name);
 }
 
@@ -90,8 +98,11 @@ static int import_survey(struct import *import)
     import->oldest_offset = oldest;
     if (exit_code != CLI_OK || import->next_offset == 0)
         return exit_code;
-    if (oldest < log->first_offset || import->next_offset > log->end_offset)
+    if (oldest < log->first_offset && import->next_offset <= log->first_offset)
+        return fail_other_records(import); /* no record could be compared */
+    if (import->next_offset > log->end_offset)
         return fail_other_records(import);
+    oldest = oldest > log->first_offset ? oldest : log->first_offset;
     uint64_t from = oldest > import->equal_offset ? oldest : import->equal_offset;
     exit_code = from < import->next_offset ? import_compare(import, from) : CLI_OK;
     import->equal_offset = import->next_offset;
@@ -101,11 +112,19 @@ static int import_survey(struct import *import)
 int restore_check(struct backup *backup, struct backup_log *log, bool wants_all,
                   uint64_t *ret_next_offset)
 {
-    struct import import = {.backup = backup, .log = log};
+    struct import import = {.backup = backup,
+                            .log = log,
+                            .may_differ =
+                                consumer_name_in(&log->found.entry) &&
+                                log->found.entry.retention_ns != LEAT_RETENTION_RESTORING};
     int exit_code = cli_attach(backup->common, &import.client);
     if (exit_code == CLI_OK)
         exit_code = import_survey(&import);
     leat_detach(import.client);
+    if (exit_code == IMPORT_DIFFERS) {
+        *ret_next_offset = RESTORE_DIFFERS;
+        return CLI_OK;
+    }
     if (exit_code == CLI_OK)
         *ret_next_offset = import.next_offset;
     if (exit_code != CLI_OK || import.oldest_offset <= log->oldest_offset)
@@ -170,6 +189,8 @@ static int import_append(struct import *import)
             break;
         import_start(import, &record, chunks.traits.is_keyed);
         import->backup->moved_bytes += record.length;
+        if (import->is_probing)
+            break;
     }
     chunk_reader_end(&chunks);
     do
@@ -217,7 +238,7 @@ static int import_round(struct import *import, uint64_t *ret_began_offset)
     *ret_began_offset = import->next_offset;
     if (exit_code == CLI_OK && import->error == LEAT_OK)
         exit_code = import_append(import);
-    if (exit_code == CLI_OK)
+    if (exit_code == CLI_OK && !import->is_probing)
         exit_code = import_confirm(import);
     leat_detach(import->client);
     return exit_code;
@@ -230,9 +251,25 @@ static int import_failed(const struct import *import)
         return cli_fail(CLI_FAILED, LEAT_EPERM, RESTORE_DENIED);
     if (import->error == LEAT_EFENCEDOUT)
         return cli_fail(CLI_FAILED, import->error,
-                        "restore: log '%s' has a fence, so records cannot be restored into it",
+                        "restore: log '%s' has a fence, and its leader does not restore records "
+                        "behind one: upgrade the nodes, or delete the log",
                         import->log->entry.name);
     return cli_fail_append(common, import->error);
+}
+
+/* The leader refuses records behind a fence until it has applied the mark from the catalogue. */
+static int import_pass_fence(struct import *import, uint64_t *ret_began_offset)
+{
+    uint64_t deadline_ns = backup_now_ns() + MARK_NS;
+    int exit_code;
+    import->is_probing = true;
+    while ((exit_code = import_round(import, ret_began_offset)) == CLI_OK &&
+           import->error == LEAT_EFENCEDOUT && backup_now_ns() < deadline_ns && !cli_interrupted)
+        usleep(MARK_PAUSE_US);
+    import->is_probing = false;
+    uint64_t unused;
+    return exit_code == CLI_OK && import->error == LEAT_OK ? import_round(import, &unused)
+                                                           : exit_code;
 }
 
 int restore_records(struct backup *backup, struct backup_log *log)
@@ -241,7 +278,8 @@ int restore_records(struct backup *backup, struct backup_log *log)
     uint64_t first_offset = 0;
     uint64_t began_offset = 0;
     unsigned fruitless = 0;
-    int exit_code = import_round(&import, &first_offset);
+    int exit_code = log->found.fence_epoch != 0 ? import_pass_fence(&import, &first_offset)
+                                                : import_round(&import, &first_offset);
     /* A change of leader leaves some outcomes unknown. The next survey finds them out. */
     while (exit_code == CLI_OK && !cli_interrupted && import.error != LEAT_OK) {
         uint64_t before = import.equal_offset;

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 sql_python = find_program('/usr/bin/python3') # it has Debian's PyMySQL
-foreach name, suite : {'sql': [], 'sql_drivers': ['slow'], 'sql_faults': ['slow']}
+foreach name, suite : {'sql': [], 'sql_restore': ['slow'], 'sql_drivers': ['slow'], 'sql_faults': ['slow']}
   test('apps ' + name, sql_python, args: files('test_' + name + '.py'), depends: [apps_depends, leat_sql],
     env: apps_env, protocol: 'tap', timeout: 900, priority: 5, suite: ['apps', 'unsanitized'] + suite)
 endforeach

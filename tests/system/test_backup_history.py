@@ -1,0 +1,250 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Backups across trims and changes of history, and restores beside logs that are in use."""
+import glob
+import json
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import time
+
+from cluster import PATIENCE, check, library, run_tests
+from members import ask, create, healthy, refused, run, settings, spawn, until
+from test_backup import (UNFINISHED_NS, another, append, append_mib, new_log, records, remove, rows, stop_when, texts,
+                         trim_all, verify)
+from test_recover import lose, recover_all
+from test_topics import check_key_order, log_names, numbers_of, produce, topic
+from test_topics import records as topic_records
+
+
+def manifest(dest):
+    with open(os.path.join(dest, "manifest.json"), encoding="utf-8") as file:
+        return json.load(file)
+
+
+def settings_of(node, log):
+    info = ask(node, "log", "info", log)
+    return [info[key] for key in ("retention_bytes", "retention_ns", "allowed", "writer_epoch")]
+
+
+def gaps(cluster):
+    node = cluster.start()
+    dest = os.path.join(cluster.dir, "backup")
+    new_log(node, "orders", "first", "second")
+    early = records(node, "orders")
+    run(node, "backup", dest)
+    check(manifest(dest)["format"] == 2, "release 0.2.0 can read a backup without gaps")
+    in_gap = []
+    for _ in range(2):
+        append(node, "orders", ["never copied"])
+        in_gap.append(records(node, "orders")[-1]["time_ns"])
+        append_mib(node, "orders", 2)
+        trim_all(node, "orders")
+        done = run(node, "backup", dest, "--json")
+        check(rows(json.loads(done.stdout))["orders"]["missed_records"] > 0 and b"were trimmed before" in done.stderr,
+              f"the gap is reported: {done}")
+    append(node, "orders", ["last"])
+    row = rows(ask(node, "backup", dest))["orders"]
+    check((row["copied_records"], row["missed_records"], manifest(dest)["format"]) == (1, 0, 3), f"{row}")
+    verify(dest)
+    late = records(node, "orders")
+    remove(node, "orders")
+    for time_ns in in_gap:
+        refused(node, "restore", dest, "--until", time_ns, saying=["'orders'", "trimmed before they were copied"])
+    for options, expected in (([], late), (["--until", early[-1]["time_ns"]], early)):
+        run(node, "restore", dest, *options)
+        check(records(node, "orders") == expected, f"the records of restore {options}")
+        remove(node, "orders")
+
+
+def busy_consumer(cluster):
+    node = cluster.start()
+    dest = os.path.join(cluster.dir, "backup")
+    new_log(node, "events", *range(10))
+    run(node, "tail", "events", "--consumer", "c", "--count", 1)
+    run(node, "backup", dest)
+    append_mib(node, "events.lc.c", 6, size=15000)  # stands for a day of commits
+    append(node, "events.lc.c", [7])
+    until(lambda: ask(node, "log", "info", "events.lc.c")["base"] > 0, "retention to trim the consumer's log")
+    check(run(node, "backup", dest).stderr == b"", "old commits are no loss")
+    remove(node, "events", "events.lc.c")
+    run(node, "restore", dest)
+    check(run(node, "tail", "events", "--consumer", "c").stdout == b"7\n8\n9\n", "the newest offsets")
+
+
+def another_history(cluster):
+    node = cluster.start()
+    dest, snapshot = os.path.join(cluster.dir, "backup"), os.path.join(cluster.dir, "snapshot")
+    node.stop()
+    subprocess.run(["cp", "-a", "--sparse=always", node.data, snapshot], check=True)
+    node.start()
+    node.answer()
+    new_log(node, "orders", "kept")
+    run(node, "backup", dest)
+    before = manifest(dest)
+    node.power_cut()
+    shutil.rmtree(node.data)
+    os.rename(snapshot, node.data)
+    node.start()
+    node.answer()
+    refused(node, "backup", dest, saying=["'orders'", "has never had", "new directory"])
+    check(manifest(dest) == before and "interrupted" not in verify(dest), "the backup is unchanged")
+    run(node, "restore", dest)
+    check(texts(node, "orders") == ["kept"], "the lost log did not pass for a deleted one")
+
+
+def after_a_recovery(cluster):
+    cluster.start()
+    one, _, three = cluster.nodes
+    dest = os.path.join(cluster.dir, "backup")
+    names = "ledger", "moved-on"
+    for name in names:
+        run(one, "log", "create", name, "--segment", "1MiB", "--retention-age", "7d")
+        run(one, "fence", name, 5)
+        run(one, "append", "--log", name, "--writer-epoch", 5, data=b"old\n" * 100)
+        until(lambda name=name: len(records(three, name)) == 100, "the survivor to have the first records")
+    three.stop()
+    for name in names:
+        run(one, "append", "--log", name, "--writer-epoch", 5, data=b"lost\n" * 100)
+    run(one, "backup", dest)
+    whole, saved, before = records(one, "ledger"), settings_of(one, "ledger"), manifest(dest)
+    lose(cluster, 1, 2)
+    recover_all([three], "1,2")
+    refused(three, "backup", dest, saying=["no longer has the record", "new directory"])
+    check(manifest(dest) == before and "interrupted" not in verify(dest), "the backup is unchanged")
+    run(three, "fence", "moved-on", 6)
+    refused(three, "restore", dest, saying=["'moved-on'", "timestamps", "delete the log"])
+    check(settings_of(three, "ledger") == saved and len(records(three, "ledger")) == 100, "a refusal changes nothing")
+    remove(three, "moved-on")
+    run(three, "restore", dest)
+    check(records(three, "ledger") == whole and settings_of(three, "ledger") == saved, "the fenced log")
+    run(three, "append", "--log", "ledger", data=b"no epoch\n", code=1)
+    run(three, "backup", dest)
+
+
+def topics_by_name(cluster):
+    node = cluster.start()
+    dest, only = os.path.join(cluster.dir, "backup"), os.path.join(cluster.dir, "only")
+    consumer = "--topic", "t", "--consumer", "c", "--from", "end"
+    new_log(node, "other", "o")
+    topic(node, "t", 3)
+    topic_records(node, *consumer)
+    produce(node, "t", range(50))
+    first = topic_records(node, *consumer, "--count", 20)
+    members = {"t.topic-3", "t.0", "t.1", "t.2", "t.tc.c"}
+    check(set(rows(ask(node, "backup", only, "--topic", "t"))) == members, "backup --topic")
+    run(node, "backup", dest)
+    time_ns = time.time_ns()
+    refused(node, "restore", dest, "--topic", "u", saying=["has no topic 'u'"])
+
+    def works(at):
+        check_key_order(topic_records(at, "--topic", "t"))
+        (row,) = ask(at, "consumer", "ls")["consumers"]
+        check((row["topic"], row["lag"]) == ("t", 30), f"{row}")
+        check(numbers_of(first + topic_records(at, *consumer)) == list(range(50)), "the consumer")
+        produce(at, "t", [50])
+        check(numbers_of(topic_records(at, *consumer)) == [50], "a new record")
+        run(at, "topic", "rm", "t", "--yes")
+        check(not log_names(at) & members, f"topic rm left {log_names(at)}")
+    remove(node, "t.topic-3", "t.1")
+    run(node, "restore", dest, "--topic", "t")
+    works(node)
+    topic(node, "t", 2)
+    refused(node, "restore", dest, "--topic", "t", saying=["has 2 partitions", "had 3"])
+    run(node, "backup", dest)
+    run(node, "topic", "rm", "t", "--yes")
+    check(set(rows(ask(node, "restore", dest, "--topic", "t", "--until", time_ns))) == members, "the topic of that time")
+    works(node)
+    with another(1) as new:
+        check(set(rows(ask(new.nodes[0], "restore", only, "--log", "t"))) == members, "--log takes a topic's name")
+        works(new.nodes[0])
+
+
+def failures_change_nothing(cluster):
+    node = cluster.start()
+    dest = os.path.join(cluster.dir, "backup")
+    create(node, "used")
+    append_mib(node, "used", 40)
+    new_log(node, "small", "s")
+    run(node, "log", "create", "wide", "--segment", "1MiB", "--arena", "32MiB")
+    run(node, "backup", dest)
+    remove(node, "used", "small", "wide")
+    run(node, "log", "create", "used", "--segment", "1MiB", "--retention-age", "7d", "--allow", "everyone:read")
+    run(node, "log", "create", "hog", "--segment", "1MiB", "--arena", "32MiB")
+    saved = settings_of(node, "used")
+    refused(node, "restore", dest, saying=["'wide'", "memory.budget"])
+    check(log_names(node) == {"used", "hog"} and settings_of(node, "used") == saved, f"{log_names(node)}")
+    remove(node, "hog")
+    log = ask(node, "log", "info", "used")["log"]
+    restore = spawn(node, "restore", dest)
+    stop_when(restore, lambda: node.now(log)["next_offset"] > 0, "the first records")
+    restore.send_signal(signal.SIGINT)
+    restore.send_signal(signal.SIGCONT)
+    check(restore.wait(60 * PATIENCE) == 130 and settings_of(node, "used") == saved, "an interrupted restore")
+    refused(node, "backup", os.path.join(cluster.dir, "half"), saying=["has not finished log 'wide'"])
+    run(node, "restore", dest)
+    check(texts(node, "small") == ["s"], "the restore continues")
+
+
+def writers_wait(cluster):
+    """Through the leader and through a follower."""
+    cluster.start()
+    one = cluster.nodes[0]
+    dest = os.path.join(cluster.dir, "backup")
+    new_log(one, "orders", "restored")
+    run(one, "backup", dest)
+    run(one, "node", "upgrade")
+    remove(one, "orders")
+    log = create(one, "orders")
+    check(library().configure(one, log, 0, UNFINISHED_NS)[0] == 0, "as if a restore had begun")
+    for node in cluster.nodes:  # a node applies its catalogue's changes in order
+        until(lambda node=node: ask(node, "log", "info", log)["retention_ns"] == UNFINISHED_NS, "the mark")
+    create(one, "later")
+    logs = ask(one, "node", "ls")["logs"]
+    check([row["name"] for row in logs if row["restoring"]] == ["orders"], f"{logs}")
+    path = os.path.join(cluster.dir, "input")
+    with open(path, "wb") as file:
+        file.write(b"waited\n")
+    writers = [spawn(node, "append", path, "--log", "orders", "--timeout", 60 * PATIENCE) for node in cluster.nodes]
+    until(lambda: one.now(log)["sessions"] == 3, "the writers to reach the leader")
+    run(one, "restore", dest)
+    check([writer.wait(60 * PATIENCE) for writer in writers] == [0] * 3, "the appends")
+    check(texts(one, "orders") == ["restored"] + ["waited"] * 3, "the records")
+    healthy(one)
+
+
+def trimmed_under_the_copy(cluster):
+    node = cluster.start()
+    dest = os.path.join(cluster.dir, "backup")
+    create(node, "orders")
+    append_mib(node, "orders", 40)
+    backup = spawn(node, "backup", dest)
+    stop_when(backup, lambda: glob.glob(dest + "/*.chunk"), "the first chunk")
+    check(not os.path.exists(dest + "/manifest.json"), "the backup has finished")
+    append_mib(node, "orders", 2)
+    append(node, "orders", ["last"])
+    trim_all(node, "orders")
+    backup.send_signal(signal.SIGCONT)
+    check(backup.wait(60 * PATIENCE) == 0, f"{backup.stderr.read()}")
+    expected = records(node, "orders")
+    remove(node, "orders")
+    run(node, "restore", dest)
+    check(records(node, "orders") == expected, "the records behind the trim")
+
+
+TESTS = [
+    ("a backup continues behind trimmed records", gaps, settings(1)),
+    ("a backup follows a consumer whose log is trimmed", busy_consumer, settings(1)),
+    ("a trim overtakes the copy", trimmed_under_the_copy, settings(1)),
+    ("a backup directory refuses another history", another_history, settings(1)),
+    ("a restore brings back what a recovery lost, also behind a fence", after_a_recovery, settings()),
+    ("a topic is restored by its name", topics_by_name, settings(1)),
+    ("a refused or interrupted restore changes no setting", failures_change_nothing,
+     {**settings(1), "budget": "64MiB"}),
+    ("writers wait for a restore", writers_wait, settings()),
+]
+
+if __name__ == "__main__":
+    sys.exit(run_tests(TESTS))
