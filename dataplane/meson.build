@@ -7,7 +7,7 @@ dataplane_pure_lib = static_library('leat_dataplane_pure',
   include_directories: inc_dataplane, dependencies: base_dep, pic: true)
 
 dataplane_udp_lib = static_library('leat_dataplane_udp',
-  'udp_flow.c', 'udp_names.c', 'udp_open.c', 'udp_peers.c', 'udp_receive.c', 'udp_send.c', c_args: whole_objects,
+  'udp_flow.c', 'udp_names.c', 'udp_open.c', 'udp_path.c', 'udp_peers.c', 'udp_receive.c', 'udp_send.c', c_args: whole_objects,
   include_directories: inc_dataplane, dependencies: [base_dep, threads_dep], pic: true)
 
 # What the leat command needs too. It does not link with DPDK.

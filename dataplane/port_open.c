@@ -178,7 +178,7 @@ static void open_describe(struct leat_port *port)
     int used = snprintf(port->describe, sizeof(port->describe), "%s, payloads %s, %u bytes%s",
                         port_device_drivers[port->config.kind],
                         references ? "sent from where they lie" : "gathered",
-                        leat_port_datagram_bytes_max(port),
+                        leat_port_datagram_bytes_max(port, 0),
                         device == NULL || !device->sums_ip ? ""
                         : device->sums_udp                 ? ", IP and UDP checksums by the device"
                                                            : ", IP checksums by the device");
@@ -323,7 +323,9 @@ const char *leat_port_describe(const struct leat_port *port)
     return port->describe;
 }
 
-uint32_t leat_port_datagram_bytes_max(const struct leat_port *port)
+uint32_t leat_port_datagram_bytes_max(const struct leat_port *port, unsigned peer)
 {
+    if (port->udp)
+        return udp_path_bytes(port->udp, &port->udp->peers[peer]);
     return port->config.mtu_bytes - LEAT_NET_IPV4_BYTES - LEAT_NET_UDP_BYTES;
 }

@@ -7,6 +7,7 @@
  *   udp_peers.c    adds, changes and removes peers
  *   udp_names.c    host names, resolved in the background
  *   udp_send.c     a queue for each peer, sent with sendmmsg and segmentation offload (GSO)
+ *   udp_path.c     the route's MTU, and errors that the kernel reports later
  *   udp_receive.c  recvmmsg, and the splitting of coalesced datagrams (GRO)
  *   udp_flow.c     keeps a sender from overflowing the receiver's socket buffer
  *
@@ -61,12 +62,14 @@ struct udp_datagram {
 struct udp_peer {
     uint32_t ipv4; /* host byte order; 0: not resolved yet */
     uint16_t port_base;
-    struct udp_name *name; /* NULL: the address is fixed */
-    int fd;                /* for sending; the port's own if the kernel refused another */
-    bool offloads;         /* `fd` is set up for GSO */
-    bool unreachable;      /* the last send failed for lack of a route */
-    uint64_t gso_retry_ns; /* the kernel refused GSO: none until then */
-    uint64_t busy_ns;      /* when it last sent much */
+    struct udp_name *name;  /* NULL: the address is fixed */
+    int fd;                 /* for sending; the port's own if the kernel refused another */
+    bool offloads;          /* `fd` is set up for GSO */
+    bool unreachable;       /* the last send failed for lack of a route */
+    uint64_t gso_retry_ns;  /* the kernel refused GSO: none until then */
+    uint64_t busy_ns;       /* when it last sent much */
+    uint64_t path_until_ns; /* path_bytes holds until then */
+    uint32_t path_bytes;    /* the longest datagram that the route takes */
     uint32_t bundle_max;
     unsigned worker_end; /* flows[] from here on were never sent on */
     unsigned queued;
@@ -125,6 +128,19 @@ void udp_describe(const struct udp_port *port, char *text, size_t text_bytes);
 
 /* A socket for one more peer; the port's own where the kernel refuses another. */
 int udp_open_sender(const struct udp_port *port);
+
+/* ---- udp_path.c ---- */
+
+/* Empties the error queue of the peer's socket. True: it held an ICMP error, so the last send may
+ * have failed for another datagram. */
+bool udp_path_take_errors(struct udp_port *port, struct udp_peer *peer);
+
+static inline uint32_t udp_path_bytes(const struct udp_port *port, const struct udp_peer *peer)
+{
+    return port->now_ns < peer->path_until_ns && peer->path_bytes < port->datagram_bytes_max
+               ? peer->path_bytes
+               : port->datagram_bytes_max;
+}
 
 /* ---- udp_peers.c ---- */
 

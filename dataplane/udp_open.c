@@ -84,7 +84,8 @@ static int open_fail_bind(const struct sockaddr_in *address, char *error, unsign
 }
 
 /* Joins the receiving socket's port. The program gives every datagram to the group's first socket,
- * which is the receiving one. */
+ * which is the receiving one. The kernel's lookup for GRO skips that program, and may find any
+ * socket of the group. Without IP_RECVERR, a full device queue would drop datagrams silently. */
 int udp_open_sender(const struct udp_port *port)
 {
     struct sock_filter first = BPF_STMT(BPF_RET | BPF_K, 0);
@@ -92,6 +93,9 @@ int udp_open_sender(const struct udp_port *port)
     int fd = port->shares ? socket_make(port) : -1;
     if (fd < 0)
         return port->fd;
+    socket_set(fd, SOL_UDP, UDP_GRO, port->gro);
+    socket_set(fd, SOL_IP, IP_RECVERR, 1);
+    socket_set(fd, SOL_IP, IP_MTU_DISCOVER, IP_PMTUDISC_DO);
     if (socket_set(fd, SOL_SOCKET, SO_REUSEPORT, 1) &&
         bind(fd, (const struct sockaddr *)&port->address, sizeof(port->address)) == 0 &&
         setsockopt(fd, SOL_SOCKET, SO_ATTACH_REUSEPORT_CBPF, &program, sizeof(program)) == 0)

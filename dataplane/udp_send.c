@@ -107,6 +107,8 @@ static bool flush_refused(struct udp_port *port, struct udp_peer *peer, unsigned
     struct leat_port_counters *counters = port->counters;
     if (reason == EAGAIN || reason == EINTR)
         return false;
+    if (udp_path_take_errors(port, peer))
+        return true;
     if (count > 1 && (reason == EIO || reason == EINVAL || reason == EMSGSIZE)) {
         /* The device computes no checksums, or the route's MTU is smaller than a datagram. */
         peer->gso_retry_ns = port->now_ns + SEND_GSO_RETRY_NS;
@@ -140,6 +142,8 @@ static void flush_peer(struct udp_port *port, struct udp_peer *peer)
             return;
         if (sent <= 0)
             continue;
+        if ((unsigned)sent < batch.count) /* the call has swallowed an error */
+            (void)udp_path_take_errors(port, peer);
         for (unsigned i = 0; i < batch.count && i < (unsigned)sent; i++)
             taken += (unsigned)batch.messages[i].msg_hdr.msg_iovlen;
         flush_note_route(port, peer, false);
@@ -238,7 +242,7 @@ static struct udp_datagram *queue_bundle(const struct udp_port *port, struct udp
     struct udp_datagram *last = &peer->queue[peer->queued - 1];
     uint32_t begin =
         (last->length_bytes + LEAT_PORT_BUNDLE_ALIGN - 1) & ~(LEAT_PORT_BUNDLE_ALIGN - 1);
-    if (last->is_flow || last->worker != worker || begin + bytes > port->datagram_bytes_max ||
+    if (last->is_flow || last->worker != worker || begin + bytes > udp_path_bytes(port, peer) ||
         begin + bytes > peer->bundle_max)
         return NULL;
     memset(last->bytes + last->length_bytes, 0, begin - last->length_bytes);

@@ -128,8 +128,9 @@ const char *leat_port_describe(const struct leat_port *port)
     return "within one process";
 }
 
-uint32_t leat_port_datagram_bytes_max(const struct leat_port *port)
+uint32_t leat_port_datagram_bytes_max(const struct leat_port *port, unsigned peer)
 {
+    (void)peer;
     (void)port;
     return DATAGRAM_BYTES;
 }

@@ -10,16 +10,31 @@
 #include "dataplane/sealed.h"
 #include "peers.h"
 
-#define PATH_SHORT_BYTES  548u         /* IPv4's 576, without its header and UDP's */
-#define PATH_SHORT_NS     10000000000u /* the first time; twice as long if long ones fail again */
-#define PATH_SHORT_NS_MAX 160000000000u
-#define PATH_AGAIN_NS     5000000000u /* so soon after long ones were tried again */
-#define PATH_HEARTBEATS   4u /* a peer not heard for so many is away, not cut off from long ones */
+#define PATH_HEADERS_BYTES 28u          /* IPv4 and UDP */
+#define PATH_SHORT_BYTES   548u         /* IPv4's 576, without its header and UDP's */
+#define PATH_SHORT_NS      10000000000u /* the first time; twice as long if long ones fail again */
+#define PATH_SHORT_NS_MAX  160000000000u
+#define PATH_AGAIN_NS      5000000000u /* so soon after long ones were tried again */
+#define PATH_HEARTBEATS    4u /* a peer not heard for so many is away, not cut off from long ones */
+
+__attribute__((noinline)) static void path_changed(struct peer_table *peers, struct node_peer *peer,
+                                                   uint32_t bytes)
+{
+    if (bytes < peer->port_bytes)
+        logger_line(
+            peers->env->out, LEAT_LOG_WARNING,
+            "the route to node %u has an MTU of %u: sending smaller datagrams; lower net.mtu "
+            "from %u",
+            peer->node_id, bytes + PATH_HEADERS_BYTES, peers->env->config->mtu_bytes);
+    peer->port_bytes = bytes;
+}
 
 uint32_t path_datagram_bytes(struct peer_table *peers, unsigned index)
 {
     struct node_peer *peer = &peers->all[index];
-    uint32_t most = leat_port_datagram_bytes_max(peers->env->port);
+    uint32_t most = leat_port_datagram_bytes_max(peers->env->port, index);
+    if (most != peer->port_bytes)
+        path_changed(peers, peer, most);
     if (peer->is_short && peers->env->now_ns >= peer->short_until_ns) {
         peer->is_short = false;
         leat_port_bundle_limit(peers->env->port, index, UINT32_MAX);

@@ -83,6 +83,7 @@ struct node_peer {
     uint8_t worker_count;                     /* 0: not known yet */
     uint32_t budget_mib;                      /* likewise; of its memory.budget */
     struct node_link links[LEAT_WORKERS_MAX]; /* by its worker */
+    uint32_t port_bytes;     /* the longest datagram that the port took for it last; 0: not asked */
     bool is_short;           /* the way there seems to lose long datagrams (path.c) */
     uint64_t short_until_ns; /* short ones go until then, or went */
     uint64_t short_ns;       /* for how long */

@@ -4,6 +4,7 @@
  * test moves. sendmmsg is wrapped, so that a test can count packets and make the kernel refuse.
  */
 #include <errno.h>
+#include <netinet/udp.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -354,6 +355,34 @@ static void a_datagram_from_no_peer_is_counted(void **state)
     assert_int_equal(rig.counters[1].rx_packets, 0);
 }
 
+static void every_socket_of_the_port_takes_coalesced_packets(void **state)
+{
+    (void)state;
+    for (unsigned peer = 0; peer < NODES - 1; peer++) {
+        int gro = 0;
+        socklen_t bytes = sizeof(gro);
+        assert_int_not_equal(rig.ports[0]->peers[peer].fd, rig.ports[0]->fd);
+        assert_int_equal(getsockopt(rig.ports[0]->peers[peer].fd, SOL_UDP, UDP_GRO, &gro, &bytes),
+                         0);
+        assert_int_equal(gro, 1);
+    }
+}
+
+/* The kernel picks the socket for an ICMP error by a hash, so the test tries many closed ports. */
+static void errors_about_a_dead_peer_cost_the_living_no_datagram(void **state)
+{
+    (void)state;
+    meet(1);
+    for (uint16_t closed = FIRST_PORT + NODES; closed < FIRST_PORT + 100; closed++) {
+        rig.ports[0]->peers[1].port_base = closed;
+        assert_int_equal(send_numbered(2, 100), 0);
+        udp_flush(rig.ports[0]);
+        assert_int_equal(send_numbered(1, 100), 0);
+        deliver(1);
+    }
+    assert_int_equal(rig.counters[0].tx_drop_no_link + rig.counters[0].link_down, 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -370,6 +399,8 @@ int main(void)
         TEST(foreign_and_damaged_echoes_change_nothing),
         TEST(a_guard_sees_all_flow_control),
         TEST(a_datagram_from_no_peer_is_counted),
+        TEST(every_socket_of_the_port_takes_coalesced_packets),
+        TEST(errors_about_a_dead_peer_cost_the_living_no_datagram),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -35,8 +35,9 @@ int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const
     return LEAT_OK;
 }
 
-uint32_t leat_port_datagram_bytes_max(const struct leat_port *port)
+uint32_t leat_port_datagram_bytes_max(const struct leat_port *port, unsigned peer)
 {
+    (void)peer;
     (void)port;
     return RIG_DATAGRAM_BYTES;
 }

@@ -150,9 +150,10 @@ static struct {
     struct leat_wire_forwarded forwarded;
 } sent;
 
-uint32_t __wrap_leat_port_datagram_bytes_max(const struct leat_port *port);
-uint32_t __wrap_leat_port_datagram_bytes_max(const struct leat_port *port)
+uint32_t __wrap_leat_port_datagram_bytes_max(const struct leat_port *port, unsigned peer);
+uint32_t __wrap_leat_port_datagram_bytes_max(const struct leat_port *port, unsigned peer)
 {
+    (void)peer;
     (void)port;
     return 9000;
 }

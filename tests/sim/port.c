@@ -292,8 +292,9 @@ const char *leat_port_describe(const struct leat_port *port)
     return "simulated";
 }
 
-uint32_t leat_port_datagram_bytes_max(const struct leat_port *port)
+uint32_t leat_port_datagram_bytes_max(const struct leat_port *port, unsigned peer)
 {
+    (void)peer;
     return port->config.mtu_bytes - UDP_IP_BYTES;
 }
 
@@ -421,7 +422,7 @@ int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const
                    uint32_t header_bytes, const void *payload, uint32_t payload_bytes,
                    uint32_t arena, uint64_t payload_pos)
 {
-    uint32_t bytes = header_bytes + payload_bytes, most = leat_port_datagram_bytes_max(port);
+    uint32_t bytes = header_bytes + payload_bytes, most = leat_port_datagram_bytes_max(port, peer);
     if (bytes > most) {
         port->counters.tx_drop_size++;
         return LEAT_EAGAIN;

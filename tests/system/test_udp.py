@@ -146,6 +146,31 @@ def routed_with_names(cluster):
         settle_large(cluster, [ledger])
 
 
+def narrow_and_slow_link(cluster):
+    """Node 1's link has a smaller MTU than net.mtu, and then a queue that overflows."""
+    def fragments(node):
+        names, values = [line.split() for line in subprocess.check_output(
+            [*node.enter, "cat", "/proc/net/snmp"], text=True).splitlines() if line.startswith("Ip:")]
+        return int(values[names.index("FragCreates")])
+
+    with wired(cluster) as wires:
+        configure(cluster, [f"ip: 10.77.0.{i}" for i in (1, 2, 3)], [UDP] * 3)
+        for node in cluster.nodes:
+            give_address(wires, node, f"10.77.0.{node.id}/24")
+        first = cluster.nodes[0]
+        ip("ip", "-n", wires.names[1], "route", "replace", "10.77.0.0/24", "dev", "leat0", "mtu", "1300")
+        cluster.start()
+        make_leader(first)
+        ledger = load(cluster, first, size=20000, rate=200)
+        grows(first, 50)
+        check(first.says("has an MTU of 1300") and counted(first, "tx_drop_size") > 0, first.last_lines(10))
+        check(fragments(first) == 0, "the kernel has fragmented datagrams")
+        ip("tc", "-n", wires.names[1], *"qdisc add dev leat0 root tbf rate 8mbit burst 4k limit 8k".split())
+        wait_for(lambda: counted(first, "tx_drop_no_buffer") > 0, "the queue's drops to be counted")
+        ip("tc", "-n", wires.names[1], *"qdisc del dev leat0 root".split())
+        settle_large(cluster, [ledger])
+
+
 def workers_on_one_address(cluster):
     configure(cluster, one_address(2), [UDP] * 3)
     leader = cluster.start()
@@ -254,6 +279,7 @@ TESTS = [
     ("udp: a UDP node and two DPDK nodes survive the loss of each", beside_dpdk, {}),
     ("udp: two nodes on one address beside a DPDK node", one_host_beside_dpdk, {"workers": 2}),
     ("udp: routed, with names that appear late and change", routed_with_names, {}),
+    ("udp: a small MTU and a full queue are reported", narrow_and_slow_link, {}),
     ("udp: two workers, three nodes on one address", workers_on_one_address, {"workers": 2}),
     ("udp: small socket buffers cause no loss storm", small_buffers, {}),
     ("udp: large records pass through small buffers", large_records_through_small_buffers, {"largest_entry": "1MiB"}),

@@ -198,8 +198,9 @@ void leat_port_thread_end(struct leat_port *port);
  * with several workers how a datagram finds its worker. */
 const char *leat_port_describe(const struct leat_port *port);
 
-/* The most bytes (header and payload of ours, behind UDP) that one datagram carries. */
-uint32_t leat_port_datagram_bytes_max(const struct leat_port *port);
+/* The most bytes (header and payload of ours, behind UDP) that one datagram to the peer carries. A
+ * kernel UDP port lowers it to what the route takes, once the kernel has refused a datagram. */
+uint32_t leat_port_datagram_bytes_max(const struct leat_port *port, unsigned peer);
 
 /* Up to `max` (at most LEAT_PORT_BURST_MAX) datagrams. `now_ns`: the pass's monotonic time (for
  * ARP). Answers ARP and ICMP echo on the way. Never blocks. */
