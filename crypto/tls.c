@@ -44,6 +44,9 @@ static int chain_verify(SSL_CTX *context, X509 *leaf, STACK_OF(X509) * chain, in
     X509_STORE_CTX *check = X509_STORE_CTX_new();
     if (check && X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(context), leaf, chain) == 1 &&
         (purpose == 0 || X509_STORE_CTX_set_purpose(check, purpose) == 1)) {
+        /* as in a handshake */
+        X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(check),
+                                         SSL_CTX_get_security_level(context));
         X509_STORE_CTX_set_error(check, X509_V_ERR_UNSPECIFIED);
         result = X509_verify_cert(check) == 1 ? X509_V_OK : X509_STORE_CTX_get_error(check);
     }
@@ -68,6 +71,14 @@ static int peer_refuse(struct leat_tls *tls, X509_STORE_CTX *check, enum leat_tl
     return 0;
 }
 
+static const char *distrust_reason(int error)
+{
+    bool is_weak = error == X509_V_ERR_EE_KEY_TOO_SMALL || error == X509_V_ERR_CA_KEY_TOO_SMALL ||
+                   error == X509_V_ERR_CA_MD_TOO_WEAK;
+    return is_weak ? "a key or signature in its certificate's chain is too weak"
+                   : "its certificate is not signed by a CA in security.ca";
+}
+
 static int peer_verify(X509_STORE_CTX *check, void *unused)
 {
     struct leat_certificate_name name;
@@ -76,7 +87,7 @@ static int peer_verify(X509_STORE_CTX *check, void *unused)
     (void)unused;
     if (X509_verify_cert(check) != 1)
         return peer_refuse(tls, check, LEAT_TLS_UNTRUSTED,
-                           "its certificate is not signed by a CA in security.ca");
+                           distrust_reason(X509_STORE_CTX_get_error(check)));
     if (!pem_name(X509_STORE_CTX_get0_cert(check), &name) ||
         !name_is(&name, &tls->expected.cluster, tls->expected.node_id))
         return peer_refuse(tls, check, LEAT_TLS_UNTRUSTED,
@@ -260,9 +271,10 @@ static enum leat_tls_state tls_fail(struct leat_tls *tls)
     if (tls->refusal != LEAT_TLS_RUNNING)
         return tls->refusal;
     tls->reason = ERR_reason_error_string(code);
-    return ERR_GET_LIB(code) == ERR_LIB_SSL && ERR_GET_REASON(code) >= SSL_AD_REASON_OFFSET
-               ? LEAT_TLS_REJECTED
-               : LEAT_TLS_FAILED;
+    /* An alert is one byte. OpenSSL's common reasons have flag bits far above. */
+    int alert = ERR_GET_REASON(code) - SSL_AD_REASON_OFFSET;
+    return ERR_GET_LIB(code) == ERR_LIB_SSL && alert >= 0 && alert <= UINT8_MAX ? LEAT_TLS_REJECTED
+                                                                                : LEAT_TLS_FAILED;
 }
 
 enum leat_tls_state leat_tls_input(struct leat_tls *tls, const void *bytes, uint32_t length_bytes)

@@ -28,6 +28,11 @@ test('node-view',
       '-Wl,--wrap=leat_storage_damaged_segments']),
   protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'], suite: 'node')
 
+test('node-tls',
+  executable('test_tls', 'test_tls.c', link_args: '-Wl,--wrap=SSL_do_handshake',
+    dependencies: [crypto_dep, base_dep, libcrypto_dep, libssl_dep, cmocka_dep]),
+  protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'], suite: 'node')
+
 test('node-seal',
   executable('test_seal', 'test_seal.c', seal_rig_sources, include_directories: inc_node_private,
     dependencies: [seal_rig_deps, libcrypto_dep, cmocka_dep]),

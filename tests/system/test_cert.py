@@ -70,6 +70,11 @@ def files(cluster):
         checked(saying)
     call(cluster, LEAT, "cert", "issue", 1, "--cluster", uuid.uuid4())
     checked(f"URI:leat://{cluster.uuid}/1/")
+    call(cluster, *"openssl req -x509 -newkey rsa:1024 -nodes -subj /CN=weak -keyout weak.key -out weak.crt".split())
+    cert(cluster, "issue", 1, "--ca", f"{cluster.dir}/weak.crt", "--ca-key", f"{cluster.dir}/weak.key")
+    put(cluster, "all.crt", "ca.crt", "weak.crt")
+    configure(node, ca="all.crt")
+    checked("key too weak")  # every handshake would fail
     os.truncate(f"{cluster.dir}/node1.crt", 300)
     checked("damaged")
     os.unlink(f"{cluster.dir}/node1.key")
