@@ -14,7 +14,9 @@
 static void parse_login(const struct buffer *packet)
 {
     struct login login;
-    if (wire_is_tls_request(packet) || !wire_parse_login(packet, &login))
+    struct cursor cursor = {packet->data, packet->length, false};
+    if (wire_is_tls_request(packet) ||
+        (!wire_parse_login(packet, &login) && !wire_parse_change_user(&cursor, 0, &login)))
         return;
     fuzz_touch(login.user, strlen(login.user));
     fuzz_touch(login.database, strlen(login.database));

@@ -132,22 +132,56 @@ static bool check_password(struct session *session, const char *user, struct exc
     return false;
 }
 
-/* Clients in the C locale announce latin1 and then send the bytes that they are given. */
+/* The collations that MySQL or MariaDB have for ascii, binary, utf8mb3 and utf8mb4, and latin1's
+ * default. Clients in the C locale announce that one, and then send the bytes that they are given.
+ */
 static bool is_utf8_or_default(unsigned collation)
 {
-    return collation == 0 || collation == 8 || collation == 11 || collation == 33 ||
-           collation == 45 || collation == 46 || collation == 63 || collation == 83 ||
-           collation >= 192;
+    static const uint16_t ranges[][2] = {
+        {0, 0},       {8, 8},       {11, 11},     {33, 33},     {45, 46},     {63, 63},
+        {65, 65},     {76, 76},     {83, 83},     {192, 215},   {223, 247},   {254, 323},
+        {576, 578},   {608, 610},   {1057, 1057}, {1069, 1070}, {1107, 1107}, {1216, 1216},
+        {1238, 1238}, {1248, 1248}, {1270, 1270}, {2048, 2559}};
+    for (size_t i = 0; i < sizeof(ranges) / sizeof(ranges[0]); i++)
+        if (collation >= ranges[i][0] && collation <= ranges[i][1])
+            return true;
+    return false;
+}
+
+static bool exchange_begin(struct exchange *exchange)
+{
+    if (RAND_bytes((uint8_t *)exchange->scramble, SCRAMBLE_BYTES) != 1)
+        return false;
+    for (unsigned i = 0; i < SCRAMBLE_BYTES; i++)
+        exchange->scramble[i] = (char)('0' + (exchange->scramble[i] & 63));
+    return true;
+}
+
+static bool authenticate(struct session *session, const struct login *login,
+                         struct exchange *exchange)
+{
+    if (!is_utf8_or_default(login->collation))
+        return refuse(session, ER_UNSUPPORTED, "leat-sql supports only the character set utf8mb4");
+    /* The packet is replaced below. One more byte keeps a name that is too long invalid. */
+    char user[GATEWAY_NAME_BYTES + 1], database[DATABASE_NAME_BYTES + 1];
+    snprintf(user, sizeof(user), "%s", login->user);
+    snprintf(database, sizeof(database), "%s", login->database);
+    memset(session->user, 0, sizeof(session->user));
+    memcpy(session->user, user, strnlen(user, sizeof(session->user) - 1));
+    if ((gateway_needs_login() && !receive_password(session, login, exchange)) ||
+        !check_password(session, user, exchange) ||
+        (database[0] && !statement_use(session, database, strlen(database))))
+        return false;
+    wire_ok(&session->output, 0, 0, session_status(session), NULL);
+    return true;
 }
 
 bool login_run(struct session *session)
 {
     struct exchange exchange = {0};
     struct login login;
-    if (!session->connection || RAND_bytes((uint8_t *)exchange.scramble, SCRAMBLE_BYTES) != 1)
+    if (!session->connection || !exchange_begin(&exchange))
         return false;
-    for (unsigned i = 0; i < SCRAMBLE_BYTES; i++)
-        exchange.scramble[i] = (char)('0' + (exchange.scramble[i] & 63));
     wire_greeting(&session->output, session->id,
                   CAPABILITIES | (gateway_has_tls() ? CLIENT_TLS : 0), exchange.scramble,
                   gateway_needs_login() ? SHA2_PLUGIN : NATIVE_PLUGIN);
@@ -157,18 +191,20 @@ bool login_run(struct session *session)
         return refuse(session, ER_HANDSHAKE, "Bad handshake");
     if (gateway_requires_tls() && !gateway_is_tls(session->connection))
         return refuse(session, ER_NEEDS_TLS, "This server requires TLS");
-    if (!is_utf8_or_default(login.collation))
-        return refuse(session, ER_UNSUPPORTED, "leat-sql supports only the character set utf8mb4");
     session->capabilities = login.capabilities & CAPABILITIES;
-    /* The packet is replaced below. One more byte keeps a name that is too long invalid. */
-    char user[GATEWAY_NAME_BYTES + 1], database[DATABASE_NAME_BYTES + 1];
-    snprintf(user, sizeof(user), "%s", login.user);
-    snprintf(database, sizeof(database), "%s", login.database);
-    memcpy(session->user, user, strnlen(user, sizeof(session->user) - 1));
-    if ((gateway_needs_login() && !receive_password(session, &login, &exchange)) ||
-        !check_password(session, user, &exchange) ||
-        (database[0] && !statement_use(session, database, strlen(database))))
+    return authenticate(session, &login, &exchange);
+}
+
+bool login_change_user(struct session *session, struct cursor *cursor)
+{
+    struct exchange exchange = {0};
+    struct login login;
+    if (!session->connection || !exchange_begin(&exchange))
         return false;
-    wire_ok(&session->output, 0, 0, session_status(session), NULL);
-    return true;
+    gateway_logout(session->connection);
+    session->login = LOGIN_PENDING;
+    session->database[0] = '\0';
+    if (!wire_parse_change_user(cursor, session->capabilities, &login))
+        return refuse(session, ER_HANDSHAKE, "Bad handshake");
+    return authenticate(session, &login, &exchange);
 }

@@ -118,6 +118,10 @@ static void run_command(struct session *session)
         if (command == COMMAND_RESET)
             reset(session);
         wire_ok(output, 0, 0, session_status(session), NULL);
+    } else if (command == COMMAND_CHANGE_USER) {
+        reset(session);
+        session->is_logged_in = false; /* which limits the packets of the exchange */
+        session->is_logged_in = login_change_user(session, &cursor);
     } else if (command == COMMAND_SET_OPTION) {
         session->capabilities &= ~(uint32_t)CLIENT_MULTI_STATEMENTS;
         session->capabilities |= cursor_number(&cursor, 2) == 0 ? CLIENT_MULTI_STATEMENTS : 0;

@@ -33,7 +33,7 @@ struct transaction {
     struct buffer reads; /* to repeat if it becomes the writer */
     bool has_unlisted_reads;
     uint64_t applied_at_start; /* the database's applied version */
-    unsigned eager_count; /* transactions that will be the writer from their start */
+    unsigned eager_count;      /* transactions that will be the writer from their start */
 };
 
 /* The statement being executed. */
@@ -108,6 +108,8 @@ bool session_keep(struct session *session, size_t old_bytes, size_t new_bytes);
 
 /* login.c */
 bool login_run(struct session *session);
+/* COM_CHANGE_USER, after its command byte. False: the connection must close. */
+bool login_change_user(struct session *session, struct cursor *cursor);
 void login_free(void);
 
 /* prepared.c: handles a COM_STMT_* packet after its command byte */

@@ -124,6 +124,20 @@ bool wire_parse_login(const struct buffer *packet, struct login *ret_login)
     return true;
 }
 
+bool wire_parse_change_user(struct cursor *cursor, uint32_t capabilities, struct login *ret_login)
+{
+    struct login login = {.capabilities = capabilities, .plugin = ""};
+    login.user = cursor_string(cursor);
+    login.response = cursor_bytes(cursor, cursor_number(cursor, 1));
+    login.database = cursor_string(cursor);
+    if (cursor->left)
+        login.collation = (unsigned)cursor_number(cursor, 2);
+    if (cursor->is_bad)
+        return false;
+    *ret_login = login;
+    return true;
+}
+
 static struct value parse_temporal(struct cursor *outer, enum field field, char *text)
 {
     struct value bytes = cursor_bytes(outer, cursor_number(outer, 1));
@@ -185,10 +199,7 @@ static struct value parse_parameter(struct cursor *cursor, enum field field, boo
     if (field == FIELD_NULL)
         return value_text(NULL);
     cursor->is_bad |= field > FIELD_BIT && field < FIELD_JSON;
-    struct value value = cursor_counted(cursor);
-    if (field >= FIELD_TINY_BLOB && field <= FIELD_BLOB)
-        value.type = VALUE_BLOB;
-    return value;
+    return cursor_counted(cursor);
 }
 
 bool wire_parse_parameters(struct cursor *cursor, unsigned count, struct buffer *types,
@@ -205,10 +216,14 @@ bool wire_parse_parameters(struct cursor *cursor, unsigned count, struct buffer 
     }
     if (cursor->is_bad || types->length != 2 * (size_t)count)
         return false;
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
+        enum field field = types->data[2 * i];
         if (values[i].type == VALUE_NULL && !(nulls.bytes[i / 8] >> i % 8 & 1))
-            values[i] = parse_parameter(cursor, types->data[2 * i], types->data[2 * i + 1] & 0x80,
+            values[i] = parse_parameter(cursor, field, types->data[2 * i + 1] & 0x80,
                                         texts + i * TEMPORAL_PARAMETER_BYTES);
+        if (values[i].type == VALUE_TEXT && field >= FIELD_TINY_BLOB && field <= FIELD_BLOB)
+            values[i].type = VALUE_BLOB; /* also long data */
+    }
     return !cursor->is_bad;
 }
 

@@ -39,6 +39,7 @@ enum command {
     COMMAND_QUERY = 3,
     COMMAND_STATISTICS = 9,
     COMMAND_PING = 14,
+    COMMAND_CHANGE_USER = 17,
     COMMAND_PREPARE = 22,
     COMMAND_EXECUTE = 23,
     COMMAND_LONG_DATA = 24,
@@ -93,6 +94,8 @@ void assembler_reset(struct assembler *assembler);
 uint64_t cursor_number(struct cursor *cursor, unsigned bytes);
 bool wire_is_tls_request(const struct buffer *packet);
 bool wire_parse_login(const struct buffer *packet, struct login *ret_login);
+/* The plugin is left out, so that the server begins a new exchange. */
+bool wire_parse_change_user(struct cursor *cursor, uint32_t capabilities, struct login *ret_login);
 /* Parses COM_STMT_EXECUTE after its statement id. `types` has two bytes for each parameter and is
  * kept between executions. A value that is not VALUE_NULL on entry was sent as long data. `texts`
  * has TEMPORAL_PARAMETER_BYTES for each parameter. */

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Stock clients for the tests of leat-sql. They need Debian's Python, which has PyMySQL."""
+import ctypes
 import os
 import subprocess
 import sys
@@ -51,3 +52,30 @@ def new_database(gateway, *statements):
     for sql in ("CREATE DATABASE db", "USE db", *statements):
         rows(connection, sql)
     return connection
+
+
+class Native:
+    """A connection of MariaDB's C library to the database `db`."""
+
+    def __init__(self, gateway, user, password):
+        self.lib = ctypes.CDLL("libmariadb.so.3")
+        self.lib.mysql_init.restype = self.lib.mysql_store_result.restype = ctypes.c_void_p
+        self.lib.mysql_fetch_row.restype = ctypes.POINTER(ctypes.c_char_p)
+        self.handle = ctypes.c_void_p(self.lib.mysql_init(None))
+        self.lib.mysql_real_connect(self.handle, b"127.0.0.1", user.encode(), password.encode(), b"db", gateway.port,
+                                    None, ctypes.c_ulong(0))
+        equal(self.lib.mysql_errno(self.handle), 0)
+
+    def change_user(self, user, password, database):
+        """The error number, or 0."""
+        self.lib.mysql_change_user(self.handle, user.encode(), password.encode(), database and database.encode())
+        return self.lib.mysql_errno(self.handle)
+
+    def query(self, sql):
+        """The first value as text, None, or the error number."""
+        if self.lib.mysql_query(self.handle, sql.encode()) != 0:
+            return self.lib.mysql_errno(self.handle)
+        result = ctypes.c_void_p(self.lib.mysql_store_result(self.handle))
+        value = self.lib.mysql_fetch_row(result)[0] if result else None
+        self.lib.mysql_free_result(result)
+        return value and value.decode()

@@ -4,13 +4,15 @@
 import datetime
 import decimal
 import os
+import socket
+import struct
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
 
-from clients import HERE, connect, equal, error_of, mariadb, new_database, rows
+from clients import HERE, Native, connect, equal, error_of, mariadb, new_database, rows
 from gateways import PATIENCE, Gateway, certificate, check, run_gateway_tests, start_gateways, wait_for
 
 ENDLESS = "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) "
@@ -204,6 +206,54 @@ def users(cluster):
     equal(rows(bob, "SHOW DATABASES"), [])
 
 
+def change_user(cluster):
+    """MariaDB's C library sends COM_CHANGE_USER, as PHP does when it reuses a persistent connection."""
+    cluster.start()
+    gateway = Gateway(cluster.nodes[0], "sql")
+    gateway.start()
+    new_database(gateway, "CREATE TABLE t (a INT)")
+    client = Native(gateway, "root", "")
+    equal([client.query(sql) for sql in ("SET @kept = 1", "BEGIN", "INSERT INTO t VALUES (1)")], [None] * 3)
+    equal(client.change_user("root", "", "db"), 0)
+    equal(client.query("SELECT CONCAT(COUNT(*), ISNULL(@kept)) FROM t"), "01")
+
+    gateway.user("add", "ann", "--uid", "0", password="a secret of more than twenty bytes")
+    gateway.user("add", "bob", "--uid", "4002", password="other")
+    client = Native(gateway, "ann", "a secret of more than twenty bytes")
+    equal(client.change_user("bob", "other", None), 0)
+    equal([client.query(sql) for sql in ("SELECT DATABASE()", "SELECT COUNT(*) FROM db.t")], [None, 1044])
+    equal(client.change_user("ann", "a secret of more than twenty bytes", "db"), 0)
+    equal(client.query("SELECT COUNT(*) FROM t"), "0")
+    equal(client.change_user("bob", "wrong", None), 1045)
+    check(client.query("SELECT COUNT(*) FROM db.t") in (2006, 2013), "a refused change leaves the connection open")
+
+
+def streamed_parameters_and_collations(cluster):
+    connection = new_database(start_gateways(cluster, "sql")[0])
+
+    def equals_upper_case(field_type, streamed):
+        """Does the parameter 'abc' equal 'ABC'?"""
+        connection._execute_command(22, "SELECT ? = 'ABC'")
+        statement = connection._read_packet().get_all_data()[1:5]
+        for _ in range(4):  # the parameter, the column, and their ends
+            connection._read_packet()
+        if streamed:
+            connection._execute_command(24, statement + b"\0\0abc")
+        connection._execute_command(23, statement + b"\0\1\0\0\0\0\1" + bytes([field_type, 0]) +
+                                    (b"" if streamed else b"\3abc"))
+        return [connection._read_packet().get_all_data() for _ in range(5)][3][2] == 1
+
+    for field_type, expected in (pymysql.FIELD_TYPE.BLOB, False), (pymysql.FIELD_TYPE.STRING, True):
+        equal([equals_upper_case(field_type, streamed) for streamed in (False, True)], [expected] * 2)
+
+    for collation, expected in (76, 0), (255, 0), (248, 0xff), (250, 0xff), (28, 0xff):
+        with socket.create_connection((connection.host, connection.port)) as raw, raw.makefile("rb") as replies:
+            replies.read(int.from_bytes(replies.read(4)[:3], "little"))
+            login = struct.pack("<IIB23x", 0x8200, 1 << 20, collation) + b"root\0\0"
+            raw.sendall(struct.pack("<I", len(login) | 1 << 24) + login)
+            equal((collation, replies.read(5)[4]), (collation, expected))
+
+
 def example(cluster):
     gateways = start_gateways(cluster, "sql")
     program = subprocess.Popen([sys.executable, os.path.join(HERE, "..", "..", "..", "examples", "sql_threads.py"),
@@ -226,5 +276,7 @@ if __name__ == "__main__":
         ("without a majority nothing is acknowledged or shown", no_majority, {}),
         ("limits of size, memory and time", limits, {"count": 1}),
         ("users, TLS and grants", users, {"count": 1}),
+        ("a connection changes its user", change_user, {"count": 1}),
+        ("streamed parameters and login collations keep their meaning", streamed_parameters_and_collations, {"count": 1}),
         ("the threaded example survives the loss of a node", example, {}),
     ]))
