@@ -7,6 +7,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -19,6 +20,7 @@ int logger_open(struct node_logger *out, const struct leat_config *config)
     out->severity = config->log_severity;
     out->node_id = config->node_id;
     out->descriptor = STDERR_FILENO;
+    out->path = NULL;
     pthread_mutex_init(&out->lock, NULL);
     if (config->log_file[0] == '\0')
         return LEAT_OK;
@@ -26,6 +28,7 @@ int logger_open(struct node_logger *out, const struct leat_config *config)
     if (fd < 0)
         return LEAT_ESYSTEM;
     out->descriptor = fd;
+    out->path = config->log_file;
     out->starting = true;
     return LEAT_OK;
 }
@@ -42,6 +45,19 @@ bool logger_reopen(struct node_logger *out, const struct leat_config *config)
     return true;
 }
 
+void logger_follow(int descriptor, const char *path)
+{
+    struct stat named, opened;
+    if (stat(path, &named) == 0 && fstat(descriptor, &opened) == 0 &&
+        named.st_dev == opened.st_dev && named.st_ino == opened.st_ino)
+        return;
+    int fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_NONBLOCK | O_CLOEXEC, 0640);
+    if (fd < 0)
+        return;
+    (void)dup3(fd, descriptor, O_CLOEXEC);
+    close(fd);
+}
+
 void logger_close(struct node_logger *out)
 {
     if (out->descriptor > STDERR_FILENO)
@@ -53,6 +69,13 @@ static void logger_out(int descriptor, const char *line, size_t bytes)
 {
     ssize_t written = write(descriptor, line, bytes);
     (void)written; /* nowhere to say that saying failed */
+}
+
+static void logger_file_out(const struct node_logger *out, const char *line, size_t bytes)
+{
+    if (out->path)
+        logger_follow(out->descriptor, out->path);
+    logger_out(out->descriptor, line, bytes);
 }
 
 static void logger_put(struct node_logger *out, enum leat_config_severity severity,
@@ -71,7 +94,7 @@ static void logger_put(struct node_logger *out, enum leat_config_severity severi
     bool aloud = out->starting && severity == LEAT_LOG_ERROR;
     pthread_mutex_unlock(&out->lock);
     if (now)
-        logger_out(out->descriptor, line, bytes);
+        logger_file_out(out, line, bytes);
     if (aloud)
         logger_out(STDERR_FILENO, line, bytes);
 }
@@ -95,7 +118,7 @@ void logger_flush(struct node_logger *out)
         pthread_mutex_unlock(&out->lock);
         if (bytes == 0)
             return;
-        logger_out(out->descriptor, line, bytes);
+        logger_file_out(out, line, bytes);
     }
 }
 

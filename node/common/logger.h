@@ -22,8 +22,9 @@
 
 struct node_logger {
     int descriptor;
-    bool deferred; /* lines wait for logger_flush() */
-    bool starting; /* errors go to stderr too: whoever starts a node looks there first */
+    const char *path; /* NULL: stderr */
+    bool deferred;    /* lines wait for logger_flush() */
+    bool starting;    /* errors go to stderr too: whoever starts a node looks there first */
     pthread_mutex_t lock;
     uint64_t head, tail, lost; /* lines written out, put in, without room */
     uint16_t lengths[LOGGER_RING_LINES];
@@ -37,6 +38,9 @@ void logger_close(struct node_logger *out);
 
 /* The file was moved away: from now on there is a new one. False: there is no file. Any thread. */
 bool logger_reopen(struct node_logger *out, const struct leat_config *config);
+
+/* If the file at `path` was rotated away, `descriptor` becomes a new one. No signal is needed. */
+void logger_follow(int descriptor, const char *path);
 
 /* From now on lines wait for logger_flush() (true: the node is up), or no longer (false: the ring
  * is emptied). */

@@ -125,21 +125,6 @@ void audit_close(struct node_control *control)
         close(control->audit.descriptor);
 }
 
-/* A file that was rotated away is replaced, without a signal. */
-static void file_follow(struct node_control *control)
-{
-    struct stat named, opened;
-    const char *path = control->config->audit_file;
-    if (stat(path, &named) == 0 && fstat(control->audit.descriptor, &opened) == 0 &&
-        named.st_dev == opened.st_dev && named.st_ino == opened.st_ino)
-        return;
-    int descriptor = file_open(path);
-    if (descriptor < 0)
-        return;
-    close(control->audit.descriptor);
-    control->audit.descriptor = descriptor;
-}
-
 /* The node's own log takes the line if there is no file, or if the file cannot be written. */
 static void line_write(struct node_control *control, cJSON *line)
 {
@@ -147,7 +132,7 @@ static void line_write(struct node_control *control, cJSON *line)
     struct node_logger *out = control->audit.out;
     cJSON_Delete(line);
     if (control->audit.descriptor >= 0)
-        file_follow(control);
+        logger_follow(control->audit.descriptor, control->config->audit_file);
     bool is_written =
         text && control->audit.descriptor >= 0 && text_append(control->audit.descriptor, text);
     if (text && !is_written && out)

@@ -566,6 +566,7 @@ def directories(cluster):
     os.rename(log, log + ".1")
     node.process.send_signal(signal.SIGHUP)  # after a rotation
     wait_for(lambda: os.path.exists(log), "a new log file")
+    os.rename(log, log + ".2")  # and without a signal
     node.stop()
     with open(log, encoding="utf-8") as file:
         check("stopped" in file.read(), "the new log file is not written to")
