@@ -144,6 +144,8 @@ bool check_all_logs_serve(const char **ret_why);
 bool check_told_of_damage(void);
 /* The only one that can be elected here may not lead any more (G3): a node that is away decides. */
 bool check_awaits_the_others(void);
+/* The limit of G3: every replica that could win a log's election has a full table of runs. */
+bool check_runs_block_a_log(void);
 /* The others are a majority of every configuration, and nothing is wrong with their disks. */
 bool check_may_be_stuck(unsigned node);
 /* From one to the other its disk does nothing, for longer than a leader may put up with. */

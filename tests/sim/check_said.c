@@ -94,6 +94,9 @@ void check_links(unsigned node, const struct node_worker *worker)
             uint64_t *newest = &known[node][worker->env.number][peer][other];
             if (now == 0) /* a stranger is forgotten when silent */
                 continue;
+            if (draw_reshapes() && now > incarnations[peer][other])
+                continue; /* a stray HELLO under the id of a joining node, whose disk is not pinned
+                           */
             if (now < *newest)
                 world_fail("W7", "node %u takes node %u for its incarnation %lu, and knew its %lu",
                            node + 1, worker->peers.all[i].node_id, (unsigned long)now,

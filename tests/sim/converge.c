@@ -184,15 +184,53 @@ void check_quiet_end(unsigned cut_off)
 
 /* A replica here had so many leaders in a row who committed nothing that it may not lead any more
  * (G3; docs/internals/consensus.md). */
+static bool has_full_runs(const struct node_log *log)
+{
+    return log->core.run_count == LEAT_RUNS_MAX &&
+           log->core.runs[1].first_pos >= log->core.commit_d;
+}
+
 static bool runs_are_full(uint32_t id)
 {
     bool full = false;
     for (unsigned i = 0; i < cluster.count; i++) {
         const struct node_log *log = cluster.nodes[i].away ? NULL : check_replicas[i][id].log;
-        full |= log && log->core.run_count == LEAT_RUNS_MAX &&
-                log->core.runs[1].first_pos >= log->core.commit_d;
+        full |= log && has_full_runs(log);
     }
     return full;
+}
+
+/* The voters whose logs are no newer than the candidate's. One that does not run counts too. */
+static unsigned votes_for(const struct node_log *candidate)
+{
+    const struct leat_core *own = &candidate->core;
+    const struct leat_log_config *config = &candidate->group.config;
+    uint32_t own_term = own->runs[own->run_count - 1].term;
+    unsigned votes = 0;
+    for (unsigned i = 0; i < config->count; i++) {
+        const struct node_log *voter = check_replicas[configs_host(config, i)][candidate->id].log;
+        uint32_t term = voter ? voter->core.runs[voter->core.run_count - 1].term : 0;
+        votes |= (unsigned)(!voter || term < own_term ||
+                            (term == own_term && voter->core.memory_pos <= own->memory_pos))
+                 << i;
+    }
+    return votes;
+}
+
+bool check_runs_block_a_log(void)
+{
+    for (uint32_t id = 0; id <= draw.logs; id++) {
+        unsigned leader;
+        bool is_blocked = runs_are_full(id) && !check_leader(id, &leader);
+        for (unsigned i = 0; i < cluster.count && is_blocked; i++) {
+            const struct node_log *log = check_replicas[i][id].log;
+            is_blocked = !log || has_full_runs(log) || !configs_votes(&log->group.config, i) ||
+                         !configs_is_quorum(&log->group.config, votes_for(log));
+        }
+        if (is_blocked)
+            return true;
+    }
+    return false;
 }
 
 static bool anyone_is_away(void)

@@ -225,7 +225,8 @@ static void say_faults(const struct totals *totals)
         printf("%" PRIu64 " of the seeds ended with a failure that is known (--except)\n",
                totals->known);
     if (totals->halted > 0)
-        printf("%" PRIu64 " of the seeds ended with a log that stands still, beyond the atlas\n",
+        printf("%" PRIu64
+               " of the seeds ended with a log that stands still, beyond the atlas or G3\n",
                totals->halted);
     say_rows(totals);
     printf("\nreached:");

@@ -150,6 +150,8 @@ static void create_logs(void)
         operator_wish(OPERATOR_CREATE_LOGS, node, 0, 0);
 }
 
+static bool halted;
+
 static bool converges(const char *which)
 {
     const char *why = "";
@@ -161,6 +163,10 @@ static bool converges(const char *which)
         has_converged = run_until(converged, helped_ns + CONVERGE_NS - world.now_ns, &why);
     if (has_converged || world.failed || check_awaits_the_others())
         return true;
+    /* Eight failed leaders in a row are likely, and 64 are not. */
+    halted = LEAT_TABLE_SIZE(false, true) && check_runs_block_a_log();
+    if (halted)
+        return false;
     clients_trace();
     check_trace();
     roster_trace();
@@ -221,8 +227,6 @@ static void run_disaster(void)
     world_fail("L1", "a forced recovery does not end: %s", why);
 }
 
-static bool halted;
-
 static void run_phases(void)
 {
     const char *why = "";
@@ -260,6 +264,8 @@ static void run_phases(void)
     if (world.failed || !converges("a healed cluster"))
         return;
     run_detours();
+    if (halted)
+        return;
     clients_close();
     if (!run_until(converged, CONVERGE_NS, &why) && !world.failed)
         world_fail("L3", "a healed cluster does not take each client's last append: %s", why);

@@ -13,7 +13,7 @@
 #include "world.h"
 
 struct sim_result {
-    bool halted; /* beyond the atlas: it did not go on */
+    bool halted; /* beyond the atlas, or at the limit of G3: it did not go on */
     bool failed;
     bool died; /* the process that ran it did, of a signal */
     char failure[96];

@@ -54,8 +54,10 @@ static void check_rings(const struct node_worker *worker, unsigned node)
             continue;
         if (draw.scribble_ms > 0 && rings->ring_bytes == LEAT_RING_BYTES_MIN)
             continue; /* the dishonest client moves its tail without ringing */
+        /* Records that the worker has seen wait for room, and not for a doorbell. */
+        uint64_t unseen = client->tail_seen > client->taken ? client->tail_seen : client->taken;
         const struct leat_ring_record *record =
-            (const void *)(rings->records + (client->taken & (rings->ring_bytes - 1)));
+            (const void *)(rings->records + (unseen & (rings->ring_bytes - 1)));
         if (record->level == LEAT_LEVEL_REPLICATED || !leat_storage_is_writing(worker->env.storage))
             world_fail("WK2", "a worker of node %u sleeps while a client's record waits", node + 1);
     }
