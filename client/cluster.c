@@ -186,3 +186,9 @@ int leat_log_move_cancel(const char *socket, uint32_t log, char *explanation,
     struct leat_cluster_request request = {.operation = LEAT_CLUSTER_CANCEL, .log_id = log};
     return operate(socket, &request, NULL, explanation, explanation_bytes);
 }
+
+int leat_log_unpin(const char *socket, uint32_t log, char *explanation, size_t explanation_bytes)
+{
+    struct leat_cluster_request request = {.operation = LEAT_CLUSTER_UNPIN, .log_id = log};
+    return operate(socket, &request, NULL, explanation, explanation_bytes);
+}

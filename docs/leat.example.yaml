@@ -142,7 +142,8 @@ placement:
   # Bytes per second at which each new replica catches up. 0 means no limit.
   rebuild_rate: 100MiB
   # A leader hands over to the log's preferred node once that node's replica has been intact for this
-  # long. 0 turns leader balancing off.
+  # long. Replicas are rebalanced onto a node that has been up for this long. 0 turns both off, except
+  # for the spread over racks.
   balance_after: 30s
   # A node mirrors a log that it does not hold while its clients use that log. The mirror is deleted
   # after this long without a client.

@@ -130,9 +130,10 @@ static int boot_memory(struct node_worker *worker)
     worker->catalogue.tail = calloc(1, sizeof(*worker->catalogue.tail));
     worker->requests.admin = calloc(1, sizeof(*worker->requests.admin));
     worker->catalogue.access = calloc(1, sizeof(*worker->catalogue.access));
+    worker->logs.usage = calloc(1, sizeof(*worker->logs.usage));
     worker->env.lineage = calloc(1, sizeof(*worker->env.lineage));
     return worker->catalogue.committed && worker->catalogue.tail && worker->requests.admin &&
-                   worker->catalogue.access && worker->env.lineage
+                   worker->catalogue.access && worker->logs.usage && worker->env.lineage
                ? LEAT_OK
                : LEAT_ENOMEM;
 }
@@ -259,6 +260,7 @@ void worker_shut(struct node_worker *worker)
     boot_unmap(worker->clients.all, NODE_CLIENTS_MAX * sizeof(worker->clients.all[0]));
     if (worker->env.number == 0) {
         free(worker->catalogue.access);
+        free(worker->logs.usage);
         free(worker->env.lineage);
     }
     free(worker->catalogue.committed);

@@ -113,6 +113,13 @@ static int parked_verdict(struct node_worker *worker, struct node_parked *parked
     }
     if (mirrors_judge(worker, command) == LEAT_ENOLOG)
         return LEAT_ENOLOG;
+    if (is_late && worker->logs.disk_full) {
+        snprintf(command->text, command->text_bytes,
+                 "node %u has no replica of log %u, and its disk is too full for a mirror: use a "
+                 "node that has a replica",
+                 worker->env.config->node_id, command->log_id);
+        return LEAT_ENOSPACE;
+    }
     if (is_late)
         snprintf(command->text, command->text_bytes,
                  "this node is still creating its copy of log %u: try again", command->log_id);

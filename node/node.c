@@ -489,6 +489,7 @@ static int node_make_lane(struct node *node, uint32_t number)
     worker->env.recovery_is_new = node->recovery_is_new;
     worker->env.incarnation = number == 0 ? 0 : node->lanes[0].worker->env.incarnation;
     worker->catalogue.access = number == 0 ? NULL : node->lanes[0].worker->catalogue.access;
+    worker->logs.usage = number == 0 ? NULL : node->lanes[0].worker->logs.usage;
     worker->env.lineage = number == 0 ? NULL : node->lanes[0].worker->env.lineage;
     if (node_make_queues(node, number) != LEAT_OK)
         return lane_without_memory(node, number);

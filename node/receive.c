@@ -92,6 +92,10 @@ static bool pass_take_message(struct node_worker *worker, unsigned index,
         pass_take_probe(worker, index, view);
         return false;
     }
+    if (view->header->kind == LEAT_WIRE_USAGE) {
+        usage_take(&worker->logs, index, view);
+        return false;
+    }
     if (view->header->kind == LEAT_WIRE_REPORT) {
         reports_take(&worker->logs, index, view);
         return false;

@@ -23,6 +23,7 @@ static void status_fill_log(const struct node_log *log, struct node_status_log *
         .uncertain = core->uncertain,
         .diverged = core->diverged,
         .damaged_segments = leat_storage_damaged_segments(log->env->storage, log->index),
+        .flags = reports_own_flags(log),
         .reconciled = core->reconciled,
         .mirror = core->name == LEAT_NAME_MIRROR,
         .accepts_replicated = log->accepts_replicated,
@@ -70,6 +71,7 @@ static void status_fill_peers(struct node_worker *worker, struct node_status *st
         status->peers[at].worker_count = peer->worker_count;
         status->peers[at].incarnation = link->incarnation;
         status->peers[at].heard_ago_ns = worker->env.now_ns - link->heard_ns;
+        status->peers[at].disk = usage_disk(&worker->logs, peer->node_id);
         status->peers[at].mark = marks_kept(&worker->peers, peer->node_id, 0);
         const struct keyring_peer *keys =
             worker->peers.sealer ? seal_keys(&worker->peers, i) : NULL;
@@ -137,6 +139,9 @@ static void status_fill_node(struct node_worker *worker, struct node_status *sta
     status->draining = worker->env.draining;
     status->worker_count = worker->env.config->worker_count;
     catalogue_copy(&status->catalogue, worker->catalogue.committed);
+    status->disk = usage_disk(&worker->logs, status->node_id);
+    if (status->cluster)
+        usage_space(&worker->logs, &status->catalogue, &status->space);
     status_fill_peers(worker, status);
     status_fill_encryption(worker->env.keyring, status);
 }

@@ -24,6 +24,15 @@ uint64_t leat_storage_placed_pos(const struct leat_storage *storage, uint32_t in
     return storage->logs[index].placed_done;
 }
 
+uint64_t leat_storage_unsealed_pos(const struct leat_storage *storage, uint32_t index)
+{
+    const struct log *log = &storage->logs[index];
+    if (log->want.end == log->issued_end)
+        return UINT64_MAX;
+    return log->placed_pos > log->start_pos ? leat_segment_base(&log->shape, log->placed_pos - 1)
+                                            : log->start_pos;
+}
+
 bool leat_storage_lacks_space(const struct leat_storage *storage, uint32_t index)
 {
     LEAT_ASSERT(index < storage->log_count);

@@ -56,6 +56,11 @@ uint64_t leat_storage_room_bytes(const struct leat_storage *storage)
     return atomic_load_explicit(&storage->shared.room_bytes, memory_order_relaxed);
 }
 
+uint64_t leat_storage_disk_bytes(const struct leat_storage *storage)
+{
+    return atomic_load_explicit(&storage->shared.disk_bytes, memory_order_relaxed);
+}
+
 bool log_waits(const struct log *log)
 {
     return atomic_load_explicit(&log->helper.waited_for, memory_order_relaxed);

@@ -52,9 +52,10 @@ struct storage_shared {
     _Atomic uint32_t attention;           /* helper raises: something is done, or it fences */
     _Atomic int helper_errno;             /* helper writes after helper_what: fence */
     const char *helper_what;              /* helper writes */
-    _Atomic bool full;                    /* helper writes, as it does the next three */
+    _Atomic bool full;                    /* helper writes, as it does the next four */
     _Atomic uint64_t full_waits;
     _Atomic uint64_t room_bytes; /* free on the disk when the helper looked last; 0: it did not */
+    _Atomic uint64_t disk_bytes; /* its size, likewise */
     _Atomic uint64_t scrubbed_bytes;
     struct helper_report reports[REPORTS_MAX]; /* helper writes, worker reads */
     _Atomic uint32_t report_head;              /* worker writes */

@@ -27,6 +27,30 @@ groups:
           summary: "Log {{ $labels.log }} has no leader and takes no appends."
           action: "Run leat health."
 
+      - alert: LeatLogStalled
+        expr: max by (job, log) (leat_log_stalled + leat_log_blocked) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Appends to log {{ $labels.log }} do not commit, or wait for a transaction."
+          action: "Run leat health."
+
+      - alert: LeatReplicaBehind
+        expr: max by (job) (leat_cluster_behind_logs) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} logs have a replica that is missing or behind on a running node."
+          action: "Run leat health, and check that node's disk and network."
+
+      - alert: LeatRackCrowded
+        expr: max by (job) (leat_cluster_crowded_logs) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} logs have replicas that share a rack without need."
+          action: "Run leat health. Unpin the logs, or make room in the other racks."
+
       - alert: LeatUnderReplicated
         expr: max by (job) (leat_cluster_under_replicated_logs) > 0
         for: 15m
@@ -80,6 +104,14 @@ groups:
           summary: "1% of the writes of {{ $labels.instance }} take over 50 ms."
           action: "Check the disk, and what else uses it."
 
+      - alert: LeatDiskStuck
+        expr: leat_disk_stuck == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} completes no writes."
+          action: "Check the disk, or replace the node."
+
       - alert: LeatSpaceLow
         expr: leat_filesystem_free_bytes / leat_filesystem_size_bytes < 0.1
         for: 5m
@@ -89,7 +121,7 @@ groups:
           action: "Trim or move logs, or add space."
 
       - alert: LeatDiskFull
-        expr: increase(leat_disk_full_waits_total[5m]) > 0
+        expr: leat_disk_full == 1 or increase(leat_disk_full_waits_total[5m]) > 0
         labels: {severity: critical}
         annotations:
           summary: "The disk of {{ $labels.instance }} is full."

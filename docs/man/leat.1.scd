@@ -233,9 +233,10 @@ Any node accepts these commands.
 	of node ids. On a node without a copy, _role_ is *none* and the positions are left out. Aliases:
 	*log show*, *log describe*.
 
-*log move* _LOG_ *--to* _NODE_,...|*--from* _NODE_ *--to* _NODE_|*--cancel*
+*log move* _LOG_ *--to* _NODE_,...|*--from* _NODE_ *--to* _NODE_|*--cancel*|*--unpin*
 	Moves all replicas or one of them, or returns a moving log to its previous replicas. It is for
-	the node's user and root, and waits as described in the next section.
+	the node's user and root, and waits as described in the next section. A move pins the log, so
+	that the cluster does not rebalance it. *--unpin* ends that.
 
 *log configure* _LOG_ [*--retention-bytes* _SIZE_] [*--retention-age* _TIME_]
 	Sets the retention and prints it. 0 removes a limit. Aliases: *log set*, *log config*.
@@ -316,9 +317,10 @@ resumes the wait.
 	Raises the cluster's feature level. Older versions cannot run in the cluster afterwards.
 
 *health*
-	Lists nodes that are down, and logs that are leaderless, under-replicated or damaged. It exits
-	with 1 if there are any. *--json* prints _healthy_, and the arrays _down_, _leaderless_,
-	_under_replicated_ and _damaged_.
+	Exits with 0 if every log takes appends and would survive the losses that its replicas and the
+	racks allow. Otherwise it lists the problems and exits with 1. *--json* prints _healthy_, the
+	arrays of node ids _down_, _disk_full_, _disk_stuck_ and _unreported_, and the arrays of logs
+	_leaderless_, _stalled_, _blocked_, _under_replicated_, _behind_, _damaged_ and _crowded_.
 
 # OPERATING A NODE
 

@@ -28,6 +28,7 @@ int leat_log_move(const char *socket, uint32_t log, const uint32_t *nodes, unsig
         char *explanation, size_t explanation_bytes);
 int leat_log_move_cancel(const char *socket, uint32_t log, char *explanation,
         size_t explanation_bytes);
+int leat_log_unpin(const char *socket, uint32_t log, char *explanation, size_t explanation_bytes);
 ```
 
 # DESCRIPTION
@@ -48,10 +49,11 @@ used again. *leat_cluster_cancel* cancels a node's join, replacement or removal.
 drain lasts until a call with _drained_ 0.
 
 *leat_cluster_revoke* revokes a node's certificates whose serials are below _below_serial_. This
-cannot be undone.
+cannot be undone. Like a removal or a move, it is refused if it would end a log's quorum.
 
 *leat_log_move* makes the _count_ nodes in _nodes_ the log's replicas. *leat_log_move_cancel*
-returns a moving log to its previous replicas.
+returns a moving log to its previous replicas. Both pin the log: the cluster then moves it only away
+from nodes that die or leave. *leat_log_unpin* lets the cluster rebalance it again.
 
 # THE CLUSTER VIEW
 
@@ -62,13 +64,17 @@ given), *last_log_id* (the same for logs), and two arrays.
 *nodes*
 	*id*, *state* (joining, active or leaving), *drained*, *up*, *address*, *port*, *rack*,
 	*feature_level* (the highest that it supports; 0 if unknown), *replaces*, the numbers of
-	*replicas* and *leaders*, and the *token* of a joining node.
+	*replicas* and *leaders*, and the *token* of a joining node. *disk_bytes* and *disk_free_bytes* are
+	0 if they are not known. *disk_full*, *disk_stuck* and *unreported* are as in *leat health*.
 
 *logs*
 	*id*, *name*, *replication_factor*, *version* (of its placement), *moving*, *leader* (0 if there
 	is none) and *preferred_leader*. *replicas*, *target* and *damaged* are arrays of node ids.
 	*restoring* is true while *leat restore* has not finished the log.
 	*rebuilding* has *node*, *done_bytes* and *total_bytes* for each replica that is being copied.
+	*disk_bytes* is the size of the largest copy's files, or 0 if it is not known. *pinned* is true
+	after an operator's move. The array *behind*, and *stalled*, *blocked* and *crowded*, are as in
+	*leat health*.
 
 # ERRORS
 

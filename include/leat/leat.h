@@ -570,13 +570,17 @@ LEAT_API int leat_cluster_revoke(const char *socket, uint32_t node, uint64_t bel
 LEAT_API int leat_cluster_upgrade(const char *socket, uint32_t *ret_level, char *explanation,
                                   size_t explanation_bytes);
 
-/* Makes `count` nodes (at most LEAT_REPLICAS_MAX) the log's replicas. */
+/* Makes `count` nodes (at most LEAT_REPLICAS_MAX) the log's replicas, and pins it there. */
 LEAT_API int leat_log_move(const char *socket, uint32_t log, const uint32_t *nodes, unsigned count,
                            char *explanation, size_t explanation_bytes);
 
 /* Returns a moving log to the replicas that it had before. */
 LEAT_API int leat_log_move_cancel(const char *socket, uint32_t log, char *explanation,
                                   size_t explanation_bytes);
+
+/* Lets the cluster move a pinned log again to even out racks, disks and load. */
+LEAT_API int leat_log_unpin(const char *socket, uint32_t log, char *explanation,
+                            size_t explanation_bytes);
 
 /* ---- restoring a backup ----
  *

@@ -248,7 +248,7 @@ static int judge_sizes(struct leat_catalogue_row *row, const struct node_catalog
         return LEAT_EINVAL;
     if (limits->disk_room_bytes != 0 && 2 * row->segment_bytes > limits->disk_room_bytes) {
         snprintf(why, why_bytes,
-                 "a log takes two segments, %" PRIu64 " MiB, and the leader's disk has %" PRIu64
+                 "a log takes two segments, %" PRIu64 " MiB, and its nodes' disks have %" PRIu64
                  " MiB left: make room, or give it a smaller --segment",
                  2 * row->segment_bytes >> 20, limits->disk_room_bytes >> 20);
         return LEAT_ENOSPACE;

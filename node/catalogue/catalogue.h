@@ -29,7 +29,7 @@ struct node_catalogue_limits {
     uint64_t arena_budget_bytes;  /* of all logs together: of the node that has least, */
     uint32_t budget_node;         /* which is this one */
     uint64_t window_bytes;        /* of replication */
-    uint64_t disk_room_bytes;     /* free on the leader's disk; 0: not known */
+    uint64_t disk_room_bytes;     /* free where the log would be; 0: not known */
     uint32_t logs_per_user;       /* the node's user and root have no such limits */
     uint64_t disk_per_user_bytes; /* that a user's logs may keep together; 0: no limit */
     bool unlimited;               /* asked by the node's user or root */

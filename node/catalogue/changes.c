@@ -5,39 +5,19 @@
  * Tests: tests/node/test_placement.c.
  */
 #include <inttypes.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
-#include "placement.h"
+#include "guards.h"
 
 #define DEFAULT_FACTOR_LARGE 3u /* in a cluster with more nodes than a log can have voters */
 #define NODE_ID_MAX          (UINT32_MAX - 2) /* vote records reserve the two above */
 
-struct change {
-    const struct node_catalogue *catalogue;
-    const struct node_health *health;
-    const struct leat_cluster_request *request;
-    struct leat_cluster_payload *payload;
-    char *why;
-    unsigned why_bytes;
-};
-
-__attribute__((format(printf, 3, 4))) static int refuse(const struct change *change, int error,
-                                                        const char *format, ...)
-{
-    va_list arguments;
-    va_start(arguments, format);
-    vsnprintf(change->why, change->why_bytes, format, arguments);
-    va_end(arguments);
-    return error;
-}
-
 static int refuse_node(const struct change *change, uint32_t node_id)
 {
-    return refuse(change, LEAT_EINVAL,
-                  "there is no node %" PRIu32 " in the cluster: see 'leat node ls'", node_id);
+    return change_refuse(change, LEAT_EINVAL,
+                         "there is no node %" PRIu32 " in the cluster: see 'leat node ls'",
+                         node_id);
 }
 
 /* The payload now rewrites that row as it is. */
@@ -65,70 +45,6 @@ static int successor_of(const struct node_catalogue *catalogue, uint32_t node_id
     return newest;
 }
 
-/* Each replica of the node that is still wanted needs room on another node. */
-static int check_room(const struct change *change, unsigned node)
-{
-    const struct node_catalogue *catalogue = change->catalogue;
-    uint64_t others = planner_staying(catalogue) & ~node_bit(node);
-    struct node_loads loads;
-    planner_loads(catalogue, change->health, &loads);
-    for (uint32_t i = 1; i < catalogue->count; i++) { /* every node has the arena of log 0 */
-        const struct leat_placement_row *row = &catalogue->placements[i];
-        uint64_t target = placement_nodes(row, row->target), fitting = 0;
-        uint64_t arena_bytes = catalogue->rows[i].arena_bytes;
-        if (!(target & node_bit(node)) || (others & ~target) == 0)
-            continue;
-        for (uint64_t left = others & ~target; left != 0;) {
-            unsigned other = node_take(&left);
-            fitting |= planner_room(catalogue, &loads, other) >= arena_bytes ? node_bit(other) : 0;
-        }
-        if (fitting == 0)
-            return refuse(change, LEAT_EBUDGET,
-                          "no other node has %" PRIu64 " MiB of memory.budget left for log %s: add "
-                          "a node, replace this one, or delete a log",
-                          arena_bytes >> 20, catalogue->rows[i].name);
-        uint64_t kept = target & ~node_bit(node);
-        uint64_t chosen =
-            planner_choose(catalogue, &loads, kept, fitting, node_set_count(kept) + 1);
-        loads.arena_bytes[__builtin_ctzll(chosen & ~kept)] += arena_bytes;
-    }
-    return LEAT_OK;
-}
-
-/* Each log of the node needs a live majority now, and in the best set that it can move to. */
-static int check_quorums(const struct change *change, unsigned node, bool has_successor)
-{
-    const struct node_catalogue *catalogue = change->catalogue;
-    uint64_t live = change->health->live, others = planner_staying(catalogue) & ~node_bit(node);
-    uint32_t node_id = catalogue->nodes[node].node_id;
-    if (others == 0 && !has_successor)
-        return refuse(change, LEAT_EINVAL,
-                      "node %" PRIu32 " is the last node: add another one first", node_id);
-    for (uint32_t i = 0; i < catalogue->count; i++) {
-        const struct leat_placement_row *row = &catalogue->placements[i];
-        uint64_t voters = placement_nodes(row, row->settled);
-        if (!(placement_nodes(row, UINT16_MAX) & node_bit(node)))
-            continue;
-        if (!node_set_has_majority(voters, live))
-            return refuse(
-                change, LEAT_EINVAL,
-                "log %s has no quorum: %u of its %u replicas are up; start the others, or "
-                "run 'leat recover' if they are lost",
-                catalogue->rows[i].name, node_set_count(voters & live), node_set_count(voters));
-        unsigned size = node_set_count(others) + has_successor;
-        size = size < row->factor ? size : row->factor;
-        unsigned down = node_set_count(placement_nodes(row, row->target) & others & ~live);
-        unsigned up = node_set_count(others & live) + has_successor;
-        up = up + down > size ? size - (down < size ? down : size) : up;
-        if (2 * up <= size)
-            return refuse(change, LEAT_EINVAL,
-                          "without node %" PRIu32 ", log %s would lose its quorum: %u of its %u "
-                          "replicas would be up; first start or remove the nodes that are down",
-                          node_id, catalogue->rows[i].name, up, size);
-    }
-    return LEAT_OK;
-}
-
 static int judge_remove(const struct change *change)
 {
     int index = catalogue_node(change->catalogue, change->request->node.node_id);
@@ -142,8 +58,8 @@ static int judge_remove(const struct change *change)
     if (row->state == LEAT_NODE_LEAVING)
         return LEAT_OK;
     row->state = LEAT_NODE_LEAVING;
-    int rc = check_quorums(change, (unsigned)index, false);
-    return rc == LEAT_OK ? check_room(change, (unsigned)index) : rc;
+    int rc = guard_departure(change, (unsigned)index, false);
+    return rc == LEAT_OK ? guard_departure_room(change, (unsigned)index) : rc;
 }
 
 static int judge_cancel_node(const struct change *change)
@@ -157,10 +73,10 @@ static int judge_cancel_node(const struct change *change)
         index = successor;
     struct leat_node_row *row = change_node(change, index);
     if (row->state == LEAT_NODE_ACTIVE)
-        return refuse(change, LEAT_EINVAL,
-                      "node %" PRIu32
-                      " is neither joining nor leaving; 'leat node remove' removes it",
-                      node_id);
+        return change_refuse(change, LEAT_EINVAL,
+                             "node %" PRIu32
+                             " is neither joining nor leaving; 'leat node remove' removes it",
+                             node_id);
     if (row->state == LEAT_NODE_JOINING)
         memset(row, 0, sizeof(*row));
     else
@@ -187,7 +103,7 @@ static int judge_revoke(const struct change *change)
     struct leat_node_row *row = change_node(change, index);
     if (asked->serial_min > row->serial_min)
         row->serial_min = asked->serial_min;
-    return LEAT_OK;
+    return guard_revocation(change, (unsigned)index, row->serial_min);
 }
 
 /* ---- nodes that join ---- */
@@ -206,7 +122,7 @@ static int check_description(const struct change *change, const struct leat_node
     if (!leat_node_row_is_sane(row) || (row->address.ipv4 == 0) == (row->address.host[0] == 0) ||
         row->address.port == 0 || row->worker_count > 16 ||
         row->address.port + row->worker_count > 65536)
-        return refuse(
+        return change_refuse(
             change, LEAT_EINVAL,
             "a node needs an address or a host name of at most %u bytes, a port, at most 16 "
             "workers, and a rack name of at most %u bytes",
@@ -223,10 +139,10 @@ static int check_address(const struct change *change, const struct leat_node_row
         if (other->state == LEAT_NODE_FREE || !addresses_overlap(row, other) ||
             (goes && !(change->health->live & node_bit(i))))
             continue;
-        return refuse(change, LEAT_EEXISTS, "node %" PRIu32 " %s that address and port: %s",
-                      other->node_id, goes ? "is running at" : "has",
-                      goes ? "stop it first, or give the new node another address"
-                           : "give the new node another");
+        return change_refuse(change, LEAT_EEXISTS, "node %" PRIu32 " %s that address and port: %s",
+                             other->node_id, goes ? "is running at" : "has",
+                             goes ? "stop it first, or give the new node another address"
+                                  : "give the new node another");
     }
     return LEAT_OK;
 }
@@ -272,22 +188,24 @@ static int judge_add(const struct change *change)
         return LEAT_OK;
     }
     if (replaced >= 0 && catalogue->nodes[replaced].state == LEAT_NODE_JOINING)
-        return refuse(change, LEAT_EINVAL, "node %" PRIu32 " has not joined yet: cancel it instead",
-                      replaces);
+        return change_refuse(change, LEAT_EINVAL,
+                             "node %" PRIu32 " has not joined yet: cancel it instead", replaces);
     if (free_rows == 0)
-        return refuse(change, LEAT_EBUDGET,
-                      "the cluster has the maximum of %u nodes: remove one first", LEAT_NODES_MAX);
+        return change_refuse(change, LEAT_EBUDGET,
+                             "the cluster has the maximum of %u nodes: remove one first",
+                             LEAT_NODES_MAX);
     struct leat_node_row row = joining_row(change, replaced);
     if (row.node_id <= catalogue->last_node_id || row.node_id > NODE_ID_MAX)
-        return refuse(change, LEAT_EINVAL,
-                      "node id %" PRIu32
-                      " is not available: ids are never reused, so choose one above %" PRIu32,
-                      row.node_id, catalogue->last_node_id);
+        return change_refuse(
+            change, LEAT_EINVAL,
+            "node id %" PRIu32
+            " is not available: ids are never reused, so choose one above %" PRIu32,
+            row.node_id, catalogue->last_node_id);
     int rc = check_description(change, &row);
     if (rc == LEAT_OK)
         rc = check_address(change, &row);
     if (rc == LEAT_OK && replaced >= 0)
-        rc = check_quorums(change, (unsigned)replaced, true);
+        rc = guard_departure(change, (unsigned)replaced, true);
     *change_node(change, __builtin_ctzll(free_rows)) = row;
     change->payload->result = row.node_id;
     return rc;
@@ -302,8 +220,8 @@ static int judge_describe(const struct change *change)
         return refuse_node(change, said->node_id);
     struct leat_node_row *row = change_node(change, index);
     if (!leat_uuid_is_zero(&row->disk) && !leat_uuid_equal(&row->disk, &said->disk))
-        return refuse(change, LEAT_ENODE, "node %" PRIu32 " has another data directory",
-                      said->node_id);
+        return change_refuse(change, LEAT_ENODE, "node %" PRIu32 " has another data directory",
+                             said->node_id);
     if (row->state == LEAT_NODE_JOINING)
         row->state = LEAT_NODE_ACTIVE;
     row->disk = said->disk;
@@ -312,7 +230,7 @@ static int judge_describe(const struct change *change)
     row->address = said->address;
     memcpy(row->rack, said->rack, LEAT_RACK_BYTES);
     return leat_node_row_is_sane(row) ? LEAT_OK
-                                      : refuse(change, LEAT_EINVAL, "malformed description");
+                                      : change_refuse(change, LEAT_EINVAL, "malformed description");
 }
 
 /* ---- moves ---- */
@@ -322,7 +240,7 @@ static struct leat_placement_row *change_placement(const struct change *change)
     const struct leat_placement_row *row =
         catalogue_placement(change->catalogue, change->request->log_id);
     if (!row) {
-        refuse(change, LEAT_ENOLOG, "there is no log %" PRIu32, change->request->log_id);
+        change_refuse(change, LEAT_ENOLOG, "there is no log %" PRIu32, change->request->log_id);
         return NULL;
     }
     change->payload->effect = LEAT_EFFECT_PLACE;
@@ -331,56 +249,44 @@ static struct leat_placement_row *change_placement(const struct change *change)
     return &change->payload->placement;
 }
 
+/* The operator's choice pins the log. */
 static int change_target(const struct change *change, const struct node_loads *loads,
                          struct leat_placement_row *row, uint64_t target)
 {
-    uint64_t live = change->health->live, voters = placement_nodes(row, row->settled);
-    if (target == placement_nodes(row, row->target))
+    if (target == placement_nodes(row, row->target)) {
+        placement_set_chooser(row, LEAT_CHOOSER_OPERATOR);
         return LEAT_OK;
-    if (!node_set_has_majority(voters, live) || !node_set_has_majority(target, live))
-        return refuse(
-            change, LEAT_EINVAL,
-            "the log would have no quorum: %u of its %u present replicas and %u of the %u "
-            "new ones are up",
-            node_set_count(voters & live), node_set_count(voters), node_set_count(target & live),
-            node_set_count(target));
+    }
+    int rc = guard_target(change, row, target);
+    if (rc != LEAT_OK)
+        return rc;
     if (!placement_retarget(row, target))
-        return refuse(
+        return change_refuse(
             change, LEAT_EINVAL,
             "the log would be on more than %u nodes while it moves: move fewer replicas at a time",
             LEAT_HOLDERS_MAX);
+    placement_set_chooser(row, LEAT_CHOOSER_OPERATOR);
     planner_prefer(change->catalogue, change->health, loads, row);
     change->payload->result = row->version;
     return LEAT_OK;
-}
-
-static int refuse_room(const struct change *change, const struct node_loads *loads, unsigned node,
-                       uint64_t arena_bytes)
-{
-    return refuse(change, LEAT_EBUDGET,
-                  "node %" PRIu32 " has %" PRIu64
-                  " MiB of memory.budget left, and the log's arena takes %" PRIu64
-                  " MiB: delete or move a log, or use a smaller --arena or fewer --replicas",
-                  change->catalogue->nodes[node].node_id,
-                  planner_room(change->catalogue, loads, node) >> 20, arena_bytes >> 20);
 }
 
 static int check_receiver(const struct change *change, const struct node_loads *loads,
                           const struct leat_placement_row *row, unsigned node)
 {
     const struct leat_node_row *to = &change->catalogue->nodes[node];
-    uint64_t arena_bytes = catalogue_find(change->catalogue, row->log_id)->arena_bytes;
+    const struct leat_catalogue_row *log = catalogue_find(change->catalogue, row->log_id);
     if (to->state != LEAT_NODE_ACTIVE)
-        return refuse(change, LEAT_EINVAL, "node %" PRIu32 " is %s: choose an active node",
-                      to->node_id, to->state == LEAT_NODE_JOINING ? "still joining" : "leaving");
+        return change_refuse(change, LEAT_EINVAL, "node %" PRIu32 " is %s: choose an active node",
+                             to->node_id,
+                             to->state == LEAT_NODE_JOINING ? "still joining" : "leaving");
     if (placement_nodes(row, UINT16_MAX) & node_bit(node))
         return LEAT_OK;
     if (!(change->health->live & node_bit(node)))
-        return refuse(change, LEAT_EINVAL,
-                      "node %" PRIu32 " is down: start it, or choose another node", to->node_id);
-    return row->log_id == 0 || planner_room(change->catalogue, loads, node) >= arena_bytes
-               ? LEAT_OK
-               : refuse_room(change, loads, node, arena_bytes);
+        return change_refuse(change, LEAT_EINVAL,
+                             "node %" PRIu32 " is down: start it, or choose another node",
+                             to->node_id);
+    return guard_arrival(change, loads, (uint32_t)(log - change->catalogue->rows), node);
 }
 
 static int judge_move(const struct change *change)
@@ -392,16 +298,16 @@ static int judge_move(const struct change *change)
     if (!row)
         return LEAT_ENOLOG;
     if (request->count == 0 || request->count > LEAT_MEMBERS_MAX)
-        return refuse(change, LEAT_EINVAL, "%" PRIu32 " nodes were given, expected 1 to %u",
-                      request->count, LEAT_MEMBERS_MAX);
+        return change_refuse(change, LEAT_EINVAL, "%" PRIu32 " nodes were given, expected 1 to %u",
+                             request->count, LEAT_MEMBERS_MAX);
     planner_loads(change->catalogue, change->health, &loads);
     for (unsigned i = 0; i < request->count; i++) {
         int node = catalogue_node(change->catalogue, request->node_ids[i]);
         if (node < 0)
             return refuse_node(change, request->node_ids[i]);
         if (target & node_bit((unsigned)node))
-            return refuse(change, LEAT_EINVAL, "node %" PRIu32 " was given twice",
-                          request->node_ids[i]);
+            return change_refuse(change, LEAT_EINVAL, "node %" PRIu32 " was given twice",
+                                 request->node_ids[i]);
         int rc = check_receiver(change, &loads, row, (unsigned)node);
         if (rc != LEAT_OK)
             return rc;
@@ -422,18 +328,28 @@ static int judge_cancel_move(const struct change *change)
     if (!row)
         return LEAT_ENOLOG;
     if (!row->moving)
-        return refuse(change, LEAT_EINVAL, "log %" PRIu32 " is not moving", row->log_id);
+        return change_refuse(change, LEAT_EINVAL, "log %" PRIu32 " is not moving", row->log_id);
     if (row->former_factor == 0 &&
         __builtin_popcount(row->target) > __builtin_popcount(row->settled))
-        return refuse(change, LEAT_EINVAL,
-                      "log %" PRIu32 " is growing to its replication factor of %u, and would begin "
-                      "again: use 'leat log move --to' to keep it on fewer nodes",
-                      row->log_id, row->factor);
+        return change_refuse(change, LEAT_EINVAL,
+                             "log %" PRIu32
+                             " is growing to its replication factor of %u, and would begin "
+                             "again: use 'leat log move --to' to keep it on fewer nodes",
+                             row->log_id, row->factor);
     if (row->former_factor != 0)
         row->factor = (uint8_t)row->former_factor;
     row->former_factor = 0;
     planner_loads(change->catalogue, change->health, &loads);
     return change_target(change, &loads, row, placement_nodes(row, row->settled));
+}
+
+static int judge_unpin(const struct change *change)
+{
+    struct leat_placement_row *row = change_placement(change);
+    if (!row)
+        return LEAT_ENOLOG;
+    placement_set_chooser(row, LEAT_CHOOSER_PLANNER);
+    return LEAT_OK;
 }
 
 static int judge_moved(const struct change *change)
@@ -442,7 +358,8 @@ static int judge_moved(const struct change *change)
     if (!row)
         return LEAT_ENOLOG;
     if (!row->moving || row->version != change->request->version) /* MB9 */
-        return refuse(change, LEAT_EINVAL, "log %" PRIu32 " has another placement", row->log_id);
+        return change_refuse(change, LEAT_EINVAL, "log %" PRIu32 " has another placement",
+                             row->log_id);
     placement_settle(row);
     return LEAT_OK;
 }
@@ -470,12 +387,15 @@ int changes_judge(const struct node_catalogue *catalogue, const struct node_heal
         return judge_revoke(&change);
     case LEAT_CLUSTER_MOVE:
         return judge_move(&change);
+    case LEAT_CLUSTER_UNPIN:
+        return judge_unpin(&change);
     case LEAT_CLUSTER_DESCRIBE:
         return judge_describe(&change);
     case LEAT_CLUSTER_MOVED:
         return judge_moved(&change);
     default:
-        return refuse(&change, LEAT_EINVAL, "unknown operation %" PRIu32, request->operation);
+        return change_refuse(&change, LEAT_EINVAL, "unknown operation %" PRIu32,
+                             request->operation);
     }
 }
 
@@ -483,14 +403,20 @@ int changes_judge(const struct node_catalogue *catalogue, const struct node_heal
 
 /* Live nodes with room come first. Returns the chosen node with the least room in *ret_fullest. */
 static uint64_t choose_founders(const struct change *change, const struct node_loads *loads,
-                                uint64_t arena_bytes, unsigned want, unsigned *ret_fullest)
+                                const struct leat_catalogue_row *log, unsigned want,
+                                unsigned *ret_fullest)
 {
     const struct node_catalogue *catalogue = change->catalogue;
     uint64_t staying = planner_staying(catalogue), fitting = 0, founders = 0, least = UINT64_MAX;
     uint64_t active = catalogue_nodes_in(catalogue, LEAT_NODE_ACTIVE), live = change->health->live;
-    for (unsigned i = 0; i < LEAT_NODES_MAX; i++)
-        fitting |= planner_room(catalogue, loads, i) >= arena_bytes ? node_bit(i) & staying : 0;
-    const uint64_t choices[] = {fitting & live & active, fitting & live, fitting, staying};
+    uint64_t usable = health_usable(change->health);
+    for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
+        fitting |=
+            planner_room(catalogue, loads, i) >= log->arena_bytes ? node_bit(i) & staying : 0;
+        usable &= loads->disk_room[i] / 2 >= log->segment_bytes ? UINT64_MAX : ~node_bit(i);
+    }
+    const uint64_t choices[] = {fitting & usable & active, fitting & usable, fitting & live,
+                                fitting, staying};
     for (unsigned i = 0; i < sizeof(choices) / sizeof(choices[0]); i++)
         founders = planner_choose(catalogue, loads, founders, choices[i], want);
     for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
@@ -500,6 +426,20 @@ static uint64_t choose_founders(const struct change *change, const struct node_l
         *ret_fullest = i;
     }
     return founders;
+}
+
+/* The free disk space that a majority of the founders has; 0: not known. */
+static uint64_t founders_disk_room(const struct node_loads *loads, uint64_t founders)
+{
+    uint64_t best = 0;
+    for (uint64_t left = founders; left != 0;) {
+        uint64_t room = loads->disk_room[node_take(&left)], as_much = 0;
+        for (unsigned i = 0; i < LEAT_NODES_MAX; i++)
+            as_much |= loads->disk_room[i] >= room ? node_bit(i) : 0;
+        if (room > best && node_set_has_majority(founders, as_much))
+            best = room;
+    }
+    return best == UINT64_MAX ? 0 : best | 1;
 }
 
 int changes_judge_create(const struct node_catalogue *catalogue, const struct node_health *health,
@@ -513,16 +453,17 @@ int changes_judge_create(const struct node_catalogue *catalogue, const struct no
     unsigned size = node_set_count(planner_staying(catalogue)), fullest = 0;
     if (size == 0 ||
         (factor != 0 && (factor % 2 == 0 || factor > LEAT_MEMBERS_MAX || factor > size)))
-        return refuse(&change, LEAT_EINVAL,
-                      "--replicas is %" PRIu32
-                      ", expected 1, 3, 5 or 7, and at most the cluster's %u node%s",
-                      factor, size, size == 1 ? "" : "s");
+        return change_refuse(&change, LEAT_EINVAL,
+                             "--replicas is %" PRIu32
+                             ", expected 1, 3, 5 or 7, and at most the cluster's %u node%s",
+                             factor, size, size == 1 ? "" : "s");
     if (factor == 0)
         factor = size > LEAT_MEMBERS_MAX ? DEFAULT_FACTOR_LARGE : LEAT_MEMBERS_MAX;
     planner_loads(catalogue, health, &loads);
     uint64_t arena_bytes = create->row.arena_bytes;
-    uint64_t founders = choose_founders(&change, &loads, arena_bytes, factor, &fullest);
+    uint64_t founders = choose_founders(&change, &loads, &create->row, factor, &fullest);
     uint64_t room = planner_room(catalogue, &loads, fullest);
+    placed.disk_room_bytes = founders_disk_room(&loads, founders);
     /* The catalogue sums all arenas. Only the fullest founder's room limits this one. */
     placed.arena_budget_bytes = room >= arena_bytes ? room : UINT64_MAX / 2;
     for (uint32_t i = 0; i < catalogue->count; i++)
@@ -532,7 +473,7 @@ int changes_judge_create(const struct node_catalogue *catalogue, const struct no
     if (rc != LEAT_OK)
         return rc;
     if (room < arena_bytes)
-        return refuse_room(&change, &loads, fullest, arena_bytes);
+        return guard_refuse_memory(&change, &loads, fullest, arena_bytes);
     *ret_payload = (struct leat_cluster_payload){
         .effect = LEAT_EFFECT_CREATE,
         .result = create->row.log_id,

@@ -45,6 +45,20 @@ uint64_t placement_nodes(const struct leat_placement_row *row, uint16_t mask)
     return nodes;
 }
 
+enum leat_chooser placement_chooser(const struct leat_placement_row *row)
+{
+    uint32_t stored = row->holder_count < LEAT_HOLDERS_MAX ? row->names[LEAT_HOLDERS_MAX - 1] : 0;
+    if (stored == LEAT_CHOOSER_PLANNER || stored == LEAT_CHOOSER_OPERATOR)
+        return (enum leat_chooser)stored;
+    return row->version == 0 ? LEAT_CHOOSER_PLANNER : LEAT_CHOOSER_UNKNOWN;
+}
+
+void placement_set_chooser(struct leat_placement_row *row, enum leat_chooser chooser)
+{
+    if (row->holder_count < LEAT_HOLDERS_MAX)
+        row->names[LEAT_HOLDERS_MAX - 1] = chooser;
+}
+
 /* Present holders keep their names. New ones are named by the row's version (MB6). */
 static void placement_list(struct leat_placement_row *row, uint64_t holders, uint64_t target,
                            uint64_t settled)
@@ -100,7 +114,9 @@ bool placement_retarget(struct leat_placement_row *row, uint64_t target)
 void placement_settle(struct leat_placement_row *row)
 {
     uint64_t target = placement_nodes(row, row->target);
+    enum leat_chooser chooser = placement_chooser(row);
     placement_list(row, target, target, target);
+    placement_set_chooser(row, chooser);
     row->moving = 0;
     row->former_factor = 0;
 }

@@ -5,7 +5,10 @@
  *
  *   placement.c  reading them, and applying CLUSTER frames
  *   planner.c    where replicas and leaders should go
+ *   rebalance.c  when a log that has all of its replicas moves
+ *   racks.c      how replicas are spread over racks
  *   changes.c    what an operator's or a node's request changes
+ *   guards.c     and which of those would end a quorum or overfill a node
  */
 #ifndef LEAT_NODE_PLACEMENT_H
 #define LEAT_NODE_PLACEMENT_H
@@ -22,11 +25,36 @@ struct log_placement {
     struct leat_replica holders[LEAT_HOLDERS_MAX];
 };
 
+/* What the nodes have reported of their disks, by the rows of the node table and of the logs. */
+struct node_space {
+    uint64_t known;                      /* the nodes that have reported */
+    uint64_t free_bytes[LEAT_NODES_MAX]; /* including what has arrived of incoming replicas */
+    uint64_t total_bytes[LEAT_NODES_MAX];
+    uint64_t mirror_bytes[LEAT_NODES_MAX];
+    uint64_t log_bytes[LEAT_LOGS_MAX];      /* of the largest copy; 0: one segment, or not known */
+    uint64_t mirrors[LEAT_LOGS_MAX];        /* the nodes that have a mirror, */
+    uint64_t mirrored_bytes[LEAT_LOGS_MAX]; /* and the smallest of those */
+};
+
 /* What the leader of log 0 has heard of the nodes. */
 struct node_health {
     uint64_t live;
-    uint64_t dead; /* silent for placement.dead_after */
+    uint64_t dead;                    /* silent for placement.dead_after */
+    uint64_t unwritable;              /* live, but the disk is full or stuck */
+    uint64_t full;                    /* those of them whose disk is full */
+    uint64_t damaged;                 /* some replica there is damaged or has diverged */
+    uint64_t locked_out;              /* heard a moment ago, but without a valid certificate now */
+    uint64_t steady;                  /* usable for placement.balance_after */
+    bool balances;                    /* that setting is not 0 */
+    const struct node_space *space;   /* NULL: nothing is known */
+    uint64_t serials[LEAT_NODES_MAX]; /* of the certificates in use; 0: none */
 };
+
+/* The nodes that count for a commit. */
+static inline uint64_t health_usable(const struct node_health *health)
+{
+    return health->live & ~health->unwritable & ~health->locked_out;
+}
 
 static inline uint64_t node_bit(unsigned row)
 {
@@ -81,11 +109,41 @@ struct log_placement placement_resolve(const struct node_catalogue *catalogue,
 /* The name of this node's copy: LEAT_NAME_MIRROR if it is no holder. */
 uint32_t placement_name(const struct log_placement *placement, uint32_t node_id);
 
+/* A log that never moved was placed by the planner. */
+enum leat_chooser placement_chooser(const struct leat_placement_row *row);
+/* It is not kept for a log with LEAT_HOLDERS_MAX holders. */
+void placement_set_chooser(struct leat_placement_row *row, enum leat_chooser chooser);
+
+/* ---- racks.c ---- */
+
+struct node_racks {
+    uint64_t mates[LEAT_NODES_MAX]; /* by row: the nodes of its rack, itself included */
+};
+
+/* How many of `nodes` are in the rack of `node`. */
+static inline unsigned racks_count(const struct node_racks *racks, uint64_t nodes, unsigned node)
+{
+    return node_set_count(racks->mates[node] & nodes);
+}
+
+void racks_of(const struct node_catalogue *catalogue, struct node_racks *ret_racks);
+/* The candidates that would widen the spread of `nodes` in the place of `from`. */
+uint64_t racks_wider(const struct node_racks *racks, uint64_t nodes, unsigned from,
+                     uint64_t candidates);
+/* Would as many of the `available` nodes survive more rack failures, or lose less in one? */
+bool racks_are_crowded(const struct node_racks *racks, uint64_t nodes, uint64_t available);
+
 /* ---- planner.c ---- */
 
 /* What each node holds or is about to, by row. */
 struct node_loads {
+    const struct node_space *space;
+    struct node_racks racks;
+    uint64_t full;
     uint64_t arena_bytes[LEAT_NODES_MAX];
+    uint64_t weight[LEAT_NODES_MAX];       /* the sum of planner_weight() */
+    uint64_t disk_room[LEAT_NODES_MAX];    /* after its incoming replicas; UINT64_MAX: not known */
+    uint64_t disk_reserve[LEAT_NODES_MAX]; /* with less room than this, the disk is low */
     uint32_t replicas[LEAT_NODES_MAX];
     uint32_t incoming[LEAT_NODES_MAX];
     uint32_t leaders[LEAT_NODES_MAX];
@@ -99,9 +157,27 @@ uint64_t planner_staying(const struct node_catalogue *catalogue);
 /* What is left of a node's memory budget. */
 uint64_t planner_room(const struct node_catalogue *catalogue, const struct node_loads *loads,
                       unsigned row);
+/* A log's arena and, coarsely, its size on disk. `index` is its row in the catalogue. */
+uint64_t planner_weight(const struct node_catalogue *catalogue, const struct node_space *space,
+                        uint32_t index);
+/* The disk space that a new replica of the log takes on that node. */
+uint64_t planner_disk_need(const struct node_catalogue *catalogue, const struct node_loads *loads,
+                           uint32_t index, unsigned row);
+/* Those of `nodes` that have the memory and the disk space for a new replica of the log, and keep
+ * so many times their disk's reserve. A disk that is not known fits unless it is full. */
+uint64_t planner_fitting(const struct node_catalogue *catalogue, const struct node_loads *loads,
+                         uint32_t index, uint64_t nodes, unsigned reserves);
+/* Counts a new replica of the log in that node's loads. */
+void planner_charge(const struct node_catalogue *catalogue, struct node_loads *loads,
+                    uint32_t index, unsigned row);
 /* Adds the best of `candidates` to `chosen` until it has `want` nodes or none is left. */
 uint64_t planner_choose(const struct node_catalogue *catalogue, const struct node_loads *loads,
                         uint64_t chosen, uint64_t candidates, unsigned want);
+/* The same for a log that exists: adds only nodes that it fits. Within the best spread over racks,
+ * it prefers those that keep their disk's reserve. */
+uint64_t planner_choose_fitting(const struct node_catalogue *catalogue,
+                                const struct node_loads *loads, uint32_t index, uint64_t chosen,
+                                uint64_t candidates, unsigned want);
 /* Sets the preferred leader, unless the present one may stay. */
 void planner_prefer(const struct node_catalogue *catalogue, const struct node_health *health,
                     const struct node_loads *loads, struct leat_placement_row *row);

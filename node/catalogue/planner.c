@@ -6,10 +6,12 @@
  */
 #include <string.h>
 
-#include "placement.h"
+#include "plan.h"
 
 #define PLANNER_INCOMING_MAX 2u /* replicas that one node receives at a time */
 #define PLANNER_WORKERS      16u
+#define PLANNER_SIZE_STEP    (256ull << 20) /* smaller changes of a log's size move nothing */
+#define PLANNER_RESERVE_MAX  (64ull << 30)  /* of a disk; it is a tenth of a smaller one */
 
 static unsigned worker_of(const struct node_catalogue *catalogue, unsigned node, uint32_t log_id)
 {
@@ -22,19 +24,75 @@ static bool is_drained(const struct node_catalogue *catalogue, unsigned node)
     return (catalogue->nodes[node].flags & LEAT_NODE_DRAINED) != 0;
 }
 
+uint64_t planner_weight(const struct node_catalogue *catalogue, const struct node_space *space,
+                        uint32_t index)
+{
+    uint64_t bytes = space ? space->log_bytes[index] : 0;
+    return catalogue->rows[index].arena_bytes + bytes - bytes % PLANNER_SIZE_STEP;
+}
+
+/* The log's files and the next segment. A mirror becomes the replica, and keeps its files. */
+uint64_t planner_disk_need(const struct node_catalogue *catalogue, const struct node_loads *loads,
+                           uint32_t index, unsigned row)
+{
+    const struct node_space *space = loads->space;
+    uint64_t segment_bytes = catalogue->rows[index].segment_bytes;
+    if (!space || space->log_bytes[index] == 0)
+        return 2 * segment_bytes;
+    return segment_bytes + space->log_bytes[index] -
+           (space->mirrors[index] & node_bit(row) ? space->mirrored_bytes[index] : 0);
+}
+
+static void loads_charge_disk(const struct node_catalogue *catalogue, struct node_loads *loads,
+                              uint32_t index, unsigned row)
+{
+    uint64_t need = planner_disk_need(catalogue, loads, index, row);
+    if (loads->disk_room[row] != UINT64_MAX)
+        loads->disk_room[row] -= need < loads->disk_room[row] ? need : loads->disk_room[row];
+}
+
+void planner_charge(const struct node_catalogue *catalogue, struct node_loads *loads,
+                    uint32_t index, unsigned row)
+{
+    loads->arena_bytes[row] += catalogue->rows[index].arena_bytes;
+    loads->weight[row] += planner_weight(catalogue, loads->space, index);
+    loads_charge_disk(catalogue, loads, index, row);
+}
+
+static void loads_begin(const struct node_catalogue *catalogue, const struct node_health *health,
+                        struct node_loads *loads)
+{
+    const struct node_space *space = health->space;
+    memset(loads, 0, sizeof(*loads));
+    loads->space = space;
+    loads->full = health->full;
+    racks_of(catalogue, &loads->racks);
+    for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
+        bool is_known = space && (space->known & node_bit(i));
+        uint64_t tenth = is_known ? space->total_bytes[i] / 10 : 0;
+        loads->disk_room[i] = is_known ? space->free_bytes[i] : UINT64_MAX;
+        loads->disk_reserve[i] = tenth < PLANNER_RESERVE_MAX ? tenth : PLANNER_RESERVE_MAX;
+    }
+}
+
 void planner_loads(const struct node_catalogue *catalogue, const struct node_health *health,
                    struct node_loads *ret_loads)
 {
-    memset(ret_loads, 0, sizeof(*ret_loads));
+    loads_begin(catalogue, health, ret_loads);
     for (uint32_t i = 0; i < catalogue->count; i++) {
         const struct leat_placement_row *row = &catalogue->placements[i];
         /* a move that cannot advance holds up no other */
-        bool advances = row->moving &&
-                        node_set_has_majority(placement_nodes(row, row->settled), health->live) &&
-                        (placement_nodes(row, row->target & ~row->settled) & ~health->live) == 0;
+        bool advances =
+            row->moving &&
+            node_set_has_majority(placement_nodes(row, row->settled), health->live) &&
+            (placement_nodes(row, row->target & ~row->settled) & ~health_usable(health)) == 0;
+        uint64_t weight = planner_weight(catalogue, health->space, i);
         for (unsigned h = 0; h < row->holder_count; h++) {
             unsigned node = row->rows[h];
             ret_loads->arena_bytes[node] += catalogue->rows[i].arena_bytes;
+            ret_loads->weight[node] += weight;
+            if ((row->target & ~row->settled) >> h & 1)
+                loads_charge_disk(catalogue, ret_loads, i, node);
             ret_loads->replicas[node]++;
             ret_loads->incoming[node] += advances && ((row->target & ~row->settled) >> h & 1);
             if (catalogue->nodes[node].node_id != row->leader_id)
@@ -66,25 +124,34 @@ uint64_t planner_room(const struct node_catalogue *catalogue, const struct node_
 
 /* ---- choosing nodes ---- */
 
-static unsigned rack_mates(const struct node_catalogue *catalogue, uint64_t chosen, unsigned node)
+uint64_t planner_fitting(const struct node_catalogue *catalogue, const struct node_loads *loads,
+                         uint32_t index, uint64_t nodes, unsigned reserves)
 {
-    const char *rack = catalogue->nodes[node].rack;
-    unsigned count = 0;
-    while (chosen != 0 && rack[0] != 0)
-        count += strncmp(rack, catalogue->nodes[node_take(&chosen)].rack, LEAT_RACK_BYTES) == 0;
-    return count;
+    uint64_t fitting = 0;
+    if (index == 0) /* every node has a copy of log 0 anyway */
+        return nodes & ~loads->full;
+    for (uint64_t left = nodes & ~loads->full; left != 0;) {
+        unsigned node = node_take(&left);
+        if (planner_room(catalogue, loads, node) >= catalogue->rows[index].arena_bytes &&
+            loads->disk_room[node] >= planner_disk_need(catalogue, loads, index, node) +
+                                          reserves * loads->disk_reserve[node])
+            fitting |= node_bit(node);
+    }
+    return fitting;
 }
 
-uint64_t planner_choose(const struct node_catalogue *catalogue, const struct node_loads *loads,
-                        uint64_t chosen, uint64_t candidates, unsigned want)
+/* The disks of the nodes in `tight` would be low afterwards. */
+static uint64_t choose(const struct node_catalogue *catalogue, const struct node_loads *loads,
+                       uint64_t chosen, uint64_t candidates, uint64_t tight, unsigned want)
 {
     while (node_set_count(chosen) < want && (candidates & ~chosen) != 0) {
         uint64_t best_cost = UINT64_MAX;
         unsigned best = 0;
         for (uint64_t left = candidates & ~chosen; left != 0;) {
             unsigned node = node_take(&left);
-            uint64_t cost = (uint64_t)rack_mates(catalogue, chosen, node) << 56 |
-                            (uint64_t)is_drained(catalogue, node) << 55 | loads->arena_bytes[node];
+            uint64_t cost = (uint64_t)racks_count(&loads->racks, chosen, node) << 58 |
+                            (tight >> node & 1) << 57 |
+                            (uint64_t)is_drained(catalogue, node) << 56 | loads->weight[node];
             if (cost < best_cost) {
                 best_cost = cost;
                 best = node;
@@ -93,6 +160,26 @@ uint64_t planner_choose(const struct node_catalogue *catalogue, const struct nod
         chosen |= node_bit(best);
     }
     return chosen;
+}
+
+uint64_t planner_choose(const struct node_catalogue *catalogue, const struct node_loads *loads,
+                        uint64_t chosen, uint64_t candidates, unsigned want)
+{
+    uint64_t low = 0;
+    for (uint64_t left = candidates; left != 0;) {
+        unsigned node = node_take(&left);
+        low |= loads->disk_room[node] < loads->disk_reserve[node] ? node_bit(node) : 0;
+    }
+    return choose(catalogue, loads, chosen, candidates, low, want);
+}
+
+uint64_t planner_choose_fitting(const struct node_catalogue *catalogue,
+                                const struct node_loads *loads, uint32_t index, uint64_t chosen,
+                                uint64_t candidates, unsigned want)
+{
+    uint64_t fitting = planner_fitting(catalogue, loads, index, candidates, 0);
+    uint64_t roomy = planner_fitting(catalogue, loads, index, fitting, 1);
+    return choose(catalogue, loads, chosen, fitting, ~roomy, want);
 }
 
 /* ---- leaders ---- */
@@ -141,15 +228,6 @@ void planner_prefer(const struct node_catalogue *catalogue, const struct node_he
 
 /* ---- moves ---- */
 
-struct plan {
-    const struct node_catalogue *catalogue;
-    const struct node_health *health;
-    uint64_t staying;
-    uint64_t receivers; /* active and live */
-    uint64_t dead;      /* nobody while too many nodes are silent */
-    struct node_loads loads;
-};
-
 /* The successors of `gone`. */
 static uint64_t plan_successors(const struct plan *plan, uint64_t gone)
 {
@@ -162,33 +240,35 @@ static uint64_t plan_successors(const struct plan *plan, uint64_t gone)
     return successors;
 }
 
-/* A dead or leaving node stays in the target until another node can take its place. */
+/* The newcomers whose disks filled up during the move, unless the operator chose them. */
+static uint64_t plan_overfull(const struct plan *plan, const struct leat_placement_row *row)
+{
+    if (!row->moving || placement_chooser(row) == LEAT_CHOOSER_OPERATOR)
+        return 0;
+    return placement_nodes(row, row->target & ~row->settled) & plan->health->full;
+}
+
+/* A dead, leaving or overfull node stays in the target until another node can take its place. */
 static uint64_t plan_target(const struct plan *plan, uint32_t index)
 {
     const struct node_catalogue *catalogue = plan->catalogue;
+    const struct node_loads *loads = &plan->loads;
     const struct leat_placement_row *row = &catalogue->placements[index];
-    uint64_t target = placement_nodes(row, row->target), fitting = 0;
-    uint64_t next = target & plan->staying & ~plan->dead;
+    uint64_t target = placement_nodes(row, row->target);
+    uint64_t next = target & plan->staying & ~plan->dead & ~plan_overfull(plan, row);
+    uint64_t usable = plan->receivers & health_usable(plan->health);
+    uint64_t successors = plan_successors(plan, target & ~next);
     unsigned want = node_set_count(plan->staying);
     want = want < row->factor ? want : row->factor;
     if (next == target && node_set_count(next) >= want)
         return target;
-    for (uint64_t left = plan->receivers; left != 0;) {
-        unsigned node = node_take(&left);
-        if (row->log_id == 0 || /* every node has its arena anyway */
-            planner_room(catalogue, &plan->loads, node) >= catalogue->rows[index].arena_bytes)
-            fitting |= node_bit(node);
-    }
-    const uint64_t choices[] = {
-        placement_nodes(row, row->settled) & plan->receivers, /* they still have the data */
-        plan_successors(plan, target & ~next) & fitting,
-        fitting,
-        target & plan->staying,
-        target,
-    };
-    for (unsigned i = 0; i < sizeof(choices) / sizeof(choices[0]); i++)
-        next = planner_choose(catalogue, &plan->loads, next, choices[i], want);
-    return next;
+    /* the nodes that still have the data come first */
+    next = planner_choose(catalogue, loads, next,
+                          placement_nodes(row, row->settled) & plan->receivers, want);
+    next = planner_choose_fitting(catalogue, loads, index, next, successors & usable, want);
+    next = planner_choose_fitting(catalogue, loads, index, next, usable, want);
+    next = planner_choose(catalogue, loads, next, target & plan->staying, want);
+    return planner_choose(catalogue, loads, next, target, want);
 }
 
 static bool plan_may_begin(const struct plan *plan, const struct leat_placement_row *row,
@@ -196,7 +276,7 @@ static bool plan_may_begin(const struct plan *plan, const struct leat_placement_
 {
     uint64_t live = plan->health->live;
     if (!node_set_has_majority(placement_nodes(row, row->settled), live) ||
-        !node_set_has_majority(target, live))
+        !node_set_has_majority(target, health_usable(plan->health)))
         return false;
     for (uint64_t left = target & ~placement_nodes(row, UINT16_MAX);
          left != 0 && row->log_id != 0;) {
@@ -206,20 +286,29 @@ static bool plan_may_begin(const struct plan *plan, const struct leat_placement_
     return true;
 }
 
+/* A pin outlasts the replacement of a node, but no choice of the planner's own. */
+bool plan_retarget(const struct plan *plan, uint32_t index, uint64_t target,
+                   struct leat_placement_row *ret_row)
+{
+    const struct leat_placement_row *row = &plan->catalogue->placements[index];
+    uint64_t before = placement_nodes(row, row->target);
+    uint64_t chosen = target & ~before & ~plan_successors(plan, before & ~target);
+    if (target == before || !plan_may_begin(plan, row, target))
+        return false;
+    *ret_row = *row;
+    if (!placement_retarget(ret_row, target))
+        return false;
+    placement_set_chooser(ret_row, chosen != 0 ? LEAT_CHOOSER_PLANNER : placement_chooser(row));
+    planner_prefer(plan->catalogue, plan->health, &plan->loads, ret_row);
+    return true;
+}
+
 static bool plan_move(const struct plan *plan, struct leat_placement_row *ret_row)
 {
     for (uint32_t i = 0; i < plan->catalogue->count; i++) {
-        const struct leat_placement_row *row = &plan->catalogue->placements[i];
-        if (row->holder_count == 0)
-            continue;
-        uint64_t target = plan_target(plan, i);
-        if (target == placement_nodes(row, row->target) || !plan_may_begin(plan, row, target))
-            continue;
-        *ret_row = *row;
-        if (!placement_retarget(ret_row, target))
-            continue;
-        planner_prefer(plan->catalogue, plan->health, &plan->loads, ret_row);
-        return true;
+        if (plan->catalogue->placements[i].holder_count != 0 &&
+            plan_retarget(plan, i, plan_target(plan, i), ret_row))
+            return true;
     }
     return false;
 }
@@ -258,5 +347,7 @@ bool planner_next(const struct node_catalogue *catalogue, const struct node_heal
         return true;
     }
     *ret_payload = (struct leat_cluster_payload){.effect = LEAT_EFFECT_PLACE};
-    return plan_move(&plan, &ret_payload->placement) || plan_leader(&plan, &ret_payload->placement);
+    return plan_move(&plan, &ret_payload->placement) ||
+           plan_leader(&plan, &ret_payload->placement) ||
+           (!many_silent && rebalance_next(&plan, &ret_payload->placement));
 }

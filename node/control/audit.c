@@ -220,6 +220,7 @@ static const char *action_of(const struct leat_control_cluster *request)
         [LEAT_CLUSTER_REMOVE] = "node remove",      [LEAT_CLUSTER_CANCEL] = "cancel",
         [LEAT_CLUSTER_DRAIN] = "node drain",        [LEAT_CLUSTER_MOVE] = "log move",
         [LEAT_CLUSTER_CREATE] = "log create",       [LEAT_CLUSTER_REVOKE] = "cert revoke",
+        [LEAT_CLUSTER_UNPIN] = "log unpin",
     };
     if (request->head.kind == LEAT_CONTROL_CHANGE)
         return name_in(of_change, COUNT_OF(of_change), request->head.change.operation);

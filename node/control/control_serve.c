@@ -298,13 +298,14 @@ static bool serve_events(struct node_control *control, struct control_connection
     return reply_send(control, connection, &reply);
 }
 
-/* The operations above CREATE are the nodes' own, except REVOKE. */
+/* DESCRIBE and MOVED are the nodes' own operations. */
 static bool serve_cluster(struct node_control *control, struct control_connection *connection,
                           const struct leat_control_cluster *request)
 {
     uint32_t operation = request->cluster.operation;
     bool creates = operation == LEAT_CLUSTER_CREATE;
-    if (operation == 0 || (operation > LEAT_CLUSTER_CREATE && operation != LEAT_CLUSTER_REVOKE) ||
+    if (operation == 0 || operation > LEAT_CLUSTER_OPERATION_LAST ||
+        operation == LEAT_CLUSTER_DESCRIBE || operation == LEAT_CLUSTER_MOVED ||
         leat_uuid_is_zero(&request->head.change.request) ||
         request->head.change.operation != (creates ? LEAT_CATALOGUE_CREATE : 0))
         return refuse(control, connection, LEAT_EINVAL, "unknown cluster operation");

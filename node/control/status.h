@@ -11,6 +11,7 @@
 #include "catalogue.h"
 #include "keyring.h"
 #include "log.h"
+#include "usage.h"
 
 #define STATUS_LOGS_PER_PASS     32u
 #define STATUS_SESSIONS_PER_PASS 128u
@@ -25,6 +26,7 @@ struct node_status_log {
     uint32_t sessions;
     uint32_t parts, undecided_parts;
     uint32_t damaged_segments;
+    uint32_t flags; /* enum leat_wire_replica_flag */
     uint8_t role;
     bool amnesiac, damaged, uncertain, diverged, reconciled, accepts_replicated, mirror;
     uint64_t memory_pos, durable_pos, commit_r, commit_d, base_pos, next_offset, epoch,
@@ -97,6 +99,7 @@ struct node_status {
     uint64_t incarnation, uptime_ns;
     uint64_t cluster_time_ns; /* 0: not set yet */
     bool draining;
+    struct node_disk disk;
     struct {
         bool is_configured, is_required;
         uint64_t serial;
@@ -111,6 +114,7 @@ struct node_status {
         uint64_t incarnation, heard_ago_ns;
         uint64_t serial; /* of its certificate; 0: there is no session */
         uint32_t mark;   /* the newest of this node's that is known to be on its disk (marks.c) */
+        struct node_disk disk;
     } peers[LEAT_NODES_MAX];
     uint32_t worker_count;
     struct node_status_worker workers[LEAT_WORKERS_MAX];
@@ -122,6 +126,7 @@ struct node_status {
     struct node_status_part parts[STATUS_PARTS_MAX];
     struct node_catalogue catalogue;          /* names, sizes, retention; filled by worker 0 */
     struct node_view_log view[LEAT_LOGS_MAX]; /* by row of the catalogue */
+    struct node_space space;                  /* for the cluster view */
 };
 
 /* status_cluster.c: node_status_json() of the cluster view. */

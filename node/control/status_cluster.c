@@ -14,6 +14,8 @@
 
 /* By row of the node table. */
 struct view_counts {
+    struct node_racks racks;
+    uint64_t staying;
     uint32_t replicas[LEAT_NODES_MAX];
     uint32_t leaders[LEAT_NODES_MAX];
 };
@@ -73,12 +75,14 @@ static void add_ids(cJSON *object, const char *name, const struct node_catalogue
         cJSON_AddItemToArray(array, cJSON_CreateNumber(ids[i]));
 }
 
-static uint64_t view_damaged(const struct node_status *status, const struct node_view_log *log)
+/* The nodes of which that flag is reported. */
+static uint64_t view_flagged(const struct node_status *status, const struct node_view_log *log,
+                             uint32_t flag)
 {
     uint64_t rows = 0;
     for (unsigned i = 0; i < log->report_count; i++) {
         int row = catalogue_node(&status->catalogue, log->reports[i].node_id);
-        if (row >= 0 && (log->reports[i].flags & LEAT_REPLICA_DAMAGED) != 0)
+        if (row >= 0 && (log->reports[i].flags & flag) != 0)
             rows |= node_bit((unsigned)row);
     }
     return rows;
@@ -102,6 +106,27 @@ static void add_rebuilding(cJSON *object, const struct node_status *status,
         add(one, "total_bytes", progress.total_bytes);
         cJSON_AddItemToArray(array, one);
     }
+}
+
+static struct node_disk view_disk(const struct node_status *status, uint32_t node_id)
+{
+    for (uint32_t i = 0; i < status->peer_count; i++) {
+        if (status->peers[i].node_id == node_id)
+            return status->peers[i].disk;
+    }
+    return node_id == status->node_id ? status->disk : (struct node_disk){0};
+}
+
+/* A node lists only the copies that have more than one segment. 0: no replica has reported. */
+static uint64_t view_log_bytes(const struct node_status *status, uint32_t index, uint64_t replicas)
+{
+    if (status->space.log_bytes[index] != 0)
+        return status->space.log_bytes[index];
+    while (replicas != 0) {
+        if (view_disk(status, status->catalogue.nodes[node_take(&replicas)].node_id).is_known)
+            return status->catalogue.rows[index].segment_bytes;
+    }
+    return 0;
 }
 
 static cJSON *view_log_json(const struct node_status *status, uint32_t index,
@@ -131,7 +156,18 @@ static cJSON *view_log_json(const struct node_status *status, uint32_t index,
                           catalogue->rows[index].retention_ns == LOG_RETENTION_RESTORING);
     add(object, "leader", log->leader);
     add(object, "preferred_leader", placement->leader_id);
-    add_ids(object, "damaged", catalogue, view_damaged(status, log) & holders);
+    add_ids(object, "damaged", catalogue,
+            view_flagged(status, log, LEAT_REPLICA_DAMAGED) & holders);
+    add_ids(object, "behind", catalogue, view_flagged(status, log, LEAT_REPLICA_BEHIND) & holders);
+    uint64_t leads = leader >= 0 ? node_bit((unsigned)leader) : 0;
+    cJSON_AddBoolToObject(object, "stalled",
+                          (view_flagged(status, log, LEAT_REPLICA_STALLED) & leads) != 0);
+    cJSON_AddBoolToObject(object, "blocked",
+                          (view_flagged(status, log, LEAT_REPLICA_LOCKED) & leads) != 0);
+    cJSON_AddBoolToObject(object, "crowded",
+                          racks_are_crowded(&counts->racks, settled, counts->staying));
+    cJSON_AddBoolToObject(object, "pinned", placement_chooser(placement) == LEAT_CHOOSER_OPERATOR);
+    add(object, "disk_bytes", view_log_bytes(status, index, settled));
     add_rebuilding(object, status, log, target & ~settled);
     return object;
 }
@@ -170,6 +206,15 @@ static void add_token(cJSON *object, const struct leat_config *config, uint32_t 
     cJSON_AddStringToObject(object, "token", token);
 }
 
+static void add_disk(cJSON *object, struct node_disk disk)
+{
+    cJSON_AddBoolToObject(object, "disk_full", (disk.flags & LEAT_DISK_FULL) != 0);
+    cJSON_AddBoolToObject(object, "disk_stuck", (disk.flags & LEAT_DISK_STUCK) != 0);
+    add(object, "disk_bytes", disk.is_known ? disk.total_bytes : 0);
+    add(object, "disk_free_bytes", disk.is_known ? disk.free_bytes : 0);
+    cJSON_AddBoolToObject(object, "unreported", disk.is_awaited);
+}
+
 static cJSON *view_node_json(const struct node_status *status, unsigned index,
                              const struct view_counts *counts)
 {
@@ -196,6 +241,7 @@ static cJSON *view_node_json(const struct node_status *status, unsigned index,
     add(object, "replaces", row->replaces);
     add(object, "replicas", counts->replicas[index]);
     add(object, "leaders", counts->leaders[index]);
+    add_disk(object, view_disk(status, row->node_id));
     if (row->state == LEAT_NODE_JOINING)
         add_token(object, status->config, row->node_id);
     return object;
@@ -209,6 +255,8 @@ char *status_cluster_json(struct node_status *status)
     bool has_nodes = catalogue_has_nodes(catalogue);
     if (!has_nodes)
         view_derive_from_founders(status);
+    racks_of(catalogue, &counts.racks);
+    counts.staying = planner_staying(catalogue);
     char cluster[LEAT_UUID_TEXT_BYTES];
     cJSON *root = cJSON_CreateObject();
     leat_uuid_format(&status->config->cluster, cluster);

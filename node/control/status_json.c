@@ -143,6 +143,9 @@ static cJSON *status_log_json(const struct node_status *status, const struct nod
     cJSON_AddBoolToObject(object, "diverged", log->diverged);
     add(object, "damaged_segments", log->damaged_segments);
     cJSON_AddBoolToObject(object, "reconciled", log->reconciled);
+    cJSON_AddBoolToObject(object, "behind", (log->flags & LEAT_REPLICA_BEHIND) != 0);
+    cJSON_AddBoolToObject(object, "stalled", (log->flags & LEAT_REPLICA_STALLED) != 0);
+    cJSON_AddBoolToObject(object, "blocked", (log->flags & LEAT_REPLICA_LOCKED) != 0);
     cJSON *counters = cJSON_AddObjectToObject(object, "counters");
     add(counters, "elections", log->core.elections);
     add(counters, "elections_won", log->core.elections_won);
@@ -363,6 +366,8 @@ char *node_status_json(struct node_status *status)
     add(root, "uptime_ms", status->uptime_ns / 1000000);
     add(root, "cluster_time_ns", status->cluster_time_ns);
     cJSON_AddBoolToObject(root, "draining", status->draining);
+    cJSON_AddBoolToObject(root, "disk_full", (status->disk.flags & LEAT_DISK_FULL) != 0);
+    cJSON_AddBoolToObject(root, "disk_stuck", (status->disk.flags & LEAT_DISK_STUCK) != 0);
     qsort(status->logs, status->log_count, sizeof(status->logs[0]), status_by_id);
     cJSON *logs = cJSON_AddArrayToObject(root, "logs");
     for (uint32_t i = 0; i < status->log_count; i++)

@@ -23,7 +23,8 @@ static uint64_t balance_candidates(struct node_log *log)
          left != 0;) {
         uint8_t member = leat_member_take(&left);
         const struct node_peer *peer = &log->peers->all[log->peers->of_member[member]];
-        if (peers_is_live(log->peers, peer) && !node_is_drained(log->peers, peer->node_id))
+        if (peers_is_live(log->peers, peer) && !node_is_drained(log->peers, peer->node_id) &&
+            !peer->links[peers_worker_of(peer, log->id)].no_space)
             candidates |= leat_member_bit(member);
     }
     return candidates;

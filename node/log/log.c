@@ -21,11 +21,27 @@
      1u << LEAT_FRAME_TRIM | 1u << LEAT_FRAME_SESSION_CLOSE | 1u << LEAT_FRAME_SESSION_OPEN |      \
      1u << LEAT_FRAME_CONFIG | 1u << LEAT_FRAME_ORIGIN | 1u << LEAT_FRAME_PREPARE)
 
+/* A write may wait for disk space for ever, and readers get no file of a segment that is not
+ * sealed. So the arena keeps that segment while a write waits. Only the disk ends that wait, never
+ * further appends. Half of the reserve is lent, so that a TRIM frame fits behind a full window (ADR
+ * 0079). The result leaves a new leader the whole reserve. */
+static uint64_t log_keep_unsealed(const struct node_log *log, uint64_t low)
+{
+    uint64_t unsealed_pos = leat_storage_unsealed_pos(log->env->storage, log->index);
+    if (unsealed_pos >= low)
+        return low;
+    uint64_t kept = unsealed_pos + NODE_ARENA_RESERVE_BYTES / 2;
+    uint64_t end = log->chain.position + NODE_ARENA_RESERVE_BYTES;
+    if (end > kept + log->arena.arena_bytes)
+        kept = end - log->arena.arena_bytes;
+    return kept < low ? kept : low;
+}
+
 uint64_t log_needed_from(struct node_log *log)
 {
     uint64_t low = log->core.durable_pos & ~(uint64_t)(LEAT_BLOCK_BYTES - 1);
     uint64_t placed = leat_storage_placed_pos(log->env->storage, log->index);
-    low = placed < low ? placed : low;
+    low = log_keep_unsealed(log, placed < low ? placed : low);
     uint64_t port = leat_port_lowest_referenced(log->env->port, log->index);
     if (log->applied.position < low && !log->installing) /* then it is of the old log */
         low = log->applied.position;

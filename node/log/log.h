@@ -192,6 +192,13 @@ struct log_leading {
     struct node_tail tail_asked;
 };
 
+/* Samples of the log's commitD, by which a replica is found to be behind (reports.c). */
+struct log_samples {
+    uint64_t due_pos; /* the sample before the newest */
+    uint64_t newest_pos;
+    uint64_t newest_ns; /* 0: there is none */
+};
+
 /* The log's row of the access table (log_access.c). */
 struct log_access {
     bool is_known; /* as of this version */
@@ -273,6 +280,7 @@ struct node_log {
         struct leat_base_head head;
         struct leat_base_member members[LEAT_MEMBERS_MAX];
     } genesis; /* what does not change, from the genesis frame */
+    struct log_samples samples;
     struct node_term_search search;
     struct log_admission admission;
 };

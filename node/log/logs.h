@@ -10,6 +10,7 @@
  *   slow_disk.c    and when a leader's disk does
  *   repair.c       damaged segments, fetched from peers
  *   reports.c      damage and rebuilds, for the cluster view of other nodes
+ *   usage.c        free disk space and the logs' sizes, of all nodes
  *   history.c      uncertain elections, diverged replicas
  */
 #ifndef LEAT_NODE_LOGS_H
@@ -20,6 +21,7 @@
 #include "log.h"
 #include "peers.h"
 #include "reports.h"
+#include "usage.h"
 
 #define NODE_PLACES        (2u * NODE_LOGS_MAX) /* power of two */
 #define NODE_CATCHUP_BYTES (1u << 20)           /* two reads */
@@ -91,7 +93,8 @@ struct log_table {
     struct node_env *env;
     struct peer_table *peers;
     struct catalogue_state *catalogue;
-    uint32_t count; /* the highest index ever used, plus one */
+    struct usage_table *usage; /* worker 0's */
+    uint32_t count;            /* the highest index ever used, plus one */
     uint32_t active_count;
     uint64_t awaited_bytes;  /* of all logs that are not active: wanted durable, and not yet */
     uint64_t due_next_ns;    /* not above the lowest of due_ns */
@@ -102,6 +105,7 @@ struct log_table {
     uint64_t prompted_ns;    /* when a worker that blocks last received a heartbeat */
     bool send_backwards;     /* changes when the port was full: another member is the first */
     bool disk_stuck;         /* a write is in flight for longer than a disk may take */
+    bool disk_full;          /* as of the last usage_tick() */
     bool led_changed;
     uint64_t led_counter; /* of the own set of led logs */
     uint32_t led_hash;

@@ -8,6 +8,8 @@
 #define REPORTS_LOGS_PER_TICK     256u
 #define REPORTS_REPLICAS_PER_TICK 16384u /* all peers get 1,024 reports within four ticks */
 #define REPORTS_PER_MESSAGE       64u
+#define REPORTS_LATE_NS           2000000000u /* what takes longer is reported */
+#define REPORTS_FLAGS_14          (LEAT_REPLICA_DAMAGED | LEAT_REPLICA_PROGRESS)
 
 /* ---- what there is to report ---- */
 
@@ -16,32 +18,105 @@ static uint64_t report_bytes(uint64_t position, uint64_t base_pos)
     return position > base_pos ? position - base_pos : 0;
 }
 
+static uint64_t report_commit_pos(const struct leat_core *core)
+{
+    return core->role == LEAT_FOLLOWER && core->leader_commit_d > core->commit_d
+               ? core->leader_commit_d
+               : core->commit_d;
+}
+
+/* Lag is measured in time, because a busy log's followers are always some bytes behind. A follower
+ * that has just found its leader must first get all that is committed. */
+static void reports_sample(struct node_log *log)
+{
+    struct log_samples *samples = &log->samples;
+    uint64_t commit_pos = report_commit_pos(&log->core);
+    if (log->core.role != LEAT_LEADER && !log->core.reconciled)
+        samples->newest_ns = 0;
+    else if (samples->newest_ns == 0)
+        *samples = (struct log_samples){commit_pos, commit_pos, log->env->now_ns};
+    else if (log->env->now_ns - samples->newest_ns >= REPORTS_LATE_NS)
+        *samples = (struct log_samples){samples->newest_pos, commit_pos, log->env->now_ns};
+}
+
+/* What every voter should have on its disk by now. */
+static uint64_t report_due_pos(const struct node_log *log)
+{
+    return log->samples.newest_ns != 0 ? log->samples.due_pos : report_commit_pos(&log->core);
+}
+
+static uint32_t report_leader_flags(const struct node_log *log)
+{
+    const struct leat_parts *parts = log->committed.parts;
+    uint32_t flags = 0;
+    if (log->env->clock_is_pending || log_has_no_space(log) ||
+        (log->core.commit_d < log->chain.position &&
+         log->env->now_ns - log->leading.commit_moved_ns > REPORTS_LATE_NS))
+        flags |= LEAT_REPLICA_STALLED;
+    if (log->parts.are_present &&
+        leat_parts_position(parts, parts->oldest_undecided) < log->samples.due_pos)
+        flags |= LEAT_REPLICA_LOCKED;
+    return flags;
+}
+
+uint32_t reports_own_flags(const struct node_log *log)
+{
+    const struct leat_core *core = &log->core;
+    uint32_t flags = core->role == LEAT_LEADER ? report_leader_flags(log) : 0;
+    bool follows = core->role == LEAT_FOLLOWER && core->leader != LEAT_CORE_NOBODY;
+    if (core->name == LEAT_NAME_MIRROR)
+        return flags;
+    if (core->damaged || core->diverged ||
+        leat_storage_damaged_segments(log->env->storage, log->index) > 0)
+        flags |= LEAT_REPLICA_DAMAGED;
+    if (core->is_voter && (core->durable_pos < report_due_pos(log) ||
+                           (follows && (!core->reconciled || core->amnesiac || core->uncertain))))
+        flags |= LEAT_REPLICA_BEHIND;
+    return flags;
+}
+
+/* An idle log hears its followers only through the heartbeats of their nodes. */
+static bool report_is_behind(const struct node_log *log, uint8_t member)
+{
+    const struct leat_core_peer *peer = &log->core.peers[member];
+    uint64_t heard_ns = peers_link(log->peers, log->peers->of_member[member], log->id)->answered_ns;
+    heard_ns = peer->heard_ns > heard_ns ? peer->heard_ns : heard_ns;
+    return !peer->matched || peer->amnesiac || peer->durable_pos < report_due_pos(log) ||
+           log->env->now_ns - heard_ns > REPORTS_LATE_NS + log->env->config->election_max_ns;
+}
+
+static struct leat_wire_replica report_of_follower(const struct node_log *log, uint8_t member)
+{
+    const struct leat_core *core = &log->core;
+    uint64_t end_pos = core->commit_d;
+    uint64_t durable_pos = core->peers[member].durable_pos;
+    struct leat_wire_replica replica = {.log_id = log->id,
+                                        .node_id = peers_node_id(log->peers, member)};
+    if ((core->voters.mask >> member & 1) && report_is_behind(log, member))
+        replica.flags = LEAT_REPLICA_BEHIND;
+    /* A newcomer votes before log 0 says that the move has ended, so the voters are listed too. */
+    if (!log->group.placement.moving || core->peers[member].name == LEAT_NAME_FOUNDER)
+        return replica;
+    replica.flags |= LEAT_REPLICA_PROGRESS;
+    replica.done_bytes =
+        report_bytes(durable_pos < end_pos ? durable_pos : end_pos, core->base_pos);
+    replica.total_bytes = report_bytes(end_pos, core->base_pos);
+    return replica;
+}
+
 unsigned reports_of_log(const struct node_log *log,
                         struct leat_wire_replica ret_replicas[LEAT_HOLDERS_MAX])
 {
     const struct leat_core *core = &log->core;
-    unsigned count = 0;
-    if (core->name != LEAT_NAME_MIRROR &&
-        (core->damaged || core->diverged ||
-         leat_storage_damaged_segments(log->env->storage, log->index) > 0))
-        ret_replicas[count++] = (struct leat_wire_replica){
-            .log_id = log->id, .node_id = log->env->config->node_id, .flags = LEAT_REPLICA_DAMAGED};
-    if (core->role != LEAT_LEADER || !log->group.placement.moving)
+    ret_replicas[0] = (struct leat_wire_replica){
+        .log_id = log->id, .node_id = log->env->config->node_id, .flags = reports_own_flags(log)};
+    unsigned count = ret_replicas[0].flags != 0;
+    if (core->role != LEAT_LEADER)
         return count;
-    /* A newcomer votes before log 0 says that the move has ended, so the voters are listed too. */
-    for (uint64_t left = core->members; left != 0 && count < LEAT_HOLDERS_MAX;) {
-        uint8_t member = leat_member_take(&left);
-        uint32_t node_id = peers_node_id(log->peers, member);
-        uint64_t end_pos = core->commit_d, durable_pos = core->peers[member].durable_pos;
-        if (member == core->config.self || core->peers[member].name == LEAT_NAME_FOUNDER)
-            continue;
-        ret_replicas[count++] = (struct leat_wire_replica){
-            .log_id = log->id,
-            .node_id = node_id,
-            .flags = LEAT_REPLICA_PROGRESS,
-            .done_bytes =
-                report_bytes(durable_pos < end_pos ? durable_pos : end_pos, core->base_pos),
-            .total_bytes = report_bytes(end_pos, core->base_pos)};
+    for (uint64_t left = core->members & ~leat_member_bit(core->config.self);
+         left != 0 && count < LEAT_HOLDERS_MAX;) {
+        ret_replicas[count] = report_of_follower(log, leat_member_take(&left));
+        count += ret_replicas[count].flags != 0;
     }
     return count;
 }
@@ -51,6 +126,8 @@ static void reports_collect(struct log_table *logs)
     struct report_table *table = &logs->reports;
     for (uint32_t i = 0; i < logs->count && i < REPORTS_LOGS_PER_TICK; i++) {
         table->next_log = (table->next_log + 1) % logs->count;
+        if (logs->all[table->next_log])
+            reports_sample(logs->all[table->next_log]);
         table->watched[table->next_log / 64] |= 1ull << table->next_log % 64;
     }
     table->own_count = 0;
@@ -92,15 +169,17 @@ static void reports_send(struct log_table *logs, unsigned index, unsigned other)
     uint32_t room = (path_datagram_bytes(logs->peers, index) -
                      (uint32_t)(sizeof(struct leat_wire_header) + sizeof(report))) /
                     (uint32_t)sizeof(part[0]);
+    uint32_t known = peer->wire_version >= LEAT_WIRE_VERSION_RELAY ? UINT32_MAX : REPORTS_FLAGS_14;
     uint32_t count = 0;
     for (uint32_t i = 0; i < table->own_count; i++) {
-        if (peers_worker_of(peer, table->own[i].log_id) != other)
+        if (peers_worker_of(peer, table->own[i].log_id) != other || !(table->own[i].flags & known))
             continue;
         if (count == room || count == REPORTS_PER_MESSAGE) {
             reports_send_part(logs->peers, index, other, &report, part, count);
             count = 0;
         }
-        part[count++] = table->own[i];
+        part[count] = table->own[i];
+        part[count++].flags &= known;
     }
     reports_send_part(logs->peers, index, other, &report, part, count);
 }
@@ -108,8 +187,6 @@ static void reports_send(struct log_table *logs, unsigned index, unsigned other)
 void reports_tick(struct log_table *logs)
 {
     struct report_table *table = &logs->reports;
-    if (logs->peers->count == 0)
-        return;
     reports_collect(logs);
     uint32_t sent = 0;
     for (uint32_t i = 0; i < logs->peers->count && sent < REPORTS_REPLICAS_PER_TICK; i++) {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Which replicas are damaged, and how far the new ones are, for the cluster view on every node. A
- * replica reports its own damage. A leader reports its learners' progress. No decision depends on a
- * report.
+ * Which replicas are damaged or behind, which logs take no appends, and how far new replicas are,
+ * for the cluster view on every node. A replica reports its own state. A leader also reports its
+ * log's, its voters' and its learners'. No decision depends on a report.
  *
  * A worker sends REPORT messages a few times a second, but only while it has something to report,
  * and once more afterwards. Each round replaces the one before. A receiver forgets a round after
@@ -33,6 +33,8 @@ struct report_table {
     struct node_report heard[NODE_REPORTS_MAX];
 };
 
+/* Of this copy itself: enum leat_wire_replica_flag. */
+uint32_t reports_own_flags(const struct node_log *log);
 /* What this copy of the log has to report now. Returns how many. */
 unsigned reports_of_log(const struct node_log *log,
                         struct leat_wire_replica ret_replicas[LEAT_HOLDERS_MAX]);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A leader whose disk is far behind its followers', or stands while they commit, hands leadership
- * over (CM9). Where they cannot commit, an election would only wait too (ADR 0102). Worker's
- * thread. Tests: tests/node/test_slow_disk.c.
+ * A leader whose disk is far behind its followers', or is stuck or full while they commit, hands
+ * leadership over (CM9). Where they cannot commit, an election would only wait too (ADR 0102).
+ * Worker's thread. Tests: tests/node/test_slow_disk.c.
  */
 #include "logs.h"
 
@@ -40,12 +40,24 @@ static bool log_is_stuck_alone(struct node_log *log)
     return now_ns - log->leading.outrun_ns >= STUCK_OUTRUN_NS;
 }
 
+/* The others have committed what this node has no space for, and the best of them has space. */
+static bool log_is_full_alone(const struct node_log *log)
+{
+    const struct leat_core *core = &log->core;
+    if (!log->table->disk_full || core->role != LEAT_LEADER ||
+        core->commit_d <= core->durable_pos ||
+        !leat_storage_lacks_space(log->env->storage, log->index))
+        return false;
+    int best = log_best_follower(log);
+    return best >= 0 && !peers_link(log->peers, log->peers->of_member[best], log->id)->no_space;
+}
+
 void slow_disk_watch(struct node_log *log)
 {
     static _Thread_local struct logger_rate rate;
     const struct leat_core *core = &log->core;
     uint64_t behind_bytes = core->memory_pos - core->durable_pos;
-    bool is_stuck = log_is_stuck_alone(log);
+    bool is_stuck = log_is_stuck_alone(log) || log_is_full_alone(log);
     if (core->role != LEAT_LEADER || (!is_stuck && behind_bytes <= log->arena.arena_bytes / 2))
         return;
     int best = log_best_follower(log);

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "requests.h"
+#include "seal.h"
 
 #define PLAN_INTERVAL_NS 250000000u
 #define PLAN_AGAIN_NS    1000000u    /* after a change: the next one may be due */
@@ -19,20 +20,71 @@ static const struct node_peer *cluster_peer(const struct peer_table *peers, uint
     return member < 0 || member == peers->env->self ? NULL : &peers->all[peers->of_member[member]];
 }
 
+static bool cluster_hears(const struct peer_table *peers, uint32_t node_id)
+{
+    const struct node_peer *peer = node_id != 0 ? cluster_peer(peers, node_id) : NULL;
+    return node_id == peers->env->config->node_id || (peer && peers_is_live(peers, peer));
+}
+
+/* A node stays live for a moment after its certificate was revoked. */
+static void health_add_certificate(struct node_health *health, struct peer_table *peers,
+                                   const struct leat_node_row *row, unsigned index)
+{
+    const struct keyring *keyring = peers->env->keyring;
+    const struct node_peer *peer = cluster_peer(peers, row->node_id);
+    const struct keyring_peer *keys = peer ? seal_keys(peers, (unsigned)(peer - peers->all)) : NULL;
+    uint64_t serial = !peer  ? atomic_load(&keyring->own_serial)
+                      : keys ? atomic_load(&keys->serial)
+                             : 0;
+    health->serials[index] = serial;
+    if (serial != 0 ? serial < row->serial_min : atomic_load(&keyring->required))
+        health->locked_out |= node_bit(index);
+}
+
+/* Runs on every node, so that a new leader of log 0 need not begin to count. */
+static void cluster_note_steady(const struct request_table *requests)
+{
+    const struct node_catalogue *catalogue = requests->logs->catalogue->committed;
+    for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
+        uint32_t node_id = catalogue->nodes[i].node_id;
+        uint64_t *since_ns = &requests->admin->steady_since_ns[i];
+        if (!cluster_hears(requests->logs->peers, node_id) ||
+            !disk_is_writable(usage_disk(requests->logs, node_id)))
+            *since_ns = 0;
+        else if (*since_ns == 0)
+            *since_ns = requests->env->now_ns;
+    }
+}
+
 static struct node_health cluster_health(const struct request_table *requests,
                                          const struct node_catalogue *catalogue)
 {
-    const struct peer_table *peers = requests->logs->peers;
+    struct peer_table *peers = requests->logs->peers;
+    struct node_admin *admin = requests->admin;
+    uint64_t now_ns = requests->env->now_ns;
     uint64_t dead_ns = requests->env->config->placement.dead_after_ns;
-    bool has_settled = requests->env->now_ns - requests->admin->led_since_ns >= PLAN_SETTLE_NS;
-    struct node_health health = {0};
+    uint64_t steady_ns = requests->env->config->placement.balance_after_ns;
+    bool has_settled = now_ns - admin->led_since_ns >= PLAN_SETTLE_NS;
+    struct node_health health = {.balances = steady_ns != 0, .space = &admin->space};
+    usage_space(requests->logs, catalogue, &admin->space);
     for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
         uint32_t node_id = catalogue->nodes[i].node_id;
-        const struct node_peer *peer = cluster_peer(peers, node_id);
-        if (node_id == requests->env->config->node_id || (peer && peers_is_live(peers, peer)))
-            health.live |= node_bit(i);
-        else if (peer && dead_ns != 0 && has_settled && peers_silent_ns(peers, peer) >= dead_ns)
-            health.dead |= node_bit(i);
+        if (!cluster_hears(peers, node_id)) {
+            const struct node_peer *peer = cluster_peer(peers, node_id);
+            if (peer && dead_ns != 0 && has_settled && peers_silent_ns(peers, peer) >= dead_ns)
+                health.dead |= node_bit(i);
+            continue;
+        }
+        struct node_disk disk = usage_disk(requests->logs, node_id);
+        health.live |= node_bit(i);
+        health.unwritable |= disk_is_writable(disk) ? 0 : node_bit(i);
+        health.full |= disk.flags & LEAT_DISK_FULL ? node_bit(i) : 0;
+        health.damaged |= disk.flags & LEAT_DISK_DAMAGED ? node_bit(i) : 0;
+        if (peers->sealer)
+            health_add_certificate(&health, peers, &catalogue->nodes[i], i);
+        if (has_settled && admin->steady_since_ns[i] != 0 &&
+            now_ns - admin->steady_since_ns[i] >= steady_ns)
+            health.steady |= node_bit(i) & health_usable(&health);
     }
     return health;
 }
@@ -178,6 +230,9 @@ static void cluster_audit(const struct request_table *requests,
         logger_line(out, LEAT_LOG_INFO,
                     "log %" PRIu32 " has placement %" PRIu32 ", by the operator", request->log_id,
                     result);
+    else if (operation == LEAT_CLUSTER_UNPIN)
+        logger_line(out, LEAT_LOG_INFO, "log %" PRIu32 " is unpinned, by the operator",
+                    request->log_id);
     else if (operation == LEAT_CLUSTER_REVOKE)
         logger_line(out, LEAT_LOG_INFO,
                     "node %" PRIu32 " has its certificates below serial %" PRIu64
@@ -253,13 +308,20 @@ static void plan_report(const struct request_table *requests,
     if (payload->effect != LEAT_EFFECT_PLACE)
         return;
     const struct leat_placement_row *row = catalogue_placement(catalogue, next->log_id);
-    uint64_t dead =
-        placement_nodes(row, row->target) & ~placement_nodes(next, next->target) & health->dead;
+    uint64_t gone = placement_nodes(row, row->target) & ~placement_nodes(next, next->target);
+    uint64_t come = placement_nodes(next, next->target) & ~placement_nodes(row, row->target);
+    uint64_t dead = gone & health->dead;
     if (dead != 0)
         logger_line(requests->env->out, LEAT_LOG_WARNING,
                     "log %" PRIu32 ": node %" PRIu32
                     " is silent for longer than placement.dead_after: moving its replica",
                     next->log_id, catalogue->nodes[__builtin_ctzll(dead)].node_id);
+    else if ((gone & planner_staying(catalogue)) != 0 && come != 0)
+        logger_line(requests->env->out, LEAT_LOG_INFO,
+                    "log %" PRIu32 ": moving a replica from node %" PRIu32 " to node %" PRIu32
+                    " to even out racks, disks or load",
+                    next->log_id, catalogue->nodes[__builtin_ctzll(gone)].node_id,
+                    catalogue->nodes[__builtin_ctzll(come)].node_id);
 }
 
 /* MB14. The frames of a thousand logs are spread over passes. */
@@ -284,6 +346,7 @@ void cluster_plan(struct request_table *requests)
     const struct node_catalogue *tail = requests->logs->catalogue->tail;
     struct leat_cluster_payload payload;
     admin->plan_due_ns = requests->env->now_ns + PLAN_INTERVAL_NS;
+    cluster_note_steady(requests);
     if (!log_rules(log) || admin->led_term != log->core.term) {
         admin->led_since_ns = requests->env->now_ns;
         admin->led_term = log->core.term;

@@ -65,7 +65,9 @@ struct node_admin {
     uint64_t plan_due_ns;
     uint64_t led_since_ns; /* log 0, in this term */
     uint32_t led_term;
-    uint32_t given_up;            /* founders, by index, that a request has removed or replaced */
+    uint32_t given_up; /* founders, by index, that a request has removed or replaced */
+    uint64_t steady_since_ns[LEAT_NODES_MAX]; /* by row: heard, with a sound disk; 0: it is not */
+    struct node_space space;                  /* scratch */
     struct node_catalogue raised; /* scratch: what the tail would be at feature level 2 */
 };
 

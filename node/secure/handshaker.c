@@ -74,6 +74,48 @@ static void credentials_adopt(struct handshaker *handshaker, struct leat_credent
     }
 }
 
+static uint64_t silent_limit_ns(const struct leat_config *config)
+{
+    return HANDSHAKER_SILENT_NS + 3 * config->heartbeat_ns;
+}
+
+/* Would these credentials split the nodes that are heard now, so that neither this node's side nor
+ * the rest is a majority? */
+static bool credentials_end_quorum(struct handshaker *handshaker,
+                                   const struct leat_credentials *credentials)
+{
+    unsigned nodes = 1;
+    unsigned heard = 0;
+    unsigned trusted = 0;
+    for (unsigned i = 0; i < LEAT_PORT_PEERS_MAX; i++) {
+        const struct secure_peer *peer = &handshaker->peers[i];
+        int sending = peer->node_id != 0 ? sessions_sending(handshaker, peer) : -1;
+        nodes += peer->node_id != 0;
+        if (sending < 0 || !peer->facts[sending].tls ||
+            sessions_opened_ns(handshaker, peer) + silent_limit_ns(handshaker->config) <
+                handshaker->now_ns)
+            continue;
+        heard++;
+        trusted += leat_tls_is_trusted(peer->facts[sending].tls, credentials);
+    }
+    return 2 * (heard + 1) > nodes && 2 * heard <= nodes && 2 * (trusted + 1) <= nodes;
+}
+
+/* The files are tried again at each look, because the missing nodes may return. */
+static void credentials_put_off(struct handshaker *handshaker, struct leat_credentials *credentials,
+                                uint64_t stamp)
+{
+    leat_credentials_free(credentials);
+    if (stamp == handshaker->put_off_stamp)
+        return;
+    handshaker->put_off_stamp = stamp;
+    handshaker_count(handshaker, KEYRING_reload_failures);
+    logger_line(handshaker->out, LEAT_LOG_ERROR,
+                "keeping the previous certificates: %s does not trust the other nodes, which "
+                "would end the quorum; add their CA to it, or restart this node to use it anyway",
+                handshaker->config->security.ca);
+}
+
 /* An operator replaces the files one by one, so only a second failure is reported. */
 static void credentials_look(struct handshaker *handshaker)
 {
@@ -87,6 +129,10 @@ static void credentials_look(struct handshaker *handshaker)
     if (stamp == handshaker->stamp)
         return;
     if (credentials_load(handshaker->config, &credentials, error, sizeof(error)) == LEAT_OK) {
+        if (credentials_end_quorum(handshaker, credentials)) {
+            credentials_put_off(handshaker, credentials, stamp);
+            return;
+        }
         handshaker->stamp = stamp;
         credentials_adopt(handshaker, credentials);
         handshaker_count(handshaker, KEYRING_reloads);
@@ -114,11 +160,6 @@ static void peer_reset(struct handshaker *handshaker, unsigned index, uint32_t n
         sessions_drop(handshaker, peer, place);
     *peer = (struct secure_peer){.index = index, .node_id = node_id};
     atomic_store(&handshaker->keyring.peers[index].node_id, node_id);
-}
-
-static uint64_t silent_limit_ns(const struct leat_config *config)
-{
-    return HANDSHAKER_SILENT_NS + 3 * config->heartbeat_ns;
 }
 
 /* SE4. The node with the higher id waits longer, so that one handshake is enough. */

@@ -73,8 +73,9 @@ struct handshaker {
     struct node_logger *out;
     uint64_t now_ns;
     struct leat_credentials *credentials;
-    uint64_t stamp;        /* of the files that were read last, */
-    uint64_t failed_stamp; /* and of those that were refused once */
+    uint64_t stamp;         /* of the files that were read last, */
+    uint64_t failed_stamp;  /* and of those that were refused once */
+    uint64_t put_off_stamp; /* of files that would end the quorum */
     uint64_t looked_ns;
     bool is_stored; /* the requirement */
     struct logger_rate store_rate;

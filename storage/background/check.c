@@ -81,8 +81,12 @@ void helper_check(struct leat_storage *storage)
                "checking the journal (truncated, deleted or replaced)");
     check_file(storage, storage->votes_fd, "votes", 2 * LEAT_VOTE_SLOT_BYTES,
                "checking the votes (truncated, deleted or replaced)");
-    if (statvfs(storage->worker_path, &fs) == 0 && (fs.f_flag & ST_RDONLY))
-        helper_fence(storage, "writing", EROFS);
+    if (statvfs(storage->worker_path, &fs) == 0) {
+        atomic_store_explicit(&storage->shared.disk_bytes, (uint64_t)fs.f_blocks * fs.f_frsize,
+                              memory_order_relaxed);
+        if (fs.f_flag & ST_RDONLY)
+            helper_fence(storage, "writing", EROFS);
+    }
     helper_tell_room(storage);
     for (unsigned i = 0, looked = 0;
          i <= storage->background.known_last && looked < CHECKS_PER_STEP; i++) {

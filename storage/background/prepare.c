@@ -281,6 +281,20 @@ static int prepare_look(struct leat_storage *storage, uint32_t index)
                                        : LEAT_STORAGE_IDLE;
 }
 
+/* The log that found no space may have been deleted since, or it was a repair. */
+static void prepare_forget_full(struct leat_storage *storage)
+{
+    uint64_t base_pos;
+    if (!leat_storage_is_full(storage) ||
+        helper_now_ns() - storage->background.full_since_ns < 2 * CHECK_NS)
+        return;
+    for (uint32_t i = 0; i <= storage->background.known_last; i++) {
+        if (storage->logs[i].background.known && prepare_find(&storage->logs[i], &base_pos))
+            return;
+    }
+    atomic_store_explicit(&storage->shared.full, false, memory_order_relaxed);
+}
+
 /* ---- the step ---- */
 
 enum turn { TURN_PRESSING, TURN_OWED, TURN_REPAIR, TURN_NEXT, TURNS };
@@ -302,6 +316,7 @@ enum leat_storage_step leat_storage_prepare_step(struct leat_storage *storage)
 {
     LEAT_ASSERT(storage);
     helper_check(storage);
+    prepare_forget_full(storage);
     for (unsigned i = 0; i < TURNS; i++) {
         enum turn turn = (storage->background.helper_turn + i) % TURNS;
         enum leat_storage_step step = turn_take(storage, turn);

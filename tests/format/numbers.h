@@ -128,7 +128,7 @@
     N(LEAT_REPLICA_DAMAGED)                                                                        \
     N(LEAT_REPLICA_PROGRESS) N(LEAT_REPLICA_BEHIND) N(LEAT_REPLICA_STALLED) N(LEAT_REPLICA_LOCKED)
 #define CHOOSERS(N)   N(LEAT_CHOOSER_UNKNOWN) N(LEAT_CHOOSER_PLANNER) N(LEAT_CHOOSER_OPERATOR)
-#define DISK_FLAGS(N) N(LEAT_DISK_FULL) N(LEAT_DISK_STUCK)
+#define DISK_FLAGS(N) N(LEAT_DISK_FULL) N(LEAT_DISK_STUCK) N(LEAT_DISK_DAMAGED)
 #define FORWARD_FLAGS(N)                                                                           \
     N(LEAT_FORWARD_OLDEST)                                                                         \
     N(LEAT_FORWARD_REPLICATED)                                                                     \

@@ -15,6 +15,7 @@
 
 static struct node_catalogue catalogue;
 static struct node_health health;
+static struct node_space space;
 
 static void apply(const struct leat_cluster_payload *payload)
 {
@@ -67,6 +68,26 @@ static void step_create(struct fuzz_input *input)
         apply(&payload);
 }
 
+/* The disks follow from the two words, so that older inputs keep their meaning. */
+static void step_health(struct fuzz_input *input)
+{
+    uint64_t live = fuzz_u64(input);
+    uint64_t other = fuzz_u64(input);
+    health = (struct node_health){.live = live,
+                                  .dead = other & ~live,
+                                  .unwritable = other & live,
+                                  .full = other & live & other >> 8,
+                                  .steady = live & ~other,
+                                  .balances = true,
+                                  .space = &space};
+    space.known = ~(other >> 16);
+    for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
+        space.total_bytes[i] = 256u << 20;
+        space.free_bytes[i] = (~other >> i & 255) << 20;
+        space.log_bytes[i] = (other >> (63 - i) & 127) << 20;
+    }
+}
+
 static void step_plan(void)
 {
     struct leat_cluster_payload payload;
@@ -94,8 +115,7 @@ static void step(struct fuzz_input *input)
         step_create(input);
         break;
     case PLACEMENT_HEALTH:
-        health.live = fuzz_u64(input);
-        health.dead = fuzz_u64(input) & ~health.live;
+        step_health(input);
         break;
     case PLACEMENT_PLAN:
         step_plan();

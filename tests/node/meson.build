@@ -25,7 +25,9 @@ endforeach
 test('node-view',
   executable('test_view', 'test_view.c', include_directories: inc_node_private, dependencies: [node_dep, cmocka_dep],
     link_args: ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=path_datagram_bytes',
-      '-Wl,--wrap=leat_storage_damaged_segments']),
+      '-Wl,--wrap=leat_storage_damaged_segments', '-Wl,--wrap=leat_storage_bytes_held',
+      '-Wl,--wrap=leat_storage_room_bytes', '-Wl,--wrap=leat_storage_disk_bytes', '-Wl,--wrap=leat_storage_is_full',
+      '-Wl,--wrap=leat_storage_oldest_write_ns']),
   protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'], suite: 'node')
 
 test('node-tls',

@@ -13,10 +13,11 @@
 
 #include "placement.h"
 
-#define MIB (1u << 20)
+#define MIB (1ull << 20)
 
 static struct node_catalogue catalogue;
 static struct node_health health;
+static struct node_space space;
 static char why[256];
 
 static int ask(struct leat_cluster_request request)
@@ -311,6 +312,242 @@ static void a_second_replacement_can_be_cancelled(void **state)
     assert_int_equal(catalogue_node(&catalogue, 5), -1);
 }
 
+/* ---- disks, racks and balance ---- */
+
+/* Every node reports a disk of 1,000 MiB that is empty, and has been up for long. */
+static void report_disks(void)
+{
+    memset(&space, 0, sizeof(space));
+    space.known = health.steady = UINT64_MAX;
+    for (unsigned i = 0; i < LEAT_NODES_MAX; i++)
+        space.free_bytes[i] = space.total_bytes[i] = 1000 * MIB;
+    health.space = &space;
+}
+
+static int unpin(uint32_t log_id)
+{
+    return ask((struct leat_cluster_request){.operation = LEAT_CLUSTER_UNPIN, .log_id = log_id});
+}
+
+/* A log of three replicas on the first three nodes, which the planner may move. */
+static void create_on_founders(void)
+{
+    uint32_t log_id = catalogue.count;
+    assert_int_equal(create(3, 2 * MIB), LEAT_OK);
+    assert_int_equal(move(log_id, 1, 2, 3), LEAT_OK);
+    settle();
+    assert_int_equal(unpin(log_id), LEAT_OK);
+}
+
+static bool is_crowded(uint64_t nodes)
+{
+    struct node_racks racks;
+    racks_of(&catalogue, &racks);
+    return racks_are_crowded(&racks, nodes, planner_staying(&catalogue));
+}
+
+static void healing_needs_disk_space(void **state)
+{
+    (void)state;
+    found("aaaaaaa");
+    create_on_founders();
+    fall_silent(0x4);
+    report_disks();
+    space.log_bytes[2] = 500 * MIB;
+    space.free_bytes[3] = space.free_bytes[4] = space.free_bytes[5] = 400 * MIB;
+    space.known = 0x3f; /* node 7 runs release 0.2.0, and its heartbeats say that it is full */
+    health.full = health.unwritable = 0x40;
+    settle();
+    assert_int_equal(target(2), 0x7);
+    space.free_bytes[3] = 550 * MIB; /* it fits, but leaves the disk low */
+    space.free_bytes[4] = 700 * MIB;
+    plan();
+    assert_int_equal(target(2), 0x13);
+    health.full = health.unwritable = 0x10; /* during the move */
+    space.free_bytes[3] = 0;
+    settle();
+    assert_int_equal(target(2), 0x43);
+}
+
+static void incoming_replicas_take_disk_space(void **state)
+{
+    (void)state;
+    found("abcd");
+    create_on_founders();
+    create_on_founders();
+    report_disks();
+    space.log_bytes[2] = space.log_bytes[3] = 600 * MIB;
+    assert_int_equal(ask_of(LEAT_CLUSTER_REMOVE, 3), LEAT_ENOSPACE);
+    assert_int_equal(move(2, 1, 2, 4), LEAT_OK);
+    assert_int_equal(move(3, 1, 2, 4), LEAT_ENOSPACE);
+    assert_non_null(strstr(why, "needs 601 MiB"));
+    space.mirrors[3] = 0x8;
+    space.mirrored_bytes[3] = 600 * MIB;
+    assert_int_equal(move(3, 1, 2, 4), LEAT_OK);
+}
+
+static void a_new_log_needs_space_on_a_majority(void **state)
+{
+    (void)state;
+    found("abcd");
+    report_disks();
+    space.free_bytes[3] = MIB;
+    assert_int_equal(create(3, 2 * MIB), LEAT_OK);
+    assert_int_equal(target(2), 0x7);
+    space.free_bytes[0] = MIB;
+    assert_int_equal(create(3, 2 * MIB), LEAT_OK);
+    space.free_bytes[1] = MIB;
+    assert_int_equal(create(3, 2 * MIB), LEAT_ENOSPACE);
+}
+
+static void the_spread_over_racks_is_restored(void **state)
+{
+    (void)state;
+    found("abcab");
+    create_on_founders();
+    fall_silent(0x4);
+    settle();
+    assert_true(is_crowded(target(2)));
+    fall_silent(0);
+    report_disks();
+    health.steady = ~(uint64_t)0x4;
+    settle();
+    assert_true(is_crowded(target(2)));
+    health.steady = UINT64_MAX;
+    space.known = ~(uint64_t)0x4;
+    settle();
+    assert_true(is_crowded(target(2)));
+    space.known = UINT64_MAX;
+    settle();
+    assert_false(is_crowded(target(2)));
+}
+
+static void crowded_means_that_less_is_survived(void **state)
+{
+    (void)state;
+    found("aaabbccd");
+    assert_true(is_crowded(0x07));  /* aaa */
+    assert_true(is_crowded(0x0b));  /* aab */
+    assert_false(is_crowded(0x29)); /* abc */
+    assert_true(is_crowded(0x2f));  /* aaabc */
+    assert_false(is_crowded(0x3b)); /* aabbc survives one rack, as aabcd does */
+    found("aaab");
+    assert_true(is_crowded(0x07));
+    assert_false(is_crowded(0x0b));
+}
+
+static void a_pin_lasts_until_the_planner_must_choose(void **state)
+{
+    (void)state;
+    found("abcab");
+    assert_int_equal(create(3, 2 * MIB), LEAT_OK);
+    assert_int_equal(move(2, 1, 2, 4), LEAT_OK);
+    settle();
+    report_disks();
+    health.balances = true;
+    assert_int_equal(add(6, 4), LEAT_OK);
+    arrive(6, 'a');
+    settle();
+    assert_int_equal(target(2), 0x23);
+    health.live = ~(health.dead = 0x2);
+    settle();
+    health.live = ~(health.dead = 0);
+    settle();
+    assert_false(is_crowded(target(2)));
+}
+
+static void a_new_node_takes_its_share_one_log_at_a_time(void **state)
+{
+    struct node_loads loads;
+    (void)state;
+    found("abc");
+    for (unsigned i = 0; i < 40; i++)
+        assert_int_equal(create(3, 2 * MIB), LEAT_OK);
+    assert_int_equal(move(2, 1, 2, 3), LEAT_OK);
+    catalogue.placements[3].version = 1; /* release 0.2.0 has moved it */
+    assert_int_equal(add(4, 0), LEAT_OK);
+    arrive(4, 'd');
+    report_disks();
+    settle();
+    planner_loads(&catalogue, &health, &loads);
+    assert_int_equal(loads.replicas[3], 2);
+    health.balances = true;
+    plan();
+    planner_loads(&catalogue, &health, &loads);
+    assert_int_equal(loads.incoming[3], 1);
+    settle();
+    planner_loads(&catalogue, &health, &loads);
+    assert_in_range(loads.replicas[3], 2 + 24, 2 + 30);
+    assert_int_equal(target(2), 0x7);
+    assert_int_equal(target(3), 0x7);
+    for (uint32_t id = 4; id < catalogue.count; id++)
+        assert_in_range(catalogue.placements[id].version, 0, 1);
+}
+
+static void a_low_disk_is_relieved_for_good(void **state)
+{
+    (void)state;
+    found("abcc");
+    create_on_founders();
+    create_on_founders();
+    report_disks();
+    health.balances = true;
+    space.log_bytes[2] = 10 * MIB;
+    space.log_bytes[3] = 100 * MIB;
+    space.free_bytes[2] = 50 * MIB;
+    plan();
+    assert_int_equal(target(3), 0xb);
+    space.mirror_bytes[2] = 100 * MIB;
+    settle();
+    assert_int_equal(target(2), 0x7);
+    space.mirror_bytes[2] = 0;
+    space.free_bytes[2] = 150 * MIB;
+    assert_int_equal(plan(), 0);
+}
+
+/* ---- quorums ---- */
+
+static int revoke_below(uint32_t node_id, uint64_t serial_min)
+{
+    return ask((struct leat_cluster_request){
+        .operation = LEAT_CLUSTER_REVOKE, .node = {.node_id = node_id, .serial_min = serial_min}});
+}
+
+static void a_revocation_must_leave_a_quorum(void **state)
+{
+    (void)state;
+    found("abcde");
+    settle();
+    create_on_founders();
+    for (unsigned i = 0; i < 5; i++)
+        health.serials[i] = 7;
+    health.damaged = 0x1;
+    assert_int_equal(revoke_below(3, 8), LEAT_EINVAL);
+    health.damaged = 0;
+    assert_int_equal(revoke_below(3, 8), LEAT_OK);
+    health.locked_out = 0x4;
+    assert_int_equal(revoke_below(2, 8), LEAT_EINVAL);
+    assert_non_null(strstr(why, "log log2 would lose its quorum"));
+    assert_int_equal(revoke_below(2, 7), LEAT_OK); /* not in use */
+    assert_int_equal(revoke_below(3, 9), LEAT_OK);
+    assert_int_equal(revoke_below(4, 8), LEAT_OK);
+    health.locked_out = 0xc;
+    assert_int_equal(revoke_below(5, 8), LEAT_EINVAL);
+}
+
+static void a_full_disk_counts_for_no_quorum(void **state)
+{
+    (void)state;
+    found("abc");
+    health.unwritable = health.full = 0x4;
+    assert_int_equal(ask_of(LEAT_CLUSTER_REMOVE, 2), LEAT_EINVAL);
+    assert_int_equal(ask((struct leat_cluster_request){
+                         .operation = LEAT_CLUSTER_MOVE, .log_id = 1, .count = 1, .node_ids = {3}}),
+                     LEAT_EINVAL);
+    assert_non_null(strstr(why, "disk is full"));
+    assert_int_equal(ask_of(LEAT_CLUSTER_REMOVE, 3), LEAT_OK);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -324,6 +561,16 @@ int main(void)
         cmocka_unit_test(a_replica_that_returns_has_a_new_name),
         cmocka_unit_test(each_node_has_its_own_budget),
         cmocka_unit_test(only_the_first_disk_joins),
+        cmocka_unit_test(healing_needs_disk_space),
+        cmocka_unit_test(incoming_replicas_take_disk_space),
+        cmocka_unit_test(a_new_log_needs_space_on_a_majority),
+        cmocka_unit_test(the_spread_over_racks_is_restored),
+        cmocka_unit_test(crowded_means_that_less_is_survived),
+        cmocka_unit_test(a_pin_lasts_until_the_planner_must_choose),
+        cmocka_unit_test(a_new_node_takes_its_share_one_log_at_a_time),
+        cmocka_unit_test(a_low_disk_is_relieved_for_good),
+        cmocka_unit_test(a_revocation_must_leave_a_quorum),
+        cmocka_unit_test(a_full_disk_counts_for_no_quorum),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

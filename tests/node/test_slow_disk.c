@@ -25,6 +25,21 @@ uint64_t leat_storage_oldest_write_ns(const struct leat_storage *storage, uint64
     return now_ns - issued_ns;
 }
 
+static bool lacks_space;
+static struct node_link follower_link;
+
+bool leat_storage_lacks_space(const struct leat_storage *storage, uint32_t index)
+{
+    (void)storage, (void)index;
+    return lacks_space;
+}
+
+struct node_link *peers_link(struct peer_table *peers, unsigned peer, uint32_t log_id)
+{
+    (void)peers, (void)peer, (void)log_id;
+    return &follower_link;
+}
+
 int log_best_follower(const struct node_log *log)
 {
     (void)log;
@@ -63,6 +78,18 @@ static bool hands_over(uint64_t passed_ns, uint64_t others_durable_pos)
     slow_disk_look(&worker.logs);
     slow_disk_watch(&leader);
     return handed_over;
+}
+
+static void when_its_disk_alone_is_full(void **state)
+{
+    (void)state;
+    worker.logs.disk_full = lacks_space = true;
+    assert_false(hands_over(0, 1000));
+    follower_link.no_space = true;
+    assert_false(hands_over(0, 2000));
+    follower_link.no_space = false;
+    assert_true(hands_over(0, 2000));
+    worker.logs.disk_full = lacks_space = false;
 }
 
 static void when_its_disk_alone_stands(void **state)
@@ -108,6 +135,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(when_its_disk_alone_stands, setup),
+        cmocka_unit_test_setup(when_its_disk_alone_is_full, setup),
         cmocka_unit_test_setup(not_when_the_others_stand_a_write_further_on, setup),
         cmocka_unit_test_setup(not_when_the_others_go_on_a_moment_sooner, setup),
         cmocka_unit_test_setup(when_it_is_half_an_arena_behind, setup),

@@ -55,8 +55,10 @@ int __wrap_leat_port_send(struct leat_port *port, unsigned peer, unsigned worker
     memcpy(bytes + header_bytes, payload, payload_bytes);
     assert_int_equal(
         leat_wire_parse(bytes, header_bytes + payload_bytes, &sender->env.cluster, 9, &parsed), -1);
-    assert_int_equal(parsed.header->version, LEAT_WIRE_VERSION_NAMES);
-    reports_take(&viewers[worker]->logs, 0, &parsed);
+    bool is_usage = parsed.header->kind == LEAT_WIRE_USAGE;
+    assert_int_equal(parsed.header->version,
+                     is_usage ? LEAT_WIRE_VERSION_RELAY : LEAT_WIRE_VERSION_NAMES);
+    (is_usage ? usage_take : reports_take)(&viewers[worker]->logs, 0, &parsed);
     messages++;
     return LEAT_OK;
 }
@@ -74,6 +76,33 @@ uint32_t __wrap_leat_storage_damaged_segments(const struct leat_storage *storage
 {
     (void)storage;
     return index == log_with_damaged_segment;
+}
+
+/* Log N takes N MiB. */
+uint64_t __wrap_leat_storage_bytes_held(const struct leat_storage *storage, uint32_t index);
+uint64_t __wrap_leat_storage_bytes_held(const struct leat_storage *storage, uint32_t index)
+{
+    (void)storage;
+    return (uint64_t)index << 20;
+}
+
+#define STORAGE_ANSWERS(type, name, value)                                                         \
+    type __wrap_leat_storage_##name(const struct leat_storage *storage);                           \
+    type __wrap_leat_storage_##name(const struct leat_storage *storage)                            \
+    {                                                                                              \
+        (void)storage;                                                                             \
+        return value;                                                                              \
+    }
+static uint64_t free_bytes;
+STORAGE_ANSWERS(uint64_t, room_bytes, free_bytes)
+STORAGE_ANSWERS(uint64_t, disk_bytes, 1ull << 40)
+STORAGE_ANSWERS(bool, is_full, false)
+
+uint64_t __wrap_leat_storage_oldest_write_ns(const struct leat_storage *storage, uint64_t now_ns);
+uint64_t __wrap_leat_storage_oldest_write_ns(const struct leat_storage *storage, uint64_t now_ns)
+{
+    (void)storage, (void)now_ns;
+    return 0;
 }
 
 /* ---- the two nodes ---- */
@@ -275,6 +304,55 @@ static void the_leader_reports_a_rebuild(void **state)
     expect("nodes", 1, "replicas", "1");
 }
 
+static void lag_is_reported_only_to_this_release(void **state)
+{
+    struct leat_core *core = &logs[7].core;
+    (void)state;
+    core->is_voter = core->reconciled = true;
+    core->leader_commit_d = core->durable_pos = 1000;
+    tick(TICKS);
+    core->leader_commit_d = 2000; /* a moment's lag is normal */
+    tick(TICKS);
+    assert_int_equal(messages, 0);
+    tick(4 * TICKS);
+    look(viewers);
+    expect("logs", 7, "behind", "[1]");
+    sender->peers.all[0].wire_version = LEAT_WIRE_VERSION_NAMES;
+    tick(1);
+    assert_int_equal(viewers[1]->logs.reports.heard_count, 0);
+}
+
+static void sizes_arrive_in_parts(void **state)
+{
+    static struct usage_table tables[2];
+    static struct node_space space;
+    (void)state;
+    sender->logs.usage = &tables[0];
+    viewers[0]->logs.usage = &tables[1];
+    free_bytes = 5u << 20;
+    for (uint32_t id = 0; id < LEAT_LOGS_MAX; id++)
+        logs[id].shape.segment_bytes = 1u << 20;
+    sender->peers.all[0].wire_version = LEAT_WIRE_VERSION_NAMES;
+    for (unsigned i = 0; i < TICKS; i++)
+        usage_tick(&sender->logs);
+    assert_int_equal(messages, 0);
+    assert_true(usage_disk(&viewers[0]->logs, 1).is_awaited);
+    sender->peers.all[0].wire_version = LEAT_WIRE_VERSION_RELAY;
+    sender->peers.all[0].links[0].incarnation = viewers[0]->env.incarnation = 1;
+    usage_tick(&sender->logs);
+    usage_space(&viewers[0]->logs, &catalogue, &space);
+    assert_int_equal(space.known, node_bit(1));
+    assert_int_equal(space.free_bytes[1], 5u << 20);
+    for (uint32_t id = 0; id < LEAT_LOGS_MAX; id++)
+        assert_int_equal(space.log_bytes[id], id > 1 ? (uint64_t)id << 20 : 0);
+    assert_int_equal(usage_disk(&viewers[0]->logs, 1).flags, 0);
+    free_bytes = 1;
+    usage_tick(&sender->logs);
+    assert_int_equal(usage_disk(&viewers[0]->logs, 1).flags, LEAT_DISK_FULL);
+    viewers[0]->peers.all[0].links[0].incarnation++; /* it has restarted */
+    assert_false(usage_disk(&viewers[0]->logs, 1).is_known);
+}
+
 static void claim(unsigned peer, uint32_t log_id, uint32_t term)
 {
     struct node_worker *viewer = viewers[log_id % WORKERS];
@@ -328,6 +406,7 @@ static void level_1_puts_every_log_on_the_founders(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(lag_is_reported_only_to_this_release),    TEST(sizes_arrive_in_parts),
         TEST(nothing_is_sent_while_all_is_well),       TEST(damage_is_seen_until_it_ends),
         TEST(a_long_report_arrives_whole_and_expires), TEST(the_leader_reports_a_rebuild),
         TEST(leaders_come_from_recent_heartbeats),     TEST(level_1_puts_every_log_on_the_founders),

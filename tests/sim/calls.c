@@ -392,6 +392,7 @@ int __wrap_statvfs64(const char *path, struct statvfs64 *fs)
     (void)path;
     bool full = sim_current->process->host->disk_full;
     *fs = (struct statvfs64){.f_frsize = SIM_PAGE_BYTES,
+                             .f_blocks = 1u << 28,
                              .f_bfree = full ? 0 : 1u << 28,
                              .f_bavail = full ? 0 : 1u << 28};
     return 0;

@@ -60,6 +60,7 @@
     X(full_handover)                                                                               \
     X(joint)                                                                                       \
     X(moves)                                                                                       \
+    X(moves_voluntary)                                                                             \
     X(moves_redirected)                                                                            \
     X(nodes_joined)                                                                                \
     X(nodes_removed)                                                                               \

@@ -7,6 +7,7 @@
 #include "check_private.h"
 #include "client.h"
 #include "state.h"
+#include "spread.h"
 
 #define ACCEPT_NS (10 * SIM_S) /* without a leader, and without faults */
 
@@ -501,7 +502,8 @@ bool check_converged(const char **ret_why)
     if (!roster.is_on || anyone_is_away())
         return true;
     *ret_why = "the node table lacks a node's new address";
-    return addresses_are_known() && roster_is_settled(ret_why) && check_all_logs_serve(ret_why);
+    return addresses_are_known() && roster_is_settled(ret_why) && check_all_logs_serve(ret_why) &&
+           spread_is_settled(ret_why);
 }
 
 static bool awaits_repair(const struct node_log *log)

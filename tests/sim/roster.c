@@ -9,6 +9,7 @@
 #include "configs.h"
 #include "draw.h"
 #include "ledger.h"
+#include "spread.h"
 
 struct sim_roster roster;
 
@@ -269,6 +270,8 @@ static void catalogue_commit(const struct leat_catalogue_payload *payload)
 
 static void cluster_commit(const struct leat_cluster_payload *payload)
 {
+    if (payload->effect == LEAT_EFFECT_PLACE)
+        spread_commit(payload);
     if (payload->effect == LEAT_EFFECT_NODE)
         node_commit(payload->index, &payload->node);
     else if (payload->effect == LEAT_EFFECT_LEVEL)

@@ -26,6 +26,12 @@ tests:
       - {series: leat_filesystem_free_bytes, values: 50x20}
       - {series: leat_filesystem_size_bytes, values: 100x20}
       - {series: leat_disk_full_waits_total, values: 0x20}
+      - {series: leat_disk_full, values: 0x20}
+      - {series: leat_disk_stuck, values: 0x20}
+      - {series: leat_log_stalled, values: 0x20}
+      - {series: leat_log_blocked, values: 0x20}
+      - {series: leat_cluster_behind_logs, values: 0x20}
+      - {series: leat_cluster_crowded_logs, values: 0x20}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 20m, exp_samples: []}
 
@@ -49,6 +55,11 @@ tests:
       - {series: leat_filesystem_free_bytes, values: 5x20}
       - {series: leat_filesystem_size_bytes, values: 100x20}
       - {series: leat_disk_full_waits_total, values: 0+1x20}
+      - {series: leat_disk_stuck, values: 1x20}
+      - {series: leat_log_stalled, values: 1x20}
+      - {series: leat_log_blocked, values: 0x20}
+      - {series: leat_cluster_behind_logs, values: 1x20}
+      - {series: leat_cluster_crowded_logs, values: 1x20}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
@@ -65,3 +76,7 @@ tests:
           - {labels: '{alertname="LeatSlowDisk"}', value: 1}
           - {labels: '{alertname="LeatSpaceLow"}', value: 1}
           - {labels: '{alertname="LeatDiskFull"}', value: 1}
+          - {labels: '{alertname="LeatDiskStuck"}', value: 1}
+          - {labels: '{alertname="LeatLogStalled"}', value: 1}
+          - {labels: '{alertname="LeatReplicaBehind"}', value: 1}
+          - {labels: '{alertname="LeatRackCrowded"}', value: 1}

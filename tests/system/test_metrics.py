@@ -37,7 +37,8 @@ def get(host, path, method="GET", port=PORT):
 def start(cluster, **changes):
     hosts = {node.id: address(cluster, node.id) for node in cluster.nodes}
     for node in cluster.nodes:
-        cluster.write_config(node, more=f"metrics: {{listen: '{hosts[node.id]}:{PORT}'}}\n", **changes)
+        metrics = f"metrics: {{listen: '{hosts[node.id]}:{PORT}'}}\n"
+        cluster.write_config(node, more=cluster.settings.get("more", "") + metrics, **changes)
     leader = cluster.start()
     healthy(leader)
     return leader, hosts

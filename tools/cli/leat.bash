@@ -76,7 +76,7 @@ _leat() {
     'consumer ls' | consumers) options='--topic --log --partitions' ;;
     'consumer rm') options='--topic --log' ;;
     txn) options='--if-offset --timeout --quiet' ;;
-    'log move') options='--to --from --cancel --no-wait --timeout' logs=true ;;
+    'log move') options='--to --from --cancel --unpin --no-wait --timeout' logs=true ;;
     'node add' | 'node replace') options='--rack --id' ;;
     'node remove' | 'node rm') options='--no-wait --timeout' ;;
     'node drain') options='--end --no-wait --timeout' ;;

@@ -340,6 +340,10 @@ int cli_fail_append(const struct cli_common *common, int error)
 
 int cli_fail_look(const struct cli_common *common, int error)
 {
+    char text[CLI_QUORUM_BYTES];
+    if (error == LEAT_EDEADLINE && cli_about_log >= 0 &&
+        cli_disk_problem(common, (uint32_t)cli_about_log, text))
+        return cli_fail(CLI_UNREACHABLE, error, "%s: %s", common->name, text);
     if (error == LEAT_EDEADLINE || error == LEAT_ECLOSED)
         return cli_fail(CLI_UNREACHABLE, error, "%s: the node at %s did not answer in time",
                         common->name, cli_socket_path(common));

@@ -169,6 +169,8 @@ void cli_note_voters(const struct cli_common *common, uint32_t log, cJSON *root)
 bool cli_lacks_quorum(const cJSON *root, char text[CLI_QUORUM_BYTES]);
 /* Asks the node whether the log lacks a quorum or a leader. If so, `text` says that. */
 bool cli_quorum_problem(const struct cli_common *common, uint32_t log, char text[CLI_QUORUM_BYTES]);
+/* True if this node's copy of the log waits for a disk that is full or stuck. */
+bool cli_disk_problem(const struct cli_common *common, uint32_t log, char text[CLI_QUORUM_BYTES]);
 /* The text of cli_quorum_problem() if it can explain `error`, else NULL. */
 const char *cli_timeout_cause(const struct cli_common *common, int error);
 

@@ -4,31 +4,168 @@
  */
 #include <inttypes.h>
 #include <stdio.h>
+#include <time.h>
 
 #include "leat_view.h"
+
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+#define LOOK_NS      100000000
+#define LOOKS_MAX    20u /* the nodes' reports are up to a second old */
 
 static const char help[] =
     "usage: leat health [--json] [--socket PATH | --config FILE]\n"
     "\n"
-    "Checks the whole cluster from the local node. Exits with 0 if it is healthy, with 3 if the\n"
-    "node does not answer, and with 1 after listing these problems:\n"
+    "Checks the whole cluster from the local node. Exits with 0 if every log takes appends and\n"
+    "would survive the losses that its replicas and the racks allow. Exits with 3 if the node\n"
+    "does not answer, and with 1 after listing these problems:\n"
     "\n"
     "  down              a node is silent (one that has not joined yet is not counted)\n"
+    "  disk-full         a node has no space for the next segment of a log\n"
+    "  disk-stuck        a write of a node has been in flight for seconds\n"
+    "  unreported        a node has not reported its state since it started\n"
     "  leaderless        a log has no leader\n"
+    "  stalled           a log's appends do not commit, or too few of its replicas can write\n"
+    "  blocked           a log's appends or tail queries wait for an undecided transaction\n"
     "  under-replicated  a log has fewer replicas on running nodes than it should have\n"
+    "  behind            a replica is missing, catches up, or is not heard by the log's leader\n"
     "  damaged           a replica is corrupt, has diverged, or has segments to repair\n"
+    "  crowded           a log's replicas share a rack, although other racks have nodes\n"
     "\n"
     "examples:\n"
     "  leat health\n"
     "  leat health --json\n";
+
+/* Each is an array of the JSON report. */
+struct problem {
+    const char *field;
+    const char *word;
+    /* Prints what follows the log's name. NULL: the array holds node ids. */
+    void (*put_detail)(const cJSON *finding);
+    bool is_brief; /* it is normal for a moment after a start, an election or a new log */
+};
+
+static void put_nothing(const cJSON *finding)
+{
+    (void)finding;
+}
+
+static void put_nodes(const cJSON *finding)
+{
+    char text[CLI_IDS_TEXT_BYTES];
+    struct cli_ids ids = cli_ids_of(finding, "nodes");
+    printf(": on node%s %s", ids.count > 1 ? "s" : "", cli_ids_text(&ids, text));
+}
+
+static void put_stalled(const cJSON *finding)
+{
+    unsigned writable = cli_ids_of(finding, "writable").count;
+    uint64_t needed = cli_json_number(finding, "needed");
+    if (writable < needed)
+        printf(": %u replicas can write, and it needs %" PRIu64, writable, needed);
+    else
+        printf(": its appends do not commit");
+}
+
+static void put_blocked(const cJSON *finding)
+{
+    (void)finding;
+    printf(": see leat txn ls");
+}
+
+static void put_under_replicated(const cJSON *finding)
+{
+    printf(": %u of %" PRIu64 " replicas", cli_ids_of(finding, "live").count,
+           cli_json_number(finding, "wanted"));
+}
+
+static void put_crowded(const cJSON *finding)
+{
+    put_nodes(finding);
+    if (cli_json_number(finding, "pinned"))
+        printf(", pinned by leat log move");
+}
+
+static const struct problem problems[] = {
+    {"down", "down", NULL, false},
+    {"disk_full", "disk-full", NULL, false},
+    {"disk_stuck", "disk-stuck", NULL, false},
+    {"unreported", "unreported", NULL, true},
+    {"leaderless", "leaderless", put_nothing, false},
+    {"stalled", "stalled", put_stalled, true},
+    {"blocked", "blocked", put_blocked, true},
+    {"under_replicated", "under-replicated", put_under_replicated, false},
+    {"behind", "behind", put_nodes, true},
+    {"damaged", "damaged", put_nodes, false},
+    {"crowded", "crowded", put_crowded, false},
+};
+
+/* ---- the report ---- */
+
+struct nodes {
+    unsigned active_count;
+    struct cli_ids down;
+    struct cli_ids unwritable;
+};
+
+static cJSON *findings_of(const cJSON *report, const char *problem)
+{
+    return cJSON_GetObjectItemCaseSensitive(report, problem);
+}
 
 static cJSON *finding_add(cJSON *report, const char *problem, const cJSON *log)
 {
     cJSON *finding = cJSON_CreateObject();
     cli_add_number(finding, "log", cli_json_number(log, "id"));
     cJSON_AddStringToObject(finding, "name", cli_json_string(log, "name"));
-    cJSON_AddItemToArray(cJSON_GetObjectItemCaseSensitive(report, problem), finding);
+    cJSON_AddItemToArray(findings_of(report, problem), finding);
     return finding;
+}
+
+static struct cli_ids ids_without(const struct cli_ids *ids, const struct cli_ids *others)
+{
+    struct cli_ids left = {.count = 0};
+    for (unsigned i = 0; i < ids->count; i++) {
+        if (!cli_ids_has(others, ids->ids[i]))
+            cli_ids_add(&left, ids->ids[i]);
+    }
+    return left;
+}
+
+static void node_check(cJSON *report, const cJSON *node, struct nodes *nodes)
+{
+    static const char *const flags[] = {"disk_full", "disk_stuck", "unreported"};
+    uint32_t id = (uint32_t)cli_json_number(node, "id");
+    if (cli_node_is(node, "joining"))
+        return;
+    if (!cli_json_number(node, "up")) {
+        cli_ids_add(&nodes->down, id);
+        cJSON_AddItemToArray(findings_of(report, "down"), cJSON_CreateNumber(id));
+    }
+    for (size_t i = 0; i < COUNT(flags); i++) {
+        if (cli_json_number(node, flags[i]))
+            cJSON_AddItemToArray(findings_of(report, flags[i]), cJSON_CreateNumber(id));
+    }
+    if (cli_json_number(node, "disk_full") || cli_json_number(node, "disk_stuck"))
+        cli_ids_add(&nodes->unwritable, id);
+}
+
+static void log_check_appends(cJSON *report, const cJSON *log, const struct nodes *nodes)
+{
+    struct cli_ids replicas = cli_ids_of(log, "replicas");
+    struct cli_ids live = ids_without(&replicas, &nodes->down);
+    struct cli_ids writable = ids_without(&live, &nodes->unwritable);
+    uint32_t leader = (uint32_t)cli_json_number(log, "leader");
+    unsigned needed = replicas.count / 2 + 1;
+    /* A leader needs a moment to notice that it has lost its majority. */
+    if (leader == 0 || cli_ids_has(&nodes->down, leader) || live.count < needed) {
+        finding_add(report, "leaderless", log);
+    } else if (writable.count < needed || cli_json_number(log, "stalled")) {
+        cJSON *finding = finding_add(report, "stalled", log);
+        cli_ids_put(finding, "writable", &writable);
+        cli_add_number(finding, "needed", needed);
+    }
+    if (cli_json_number(log, "blocked"))
+        finding_add(report, "blocked", log);
 }
 
 /* A leaving node still counts for the logs that it holds. */
@@ -39,107 +176,112 @@ static uint64_t replicas_wanted(const cJSON *log, unsigned active_count, unsigne
     return factor < possible ? factor : possible;
 }
 
-static void log_check(cJSON *report, const cJSON *log, unsigned active_count,
-                      const struct cli_ids *down)
+static void log_check_replicas(cJSON *report, const cJSON *log, const struct nodes *nodes)
 {
     struct cli_ids replicas = cli_ids_of(log, "replicas");
     struct cli_ids damaged = cli_ids_of(log, "damaged");
-    struct cli_ids live = {.count = 0};
-    uint64_t wanted = replicas_wanted(log, active_count, replicas.count);
-    uint32_t leader = (uint32_t)cli_json_number(log, "leader");
-    for (unsigned i = 0; i < replicas.count; i++) {
-        if (!cli_ids_has(down, replicas.ids[i]))
-            cli_ids_add(&live, replicas.ids[i]);
-    }
-    /* A leader needs a moment to notice that it has lost its majority. */
-    if (leader == 0 || cli_ids_has(down, leader) || live.count <= replicas.count / 2)
-        finding_add(report, "leaderless", log);
+    struct cli_ids behind = cli_ids_of(log, "behind");
+    struct cli_ids live = ids_without(&replicas, &nodes->down);
+    uint64_t wanted = replicas_wanted(log, nodes->active_count, replicas.count);
     if (live.count < wanted) {
         cJSON *finding = finding_add(report, "under_replicated", log);
         cli_ids_put(finding, "live", &live);
         cli_add_number(finding, "wanted", wanted);
     }
+    behind = ids_without(&behind, &nodes->down);
+    behind = ids_without(&behind, &damaged);
+    if (behind.count > 0)
+        cli_ids_put(finding_add(report, "behind", log), "nodes", &behind);
     if (damaged.count > 0)
         cli_ids_put(finding_add(report, "damaged", log), "nodes", &damaged);
+    if (cli_json_number(log, "crowded")) {
+        cJSON *finding = finding_add(report, "crowded", log);
+        cli_ids_put(finding, "nodes", &replicas);
+        cJSON_AddBoolToObject(finding, "pinned", cli_json_number(log, "pinned") != 0);
+    }
 }
 
 static cJSON *report_make(const cJSON *view)
 {
-    static const char *const problems[] = {"leaderless", "under_replicated", "damaged"};
-    struct cli_ids down = {.count = 0};
-    unsigned active_count = cli_view_ids(view, "active").count;
+    struct nodes nodes = {.active_count = cli_view_ids(view, "active").count};
     cJSON *report = cJSON_CreateObject();
     const cJSON *item;
-    cJSON_ArrayForEach(item, cli_view_nodes(view))
+    for (size_t i = 0; i < COUNT(problems); i++)
+        cJSON_AddArrayToObject(report, problems[i].field);
+    cJSON_ArrayForEach(item, cli_view_nodes(view)) node_check(report, item, &nodes);
+    cJSON_ArrayForEach(item, cli_view_logs(view))
     {
-        if (!cli_json_number(item, "up") && !cli_node_is(item, "joining"))
-            cli_ids_add(&down, (uint32_t)cli_json_number(item, "id"));
+        log_check_appends(report, item, &nodes);
+        log_check_replicas(report, item, &nodes);
     }
-    cli_ids_put(report, "down", &down);
-    for (size_t i = 0; i < sizeof(problems) / sizeof(problems[0]); i++)
-        cJSON_AddArrayToObject(report, problems[i]);
-    cJSON_ArrayForEach(item, cli_view_logs(view)) log_check(report, item, active_count, &down);
     bool healthy = true;
     cJSON_ArrayForEach(item, report) healthy = healthy && cJSON_GetArraySize(item) == 0;
     cJSON_AddBoolToObject(report, "healthy", healthy);
     return report;
 }
 
-static void put_log(const char *problem, const cJSON *finding)
+/* True if the report has problems, and all of them may have ended since they were reported. */
+static bool report_may_be_outdated(const cJSON *report)
 {
-    printf("%-17s log %" PRIu64 ", %s", problem, cli_json_number(finding, "log"),
-           cli_json_string(finding, "name"));
+    for (size_t i = 0; i < COUNT(problems); i++) {
+        if (!problems[i].is_brief && cJSON_GetArraySize(findings_of(report, problems[i].field)) > 0)
+            return false;
+    }
+    return !cli_json_number(report, "healthy");
 }
 
-static void report_print(const cJSON *report)
+static void problem_print(const cJSON *report, const struct problem *problem)
 {
-    char text[CLI_IDS_TEXT_BYTES];
-    struct cli_ids ids = cli_ids_of(report, "down");
     const cJSON *finding;
-    for (unsigned i = 0; i < ids.count; i++)
-        printf("%-17s node %" PRIu32 "\n", "down", ids.ids[i]);
-    cJSON_ArrayForEach(finding, cJSON_GetObjectItemCaseSensitive(report, "leaderless"))
+    cJSON_ArrayForEach(finding, findings_of(report, problem->field))
     {
-        put_log("leaderless", finding);
+        uint64_t id = 0;
+        printf("%-17s ", problem->word);
+        if (problem->put_detail) {
+            printf("log %" PRIu64 ", %s", cli_json_number(finding, "log"),
+                   cli_json_string(finding, "name"));
+            problem->put_detail(finding);
+        } else if (cli_json_value(finding, &id)) {
+            printf("node %" PRIu64, id);
+        }
         putchar('\n');
     }
-    cJSON_ArrayForEach(finding, cJSON_GetObjectItemCaseSensitive(report, "under_replicated"))
-    {
-        put_log("under-replicated", finding);
-        printf(": %u of %" PRIu64 " replicas\n", cli_ids_of(finding, "live").count,
-               cli_json_number(finding, "wanted"));
-    }
-    cJSON_ArrayForEach(finding, cJSON_GetObjectItemCaseSensitive(report, "damaged"))
-    {
-        ids = cli_ids_of(finding, "nodes");
-        put_log("damaged", finding);
-        printf(": on node%s %s\n", ids.count > 1 ? "s" : "", cli_ids_text(&ids, text));
-    }
+}
+
+static void report_print(const struct cli_common *common, const cJSON *view, const cJSON *report)
+{
+    int node_count = cJSON_GetArraySize(cli_view_nodes(view));
+    if (common->json)
+        cli_put_json(cJSON_Duplicate(report, true));
+    else if (cli_json_number(report, "healthy"))
+        printf("healthy: %d node%s, %d logs\n", node_count, node_count == 1 ? "" : "s",
+               cJSON_GetArraySize(cli_view_logs(view)));
+    for (size_t i = 0; i < COUNT(problems) && !common->json; i++)
+        problem_print(report, &problems[i]);
 }
 
 int cli_health(int count, char **arguments)
 {
     struct cli_common common = {.name = "health", .help = help};
-    cJSON *view = NULL;
     int exit_code = cli_read(&common, NULL, 0, count, arguments);
     if (common.done)
         return exit_code;
     exit_code = cli_operands_at_most(&common, 0, "only options");
-    if (exit_code == CLI_OK)
+    for (unsigned looks = 1; exit_code == CLI_OK; looks++) {
+        cJSON *view = NULL;
         exit_code = cli_view(&common, &view);
-    if (exit_code != CLI_OK)
-        return exit_code;
-    cJSON *report = report_make(view);
-    bool healthy = cli_json_number(report, "healthy") != 0;
-    int node_count = cJSON_GetArraySize(cli_view_nodes(view));
-    if (common.json)
-        cli_put_json(cJSON_Duplicate(report, true));
-    else if (healthy)
-        printf("healthy: %d node%s, %d logs\n", node_count, node_count == 1 ? "" : "s",
-               cJSON_GetArraySize(cli_view_logs(view)));
-    else
-        report_print(report);
-    cJSON_Delete(report);
-    cJSON_Delete(view);
-    return healthy ? CLI_OK : CLI_FAILED;
+        if (exit_code != CLI_OK)
+            break;
+        cJSON *report = report_make(view);
+        bool healthy = cli_json_number(report, "healthy") != 0;
+        bool is_final = looks == LOOKS_MAX || cli_interrupted || !report_may_be_outdated(report);
+        if (is_final)
+            report_print(&common, view, report);
+        cJSON_Delete(report);
+        cJSON_Delete(view);
+        if (is_final)
+            return healthy ? CLI_OK : CLI_FAILED;
+        nanosleep(&(struct timespec){.tv_nsec = LOOK_NS}, NULL);
+    }
+    return exit_code;
 }

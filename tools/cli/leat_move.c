@@ -9,16 +9,19 @@
 #include "leat_view.h"
 
 static const char help[] =
-    "usage: leat log move LOG (--to NODE,... | --from NODE --to NODE | --cancel) [--no-wait]\n"
-    "                     [--timeout TIME] [--json] [--socket PATH | --config FILE]\n"
+    "usage: leat log move LOG (--to NODE,... | --from NODE --to NODE | --cancel | --unpin)\n"
+    "                     [--no-wait] [--timeout TIME] [--json] [--socket PATH | --config FILE]\n"
     "\n"
     "Moves the replicas of LOG while it is in use. New replicas are copied first, at\n"
     "placement.rebuild_rate, and old ones are dropped last. After an interruption, the same\n"
-    "command resumes the wait.\n"
+    "command resumes the wait. A move pins the log: the cluster then moves it only away from\n"
+    "nodes that die or leave.\n"
     "\n"
     "  --to NODE,...   all nodes that shall hold a replica; their number is the new replica count\n"
     "  --from NODE     move only this node's replica, to the node that --to names\n"
-    "  --cancel        return to the replicas that the log had before its move\n" CLI_WAIT_HELP "\n"
+    "  --cancel        return to the replicas that the log had before its move\n"
+    "  --unpin         let the cluster move the log again to even out racks, disks and "
+    "load\n" CLI_WAIT_HELP "\n"
     "examples:\n"
     "  leat log move orders --to 1,2,4\n"
     "  leat log move orders --from 3 --to 4\n";
@@ -29,6 +32,7 @@ struct move {
     struct cli_ids to;
     uint32_t from; /* 0: not given */
     bool cancel;
+    bool unpin;
 };
 
 static int to_read(struct move *move, const char *text)
@@ -56,6 +60,10 @@ static int to_read(struct move *move, const char *text)
 static int move_check(struct move *move, const char *from, const char *to)
 {
     const struct cli_common *common = &move->common;
+    if (move->unpin)
+        return from || to || move->cancel
+                   ? cli_usage(common, "--unpin takes none of --from, --to and --cancel")
+                   : CLI_OK;
     if (move->cancel)
         return from || to ? cli_usage(common, "--cancel takes neither --from nor --to") : CLI_OK;
     if (!to)
@@ -87,7 +95,7 @@ static int target_exchange(struct move *move, const struct cli_ids *target)
     return CLI_OK;
 }
 
-/* Sets the goal's target, and asks for it unless the log has it already. */
+/* Sets the goal's target, and asks for it unless the log is pinned there already. */
 static int move_request(struct move *move, const cJSON *view)
 {
     const struct cli_common *common = &move->common;
@@ -103,13 +111,39 @@ static int move_request(struct move *move, const cJSON *view)
     }
     goal->target = move->cancel ? cli_ids_of(log, "replicas") : move->to;
     int exit_code = move->from != 0 ? target_exchange(move, &target) : CLI_OK;
-    if (exit_code != CLI_OK || cli_ids_equal(&target, &goal->target))
+    bool may_pin = !move->cancel && cli_json_number(view, "feature_level") > 1 &&
+                   cJSON_IsFalse(cJSON_GetObjectItemCaseSensitive(log, "pinned"));
+    if (exit_code != CLI_OK || (cli_ids_equal(&target, &goal->target) && !may_pin))
         return exit_code;
     int rc = move->cancel
                  ? leat_log_move_cancel(common->socket, goal->log, explanation, sizeof(explanation))
                  : leat_log_move(common->socket, goal->log, goal->target.ids, goal->target.count,
                                  explanation, sizeof(explanation));
     return cli_changed(common, rc, explanation);
+}
+
+static int move_unpin(const struct move *move, const cJSON *view)
+{
+    char text[512] = "";
+    const struct cli_common *common = &move->common;
+    int rc = cli_json_number(view, "feature_level") > 1
+                 ? leat_log_unpin(common->socket, move->goal.log, text, sizeof(text))
+                 : LEAT_OK;
+    if (rc != LEAT_OK)
+        return cli_changed(common, rc, text);
+    (void)snprintf(text, sizeof(text), "log %" PRIu32 " is not pinned", move->goal.log);
+    return cli_operated(common, LEAT_OK, text);
+}
+
+static void move_warn_of_racks(const struct move *move)
+{
+    cJSON *view = cli_view_try(move->common.socket);
+    const cJSON *log = cli_view_log(view, move->goal.log);
+    if (!move->common.json && cli_json_number(log, "crowded") && !cli_json_number(log, "moving"))
+        (void)fputs("log move: these replicas share a rack although other racks have nodes, so "
+                    "'leat health' reports the log\n",
+                    stderr);
+    cJSON_Delete(view);
 }
 
 static int move_finish(const struct move *move)
@@ -123,7 +157,10 @@ static int move_finish(const struct move *move)
                    nodes);
     (void)snprintf(started, sizeof(started), "log %" PRIu32 " is moving to node%s %.96s",
                    move->goal.log, plural, nodes);
-    return cli_wait_and_tell(&move->common, &move->goal, done, started);
+    int exit_code = cli_wait_and_tell(&move->common, &move->goal, done, started);
+    if (exit_code == CLI_OK)
+        move_warn_of_racks(move);
+    return exit_code;
 }
 
 int cli_log_move(int count, char **arguments)
@@ -139,10 +176,11 @@ int cli_log_move(int count, char **arguments)
         {"from", CLI_TEXT, &from, NULL},
         {"to", CLI_TEXT, &to, NULL},
         {"cancel", CLI_FLAG, &move.cancel, NULL},
+        {"unpin", CLI_FLAG, &move.unpin, NULL},
         {"no-wait", CLI_FLAG, &move.goal.no_wait, NULL},
         {"timeout", CLI_SECONDS, &move.goal.timeout_ns, NULL},
     };
-    int exit_code = cli_read(&move.common, options, 6, count, arguments);
+    int exit_code = cli_read(&move.common, options, 7, count, arguments);
     if (move.common.done)
         return exit_code;
     exit_code = move_check(&move, from, to);
@@ -153,7 +191,7 @@ int cli_log_move(int count, char **arguments)
     if (exit_code == CLI_OK)
         exit_code = cli_view(&move.common, &view);
     if (exit_code == CLI_OK)
-        exit_code = move_request(&move, view);
+        exit_code = move.unpin ? move_unpin(&move, view) : move_request(&move, view);
     cJSON_Delete(view);
-    return exit_code == CLI_OK ? move_finish(&move) : exit_code;
+    return exit_code == CLI_OK && !move.unpin ? move_finish(&move) : exit_code;
 }

@@ -76,6 +76,10 @@ static void ls_put_notes(const cJSON *view, const cJSON *node)
 {
     if (cli_json_number(node, "drained"))
         printf("  drained");
+    if (cli_json_number(node, "disk_full"))
+        printf("  disk full");
+    if (cli_json_number(node, "disk_stuck"))
+        printf("  disk stuck");
     if (cli_view_node(view, cli_json_number(node, "replaces")))
         printf("  replaces %" PRIu64, cli_json_number(node, "replaces"));
     putchar('\n');

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Explains a request that timed out, from the local node's status: too few nodes are reachable, or
- * the log has no leader. One thread. Tests: tests/system/test_typed_input.py.
+ * Explains a request that timed out, from the local node's status: too few nodes are reachable,
+ * the log has no leader, or the node's disk holds its copy back. One thread. Tests:
+ * tests/system/test_typed_input.py.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -87,11 +88,35 @@ bool cli_quorum_problem(const struct cli_common *common, uint32_t log, char text
     return found;
 }
 
+bool cli_disk_problem(const struct cli_common *common, uint32_t log, char text[CLI_QUORUM_BYTES])
+{
+    char *json;
+    if (leat_status_log(common->socket, log, &json) != LEAT_OK)
+        return false;
+    cJSON *root = cli_parse_json(json);
+    free(json);
+    const cJSON *state = cJSON_GetArrayItem(cJSON_GetObjectItemCaseSensitive(root, "logs"), 0);
+    bool is_full = cli_json_number(root, "disk_full");
+    bool found = (is_full || cli_json_number(root, "disk_stuck")) &&
+                 cli_json_number(state, "durable") < cli_json_number(state, "memory");
+    if (found)
+        (void)snprintf(text, CLI_QUORUM_BYTES,
+                       "the disk of node %" PRIu64 " is %s, so its copy of log %" PRIu32
+                       " cannot advance: %s, or use another node",
+                       cli_json_number(root, "node"), is_full ? "full" : "stuck", log,
+                       is_full ? "free some space" : "repair it");
+    cJSON_Delete(root);
+    return found;
+}
+
 const char *cli_timeout_cause(const struct cli_common *common, int error)
 {
     static char text[CLI_QUORUM_BYTES];
     bool needs_leader =
         error == LEAT_EDEADLINE || error == LEAT_ENOLEADER || error == LEAT_ENOTLEADER;
     uint32_t log = common->changes_catalogue || cli_about_log < 0 ? 0 : (uint32_t)cli_about_log;
-    return needs_leader && !cli_interrupted && cli_quorum_problem(common, log, text) ? text : NULL;
+    if (!needs_leader || cli_interrupted)
+        return NULL;
+    return cli_quorum_problem(common, log, text) || cli_disk_problem(common, log, text) ? text
+                                                                                        : NULL;
 }

@@ -133,8 +133,9 @@ static void tail_explain_end(const struct cli_common *common, struct tail_run *r
     char text[CLI_QUORUM_BYTES];
     struct leat_log_info info;
     struct leat_reader *reader;
-    if (leat_log_info(run->client, run->log, &info) == LEAT_OK && info.leader_node == 0 &&
-        cli_quorum_problem(common, run->log, text))
+    if ((leat_log_info(run->client, run->log, &info) == LEAT_OK && info.leader_node == 0 &&
+         cli_quorum_problem(common, run->log, text)) ||
+        cli_disk_problem(common, run->log, text))
         cli_warn(common, "newer records may be missing (%s)", text);
     if (run->printed > 0)
         return;

@@ -189,12 +189,13 @@ bool cli_view_is_outdated(const cJSON *view)
 
 void cli_placement_put(cJSON *object, const cJSON *log)
 {
-    static const char *const fields[] = {"replication_factor", "replicas",  "target", "moving",
-                                         "preferred_leader",   "rebuilding"};
+    static const char *const fields[] = {"replication_factor", "replicas",   "target", "moving",
+                                         "preferred_leader",   "rebuilding", "pinned"};
     for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]) && log; i++) {
         const cJSON *field = cJSON_GetObjectItemCaseSensitive(log, fields[i]);
         cJSON_DeleteItemFromObjectCaseSensitive(object, fields[i]);
-        cJSON_AddItemToObject(object, fields[i], cJSON_Duplicate(field, true));
+        if (field) /* a node of release 0.2.0 lacks some */
+            cJSON_AddItemToObject(object, fields[i], cJSON_Duplicate(field, true));
     }
 }
 
@@ -210,6 +211,8 @@ void cli_placement_print(const cJSON *log)
         return;
     printf("replicas       %s (replication factor %" PRIu64 ")\n", cli_ids_text(&replicas, text),
            cli_json_number(log, "replication_factor"));
+    if (cli_json_number(log, "pinned"))
+        printf("pinned         by leat log move\n");
     if (cli_json_number(log, "moving"))
         printf("moving to      %s\n", cli_ids_text(&target, text));
     cJSON_ArrayForEach(copy, cJSON_GetObjectItemCaseSensitive(log, "rebuilding"))

@@ -43,6 +43,7 @@ struct backlog {
     unsigned moving, unplanned;
     uint64_t done_bytes, total_bytes;
     uint32_t down; /* a node that is down and should receive a replica; 0: none */
+    uint32_t full; /* likewise, one whose disk is full */
 };
 
 static void backlog_add(struct backlog *backlog, const cJSON *view, const cJSON *log)
@@ -64,6 +65,8 @@ static void backlog_add(struct backlog *backlog, const cJSON *view, const cJSON 
         uint32_t id = target.ids[i];
         if (!cli_ids_has(&replicas, id) && !cli_json_number(cli_view_node(view, id), "up"))
             backlog->down = id;
+        if (!cli_ids_has(&replicas, id) && cli_json_number(cli_view_node(view, id), "disk_full"))
+            backlog->full = id;
     }
 }
 
@@ -84,6 +87,8 @@ static enum verdict backlog_judge(const struct backlog *backlog, struct progress
         (void)snprintf(waiting, sizeof(waiting), ", %u waiting for a node", backlog->unplanned);
     if (backlog->down != 0)
         (void)snprintf(down, sizeof(down), "; node %" PRIu32 " is down", backlog->down);
+    else if (backlog->full != 0)
+        (void)snprintf(down, sizeof(down), "; the disk of node %" PRIu32 " is full", backlog->full);
     return judged(progress, PENDING, "%u log%s moving%s%s%s", backlog->moving,
                   backlog->moving == 1 ? "" : "s", copied, waiting, down);
 }

@@ -25,6 +25,8 @@ struct metric {
 /* clang-format off */
 static const struct metric node_metrics[] = {
     {"leat_draining", NULL, "draining", "1 while the node shuts down."},
+    {"leat_disk_full", NULL, "disk_full", "1 if the disk has no space for the next segment of a log."},
+    {"leat_disk_stuck", NULL, "disk_stuck", "1 if a write has been in flight for seconds."},
     {"leat_clients", NULL, "clients", "Clients attached to the node's workers."},
     {"leat_worker_passes_total", NULL, "passes", "Passes of the workers' loops."},
     {"leat_worker_busy_passes_total", NULL, "busy_passes", "Passes that found work."},
@@ -63,6 +65,9 @@ static const struct metric log_metrics[] = {
     {"leat_log_damaged", NULL, "damaged", "1 if this replica has lost acknowledged data."},
     {"leat_log_diverged", NULL, "diverged", "1 if this replica contradicts the cluster."},
     {"leat_log_damaged_segments", NULL, "damaged_segments", "Segments that await repair."},
+    {"leat_log_behind", NULL, "behind", "1 if this replica lacks what was committed seconds ago."},
+    {"leat_log_stalled", NULL, "stalled", "1 if this node leads the log, and its appends do not commit."},
+    {"leat_log_blocked", NULL, "blocked", "1 if this node leads the log, and a transaction has been undecided for seconds."},
     {"leat_log_appended_records_total", "counters", "appends", "Records appended as leader."},
     {"leat_log_appended_bytes_total", "counters", "append_bytes", "Bytes of those records."},
     {"leat_log_no_space_appends_total", "counters", "appends_no_space", "Appends refused for lack of disk space."},
@@ -245,12 +250,13 @@ static void put_logs(FILE *out, const cJSON *logs)
 
 /* ---- the cluster, as this node sees it ---- */
 
-static int replicas_up(const cJSON *view, const cJSON *log)
+/* Of the nodes in that array of the log. */
+static int replicas_up(const cJSON *view, const cJSON *log, const char *name)
 {
     const cJSON *replica;
     const cJSON *node;
     int count = 0;
-    cJSON_ArrayForEach(replica, member(log, "replicas"))
+    cJSON_ArrayForEach(replica, member(log, name))
     {
         cJSON_ArrayForEach(node, member(view, "nodes")) count +=
             number(node, "id") == replica->valuedouble && number(node, "up") != 0;
@@ -270,10 +276,15 @@ static void put_cluster(FILE *out, const cJSON *view)
                    number(item, "up"));
     int short_count = 0;
     int moving_count = 0;
+    int behind_count = 0;
+    int crowded_count = 0;
     cJSON_ArrayForEach(item, member(view, "logs"))
     {
-        short_count += replicas_up(view, item) < cJSON_GetArraySize(member(item, "replicas"));
+        short_count +=
+            replicas_up(view, item, "replicas") < cJSON_GetArraySize(member(item, "replicas"));
         moving_count += number(item, "moving") != 0;
+        behind_count += replicas_up(view, item, "behind") > 0;
+        crowded_count += number(item, "crowded") != 0;
     }
     put_family(out, "leat_cluster_logs", "Logs in the catalogue.");
     put_sample(out, "leat_cluster_logs", NULL, cJSON_GetArraySize(member(view, "logs")));
@@ -282,6 +293,11 @@ static void put_cluster(FILE *out, const cJSON *view)
     put_sample(out, "leat_cluster_under_replicated_logs", NULL, short_count);
     put_family(out, "leat_cluster_moving_logs", "Logs whose replicas are being moved or rebuilt.");
     put_sample(out, "leat_cluster_moving_logs", NULL, moving_count);
+    put_family(out, "leat_cluster_behind_logs",
+               "Logs with a replica that is behind on a running node.");
+    put_sample(out, "leat_cluster_behind_logs", NULL, behind_count);
+    put_family(out, "leat_cluster_crowded_logs", "Logs whose replicas share a rack without need.");
+    put_sample(out, "leat_cluster_crowded_logs", NULL, crowded_count);
 }
 
 /* A log that is being created or deleted has no name, and would repeat another's labels. */
@@ -323,26 +339,87 @@ static const char *replica_problem(const cJSON *log)
         return "has diverged";
     if (number(log, "damaged") != 0 || number(log, "damaged_segments") != 0)
         return "is damaged";
-    return number(log, "leader") == 0 ? "has no leader" : NULL;
+    if (number(log, "leader") == 0)
+        return "has no leader";
+    if (number(log, "stalled") != 0)
+        return "does not commit";
+    return number(log, "behind") != 0 ? "is behind on this node" : NULL;
 }
 
-bool health_write(const struct leat_config *config, FILE *out)
+/* Each of these three prints its problems, and returns how many there are. */
+static int put_node_problems(FILE *out, const cJSON *status)
+{
+    static const char *const problems[][2] = {
+        {"draining", "the node is shutting down"},
+        {"disk_full", "the disk is full"},
+        {"disk_stuck", "the disk is stuck"},
+    };
+    int count = 0;
+    for (size_t i = 0; i < COUNT(problems); i++) {
+        if (number(status, problems[i][0]) == 0)
+            continue;
+        (void)fprintf(out, "%s\n", problems[i][1]);
+        count++;
+    }
+    return count;
+}
+
+static int put_replica_problems(FILE *out, const cJSON *status)
 {
     const cJSON *log;
-    cJSON *status = ask(leat_status, config->socket, out);
-    bool is_healthy = status && number(status, "draining") == 0;
-    if (status && !is_healthy)
-        (void)fputs("the node is shutting down\n", out);
+    int count = 0;
     cJSON_ArrayForEach(log, member(status, "logs"))
     {
         const char *problem = replica_problem(log);
         if (problem)
             (void)fprintf(out, "log %.0f (%s) %s\n", number(log, "log"), text(log, "name"),
                           problem);
-        is_healthy = is_healthy && !problem;
+        count += problem != NULL;
     }
-    if (is_healthy)
+    return count;
+}
+
+static bool lists_number(const cJSON *array, double value)
+{
+    const cJSON *item;
+    cJSON_ArrayForEach(item, array)
+    {
+        if (item->valuedouble == value)
+            return true;
+    }
+    return false;
+}
+
+/* A replica that the node could not create. Both lists of logs are sorted by id. */
+static int put_missing_replicas(FILE *out, const cJSON *status, const cJSON *view)
+{
+    const cJSON *copy = cJSON_GetArrayItem(member(status, "logs"), 0);
+    const cJSON *log;
+    int count = 0;
+    cJSON_ArrayForEach(log, member(view, "logs"))
+    {
+        while (copy && number(copy, "log") < number(log, "id"))
+            copy = copy->next;
+        if ((copy && number(copy, "log") == number(log, "id")) ||
+            !lists_number(member(log, "replicas"), number(status, "node")))
+            continue;
+        (void)fprintf(out, "log %.0f (%s) is missing on this node\n", number(log, "id"),
+                      text(log, "name"));
+        count++;
+    }
+    return count;
+}
+
+bool health_write(const struct leat_config *config, FILE *out)
+{
+    cJSON *view = ask(leat_cluster_status, config->socket, out);
+    cJSON *status = view ? ask(leat_status, config->socket, out) : NULL;
+    int count = status ? put_node_problems(out, status) : 1;
+    count += put_replica_problems(out, status);
+    count += status ? put_missing_replicas(out, status, view) : 0;
+    if (count == 0)
         (void)fputs("ok\n", out);
     cJSON_Delete(status);
-    return is_healthy;
+    cJSON_Delete(view);
+    return count == 0;
 }

@@ -325,8 +325,9 @@ struct leat_wire_replica {
 _Static_assert(sizeof(struct leat_wire_replica) == 32, "no padding");
 
 enum leat_wire_disk_flag {
-    LEAT_DISK_FULL = 1,  /* it has no room for the next segment of some log */
-    LEAT_DISK_STUCK = 2, /* a write has been in flight for seconds */
+    LEAT_DISK_FULL = 1,    /* it has no room for the next segment of some log */
+    LEAT_DISK_STUCK = 2,   /* a write has been in flight for seconds */
+    LEAT_DISK_DAMAGED = 4, /* some replica on it is damaged or has diverged */
 };
 
 /* A node's disk, from its worker 0 to the other nodes' worker 0. A long list is sent in parts. */

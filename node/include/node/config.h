@@ -88,7 +88,7 @@ struct leat_config {
     struct {
         uint64_t dead_after_ns;       /* a silent node's replicas are rebuilt elsewhere; 0: never */
         uint64_t rebuild_bytes_per_s; /* of each new replica's catch-up; 0: no limit */
-        uint64_t balance_after_ns;    /* a preferred leader is intact for so long first; 0: off */
+        uint64_t balance_after_ns;    /* the receiver of a leader or replica is intact so long */
         uint64_t mirror_idle_ns;      /* a mirror without clients is deleted */
     } placement;
 

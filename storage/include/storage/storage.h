@@ -314,6 +314,10 @@ const struct leat_peer_pin *leat_storage_peer_pin_written(const struct leat_stor
  * arena, durable or not: they go in place from there. */
 uint64_t leat_storage_placed_pos(const struct leat_storage *storage, uint32_t index);
 
+/* While a write of the log has not been issued: the base of the first segment that stays unsealed
+ * until it is. Readers find that segment's bytes only in the arena. UINT64_MAX: no write waits. */
+uint64_t leat_storage_unsealed_pos(const struct leat_storage *storage, uint32_t index);
+
 /* Whole segments below trim_pos (a segment base, committed) leave the log, after a start record. */
 void leat_storage_trim(struct leat_storage *storage, uint32_t index, uint64_t trim_pos);
 
@@ -379,6 +383,8 @@ bool leat_storage_is_full(const struct leat_storage *storage);
 bool leat_storage_lacks_space(const struct leat_storage *storage, uint32_t index);
 /* Bytes that its disk has free, as of a second ago; 0: not known yet. */
 uint64_t leat_storage_room_bytes(const struct leat_storage *storage);
+/* The size of its disk; 0: not known yet. */
+uint64_t leat_storage_disk_bytes(const struct leat_storage *storage);
 
 /* Reads [position, position + length_bytes) of durable bytes for catch-up; `buffer` is
  * block-aligned, position and length are multiples of a block, within one segment. Bytes of a

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# leat health does not see a replica that lags. leat tail-position returns when it has caught up.
+# The leat health of release 0.2.0 does not see a replica that lags.
+# leat tail-position returns when it has caught up.
 - name: Wait until the cluster is healthy and this node has caught up
   ansible.builtin.shell: |
     set -e

@@ -1,0 +1,251 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See usage.h.
+ */
+#include <string.h>
+
+#include "base/crc.h"
+#include "logs.h"
+
+#define USAGE_LOGS_PER_TICK 256u
+#define USAGE_AGAIN_NS      1000000000u
+#define USAGE_STUCK_NS      2000000000u
+#define MIB_BITS            20u
+
+/* ---- this node ---- */
+
+static uint64_t usage_of_log(const struct node_log *log)
+{
+    uint64_t bytes = leat_storage_bytes_held(log->env->storage, log->index);
+    return bytes > log->shape.segment_bytes ? (uint64_t)log->id << 32 | bytes >> MIB_BITS : 0;
+}
+
+static void usage_measure_logs(const struct log_table *logs, struct usage_worker *own)
+{
+    uint32_t end = own->next_index + USAGE_LOGS_PER_TICK;
+    for (; own->next_index < logs->count && own->next_index < end; own->next_index++) {
+        const struct node_log *log = logs->all[own->next_index];
+        atomic_store_explicit(&own->copies[own->next_index], log ? usage_of_log(log) : 0,
+                              memory_order_relaxed);
+        if (!log)
+            continue;
+        if (log->shape.segment_bytes > own->round_segment_bytes)
+            own->round_segment_bytes = log->shape.segment_bytes;
+        own->round_has_damage |= log->core.is_voter && (log->core.damaged || log->core.diverged);
+    }
+    atomic_store_explicit(&own->count, logs->count, memory_order_relaxed);
+    if (own->next_index < logs->count)
+        return;
+    own->segment_bytes = own->round_segment_bytes;
+    own->has_damage = own->round_has_damage;
+    own->round_segment_bytes = 0;
+    own->round_has_damage = false;
+    own->next_index = 0;
+}
+
+/* A disk counts as full before a write finds it so: an idle log would never notice. */
+static void usage_measure(struct log_table *logs)
+{
+    const struct leat_storage *storage = logs->env->storage;
+    struct usage_worker *own = &logs->usage->workers[logs->env->number];
+    uint64_t room_bytes = leat_storage_room_bytes(storage);
+    usage_measure_logs(logs, own);
+    logs->disk_full =
+        leat_storage_is_full(storage) || (room_bytes != 0 && room_bytes < own->segment_bytes);
+    bool is_stuck = leat_storage_oldest_write_ns(storage, logs->env->now_ns) > USAGE_STUCK_NS;
+    atomic_store_explicit(&own->flags,
+                          (logs->disk_full ? LEAT_DISK_FULL : 0U) |
+                              (is_stuck ? LEAT_DISK_STUCK : 0U) |
+                              (own->has_damage ? LEAT_DISK_DAMAGED : 0U),
+                          memory_order_relaxed);
+}
+
+static void usage_gather(const struct log_table *logs)
+{
+    struct usage_node *own = &logs->usage->own;
+    uint64_t room_bytes = leat_storage_room_bytes(logs->env->storage);
+    own->node_id = logs->env->config->node_id;
+    own->count = 0;
+    own->disk = (struct node_disk){.free_bytes = room_bytes >> MIB_BITS << MIB_BITS,
+                                   .total_bytes = leat_storage_disk_bytes(logs->env->storage)};
+    own->disk.is_known = room_bytes != 0 && own->disk.total_bytes != 0;
+    for (uint32_t number = 0; number < logs->env->config->worker_count; number++) {
+        const struct usage_worker *worker = &logs->usage->workers[number];
+        uint32_t count = atomic_load_explicit(&worker->count, memory_order_relaxed);
+        own->disk.flags |= atomic_load_explicit(&worker->flags, memory_order_relaxed);
+        for (uint32_t i = 0; i < count && own->count < NODE_LOGS_MAX; i++) {
+            uint64_t word = atomic_load_explicit(&worker->copies[i], memory_order_relaxed);
+            if (word != 0)
+                own->copies[own->count++] =
+                    (struct leat_wire_copy){(uint32_t)(word >> 32), (uint32_t)word};
+        }
+    }
+}
+
+/* ---- messages ---- */
+
+static void usage_send(const struct log_table *logs, unsigned index, struct leat_wire_usage usage)
+{
+    const struct usage_node *own = &logs->usage->own;
+    uint32_t room = (path_datagram_bytes(logs->peers, index) -
+                     (uint32_t)(sizeof(struct leat_wire_header) + sizeof(usage))) /
+                    (uint32_t)sizeof(own->copies[0]);
+    usage.to_incarnation = logs->peers->all[index].links[0].incarnation;
+    logs->usage->told[index] = usage.to_incarnation;
+    do {
+        struct leat_wire_header header;
+        uint32_t count = own->count - usage.first < room ? own->count - usage.first : room;
+        peers_header(logs->peers, index, LEAT_WIRE_USAGE, &header);
+        header.version = LEAT_WIRE_VERSION_RELAY;
+        peers_send_link(logs->peers, index, 0, &header, &usage, sizeof(usage),
+                        own->copies + usage.first, count * (uint32_t)sizeof(own->copies[0]));
+        usage.first = (uint16_t)(usage.first + count);
+    } while (usage.first < own->count);
+}
+
+void usage_tick(struct log_table *logs)
+{
+    struct usage_table *table = logs->usage;
+    const struct usage_node *own = &table->own;
+    usage_measure(logs);
+    if (logs->env->number != 0)
+        return;
+    usage_gather(logs);
+    const struct leat_wire_usage usage = {
+        .free_bytes = own->disk.free_bytes,
+        .total_bytes = own->disk.is_known ? own->disk.total_bytes : 0,
+        .flags = own->disk.flags,
+        .count = (uint16_t)own->count,
+    };
+    uint32_t crc = leat_crc32c(leat_crc32c(0, &usage, sizeof(usage)), own->copies,
+                               own->count * sizeof(own->copies[0]));
+    if (crc != table->sent_crc || logs->env->now_ns - table->sent_ns >= USAGE_AGAIN_NS) {
+        memset(table->told, 0, sizeof(table->told));
+        table->sent_crc = crc;
+        table->sent_ns = logs->env->now_ns;
+    }
+    for (unsigned i = 0; i < logs->peers->count; i++) {
+        const struct node_peer *peer = &logs->peers->all[i];
+        if (peer->wire_version >= LEAT_WIRE_VERSION_RELAY && peer->links[0].known &&
+            peers_is_live(logs->peers, peer) && table->told[i] != peer->links[0].incarnation)
+            usage_send(logs, i, usage);
+    }
+}
+
+void usage_take(struct log_table *logs, unsigned peer, const struct leat_wire_view *view)
+{
+    const struct leat_wire_usage *usage = view->body;
+    struct usage_node *node = &logs->usage->peers[peer];
+    if (logs->env->number != 0 || view->header->worker != 0) {
+        logs->env->drops[LEAT_WIRE_DROP_WORKER]++;
+        return;
+    }
+    if (usage->to_incarnation != logs->env->incarnation) {
+        logs->env->drops[LEAT_WIRE_DROP_INCARNATION]++;
+        return;
+    }
+    if (!peers_take_once(logs->peers, &logs->peers->all[peer].links[0], view->header))
+        return;
+    if (node->node_id != view->header->from_node ||
+        node->incarnation != view->header->from_incarnation)
+        node->count = 0;
+    if (usage->count > node->count) /* a part may be lost */
+        memset(node->copies + node->count, 0,
+               (usage->count - node->count) * sizeof(node->copies[0]));
+    node->node_id = view->header->from_node;
+    node->incarnation = view->header->from_incarnation;
+    node->disk = (struct node_disk){.is_known = usage->total_bytes != 0,
+                                    .flags = usage->flags,
+                                    .free_bytes = usage->free_bytes,
+                                    .total_bytes = usage->total_bytes};
+    node->count = usage->count;
+    memcpy(node->copies + usage->first, view->payload, view->payload_bytes);
+}
+
+/* ---- questions ---- */
+
+/* NULL: this node, or one that is not heard. */
+static const struct node_peer *usage_peer(const struct peer_table *peers, uint32_t node_id)
+{
+    int member = node_id != 0 ? peers_member_of(peers, node_id) : -1;
+    if (member < 0 || member == peers->env->self)
+        return NULL;
+    const struct node_peer *peer = &peers->all[peers->of_member[member]];
+    return peers_is_live(peers, peer) ? peer : NULL;
+}
+
+/* NULL: the node has not reported in its present incarnation, or is not heard. */
+static const struct usage_node *usage_node(const struct log_table *logs, uint32_t node_id)
+{
+    if (node_id == logs->env->config->node_id)
+        return &logs->usage->own;
+    const struct node_peer *peer = usage_peer(logs->peers, node_id);
+    const struct usage_node *node = peer ? &logs->usage->peers[peer - logs->peers->all] : NULL;
+    return node && node->node_id == node_id && node->incarnation == peer->links[0].incarnation
+               ? node
+               : NULL;
+}
+
+struct node_disk usage_disk(const struct log_table *logs, uint32_t node_id)
+{
+    const struct usage_node *node = usage_node(logs, node_id);
+    const struct node_peer *peer = usage_peer(logs->peers, node_id);
+    if (node || !peer)
+        return node ? node->disk : (struct node_disk){0};
+    bool is_older =
+        peer->probes ? peer->wire_version < LEAT_WIRE_VERSION_RELAY : peers_ignores_probes(peer);
+    struct node_disk disk = {.is_awaited = !is_older};
+    for (unsigned other = 0; other < peer->worker_count; other++)
+        disk.flags |= peer->links[other].no_space ? LEAT_DISK_FULL : 0U;
+    return disk;
+}
+
+/* `row` is -1 in a cluster without a node table. */
+static void space_add_copies(struct node_space *space, const struct node_catalogue *catalogue,
+                             const struct usage_node *node, int row)
+{
+    for (uint32_t i = 0; i < node->count; i++) {
+        const struct leat_catalogue_row *log = catalogue_find(catalogue, node->copies[i].log_id);
+        uint64_t bytes = (uint64_t)node->copies[i].size_mib << MIB_BITS;
+        if (!log || bytes == 0)
+            continue;
+        size_t index = (size_t)(log - catalogue->rows);
+        const struct leat_placement_row *placement = &catalogue->placements[index];
+        uint64_t bit = row >= 0 ? node_bit((unsigned)row) : 0;
+        if (bytes > space->log_bytes[index])
+            space->log_bytes[index] = bytes;
+        if (row < 0 || (placement_nodes(placement, placement->settled) & bit))
+            continue;
+        if (placement_nodes(placement, placement->target) & bit) {
+            space->free_bytes[row] += bytes;
+        } else {
+            space->mirror_bytes[row] += bytes;
+            space->mirrors[index] |= bit;
+            if (space->mirrored_bytes[index] == 0 || bytes < space->mirrored_bytes[index])
+                space->mirrored_bytes[index] = bytes;
+        }
+    }
+}
+
+static void space_add_node(struct node_space *space, const struct node_catalogue *catalogue,
+                           const struct usage_node *node)
+{
+    int row = node ? catalogue_node(catalogue, node->node_id) : -1;
+    if (!node || !node->disk.is_known)
+        return;
+    if (row >= 0) {
+        space->known |= node_bit((unsigned)row);
+        space->free_bytes[row] = node->disk.free_bytes;
+        space->total_bytes[row] = node->disk.total_bytes;
+    }
+    space_add_copies(space, catalogue, node, row);
+}
+
+void usage_space(const struct log_table *logs, const struct node_catalogue *catalogue,
+                 struct node_space *ret_space)
+{
+    memset(ret_space, 0, sizeof(*ret_space));
+    space_add_node(ret_space, catalogue, &logs->usage->own);
+    for (unsigned i = 0; i < logs->peers->count; i++)
+        space_add_node(ret_space, catalogue, usage_node(logs, logs->peers->all[i].node_id));
+}
