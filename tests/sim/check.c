@@ -400,12 +400,25 @@ static bool replica_slept(const struct replica *replica, const struct node_log *
            replica->commit_r == core->commit_r;
 }
 
+/* Marks the log as being restored for a fifth of each second. Restored records would pass a fence.
+ */
+static void restore_mark(struct node_log *log)
+{
+    if (draw.restore_ppm == 0 || draw.fence_ms != 0 || log->id == 0)
+        return;
+    if (faults_are_on() && world.now_ns % SIM_S < SIM_S / 5)
+        log->retention.ns = LOG_RETENTION_RESTORING;
+    else if (log_is_being_restored(log))
+        log->retention.ns = 0;
+}
+
 void check_log(unsigned node, struct node_log *log)
 {
     if (!replica_slept(&check_replicas[node][log->id], log))
         replica_look(node, log);
     if (log->id != 0 && draw.retention_ms > 0) /* the final audit needs a log that stands still */
         log->retention.ns = faults_are_on() ? draw.retention_ms * SIM_MS : 0;
+    restore_mark(log);
     check_hearing(node, log);
     loss_check(node, log);
     aim_at_rest(node, log);

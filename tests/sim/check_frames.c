@@ -115,6 +115,10 @@ static void sealed_look(unsigned node, const struct node_log *log, const struct 
 {
     unsigned type = leat_frame_type(frame);
     const void *payload = frame + 1;
+    if (type == LEAT_FRAME_RECORD && log_is_being_restored(log) &&
+        !(frame->type_flags & LEAT_FRAME_FLAG_TRANSACTION) && !restore_made(frame))
+        world_fail("RESTORE", "log %u takes an ordinary record at offset %lu during a restore",
+                   log->id, (unsigned long)frame->offset);
     if (type == LEAT_FRAME_SESSION_CLOSE)
         close_look(node, log, &((const struct leat_session_payload *)payload)->client);
     else if (type == LEAT_FRAME_RECORD && !draw.all_clocks && !restore_made(frame))

@@ -65,7 +65,8 @@ test('sim seeds', leat_sim, args: sim_args + ['--seed', '1', '--seeds', '64'],
 test('sim beyond the atlas', leat_sim, args: sim_args + ['--seed', '1', '--seeds', '10', '--profile', 'beyond'],
   timeout: 300, suite: ['sim', 'unsanitized'])
 test('sim restores', leat_sim,
-  args: sim_args + ['--seed', '1', '--seeds', '4', '--scene', 'moves', '--set', 'restore_ppm=700000'],
+  args: sim_args + ['--seed', '1', '--seeds', '4', '--scene', 'moves', '--set', 'restore_ppm=700000',
+    '--set', 'fence_ms=0'],
   suite: ['sim', 'unsanitized'], timeout: 600)
 test('sim restores, fresh seeds', leat_sim,
   args: sim_args + ['--seeds', '40', '--profile', 'membership', '--set', 'restore_ppm=500000'],

@@ -4,7 +4,8 @@
  * ordinary appends. Even logs get an origin first, once the feature level allows it.
  *
  * RESTORE: only a log without records changes its next offset. A restored record has its timestamp,
- * unless the log's was later.
+ * unless the log's was later. A leader takes no ordinary append into a log that is marked as being
+ * restored.
  */
 #ifndef LEAT_SIM_RESTORE_H
 #define LEAT_SIM_RESTORE_H
