@@ -116,8 +116,11 @@ int leat_service_open(struct leat_host *host, const struct leat_service_options 
     int rc = log_await(host, options->log, &log);
     if (rc != LEAT_OK)
         return rc;
-    if (host_log_is_restoring(host, options->log) == 1)
-        return LEAT_EAGAIN;
+    if (host_log_is_restoring(host, options->log) == 1) {
+        (void)leat_logs_sync(host->socket); /* the restore may have ended on another node */
+        if (host_log_is_restoring(host, options->log) == 1)
+            return LEAT_EAGAIN;
+    }
     if (log.entry_bytes_max < 2 * sizeof(struct manifest))
         return LEAT_ETOOBIG;
     if (getrandom(&writer, sizeof(writer), 0) != sizeof(writer))

@@ -181,6 +181,14 @@ static void log_note_tail(struct node_log *log, uint64_t position, const struct 
     }
 }
 
+/* During a restore, a fence or a refusal must not move the time past the records that are to come.
+ */
+static bool frame_is_timed(const struct node_log *log, unsigned type)
+{
+    return type == LEAT_FRAME_RECORD ||
+           ((LOG_UNTIMED_TYPES >> type & 1) == 0 && !log_is_being_restored(log));
+}
+
 void log_seal(struct node_log *log, uint32_t type_flags, uint32_t session, uint64_t sequence,
               const void *payload, uint32_t payload_bytes)
 {
@@ -196,7 +204,7 @@ void log_seal(struct node_log *log, uint32_t type_flags, uint32_t session, uint6
         .sequence = sequence,
     };
     /* log time never goes back; a BASE frame's is the prefix's */
-    if ((LOG_UNTIMED_TYPES >> type & 1) == 0 && log->env->stamp_ns > frame.time_ns)
+    if (frame_is_timed(log, type) && log->env->stamp_ns > frame.time_ns)
         frame.time_ns = log->env->stamp_ns;
     if (type == LEAT_FRAME_TERM)
         frame.term = log->core.term;

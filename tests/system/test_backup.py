@@ -191,6 +191,13 @@ def trimmed_after_a_restore(cluster):
     run(one, "log", "rm", "pair", "--yes")
     check(b"had 2 replicas: it gets 3" in run(one, "restore", dest).stderr, "an even replication factor")
     trim_all(one, "pair")
+    refused(one, "restore", dest, saying=["has trimmed log 'pair'", "delete the log"])
+    remove(one, "pair")
+    dest += "-aged"
+    run(one, "log", "create", "pair", "--segment", "1MiB", "--retention-age", "7d")
+    append_mib(one, "pair", 2)
+    run(one, "backup", dest)
+    trim_all(one, "pair")
     check(b"has trimmed log 'pair'" in run(one, "restore", dest).stderr, "a warning")
     refused(one, "restore", dest, "--no-retention", saying=["has trimmed log 'pair'", "delete the log"])
 

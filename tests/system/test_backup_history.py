@@ -157,6 +157,17 @@ def topics_by_name(cluster):
     run(node, "topic", "rm", "t", "--yes")
     check(set(rows(ask(node, "restore", dest, "--topic", "t", "--until", time_ns))) == members, "the topic of that time")
     works(node)
+    again = os.path.join(cluster.dir, "again")
+    run(node, "restore", only)
+    run(node, "backup", again)
+    remove(node, "t.0", "t.1", "t.2", "t.tc.c")  # the next backup meets a deletion half way
+    run(node, "backup", again)
+    remove(node, "t.topic-3")
+    run(node, "backup", again)
+    run(node, "restore", again, "--topic", "t")
+    works(node)
+    run(node, "restore", again, "--topic", "t", "--until", time_ns)  # before the first restore created its logs
+    works(node)
     with another(1) as new:
         check(set(rows(ask(new.nodes[0], "restore", only, "--log", "t"))) == members, "--log takes a topic's name")
         works(new.nodes[0])
@@ -209,6 +220,9 @@ def writers_wait(cluster):
         file.write(b"waited\n")
     writers = [spawn(node, "append", path, "--log", "orders", "--timeout", 60 * PATIENCE) for node in cluster.nodes]
     until(lambda: one.now(log)["sessions"] == 3, "the writers to reach the leader")
+    run(one, "txn", "--timeout", 3, data=b"orders\tno\nlater\tno\n", code=None)
+    run(one, "fence", "later", 1)  # waits until the transaction is decided
+    check(b"has not finished log 'orders'" in run(one, "tail", "orders").stderr, "a reader is warned")
     run(one, "restore", dest)
     check([writer.wait(60 * PATIENCE) for writer in writers] == [0] * 3, "the appends")
     check(texts(one, "orders") == ["restored"] + ["waited"] * 3, "the records")

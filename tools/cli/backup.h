@@ -361,8 +361,9 @@ int restore_survey(struct backup *backup, const struct restore_target *target);
 /* ---- restore_records.c ---- */
 
 /* Is the cluster's log `restored_id` a prefix of what is to be restored? Changes nothing. If it has
- * trimmed some of those records, that is a warning, or with `wants_all` an error. A consumer's log
- * may differ: *ret_next_offset is then RESTORE_DIFFERS. */
+ * trimmed some of those records, that is an error. It is a warning if the log's retention explains
+ * it, unless `wants_all` is set. A consumer's log may differ: *ret_next_offset is then
+ * RESTORE_DIFFERS. */
 #define RESTORE_DIFFERS UINT64_MAX
 int restore_check(struct backup *backup, struct backup_log *log, bool wants_all,
                   uint64_t *ret_next_offset);

@@ -237,14 +237,37 @@ static int copy_accept(struct copy *copy, uint64_t began_ns, uint64_t end_offset
     return CLI_OK;
 }
 
-/* Each log has a client of its own, so that the node can drop a mirror that was read. */
+/* Copies up to the planned end, or with `is_planned` false up to the log's present end. */
+static int copy_attempt(struct copy *copy, struct leat_client *client, uint64_t began_ns,
+                        bool is_planned)
+{
+    struct backup_log *log = copy->log;
+    log->lack = NULL;
+    int exit_code = backup_log_range(copy->backup->common, client, log->entry.log,
+                                     &copy->oldest_offset, &copy->end_offset);
+    if (exit_code == CLI_OK)
+        exit_code = copy_fence(copy);
+    if (exit_code == CLI_OK)
+        exit_code = copy_until(copy, client, is_planned ? log->plan.next_offset : copy->end_offset);
+    if (exit_code == CLI_OK && !is_planned && log->plan.began_ns != 0 && log->has_parts)
+        exit_code = COPY_TRIMMED; /* this end may divide a transaction */
+    if (exit_code == CLI_OK)
+        exit_code =
+            copy_accept(copy, began_ns, is_planned ? log->plan.end_offset : copy->end_offset);
+    if (exit_code != COPY_TRIMMED)
+        return exit_code;
+    log->lack = "the records that were trimmed while it was copied";
+    return BACKUP_AGAIN;
+}
+
+/* Each log has a client of its own, so that the node can drop a mirror that was read. A log without
+ * transactions need not keep to the plan, which may be seconds old by now. */
 int backup_copy(struct backup *backup, struct backup_log *log)
 {
     struct copy copy = {.backup = backup, .log = log};
     struct leat_client *client = NULL;
     bool is_planned = log->plan.began_ns != 0;
     uint64_t began_ns = is_planned ? log->plan.began_ns : backup_now_ns();
-    log->lack = NULL;
     if (log->entry.retention_ns == LEAT_RETENTION_RESTORING)
         return cli_fail(CLI_FAILED, LEAT_EAGAIN,
                         "backup: leat restore has not finished log '%s': complete that restore, "
@@ -252,18 +275,9 @@ int backup_copy(struct backup *backup, struct backup_log *log)
                         log->entry.name);
     int exit_code = cli_attach(backup->common, &client);
     if (exit_code == CLI_OK)
-        exit_code = backup_log_range(backup->common, client, log->entry.log, &copy.oldest_offset,
-                                     &copy.end_offset);
-    if (exit_code == CLI_OK)
-        exit_code = copy_fence(&copy);
-    if (exit_code == CLI_OK)
-        exit_code = copy_until(&copy, client, is_planned ? log->plan.next_offset : copy.end_offset);
+        exit_code = copy_attempt(&copy, client, began_ns, is_planned);
+    if (exit_code == BACKUP_AGAIN && !log->has_parts)
+        exit_code = copy_attempt(&copy, client, began_ns, false);
     leat_detach(client);
-    if (exit_code == CLI_OK)
-        exit_code =
-            copy_accept(&copy, began_ns, is_planned ? log->plan.end_offset : copy.end_offset);
-    if (exit_code != COPY_TRIMMED)
-        return exit_code;
-    log->lack = "the records that were trimmed while it was copied";
-    return BACKUP_AGAIN;
+    return exit_code;
 }

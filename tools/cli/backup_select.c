@@ -99,17 +99,22 @@ static void imply(struct backup_log *log)
     log->selected = true;
 }
 
+/* When a run first missed the log; UINT64_MAX: it exists. */
+static uint64_t gone_ns(const struct backup_log *log)
+{
+    return log->deleted ? log->deleted_ns : UINT64_MAX;
+}
+
 /* A consumer that was deleted before its source stays deleted. */
-static void consumers_select(const struct choice *choice, const struct backup_log *source,
-                             const char *name, bool is_log)
+static void consumers_select(const struct choice *choice, uint64_t source_gone_ns, const char *name,
+                             bool is_log)
 {
     for (size_t i = 0; i < choice->backup->log_count; i++) {
         struct backup_log *log = &choice->backup->logs[i];
         if (!consumer_name_of(&log->entry, name, is_log))
             continue;
-        bool went_with_it = source->deleted && log->deleted_ns >= source->deleted_ns;
         if (choice->scope == BACKUP_OF_ANY_TIME ||
-            (log == log_named(choice, log->entry.name) && (!log->deleted || went_with_it)))
+            (log == log_named(choice, log->entry.name) && gone_ns(log) >= source_gone_ns))
             imply(log);
     }
 }
@@ -120,7 +125,7 @@ static int topic_choose(const struct choice *choice, const char *topic)
     char name[LEAT_LOG_NAME_BYTES];
     if (!marker)
         return fail_missing(choice, "topic", "topic", "", topic);
-    consumers_select(choice, marker, topic, false);
+    uint64_t topic_gone_ns = gone_ns(marker);
     if (choice->scope == BACKUP_OF_ANY_TIME) { /* restore_until.c keeps those of one time */
         for (size_t i = 0; i < choice->backup->log_count; i++) {
             struct backup_log *log = &choice->backup->logs[i];
@@ -128,6 +133,7 @@ static int topic_choose(const struct choice *choice, const char *topic)
                 topic_partition_number(&log->entry, topic) < LEAT_TOPIC_PARTITIONS)
                 imply(log);
         }
+        consumers_select(choice, topic_gone_ns, topic, false);
         return CLI_OK;
     }
     imply(marker);
@@ -137,7 +143,10 @@ static int topic_choose(const struct choice *choice, const char *topic)
         if (!part || (part->deleted && part < marker)) /* the latter is an earlier topic's */
             return fail_missing(choice, "topic", "partition", "", name);
         imply(part);
+        if (gone_ns(part) < topic_gone_ns) /* partitions are deleted first */
+            topic_gone_ns = gone_ns(part);
     }
+    consumers_select(choice, topic_gone_ns, topic, false);
     return CLI_OK;
 }
 
@@ -145,7 +154,7 @@ static void log_select(const struct choice *choice, struct backup_log *log)
 {
     log->selected = true;
     log->is_implied = false;
-    consumers_select(choice, log, log->entry.name, true);
+    consumers_select(choice, gone_ns(log), log->entry.name, true);
 }
 
 static int database_select(const struct choice *choice, const char *name)

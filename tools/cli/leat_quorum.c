@@ -109,6 +109,24 @@ bool cli_disk_problem(const struct cli_common *common, uint32_t log, char text[C
     return found;
 }
 
+void cli_warn_if_restoring(const struct cli_common *common, const uint32_t *logs, uint32_t count)
+{
+    size_t most = leat_limits()->logs_max, listed = 0;
+    struct leat_log_entry *entries = calloc(most, sizeof(*entries));
+    if (entries && leat_logs(common->socket, entries, most, &listed) == LEAT_OK) {
+        for (size_t i = 0; i < listed && i < most; i++) {
+            bool is_restoring = entries[i].retention_ns == LEAT_RETENTION_RESTORING;
+            for (uint32_t j = 0; j < count && is_restoring; j++) {
+                if (logs[j] == entries[i].log)
+                    cli_warn(common,
+                             "records may be missing: leat restore has not finished log '%s'",
+                             entries[i].name);
+            }
+        }
+    }
+    free(entries);
+}
+
 const char *cli_timeout_cause(const struct cli_common *common, int error)
 {
     static char text[CLI_QUORUM_BYTES];

@@ -122,8 +122,11 @@ static int restore_prepare(struct restore *restore)
         exit_code = restore_keep_whole(backup, restore->has_until ? &restore->until_ns : NULL);
     if (exit_code == CLI_OK)
         exit_code = backup_require_usable(backup);
-    for (size_t i = 0; i < backup->log_count && restore->no_retention; i++)
-        backup->logs[i].entry.retention_bytes = backup->logs[i].entry.retention_ns = 0;
+    for (size_t i = 0; i < backup->log_count && restore->no_retention; i++) {
+        struct leat_log_entry *entry = &backup->logs[i].entry;
+        if (!consumer_name_in(entry)) /* only its last commit counts */
+            entry->retention_bytes = entry->retention_ns = 0;
+    }
     return exit_code == CLI_OK ? restore_survey(backup, &restore->target) : exit_code;
 }
 

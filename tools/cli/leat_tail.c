@@ -137,6 +137,8 @@ static void tail_explain_end(const struct cli_common *common, struct tail_run *r
          cli_quorum_problem(common, run->log, text)) ||
         cli_disk_problem(common, run->log, text))
         cli_warn(common, "newer records may be missing (%s)", text);
+    if (!run->follow)
+        cli_warn_if_restoring(common, &run->log, 1);
     if (run->printed > 0)
         return;
     if (run->start.kind == CLI_START_TIME && !run->follow)

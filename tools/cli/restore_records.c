@@ -129,10 +129,17 @@ int restore_check(struct backup *backup, struct backup_log *log, bool wants_all,
         *ret_next_offset = import.next_offset;
     if (exit_code != CLI_OK || import.oldest_offset <= log->oldest_offset)
         return exit_code;
-    if (wants_all)
+    const char *lack = NULL;
+    exit_code = backup_find_lack(backup, log, import.oldest_offset, log->end_offset, &lack);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    bool trims_itself = log->is_service || consumer_name_in(&log->entry);
+    bool has_retention = log->entry.retention_bytes != 0 || log->entry.retention_ns != 0;
+    if (lack || (!trims_itself && (wants_all || !has_retention)))
         return cli_fail(CLI_FAILED, LEAT_ETRIMMED, "restore: " TRIMMED_TEXT, log->entry.name,
                         import.oldest_offset);
-    cli_warn(backup->common, TRIMMED_TEXT, log->entry.name, import.oldest_offset);
+    if (!trims_itself)
+        cli_warn(backup->common, TRIMMED_TEXT, log->entry.name, import.oldest_offset);
     log->oldest_offset = import.oldest_offset;
     return CLI_OK;
 }

@@ -165,17 +165,19 @@ static void note_move(struct tail *tail, uint32_t partition, int error)
              leat_reader_offset(leat_topic_reader_of(tail->reader, partition)));
 }
 
-static void warn_of_leaderless(const struct tail *tail)
+static void warn_of_missing(const struct tail *tail)
 {
+    uint32_t logs[LEAT_TOPIC_PARTITIONS];
     char text[CLI_QUORUM_BYTES];
     for (uint32_t i = 0; i < leat_topic_partitions(tail->topic); i++) {
         struct leat_log_info info;
-        uint32_t log = leat_topic_log(tail->topic, i);
+        uint32_t log = logs[i] = leat_topic_log(tail->topic, i);
         if (leat_log_info(tail->client, log, &info) == LEAT_OK && info.leader_node == 0 &&
             cli_quorum_problem(tail->common, log, text))
             cli_warn(tail->common, "newer records of partition %" PRIu32 " may be missing (%s)", i,
                      text);
     }
+    cli_warn_if_restoring(tail->common, logs, leat_topic_partitions(tail->topic));
 }
 
 /* Reads one record, or handles the reason why there is none. */
@@ -218,7 +220,7 @@ static int read_all(struct tail *tail)
             return exit_code;
     }
     if (is_done)
-        warn_of_leaderless(tail);
+        warn_of_missing(tail);
     int exit_code = tail->consumer ? commit(tail, true) : CLI_OK;
     return exit_code == CLI_OK && tail->has_gap ? CLI_FAILED : exit_code;
 }
