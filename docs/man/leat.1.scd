@@ -320,7 +320,8 @@ resumes the wait.
 	Exits with 0 if every log takes appends and would survive the losses that its replicas and the
 	racks allow. Otherwise it lists the problems and exits with 1. *--json* prints _healthy_, the
 	arrays of node ids _down_, _disk_full_, _disk_stuck_ and _unreported_, and the arrays of logs
-	_leaderless_, _stalled_, _blocked_, _under_replicated_, _behind_, _damaged_ and _crowded_.
+	_leaderless_, _stalled_, _blocked_, _restoring_, _under_replicated_, _behind_, _damaged_ and
+	_crowded_.
 
 # OPERATING A NODE
 

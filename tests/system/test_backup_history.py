@@ -210,11 +210,10 @@ def writers_wait(cluster):
     remove(one, "orders")
     log = create(one, "orders")
     check(library().configure(one, log, 0, UNFINISHED_NS)[0] == 0, "as if a restore had begun")
-    for node in cluster.nodes:  # a node applies its catalogue's changes in order
+    for node in cluster.nodes:
         until(lambda node=node: ask(node, "log", "info", log)["retention_ns"] == UNFINISHED_NS, "the mark")
-    create(one, "later")
-    logs = ask(one, "node", "ls")["logs"]
-    check([row["name"] for row in logs if row["restoring"]] == ["orders"], f"{logs}")
+    create(one, "later")  # a node applies the changes of its catalogue in order
+    check(ask(one, "health", code=1)["restoring"] == [{"log": log, "name": "orders"}], "health reports the log")
     path = os.path.join(cluster.dir, "input")
     with open(path, "wb") as file:
         file.write(b"waited\n")

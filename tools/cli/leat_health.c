@@ -26,6 +26,7 @@ static const char help[] =
     "  leaderless        a log has no leader\n"
     "  stalled           a log's appends do not commit, or too few of its replicas can write\n"
     "  blocked           a log's appends or tail queries wait for an undecided transaction\n"
+    "  restoring         a log takes no appends until leat restore has finished it\n"
     "  under-replicated  a log has fewer replicas on running nodes than it should have\n"
     "  behind            a replica is missing, catches up, or is not heard by the log's leader\n"
     "  damaged           a replica is corrupt, has diverged, or has segments to repair\n"
@@ -93,6 +94,7 @@ static const struct problem problems[] = {
     {"leaderless", "leaderless", put_nothing, false},
     {"stalled", "stalled", put_stalled, true},
     {"blocked", "blocked", put_blocked, true},
+    {"restoring", "restoring", put_nothing, true},
     {"under_replicated", "under-replicated", put_under_replicated, false},
     {"behind", "behind", put_nodes, true},
     {"damaged", "damaged", put_nodes, false},
@@ -166,6 +168,8 @@ static void log_check_appends(cJSON *report, const cJSON *log, const struct node
     }
     if (cli_json_number(log, "blocked"))
         finding_add(report, "blocked", log);
+    if (cli_json_number(log, "restoring"))
+        finding_add(report, "restoring", log);
 }
 
 /* A leaving node still counts for the logs that it holds. */
