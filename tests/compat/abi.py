@@ -29,6 +29,16 @@ def link(objects, version_script, library):
     return library
 
 
+def build_service(root, folder, libleat, include=None):
+    """libleat-service. `include` replaces its header."""
+    library = Path(folder, "libleat-service.so")
+    subprocess.run(["gcc", *FLAGS, f"-fdebug-prefix-map={root}=.", "-Iinclude", "-I", include or "apps/service/include",
+                    "-shared", "-Wl,-soname,libleat-service.so.0",
+                    *sorted(str(path.relative_to(root)) for path in root.glob("apps/service/*.c")), libleat, "-lcrypto",
+                    "-o", library], cwd=root, check=True)
+    return library
+
+
 def describe(library, include, output):
     """Only the types of the public headers are part of the ABI."""
     subprocess.run(["abidw", "--headers-dir", include, "--drop-private-types", "--exported-interfaces-only",
@@ -37,13 +47,15 @@ def describe(library, include, output):
     return output
 
 
-def constants(names_from, include, folder):
+def constants(names_from, include, folder, *more_includes):
     """The values that the headers in `include` give to the constants, struct sizes and fields of those in
     `names_from`. abidiff sees neither macros nor enums that no function's type mentions."""
-    text = "".join(path.read_text(encoding="utf-8") for path in sorted(names_from.glob("leat/*.h")))
+    headers = sorted(names_from.glob("leat/*.h"))
+    text = "".join(path.read_text(encoding="utf-8") for path in headers)
     text = re.sub(r"/\*.*?\*/", "", text, flags=re.S)
     names = set(re.findall(r"\bLEAT_[A-Z_]+\b", text))
-    names -= {"LEAT_API", "LEAT_ERRORS", "LEAT_ERROR_ENUM", "LEAT_ERROR_H", "LEAT_LEAT_H", "LEAT_DEFAULT_SOCKET"}
+    names -= {"LEAT_API", "LEAT_ERRORS", "LEAT_ERROR_ENUM", "LEAT_DEFAULT_SOCKET"}
+    names -= {f"LEAT_{path.stem.upper()}_H" for path in headers}
     for struct, body in re.findall(r"(struct leat_\w+) \{(.*?)\};", text, flags=re.S):
         names.add(f"sizeof({struct})")
         for field in re.findall(r"(\w+)(?:\[\w+\])?;", body):
@@ -51,7 +63,8 @@ def constants(names_from, include, folder):
                 names |= {f"offsetof({struct}, {field})", f"sizeof((({struct} *)0)->{field})"}
     lines = "".join(f'printf("{name} %lld\\n", (long long)({name}));\n' for name in sorted(names))
     program = Path(folder, "constants")
-    subprocess.run(["gcc", "-I", include, "-x", "c", "-", "-o", program], check=True, text=True,
-                   input=f"#include <leat/leat.h>\n#include <stdio.h>\n"
+    subprocess.run(["gcc", *(f"-I{path}" for path in (include, *more_includes)), "-x", "c", "-", "-o", program],
+                   check=True, text=True,
+                   input="".join(f"#include <leat/{path.name}>\n" for path in headers) + "#include <stdio.h>\n"
                          f"int main(void) {{ puts(LEAT_DEFAULT_SOCKET); {lines} }}\n")
     return set(subprocess.run([program], check=True, text=True, capture_output=True).stdout.splitlines())

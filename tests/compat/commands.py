@@ -12,7 +12,8 @@ SETTINGS = {"segment": "1MiB", "arena": "2MiB", "window": "512KiB", "largest_ent
 STOP = "(stop the nodes)"
 
 # The command lines that make_release.py records. Together they have every flag. The input follows
-# " < ", with Python's escapes. $CONFIG, $SOCKET and $DATA are node 1's. $PEER is node 2's data directory.
+# " < ", with Python's escapes. $CONFIG, $SOCKET and $DATA are node 1's. $PEER is node 2's data directory,
+# and $DIR one for any files.
 LINES = [
     "leat --version", "leat --help", "leat help append", "leat log --help", "leat nonsense --json",
     "leatd --version", "leatd -V", "leatd --help", "leatd -h", "leatd", "leatd --config $CONFIG --check",
@@ -47,11 +48,47 @@ LINES = [
     "leat amnesia accept orders --json", "leat damage accept --log orders --json",
     "leat transfer 1 --to 2 --json", "leat transfer --log 99 --json",
     "leat log rm orders --json", "leat log rm --log orders --yes --json", "leat log rm orders --yes --json",
+    "leat health --json", "leat node ls --json", "leat node upgrade --json", "leat doctor --help",
+    "leat log create placed --replicas 3 --segment 1MiB --json", "leat log move placed --to 1,2,3 --timeout 30 --json",
+    "leat log move placed --from 1 --to 9 --no-wait --json", "leat log move placed --cancel --json",
+    "leat fence placed 18446744073709551614 --json", "leat log rm placed --force --json",
+    "leat node drain 3 --timeout 30 --json", "leat node drain 3 --end --no-wait --json",
+    "leat node add 10.77.0.9:7400 --rack r1 --id 9 --json", "leat node cancel 9 --json",
+    "leat node replace 8 10.77.0.10 --rack r1 --id 10 --json", "leat node remove 8 --no-wait --timeout 30 --json",
+    "leat node wait --timeout 30 --json",
+    "leat topic create events --partitions 2 --replicas 3 --segment 1MiB --arena 2MiB --largest-entry 2KiB --replicated"
+    " --retention-bytes 1GiB --retention-age 24h --allow everyone:read --timeout 30 --json",
+    "leat topic configure events --retention-bytes 2GiB --retention-age 336h --json",
+    "leat topic allow events user:54321:append --json", "leat topic ls --json", "leat topic ls --names",
+    r"leat append --topic events --key ann --header a=1 --header b=2 --json < one\ntwo\n",
+    r"leat append --topic events --key-separator : --json < ann:three\n", "leat topic info events --json",
+    "leat tail --topic events --json", "leat tail --topic events --key-separator =",
+    "leat tail --topic events --consumer billing --count 2", "leat tail --topic events --consumer billing",
+    "leat consumer ls billing --topic events --partitions --json", "leat consumer ls --log default --json",
+    "leat log create ledger --segment 1MiB",
+    r"leat txn --if-offset ledger=0 --timeout 30 --json < default\tdebit\nledger\tcredit\n",
+    r"leat txn --if-offset ledger=0 --json < default\tno\nledger\tno\n", r"leat txn --quiet - < ledger\tmore\n",
+    "leat txn ls --json", "leat tail ledger --last 1", "leat tail ledger -n 2 --json",
+    "leat session close default 00000000-0000-4000-8000-000000000000 --json",
+    "leat backup $DIR/backup --log ledger --json", "leat backup --verify $DIR/backup --log ledger --json",
+    "leat backup $DIR/locked --key-file $DIR/missing --json", "leat log rm ledger -y",
+    "leat restore $DIR/backup --log ledger --until 2100-01-01T00:00:00Z --replicas 3 --no-retention --json",
+    "leat tail ledger", "leat consumer rm billing --topic events --json", "leat topic rm events --yes --json",
+    "leat cert init --config $CONFIG --dir $DIR/certs --json",
+    "leat cert issue 1 2 --dir $DIR/certs --ca $DIR/certs/ca.crt --ca-key $DIR/certs/ca.key --serial 7 --config $CONFIG --json",
+    "leat cert ls --dir $DIR/certs --json", "leat cert ls --json", "leat cert revoke 2 --serial 7 --json",
+    "leat config init --hosts 10.77.0.1,10.77.0.2,10.77.0.3 --dir $DIR/hosts --net af_packet --interface eth9"
+    " --racks a,b,c --mtu 9000 --cores 2,3 --data-dir /srv/leat --metrics :9400 --no-encrypt",
+    "leat cluster up --dir $DIR/local --nodes 1 --net udp --timeout 60 --json", "leat cluster status --dir $DIR/local --json",
+    "leat cluster down --dir $DIR/local --purge --json", "leat lock --help",
     STOP,
     "leat status --json", "leat format --config $CONFIG --json", "leat format --config $CONFIG.new --json",
     "leat inspect $DATA --identity --logs --votes --journal --segments --frames --json", "leat inspect $DATA",
     "leat verify $DATA --json", "leat verify --log default --begin 0 --end 64 --digest --json $DATA $PEER",
-    "leat verify $DATA/missing --json",
+    "leat verify $DATA/missing --json", "leat format --config $CONFIG.new --join nonsense --json",
+    "leat replica export default $DATA --from 1 --length-prefix", "leat replica rebuild default $DATA --json",
+    "leat recover --config $CONFIG --report $DIR/report", "leat recover --config $CONFIG --lost 2,3 --dry-run --json",
+    "leat recover --config $CONFIG --lost 2,3 --yes --json",
 ]
 
 # Fields whose values are the same in every run. Of all others only the type is noted.
@@ -66,6 +103,8 @@ def fields(value, path, key=""):
     if isinstance(value, list):
         return {f"{path}: list"} | {field for item in value for field in fields(item, f"{path}[]", key)}
     if key in STABLE:
+        if isinstance(value, float) and value.is_integer():  # release 0.2.0 prints long integers with an exponent
+            value = int(value)
         return {f"{path} = {json.dumps(value)}"}
     return {f"{path}: {'number' if type(value) in (int, float) else type(value).__name__}"}
 
@@ -73,7 +112,7 @@ def fields(value, path, key=""):
 def observe(node, line):
     command, _, data = line.partition(" < ")
     for name, value in (("$CONFIG", node.config), ("$SOCKET", node.socket), ("$DATA", node.data),
-                        ("$PEER", node.cluster.nodes[1].data)):
+                        ("$PEER", node.cluster.nodes[1].data), ("$DIR", node.cluster.dir)):
         command = command.replace(name, value)
     words = shlex.split(command)
     done = subprocess.run([{"leat": LEAT, "leatd": LEATD}[words[0]], *words[1:]], capture_output=True,

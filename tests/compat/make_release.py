@@ -1,10 +1,11 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
 """Records a release for the compatibility tests, in the folder tests/compat/NAME.
 
 usage: make_release.py NAME SOURCE BUILD
 
-SOURCE is a checkout of the release and BUILD its build directory.
+SOURCE is a checkout of the release and BUILD its build directory, with the tests' programs. This needs Debian's
+Python, which has PyMySQL.
 """
 import json
 import os
@@ -22,8 +23,9 @@ os.environ["LEAT_BUILD"] = os.path.abspath(sys.argv[3])  # before cluster.py rea
 
 import abi  # noqa: E402
 import commands  # noqa: E402
+import gateway_data  # noqa: E402
 from fixtures import HERE, digest, leat, pack, read_log, records, run, set_boot_id  # noqa: E402
-from cluster import LEAT, Cluster, check, wait_for  # noqa: E402
+from cluster import BUILD, LEAT, Cluster, check, wait_for  # noqa: E402
 
 MIB = 1 << 20
 SETTINGS = {"segment": "1MiB", "arena": "2MiB", "window": "512KiB", "largest_entry": "64KiB"}
@@ -134,18 +136,33 @@ def record_commands(release):
     write_json(release / "commands.json", rows)
 
 
+def record_gateways(release):
+    with closing(Cluster(**gateway_data.SETTINGS)) as cluster:
+        interfaces = gateway_data.write(cluster, os.path.join(BUILD, "tests/apps/example_counter"))
+        leat(cluster.nodes[0], "backup", os.path.join(cluster.dir, "backup"))
+        shutil.make_archive(str(release / "backup"), "xztar", os.path.join(cluster.dir, "backup"))
+        cluster.nodes[0].stop()
+        pack(cluster, release / "gateways.tar.xz", arenas=False)
+        write_json(release / "gateways.json", {"cluster": cluster.uuid, "interfaces": sorted(interfaces)})
+
+
 def main():
     release, source = HERE / sys.argv[1], Path(sys.argv[2]).resolve()
     shutil.copytree(source / "include", release / "include", dirs_exist_ok=True)
+    shutil.copytree(source / "apps/service/include", release / "service", dirs_exist_ok=True)
+    shutil.copy(source / "examples/counter.c", release)
     (release / "config").mkdir(exist_ok=True)
     for config in source.glob("docs/leat.*.yaml"):
         shutil.copy(config, release / "config")
     with tempfile.TemporaryDirectory() as folder:
         library = abi.link(abi.compile_library(source, folder), source / "client/libleat.map", f"{folder}/libleat.so")
         abi.describe(library, source / "include", release / "libleat.abi")
+        abi.describe(abi.build_service(source, folder, library), source / "apps/service/include",
+                     release / "libleat-service.abi")
         preload = f"{folder}/boot_id.so"
         subprocess.run(["gcc", "-shared", "-fPIC", "-D_GNU_SOURCE", HERE / "boot_id.c", "-o", preload], check=True)
         record_data(release, preload)
+    record_gateways(release)
     record_commands(release)
 
 

@@ -1,14 +1,27 @@
 # SPDX-License-Identifier: Apache-2.0
 compat_programs = []
-foreach release : ['b7d519a']
+foreach release : ['b7d519a', '5ebc2217']
   compat_programs += executable('program-' + release, 'program.c',
     include_directories: include_directories(release / 'include'), link_with: libleat.get_shared_lib())
+endforeach
+compat_counters = []
+foreach release : ['5ebc2217']
+  compat_counters += executable('counter-' + release, release / 'counter.c',
+    include_directories: include_directories(release / 'include', release / 'service'),
+    link_with: [libservice, libleat.get_shared_lib()])
 endforeach
 compat_boot_id = shared_module('boot_id', 'boot_id.c')
 foreach name : ['abi', 'data', 'interfaces']
   test('compat ' + name, python, args: files('test_' + name + '.py'),
-    depends: [leatd, leat, libleat.get_shared_lib(), compat_boot_id, compat_programs, transact],
+    depends: [leatd, leat, libleat.get_shared_lib(), libservice, compat_boot_id, compat_programs, transact],
     env: {'LEAT_BUILD': meson.project_build_root(), 'LEAT_BOOT_ID_PRELOAD': compat_boot_id.full_path(),
           'MALLOC_PERTURB_': '0'},
     protocol: 'tap', timeout: 240, suite: ['compat', 'unsanitized'])
 endforeach
+compat_env = {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}
+test('compat gateways', find_program('/usr/bin/python3'), args: files('test_gateways.py'), # it has Debian's PyMySQL
+  depends: [leatd, leat, leat_kv, leat_sql, libleat.get_shared_lib(), compat_counters],
+  env: compat_env, protocol: 'tap', timeout: 240, suite: ['compat', 'unsanitized'])
+test('compat upgrade', python, args: files('test_upgrade.py'),
+  depends: [leatd, leat, libleat.get_shared_lib(), ledger, transact],
+  env: compat_env, protocol: 'tap', timeout: 1800, suite: ['compat', 'unsanitized', 'slow'])

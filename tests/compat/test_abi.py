@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""libleat.so.0 keeps the ABI of each release, and the check notices when it does not."""
+"""libleat.so.0 and libleat-service.so.0 keep the ABI of each release, and the check notices when they do not."""
 import shutil
 import subprocess
 import sys
@@ -14,13 +14,15 @@ from tap import run_tests
 
 ROOT = HERE.parent.parent
 MAP = ROOT / "client/libleat.map"
+SERVICE = ROOT / "apps/service/include"
+SERVICE_RELEASES = [release for release in RELEASES if (release / "libleat-service.abi").exists()]
 
 
 def differences(release, library, include=ROOT / "include"):
     """abidiff's report, or nothing if `library` only adds to the release's ABI."""
     described = abi.describe(library, include, library.with_suffix(".abi"))
     done = subprocess.run(["abidiff", "--no-added-syms", "--suppressions", HERE / "libleat.suppr",
-                           release / "libleat.abi", described], capture_output=True, text=True)
+                           release / f"{library.stem}.abi", described], capture_output=True, text=True)
     check(done.returncode & 3 == 0, f"abidiff failed: {done.stderr}")
     return done.stdout if done.returncode else ""
 
@@ -38,6 +40,29 @@ def is_kept(objects, release, folder):
     check(not report, report)
     other = symbols(library) ^ symbols(Path(BUILD, "client/libleat.so"))
     check(not other, f"the library that meson built differs from the one checked in {other}")
+
+
+def service_differences(objects, release, folder, include=SERVICE):
+    library = abi.build_service(ROOT, folder, abi.link(objects, MAP, Path(folder, "libleat.so")), include)
+    return differences(release, library, include)
+
+
+def service_is_kept(objects, release, folder):
+    report = service_differences(objects, release, folder)
+    check(not report, report)
+    other = symbols(Path(folder, "libleat-service.so")) ^ symbols(Path(BUILD, "apps/libleat-service.so"))
+    check(not other, f"the library that meson built differs from the one checked in {other}")
+    old = release / "service"
+    changed = abi.constants(old, old, folder, release / "include") - abi.constants(old, SERVICE, folder, ROOT / "include")
+    check(not changed, f"no longer so: {sorted(changed)}")
+
+
+def changed_callbacks_are_caught(objects, folder):
+    header = Path(shutil.copytree(SERVICE, Path(folder, "service")), "leat/service.h")
+    header.write_text(header.read_text(encoding="utf-8").replace(
+        "struct leat_machine {", "struct leat_machine { void (*inserted)(void);"), encoding="utf-8")
+    report = service_differences(objects, SERVICE_RELEASES[0], folder, header.parent.parent)
+    check("leat_machine" in report and "inserted" in report, f"abidiff says: {report}")
 
 
 def changed_constants(release, include, folder):
@@ -86,6 +111,9 @@ def main():
         return run_tests([
             *[(f"the ABI of {r.name} is kept", partial(is_kept, objects, r)) for r in RELEASES],
             *[(f"the constants of {r.name} are kept", partial(constants_are_kept, r)) for r in RELEASES],
+            *[(f"the ABI of {r.name}'s libleat-service is kept", partial(service_is_kept, objects, r))
+              for r in SERVICE_RELEASES],
+            ("a changed table of callbacks is caught", partial(changed_callbacks_are_caught, objects)),
             ("a changed struct is caught", partial(changed_struct_is_caught, objects)),
             ("a removed function is caught", partial(removed_function_is_caught, objects)),
             changed_constant_is_caught])

@@ -12,7 +12,7 @@ import tap  # noqa: E402
 FOLDERS = ("base", "bench", "client", "dataplane", "docs", "examples", "include", "node",
            "crypto", "replication", "storage", "tests", "tools")
 SUFFIXES = (".c", ".h", ".py", ".sh", ".md", ".scd", ".toml", ".trace", ".yaml", ".build")
-FROZEN = "tests/compat/b7d519a/"  # a release's files, which never change
+FROZEN = "tests/compat/b7d519a/", "tests/compat/5ebc2217/"  # the releases' files, which never change
 RULE = re.compile(r"(?<![\w%-])((?:CE|CM|PR|RB|WK|[ABCDEFGHJKLMNOPRSTUVWX])[0-9]{1,2}[abc]?)\b")
 NOT_RULES = {"C11"}  # the language standard
 

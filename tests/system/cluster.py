@@ -286,6 +286,7 @@ class Ledger:
     def __init__(self, cluster, run):
         self.path = os.path.join(cluster.dir, f"ledger-{run}")
         self.cluster, self.run, self.process, self.log = cluster, run, None, 1
+        self.program = LEDGER
 
     def start(self, node, user=None, **options):
         """As another `user`, who is to be able to enter the cluster's directory."""
@@ -295,7 +296,7 @@ class Ledger:
             with open(self.path, "wb"):
                 os.chown(self.path, user, user)
             enter = ["setpriv", f"--reuid={user}", f"--regid={user}", "--clear-groups"]
-        arguments = [*enter, LEDGER, "append", "--socket", node.socket, "--out", self.path, "--run", str(self.run)]
+        arguments = [*enter, self.program, "append", "--socket", node.socket, "--out", self.path, "--run", str(self.run)]
         for name, value in options.items():
             arguments += ["--" + name.replace("_", "-"), str(value)]
         self.process = subprocess.Popen(arguments, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)

@@ -13,9 +13,9 @@ PROGRAMS = os.path.join(BUILD, "tests", "system")
 
 
 class Client:
-    def __init__(self, node, user=None, ring=0):
+    def __init__(self, node, user=None, ring=0, programs=PROGRAMS):
         enter = [] if user is None else ["setpriv", f"--reuid={user}", f"--regid={user}", "--clear-groups"]
-        self.process = subprocess.Popen([*enter, os.path.join(PROGRAMS, "transact"), node.socket, str(ring)],
+        self.process = subprocess.Popen([*enter, os.path.join(programs, "transact"), node.socket, str(ring)],
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
         self.asked = None
         node.cluster.helpers.append(self.process)

@@ -1,0 +1,39 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Builds a release's programs from the git history, once for each build folder."""
+import fcntl
+import os
+import shutil
+import subprocess
+from pathlib import Path
+
+from fixtures import HERE
+from cluster import BUILD, Skip, check
+
+PROGRAMS = "tools/leat", "tools/leatd", "tests/system/ledger", "tests/system/transact"
+
+
+def call(*words, cwd):
+    done = subprocess.run(words, cwd=cwd, capture_output=True, text=True, check=False)
+    check(done.returncode == 0, f"{' '.join(map(str, words))}: {done.stdout[-2000:]} {done.stderr[-2000:]}")
+
+
+def release_build(commit):
+    """The folder that has PROGRAMS. $LEAT_RELEASE_<commit> may name one that exists."""
+    variable, root = f"LEAT_RELEASE_{commit}", HERE.parent.parent
+    if variable in os.environ:
+        return Path(os.environ[variable]).resolve()
+    source = Path(BUILD, f"release-{commit}").resolve()
+    with open(f"{source}.lock", "w", encoding="ascii") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not (source / "built").exists():
+            if subprocess.run(["git", "cat-file", "-e", commit], cwd=root, capture_output=True).returncode != 0:
+                raise Skip(f"needs commit {commit} in the git history, or a build of it in ${variable}")
+            shutil.rmtree(source, ignore_errors=True)
+            source.mkdir()
+            call("git", "archive", "--output", source / "source.tar", commit, cwd=root)
+            call("tar", "-xf", "source.tar", cwd=source)
+            call("meson", "setup", "build", "-Dtests=true", "-Dwerror=false", "-Doptimization=2", "-Ddebug=false",
+                 cwd=source)
+            call("ninja", "-C", "build", *PROGRAMS, cwd=source)
+            (source / "built").touch()
+    return source / "build"

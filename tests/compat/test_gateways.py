@@ -1,0 +1,47 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Each release's databases, caches, services, topics and consumers open, also from its backup."""
+import json
+import os
+import shutil
+import sys
+from functools import partial
+
+import gateway_data
+from fixtures import HERE, leat, run, unpack
+from cluster import BUILD, check
+from gateways import run_gateway_tests
+
+RELEASES = sorted(path.parent for path in HERE.glob("*/gateways.json"))
+
+
+def counter(release):
+    """The release's example, compiled against the release's headers."""
+    return os.path.join(BUILD, "tests/compat", f"counter-{release.name}")
+
+
+def opens(release, cluster):
+    manifest = json.loads((release / "gateways.json").read_text(encoding="utf-8"))
+    cluster.uuid = manifest["cluster"]
+    node = gateway_data.configure(cluster)
+    unpack(cluster, release / "gateways.tar.xz", arenas=False)
+    node.start()
+    cluster.leader()
+    started = gateway_data.gateways(node, metrics=True)
+    gateway_data.check_and_continue(node, *started, counter(release))
+    missing = set(manifest["interfaces"]) - gateway_data.interfaces(node, started)
+    check(not missing, f"options and metrics that are gone: {sorted(missing)}")
+
+
+def restores(release, cluster):
+    dest = os.path.join(cluster.dir, "backup")
+    shutil.unpack_archive(release / "backup.tar.xz", dest)
+    done = run("backup", "--verify", dest)
+    check(done.returncode == 0, f"verify: {done.stdout} {done.stderr}")
+    node = cluster.start()
+    leat(node, "restore", dest)
+    gateway_data.check_and_continue(node, *gateway_data.gateways(node), counter(release))
+
+
+sys.exit(run_gateway_tests([test for release in RELEASES for test in (
+    (f"the gateways' data of {release.name} opens", partial(opens, release), gateway_data.SETTINGS),
+    (f"its backup by {release.name} restores", partial(restores, release), gateway_data.SETTINGS))]))
