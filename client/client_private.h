@@ -264,7 +264,9 @@ static inline int client_arena_refusal(const struct leat_arena_header *arena)
     uint32_t flags = __atomic_load_n(&arena->flags, __ATOMIC_ACQUIRE);
     if ((flags & (LEAT_ARENA_DIVERGED | LEAT_ARENA_RESTORED)) == 0)
         return LEAT_OK;
-    return flags & LEAT_ARENA_RESTORED ? LEAT_ERESTORED : LEAT_EDIVERGED;
+    if (flags & LEAT_ARENA_RESTORED)
+        return LEAT_ERESTORED;
+    return flags & LEAT_ARENA_EXPELLED ? LEAT_EREMOVED : LEAT_EDIVERGED;
 }
 
 uint64_t client_now_ns(void);

@@ -103,7 +103,9 @@ static bool wake_has_unread(const struct leat_client *client)
     }
     for (uint32_t i = 0; i < client->log_count; i++) {
         const struct client_log *log = &client->logs[i];
-        if (log->watched && log->header && client_arena_version(log->header) != log->seen_version)
+        if (log->watched && log->header &&
+            (client_arena_version(log->header) != log->seen_version ||
+             client_arena_refusal(log->header) == LEAT_EREMOVED))
             return true;
     }
     return false;

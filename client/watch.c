@@ -127,7 +127,12 @@ int leat_events(struct leat_client *client, struct leat_event *events, unsigned 
         return LEAT_ERESTORED;
     for (uint32_t i = 0; i < client->log_count && count < max; i++) {
         struct client_log *log = &client->logs[i];
-        if (!log->watched || client_log(client, log->log_id, &place) != LEAT_OK)
+        int rc = log->watched ? client_log(client, log->log_id, &place) : LEAT_ENOLOG;
+        if (rc == LEAT_OK && client_arena_refusal(log->header) == LEAT_EREMOVED)
+            rc = LEAT_EREMOVED;
+        if (rc == LEAT_EREMOVED && count == 0)
+            return rc;
+        if (rc != LEAT_OK)
             continue;
         count += event_look(log, &events[count]);
     }

@@ -44,8 +44,10 @@ static int boot_check_founders(const struct node_worker *worker, const struct no
 /* The peers must be known before the logs' cores begin. */
 static void boot_peers(struct node_worker *worker)
 {
-    if (worker->env.number == 0)
+    if (worker->env.number == 0) {
         catalogue_changed(&worker->catalogue);
+        expulsion_load(worker);
+    }
     peers_follow_table(&worker->peers, &worker->catalogue.access->nodes, true);
     logs_follow_peers(&worker->logs);
 }

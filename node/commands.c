@@ -120,6 +120,8 @@ static int command_catalogue(struct node_worker *worker, struct node_command *co
 static int command_run(struct node_worker *worker, struct node_command *command)
 {
     struct node_log *log = worker_log(&worker->logs, command->log_id);
+    if (peers_expulsion(&worker->peers) != LEAT_CONFLICT_NONE)
+        expulsion_follow(worker);
     switch (command->kind) {
     case NODE_COMMAND_ATTACH:
         command->ret_offset = worker->env.config->session_ttl_ns;
@@ -135,7 +137,7 @@ static int command_run(struct node_worker *worker, struct node_command *command)
     case NODE_COMMAND_CATALOGUE:
         return command_catalogue(worker, command);
     case NODE_COMMAND_CHANGE:
-        return admin_begin(&worker->requests, command);
+        return worker->env.is_expelled ? LEAT_EREMOVED : admin_begin(&worker->requests, command);
     case NODE_COMMAND_LOG_CREATE:
         return life_create(worker, command);
     case NODE_COMMAND_LOG_DELETE:
@@ -144,7 +146,7 @@ static int command_run(struct node_worker *worker, struct node_command *command)
     default:
         break;
     }
-    if (command->user && worker->peers.is_retired) /* its copies no longer follow their logs */
+    if (command->user && worker->env.is_expelled) /* its copies no longer follow their logs */
         return LEAT_EREMOVED;
     if (!log)
         return mirrors_park(worker, command);

@@ -147,12 +147,21 @@ static bool life_take_catalogue(struct node_lifecycle *life)
     return true;
 }
 
+static void life_store_expulsion(struct node_lifecycle *life)
+{
+    enum leat_conflict cause = atomic_load(&life->workers[0]->peers.own_standing.expelled);
+    if (cause != LEAT_CONFLICT_NONE && !life->stored_expulsion)
+        expulsion_store(life->config, life->out, cause);
+    life->stored_expulsion = cause != LEAT_CONFLICT_NONE;
+}
+
 /* Waits until the catalogue here is not older than this start, by a read index of log 0: one that
  * was recovered short of its commit would make a log again that was deleted. False: the node stops.
  */
 static bool life_catch_up(struct node_lifecycle *life)
 {
     while (!atomic_load(&life->stop)) {
+        life_store_expulsion(life);
         life->command = (struct node_command){
             .kind = NODE_COMMAND_TAIL, .log_id = 0, .node_id = LEAT_LEVEL_DURABLE};
         if (!life_ask(life))
@@ -404,6 +413,7 @@ static void *lifecycle_thread(void *context)
     while (!atomic_load(&life->stop)) {
         life_settle(life);
         life_check_environment(life);
+        life_store_expulsion(life);
         held_look(&life->held, leat_clock_monotonic_ns());
         if (atomic_load(&life->workers[0]->catalogue.version) != life->version) {
             if (!life_take_catalogue(life))
@@ -464,6 +474,7 @@ void lifecycle_stop(struct node_lifecycle *lifecycle)
     atomic_store(&lifecycle->stop, true);
     leat_doorbell_ring(&lifecycle->pause->bell);
     pthread_join(lifecycle->thread, NULL);
+    life_store_expulsion(lifecycle);
 }
 
 void lifecycle_free(struct node_lifecycle *lifecycle)

@@ -66,7 +66,8 @@ struct node_lifecycle {
     uint32_t report_from;       /* the place in `running` after the last one that was reported */
     uint64_t wanted_bytes;      /* an arena that the last round could not create */
     bool has_waiters;           /* as of this round: a client waits for a mirror */
-    bool refused_disk;          /* the node table pins another disk for this node, as logged */
+    bool stored_expulsion;
+    bool refused_disk; /* the node table pins another disk for this node, as logged */
     struct life_slot slots[LEAT_WORKERS_MAX];
 };
 

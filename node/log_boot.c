@@ -319,6 +319,9 @@ static int boot_open_arena(struct node_log *log, const struct leat_storage_log_i
     if (rc != LEAT_OK)
         return rc;
     struct leat_arena_header *header = log->arena.header;
+    if (*ret_valid && (header->flags & LEAT_ARENA_EXPELLED)) /* the first pass sets both again */
+        __atomic_fetch_and(&header->flags, ~(uint32_t)(LEAT_ARENA_EXPELLED | LEAT_ARENA_DIVERGED),
+                           __ATOMIC_RELEASE);
     *ret_restored = !leat_lineage_contains(leat_storage_lineage(log->env->storage), header->stamp);
     if (!*ret_restored && (*ret_valid || !(header->flags & LEAT_ARENA_DIVERGED)))
         return LEAT_OK;

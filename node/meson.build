@@ -5,10 +5,11 @@
 node_folders = {
   'config': ['config.c', 'config_addresses.c', 'config_check.c', 'config_error.c', 'config_file.c', 'config_listen.c',
              'config_net.c', 'config_values.c', 'config_yaml.c', 'directories.c', 'open_files.c'],
-  'common': ['held.c', 'logger.c', 'pause.c', 'shared.c'],
+  'common': ['conflicts.c', 'held.c', 'logger.c', 'pause.c', 'shared.c'],
   'catalogue': ['access.c', 'catalogue.c', 'catalogue_state.c', 'changes.c', 'directory.c', 'placement.c', 'planner.c',
                 'forced.c', 'forced_plan.c', 'guards.c', 'racks.c', 'rebalance.c'],
-  'peer': ['gate.c', 'hello.c', 'marks.c', 'path.c', 'peers.c', 'probe.c', 'replay.c', 'roster.c', 'seal.c'],
+  'peer': ['conflict.c', 'gate.c', 'hello.c', 'marks.c', 'outsiders.c', 'path.c', 'peers.c', 'probe.c',
+           'replay.c', 'roster.c', 'seal.c'],
   'secure': ['attempt.c', 'handshaker.c', 'requirement.c', 'sessions.c'],
   'log': ['absence.c', 'arena.c', 'assemble.c', 'balance.c', 'cut.c', 'heartbeats.c', 'history.c', 'links.c', 'log.c',
           'log_access.c', 'log_batch.c', 'log_client.c', 'members.c', 'peer_changes.c', 'reconfigure.c', 'repair.c', 'retention.c', 'send.c', 'slow_disk.c',
@@ -18,7 +19,7 @@ node_folders = {
               'session.c', 'submit.c', 'tail.c'],
   'control': ['audit.c', 'control.c', 'control_events.c', 'control_limit.c', 'control_serve.c', 'control_socket.c', 'left.c',
               'rings.c', 'status_cluster.c', 'status_json.c'],
-  '.': ['apply.c', 'boot.c', 'commands.c', 'format.c', 'lifecycle.c', 'lifecycle_place.c', 'log_boot.c', 'log_life.c',
+  '.': ['apply.c', 'boot.c', 'commands.c', 'expulsion.c', 'format.c', 'lifecycle.c', 'lifecycle_place.c', 'log_boot.c', 'log_life.c',
         'mirrors.c', 'node.c', 'pass.c', 'port_config.c', 'preflight.c', 'receive.c', 'recover.c', 'removed.c',
         'report.c', 'sleep.c', 'status.c', 'status_view.c', 'trace.c'],
 }

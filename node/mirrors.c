@@ -102,6 +102,8 @@ static int parked_verdict(struct node_worker *worker, struct node_parked *parked
     struct node_command *command = parked->command;
     const struct node_log *log = worker_log(&worker->logs, command->log_id);
     bool is_late = worker->env.now_ns - parked->since_ns > PARKED_NS || worker->env.draining;
+    if (worker->env.is_expelled)
+        return LEAT_EREMOVED;
     if (log)
         return is_late || mirror_is_ready(log) ? LEAT_OK : NODE_COMMAND_LATER;
     if (atomic_load_explicit(&parked->refused_log, memory_order_relaxed) == command->log_id) {

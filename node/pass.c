@@ -359,8 +359,10 @@ static void pass_begin(struct node_worker *worker)
     uint64_t before_ns = worker->env.now_ns;
     worker->env.now_ns = leat_clock_monotonic_ns();
     uint64_t wall_ns = leat_clock_realtime_ns();
-    if (worker->env.now_ns >= worker->peers.probe_due_ns)
+    if (worker->env.now_ns >= worker->peers.probe_due_ns) {
         links_probe(&worker->logs, wall_ns);
+        expulsion_follow(worker);
+    }
     worker->env.stamp_ns =
         leat_cluster_clock_time(&worker->peers.clock, worker->env.now_ns, wall_ns);
     worker->env.realtime_ns = worker->env.stamp_ns != 0 ? worker->env.stamp_ns : wall_ns;

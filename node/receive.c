@@ -3,6 +3,7 @@
  * The pass's step for packets: each message is checked and goes to the part that handles its kind.
  * Worker's thread. Tests: tests/node/test_receive.c, tests/sim/.
  */
+#include "conflict.h"
 #include "seal.h"
 #include "worker.h"
 
@@ -70,13 +71,23 @@ __attribute__((noinline)) static void pass_take_note(struct node_worker *worker,
         clients_resume(&worker->clients, log);
 }
 
+__attribute__((noinline)) static void pass_take_greeting(struct node_worker *worker,
+                                                         const struct leat_packet *packet,
+                                                         const struct leat_wire_view *view)
+{
+    if (view->header->kind == LEAT_WIRE_CONFLICT ||
+        !peers_take_hello(&worker->logs, packet->peer, view))
+        (void)links_hear_conflict(&worker->logs, packet, view);
+}
+
 /* False for a heartbeat: a node that hears no more than those may sleep as if it heard nothing. */
-static bool pass_take_message(struct node_worker *worker, unsigned index,
+static bool pass_take_message(struct node_worker *worker, const struct leat_packet *packet,
                               const struct leat_wire_view *view)
 {
+    unsigned index = packet->peer;
     const struct node_peer *peer = &worker->peers.all[index];
-    if (view->header->kind == LEAT_WIRE_HELLO) {
-        peers_take_hello(&worker->logs, index, view);
+    if (view->header->kind == LEAT_WIRE_HELLO || view->header->kind == LEAT_WIRE_CONFLICT) {
+        pass_take_greeting(worker, packet, view);
         return true;
     }
     struct node_link *link = &worker->peers.all[index].links[view->header->worker];
@@ -149,6 +160,8 @@ __attribute__((noinline)) static void pass_take_stranger(struct node_worker *wor
                                worker->env.config->node_id, &view);
     if (drop < 0 && view.header->worker_count > LEAT_WORKERS_MAX)
         drop = LEAT_WIRE_DROP_WORKER;
+    if (drop < 0 && links_hear_conflict(&worker->logs, packet, &view))
+        drop = LEAT_WIRE_DROP_FROM;
     int index = drop < 0 ? peers_take_stranger(&worker->peers, packet, &view,
                                                logs_lack_leader(&worker->logs))
                          : -1;
@@ -158,6 +171,22 @@ __attribute__((noinline)) static void pass_take_stranger(struct node_worker *wor
     }
     logs_follow_peers(&worker->logs);
     peers_take_hello(&worker->logs, (unsigned)index, &view);
+}
+
+/* A message that names another sender than the roster has at its index. An outsider that shows no
+ * conflict gives its link back while log 0 has no leader, so that MB12 can admit it. */
+__attribute__((noinline)) static int pass_take_outsider(struct node_worker *worker,
+                                                        const struct leat_packet *packet,
+                                                        const struct leat_wire_view *view)
+{
+    uint32_t node_id = worker->peers.all[packet->peer].outsider_id;
+    if (node_id != 0 && node_id == view->header->from_node &&
+        view->header->worker_count <= LEAT_WORKERS_MAX &&
+        !links_hear_conflict(&worker->logs, packet, view) &&
+        view->header->kind == LEAT_WIRE_HELLO && view->header->worker == 0 &&
+        logs_lack_leader(&worker->logs))
+        outsiders_free(&worker->peers, packet->peer);
+    return LEAT_WIRE_DROP_FROM;
 }
 
 /* A datagram holds one message or several, of which one that is refused costs the others nothing:
@@ -175,13 +204,14 @@ static bool pass_take_packet(struct node_worker *worker, const struct leat_packe
     do {
         int drop = leat_wire_parse(bytes + at, packet->length_bytes - at, &worker->env.cluster,
                                    worker->env.config->node_id, &view);
-        if (drop < 0 && view.header->from_node != worker->peers.all[packet->peer].node_id)
-            drop = LEAT_WIRE_DROP_FROM;
+        if (drop < 0 && (view.header->from_node != worker->peers.all[packet->peer].node_id ||
+                         view.header->from_node == 0))
+            drop = pass_take_outsider(worker, packet, &view);
         if (drop < 0 && view.header->worker >= LEAT_WORKERS_MAX)
             drop = LEAT_WIRE_DROP_WORKER;
         if (drop >= 0)
             worker->env.drops[drop]++;
-        works |= drop >= 0 || pass_take_message(worker, packet->peer, &view);
+        works |= drop >= 0 || pass_take_message(worker, packet, &view);
         at += view.extent_bytes;
     } while (at < packet->length_bytes);
     return works;

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "conflict.h"
 #include "seal.h"
 #include "worker.h"
 
@@ -137,6 +138,8 @@ static void status_fill_node(struct node_worker *worker, struct node_status *sta
     status->uptime_ns = worker->env.now_ns - worker->started_ns;
     status->cluster_time_ns = worker->env.stamp_ns;
     status->draining = worker->env.draining;
+    status->expelled = (uint8_t)peers_expulsion(&worker->peers);
+    status->conflict_count = conflict_list(&worker->peers, status->conflicts);
     status->worker_count = worker->env.config->worker_count;
     catalogue_copy(&status->catalogue, worker->catalogue.committed);
     status->disk = usage_disk(&worker->logs, status->node_id);

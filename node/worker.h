@@ -12,6 +12,7 @@
  *   boot.c      from a data directory to a running worker; log_boot.c: to a running log
  *   log_life.c  a log that comes or goes while its worker runs
  *   mirrors.c   commands that wait for a copy of their log
+ *   expulsion.c a node that stops serving
  *   sleep.c     a worker that blocks when it is idle
  *   status.c    the worker's part of `leat status`
  *   trace.c     when a log got how far, for who measures
@@ -77,6 +78,8 @@ struct node_worker {
 static inline void worker_join_parts(struct node_worker *worker)
 {
     worker->peers.env = &worker->env;
+    if (worker->env.number == 0)
+        worker->peers.standing = &worker->peers.own_standing;
     worker->logs.env = &worker->env;
     worker->logs.peers = &worker->peers;
     worker->logs.catalogue = &worker->catalogue;
@@ -129,6 +132,15 @@ static inline void trace_point(struct node_worker *worker, enum leat_trace_point
 
 /* commands.c */
 unsigned commands_run(struct node_worker *worker);
+
+/* expulsion.c */
+/* Worker 0, at its start: obeys the file that a former start has stored. */
+void expulsion_load(struct node_worker *worker);
+/* Lifecycle thread; blocks. A failure is logged. */
+void expulsion_store(const struct leat_config *config, struct node_logger *out,
+                     enum leat_conflict cause);
+/* Stops serving if the node was expelled. At every probe, and before every command. */
+void expulsion_follow(struct node_worker *worker);
 
 /* mirrors.c */
 /* For a command whose log has no copy here. Returns its result, or NODE_COMMAND_LATER. */

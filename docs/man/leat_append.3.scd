@@ -88,7 +88,7 @@ A result can also have these errors:
 LEAT_ECONDITION, LEAT_EFENCEDOUT
 	The record was not appended. _detail_ is the log's next offset or its fence epoch.
 
-LEAT_EDEADLINE, LEAT_ECLOSED, LEAT_ESESSION, LEAT_ENOSESSION, LEAT_ESESSIONS, LEAT_ENOSPACE, LEAT_EDELETED, LEAT_ENOLEADER, LEAT_EPROTO, LEAT_ERESTORED, LEAT_EDIVERGED
+LEAT_EDEADLINE, LEAT_ECLOSED, LEAT_ESESSION, LEAT_ENOSESSION, LEAT_ESESSIONS, LEAT_ENOSPACE, LEAT_EDELETED, LEAT_ENOLEADER, LEAT_EPROTO, LEAT_ERESTORED, LEAT_EDIVERGED, LEAT_ESTRANDED
 	The outcome is unknown. LEAT_ESESSION also means that the acknowledged appends of this session
 	and log with a sequence above _last_sequence_ are lost. No others are.
 

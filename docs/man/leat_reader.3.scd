@@ -59,6 +59,9 @@ LEAT_EAGAIN
 LEAT_ENONODE
 	There are more records, but the node is unavailable. A later call continues when it is back.
 
+LEAT_EREMOVED
+	The node has left the cluster, and gets no more records. Continue at another node.
+
 LEAT_EVERIFYING
 	There are more records, but the node has been verifying their segment for over two seconds. Call
 	again.

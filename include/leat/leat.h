@@ -34,6 +34,9 @@
  * from an older copy or formatted. Appends in flight, later appends and readers all get it; detach
  * and attach again. LEAT_EDIVERGED: the node's replica of one log contradicts the cluster's. Use
  * that log through another node. For an append, both mean that the outcome is unknown.
+ *
+ * A node that has left the cluster answers every call with LEAT_EREMOVED, also one that waits. Its
+ * appends in flight end with LEAT_ESTRANDED, and their outcome is unknown.
  */
 #ifndef LEAT_LEAT_H
 #define LEAT_LEAT_H
@@ -480,7 +483,8 @@ struct leat_event {
 LEAT_API int leat_watch(struct leat_client *client, uint32_t log);
 
 /* Changes of the watched logs since the last call, one event per log at most. Returns how many.
- * Looks at shared memory only, but for a log's first look after the node was started anew. */
+ * Looks at shared memory only, but for a log's first look after the node was started anew.
+ * Errors: EFORK, ERESTORED, EREMOVED. */
 LEAT_API int leat_events(struct leat_client *client, struct leat_event *events, unsigned max);
 
 /* ---- operating ---- */

@@ -39,6 +39,7 @@ struct node_env {
     uint8_t self;            /* member index */
     bool clock_is_pending;   /* cluster time is not set yet: appends wait */
     bool draining;           /* SIGTERM: no new appends */
+    bool is_expelled;        /* MB15: it serves no client, and sends only CONFLICTs */
     bool closing;            /* no packets taken any more */
 
     uint32_t await_memory; /* unended appends here of clients that wait for memory's commit */

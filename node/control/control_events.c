@@ -26,6 +26,7 @@ struct events_log {
     uint32_t log_id;
     const struct leat_arena_header *header;         /* one page of the arena, read only */
     uint64_t commit_d, commit_r, leadership, epoch; /* when the client was woken last */
+    uint32_t flags;
 };
 
 struct control_events {
@@ -108,6 +109,7 @@ static struct events_log log_now(const struct events_log *log)
         .commit_r = load(&log->header->commit_r.value),
         .leadership = load(&log->header->leadership.counter),
         .epoch = load(&log->header->epoch.value),
+        .flags = __atomic_load_n(&log->header->flags, __ATOMIC_ACQUIRE),
     };
 }
 
@@ -118,7 +120,8 @@ static bool logs_moved(struct control_events *events)
     for (uint32_t i = 0; i < events->log_count; i++) {
         struct events_log *log = &events->logs[i], now = log_now(log);
         moved |= now.commit_d != log->commit_d || now.commit_r != log->commit_r ||
-                 now.leadership != log->leadership || now.epoch != log->epoch;
+                 now.leadership != log->leadership || now.epoch != log->epoch ||
+                 now.flags != log->flags;
         *log = now;
     }
     return moved;

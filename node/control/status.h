@@ -9,6 +9,7 @@
 #define LEAT_NODE_STATUS_H
 
 #include "catalogue.h"
+#include "conflicts.h"
 #include "keyring.h"
 #include "log.h"
 #include "usage.h"
@@ -100,6 +101,9 @@ struct node_status {
     uint64_t cluster_time_ns; /* 0: not set yet */
     bool draining;
     struct node_disk disk;
+    uint8_t expelled; /* enum leat_conflict */
+    uint32_t conflict_count;
+    struct node_conflict conflicts[LEAT_NODES_MAX];
     struct {
         bool is_configured, is_required;
         uint64_t serial;

@@ -7,6 +7,7 @@
 #include <cjson/cJSON.h>
 #include <stdlib.h>
 
+#include "conflicts.h"
 #include "base/json.h"
 #include "placement.h"
 #include "status.h"
@@ -247,6 +248,27 @@ static cJSON *view_node_json(const struct node_status *status, unsigned index,
     return object;
 }
 
+static void add_conflicts(cJSON *root, const struct node_status *status)
+{
+    cJSON_AddStringToObject(root, "expelled", conflict_name(status->expelled));
+    cJSON_AddStringToObject(root, "expelled_text", conflict_expulsion_text(status->expelled));
+    cJSON *conflicts = cJSON_AddArrayToObject(root, "conflicts");
+    for (uint32_t i = 0; i < status->conflict_count; i++) {
+        const struct node_conflict *conflict = &status->conflicts[i];
+        char address[INET_ADDRSTRLEN] = "";
+        cJSON *object = cJSON_CreateObject();
+        if (conflict->ipv4 != 0)
+            inet_ntop(AF_INET, &(struct in_addr){htonl(conflict->ipv4)}, address, sizeof(address));
+        add(object, "node", conflict->node_id);
+        cJSON_AddStringToObject(object, "address", address);
+        cJSON_AddStringToObject(object, "found", conflict_name(conflict->found));
+        cJSON_AddStringToObject(object, "said", conflict_name(conflict->said));
+        cJSON_AddBoolToObject(object, "stopped", conflict->expelled != 0);
+        cJSON_AddStringToObject(object, "text", conflict_text(conflict));
+        cJSON_AddItemToArray(conflicts, object);
+    }
+}
+
 char *status_cluster_json(struct node_status *status)
 {
     const struct node_catalogue *catalogue = &status->catalogue;
@@ -275,6 +297,7 @@ char *status_cluster_json(struct node_status *status)
     for (unsigned i = 0, count = view_ids(catalogue, rows, ids); i < count; i++)
         cJSON_AddItemToArray(
             nodes, view_node_json(status, (unsigned)catalogue_node(catalogue, ids[i]), &counts));
+    add_conflicts(root, status);
     char *text = leat_json_print(root);
     cJSON_Delete(root);
     return text;

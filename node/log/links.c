@@ -3,6 +3,7 @@
  * What the links to peers need from the logs, and what a peer's arrival means to them: hellos, pins
  * and the schedule of heartbeats. Worker's thread. Tests: tests/system/, tests/sim/.
  */
+#include "conflict.h"
 #include "logs.h"
 #include "seal.h"
 
@@ -50,7 +51,17 @@ static struct hello_logs links_own(const struct log_table *logs)
 static void links_send_hello(struct log_table *logs, unsigned peer, unsigned other, bool ask)
 {
     struct hello_logs own = links_own(logs);
-    peers_send_hello(logs->peers, &own, peer, other, ask);
+    if (logs->env->is_expelled)
+        conflict_announce(logs->peers, &own, peer, other);
+    else
+        peers_send_hello(logs->peers, &own, peer, other, ask);
+}
+
+bool links_hear_conflict(struct log_table *logs, const struct leat_packet *packet,
+                         const struct leat_wire_view *view)
+{
+    struct hello_logs own = links_own(logs);
+    return conflict_hear(logs->peers, &own, packet, view);
 }
 
 bool peers_take_hello(struct log_table *logs, unsigned index, const struct leat_wire_view *view)
@@ -60,7 +71,7 @@ bool peers_take_hello(struct log_table *logs, unsigned index, const struct leat_
     unsigned other = view->header->worker;
     struct node_link *link = &peer->links[other];
     struct hello_logs own = links_own(logs);
-    if (!peers_judge_hello(logs->peers, &own, index, view))
+    if (logs->env->is_expelled || !peers_judge_hello(logs->peers, &own, index, view))
         return false;
     logs->links_due_ns = 0;
     if (peer->worker_count != view->header->worker_count)
@@ -76,6 +87,7 @@ bool peers_take_hello(struct log_table *logs, unsigned index, const struct leat_
     }
     if (!link->known || link->incarnation != hello->incarnation) {
         peers_greet(logs->peers, index, view);
+        conflict_forget(logs->peers, peer->node_id);
         heartbeat_new_life(logs, index, other, hello->incarnation);
     }
     link->known = true;

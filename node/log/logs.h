@@ -178,6 +178,9 @@ void slow_disk_watch(struct node_log *log);
 void peers_tick(struct log_table *logs);
 /* When peers_tick() next has something to send. */
 uint64_t links_deadline_ns(const struct log_table *logs);
+/* conflict_hear(), with what this worker's logs say of the cluster's founding. */
+bool links_hear_conflict(struct log_table *logs, const struct leat_packet *packet,
+                         const struct leat_wire_view *view);
 bool peers_take_hello(struct log_table *logs, unsigned index, const struct leat_wire_view *view);
 /* Of a datagram of a life that this link does not know: counted, and asked about if it may be
  * newer. */

@@ -23,9 +23,11 @@ void gate_publish_peers(struct peer_table *peers)
     bool changed = !atomic_load(&keyring->knows_peers);
     for (unsigned i = 0; i < LEAT_PORT_PEERS_MAX; i++) {
         struct keyring_peer *keys = &keyring->peers[i];
-        uint32_t node_id = i < peers->count ? peers->all[i].node_id : 0;
+        uint32_t node_id = peer_link_id(&peers->all[i]);
         const struct leat_node_row *row = peers_row(peers, node_id);
         uint64_t serial_min = row ? row->serial_min : 0;
+        atomic_store(&keys->only_answers, peers->all[i].outsider_id != 0 ||
+                                              peers_expulsion(peers) == LEAT_CONFLICT_REMOVED);
         /* A removed node loses its row before its place here, and must stay revoked meanwhile. */
         if (atomic_load(&keys->wanted_id) == node_id &&
             atomic_load(&keys->serial_min) >= serial_min)
@@ -58,7 +60,7 @@ static void gate_transmit(struct peer_table *peers, unsigned peer, struct leat_h
 {
     struct leat_handshake_header *header = &handshake->header;
     header->from_node = peers->env->config->node_id;
-    header->to_node = peers->all[peer].node_id;
+    header->to_node = peer_link_id(&peers->all[peer]);
     header->worker_count = (uint8_t)peers->env->config->worker_count;
     header->token = gate_token(peers, peer);
     header->echo = echo;
@@ -70,7 +72,7 @@ void gate_send(struct peer_table *peers)
 {
     struct keyring_datagram item;
     while (keyring_pop(&peers->sealer->keyring->to_send, &item)) {
-        if (item.handshake.header.to_node == peers->all[item.peer].node_id)
+        if (item.handshake.header.to_node == peer_link_id(&peers->all[item.peer]))
             gate_transmit(peers, item.peer, &item.handshake,
                           seal_peer(peers, item.peer)->peer_token);
     }
@@ -140,9 +142,12 @@ void gate_take(struct peer_table *peers, const struct leat_packet *packet, bool 
     bool is_sane = peers->env->number == 0 &&
                    leat_handshake_parse(packet->data, packet->length_bytes,
                                         peers->env->config->node_id, &item.handshake);
+    uint64_t outsiders = peers->outsiders;
     if (is_sane && packet->peer == LEAT_PORT_STRANGER)
         peers_propose_address(peers, packet, header->from_node, header->worker_count, is_lost);
+    if (peers->outsiders != outsiders) /* it is told before it can elect a leader */
+        gate_publish_peers(peers);
     if (!is_sane || packet->peer == LEAT_PORT_STRANGER ||
-        header->from_node != peers->all[packet->peer].node_id || !gate_pass(peers, &item))
+        header->from_node != peer_link_id(&peers->all[packet->peer]) || !gate_pass(peers, &item))
         peers->env->drops[LEAT_WIRE_DROP_HANDSHAKE]++;
 }

@@ -48,11 +48,10 @@ static void peers_refuse(struct peer_table *peers, uint32_t node_id, struct node
     link->known = false;
 }
 
-static bool genesis_differs(const struct hello_logs *own, const struct leat_wire_hello *hello)
+bool peers_genesis_differs(const struct hello_logs *own, const uint32_t genesis_crc[2])
 {
     for (uint32_t id = 0; id < 2; id++) {
-        if (own->is_here[id] && hello->genesis_crc[id] != 0 &&
-            hello->genesis_crc[id] != own->genesis_crc[id])
+        if (own->is_here[id] && genesis_crc[id] != 0 && genesis_crc[id] != own->genesis_crc[id])
             return true;
     }
     return false;
@@ -70,7 +69,7 @@ static bool peers_disk_is_known(struct peer_table *peers, const struct hello_log
         peers->env->drops[LEAT_WIRE_DROP_FROM]++; /* until the node table retires some */
         return false;
     }
-    if (genesis_differs(own, hello)) {
+    if (peers_genesis_differs(own, hello->genesis_crc)) {
         peers_refuse(peers, node_id, link, LEAT_WIRE_DROP_IDENTITY,
                      "it was formatted with other members or log settings: format it with this "
                      "node's settings");

@@ -56,6 +56,7 @@ static inline struct keyring_channel *keyring_channel(struct keyring_session *se
 struct keyring_peer {
     _Atomic uint32_t wanted_id;  /* by worker 0: the node; 0: none */
     _Atomic uint64_t serial_min; /* by worker 0: of the node table */
+    atomic_bool only_answers;    /* by worker 0: this node begins no handshake with it */
     _Atomic uint32_t node_id;    /* by the thread, like the rest: whose the sessions are */
     _Atomic uint64_t serial;     /* of the certificate behind `sending`; 0: no session */
     _Atomic(struct keyring_session *) sending; /* the newest that is confirmed */

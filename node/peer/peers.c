@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "leat/error.h"
 #include "seal.h"
 
 #define PEER_BODY_MAX 72u
@@ -23,7 +24,7 @@ void peers_header(struct peer_table *peers, unsigned peer, unsigned kind,
     header->kind = (uint16_t)kind;
     header->cluster = peers->env->cluster;
     header->from_node = peers->env->config->node_id;
-    header->to_node = peers->all[peer].node_id;
+    header->to_node = peer_link_id(&peers->all[peer]);
     header->from_incarnation = peers->env->incarnation;
     header->worker = (uint8_t)peers->env->number;
     header->worker_count = (uint8_t)peers->env->config->worker_count;
@@ -34,6 +35,8 @@ int peers_transmit(struct peer_table *peers, unsigned peer, unsigned to_worker,
                    struct leat_wire_header *header, const void *payload, uint32_t arena,
                    uint64_t payload_pos)
 {
+    if (peers->env->is_expelled && header->kind != LEAT_WIRE_CONFLICT)
+        return LEAT_OK; /* as if it were lost */
     leat_wire_seal(header, header + 1, payload);
     if (peers->sealer)
         return seal_stage(peers, peer, to_worker, header, payload);

@@ -8,6 +8,7 @@
  *   probe.c       clocks and attached clients
  *   marks.c       what shows an older copy of a disk
  *   seal.h        encryption
+ *   conflict.h    nodes of another history
  *   path.c        what the way to a peer carries
  *
  * `peer` is an index of peer_table.all, `other` a worker of that peer. Worker's thread.
@@ -18,6 +19,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "conflicts.h"
 #include "directory.h"
 #include "env.h"
 #include "forced.h"
@@ -77,11 +79,12 @@ enum peer_address {
 };
 
 struct node_peer {
-    uint32_t node_id;                         /* 0: a free place, all zeros */
-    uint64_t sent_count;                      /* messages to it */
-    uint8_t member;                           /* its index in the logs' cores */
-    uint8_t worker_count;                     /* 0: not known yet */
-    uint32_t budget_mib;                      /* likewise; of its memory.budget */
+    uint32_t node_id;     /* 0: a free place, all zeros */
+    uint32_t outsider_id; /* who has borrowed the free place (outsiders.c); 0: nobody */
+    uint64_t sent_count;  /* messages to it */
+    uint8_t member;       /* its index in the logs' cores */
+    uint8_t worker_count; /* 0: not known yet */
+    uint32_t budget_mib;  /* likewise; of its memory.budget */
     struct node_link links[LEAT_WORKERS_MAX]; /* by its worker */
     uint32_t port_bytes;     /* the longest datagram that the port took for it last; 0: not asked */
     bool is_short;           /* the way there seems to lose long datagrams (path.c) */
@@ -104,6 +107,12 @@ struct node_peer {
     uint64_t retired_ns; /* when the node table was first found without it */
 };
 
+/* What the workers of a node share about MB15. */
+struct node_standing {
+    _Atomic uint8_t expelled;               /* by worker 0, once: enum leat_conflict */
+    atomic_bool is_empty[LEAT_WORKERS_MAX]; /* by each worker: a lone founder's, without records */
+};
+
 struct sealer;
 
 struct peer_table {
@@ -117,13 +126,17 @@ struct peer_table {
     bool wall_is_off;     /* the wall clock disagrees with cluster time, as logged last */
     uint64_t short_paths; /* how often long datagrams seemed not to arrive (path.c) */
     struct leat_cluster_clock clock;
-    uint64_t freed, added; /* member indexes that the logs have yet to follow */
-    uint64_t sent_high;    /* of messages to any former peer */
-    uint32_t cluster_size; /* nodes that have joined, this one included */
-    bool lacks_index;      /* for a node of the table */
-    bool doubts_level;     /* peers_note_leader() */
-    uint64_t led_ns;       /* when log 0 last had a leader here */
-    bool is_retired;       /* this node is, as logged */
+    uint64_t freed, added;          /* member indexes that the logs have yet to follow */
+    uint64_t sent_high;             /* of messages to any former peer */
+    uint32_t cluster_size;          /* nodes that have joined, this one included */
+    bool lacks_index;               /* for a node of the table */
+    bool doubts_level;              /* peers_note_leader() */
+    uint64_t led_ns;                /* when log 0 last had a leader here */
+    bool admits_strangers;          /* to the roster (MB12) */
+    uint64_t outsiders;             /* a bit for each index that one has borrowed */
+    struct node_standing *standing; /* worker 0's `own_standing` */
+    struct node_standing own_standing;
+    struct node_conflict conflicts[LEAT_NODES_MAX]; /* of worker 0 */
     uint64_t directory_version;
     struct node_directory directory;
     struct node_peer all[LEAT_PORT_PEERS_MAX]; /* by the port's index */
@@ -159,7 +172,28 @@ static inline uint32_t peers_node_id(const struct peer_table *peers, uint8_t mem
     return member < LEAT_NODES_MAX ? peers->node_ids[member] : 0;
 }
 
+/* Whom the index's datagrams name: a node of the roster, or an outsider. */
+static inline uint32_t peer_link_id(const struct node_peer *peer)
+{
+    return peer->node_id | peer->outsider_id;
+}
+
+/* Why this node must stop serving. Any thread. */
+static inline enum leat_conflict peers_expulsion(const struct peer_table *peers)
+{
+    return (enum leat_conflict)atomic_load(&peers->standing->expelled);
+}
+
 /* roster.c */
+/* The node was removed or banned. */
+bool peers_is_retired(const struct peer_table *peers, uint32_t node_id);
+bool peers_is_founder(const struct peer_table *peers, uint32_t node_id);
+/* This node has founded its cluster alone, and has never added a node. */
+bool peers_is_alone(const struct peer_table *peers);
+/* Worker 0. Each worker then stops serving at its next probe or command. The first cause stays. */
+void peers_expel(struct peer_table *peers, enum leat_conflict cause);
+/* Takes all links down. The caller passes `added` on to the logs. */
+void peers_leave(struct peer_table *peers);
 /* Gives the nodes of the configuration file their indexes, as the port was opened with them. */
 void peers_open(struct peer_table *peers);
 /* Adds and frees peers as the node table says, and tries other addresses of silent ones. The caller
@@ -174,7 +208,7 @@ void peers_note_leader(struct peer_table *peers, bool lacks_leader);
 int peers_take_stranger(struct peer_table *peers, const struct leat_packet *packet,
                         const struct leat_wire_view *view, bool is_lost);
 /* The same for a handshake, which nobody has authenticated. Its source only becomes one of the
- * addresses at which a silent node is tried in turn. */
+ * addresses at which a silent node is tried in turn, or an outsider's. */
 void peers_propose_address(struct peer_table *peers, const struct leat_packet *packet,
                            uint32_t node_id, uint8_t worker_count, bool is_lost);
 /* -1: the node has no index. */
@@ -219,6 +253,7 @@ struct node_link *peers_link(struct peer_table *peers, unsigned peer, uint32_t l
 /* hello.c */
 void peers_send_hello(struct peer_table *peers, const struct hello_logs *own, unsigned peer,
                       unsigned other, bool ask);
+bool peers_genesis_differs(const struct hello_logs *own, const uint32_t genesis_crc[2]);
 /* False, and counted: the hello is malformed, replayed, or from a disk that is refused. */
 bool peers_judge_hello(struct peer_table *peers, const struct hello_logs *own, unsigned index,
                        const struct leat_wire_view *view);

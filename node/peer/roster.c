@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "peers.h"
+#include "conflict.h"
 
 #define ROSTER_GRACE_NS     2000000000u  /* for a removed node to learn of its removal */
 #define ROSTER_STRANGER_NS  10000000000u /* a silent node that nothing lists is forgotten */
@@ -52,20 +52,31 @@ const struct leat_uuid *peers_known_disk(const struct peer_table *peers, uint32_
     return pin ? &pin->node : NULL;
 }
 
-static bool roster_is_retired(const struct peer_table *peers, uint32_t node_id)
+bool peers_is_retired(const struct peer_table *peers, uint32_t node_id)
 {
     return recovery_bans(peers->env->recovery, node_id) ||
            (node_id <= peers->directory.last_node_id && !peers_row(peers, node_id));
 }
 
-static bool roster_is_founder(const struct peer_table *peers)
+bool peers_is_founder(const struct peer_table *peers, uint32_t node_id)
 {
     const struct leat_identity *identity = leat_storage_identity(peers->env->storage);
     for (uint32_t i = 0; i < identity->member_count; i++) {
-        if (identity->member_ids[i] == identity->node_id)
+        if (identity->member_ids[i] == node_id)
             return true;
     }
     return false;
+}
+
+static bool roster_is_founder(const struct peer_table *peers)
+{
+    return peers_is_founder(peers, peers->env->config->node_id);
+}
+
+bool peers_is_alone(const struct peer_table *peers)
+{
+    return peers->directory.feature_level == 0 && roster_is_founder(peers) &&
+           leat_storage_identity(peers->env->storage)->member_count == 1;
 }
 
 uint64_t peers_silent_ns(const struct peer_table *peers, const struct node_peer *peer)
@@ -177,7 +188,7 @@ static void roster_count(struct peer_table *peers)
     }
     for (unsigned i = 0; i < LEAT_NODES_MAX; i++)
         size += peers->directory.nodes[i].state >= LEAT_NODE_ACTIVE &&
-                !roster_is_retired(peers, peers->directory.nodes[i].node_id);
+                !peers_is_retired(peers, peers->directory.nodes[i].node_id);
     if (size == 0 && peers->env->recovery)
         size = peers->env->recovery->survivor_count;
     if (size == 0)
@@ -192,6 +203,7 @@ static struct node_peer *roster_enter(struct peer_table *peers, unsigned member,
     unsigned index = member - (member > peers->env->self);
     struct node_peer *peer = &peers->all[index];
     LEAT_ASSERT(member != peers->env->self && peer->node_id == 0);
+    outsiders_make_way(peers, index, node_id);
     peer->node_id = peers->node_ids[member] = node_id;
     peer->member = (uint8_t)member;
     peer->added_ns = peer->address_ns = peers->env->now_ns;
@@ -214,7 +226,7 @@ static struct node_peer *roster_add(struct peer_table *peers, uint32_t node_id)
 static void roster_free(struct peer_table *peers, unsigned index)
 {
     struct node_peer *peer = &peers->all[index];
-    if (peers->env->number == 0 && roster_is_retired(peers, peer->node_id))
+    if (peers->env->number == 0 && peers_is_retired(peers, peer->node_id))
         logger_line(peers->env->out, LEAT_LOG_INFO, "node %u has left the cluster", peer->node_id);
     if (peer->sent_count > peers->sent_high)
         peers->sent_high = peer->sent_count;
@@ -228,7 +240,7 @@ static void roster_free(struct peer_table *peers, unsigned index)
 
 static bool roster_keeps(struct peer_table *peers, struct node_peer *peer, bool at_start)
 {
-    if (!roster_is_retired(peers, peer->node_id))
+    if (!peers_is_retired(peers, peer->node_id))
         return peers_row(peers, peer->node_id) ||
                leat_config_node_index(peers->env->config, peer->node_id) >= 0 ||
                peers_silent_ns(peers, peer) < ROSTER_STRANGER_NS;
@@ -242,7 +254,7 @@ static void roster_unpin_retired(struct peer_table *peers)
     uint32_t node_ids[LEAT_NODES_MAX];
     uint32_t count = leat_storage_pinned_nodes(peers->env->storage, node_ids);
     for (uint32_t i = 0; i < count; i++) {
-        if (roster_is_retired(peers, node_ids[i]) && peers_member_of(peers, node_ids[i]) < 0)
+        if (peers_is_retired(peers, node_ids[i]) && peers_member_of(peers, node_ids[i]) < 0)
             leat_storage_unpin_peer(peers->env->storage, node_ids[i]);
     }
 }
@@ -266,7 +278,7 @@ static bool roster_add_listed(struct peer_table *peers)
     for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
         uint32_t node_id = peers->directory.nodes[i].node_id;
         if (node_id == 0 || peers_member_of(peers, node_id) >= 0 ||
-            roster_is_retired(peers, node_id))
+            peers_is_retired(peers, node_id))
             continue;
         struct node_peer *peer = roster_add(peers, node_id);
         if (!peer)
@@ -276,18 +288,23 @@ static bool roster_add_listed(struct peer_table *peers)
     return true;
 }
 
-static void roster_report_own_removal(struct peer_table *peers)
+void peers_expel(struct peer_table *peers, enum leat_conflict cause)
 {
-    uint32_t node_id = peers->env->config->node_id;
-    if (peers->is_retired || !roster_is_retired(peers, node_id))
+    if (peers_expulsion(peers) != LEAT_CONFLICT_NONE)
         return;
-    peers->is_retired = true;
-    if (peers->env->number != 0)
-        return;
-    logger_line(
-        peers->env->out, LEAT_LOG_WARNING,
-        "node %u was removed from the cluster: stop it; its data directory is no longer needed",
-        node_id);
+    atomic_store(&peers->standing->expelled, (uint8_t)cause);
+    peers->probe_due_ns = 0;
+}
+
+void peers_leave(struct peer_table *peers)
+{
+    for (unsigned i = 0; i < peers->count; i++) {
+        struct node_peer *peer = &peers->all[i];
+        for (unsigned other = 0; other < peer->worker_count; other++)
+            peer->links[other].known = false;
+        if (peer->node_id != 0)
+            peers->added |= leat_member_bit(peer->member);
+    }
 }
 
 void peers_open(struct peer_table *peers)
@@ -312,10 +329,12 @@ void peers_follow_table(struct peer_table *peers, const struct node_directory_ta
                         bool at_start)
 {
     bool is_new = directory_read(table, &peers->directory_version, &peers->directory);
+    leat_port_admit_strangers(peers->env->port, true); /* any node may hear of a conflict */
+    outsiders_expire(peers);
     if (peers->directory.feature_level == 0 && roster_is_founder(peers) && !peers->doubts_level &&
         !peers->env->recovery)
         return;
-    leat_port_admit_strangers(peers->env->port, true);
+    peers->admits_strangers = true;
     for (unsigned i = 0; i < peers->count; i++) {
         struct node_peer *peer = &peers->all[i];
         if (peer->node_id == 0)
@@ -333,7 +352,8 @@ void peers_follow_table(struct peer_table *peers, const struct node_directory_ta
     if (!is_new && (peers->freed | peers->added) == 0)
         return;
     roster_unpin_retired(peers);
-    roster_report_own_removal(peers);
+    if (peers->env->number == 0 && peers_is_retired(peers, peers->env->config->node_id))
+        peers_expel(peers, LEAT_CONFLICT_REMOVED);
     roster_count(peers);
 }
 
@@ -355,13 +375,13 @@ int peers_take_stranger(struct peer_table *peers, const struct leat_packet *pack
     int member = peers_member_of(peers, node_id);
     struct node_peer *peer = NULL;
     leat_port_source(peers->env->port, packet, &ipv4, &port);
-    if (view->header->kind != LEAT_WIRE_HELLO || member == peers->env->self ||
-        port <= view->header->worker)
+    if (!peers->admits_strangers || view->header->kind != LEAT_WIRE_HELLO ||
+        member == peers->env->self || port <= view->header->worker)
         return -1;
     if (member >= 0 &&
         roster_may_have_moved(peers, &peers->all[peers->of_member[member]], view->body))
         peer = &peers->all[peers->of_member[member]];
-    else if (member < 0 && is_lost && node_id != 0 && !roster_is_retired(peers, node_id))
+    else if (member < 0 && is_lost && node_id != 0 && !peers_is_retired(peers, node_id))
         peer = roster_add(peers, node_id);
     if (!peer)
         return -1;
@@ -385,15 +405,22 @@ static unsigned roster_proposed_count(const struct peer_table *peers)
     return count;
 }
 
+static bool roster_may_be_new(const struct peer_table *peers, uint32_t node_id, bool is_lost)
+{
+    return peers->admits_strangers && is_lost && !peers_is_retired(peers, node_id) &&
+           roster_proposed_count(peers) < ROSTER_PROPOSED_MAX;
+}
+
 void peers_propose_address(struct peer_table *peers, const struct leat_packet *packet,
                            uint32_t node_id, uint8_t worker_count, bool is_lost)
 {
     int member = peers_member_of(peers, node_id);
     struct node_peer *peer = member >= 0 ? &peers->all[peers->of_member[member]] : NULL;
-    if (!peer && is_lost && !roster_is_retired(peers, node_id) &&
-        roster_proposed_count(peers) < ROSTER_PROPOSED_MAX)
+    if (!peer && roster_may_be_new(peers, node_id, is_lost))
         peer = roster_add(peers, node_id);
-    if (!peer || peers_is_live(peers, peer))
+    if (!peer)
+        (void)outsiders_admit(peers, packet, node_id, worker_count, false);
+    if (!peer || !peers->admits_strangers || peers_is_live(peers, peer))
         return;
     leat_port_source(peers->env->port, packet, &peer->heard_ipv4, &peer->heard_port);
     peer->heard_workers = worker_count;

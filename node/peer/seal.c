@@ -16,8 +16,8 @@
 struct seal_peer *seal_peer(struct peer_table *peers, unsigned peer)
 {
     struct seal_peer *state = &peers->sealer->peers[peer];
-    if (state->node_id != peers->all[peer].node_id)
-        *state = (struct seal_peer){.node_id = peers->all[peer].node_id};
+    if (state->node_id != peer_link_id(&peers->all[peer]))
+        *state = (struct seal_peer){.node_id = peer_link_id(&peers->all[peer])};
     return state;
 }
 
@@ -108,7 +108,7 @@ static uint32_t seal_datagram(struct peer_table *peers, struct keyring_session *
 static struct keyring_session *seal_session(struct peer_table *peers, unsigned peer)
 {
     struct keyring_peer *keys = seal_keys(peers, peer);
-    return keys ? session_of(&keys->sending, peers->all[peer].node_id) : NULL;
+    return keys ? session_of(&keys->sending, peer_link_id(&peers->all[peer])) : NULL;
 }
 
 static void seal_send(struct peer_table *peers, unsigned peer)
@@ -281,7 +281,7 @@ static void cleartext_refuse(struct peer_table *peers, unsigned peer)
         logger_limited(peers->env->out, &rate, peers->env->now_ns, LEAT_LOG_WARNING,
                        "node %u: refusing cleartext: give that node a certificate "
                        "(docs/security.md, Turning encryption on)",
-                       peers->all[peer].node_id);
+                       peer_link_id(&peers->all[peer]));
 }
 
 bool seal_admit(struct peer_table *peers, struct leat_packet *packet, bool is_lost)

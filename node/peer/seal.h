@@ -55,6 +55,11 @@ void seal_flush(struct peer_table *peers);
 /* Points the packet at its messages, which are valid until the next call. False: the datagram was
  * refused and counted, or was part of a handshake. `is_lost` is as for peers_take_stranger(). */
 bool seal_admit(struct peer_table *peers, struct leat_packet *packet, bool is_lost);
+/* The packet was sealed, so its sender has a valid certificate. */
+static inline bool seal_has_opened(const struct peer_table *peers, const struct leat_packet *packet)
+{
+    return packet->data == peers->sealer->opened;
+}
 /* Flushes, and releases the sessions. True: they have changed, and hellos may be due. */
 bool seal_end_pass(struct peer_table *peers);
 /* Lets a UDP port seal and open its flow control messages. */

@@ -97,6 +97,8 @@ static int client_admit(struct client_table *clients, struct node_client *client
                         const struct client_slot *record)
 {
     struct node_log *log = worker_log(clients->logs, log_id);
+    if (clients->env->is_expelled)
+        return record->again ? LEAT_ESTRANDED : LEAT_EREMOVED;
     int error = record_error(log, record);
     if (error == LEAT_OK && record->kind != LEAT_RING_APPEND)
         error = kind_error(client, log, record);

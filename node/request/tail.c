@@ -160,6 +160,10 @@ static bool tail_awaits_parts(const struct node_log *log, uint64_t durable_pos)
 static void tail_step(struct request_table *requests, struct node_tail_question *question)
 {
     struct node_log *log = worker_log(requests->logs, question->log_id);
+    if (requests->env->is_expelled) {
+        tail_finish(requests, question, LEAT_EREMOVED);
+        return;
+    }
     if (!log || requests->env->now_ns - question->began_ns > TAIL_DEADLINE_NS) {
         tail_finish(requests, question,
                     !log                                   ? LEAT_ENOLOG

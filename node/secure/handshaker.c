@@ -177,6 +177,11 @@ static bool peer_needs_handshake(struct handshaker *handshaker, const struct sec
            handshaker->now_ns - peer->confirmed_ns >= rekey_ns;
 }
 
+static bool peer_is_only_answered(struct handshaker *handshaker, const struct secure_peer *peer)
+{
+    return atomic_load(&handshaker->keyring.peers[peer->index].only_answers);
+}
+
 /* True: a handshake of this node's is running. */
 static bool peer_tick(struct handshaker *handshaker, struct secure_peer *peer)
 {
@@ -186,7 +191,8 @@ static bool peer_tick(struct handshaker *handshaker, struct secure_peer *peer)
     attempt_tick(handshaker, peer);
     sessions_tick(handshaker, peer, HANDSHAKER_UNUSED * silent_limit_ns(handshaker->config));
     bool is_needed = peer_needs_handshake(handshaker, peer, opened_ns);
-    if (is_needed && own->id == 0 && handshaker->now_ns >= peer->retry_ns)
+    if (!peer_is_only_answered(handshaker, peer) && is_needed && own->id == 0 &&
+        handshaker->now_ns >= peer->retry_ns)
         attempt_initiate(handshaker, peer);
     return own->id != 0;
 }
@@ -236,7 +242,7 @@ uint64_t handshaker_step(struct handshaker *handshaker, uint64_t now_ns)
         if (peer->node_id == 0)
             continue;
         is_busy |= peer_tick(handshaker, peer);
-        all_are_sealed &= peer->was_opened;
+        all_are_sealed &= peer->was_opened || peer_is_only_answered(handshaker, peer);
     }
     requirement_tick(handshaker, all_are_sealed);
     sessions_reclaim(handshaker, false);

@@ -153,6 +153,7 @@ static void node_start(unsigned number, uint32_t epoch_bits)
     node->peers->sealer = &sealers[number];
     node->peers->sealer->keyring = node->env.keyring;
     node->peers->count = 1;
+    node->peers->standing = &node->peers->own_standing;
     node->peers->all[0].node_id = 2 - number;
 }
 

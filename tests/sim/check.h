@@ -68,6 +68,7 @@
     X(renames)                                                                                     \
     X(replicas_deleted)                                                                            \
     X(recoveries)                                                                                  \
+    X(expelled)                                                                                    \
     X(floors)                                                                                      \
     X(sealed)                                                                                      \
     X(migrated)                                                                                    \

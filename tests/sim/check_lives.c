@@ -7,6 +7,7 @@
 #include "check_private.h"
 #include "notes.h"
 #include "disaster.h"
+#include "expulsion.h"
 #include "sleep.h"
 #include "starts.h"
 
@@ -111,6 +112,7 @@ unsigned __wrap_node_pass(struct node_worker *worker)
     disaster_check(node, worker);
     notes_check();
     check_overflows(worker);
+    expulsion_check(node, worker);
     return work;
 }
 

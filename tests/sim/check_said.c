@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "check_private.h"
+#include "expulsion.h"
 #include "files.h"
 #include "map.h"
 
@@ -214,6 +215,7 @@ void check_sent(unsigned node, const struct sim_process *process, const void *he
     if (bytes < sizeof(wire))
         return;
     memcpy(&wire, header, sizeof(wire));
+    expulsion_check_sent(node, wire.worker, wire.kind);
     if (!cluster.nodes[node].lost)
         life_look(node, &wire);
     if (bytes < sizeof(wire) + sizeof(message) || wire.kind != LEAT_WIRE_LOG ||

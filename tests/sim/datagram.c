@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "datagram.h"
+#include "expulsion.h"
 #include "sealing.h"
 
 #include <string.h>
@@ -132,6 +133,9 @@ static struct datagram *foreign(const struct datagram *beside)
 
 struct datagram *datagram_of_strangers(const struct datagram *beside)
 {
+    struct datagram *conflict = world_draw(STREAM_NETWORK, 4) == 0 ? expulsion_forge(beside) : NULL;
+    if (conflict)
+        return conflict;
     struct datagram *datagram = world_draw(STREAM_NETWORK, 2)         ? garbage(beside)
                                 : sealing_is_cleartext(beside->bytes) ? foreign(beside)
                                                                       : sealing_forge(beside);

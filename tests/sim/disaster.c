@@ -142,6 +142,11 @@ bool disaster_has_stopped(const char **ret_why)
     return true;
 }
 
+bool disaster_has_lost(unsigned node)
+{
+    return all.lost_count > 0 && !all.survives[node];
+}
+
 /* ---- the operator ---- */
 
 /* A log that is shown as whole owes all that was ever committed. */

@@ -16,6 +16,9 @@ bool disaster_has_stopped(const char **ret_why);
 bool disaster_is_planned(const char **ret_why);
 bool disaster_is_over(const char **ret_why);
 
+/* The node is in the list of lost nodes, from the moment at which that list is complete. */
+bool disaster_has_lost(unsigned node);
+
 /* After each pass. */
 void disaster_check(unsigned node, const struct node_worker *worker);
 

@@ -14,7 +14,7 @@ sim_commit = vcs_tag(command: ['git', 'describe', '--always', '--dirty', '--abbr
 
 sim_sources = files(
   'aim.c', 'answers.c', 'bounds.c', 'calls.c', 'check.c', 'check_base.c', 'check_frames.c', 'check_journal.c', 'check_lives.c', 'check_names.c', 'check_rules.c', 'check_said.c', 'check_words.c', 'client.c', 'clock.c', 'cluster.c', 'converge.c', 'copies.c', 'datagram.c', 'digests.c', 'disaster.c', 'disk.c',
-  'configs.c', 'dishonest.c', 'footprint.c', 'reshape.c', 'restore.c', 'roster.c', 'spread.c', 'scenes_membership.c', 'transact.c', 'check_txn.c',
+  'configs.c', 'dishonest.c', 'expulsion.c', 'footprint.c', 'reshape.c', 'restore.c', 'roster.c', 'spread.c', 'scenes_membership.c', 'transact.c', 'check_txn.c',
   'detours.c', 'notes.c', 'overflows.c',
   'draw.c', 'faults.c', 'files.c', 'former.c', 'garble.c', 'guests.c', 'hurt.c', 'image.c', 'ledger.c', 'main.c', 'map.c', 'memory.c', 'network.c', 'operator.c', 'options.c', 'passing.c',
   'loss.c', 'port.c', 'profile.c', 'reader.c', 'rot.c', 'run.c', 'scenes.c', 'scribble.c', 'sealing.c', 'tls.c', 'shrink.c', 'sleep.c', 'sleep_client.c', 'sockets.c', 'starts.c', 'thread.c', 'window.c', 'world.c')

@@ -9,6 +9,7 @@
 #include "cluster.h"
 #include "digests.h"
 #include "disaster.h"
+#include "expulsion.h"
 #include "ledger.h"
 #include "network.h"
 #include "notes.h"
@@ -221,7 +222,8 @@ static void run_disaster(void)
     if (run_until(disaster_has_struck, CONVERGE_NS, &why) &&
         run_until(disaster_has_stopped, CONVERGE_NS, &why) &&
         run_until(disaster_is_planned, CONVERGE_NS, &why) &&
-        run_until(disaster_is_over, CONVERGE_NS, &why))
+        run_until(disaster_is_over, CONVERGE_NS, &why) &&
+        run_until(expulsion_is_complete, CONVERGE_NS, &why))
         return;
     check_trace();
     world_fail("L1", "a forced recovery does not end: %s", why);
@@ -285,6 +287,8 @@ static void run_phases(void)
     if (!run_until(passing_is_audited, READ_NS + cluster.nodes[0].config.recovery_wait_ns, &why) &&
         !world.failed)
         world_fail("L1", "a healed cluster is asked for its logs, and %s", why);
+    if (!run_until(expulsion_is_complete, READ_NS, &why) && !world.failed)
+        world_fail("MB15", "%s", why);
     if (world.failed)
         return;
     digests_begin();

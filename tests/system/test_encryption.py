@@ -265,10 +265,14 @@ def join_and_leave(cluster):
     run(one, "node", "remove", 5)
     until(lambda: all(peer["node"] != 5 for node in cluster.running() for peer in node.answer()["peers"]),
           "all nodes to forget node 5")
-    refused = count(one, "drops", "HANDSHAKE")
+    load.advances()
     five.start()
-    until(lambda: count(one, "drops", "HANDSHAKE") > refused + 20, "the removed node's handshakes to be refused")
-    check(count(five, "encryption", "handshakes") == 0, "a removed node has a session")
+    end = five.now()["memory"]
+    until(lambda: five.says("node 5 was removed"), "the removed node to be told")
+    load.advances()
+    check(five.now()["memory"] == end and not any(peer["known"] for peer in five.answer()["peers"]),
+          "a removed node has a link")
+    check(all(peer["node"] != 5 for peer in one.answer()["peers"]), "a removed node is a peer")
     five.stop()
     cluster.nodes.remove(five)
     load.stop()

@@ -272,6 +272,7 @@ int cli_exit_for(int error)
     case LEAT_ECLOSED:
     case LEAT_ESESSION:
     case LEAT_EDELETED:
+    case LEAT_ESTRANDED:
         return CLI_UNKNOWN;
     case LEAT_ECONFLICT: /* certainly not appended, like a failed condition */
     default:

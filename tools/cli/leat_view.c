@@ -85,13 +85,23 @@ static int view_read(const char *socket, cJSON **ret_view)
     return LEAT_OK;
 }
 
+static int view_refuse_outdated(const struct cli_common *common, const cJSON *view)
+{
+    const char *cause = cli_json_string(view, "expelled");
+    if (cause[0] == 0 || strcmp(cause, "removed") == 0)
+        return cli_fail_look(common, LEAT_EREMOVED);
+    return cli_fail(CLI_FAILED, LEAT_EREMOVED, "%s: this node %s", common->name,
+                    cli_json_string(view, "expelled_text"));
+}
+
 int cli_view(const struct cli_common *common, cJSON **ret_view)
 {
     int rc = view_read(common->socket, ret_view);
     if (rc == LEAT_OK && cli_view_is_outdated(*ret_view)) {
+        int exit_code = view_refuse_outdated(common, *ret_view);
         cJSON_Delete(*ret_view);
         *ret_view = NULL;
-        rc = LEAT_EREMOVED;
+        return exit_code;
     }
     if (rc == LEAT_EVERSION)
         return cli_fail(CLI_FAILED, rc, "%s: this node's leatd is too old: upgrade it first",
@@ -182,7 +192,8 @@ bool cli_view_has_left(const cJSON *view, uint32_t id)
 
 bool cli_view_is_outdated(const cJSON *view)
 {
-    return view && cli_view_has_left(view, (uint32_t)cli_json_number(view, "node_id"));
+    return view && (cli_json_string(view, "expelled")[0] != 0 ||
+                    cli_view_has_left(view, (uint32_t)cli_json_number(view, "node_id")));
 }
 
 /* ---- one log ---- */
