@@ -366,6 +366,7 @@ char *node_status_json(struct node_status *status)
     add(root, "uptime_ms", status->uptime_ns / 1000000);
     add(root, "cluster_time_ns", status->cluster_time_ns);
     cJSON_AddBoolToObject(root, "draining", status->draining);
+    cJSON_AddBoolToObject(root, "left_cluster", status->expelled != LEAT_CONFLICT_NONE);
     cJSON_AddBoolToObject(root, "disk_full", (status->disk.flags & LEAT_DISK_FULL) != 0);
     cJSON_AddBoolToObject(root, "disk_stuck", (status->disk.flags & LEAT_DISK_STUCK) != 0);
     qsort(status->logs, status->log_count, sizeof(status->logs[0]), status_by_id);

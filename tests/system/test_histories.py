@@ -12,6 +12,7 @@ import test_encryption as encryption
 from cluster import BUILD, PATIENCE, Node, check, run_tests
 from members import Load, address, ask, conclude, forget, healthy, join, run, settings, spawn, until, wipe
 from relay import Relay, crc32c
+from test_metrics import PORT, get
 from test_recover import lose, records, recover_all
 
 CALLS = "reader", "position", "poll", "events"
@@ -139,7 +140,9 @@ def found_alone(cluster, node_id, secure=False):
     cluster.nodes = [node]
     if secure:
         encryption.cert(cluster, "issue", node_id)
+    cluster.settings["more"], more = f"metrics: {{listen: '{address(cluster, node_id)}:{PORT}'}}\n", cluster.settings["more"]
     encryption.configure(node, secure=secure)
+    cluster.settings["more"] = more
     cluster.nodes = others + [node]
     node.format()
     return node
@@ -153,6 +156,8 @@ def format_without_join(cluster, secure=False):
     four = found_alone(cluster, 4, secure)
     four.start()
     is_expelled(four, "was to join a cluster, but was formatted without --join")
+    status, text = get(address(cluster, 4), "/health")
+    check(status == 503 and "has left the cluster" in text, f"/health: {status} {text}")
     until(lambda: conflicts(one) == {4: "not_joined"}, "the cluster to report node 4")
     check(one.says("node 4 has founded a second cluster"), "the cluster's log does not say so")
     forget(four)

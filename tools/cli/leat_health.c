@@ -19,6 +19,7 @@ static const char help[] =
     "would survive the losses that its replicas and the racks allow. Exits with 3 if the node\n"
     "does not answer, and with 1 after listing these problems:\n"
     "\n"
+    "  conflict          a banned or removed node runs, or a second cluster has this UUID\n"
     "  down              a node is silent (one that has not joined yet is not counted)\n"
     "  disk-full         a node has no space for the next segment of a log\n"
     "  disk-stuck        a write of a node has been in flight for seconds\n"
@@ -40,7 +41,7 @@ static const char help[] =
 struct problem {
     const char *field;
     const char *word;
-    /* Prints what follows the log's name. NULL: the array holds node ids. */
+    /* Prints what follows the log's name, or the node's id. NULL: the array holds node ids. */
     void (*put_detail)(const cJSON *finding);
     bool is_brief; /* it is normal for a moment after a start, an election or a new log */
 };
@@ -86,7 +87,14 @@ static void put_crowded(const cJSON *finding)
         printf(", pinned by leat log move");
 }
 
+static void put_conflict(const cJSON *finding)
+{
+    const char *address = cli_json_string(finding, "address");
+    printf("%s%s %s", address[0] ? " at " : "", address, cli_json_string(finding, "text"));
+}
+
 static const struct problem problems[] = {
+    {"conflicts", "conflict", put_conflict, false},
     {"down", "down", NULL, false},
     {"disk_full", "disk-full", NULL, false},
     {"disk_stuck", "disk-stuck", NULL, false},
@@ -212,6 +220,8 @@ static cJSON *report_make(const cJSON *view)
     const cJSON *item;
     for (size_t i = 0; i < COUNT(problems); i++)
         cJSON_AddArrayToObject(report, problems[i].field);
+    cJSON_ArrayForEach(item, findings_of(view, "conflicts"))
+        cJSON_AddItemToArray(findings_of(report, "conflicts"), cJSON_Duplicate(item, true));
     cJSON_ArrayForEach(item, cli_view_nodes(view)) node_check(report, item, &nodes);
     cJSON_ArrayForEach(item, cli_view_logs(view))
     {
@@ -241,7 +251,10 @@ static void problem_print(const cJSON *report, const struct problem *problem)
     {
         uint64_t id = 0;
         printf("%-17s ", problem->word);
-        if (problem->put_detail) {
+        if (problem->put_detail == put_conflict) {
+            printf("node %" PRIu64, cli_json_number(finding, "node"));
+            put_conflict(finding);
+        } else if (problem->put_detail) {
             printf("log %" PRIu64 ", %s", cli_json_number(finding, "log"),
                    cli_json_string(finding, "name"));
             problem->put_detail(finding);

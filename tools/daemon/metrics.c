@@ -350,6 +350,7 @@ static const char *replica_problem(const cJSON *log)
 static int put_node_problems(FILE *out, const cJSON *status)
 {
     static const char *const problems[][2] = {
+        {"left_cluster", "the node has left the cluster, and serves no client"},
         {"draining", "the node is shutting down"},
         {"disk_full", "the disk is full"},
         {"disk_stuck", "the disk is stuck"},
