@@ -322,6 +322,8 @@ resumes the wait.
 	arrays of node ids _down_, _disk_full_, _disk_stuck_ and _unreported_, and the arrays of logs
 	_leaderless_, _stalled_, _blocked_, _restoring_, _under_replicated_, _behind_, _damaged_ and
 	_crowded_.
+	The array _conflicts_ lists nodes of another history, each with _node_, _address_, _found_,
+	_said_, _stopped_ and _text_.
 
 # OPERATING A NODE
 

@@ -59,7 +59,8 @@ from nodes that die or leave. *leat_log_unpin* lets the cluster rebalance it aga
 
 *leat_cluster_status* returns a JSON object, which the caller frees. It has *cluster* (the UUID),
 *node_id* (the node that answered), *feature_level*, *last_node_id* (the highest id that was ever
-given), *last_log_id* (the same for logs), and two arrays.
+given), *last_log_id* (the same for logs), and three arrays. *expelled* is empty, or says why the
+node has stopped serving: removed, banned or not_joined. *expelled_text* says so in words.
 
 *nodes*
 	*id*, *state* (joining, active or leaving), *drained*, *up*, *address*, *port*, *rack*,
@@ -75,6 +76,10 @@ given), *last_log_id* (the same for logs), and two arrays.
 	*disk_bytes* is the size of the largest copy's files, or 0 if it is not known. *pinned* is true
 	after an operator's move. The array *behind*, and *stalled*, *blocked* and *crowded*, are as in
 	*leat health*.
+
+*conflicts*
+	Nodes of another history that this node hears: *node*, *address* (empty for a listed node), *found*
+	(what this node holds against it), *said* (the reverse), *stopped* and *text*.
 
 # ERRORS
 
