@@ -83,7 +83,8 @@ def replaces_a_node(release, cluster):
 
 
 def format9_opens(cluster):
-    """Every node has another address than in the node table. The unfinished move continues."""
+    """Every node has another address than in the node table. The unfinished move continues, and the log
+    that is crowded in one rack is spread."""
     manifest = json.loads((HERE / "format9/cluster.json").read_text(encoding="utf-8"))
     cluster.uuid, cluster.nodes = manifest["cluster"], [Node(cluster, i) for i in manifest["nodes"]]
     unpack(cluster, HERE / "format9/cluster.tar.xz", arenas=False)
@@ -99,8 +100,10 @@ def format9_opens(cluster):
         node.start()
     members.healthy(first)
     leat(first, "node", "wait")
-    check(members.replicas(first) == {log: row["replicas"] for log, row in manifest["logs"].items()},
-          f"{members.replicas(first)}")
+    placed = {log: row["replicas"] for log, row in manifest["logs"].items()}
+    check(placed["placed"] == [1, 4, 5], "the fixture has no log with two replicas in rack c")
+    found = members.replicas(first)
+    check(found in ({**placed, "placed": [1, 2, kept]} for kept in (4, 5)), f"{found}")
     nodes = members.view(first)["nodes"]
     check([row["id"] for row in nodes] == manifest["nodes"] and
           [row["id"] for row in nodes if row["drained"]] == manifest["drained"], f"{nodes}")

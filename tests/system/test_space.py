@@ -42,7 +42,8 @@ def all_disks_are_full(cluster):
             check(1 in [row["log"] for row in problems(node)["stalled"]], "the log is stalled")
             status, text = get(hosts[node.id], "/health")
             check(status == 503 and "the disk is full" in text, f"/health: {status} {text}")
-        check(b"stalled           log 1, default: 0 replicas can write" in run(leader, "health", code=1).stdout, "the table")
+        check(b"stalled           log 1, default: 0 replicas can write" in run(leader, "health", code=1).stdout,
+              "the table")
         check(samples(hosts[leader.id])["leat_disk_full"] == 1, "the metric")
 
         end = ask(leader, "tail-position", 1)["next_offset"]
