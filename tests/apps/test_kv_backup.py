@@ -94,11 +94,11 @@ def a_restored_log_is_trimmed_at_its_own_positions(cluster):
     check_keys(gateway.start())
 
 
-def rewrite_manifest(dest, change):
+def rewrite_manifest(dest, **fields):
     with open(dest + "/manifest.json", encoding="utf-8") as file:
         manifest = json.load(file)
     del manifest["crc32c"]
-    change(next(log for log in manifest["logs"] if log["name"] == "kv"))
+    next(log for log in manifest["logs"] if log["name"] == "kv").update(fields)
     rest = json.dumps(manifest)[1:].encode()
     crc = 0xffffffff
     for byte in rest:
@@ -117,7 +117,7 @@ def a_log_without_a_snapshot(cluster):
     row = rows(ask(node, "backup", dest))["kv"]
     verify(dest)
     for count in 1, 0:  # as release 0.2.0 could write it
-        rewrite_manifest(dest, lambda log, count=count: log.update(end_offset=row["first_offset"] + count, service=False))
+        rewrite_manifest(dest, end_offset=row["first_offset"] + count, service=False)
         check("lack a complete snapshot" in verify(dest, code=5), "verify")
         refused(node, "restore", dest, code=5, saying=["'kv'", "lack a complete snapshot"])
 

@@ -155,7 +155,7 @@ def topics_by_name(cluster):
     refused(node, "restore", dest, "--topic", "t", saying=["has 2 partitions", "had 3"])
     run(node, "backup", dest)
     run(node, "topic", "rm", "t", "--yes")
-    check(set(rows(ask(node, "restore", dest, "--topic", "t", "--until", time_ns))) == members, "the topic of that time")
+    check(set(rows(ask(node, "restore", dest, "--topic", "t", "--until", time_ns))) == members, "--until")
     works(node)
     again = os.path.join(cluster.dir, "again")
     run(node, "restore", only)

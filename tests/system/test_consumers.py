@@ -135,7 +135,8 @@ def opened_without_a_leader(cluster):
     follower = spawn(one, "tail", "events", "--consumer", "c", "-f", "--count", 30, "--from", "end")
     check("resumes" in follower.stderr.readline(), "the consumer has opened")
     two.start()
-    run(three, "append", "--log", "events", "--timeout", 60 * PATIENCE, data=b"".join(b"%d\n" % n for n in range(100, 130)))
+    run(three, "append", "--log", "events", "--timeout", 60 * PATIENCE,
+        data=b"".join(b"%d\n" % n for n in range(100, 130)))
     out, _ = follower.communicate(timeout=60 * PATIENCE)
     check(out.split() == [str(n) for n in range(100, 130)], f"{out}")
 

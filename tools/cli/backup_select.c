@@ -114,7 +114,7 @@ static void consumers_select(const struct choice *choice, uint64_t source_gone_n
         if (!consumer_name_of(&log->entry, name, is_log))
             continue;
         if (choice->scope == BACKUP_OF_ANY_TIME ||
-            (log == log_named(choice, log->entry.name) && gone_ns(log) >= source_gone_ns))
+            (gone_ns(log) >= source_gone_ns && log == log_named(choice, log->entry.name)))
             imply(log);
     }
 }
