@@ -75,11 +75,13 @@ LINES = [
     "leat restore $DIR/backup --log ledger --until 2100-01-01T00:00:00Z --replicas 3 --no-retention --json",
     "leat tail ledger", "leat consumer rm billing --topic events --json", "leat topic rm events --yes --json",
     "leat cert init --config $CONFIG --dir $DIR/certs --json",
-    "leat cert issue 1 2 --dir $DIR/certs --ca $DIR/certs/ca.crt --ca-key $DIR/certs/ca.key --serial 7 --config $CONFIG --json",
+    "leat cert issue 1 2 --dir $DIR/certs --ca $DIR/certs/ca.crt --ca-key $DIR/certs/ca.key --serial 7"
+    " --config $CONFIG --json",
     "leat cert ls --dir $DIR/certs --json", "leat cert ls --json", "leat cert revoke 2 --serial 7 --json",
     "leat config init --hosts 10.77.0.1,10.77.0.2,10.77.0.3 --dir $DIR/hosts --net af_packet --interface eth9"
     " --racks a,b,c --mtu 9000 --cores 2,3 --data-dir /srv/leat --metrics :9400 --no-encrypt",
-    "leat cluster up --dir $DIR/local --nodes 1 --net udp --timeout 60 --json", "leat cluster status --dir $DIR/local --json",
+    "leat cluster up --dir $DIR/local --nodes 1 --net udp --timeout 60 --json",
+    "leat cluster status --dir $DIR/local --json",
     "leat cluster down --dir $DIR/local --purge --json", "leat lock --help",
     STOP,
     "leat status --json", "leat format --config $CONFIG --json", "leat format --config $CONFIG.new --json",

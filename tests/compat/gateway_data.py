@@ -63,7 +63,8 @@ def write_kv(node, kv):
     client.pipeline([("SET", "text", "before"), ("SET", "binary", KEYS["binary"]), ("INCRBY", "count", 40),
                      ("SET", "expires", "late", "PXAT", YEAR_2100_MS), ("SET", "gone", "soon")])
     fill_until_trimmed(node, "kv", lambda text: equal(client("SET", "filler", text), "OK"))
-    client.pipeline([("MULTI",), ("SET", "text", "after"), ("INCRBY", "count", 2), ("EXEC",), ("DEL", "gone", "filler")])
+    client.pipeline([("MULTI",), ("SET", "text", "after"), ("INCRBY", "count", 2), ("EXEC",),
+                     ("DEL", "gone", "filler")])
 
 
 def write_sql(node, sql):

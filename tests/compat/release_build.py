@@ -9,6 +9,7 @@ from pathlib import Path
 from fixtures import HERE
 from cluster import BUILD, Skip, check
 
+FOLDER = "build-test/plain"  # as in tools/test.sh, so that the compiler cache knows the unchanged files
 PROGRAMS = "tools/leat", "tools/leatd", "tests/system/ledger", "tests/system/transact"
 
 
@@ -32,8 +33,7 @@ def release_build(commit):
             source.mkdir()
             call("git", "archive", "--output", source / "source.tar", commit, cwd=root)
             call("tar", "-xf", "source.tar", cwd=source)
-            call("meson", "setup", "build", "-Dtests=true", "-Dwerror=false", "-Doptimization=2", "-Ddebug=false",
-                 cwd=source)
-            call("ninja", "-C", "build", *PROGRAMS, cwd=source)
+            call("meson", "setup", FOLDER, "-Dtests=true", "-Doptimization=2", "-Ddebug=false", cwd=source)
+            call("ninja", "-C", FOLDER, *PROGRAMS, cwd=source)
             (source / "built").touch()
-    return source / "build"
+    return source / FOLDER

@@ -53,7 +53,8 @@ def service_is_kept(objects, release, folder):
     other = symbols(Path(folder, "libleat-service.so")) ^ symbols(Path(BUILD, "apps/libleat-service.so"))
     check(not other, f"the library that meson built differs from the one checked in {other}")
     old = release / "service"
-    changed = abi.constants(old, old, folder, release / "include") - abi.constants(old, SERVICE, folder, ROOT / "include")
+    released = abi.constants(old, old, folder, release / "include")
+    changed = released - abi.constants(old, SERVICE, folder, ROOT / "include")
     check(not changed, f"no longer so: {sorted(changed)}")
 
 

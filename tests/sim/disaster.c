@@ -7,12 +7,14 @@
 #include "client.h"
 #include "faults.h"
 #include "map.h"
+#include "network.h"
 #include "node/node.h"
 #include "reader.h"
 #include "reshape.h"
 #include "state.h"
 
 #define RESTARTS_MOST 3u
+#define STRAY_PPM     100000u
 #define CRASHES_NS    (2 * SIM_S) /* after the survivors' start */
 
 /* What the survivors knew of a log when they stopped, and what they have committed since. */
@@ -238,6 +240,7 @@ bool disaster_is_planned(const char **ret_why)
     }
     for (unsigned i = 0; i < cluster.count; i++)
         cluster.nodes[i].away = !all.survives[i] && any(2);
+    network.stray_ppm = STRAY_PPM; /* MB15: the lost nodes try to stop the survivors */
     all.started_ns = world.now_ns;
     reached.recoveries++;
     cluster_start_all();

@@ -140,9 +140,8 @@ def found_alone(cluster, node_id, secure=False):
     cluster.nodes = [node]
     if secure:
         encryption.cert(cluster, "issue", node_id)
-    cluster.settings["more"], more = f"metrics: {{listen: '{address(cluster, node_id)}:{PORT}'}}\n", cluster.settings["more"]
-    encryption.configure(node, secure=secure)
-    cluster.settings["more"] = more
+    more = encryption.section(cluster, node_id) if secure else ""
+    cluster.write_config(node, more=f"{more}metrics: {{listen: '{address(cluster, node_id)}:{PORT}'}}\n")
     cluster.nodes = others + [node]
     node.format()
     return node
