@@ -11,7 +11,7 @@ libleat = both_libraries('leat', client_sources, c_args: whole_objects,
   link_args: ['-Wl,--version-script,' + client_map, '-Wl,-u,leat_error_text'] + whole_program, link_depends: 'libleat.map',
   version: '0.1.0', soversion: '0', install: true)
 install_headers('../include/leat/leat.h', '../include/leat/error.h', '../include/leat/txn.h',
-  '../include/leat/topic.h', subdir: 'leat')
+  '../include/leat/cluster.h', '../include/leat/topic.h', subdir: 'leat')
 # Our own programs and tests link the archive as it is built, with all its names.
 meson.add_install_script(files('../tools/localize.sh'), get_option('libdir'), client_map, find_program('objcopy'),
   find_program('ar'), cc.cmd_array())

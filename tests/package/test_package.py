@@ -12,7 +12,7 @@ import subprocess
 import sys
 import tempfile
 
-HEADERS = "leat.h", "error.h", "txn.h", "topic.h"
+HEADERS = "leat.h", "error.h", "txn.h", "topic.h", "cluster.h"
 LIBDIR = "lib"  # of the build, as it was configured
 SOURCE, BUILD = os.environ["LEAT_SOURCE"], os.environ["LEAT_BUILD"]
 sys.path.insert(0, os.path.join(SOURCE, "tests"))
