@@ -8,9 +8,8 @@
 #include "conflict.h"
 #include "leat/error.h"
 
-#define OUTSIDERS_MAX    4u          /* anybody can become one, and each may cost handshakes */
-#define OUTSIDER_TURN_NS 3000000000u /* it keeps its link so long if it is silent, or others wait  \
-                                      */
+#define OUTSIDERS_MAX     4u          /* anybody can become one, and each may cost handshakes */
+#define OUTSIDER_TURN_NS  3000000000u /* how long it keeps its link if silent, or if others wait */
 #define OUTSIDER_MOVED_NS 1000000000u
 
 void outsiders_free(struct peer_table *peers, unsigned index)

@@ -277,6 +277,6 @@ if __name__ == "__main__":
         ("limits of size, memory and time", limits, {"count": 1}),
         ("users, TLS and grants", users, {"count": 1}),
         ("a connection changes its user", change_user, {"count": 1}),
-        ("streamed parameters and login collations keep their meaning", streamed_parameters_and_collations, {"count": 1}),
+        ("streamed parameters and collations keep their meaning", streamed_parameters_and_collations, {"count": 1}),
         ("the threaded example survives the loss of a node", example, {}),
     ]))
