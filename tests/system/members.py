@@ -118,7 +118,7 @@ def fill(node, log, mib):
     ledger.stop()
 
 
-def prepare(cluster, registered, **changes):
+def prepare(cluster, registered, before_format=lambda node: None, **changes):
     """Writes and formats the node that `leat node add` or `leat node replace` has registered."""
     node = Node(cluster, registered["node"])
     cluster.settings["addresses"][node.id - 1] = f"ip: {registered['address']}" + \
@@ -127,6 +127,7 @@ def prepare(cluster, registered, **changes):
     cluster.nodes = [other for other in everyone if other.id != registered["replaces"]]
     cluster.write_config(node, **changes)
     cluster.nodes = everyone
+    before_format(node)
     done = subprocess.run([LEAT, "format", "--config", node.config, "--join", registered["token"]],
                           capture_output=True, text=True, check=False)
     check(done.returncode == 0, f"format --join: {done.stderr}")
