@@ -5,6 +5,7 @@ tests/, and shellcheck for shell. Prints TAP.
 
 tests/style/lint-exempt.txt exempts the files of release b7d519a. It follows them when they move
 (--follow-moves) and cannot grow. clang-tidy takes its compiler flags from a configured build.
+Its clean results are cached (lint_cache.py).
 """
 import argparse
 import concurrent.futures
@@ -18,6 +19,8 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from pathlib import Path
+
+from lint_cache import TidyCache
 
 ROOT = Path(__file__).resolve().parents[1]
 EXEMPT_LIST = Path("tests/style/lint-exempt.txt")
@@ -92,6 +95,19 @@ def follow_moves() -> None:
     EXEMPT_LIST.write_text("\n".join(lines) + "\n", encoding="utf-8")
 
 
+def unchanged_since_release() -> set[Path]:
+    """Files with the content that they had in the newest release. Empty without git's history."""
+    releases = [path.parent.name for path in Path("tests/compat").glob("*/libleat.abi")]
+    try:
+        newest = git("rev-list", "-1", *releases, "--").strip()
+        released = {line.split()[2] for line in git("ls-tree", "-r", newest).splitlines()}
+        files = [file for file in source_files() if language_of(file) == "c"]
+        present = git("hash-object", "--", *map(str, files)).split()
+    except (LintError, OSError):
+        return set()
+    return {file for file, blob in zip(files, present) if blob in released}
+
+
 def compiler_flags(build: Path) -> dict[Path, list[str]]:
     """The flags that decide how each source of the build is parsed."""
     database = build / "compile_commands.json"
@@ -99,17 +115,20 @@ def compiler_flags(build: Path) -> dict[Path, list[str]]:
         raise LintError(f"clang-tidy needs {database}; run `meson setup {build} -Dtests=true` or give --build")
     flags: dict[Path, list[str]] = {}
     for row in json.loads(database.read_text(encoding="utf-8")):
+        source = Path(os.path.relpath(build / row["file"]))
+        if source in flags:
+            continue
         words, kept = shlex.split(row["command"]), []
         for before, word in zip(words, words[1:]):
             if folder := re.fullmatch("(-I|-isystem)(.+)", word):
                 kept.append(f"{folder[1]}{os.path.normpath(build / folder[2])}")
             elif word.startswith(("-D", "-std=", "-march=", "-include")) or before == "-include":
                 kept.append(word)
-        flags.setdefault(Path(os.path.relpath(build / row["file"])), kept)
+        flags[source] = kept
     return flags
 
 
-def clang_tidy_commands(files: list[Path], build: Path) -> list[list[str]]:
+def clang_tidy_commands(files: list[Path], build: Path, unanalyzed: set[Path]) -> list[list[str]]:
     if not files:
         return []
     flags = compiler_flags(build)
@@ -119,7 +138,8 @@ def clang_tidy_commands(files: list[Path], build: Path) -> list[list[str]]:
     commands = []
     for file in files:
         neighbour = next((flags[path] for path in flags if path.parent == file.parent), ["-std=c11", "-D_GNU_SOURCE"])
-        commands.append(["clang-tidy", "--quiet", str(file), "--", "-xc", "-w", *ANALYZER_BUDGET,
+        checks = ["--checks=-clang-analyzer-*"] if file in unanalyzed else []
+        commands.append(["clang-tidy", str(file), "--quiet", *checks, "--", "-xc", "-w", *ANALYZER_BUDGET,
                          *flags.get(file, neighbour + folders)])
     return commands
 
@@ -128,7 +148,7 @@ def is_test(path: Path) -> bool:
     return path.parts[0] == "tests"
 
 
-def commands_for(files: list[Path], build: Path) -> dict[str, list[list[str]]]:
+def commands_for(files: list[Path], build: Path, unanalyzed: set[Path]) -> dict[str, list[list[str]]]:
     def together(command: list[str], paths: list[Path]) -> list[list[str]]:
         return [[*command, *map(str, paths)]] if paths else []
 
@@ -137,7 +157,7 @@ def commands_for(files: list[Path], build: Path) -> dict[str, list[list[str]]]:
     return {"mypy": together(["mypy", f"--cache-dir={cache}"], [file for file in python if not is_test(file)]),
             "flake8": together(["flake8", "--jobs=1"], python),
             "shellcheck": together(["shellcheck", "--external-sources", "--format=gcc"], shell),
-            "clang-tidy": clang_tidy_commands(c, build)}
+            "clang-tidy": clang_tidy_commands(c, build, unanalyzed)}
 
 
 def findings_of(command: list[str]) -> str:
@@ -147,15 +167,22 @@ def findings_of(command: list[str]) -> str:
     return "" if done.returncode == 0 else done.stdout or f"{command[0]} exited with {done.returncode}\n"
 
 
-def lint(named: list[Path], build: Path, jobs: int) -> int:
+def lint(named: list[Path], build: Path, jobs: int, quick: bool) -> int:
     exempt = read_exemptions()
     for file in named:
         if not file.is_file() or not language_of(file):
             raise LintError(f"{file} is not a C, Python or shell file")
     files = named or [file for file in source_files() if str(file) not in exempt.values()]
-    commands = commands_for(files, build)
+    commands = commands_for(files, build, unchanged_since_release() if quick else set())
+    cache = TidyCache(ROOT, build) if shutil.which("clang-tidy") else None
+
+    def run(command: list[str]) -> str:
+        if cache and command[0] == "clang-tidy":
+            return cache.findings(Path(command[1]), command, findings_of)
+        return findings_of(command)
+
     with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
-        running = {linter: pool.map(findings_of, each) for linter, each in commands.items()}
+        running = {linter: pool.map(run, each) for linter, each in commands.items()}
         findings = {linter: "".join(texts) for linter, texts in running.items()}
     findings["the list of exempt files"] = check_exemptions(exempt)
     print(f"1..{len(findings)}\n# {len(files)} files", flush=True)
@@ -172,17 +199,20 @@ def main() -> int:
     parser.add_argument("--build", type=Path, default=os.environ.get("LEAT_BUILD", ROOT / "build"), metavar="DIR",
                         help="a build of this source (default: $LEAT_BUILD, else build)")
     parser.add_argument("--jobs", type=int, default=2, metavar="J", help="linters at a time (default 2)")
+    parser.add_argument("--quick", action="store_true",
+                        help="run clang-tidy's static analyzer only on files that changed since the last release")
     parser.add_argument("--follow-moves", action="store_true",
                         help="update the list of exempt files after `git mv` or `git rm`, and exit")
     given = parser.parse_args()
     build = given.build.resolve()
     named = [Path(os.path.relpath(file.resolve(), ROOT)) for file in given.files]
     os.chdir(ROOT)
+    os.nice(5)  # tests with real nodes run at the same time
     try:
         if given.follow_moves:
             follow_moves()
             return 0
-        return lint(named, build, max(1, given.jobs))
+        return lint(named, build, max(1, given.jobs), given.quick)
     except LintError as error:
         print(f"lint: {error}", file=sys.stderr)
         return 2

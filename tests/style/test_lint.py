@@ -3,6 +3,7 @@
 """tools/lint.py reports faults in new files, and its list of exempt files follows moves and cannot grow."""
 import hashlib
 import json
+import os
 import re
 import shutil
 import subprocess
@@ -26,6 +27,7 @@ def make_project(folder):
     """A project whose release had one file, old.sh. The copy of lint.py is outside what it lints."""
     script = (ROOT / "tools/lint.py").read_text(encoding="utf-8")
     write(folder, ".tools/lint.py", re.sub("[0-9a-f]{64}", hashlib.sha256(b"old.sh").hexdigest(), script))
+    shutil.copy(ROOT / "tools/lint_cache.py", Path(folder, ".tools"))
     for name in (".clang-tidy", ".flake8", "mypy.ini"):
         shutil.copy(ROOT / name, folder)
     write(folder, "old.sh", BAD_SHELL)
@@ -36,10 +38,22 @@ def make_project(folder):
 def lint(folder, *arguments):
     """The names of the checks that failed."""
     done = subprocess.run([sys.executable, ".tools/lint.py", "--build", "build", *arguments], cwd=folder,
+                          env={**os.environ, "XDG_CACHE_HOME": f"{folder}/.cache"},
                           capture_output=True, text=True, check=False)
     failed = set(re.findall(r"^not ok \d+ - (.*)$", done.stdout, re.M))
     assert done.returncode == (1 if failed else 0), done.stdout + done.stderr
     return failed
+
+
+def git(folder, *words):
+    return subprocess.run(["git", "-C", folder, "-c", "user.name=test", "-c", "user.email=test@localhost", *words],
+                          capture_output=True, text=True, check=True).stdout.strip()
+
+
+def commit_release(folder):
+    for command in (["init"], ["add", "."], ["commit", "-m", "release"]):
+        git(folder, *command)
+    write(folder, f"tests/compat/{git(folder, 'rev-parse', '--short', 'HEAD')}/libleat.abi", "")
 
 
 def each_linter_reports_a_new_file(folder):
@@ -65,14 +79,42 @@ def the_list_cannot_grow(folder):
 
 def the_list_follows_a_move(folder):
     make_project(folder)
-    git = ["git", "-C", folder, "-c", "user.name=test", "-c", "user.email=test@localhost"]
-    for command in (["init"], ["add", "."], ["commit", "-m", "release"], ["mv", "old.sh", "tests/moved.sh"]):
-        subprocess.run([*git, *command], capture_output=True, check=True)
+    commit_release(folder)
+    git(folder, "mv", "old.sh", "tests/moved.sh")
     assert lint(folder) == {"shellcheck", "the list of exempt files"}
     lint(folder, "--follow-moves")
     assert Path(folder, LIST).read_text(encoding="utf-8") == "# comment\nold.sh tests/moved.sh\n"
     assert lint(folder) == set()
 
 
+def the_cache_notices_a_header_and_the_configuration(folder):
+    make_project(folder)
+    write(folder, "new.c", '#include "divisor.h"\nint divide(int a)\n{\n    return a / DIVISOR;\n}\n')
+    write(folder, "divisor.h", "#define DIVISOR 2\n")
+    assert lint(folder, "new.c") == set()
+    entry, = Path(folder, ".cache/leat/lint").iterdir()
+    written = entry.stat().st_mtime_ns
+    assert lint(folder, "new.c") == set() and entry.stat().st_mtime_ns == written
+    write(folder, "divisor.h", "#define DIVISOR 0\n")
+    assert lint(folder, "new.c") == lint(folder, "new.c") == {"clang-tidy"}
+    write(folder, "divisor.h", "#define DIVISOR 2\n")
+    write(folder, ".clang-tidy", "Checks: readability-identifier-length\nWarningsAsErrors: '*'\n")
+    assert lint(folder, "new.c") == {"clang-tidy"}
+
+
+def quick_analyzes_what_changed_since_the_release(folder):
+    make_project(folder)
+    null_read = "int read_null(void)\n{\n    int *p = 0;\n    return *p;\n}\n"
+    write(folder, "released.c", null_read)
+    assert lint(folder, "--quick") == {"clang-tidy"}, "without history, every file is analyzed"
+    commit_release(folder)
+    assert lint(folder, "--quick") == set()
+    assert lint(folder) == {"clang-tidy"}
+    write(folder, "released.c", null_read + "int more;\n")
+    assert lint(folder, "--quick") == {"clang-tidy"}
+
+
 if __name__ == "__main__":
-    sys.exit(tap.run_tests([each_linter_reports_a_new_file, the_list_cannot_grow, the_list_follows_a_move]))
+    sys.exit(tap.run_tests([each_linter_reports_a_new_file, the_list_cannot_grow, the_list_follows_a_move,
+                            the_cache_notices_a_header_and_the_configuration,
+                            quick_analyzes_what_changed_since_the_release]))

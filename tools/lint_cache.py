@@ -1,0 +1,78 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Remembers which clang-tidy commands had no findings, in $XDG_CACHE_HOME/leat/lint.
+
+An entry is named by a hash of the tool's version, its configuration, the command and the source. It
+holds the hash of every header that the source included. Paths are stored without the source and
+build folders, so clones share entries. The folder may be deleted at any time.
+"""
+import contextlib
+import functools
+import hashlib
+import json
+import os
+import re
+import subprocess
+import tempfile
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+
+@functools.cache
+def digest(path: str) -> str:
+    return hashlib.sha256(Path(path).read_bytes()).hexdigest()
+
+
+def prerequisites(rule: str) -> list[str]:
+    """The files after the colon of a makefile rule."""
+    return [word.replace("\\ ", " ") for word in re.findall(r"(?:\\ |[^\s\\])+", rule.partition(": ")[2])]
+
+
+class TidyCache:
+    def __init__(self, root: Path, build: Path) -> None:
+        self.folder = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "leat", "lint")
+        self.root = root
+        self.places = {"<build>": f"{build}/", "<root>": f"{root}/"}
+        self.began = time.time()
+        self.version = subprocess.run(["clang-tidy", "--version"], capture_output=True, text=True, check=False).stdout
+
+    def portable(self, text: str) -> str:
+        for name, place in self.places.items():
+            text = text.replace(place, name)
+        return text
+
+    def local(self, text: str) -> str:
+        for name, place in self.places.items():
+            text = text.replace(name, place)
+        return text
+
+    def entry_of(self, source: Path, command: list[str]) -> Path:
+        configurations = [digest(str(path)) for folder in source.parents
+                          if (path := self.root / folder / ".clang-tidy").exists()]
+        key = [self.version, configurations, [self.portable(f"{word}/") for word in command], digest(str(source))]
+        return self.folder / hashlib.sha256(json.dumps(key).encode()).hexdigest()
+
+    def is_current(self, entry: Path) -> bool:
+        try:
+            headers = json.loads(entry.read_text(encoding="utf-8"))
+            return all(digest(self.local(path)) == known for path, known in headers.items())
+        except (OSError, ValueError):
+            return False
+
+    def store(self, entry: Path, paths: list[str]) -> None:
+        """Skips a result whose files changed during this run, because the tool may have read either version."""
+        if paths and all(os.path.getmtime(path) < self.began for path in paths):
+            self.folder.mkdir(parents=True, exist_ok=True)
+            entry.write_text(json.dumps({self.portable(path): digest(path) for path in paths}), encoding="utf-8")
+
+    def findings(self, source: Path, command: list[str], run: Callable[[list[str]], str]) -> str:
+        entry = self.entry_of(source, command)
+        if self.is_current(entry):
+            return ""
+        with tempfile.TemporaryDirectory() as scratch:
+            rule = Path(scratch, "rule")
+            text = run([*command, f"-Wp,-MD,{rule}"])
+            if not text:
+                with contextlib.suppress(OSError):  # a read-only cache only costs time
+                    self.store(entry, prerequisites(rule.read_text(encoding="utf-8")))
+        return text
