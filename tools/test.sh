@@ -86,7 +86,9 @@ build_all() {
   if wanted chaos && ! grep -q faultdisk "$build_root/plain/build.ninja"; then
     meson setup --reconfigure "$build_root/plain" >"$build_root/plain.setup.log" # libfuse is new
   fi
-  build plain
+  targets=()
+  if [ "${stages[*]}" = short ]; then mapfile -t targets < <(tools/test_plan.py "$build_root/plain" short); fi
+  build plain "${targets[@]}"
   if wanted sanitized; then
     CC='ccache clang' configure sanitized -Ddebug=false -Doptimization=1 -Ddassert=true \
       -Db_sanitize=address,undefined -Db_lundef=false -Dc_args='-gline-tables-only -fno-sanitize-recover=all'

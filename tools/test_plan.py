@@ -11,6 +11,7 @@
              alone      one at a time, whatever computes meanwhile
              quiet      with nothing beside them: they measure, or count elections (suites "slow" and "quiet")
              nodes      of sanitized nodes
+  test_plan.py BUILD short          the default targets, without those that only other stages need
   test_plan.py BUILD sanitized      the targets that the tests under sanitizers need
   test_plan.py BUILD warnings       has the compiler read each source that was not built; exit status 1: it objects
 """
@@ -51,6 +52,14 @@ def tests(build, stage, kind):
             print(test["name"])
 
 
+def short(build):
+    needed = {target for test in tests_of(build, "short") for target in test["depends"]}
+    later = {target for test in read(build, "meson-info/intro-tests.json") for target in test["depends"]} - needed
+    for target in read(build, "meson-info/intro-targets.json"):
+        if target["id"] in needed or target["installed"] or (target["build_by_default"] and target["id"] not in later):
+            print(os.path.relpath(target["filename"][0], os.path.realpath(build)))
+
+
 def sanitized(build):
     needed = {target for test in tests_of(build, "sanitized") for target in test["depends"]}
     for target in read(build, "meson-info/intro-targets.json"):
@@ -71,6 +80,6 @@ def warnings(build):
 
 
 if __name__ == "__main__":
-    questions = {("tests", 5): tests, ("sanitized", 3): sanitized, ("warnings", 3): warnings}
+    questions = {("tests", 5): tests, ("short", 3): short, ("sanitized", 3): sanitized, ("warnings", 3): warnings}
     question = questions.get(("".join(sys.argv[2:3]), len(sys.argv)))
     sys.exit(question(sys.argv[1], *sys.argv[3:]) if question else __doc__)

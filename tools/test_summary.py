@@ -20,6 +20,7 @@ import sys
 
 RESULT = re.compile(r"^(not )?ok\b\s*\d*\s*-?\s*(.*?)\s*(?:#\s*(skip|todo)\b\s*(.*))?$", re.I)
 PLAN = re.compile(r"^1\.\.(\d+)")
+SLOWEST_SHOWN = 10
 NEEDS_ROOT = "needs root"
 NEEDS_DEBIAN_12 = "needs Debian 12"
 
@@ -55,6 +56,7 @@ class Sum:
     def __init__(self):
         self.passed, self.failed, self.words = 0, [], []
         self.skips = []  # (build or gate, name, reason)
+        self.durations = []  # (seconds, name)
         self.counts = {}  # "NAME.WHAT": how much of it was run
 
     def count(self, name, number):
@@ -62,6 +64,7 @@ class Sum:
 
     def take_test(self, build, test):
         where = f"{build}: {test['name']}"
+        self.durations.append((test.get("duration", 0), where))
         good, bad, skip, planned = read_tap(test.get("stdout") or "")
         passed, failed = 0, []
         if planned:
@@ -86,6 +89,7 @@ class Sum:
     def take_gate(self, record):
         name = record["gate"]
         self.passed += record["passed"]
+        self.durations.append((record["seconds"], name))
         for failure in record["failed"]:
             where = f"{name}: {failure['name']}"
             self.failed.append(where)
@@ -166,6 +170,8 @@ def main():
             total.take(log)
         except (OSError, ValueError, KeyError) as error:
             total.failed.append(f"{log}: cannot be read: {error!r}")
+    for seconds, name in sorted(total.durations, reverse=True)[:SLOWEST_SHOWN]:
+        print(f"slowest: {seconds:.0f} s, {name}")
     for where, lines in total.words:
         print_words(where, lines)
     for _, name, reason in total.skips:

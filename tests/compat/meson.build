@@ -11,12 +11,14 @@ foreach release : ['5ebc2217']
     link_with: [libservice, libleat.get_shared_lib()])
 endforeach
 compat_boot_id = shared_module('boot_id', 'boot_id.c')
-foreach name : ['abi', 'data', 'interfaces']
-  test('compat ' + name, python, args: files('test_' + name + '.py'),
+foreach pair : [['abi', 'short'], ['data', 'short'], ['data', 'slow'], ['interfaces', 'short']]
+  name = pair[0]
+  stage = pair[1]
+  test('compat ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),
     depends: [leatd, leat, libleat.get_shared_lib(), libservice, compat_boot_id, compat_programs, transact],
     env: {'LEAT_BUILD': meson.project_build_root(), 'LEAT_BOOT_ID_PRELOAD': compat_boot_id.full_path(),
-          'MALLOC_PERTURB_': '0'},
-    protocol: 'tap', timeout: 240, suite: ['compat', 'unsanitized'])
+          'MALLOC_PERTURB_': '0', 'LEAT_TEST_STAGE': stage},
+    protocol: 'tap', timeout: 240, priority: 6, suite: ['compat', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
 endforeach
 compat_env = {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}
 test('compat gateways', find_program('/usr/bin/python3'), args: files('test_gateways.py'), # it has Debian's PyMySQL

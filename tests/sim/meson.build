@@ -60,10 +60,14 @@ test('planted bugs match the source', python, args: files('test_bug_list.py'), p
 
 # The short run has fixed seeds. tools/test.sh --all adds fresh ones, through tools/gates.py.
 sim_args = ['--jobs', '2']
-test('sim seeds', leat_sim, args: sim_args + ['--seed', '1', '--seeds', '64'],
-  timeout: 300, priority: 3, suite: ['sim', 'unsanitized'])
-test('sim beyond the atlas', leat_sim, args: sim_args + ['--seed', '1', '--seeds', '10', '--profile', 'beyond'],
-  timeout: 300, suite: ['sim', 'unsanitized'])
+# The short stage runs the first half of each range, and the slow stage the second.
+foreach name, run : {'seeds': [32, []], 'beyond the atlas': [5, ['--profile', 'beyond']],
+    'transactions': [6, ['--profile', 'transactions']], 'encryption': [5, ['--profile', 'encryption']]}
+  args = sim_args + run[1] + ['--seeds', run[0].to_string(), '--seed']
+  test('sim ' + name, leat_sim, args: args + ['1'], timeout: 600, priority: 3, suite: ['sim', 'unsanitized'])
+  test('sim ' + name + ', second half', leat_sim, args: args + [(run[0] + 1).to_string()], timeout: 600,
+    suite: ['sim', 'unsanitized', 'slow'])
+endforeach
 test('sim restores', leat_sim,
   args: sim_args + ['--seed', '1', '--seeds', '4', '--scene', 'moves', '--set', 'restore_ppm=700000',
     '--set', 'fence_ms=0'],
@@ -71,10 +75,6 @@ test('sim restores', leat_sim,
 test('sim restores, fresh seeds', leat_sim,
   args: sim_args + ['--seeds', '40', '--profile', 'membership', '--set', 'restore_ppm=500000'],
   suite: ['sim', 'unsanitized', 'slow'], timeout: 600)
-test('sim transactions', leat_sim, args: sim_args + ['--seed', '1', '--seeds', '12', '--profile', 'transactions'],
-  suite: ['sim', 'unsanitized'], timeout: 600)
-test('sim encryption', leat_sim, args: sim_args + ['--seed', '1', '--seeds', '10', '--profile', 'encryption'],
-  suite: ['sim', 'unsanitized'], timeout: 600)
 test('sim encryption, fresh seeds', leat_sim, args: sim_args + ['--seeds', '50', '--profile', 'encryption', '--twice'],
   suite: ['sim', 'unsanitized', 'slow'], timeout: 900)
 test('sim is deterministic', leat_sim, args: sim_args + ['--seed', '101', '--seeds', '5', '--twice'],
@@ -88,12 +88,14 @@ test('sim seeds, thousands', leat_sim, args: sim_args + ['--seeds', '3000'],
   timeout: 3600, suite: 'long')
 
 if sim_variants
-  test('sim program', python, args: [files('test_program.py'), leat_sim, leat_sim_small_ring], protocol: 'tap',
-    timeout: 120, suite: ['sim', 'unsanitized'])
+  test('sim program', python, args: [files('test_program.py'), leat_sim], protocol: 'tap', timeout: 120, priority: 3,
+    suite: ['sim', 'unsanitized'])
+  test('sim program, with a variant', python, args: [files('test_program.py'), leat_sim, leat_sim_small_ring], protocol: 'tap',
+    timeout: 120, suite: ['sim', 'unsanitized', 'slow'])
   test('sim small ring', leat_sim_small_ring, args: sim_args + ['--seed', '1', '--seeds', '16'],
-    timeout: 300, suite: ['sim', 'unsanitized'])
+    timeout: 300, suite: ['sim', 'unsanitized', 'slow'])
   test('sim few sessions, transactions', leat_sim_few_sessions,
-    args: sim_args + ['--seed', '1', '--seeds', '6', '--profile', 'transactions'], timeout: 600, suite: ['sim', 'unsanitized'])
+    args: sim_args + ['--seed', '1', '--seeds', '6', '--profile', 'transactions'], timeout: 600, suite: ['sim', 'unsanitized', 'slow'])
   test('sim few sessions', leat_sim_few_sessions, args: sim_args + ['--seed', '1', '--seeds', '16'],
-    timeout: 300, suite: ['sim', 'unsanitized'])
+    timeout: 300, suite: ['sim', 'unsanitized', 'slow'])
 endif

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What leat-sim does with what it is told: a run that would test nothing is refused, numbers have bounds, a failure is
 JSON where that is asked for, and what is left of it is kept while it becomes smaller (TAP).
-Usage: test_program.py SIMULATOR VARIANT"""
+Usage: test_program.py SIMULATOR [VARIANT]; with a variant, only the tests that need one"""
 import json
 import os
 import re
@@ -13,7 +13,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.dirname(HERE))
 import tap  # noqa: E402
 
-SIMULATOR, VARIANT = map(os.path.abspath, sys.argv[1:3])
+SIMULATOR, VARIANT = map(os.path.abspath, (sys.argv[1], sys.argv[-1]))
 # ended by the limit of the processor's time, which is the failure that any build has
 STUCK = ["--seed", "1", "--scene", "none", "--set", "appends=1000000", "--set", "safety_ms=600000", "--limit", "1"]
 
@@ -160,9 +160,9 @@ def the_readme_names_what_fails(_folder):
 
 def main():
     tests = [what_tests_nothing_is_refused, numbers_have_bounds, what_is_drawn_is_allowed, what_only_scenes_have_is_in_one,
-             a_failure_is_one_json_object, events_are_what_arrives_completes_or_fires, what_is_left_is_kept_meanwhile,
-             what_is_left_of_a_planted_bug_fails_alike, a_variant_says_its_name, the_readme_names_what_fails]
-    return tap.run_tests(tests)
+             a_failure_is_one_json_object, events_are_what_arrives_completes_or_fires,
+             what_is_left_of_a_planted_bug_fails_alike, the_readme_names_what_fails]
+    return tap.run_tests(tests if VARIANT == SIMULATOR else [what_is_left_is_kept_meanwhile, a_variant_says_its_name])
 
 
 if __name__ == "__main__":
