@@ -44,15 +44,19 @@ class Host:
         self.cgroup, self.process, self.pid = os.path.join(own_cgroup(), self.namespace), None, None
         rack.hosts.append(self)
         run("ip", "netns", "add", self.namespace)
-        run("ip", "-n", rack.namespace, "link", "add", name, "type", "veth", "peer", "eth0", "netns", self.namespace)
-        run("ip", "-n", rack.namespace, "link", "set", name, "master", "rack", "up")
-        run("ip", "-n", self.namespace, "link", "set", "eth0", "up")
+        self.plug(rack, "eth0")
         os.mkdir(self.cgroup)
         self.process = subprocess.Popen(
             ["sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', self.cgroup,
              "nsenter", f"--net=/run/netns/{self.namespace}", "unshare", "--mount", "--pid", "--uts", "--ipc",
              "--cgroup", "--fork", "--kill-child", os.path.join(HERE, "boot.sh"), rack.image,
              os.path.join(rack.dir, name)], stdin=subprocess.DEVNULL)
+
+    def plug(self, rack, interface):
+        port = f"{self.name}-{interface}"
+        run("ip", "-n", rack.namespace, "link", "add", port, "type", "veth", "peer", interface, "netns", self.namespace)
+        run("ip", "-n", rack.namespace, "link", "set", port, "master", "rack", "up")
+        run("ip", "-n", self.namespace, "link", "set", interface, "up")
 
     def has_booted(self):
         check(self.process.poll() is None, f"host {self.name} has ended")

@@ -1,3 +1,3 @@
 # SPDX-License-Identifier: Apache-2.0
 test('deploy', python, args: files('test_deploy.py'), depends: [leat, ledger], env: system_env,
-  protocol: 'tap', timeout: 1200, suite: ['system', 'unsanitized', 'slow'])
+  protocol: 'tap', timeout: 2400, suite: ['system', 'unsanitized', 'slow'])

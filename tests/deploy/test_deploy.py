@@ -4,11 +4,13 @@
 
 LEAT_TEST_PACKAGES and LEAT_TEST_IMAGE name packages and an image to reuse.
 """
+import functools
 import glob
 import json
 import os
 import re
 import sys
+import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SOURCE = os.path.join(HERE, "..", "..")
@@ -149,11 +151,18 @@ def purge(host):
     host.shell("test -s /var/lib/leat/data/identity && test -s /etc/leat/leat.yaml")
 
 
-def deploy(cluster):
+@functools.cache
+def scratch():
+    """A directory for all tests, which is removed at the exit."""
+    return tempfile.TemporaryDirectory(prefix="leat-test-", dir=os.environ.get("LEAT_TEST_DIR", "/var/tmp"))
+
+
+def build():
+    """Returns the packages' directory, the packages and the image."""
     if os.geteuid() != 0 or not own_cgroup():
         raise Skip("needs root and cgroup2")
-    dist = os.environ.get("LEAT_TEST_PACKAGES", os.path.join(cluster.dir, "dist"))
-    image = os.environ.get("LEAT_TEST_IMAGE", os.path.join(cluster.dir, "image"))
+    dist = os.environ.get("LEAT_TEST_PACKAGES", os.path.join(scratch().name, "dist"))
+    image = os.environ.get("LEAT_TEST_IMAGE", os.path.join(scratch().name, "image"))
     if not os.path.exists(dist):
         older = os.path.join(dist, "leat-server_0.0.1_amd64.deb")
         os.mkdir(dist)
@@ -163,12 +172,22 @@ def deploy(cluster):
     packages = [glob.glob(f"{dist}/{name}_*.deb")[0] for name in PACKAGES]
     if not os.path.exists(image):
         make_image(image, packages)
+    return dist, packages, image
+
+
+def boot(cluster, rack, count):
+    hosts = [Host(rack, f"db{i}") for i in range(1, count + 1)]
+    for host in hosts:
+        host.cluster = cluster
+        host.await_boot()
+    return hosts
+
+
+def deploy(cluster):
+    dist, packages, image = build()
     next_version(packages, os.path.join(cluster.dir, "next"))
     with Rack(cluster.dir, image) as rack:
-        one, two, three, four, five = hosts = [Host(rack, f"db{i}") for i in range(1, 6)]
-        for host in hosts:
-            host.cluster = cluster
-            host.await_boot()
+        one, two, three, four, five = boot(cluster, rack, 5)
         books = Playbooks(cluster, dist)
         form(books, [one, two, three])
         count_visits([one, two, three], 0)
@@ -185,7 +204,91 @@ def deploy(cluster):
         purge(four)
 
 
-TESTS = [("the playbooks install, form, replace, upgrade and add under load", deploy, {"count": 1})]
+def form_with_udp(books, hosts):
+    books.variables["leat_net"] = {"kind": "udp"}
+    for node_id, host in enumerate(hosts, 1):
+        host.shell(f"ip address add 10.77.0.{node_id}/24 dev eth0 && ip link set lo up")
+        books.list(host, node_id, leat_rack=host.name)
+    books.play("site.yml")
+    hosts[0].shell("leat log create audited && leat log create single --replicas 1")
+    hosts[0].shell("seq 1000 | leat append --log single --quiet")
+
+
+def refuse_conversion(books, hosts, saying):
+    before = [process_of(host) for host in hosts]
+    out, changed = books.play("convert.yml", code=2)
+    check(saying in out and changed == 0, f"expected '{saying}' and no change: {out}")
+    check([process_of(host) for host in hosts] == before, "a refusal restarts no node")
+
+
+def plan_conversion(books, rack, hosts):
+    """The workers block and have long timeouts, because the hosts share their cores."""
+    books.variables["leat_net"] = {"kind": "af_packet", "interface": "eth1"}
+    books.variables["leat_cores"] = sorted(os.sched_getaffinity(0))[:2]
+    books.variables["leat_settings"].update(
+        worker={"idle": "block"}, raft={"election_timeout": ["150ms", "300ms"], "heartbeat": "30ms"})
+    refuse_conversion(books, hosts, "give the host a new leat_id")
+    for host in hosts:
+        books.list(host, host.id + 3, leat_rack=host.name, leat_replaces=host.id)
+    for host in hosts[:-1]:
+        host.plug(rack, "eth1")
+    refuse_conversion(books, hosts, "there is no interface eth1")
+    hosts[-1].plug(rack, "eth1")
+
+
+def node_states(host):
+    return {node["id"]: node["state"] for node in json.loads(host.shell("leat node ls --json").stdout)["nodes"]}
+
+
+def convert_with_interruption(books, hosts, log):
+    """A removed node serves no client, so the client moves to a converted host between the two runs."""
+    one, two, three = hosts
+    fault = "/run/systemd/system/leat.service.d"
+    two.shell(f"mkdir {fault} && printf '[Service]\\nExecStartPre=false\\nRestart=no\\n' >{fault}/fault.conf")
+    two.shell("systemctl daemon-reload")
+    load = Load([three], [log], rate=25)
+    out = books.play("convert.yml", code=2)[0]
+    check(node_states(three) == {3: "active", 4: "active", 5: "joining"}, f"the run stops at the second host: {out}")
+    load.stop()
+    load, converted = Load([one], [log], rate=25), process_of(one)
+    two.shell(f"rm -r {fault} && systemctl daemon-reload")
+    books.play("convert.yml")
+    load.stop()
+    check(process_of(one) == converted, "the second run leaves a converted host alone")
+
+
+def check_converted(host, log):
+    status = json.loads(host.shell("leat status --json").stdout)
+    check((status["node"], status["net"], len(status["workers"])) == (host.id, "af_packet", 2), f"{status}")
+    check(node_states(host) == {4: "active", 5: "active", 6: "active"}, f"the nodes that {host.name} knows")
+    check_encrypted(host)
+    host.shell(f"test -s /var/lib/leat/data.node{host.id - 3}/identity")
+    check(host.shell("ls /dev/shm/leat").stdout.split() == [status["uuid"]], "the old node's arenas are freed")
+    check(json.loads(host.shell("leat tail-position single --json").stdout)["next_offset"] == 1000, "a single replica")
+    audit(host, log)
+
+
+def convert(cluster):
+    if len(os.sched_getaffinity(0)) < 2:
+        raise Skip("needs two cores")
+    dist, _, image = build()
+    with Rack(cluster.dir, image) as rack:
+        hosts, books = boot(cluster, rack, 3), Playbooks(cluster, dist)
+        form_with_udp(books, hosts)
+        count_visits(hosts, 0)
+        log = json.loads(hosts[0].shell("leat log info audited --json").stdout)["log"]
+        plan_conversion(books, rack, hosts)
+        convert_with_interruption(books, hosts, log)
+        for host in hosts:
+            check_converted(host, log)
+        count_visits(hosts, 3)
+        for name in "convert.yml", "site.yml":
+            out, changed = books.play(name)
+            check(changed == 0, f"{name} changes nothing after the conversion: {out}")
+
+
+TESTS = [("the playbooks install, form, replace, upgrade and add under load", deploy, {"count": 1}),
+         ("a udp cluster is converted to other interfaces and two workers under load", convert, {"count": 1})]
 
 if __name__ == "__main__":
     sys.exit(run_tests(TESTS))

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The leat health of release 0.2.0 does not see a replica that lags.
-# leat tail-position returns when it has caught up.
+# leat health accepts a replica that lags by a few seconds. That of release 0.2.0, which upgrade.yml
+# meets, accepts any lag. leat tail-position returns when this node's replica has caught up.
 - name: Wait until the cluster is healthy and this node has caught up
   ansible.builtin.shell: |
     set -e

@@ -19,8 +19,12 @@
 # No play ever deletes data.
 - name: Refuse the data directory of another node
   ansible.builtin.assert:
-    that: leat_present.stdout in ['', leat_id | string]
-    fail_msg: "{{ leat_data_dir }} belongs to node {{ leat_present.stdout }}: stop it and move the directory away"
+    that: >-
+      leat_present.stdout in ['', leat_id | string] or
+      (leat_converting | default(false) and leat_present.stdout == leat_replaces | string)
+    fail_msg: >-
+      {{ leat_data_dir }} belongs to node {{ leat_present.stdout }}: stop it and move the directory away,
+      or run convert.yml with leat_replaces: {{ leat_present.stdout }}
     quiet: true
 
 - name: Read whether the node encrypts
@@ -35,6 +39,7 @@
 - name: Note what the host is
   ansible.builtin.set_fact:
     leat_formatted: "{{ leat_present.stdout != '' }}"
+    leat_holds: "{{ leat_present.stdout | int }}"  # the id of the node in the data directory, or 0
     leat_has_run: "{{ leat_present.stdout != '' and leat_present.stderr == 'enabled' }}"
     leat_has_certificate: "{{ leat_present.stdout != '' and 'configured' in leat_links.stdout_lines }}"
     leat_takes_cleartext: >-

@@ -1,0 +1,41 @@
+# SPDX-License-Identifier: Apache-2.0
+# Takes the node leat_holds out of the cluster and keeps its data directory. Every step can be repeated.
+- name: Require a settled and healthy cluster, unless the removal has begun
+  when: leat_states.get(leat_holds | int) == 'active'
+  block:
+    - name: Wait until no replica moves
+      ansible.builtin.command:
+        argv: [leat, node, wait, --timeout, "{{ leat_move_timeout }}"]
+      changed_when: false
+    - name: Check the cluster
+      ansible.builtin.import_tasks: healthy.yml
+
+# The node still runs, so it can hand over a log's only replica.
+- name: Remove the node from the cluster
+  ansible.builtin.command:
+    argv: [leat, node, remove, "{{ leat_holds }}", --timeout, "{{ leat_move_timeout }}"]
+  delegate_to: >-
+    {{ groups.leat | reject('eq', inventory_hostname) | map('extract', hostvars) | selectattr('leat_formatted') |
+       map(attribute='inventory_hostname') | first }}
+  changed_when: true
+
+# The arenas would keep their memory until the next boot. After a clean stop, the disk has their records.
+- name: Stop the gateways and the node, and move the data directory aside
+  ansible.builtin.shell: |
+    set -e
+    data={{ leat_data_dir | regex_replace('/+$', '') | quote }}
+    uuid=$(leat status --json | python3 -c 'import json, sys; print(json.load(sys.stdin)["uuid"])') || uuid=
+    {% for unit in (['leat-sql'] if leat_sql | bool else []) + (['leat-kv'] if leat_kv | bool else []) %}
+    if systemctl is-active --quiet {{ unit }}; then systemctl stop {{ unit }}; fi
+    {% endfor %}
+    systemctl disable --now leat
+    if [ -n "$uuid" ] && [ "$(systemctl show leat --property Result --value)" = success ]; then
+      rm -rf {{ leat_wanted.memory.arena_dir | quote }}/"$uuid"
+    fi
+    cp /etc/leat/leat.yaml "$data/"
+    mv --no-target-directory "$data" "$data.node{{ leat_holds }}"
+    sync --file-system "$data.node{{ leat_holds }}"
+  changed_when: true
+
+- name: Note that the host has no node
+  ansible.builtin.set_fact: {leat_formatted: false}
