@@ -6,6 +6,7 @@
  * repeats records. Tests: tests/system/test_consumers.py.
  */
 #include "consumer_private.h"
+#include "include/client/adopt.h"
 
 #define SKEW_NS (1000 * CLIENT_MS) /* between the times of two logs */
 
@@ -147,4 +148,35 @@ int history_is_shared(const struct leat_topic *topic, uint32_t log, uint64_t dea
     if (rc != LEAT_OK)
         return rc;
     return stored.source_ns == topic->created_ns ? 1 : topic_is_restored(topic, deadline_ns);
+}
+
+/* The new commit's time cannot stand in for a missing stamp, so such an offset is checked now. */
+static int adopt_once(const struct leat_topic *topic, uint32_t log, uint64_t deadline_ns)
+{
+    struct consumer_stored stored = {0};
+    int rc = stored_load(topic, log, deadline_ns, &stored);
+    if (rc != LEAT_OK || stored.version == 0 || stored.source_ns == topic->created_ns)
+        return rc == LEAT_ECORRUPT || rc == LEAT_ETRIMMED ? LEAT_OK : rc;
+    struct consumer_places places = stored.places;
+    for (uint32_t i = 0; i < topic->count; i++) {
+        struct consumer_resume resume;
+        if (places.stamps[i] != STAMP_UNKNOWN)
+            continue;
+        rc = history_resume(topic, &stored, i, true, deadline_ns, &resume);
+        if (rc != LEAT_OK)
+            return rc;
+        places.offsets[i] = resume.offset;
+        places.stamps[i] = resume.stamp;
+    }
+    return stored_append(topic, log, &stored, &places, topic_time_left(deadline_ns));
+}
+
+int consumer_adopt(const struct leat_topic *topic, uint32_t log, uint64_t timeout_ns)
+{
+    uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    int rc;
+    do
+        rc = adopt_once(topic, log, deadline_ns);
+    while (rc == LEAT_ECONDITION && topic_pause(deadline_ns));
+    return rc;
 }

@@ -6,7 +6,7 @@ import sys
 import time
 
 from cluster import PATIENCE, check, run_tests
-from members import ask, create, run, settings, spawn, until
+from members import MIB, ask, create, run, settings, spawn, until
 from test_backup import append, records, remove
 from test_recover import lose, recover_all
 from test_topics import numbers_of, produce, topic
@@ -58,6 +58,33 @@ def restored_source(cluster):
     create(node, "events")
     append(node, "events", range(300))
     check("discarded" in expect(node, "events", [], "--from", "end"), "a new log does not inherit the offsets")
+
+
+def restored_without_old_records(cluster):
+    """No record shows that the source was restored: it was empty, or is trimmed before the consumer opens."""
+    node = cluster.start()
+    dest = os.path.join(cluster.dir, "backup")
+    create(node, "events")
+    expect(node, "events", [], "--from", "end")
+    topic(node, "t", 2)
+    check(topic_records(node, "--topic", "t", "--consumer", "c", "--from", "end") == [], "an empty topic")
+    run(node, "backup", dest)
+    remove(node, "events", "t.0", "t.1", "t.topic-2")
+    run(node, "restore", dest)
+    append(node, "events", range(50))
+    expect(node, "events", range(30), "--from", "end", "--count", 30)
+    produce(node, "t", range(50))
+    got = numbers_of(topic_records(node, "--topic", "t", "--consumer", "c", "--from", "end"))
+    check(got == list(range(50)), f"the topic's consumer got {got}")
+
+    run(node, "backup", dest)
+    remove(node, "events", "events.lc.c")
+    run(node, "restore", dest, "--log", "events")  # the backup has the consumer before its source
+    run(node, "append", "--log", "events", data=b"".join(b"%01000d\n" % number for number in range(50, 2500)))
+    run(node, "log", "trim", "events", "--position", MIB)
+    until(lambda: ask(node, "log", "info", "events")["base"] == MIB, "the trim")
+    done = run(node, "tail", "events", "--consumer", "c", "--from", "end", code=1)
+    check(b"trimmed" in done.stderr and done.stdout == run(node, "tail", "events").stdout, f"{done.stderr}")
 
 
 def earlier_history(cluster):
@@ -143,6 +170,7 @@ def opened_without_a_leader(cluster):
 
 TESTS = [
     ("a consumer keeps its offsets when its log is restored", restored_source, settings(1)),
+    ("a consumer keeps its offsets when no restored record is left", restored_without_old_records, settings(1)),
     ("a consumer starts again in an earlier history", earlier_history, settings(1)),
     ("the offsets of release 0.2.0 are kept and checked", offsets_of_release_2, settings(1)),
     ("a consumer gets the new records of a partition that a recovery emptied", lost_partition, settings()),

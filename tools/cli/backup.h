@@ -17,6 +17,7 @@
  *   restore_until.c    leat restore: the logs and records of a point in time
  *   restore_txn.c      leat restore: whole transactions
  *   restore_records.c  leat restore: the records of one log
+ *   restore_consumers.c  leat restore: consumers that are older than their source
  *
  * Functions that return an int return CLI_OK, or an exit code after they printed the error.
  * One thread. Tests: tests/system/test_backup*.py, tests/apps/test_restore_services.py.
@@ -357,6 +358,11 @@ struct restore_target {
 /* Compares the selected logs with the cluster's, and sets `restored_id`, `found` and
  * `keeps_settings`. Refuses what could not be completed. Changes nothing. */
 int restore_survey(struct backup *backup, const struct restore_target *target);
+
+/* ---- restore_consumers.c ---- */
+
+/* Call it when the consumers' logs take appends, and their sources do not yet. */
+int restore_adopt_consumers(const struct backup *backup);
 
 /* ---- restore_records.c ---- */
 

@@ -201,6 +201,16 @@ static int log_settle(struct restore *restore, struct backup_log *log)
     return rc == LEAT_OK ? CLI_OK : fail_change(log, rc, why);
 }
 
+static int log_settle_consumer(struct restore *restore, struct backup_log *log)
+{
+    return consumer_name_in(&log->entry) ? log_settle(restore, log) : CLI_OK;
+}
+
+static int log_settle_other(struct restore *restore, struct backup_log *log)
+{
+    return consumer_name_in(&log->entry) ? CLI_OK : log_settle(restore, log);
+}
+
 /* A log may exceed its retention_bytes by less than a segment. */
 static int log_warn_of_retention(struct backup *backup, const struct backup_log *log,
                                  uint64_t restored_bytes)
@@ -320,7 +330,11 @@ static int restore_run(struct restore *restore)
     if (exit_code == CLI_OK)
         exit_code = logs_each(restore, log_fill);
     if (exit_code == CLI_OK)
-        exit_code = logs_each(restore, log_settle);
+        exit_code = logs_each(restore, log_settle_consumer);
+    if (exit_code == CLI_OK)
+        exit_code = restore_adopt_consumers(backup);
+    if (exit_code == CLI_OK)
+        exit_code = logs_each(restore, log_settle_other);
     if (exit_code != CLI_OK) {
         restore_undo(backup, is_refused);
         return cli_say(exit_code, "restore: %s",

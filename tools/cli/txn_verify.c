@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "client/inspect.h"
 #include "dataplane/clock.h"
@@ -215,6 +216,8 @@ static void split_print(const cJSON *split)
                cli_json_string(part, "decision"), records, records == 1 ? "" : "s");
         if (cJSON_HasObjectItem(part, "first_offset") && records > 0)
             printf(" from offset %" PRIu64, cli_json_number(part, "first_offset"));
+        if (strcmp(cli_json_string(part, "decision"), "missing") == 0)
+            printf(" (if leat restore has run since, the log may have them as plain records)");
         putchar('\n');
     }
 }

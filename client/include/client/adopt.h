@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What leat restore needs of consumers beyond the public API. The shared library does not export
+ * it.
+ */
+#ifndef LEAT_CLIENT_ADOPT_H
+#define LEAT_CLIENT_ADOPT_H
+
+#include "leat/leat.h"
+
+/* Makes the offsets in the consumer's log `log` count for this restored topic, although that log is
+ * older. Call it before the topic takes new records. A log without offsets is left as it is. */
+int consumer_adopt(const struct leat_topic *topic, uint32_t log, uint64_t timeout_ns);
+
+#endif
