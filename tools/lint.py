@@ -20,6 +20,7 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
+from changes import GitError, git, last_release
 from lint_cache import TidyCache
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -74,13 +75,6 @@ def check_exemptions(exempt: dict[str, str]) -> str:
     return "".join(f"{EXEMPT_LIST}: {problem}\n" for problem in problems)
 
 
-def git(*arguments: str) -> str:
-    done = subprocess.run(["git", *arguments], capture_output=True, text=True, check=False)
-    if done.returncode != 0:
-        raise LintError(f"git {arguments[0]}: {done.stderr.strip()}")
-    return done.stdout
-
-
 def follow_moves() -> None:
     """Applies the renames and deletions that git sees since the list was last committed."""
     since = git("log", "-1", "--format=%H", "--", str(EXEMPT_LIST)).strip()
@@ -97,13 +91,11 @@ def follow_moves() -> None:
 
 def unchanged_since_release() -> set[Path]:
     """Files with the content that they had in the newest release. Empty without git's history."""
-    releases = [path.parent.name for path in Path("tests/compat").glob("*/libleat.abi")]
     try:
-        newest = git("rev-list", "-1", *releases, "--").strip()
-        released = {line.split()[2] for line in git("ls-tree", "-r", newest).splitlines()}
+        released = {line.split()[2] for line in git("ls-tree", "-r", last_release()).splitlines()}
         files = [file for file in source_files() if language_of(file) == "c"]
         present = git("hash-object", "--", *map(str, files)).split()
-    except (LintError, OSError):
+    except GitError:
         return set()
     return {file for file, blob in zip(files, present) if blob in released}
 
@@ -213,7 +205,7 @@ def main() -> int:
             follow_moves()
             return 0
         return lint(named, build, max(1, given.jobs), given.quick)
-    except LintError as error:
+    except (LintError, GitError) as error:
         print(f"lint: {error}", file=sys.stderr)
         return 2
 

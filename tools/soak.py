@@ -8,8 +8,7 @@ what one does not need the next ones have. A part whose time is over is ended, a
   kills      500 processes at the end of a memif port killed under load
   property   the core's property test, fresh seeds
   chaos      every row of real faults on real nodes
-  debian     a clean Debian 12 in which the README's two commands run (tools/clean_debian.sh); where its time is
-             short, tools/test.sh runs there with --quick, which does not count as the second
+  debian     a clean Debian 12 in which the README's two commands run (tools/clean_debian.sh)
   planted    the full hunt for every planted bug, from a fresh seed on
 
 Writes DIR/report.json and DIR/report.html after every part, so that both tell what was done by then. Needs
@@ -36,8 +35,6 @@ from test_summary import read_counts  # noqa: E402
 PROPERTY_SEEDS = 8000  # of one run, which demands that every fault was injected
 KILLS = 500
 INCOMPLETE = 3
-README_COMMANDS = ("tools/demo.sh", "tools/test.sh")
-DEBIAN_SECONDS = 4500  # for all of both commands, with what a busy machine adds
 CHAOS_ROW_SECONDS = 10  # of a row beside its load
 FUZZ_MORE_SECONDS = 3  # of a target beside what it is asked for
 KILLS_SAID = re.compile(r"# (\d+) kills, none of a survivor; longest until traffic resumed: (\d+) ms after the next "
@@ -95,17 +92,13 @@ def property_seeds(build, count):
     return record.close(child, code)
 
 
-def debian(seconds):
-    quick = seconds < DEBIAN_SECONDS
-    command = [os.path.join(ROOT, "tools", "clean_debian.sh"), *(["--quick"] if quick else [])]
+def debian(_seconds):
+    command = [os.path.join(ROOT, "tools", "clean_debian.sh")]
     record = Record("debian", command, "commands")
     child = Child(command)
     code = child.finish()
     for match in filter(None, map(COMMAND_SAID.match, child.out)):
-        if match.group(1) in README_COMMANDS:
-            record.count(match.group(2) == "passed")
-        else:
-            record.cut_short = f"{match.group(1)} ran, not all of it: {seconds / 60:.0f} minutes were left"
+        record.count(match.group(2) == "passed")
         record.rows.append({"command": match.group(1), "result": match.group(2)})
         if match.group(2) != "passed":
             record.failure(match.group(1), child.out)

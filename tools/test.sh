@@ -1,9 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Usage: tools/test.sh [--all | --no-gates | --quick | --stage STAGE...]
+# Usage: tools/test.sh [--changed | --all] [--since COMMIT]
+#        tools/test.sh [--release | --no-gates | --quick | --stage STAGE...]
 #
 # Installs missing packages, builds in build-test/ (or $LEAT_BUILD_ROOT) and runs the stage "short".
-#   --all       every stage
+#   --changed   only the linters, and the short tests of what changed since COMMIT [HEAD]
+#   --all       the stages and slow tests whose inputs changed since COMMIT [the last release]
+#   --release   every stage, whatever has changed
 #   --no-gates  the stages short, slow and sanitized
 #   --quick     the same as no option
 #   --stage     only the named stages, for example after a failure
@@ -13,7 +16,7 @@
 #   slow        meson's suite "slow": long system tests, measurements, QEMU, Chromium
 #   sanitized   tests under ASan and UBSan, and clang's warnings for every source
 #   sim         1,000 fresh simulator seeds, 200 with transactions and small tables, and 50 with encryption
-#   planted     every planted bug
+#   planted     every planted bug; with --all, those in changed files and a fifth of the others
 #   chaos       every row of tests/chaos, with a fresh seed
 #   fuzz        ten seconds for each fuzz target
 #
@@ -30,15 +33,27 @@ usage_error() {
   exit 2
 }
 
-case ${1:-} in
+mode=${1:-} since=()
+case $mode in
   '' | --quick) stages=(short) ;;
+  --changed) stages=(short) since=(--since HEAD) ;;
   --no-gates) stages=(short slow sanitized) ;;
-  --all) stages=("${all_stages[@]}") ;;
+  --all | --release) stages=("${all_stages[@]}") ;;
   --stage) stages=("${@:2}") ;;
   -h | --help) sed -n '3,/^set /s/^# \?//p' "$0"; exit 0 ;;
   *) usage_error "unknown option $1" ;;
 esac
-[ $# -le 1 ] || [ "$1" = --stage ] || usage_error "one option at most"
+if [[ $mode =~ ^--(changed|all)$ && ${2:-} = --since ]]; then
+  [ $# -eq 3 ] || usage_error "--since needs one commit"
+  since=(--since "$3")
+else
+  [ $# -le 1 ] || [ "$mode" = --stage ] || usage_error "one option at most"
+fi
+if [ "$mode" = --all ]; then
+  selected=$(tools/test_select.py stages "${since[@]}")
+  mapfile -t stages <<<"$selected"
+  echo "stages: ${stages[*]}"
+fi
 [ ${#stages[@]} -gt 0 ] || usage_error "--stage needs one or more of: ${all_stages[*]}"
 for stage in "${stages[@]}"; do
   printf '%s\n' "${all_stages[@]}" | grep -xF -- "$stage" >/dev/null ||
@@ -52,6 +67,8 @@ build_root=$(realpath -m "${LEAT_BUILD_ROOT:-build-test}")
 results=$build_root/results
 export XDG_STATE_HOME=$build_root/state # tests must not find the developer's own `leat cluster`
 reports=() floors=() failures=() background=''
+planted_gate=planted planted_options=()
+if [ "$mode" = --all ]; then planted_gate=planted-part planted_options=(--part "${since[@]}"); fi
 
 wanted() { [[ " ${stages[*]} " == *" $1 "* ]]; }
 progress() { echo "[$SECONDS s] $1"; }
@@ -106,14 +123,23 @@ build_all() {
   fi
 }
 
+select_tests() { tools/test_select.py "$1" --build "$build_root/plain" "${since[@]}"; }
+
 # run_tests STAGE BUILD KIND...: meson's tests of a wanted stage; test_plan.py explains the kinds
 run_tests() {
-  local stage=$1 folder=$build_root/$2 kind listed tests
+  local stage=$1 folder=$build_root/$2 kind listed tests only='' left_out=''
   wanted "$stage" || return 0
-  floors+=(--must "$stage")
+  if [ "$mode" = --changed ]; then only=$(select_tests tests); fi
+  if [ "$mode $stage" = "--all slow" ]; then left_out=$(select_tests left-out); fi
+  [ -n "$only$left_out" ] || floors+=(--must "$stage") # a floor is for a whole stage
   mkdir -p "$results/$stage/meson-logs"
   for kind in "${@:3}"; do
     listed=$(tools/test_plan.py "$folder" tests "$stage" "$kind")
+    [ -z "$only" ] || listed=$(grep -xF "$only" <<<"$listed" || true)
+    if [ -n "$left_out" ]; then
+      grep -xF "$left_out" <<<"$listed" | sed 's/^/left out, its inputs are unchanged: /' || true
+      listed=$(grep -vxF "$left_out" <<<"$listed" || true)
+    fi
     [ -n "$listed" ] || continue
     mapfile -t tests <<<"$listed"
     progress "testing: $stage, $kind"
@@ -147,7 +173,7 @@ gate() {
 
 cpu_bound_gates() {
   if wanted planted; then
-    gate planted planted plain
+    gate "$planted_gate" planted plain "${planted_options[@]}"
     gate planted-core planted plain --core
   fi
   if wanted sim; then
@@ -184,7 +210,7 @@ trap 'exit 143' TERM
 if [ "${stages[*]}" = short ]; then tools/deps.sh --tests; else tools/deps.sh --all-tests; fi
 mkdir -p "$results"
 build_all
-expect_gates planted planted planted-core
+expect_gates planted "$planted_gate" planted-core
 expect_gates sim sim-release sim-dassert sim-ring sim-sessions sim-tables sim-encryption
 expect_gates chaos chaos-all
 expect_gates fuzz fuzz

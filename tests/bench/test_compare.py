@@ -8,6 +8,7 @@ import contextlib
 import io
 import json
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -109,8 +110,10 @@ def table_for_people(_):
                                "p50": 0.25, "p99": 2, "cpu": 3}])
     lines = {line.split()[0]: line for line in said.getvalue().splitlines() if line.startswith("  ")}
     check(lines["etcd"].endswith(" in leader") and lines["nats-file"].endswith(" 50 %"), f"the client's CPU: {lines}")
-    check("(70.0 x, if its client cost nothing), p50 4.0 x higher, p99 2.0 x lower, CPU 3.0 x lower" in said.getvalue(), f"{said.getvalue()}")
-    check("pinned to cores: leat-durable; the scheduler places the others" in said.getvalue(), f"{said.getvalue()}")
+    ratios = re.findall(r"[\d.]+(?= x)|higher|lower", lines["leat-durable"])
+    check(ratios == ["100.0", "70.0", "4.0", "higher", "2.0", "lower", "3.0", "lower"], f"{said.getvalue()}")
+    pinned = [cell["system"] for cell in CELLS if cell["system"] in said.getvalue().splitlines()[0]]
+    check(set(pinned) == {"leat-durable"}, f"{said.getvalue()}")
 
 
 def turns(_):
@@ -148,13 +151,17 @@ def load(*words, code=0):
 
 
 def load_clients(_):
-    done = load("--inflight", "8", "--pids", str(os.getpid()))
+    with subprocess.Popen(["sh", "-c", "while :; do :; done"]) as server:
+        try:
+            done = load("--inflight", "8", "--pids", str(server.pid))
+        finally:
+            server.kill()
     seen = json.loads(done.stdout)
     check("most 8" in done.stderr, f"the window: {done.stderr}")
     check(seen["left"] == 0 and seen["errors"] == 0 and seen["acknowledged"] >= seen["appends"] >= 8, f"{seen}")
     check(500 <= seen["p50_us"] <= seen["p99_us"] <= seen["max_us"] * 1.02, f"not as long as they take: {seen}")
     check(seen["appends"] / seen["seconds"] <= 8 / 500e-6 and seen["seconds"] >= 0.4, f"faster than can be: {seen}")
-    check(0 < seen["client_cpu_s"] < 60 and seen["servers_cpu_s"] >= 0, f"{seen}")
+    check(0 < seen["client_cpu_s"] < 60 and 0 < seen["servers_cpu_s"] < 60, f"{seen}")
     seen = json.loads(load("--inflight", "2", "--mode", "bad").stdout)
     check(abs(seen["errors"] - seen["appends"]) <= 1 and seen["errors"] > 0, f"every second one failed: {seen}")
     seen = json.loads(load("--inflight", "2", "--mode", "lost", code=1).stdout)

@@ -93,6 +93,12 @@ def summary_adds_all(folder):
     check(code == 0 and out.endswith("8 passed, 0 failed, 0 skipped\n"), out)
 
 
+def summary_names_the_slowest_tests(folder):
+    tests = [{**meson_test(f"t{seconds}", ""), "duration": seconds} for seconds in range(12)]
+    _, out = summary(folder, "plain.subtests 12\n", {BESIDE: tests})
+    check(re.findall(r"^slowest: .*t(\d+)$", out, re.M) == [str(n) for n in range(11, 1, -1)], out)
+
+
 def summary_sees_fewer_subtests(folder):
     code, out = summary(folder, "plain.subtests 3\n", {BESIDE: [TWO_GOOD]})
     check(code == 1 and "failed: plain.subtests: 2 ran, at least 3 are due" in out, out)
@@ -418,18 +424,18 @@ def a_soak_ends_what_has_no_time_left(folder):
     check(seeds[0]["first_seed"] == 77 and "--seed 77" in seeds[0]["command"] and not seeds[0]["cut_short"], str(seeds))
 
 
-def a_short_test_is_not_the_readmes(folder):
-    """With little time the clean Debian runs tools/test.sh --quick: one command of two, and told."""
-    root, gates_root = soak.ROOT, program(folder, "tools/clean_debian.sh", """echo 'clean Debian: tools/demo.sh: passed, 1 s'
-echo "clean Debian: tools/test.sh${1:+ $1}: passed, 2 s"
+def a_clean_debian_counts_each_command(folder):
+    program(folder, "tools/clean_debian.sh", """echo 'clean Debian: tools/demo.sh: passed, 1 s'
+echo 'clean Debian: tools/test.sh: FAILED, exit status 1, 2 s'
+exit 1
 """)
-    soak.ROOT = os.path.dirname(os.path.dirname(gates_root))
+    root, soak.ROOT = soak.ROOT, folder
     try:
-        short, whole = (quietly(soak.debian, seconds) for seconds in (600, soak.DEBIAN_SECONDS))
+        done = quietly(soak.debian, 600)
     finally:
         soak.ROOT = root
-    check(short["counts"] == {"commands": 1} and "--quick ran, not all of it" in short["cut_short"], str(short))
-    check(whole["counts"] == {"commands": 2} and not whole["cut_short"], str(whole))
+    check(done["counts"] == {"commands": 2} and done["passed"] == 1, str(done))
+    check([failure["name"] for failure in done["failed"]] == ["tools/test.sh"], str(done))
 
 
 # ---- the comparison of speeds ----
@@ -471,7 +477,9 @@ def the_fault_model_is_what_is_played(_folder):
     numbers = set(re.findall(r"X\((\w+),[\s\\]+\"", text_of("tests", "sim", "draw.h")))
     counted = set(re.findall(r"X\(\w+, ([PNDKMO]\d+)\)", text_of("tests", "sim", "faults.h")))
     listed = subprocess.run([*gates.CHAOS, "--list"], capture_output=True, text=True, check=True).stdout
-    check(len(table) == 49, f"{len(table)} rows")
+    named = re.findall(r"^\| ([PNDKMO]\d+) ", text_of("docs/internals/faults.md"), re.M)
+    check(named and [row for row, _, _ in table] == named and len(set(named)) == len(named),
+          f"a row is malformed or doubled: {named}")
     check(set(simulated) == counted, f"the simulator has or lacks {sorted(set(simulated) ^ counted)}")
     unknown = {name for cell in simulated.values() for name in cell} - numbers
     check(not unknown, f"no numbers of the simulator: {sorted(unknown)}")
@@ -480,7 +488,7 @@ def the_fault_model_is_what_is_played(_folder):
 
 
 def main():
-    tests = [summary_adds_all, summary_sees_fewer_subtests, summary_sees_fewer_seeds,
+    tests = [summary_adds_all, summary_names_the_slowest_tests, summary_sees_fewer_subtests, summary_sees_fewer_seeds,
              summary_sees_a_gate_that_left_nothing, summary_sees_a_gate_without_a_number, summary_excuses_what_needs_root,
              summary_excuses_what_needs_debian_12, summary_says_why_at_the_end,
              turns_that_were_cut_short_make_no_whole_one,
@@ -489,7 +497,7 @@ def main():
              nothing_to_run_is_refused, planted_counts, chaos_counts, fuzz_counts,
              a_soak_reports_every_part, a_soak_adds_up_turns, a_soak_shows_a_failure,
              a_soak_fails_when_too_little_ran, a_soak_goes_on_after_a_part_that_cannot_run,
-             a_soak_ends_what_has_no_time_left, a_short_test_is_not_the_readmes, ab_judges,
+             a_soak_ends_what_has_no_time_left, a_clean_debian_counts_each_command, ab_judges,
              ab_measures_in_turns, the_fault_model_is_what_is_played]
     return tap.run_tests(tests)
 

@@ -186,9 +186,9 @@ def explained_drops():
         raise Failure(f"only {len(reasons)} reasons found")
     with open(os.path.join(SOURCE, "docs", "operations.md"), encoding="utf-8") as text:
         page = text.read()
-    for name, meaning in reasons:
-        if f"| `{name}` | {meaning} |" not in page:
-            raise Failure(f"docs/operations.md does not have {name}, {meaning}")
+    listed = set(re.findall(r"^\| `([A-Z_]+)` \| \w", page.split("# Dropped datagrams")[1].split("\n#")[0], flags=re.M))
+    if differ := listed ^ {name for name, _ in reasons}:
+        raise Failure(f"docs/operations.md has or lacks {sorted(differ)}")
 
 
 def steps_of(name):

@@ -11,8 +11,11 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-MODULES = ("node", "storage", "client")
-CYCLE_FILES_MAX = 4
+# The most files in a cycle. A limit above four is the module's present size: lower it, never raise it.
+CYCLE_FILES_MAX = {"node": 4, "storage": 4, "client": 4, "tools/cli": 13, "tools/daemon": 4,
+                   "apps/service": 4, "apps/gateway": 4, "apps/kv": 5, "apps/sql": 8}
+# These hold a program's entry point as well as what all its files use. Their own calls do not count.
+HUBS = ("tools/cli/leat.c", "apps/gateway/main.c", "apps/sql/server/main.c")
 
 Graph = dict[str, set[str]]
 
@@ -22,7 +25,7 @@ def objects_of(build: Path, module: str) -> dict[str, Path]:
     candidates: dict[str, list[Path]] = {}
     for row in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
         source = Path(row["directory"], row["file"]).resolve()
-        if source.is_relative_to(ROOT / module) and Path(row["output"]).parts[0] == module:
+        if source.is_relative_to(ROOT / module) and Path(row["output"]).parts[0] == Path(module).parts[0]:
             candidates.setdefault(str(source.relative_to(ROOT)), []).append(build / row["output"])
     unbuilt = [source for source, paths in candidates.items() if not any(map(Path.exists, paths))]
     if unbuilt or not candidates:
@@ -76,10 +79,11 @@ def main() -> int:
     ring = {"a": {"b"}, "b": {"c"}, "c": {"a", "d"}, "d": set[str]()}
     finds_ring = cycles(ring, 2) == ["cycle: a b c"] and not cycles(ring, 3)
     results = {"a known cycle is found": [] if finds_ring else ["wrong components"]}
-    for module in MODULES:
+    for module, files_max in CYCLE_FILES_MAX.items():
         graph = call_graph(objects_of(Path(sys.argv[1]), module))
-        faults = cycles(graph, CYCLE_FILES_MAX) if any(graph.values()) else ["nm showed no calls"]
-        results[f"{module}: no call cycle spans more than {CYCLE_FILES_MAX} files"] = faults
+        graph.update({hub: set() for hub in HUBS if hub in graph})
+        faults = cycles(graph, files_max) if any(graph.values()) else ["nm showed no calls"]
+        results[f"{module}: no call cycle spans more than {files_max} files"] = faults
         if module == "node":
             results["node: no call cycle crosses a folder"] = cycles(folder_graph(graph), 1)
     print(f"1..{len(results)}")

@@ -27,7 +27,8 @@ def make_project(folder):
     """A project whose release had one file, old.sh. The copy of lint.py is outside what it lints."""
     script = (ROOT / "tools/lint.py").read_text(encoding="utf-8")
     write(folder, ".tools/lint.py", re.sub("[0-9a-f]{64}", hashlib.sha256(b"old.sh").hexdigest(), script))
-    shutil.copy(ROOT / "tools/lint_cache.py", Path(folder, ".tools"))
+    for name in ("changes.py", "lint_cache.py"):
+        shutil.copy(ROOT / "tools" / name, Path(folder, ".tools"))
     for name in (".clang-tidy", ".flake8", "mypy.ini"):
         shutil.copy(ROOT / name, folder)
     write(folder, "old.sh", BAD_SHELL)

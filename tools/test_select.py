@@ -1,0 +1,131 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Chooses what tools/test.sh runs after the changes since a commit. Prints one name per line.
+
+  tests     the tests for --changed: those of the changed folders, and the linters
+  stages    the stages for --all: those whose inputs changed
+  left-out  the tests of the stage "slow" that --all leaves out, because their inputs did not change
+"""
+import argparse
+import json
+import sys
+from fnmatch import fnmatchcase
+from pathlib import Path
+
+from changes import GitError, changed_files, last_release
+
+ROOT = Path(__file__).resolve().parents[1]
+Tests = dict[str, list[str]]  # the command of each test, with paths relative to the source or the build
+
+LINTERS = ["style", "docs", "lint"]
+ENGINE_TESTS = ["layers", "sim seeds", "sim calls", "planted bugs match*", "bench budget", "system append"]
+# Patterns of test names, by the first prefix that matches. Any other file outside tests/ selects every test.
+TESTS_BY_PREFIX = {
+    "README.md": ["guide"],
+    "docs/internals/": ["format tables", "gates"],
+    "docs/man/": ["guide", "package"],
+    "docs/": ["guide", "client config", "fuzz seeds"],
+    "base/": [*ENGINE_TESTS, "unit_*", "format tables", "fuzz *"],
+    "crypto/": [*ENGINE_TESTS, "node-tls", "node-seal", "sim encryption", "system encryption", "system cert"],
+    "dataplane/": [*ENGINE_TESTS, "dataplane-*", "format tables", "fuzz wire", "fuzz ethernet", "system udp"],
+    "replication/": [*ENGINE_TESTS, "replication_*", "sim transactions", "system failure"],
+    "storage/": [*ENGINE_TESTS, "storage_*", "format tables", "fuzz *", "system storage", "compat data"],
+    "node/": [*ENGINE_TESTS, "node-*", "client *", "fuzz *", "sim transactions", "system logs", "system membership"],
+    "client/": [*ENGINE_TESTS, "client *", "compat abi", "system topics", "system txn", "system consumers"],
+    "include/": [*ENGINE_TESTS, "client *", "compat abi", "package"],
+    "apps/sql/": ["layers", "apps sql", "fuzz mysql", "fuzz dialect", "compat gateways"],
+    "apps/kv/": ["layers", "apps kv*", "fuzz resp", "compat gateways"],
+    "apps/": ["layers", "apps *", "compat gateways"],
+    "tools/cli/backup": ["layers", "system backup*", "compat data"],
+    "tools/cli/restore": ["layers", "system backup*", "compat data"],
+    "tools/cli/": ["layers", "client cli", "system cli", "system json", "system *_input", "compat interfaces", "guide"],
+    "tools/daemon/": ["layers", "system metrics", "system environment", "system bad_input"],
+    "tools/demo.sh": ["system demo"],
+    "tools/meson.build": ["*"],
+    "tools/": ["gates", "test selection", "lint itself"],
+    "bench/": ["bench *", "gates"],
+    "examples/": ["package", "apps service"],
+    "deploy/": ["package", "system metrics"],
+    "debian/": ["package"],
+    "tests/sim/README.md": ["sim program"],
+}
+
+ENGINE = ("base/", "client/", "crypto/", "dataplane/", "include/", "node/", "replication/", "storage/")
+EVERY_STAGE = ("meson", "tests/meson.build", "tests/expected-", "tools/deps.sh", "tools/gates.py", "tools/test")
+STAGE_INPUTS = {
+    "sanitized": (*ENGINE, "apps/", "bench/", "examples/", "tests/", "tools/cli/", "tools/daemon/"),
+    "sim": (*ENGINE, "tests/sim/", "tests/limits/"),
+    "planted": (*ENGINE, "tests/sim/", "tests/limits/", "tests/replication/", "tests/traces/"),
+    "chaos": (*ENGINE, "tools/cli/", "tools/daemon/", "tests/chaos/", "tests/system/"),
+    "fuzz": (*ENGINE, "apps/", "tests/fuzz/", "tests/limits/", "tests/client/", "tests/node/", "tests/storage/"),
+}
+# The most expensive tests of the stage "slow". Its other tests always run.
+SLOW_TEST_INPUTS = {
+    "explorer*": ("tests/explorer/",),
+    "pci-guest*": ("dataplane/", "tools/daemon/", "tools/cli/doctor", "tests/pci/", "tests/dataplane/"),
+    "deploy": ("deploy/", "debian/", "docs/deployment.md", "tests/deploy/", "tools/package.sh", "tools/daemon/"),
+    "bench logbench": ("bench/", "tests/bench/"),
+}
+
+
+def read_tests(build: Path) -> Tests:
+    rows = json.loads((build / "meson-info/intro-tests.json").read_text(encoding="utf-8"))
+    return {row["name"]: [word.removeprefix(f"{build}/").removeprefix(f"{ROOT}/") for word in row["cmd"]]
+            for row in rows}
+
+
+def tests_of_file(path: str, tests: Tests) -> set[str]:
+    for prefix, patterns in TESTS_BY_PREFIX.items():
+        if path.startswith(prefix):
+            return {name for name in tests if any(fnmatchcase(name, pattern) for pattern in patterns)}
+    if path.endswith(".md"):
+        return set()
+    if path.startswith("tests/"):  # the tests that name this file, or else all of its folder
+        folder = "/".join(path.split("/")[:2]) + "/"
+        found = ({name for name, command in tests.items() if path in command} or
+                 {name for name, command in tests.items() if any(word.startswith(folder) for word in command)})
+        if found:
+            return found
+    return set(tests)
+
+
+def affected_tests(changed: list[str], tests: Tests) -> list[str]:
+    return sorted(set(LINTERS).union(*(tests_of_file(path, tests) for path in changed)))
+
+
+def touches(changed: list[str], inputs: tuple[str, ...]) -> bool:
+    return any(path.startswith(inputs + EVERY_STAGE) and (path in inputs or not path.endswith(".md"))
+               for path in changed)
+
+
+def affected_stages(changed: list[str]) -> list[str]:
+    return ["short", "slow", *(stage for stage, inputs in STAGE_INPUTS.items() if touches(changed, inputs))]
+
+
+def left_out(changed: list[str], tests: Tests) -> list[str]:
+    return [name for pattern, inputs in SLOW_TEST_INPUTS.items() if not touches(changed, inputs)
+            for name in tests if fnmatchcase(name, pattern)]
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("question", choices=("tests", "stages", "left-out"))
+    parser.add_argument("--since", metavar="COMMIT", help="default: the last release")
+    parser.add_argument("--build", type=Path, default=ROOT / "build-test/plain", metavar="DIR")
+    given = parser.parse_args()
+    try:
+        changed = changed_files(given.since or last_release(ROOT), ROOT)
+    except GitError as error:
+        print(f"cannot find the changed files ({error}); tools/test.sh --release needs no history", file=sys.stderr)
+        return 2
+    if given.question == "stages":
+        names = affected_stages(changed)
+    else:
+        choose = affected_tests if given.question == "tests" else left_out
+        names = choose(changed, read_tests(given.build.resolve()))
+    sys.stdout.writelines(f"{name}\n" for name in names)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
