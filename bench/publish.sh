@@ -1,0 +1,44 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Usage: bench/publish.sh FOLDER
+#
+# Measures every figure of docs/performance.md on the checked-out commit, and writes each benchmark's
+# output to FOLDER. Installs the other systems if they are missing. Run nothing else meanwhile.
+set -euo pipefail
+
+case ${1:--} in
+  -h | --help) sed -n '3,/^set /s/^# \?//p' "$0"; exit 0 ;;
+  -*) echo "publish.sh: name one folder for the results" >&2; exit 2 ;;
+esac
+out=$(realpath -m "$1")
+cd "$(dirname "$0")/.."
+if ! git diff --quiet HEAD; then
+  echo "publish.sh: commit your changes first: the figures must belong to a commit" >&2
+  exit 2
+fi
+build=${LEAT_COMPARE_BUILD:-build-compare}
+rounds=(--rounds 3 --seconds 2 --warm 0.5)
+failed=()
+
+# measure NAME COMMAND...
+measure() {
+  echo "[$SECONDS s] ${*:2}"
+  echo "\$ ${*:2}" >"$out/$1.txt"
+  "${@:2}" >>"$out/$1.txt" 2>&1 || failed+=("$1")
+}
+
+mkdir -p "$out"
+git rev-parse --short=8 HEAD >"$out/commit"
+measure streams bench/compare.sh --set streams "${rounds[@]}" \
+  --systems leat-durable,leat-udp,leat-encrypted,aeron-durable,kafka,leat-replicated,aeron-memory
+measure others bench/compare.sh "${rounds[@]}" --systems leat-durable,etcd
+measure services bench/compare.sh --set services "${rounds[@]}"
+measure failover "$build/bench/logbench" failover --fault kill --inflight 64 --runs 5
+measure failover-rack "$build/bench/logbench" failover --profile rack --fault kill --inflight 64 --runs 5
+measure transactions "$build/bench/logbench" txn
+measure backup bench/backup.py --build "$build" --mib 1024 --runs 3
+echo "[$SECONDS s] finished"
+if [ ${#failed[@]} -gt 0 ]; then
+  echo "publish.sh: these failed, see their files in $out: ${failed[*]}" >&2
+  exit 1
+fi
