@@ -210,7 +210,8 @@ void check_sent(unsigned node, const struct sim_process *process, const void *he
 {
     struct leat_wire_header wire;
     struct leat_message message;
-    if (process->disk_failed && !cluster.nodes[node].lost)
+    if (process->disk_failed && !cluster.nodes[node].lost &&
+        !expulsion_is_notice(node, header, bytes))
         world_fail("J7", "node %u sends though a write or a flush of its disk failed", node + 1);
     if (bytes < sizeof(wire))
         return;

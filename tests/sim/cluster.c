@@ -285,6 +285,7 @@ void cluster_add(const struct leat_node_row *row)
         return;
     }
     world_at(world.now_ns + operator_delay_ns(), format_event, node_new(row->node_id - 1), 0);
+    network_add_host();
 }
 
 void cluster_destroy(struct sim_node *node)

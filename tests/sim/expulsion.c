@@ -61,6 +61,17 @@ void expulsion_check_sent(unsigned node, unsigned worker, unsigned kind)
         world_fail("MB15", "node %u is expelled, and sends a message of kind %u", node + 1, kind);
 }
 
+bool expulsion_is_notice(unsigned node, const void *header, uint32_t bytes)
+{
+    struct leat_wire_header wire;
+    if (bytes < sizeof(wire))
+        return false;
+    memcpy(&wire, header, sizeof(wire));
+    const struct node_worker *sender =
+        wire.worker < LEAT_WORKERS_MAX ? check_workers[node][wire.worker] : NULL;
+    return sender && sender->env.is_expelled && wire.kind == LEAT_WIRE_CONFLICT;
+}
+
 /* ---- in the end ---- */
 
 static bool lists(const struct node_worker *worker, unsigned node)

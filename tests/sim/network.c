@@ -39,6 +39,14 @@ void network_cut_off(unsigned host)
         network.links[host][i].cut = network.links[i][host].cut = true;
 }
 
+void network_add_host(void)
+{
+    for (unsigned i = 0; i < cluster.count; i++) {
+        if (cluster.nodes[i].away && network.links[i][i].cut)
+            network_cut_off(i);
+    }
+}
+
 void network_heal(void)
 {
     struct sim_network healed = {.links = links,

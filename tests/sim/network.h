@@ -62,6 +62,8 @@ unsigned network_next_host(unsigned host);
 void network_join(void);
 /* Nothing comes to the host or from it until then. */
 void network_cut_off(unsigned host);
+/* A node that is away and cut off does not reach the new host either. */
+void network_add_host(void);
 void network_heal(void);
 
 #endif
