@@ -49,6 +49,8 @@ endforeach
 # What the messages of leatd and the man pages send people to.
 install_data('leat.example.yaml', 'leat.single.yaml', 'leat.rack.yaml', 'guide.md', 'operations.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
+install_data('backup.md', 'configuration.md', 'monitoring.md', 'troubleshooting.md', 'upgrades.md',
+  install_dir: get_option('datadir') / 'doc' / 'leat')
 install_data('audit.md', 'concepts.md', 'deployment.md', 'hardware.md', 'limits.md', 'topics.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
 install_data('gateways.md', 'kv.md', 'services.md', 'sql.md', install_dir: get_option('datadir') / 'doc' / 'leat')

@@ -281,8 +281,7 @@ interrupted, run it again.
 # CHANGING THE NODES
 
 Any node accepts these commands. Changes need the node's user or root, and raise the feature level
-to
-2. operations.md has the procedures.
+to 2. operations.md has the procedures.
 
 *node remove*, *node drain*, *node wait* and *log move* show their progress on stderr and return
 when the change is complete. *--no-wait* returns when it is accepted. *--timeout* _TIME_ ends the
@@ -359,8 +358,8 @@ resumes the wait.
 *amnesia accept* _LOG_, *damage accept* _LOG_
 	Lets a log elect a leader after a majority lost its memory, or lets a corrupt replica vote and
 	lead again. Run them on the replica's node, as the node's user or root. They print the position
-	from which records may be lost, and exit with 1 if the replica has lost nothing. operations.md
-	says when to use them.
+	from which records may be lost, and exit with 1 if the replica has lost nothing.
+	troubleshooting.md says when to use them.
 
 # SETTING UP HOSTS
 
@@ -488,7 +487,7 @@ These commands work on the data directory of a stopped node.
 
 *replica rebuild* _LOG_ _DIR_
 	Marks a diverged replica. The next start moves its files aside and copies the log from the
-	leader. It exits with 1 if the replica has not diverged. operations.md has the procedure.
+	leader. It exits with 1 if the replica has not diverged. troubleshooting.md has the procedure.
 
 # OUTPUT
 

@@ -7,7 +7,7 @@ build: nothing else tells the shell where leat, leatd and libleat are. The ```te
 behind one is what it prints: `...` stands for anything, on a line or, alone, for lines. Also: nothing is left in
 /dev/shm; every key of the configuration is explained in the example and in the man page.
 
-With an argument such as `operations`, runs that page of docs/ in the same way instead."""
+With arguments such as `operations`, runs those pages of docs/ in the same way instead."""
 import os
 import re
 import select
@@ -184,17 +184,17 @@ def explained_drops():
         reasons = re.findall(r'^    X\((\w+), "([^"]+)"\)', text.read(), flags=re.M)
     if len(reasons) < 15:
         raise Failure(f"only {len(reasons)} reasons found")
-    with open(os.path.join(SOURCE, "docs", "operations.md"), encoding="utf-8") as text:
+    with open(os.path.join(SOURCE, "docs", "monitoring.md"), encoding="utf-8") as text:
         page = text.read()
     listed = set(re.findall(r"^\| `([A-Z_]+)` \| \w", page.split("# Dropped datagrams")[1].split("\n#")[0], flags=re.M))
     if differ := listed ^ {name for name, _ in reasons}:
-        raise Failure(f"docs/operations.md has or lacks {sorted(differ)}")
+        raise Failure(f"docs/monitoring.md has or lacks {sorted(differ)}")
 
 
 def steps_of(name):
     with open(os.path.join(SOURCE, name), encoding="utf-8") as text:
         found = steps(text.read())
-    if name in ("docs/operations.md", "docs/topics.md"):  # they assume an installed leat
+    if name not in ("docs/guide.md", "README.md"):  # the other pages assume an installed leat
         return [[0, "sh source", 'export PATH="$PWD/build/tools:$PATH"\n', None], *found]
     return found if name != "README.md" else [step for step in found if step[1] in ("c", "sh", "sh source")]
 
