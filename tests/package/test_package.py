@@ -124,7 +124,19 @@ def installed(prefix):
                  "share/man/man1/leat-cluster.1", "share/doc/leat/examples/hello.c", "share/doc/leat/examples/bank.c",
                  "share/doc/leat/examples/exactly_once.c", "share/doc/leat/topics.md"):
         check(os.path.exists(os.path.join(prefix, name)), f"{name} is not installed")
-    check(run("pkg-config", "--modversion", "leat", env=environment(prefix)).strip(), "no version")
+
+
+def version(prefix):
+    """All programs and pkg-config give one version. Only a release has the number of a release."""
+    ours = run("pkg-config", "--modversion", "leat", env=environment(prefix)).strip()
+    for program in "leat", "leatd", "leat-kv", "leat-sql":
+        printed = run(os.path.join(prefix, "bin", program), "--version", env=environment(prefix))
+        check(printed == f"{program} {ours}\n", f"{printed} is not {ours}")
+    with open(os.path.join(SOURCE, "CHANGELOG.md"), encoding="utf-8") as changelog:
+        newest, *older = re.findall(r"^## (\S+)", changelog.read(), re.M)
+    check(ours.endswith("~dev") if newest == "Unreleased" else ours == newest, f"{ours} under the heading {newest}")
+    for release in older:
+        run("pkg-config", "--exists", f"leat > {release}", env=environment(prefix))
 
 
 def three_commands(prefix):
@@ -197,7 +209,8 @@ def every_function_has_a_man_page(prefix):
         check("hello\\\\n" in text.read(), "the example's newline lost its backslash")
 
 
-TESTS = [installed, default_build, three_commands, every_function_has_a_man_page, man_pages_are_whole, archive_exports, exports, map_names_every_function_once, headers_alone, example]
+TESTS = [installed, version, default_build, three_commands, every_function_has_a_man_page, man_pages_are_whole,
+         archive_exports, exports, map_names_every_function_once, headers_alone, example]
 
 
 def main():
