@@ -21,7 +21,7 @@ LINTERS = ["style", "docs", "lint"]
 ENGINE_TESTS = ["layers", "sim seeds", "sim calls", "planted bugs match*", "bench budget", "system append"]
 # Patterns of test names, by the first prefix that matches. Any other file outside tests/ selects every test.
 TESTS_BY_PREFIX = {
-    "README.md": ["guide"],
+    "README.md": ["guide", "apps in a local cluster"],
     "docs/internals/": ["format tables", "gates"],
     "docs/man/": ["guide", "package"],
     "docs/": ["guide", "client config", "fuzz seeds"],

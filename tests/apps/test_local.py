@@ -69,11 +69,11 @@ def readme(cluster):
         raise Skip("needs root")
     with open(README, encoding="utf-8") as file:
         commands = re.search(r"```sh sql\n(.*?)```", file.read(), re.S)[1]
-    check(len(commands.splitlines()) == 3, commands)
-    script = f"ip link set lo up\ntrap 'leat cluster down --purge >/dev/null' EXIT\n{commands}"
+    script = f"ip link set lo up\ntrap 'leat cluster down --purge >/dev/null' EXIT\n{commands}trap - EXIT\n"
     out = call("unshare", "--net", "sh", "-ec", script,
                env={"PATH": f"{os.path.dirname(LEAT)}:/usr/sbin:/usr/bin", "HOME": cluster.dir})
-    check(out.endswith("\nname\ntea\n"), out)
+    check("\nname\ntea\n" in out, out)
+    check(not os.path.exists(os.path.join(cluster.dir, ".local/state/leat/cluster")), "the cluster is left behind")
 
 
 TESTS = [("gateways start and stop with their nodes", lifecycle, {"count": 1}),
