@@ -1,11 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 inc_client = include_directories('include')
+inc_client_private = include_directories('.')
 client_map = meson.current_source_dir() / 'libleat.map'
 client_sources = files(
-  'admin.c', 'append.c', 'attach.c', 'batch.c', 'clock.c', 'restore.c', 'cluster.c', 'connection.c', 'fork.c', 'lineage.c',
-  'log.c', 'logs.c', 'message.c', 'poll.c', 'reader.c', 'reader_bytes.c', 'reader_memory.c', 'reader_seek.c', 'request.c',
-  'results.c', 'session.c', 'sleep.c', 'tail.c', 'txn.c', 'txn_read.c', 'wake.c', 'watch.c',
-  'consumer.c', 'consumer_history.c', 'consumer_stored.c', 'topic.c', 'topic_admin.c', 'topic_names.c', 'topic_reader.c')
+  'connection/attach.c', 'connection/clock.c', 'connection/connection.c', 'connection/fork.c', 'connection/lineage.c',
+  'connection/log.c', 'connection/request.c', 'connection/session.c', 'connection/sleep.c', 'connection/wake.c',
+  'append/append.c', 'append/batch.c', 'append/message.c', 'append/poll.c', 'append/restore.c', 'append/results.c',
+  'append/txn.c',
+  'read/reader.c', 'read/reader_bytes.c', 'read/reader_memory.c', 'read/reader_seek.c', 'read/tail.c',
+  'read/txn_read.c', 'read/watch.c',
+  'admin/admin.c', 'admin/cluster.c', 'admin/logs.c',
+  'topic/consumer.c', 'topic/consumer_history.c', 'topic/consumer_stored.c', 'topic/topic.c', 'topic/topic_admin.c',
+  'topic/topic_names.c', 'topic/topic_reader.c')
 libleat = both_libraries('leat', client_sources, c_args: whole_objects,
   include_directories: [inc_leat, inc_base], dependencies: base_dep,
   link_args: ['-Wl,--version-script,' + client_map, '-Wl,-u,leat_error_text'] + whole_program, link_depends: 'libleat.map',

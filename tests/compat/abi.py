@@ -13,12 +13,12 @@ def compile_sources(root, sources, folder, include=None):
     for source in sources:
         objects[source] = Path(folder, source.replace("/", "-") + ".o")
         subprocess.run(["gcc", *FLAGS, f"-fdebug-prefix-map={root}=.", "-I", include or "include", "-Ibase/include",
-                        "-c", source, "-o", objects[source]], cwd=root, check=True)
+                        "-Iclient", "-c", source, "-o", objects[source]], cwd=root, check=True)
     return objects
 
 
 def compile_library(root, folder):
-    sources = sorted(str(path.relative_to(root)) for part in ("client", "base") for path in root.glob(f"{part}/*.c")
+    sources = sorted(str(path.relative_to(root)) for part in ("client", "base") for path in root.glob(f"{part}/**/*.c")
                      if path.name != "json.c")  # not part of libleat
     return compile_sources(root, sources, folder)
 

@@ -42,7 +42,8 @@ leat_sim_small_ring = executable('leat-sim-small-ring', sim_sources, sim_commit,
 inc_few_sessions = include_directories('../limits/few_sessions')
 few_sessions_lib = static_library('leat_few_sessions',
   base_sources + replication_sources + storage_sources + node_sources + client_sources,
-  include_directories: [inc_few_sessions, inc_leat, inc_base, inc_replication, inc_storage, inc_node, inc_node_private],
+  include_directories: [inc_few_sessions, inc_leat, inc_base, inc_replication, inc_storage, inc_node, inc_node_private,
+                        inc_client_private],
   dependencies: [isal_dep, dataplane_headers, dataplane_pure_dep.partial_dependency(includes: true), yaml_dep, cjson_dep,
                  threads_dep],
   build_by_default: false)

@@ -14,7 +14,7 @@
 #include "faults.h"
 #include "ledger.h"
 #include "leat/leat.h"
-#include "reader_private.h"
+#include "read/reader_private.h"
 #include "roster.h"
 #include "sleep.h"
 

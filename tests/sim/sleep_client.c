@@ -2,7 +2,7 @@
  *
  * The clients' side of sleep.h, and the check of WK3.
  */
-#include "reader_private.h"
+#include "read/reader_private.h"
 #include "sleep.h"
 
 void sleep_check_client(void)

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "client.h"
-#include "txn_private.h"
+#include "append/txn_private.h"
 
 #define PART_RECORDS_MAX 3u
 #define RESULT_NS        (12 * SIM_S) /* above the longest timeout */

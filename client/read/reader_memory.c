@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/copied.h"
-#include "reader_private.h"
+#include "read/reader_private.h"
 
 void reader_memory(void *to, const uint8_t *from, uint64_t length)
 {

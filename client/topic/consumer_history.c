@@ -5,7 +5,7 @@
  * so the new records are those that are later than the consumer's stamp. In doubt a consumer
  * repeats records. Tests: tests/system/test_consumers.py.
  */
-#include "consumer_private.h"
+#include "topic/consumer_private.h"
 #include "include/client/adopt.h"
 
 #define SKEW_NS (1000 * CLIENT_MS) /* between the times of two logs */

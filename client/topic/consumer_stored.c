@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "consumer_private.h"
+#include "topic/consumer_private.h"
 
 #define STAMPS_MAGIC   0x3173434cu /* "LCs1" */
 #define COMMIT_RECORDS 2u

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "txn_private.h"
+#include "append/txn_private.h"
 
 _Static_assert(LEAT_TXN_LOGS == LEAT_TXN_LOGS_MAX, "one limit, two headers");
 _Static_assert(LEAT_TXN_RECORDS == LEAT_PART_RECORDS_MAX, "one limit, two headers");

@@ -5,8 +5,8 @@
  */
 #include <string.h>
 
-#include "reader_private.h"
-#include "txn_private.h"
+#include "read/reader_private.h"
+#include "append/txn_private.h"
 
 struct decide_frame {
     struct leat_frame frame;

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "reader_private.h"
+#include "read/reader_private.h"
 
 /* ---- one frame ---- */
 

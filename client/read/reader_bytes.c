@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "reader_private.h"
+#include "read/reader_private.h"
 
 /* The largest frame with its padding; a BASE frame may be larger than any record. */
 static uint64_t frame_bytes_max(const struct leat_log_shape *shape)

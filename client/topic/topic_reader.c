@@ -5,8 +5,8 @@
  */
 #include <stdlib.h>
 
-#include "reader_private.h"
-#include "topic_private.h"
+#include "read/reader_private.h"
+#include "topic/topic_private.h"
 
 #define TURN_RECORDS 64u
 

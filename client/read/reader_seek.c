@@ -15,7 +15,7 @@
 
 #include "base/crc.h"
 #include "base/segment_index.h"
-#include "reader_private.h"
+#include "read/reader_private.h"
 
 /* What is sought: the first record of this offset, or of this log time, or above. */
 struct seek {

@@ -8,9 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "consumer_private.h"
-#include "reader_private.h"
-#include "txn_private.h"
+#include "topic/consumer_private.h"
+#include "read/reader_private.h"
+#include "append/txn_private.h"
 
 #define RETENTION_BYTES (4 * TOPIC_MIB)
 /* Aborted transactions also fill the log. The last record is written again when it is this far from

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "topic_private.h"
+#include "topic/topic_private.h"
 
 #define MARKER       ".topic-"
 #define SOURCE_BYTES 16u /* of a topic's or log's name within a consumer's */

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "topic_private.h"
+#include "topic/topic_private.h"
 
 #define STICKY_BYTES        (16u << 10)
 #define STICKY_RECORD_BYTES 8u /* so that empty messages move on too */

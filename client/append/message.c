@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/keyed.h"
-#include "reader_private.h"
+#include "read/reader_private.h"
 
 /* ---- writing ---- */
 

@@ -9,7 +9,7 @@
 #ifndef LEAT_CLIENT_CONSUMER_PRIVATE_H
 #define LEAT_CLIENT_CONSUMER_PRIVATE_H
 
-#include "topic_private.h"
+#include "topic/topic_private.h"
 
 /* A stamp is the timestamp of the record before an offset. It tells that record from another one
  * that got the same offset after a forced recovery or a restore. */

@@ -14,7 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "topic_private.h"
+#include "topic/topic_private.h"
 
 #define PARTITION_SEGMENT_BYTES (4 * TOPIC_MIB)
 #define PARTITION_ARENA_BYTES   (16 * TOPIC_MIB)

@@ -10,7 +10,7 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
-#include "reader_private.h"
+#include "read/reader_private.h"
 
 #define WAKE_UNREAD_NS     20000u
 #define WAKE_UNREAD_MAX_NS (1000 * CLIENT_MS)
