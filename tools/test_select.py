@@ -36,8 +36,7 @@ TESTS_BY_PREFIX = {
     "apps/sql/": ["layers", "apps sql", "fuzz mysql", "fuzz dialect", "compat gateways"],
     "apps/kv/": ["layers", "apps kv*", "fuzz resp", "compat gateways"],
     "apps/": ["layers", "apps *", "compat gateways"],
-    "tools/cli/backup": ["layers", "system backup*", "compat data"],
-    "tools/cli/restore": ["layers", "system backup*", "compat data"],
+    "tools/cli/backup/": ["layers", "system backup*", "compat data"],
     "tools/cli/": ["layers", "client cli", "system cli", "system json", "system *_input", "compat interfaces", "guide"],
     "tools/daemon/": ["layers", "system metrics", "system environment", "system bad_input"],
     "tools/demo.sh": ["system demo"],
@@ -62,7 +61,7 @@ STAGE_INPUTS = {
 # The most expensive tests of the stage "slow". Its other tests always run.
 SLOW_TEST_INPUTS = {
     "explorer*": ("tests/explorer/",),
-    "pci-guest*": ("dataplane/", "tools/daemon/", "tools/cli/doctor", "tests/pci/", "tests/dataplane/"),
+    "pci-guest*": ("dataplane/", "tools/daemon/", "tools/cli/doctor/", "tests/pci/", "tests/dataplane/"),
     "deploy": ("deploy/", "debian/", "docs/deployment.md", "tests/deploy/", "tools/package.sh", "tools/daemon/"),
     "bench logbench": ("bench/", "tests/bench/"),
 }

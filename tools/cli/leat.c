@@ -3,8 +3,8 @@
  * leat: what a person and a script do with a node. Commands by name, and how they fail.
  * One thread. Tests: tests/client/test_cli.sh, tests/system/test_cli.py.
  */
-#include "leat_cert.h"
-#include "leat_topic.h"
+#include "setup/leat_cert.h"
+#include "topic/leat_topic.h"
 
 #include <inttypes.h>
 #include <poll.h>

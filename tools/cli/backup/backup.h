@@ -1,0 +1,380 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A backup directory (docs/internals/backup.md), and the commands that use it.
+ *
+ *   backup_manifest.c  the list of logs and chunks
+ *   backup_chunk.c     the files that hold the records
+ *   backup_cipher.c    encryption of both
+ *   backup_select.c    the logs that --log, --topic and --database mean
+ *   backup_report.c    verifying and listing a backup's logs; progress
+ *   backup_usable.c    whether a service or a consumer could use a range of records
+ *   backup_marks.c     ends of logs that divide no transaction
+ *   backup_plan.c      leat backup: how far each log is copied
+ *   backup_copy.c      leat backup: the records of one log
+ *   leat_backup.c      leat backup
+ *   leat_restore.c     leat restore: logs and their settings
+ *   restore_target.c   leat restore: what the cluster has already
+ *   restore_until.c    leat restore: the logs and records of a point in time
+ *   restore_txn.c      leat restore: whole transactions
+ *   restore_records.c  leat restore: the records of one log
+ *   restore_consumers.c  leat restore: consumers that are older than their source
+ *
+ * Functions that return an int return CLI_OK, or an exit code after they printed the error.
+ * One thread. Tests: tests/system/test_backup*.py, tests/apps/test_restore_services.py.
+ */
+#ifndef LEAT_TOOLS_BACKUP_H
+#define LEAT_TOOLS_BACKUP_H
+
+#include "base/uuid.h"
+#include "client/topic_names.h"
+#include "common/leat_cli.h"
+
+#define BACKUP_MANIFEST    "manifest.json" /* the last backup that finished */
+#define BACKUP_PARTIAL     "partial.json"  /* a backup that is running or was interrupted */
+#define BACKUP_CHUNK_BYTES (64u << 20)     /* a chunk ends with the record that reaches this size */
+#define BACKUP_NAME_BYTES  64u
+#define BACKUP_PATIENCE_NS (30 * CLI_SECOND_NS) /* without progress */
+
+#define BACKUP_AGAIN (-1) /* beside the exit codes: see backup_copy() */
+
+#define BACKUP_DATABASE_PREFIX "sql." /* of the log of a database of leat-sql */
+
+#define BACKUP_NAMES_HELP                                                                          \
+    "  --log LOG        only this log and its consumers [all logs]\n"                              \
+    "  --topic TOPIC    only this topic and its consumers\n"                                       \
+    "  --database NAME  only this database of leat-sql; these three options may be combined and\n" \
+    "                   repeated, or list several names with commas\n"
+
+#define BACKUP_OTHER_HISTORY                                                                       \
+    ". The cluster's history has changed, as after leat recover, leat format or putting data "     \
+    "directories back. The backup is unchanged: restore from it what was lost, and back the "      \
+    "cluster up to a new directory"
+
+#define RESTORE_DENIED "restore: only the node's user and root may restore"
+
+struct backup_chunk {
+    uint64_t first_offset;
+    uint64_t count;
+    uint64_t bytes;
+    uint32_t crc;
+};
+
+/* A transaction's records in one log. */
+struct backup_part {
+    uint8_t id[24];
+    uint32_t record_count;
+};
+
+/* What a chunk holds of a record beside its timestamp and its stored bytes. */
+struct backup_traits {
+    bool is_keyed;
+    struct backup_part part; /* that begins with this record; record_count 0: none does */
+};
+
+/* Records that a restore appends at a lower offset than they had. They reach to the next one's. */
+struct backup_shift {
+    uint64_t restored_offset;
+    uint64_t stored_offset;
+};
+
+/* Consecutive records that were once a log's whole copy. Trimmed records are missing behind it. */
+struct backup_span {
+    uint64_t first_offset, end_offset;
+    uint64_t copied_ns;
+};
+
+struct backup_log {
+    struct leat_log_entry entry;
+    uint32_t replication_factor;
+    uint64_t fence_epoch;
+    bool deleted;           /* the cluster no longer has it */
+    uint64_t deleted_ns;    /* when a run first found it deleted; 0: not known */
+    uint64_t copied_ns;     /* when end_offset was the log's end; 0: it was never copied whole */
+    uint64_t first_offset;  /* of the span that ends at end_offset */
+    uint64_t oldest_offset; /* the oldest that the cluster held at copied_ns */
+    uint64_t end_offset;
+    uint64_t next_offset;  /* behind the last chunk; may be above end_offset */
+    uint64_t last_time_ns; /* of the record before next_offset */
+    uint32_t last_crc;     /* of that record's data */
+    bool has_parts;        /* some chunk has a transaction's records */
+    bool has_open_end;     /* end_offset may divide transactions, whose rest is below next_offset */
+    bool is_service;       /* libleat-service wrote some record */
+    uint64_t snapshot_offset;    /* of a complete snapshot below end_offset; 0: none is known */
+    struct backup_chunk *chunks; /* in order of offset */
+    size_t chunk_count;
+    struct backup_span *earlier; /* in order of offset */
+    size_t earlier_count;
+
+    /* Not stored: */
+    bool selected;
+    bool selected_by_id;
+    bool is_implied;         /* selected as a part of a topic, or as a consumer */
+    const char *lack;        /* what the last pass's copy lacked; NULL: nothing */
+    bool is_urgent;          /* it is copied first in this pass */
+    uint64_t missed_records; /* that were trimmed since the last run, and never copied */
+    const char
+        *skipped; /* why a restore leaves it out; NULL: it does not, or nobody asked for it */
+    bool keeps_settings; /* the cluster has it, and a restore leaves it as it is */
+    uint32_t restored_id;
+    struct {
+        struct leat_log_entry entry; /* before the restore; id 0: the cluster lacked the log */
+        uint64_t fence_epoch;
+        bool is_changed; /* its settings may differ from `entry` now */
+    } found;
+    uint64_t moved_records; /* by this command */
+    struct {
+        uint64_t began_ns; /* 0: the log is copied alone, to its end */
+        uint64_t end_offset, next_offset;
+        bool has_open_end;
+        int exit_code;
+    } plan;
+    struct backup_shift *shifts; /* in order */
+    size_t shift_count;
+};
+
+/* A log of the cluster whose last copy failed. The backup has an older copy of it, or none. */
+struct backup_failure {
+    uint32_t log;
+    uint64_t created_ns;
+    char name[LEAT_LOG_NAME_BYTES];
+};
+
+struct backup {
+    const struct cli_common *common;
+    const char *path;
+    int directory;
+    char cluster[LEAT_UUID_TEXT_BYTES];
+    uint64_t finished_ns;
+    struct backup_failure *failures; /* at most one for each id */
+    size_t failure_count;
+    struct backup_log *logs; /* in order of id */
+    size_t log_count;
+    bool has_other_history; /* the cluster contradicts the backup */
+    uint64_t moved_bytes;
+    uint64_t progress_ns;
+    uint8_t secret[1025];
+    size_t secret_bytes; /* 0: the backup is not encrypted */
+};
+
+/* ---- backup_cipher.c ---- */
+
+/* An encrypted file is this head, the ciphertext and a tag. */
+struct cipher_head {
+    char magic[8];
+    uint8_t salt[32];
+    uint8_t check[16]; /* tells a wrong key from corruption */
+};
+
+#define CIPHER_TAG_BYTES   16u
+#define CIPHER_EXTRA_BYTES (sizeof(struct cipher_head) + CIPHER_TAG_BYTES)
+
+enum cipher_verdict { CIPHER_OPENED, CIPHER_WRONG_KEY, CIPHER_CORRUPT };
+
+/* Reads the secret of --key-file. `path` is NULL without that option. */
+int backup_key_load(struct backup *backup, const char *path);
+void *cipher_begin(const struct backup *backup, const char *name, struct cipher_head *ret_head);
+/* Encrypts the file's next bytes in place. */
+void cipher_apply(void *cipher, uint8_t *bytes, size_t size);
+/* Frees the cipher, which may be NULL if `ret_tag` is. */
+void cipher_end(void *cipher, uint8_t *ret_tag);
+bool cipher_recognizes(const void *file, size_t size);
+/* Verifies a whole file, and leaves its size - CIPHER_EXTRA_BYTES of cleartext at its start. */
+enum cipher_verdict cipher_open(const struct backup *backup, const char *name, uint8_t *file,
+                                size_t size);
+
+/* ---- backup_manifest.c ---- */
+
+/* Opens and locks the directory. A writer creates it, and continues an interrupted backup. A reader
+ * gets the last backup that finished. Call backup_close() in either case. */
+int backup_open(struct backup *backup, bool writes);
+void backup_close(struct backup *backup);
+/* Replaces the file `name` atomically and durably. */
+int backup_save(const struct backup *backup, const char *name);
+/* Finds a log or inserts an empty one. Moves the other logs. */
+struct backup_log *backup_log_at(struct backup *backup, uint32_t id);
+void backup_log_add_chunk(struct backup_log *log, const struct backup_chunk *chunk);
+void backup_log_add_span(struct backup_log *log, const struct backup_span *span);
+/* The end of the consecutive chunks that begin at `offset`. */
+uint64_t backup_log_reach(const struct backup_log *log, uint64_t offset);
+/* Records or clears the failure of the cluster's log `entry`. */
+void backup_set_failed(struct backup *backup, const struct leat_log_entry *entry, bool has_failed);
+/* Creates a file for writing. It replaces a file or link of that name, and never writes through
+ * one. Returns a descriptor, or -1 and errno. */
+int backup_create_file(const struct backup *backup, const char *name);
+/* False and errno if not all was written. */
+bool backup_write(int descriptor, const void *bytes, size_t size);
+/* Reports errno about a file of the backup. */
+int backup_fail_file(const struct backup *backup, const char *verb, const char *name);
+/* realloc() that ends the process when there is no memory. */
+void *backup_grow(void *memory, size_t bytes);
+
+/* ---- backup_chunk.c ---- */
+
+struct chunk_writer {
+    const struct backup *backup;
+    uint32_t log;
+    int descriptor; /* -1: no chunk is open */
+    struct backup_chunk chunk;
+    void *cipher; /* of the open chunk; NULL: it is not encrypted */
+    uint8_t *buffer;
+    size_t filled_bytes;
+    uint64_t written_bytes;
+};
+
+const char *chunk_name(uint32_t log, uint64_t first_offset, char name[BACKUP_NAME_BYTES]);
+/* Opens a chunk if none is open. */
+int chunk_write(struct chunk_writer *writer, const struct leat_record *record,
+                const struct backup_traits *traits);
+/* Makes the open chunk durable and closes it. writer->chunk describes it. */
+int chunk_finish(struct chunk_writer *writer);
+/* Deletes the open chunk, if there is one, and frees the buffer. */
+void chunk_writer_end(struct chunk_writer *writer);
+
+/* Reads a log's records in order. A chunk's checksum is verified before its first record. */
+struct chunk_reader {
+    struct backup *backup;
+    const struct backup_log *log;
+    uint64_t offset; /* of the next record; the caller sets the first */
+    size_t index;    /* of the next chunk to load */
+    uint8_t *bytes;
+    uint64_t capacity, size, at;
+    uint64_t stored_offset;      /* of the record at `at` */
+    struct backup_traits traits; /* of the record that was read last */
+};
+
+/* A chunk must hold reader->offset. Offsets follow the log's shifts. */
+int chunk_read(struct chunk_reader *reader, struct leat_record *ret_record);
+void chunk_reader_end(struct chunk_reader *reader);
+
+/* ---- backup_select.c ---- */
+
+struct backup_names {
+    struct cli_list logs, topics, databases;
+};
+
+enum backup_scope {
+    BACKUP_OF_CLUSTER,   /* a name means a log that the cluster has */
+    BACKUP_OF_DIRECTORY, /* or else the newest deleted one */
+    BACKUP_OF_ANY_TIME,  /* and a topic means all logs that it ever had, for restore_select_at() */
+};
+
+bool backup_has_names(const struct backup_names *names);
+/* Selects the named logs, or without names all that the cluster still had. */
+int backup_select(struct backup *backup, const struct backup_names *names, enum backup_scope scope);
+/* Did the last copy of a selected log, or of one of its consumers, fail? */
+bool backup_selection_has_failed(const struct backup *backup);
+
+/* ---- backup_usable.c ---- */
+
+bool backup_is_service_record(const struct leat_record *record);
+/* Says what the log's records from `first` to `end` lack to be of use; NULL: nothing. */
+int backup_find_lack(struct backup *backup, struct backup_log *log, uint64_t first, uint64_t end,
+                     const char **ret_lack);
+/* Fails if the restorable records of a selected log lack something. */
+int backup_require_usable(struct backup *backup);
+
+/* ---- backup_report.c ---- */
+
+uint64_t backup_now_ns(void);
+/* Reads every chunk of the selected logs. */
+int backup_verify(struct backup *backup);
+/* Prints a line on stderr about once a second. */
+void backup_progress(struct backup *backup, const char *verb, const struct backup_log *log,
+                     uint64_t offset, uint64_t end_offset);
+/* Lists the selected and the skipped logs. If `needs_all` and a log's last copy failed, the result
+ * is CLI_DAMAGE, and `summary` is not printed. */
+int backup_report(const struct backup *backup, bool needs_all, const char *summary);
+
+/* ---- backup_marks.c ---- */
+
+struct backup_mark {
+    struct backup_part part;
+    uint32_t log_index; /* in backup.logs, and in every array of ends */
+    uint64_t offset;
+    uint64_t time_ns;
+    size_t sibling; /* the transaction's next mark, in a ring */
+};
+
+struct backup_marks {
+    struct backup_mark *all;
+    size_t count, capacity;
+};
+
+void marks_add(struct backup_marks *marks, const struct backup_part *part, size_t log_index,
+               const struct leat_record *first);
+/* Sorts the marks by log and offset, and sets their siblings. Call it before the next three. */
+void marks_link(struct backup_marks *marks);
+/* Move the ends up or down, as little as possible, until they divide no known transaction. */
+void marks_raise(const struct backup_marks *marks, uint64_t *ends, size_t log_count);
+void marks_lower(const struct backup_marks *marks, uint64_t *ends, size_t log_count);
+/* Does some part of the mark's transaction lie below its log's end? */
+bool marks_reach_below(const struct backup_marks *marks, size_t index, const uint64_t *ends);
+
+/* ---- backup_plan.c ---- */
+
+/* Sets the plan of every selected log, if there are several or the backup is full. Prints the
+ * errors of those that fail.
+ */
+void backup_plan(struct backup *backup, bool is_full);
+/* leat_reader_txn that waits for the node. Returns 1, 0 or a negative error. */
+int backup_reader_txn(struct leat_reader *reader, struct leat_txn_info *ret_info);
+/* leat_reader_next that waits for the node. */
+int backup_reader_next(struct leat_reader *reader, struct leat_record *ret_record);
+
+/* ---- restore_txn.c ---- */
+
+/* Adjusts the selected logs' ends and shifts, so that each transaction is restored wholly or not at
+ * all. `until_ns` is NULL without --until. */
+int restore_keep_whole(struct backup *backup, const uint64_t *until_ns);
+
+/* ---- backup_copy.c ---- */
+
+/* Copies a log up to its planned end, or without a plan up to its end. Returns BACKUP_AGAIN and
+ * sets `lack` if a later end is needed. The log then keeps the state of its last whole copy. */
+int backup_copy(struct backup *backup, struct backup_log *log);
+/* The offsets that a log of the cluster holds: from *ret_oldest to a durable end that a quorum
+ * confirmed. */
+int backup_log_range(const struct cli_common *common, struct leat_client *client, uint32_t log,
+                     uint64_t *ret_oldest, uint64_t *ret_end);
+
+/* ---- restore_until.c ---- */
+
+/* The timestamp of one record. */
+int restore_time_at(struct backup *backup, const struct backup_log *log, uint64_t offset,
+                    uint64_t *ret_time_ns);
+/* For each selected name, or without `has_names` for every name, selects the log that had it at
+ * `until_ns`. */
+int restore_select_at(struct backup *backup, bool has_names, uint64_t until_ns);
+/* Limits a log to the records that it had at `until_ns`. */
+int restore_cut(struct backup *backup, struct backup_log *log, uint64_t until_ns);
+
+/* ---- restore_target.c ---- */
+
+struct restore_target {
+    bool is_other_cluster;
+    bool wants_all; /* see restore_check() */
+};
+
+/* Compares the selected logs with the cluster's, and sets `restored_id`, `found` and
+ * `keeps_settings`. Refuses what could not be completed. Changes nothing. */
+int restore_survey(struct backup *backup, const struct restore_target *target);
+
+/* ---- restore_consumers.c ---- */
+
+/* Call it when the consumers' logs take appends, and their sources do not yet. */
+int restore_adopt_consumers(const struct backup *backup);
+
+/* ---- restore_records.c ---- */
+
+/* Is the cluster's log `restored_id` a prefix of what is to be restored? Changes nothing. If it has
+ * trimmed some of those records, that is an error. It is a warning if the log's retention explains
+ * it, unless `wants_all` is set. A consumer's log may differ: *ret_next_offset is then
+ * RESTORE_DIFFERS. */
+#define RESTORE_DIFFERS UINT64_MAX
+int restore_check(struct backup *backup, struct backup_log *log, bool wants_all,
+                  uint64_t *ret_next_offset);
+/* Makes the cluster's log `restored_id` hold the records from oldest_offset to end_offset. Records
+ * that it has already must equal the backup's. */
+int restore_records(struct backup *backup, struct backup_log *log);
+
+#endif

@@ -1,0 +1,284 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A chunk holds consecutive records of one log. Each is a timestamp (8 bytes), a length (4 bytes)
+ * and the stored bytes, little-endian and without padding. The length's two high bits are flags.
+ * The manifest has the file's size and checksum.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "backup/backup.h"
+#include "base/crc.h"
+#include "base/frame.h"
+
+#define BUFFER_BYTES (1u << 20)
+
+#define LENGTH_KEYED (1u << 31) /* the bytes begin with a key and headers */
+#define LENGTH_PART  (1u << 30) /* a struct backup_part precedes the bytes */
+#define LENGTH_BYTES (LENGTH_PART - 1)
+
+_Static_assert(LEAT_SEGMENT_BYTES_MAX / 4 <= LENGTH_BYTES, "format 1 never set the flags");
+_Static_assert(sizeof(struct backup_part) == 28, "no padding");
+
+struct __attribute__((packed)) record_head {
+    uint64_t time_ns;
+    uint32_t length;
+};
+
+const char *chunk_name(uint32_t log, uint64_t first_offset, char name[BACKUP_NAME_BYTES])
+{
+    (void)snprintf(name, BACKUP_NAME_BYTES, "log-%" PRIu32 "-%020" PRIu64 ".chunk", log,
+                   first_offset);
+    return name;
+}
+
+/* ---- writing ---- */
+
+static int writer_fail(const struct chunk_writer *writer)
+{
+    char name[BACKUP_NAME_BYTES];
+    return backup_fail_file(writer->backup, "write",
+                            chunk_name(writer->log, writer->chunk.first_offset, name));
+}
+
+static int writer_flush(struct chunk_writer *writer)
+{
+    writer->chunk.crc = leat_crc32c(writer->chunk.crc, writer->buffer, writer->filled_bytes);
+    if (writer->cipher)
+        cipher_apply(writer->cipher, writer->buffer, writer->filled_bytes);
+    if (!backup_write(writer->descriptor, writer->buffer, writer->filled_bytes))
+        return writer_fail(writer);
+    /* Only starts the disk early. chunk_finish() waits for it and learns of errors. */
+    (void)sync_file_range(writer->descriptor, (off_t)writer->written_bytes,
+                          (off_t)writer->filled_bytes, SYNC_FILE_RANGE_WRITE);
+    writer->written_bytes += writer->filled_bytes;
+    writer->filled_bytes = 0;
+    return CLI_OK;
+}
+
+static int writer_put(struct chunk_writer *writer, const void *data, size_t length)
+{
+    writer->chunk.bytes += length;
+    for (size_t done = 0; done < length;) {
+        size_t room = BUFFER_BYTES - writer->filled_bytes;
+        size_t bytes = length - done < room ? length - done : room;
+        memcpy(writer->buffer + writer->filled_bytes, (const uint8_t *)data + done, bytes);
+        writer->filled_bytes += bytes;
+        done += bytes;
+        int exit_code = bytes == room ? writer_flush(writer) : CLI_OK;
+        if (exit_code != CLI_OK)
+            return exit_code;
+    }
+    return CLI_OK;
+}
+
+static int writer_open(struct chunk_writer *writer, uint64_t first_offset)
+{
+    char name[BACKUP_NAME_BYTES];
+    struct cipher_head head;
+    if (!writer->buffer)
+        writer->buffer = backup_grow(NULL, BUFFER_BYTES);
+    writer->chunk = (struct backup_chunk){.first_offset = first_offset};
+    writer->written_bytes = writer->filled_bytes = 0;
+    writer->descriptor =
+        backup_create_file(writer->backup, chunk_name(writer->log, first_offset, name));
+    if (writer->descriptor < 0)
+        return writer_fail(writer);
+    if (writer->backup->secret_bytes == 0)
+        return CLI_OK;
+    writer->cipher = cipher_begin(writer->backup, name, &head);
+    writer->written_bytes = sizeof(head);
+    return backup_write(writer->descriptor, &head, sizeof(head)) ? CLI_OK : writer_fail(writer);
+}
+
+int chunk_write(struct chunk_writer *writer, const struct leat_record *record,
+                const struct backup_traits *traits)
+{
+    struct record_head head = {record->time_ns,
+                               (uint32_t)record->length | (traits->is_keyed ? LENGTH_KEYED : 0) |
+                                   (traits->part.record_count > 0 ? LENGTH_PART : 0)};
+    int exit_code = writer->descriptor < 0 ? writer_open(writer, record->offset) : CLI_OK;
+    if (exit_code != CLI_OK)
+        return exit_code;
+    writer->chunk.count++;
+    exit_code = writer_put(writer, &head, sizeof(head));
+    if (exit_code == CLI_OK && (head.length & LENGTH_PART))
+        exit_code = writer_put(writer, &traits->part, sizeof(traits->part));
+    return exit_code == CLI_OK ? writer_put(writer, record->data, record->length) : exit_code;
+}
+
+int chunk_finish(struct chunk_writer *writer)
+{
+    int exit_code = writer_flush(writer);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    if (writer->cipher) {
+        uint8_t tag[CIPHER_TAG_BYTES];
+        cipher_end(writer->cipher, tag);
+        writer->cipher = NULL;
+        if (!backup_write(writer->descriptor, tag, sizeof(tag)))
+            return writer_fail(writer);
+    }
+    if (fsync(writer->descriptor) != 0)
+        return writer_fail(writer);
+    /* A backup must not push the node's files out of the page cache. */
+    (void)posix_fadvise(writer->descriptor, 0, 0, POSIX_FADV_DONTNEED);
+    close(writer->descriptor);
+    writer->descriptor = -1;
+    return CLI_OK;
+}
+
+void chunk_writer_end(struct chunk_writer *writer)
+{
+    char name[BACKUP_NAME_BYTES];
+    if (writer->descriptor >= 0) {
+        close(writer->descriptor);
+        unlinkat(writer->backup->directory,
+                 chunk_name(writer->log, writer->chunk.first_offset, name), 0);
+    }
+    cipher_end(writer->cipher, NULL);
+    free(writer->buffer);
+}
+
+/* ---- reading ---- */
+
+static int reader_corrupt(const struct chunk_reader *reader, const char *name, const char *what)
+{
+    return cli_fail(CLI_DAMAGE, LEAT_ECORRUPT, "%s: log '%s': %s/%s %s",
+                    reader->backup->common->name, reader->log->entry.name, reader->backup->path,
+                    name, what);
+}
+
+static uint64_t head_bytes(const struct record_head *head)
+{
+    return sizeof(*head) + (head->length & LENGTH_PART ? sizeof(struct backup_part) : 0);
+}
+
+/* Where `count` records end that begin at `at`. Above the size if they do not fit. */
+static uint64_t reader_skip(const struct chunk_reader *reader, uint64_t at, uint64_t count)
+{
+    struct record_head head;
+    for (; count > 0 && at + sizeof(head) <= reader->size; count--) {
+        memcpy(&head, reader->bytes + at, sizeof(head));
+        at += head_bytes(&head) + (head.length & LENGTH_BYTES);
+    }
+    return count == 0 ? at : UINT64_MAX;
+}
+
+static int reader_fill(struct chunk_reader *reader, int descriptor, const char *name,
+                       const struct backup_chunk *chunk)
+{
+    struct stat status;
+    uint32_t crc = 0;
+    bool is_encrypted = reader->backup->secret_bytes > 0;
+    uint64_t size = chunk->bytes + (is_encrypted ? CIPHER_EXTRA_BYTES : 0);
+    if (fstat(descriptor, &status) != 0)
+        return backup_fail_file(reader->backup, "read", name);
+    if ((uint64_t)status.st_size != size)
+        return reader_corrupt(reader, name, "is corrupt: its size is not the recorded one");
+    if (reader->capacity < size) {
+        reader->bytes = backup_grow(reader->bytes, size);
+        reader->capacity = size;
+    }
+    (void)posix_fadvise(descriptor, 0, 0, POSIX_FADV_SEQUENTIAL);
+    for (reader->size = 0; reader->size < size;) {
+        uint64_t left = size - reader->size;
+        uint8_t *to = reader->bytes + reader->size;
+        ssize_t bytes = read(descriptor, to, left < BUFFER_BYTES ? left : BUFFER_BYTES);
+        if (bytes == 0)
+            break;
+        if (bytes < 0 && errno == EINTR)
+            continue;
+        if (bytes < 0)
+            return backup_fail_file(reader->backup, "read", name);
+        if (!is_encrypted)
+            crc = leat_crc32c(crc, to, (size_t)bytes);
+        reader->size += (uint64_t)bytes;
+    }
+    if (is_encrypted) {
+        if (reader->size != size ||
+            cipher_open(reader->backup, name, reader->bytes, size) != CIPHER_OPENED)
+            return reader_corrupt(reader, name, "is corrupt: it fails authentication");
+        reader->size = chunk->bytes;
+        crc = leat_crc32c(0, reader->bytes, reader->size);
+    }
+    if (crc != chunk->crc || reader_skip(reader, 0, chunk->count) != chunk->bytes)
+        return reader_corrupt(reader, name, "is corrupt: its checksum is wrong");
+    reader->at = 0;
+    reader->stored_offset = chunk->first_offset;
+    return CLI_OK;
+}
+
+static int reader_load(struct chunk_reader *reader, uint64_t offset)
+{
+    char name[BACKUP_NAME_BYTES];
+    const struct backup_chunk *chunk;
+    do
+        chunk = &reader->log->chunks[reader->index++];
+    while (chunk->first_offset + chunk->count <= offset);
+    chunk_name(reader->log->entry.log, chunk->first_offset, name);
+    int descriptor = openat(reader->backup->directory, name, O_RDONLY | O_CLOEXEC);
+    if (descriptor < 0)
+        return errno == ENOENT ? reader_corrupt(reader, name, "is missing")
+                               : backup_fail_file(reader->backup, "open", name);
+    int exit_code = reader_fill(reader, descriptor, name, chunk);
+    close(descriptor);
+    return exit_code;
+}
+
+static uint64_t offset_as_stored(const struct backup_log *log, uint64_t offset)
+{
+    size_t low = 0;
+    size_t high = log->shift_count;
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        if (log->shifts[middle].restored_offset <= offset)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    if (low == 0)
+        return offset;
+    return log->shifts[low - 1].stored_offset + (offset - log->shifts[low - 1].restored_offset);
+}
+
+static bool reader_holds(const struct chunk_reader *reader, uint64_t offset)
+{
+    if (reader->at == reader->size)
+        return false;
+    const struct backup_chunk *chunk = &reader->log->chunks[reader->index - 1];
+    return offset < chunk->first_offset + chunk->count;
+}
+
+int chunk_read(struct chunk_reader *reader, struct leat_record *ret_record)
+{
+    struct record_head head;
+    uint64_t offset = offset_as_stored(reader->log, reader->offset);
+    int exit_code = reader_holds(reader, offset) ? CLI_OK : reader_load(reader, offset);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    reader->at = reader_skip(reader, reader->at, offset - reader->stored_offset);
+    const uint8_t *bytes = reader->bytes + reader->at;
+    memcpy(&head, bytes, sizeof(head));
+    reader->traits = (struct backup_traits){.is_keyed = (head.length & LENGTH_KEYED) != 0};
+    if (head.length & LENGTH_PART)
+        memcpy(&reader->traits.part, bytes + sizeof(head), sizeof(reader->traits.part));
+    *ret_record = (struct leat_record){.data = bytes + head_bytes(&head),
+                                       .length = head.length & LENGTH_BYTES,
+                                       .offset = reader->offset++,
+                                       .time_ns = head.time_ns};
+    reader->at += head_bytes(&head) + ret_record->length;
+    reader->stored_offset = offset + 1;
+    return CLI_OK;
+}
+
+void chunk_reader_end(struct chunk_reader *reader)
+{
+    free(reader->bytes);
+}

@@ -1,0 +1,283 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * leat backup: reads one log like any client, and adds its new records to the backup. If the
+ * cluster has trimmed records that were not copied, a new span begins behind them.
+ */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "backup/backup.h"
+#include "base/crc.h"
+#include "common/leat_view.h"
+
+#define PROGRESS_RECORDS 1024u
+#define COPY_TRIMMED     (-2) /* beside the exit codes: a trim has overtaken the reader */
+
+int backup_log_range(const struct cli_common *common, struct leat_client *client, uint32_t log,
+                     uint64_t *ret_oldest, uint64_t *ret_end)
+{
+    struct leat_reader *reader = NULL;
+    struct leat_record record;
+    uint64_t end_pos = 0;
+    cli_about_log = log;
+    int exit_code = cli_mirror_await(common, client, log);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    int rc = leat_tail(client, log, LEAT_ACK_DURABLE, &end_pos, ret_end);
+    if (rc == LEAT_OK)
+        rc = leat_reader_open(client, log, LEAT_FROM_START, 0, LEAT_ACK_DURABLE, &reader);
+    if (rc != LEAT_OK)
+        return cli_fail_error(common, rc);
+    do { /* a restored log begins above the offset that its first segment names */
+        rc = leat_reader_next(reader, &record);
+        if (rc == LEAT_EVERIFYING || rc == LEAT_ENONODE)
+            rc = leat_reader_wait(reader, BACKUP_PATIENCE_NS, &record);
+    } while (rc == LEAT_ETRIMMED);
+    *ret_oldest = rc == LEAT_OK ? record.offset : *ret_end;
+    if (*ret_oldest > *ret_end) /* retention has passed the end meanwhile */
+        *ret_end = *ret_oldest;
+    leat_reader_close(reader);
+    return rc == LEAT_OK || rc == LEAT_EAGAIN ? CLI_OK : cli_fail_error(common, rc);
+}
+
+struct copy {
+    struct backup *backup;
+    struct backup_log *log;
+    struct leat_reader *reader;
+    uint64_t oldest_offset, end_offset;
+    struct backup_traits traits; /* of the record that was read last */
+    uint64_t part_end_offset;    /* of the last transaction's records */
+};
+
+static int fail_history(const struct copy *copy)
+{
+    copy->backup->has_other_history = true;
+    return cli_fail(
+        CLI_FAILED, LEAT_EDIVERGED,
+        "backup: log '%s': the cluster no longer has the record that %s holds at offset "
+        "%" PRIu64 BACKUP_OTHER_HISTORY,
+        copy->log->entry.name, copy->backup->path, copy->log->next_offset - 1);
+}
+
+/* A log that no finished backup holds can begin at any offset. */
+static void copy_begin_anew(struct copy *copy)
+{
+    struct backup_log *log = copy->log;
+    char name[BACKUP_NAME_BYTES];
+    for (size_t i = 0; i < log->chunk_count; i++)
+        (void)unlinkat(copy->backup->directory,
+                       chunk_name(log->entry.log, log->chunks[i].first_offset, name), 0);
+    log->chunk_count = 0;
+    log->moved_records = 0;
+    log->first_offset = log->next_offset = copy->oldest_offset;
+}
+
+/* Where the consecutive records begin that end at next_offset. */
+static uint64_t span_first_offset(const struct backup_log *log)
+{
+    uint64_t first = log->next_offset;
+    for (size_t i = log->chunk_count; i-- > 0;) {
+        if (log->chunks[i].first_offset + log->chunks[i].count != first)
+            break;
+        first = log->chunks[i].first_offset;
+    }
+    return first;
+}
+
+static int copy_traits(struct copy *copy, struct leat_record *record)
+{
+    struct leat_txn_info info;
+    int rc = record->offset < copy->part_end_offset ? 0 : backup_reader_txn(copy->reader, &info);
+    copy->traits.part.record_count = 0;
+    if (rc == 1) {
+        copy->part_end_offset = info.first_offset + info.record_count;
+        memcpy(copy->traits.part.id, info.id, sizeof(info.id));
+        copy->traits.part.record_count = (uint32_t)(copy->part_end_offset - record->offset);
+        copy->log->has_parts = true;
+    }
+    if (rc >= 0)
+        rc = leat_reader_stored(copy->reader, &record->data, &record->length);
+    copy->traits.is_keyed = rc == 1;
+    if (rc == 0 && backup_is_service_record(record))
+        copy->log->is_service = true;
+    return rc < 0 ? rc : LEAT_OK;
+}
+
+/* Gives the record as it is stored. */
+static int copy_next(struct copy *copy, struct leat_record *ret_record)
+{
+    int rc = backup_reader_next(copy->reader, ret_record);
+    if (rc == LEAT_OK)
+        rc = copy_traits(copy, ret_record);
+    if (rc == LEAT_ETRIMMED)
+        return COPY_TRIMMED;
+    return rc == LEAT_OK ? CLI_OK : cli_fail_error(copy->backup->common, rc);
+}
+
+/* Reads the backup's last record again if the cluster still holds it, and compares the two. */
+static int copy_open(struct copy *copy, struct leat_client *client)
+{
+    struct backup_log *log = copy->log;
+    struct leat_record record;
+    if (log->copied_ns == 0 && (log->chunk_count == 0 || log->next_offset < copy->oldest_offset))
+        copy_begin_anew(copy);
+    if (log->next_offset < copy->oldest_offset)
+        log->next_offset = copy->oldest_offset;
+    if (log->next_offset > copy->end_offset)
+        return fail_history(copy);
+    bool overlaps =
+        span_first_offset(log) < log->next_offset && log->next_offset > copy->oldest_offset;
+    int rc = leat_reader_open(client, log->entry.log, LEAT_FROM_OFFSET, log->next_offset - overlaps,
+                              LEAT_ACK_DURABLE, &copy->reader);
+    if (rc != LEAT_OK)
+        return cli_fail_error(copy->backup->common, rc);
+    if (!overlaps)
+        return CLI_OK;
+    int exit_code = copy_next(copy, &record);
+    if (exit_code == CLI_OK && (record.time_ns != log->last_time_ns ||
+                                leat_crc32c(0, record.data, record.length) != log->last_crc))
+        return fail_history(copy);
+    return exit_code;
+}
+
+static int copy_chunk_end(struct copy *copy, struct chunk_writer *writer,
+                          const struct leat_record *last)
+{
+    int exit_code = chunk_finish(writer);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    backup_log_add_chunk(copy->log, &writer->chunk);
+    copy->log->last_time_ns = last->time_ns;
+    copy->log->last_crc = leat_crc32c(0, last->data, last->length);
+    copy->log->moved_records += writer->chunk.count;
+    copy->backup->moved_bytes += writer->chunk.bytes;
+    return writer->chunk.bytes >= BACKUP_CHUNK_BYTES ? backup_save(copy->backup, BACKUP_PARTIAL)
+                                                     : CLI_OK;
+}
+
+static int copy_records(struct copy *copy)
+{
+    struct chunk_writer writer = {
+        .backup = copy->backup, .log = copy->log->entry.log, .descriptor = -1};
+    struct leat_record record;
+    int exit_code = CLI_OK;
+    for (uint64_t offset = copy->log->next_offset; offset < copy->end_offset && exit_code == CLI_OK;
+         offset++) {
+        exit_code = cli_interrupted ? CLI_INTERRUPTED : copy_next(copy, &record);
+        if (exit_code == CLI_OK)
+            exit_code = chunk_write(&writer, &record, &copy->traits);
+        if (exit_code == CLI_OK &&
+            (writer.chunk.bytes >= BACKUP_CHUNK_BYTES || offset + 1 == copy->end_offset))
+            exit_code = copy_chunk_end(copy, &writer, &record);
+        if (offset % PROGRESS_RECORDS == 0)
+            backup_progress(copy->backup, "copying", copy->log, offset, copy->end_offset);
+    }
+    chunk_writer_end(&writer);
+    return exit_code;
+}
+
+static int copy_fence(struct copy *copy)
+{
+    cJSON *state = NULL;
+    int exit_code = cli_copy_state(copy->backup->common, copy->log->entry.log, &state);
+    if (state)
+        copy->log->fence_epoch = cli_json_number(state, "writer_epoch");
+    cJSON_Delete(state);
+    return exit_code;
+}
+
+/* Copies up to `wanted_end`, and starts again behind each trim that overtakes it. */
+static int copy_until(struct copy *copy, struct leat_client *client, uint64_t wanted_end)
+{
+    for (;;) {
+        uint64_t oldest_before = copy->oldest_offset;
+        uint64_t live_end = 0;
+        if (copy->oldest_offset > wanted_end)
+            return COPY_TRIMMED;
+        copy->end_offset = wanted_end;
+        int exit_code = copy_open(copy, client);
+        if (exit_code == CLI_OK)
+            exit_code = copy_records(copy);
+        leat_reader_close(copy->reader);
+        copy->reader = NULL;
+        if (exit_code != COPY_TRIMMED)
+            return exit_code;
+        exit_code = backup_log_range(copy->backup->common, client, copy->log->entry.log,
+                                     &copy->oldest_offset, &live_end);
+        if (exit_code != CLI_OK || copy->oldest_offset <= oldest_before)
+            return exit_code == CLI_OK ? COPY_TRIMMED : exit_code;
+    }
+}
+
+/* Makes the copied records the log's restorable state, if they are of use. */
+static int copy_accept(struct copy *copy, uint64_t began_ns, uint64_t end_offset)
+{
+    struct backup_log *log = copy->log;
+    uint64_t first = span_first_offset(log);
+    uint64_t oldest = copy->oldest_offset > first ? copy->oldest_offset : first;
+    if (oldest > end_offset)
+        return COPY_TRIMMED;
+    bool has_snapshot = log->snapshot_offset >= oldest && log->is_service;
+    int exit_code =
+        has_snapshot ? CLI_OK : backup_find_lack(copy->backup, log, oldest, end_offset, &log->lack);
+    if (exit_code != CLI_OK || log->lack)
+        return exit_code == CLI_OK ? BACKUP_AGAIN : exit_code;
+    if (log->copied_ns != 0 && first != log->first_offset) {
+        backup_log_add_span(
+            log, &(struct backup_span){log->first_offset, log->end_offset, log->copied_ns});
+        log->missed_records += first - log->end_offset;
+    }
+    log->copied_ns = began_ns;
+    log->first_offset = first;
+    log->oldest_offset = oldest;
+    log->end_offset = end_offset;
+    log->has_open_end = log->plan.has_open_end;
+    return CLI_OK;
+}
+
+/* Copies up to the planned end, or with `is_planned` false up to the log's present end. */
+static int copy_attempt(struct copy *copy, struct leat_client *client, uint64_t began_ns,
+                        bool is_planned)
+{
+    struct backup_log *log = copy->log;
+    log->lack = NULL;
+    int exit_code = backup_log_range(copy->backup->common, client, log->entry.log,
+                                     &copy->oldest_offset, &copy->end_offset);
+    if (exit_code == CLI_OK)
+        exit_code = copy_fence(copy);
+    if (exit_code == CLI_OK)
+        exit_code = copy_until(copy, client, is_planned ? log->plan.next_offset : copy->end_offset);
+    if (exit_code == CLI_OK && !is_planned && log->plan.began_ns != 0 && log->has_parts)
+        exit_code = COPY_TRIMMED; /* this end may divide a transaction */
+    if (exit_code == CLI_OK)
+        exit_code =
+            copy_accept(copy, began_ns, is_planned ? log->plan.end_offset : copy->end_offset);
+    if (exit_code != COPY_TRIMMED)
+        return exit_code;
+    log->lack = "the records that were trimmed while it was copied";
+    return BACKUP_AGAIN;
+}
+
+/* Each log has a client of its own, so that the node can drop a mirror that was read. A log without
+ * transactions need not keep to the plan, which may be seconds old by now. */
+int backup_copy(struct backup *backup, struct backup_log *log)
+{
+    struct copy copy = {.backup = backup, .log = log};
+    struct leat_client *client = NULL;
+    bool is_planned = log->plan.began_ns != 0;
+    uint64_t began_ns = is_planned ? log->plan.began_ns : backup_now_ns();
+    if (log->entry.retention_ns == LEAT_RETENTION_RESTORING)
+        return cli_fail(CLI_FAILED, LEAT_EAGAIN,
+                        "backup: leat restore has not finished log '%s': complete that restore, "
+                        "or delete the log",
+                        log->entry.name);
+    int exit_code = cli_attach(backup->common, &client);
+    if (exit_code == CLI_OK)
+        exit_code = copy_attempt(&copy, client, began_ns, is_planned);
+    if (exit_code == BACKUP_AGAIN && !log->has_parts)
+        exit_code = copy_attempt(&copy, client, began_ns, false);
+    leat_detach(client);
+    return exit_code;
+}

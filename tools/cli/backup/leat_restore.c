@@ -1,0 +1,389 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * leat restore. It verifies the backup and the cluster before it changes anything. It then creates
+ * or marks all logs, restores their records, and last gives them their fences, grants and
+ * retention. A marked log (LEAT_RETENTION_RESTORING) trims nothing and holds other writers back. If
+ * a step fails, the logs that the cluster had get their settings back, and new ones stay marked.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "backup/backup.h"
+#include "common/leat_view.h"
+
+static const char help[] =
+    "usage: leat restore DEST [--log LOG]... [--topic TOPIC]... [--database NAME]...\n"
+    "                         [--until TIME] [--replicas N] [--no-retention] [--key-file FILE]\n"
+    "\n"
+    "Restores a backup of leat backup into a running cluster that does not have its records.\n"
+    "Offsets, timestamps, settings, owners, grants and fences are kept. Run the command again to\n"
+    "continue an interrupted restore. A log that has all its records already is not changed.\n"
+    "\n" BACKUP_NAMES_HELP
+    "  --until TIME     only the records stamped at or before TIME, such as '2026-11-24 15:50'\n"
+    "  --replicas N     replicas of each log that is created: 1, 3, 5 or 7 [as in the backup]\n"
+    "  --no-retention   give the logs no retention, so that old records are not trimmed\n"
+    "  --key-file FILE  the secret of an encrypted backup\n"
+    "\n"
+    "examples:\n"
+    "  leat restore /mnt/backup/leat\n"
+    "  leat restore /mnt/backup/leat --topic events --database shop\n"
+    "  leat restore /mnt/backup/leat --log orders --until '1h ago'\n";
+
+struct restore {
+    struct backup backup;
+    struct backup_names names;
+    uint64_t until_ns;
+    uint64_t replicas;
+    bool has_until;
+    bool no_retention;
+    struct restore_target target;
+    unsigned node_count;
+    uint64_t feature_level;
+};
+
+static int fail_change(const struct backup_log *log, int rc, const char *why)
+{
+    return cli_fail(cli_exit_for(rc), rc, "restore: log '%s': %s", log->entry.name,
+                    why[0] ? why : leat_error_text(rc));
+}
+
+/* ---- before anything changes ---- */
+
+/* The node decides, but only when the first record arrives. Its user owns the socket. */
+static bool may_restore(const struct cli_common *common)
+{
+    struct stat status;
+    return geteuid() == 0 || stat(cli_socket_path(common), &status) != 0 ||
+           status.st_uid == geteuid();
+}
+
+static int cluster_look(struct restore *restore)
+{
+    const struct backup *backup = &restore->backup;
+    cJSON *view = NULL;
+    int exit_code = cli_view_refresh(backup->common);
+    if (exit_code == CLI_OK)
+        exit_code = cli_view(backup->common, &view);
+    restore->node_count = cli_view_ids(view, "active").count;
+    restore->feature_level = cli_json_number(view, "feature_level");
+    restore->target = (struct restore_target){
+        .is_other_cluster = strcmp(cli_json_string(view, "cluster"), backup->cluster) != 0,
+        .wants_all = restore->no_retention};
+    cJSON_Delete(view);
+    if (exit_code == CLI_OK && restore->replicas > restore->node_count)
+        return cli_usage(backup->common, "--replicas is %" PRIu64 ", and the cluster has %u node%s",
+                         restore->replicas, restore->node_count,
+                         restore->node_count == 1 ? "" : "s");
+    return exit_code;
+}
+
+/* Sets the records and the retention that a log is to get. */
+static int log_shape(struct restore *restore, struct backup_log *log)
+{
+    struct backup *backup = &restore->backup;
+    uint64_t reach = backup_log_reach(log, log->first_offset);
+    if (reach != log->next_offset) /* a failed copy has left chunks behind a gap */
+        log->last_time_ns = UINT64_MAX;
+    log->next_offset = reach;
+    if (!restore->has_until && !backup_has_names(&restore->names) && log->deleted)
+        log->skipped = "it was deleted before the last backup";
+    if (log->selected && log->entry.retention_ns == LEAT_RETENTION_RESTORING) {
+        cli_warn(backup->common,
+                 "log '%s' was copied while it was being restored: it may lack "
+                 "records, and gets no retention",
+                 log->entry.name);
+        log->entry.retention_ns = 0;
+    }
+    return log->selected && restore->has_until ? restore_cut(backup, log, restore->until_ns)
+                                               : CLI_OK;
+}
+
+static int restore_prepare(struct restore *restore)
+{
+    struct backup *backup = &restore->backup;
+    if (!may_restore(backup->common))
+        return cli_fail(CLI_FAILED, LEAT_EPERM, RESTORE_DENIED);
+    int exit_code = backup_open(backup, false);
+    if (exit_code == CLI_OK)
+        exit_code = backup_select(backup, &restore->names,
+                                  restore->has_until ? BACKUP_OF_ANY_TIME : BACKUP_OF_DIRECTORY);
+    if (exit_code == CLI_OK)
+        exit_code = cluster_look(restore);
+    if (exit_code == CLI_OK && restore->has_until)
+        exit_code = restore_select_at(backup, backup_has_names(&restore->names), restore->until_ns);
+    if (exit_code == CLI_OK)
+        exit_code = backup_verify(backup);
+    for (size_t i = 0; i < backup->log_count && exit_code == CLI_OK; i++)
+        exit_code = log_shape(restore, &backup->logs[i]);
+    if (exit_code == CLI_OK)
+        exit_code = restore_keep_whole(backup, restore->has_until ? &restore->until_ns : NULL);
+    if (exit_code == CLI_OK)
+        exit_code = backup_require_usable(backup);
+    for (size_t i = 0; i < backup->log_count && restore->no_retention; i++) {
+        struct leat_log_entry *entry = &backup->logs[i].entry;
+        if (!consumer_name_in(entry)) /* only its last commit counts */
+            entry->retention_bytes = entry->retention_ns = 0;
+    }
+    return exit_code == CLI_OK ? restore_survey(backup, &restore->target) : exit_code;
+}
+
+/* ---- one log ---- */
+
+/* 0 is the default: every node, up to seven. */
+static uint32_t log_replicas(const struct restore *restore, const struct backup_log *log)
+{
+    if (restore->replicas != 0)
+        return (uint32_t)restore->replicas;
+    if (log->replication_factor == LEAT_REPLICAS_MAX)
+        return 0;
+    uint32_t odd = log->replication_factor | 1;
+    if (odd != log->replication_factor && odd <= restore->node_count)
+        cli_warn(restore->backup.common, "log '%s' had %" PRIu32 " replicas: it gets %" PRIu32,
+                 log->entry.name, log->replication_factor, odd);
+    if (odd <= restore->node_count)
+        return odd;
+    cli_warn(restore->backup.common, "log '%s' had %" PRIu32 " replicas: it gets one on every node",
+             log->entry.name, log->replication_factor);
+    return 0;
+}
+
+static int log_create(struct restore *restore, struct backup_log *log)
+{
+    const struct cli_common *common = restore->backup.common;
+    struct leat_log_entry settings = log->entry;
+    char why[512] = "";
+    if (log->restored_id != 0)
+        return CLI_OK;
+    settings.retention_bytes = 0;
+    settings.retention_ns = LEAT_RETENTION_RESTORING;
+    memset(settings.grants, 0, sizeof(settings.grants));
+    int rc = leat_restore_create(common->socket, &settings, log_replicas(restore, log),
+                                 BACKUP_PATIENCE_NS, &log->restored_id, why, sizeof(why));
+    if (rc != LEAT_OK)
+        return fail_change(log, rc, why);
+    if (log->restored_id != log->entry.log)
+        cli_warn(common, "log '%s' was number %" PRIu32 " and is now number %" PRIu32,
+                 log->entry.name, log->entry.log, log->restored_id);
+    return CLI_OK;
+}
+
+/* The epoch is the backup's, also with --until: a higher one only shuts out more old writers. */
+static int log_fence(const struct cli_common *common, const struct backup_log *log)
+{
+    struct leat_client *client = NULL;
+    struct leat_result result;
+    int exit_code = cli_attach(common, &client);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    int rc = leat_fence64(client, log->restored_id, log->fence_epoch, BACKUP_PATIENCE_NS, &result);
+    leat_detach(client);
+    /* LEAT_EFENCEDOUT: the log has this epoch already, or a higher one. */
+    return rc == LEAT_OK || rc == LEAT_EFENCEDOUT ? CLI_OK : cli_fail_append(common, rc);
+}
+
+/* A log that keeps its settings still gets a fence that it has lost. */
+static int log_settle(struct restore *restore, struct backup_log *log)
+{
+    const struct cli_common *common = restore->backup.common;
+    const struct leat_log_entry *entry = &log->entry;
+    char why[512] = "";
+    int exit_code = log->fence_epoch > log->found.fence_epoch ? log_fence(common, log) : CLI_OK;
+    if (exit_code != CLI_OK || log->keeps_settings)
+        return exit_code;
+    int rc = leat_log_allow(common->socket, log->restored_id, entry->grants, LEAT_LOG_GRANTS, why,
+                            sizeof(why));
+    if (rc == LEAT_OK) /* last, because it ends LEAT_RETENTION_RESTORING */
+        rc = leat_log_configure(common->socket, log->restored_id, entry->retention_bytes,
+                                entry->retention_ns, why, sizeof(why));
+    return rc == LEAT_OK ? CLI_OK : fail_change(log, rc, why);
+}
+
+static int log_settle_consumer(struct restore *restore, struct backup_log *log)
+{
+    return consumer_name_in(&log->entry) ? log_settle(restore, log) : CLI_OK;
+}
+
+static int log_settle_other(struct restore *restore, struct backup_log *log)
+{
+    return consumer_name_in(&log->entry) ? CLI_OK : log_settle(restore, log);
+}
+
+/* A log may exceed its retention_bytes by less than a segment. */
+static int log_warn_of_retention(struct backup *backup, const struct backup_log *log,
+                                 uint64_t restored_bytes)
+{
+    const struct leat_log_entry *entry = &log->entry;
+    uint64_t now_ns = backup_now_ns();
+    uint64_t first_ns = now_ns;
+    int exit_code = entry->retention_ns != 0 && log->end_offset > log->oldest_offset
+                        ? restore_time_at(backup, log, log->oldest_offset, &first_ns)
+                        : CLI_OK;
+    bool is_old = first_ns < now_ns && now_ns - first_ns > entry->retention_ns;
+    bool is_large = entry->retention_bytes != 0 && restored_bytes > entry->retention_bytes &&
+                    restored_bytes - entry->retention_bytes >= entry->segment_bytes;
+    if (is_old || is_large)
+        cli_warn(
+            backup->common,
+            "the first records of log '%s' are past its retention and will be trimmed: to keep "
+            "them, delete the log and restore it with --no-retention",
+            entry->name);
+    return exit_code;
+}
+
+static int log_mark(struct restore *restore, struct backup_log *log)
+{
+    char why[512] = "";
+    if (log->found.entry.log == 0 || log->keeps_settings)
+        return CLI_OK;
+    log->found.is_changed = true;
+    int rc = leat_log_configure(restore->backup.common->socket, log->restored_id, 0,
+                                LEAT_RETENTION_RESTORING, why, sizeof(why));
+    return rc == LEAT_OK ? CLI_OK : fail_change(log, rc, why);
+}
+
+static int log_fill(struct restore *restore, struct backup_log *log)
+{
+    struct backup *backup = &restore->backup;
+    uint64_t before_bytes = backup->moved_bytes;
+    if (log->keeps_settings)
+        return CLI_OK;
+    int exit_code = restore_records(backup, log);
+    return exit_code == CLI_OK
+               ? log_warn_of_retention(backup, log, backup->moved_bytes - before_bytes)
+               : exit_code;
+}
+
+/* ---- all logs ---- */
+
+static int logs_each(struct restore *restore, int (*step)(struct restore *, struct backup_log *))
+{
+    int exit_code = CLI_OK;
+    for (size_t i = 0; i < restore->backup.log_count && exit_code == CLI_OK; i++) {
+        if (restore->backup.logs[i].selected)
+            exit_code = cli_interrupted ? CLI_INTERRUPTED : step(restore, &restore->backup.logs[i]);
+    }
+    return exit_code;
+}
+
+/* Any user may expect a restored topic or transaction's log to take keys and transactions. */
+static int level_raise(const struct restore *restore)
+{
+    const struct backup *backup = &restore->backup;
+    char topic[LEAT_LOG_NAME_BYTES];
+    char why[256] = "";
+    bool is_needed = false;
+    for (size_t i = 0; i < backup->log_count; i++) {
+        const struct backup_log *log = &backup->logs[i];
+        is_needed |= log->selected && !log->keeps_settings &&
+                     (log->has_parts || topic_of_marker(&log->entry, topic) > 0);
+    }
+    if (!is_needed || restore->feature_level >= LEAT_FEATURE_LEVEL_TRANSACTIONS)
+        return CLI_OK;
+    int rc = leat_cluster_upgrade(backup->common->socket, NULL, why, sizeof(why));
+    return rc == LEAT_OK
+               ? CLI_OK
+               : cli_fail(cli_exit_for(rc), rc, "restore: cannot raise the feature level: %s",
+                          why[0] ? why : leat_error_text(rc));
+}
+
+/* Puts the settings of the cluster's own logs back. With `removes_new`, the new logs are still
+ * empty and are deleted. After the first error it only says what is left. */
+static void restore_undo(const struct backup *backup, bool removes_new)
+{
+    const char *socket = backup->common->socket;
+    int rc = LEAT_OK;
+    for (size_t i = backup->log_count; i-- > 0;) {
+        const struct backup_log *log = &backup->logs[i];
+        const struct leat_log_entry *old = &log->found.entry;
+        if (removes_new && log->restored_id != 0 && old->log == 0 && rc == LEAT_OK)
+            rc = leat_log_delete(socket, log->restored_id, NULL, 0);
+        if (!log->found.is_changed)
+            continue;
+        if (rc == LEAT_OK || rc == LEAT_ENOLOG)
+            rc = leat_log_allow(socket, old->log, old->grants, LEAT_LOG_GRANTS, NULL, 0);
+        if (rc == LEAT_OK)
+            rc = leat_log_configure(socket, old->log, old->retention_bytes, old->retention_ns, NULL,
+                                    0);
+        if (rc != LEAT_OK && rc != LEAT_ENOLOG)
+            cli_warn(backup->common,
+                     "cannot put the settings of log '%s' back (%s): it takes no appends until a "
+                     "restore completes, or leat log configure sets its retention",
+                     old->name, leat_error_text(rc));
+    }
+}
+
+static int restore_run(struct restore *restore)
+{
+    struct backup *backup = &restore->backup;
+    int exit_code = restore_prepare(restore);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    exit_code = logs_each(restore, log_create);
+    if (exit_code == CLI_OK)
+        exit_code = level_raise(restore);
+    if (exit_code == CLI_OK)
+        exit_code = logs_each(restore, log_mark);
+    bool is_refused = exit_code == CLI_FAILED;
+    if (exit_code == CLI_OK)
+        exit_code = logs_each(restore, log_fill);
+    if (exit_code == CLI_OK)
+        exit_code = logs_each(restore, log_settle_consumer);
+    if (exit_code == CLI_OK)
+        exit_code = restore_adopt_consumers(backup);
+    if (exit_code == CLI_OK)
+        exit_code = logs_each(restore, log_settle_other);
+    if (exit_code != CLI_OK) {
+        restore_undo(backup, is_refused);
+        return cli_say(exit_code, "restore: %s",
+                       is_refused ? "nothing was restored"
+                                  : "the restore is incomplete, and its new logs take no appends: "
+                                    "run the command again to continue");
+    }
+    bool needs_all = !backup_has_names(&restore->names) || backup_selection_has_failed(backup);
+    return backup_report(backup, needs_all, "the restore is complete");
+}
+
+int cli_restore(int count, char **arguments)
+{
+    struct cli_common common = {.name = "restore", .help = help, .changes_catalogue = true};
+    struct restore restore = {.backup = {.common = &common, .directory = -1}};
+    const char *until = NULL;
+    const char *key_file = NULL;
+    bool has_replicas = false;
+    const struct cli_option options[] = {
+        {"log", CLI_LIST, &restore.names.logs, NULL},
+        {"topic", CLI_LIST, &restore.names.topics, NULL},
+        {"database", CLI_LIST, &restore.names.databases, NULL},
+        {"until", CLI_TEXT, &until, &restore.has_until},
+        {"replicas", CLI_NUMBER, &restore.replicas, &has_replicas},
+        {"no-retention", CLI_FLAG, &restore.no_retention, NULL},
+        {"key-file", CLI_TEXT, &key_file, NULL},
+    };
+    int exit_code = cli_read(&common, options, 7, count, arguments);
+    if (common.done)
+        return exit_code;
+    if (common.operand_count == 0)
+        return cli_usage(&common, "DEST is missing, expected the directory of a backup");
+    exit_code = cli_operands_at_most(&common, 1, "one DEST; choose logs with --log");
+    if (exit_code != CLI_OK)
+        return exit_code;
+    if (has_replicas && (restore.replicas % 2 == 0 || restore.replicas > LEAT_REPLICAS_MAX))
+        return cli_usage(&common, "--replicas is %" PRIu64 ", expected 1, 3, 5 or 7",
+                         restore.replicas);
+    enum leat_parse parsed = until ? cli_instant(&common, until, &restore.until_ns) : LEAT_PARSED;
+    if (parsed != LEAT_PARSED)
+        return cli_usage(
+            &common,
+            "--until: '%s' is not a time like '2026-11-24 15:50' (UTC), -10m, '1h ago' "
+            "or 1795535400 (Unix time)%s",
+            until, leat_parse_reason(parsed));
+    restore.backup.path = common.operands[0];
+    exit_code = backup_key_load(&restore.backup, key_file);
+    if (exit_code == CLI_OK)
+        exit_code = restore_run(&restore);
+    backup_close(&restore.backup);
+    return exit_code;
+}

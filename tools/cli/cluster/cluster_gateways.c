@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * leat-sql and leat-kv beside the nodes of a local cluster. A gateway stops with its node, and
+ * starts when its node runs and the cluster has a quorum. See cluster.h.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cluster/cluster.h"
+#include "dataplane/clock.h"
+
+#define ADDRESS_BYTES 64u
+#define READY_WORDS   ": ready at "
+
+static const struct {
+    const char *name;
+    unsigned port;
+    const char *client; /* a command, up to the port's number */
+} kinds[CLUSTER_GATEWAY_KINDS] = {
+    [CLUSTER_SQL] = {"sql", 3306, "mariadb -h 127.0.0.1 -P "},
+    [CLUSTER_KV] = {"kv", 6379, "redis-cli -p "},
+};
+
+static const char *gateway_path(const struct cluster *cluster, unsigned index, unsigned kind,
+                                const char *ending, char path[CLUSTER_PATH_BYTES])
+{
+    char suffix[16];
+    (void)snprintf(suffix, sizeof(suffix), ".%s%s", kinds[kind].name, ending);
+    return cluster_node_path(cluster, index, suffix, path);
+}
+
+void cluster_gateway_process(const struct cluster *cluster, unsigned index, unsigned kind,
+                             struct cluster_process *ret_process)
+{
+    (void)snprintf(ret_process->name, sizeof(ret_process->name), "leat-%s of node %" PRIu32,
+                   kinds[kind].name, cluster->node_ids[index]);
+    gateway_path(cluster, index, kind, ".pid", ret_process->pid_path);
+    gateway_path(cluster, index, kind, ".log", ret_process->log_path);
+}
+
+/* ---- options and cluster.json ---- */
+
+int cluster_gateways_check(const struct cli_common *common, const struct gateway_wish *wishes)
+{
+    for (unsigned kind = 0; kind < CLUSTER_GATEWAY_KINDS; kind++) {
+        if (wishes[kind].has_port && wishes[kind].port > UINT16_MAX - LEAT_NODES_MAX)
+            return cli_usage(common, "--%s-port is %" PRIu64 ", expected 0 to %u", kinds[kind].name,
+                             wishes[kind].port, UINT16_MAX - LEAT_NODES_MAX);
+    }
+    return CLI_OK;
+}
+
+int cluster_gateways_adopt(struct cluster *cluster, const struct gateway_wish *wishes)
+{
+    bool has_changed = false;
+    for (unsigned kind = 0; kind < CLUSTER_GATEWAY_KINDS; kind++) {
+        struct cluster_gateway *gateway = &cluster->gateways[kind];
+        if (!wishes[kind].has_port && (!wishes[kind].is_on || gateway->is_on))
+            continue;
+        gateway->is_on = true;
+        gateway->port = wishes[kind].has_port ? (unsigned)wishes[kind].port : kinds[kind].port;
+        has_changed = true;
+    }
+    return has_changed ? cluster_save(cluster) : CLI_OK;
+}
+
+void cluster_gateways_parse(struct cluster *cluster, const cJSON *root)
+{
+    const cJSON *ports = cJSON_GetObjectItemCaseSensitive(root, "gateways");
+    for (unsigned kind = 0; kind < CLUSTER_GATEWAY_KINDS; kind++)
+        cluster->gateways[kind] =
+            (struct cluster_gateway){.is_on = cJSON_HasObjectItem(ports, kinds[kind].name),
+                                     .port = (unsigned)cli_json_number(ports, kinds[kind].name)};
+}
+
+void cluster_gateways_print(const struct cluster *cluster, cJSON *root)
+{
+    cJSON *ports = cJSON_AddObjectToObject(root, "gateways");
+    for (unsigned kind = 0; kind < CLUSTER_GATEWAY_KINDS; kind++) {
+        if (cluster->gateways[kind].is_on)
+            cli_add_number(ports, kinds[kind].name, cluster->gateways[kind].port);
+    }
+}
+
+/* ---- starting ---- */
+
+/* Beside this program, in a build tree, or on $PATH. */
+static const char *program_of(unsigned kind, char path[PATH_MAX])
+{
+    char own[PATH_MAX - 64];
+    const char *name = kinds[kind].name;
+    ssize_t length = readlink("/proc/self/exe", own, sizeof(own) - 1);
+    own[length > 0 ? length : 0] = 0;
+    char *slash = strrchr(own, '/');
+    *(slash ? slash : own) = 0;
+    (void)snprintf(path, PATH_MAX, "%s/leat-%s", own, name);
+    if (access(path, X_OK) != 0)
+        (void)snprintf(path, PATH_MAX, "%s/../apps/%s/leat-%s", own, name, name);
+    if (access(path, X_OK) != 0)
+        (void)snprintf(path, PATH_MAX, "leat-%s", name);
+    return path;
+}
+
+/* The log file holds one start, so that its beginning says where the gateway listens. */
+static int gateway_spawn(const struct cluster *cluster, unsigned index, unsigned kind)
+{
+    struct cluster_process process;
+    char program[PATH_MAX], config[CLUSTER_PATH_BYTES], dir[CLUSTER_PATH_BYTES];
+    char old[CLUSTER_PATH_BYTES], listen[ADDRESS_BYTES];
+    unsigned port = cluster->gateways[kind].port;
+    cluster_gateway_process(cluster, index, kind, &process);
+    if (cluster_process_pid(&process) != 0)
+        return CLI_OK;
+    (void)rename(process.log_path, gateway_path(cluster, index, kind, ".old", old));
+    (void)snprintf(listen, sizeof(listen), "127.0.0.1:%u",
+                   port == 0 ? 0 : port + cluster->node_ids[index] - 1);
+    const char *const words[] = {program_of(kind, program),
+                                 "--config",
+                                 cluster_node_path(cluster, index, ".yaml", config),
+                                 "--listen",
+                                 listen,
+                                 "--dir",
+                                 gateway_path(cluster, index, kind, "", dir),
+                                 NULL};
+    return cluster_process_spawn(cluster, &process, words, "install it beside leat");
+}
+
+/* False: the gateway does not run, or is not ready yet. */
+static bool gateway_address(const struct cluster *cluster, unsigned index, unsigned kind,
+                            char ret_address[ADDRESS_BYTES])
+{
+    struct cluster_process process;
+    char text[16384];
+    cluster_gateway_process(cluster, index, kind, &process);
+    int log =
+        cluster_process_pid(&process) != 0 ? open(process.log_path, O_RDONLY | O_CLOEXEC) : -1;
+    if (log < 0)
+        return false;
+    ssize_t bytes = read(log, text, sizeof(text) - 1);
+    close(log);
+    text[bytes > 0 ? bytes : 0] = 0;
+    const char *ready = strstr(text, READY_WORDS);
+    if (!ready || !strchr(ready, '\n'))
+        return false;
+    ready += strlen(READY_WORDS);
+    (void)snprintf(ret_address, ADDRESS_BYTES, "%.*s", (int)strcspn(ready, "\n"), ready);
+    return true;
+}
+
+static int gateway_await(const struct cluster *cluster, unsigned index, unsigned kind,
+                         uint64_t deadline_ns)
+{
+    struct cluster_process process;
+    char address[ADDRESS_BYTES];
+    int exit_code = CLI_OK;
+    cluster_gateway_process(cluster, index, kind, &process);
+    while (exit_code == CLI_OK && !gateway_address(cluster, index, kind, address)) {
+        if (cluster_process_pid(&process) == 0) {
+            exit_code = cluster_process_fail_start(cluster, &process);
+            cli_say(exit_code, "%s: the nodes keep running; --%s-port chooses other ports",
+                    cluster->command, kinds[kind].name);
+        } else if (leat_clock_monotonic_ns() > deadline_ns) {
+            exit_code = cli_fail(CLI_FAILED, LEAT_EDEADLINE,
+                                 "%s: %s was not ready in time: see %s, or raise --timeout",
+                                 cluster->command, process.name, process.log_path);
+        } else {
+            exit_code = cluster_wait_step(cluster);
+        }
+    }
+    return exit_code;
+}
+
+int cluster_gateways_start(const struct cluster *cluster, uint64_t timeout_ns)
+{
+    uint64_t deadline_ns = leat_clock_monotonic_ns() + timeout_ns;
+    int exit_code = CLI_OK;
+    for (unsigned kind = 0; kind < CLUSTER_GATEWAY_KINDS && exit_code == CLI_OK; kind++) {
+        uint64_t nodes = cluster->gateways[kind].is_on ? cluster_serving(cluster) : 0;
+        for (unsigned i = 0; i < cluster->node_count && exit_code == CLI_OK; i++)
+            exit_code = nodes >> i & 1 ? gateway_spawn(cluster, i, kind) : CLI_OK;
+        for (unsigned i = 0; i < cluster->node_count && exit_code == CLI_OK; i++)
+            exit_code = nodes >> i & 1 ? gateway_await(cluster, i, kind, deadline_ns) : CLI_OK;
+    }
+    return exit_code;
+}
+
+/* ---- printing ---- */
+
+void cluster_gateways_add_status(const struct cluster *cluster, unsigned index, cJSON *row)
+{
+    char address[ADDRESS_BYTES];
+    for (unsigned kind = 0; kind < CLUSTER_GATEWAY_KINDS; kind++) {
+        if (gateway_address(cluster, index, kind, address))
+            cJSON_AddStringToObject(row, kinds[kind].name, address);
+    }
+}
+
+void cluster_gateways_put_status(const struct cluster *cluster)
+{
+    char address[ADDRESS_BYTES];
+    for (unsigned kind = 0; kind < CLUSTER_GATEWAY_KINDS; kind++) {
+        if (!cluster->gateways[kind].is_on)
+            continue;
+        printf("\nleat-%s:", kinds[kind].name);
+        for (unsigned i = 0; i < cluster->node_count; i++)
+            printf("%s node %" PRIu32 " %s", i > 0 ? "," : "", cluster->node_ids[i],
+                   gateway_address(cluster, i, kind, address) ? address : "stopped");
+        putchar('\n');
+    }
+}
+
+void cluster_gateways_put_next(const struct cluster *cluster)
+{
+    char address[ADDRESS_BYTES];
+    for (unsigned kind = 0; kind < CLUSTER_GATEWAY_KINDS; kind++) {
+        if (gateway_address(cluster, 0, kind, address) && strchr(address, ':'))
+            printf("  %s%s\n", kinds[kind].client, strrchr(address, ':') + 1);
+    }
+}

@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Explains a request that timed out, from the local node's status: too few nodes are reachable,
+ * the log has no leader, or the node's disk holds its copy back. One thread. Tests:
+ * tests/system/test_typed_input.py.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/leat_view.h"
+
+#define SILENT_MS 2500 /* nodes greet a peer that has been silent for a second */
+
+static bool is_reachable(const cJSON *peer)
+{
+    return cli_json_number(peer, "link") && cli_json_number(peer, "known") &&
+           !cli_json_number(peer, "refused") && cli_json_number(peer, "heard_ms_ago") < SILENT_MS;
+}
+
+void cli_note_voters(const struct cli_common *common, uint32_t log, cJSON *root)
+{
+    cJSON *view = cli_view_try(common->socket);
+    struct cli_ids voters = cli_ids_of(cli_view_log(view, log), "replicas");
+    cJSON_Delete(view);
+    if (root)
+        cli_ids_put(root, "voters", &voters);
+}
+
+/* Without a cluster view, every node votes. */
+bool cli_lacks_quorum(const cJSON *root, char text[CLI_QUORUM_BYTES])
+{
+    char missing[96] = "";
+    struct cli_ids voters = cli_ids_of(root, "voters");
+    unsigned count =
+        voters.count == 0 || cli_ids_has(&voters, (uint32_t)cli_json_number(root, "node"));
+    unsigned reached = count;
+    const cJSON *peer;
+    cJSON_ArrayForEach(peer, cJSON_GetObjectItemCaseSensitive(root, "peers"))
+    {
+        size_t length = strlen(missing);
+        if (voters.count > 0 && !cli_ids_has(&voters, (uint32_t)cli_json_number(peer, "node")))
+            continue;
+        count++;
+        if (is_reachable(peer))
+            reached++;
+        else
+            (void)snprintf(missing + length, sizeof(missing) - length, "%s%" PRIu64,
+                           length ? ", " : "", cli_json_number(peer, "node"));
+    }
+    if (reached > count / 2)
+        return false;
+    (void)snprintf(text, CLI_QUORUM_BYTES,
+                   "no quorum: node %" PRIu64 " reaches %u of %u nodes and needs %u; start or "
+                   "reconnect nodes %s",
+                   cli_json_number(root, "node"), reached, count, count / 2 + 1, missing);
+    return true;
+}
+
+bool cli_quorum_problem(const struct cli_common *common, uint32_t log, char text[CLI_QUORUM_BYTES])
+{
+    char *json;
+    if (leat_status_log(common->socket, log, &json) != LEAT_OK)
+        return false;
+    cJSON *root = cli_parse_json(json);
+    free(json);
+    cli_note_voters(common, log, root);
+    const cJSON *state = cJSON_GetArrayItem(cJSON_GetObjectItemCaseSensitive(root, "logs"), 0);
+    uint64_t leader = cli_json_number(state, "leader");
+    /* A mirror never campaigns, so it may still name a leader that is gone. */
+    bool follows =
+        leader != 0 && leader != cli_json_number(root, "node") && !cli_json_number(state, "mirror");
+    bool found = state && !follows && cli_lacks_quorum(root, text);
+    if (state && !found && leader == 0) {
+        (void)snprintf(text, CLI_QUORUM_BYTES,
+                       "log %" PRIu32 " has no leader although a majority of the nodes is "
+                       "reachable: see leat status",
+                       log);
+        found = true;
+    }
+    if (!found && cli_json_number(state, "retention_ns") == LEAT_RETENTION_RESTORING) {
+        (void)snprintf(text, CLI_QUORUM_BYTES,
+                       "log %" PRIu32 " takes no appends until leat restore has finished it", log);
+        found = true;
+    }
+    cJSON_Delete(root);
+    return found;
+}
+
+bool cli_disk_problem(const struct cli_common *common, uint32_t log, char text[CLI_QUORUM_BYTES])
+{
+    char *json;
+    if (leat_status_log(common->socket, log, &json) != LEAT_OK)
+        return false;
+    cJSON *root = cli_parse_json(json);
+    free(json);
+    const cJSON *state = cJSON_GetArrayItem(cJSON_GetObjectItemCaseSensitive(root, "logs"), 0);
+    bool is_full = cli_json_number(root, "disk_full");
+    bool found = (is_full || cli_json_number(root, "disk_stuck")) &&
+                 cli_json_number(state, "durable") < cli_json_number(state, "memory");
+    if (found)
+        (void)snprintf(text, CLI_QUORUM_BYTES,
+                       "the disk of node %" PRIu64 " is %s, so its copy of log %" PRIu32
+                       " cannot advance: %s, or use another node",
+                       cli_json_number(root, "node"), is_full ? "full" : "stuck", log,
+                       is_full ? "free some space" : "repair it");
+    cJSON_Delete(root);
+    return found;
+}
+
+void cli_warn_if_restoring(const struct cli_common *common, const uint32_t *logs, uint32_t count)
+{
+    size_t most = leat_limits()->logs_max, listed = 0;
+    struct leat_log_entry *entries = calloc(most, sizeof(*entries));
+    if (entries && leat_logs(common->socket, entries, most, &listed) == LEAT_OK) {
+        for (size_t i = 0; i < listed && i < most; i++) {
+            bool is_restoring = entries[i].retention_ns == LEAT_RETENTION_RESTORING;
+            for (uint32_t j = 0; j < count && is_restoring; j++) {
+                if (logs[j] == entries[i].log)
+                    cli_warn(common,
+                             "records may be missing: leat restore has not finished log '%s'",
+                             entries[i].name);
+            }
+        }
+    }
+    free(entries);
+}
+
+const char *cli_timeout_cause(const struct cli_common *common, int error)
+{
+    static char text[CLI_QUORUM_BYTES];
+    bool needs_leader =
+        error == LEAT_EDEADLINE || error == LEAT_ENOLEADER || error == LEAT_ENOTLEADER;
+    uint32_t log = common->changes_catalogue || cli_about_log < 0 ? 0 : (uint32_t)cli_about_log;
+    if (!needs_leader || cli_interrupted)
+        return NULL;
+    return cli_quorum_problem(common, log, text) || cli_disk_problem(common, log, text) ? text
+                                                                                        : NULL;
+}

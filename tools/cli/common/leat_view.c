@@ -1,0 +1,333 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Reads the cluster view and finds nodes and logs in it. See leat_view.h.
+ */
+#include "common/leat_view.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- sets of node ids ---- */
+
+bool cli_ids_has(const struct cli_ids *set, uint32_t id)
+{
+    for (unsigned i = 0; i < set->count; i++) {
+        if (set->ids[i] == id)
+            return true;
+    }
+    return false;
+}
+
+void cli_ids_add(struct cli_ids *set, uint32_t id)
+{
+    if (set->count == LEAT_NODES_MAX || cli_ids_has(set, id))
+        return;
+    unsigned at = set->count++;
+    for (; at > 0 && set->ids[at - 1] > id; at--)
+        set->ids[at] = set->ids[at - 1];
+    set->ids[at] = id;
+}
+
+bool cli_ids_equal(const struct cli_ids *one, const struct cli_ids *other)
+{
+    return one->count == other->count &&
+           memcmp(one->ids, other->ids, one->count * sizeof(one->ids[0])) == 0;
+}
+
+const char *cli_ids_text(const struct cli_ids *set, char text[CLI_IDS_TEXT_BYTES])
+{
+    size_t length = 0;
+    for (unsigned i = 0; i < set->count; i++)
+        length += (size_t)snprintf(text + length, CLI_IDS_TEXT_BYTES - length, "%s%" PRIu32,
+                                   i > 0 ? "," : "", set->ids[i]);
+    return set->count > 0 ? text : "-";
+}
+
+struct cli_ids cli_ids_of(const cJSON *object, const char *name)
+{
+    struct cli_ids set = {.count = 0};
+    const cJSON *item;
+    cJSON_ArrayForEach(item, cJSON_GetObjectItemCaseSensitive(object, name))
+    {
+        uint64_t id;
+        if (cli_json_value(item, &id))
+            cli_ids_add(&set, (uint32_t)id);
+    }
+    return set;
+}
+
+void cli_ids_put(cJSON *object, const char *name, const struct cli_ids *set)
+{
+    cJSON *array = cJSON_AddArrayToObject(object, name);
+    for (unsigned i = 0; i < set->count; i++)
+        cJSON_AddItemToArray(array, cJSON_CreateNumber(set->ids[i]));
+}
+
+/* ---- the view ---- */
+
+/* A node of release 0.1.0 answers with its ordinary status, which has no "nodes". */
+static int view_read(const char *socket, cJSON **ret_view)
+{
+    char *text;
+    int rc = leat_cluster_status(socket, &text);
+    if (rc != LEAT_OK)
+        return rc;
+    cJSON *view = cli_parse_json(text);
+    free(text);
+    if (!cJSON_IsArray(cli_view_nodes(view))) {
+        rc = view ? LEAT_EVERSION : LEAT_EPROTO;
+        cJSON_Delete(view);
+        return rc;
+    }
+    *ret_view = view;
+    return LEAT_OK;
+}
+
+static int view_refuse_outdated(const struct cli_common *common, const cJSON *view)
+{
+    const char *cause = cli_json_string(view, "expelled");
+    if (cause[0] == 0 || strcmp(cause, "removed") == 0)
+        return cli_fail_look(common, LEAT_EREMOVED);
+    return cli_fail(CLI_FAILED, LEAT_EREMOVED, "%s: this node %s", common->name,
+                    cli_json_string(view, "expelled_text"));
+}
+
+int cli_view(const struct cli_common *common, cJSON **ret_view)
+{
+    int rc = view_read(common->socket, ret_view);
+    if (rc == LEAT_OK && cli_view_is_outdated(*ret_view)) {
+        int exit_code = view_refuse_outdated(common, *ret_view);
+        cJSON_Delete(*ret_view);
+        *ret_view = NULL;
+        return exit_code;
+    }
+    if (rc == LEAT_EVERSION)
+        return cli_fail(CLI_FAILED, rc, "%s: this node's leatd is too old: upgrade it first",
+                        common->name);
+    return rc == LEAT_OK ? CLI_OK : cli_fail_look(common, rc);
+}
+
+/* *ret_rc is the answer of leat_tail(). */
+static int tail_ask(const struct cli_common *common, uint32_t log, uint64_t *ret_position,
+                    int *ret_rc)
+{
+    struct leat_client *client;
+    int exit_code = cli_attach(common, &client);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    int rc = leat_tail(client, log, LEAT_ACK_DURABLE, ret_position, NULL);
+    leat_detach(client);
+    *ret_rc = rc == LEAT_EDEADLINE ? LEAT_ENOLEADER : rc;
+    return CLI_OK;
+}
+
+/* A user who may not read log 0 gets the view as it is. */
+int cli_view_refresh(const struct cli_common *common)
+{
+    int rc = LEAT_OK;
+    int exit_code = tail_ask(common, 0, NULL, &rc);
+    return rc == LEAT_OK || rc == LEAT_EACCESS ? exit_code : cli_fail_error(common, rc);
+}
+
+cJSON *cli_view_try(const char *socket)
+{
+    cJSON *view = NULL;
+    return view_read(socket, &view) == LEAT_OK ? view : NULL;
+}
+
+const cJSON *cli_view_nodes(const cJSON *view)
+{
+    return cJSON_GetObjectItemCaseSensitive(view, "nodes");
+}
+
+const cJSON *cli_view_logs(const cJSON *view)
+{
+    return cJSON_GetObjectItemCaseSensitive(view, "logs");
+}
+
+static const cJSON *find_id(const cJSON *array, uint64_t id)
+{
+    const cJSON *item;
+    cJSON_ArrayForEach(item, array)
+    {
+        if (cli_json_number(item, "id") == id)
+            return item;
+    }
+    return NULL;
+}
+
+const cJSON *cli_view_node(const cJSON *view, uint64_t id)
+{
+    return find_id(cli_view_nodes(view), id);
+}
+
+const cJSON *cli_view_log(const cJSON *view, uint64_t id)
+{
+    return find_id(cli_view_logs(view), id);
+}
+
+bool cli_node_is(const cJSON *node, const char *state)
+{
+    return strcmp(cli_json_string(node, "state"), state) == 0;
+}
+
+struct cli_ids cli_view_ids(const cJSON *view, const char *state)
+{
+    struct cli_ids set = {.count = 0};
+    const cJSON *node;
+    cJSON_ArrayForEach(node, cli_view_nodes(view))
+    {
+        if (!state || cli_node_is(node, state))
+            cli_ids_add(&set, (uint32_t)cli_json_number(node, "id"));
+    }
+    return set;
+}
+
+bool cli_view_has_left(const cJSON *view, uint32_t id)
+{
+    return !cli_view_node(view, id) && id <= cli_json_number(view, "last_node_id");
+}
+
+bool cli_view_is_outdated(const cJSON *view)
+{
+    return view && (cli_json_string(view, "expelled")[0] != 0 ||
+                    cli_view_has_left(view, (uint32_t)cli_json_number(view, "node_id")));
+}
+
+/* ---- one log ---- */
+
+void cli_placement_put(cJSON *object, const cJSON *log)
+{
+    static const char *const fields[] = {"replication_factor", "replicas",   "target", "moving",
+                                         "preferred_leader",   "rebuilding", "pinned"};
+    for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]) && log; i++) {
+        const cJSON *field = cJSON_GetObjectItemCaseSensitive(log, fields[i]);
+        cJSON_DeleteItemFromObjectCaseSensitive(object, fields[i]);
+        if (field) /* a node of release 0.2.0 lacks some */
+            cJSON_AddItemToObject(object, fields[i], cJSON_Duplicate(field, true));
+    }
+}
+
+void cli_placement_print(const cJSON *log)
+{
+    char text[CLI_IDS_TEXT_BYTES];
+    char done[32];
+    char total[32];
+    struct cli_ids replicas = cli_ids_of(log, "replicas");
+    struct cli_ids target = cli_ids_of(log, "target");
+    const cJSON *copy;
+    if (!log)
+        return;
+    printf("replicas       %s (replication factor %" PRIu64 ")\n", cli_ids_text(&replicas, text),
+           cli_json_number(log, "replication_factor"));
+    if (cli_json_number(log, "pinned"))
+        printf("pinned         by leat log move\n");
+    if (cli_json_number(log, "moving"))
+        printf("moving to      %s\n", cli_ids_text(&target, text));
+    cJSON_ArrayForEach(copy, cJSON_GetObjectItemCaseSensitive(log, "rebuilding"))
+    {
+        printf("copying        %s of %s to node %" PRIu64 "\n",
+               cli_about_bytes(cli_json_number(copy, "done_bytes"), done),
+               cli_about_bytes(cli_json_number(copy, "total_bytes"), total),
+               cli_json_number(copy, "node"));
+    }
+}
+
+int cli_copy_state(const struct cli_common *common, uint32_t log, cJSON **ret_state)
+{
+    char *text;
+    int rc = leat_status_log(common->socket, log, &text);
+    if (rc != LEAT_OK)
+        return cli_fail_look(common, rc);
+    cJSON *root = cli_parse_json(text);
+    free(text);
+    if (!root)
+        return cli_fail_look(common, LEAT_EPROTO);
+    *ret_state = cJSON_DetachItemFromArray(cJSON_GetObjectItemCaseSensitive(root, "logs"), 0);
+    cJSON_Delete(root);
+    return CLI_OK;
+}
+
+const char *cli_role(const cJSON *state)
+{
+    return cli_json_number(state, "mirror") ? "mirror" : cli_json_string(state, "role");
+}
+
+int cli_log_end(const struct cli_common *common, uint32_t log, uint64_t *ret_position)
+{
+    int rc = LEAT_OK;
+    int exit_code = tail_ask(common, log, ret_position, &rc);
+    return rc == LEAT_OK ? exit_code : cli_fail_error(common, rc);
+}
+
+/* Other errors than a timeout are left to the request that follows. */
+int cli_mirror_await(const struct cli_common *common, struct leat_client *client, uint32_t log)
+{
+    uint64_t reached_pos = 0;
+    int rc = LEAT_OK;
+    do {
+        cJSON *state = NULL;
+        int exit_code = cli_copy_state(common, log, &state);
+        bool is_replica = state && !cli_json_number(state, "mirror");
+        uint64_t commit_pos = cli_json_number(state, "commit_durable");
+        cJSON_Delete(state);
+        if (exit_code != CLI_OK || is_replica)
+            return exit_code;
+        if (rc != LEAT_OK && commit_pos <= reached_pos)
+            return cli_fail_error(common, LEAT_ENOLEADER);
+        reached_pos = commit_pos;
+        rc = leat_tail(client, log, LEAT_ACK_DURABLE, NULL, NULL);
+    } while ((rc == LEAT_EDEADLINE || rc == LEAT_ENOLEADER) && !cli_interrupted);
+    return CLI_OK;
+}
+
+/* ---- arguments and errors ---- */
+
+int cli_node_id(const struct cli_common *common, const char *what, const char *text,
+                uint32_t *ret_id)
+{
+    uint64_t id;
+    if (!cli_number(strncmp(text, "node", 4) == 0 ? text + 4 : text, UINT32_MAX - 1, &id) ||
+        id == 0)
+        return cli_usage(common, "%s is '%s', expected a node's id from leat node ls", what, text);
+    *ret_id = (uint32_t)id;
+    return CLI_OK;
+}
+
+int cli_fail_no_node(const struct cli_common *common, const cJSON *view, uint32_t id)
+{
+    char text[CLI_IDS_TEXT_BYTES];
+    struct cli_ids all = cli_view_ids(view, NULL);
+    return cli_fail(CLI_FAILED, LEAT_ENOTFOUND,
+                    "%s: the cluster has no node %" PRIu32 ", expected one of %s", common->name, id,
+                    cli_ids_text(&all, text));
+}
+
+int cli_fail_if_elsewhere(const struct cli_common *common, uint32_t log)
+{
+    char text[CLI_IDS_TEXT_BYTES];
+    cJSON *view = cli_view_try(common->socket);
+    struct cli_ids replicas = cli_ids_of(cli_view_log(view, log), "replicas");
+    uint32_t self = (uint32_t)cli_json_number(view, "node_id");
+    cJSON_Delete(view);
+    if (replicas.count == 0 || cli_ids_has(&replicas, self))
+        return CLI_OK;
+    return cli_fail(CLI_FAILED, LEAT_ENOLOG,
+                    "%s: node %" PRIu32 " has no copy of log %" PRIu32
+                    ": run this on a node with a replica (%s)",
+                    common->name, self, log, cli_ids_text(&replicas, text));
+}
+
+int cli_changed(const struct cli_common *common, int rc, const char *explanation)
+{
+    if (rc == LEAT_EPERM)
+        return cli_fail(CLI_FAILED, rc, "%s: only the node's user and root may do this",
+                        common->name);
+    if (rc == LEAT_OK)
+        return CLI_OK;
+    if (explanation[0] && cli_exit_for(rc) == CLI_FAILED && !cli_timeout_cause(common, rc))
+        return cli_fail(CLI_FAILED, rc, "%s: %s", common->name, explanation);
+    return cli_operated(common, rc, explanation);
+}

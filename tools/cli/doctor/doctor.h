@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * leat doctor checks a host for a node, before or after its start. It changes nothing.
+ *
+ *   leat_doctor.c   the command, and its findings
+ *   doctor_card.c   card and driver, IOMMU, huge pages, NUMA
+ *   doctor_host.c   cores, governor, limits, io_uring, clock
+ *   doctor_disk.c   file systems, write cache, flush time
+ *   doctor_at_rest.c  encryption of the data directory and swap
+ *   doctor_peers.c  reachability and path MTU
+ *
+ * One thread. Tests: tests/system/test_setup.py.
+ */
+#ifndef LEAT_TOOLS_DOCTOR_H
+#define LEAT_TOOLS_DOCTOR_H
+
+#include <sys/types.h>
+
+#include "common/leat_cli.h"
+#include "node/config.h"
+
+#define DOCTOR_TEXT_BYTES 512u
+
+enum doctor_verdict {
+    DOCTOR_OK,
+    DOCTOR_SKIPPED, /* it does not apply, or cannot be checked here */
+    DOCTOR_WARNING, /* the node runs, but slower or less safely than it could */
+    DOCTOR_ERROR,   /* the node cannot run, or cannot keep its promises */
+};
+
+struct doctor {
+    const struct leat_config *config;
+    pid_t pid;     /* of the running node; 0: it does not run */
+    cJSON *status; /* of the running node; NULL: it does not answer */
+    cJSON *view;
+    uint64_t asked_ns, answered_ns; /* wall clock, around the question for `status` */
+    cJSON *findings;
+};
+
+void doctor_say(struct doctor *doctor, const char *check, enum doctor_verdict verdict,
+                const char *format, ...) __attribute__((format(printf, 4, 5)));
+/* The command that fixes the newest finding. Every warning and error has one. */
+void doctor_fix(struct doctor *doctor, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* The first line of a small file, whose path is formatted. False, and "", if it cannot be read. */
+bool doctor_read(char text[DOCTOR_TEXT_BYTES], const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+uint64_t doctor_clock_ns(clockid_t clock);
+/* The core that a worker is pinned to; -1: none. */
+int doctor_core(const struct leat_config *config, uint32_t worker);
+/* Does a list such as "2-5,8" have this number? */
+bool doctor_list_has(const char *list, long number);
+
+void doctor_card(struct doctor *doctor);
+void doctor_host(struct doctor *doctor);
+void doctor_disk(struct doctor *doctor);
+void doctor_at_rest(struct doctor *doctor, const char *data_path);
+void doctor_links(struct doctor *doctor);
+void doctor_peers(struct doctor *doctor);
+
+#endif

@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <errno.h>
+#include <inttypes.h>
+#include <linux/io_uring.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/syscall.h>
+#include <sys/timex.h>
+#include <unistd.h>
+
+#include "doctor/doctor.h"
+
+#define CPUS               "/sys/devices/system/cpu"
+#define OPEN_FILES_WANTED  16384u
+#define CLOCK_OFF_MOST_NS  100000000ull
+#define UNIT_LIMIT_COMMAND "systemctl edit leat  # and set %s; in a shell: ulimit %s"
+
+int doctor_core(const struct leat_config *config, uint32_t worker)
+{
+    if (config->lcore_count != 0)
+        return (int)config->lcores[worker];
+    return worker == 0 ? config->lcore : -1;
+}
+
+static void check_isolation(struct doctor *doctor)
+{
+    const struct leat_config *config = doctor->config;
+    char isolated[DOCTOR_TEXT_BYTES];
+    char cores[LEAT_CONFIG_IDS_MAX * 12] = "";
+    bool is_isolated = true;
+    if (!config || config->idle != LEAT_IDLE_SPIN) {
+        doctor_say(doctor, "cores", DOCTOR_SKIPPED, "only workers that spin need their own");
+        return;
+    }
+    if (doctor_core(config, config->worker_count - 1) < 0) {
+        doctor_say(doctor, "cores", DOCTOR_WARNING, "the workers spin and are not pinned");
+        doctor_fix(doctor, "editor %s  # and set worker.lcores, or worker.idle: block",
+                   config->path);
+        return;
+    }
+    (void)doctor_read(isolated, CPUS "/isolated");
+    for (uint32_t worker = 0; worker < config->worker_count; worker++) {
+        size_t used = strlen(cores);
+        (void)snprintf(cores + used, sizeof(cores) - used, "%s%d", used > 0 ? "," : "",
+                       doctor_core(config, worker));
+        is_isolated &= doctor_list_has(isolated, doctor_core(config, worker));
+    }
+    doctor_say(doctor, "cores", is_isolated ? DOCTOR_OK : DOCTOR_WARNING,
+               is_isolated ? "the workers' cores %s are isolated"
+                           : "other tasks may run on the workers' cores %s",
+               cores);
+    if (!is_isolated)
+        doctor_fix(doctor,
+                   "echo 'GRUB_CMDLINE_LINUX=\"$GRUB_CMDLINE_LINUX isolcpus=%s nohz_full=%s "
+                   "rcu_nocbs=%s\"' >/etc/default/grub.d/leat-cores.cfg && update-grub && reboot",
+                   cores, cores, cores);
+}
+
+static void check_governor(struct doctor *doctor)
+{
+    const struct leat_config *config = doctor->config;
+    char governor[DOCTOR_TEXT_BYTES];
+    for (uint32_t worker = 0; worker < (config ? config->worker_count : 1); worker++) {
+        int core = config && doctor_core(config, worker) >= 0 ? doctor_core(config, worker) : 0;
+        if (!doctor_read(governor, CPUS "/cpu%d/cpufreq/scaling_governor", core)) {
+            doctor_say(doctor, "governor", DOCTOR_SKIPPED, "the kernel does not scale frequencies");
+            return;
+        }
+        if (strcmp(governor, "performance") != 0) {
+            doctor_say(doctor, "governor", DOCTOR_WARNING, "core %d has the governor %s", core,
+                       governor);
+            doctor_fix(doctor, "echo performance | tee " CPUS "/cpu*/cpufreq/scaling_governor");
+            return;
+        }
+    }
+    doctor_say(doctor, "governor", DOCTOR_OK, "performance");
+}
+
+/* Before a start only this process' limits can be seen. The packaged unit sets its own. */
+static void check_limits(struct doctor *doctor)
+{
+    struct rlimit files;
+    struct rlimit locked;
+    const char *whose = doctor->pid != 0 ? "the node" : "this shell";
+    if (prlimit(doctor->pid, RLIMIT_NOFILE, NULL, &files) != 0 ||
+        prlimit(doctor->pid, RLIMIT_MEMLOCK, NULL, &locked) != 0) {
+        doctor_say(doctor, "limits", DOCTOR_SKIPPED, "the node's limits cannot be read: %s",
+                   strerror(errno));
+        return;
+    }
+    bool is_packaged = doctor->pid == 0 && access("/lib/systemd/system/leat.service", F_OK) == 0;
+    if (is_packaged) {
+        doctor_say(doctor, "limits", DOCTOR_OK, "leat.service sets them");
+        return;
+    }
+    if (files.rlim_max < OPEN_FILES_WANTED) {
+        doctor_say(doctor, "limits", DOCTOR_WARNING,
+                   "%s may open %llu files, which limits logs and clients", whose,
+                   (unsigned long long)files.rlim_max);
+        doctor_fix(doctor, UNIT_LIMIT_COMMAND, "LimitNOFILE=16384", "-n 16384");
+    }
+    if (locked.rlim_cur != RLIM_INFINITY) {
+        doctor_say(doctor, "limits", DOCTOR_WARNING,
+                   "%s may lock %llu KiB of memory; without CAP_IPC_LOCK, writes are slower and a "
+                   "card may not open",
+                   whose, (unsigned long long)locked.rlim_cur >> 10);
+        doctor_fix(doctor, UNIT_LIMIT_COMMAND, "LimitMEMLOCK=infinity", "-l unlimited");
+    } else if (files.rlim_max >= OPEN_FILES_WANTED) {
+        doctor_say(doctor, "limits", DOCTOR_OK, "%s has enough open files and locked memory",
+                   whose);
+    }
+}
+
+static void check_io_uring(struct doctor *doctor)
+{
+    struct io_uring_params parameters = {.flags = 0};
+    char disabled[DOCTOR_TEXT_BYTES];
+    long descriptor = syscall(SYS_io_uring_setup, 1, &parameters);
+    int error = errno;
+    (void)doctor_read(disabled, "/proc/sys/kernel/io_uring_disabled");
+    if (descriptor >= 0)
+        close((int)descriptor);
+    if (descriptor >= 0 && (strcmp(disabled, "1") != 0 || doctor->status)) {
+        doctor_say(doctor, "io_uring", DOCTOR_OK, "available");
+        return;
+    }
+    if (descriptor >= 0)
+        doctor_say(doctor, "io_uring", DOCTOR_WARNING, "only privileged users may use it");
+    else
+        doctor_say(doctor, "io_uring", DOCTOR_ERROR, "not available: %s", strerror(error));
+    doctor_fix(doctor, disabled[0] && disabled[0] != '0'
+                           ? "sysctl -w kernel.io_uring_disabled=0"
+                           : "grep Seccomp /proc/self/status  # allow io_uring in the container, "
+                             "or install a kernel that has it");
+}
+
+/* The node read cluster time between the question and the answer. */
+static void check_cluster_time(struct doctor *doctor)
+{
+    char about[32];
+    uint64_t time_ns = cli_json_number(doctor->status, "cluster_time_ns");
+    if (time_ns == 0)
+        return;
+    bool is_ahead = time_ns < doctor->asked_ns;
+    uint64_t off_ns = is_ahead                        ? doctor->asked_ns - time_ns
+                      : time_ns > doctor->answered_ns ? time_ns - doctor->answered_ns
+                                                      : 0;
+    if (off_ns <= CLOCK_OFF_MOST_NS) {
+        doctor_say(doctor, "clock", DOCTOR_OK, "within 100 ms of the cluster's time");
+        return;
+    }
+    doctor_say(doctor, "clock", DOCTOR_WARNING, "%s %s the cluster's time",
+               cli_about_ns(off_ns, about), is_ahead ? "ahead of" : "behind");
+    doctor_fix(doctor, "chronyc makestep");
+}
+
+static void check_clock(struct doctor *doctor)
+{
+    struct timex state = {.modes = 0};
+    int rc = adjtimex(&state);
+    if (rc < 0) {
+        doctor_say(doctor, "clock", DOCTOR_SKIPPED, "its state cannot be read: %s",
+                   strerror(errno));
+    } else if (rc == TIME_ERROR) {
+        doctor_say(doctor, "clock", DOCTOR_WARNING,
+                   "not synchronised; timestamps and retention depend on it");
+        doctor_fix(doctor, "apt-get install chrony");
+    } else {
+        doctor_say(doctor, "clock", DOCTOR_OK, "synchronised, with an estimated error of %ld us",
+                   state.esterror);
+    }
+    check_cluster_time(doctor);
+}
+
+void doctor_host(struct doctor *doctor)
+{
+    check_isolation(doctor);
+    check_governor(doctor);
+    check_limits(doctor);
+    check_io_uring(doctor);
+    check_clock(doctor);
+}

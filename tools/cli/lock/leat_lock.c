@@ -1,0 +1,215 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * leat lock: runs a command while it holds a lock of leat-kv. The lease counts from the moment
+ * before the request that granted or renewed it was sent, so it ends here no later than in the log.
+ * Tests: tests/apps/test_kv.py.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "lock/lock_keeper.h"
+
+#define MS_NS         1000000ull
+#define REPLY_NS      (15 * CLI_SECOND_NS) /* beyond the time that a request may wait */
+#define WAIT_SLICE_NS (10 * CLI_SECOND_NS) /* of one request, so that a dead gateway is noticed */
+#define RETRY_NS      (50 * MS_NS)
+#define NAME_BYTES    1024u
+
+static const char help[] =
+    "usage: leat lock [OPTION...] NAME -- COMMAND [ARGUMENT...]\n"
+    "\n"
+    "Waits for the lock NAME of leat-kv, runs COMMAND, renews the lease while it runs, and\n"
+    "releases the lock. COMMAND finds the fencing token in $LEAT_LOCK_TOKEN. If renewals fail,\n"
+    "COMMAND and its descendants get SIGTERM, and SIGKILL before the lease ends. The exit code\n"
+    "is COMMAND's, or 75 if the lock was not acquired or was lost.\n"
+    "\n"
+    "  --server HOST:PORT  the gateway (default: $LEAT_KV, then 127.0.0.1:6379)\n"
+    "  --lease TIME        how long the lock outlives a dead holder (default: 10s)\n"
+    "  --wait TIME         give up after this time; 0 tries once (default: no limit)\n"
+    "  --user NAME         log in, with the password in $LEAT_KV_PASSWORD\n"
+    "  --tls               use TLS, and trust the system's certificates\n"
+    "  --tls-ca FILE       use TLS, and trust the certificates in FILE\n"
+    "\n"
+    "examples:\n"
+    "  leat lock nightly -- ./report.sh\n"
+    "  leat lock --wait 0 writer -- sh -c 'leat fence orders $LEAT_LOCK_TOKEN'\n";
+
+struct lock {
+    struct lock_link link;
+    const char *name;
+    uint64_t lease_ns;
+    uint64_t since_ns; /* the lease began no earlier */
+    char token[24], lease_ms[24];
+};
+
+static bool reply_is_passing(const char *line)
+{
+    return strncmp(line, "-TRYAGAIN", 9) == 0 || strncmp(line, "-UNKNOWN", 8) == 0;
+}
+
+/* 1: renewed; 0: the lock is lost; -1: not known. */
+static int lock_renew(struct lock *lock, uint64_t deadline_ns)
+{
+    const char *const words[] = {"LEAT.RENEW", lock->name, lock->token, lock->lease_ms};
+    uint64_t asked_ns = lock_now_ns();
+    if (!lock_link_ask(&lock->link, words, 4, deadline_ns) || lock->link.line[0] != ':')
+        return -1;
+    if (strcmp(lock->link.line, ":1") != 0)
+        return 0;
+    lock->since_ns = asked_ns;
+    return 1;
+}
+
+static int lock_acquire(struct lock *lock, uint64_t wait_ns)
+{
+    const char *line = lock->link.line;
+    char wait_ms[24];
+    const char *const words[] = {"LEAT.LOCK", lock->name, lock->lease_ms, "WAIT", wait_ms};
+    for (uint64_t began_ns = lock_now_ns(), waited_ns = 0; waited_ns <= wait_ns;
+         waited_ns = lock_now_ns() - began_ns) {
+        uint64_t slice_ns =
+            wait_ns - waited_ns < WAIT_SLICE_NS ? wait_ns - waited_ns : WAIT_SLICE_NS;
+        (void)snprintf(wait_ms, sizeof(wait_ms), "%" PRIu64, (uint64_t)(slice_ns / MS_NS));
+        lock->since_ns = lock_now_ns();
+        bool is_answered =
+            lock_link_ask(&lock->link, words, 5, lock->since_ns + slice_ns + REPLY_NS);
+        if (cli_interrupted)
+            return CLI_INTERRUPTED;
+        if (!is_answered)
+            return cli_fail(CLI_UNREACHABLE, LEAT_ENONODE, "lock: no answer from leat-kv at %s: %s",
+                            lock->link.server, line);
+        if (line[0] == ':') {
+            (void)snprintf(lock->token, sizeof(lock->token), "%.20s", line + 1);
+            /* After a wait, only a renewal tells when the lease began. */
+            if (lock_now_ns() - lock->since_ns < lock->lease_ns / 3 ||
+                lock_renew(lock, lock_now_ns() + lock->lease_ns) == 1)
+                return CLI_OK;
+        } else if (reply_is_passing(line)) {
+            usleep(RETRY_NS / 1000);
+        } else if (strcmp(line, "$-1") != 0) {
+            return cli_fail(CLI_FAILED, LEAT_EPROTO, "lock: %s answers: %s", lock->link.server,
+                            line + (line[0] == '-'));
+        }
+    }
+    return cli_fail(LOCK_EXIT_NOT_HELD, LEAT_EDEADLINE, "lock: could not acquire %s within --wait",
+                    lock->name);
+}
+
+/* Renews the lease until the keeper ends, and returns its wait status. Signals that processes sent
+ * are passed on. A terminal's signals reach the command by themselves. */
+static int keeper_supervise(struct lock *lock, const struct lock_keeper *keeper, pid_t pid)
+{
+    uint64_t renew_ns = lock->since_ns + lock->lease_ns / 3;
+    int status = 0;
+    for (;;) {
+        siginfo_t info;
+        int number = lock_signal_await(&keeper->signals, renew_ns, &info);
+        if (number != 0 && number != SIGCHLD && info.si_code != SI_KERNEL)
+            (void)kill(pid, number);
+        if (waitpid(pid, &status, WNOHANG) == pid)
+            return status;
+        if (lock_now_ns() < renew_ns)
+            continue;
+        uint64_t end_ns = lock->since_ns + lock->lease_ns;
+        int renewed = lock_now_ns() < end_ns ? lock_renew(lock, end_ns) : 0;
+        if (renewed == 1) {
+            atomic_store(keeper->end_ns, lock->since_ns + lock->lease_ns);
+            renew_ns = lock->since_ns + lock->lease_ns / 3;
+        } else if (renewed == 0) {
+            atomic_store(keeper->end_ns, 0);
+            (void)kill(pid, SIGCHLD); /* wakes it */
+            renew_ns = UINT64_MAX;
+        } else {
+            renew_ns = lock_now_ns() + RETRY_NS;
+        }
+    }
+}
+
+static int lock_hold(struct lock *lock, char **command)
+{
+    static const int numbers[] = {SIGCHLD, SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2};
+    const char *const release[] = {"LEAT.UNLOCK", lock->name, lock->token};
+    struct lock_keeper keeper = {.name = lock->name,
+                                 .token = lock->token,
+                                 .command = command,
+                                 .lease_ns = lock->lease_ns,
+                                 .parent = getpid()};
+    keeper.end_ns =
+        mmap(NULL, sizeof(uint64_t), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (keeper.end_ns == MAP_FAILED)
+        return cli_fail(CLI_FAILED, LEAT_ENOMEM, "lock: out of memory");
+    atomic_store(keeper.end_ns, lock->since_ns + lock->lease_ns);
+    sigemptyset(&keeper.signals);
+    for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
+        sigaddset(&keeper.signals, numbers[i]);
+    (void)signal(SIGCHLD, SIG_DFL);
+    (void)sigprocmask(SIG_BLOCK, &keeper.signals, &keeper.former);
+    pid_t pid = cli_interrupted ? -1 : fork();
+    if (pid == 0) {
+        int code = lock_keeper_run(&keeper);
+        (void)fflush(NULL);
+        _exit(code);
+    }
+    int status = pid > 0 ? keeper_supervise(lock, &keeper, pid) : 0;
+    if (WIFSIGNALED(status)) /* the command's children may still run, so the lock stays held */
+        return 128 + WTERMSIG(status);
+    int exit_code = pid > 0           ? WEXITSTATUS(status)
+                    : cli_interrupted ? CLI_INTERRUPTED
+                                      : cli_fail(CLI_FAILED, LEAT_ESYSTEM, "lock: cannot fork");
+    (void)sigprocmask(SIG_SETMASK, &keeper.former, NULL);
+    uint64_t end_ns = lock->since_ns + lock->lease_ns;
+    if (lock_now_ns() < end_ns &&
+        (!lock_link_ask(&lock->link, release, 3, end_ns) || lock->link.line[0] != ':'))
+        cli_say(CLI_OK, "warning: lock: %s stays held until its lease ends: %s", lock->name,
+                lock->link.line);
+    return exit_code;
+}
+
+int cli_lock(int count, char **arguments)
+{
+    struct cli_common common = {.name = "lock", .help = help, .local = true};
+    struct lock lock = {.lease_ns = 10 * CLI_SECOND_NS, .link.server = getenv("LEAT_KV")};
+    uint64_t wait_ns = UINT64_MAX;
+    const struct cli_option options[] = {
+        {"server", CLI_TEXT, &lock.link.server, NULL},
+        {"lease", CLI_SECONDS, &lock.lease_ns, NULL},
+        {"wait", CLI_SECONDS, &wait_ns, NULL},
+        {"user", CLI_TEXT, &lock.link.user, NULL},
+        {"tls", CLI_FLAG, &lock.link.uses_tls, NULL},
+        {"tls-ca", CLI_TEXT, &lock.link.authority, NULL},
+    };
+    int own = 0;
+    while (own < count && strcmp(arguments[own], "--") != 0)
+        own++;
+    int exit_code =
+        cli_read(&common, options, sizeof(options) / sizeof(options[0]), own, arguments);
+    if (common.done)
+        return exit_code;
+    if (common.operand_count != 1 || own + 1 >= count)
+        return cli_usage(&common, "expected NAME -- COMMAND");
+    lock.name = common.operands[0];
+    if (strlen(lock.name) > NAME_BYTES)
+        return cli_usage(&common, "NAME has more than %u bytes", NAME_BYTES);
+    if (lock.lease_ns < 100 * MS_NS || lock.lease_ns > 86400 * CLI_SECOND_NS)
+        return cli_usage(&common, "--lease must be from 100ms to 24h");
+    lock.link.password = getenv("LEAT_KV_PASSWORD");
+    if (lock.link.user && !lock.link.password)
+        return cli_usage(&common, "--user needs the password in $LEAT_KV_PASSWORD");
+    if (!lock.link.user)
+        lock.link.user = "default";
+    if (!lock.link.server || !lock.link.server[0])
+        lock.link.server = "127.0.0.1:6379";
+    lock.link.uses_tls |= lock.link.authority != NULL;
+    (void)snprintf(lock.lease_ms, sizeof(lock.lease_ms), "%" PRIu64,
+                   (uint64_t)(lock.lease_ns / MS_NS + 2)); /* the log rounds its time down */
+    exit_code = lock_acquire(&lock, wait_ns);
+    if (exit_code == CLI_OK)
+        exit_code = lock_hold(&lock, arguments + own + 1);
+    lock_link_close(&lock.link);
+    return exit_code;
+}

@@ -1,0 +1,242 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * leat transfer, amnesia, fence, format; how an operation's answer is told.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/leat_cli.h"
+#include "node/node.h"
+
+static const char transfer_help[] =
+    "usage: leat transfer LOG [--to NODE] [--json] [--socket PATH | --config FILE]\n"
+    "\n"
+    "Transfers the leadership of LOG to NODE, or to the most up-to-date follower. Any node\n"
+    "accepts the request.\n"
+    "\n"
+    "example:\n"
+    "  leat transfer orders --to 2\n";
+
+static const char amnesia_help[] =
+    "usage: leat amnesia accept LOG [--json] [--socket PATH | --config FILE]\n"
+    "\n"
+    "Lets LOG elect a leader with the votes of replicas that lost their memory. Appends that\n"
+    "were acknowledged as replicated, but not as durable, may be lost. The node counts the\n"
+    "event and shows it in its status. Run this on a node where leat status shows AMNESIAC.\n"
+    "\n"
+    "example:\n"
+    "  leat amnesia accept orders\n";
+
+static const char damage_help[] =
+    "usage: leat damage accept LOG [--json] [--socket PATH | --config FILE]\n"
+    "\n"
+    "Lets this node's corrupt replica of LOG (DAMAGED in leat status) vote and lead again.\n"
+    "Records that the replica acknowledged and no longer has may be lost, even durable ones.\n"
+    "Use it only if the log has no leader and no other replica can repair this one. The node\n"
+    "counts and logs the event.\n"
+    "\n"
+    "example:\n"
+    "  leat damage accept orders\n";
+
+static const char fence_help[] =
+    "usage: leat fence LOG EPOCH [--timeout TIME] [--json] [--socket PATH | --config FILE]\n"
+    "\n"
+    "Raises the writer epoch of LOG. The log then accepts appends only from writers with EPOCH\n"
+    "or a higher one (leat append --writer-epoch). EPOCH must be above the log's current\n"
+    "epoch. If several writers request the same epoch, exactly one succeeds.\n"
+    "\n"
+    "example:\n"
+    "  leat fence orders 7 && leat append --log orders --writer-epoch 7 orders.txt\n";
+
+static const char format_help[] =
+    "usage: leat format --config FILE [--join TOKEN] [--json]\n"
+    "\n"
+    "Creates the data directory of the node that FILE describes. Also creates the other\n"
+    "directories that FILE names, if they are missing. Refuses a formatted data directory.\n"
+    "\n"
+    "  --join TOKEN  format a new node of an existing cluster. leat node add and leat node\n"
+    "                replace print the token. Without it, the nodes in FILE found a new cluster.\n"
+    "\n"
+    "examples:\n"
+    "  leat format --config node1.yaml\n"
+    "  leat format --config node4.yaml --join \"$TOKEN\"\n";
+
+int cli_operated(const struct cli_common *common, int rc, const char *explanation)
+{
+    if (rc == LEAT_OK && common->json) {
+        cJSON *object = cJSON_CreateObject();
+        cJSON_AddBoolToObject(object, "done", true);
+        cJSON_AddStringToObject(object, "text", explanation);
+        cli_put_json(object);
+        return CLI_OK;
+    }
+    if (rc == LEAT_OK) {
+        printf("%s\n", explanation[0] ? explanation : "done");
+        return CLI_OK;
+    }
+    const char *cause = cli_timeout_cause(common, rc);
+    if (cause)
+        return cli_fail(cli_exit_for(rc), rc, "%s: %s%s", common->name, cause,
+                        rc == LEAT_EDEADLINE ? " (the request may still take effect)" : "");
+    if ((rc == LEAT_ECLOSED || rc == LEAT_EDEADLINE) && explanation[0] == 0)
+        return cli_fail(CLI_UNKNOWN, rc, "%s: %s: the request may still take effect", common->name,
+                        rc == LEAT_ECLOSED ? "the node closed the connection" : "timed out");
+    if (explanation[0] == 0)
+        return cli_fail_error(common, rc);
+    if (rc == LEAT_ENOTLEADER || rc == LEAT_EINVAL) /* the explanation is complete */
+        return cli_fail(cli_exit_for(rc), rc, "%s: %s", common->name, explanation);
+    return cli_fail(cli_exit_for(rc), rc, "%s: %s (%s)", common->name, leat_error_text(rc),
+                    explanation);
+}
+
+int cli_transfer(int count, char **arguments)
+{
+    struct cli_common common = {.name = "transfer", .help = transfer_help};
+    const char *option = NULL;
+    char explanation[512] = "";
+    uint64_t to_node = 0;
+    uint32_t log;
+    const struct cli_option options[] = {
+        {"log", CLI_TEXT, &option, NULL},
+        {"to", CLI_NUMBER, &to_node, NULL},
+    };
+    int exit_code = cli_read(&common, options, 2, count, arguments);
+    if (common.done)
+        return exit_code;
+    if (to_node >= UINT32_MAX)
+        return cli_usage(&common, "--to is %" PRIu64 ", expected the id of a node", to_node);
+    exit_code = cli_only_log(&common, option, false, &log);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    int rc = leat_transfer(common.socket, log, (uint32_t)to_node, explanation, sizeof(explanation));
+    return cli_operated(&common, rc, explanation);
+}
+
+/* "amnesia accept LOG", "damage accept LOG" */
+static int accept_loss(const char *name, const char *help, int count, char **arguments,
+                       int accept(const char *, uint32_t, char *, size_t))
+{
+    struct cli_common common = {.name = name, .help = help};
+    const char *option = NULL;
+    char explanation[512] = "";
+    uint32_t log;
+    const struct cli_option options[] = {{"log", CLI_TEXT, &option, NULL}};
+    int exit_code = cli_read(&common, options, 1, count, arguments);
+    if (common.done)
+        return exit_code;
+    if (common.operand_count == 0 || strcmp(common.operands[0], "accept") != 0)
+        return cli_usage(&common, "expected 'accept LOG'");
+    common.operands++;
+    common.operand_count--;
+    exit_code = cli_only_log(&common, option, false, &log);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    int rc = accept(common.socket, log, explanation, sizeof(explanation));
+    return cli_operated(&common, rc, explanation);
+}
+
+int cli_amnesia(int count, char **arguments)
+{
+    return accept_loss("amnesia", amnesia_help, count, arguments, leat_amnesia_accept);
+}
+
+int cli_damage(int count, char **arguments)
+{
+    return accept_loss("damage", damage_help, count, arguments, leat_damage_accept);
+}
+
+/* ---- fence ---- */
+
+static int fence_told(const struct cli_common *common, uint64_t epoch,
+                      const struct leat_result *result)
+{
+    if (result->error == LEAT_EFENCEDOUT)
+        return cli_fail(CLI_FAILED, result->error,
+                        "fence: the log's epoch is %" PRIu64
+                        ": EPOCH must be higher, but is %" PRIu64,
+                        result->detail, epoch);
+    if (result->error == LEAT_EPERM)
+        return cli_fail(CLI_FAILED, result->error,
+                        "fence: the log belongs to another user: only its owner (see leat log ls), "
+                        "its administrators, the node's user and root may fence it");
+    if (result->error != LEAT_OK)
+        return cli_fail_append(common, result->error);
+    if (common->json)
+        printf("{\"log\":%" PRIu32 ",\"epoch\":%" PRIu64 ",\"offset\":%" PRIu64 "}\n", result->log,
+               epoch, result->offset);
+    else
+        printf("fenced: log %" PRIu32 " takes writers of epoch %" PRIu64 " and above\n",
+               result->log, epoch);
+    return CLI_OK;
+}
+
+int cli_fence(int count, char **arguments)
+{
+    struct cli_common common = {.name = "fence", .help = fence_help};
+    const char *option = NULL;
+    struct leat_client *client;
+    struct leat_result result;
+    uint64_t epoch, timeout_ns = 10000000000;
+    uint32_t log;
+    const struct cli_option options[] = {
+        {"log", CLI_TEXT, &option, NULL},
+        {"timeout", CLI_SECONDS, &timeout_ns, NULL},
+    };
+    int exit_code = cli_read(&common, options, 2, count, arguments);
+    if (common.done)
+        return exit_code;
+    int wanted = option ? 1 : 2;
+    if (common.operand_count > wanted)
+        return cli_operands_at_most(&common, wanted, "LOG and EPOCH");
+    if (common.operand_count < wanted)
+        return cli_usage(&common, "an argument is missing, expected LOG and EPOCH");
+    if (!cli_number(common.operands[wanted - 1], UINT64_MAX - 1, &epoch) || epoch == 0)
+        return cli_usage(&common, "EPOCH is '%s', expected a number from 1 to %" PRIu64,
+                         common.operands[wanted - 1], UINT64_MAX - 1);
+    exit_code = cli_log_operand(&common, option, &log);
+    if (exit_code == CLI_OK)
+        exit_code = cli_attach(&common, &client);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    (void)leat_fence64(client, log, epoch, timeout_ns, &result);
+    exit_code = fence_told(&common, epoch, &result);
+    leat_detach(client);
+    return exit_code;
+}
+
+/* ---- format ---- */
+
+int cli_format(int count, char **arguments)
+{
+    struct cli_common common = {.name = "format", .help = format_help};
+    struct leat_config config;
+    char error[512] = "";
+    const char *token = NULL;
+    const struct cli_option options[] = {{"join", CLI_TEXT, &token, NULL}};
+    int exit_code = cli_read(&common, options, 1, count, arguments);
+    if (common.done)
+        return exit_code;
+    if (common.operand_count != 0)
+        return cli_operands_at_most(&common, 0, "only --config FILE");
+    if (!common.config)
+        return cli_usage(&common, "--config FILE is missing");
+    if (leat_config_read(common.config, &config, error, sizeof(error)) != LEAT_OK ||
+        leat_node_check(&config, common.config, error, sizeof(error)) != LEAT_OK)
+        return cli_fail(CLI_USAGE, LEAT_ECONFIG, "%s", error);
+    int rc = token ? leat_node_format_join(&config, token, error, sizeof(error))
+                   : leat_node_format(&config, error, sizeof(error));
+    if (rc != LEAT_OK)
+        return cli_fail(rc == LEAT_ECONFIG ? CLI_USAGE : CLI_FAILED, rc, "%s",
+                        error[0] ? error : leat_error_text(rc));
+    if (common.json) {
+        cJSON *object = cJSON_CreateObject();
+        cli_add_number(object, "node", config.node_id);
+        cJSON_AddStringToObject(object, "data_dir", config.data_dir);
+        cli_put_json(object);
+        return CLI_OK;
+    }
+    printf("formatted node %" PRIu32 " in %s\n", config.node_id, config.data_dir);
+    return CLI_OK;
+}

@@ -1,0 +1,304 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * leat health: what is wrong with the cluster, as the local node sees it. See leat_view.h.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <time.h>
+
+#include "common/leat_view.h"
+
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+#define LOOK_NS      100000000
+#define LOOKS_MAX    20u /* the nodes' reports are up to a second old */
+
+static const char help[] =
+    "usage: leat health [--json] [--socket PATH | --config FILE]\n"
+    "\n"
+    "Checks the whole cluster from the local node. Exits with 0 if every log takes appends and\n"
+    "would survive the losses that its replicas and the racks allow. Exits with 3 if the node\n"
+    "does not answer, and with 1 after listing these problems:\n"
+    "\n"
+    "  conflict          a banned or removed node runs, or a second cluster has this UUID\n"
+    "  down              a node is silent (one that has not joined yet is not counted)\n"
+    "  disk-full         a node has no space for the next segment of a log\n"
+    "  disk-stuck        a write of a node has been in flight for seconds\n"
+    "  unreported        a node has not reported its state since it started\n"
+    "  leaderless        a log has no leader\n"
+    "  stalled           a log's appends do not commit, or too few of its replicas can write\n"
+    "  blocked           a log's appends or tail queries wait for an undecided transaction\n"
+    "  restoring         a log takes no appends until leat restore has finished it\n"
+    "  under-replicated  a log has fewer replicas on running nodes than it should have\n"
+    "  behind            a replica is missing, catches up, or is not heard by the log's leader\n"
+    "  damaged           a replica is corrupt, has diverged, or has segments to repair\n"
+    "  crowded           a log's replicas share a rack, although other racks have nodes\n"
+    "\n"
+    "examples:\n"
+    "  leat health\n"
+    "  leat health --json\n";
+
+/* Each is an array of the JSON report. */
+struct problem {
+    const char *field;
+    const char *word;
+    /* Prints what follows the log's name, or the node's id. NULL: the array holds node ids. */
+    void (*put_detail)(const cJSON *finding);
+    bool is_brief; /* it is normal for a moment after a start, an election or a new log */
+};
+
+static void put_nothing(const cJSON *finding)
+{
+    (void)finding;
+}
+
+static void put_nodes(const cJSON *finding)
+{
+    char text[CLI_IDS_TEXT_BYTES];
+    struct cli_ids ids = cli_ids_of(finding, "nodes");
+    printf(": on node%s %s", ids.count > 1 ? "s" : "", cli_ids_text(&ids, text));
+}
+
+static void put_stalled(const cJSON *finding)
+{
+    unsigned writable = cli_ids_of(finding, "writable").count;
+    uint64_t needed = cli_json_number(finding, "needed");
+    if (writable < needed)
+        printf(": %u replicas can write, and it needs %" PRIu64, writable, needed);
+    else
+        printf(": its appends do not commit");
+}
+
+static void put_blocked(const cJSON *finding)
+{
+    (void)finding;
+    printf(": see leat txn ls");
+}
+
+static void put_under_replicated(const cJSON *finding)
+{
+    printf(": %u of %" PRIu64 " replicas", cli_ids_of(finding, "live").count,
+           cli_json_number(finding, "wanted"));
+}
+
+static void put_crowded(const cJSON *finding)
+{
+    put_nodes(finding);
+    if (cli_json_number(finding, "pinned"))
+        printf(", pinned by leat log move");
+}
+
+static void put_conflict(const cJSON *finding)
+{
+    const char *address = cli_json_string(finding, "address");
+    printf("%s%s %s", address[0] ? " at " : "", address, cli_json_string(finding, "text"));
+}
+
+static const struct problem problems[] = {
+    {"conflicts", "conflict", put_conflict, false},
+    {"down", "down", NULL, false},
+    {"disk_full", "disk-full", NULL, false},
+    {"disk_stuck", "disk-stuck", NULL, false},
+    {"unreported", "unreported", NULL, true},
+    {"leaderless", "leaderless", put_nothing, false},
+    {"stalled", "stalled", put_stalled, true},
+    {"blocked", "blocked", put_blocked, true},
+    {"restoring", "restoring", put_nothing, true},
+    {"under_replicated", "under-replicated", put_under_replicated, false},
+    {"behind", "behind", put_nodes, true},
+    {"damaged", "damaged", put_nodes, false},
+    {"crowded", "crowded", put_crowded, false},
+};
+
+/* ---- the report ---- */
+
+struct nodes {
+    unsigned active_count;
+    struct cli_ids down;
+    struct cli_ids unwritable;
+};
+
+static cJSON *findings_of(const cJSON *report, const char *problem)
+{
+    return cJSON_GetObjectItemCaseSensitive(report, problem);
+}
+
+static cJSON *finding_add(cJSON *report, const char *problem, const cJSON *log)
+{
+    cJSON *finding = cJSON_CreateObject();
+    cli_add_number(finding, "log", cli_json_number(log, "id"));
+    cJSON_AddStringToObject(finding, "name", cli_json_string(log, "name"));
+    cJSON_AddItemToArray(findings_of(report, problem), finding);
+    return finding;
+}
+
+static struct cli_ids ids_without(const struct cli_ids *ids, const struct cli_ids *others)
+{
+    struct cli_ids left = {.count = 0};
+    for (unsigned i = 0; i < ids->count; i++) {
+        if (!cli_ids_has(others, ids->ids[i]))
+            cli_ids_add(&left, ids->ids[i]);
+    }
+    return left;
+}
+
+static void node_check(cJSON *report, const cJSON *node, struct nodes *nodes)
+{
+    static const char *const flags[] = {"disk_full", "disk_stuck", "unreported"};
+    uint32_t id = (uint32_t)cli_json_number(node, "id");
+    if (cli_node_is(node, "joining"))
+        return;
+    if (!cli_json_number(node, "up")) {
+        cli_ids_add(&nodes->down, id);
+        cJSON_AddItemToArray(findings_of(report, "down"), cJSON_CreateNumber(id));
+    }
+    for (size_t i = 0; i < COUNT(flags); i++) {
+        if (cli_json_number(node, flags[i]))
+            cJSON_AddItemToArray(findings_of(report, flags[i]), cJSON_CreateNumber(id));
+    }
+    if (cli_json_number(node, "disk_full") || cli_json_number(node, "disk_stuck"))
+        cli_ids_add(&nodes->unwritable, id);
+}
+
+static void log_check_appends(cJSON *report, const cJSON *log, const struct nodes *nodes)
+{
+    struct cli_ids replicas = cli_ids_of(log, "replicas");
+    struct cli_ids live = ids_without(&replicas, &nodes->down);
+    struct cli_ids writable = ids_without(&live, &nodes->unwritable);
+    uint32_t leader = (uint32_t)cli_json_number(log, "leader");
+    unsigned needed = replicas.count / 2 + 1;
+    /* A leader needs a moment to notice that it has lost its majority. */
+    if (leader == 0 || cli_ids_has(&nodes->down, leader) || live.count < needed) {
+        finding_add(report, "leaderless", log);
+    } else if (writable.count < needed || cli_json_number(log, "stalled")) {
+        cJSON *finding = finding_add(report, "stalled", log);
+        cli_ids_put(finding, "writable", &writable);
+        cli_add_number(finding, "needed", needed);
+    }
+    if (cli_json_number(log, "blocked"))
+        finding_add(report, "blocked", log);
+    if (cli_json_number(log, "restoring"))
+        finding_add(report, "restoring", log);
+}
+
+/* A leaving node still counts for the logs that it holds. */
+static uint64_t replicas_wanted(const cJSON *log, unsigned active_count, unsigned replica_count)
+{
+    uint64_t factor = cli_json_number(log, "replication_factor");
+    unsigned possible = active_count > replica_count ? active_count : replica_count;
+    return factor < possible ? factor : possible;
+}
+
+static void log_check_replicas(cJSON *report, const cJSON *log, const struct nodes *nodes)
+{
+    struct cli_ids replicas = cli_ids_of(log, "replicas");
+    struct cli_ids damaged = cli_ids_of(log, "damaged");
+    struct cli_ids behind = cli_ids_of(log, "behind");
+    struct cli_ids live = ids_without(&replicas, &nodes->down);
+    uint64_t wanted = replicas_wanted(log, nodes->active_count, replicas.count);
+    if (live.count < wanted) {
+        cJSON *finding = finding_add(report, "under_replicated", log);
+        cli_ids_put(finding, "live", &live);
+        cli_add_number(finding, "wanted", wanted);
+    }
+    behind = ids_without(&behind, &nodes->down);
+    behind = ids_without(&behind, &damaged);
+    if (behind.count > 0)
+        cli_ids_put(finding_add(report, "behind", log), "nodes", &behind);
+    if (damaged.count > 0)
+        cli_ids_put(finding_add(report, "damaged", log), "nodes", &damaged);
+    if (cli_json_number(log, "crowded")) {
+        cJSON *finding = finding_add(report, "crowded", log);
+        cli_ids_put(finding, "nodes", &replicas);
+        cJSON_AddBoolToObject(finding, "pinned", cli_json_number(log, "pinned") != 0);
+    }
+}
+
+static cJSON *report_make(const cJSON *view)
+{
+    struct nodes nodes = {.active_count = cli_view_ids(view, "active").count};
+    cJSON *report = cJSON_CreateObject();
+    const cJSON *item;
+    for (size_t i = 0; i < COUNT(problems); i++)
+        cJSON_AddArrayToObject(report, problems[i].field);
+    cJSON_ArrayForEach(item, findings_of(view, "conflicts"))
+        cJSON_AddItemToArray(findings_of(report, "conflicts"), cJSON_Duplicate(item, true));
+    cJSON_ArrayForEach(item, cli_view_nodes(view)) node_check(report, item, &nodes);
+    cJSON_ArrayForEach(item, cli_view_logs(view))
+    {
+        log_check_appends(report, item, &nodes);
+        log_check_replicas(report, item, &nodes);
+    }
+    bool healthy = true;
+    cJSON_ArrayForEach(item, report) healthy = healthy && cJSON_GetArraySize(item) == 0;
+    cJSON_AddBoolToObject(report, "healthy", healthy);
+    return report;
+}
+
+/* True if the report has problems, and all of them may have ended since they were reported. */
+static bool report_may_be_outdated(const cJSON *report)
+{
+    for (size_t i = 0; i < COUNT(problems); i++) {
+        if (!problems[i].is_brief && cJSON_GetArraySize(findings_of(report, problems[i].field)) > 0)
+            return false;
+    }
+    return !cli_json_number(report, "healthy");
+}
+
+static void problem_print(const cJSON *report, const struct problem *problem)
+{
+    const cJSON *finding;
+    cJSON_ArrayForEach(finding, findings_of(report, problem->field))
+    {
+        uint64_t id = 0;
+        printf("%-17s ", problem->word);
+        if (problem->put_detail == put_conflict) {
+            printf("node %" PRIu64, cli_json_number(finding, "node"));
+            put_conflict(finding);
+        } else if (problem->put_detail) {
+            printf("log %" PRIu64 ", %s", cli_json_number(finding, "log"),
+                   cli_json_string(finding, "name"));
+            problem->put_detail(finding);
+        } else if (cli_json_value(finding, &id)) {
+            printf("node %" PRIu64, id);
+        }
+        putchar('\n');
+    }
+}
+
+static void report_print(const struct cli_common *common, const cJSON *view, const cJSON *report)
+{
+    int node_count = cJSON_GetArraySize(cli_view_nodes(view));
+    if (common->json)
+        cli_put_json(cJSON_Duplicate(report, true));
+    else if (cli_json_number(report, "healthy"))
+        printf("healthy: %d node%s, %d logs\n", node_count, node_count == 1 ? "" : "s",
+               cJSON_GetArraySize(cli_view_logs(view)));
+    for (size_t i = 0; i < COUNT(problems) && !common->json; i++)
+        problem_print(report, &problems[i]);
+}
+
+int cli_health(int count, char **arguments)
+{
+    struct cli_common common = {.name = "health", .help = help};
+    int exit_code = cli_read(&common, NULL, 0, count, arguments);
+    if (common.done)
+        return exit_code;
+    exit_code = cli_operands_at_most(&common, 0, "only options");
+    for (unsigned looks = 1; exit_code == CLI_OK; looks++) {
+        cJSON *view = NULL;
+        exit_code = cli_view(&common, &view);
+        if (exit_code != CLI_OK)
+            break;
+        cJSON *report = report_make(view);
+        bool healthy = cli_json_number(report, "healthy") != 0;
+        bool is_final = looks == LOOKS_MAX || cli_interrupted || !report_may_be_outdated(report);
+        if (is_final)
+            report_print(&common, view, report);
+        cJSON_Delete(report);
+        cJSON_Delete(view);
+        if (is_final)
+            return healthy ? CLI_OK : CLI_FAILED;
+        nanosleep(&(struct timespec){.tv_nsec = LOOK_NS}, NULL);
+    }
+    return exit_code;
+}

@@ -1,0 +1,212 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * leat recover: brings a cluster back after the loss of a majority, on each stopped survivor.
+ * Tests: tests/system/test_recover.py.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "common/leat_cli.h"
+#include "node/audit.h"
+#include "node/node.h"
+
+static const char recover_help[] =
+    "usage: leat recover --config FILE --lost IDS [REPORT...] [--dry-run | --yes] [--json]\n"
+    "       leat recover --config FILE --report REPORT\n"
+    "\n"
+    "Brings a cluster back when logs have lost a majority of their replicas for good. Each log\n"
+    "continues from its newest surviving copy. Acknowledged records may be lost. The lost nodes\n"
+    "must stay off, and can never return. If every log still has a quorum, use leat node remove.\n"
+    "\n"
+    "  1. Stop every surviving node with SIGTERM.\n"
+    "  2. If several nodes survive, make a report on each, and copy all reports to all of them.\n"
+    "  3. Run the first form on every survivor. It prints the plan and asks before it stores it.\n"
+    "  4. Start the survivors. They refuse each other unless they have stored the same plan.\n"
+    "\n"
+    "  --lost IDS       the lost nodes, such as 2,3\n"
+    "  --report REPORT  write this node's report to a file, and change nothing\n"
+    "  --dry-run        print the plan, and change nothing\n"
+    "  --yes            do not ask\n"
+    "\n"
+    "examples:\n"
+    "  leat recover --config node1.yaml --lost 2,3\n"
+    "  leat recover --config node1.yaml --report node1.report\n"
+    "  leat recover --config node1.yaml --lost 3,4,5 node1.report node2.report\n";
+
+struct dialogue {
+    bool json, yes, dry_run;
+    unsigned shown, at_risk;
+    uint32_t plan_id;
+    cJSON *logs;
+};
+
+static void show_json(const struct dialogue *dialogue, const struct leat_recovery_step *step)
+{
+    cJSON *object = cJSON_CreateObject();
+    cli_add_number(object, "log", step->log_id);
+    cJSON_AddStringToObject(object, "name", step->name);
+    cJSON_AddStringToObject(object, "outcome",
+                            step->is_whole    ? "whole"
+                            : step->source_id ? "partial"
+                                              : "empty");
+    cli_add_number(object, "source", step->source_id);
+    cli_add_number(object, "next_offset", step->next_offset);
+    cJSON *replicas = cJSON_AddArrayToObject(object, "replicas");
+    for (uint32_t i = 0; i < step->voter_count; i++)
+        cJSON_AddItemToArray(replicas, cJSON_CreateNumber(step->voters[i]));
+    cJSON_AddItemToArray(dialogue->logs, object);
+}
+
+static void show(void *context, const struct leat_recovery_step *step)
+{
+    struct dialogue *dialogue = context;
+    char voters[LEAT_MEMBERS_MAX * 11 + 1] = "";
+    dialogue->at_risk += !step->is_whole;
+    if (dialogue->json) {
+        show_json(dialogue, step);
+        return;
+    }
+    if (dialogue->shown++ == 0)
+        printf("%-6s %-20s %-12s %s\n", "LOG", "NAME", "REPLICAS", "WHAT MAY BE LOST");
+    for (uint32_t i = 0; i < step->voter_count; i++)
+        snprintf(voters + strlen(voters), 12, "%s%" PRIu32, i ? "," : "", step->voters[i]);
+    printf("%-6" PRIu32 " %-20s %-12s ", step->log_id, step->name, voters);
+    if (step->is_whole)
+        puts("nothing: a quorum survives");
+    else if (step->source_id == 0)
+        puts("all records: no copy survives, and the log starts again at offset 0");
+    else if (step->log_id == 0)
+        printf("changes of logs and nodes that node %" PRIu32 " has not seen\n", step->source_id);
+    else
+        printf("records from offset %" PRIu64 " on: node %" PRIu32 "'s copy ends there\n",
+               step->next_offset, step->source_id);
+}
+
+static bool confirm(void *context, uint32_t plan_id)
+{
+    struct dialogue *dialogue = context;
+    char answer[16] = "";
+    dialogue->plan_id = plan_id;
+    if (!dialogue->json) {
+        printf("\nThis is plan %08" PRIx32 ". Every survivor must show the same number.\n",
+               plan_id);
+        puts(dialogue->at_risk > 0
+                 ? "Lost offsets will be given to new records, and fences may go back to older "
+                   "epochs."
+                 : "Every log has a quorum: 'leat node remove' does this without a stop.");
+    }
+    if (dialogue->dry_run || dialogue->yes)
+        return !dialogue->dry_run;
+    printf("The lost nodes must stay off. Type yes to recover: ");
+    fflush(stdout);
+    if (!fgets(answer, sizeof(answer), stdin))
+        putchar('\n');
+    answer[strcspn(answer, "\r\n")] = 0;
+    return strcasecmp(answer, "yes") == 0;
+}
+
+static int compare_ids(const void *a, const void *b)
+{
+    uint32_t left = *(const uint32_t *)a, right = *(const uint32_t *)b;
+    return (left > right) - (left < right);
+}
+
+/* Returns how many, sorted; 0: the text is no list of ids. */
+static uint32_t read_ids(const char *text, uint32_t ids[LEAT_NODES_MAX])
+{
+    uint32_t count = 0;
+    for (text += strspn(text, ", "); *text; text += strspn(text, ", ")) {
+        char word[16];
+        uint64_t id;
+        size_t length = strcspn(text, ", ");
+        snprintf(word, sizeof(word), "%.*s", (int)length, text);
+        if (count == LEAT_NODES_MAX || length >= sizeof(word) ||
+            !cli_number(word, UINT32_MAX, &id) || id == 0)
+            return 0;
+        ids[count++] = (uint32_t)id;
+        text += length;
+    }
+    qsort(ids, count, sizeof(ids[0]), compare_ids);
+    return count;
+}
+
+static int recover_fail(int rc, const char *error)
+{
+    return cli_fail(rc == LEAT_ECORRUPT ? CLI_DAMAGE : CLI_FAILED, rc, "%s", error);
+}
+
+static int recover_store(const struct cli_common *common, const struct leat_config *config,
+                         const char *lost_text, struct dialogue *dialogue)
+{
+    char error[512] = "";
+    uint32_t lost[LEAT_NODES_MAX];
+    const struct leat_recovery recovery = {.lost = lost,
+                                           .lost_count = read_ids(lost_text, lost),
+                                           .reports = (const char *const *)common->operands,
+                                           .report_count = (uint32_t)common->operand_count,
+                                           .context = dialogue,
+                                           .show = show,
+                                           .confirm = confirm};
+    if (recovery.lost_count == 0)
+        return cli_usage(common, "--lost is '%s', expected node ids such as 2,3", lost_text);
+    cJSON *root = cJSON_CreateObject();
+    dialogue->json = common->json;
+    dialogue->logs = cJSON_AddArrayToObject(root, "logs");
+    int rc = leat_node_recover(config, &recovery, error, sizeof(error));
+    bool is_done = rc == LEAT_OK || (dialogue->dry_run && dialogue->plan_id != 0);
+    cli_add_number(root, "plan", dialogue->plan_id);
+    cJSON_AddBoolToObject(root, "stored", rc == LEAT_OK);
+    if (is_done && common->json)
+        cli_put_json(root);
+    else
+        cJSON_Delete(root);
+    if (rc == LEAT_OK && !common->json)
+        printf("Node %" PRIu32
+               " has stored the plan. Store it on every other survivor, then start them all.\n",
+               config->node_id);
+    return is_done ? CLI_OK : recover_fail(rc, error);
+}
+
+int cli_recover(int count, char **arguments)
+{
+    static struct leat_config config;
+    struct cli_common common = {.name = "recover", .help = recover_help};
+    struct dialogue dialogue = {0};
+    const char *lost = NULL, *report = NULL;
+    char text[512] = "";
+    const struct cli_option options[] = {
+        {"lost", CLI_TEXT, &lost, NULL},
+        {"report", CLI_TEXT, &report, NULL},
+        {"dry-run", CLI_FLAG, &dialogue.dry_run, NULL},
+        {"yes", CLI_FLAG, &dialogue.yes, NULL},
+    };
+    int exit_code =
+        cli_read(&common, options, sizeof(options) / sizeof(options[0]), count, arguments);
+    if (common.done)
+        return exit_code;
+    if (!common.config)
+        return cli_usage(&common, "--config FILE is missing");
+    if (!lost == !report || (report && common.operand_count > 0))
+        return cli_usage(
+            &common, "expected either --lost IDS with the survivors' reports, or --report REPORT");
+    if (lost && common.json && !dialogue.yes && !dialogue.dry_run)
+        return cli_usage(&common, "--json cannot ask: add --dry-run or --yes");
+    if (leat_config_read(common.config, &config, text, sizeof(text)) != LEAT_OK)
+        return cli_fail(CLI_USAGE, LEAT_ECONFIG, "%s", text);
+    if (lost) {
+        exit_code = recover_store(&common, &config, lost, &dialogue);
+        snprintf(text, sizeof(text), "--lost %.400s", lost);
+        if (!dialogue.dry_run && !leat_audit_command(&config, "recover", text, exit_code))
+            cli_warn(&common, "log.audit: cannot write to %s", config.audit_file);
+        return exit_code;
+    }
+    int rc = leat_node_report(&config, report, text, sizeof(text));
+    if (rc != LEAT_OK)
+        return recover_fail(rc, text);
+    snprintf(text, sizeof(text), "wrote node %" PRIu32 "'s report to %.300s; keep the node stopped",
+             config.node_id, report);
+    return cli_operated(&common, LEAT_OK, text);
+}

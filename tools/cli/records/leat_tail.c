@@ -1,0 +1,345 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * leat tail: a log's records to stdout.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "topic/leat_topic.h"
+
+static const char help[] =
+    "usage: leat tail [LOG] [OPTION...]\n"
+    "\n"
+    "Prints the committed records of LOG [1]. Without -n or --from it prints all of them.\n"
+    "If the node is unavailable, it waits for 10 s, or with --follow indefinitely.\n"
+    "\n"
+    "  -n, --last N     the last N records; +N starts at the Nth oldest record\n"
+    "  -f, --follow     keep waiting for new records\n"
+    "  --from WHERE     start, end, an offset, -N (the last N records), or a time [start]\n"
+    "  --count N        stop after N records\n"
+    "  --log LOG        the log, like the argument LOG\n"
+    "  --topic TOPIC    read all partitions of a topic; -n and --from apply to each of them\n"
+    "  --consumer NAME  resume at the offsets that the cluster stores under NAME, and store new\n"
+    "                   ones each second and at the end; --from places a new consumer\n"
+    "  --level LEVEL    what counts as committed: durable or replicated [durable]\n"
+    "  --raw            print the records' bytes unchanged [default]\n"
+    "  --lines [N]      add a newline to records that lack one; N is like -n N\n"
+    "  --length-prefix  print each record's length before it (4 bytes, little-endian)\n"
+    "  --key-separator SEP  print a record's key and SEP before it, if it has a key\n"
+    "  --json           print one JSON object per record: offset, position, time_ns, and data\n"
+    "                   (or data_base64 if it is not UTF-8); also partition, key and headers\n"
+    "  --socket PATH    the node's control socket\n"
+    "  --config FILE    take the socket from a node's configuration\n"
+    "\n"
+    "A time is like '2026-11-24 15:50:04', today, -10m, '1h ago', or time:1795535404 (Unix\n"
+    "seconds, ms, us or ns). It is in UTC unless a zone (+09:00) or the word local follows.\n"
+    "\n"
+    "examples:\n"
+    "  leat tail orders -n 10 -f\n"
+    "  leat tail orders --from -10m --json\n"
+    "  leat tail --from 100 --count 10\n"
+    "  leat tail --topic orders --consumer billing -f\n";
+
+#define AWAY_NS 10000000000u /* for a node that is started again */
+
+struct tail_run {
+    struct leat_client *client;
+    uint32_t log;
+    struct cli_start start;
+    uint64_t end_offset; /* -n stops here, unless it follows */
+    uint64_t count, printed;
+    bool follow, reached_end;
+    enum leat_ack level;
+    struct cli_output output;
+    bool torn; /* what was printed is not what the log is: some is missing, or was taken back */
+    uint64_t away_ns; /* the node does not give what there is since then; 0: it does */
+};
+
+/* ---- reading ---- */
+
+static uint64_t now_ns(clockid_t clock)
+{
+    struct timespec now;
+    clock_gettime(clock, &now);
+    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+}
+
+/* There is more, but no node that gives it. CLI_OK to go on. */
+static int tail_away(struct tail_run *run, const struct leat_reader *reader)
+{
+    uint64_t now = now_ns(CLOCK_MONOTONIC);
+    fflush(stdout);
+    if (run->away_ns == 0)
+        run->away_ns = now;
+    if (run->follow || now - run->away_ns < AWAY_NS)
+        return CLI_OK;
+    return cli_fail(CLI_UNREACHABLE, LEAT_ENONODE,
+                    "tail: the node stopped answering: the records from offset "
+                    "%" PRIu64 " on were not printed",
+                    leat_reader_offset(reader));
+}
+
+/* It goes on, but later or elsewhere. */
+static void tail_moved(struct tail_run *run, const struct leat_reader *reader, int rc)
+{
+    char text[256];
+    fflush(stdout);
+    snprintf(text, sizeof(text), "%s; going on at offset %" PRIu64, leat_error_text(rc),
+             leat_reader_offset(reader));
+    /* --from start and -n accept whichever record is the oldest */
+    bool counts = run->start.kind == CLI_START_LAST || run->start.kind == CLI_START_SKIP;
+    bool skipped = rc == LEAT_ETRIMMED && run->start.kind != CLI_START_OLDEST && !counts;
+    if (rc == LEAT_ETRIMMED && counts && run->printed == 0)
+        return;
+    if (rc == LEAT_EVERIFYING || (run->printed == 0 && !skipped)) {
+        cli_say(CLI_OK, "%s", text);
+        return;
+    }
+    run->torn = true;
+    cli_fail(CLI_FAILED, rc, "%s", text);
+}
+
+/* The offset of the oldest record, or of the next one to be appended. */
+static int tail_edge(const struct cli_common *common, struct tail_run *run, enum leat_from from,
+                     uint64_t *ret_offset)
+{
+    struct leat_reader *reader;
+    struct leat_record record;
+    int exit_code = CLI_OK;
+    int rc = leat_reader_open(run->client, run->log, from, 0, run->level, &reader);
+    if (rc != LEAT_OK)
+        return cli_fail_look(common, rc);
+    do {
+        rc = leat_reader_wait(reader, rc == LEAT_ENONODE ? 100000000 : 0, &record);
+        if (rc == LEAT_ENONODE)
+            exit_code = tail_away(run, reader);
+    } while (exit_code == CLI_OK && !cli_interrupted &&
+             (rc == LEAT_ENONODE || rc == LEAT_EVERIFYING || rc == LEAT_ETRIMMED ||
+              rc == LEAT_EROLLBACK));
+    *ret_offset = rc == LEAT_OK ? record.offset : leat_reader_offset(reader);
+    leat_reader_close(reader);
+    run->away_ns = 0;
+    if (exit_code != CLI_OK || cli_interrupted || rc == LEAT_OK || rc == LEAT_EDEADLINE)
+        return exit_code;
+    return cli_fail_look(common, rc);
+}
+
+/* Called when the reader first reaches the end. Says why records may be missing from the output. */
+static void tail_explain_end(const struct cli_common *common, struct tail_run *run)
+{
+    char text[CLI_QUORUM_BYTES];
+    struct leat_log_info info;
+    struct leat_reader *reader;
+    if ((leat_log_info(run->client, run->log, &info) == LEAT_OK && info.leader_node == 0 &&
+         cli_quorum_problem(common, run->log, text)) ||
+        cli_disk_problem(common, run->log, text))
+        cli_warn(common, "newer records may be missing (%s)", text);
+    if (!run->follow)
+        cli_warn_if_restoring(common, &run->log, 1);
+    if (run->printed > 0)
+        return;
+    if (run->start.kind == CLI_START_TIME && !run->follow)
+        cli_say(CLI_OK, "tail: the log has no record from %s or later",
+                cli_date_text(run->start.value, text));
+    if (run->start.kind != CLI_START_OFFSET || run->start.value == 0 ||
+        leat_reader_open(run->client, run->log, LEAT_FROM_END, 0, run->level, &reader) != LEAT_OK)
+        return;
+    struct leat_record record;
+    if (leat_reader_next(reader, &record) == LEAT_EAGAIN &&
+        leat_reader_offset(reader) < run->start.value)
+        cli_say(CLI_OK,
+                "tail: --from %" PRIu64
+                " is beyond the end of the log: its next offset is %" PRIu64,
+                run->start.value, leat_reader_offset(reader));
+    leat_reader_close(reader);
+}
+
+/* CLI_OK to go on. */
+static int tail_error(const struct cli_common *common, struct tail_run *run,
+                      const struct leat_reader *reader, int rc, bool *ret_end)
+{
+    *ret_end = false;
+    if (rc == LEAT_ENONODE)
+        return tail_away(run, reader);
+    run->away_ns = 0;
+    if (rc == LEAT_EDEADLINE || rc == LEAT_EAGAIN) {
+        fflush(stdout);
+        if (!run->reached_end)
+            tail_explain_end(common, run);
+        run->reached_end = true;
+        *ret_end = !run->follow;
+        return CLI_OK;
+    }
+    if (rc == LEAT_ETRIMMED || rc == LEAT_EROLLBACK || rc == LEAT_EVERIFYING) {
+        tail_moved(run, reader, rc);
+        return CLI_OK;
+    }
+    return cli_fail_look(common, rc);
+}
+
+static int tail_all(const struct cli_common *common, struct tail_run *run,
+                    struct leat_reader *reader)
+{
+    struct leat_record record;
+    while (!cli_interrupted && run->printed < run->count) {
+        bool end = false;
+        int rc = leat_reader_next(reader, &record);
+        if (rc == LEAT_ENONODE || (rc == LEAT_EAGAIN && run->follow)) {
+            fflush(stdout);
+            rc = leat_reader_wait(reader, 100000000, &record);
+        }
+        if (rc == LEAT_OK && record.offset >= run->end_offset)
+            break;
+        if (rc == LEAT_OK) {
+            cli_put_record(&run->output, reader, &record, CLI_NO_PARTITION);
+            run->printed++;
+            run->away_ns = 0;
+        } else {
+            int exit_code = tail_error(common, run, reader, rc, &end);
+            if (exit_code != CLI_OK || end)
+                return exit_code != CLI_OK || !run->torn ? exit_code : CLI_FAILED;
+        }
+        if (ferror(stdout))
+            break; /* main() tells, unless its reader went away */
+    }
+    return run->torn ? CLI_FAILED : CLI_OK;
+}
+
+/* Turns `start` into the arguments of leat_reader_open(). */
+static int tail_place(const struct cli_common *common, struct tail_run *run,
+                      enum leat_from *ret_from, uint64_t *ret_value)
+{
+    static const enum leat_from froms[] = {
+        [CLI_START_OLDEST] = LEAT_FROM_START,  [CLI_START_END] = LEAT_FROM_END,
+        [CLI_START_OFFSET] = LEAT_FROM_OFFSET, [CLI_START_TIME] = LEAT_FROM_TIME,
+        [CLI_START_LAST] = LEAT_FROM_OFFSET,   [CLI_START_SKIP] = LEAT_FROM_OFFSET,
+    };
+    uint64_t edge = 0, value = run->start.value;
+    int exit_code = CLI_OK;
+    if (run->start.kind == CLI_START_LAST) {
+        exit_code = tail_edge(common, run, LEAT_FROM_END, &edge);
+        value = edge > value ? edge - value : 0;
+        run->end_offset = run->follow ? UINT64_MAX : edge;
+    } else if (run->start.kind == CLI_START_SKIP) {
+        exit_code = tail_edge(common, run, LEAT_FROM_START, &edge);
+        value += edge;
+    }
+    *ret_from = froms[run->start.kind];
+    *ret_value = value;
+    return exit_code;
+}
+
+static int tail_read(const struct cli_common *common, struct tail_run *run)
+{
+    struct leat_reader *reader;
+    enum leat_from from;
+    uint64_t value;
+    int exit_code = tail_place(common, run, &from, &value);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    int rc = leat_reader_open(run->client, run->log, from, value, run->level, &reader);
+    if (rc != LEAT_OK)
+        return cli_fail_look(common, rc);
+    exit_code = tail_all(common, run, reader);
+    leat_reader_close(reader);
+    return exit_code;
+}
+
+/* `lines` is the value of --lines, which tail(1) uses for -n. */
+static int tail_start(const struct cli_common *common, const char *from, const char *last,
+                      const char *lines, struct cli_start *ret_start)
+{
+    bool lines_count = lines && lines[0];
+    if ((from != NULL) + (last != NULL) + lines_count > 1)
+        return cli_usage(common, "expected at most one of --from, -n and --lines N; "
+                                 "--count N limits the number of records after --from");
+    if (last || lines_count)
+        return cli_start_last(common, last ? last : lines, ret_start);
+    return cli_start_from(common, from ? from : "start", ret_start);
+}
+
+static int tail_log(const struct cli_common *common, const struct cli_tail_topic *options)
+{
+    struct tail_run run = {.log = options->log,
+                           .start = options->start,
+                           .end_offset = UINT64_MAX,
+                           .count = options->count,
+                           .follow = options->follow,
+                           .level = options->level,
+                           .output = options->output};
+    int exit_code = cli_attach(common, &run.client);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    exit_code = cli_mirror_await(common, run.client, run.log);
+    if (exit_code == CLI_OK)
+        exit_code = tail_read(common, &run);
+    leat_detach(run.client);
+    return exit_code;
+}
+
+static int tail_check(struct cli_common *common, const char *log, struct cli_tail_topic *tail)
+{
+    enum cli_form form = tail->output.form;
+    if (tail->topic && (log || common->operand_count > 0))
+        return cli_usage(common, "expected either LOG or --topic");
+    if (tail->consumer &&
+        (tail->start.kind == CLI_START_LAST || tail->start.kind == CLI_START_SKIP))
+        return cli_usage(common, "a consumer cannot start at the last N records: use --from with "
+                                 "start, end, an offset or a time, and --count N");
+    if (tail->consumer && tail->level != LEAT_ACK_DURABLE)
+        return cli_usage(common, "--consumer reads at --level durable only");
+    if (tail->output.key_separator && form == CLI_FORM_LENGTH_PREFIX)
+        return cli_usage(common, "expected at most one of --key-separator and --length-prefix");
+    int exit_code = cli_key_separator(common, &tail->output.key_separator);
+    return exit_code != CLI_OK || tail->topic ? exit_code
+                                              : cli_only_log(common, log, true, &tail->log);
+}
+
+int cli_tail(int count, char **arguments)
+{
+    struct cli_common common = {.name = "tail", .help = help};
+    struct cli_tail_topic tail = {.count = UINT64_MAX, .level = LEAT_ACK_DURABLE};
+    const char *log = NULL, *from = NULL, *last = NULL, *lines = NULL;
+    bool prefix = false, raw = false;
+    const struct cli_option options[] = {
+        {"log", CLI_TEXT, &log, NULL},
+        {"topic", CLI_TEXT, &tail.topic, NULL},
+        {"consumer", CLI_TEXT, &tail.consumer, NULL},
+        {"from", CLI_TEXT, &from, &tail.has_start},
+        {"last", CLI_TEXT, &last, NULL},
+        {"count", CLI_NUMBER, &tail.count, NULL},
+        {"follow", CLI_FLAG, &tail.follow, NULL},
+        {"level", CLI_LEVEL, &tail.level, NULL},
+        {"ack", CLI_LEVEL, &tail.level, NULL}, /* the name it had first */
+        {"raw", CLI_FLAG, &raw, NULL},
+        {"lines", CLI_MAYBE, &lines, NULL},
+        {"length-prefix", CLI_FLAG, &prefix, NULL},
+        {"key-separator", CLI_TEXT, &tail.output.key_separator, NULL},
+    };
+    int exit_code =
+        cli_read(&common, options, sizeof(options) / sizeof(options[0]), count, arguments);
+    if (common.done)
+        return exit_code;
+    if (common.json + (lines && !lines[0]) + prefix + raw > 1)
+        return cli_usage(&common,
+                         "expected at most one of --raw, --lines, --length-prefix and --json");
+    tail.output.form = common.json     ? CLI_FORM_JSON
+                       : prefix        ? CLI_FORM_LENGTH_PREFIX
+                       : lines && !raw ? CLI_FORM_LINES
+                                       : CLI_FORM_RAW;
+    if (from && common.operand_count > 0)
+        snprintf(common.split_hint, sizeof(common.split_hint),
+                 " (quote a time that contains a space)");
+    exit_code =
+        cli_operands_at_most(&common, log ? 0 : 1, log ? "no LOG besides --log" : "one LOG");
+    if (exit_code == CLI_OK)
+        exit_code = tail_start(&common, from, last, lines, &tail.start);
+    if (exit_code == CLI_OK)
+        exit_code = tail_check(&common, log, &tail);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    return tail.topic || tail.consumer ? cli_tail_topic(&common, &tail) : tail_log(&common, &tail);
+}

@@ -1,0 +1,251 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * leat tail with --topic or --consumer. A consumer's offsets are stored only after the records
+ * before them were written to stdout, so a record may be printed twice but is never skipped.
+ * See leat_topic.h.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "dataplane/clock.h"
+#include "topic/leat_topic.h"
+
+#define TIMEOUT_NS (10 * CLI_SECOND_NS)
+#define COMMIT_NS  CLI_SECOND_NS /* between two commits of a consumer */
+#define WAIT_NS    (CLI_SECOND_NS / 10)
+
+struct tail {
+    const struct cli_common *common;
+    const struct cli_tail_topic *options;
+    struct leat_client *client;
+    struct leat_topic *topic;
+    struct leat_consumer *consumer;
+    struct leat_topic_reader *reader;
+    bool has_ends; /* -n stops at them, unless it follows */
+    uint64_t ends[LEAT_TOPIC_PARTITIONS];
+    uint64_t printed;
+    uint64_t committed_ns;
+    uint64_t away_ns; /* since when the node has not given what there is; 0: it does */
+    bool has_gap;     /* records are missing from the output, or were taken back */
+};
+
+/* ---- where to begin ---- */
+
+static int fail_partition(const struct tail *tail, uint32_t partition, int error)
+{
+    cli_about_log = leat_topic_log(tail->topic, partition);
+    return cli_fail_error(tail->common, error == LEAT_EDEADLINE ? LEAT_ENOLEADER : error);
+}
+
+/* -n counts in each partition. */
+static int seek_by_count(struct tail *tail)
+{
+    const struct cli_start *start = &tail->options->start;
+    bool from_end = start->kind == CLI_START_LAST;
+    for (uint32_t i = 0; i < leat_topic_partitions(tail->topic); i++) {
+        uint64_t oldest = 0, end = 0;
+        int rc = leat_topic_offset(tail->topic, i, LEAT_FROM_START, 0, TIMEOUT_NS, &oldest);
+        if (rc == LEAT_OK && from_end)
+            rc = leat_topic_offset(tail->topic, i, LEAT_FROM_END, 0, TIMEOUT_NS, &end);
+        uint64_t last = end > oldest + start->value ? end - start->value : oldest;
+        if (rc == LEAT_OK)
+            rc = leat_topic_reader_seek(tail->reader, i, from_end ? last : oldest + start->value);
+        if (rc != LEAT_OK)
+            return fail_partition(tail, i, rc);
+        tail->ends[i] = end;
+    }
+    tail->has_ends = from_end && !tail->options->follow;
+    return CLI_OK;
+}
+
+static int consumer_open(struct tail *tail, enum leat_from from)
+{
+    const struct cli_tail_topic *options = tail->options;
+    char explanation[512] = "";
+    int rc = leat_consumer_open(tail->topic, options->consumer, from, options->start.value,
+                                TIMEOUT_NS, &tail->consumer, explanation, sizeof(explanation));
+    if (rc < 0)
+        return cli_settled(tail->common, rc, explanation);
+    if (explanation[0])
+        cli_warn(tail->common, "consumer '%s': %s", options->consumer, explanation);
+    if (rc == 0 && options->has_start)
+        cli_warn(tail->common,
+                 "--from has no effect: the consumer '%s' resumes at its stored offsets (leat "
+                 "consumer rm deletes them)",
+                 options->consumer);
+    tail->reader = leat_consumer_reader(tail->consumer);
+    tail->committed_ns = leat_clock_monotonic_ns();
+    return CLI_OK;
+}
+
+static int reader_open(struct tail *tail)
+{
+    const struct cli_start *start = &tail->options->start;
+    enum leat_from from = start->kind == CLI_START_END      ? LEAT_FROM_END
+                          : start->kind == CLI_START_OFFSET ? LEAT_FROM_OFFSET
+                          : start->kind == CLI_START_TIME   ? LEAT_FROM_TIME
+                                                            : LEAT_FROM_START;
+    for (uint32_t i = 0; i < leat_topic_partitions(tail->topic); i++) {
+        int exit_code =
+            cli_mirror_await(tail->common, tail->client, leat_topic_log(tail->topic, i));
+        if (exit_code != CLI_OK)
+            return exit_code;
+    }
+    if (tail->options->consumer)
+        return consumer_open(tail, from);
+    int rc = leat_topic_reader_open(tail->topic, from, start->value, tail->options->level,
+                                    &tail->reader);
+    if (rc != LEAT_OK)
+        return cli_fail_look(tail->common, rc);
+    return start->kind == CLI_START_LAST || start->kind == CLI_START_SKIP ? seek_by_count(tail)
+                                                                          : CLI_OK;
+}
+
+/* ---- committing ---- */
+
+/* With --follow, the command outlasts an outage and goes on at whatever was stored. */
+static int commit_recover(struct tail *tail, int error)
+{
+    int rc;
+    cli_warn(tail->common, "cannot store the offsets (%s): records may be printed again",
+             leat_error_text(error));
+    do
+        rc = leat_consumer_rewind(tail->consumer, CLI_SECOND_NS);
+    while (rc == LEAT_EDEADLINE && !cli_interrupted);
+    return rc == LEAT_OK ? CLI_OK : cli_fail_error(tail->common, rc);
+}
+
+static int commit(struct tail *tail, bool is_last)
+{
+    const char *name = tail->options->consumer;
+    if (fflush(stdout) != 0 || ferror(stdout) || !tail->consumer)
+        return CLI_OK; /* main() reports lost output */
+    int rc = leat_consumer_commit(tail->consumer, TIMEOUT_NS);
+    bool is_unknown = leat_outcome(rc) == LEAT_END_UNKNOWN;
+    tail->committed_ns = leat_clock_monotonic_ns();
+    if (rc == LEAT_OK)
+        return CLI_OK;
+    if (rc == LEAT_ECONDITION)
+        return cli_fail(CLI_FAILED, rc,
+                        "tail: another process has stored offsets of the consumer '%s': run one "
+                        "at a time, or give each its own name",
+                        name);
+    if (tail->options->follow && !is_last && (is_unknown || rc == LEAT_EAGAIN))
+        return commit_recover(tail, rc);
+    return cli_fail(is_unknown ? CLI_UNKNOWN : cli_exit_for(rc), rc,
+                    "tail: cannot store the offsets of the consumer '%s' (%s): its next run may "
+                    "print records again",
+                    name, leat_error_text(rc));
+}
+
+static int commit_if_due(struct tail *tail)
+{
+    bool is_due = tail->consumer && leat_clock_monotonic_ns() - tail->committed_ns >= COMMIT_NS;
+    return is_due ? commit(tail, false) : CLI_OK;
+}
+
+/* ---- reading ---- */
+
+static int note_away(struct tail *tail)
+{
+    uint64_t now_ns = leat_clock_monotonic_ns();
+    if (tail->away_ns == 0)
+        tail->away_ns = now_ns;
+    if (tail->options->follow || now_ns - tail->away_ns < TIMEOUT_NS)
+        return CLI_OK;
+    return cli_fail(CLI_UNREACHABLE, LEAT_ENONODE,
+                    "tail: the node stopped answering: some records were not printed");
+}
+
+static void note_move(struct tail *tail, uint32_t partition, int error)
+{
+    tail->has_gap = true;
+    cli_fail(CLI_FAILED, error, "tail: partition %" PRIu32 ": %s; going on at offset %" PRIu64,
+             partition, leat_error_text(error),
+             leat_reader_offset(leat_topic_reader_of(tail->reader, partition)));
+}
+
+static void warn_of_missing(const struct tail *tail)
+{
+    uint32_t logs[LEAT_TOPIC_PARTITIONS];
+    char text[CLI_QUORUM_BYTES];
+    for (uint32_t i = 0; i < leat_topic_partitions(tail->topic); i++) {
+        struct leat_log_info info;
+        uint32_t log = logs[i] = leat_topic_log(tail->topic, i);
+        if (leat_log_info(tail->client, log, &info) == LEAT_OK && info.leader_node == 0 &&
+            cli_quorum_problem(tail->common, log, text))
+            cli_warn(tail->common, "newer records of partition %" PRIu32 " may be missing (%s)", i,
+                     text);
+    }
+    cli_warn_if_restoring(tail->common, logs, leat_topic_partitions(tail->topic));
+}
+
+/* Reads one record, or handles the reason why there is none. */
+static int read_one(struct tail *tail, bool *ret_is_done)
+{
+    struct leat_record record;
+    uint32_t partition;
+    int rc = leat_topic_reader_next(tail->reader, &record, &partition);
+    if (rc == LEAT_ENONODE || (rc == LEAT_EAGAIN && tail->options->follow)) {
+        (void)fflush(stdout);
+        rc = leat_topic_reader_wait(tail->reader, WAIT_NS, &record, &partition);
+    }
+    if (rc == LEAT_ENONODE)
+        return note_away(tail);
+    tail->away_ns = 0;
+    if (rc == LEAT_OK && tail->has_ends && record.offset >= tail->ends[partition])
+        return CLI_OK;
+    if (rc == LEAT_OK) {
+        cli_put_record(&tail->options->output, leat_topic_reader_of(tail->reader, partition),
+                       &record, tail->options->topic ? partition : CLI_NO_PARTITION);
+        tail->printed++;
+        return commit_if_due(tail);
+    }
+    if (rc == LEAT_ETRIMMED || rc == LEAT_EROLLBACK)
+        note_move(tail, partition, rc);
+    else if (rc == LEAT_EAGAIN || rc == LEAT_EDEADLINE)
+        *ret_is_done = !tail->options->follow;
+    else if (rc != LEAT_EVERIFYING)
+        return fail_partition(tail, partition, rc);
+    return commit_if_due(tail);
+}
+
+static int read_all(struct tail *tail)
+{
+    bool is_done = false;
+    while (!is_done && !cli_interrupted && !ferror(stdout) &&
+           tail->printed < tail->options->count) {
+        int exit_code = read_one(tail, &is_done);
+        if (exit_code != CLI_OK)
+            return exit_code;
+    }
+    if (is_done)
+        warn_of_missing(tail);
+    int exit_code = tail->consumer ? commit(tail, true) : CLI_OK;
+    return exit_code == CLI_OK && tail->has_gap ? CLI_FAILED : exit_code;
+}
+
+int cli_tail_topic(const struct cli_common *common, const struct cli_tail_topic *options)
+{
+    struct tail tail = {.common = common, .options = options};
+    int exit_code = cli_attach(common, &tail.client);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    if (options->topic) {
+        exit_code = cli_topic_open(common, tail.client, options->topic, &tail.topic);
+    } else {
+        int rc = leat_topic_open_log(tail.client, options->log, &tail.topic);
+        exit_code = rc == LEAT_OK ? CLI_OK : cli_fail_look(common, rc);
+    }
+    if (exit_code == CLI_OK)
+        exit_code = reader_open(&tail);
+    if (exit_code == CLI_OK)
+        exit_code = read_all(&tail);
+    if (tail.consumer)
+        leat_consumer_close(tail.consumer);
+    else
+        leat_topic_reader_close(tail.reader);
+    leat_topic_close(tail.topic);
+    leat_detach(tail.client);
+    return exit_code;
+}

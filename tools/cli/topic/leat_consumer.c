@@ -1,0 +1,238 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * leat consumer ls and rm. See leat_topic.h.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "topic/leat_topic.h"
+
+#define CONSUMERS_MAX 1024u /* each takes a log */
+#define TIMEOUT_NS    (5 * CLI_SECOND_NS)
+
+static const char ls_help[] =
+    "usage: leat consumer ls [NAME] [--topic TOPIC | --log LOG] [--partitions] [--json]\n"
+    "                        [--socket PATH | --config FILE]\n"
+    "\n"
+    "Lists consumers. LAG is the number of records behind a consumer's stored offsets. It is '?'\n"
+    "if a log has no leader or may not be read.\n"
+    "\n"
+    "  --topic TOPIC  only the consumers of this topic\n"
+    "  --log LOG      only the consumers of this log\n"
+    "  --partitions   also show the offset, end and lag of each partition\n"
+    "\n"
+    "example:\n"
+    "  leat consumer ls --topic orders --partitions\n";
+
+static const char rm_help[] =
+    "usage: leat consumer rm NAME [--topic TOPIC | --log LOG] [--json]\n"
+    "                        [--socket PATH | --config FILE]\n"
+    "\n"
+    "Deletes a consumer's stored offsets. Its next leat tail starts at --from again. --topic or\n"
+    "--log is needed if several consumers have the name.\n"
+    "\n"
+    "example:\n"
+    "  leat consumer rm billing --topic orders\n";
+
+static struct leat_consumer_entry consumers[CONSUMERS_MAX];
+
+/* Reads the consumers that the options and the operand select into `consumers`. */
+static int consumers_select(const struct cli_common *common, const char *topic, const char *log,
+                            size_t *ret_count)
+{
+    struct leat_topic_entry entry;
+    const char *name = common->operand_count > 0 ? common->operands[0] : NULL;
+    uint32_t log_id = 0;
+    size_t count, kept = 0;
+    if (topic && log)
+        return cli_usage(common, "expected at most one of --topic and --log");
+    int exit_code = cli_operands_at_most(common, 1, "one NAME");
+    if (exit_code == CLI_OK && log)
+        exit_code = cli_log(common, log, &log_id);
+    if (exit_code == CLI_OK && topic)
+        exit_code = cli_topic_find(common, topic, &entry, NULL);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    int rc = leat_consumers(common->socket, consumers, CONSUMERS_MAX, &count);
+    if (rc != LEAT_OK)
+        return cli_fail_look(common, rc);
+    for (const struct leat_consumer_entry *one = consumers; one < consumers + count; one++) {
+        if ((!name || strcmp(one->name, name) == 0) &&
+            (!log || (one->source_log != 0 && one->source_log == log_id)) &&
+            (!topic || (one->source_log == 0 && strcmp(one->source, topic) == 0)))
+            consumers[kept++] = *one;
+    }
+    *ret_count = kept;
+    return CLI_OK;
+}
+
+/* ---- ls ---- */
+
+/* A question about a log without a leader would wait for seconds. */
+static bool lacks_leader(const cJSON *view, uint32_t log)
+{
+    return cli_view_log(view, log) && cli_json_number(cli_view_log(view, log), "leader") == 0;
+}
+
+/* Adds "partitions", and "lag" if that of every partition is known. */
+static int add_lag(cJSON *object, struct leat_topic *topic, const char *name, const cJSON *view)
+{
+    uint64_t offsets[LEAT_TOPIC_PARTITIONS], total = 0;
+    int error = leat_consumer_offsets(topic, name, TIMEOUT_NS, offsets);
+    if (error != LEAT_OK)
+        return error;
+    cJSON *partitions = cJSON_AddArrayToObject(object, "partitions");
+    for (uint32_t i = 0; i < leat_topic_partitions(topic) && !cli_interrupted; i++) {
+        uint64_t end = 0;
+        cJSON *one = cJSON_CreateObject();
+        cJSON_AddItemToArray(partitions, one);
+        cli_add_number(one, "partition", i);
+        cli_add_number(one, "offset", offsets[i]);
+        int rc = lacks_leader(view, leat_topic_log(topic, i))
+                     ? LEAT_ENOLEADER
+                     : leat_topic_offset(topic, i, LEAT_FROM_END, 0, TIMEOUT_NS, &end);
+        if (rc != LEAT_OK) {
+            error = rc;
+            continue;
+        }
+        uint64_t lag = end > offsets[i] ? end - offsets[i] : 0;
+        cli_add_number(one, "end", end);
+        cli_add_number(one, "lag", lag);
+        total += lag;
+    }
+    if (error == LEAT_OK && !cli_interrupted)
+        cli_add_number(object, "lag", total);
+    return error;
+}
+
+static cJSON *consumer_json(struct leat_client *client, const struct leat_consumer_entry *consumer,
+                            const cJSON *view)
+{
+    struct leat_topic *topic = NULL;
+    cJSON *object = cJSON_CreateObject();
+    int rc = LEAT_ENOLOG;
+    cJSON_AddStringToObject(object, "name", consumer->name);
+    if (consumer->source[0])
+        cJSON_AddStringToObject(object, consumer->source_log ? "log" : "topic", consumer->source);
+    cli_add_number(object, "owner", consumer->owner_uid);
+    cli_add_number(object, "offsets_log", consumer->log);
+    if (consumer->source[0])
+        rc = consumer->source_log ? leat_topic_open_log(client, consumer->source_log, &topic)
+                                  : leat_topic_open(client, consumer->source, &topic);
+    if (rc == LEAT_OK)
+        rc = lacks_leader(view, consumer->log) ? LEAT_ENOLEADER
+                                               : add_lag(object, topic, consumer->name, view);
+    if (rc != LEAT_OK)
+        cJSON_AddStringToObject(object, "error",
+                                leat_error_name(rc == LEAT_EDEADLINE ? LEAT_ENOLEADER : rc));
+    leat_topic_close(topic);
+    return object;
+}
+
+static const char *number_text(const cJSON *object, const char *name, char text[24])
+{
+    if (!cJSON_HasObjectItem(object, name))
+        return "?";
+    (void)snprintf(text, 24, "%" PRIu64, cli_json_number(object, name));
+    return text;
+}
+
+static void ls_table(const cJSON *array, size_t count, bool shows_partitions)
+{
+    char text[24], end[24];
+    const cJSON *object = array->child, *one;
+    int name_width = 8, source_width = 9;
+    for (size_t i = 0; i < count; i++) {
+        int name_length = (int)strlen(consumers[i].name);
+        int source_length = (int)strlen(consumers[i].source);
+        name_width = name_length > name_width ? name_length : name_width;
+        source_width = source_length > source_width ? source_length : source_width;
+    }
+    printf("%-*s  %-5s  %-*s  %5s  %12s\n", name_width, "CONSUMER", "OF", source_width, "NAME",
+           "OWNER", "LAG");
+    for (const struct leat_consumer_entry *at = consumers; object; at++, object = object->next) {
+        const char *kind = at->source_log ? "log" : "topic";
+        printf("%-*s  %-5s  %-*s  %5" PRIu32 "  %12s\n", name_width, at->name,
+               at->source[0] ? kind : "-", source_width, at->source[0] ? at->source : "(deleted)",
+               at->owner_uid, number_text(object, "lag", text));
+        const cJSON *partitions = cJSON_GetObjectItemCaseSensitive(object, "partitions");
+        for (one = shows_partitions && partitions ? partitions->child : NULL; one; one = one->next)
+            printf("  partition %" PRIu64 ": offset %" PRIu64 ", end %s, lag %s\n",
+                   cli_json_number(one, "partition"), cli_json_number(one, "offset"),
+                   number_text(one, "end", end), number_text(one, "lag", text));
+    }
+}
+
+int cli_consumer_ls(int count, char **arguments)
+{
+    struct cli_common common = {.name = "consumer ls", .help = ls_help};
+    const char *topic = NULL, *log = NULL;
+    bool shows_partitions = false;
+    const struct cli_option options[] = {{"topic", CLI_TEXT, &topic, NULL},
+                                         {"log", CLI_TEXT, &log, NULL},
+                                         {"partitions", CLI_FLAG, &shows_partitions, NULL}};
+    struct leat_client *client = NULL;
+    size_t selected = 0;
+    int exit_code = cli_read(&common, options, 3, count, arguments);
+    if (common.done)
+        return exit_code;
+    exit_code = consumers_select(&common, topic, log, &selected);
+    if (exit_code == CLI_OK && selected > 0)
+        exit_code = cli_attach(&common, &client);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    cJSON *view = cli_view_try(common.socket);
+    cJSON *object = cJSON_CreateObject();
+    cJSON *array = cJSON_AddArrayToObject(object, "consumers");
+    for (size_t i = 0; i < selected && !cli_interrupted; i++)
+        cJSON_AddItemToArray(array, consumer_json(client, &consumers[i], view));
+    cJSON_Delete(view);
+    leat_detach(client);
+    if (common.json) {
+        cli_put_json(object);
+    } else {
+        ls_table(array, selected, shows_partitions);
+        cJSON_Delete(object);
+    }
+    return cli_interrupted ? CLI_INTERRUPTED : CLI_OK;
+}
+
+/* ---- rm ---- */
+
+int cli_consumer_rm(int count, char **arguments)
+{
+    struct cli_common common = {.name = "consumer rm", .help = rm_help, .changes_catalogue = true};
+    const char *topic = NULL, *log = NULL;
+    char explanation[512] = "";
+    bool yes = false; /* not needed, but the other rm commands take it */
+    const struct cli_option options[] = {{"topic", CLI_TEXT, &topic, NULL},
+                                         {"log", CLI_TEXT, &log, NULL},
+                                         {"yes", CLI_FLAG, &yes, NULL}};
+    size_t selected = 0;
+    int exit_code = cli_read(&common, options, 3, count, arguments);
+    if (common.done)
+        return exit_code;
+    if (common.operand_count == 0)
+        return cli_usage(&common, "NAME is missing");
+    exit_code = consumers_select(&common, topic, log, &selected);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    if (selected == 0)
+        return cli_fail(CLI_FAILED, LEAT_ENOTFOUND,
+                        "consumer rm: no consumer%s is named '%s': see leat consumer ls",
+                        topic ? " of that topic"
+                        : log ? " of that log"
+                              : "",
+                        common.operands[0]);
+    if (selected > 1)
+        return cli_usage(&common,
+                         "%zu consumers are named '%s': add --topic or --log, or pass the "
+                         "offsets_log from leat consumer ls --json to leat log rm",
+                         selected, common.operands[0]);
+    int rc = leat_log_delete(common.socket, consumers[0].log, explanation, sizeof(explanation));
+    if (rc == LEAT_OK)
+        (void)snprintf(explanation, sizeof(explanation), "consumer %s is deleted",
+                       consumers[0].name);
+    return cli_operated(&common, rc, explanation);
+}
