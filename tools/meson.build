@@ -12,8 +12,9 @@ leatd = executable('leatd', leatd_sources,
 # parts of the node that send.
 leat_port_deps = whole_program.length() > 0 ? [] : [node_links]
 leat = executable('leat', 'cli/leat.c',
-  'cli/common/leat_arguments.c', 'cli/common/leat_input.c', 'cli/common/leat_options.c', 'cli/common/leat_quorum.c',
-  'cli/common/leat_text.c', 'cli/common/leat_view.c', 'cli/common/leat_wait.c',
+  'cli/common/errors.c', 'cli/common/leat_arguments.c', 'cli/common/leat_input.c', 'cli/common/leat_options.c',
+  'cli/common/leat_quorum.c', 'cli/common/leat_text.c', 'cli/common/leat_view.c', 'cli/common/leat_wait.c',
+  'cli/common/request_errors.c',
   'cli/records/append_message.c', 'cli/records/append_report.c', 'cli/records/leat_append.c',
   'cli/records/leat_tail.c', 'cli/records/leat_tail_start.c', 'cli/records/tail_output.c', 'cli/records/tail_topic.c',
   'cli/txn/leat_txn.c', 'cli/txn/txn_decisions.c', 'cli/txn/txn_list.c', 'cli/txn/txn_verify.c',

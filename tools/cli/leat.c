@@ -1,34 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * leat: what a person and a script do with a node. Commands by name, and how they fail.
+ * leat: what a person and a script do with a node. Commands by name.
  * One thread. Tests: tests/client/test_cli.sh, tests/system/test_cli.py.
  */
 #include "setup/leat_cert.h"
 #include "topic/leat_topic.h"
 
-#include <inttypes.h>
 #include <poll.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdio_ext.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/descriptors.h"
 #include "base/suggest.h"
-
-#define SOCKET_PATH_MAX (sizeof(((struct sockaddr_un *)NULL)->sun_path) - 1)
-
-volatile sig_atomic_t cli_interrupted;
-int64_t cli_about_log = -1;
-
-/* What ends the command, for --json. */
-static struct {
-    int error;
-    char text[1024];
-} failure;
 
 static const char usage[] =
     "usage: leat COMMAND [OPTION...]\n"
@@ -226,131 +211,6 @@ static const struct {
     {"init", "format"},  {"metrics", "counters"},
 };
 
-int cli_say(int exit_code, const char *format, ...)
-{
-    va_list arguments;
-    fputs("leat: ", stderr);
-    va_start(arguments, format);
-    vfprintf(stderr, format, arguments);
-    va_end(arguments);
-    fputc('\n', stderr);
-    return exit_code;
-}
-
-int cli_fail(int exit_code, int error, const char *format, ...)
-{
-    va_list arguments;
-    va_start(arguments, format);
-    vsnprintf(failure.text, sizeof(failure.text), format, arguments);
-    va_end(arguments);
-    failure.error = error;
-    return cli_say(exit_code, "%s", failure.text);
-}
-
-void cli_add_failure(cJSON *object, int error, const char *text)
-{
-    cJSON_AddStringToObject(object, "error", leat_error_name(error));
-    cJSON_AddStringToObject(object, "text", text);
-    if (cli_about_log >= 0 && !cJSON_HasObjectItem(object, "log"))
-        cli_add_number(object, "log", (uint64_t)cli_about_log);
-}
-
-int cli_exit_for(int error)
-{
-    switch (error) {
-    case LEAT_OK:
-        return CLI_OK;
-    case LEAT_ESYSTEM:
-    case LEAT_ENONODE:
-        return CLI_UNREACHABLE;
-    case LEAT_ECORRUPT:
-    case LEAT_ECHAIN:
-    case LEAT_EDAMAGED:
-    case LEAT_EDIVERGED:
-        return CLI_DAMAGE;
-    case LEAT_EDEADLINE:
-    case LEAT_ECLOSED:
-    case LEAT_ESESSION:
-    case LEAT_EDELETED:
-    case LEAT_ESTRANDED:
-        return CLI_UNKNOWN;
-    case LEAT_ECONFLICT: /* certainly not appended, like a failed condition */
-    default:
-        return CLI_FAILED;
-    }
-}
-
-const char *cli_advice(int error)
-{
-    switch (error) {
-    case LEAT_EPERM:
-        return " (only the node's user, root, and those in clients.uids or clients.gids may "
-               "attach)";
-    case LEAT_ENOLOG:
-        return " (leat log ls lists them)";
-    case LEAT_ENOLEADER:
-        return " (check with leat status and leat health that a majority is running)";
-    case LEAT_ESYSTEM:
-        return " (is this process or the node out of open files? see ulimit -n)";
-    case LEAT_ELEVEL:
-        return " (use --ack durable, or a log that was created with --replicated)";
-    default:
-        return "";
-    }
-}
-
-const char *cli_socket_path(const struct cli_common *common)
-{
-    const char *path = common->socket ? common->socket : getenv("LEAT_SOCKET");
-    return path && path[0] ? path : LEAT_DEFAULT_SOCKET;
-}
-
-static int fail_with(const struct cli_common *common, int error, int exit_code)
-{
-    const char *path = cli_socket_path(common);
-    if (error == LEAT_EINVAL && strlen(path) > SOCKET_PATH_MAX)
-        return cli_fail(CLI_USAGE, error,
-                        "%s: the socket's path has %zu bytes, expected at most %zu: %s",
-                        common->name, strlen(path), SOCKET_PATH_MAX, path);
-    if (error == LEAT_ENONODE)
-        return cli_fail(CLI_UNREACHABLE, error,
-                        "%s: no node answers at %s: start leatd, or name the socket of one that "
-                        "runs (--socket, --config, $LEAT_SOCKET), or run leat cluster up",
-                        common->name, path);
-    if (error == LEAT_ENOLOG && cli_about_log >= 0)
-        return cli_fail(exit_code, error, "%s: no such log: %" PRId64 "%s", common->name,
-                        cli_about_log, cli_advice(error));
-    const char *cause = cli_timeout_cause(common, error);
-    if (cause)
-        return cli_fail(exit_code, error, "%s: %s (%s)", common->name, leat_error_text(error),
-                        cause);
-    return cli_fail(exit_code, error, "%s: %s%s", common->name, leat_error_text(error),
-                    cli_advice(error));
-}
-
-int cli_fail_error(const struct cli_common *common, int error)
-{
-    return fail_with(common, error, cli_exit_for(error));
-}
-
-int cli_fail_append(const struct cli_common *common, int error)
-{
-    bool unknown = leat_outcome(error) == LEAT_END_UNKNOWN;
-    return fail_with(common, error, unknown ? CLI_UNKNOWN : cli_exit_for(error));
-}
-
-int cli_fail_look(const struct cli_common *common, int error)
-{
-    char text[CLI_QUORUM_BYTES];
-    if (error == LEAT_EDEADLINE && cli_about_log >= 0 &&
-        cli_disk_problem(common, (uint32_t)cli_about_log, text))
-        return cli_fail(CLI_UNREACHABLE, error, "%s: %s", common->name, text);
-    if (error == LEAT_EDEADLINE || error == LEAT_ECLOSED)
-        return cli_fail(CLI_UNREACHABLE, error, "%s: the node at %s did not answer in time",
-                        common->name, cli_socket_path(common));
-    return cli_fail_error(common, error);
-}
-
 static void on_signal(int signal_number)
 {
     (void)signal_number;
@@ -523,13 +383,6 @@ static int command_run(int count, char **arguments)
     return command->run(count - words, arguments + words);
 }
 
-static void put_failure(void)
-{
-    cJSON *object = cJSON_CreateObject();
-    cli_add_failure(object, failure.error, failure.text);
-    cli_put_json(object);
-}
-
 /* What was printed did not all arrive, and not because its reader went away: that is its right.
  * Which write failed, and why, is long gone where a command prints much. */
 static bool output_is_lost(void)
@@ -554,8 +407,8 @@ int main(int count, char **arguments)
     sigaction(SIGALRM, &action, NULL);
     signal(SIGPIPE, SIG_IGN);
     int exit_code = command_run(count, arguments);
-    if (exit_code != CLI_OK && failure.text[0] && cli_asks_for("--json", NULL, count, arguments))
-        put_failure();
+    if (exit_code != CLI_OK && cli_asks_for("--json", NULL, count, arguments))
+        cli_put_failure();
     if (exit_code == CLI_OK && output_is_lost())
         return cli_say(CLI_FAILED,
                        "stdout: the output is incomplete: stdout is closed or its disk is full");

@@ -33,6 +33,8 @@ enum cli_exit {
 
 struct cli_common;
 
+/* ---- errors.c ---- */
+
 /* SIGINT or SIGTERM came. */
 extern volatile sig_atomic_t cli_interrupted;
 
@@ -50,7 +52,25 @@ int cli_fail(int exit_code, int error, const char *format, ...)
 /* What tells a failure in an object: error, text and log. */
 void cli_add_failure(cJSON *object, int error, const char *text);
 
-/* As above for an error of the library: chooses the exit code and says what to do. */
+/* Prints that object for the last cli_fail(), if there was one. */
+void cli_put_failure(void);
+
+/* What to do about an error, as " (...)", or "". */
+const char *cli_advice(int error);
+
+/* The exit code that an error of the library has when something was asked to be done. */
+int cli_exit_for(int error);
+
+int cli_usage(const struct cli_common *common, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* "leat: warning: ..." on stderr, for an argument that has no effect or may be misunderstood. */
+void cli_warn(const struct cli_common *common, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* ---- request_errors.c ---- */
+
+/* As cli_fail() for an error of the library: chooses the exit code and says what to do. */
 int cli_fail_error(const struct cli_common *common, int error);
 /* For how an append, or a fence, ended. */
 int cli_fail_append(const struct cli_common *common, int error);
@@ -60,11 +80,13 @@ int cli_fail_look(const struct cli_common *common, int error);
 /* The socket as the library resolves it. */
 const char *cli_socket_path(const struct cli_common *common);
 
-/* What to do about an error, as " (...)", or "". */
-const char *cli_advice(int error);
-
-/* The exit code that an error of the library has when something was asked to be done. */
-int cli_exit_for(int error);
+/* What an operation answered: its line, or why not. */
+int cli_operated(const struct cli_common *common, int rc, const char *explanation);
+/* As above for a change of a log: the node judges names and sizes, and one that can be no log's is
+ * wrong usage as if it had been seen here. */
+int cli_settled(const struct cli_common *common, int rc, const char *explanation);
+/* Reports the answer to a change if it is an error. */
+int cli_changed(const struct cli_common *common, int rc, const char *explanation);
 
 /* ---- leat_options.c ---- */
 
@@ -124,12 +146,6 @@ int cli_read(struct cli_common *common, const struct cli_option *options, size_t
              int count, char **arguments);
 /* Is one of the two among the options? `other` may be NULL. */
 bool cli_asks_for(const char *option, const char *other, int count, char **arguments);
-int cli_usage(const struct cli_common *common, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
-
-/* "leat: warning: ..." on stderr, for an argument that has no effect or may be misunderstood. */
-void cli_warn(const struct cli_common *common, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
 /* Refuses the operands after the first `most`. `expected` describes those that are allowed. */
 int cli_operands_at_most(const struct cli_common *common, int most, const char *expected);
 
@@ -309,12 +325,6 @@ int cli_cluster_replace(int count, char **arguments);
 /* The socket of a running node of the default local cluster. False: there is none, or $LEAT_SOCKET
  * or the default socket takes precedence. */
 bool cli_cluster_socket(char path[256]);
-
-/* What an operation answered: its line, or why not. */
-int cli_operated(const struct cli_common *common, int rc, const char *explanation);
-/* As above for a change of a log: the node judges names and sizes, and one that can be no log's is
- * wrong usage as if it had been seen here. */
-int cli_settled(const struct cli_common *common, int rc, const char *explanation);
 
 /* ---- leat_allow.c ---- */
 

@@ -4,7 +4,6 @@
  * and --help, and a wrong value is told by its option. One thread. Tests: tests/client/test_cli.sh.
  */
 #include <errno.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,27 +11,6 @@
 #include "base/suggest.h"
 #include "topic/leat_topic.h"
 #include "node/config.h"
-
-int cli_usage(const struct cli_common *common, const char *format, ...)
-{
-    char line[512];
-    va_list arguments;
-    va_start(arguments, format);
-    vsnprintf(line, sizeof(line), format, arguments);
-    va_end(arguments);
-    return cli_fail(CLI_USAGE, LEAT_EINVAL, "%s: %s: see leat %s --help", common->name, line,
-                    common->name);
-}
-
-void cli_warn(const struct cli_common *common, const char *format, ...)
-{
-    char line[512];
-    va_list arguments;
-    va_start(arguments, format);
-    vsnprintf(line, sizeof(line), format, arguments);
-    va_end(arguments);
-    cli_say(CLI_OK, "warning: %s: %s", common->name, line);
-}
 
 int cli_operands_at_most(const struct cli_common *common, int most, const char *expected)
 {

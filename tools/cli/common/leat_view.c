@@ -319,15 +319,3 @@ int cli_fail_if_elsewhere(const struct cli_common *common, uint32_t log)
                     ": run this on a node with a replica (%s)",
                     common->name, self, log, cli_ids_text(&replicas, text));
 }
-
-int cli_changed(const struct cli_common *common, int rc, const char *explanation)
-{
-    if (rc == LEAT_EPERM)
-        return cli_fail(CLI_FAILED, rc, "%s: only the node's user and root may do this",
-                        common->name);
-    if (rc == LEAT_OK)
-        return CLI_OK;
-    if (explanation[0] && cli_exit_for(rc) == CLI_FAILED && !cli_timeout_cause(common, rc))
-        return cli_fail(CLI_FAILED, rc, "%s: %s", common->name, explanation);
-    return cli_operated(common, rc, explanation);
-}

@@ -78,8 +78,6 @@ int cli_fail_no_node(const struct cli_common *common, const cJSON *view, uint32_
 /* If the log exists without a copy on this node, reports where its replicas are and returns the
  * exit code. Otherwise prints nothing and returns CLI_OK. */
 int cli_fail_if_elsewhere(const struct cli_common *common, uint32_t log);
-/* Reports the answer to a change if it is an error. */
-int cli_changed(const struct cli_common *common, int rc, const char *explanation);
 
 /* ---- leat_wait.c ---- */
 

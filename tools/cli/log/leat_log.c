@@ -167,12 +167,6 @@ static int log_entry(const struct cli_common *common, uint32_t log,
     return exit_code;
 }
 
-int cli_settled(const struct cli_common *common, int rc, const char *explanation)
-{
-    int exit_code = cli_operated(common, rc, explanation);
-    return rc == LEAT_EINVAL ? CLI_USAGE : exit_code;
-}
-
 /* ---- create ---- */
 
 static int create_run(const struct cli_common *common, const struct leat_log_entry *settings,

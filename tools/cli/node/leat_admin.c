@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * leat transfer, amnesia, fence, format; how an operation's answer is told.
+ * leat transfer, amnesia, fence, format.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -62,34 +62,6 @@ static const char format_help[] =
     "examples:\n"
     "  leat format --config node1.yaml\n"
     "  leat format --config node4.yaml --join \"$TOKEN\"\n";
-
-int cli_operated(const struct cli_common *common, int rc, const char *explanation)
-{
-    if (rc == LEAT_OK && common->json) {
-        cJSON *object = cJSON_CreateObject();
-        cJSON_AddBoolToObject(object, "done", true);
-        cJSON_AddStringToObject(object, "text", explanation);
-        cli_put_json(object);
-        return CLI_OK;
-    }
-    if (rc == LEAT_OK) {
-        printf("%s\n", explanation[0] ? explanation : "done");
-        return CLI_OK;
-    }
-    const char *cause = cli_timeout_cause(common, rc);
-    if (cause)
-        return cli_fail(cli_exit_for(rc), rc, "%s: %s%s", common->name, cause,
-                        rc == LEAT_EDEADLINE ? " (the request may still take effect)" : "");
-    if ((rc == LEAT_ECLOSED || rc == LEAT_EDEADLINE) && explanation[0] == 0)
-        return cli_fail(CLI_UNKNOWN, rc, "%s: %s: the request may still take effect", common->name,
-                        rc == LEAT_ECLOSED ? "the node closed the connection" : "timed out");
-    if (explanation[0] == 0)
-        return cli_fail_error(common, rc);
-    if (rc == LEAT_ENOTLEADER || rc == LEAT_EINVAL) /* the explanation is complete */
-        return cli_fail(cli_exit_for(rc), rc, "%s: %s", common->name, explanation);
-    return cli_fail(cli_exit_for(rc), rc, "%s: %s (%s)", common->name, leat_error_text(rc),
-                    explanation);
-}
 
 int cli_transfer(int count, char **arguments)
 {
