@@ -6,6 +6,7 @@
  * One thread. Tests: tests/system/test_typed_input.py, tests/client/test_cli.sh.
  */
 #include <ctype.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -43,6 +44,24 @@ struct scan {
 };
 
 static char **operands; /* lives until the program exits */
+
+bool cli_number(const char *text, uint64_t high, uint64_t *ret_value)
+{
+    char *end;
+    errno = 0;
+    if (text[0] < '0' || text[0] > '9')
+        return false;
+    unsigned long long value = strtoull(text, &end, 10);
+    if (errno != 0 || *end != 0 || value > high)
+        return false;
+    *ret_value = value;
+    return true;
+}
+
+bool cli_seconds(const char *text, uint64_t *ret_ns)
+{
+    return leat_parse_duration(text, CLI_SECOND_NS, ret_ns) == LEAT_PARSED;
+}
 
 static bool looks_like_number(const char *text)
 {

@@ -149,8 +149,6 @@ bool cli_asks_for(const char *option, const char *other, int count, char **argum
 /* Refuses the operands after the first `most`. `expected` describes those that are allowed. */
 int cli_operands_at_most(const struct cli_common *common, int most, const char *expected);
 
-bool cli_number(const char *text, uint64_t high, uint64_t *ret_value);
-bool cli_seconds(const char *text, uint64_t *ret_ns);
 /* A log by number or name; asks the node for a name. CLI_OK or an exit code after its line. */
 int cli_log(const struct cli_common *common, const char *text, uint32_t *ret_log);
 /* The log that --log or the only operand names. */
@@ -161,6 +159,8 @@ int cli_only_log(struct cli_common *common, const char *option, bool optional, u
 /* " (did you mean 'orders'?)" if the node has a log with a similar name, else "". */
 const char *cli_log_suggestion(const struct cli_common *common, const char *name);
 
+/* ---- requests.c ---- */
+
 /* Attaches with a small ring, for what appends little or nothing. */
 int cli_attach(const struct cli_common *common, struct leat_client **ret_client);
 
@@ -169,7 +169,14 @@ int cli_attach(const struct cli_common *common, struct leat_client **ret_client)
 int cli_attach_within(struct leat_options *options, uint64_t timeout_ns,
                       struct leat_client **ret_client);
 
+/* The node's state, of one log when `log` is not NULL. CLI_OK or an exit code after its line. */
+int cli_state(const struct cli_common *common, const uint32_t *log, cJSON **ret_root,
+              char **ret_text);
+
 /* ---- leat_arguments.c ---- */
+
+bool cli_number(const char *text, uint64_t high, uint64_t *ret_value);
+bool cli_seconds(const char *text, uint64_t *ret_ns);
 
 /* Stores the options' values and sets the operands. CLI_OK, or an exit code after its message. */
 int cli_arguments(struct cli_common *common, const struct cli_option *options, size_t option_count,
@@ -266,9 +273,6 @@ const char *cli_date_text(uint64_t ns, char buffer[32]);
 /* A member of a JSON object: 0, "" or NULL without it. */
 uint64_t cli_json_number(const cJSON *object, const char *name);
 const char *cli_json_string(const cJSON *object, const char *name);
-/* The node's state, of one log when `log` is not NULL. CLI_OK or an exit code after its line. */
-int cli_state(const struct cli_common *common, const uint32_t *log, cJSON **ret_root,
-              char **ret_text);
 
 /* ---- commands ---- */
 

@@ -3,7 +3,6 @@
  * The commands' options: read by a table per command, so that each has --socket, --config, --json
  * and --help, and a wrong value is told by its option. One thread. Tests: tests/client/test_cli.sh.
  */
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,24 +17,6 @@ int cli_operands_at_most(const struct cli_common *common, int most, const char *
         return CLI_OK;
     return cli_usage(common, "unexpected argument '%s', expected %s%s", common->operands[most],
                      expected, common->split_hint);
-}
-
-bool cli_number(const char *text, uint64_t high, uint64_t *ret_value)
-{
-    char *end;
-    errno = 0;
-    if (text[0] < '0' || text[0] > '9')
-        return false;
-    unsigned long long value = strtoull(text, &end, 10);
-    if (errno != 0 || *end != 0 || value > high)
-        return false;
-    *ret_value = value;
-    return true;
-}
-
-bool cli_seconds(const char *text, uint64_t *ret_ns)
-{
-    return leat_parse_duration(text, CLI_SECOND_NS, ret_ns) == LEAT_PARSED;
 }
 
 static int socket_of_config(struct cli_common *common, const char *path)
@@ -170,27 +151,4 @@ int cli_only_log(struct cli_common *common, const char *option, bool optional, u
     if (optional && !option && common->operand_count == 0)
         option = CLI_DEFAULT_LOG;
     return exit_code == CLI_OK ? cli_log_operand(common, option, ret_log) : exit_code;
-}
-
-#define ATTACH_NS 2000000000u
-
-int cli_attach(const struct cli_common *common, struct leat_client **ret_client)
-{
-    struct leat_options options = {.socket = common->socket,
-                                   .ring_bytes = 64u << 10,
-                                   .in_flight_max = 64,
-                                   .attach_timeout_ns = ATTACH_NS};
-    int rc = leat_attach(&options, ret_client);
-    return rc == LEAT_OK ? CLI_OK : cli_fail_look(common, rc);
-}
-
-int cli_attach_within(struct leat_options *options, uint64_t timeout_ns,
-                      struct leat_client **ret_client)
-{
-    options->attach_timeout_ns = ATTACH_NS;
-    int rc = leat_attach(options, ret_client);
-    if (rc != LEAT_EDEADLINE || timeout_ns <= ATTACH_NS)
-        return rc;
-    options->attach_timeout_ns = timeout_ns - ATTACH_NS;
-    return leat_attach(options, ret_client);
 }

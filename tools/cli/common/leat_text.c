@@ -10,7 +10,7 @@
 #include <time.h>
 
 #include "base/json.h"
-#include "common/leat_view.h"
+#include "common/leat_cli.h"
 
 /* Length of the UTF-8 sequence at `at`; 0: none (RFC 3629: no overlong forms, no surrogates). */
 static size_t utf8_length(const uint8_t *at, size_t left)
@@ -161,35 +161,4 @@ const char *cli_json_string(const cJSON *object, const char *name)
 {
     const cJSON *item = cJSON_GetObjectItemCaseSensitive(object, name);
     return cJSON_IsString(item) ? item->valuestring : "";
-}
-
-int cli_state(const struct cli_common *common, const uint32_t *log, cJSON **ret_root,
-              char **ret_text)
-{
-    char *text;
-    int rc =
-        log ? leat_status_log(common->socket, *log, &text) : leat_status(common->socket, &text);
-    if (rc != LEAT_OK)
-        return cli_fail_look(common, rc);
-    cJSON *root = cli_parse_json(text);
-    const cJSON *logs = cJSON_GetObjectItemCaseSensitive(root, "logs");
-    int exit_code = CLI_OK;
-    if (!root)
-        exit_code =
-            cli_fail(CLI_FAILED, LEAT_EPROTO, "%s: the node's answer is not JSON", common->name);
-    else if (log && cJSON_GetArraySize(logs) == 0 && cli_fail_if_elsewhere(common, *log) != CLI_OK)
-        exit_code = CLI_FAILED;
-    else if (log && cJSON_GetArraySize(logs) == 0)
-        exit_code =
-            cli_fail(CLI_FAILED, LEAT_ENOLOG,
-                     "%s: this node has no log %" PRIu32 ": see leat log ls", common->name, *log);
-    if (exit_code != CLI_OK || !ret_text)
-        free(text);
-    else
-        *ret_text = text;
-    if (exit_code != CLI_OK)
-        cJSON_Delete(root);
-    else
-        *ret_root = root;
-    return exit_code;
 }

@@ -68,7 +68,7 @@ void cli_ids_put(cJSON *object, const char *name, const struct cli_ids *set)
 /* ---- the view ---- */
 
 /* A node of release 0.1.0 answers with its ordinary status, which has no "nodes". */
-static int view_read(const char *socket, cJSON **ret_view)
+int cli_view_read(const char *socket, cJSON **ret_view)
 {
     char *text;
     int rc = leat_cluster_status(socket, &text);
@@ -85,56 +85,10 @@ static int view_read(const char *socket, cJSON **ret_view)
     return LEAT_OK;
 }
 
-static int view_refuse_outdated(const struct cli_common *common, const cJSON *view)
-{
-    const char *cause = cli_json_string(view, "expelled");
-    if (cause[0] == 0 || strcmp(cause, "removed") == 0)
-        return cli_fail_look(common, LEAT_EREMOVED);
-    return cli_fail(CLI_FAILED, LEAT_EREMOVED, "%s: this node %s", common->name,
-                    cli_json_string(view, "expelled_text"));
-}
-
-int cli_view(const struct cli_common *common, cJSON **ret_view)
-{
-    int rc = view_read(common->socket, ret_view);
-    if (rc == LEAT_OK && cli_view_is_outdated(*ret_view)) {
-        int exit_code = view_refuse_outdated(common, *ret_view);
-        cJSON_Delete(*ret_view);
-        *ret_view = NULL;
-        return exit_code;
-    }
-    if (rc == LEAT_EVERSION)
-        return cli_fail(CLI_FAILED, rc, "%s: this node's leatd is too old: upgrade it first",
-                        common->name);
-    return rc == LEAT_OK ? CLI_OK : cli_fail_look(common, rc);
-}
-
-/* *ret_rc is the answer of leat_tail(). */
-static int tail_ask(const struct cli_common *common, uint32_t log, uint64_t *ret_position,
-                    int *ret_rc)
-{
-    struct leat_client *client;
-    int exit_code = cli_attach(common, &client);
-    if (exit_code != CLI_OK)
-        return exit_code;
-    int rc = leat_tail(client, log, LEAT_ACK_DURABLE, ret_position, NULL);
-    leat_detach(client);
-    *ret_rc = rc == LEAT_EDEADLINE ? LEAT_ENOLEADER : rc;
-    return CLI_OK;
-}
-
-/* A user who may not read log 0 gets the view as it is. */
-int cli_view_refresh(const struct cli_common *common)
-{
-    int rc = LEAT_OK;
-    int exit_code = tail_ask(common, 0, NULL, &rc);
-    return rc == LEAT_OK || rc == LEAT_EACCESS ? exit_code : cli_fail_error(common, rc);
-}
-
 cJSON *cli_view_try(const char *socket)
 {
     cJSON *view = NULL;
-    return view_read(socket, &view) == LEAT_OK ? view : NULL;
+    return cli_view_read(socket, &view) == LEAT_OK ? view : NULL;
 }
 
 const cJSON *cli_view_nodes(const cJSON *view)
@@ -235,52 +189,9 @@ void cli_placement_print(const cJSON *log)
     }
 }
 
-int cli_copy_state(const struct cli_common *common, uint32_t log, cJSON **ret_state)
-{
-    char *text;
-    int rc = leat_status_log(common->socket, log, &text);
-    if (rc != LEAT_OK)
-        return cli_fail_look(common, rc);
-    cJSON *root = cli_parse_json(text);
-    free(text);
-    if (!root)
-        return cli_fail_look(common, LEAT_EPROTO);
-    *ret_state = cJSON_DetachItemFromArray(cJSON_GetObjectItemCaseSensitive(root, "logs"), 0);
-    cJSON_Delete(root);
-    return CLI_OK;
-}
-
 const char *cli_role(const cJSON *state)
 {
     return cli_json_number(state, "mirror") ? "mirror" : cli_json_string(state, "role");
-}
-
-int cli_log_end(const struct cli_common *common, uint32_t log, uint64_t *ret_position)
-{
-    int rc = LEAT_OK;
-    int exit_code = tail_ask(common, log, ret_position, &rc);
-    return rc == LEAT_OK ? exit_code : cli_fail_error(common, rc);
-}
-
-/* Other errors than a timeout are left to the request that follows. */
-int cli_mirror_await(const struct cli_common *common, struct leat_client *client, uint32_t log)
-{
-    uint64_t reached_pos = 0;
-    int rc = LEAT_OK;
-    do {
-        cJSON *state = NULL;
-        int exit_code = cli_copy_state(common, log, &state);
-        bool is_replica = state && !cli_json_number(state, "mirror");
-        uint64_t commit_pos = cli_json_number(state, "commit_durable");
-        cJSON_Delete(state);
-        if (exit_code != CLI_OK || is_replica)
-            return exit_code;
-        if (rc != LEAT_OK && commit_pos <= reached_pos)
-            return cli_fail_error(common, LEAT_ENOLEADER);
-        reached_pos = commit_pos;
-        rc = leat_tail(client, log, LEAT_ACK_DURABLE, NULL, NULL);
-    } while ((rc == LEAT_EDEADLINE || rc == LEAT_ENOLEADER) && !cli_interrupted);
-    return CLI_OK;
 }
 
 /* ---- arguments and errors ---- */

@@ -3,6 +3,7 @@
  * The commands about nodes and placement. They all work from the cluster view (leat_cluster(3)).
  *
  *   leat_view.c    reads the view and finds things in it
+ *   requests.c     asks the node, and reports errors
  *   leat_wait.c    waits until a change is complete, and shows its progress
  *   leat_join.c    leat node add and replace
  *   leat_node.c    the other leat node commands
@@ -37,10 +38,8 @@ const char *cli_ids_text(const struct cli_ids *set, char text[CLI_IDS_TEXT_BYTES
 struct cli_ids cli_ids_of(const cJSON *object, const char *name);
 void cli_ids_put(cJSON *object, const char *name, const struct cli_ids *set);
 
-/* The caller deletes the view. Fails on a node that was removed. */
-int cli_view(const struct cli_common *common, cJSON **ret_view);
-/* Waits until the node has applied every change that log 0 has committed. */
-int cli_view_refresh(const struct cli_common *common);
+/* Prints nothing, and returns the library's error. The caller deletes the view. */
+int cli_view_read(const char *socket, cJSON **ret_view);
 /* Prints nothing. NULL if the node does not answer, or is too old to have a view. */
 cJSON *cli_view_try(const char *socket);
 
@@ -61,14 +60,8 @@ bool cli_view_is_outdated(const cJSON *view);
  * `log` may be NULL. */
 void cli_placement_put(cJSON *object, const cJSON *log);
 void cli_placement_print(const cJSON *log);
-/* The log's object in the node's status, which the caller deletes. NULL: the node has no copy. */
-int cli_copy_state(const struct cli_common *common, uint32_t log, cJSON **ret_state);
-/* The role in such an object, or "mirror". */
+/* The role in a log's object of the node's status, or "mirror". */
 const char *cli_role(const cJSON *state);
-/* The log's durable end, confirmed by a quorum. A node without a copy creates a mirror. */
-int cli_log_end(const struct cli_common *common, uint32_t log, uint64_t *ret_position);
-/* If this node reads the log through a mirror, waits while the mirror copies what is committed. */
-int cli_mirror_await(const struct cli_common *common, struct leat_client *client, uint32_t log);
 
 /* Reads a node id such as "4" or "node4". `what` names the argument. */
 int cli_node_id(const struct cli_common *common, const char *what, const char *text,
@@ -78,6 +71,19 @@ int cli_fail_no_node(const struct cli_common *common, const cJSON *view, uint32_
 /* If the log exists without a copy on this node, reports where its replicas are and returns the
  * exit code. Otherwise prints nothing and returns CLI_OK. */
 int cli_fail_if_elsewhere(const struct cli_common *common, uint32_t log);
+
+/* ---- requests.c ---- */
+
+/* The caller deletes the view. Fails on a node that was removed. */
+int cli_view(const struct cli_common *common, cJSON **ret_view);
+/* Waits until the node has applied every change that log 0 has committed. */
+int cli_view_refresh(const struct cli_common *common);
+/* The log's object in the node's status, which the caller deletes. NULL: the node has no copy. */
+int cli_copy_state(const struct cli_common *common, uint32_t log, cJSON **ret_state);
+/* The log's durable end, confirmed by a quorum. A node without a copy creates a mirror. */
+int cli_log_end(const struct cli_common *common, uint32_t log, uint64_t *ret_position);
+/* If this node reads the log through a mirror, waits while the mirror copies what is committed. */
+int cli_mirror_await(const struct cli_common *common, struct leat_client *client, uint32_t log);
 
 /* ---- leat_wait.c ---- */
 

@@ -2,7 +2,9 @@
  *
  * leat doctor checks a host for a node, before or after its start. It changes nothing.
  *
- *   leat_doctor.c   the command, and its findings
+ *   leat_doctor.c   the command
+ *   doctor_findings.c  collects and prints the findings
+ *   doctor_system.c    reads the kernel's files and clocks
  *   doctor_card.c   card and driver, IOMMU, huge pages, NUMA
  *   doctor_host.c   cores, governor, limits, io_uring, clock
  *   doctor_disk.c   file systems, write cache, flush time
@@ -42,6 +44,8 @@ void doctor_say(struct doctor *doctor, const char *check, enum doctor_verdict ve
 /* The command that fixes the newest finding. Every warning and error has one. */
 void doctor_fix(struct doctor *doctor, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+unsigned doctor_count(const cJSON *findings, enum doctor_verdict verdict);
+void doctor_print(const cJSON *findings);
 
 /* The first line of a small file, whose path is formatted. False, and "", if it cannot be read. */
 bool doctor_read(char text[DOCTOR_TEXT_BYTES], const char *format, ...)

@@ -1,6 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include <limits.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,72 +26,6 @@ static const char help[] =
     "examples:\n"
     "  leat doctor\n"
     "  leat doctor --config node1.yaml --json\n";
-
-static const char *const verdict_names[] = {"ok", "skipped", "warning", "error"};
-
-void doctor_say(struct doctor *doctor, const char *check, enum doctor_verdict verdict,
-                const char *format, ...)
-{
-    char text[2 * DOCTOR_TEXT_BYTES];
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(text, sizeof(text), format, arguments);
-    va_end(arguments);
-    cJSON *finding = cJSON_CreateObject();
-    cJSON_AddStringToObject(finding, "check", check);
-    cJSON_AddStringToObject(finding, "status", verdict_names[verdict]);
-    cJSON_AddStringToObject(finding, "text", text);
-    cJSON_AddItemToArray(doctor->findings, finding);
-}
-
-void doctor_fix(struct doctor *doctor, const char *format, ...)
-{
-    char text[2 * DOCTOR_TEXT_BYTES];
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(text, sizeof(text), format, arguments);
-    va_end(arguments);
-    cJSON_AddStringToObject(
-        cJSON_GetArrayItem(doctor->findings, cJSON_GetArraySize(doctor->findings) - 1), "fix",
-        text);
-}
-
-bool doctor_read(char text[DOCTOR_TEXT_BYTES], const char *format, ...)
-{
-    char path[PATH_MAX];
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(path, sizeof(path), format, arguments);
-    va_end(arguments);
-    FILE *file = fopen(path, "re");
-    if (!file || !fgets(text, DOCTOR_TEXT_BYTES, file))
-        text[0] = 0;
-    text[strcspn(text, "\n")] = 0;
-    bool is_read = file && !ferror(file);
-    if (file)
-        (void)fclose(file);
-    return is_read;
-}
-
-uint64_t doctor_clock_ns(clockid_t clock)
-{
-    struct timespec now;
-    clock_gettime(clock, &now);
-    return (uint64_t)now.tv_sec * CLI_SECOND_NS + (uint64_t)now.tv_nsec;
-}
-
-bool doctor_list_has(const char *list, long number)
-{
-    while (*list >= '0' && *list <= '9') {
-        char *end;
-        long first = strtol(list, &end, 10);
-        long last = *end == '-' ? strtol(end + 1, &end, 10) : first;
-        if (first <= number && number <= last)
-            return true;
-        list = end + (*end == ',');
-    }
-    return false;
-}
 
 /* ---- the node ---- */
 
@@ -167,27 +99,6 @@ static void check_all(struct doctor *doctor, const char *path)
 
 /* ---- the result ---- */
 
-static unsigned count_of(const cJSON *findings, enum doctor_verdict verdict)
-{
-    const cJSON *finding;
-    unsigned count = 0;
-    cJSON_ArrayForEach(finding, findings) count +=
-        strcmp(cli_json_string(finding, "status"), verdict_names[verdict]) == 0;
-    return count;
-}
-
-static void findings_print(const cJSON *findings)
-{
-    const cJSON *finding;
-    cJSON_ArrayForEach(finding, findings)
-    {
-        printf("%-8s %-12s %s\n", cli_json_string(finding, "status"),
-               cli_json_string(finding, "check"), cli_json_string(finding, "text"));
-        if (cli_json_string(finding, "fix")[0])
-            printf("%-21s fix: %s\n", "", cli_json_string(finding, "fix"));
-    }
-}
-
 int cli_doctor(int count, char **arguments)
 {
     struct cli_common common = {
@@ -205,14 +116,14 @@ int cli_doctor(int count, char **arguments)
     check_all(&doctor, common.config);
     cJSON_Delete(doctor.status);
     cJSON_Delete(doctor.view);
-    unsigned errors = count_of(doctor.findings, DOCTOR_ERROR);
-    unsigned warnings = count_of(doctor.findings, DOCTOR_WARNING);
+    unsigned errors = doctor_count(doctor.findings, DOCTOR_ERROR);
+    unsigned warnings = doctor_count(doctor.findings, DOCTOR_WARNING);
     cli_add_number(root, "errors", errors);
     cli_add_number(root, "warnings", warnings);
     if (common.json) {
         cli_put_json(root);
     } else {
-        findings_print(doctor.findings);
+        doctor_print(doctor.findings);
         printf("\n%u error%s, %u warning%s\n", errors, errors == 1 ? "" : "s", warnings,
                warnings == 1 ? "" : "s");
         cJSON_Delete(root);

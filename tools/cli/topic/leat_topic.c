@@ -8,10 +8,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/suggest.h"
-
-#define TOPICS_MAX 1024u /* each takes a log at least */
-
 static const char create_help[] =
     "usage: leat topic create NAME --partitions N [OPTION...]\n"
     "\n"
@@ -89,48 +85,6 @@ static struct leat_topic_entry topics[TOPICS_MAX];
 
 /* ---- shared with other commands ---- */
 
-static size_t topics_try(const struct cli_common *common)
-{
-    size_t count = 0;
-    return leat_topics(common->socket, topics, TOPICS_MAX, &count) == LEAT_OK ? count : 0;
-}
-
-bool cli_is_topic(const struct cli_common *common, const char *name)
-{
-    for (size_t i = topics_try(common); i > 0; i--) {
-        if (strcmp(topics[i - 1].name, name) == 0)
-            return true;
-    }
-    return false;
-}
-
-static int fail_lookup(const struct cli_common *common, const char *name, int error)
-{
-    struct leat_suggestion suggestion = {.typed = name};
-    struct leat_log_entry log;
-    if (error == LEAT_ENOLOG)
-        return cli_fail(CLI_FAILED, error,
-                        "%s: the topic '%s' is incomplete: repeat the leat topic create or leat "
-                        "topic rm that was interrupted",
-                        common->name, name);
-    if (error != LEAT_ENOTFOUND)
-        return cli_fail_look(common, error);
-    if (leat_log_find(common->socket, name, &log) == LEAT_OK)
-        return cli_fail(CLI_FAILED, error, "%s: '%s' is a log, not a topic: see leat topic ls",
-                        common->name, name);
-    for (size_t i = topics_try(common); i > 0; i--)
-        leat_suggest(&suggestion, topics[i - 1].name);
-    return cli_fail(CLI_FAILED, error, "%s: no topic is named '%s'%s: see leat topic ls",
-                    common->name, name, leat_suggestion_text(&suggestion, ""));
-}
-
-int cli_topic_open(const struct cli_common *common, struct leat_client *client, const char *name,
-                   struct leat_topic **ret_topic)
-{
-    int rc = leat_topic_open(client, name, ret_topic);
-    return rc == LEAT_OK ? CLI_OK : fail_lookup(common, name, rc);
-}
-
 int cli_key_separator(const struct cli_common *common, const char **separator)
 {
     if (*separator && ((*separator)[0] == 0 || strchr(*separator, '\n')))
@@ -158,14 +112,6 @@ static int name_operand(const struct cli_common *common)
     if (common->operand_count == 0)
         return cli_usage(common, "NAME is missing");
     return cli_operands_at_most(common, 1, "one NAME");
-}
-
-int cli_topic_find(const struct cli_common *common, const char *name,
-                   struct leat_topic_entry *ret_entry, uint32_t *logs)
-{
-    int rc =
-        leat_topic_find(common->socket, name, ret_entry, logs, logs ? LEAT_TOPIC_PARTITIONS : 0);
-    return rc == LEAT_OK ? CLI_OK : fail_lookup(common, name, rc);
 }
 
 /* For a long call of the library that is safe to interrupt, and does not watch cli_interrupted. */

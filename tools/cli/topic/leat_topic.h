@@ -3,6 +3,7 @@
  * The commands about topics, consumers and transactions.
  *
  *   leat_topic.c     leat topic
+ *   topic_lookup.c   finds a topic by its name
  *   leat_consumer.c  leat consumer
  *   tail_topic.c     leat tail with --topic or --consumer
  *   tail_output.c    how leat tail prints a record
@@ -16,6 +17,8 @@
 
 #include "common/leat_view.h"
 
+#define TOPICS_MAX 1024u /* each takes a log at least */
+
 int cli_topic_create(int count, char **arguments);
 int cli_topic_ls(int count, char **arguments);
 int cli_topic_info(int count, char **arguments);
@@ -27,7 +30,7 @@ int cli_consumer_rm(int count, char **arguments);
 int cli_txn(int count, char **arguments);
 int cli_txn_ls(int count, char **arguments);
 
-/* ---- leat_topic.c ---- */
+/* ---- topic_lookup.c ---- */
 
 int cli_topic_open(const struct cli_common *common, struct leat_client *client, const char *name,
                    struct leat_topic **ret_topic);
@@ -36,6 +39,9 @@ int cli_topic_find(const struct cli_common *common, const char *name,
                    struct leat_topic_entry *ret_entry, uint32_t *logs);
 /* Does the node know a topic of that name? Prints nothing. */
 bool cli_is_topic(const struct cli_common *common, const char *name);
+
+/* ---- leat_topic.c ---- */
+
 /* Checks the value of --key-separator, and turns the two characters \t into a tab. */
 int cli_key_separator(const struct cli_common *common, const char **separator);
 /* What to do about an error from raising the feature level, as " (...)", or "". */

@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The requests that several commands make to the node. Each returns CLI_OK, or an exit code after
+ * it printed the error, except cli_attach_within(). One thread. Tests: tests/system/test_cli.py.
+ */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/leat_view.h"
+
+#define ATTACH_NS 2000000000u
+
+int cli_attach(const struct cli_common *common, struct leat_client **ret_client)
+{
+    struct leat_options options = {.socket = common->socket,
+                                   .ring_bytes = 64u << 10,
+                                   .in_flight_max = 64,
+                                   .attach_timeout_ns = ATTACH_NS};
+    int rc = leat_attach(&options, ret_client);
+    return rc == LEAT_OK ? CLI_OK : cli_fail_look(common, rc);
+}
+
+int cli_attach_within(struct leat_options *options, uint64_t timeout_ns,
+                      struct leat_client **ret_client)
+{
+    options->attach_timeout_ns = ATTACH_NS;
+    int rc = leat_attach(options, ret_client);
+    if (rc != LEAT_EDEADLINE || timeout_ns <= ATTACH_NS)
+        return rc;
+    options->attach_timeout_ns = timeout_ns - ATTACH_NS;
+    return leat_attach(options, ret_client);
+}
+
+int cli_state(const struct cli_common *common, const uint32_t *log, cJSON **ret_root,
+              char **ret_text)
+{
+    char *text;
+    int rc =
+        log ? leat_status_log(common->socket, *log, &text) : leat_status(common->socket, &text);
+    if (rc != LEAT_OK)
+        return cli_fail_look(common, rc);
+    cJSON *root = cli_parse_json(text);
+    const cJSON *logs = cJSON_GetObjectItemCaseSensitive(root, "logs");
+    int exit_code = CLI_OK;
+    if (!root)
+        exit_code =
+            cli_fail(CLI_FAILED, LEAT_EPROTO, "%s: the node's answer is not JSON", common->name);
+    else if (log && cJSON_GetArraySize(logs) == 0 && cli_fail_if_elsewhere(common, *log) != CLI_OK)
+        exit_code = CLI_FAILED;
+    else if (log && cJSON_GetArraySize(logs) == 0)
+        exit_code =
+            cli_fail(CLI_FAILED, LEAT_ENOLOG,
+                     "%s: this node has no log %" PRIu32 ": see leat log ls", common->name, *log);
+    if (exit_code != CLI_OK || !ret_text)
+        free(text);
+    else
+        *ret_text = text;
+    if (exit_code != CLI_OK)
+        cJSON_Delete(root);
+    else
+        *ret_root = root;
+    return exit_code;
+}
+
+static int view_refuse_outdated(const struct cli_common *common, const cJSON *view)
+{
+    const char *cause = cli_json_string(view, "expelled");
+    if (cause[0] == 0 || strcmp(cause, "removed") == 0)
+        return cli_fail_look(common, LEAT_EREMOVED);
+    return cli_fail(CLI_FAILED, LEAT_EREMOVED, "%s: this node %s", common->name,
+                    cli_json_string(view, "expelled_text"));
+}
+
+int cli_view(const struct cli_common *common, cJSON **ret_view)
+{
+    int rc = cli_view_read(common->socket, ret_view);
+    if (rc == LEAT_OK && cli_view_is_outdated(*ret_view)) {
+        int exit_code = view_refuse_outdated(common, *ret_view);
+        cJSON_Delete(*ret_view);
+        *ret_view = NULL;
+        return exit_code;
+    }
+    if (rc == LEAT_EVERSION)
+        return cli_fail(CLI_FAILED, rc, "%s: this node's leatd is too old: upgrade it first",
+                        common->name);
+    return rc == LEAT_OK ? CLI_OK : cli_fail_look(common, rc);
+}
+
+/* *ret_rc is the answer of leat_tail(). */
+static int tail_ask(const struct cli_common *common, uint32_t log, uint64_t *ret_position,
+                    int *ret_rc)
+{
+    struct leat_client *client;
+    int exit_code = cli_attach(common, &client);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    int rc = leat_tail(client, log, LEAT_ACK_DURABLE, ret_position, NULL);
+    leat_detach(client);
+    *ret_rc = rc == LEAT_EDEADLINE ? LEAT_ENOLEADER : rc;
+    return CLI_OK;
+}
+
+/* A user who may not read log 0 gets the view as it is. */
+int cli_view_refresh(const struct cli_common *common)
+{
+    int rc = LEAT_OK;
+    int exit_code = tail_ask(common, 0, NULL, &rc);
+    return rc == LEAT_OK || rc == LEAT_EACCESS ? exit_code : cli_fail_error(common, rc);
+}
+
+int cli_copy_state(const struct cli_common *common, uint32_t log, cJSON **ret_state)
+{
+    char *text;
+    int rc = leat_status_log(common->socket, log, &text);
+    if (rc != LEAT_OK)
+        return cli_fail_look(common, rc);
+    cJSON *root = cli_parse_json(text);
+    free(text);
+    if (!root)
+        return cli_fail_look(common, LEAT_EPROTO);
+    *ret_state = cJSON_DetachItemFromArray(cJSON_GetObjectItemCaseSensitive(root, "logs"), 0);
+    cJSON_Delete(root);
+    return CLI_OK;
+}
+
+int cli_log_end(const struct cli_common *common, uint32_t log, uint64_t *ret_position)
+{
+    int rc = LEAT_OK;
+    int exit_code = tail_ask(common, log, ret_position, &rc);
+    return rc == LEAT_OK ? exit_code : cli_fail_error(common, rc);
+}
+
+/* Other errors than a timeout are left to the request that follows. */
+int cli_mirror_await(const struct cli_common *common, struct leat_client *client, uint32_t log)
+{
+    uint64_t reached_pos = 0;
+    int rc = LEAT_OK;
+    do {
+        cJSON *state = NULL;
+        int exit_code = cli_copy_state(common, log, &state);
+        bool is_replica = state && !cli_json_number(state, "mirror");
+        uint64_t commit_pos = cli_json_number(state, "commit_durable");
+        cJSON_Delete(state);
+        if (exit_code != CLI_OK || is_replica)
+            return exit_code;
+        if (rc != LEAT_OK && commit_pos <= reached_pos)
+            return cli_fail_error(common, LEAT_ENOLEADER);
+        reached_pos = commit_pos;
+        rc = leat_tail(client, log, LEAT_ACK_DURABLE, NULL, NULL);
+    } while ((rc == LEAT_EDEADLINE || rc == LEAT_ENOLEADER) && !cli_interrupted);
+    return CLI_OK;
+}
