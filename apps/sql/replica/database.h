@@ -9,7 +9,7 @@
 #ifndef SQL_DATABASE_H
 #define SQL_DATABASE_H
 
-#include "common/fiber.h"
+#include "gateway/fiber.h"
 #include "leat/service.h"
 #include "replica/store.h"
 

@@ -3,7 +3,7 @@
  * Fibers on ucontext. A fiber is running, in the ready queue, in the queue of those that yielded,
  * or in the queue that it waits on.
  */
-#include "common/fiber.h"
+#include "gateway/fiber.h"
 
 #include <stdlib.h>
 #include <sys/mman.h>
