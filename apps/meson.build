@@ -20,9 +20,13 @@ service_dep = declare_dependency(include_directories: inc_service,
   dependencies: [public_client_dep, apps_crypto_dep, threads_dep])
 
 inc_gateway = include_directories('gateway/include')
-gateway_deps = [service_dep, uv_dep, dependency('libssl'), yaml_dep, http_dep, systemd_dep]
+# The parts without I/O. The fuzz targets link them without the event loop.
+gateway_core_dep = declare_dependency(include_directories: inc_gateway,
+  link_with: static_library('gateway_core', 'gateway/buffer.c', 'gateway/cursor.c', 'gateway/fiber.c',
+    include_directories: inc_gateway))
+gateway_deps = [gateway_core_dep, service_dep, uv_dep, dependency('libssl'), yaml_dep, http_dep, systemd_dep]
 gateway_dep = declare_dependency(include_directories: inc_gateway, compile_args: version_args,
-  link_with: static_library('gateway', 'gateway/buffer.c', 'gateway/connection.c',
+  link_with: static_library('gateway', 'gateway/connection.c',
     'gateway/login.c', 'gateway/logs.c', 'gateway/main.c',
     'gateway/metrics.c', 'gateway/options.c', 'gateway/tls.c', 'gateway/user_command.c', 'gateway/users.c',
     c_args: version_args, include_directories: inc_gateway, dependencies: gateway_deps),

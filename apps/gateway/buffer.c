@@ -2,10 +2,10 @@
  *
  * A growing array of bytes. Its users bound its length.
  */
+#include "gateway/buffer.h"
+
 #include <stdlib.h>
 #include <string.h>
-
-#include "gateway.h"
 
 #define BUFFER_FIRST_BYTES 256u
 #define BUFFER_KEPT_BYTES  (64u << 10)

@@ -10,8 +10,6 @@
 #include <time.h>
 #include <ucontext.h>
 
-#include "common/buffer.h"
-
 #if defined(__SANITIZE_ADDRESS__)
 #define WITH_ASAN 1
 #elif defined(__has_feature)
@@ -174,12 +172,13 @@ struct fiber *fiber_start(void (*main)(void *argument), void *argument)
                        MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK | MAP_NORESERVE, -1, 0);
     if (stack == MAP_FAILED)
         return NULL;
-    if (mprotect(stack, GUARD_BYTES, PROT_NONE) != 0) {
+    struct fiber *volatile fiber = calloc(1, sizeof(struct fiber));
+    if (!fiber || mprotect(stack, GUARD_BYTES, PROT_NONE) != 0) {
+        free(fiber);
         munmap(stack, STACK_BYTES);
         return NULL;
     }
     madvise(stack, STACK_BYTES, MADV_NOHUGEPAGE);
-    struct fiber *volatile fiber = memory_zeroed(sizeof(struct fiber));
     fiber->stack = stack;
     fiber->main = main;
     fiber->argument = argument;

@@ -3,14 +3,14 @@
 sqlite_dep = dependency('sqlite3', version: '>=3.40')
 inc_sql = include_directories('.')
 sql_core = static_library('sql_core',
-  'common/buffer.c', '../gateway/fiber.c',
+  'common/buffer.c',
   'dialect/calls.c', 'dialect/change.c', 'dialect/expression.c', 'dialect/lexer.c',
   'dialect/operand.c', 'dialect/parser.c', 'dialect/query.c', 'dialect/table.c',
   'dialect/table_print.c', 'dialect/text.c', 'dialect/types.c',
   'replica/record.c', 'replica/store.c', 'server/wire.c',
-  include_directories: [inc_sql, inc_gateway])
+  include_directories: inc_sql, dependencies: gateway_core_dep)
 sql_core_dep = declare_dependency(link_with: sql_core, include_directories: inc_sql,
-  dependencies: cc.find_library('m'))
+  dependencies: [gateway_core_dep, cc.find_library('m')])
 leat_sql = executable('leat-sql',
   'replica/database.c', 'replica/engine.c', 'replica/functions.c', 'replica/vfs.c',
   'server/catalog.c', 'server/login.c', 'server/main.c', 'server/prepared.c', 'server/schema.c',

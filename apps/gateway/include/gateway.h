@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <uv.h>
 
+#include "gateway/buffer.h"
 #include "leat/service.h"
 
 #define GATEWAY_NAME_BYTES     33u /* of a user, with the zero */
@@ -83,21 +84,6 @@ struct leat_service_options gateway_service_options(uint32_t log);
 void gateway_follow(int change);
 /* Writes PREFIX_name. A name that ends in _total is a counter, any other a gauge. */
 void gateway_metric(FILE *out, const char *name, const char *help, uint64_t value);
-
-/* ---- buffers ---- */
-
-struct gateway_buffer {
-    uint8_t *bytes;
-    size_t length, capacity;
-    bool has_failed; /* memory ran out, and bytes are missing */
-};
-
-/* Returns room for `more` bytes behind `length`, or NULL. */
-uint8_t *gateway_buffer_reserve(struct gateway_buffer *buffer, size_t more);
-void gateway_buffer_add(struct gateway_buffer *buffer, const void *data, size_t length);
-/* Removes the first bytes. A large buffer that becomes empty is freed. */
-void gateway_buffer_drop(struct gateway_buffer *buffer, size_t length);
-void gateway_buffer_release(struct gateway_buffer *buffer);
 
 /* ---- connections ---- */
 

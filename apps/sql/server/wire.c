@@ -62,24 +62,8 @@ void assembler_reset(struct assembler *assembler)
 
 static struct value cursor_bytes(struct cursor *cursor, uint64_t length)
 {
-    struct value value = {.type = VALUE_TEXT, .bytes = ""};
-    cursor->is_bad |= length > cursor->left;
-    if (cursor->is_bad || length == 0)
-        return value;
-    value.bytes = (const char *)cursor->at;
-    value.length = length;
-    cursor->at += length;
-    cursor->left -= length;
-    return value;
-}
-
-uint64_t cursor_number(struct cursor *cursor, unsigned bytes)
-{
-    struct value value = cursor_bytes(cursor, bytes);
-    uint64_t number = 0;
-    while (value.length > 0)
-        number = number << 8 | (uint8_t)value.bytes[--value.length];
-    return number;
+    const char *bytes = cursor_take(cursor, length);
+    return (struct value){VALUE_TEXT, .bytes = bytes, .length = cursor->is_bad ? 0 : length};
 }
 
 static struct value cursor_counted(struct cursor *cursor)
@@ -89,12 +73,6 @@ static struct value cursor_counted(struct cursor *cursor)
     return cursor_bytes(
         cursor,
         first < 0xfb ? first : cursor_number(cursor, first == 0xfe ? 8 : (unsigned)first - 0xfa));
-}
-
-static const char *cursor_string(struct cursor *cursor)
-{
-    size_t length = cursor->left ? strnlen((const char *)cursor->at, cursor->left) : 0;
-    return cursor_bytes(cursor, length + 1).bytes;
 }
 
 bool wire_is_tls_request(const struct buffer *packet)

@@ -7,6 +7,7 @@
 #define SQL_WIRE_H
 
 #include "dialect/types.h"
+#include "gateway/cursor.h"
 
 #define SCRAMBLE_BYTES 20u
 #define FRAME_BYTES    0xffffffu /* a frame of this length is continued by the next */
@@ -59,13 +60,6 @@ struct assembler {
     bool is_too_large; /* its bytes were dropped */
 };
 
-/* Reads from the front. After too long a read `is_bad` is set, and every result is empty. */
-struct cursor {
-    const uint8_t *at;
-    size_t left;
-    bool is_bad;
-};
-
 struct login {
     uint32_t capabilities;
     unsigned collation;
@@ -91,7 +85,6 @@ size_t assembler_feed(struct assembler *assembler, const uint8_t *data, size_t l
                       size_t bytes_max);
 void assembler_reset(struct assembler *assembler);
 
-uint64_t cursor_number(struct cursor *cursor, unsigned bytes);
 bool wire_is_tls_request(const struct buffer *packet);
 bool wire_parse_login(const struct buffer *packet, struct login *ret_login);
 /* The plugin is left out, so that the server begins a new exchange. */

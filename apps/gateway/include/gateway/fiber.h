@@ -3,8 +3,8 @@
  * Fibers: each connection runs on a stack of its own, on the event loop's thread. A fiber runs
  * until it waits or yields, so no state needs a lock.
  */
-#ifndef SQL_FIBER_H
-#define SQL_FIBER_H
+#ifndef LEAT_GATEWAY_FIBER_H
+#define LEAT_GATEWAY_FIBER_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -40,7 +40,7 @@ bool fibers_want_polling(void);
 /* Wakes the fibers whose deadline has passed. */
 void fibers_expire(uint64_t now_ns);
 
-/* The fiber is freed when `main` returns. NULL: no memory for a stack. */
+/* The fiber is freed when `main` returns. NULL: no memory. */
 struct fiber *fiber_start(void (*main)(void *argument), void *argument);
 /* The fiber's present and later waits end with WAKE_CANCELED. */
 void fiber_cancel(struct fiber *fiber);
