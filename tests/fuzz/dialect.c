@@ -24,7 +24,7 @@ static struct value variable(void *context, const char *name, bool is_system)
 
 static void convert(const struct table *table, struct value input)
 {
-    struct buffer scratch = {0};
+    struct gateway_buffer scratch = {0};
     struct fault fault;
     char text[SCALAR_TEXT_BYTES];
     for (unsigned i = 0; i < table->column_count; i++) {
@@ -34,7 +34,7 @@ static void convert(const struct table *table, struct value input)
         value = type_format(&table->columns[i].type, &value, text);
         fuzz_touch(value.bytes, value.length);
     }
-    buffer_free(&scratch);
+    gateway_buffer_release(&scratch);
     struct value subject = value_text("caf\xc3\xa9 100%");
     text_like(&subject, &input, '\\', LIKE_FOLDED);
     LEAT_ASSERT(text_compare(input.bytes, input.length, input.bytes, input.length) == 0);

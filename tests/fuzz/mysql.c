@@ -11,10 +11,10 @@
 #define PACKET_BYTES_MAX 4096u
 #define PAGES_APPLIED    32u
 
-static void parse_login(const struct buffer *packet)
+static void parse_login(const struct gateway_buffer *packet)
 {
     struct login login;
-    struct cursor cursor = {packet->data, packet->length, false};
+    struct cursor cursor = {packet->bytes, packet->length, false};
     if (wire_is_tls_request(packet) ||
         (!wire_parse_login(packet, &login) && !wire_parse_change_user(&cursor, 0, &login)))
         return;
@@ -24,9 +24,10 @@ static void parse_login(const struct buffer *packet)
     fuzz_touch(login.response.bytes, login.response.length);
 }
 
-static void parse_parameters(const struct buffer *packet, unsigned count, struct buffer *types)
+static void parse_parameters(const struct gateway_buffer *packet, unsigned count,
+                             struct gateway_buffer *types)
 {
-    struct cursor cursor = {packet->data, packet->length, false};
+    struct cursor cursor = {packet->bytes, packet->length, false};
     struct value *values = memory_zeroed(count * sizeof(*values));
     char *texts = memory_zeroed(count * TEMPORAL_PARAMETER_BYTES);
     struct output output = {0};
@@ -38,28 +39,28 @@ static void parse_parameters(const struct buffer *packet, unsigned count, struct
             wire_row(&output, &column, &values[i], 1, true);
         }
     }
-    buffer_free(&output.bytes);
+    gateway_buffer_release(&output.buffer);
     free(texts);
     free(values);
 }
 
 /* What a record changed must encode to a valid record again. */
-static void parse_record(const struct buffer *packet)
+static void parse_record(const struct gateway_buffer *packet)
 {
     struct record_header header;
     struct store store;
-    struct buffer copy = {0};
+    struct gateway_buffer copy = {0};
     uint32_t cursor = 0;
-    if (!record_parse(packet->data, packet->length, &header) || header.page_count > PAGES_APPLIED)
+    if (!record_parse(packet->bytes, packet->length, &header) || header.page_count > PAGES_APPLIED)
         return;
     store_cache_init(PAGES_APPLIED * PAGE_BYTES);
     store_init(&store, "");
     store_push(&store);
-    LEAT_ASSERT(record_apply(&store, packet->data, packet->length));
+    LEAT_ASSERT(record_apply(&store, packet->bytes, packet->length));
     buffer_add(&copy, &header, sizeof(header));
     LEAT_ASSERT(record_encode(&store, store.top, &cursor, &copy, SIZE_MAX));
-    LEAT_ASSERT(record_parse(copy.data, copy.length, &header));
-    buffer_free(&copy);
+    LEAT_ASSERT(record_parse(copy.bytes, copy.length, &header));
+    gateway_buffer_release(&copy);
     store_free(&store);
     store_cache_free();
 }
@@ -70,7 +71,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length)
     unsigned count = fuzz_u8(&input) % 20;
     size_t piece = fuzz_u8(&input) + 1u;
     struct assembler assembler = {0};
-    struct buffer types = {0};
+    struct gateway_buffer types = {0};
     while (input.left > 0) {
         size_t used = assembler_feed(&assembler, input.bytes,
                                      input.left < piece ? input.left : piece, PACKET_BYTES_MAX);
@@ -79,18 +80,18 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length)
         input.left -= used;
         if (!assembler.is_complete)
             continue;
-        struct buffer exact = {0};
-        exact.data =
-            fuzz_rest(&(struct fuzz_input){assembler.packet.data ? assembler.packet.data : bytes,
+        struct gateway_buffer exact = {0};
+        exact.bytes =
+            fuzz_rest(&(struct fuzz_input){assembler.packet.bytes ? assembler.packet.bytes : bytes,
                                            assembler.packet.length},
                       &exact.length);
         parse_login(&exact);
         parse_parameters(&exact, count, &types);
         parse_record(&exact);
-        buffer_free(&exact);
+        gateway_buffer_release(&exact);
         assembler_reset(&assembler);
     }
-    buffer_free(&assembler.packet);
-    buffer_free(&types);
+    gateway_buffer_release(&assembler.packet);
+    gateway_buffer_release(&types);
     return 0;
 }

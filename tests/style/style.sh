@@ -23,7 +23,7 @@ if [[ $(clang-format --version) =~ version\ ([0-9]+) && ${BASH_REMATCH[1]} != 14
   echo "ok 1 - clang-format # SKIP needs Debian 12: clang-format ${BASH_REMATCH[1]} formats differently from 14"
 else
   result "clang-format" "$(clang-format --dry-run -Werror "${sources[@]}" 2>&1 | grep error: |
-    grep -vE 'tests/format/fields.h|apps/sql/server/transaction.c:7:')"
+    grep -v tests/format/fields.h)"
 fi
 result "every source has an SPDX line" "$(grep -L 'SPDX-License-Identifier: Apache-2.0' "${sources[@]}")"
 result "rte_ headers in the port's files only" \

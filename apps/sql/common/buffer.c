@@ -8,8 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define KEPT_BYTES (64u << 10)
-
 static void *checked(void *memory)
 {
     if (memory)
@@ -37,30 +35,27 @@ char *memory_copy(const void *data, size_t length)
     return copy;
 }
 
-uint8_t *buffer_extend(struct buffer *buffer, size_t length)
+uint8_t *buffer_extend(struct gateway_buffer *buffer, size_t length)
 {
-    if (!buffer->data || length > buffer->capacity - buffer->length) {
-        buffer->capacity = buffer->length + length + buffer->length / 2 + 256;
-        buffer->data = memory_resize(buffer->data, buffer->capacity);
-    }
+    uint8_t *room = checked(gateway_buffer_reserve(buffer, length));
     buffer->length += length;
-    return buffer->data + buffer->length - length;
+    return room;
 }
 
-void buffer_add(struct buffer *buffer, const void *data, size_t length)
+void buffer_add(struct gateway_buffer *buffer, const void *data, size_t length)
 {
     if (length)
         memcpy(buffer_extend(buffer, length), data, length);
 }
 
-void buffer_add_number(struct buffer *buffer, uint64_t number, unsigned bytes)
+void buffer_add_number(struct gateway_buffer *buffer, uint64_t number, unsigned bytes)
 {
     uint8_t *to = buffer_extend(buffer, bytes);
     for (unsigned i = 0; i < bytes; i++, number >>= 8)
         to[i] = (uint8_t)number;
 }
 
-void buffer_add_value(struct buffer *buffer, const struct value *value)
+void buffer_add_value(struct gateway_buffer *buffer, const struct value *value)
 {
     buffer_add_number(buffer, value->type, 1);
     if (value->type == VALUE_INTEGER) {
@@ -73,10 +68,11 @@ void buffer_add_value(struct buffer *buffer, const struct value *value)
     }
 }
 
-size_t buffer_get_value(const struct buffer *buffer, size_t position, struct value *ret_value)
+size_t buffer_get_value(const struct gateway_buffer *buffer, size_t position,
+                        struct value *ret_value)
 {
-    const uint8_t *from = buffer->data + position + 1;
-    *ret_value = (struct value){.type = buffer->data[position]};
+    const uint8_t *from = buffer->bytes + position + 1;
+    *ret_value = (struct value){.type = buffer->bytes[position]};
     if (ret_value->type == VALUE_NULL)
         return position + 1;
     if (ret_value->type == VALUE_INTEGER || ret_value->type == VALUE_REAL) {
@@ -89,17 +85,9 @@ size_t buffer_get_value(const struct buffer *buffer, size_t position, struct val
     return position + 1 + sizeof(size_t) + ret_value->length;
 }
 
-void buffer_clear(struct buffer *buffer)
+void buffer_clear(struct gateway_buffer *buffer)
 {
-    if (buffer->capacity > KEPT_BYTES)
-        buffer_free(buffer);
-    buffer->length = 0;
-}
-
-void buffer_free(struct buffer *buffer)
-{
-    free(buffer->data);
-    *buffer = (struct buffer){0};
+    gateway_buffer_drop(buffer, buffer->length);
 }
 
 struct value value_text(const char *text)

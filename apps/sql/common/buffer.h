@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Growing byte buffers, values and errors, which every part of leat-sql uses. Callers bound the
- * sizes. An allocation that fails nevertheless ends the process.
+ * Values, errors and writing to the gateway's buffers, which every part of leat-sql uses. Callers
+ * bound the sizes. An allocation that fails nevertheless ends the process.
  */
 #ifndef SQL_BUFFER_H
 #define SQL_BUFFER_H
@@ -11,13 +11,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "gateway/buffer.h"
+
 #define COUNT_OF(array) (sizeof(array) / sizeof((array)[0]))
 #define PRINTF(index)   __attribute__((format(printf, index, (index) + 1)))
-
-struct buffer {
-    uint8_t *data;
-    size_t length, capacity;
-};
 
 enum value_type { VALUE_NULL, VALUE_INTEGER, VALUE_REAL, VALUE_TEXT, VALUE_BLOB };
 
@@ -42,16 +39,16 @@ void *memory_resize(void *memory, size_t bytes);
 char *memory_copy(const void *data, size_t length);
 
 /* Adds `length` bytes for the caller to fill. */
-uint8_t *buffer_extend(struct buffer *buffer, size_t length);
-void buffer_add(struct buffer *buffer, const void *data, size_t length);
+uint8_t *buffer_extend(struct gateway_buffer *buffer, size_t length);
+void buffer_add(struct gateway_buffer *buffer, const void *data, size_t length);
 /* Adds the low `bytes` bytes of a number, least significant first. */
-void buffer_add_number(struct buffer *buffer, uint64_t number, unsigned bytes);
-void buffer_add_value(struct buffer *buffer, const struct value *value);
+void buffer_add_number(struct gateway_buffer *buffer, uint64_t number, unsigned bytes);
+void buffer_add_value(struct gateway_buffer *buffer, const struct value *value);
 /* Reads what buffer_add_value wrote, and returns the position after it. */
-size_t buffer_get_value(const struct buffer *buffer, size_t position, struct value *ret_value);
+size_t buffer_get_value(const struct gateway_buffer *buffer, size_t position,
+                        struct value *ret_value);
 /* Empties the buffer, and frees its memory if it is large. */
-void buffer_clear(struct buffer *buffer);
-void buffer_free(struct buffer *buffer);
+void buffer_clear(struct gateway_buffer *buffer);
 
 struct value value_text(const char *text); /* NULL gives VALUE_NULL */
 struct value value_integer(int64_t integer);

@@ -34,7 +34,7 @@ uint32_t text_next(const char *text, size_t length, size_t *at)
     return character;
 }
 
-void text_add(struct buffer *buffer, uint32_t character)
+void text_add(struct gateway_buffer *buffer, uint32_t character)
 {
     if (character < 0x80 || character >= INVALID) {
         buffer_add_number(buffer, character, 1);

@@ -12,7 +12,7 @@
 
 /* Decodes one character and advances *at. An invalid byte b gives 0x110000 + b. */
 uint32_t text_next(const char *text, size_t length, size_t *at);
-void text_add(struct buffer *buffer, uint32_t character);
+void text_add(struct gateway_buffer *buffer, uint32_t character);
 /* Counts characters. Returns false if the text is not valid UTF-8. */
 bool text_count(const char *text, size_t length, size_t *ret_count);
 /* Removes the case of Latin, Greek and Cyrillic letters, and the accents of Latin ones. */

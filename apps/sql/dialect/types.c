@@ -458,10 +458,11 @@ static int convert_enum(const struct type *type, struct value *value)
     return ER_TRUNCATED;
 }
 
-static int convert_string(const struct type *type, struct value *value, struct buffer *scratch)
+static int convert_string(const struct type *type, struct value *value,
+                          struct gateway_buffer *scratch)
 {
     enum field field = type->declared->field;
-    *value = type_format(&(struct type){0}, value, (char *)scratch->data);
+    *value = type_format(&(struct type){0}, value, (char *)scratch->bytes);
     value->type = type->kind == KIND_BLOB ? VALUE_BLOB : VALUE_TEXT;
     size_t count = value->length;
     if (type->kind == KIND_TEXT && !text_count(value->bytes, value->length, &count))
@@ -477,16 +478,16 @@ static int convert_string(const struct type *type, struct value *value, struct b
         return ER_TOO_LONG;
     if (type->kind == KIND_BLOB && field == FIELD_STRING) {
         if (count)
-            memmove(scratch->data, value->bytes, count);
-        memset(scratch->data + count, 0, type->length - count);
-        value->bytes = (const char *)scratch->data;
+            memmove(scratch->bytes, value->bytes, count);
+        memset(scratch->bytes + count, 0, type->length - count);
+        value->bytes = (const char *)scratch->bytes;
         value->length = type->length;
     }
     return 0;
 }
 
 int type_convert(const struct type *type, const char *name, struct value *value,
-                 struct buffer *scratch, struct fault *fault)
+                 struct gateway_buffer *scratch, struct fault *fault)
 {
     scratch->length = 0;
     char *text = (char *)buffer_extend(scratch, SCALAR_TEXT_BYTES);

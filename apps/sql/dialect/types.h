@@ -85,7 +85,7 @@ bool kind_is_temporal(enum kind kind);
 /* Converts a value that is not NULL for storage, as MySQL's strict mode does. The result may point
  * into `scratch`. Returns 0 or an error for the column `name`. */
 int type_convert(const struct type *type, const char *name, struct value *value,
-                 struct buffer *scratch, struct fault *fault);
+                 struct gateway_buffer *scratch, struct fault *fault);
 /* A value that is not NULL as MySQL shows it. `text` has SCALAR_TEXT_BYTES. */
 struct value type_format(const struct type *type, const struct value *value, char *text);
 

@@ -242,7 +242,7 @@ static void append_chunk(struct database *database)
         new_header(database, count ? database->flights[count - 1] : database->last_id);
     header.flags = database->cursor == 0 ? RECORD_FIRST : 0;
     header.page_count = database->sending->page_count;
-    struct buffer *record = &database->record;
+    struct gateway_buffer *record = &database->record;
     record->length = 0;
     buffer_extend(record, sizeof(header));
     int error = bytes_max < RECORD_BYTES_MIN ? LEAT_ETOOBIG : 0;
@@ -253,11 +253,11 @@ static void append_chunk(struct database *database)
         header.flags |= RECORD_LAST;
         database->sending = NULL;
     }
-    memcpy(record->data, &header, sizeof(header));
+    memcpy(record->bytes, &header, sizeof(header));
     database->flights[database->flight_count++] = header.id;
     void *user = (void *)(uintptr_t)header.id;
     if (!error)
-        error = leat_service_append(database->service, record->data, record->length, user);
+        error = leat_service_append(database->service, record->bytes, record->length, user);
     if (error)
         append_failed(database, user, error);
     counters.records++;
@@ -497,6 +497,6 @@ void database_free(struct database *database)
 {
     database_stop(database, LEAT_ECLOSED);
     store_free(&database->store);
-    buffer_free(&database->record);
+    gateway_buffer_release(&database->record);
     free(database);
 }

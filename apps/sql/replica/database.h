@@ -59,7 +59,7 @@ struct database {
     uint64_t flights[FLIGHTS_MAX]; /* ids of records appended and not yet applied, oldest first */
     unsigned flight_count;
     uint64_t next_id;
-    struct buffer record;
+    struct gateway_buffer record;
 
     struct view snapshot;
     uint64_t snapshot_id;

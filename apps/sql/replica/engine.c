@@ -501,7 +501,7 @@ static void free_engine(struct engine *engine)
 {
     close_sqlite(engine);
     parser_free(&engine->schema_arena);
-    buffer_free(&engine->scratch);
+    gateway_buffer_release(&engine->scratch);
     free(engine);
 }
 

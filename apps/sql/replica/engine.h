@@ -53,7 +53,7 @@ struct engine {
     unsigned page_accesses;
     struct effects effects;
     struct fault fault; /* why a function or the file failed */
-    struct buffer scratch;
+    struct gateway_buffer scratch;
 };
 
 /* Gets each row. Returns 0, or an error that it has put into `fault`. */

@@ -21,7 +21,7 @@
 
 struct call {
     struct engine *engine;
-    struct buffer *scratch; /* empty, or with room for a scalar as text */
+    struct gateway_buffer *scratch; /* empty, or with room for a scalar as text */
     const struct value *arguments;
     int count;
 };
@@ -49,7 +49,7 @@ static struct value bytes_of(enum value_type type, const void *bytes, size_t len
 
 static struct value scratch_of(const struct call *call, enum value_type type)
 {
-    return bytes_of(type, call->scratch->data, call->scratch->length);
+    return bytes_of(type, call->scratch->bytes, call->scratch->length);
 }
 
 static char *scalar_room(const struct call *call)

@@ -51,7 +51,7 @@ bool record_apply(struct store *store, const void *data, size_t length)
     return true;
 }
 
-static void add_differences(struct buffer *out, uint32_t page, const uint8_t *before,
+static void add_differences(struct gateway_buffer *out, uint32_t page, const uint8_t *before,
                             const uint8_t *after)
 {
     for (unsigned begin = 0; begin < PAGE_BYTES; begin += BLOCK_BYTES) {
@@ -68,7 +68,7 @@ static void add_differences(struct buffer *out, uint32_t page, const uint8_t *be
 }
 
 bool record_encode(struct store *store, const struct layer *layer, uint32_t *cursor,
-                   struct buffer *out, size_t bytes_max)
+                   struct gateway_buffer *out, size_t bytes_max)
 {
     uint8_t before[PAGE_BYTES];
     for (; *cursor < layer->image_count; ++*cursor) {

@@ -42,6 +42,6 @@ bool record_apply(struct store *store, const void *data, size_t length);
 /* Adds the layer's changes from image *cursor on, while `out` stays within `bytes_max`. Returns
  * false if the store failed. */
 bool record_encode(struct store *store, const struct layer *layer, uint32_t *cursor,
-                   struct buffer *out, size_t bytes_max);
+                   struct gateway_buffer *out, size_t bytes_max);
 
 #endif

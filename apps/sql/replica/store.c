@@ -102,7 +102,7 @@ static bool spill(struct frame *frame)
         return false;
     if (store->free_slots.length) {
         store->free_slots.length -= sizeof(image->slot);
-        memcpy(&image->slot, store->free_slots.data + store->free_slots.length,
+        memcpy(&image->slot, store->free_slots.bytes + store->free_slots.length,
                sizeof(image->slot));
     } else {
         image->slot = store->slot_count++;
@@ -324,5 +324,5 @@ void store_free(struct store *store)
     if (store->file >= 0)
         close(store->file);
     free(store->newest);
-    buffer_free(&store->free_slots);
+    gateway_buffer_release(&store->free_slots);
 }

@@ -31,7 +31,7 @@ struct store {
     const char *directory;
     int file;
     uint32_t slot_count;
-    struct buffer free_slots;
+    struct gateway_buffer free_slots;
 };
 
 void store_cache_init(uint64_t bytes);

@@ -59,13 +59,13 @@ static bool send_key(struct session *session)
 }
 
 /* A packet that does not decrypt becomes a wrong password, so that the two look alike. */
-static void decrypt(const struct buffer *packet, struct exchange *exchange)
+static void decrypt(const struct gateway_buffer *packet, struct exchange *exchange)
 {
     EVP_PKEY_CTX *context = key ? EVP_PKEY_CTX_new(key, NULL) : NULL;
     size_t length = sizeof(exchange->password);
     if (!context || EVP_PKEY_decrypt_init(context) <= 0 ||
         EVP_PKEY_CTX_set_rsa_padding(context, RSA_PKCS1_OAEP_PADDING) <= 0 ||
-        EVP_PKEY_decrypt(context, exchange->password, &length, packet->data, packet->length) <= 0)
+        EVP_PKEY_decrypt(context, exchange->password, &length, packet->bytes, packet->length) <= 0)
         length = 0;
     EVP_PKEY_CTX_free(context);
     ERR_clear_error();
@@ -78,14 +78,14 @@ static bool receive_password(struct session *session, const struct login *login,
                              struct exchange *exchange)
 {
     static const uint8_t full_exchange[] = {1, 4};
-    struct buffer *packet = &session->input.packet;
+    struct gateway_buffer *packet = &session->input.packet;
     size_t response_bytes = login->response.length;
     if (strcmp(login->plugin, SHA2_PLUGIN) != 0) {
         if (!(login->capabilities & CLIENT_PLUGIN))
             return refuse(session, ER_HANDSHAKE, "The client must support " SHA2_PLUGIN);
         wire_begin(&session->output);
-        buffer_add(&session->output.bytes, "\xfe" SHA2_PLUGIN, sizeof(SHA2_PLUGIN) + 1);
-        buffer_add(&session->output.bytes, exchange->scramble, sizeof(exchange->scramble));
+        buffer_add(&session->output.buffer, "\xfe" SHA2_PLUGIN, sizeof(SHA2_PLUGIN) + 1);
+        buffer_add(&session->output.buffer, exchange->scramble, sizeof(exchange->scramble));
         wire_end(&session->output);
         if (!session_receive(session))
             return false;
@@ -96,15 +96,15 @@ static bool receive_password(struct session *session, const struct login *login,
     wire_packet(&session->output, full_exchange, sizeof(full_exchange));
     if (!session_receive(session))
         return false;
-    if (packet->length == 1 && packet->data[0] == KEY_REQUEST &&
+    if (packet->length == 1 && packet->bytes[0] == KEY_REQUEST &&
         !(send_key(session) && session_receive(session)))
         return false;
     if (!gateway_is_tls(session->connection)) {
         decrypt(packet, exchange);
     } else if (packet->length > 0 && packet->length <= sizeof(exchange->password)) {
-        memcpy(exchange->password, packet->data, packet->length);
+        memcpy(exchange->password, packet->bytes, packet->length);
         exchange->password_bytes = packet->length;
-        OPENSSL_cleanse(packet->data, packet->length);
+        OPENSSL_cleanse(packet->bytes, packet->length);
     }
     if (exchange->password_bytes > 0 && exchange->password[exchange->password_bytes - 1] == 0)
         exchange->password_bytes--;

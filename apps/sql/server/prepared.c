@@ -17,8 +17,8 @@ struct prepared {
     char *text;
     size_t length;
     char database[DATABASE_NAME_BYTES];
-    struct buffer types;
-    struct buffer *long_data; /* NULL, or one for each parameter */
+    struct gateway_buffer types;
+    struct gateway_buffer *long_data; /* NULL, or one for each parameter */
     bool has_bad_long_data;
 };
 
@@ -31,14 +31,14 @@ static void send_error(struct session *session, int code, const char *text)
 
 static size_t kept_bytes(size_t length, unsigned parameter_count)
 {
-    return length + parameter_count * (sizeof(struct buffer) + 2);
+    return length + parameter_count * (sizeof(struct gateway_buffer) + 2);
 }
 
 static void forget_long_data(struct session *session, struct prepared *prepared)
 {
     for (unsigned i = 0; prepared->long_data && i < prepared->parameter_count; i++) {
         session_keep(session, prepared->long_data[i].length, 0);
-        buffer_free(&prepared->long_data[i]);
+        gateway_buffer_release(&prepared->long_data[i]);
     }
     free(prepared->long_data);
     prepared->long_data = NULL;
@@ -52,7 +52,7 @@ static void close_prepared(struct session *session, struct prepared **link)
     forget_long_data(session, prepared);
     session_keep(session, kept_bytes(prepared->length, prepared->parameter_count), 0);
     session->prepared_count--;
-    buffer_free(&prepared->types);
+    gateway_buffer_release(&prepared->types);
     free(prepared->text);
     free(prepared);
 }
@@ -69,9 +69,9 @@ static void describe(struct session *session, const struct prepared *prepared)
     const struct statement *statement = &session->statement;
     struct output *output = &session->output;
     wire_begin(output);
-    buffer_add_number(&output->bytes, (uint64_t)prepared->id << 8, 5);
-    buffer_add_number(&output->bytes, statement->column_count, 2);
-    buffer_add_number(&output->bytes, prepared->parameter_count, 5); /* and no warnings */
+    buffer_add_number(&output->buffer, (uint64_t)prepared->id << 8, 5);
+    buffer_add_number(&output->buffer, statement->column_count, 2);
+    buffer_add_number(&output->buffer, prepared->parameter_count, 5); /* and no warnings */
     wire_end(output);
     for (unsigned i = 0; i < prepared->parameter_count; i++)
         wire_column(output, &parameter);
@@ -112,9 +112,9 @@ static void execute(struct session *session, struct prepared *prepared, struct c
     unsigned count = prepared->parameter_count;
     struct value *values = memory_zeroed(count * (sizeof(*values) + TEMPORAL_PARAMETER_BYTES));
     for (unsigned i = 0; prepared->long_data && i < count; i++)
-        if (prepared->long_data[i].data)
+        if (prepared->long_data[i].bytes)
             values[i] =
-                (struct value){VALUE_TEXT, .bytes = (const char *)prepared->long_data[i].data,
+                (struct value){VALUE_TEXT, .bytes = (const char *)prepared->long_data[i].bytes,
                                .length = prepared->long_data[i].length};
     if (prepared->has_bad_long_data) {
         send_error(session, ER_PACKET_SIZE,
@@ -137,7 +137,8 @@ static void add_long_data(struct session *session, struct prepared *prepared, st
 {
     uint64_t index = cursor_number(cursor, 2);
     if (!prepared->long_data)
-        prepared->long_data = memory_zeroed(prepared->parameter_count * sizeof(struct buffer));
+        prepared->long_data =
+            memory_zeroed(prepared->parameter_count * sizeof(struct gateway_buffer));
     if (cursor->is_bad || index >= prepared->parameter_count ||
         prepared->long_data[index].length + cursor->left > settings.packet_bytes ||
         !session_keep(session, 0, cursor->left))

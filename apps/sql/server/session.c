@@ -37,10 +37,10 @@ static uint64_t client_deadline(const struct session *session, uint64_t otherwis
 
 bool session_send(struct session *session)
 {
-    if (session->connection && session->output.bytes.length)
-        gateway_write(session->connection, session->output.bytes.data,
-                      session->output.bytes.length);
-    buffer_clear(&session->output.bytes);
+    if (session->connection && session->output.buffer.length)
+        gateway_write(session->connection, session->output.buffer.bytes,
+                      session->output.buffer.length);
+    buffer_clear(&session->output.buffer);
     while (session->connection && !session->must_close &&
            gateway_is_congested(session->connection)) {
         uint64_t deadline_ns = client_deadline(session, clock_ns() + SEND_TIMEOUT_NS);
@@ -101,7 +101,7 @@ static void reset(struct session *session)
 static void run_command(struct session *session)
 {
     static const char statistics[] = "leat-sql: see its metrics";
-    struct cursor cursor = {session->input.packet.data, session->input.packet.length, false};
+    struct cursor cursor = {session->input.packet.bytes, session->input.packet.length, false};
     enum command command = (enum command)cursor_number(&cursor, 1);
     struct output *output = &session->output;
     struct fault fault;
@@ -148,9 +148,9 @@ static void run(void *context)
         gateway_close(session->connection);
     while (session->connection)
         queue_wait(&session->events, 0, FIBER_FOREVER);
-    buffer_free(&session->input.packet);
-    buffer_free(&session->output.bytes);
-    buffer_free(&session->transaction.reads);
+    gateway_buffer_release(&session->input.packet);
+    gateway_buffer_release(&session->output.buffer);
+    gateway_buffer_release(&session->transaction.reads);
     free(session);
 }
 

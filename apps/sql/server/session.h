@@ -30,7 +30,7 @@ struct transaction {
     bool is_read_only;
     bool is_doomed; /* it was rolled back, and the client does not know yet */
     bool has_written;
-    struct buffer reads; /* to repeat if it becomes the writer */
+    struct gateway_buffer reads; /* to repeat if it becomes the writer */
     bool has_unlisted_reads;
     uint64_t applied_at_start; /* the database's applied version */
     unsigned eager_count;      /* transactions that will be the writer from their start */
@@ -62,8 +62,8 @@ struct statement {
     size_t held_from;      /* where its unsent rows begin in the output */
     uint8_t held_sequence; /* and the sequence number there */
     uint64_t row_hash;
-    bool is_applied_result; /* its rows do not depend on unconfirmed commits */
-    struct buffer captured; /* the result of statement_evaluate */
+    bool is_applied_result;         /* its rows do not depend on unconfirmed commits */
+    struct gateway_buffer captured; /* the result of statement_evaluate */
     uint64_t affected, insert_id;
     int64_t generated_id;
     const char *info;

@@ -75,7 +75,7 @@ int result_row(void *context, const struct value *row, unsigned count, struct fa
         return fault_set(fault, ER_MEMORY, "A row of the result is larger than --max-packet");
     if (!wire_row(&session->output, statement->columns, row, count, statement->is_binary))
         return fault_set(fault, ER_OVERFLOW, "A value does not fit the type of its result column");
-    if (session->output.bytes.length < HELD_BYTES)
+    if (session->output.buffer.length < HELD_BYTES)
         return 0;
     int code = transaction_confirm(session, fault);
     if (code)
@@ -196,7 +196,7 @@ static void evaluate(struct session *session)
 {
     struct statement *statement = &session->statement;
     struct parser *parser = &statement->parser;
-    struct buffer *kept = &statement->captured;
+    struct gateway_buffer *kept = &statement->captured;
     struct expression expression = translate_expression(&statement->translator);
     struct request request = request_of(statement, format(parser, "SELECT %s", expression.sql));
     request.on_row = capture_row;
@@ -420,14 +420,14 @@ static void start(struct session *session)
     statement->now_micros = now.tv_sec * MICROS_PER_SECOND + now.tv_nsec / 1000;
     if (!statement->parameters && session->database[0])
         statement->default_database = session->database;
-    statement->held_from = session->output.bytes.length;
+    statement->held_from = session->output.buffer.length;
     statement->held_sequence = session->output.sequence;
 }
 
 static void send_error(struct session *session)
 {
     struct statement *statement = &session->statement;
-    session->output.bytes.length = statement->held_from;
+    session->output.buffer.length = statement->held_from;
     session->output.sequence = statement->held_sequence;
     session->row_count = -1;
     counters.errors++;
@@ -467,7 +467,7 @@ void statement_finish(struct session *session, bool replies)
                     session_status(session), statement->info);
     }
     parser_free(&statement->parser);
-    buffer_free(&statement->captured);
+    gateway_buffer_release(&statement->captured);
     memset(statement, 0, sizeof(*statement));
 }
 

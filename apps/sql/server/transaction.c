@@ -4,8 +4,8 @@
  *
  * A transaction reads a snapshot, taken after a barrier (DB1). At its first write it becomes the
  * database's one writer at this gateway. If the snapshot is stale by then, its reads run again, and
- * only a different result is a conflict. The writer works on top of unconfirmed commits, so a result
- * that depends on them does not leave before they are applied (DB5).
+ * only a different result is a conflict. The writer works on top of unconfirmed commits, so a
+ * result that depends on them does not leave before they are applied (DB5).
  */
 #include <string.h>
 
@@ -262,7 +262,7 @@ void transaction_note_read(struct session *session, const struct request *reques
 static bool reads_are_unchanged(struct session *session)
 {
     const struct transaction *transaction = &session->transaction;
-    const struct buffer *reads = &transaction->reads;
+    const struct gateway_buffer *reads = &transaction->reads;
     for (size_t at = 0; !transaction->has_unlisted_reads && at < reads->length;) {
         struct value sql, expected, count;
         at = buffer_get_value(

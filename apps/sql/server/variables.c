@@ -25,7 +25,7 @@ struct variable {
     struct variable *next;
     char *name;
     bool is_system;
-    struct buffer value;
+    struct gateway_buffer value;
 };
 
 static const struct system_variable {
@@ -139,14 +139,14 @@ static void store(struct session *session, const char *name, bool is_system, str
 {
     struct variable *variable = find(session, name, is_system);
     size_t old_bytes = variable ? variable->value.length : 0;
-    struct buffer copy = {0};
+    struct gateway_buffer copy = {0};
     unsigned count = 0;
     for (const struct variable *other = session->variables; !variable && other; other = other->next)
         count++;
     buffer_add_value(&copy, &value);
     if (count >= VARIABLES_MAX || strlen(name) > NAME_LENGTH_MAX ||
         !session_keep(session, old_bytes, copy.length)) {
-        buffer_free(&copy);
+        gateway_buffer_release(&copy);
         parser_fail(&session->statement.parser, ER_MEMORY,
                     "The connection's variables are too many or too large");
     }
@@ -156,7 +156,7 @@ static void store(struct session *session, const char *name, bool is_system, str
             (struct variable){session->variables, memory_copy(name, strlen(name)), is_system, {0}};
         session->variables = variable;
     }
-    buffer_free(&variable->value);
+    gateway_buffer_release(&variable->value);
     variable->value = copy;
 }
 
@@ -166,7 +166,7 @@ void variables_reset(struct session *session)
         struct variable *variable = session->variables;
         session->variables = variable->next;
         session_keep(session, variable->value.length, 0);
-        buffer_free(&variable->value);
+        gateway_buffer_release(&variable->value);
         free(variable->name);
         free(variable);
     }

@@ -75,14 +75,14 @@ static struct value cursor_counted(struct cursor *cursor)
         first < 0xfb ? first : cursor_number(cursor, first == 0xfe ? 8 : (unsigned)first - 0xfa));
 }
 
-bool wire_is_tls_request(const struct buffer *packet)
+bool wire_is_tls_request(const struct gateway_buffer *packet)
 {
-    return packet->length == LOGIN_FIXED_BYTES && (packet->data[1] << 8 & CLIENT_TLS);
+    return packet->length == LOGIN_FIXED_BYTES && (packet->bytes[1] << 8 & CLIENT_TLS);
 }
 
-bool wire_parse_login(const struct buffer *packet, struct login *ret_login)
+bool wire_parse_login(const struct gateway_buffer *packet, struct login *ret_login)
 {
-    struct cursor cursor = {packet->data, packet->length, false};
+    struct cursor cursor = {packet->bytes, packet->length, false};
     struct login login = {
         .capabilities = (uint32_t)cursor_number(&cursor, 4), .database = "", .plugin = ""};
     cursor_number(&cursor, 4);
@@ -180,7 +180,7 @@ static struct value parse_parameter(struct cursor *cursor, enum field field, boo
     return cursor_counted(cursor);
 }
 
-bool wire_parse_parameters(struct cursor *cursor, unsigned count, struct buffer *types,
+bool wire_parse_parameters(struct cursor *cursor, unsigned count, struct gateway_buffer *types,
                            struct value *values, char *texts)
 {
     cursor_bytes(cursor, 5); /* flags and the iteration count */
@@ -195,9 +195,9 @@ bool wire_parse_parameters(struct cursor *cursor, unsigned count, struct buffer 
     if (cursor->is_bad || types->length != 2 * (size_t)count)
         return false;
     for (size_t i = 0; i < count; i++) {
-        enum field field = types->data[2 * i];
+        enum field field = types->bytes[2 * i];
         if (values[i].type == VALUE_NULL && !(nulls.bytes[i / 8] >> i % 8 & 1))
-            values[i] = parse_parameter(cursor, field, types->data[2 * i + 1] & 0x80,
+            values[i] = parse_parameter(cursor, field, types->bytes[2 * i + 1] & 0x80,
                                         texts + i * TEMPORAL_PARAMETER_BYTES);
         if (values[i].type == VALUE_TEXT && field >= FIELD_TINY_BLOB && field <= FIELD_BLOB)
             values[i].type = VALUE_BLOB; /* also long data */
@@ -209,7 +209,7 @@ bool wire_parse_parameters(struct cursor *cursor, unsigned count, struct buffer 
 
 static void add(struct output *output, uint64_t number, unsigned bytes)
 {
-    buffer_add_number(&output->bytes, number, bytes);
+    buffer_add_number(&output->buffer, number, bytes);
 }
 
 static void add_length(struct output *output, uint64_t number)
@@ -223,34 +223,34 @@ static void add_length(struct output *output, uint64_t number)
 static void add_counted(struct output *output, struct value value)
 {
     add_length(output, value.length);
-    buffer_add(&output->bytes, value.bytes, value.length);
+    buffer_add(&output->buffer, value.bytes, value.length);
 }
 
 void wire_begin(struct output *output)
 {
-    output->packet_begin = output->bytes.length;
+    output->packet_begin = output->buffer.length;
     add(output, 0, 4);
 }
 
 void wire_end(struct output *output)
 {
     for (size_t at = output->packet_begin;; at += 4) {
-        size_t left = output->bytes.length - at - 4;
+        size_t left = output->buffer.length - at - 4;
         uint32_t length = left < FRAME_BYTES ? (uint32_t)left : FRAME_BYTES;
         uint32_t header = length | (uint32_t)output->sequence++ << 24;
-        memcpy(output->bytes.data + at, &header, 4);
+        memcpy(output->buffer.bytes + at, &header, 4);
         if (length < FRAME_BYTES)
             return;
-        buffer_extend(&output->bytes, 4);
+        buffer_extend(&output->buffer, 4);
         at += FRAME_BYTES;
-        memmove(output->bytes.data + at + 8, output->bytes.data + at + 4, left - FRAME_BYTES);
+        memmove(output->buffer.bytes + at + 8, output->buffer.bytes + at + 4, left - FRAME_BYTES);
     }
 }
 
 void wire_packet(struct output *output, const void *data, size_t length)
 {
     wire_begin(output);
-    buffer_add(&output->bytes, data, length);
+    buffer_add(&output->buffer, data, length);
     wire_end(output);
 }
 
@@ -260,9 +260,9 @@ void wire_greeting(struct output *output, uint32_t id, uint32_t capabilities, co
     static const char version[] = SERVER_VERSION "-leat";
     wire_begin(output);
     add(output, 10, 1);
-    buffer_add(&output->bytes, version, sizeof(version));
+    buffer_add(&output->buffer, version, sizeof(version));
     add(output, id, 4);
-    buffer_add(&output->bytes, scramble, 8);
+    buffer_add(&output->buffer, scramble, 8);
     add(output, 0, 1);
     add(output, capabilities, 2);
     add(output, COLLATION_UTF8MB4, 1);
@@ -270,9 +270,9 @@ void wire_greeting(struct output *output, uint32_t id, uint32_t capabilities, co
     add(output, capabilities >> 16, 2);
     add(output, SCRAMBLE_BYTES + 1, 1);
     add(output, 0, 10);
-    buffer_add(&output->bytes, scramble + 8, SCRAMBLE_BYTES - 8);
+    buffer_add(&output->buffer, scramble + 8, SCRAMBLE_BYTES - 8);
     add(output, 0, 1);
-    buffer_add(&output->bytes, plugin, strlen(plugin) + 1);
+    buffer_add(&output->buffer, plugin, strlen(plugin) + 1);
     wire_end(output);
 }
 
@@ -312,8 +312,8 @@ void wire_error(struct output *output, const struct fault *fault)
     add(output, 0xff, 1);
     add(output, (unsigned)fault->code, 2);
     add(output, '#', 1);
-    buffer_add(&output->bytes, state, 5);
-    buffer_add(&output->bytes, fault->text, strlen(fault->text));
+    buffer_add(&output->buffer, state, 5);
+    buffer_add(&output->buffer, fault->text, strlen(fault->text));
     wire_end(output);
 }
 
@@ -404,7 +404,7 @@ static bool add_value(struct output *output, const struct type *type, const stru
     if (field == FIELD_FLOAT || field == FIELD_DOUBLE) {
         double real = value->type == VALUE_INTEGER ? (double)value->integer : value->real;
         float single = field == FIELD_FLOAT ? (float)real : 0;
-        buffer_add(&output->bytes, field == FIELD_FLOAT ? (void *)&single : (void *)&real,
+        buffer_add(&output->buffer, field == FIELD_FLOAT ? (void *)&single : (void *)&real,
                    field == FIELD_FLOAT ? 4 : 8);
         return value->type < VALUE_TEXT;
     }
@@ -418,16 +418,16 @@ bool wire_row(struct output *output, const struct result_column *columns, const 
               unsigned count, bool is_binary)
 {
     wire_begin(output);
-    size_t nulls = output->bytes.length + 1;
+    size_t nulls = output->buffer.length + 1;
     if (is_binary)
-        memset(buffer_extend(&output->bytes, 1 + (count + 9) / 8), 0, 1 + (count + 9) / 8);
+        memset(buffer_extend(&output->buffer, 1 + (count + 9) / 8), 0, 1 + (count + 9) / 8);
     for (unsigned i = 0; i < count; i++) {
         if (row[i].type == VALUE_NULL && is_binary) {
-            output->bytes.data[nulls + (i + 2) / 8] |= 1u << (i + 2) % 8;
+            output->buffer.bytes[nulls + (i + 2) / 8] |= 1u << (i + 2) % 8;
         } else if (row[i].type == VALUE_NULL) {
             add(output, 0xfb, 1);
         } else if (!add_value(output, &columns[i].type, &row[i], is_binary)) {
-            output->bytes.length = output->packet_begin;
+            output->buffer.length = output->packet_begin;
             return false;
         }
     }

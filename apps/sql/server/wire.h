@@ -52,7 +52,7 @@ enum command {
 
 /* Joins frames into a packet. */
 struct assembler {
-    struct buffer packet;
+    struct gateway_buffer packet;
     uint8_t header[4];
     unsigned header_bytes;
     size_t frame_left;
@@ -68,7 +68,7 @@ struct login {
 };
 
 struct output {
-    struct buffer bytes;
+    struct gateway_buffer buffer;
     size_t packet_begin;
     uint8_t sequence;
 };
@@ -85,15 +85,15 @@ size_t assembler_feed(struct assembler *assembler, const uint8_t *data, size_t l
                       size_t bytes_max);
 void assembler_reset(struct assembler *assembler);
 
-bool wire_is_tls_request(const struct buffer *packet);
-bool wire_parse_login(const struct buffer *packet, struct login *ret_login);
+bool wire_is_tls_request(const struct gateway_buffer *packet);
+bool wire_parse_login(const struct gateway_buffer *packet, struct login *ret_login);
 /* The plugin is left out, so that the server begins a new exchange. */
 bool wire_parse_change_user(struct cursor *cursor, uint32_t capabilities, struct login *ret_login);
 /* Parses COM_STMT_EXECUTE after its statement id. `types` has two bytes for each parameter and is
  * kept between executions. A value that is not VALUE_NULL on entry was sent as long data. `texts`
  * has TEMPORAL_PARAMETER_BYTES for each parameter. */
 #define TEMPORAL_PARAMETER_BYTES 48u
-bool wire_parse_parameters(struct cursor *cursor, unsigned count, struct buffer *types,
+bool wire_parse_parameters(struct cursor *cursor, unsigned count, struct gateway_buffer *types,
                            struct value *values, char *texts);
 
 void wire_begin(struct output *output);
