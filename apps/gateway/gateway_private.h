@@ -3,12 +3,14 @@
  * The parts of the gateway. Tests: tests/apps/test_gateway.py.
  *
  *   main.c          start, the loop's turn, shutdown
+ *   process.c       the globals, and messages
  *   options.c       the command line, and the socket from the node's configuration
  *   connection.c    accepting, buffers and back-pressure; tls.c: OpenSSL
  *   users.c         the table of users, replayed from a log; user_command.c changes it
  *   login.c         checking passwords
  *   logs.c          the copy of the catalogue, and grants
  *   metrics.c       the HTTP endpoint
+ *   buffer.c, cursor.c and fiber.c have no I/O, and headers of their own in include/gateway/
  */
 #ifndef LEAT_GATEWAY_PRIVATE_H
 #define LEAT_GATEWAY_PRIVATE_H
@@ -36,9 +38,16 @@ struct gateway_counters {
     uint64_t connections, accepted, refused, failed_logins, tls_errors, received_bytes, sent_bytes;
 };
 
+/* The loop's next turn shuts down once `wants_stop` is set. */
+struct gateway_ending {
+    bool wants_stop;
+    int exit_code;
+};
+
 extern const struct gateway_program *gateway_program;
 extern struct gateway_settings gateway_settings;
 extern struct gateway_counters gateway_counters;
+extern struct gateway_ending gateway_ending;
 
 struct identity {
     bool is_user; /* else anonymous */

@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/resource.h>
@@ -19,42 +18,17 @@
 #define TICK_MS      250u
 #define ATTACH_TRIES 12 /* of 5 s each: the node may be starting too */
 
-const struct gateway_program *gateway_program;
-struct gateway_counters gateway_counters;
-
 static struct leat_host *host;
 static uv_prepare_t turn;
 static uv_poll_t host_watcher;
 static uv_timer_t wake_timer, tick_timer;
 static uv_signal_t signals[3];
-static bool is_watching, is_started, is_ready, wants_stop;
-static int followers, exit_code;
-
-uv_loop_t *gateway_loop(void)
-{
-    return uv_default_loop();
-}
+static bool is_watching, is_started, is_ready;
+static int followers;
 
 struct leat_host *gateway_host(void)
 {
     return host;
-}
-
-const char *gateway_socket(void)
-{
-    return gateway_settings.socket;
-}
-
-const char *gateway_dir(void)
-{
-    return gateway_settings.dir;
-}
-
-struct leat_service_options gateway_service_options(uint32_t log)
-{
-    return (struct leat_service_options){.log = log,
-                                         .timeout_ns = gateway_settings.timeout_ms * 1000000u,
-                                         .snapshot_bytes = gateway_settings.snapshot_bytes};
 }
 
 void gateway_follow(int change)
@@ -62,40 +36,15 @@ void gateway_follow(int change)
     followers += change;
 }
 
-__attribute__((format(printf, 1, 0))) static void say(const char *format, va_list arguments)
-{
-    char line[1024];
-    (void)vsnprintf(line, sizeof(line), format, arguments);
-    (void)fprintf(stderr, "%s: %s\n", gateway_program->name, line);
-}
-
-void gateway_say(const char *format, ...)
-{
-    va_list arguments;
-    va_start(arguments, format);
-    say(format, arguments);
-    va_end(arguments);
-}
-
-void gateway_fail(const char *format, ...)
-{
-    va_list arguments;
-    va_start(arguments, format);
-    say(format, arguments);
-    va_end(arguments);
-    exit_code = GATEWAY_EXIT_FAILED;
-    wants_stop = true;
-}
-
 void gateway_ready(void)
 {
     char address[INET6_ADDRSTRLEN + 16];
-    if (is_ready || wants_stop)
+    if (is_ready || gateway_ending.wants_stop)
         return;
     is_ready = true;
     if (!connections_listen(address, sizeof(address))) {
-        exit_code = GATEWAY_EXIT_FAILED;
-        wants_stop = true;
+        gateway_ending.exit_code = GATEWAY_EXIT_FAILED;
+        gateway_ending.wants_stop = true;
         return;
     }
     printf("%s: ready at %s\n", gateway_program->name, address);
@@ -127,7 +76,7 @@ static void on_signal(uv_signal_t *handle, int number)
 {
     (void)handle;
     if (number != SIGHUP)
-        wants_stop = true;
+        gateway_ending.wants_stop = true;
     else if (gateway_has_tls() && tls_load())
         gateway_say("reloaded the certificate");
 }
@@ -135,7 +84,7 @@ static void on_signal(uv_signal_t *handle, int number)
 static void shut_down(void)
 {
     (void)sd_notify(0, "STOPPING=1");
-    wants_stop = true;
+    gateway_ending.wants_stop = true;
     connections_stop();
     metrics_stop();
     if (is_started)
@@ -162,7 +111,7 @@ static void on_turn(uv_prepare_t *handle)
     int wait_ms = leat_host_step(host);
     serve();
     connections_send();
-    if (wants_stop) {
+    if (gateway_ending.wants_stop) {
         shut_down();
         return;
     }
@@ -194,7 +143,7 @@ static void loop_run(void)
     if (is_started && metrics_start()) {
         (void)uv_prepare_start(&turn, on_turn);
     } else {
-        exit_code = GATEWAY_EXIT_FAILED;
+        gateway_ending.exit_code = GATEWAY_EXIT_FAILED;
         shut_down();
     }
     (void)uv_run(loop, UV_RUN_DEFAULT);
@@ -245,7 +194,7 @@ static int gateway_run(void)
     }
     is_started = connections_bind() && gateway_program->start() == 0;
     loop_run();
-    return exit_code;
+    return gateway_ending.exit_code;
 }
 
 int gateway_main(const struct gateway_program *program, int argc, char **argv)

@@ -265,3 +265,27 @@ int options_parse(int argc, char **argv)
     }
     return settings_complete(settings) ? GO_ON : GATEWAY_EXIT_USAGE;
 }
+
+/* ---- the settings, for the other parts ---- */
+
+const char *gateway_socket(void)
+{
+    return gateway_settings.socket;
+}
+
+const char *gateway_dir(void)
+{
+    return gateway_settings.dir;
+}
+
+struct leat_service_options gateway_service_options(uint32_t log)
+{
+    return (struct leat_service_options){.log = log,
+                                         .timeout_ns = gateway_settings.timeout_ms * 1000000u,
+                                         .snapshot_bytes = gateway_settings.snapshot_bytes};
+}
+
+bool gateway_requires_tls(void)
+{
+    return !gateway_settings.is_loopback && !gateway_settings.allows_insecure;
+}

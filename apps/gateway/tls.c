@@ -46,11 +46,6 @@ bool gateway_has_tls(void)
     return context != NULL;
 }
 
-bool gateway_requires_tls(void)
-{
-    return !gateway_settings.is_loopback && !gateway_settings.allows_insecure;
-}
-
 bool tls_open(struct gateway_connection *connection)
 {
     SSL *tls = context ? SSL_new(context) : NULL;

@@ -3,6 +3,7 @@
  * leat-kv's sessions and its way to the log. One thread. Tests: tests/apps/test_kv.py.
  *
  *   main.c     options, the state machine's callbacks, metrics
+ *   kv.c       the shared state, and the clock
  *   session.c  requests, in the order of a connection
  *   server.c   commands that concern the connection or the server
  *   batch.c    one record for all commands of a turn, and their replies
@@ -57,7 +58,7 @@ struct kv {
 
 extern struct kv kv;
 
-/* main.c: milliseconds since 1970 by this host's clock. */
+/* kv.c: milliseconds since 1970 by this host's clock. */
 uint64_t kv_clock_ms(void);
 
 /* session.c */

@@ -4,13 +4,10 @@
  * service and the store.
  */
 #include <inttypes.h>
-#include <time.h>
 
 #include "kv.h"
 
 #define TICK_MS 20u /* between two records that only advance the time */
-
-struct kv kv;
 
 static const char *log_name = "kv";
 static uint64_t budget_bytes, history_bytes = 16u << 20;
@@ -18,13 +15,6 @@ static const uint64_t input_bytes = RESP_REQUEST_BYTES + 64;
 static struct store *loading; /* replaces kv.store when its snapshot is complete */
 static uint64_t ticked_ms;
 static int budget_append; /* its address marks the append of --max-memory */
-
-uint64_t kv_clock_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
 
 /* ---- starting ---- */
 

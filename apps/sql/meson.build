@@ -12,6 +12,7 @@ sql_core = static_library('sql_core',
 sql_core_dep = declare_dependency(link_with: sql_core, include_directories: inc_sql,
   dependencies: [gateway_core_dep, cc.find_library('m')])
 leat_sql = executable('leat-sql',
+  'common/settings.c',
   'replica/database.c', 'replica/engine.c', 'replica/functions.c', 'replica/vfs.c',
   'server/catalog.c', 'server/login.c', 'server/main.c', 'server/prepared.c', 'server/schema.c',
   'server/session.c', 'server/show.c', 'server/statement.c', 'server/transaction.c',

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The options and counters of leat-sql. server/main.c defines them.
+ * The options and counters of leat-sql.
  */
 #ifndef SQL_SETTINGS_H
 #define SQL_SETTINGS_H

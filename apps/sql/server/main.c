@@ -10,15 +10,6 @@
 #define TICK_MS        10u
 #define TICKS_PER_SCAN 25u
 
-struct settings settings = {
-    .packet_bytes = 16u << 20,
-    .statement_ms = 30000,
-    .statement_bytes = 256u << 20,
-    .idle_write_ms = 10000,
-    .cache_bytes = 128u << 20,
-};
-struct counters counters;
-
 static const struct gateway_option options[] = {
     {"max-packet", "BYTES  the largest packet, value and row (16MiB)", NULL, &settings.packet_bytes,
      64u << 10, 256u << 20},
