@@ -15,6 +15,6 @@ leat_sql = executable('leat-sql',
   'common/settings.c',
   'replica/database.c', 'replica/engine.c', 'replica/functions.c', 'replica/vfs.c',
   'server/catalog.c', 'server/login.c', 'server/main.c', 'server/prepared.c', 'server/schema.c',
-  'server/session.c', 'server/show.c', 'server/statement.c', 'server/transaction.c',
-  'server/variables.c',
+  'server/session.c', 'server/session_io.c', 'server/session_state.c', 'server/set.c',
+  'server/show.c', 'server/statement.c', 'server/transaction.c', 'server/variables.c',
   dependencies: [sql_core_dep, gateway_dep, sqlite_dep], install: true)

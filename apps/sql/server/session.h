@@ -98,13 +98,19 @@ void *session_opened(struct gateway_connection *connection);
 size_t session_input(void *context, const uint8_t *data, size_t length);
 void session_drained(void *context);
 void session_closed(void *context);
+
+/* session_io.c */
 /* Sends the output and waits for the next packet. Returns false if the connection must close. */
 bool session_receive(struct session *session);
 /* Hands the output to the connection, and waits while that is congested. */
 bool session_send(struct session *session);
+
+/* session_state.c */
 unsigned session_status(const struct session *session);
 /* Accounts for memory that the session keeps between statements. */
 bool session_keep(struct session *session, size_t old_bytes, size_t new_bytes);
+/* Runs `body` and returns whether it ended without an error. */
+bool statement_try(struct session *session, void (*body)(struct session *session));
 
 /* login.c */
 bool login_run(struct session *session);
@@ -124,8 +130,6 @@ size_t statement_run(struct session *session, const char *text, size_t length);
 void statement_finish(struct session *session, bool replies);
 /* Selects the default database, or sends an error and returns false. */
 bool statement_use(struct session *session, const char *name, size_t length);
-/* Runs `body` and returns whether it ended without an error. */
-bool statement_try(struct session *session, void (*body)(struct session *session));
 /* Runs SQLite text without results in the statement's engine. */
 void statement_execute(struct session *session, const char *sql);
 /* The value of the expression at the parser. It may not read tables. */
@@ -171,8 +175,19 @@ void schema_statement(struct session *session);
 /* show.c: SHOW, DESCRIBE and PRAGMA */
 void show_statement(struct session *session);
 
-/* variables.c */
+/* set.c: SET */
 void variables_set(struct session *session);
+
+/* variables.c */
+struct system_variable {
+    const char *name;
+    const char *initial; /* digits are an integer */
+    const char *allowed; /* NULL: it cannot be set */
+};
+const struct system_variable *variables_find_system(struct parser *parser, const char *name);
+struct value variables_initial_value(const struct system_variable *variable);
+/* Copies the value. It does not check what a system variable allows. */
+void variables_store(struct session *session, const char *name, bool is_system, struct value value);
 struct value variables_get(void *context, const char *name, bool is_system);
 /* NULL beyond the last. */
 const char *variables_name(size_t index);

@@ -11,18 +11,6 @@
 
 #define HELD_BYTES (48u << 10)
 
-bool statement_try(struct session *session, void (*body)(struct session *session))
-{
-    struct parser *parser = &session->statement.parser;
-    jmp_buf outer;
-    memcpy(outer, parser->escape, sizeof(outer));
-    parser->fault.code = 0;
-    if (setjmp(parser->escape) == 0)
-        body(session);
-    memcpy(parser->escape, outer, sizeof(outer));
-    return parser->fault.code == 0;
-}
-
 /* ---- results ---- */
 
 void result_begin(struct session *session, const struct table *result)

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * SET, and user and system variables. A system variable takes only values that leat-sql honours, or
- * that cannot change the meaning of a statement.
+ * A session's user and system variables. set.c parses the statement that changes them.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -28,11 +27,7 @@ struct variable {
     struct gateway_buffer value;
 };
 
-static const struct system_variable {
-    const char *name;
-    const char *initial; /* digits are an integer */
-    const char *allowed; /* NULL: it cannot be set */
-} system_variables[] = {
+static const struct system_variable system_variables[] = {
     {"auto_increment_increment", "1", "|1|"},
     {"auto_increment_offset", "1", "|1|"},
     {"autocommit", "1", SWITCH},
@@ -83,7 +78,7 @@ const char *variables_name(size_t index)
     return index < COUNT_OF(system_variables) ? system_variables[index].name : NULL;
 }
 
-static const struct system_variable *find_system(struct parser *parser, const char *name)
+const struct system_variable *variables_find_system(struct parser *parser, const char *name)
 {
     const char *dot = strchr(name, '.');
     if (dot && word_in(parser_copy(parser, name, (size_t)(dot - name)), "|SESSION|LOCAL|GLOBAL|"))
@@ -94,7 +89,7 @@ static const struct system_variable *find_system(struct parser *parser, const ch
     parser_fail(parser, ER_UNKNOWN_VARIABLE, "Unknown system variable '%.100s'", name);
 }
 
-static struct value initial_value(const struct system_variable *variable)
+struct value variables_initial_value(const struct system_variable *variable)
 {
     const char *text = variable->initial;
     return text[0] && !text[strspn(text, "0123456789")] ? value_integer(strtoll(text, NULL, 10))
@@ -121,13 +116,13 @@ struct value variables_get(void *context, const char *name, bool is_system)
             return value_text(format(parser, "%s@%s", session->user, "%"));
         if (strcmp(name, "leat_row_count") == 0)
             return value_integer(session->row_count);
-        const struct system_variable *system = find_system(parser, name);
+        const struct system_variable *system = variables_find_system(parser, name);
         name = system->name;
         value = strcmp(name, "last_insert_id") == 0 ? value_integer(session->last_insert_id)
                 : strcmp(name, "max_allowed_packet") == 0
                     ? value_integer((int64_t)settings.packet_bytes)
                 : strcmp(name, "pseudo_thread_id") == 0 ? value_integer(session->id)
-                                                        : initial_value(system);
+                                                        : variables_initial_value(system);
     }
     const struct variable *variable = find(session, name, is_system);
     if (variable)
@@ -135,7 +130,7 @@ struct value variables_get(void *context, const char *name, bool is_system)
     return value;
 }
 
-static void store(struct session *session, const char *name, bool is_system, struct value value)
+void variables_store(struct session *session, const char *name, bool is_system, struct value value)
 {
     struct variable *variable = find(session, name, is_system);
     size_t old_bytes = variable ? variable->value.length : 0;
@@ -173,116 +168,4 @@ void variables_reset(struct session *session)
     session->autocommits = session->checks_references = true;
     session->keeps_zero = session->is_read_only = session->has_table_locks = false;
     session->last_insert_id = 0;
-}
-
-static void check_value(struct parser *parser, const struct system_variable *variable,
-                        const char *text)
-{
-    bool is_list = strcmp(variable->name, "sql_mode") == 0;
-    if (!variable->allowed)
-        parser_fail(parser, ER_VARIABLE_VALUE, "Variable '%s' is a read only variable",
-                    variable->name);
-    for (const char *end = text; variable->allowed[0]; text = end + 1) {
-        end = strchrnul(text, is_list ? ',' : 0);
-        const char *item = parser_copy(parser, text, (size_t)(end - text));
-        if (!word_in(item, variable->allowed))
-            parser_fail(parser, ER_VARIABLE_VALUE,
-                        "Variable '%s' can't be set to the value of '%.100s' in leat-sql",
-                        variable->name, item);
-        if (!*end)
-            return;
-    }
-}
-
-static void set_system(struct session *session, const char *name, struct value value)
-{
-    struct parser *parser = &session->statement.parser;
-    const struct system_variable *variable = find_system(parser, name);
-    char scalar[SCALAR_TEXT_BYTES];
-    struct value shown = value.type == VALUE_NULL ? value_text("NULL")
-                                                  : type_format(&(struct type){0}, &value, scalar);
-    const char *text = parser_copy(parser, shown.bytes, shown.length);
-    if (word_in(text, "|ON|OFF|0|1|")) {
-        value = value_integer(word_in(text, "|ON|1|"));
-        text = value.integer ? "1" : "0";
-    }
-    check_value(parser, variable, text);
-    name = variable->name;
-    if (strcmp(name, "autocommit") == 0 && value.integer && !session->autocommits)
-        transaction_commit(session);
-    store(session, name, true, value);
-    if (strcmp(name, "autocommit") == 0)
-        session->autocommits = value.integer;
-    else if (strcmp(name, "foreign_key_checks") == 0)
-        session->checks_references = value.integer;
-    else if (strcmp(name, "transaction_read_only") == 0)
-        session->is_read_only = value.integer;
-    else if (strcmp(name, "sql_mode") == 0)
-        session->keeps_zero = strcasestr(text, "NO_AUTO_VALUE_ON_ZERO") != NULL;
-}
-
-static void set_transaction(struct session *session, bool is_for_session)
-{
-    struct parser *parser = &session->statement.parser;
-    do {
-        if (take(parser,
-                 "ISOLATION LEVEL")) { /* every level gets serializability, which includes it */
-            const char *level = expect_label(parser);
-            if (!word_in(level, "|SERIALIZABLE|"))
-                level = format(parser, "%s-%s", level, expect_label(parser));
-            check_value(parser, find_system(parser, "transaction_isolation"), level);
-            if (is_for_session)
-                set_system(session, "transaction_isolation", value_text(level));
-        } else if (is_for_session && (take(parser, "READ ONLY") || take(parser, "READ WRITE"))) {
-            set_system(session, "transaction_read_only",
-                       value_integer(token_is(parser->token - 1, "ONLY")));
-        } else {
-            parser_syntax(parser);
-        }
-    } while (take(parser, ","));
-}
-
-static void set_variable(struct session *session)
-{
-    struct parser *parser = &session->statement.parser;
-    const struct token *name = parser->token;
-    bool is_system = name->kind != TOKEN_USER_VARIABLE;
-    if (peek_any(parser, "|GLOBAL|PERSIST|") ||
-        (is_system && strncasecmp(name->text, "global.", 7) == 0))
-        parser_refuse(parser, "SET GLOBAL");
-    if (name->kind == TOKEN_USER_VARIABLE || name->kind == TOKEN_SYSTEM_VARIABLE)
-        parser->token++;
-    else
-        expect_name(parser);
-    if (!take_any(parser, "|=|:=|"))
-        parser_syntax(parser);
-    const struct token *next = parser->token;
-    bool is_word = is_system && next->kind == TOKEN_WORD &&
-                   !peek_any(parser, "|TRUE|FALSE|NULL|") &&
-                   (next[1].kind == TOKEN_END || token_is(next + 1, ","));
-    if (!is_system)
-        store(session, name->text, false, statement_evaluate(session));
-    else if (take(parser, "DEFAULT"))
-        set_system(session, name->text, initial_value(find_system(parser, name->text)));
-    else
-        set_system(session, name->text,
-                   is_word ? value_text(expect_label(parser)) : statement_evaluate(session));
-}
-
-void variables_set(struct session *session)
-{
-    struct parser *parser = &session->statement.parser;
-    do {
-        bool is_for_session = take_any(parser, "|SESSION|LOCAL|") != NULL;
-        if (take(parser, "TRANSACTION")) {
-            set_transaction(session, is_for_session);
-        } else if (take_any(parser, "|NAMES|CHARSET|") || take(parser, "CHARACTER SET")) {
-            set_system(session, "character_set_client", value_text(expect_label(parser)));
-            if (take(parser, "COLLATE"))
-                set_system(session, "collation_connection", value_text(expect_label(parser)));
-        } else {
-            set_variable(session);
-        }
-    } while (take(parser, ","));
-    expect_end(parser);
 }
