@@ -12,10 +12,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 # The most files in a cycle. A limit above four is the module's present size: lower it, never raise it.
-CYCLE_FILES_MAX = {"node": 4, "storage": 4, "client": 4, "tools/cli": 13, "tools/daemon": 4,
-                   "apps/service": 4, "apps/gateway": 4, "apps/kv": 5, "apps/sql": 8}
-# These hold a program's entry point as well as what all its files use. Their own calls do not count.
-HUBS = ("tools/cli/leat.c", "apps/gateway/main.c", "apps/sql/server/main.c")
+CYCLE_FILES_MAX = {"node": 4, "storage": 4, "client": 4, "tools/cli": 4, "tools/daemon": 4,
+                   "apps/service": 4, "apps/gateway": 4, "apps/kv": 5, "apps/sql": 4}
 
 Graph = dict[str, set[str]]
 
@@ -81,7 +79,6 @@ def main() -> int:
     results = {"a known cycle is found": [] if finds_ring else ["wrong components"]}
     for module, files_max in CYCLE_FILES_MAX.items():
         graph = call_graph(objects_of(Path(sys.argv[1]), module))
-        graph.update({hub: set() for hub in HUBS if hub in graph})
         faults = cycles(graph, files_max) if any(graph.values()) else ["nm showed no calls"]
         results[f"{module}: no call cycle spans more than {files_max} files"] = faults
         if module == "node":
