@@ -12,7 +12,7 @@ logbench = executable('logbench', page, 'cpu.c', 'logbench/breakdown.c', 'logben
 micro_ops = executable('micro_ops', 'microbench/micro_ops.c', 'microbench/micro_core.c', 'microbench/micro_node.c',
   'microbench/micro_port.c', 'microbench/micro_disk.c',
   build_by_default: with_tests, link_with: node_libs, c_args: whole_objects, link_args: whole_program,
-  include_directories: [inc_node, inc_node_private, include_directories('../storage')],
+  include_directories: [inc_node, inc_node_private],
   dependencies: [crypto_dep, dataplane_pure_dep, replication_dep, storage_without_disk_dep, yaml_dep, cjson_dep, threads_dep])
 executable('cipher', 'cipher.c', dependencies: [crypto_aead_dep, libcrypto_dep], build_by_default: with_tests)
 if get_option('compare')

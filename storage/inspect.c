@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "base/crc.h"
-#include "rebuild.h"
+#include "recovery/rebuild.h"
 
 struct inspection {
     leat_inspect_visit *visit;

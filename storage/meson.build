@@ -2,15 +2,18 @@
 # The disk's ring is a library of its own: tests and the simulator link a fake in its place.
 inc_storage = include_directories('include')
 storage_sources = files(
-  'batch.c', 'directory.c', 'files.c', 'format.c', 'genesis.c', 'inspect.c', 'io.c', 'join.c',
-  'journal.c', 'life.c', 'lock.c', 'log.c', 'missing.c', 'open.c', 'overlay.c', 'pass.c', 'probe.c', 'read.c',
-  'rebuild.c', 'recover.c', 'repair.c', 'segment.c', 'shared.c', 'start.c', 'tidy.c', 'votes.c',
-  'witness.c',
+  'format.c', 'inspect.c', 'join.c', 'life.c', 'probe.c', 'shared.c', 'start.c',
+  'disk/files.c', 'disk/io.c',
+  'write/batch.c', 'write/journal.c', 'write/log.c', 'write/pass.c',
+  'segments/directory.c', 'segments/missing.c', 'segments/read.c', 'segments/repair.c', 'segments/segment.c',
+  'recovery/genesis.c', 'recovery/lock.c', 'recovery/open.c', 'recovery/overlay.c', 'recovery/rebuild.c',
+  'recovery/recover.c', 'recovery/tidy.c',
+  'votes/votes.c', 'votes/witness.c',
   'background/check.c', 'background/making.c', 'background/prepare.c', 'background/prove.c',
   'background/repair.c', 'background/scrub.c', 'background/thread.c')
 storage_lib = static_library('leat_storage', storage_sources, c_args: whole_objects,
   include_directories: inc_storage, dependencies: base_dep, pic: true)
-storage_disk_lib = static_library('leat_storage_disk', 'disk_uring.c', c_args: whole_objects,
+storage_disk_lib = static_library('leat_storage_disk', 'disk/disk_uring.c', c_args: whole_objects,
   include_directories: inc_storage, dependencies: [base_dep, uring_dep], pic: true)
 storage_without_disk_dep = declare_dependency(link_with: storage_lib,
   include_directories: inc_storage, dependencies: base_dep)

@@ -11,8 +11,8 @@
 
 #include "base/assert.h"
 #include "base/frame.h"
-#include "disk.h"
-#include "files.h"
+#include "storage/disk.h"
+#include "disk/files.h"
 #include "leat/error.h"
 
 #define PROBE_PIECE_BYTES   (1u << 20)

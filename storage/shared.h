@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "damage.h"
+#include "segments/damage.h"
 #include "storage/storage.h"
 
 #define LOG_WORDS   (LEAT_LOGS_MAX / 64)

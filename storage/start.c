@@ -2,7 +2,7 @@
  *
  * Into service and out of it: begin, the first record of an incarnation, the clean stop.
  */
-#include "rebuild.h"
+#include "recovery/rebuild.h"
 #include "state.h"
 
 #include "base/rng.h"

@@ -30,12 +30,12 @@
 
 #include "background/thread.h"
 #include "base/assert.h"
-#include "disk.h"
-#include "files.h"
+#include "storage/disk.h"
+#include "disk/files.h"
 #include "shared.h"
-#include "image.h"
+#include "recovery/image.h"
 #include "storage/storage.h"
-#include "witness.h"
+#include "votes/witness.h"
 
 #define IN_FLIGHT_DEFAULT    1u
 #define IN_FLIGHT_MAX        4u

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "disk.h"
+#include "storage/disk.h"
 #include "leat/error.h"
 #include "micro.h"
 

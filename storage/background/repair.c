@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The background thread's side of a repair (../repair.c): it provides the buffer, verifies the
- * peer's bytes and replaces the segment's file. Tests: test_scrub.c.
+ * The background thread's side of a repair (../segments/repair.c): it provides the buffer, verifies
+ * the peer's bytes and replaces the segment's file. Tests: test_scrub.c.
  */
 #include "background.h"
 

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "base/crc.h"
-#include "files.h"
+#include "disk/files.h"
 #include "recovery.h"
 
 static struct scene *listed; /* nftw() takes no context */

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * What a node's disk does and what survives: writes that read the memory when they complete, in
- * order; the ways to die; recovery as node/boot.c and storage/recover.c do it (W4, W5, W7, V2).
+ * order; the ways to die; recovery as node/boot.c and storage/recovery/recover.c do it (W4, W5, W7,
+ * V2).
  */
 #include "harness.h"
 

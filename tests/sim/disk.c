@@ -5,7 +5,7 @@
  * process complete all the same, from a copy of its memory, and hold its files (and their locks)
  * until then. In a power cut each sector of a write in flight is old or new.
  */
-#include "disk.h"
+#include "storage/disk.h"
 
 #include <errno.h>
 #include <stdlib.h>

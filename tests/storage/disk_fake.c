@@ -11,7 +11,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "disk.h"
+#include "storage/disk.h"
 #include "leat/error.h"
 
 #define FAKE_FILES 8

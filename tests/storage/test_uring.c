@@ -9,7 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "disk.h"
+#include "storage/disk.h"
 
 #define LONGER_THAN_THE_TEST_NS 3600000000000ull
 

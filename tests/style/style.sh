@@ -29,7 +29,7 @@ result "every source has an SPDX line" "$(grep -L 'SPDX-License-Identifier: Apac
 result "rte_ headers in the port's files only" \
   "$(grep -lE '#include [<"]rte_' "${sources[@]}" | grep -vE '^dataplane/port_')"
 result "liburing in one file" \
-  "$(grep -l 'liburing.h' "${sources[@]}" | grep -vxE 'storage/disk_uring.c|tests/chaos/faultcalls.c')"
+  "$(grep -l 'liburing.h' "${sources[@]}" | grep -vxE 'storage/disk/disk_uring.c|tests/chaos/faultcalls.c')"
 result "files under 620 lines" "$(wc -l "${sources[@]}" tools/*.py tools/*.sh | awk '$2 != "total" && $1 > 620')"
 result "no include of a source file" "$(grep -nE '#include ".*\.c"' "${sources[@]}")"
 result "no include in node/ goes round the build's order" "$(grep -rnE '#include "[^"]*\.\./' node)"

@@ -3,7 +3,7 @@
  * Queues of logs: those with something to say, those whose floor is behind, and the list by age
  * of the newest whole entry, from which re-emission takes the oldest. Intrusive: no memory.
  */
-#include "state.h"
+#include "../state.h"
 
 void log_queue(struct leat_storage *storage, uint32_t index)
 {

@@ -4,7 +4,7 @@
  * its descriptor sits in the ring's table of files: that wait is bounded and reported. A live
  * owner is refused at once. The file names the owner by process id and start time.
  */
-#include "state.h"
+#include "../state.h"
 
 #include <errno.h>
 #include <fcntl.h>

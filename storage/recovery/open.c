@@ -4,7 +4,7 @@
  * slots. Until all of it was accepted nothing is written, not even the lock's signature.
  */
 #include "rebuild.h"
-#include "state.h"
+#include "../state.h"
 
 #include <errno.h>
 #include <fcntl.h>

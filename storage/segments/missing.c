@@ -8,7 +8,7 @@
  * Segments are reported from the top down, because a repair is verified against the next segment.
  * Tests: tests/storage/test_missing.c, tests/system/test_lost_files.py.
  */
-#include "state.h"
+#include "../state.h"
 
 #include <stdio.h>
 

@@ -7,7 +7,7 @@
  * the round before, and does not. A sequence missing in between is damage, unless all that is known
  * says that it was in flight.
  */
-#include "state.h"
+#include "../state.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

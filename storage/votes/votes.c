@@ -7,7 +7,7 @@
  *
  *   stage 0 (idle) -> 1 (the first in flight) -> 2 (the second in flight) -> 0
  */
-#include "state.h"
+#include "../state.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -4,7 +4,7 @@
  * when all of its space is its own, reserved, written with zeros (ADR 0086) or that of a segment
  * which was trimmed since, and flushed, file first, then directory (background/prepare.c).
  */
-#include "state.h"
+#include "../state.h"
 
 #include <errno.h>
 #include <fcntl.h>

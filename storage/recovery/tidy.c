@@ -3,7 +3,7 @@
  * What a crash leaves of a log that was being made or deleted (docs/internals/recovery.md, rows
  * J5-J8). At open, once all else was accepted; blocks. Tests: test_life.c.
  */
-#include "state.h"
+#include "../state.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -4,7 +4,7 @@
  * the kernel does not interrupt the worker to post a completion but raises a flag in shared
  * memory, so that reaping is two memory reads until there is something to reap (CM13).
  */
-#include "disk.h"
+#include "storage/disk.h"
 
 #include <errno.h>
 #include <liburing.h>

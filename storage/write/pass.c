@@ -3,7 +3,7 @@
  * The pass: what the worker asks for (write, cut, reset, trim), submit, and poll. Nothing here
  * blocks but pass_drain(). Completions may come in any order; batches are reported in theirs.
  */
-#include "state.h"
+#include "../state.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -6,7 +6,7 @@
  * (docs/internals/recovery.md, row S0) and goes in place when all else was accepted. Tests:
  * test_genesis.c.
  */
-#include "state.h"
+#include "../state.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -6,7 +6,7 @@
  * This is the worker's side; background/repair.c is the other. States: enum repair_state. Tests:
  * test_scrub.c.
  */
-#include "state.h"
+#include "../state.h"
 
 #include <string.h>
 #include <unistd.h>

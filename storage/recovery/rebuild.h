@@ -5,7 +5,7 @@
 #ifndef LEAT_STORAGE_REBUILD_H
 #define LEAT_STORAGE_REBUILD_H
 
-#include "state.h"
+#include "../state.h"
 
 #define CLAIM_UNKNOWN ((struct leat_journal_claim){UINT64_MAX, LEAT_TERM_MAX, 0})
 

@@ -3,7 +3,7 @@
  * Requests to the disk, from a fixed pool, and the fence that a failed one raises. Worker's thread.
  * pass.c reaps the completions and hands each to the file that issued the request.
  */
-#include "state.h"
+#include "../state.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -7,7 +7,7 @@
  *
  * Worker's thread. Tests: tests/storage/test_witness.c.
  */
-#include "state.h"
+#include "../state.h"
 
 #include <string.h>
 

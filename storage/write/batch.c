@@ -5,7 +5,7 @@
  * round). What is new of a log goes into the record until log_place_bytes() wait there, then all
  * of its full blocks in place, straight from the arena (ADR 0025).
  */
-#include "state.h"
+#include "../state.h"
 
 #include <errno.h>
 #include <string.h>

@@ -9,7 +9,7 @@
  * Tests: tests/storage/test_missing.c, tests/system/test_divergence.py.
  */
 #include "rebuild.h"
-#include "state.h"
+#include "../state.h"
 
 #include <errno.h>
 #include <inttypes.h>

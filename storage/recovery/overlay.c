@@ -5,7 +5,7 @@
  * away, whatever the block in place holds; so all are laid over, from the newest back to the one
  * that begins at or below placed_pos.
  */
-#include "state.h"
+#include "../state.h"
 
 #include <errno.h>
 #include <string.h>

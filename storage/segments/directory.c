@@ -2,7 +2,7 @@
  *
  * A log's directory: its names and its removal. Either thread calls these; removal blocks.
  */
-#include "state.h"
+#include "../state.h"
 
 #include <errno.h>
 #include <inttypes.h>
