@@ -8,6 +8,7 @@
  * leftover of a crash is named as one (docs/internals/recovery.md, table J). Tests: test_life.c.
  */
 #include "state.h"
+#include "write/positions.h"
 
 #include <string.h>
 
@@ -170,9 +171,8 @@ int leat_storage_log_create(struct leat_storage *storage, const struct leat_stor
         storage->votes.pins_changed = true;
         storage->votes.pins_changed_ns = storage->seen_ns - min_u64(storage->seen_ns, PIN_WRITE_NS);
     }
-    log->durable_pos = leat_genesis_frame(&config, &create->log, create->arena_bytes);
-    log->issued_end = log->want.end = log->recorded_floor = log->commit_d = log->durable_pos;
-    log->durable_crc = log->issued_crc = log->want.crc = genesis_crc(create->arena_bytes);
+    uint64_t end_pos = leat_genesis_frame(&config, &create->log, create->arena_bytes);
+    positions_create(log, end_pos, genesis_crc(create->arena_bytes));
     log->segments.ready_end = log->segments.want_ready =
         log->shape.segment_bytes; /* the first is made with it */
     atomic_store_explicit(&log->helper.want_begin, log->segments.ready_end, memory_order_relaxed);
@@ -227,7 +227,7 @@ void leat_storage_log_delete(struct leat_storage *storage, uint32_t index)
     life_forget_votes(storage, log);
     life_forget_damage(storage, index);
     log->state = LOG_ENDING;
-    log->want.end = log->issued_end;
+    positions_abandon(log);
     log->want.report = log->want.cut = log->want.trim = false;
     atomic_store_explicit(&log->helper.waited_for, false, memory_order_relaxed);
     life_settle(storage, index);

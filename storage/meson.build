@@ -4,7 +4,7 @@ inc_storage = include_directories('include')
 storage_sources = files(
   'format.c', 'inspect.c', 'join.c', 'life.c', 'probe.c', 'shared.c', 'start.c',
   'disk/files.c', 'disk/io.c',
-  'write/batch.c', 'write/journal.c', 'write/log.c', 'write/pass.c',
+  'write/batch.c', 'write/journal.c', 'write/log.c', 'write/pass.c', 'write/positions.c',
   'segments/directory.c', 'segments/missing.c', 'segments/read.c', 'segments/repair.c', 'segments/segment.c',
   'recovery/genesis.c', 'recovery/lock.c', 'recovery/open.c', 'recovery/overlay.c', 'recovery/rebuild.c',
   'recovery/recover.c', 'recovery/tidy.c',

@@ -3,6 +3,7 @@
  * Into service and out of it: begin, the first record of an incarnation, the clean stop.
  */
 #include "recovery/rebuild.h"
+#include "write/positions.h"
 #include "state.h"
 
 #include "base/rng.h"
@@ -78,16 +79,10 @@ int leat_storage_begin(struct leat_storage *storage, uint32_t index,
                           (recovered->diverged ? LEAT_JOURNAL_DIVERGED : 0u);
     log->arena_id = *arena;
     log->boot = *boot;
-    log->cut_epoch = recovered->cut_epoch;
+    positions_begin(log, recovered, log->recovery.recovered_placed_pos);
     atomic_store_explicit(&log->helper.was_cut, log->cut_epoch != 0, memory_order_relaxed);
-    log->commit_d = recovered->commit_d;
-    log->durable_pos = log->issued_end = log->want.end = recovered->durable_pos;
-    log->durable_crc = log->issued_crc = log->want.crc = recovered->durable_crc;
     log_note_base(log, recovered->start_pos, recovered->start_crc);
-    log->recorded_floor = recovered->durable_pos;
-    log->placed_pos = log->placed_done = log->recovery.recovered_placed_pos;
     log->want.whole = true;
-    log->last_term = recovered->chain.term;
     log->installed_flag = log->recovery.found.cut_epoch == recovered->cut_epoch &&
                           (log->recovery.found.flags & LEAT_JOURNAL_INSTALLED);
     log->claims = recovered->damaged;

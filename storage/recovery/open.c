@@ -4,6 +4,7 @@
  * slots. Until all of it was accepted nothing is written, not even the lock's signature.
  */
 #include "rebuild.h"
+#include "../write/positions.h"
 #include "../state.h"
 
 #include <errno.h>
@@ -202,7 +203,7 @@ static void log_init(struct leat_storage *storage, struct log *log,
             snprintf(log->directory, sizeof(log->directory), "new-%" PRIu32 ".%" PRIu32,
                      log->log_id, log->generation);
     }
-    log->start_pos = entry->start_pos;
+    positions_open(log, entry->start_pos);
     if (cursor->claim)
         log->frozen.claim = *cursor->claim;
 }
@@ -409,7 +410,6 @@ static int open_log_files(struct leat_storage *storage, struct log *log, struct 
     /* a log trimmed to its newest segment, which was not made yet: its BASE frame is in the journal
      */
     bool none = list.held_pos == UINT64_MAX;
-    log->base_pos = log->start_pos; /* a missing file is corruption, never a trim */
     log->recovery.highest_pos = max_u64(list.highest_pos, log->base_pos);
     log->recovery.lacks_files =
         list.held_count <= (log->recovery.highest_pos - log->base_pos) / log->shape.segment_bytes;

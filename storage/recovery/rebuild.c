@@ -9,6 +9,7 @@
  * Tests: tests/storage/test_missing.c, tests/system/test_divergence.py.
  */
 #include "rebuild.h"
+#include "../write/positions.h"
 #include "../state.h"
 
 #include <errno.h>
@@ -95,7 +96,8 @@ bool rebuild_plan(struct leat_storage *storage, struct log *log, bool has_shape)
         .floor_crc = genesis_crc(genesis),
     };
     log->recovery.newest_link = NO_LINK;
-    log->recovery.found_placed = log->start_pos = log->base_pos = log->recovery.highest_pos = 0;
+    log->recovery.found_placed = log->recovery.highest_pos = 0;
+    positions_open(log, 0);
     log->background.unlinked_pos = 0;
     log->recovery.genesis_damaged = log->recovery.lacks_files = false;
     log->recovery.rebuilds = true;

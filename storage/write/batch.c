@@ -6,6 +6,7 @@
  * of its full blocks in place, straight from the arena (ADR 0025).
  */
 #include "../state.h"
+#include "positions.h"
 
 #include <errno.h>
 #include <string.h>
@@ -132,15 +133,11 @@ static void batch_item_fill(struct log *log, uint32_t index, bool frozen, bool w
     item->write_seq = log->want.seq;
     item->place_pos = log->placed_pos;
     item->place_end = whole ? block_of(entry->end_pos) : log->placed_pos;
-    if (entry->end_pos == log->want.end)
-        log->issued_crc = log->want.crc;
+    positions_issue(log, entry, item->place_end);
     item->end_crc = log->issued_crc;
     log->want.whole = log->want.whole && !whole;
     log->want.report = log->want.report && !item->report_write;
     log->want.trim = false;
-    log->issued_end = entry->end_pos;
-    log->placed_pos = item->place_end;
-    log->recorded_floor = entry->floor_pos;
 }
 
 void log_note_base(struct log *log, uint64_t base_pos, uint32_t crc)

@@ -4,6 +4,7 @@
  * blocks but pass_drain(). Completions may come in any order; batches are reported in theirs.
  */
 #include "../state.h"
+#include "positions.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -145,11 +146,9 @@ static void write_want(struct leat_storage *storage, uint32_t index, uint64_t wr
     LEAT_ASSERT((!log->want.cut && log->cuts_flying == 0) || end_pos <= log->want.cut_pos); /* V1 */
     LEAT_ASSERT(end_pos - log->placed_done <= log->arena_bytes);
     storage->queues.lazy_bytes += lazy ? end_pos - log->want.end : 0;
-    log->want.end = end_pos;
-    log->want.crc = end->crc;
+    positions_want(log, end);
     log->want.seq = write_seq;
     log->want.report = true;
-    log->last_term = end->term;
     segment_want(storage, index, end_pos);
     if (lazy && end_pos - log->issued_end <= log->arena_bytes / 8)
         log_queue_lazily(storage, index);
@@ -184,17 +183,9 @@ void leat_storage_commit(struct leat_storage *storage, uint32_t index, uint64_t 
     struct log *log = &storage->logs[index];
     if (commit_d <= log->commit_d)
         return;
-    log->commit_d = commit_d;
+    positions_commit(log, commit_d);
     if (log_may_seal_more(log))
         life_publish_sealed(storage, index);
-}
-
-static void cut_end(const struct leat_chain *end, uint64_t *io_pos, uint32_t *io_crc)
-{
-    if (*io_pos <= end->position)
-        return;
-    *io_pos = end->position;
-    *io_crc = end->crc;
 }
 
 /* An installing log has nothing on record above its new base: there is nothing to cut. */
@@ -210,14 +201,9 @@ void leat_storage_cut(struct leat_storage *storage, uint32_t index, const struct
     LEAT_ASSERT(position > log->start_pos && position >= log->commit_d);
     LEAT_ASSERT(log->want.end <= block_of(position) + log->arena_bytes); /* its tail is there */
     batch_clamp(storage, index, position, end->crc);
-    log->cut_epoch = cut_epoch;
-    log->want.cut_pos = position;
+    positions_new_epoch(log, cut_epoch, position);
     log->want.cut = true;
-    cut_end(end, &log->want.end, &log->want.crc);
-    cut_end(end, &log->issued_end, &log->issued_crc);
-    cut_end(end, &log->durable_pos, &log->durable_crc);
-    log->placed_pos = min_u64(log->placed_pos, block_of(position));
-    log->placed_done = min_u64(log->placed_done, block_of(position));
+    positions_cut(log, end);
     log->want.whole = true;
     if (!log->installing)
         log->installed_flag = false;
@@ -281,18 +267,15 @@ void leat_storage_reset(struct leat_storage *storage, uint32_t index, uint64_t p
         return;
     }
     batch_clamp(storage, index, position, 0);
-    log->cut_epoch = cut_epoch;
+    positions_new_epoch(log, cut_epoch, position);
     if (!log->installing)
         reset_freeze(log, position);
     else
         reset_refreeze(log, position);
     log->installing = true;
     log->installed_flag = true;
-    log->want.cut_pos = position;
     log->want.cut = true;
-    log->start_pos = log->commit_d = log->want.end = log->issued_end = position;
-    log->durable_pos = log->placed_pos = log->placed_done = log->recorded_floor = position;
-    log->durable_crc = log->want.crc = log->issued_crc = 0;
+    positions_reset(log, position);
     log->segments.noted_base = UINT64_MAX;
     log->segments.noted_crc = 0;
     log->want.whole = true;
@@ -314,7 +297,7 @@ void leat_storage_trim(struct leat_storage *storage, uint32_t index, uint64_t tr
     LEAT_ASSERT(trim_pos <= log->commit_d && trim_pos < log->durable_pos);
     if (storage->fenced || trim_pos <= log->start_pos)
         return;
-    log->start_pos = trim_pos;
+    positions_trim(log, trim_pos);
     log->want.trim = true;
     log->want.whole = true; /* what is below goes in place before its file goes away */
     log_say(storage, index);
@@ -411,18 +394,14 @@ static void item_settle(struct leat_storage *storage, const struct batch *batch,
     }
     if (item->frozen)
         return;
-    if (log->durable_pos < item->end_pos) {
-        log->durable_pos = item->end_pos;
-        log->durable_crc = item->end_crc;
-    }
+    positions_durable(log, item->end_pos, item->end_crc);
     if (item->whole)
-        log->placed_done =
-            max_u64(log->placed_done, min_u64(item->place_end, block_of(item->end_pos)));
+        positions_placed(log, min_u64(item->place_end, block_of(item->end_pos)));
     LEAT_ASSERT(log->durable_pos <= log->issued_end);
     if (log->recorded_floor < log->durable_pos)
         log_floor_queue(storage, item->log_index);
     if (item->start_moved && !log->installing) {
-        log->base_pos = max_u64(log->base_pos, item->start_pos);
+        positions_start_recorded(log, item->start_pos);
         segment_leave_below(storage, item->log_index, item->start_pos);
     }
     if (item->start_moved || log_may_seal_more(log))
