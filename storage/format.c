@@ -5,6 +5,7 @@
  * genesis BASE frame of a log is less than a block, so it lies in the first journal record.
  */
 #include "state.h"
+#include "segments/store.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -303,7 +304,7 @@ static int format_log_files(struct format *format, const char *worker_path,
     char name[64], directory[LEAT_PATH_BYTES + 128], path[LEAT_PATH_BYTES + 192];
     log_directory_name(log->log_id, format_generation(log), name);
     snprintf(directory, sizeof(directory), "%s/%s", worker_path, name);
-    snprintf(path, sizeof(path), "%s/%016x.segment", directory, 0);
+    snprintf(path, sizeof(path), "%s/" SEGMENT_FIRST_NAME, directory);
     int rc = format_directory(format, directory);
     if (rc == LEAT_OK)
         rc = format_file(format, path, log->segment_bytes, NULL, 0, 0);

@@ -13,6 +13,7 @@
 
 #include "base/crc.h"
 #include "recovery/rebuild.h"
+#include "segments/store.h"
 
 struct inspection {
     leat_inspect_visit *visit;
@@ -116,13 +117,11 @@ static void inspect_journal(const struct inspection *inspection, const struct le
 static void inspect_segments(const struct inspection *inspection,
                              const struct leat_storage *storage)
 {
-    char path[LEAT_PATH_BYTES];
     for (uint32_t i = 0; i < storage->log_count; i++) {
         const struct log *log = &storage->logs[i];
         uint64_t base = log->base_pos;
         for (;; base += log->shape.segment_bytes) {
-            segment_path(storage, log, base, path);
-            int64_t size = leat_path_size(path);
+            int64_t size = segment_size(storage, log, base);
             if (size < 0 && base > min_u64(log->recovery.found.end_pos, log->recovery.highest_pos))
                 break;
             say(inspection, "segment", NUMBER("log", log->log_id), NUMBER("base", base),
@@ -205,9 +204,10 @@ static int inspect_missing(const struct leat_storage *storage, const struct log 
                            uint64_t position, char *error, unsigned error_bytes)
 {
     char path[LEAT_PATH_BYTES];
-    segment_path(storage, log, leat_segment_base(&log->shape, position), path);
-    if (position >= log->recovery.found_placed || leat_path_size(path) >= 0)
+    uint64_t base_pos = leat_segment_base(&log->shape, position);
+    if (position >= log->recovery.found_placed || segment_size(storage, log, base_pos) >= 0)
         return LEAT_OK;
+    segment_describe(storage, log, base_pos, path);
     return leat_refuse(error, error_bytes, LEAT_ECORRUPT,
                        "log %u is damaged at position %" PRIu64 ": %s is missing", log->log_id,
                        position, path);

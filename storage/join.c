@@ -12,6 +12,7 @@
 
 #include "base/crc.h"
 #include "state.h"
+#include "segments/store.h"
 
 #define TOKEN_PREFIX       "leat1-"
 #define TOKEN_PREFIX_BYTES (sizeof(TOKEN_PREFIX) - 1)
@@ -73,7 +74,7 @@ static bool founding_parse(const uint8_t *block, struct leat_format_config *ret_
 
 int leat_join_read_founding(const char *directory, struct leat_format_config *ret_founding)
 {
-    static const char *const copies[] = {"genesis", "0000000000000000.segment"};
+    static const char *const copies[] = {"genesis", SEGMENT_FIRST_NAME};
     _Alignas(LEAT_BLOCK_BYTES) uint8_t block[LEAT_BLOCK_BYTES];
     char log[64], path[LEAT_PATH_BYTES + 128];
     log_directory_name(0, 1, log);

@@ -6,6 +6,7 @@ storage_sources = files(
   'disk/files.c', 'disk/io.c',
   'write/batch.c', 'write/journal.c', 'write/log.c', 'write/pass.c', 'write/positions.c',
   'segments/directory.c', 'segments/missing.c', 'segments/read.c', 'segments/repair.c', 'segments/segment.c',
+  'segments/store.c',
   'recovery/genesis.c', 'recovery/lock.c', 'recovery/open.c', 'recovery/overlay.c', 'recovery/rebuild.c',
   'recovery/recover.c', 'recovery/tidy.c',
   'votes/votes.c', 'votes/witness.c',

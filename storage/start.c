@@ -3,6 +3,7 @@
  * Into service and out of it: begin, the first record of an incarnation, the clean stop.
  */
 #include "recovery/rebuild.h"
+#include "segments/store.h"
 #include "write/positions.h"
 #include "state.h"
 
@@ -11,7 +12,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 /* ---- what open found ---- */
 
@@ -95,13 +95,12 @@ int leat_storage_begin(struct leat_storage *storage, uint32_t index,
 static void begin_segments(struct leat_storage *storage, uint32_t index)
 {
     struct log *log = &storage->logs[index];
-    char path[LEAT_PATH_BYTES];
     LEAT_ASSERT(log->segments.ready_end % log->shape.segment_bytes == 0);
     for (;;) {
-        segment_path(storage, log, log->segments.ready_end, path);
-        if (leat_path_size(path) < (int64_t)log->shape.segment_bytes)
+        if (segment_size(storage, log, log->segments.ready_end) < (int64_t)log->shape.segment_bytes)
             break;
-        if (leat_path_flush(path) != LEAT_OK) { /* to try again proves nothing (V4) */
+        /* to try again proves nothing (V4) */
+        if (segment_flush(storage, log, log->segments.ready_end) != LEAT_OK) {
             storage_fence(storage, "a flush at the start", errno != 0 ? errno : EIO);
             break;
         }
@@ -120,14 +119,10 @@ static void begin_segments(struct leat_storage *storage, uint32_t index)
 static void begin_serving(struct leat_storage *storage, uint32_t index)
 {
     struct log *log = &storage->logs[index];
-    char path[LEAT_PATH_BYTES];
     segment_leave_below(storage, index, log->start_pos);
     for (uint64_t base_pos = leat_segment_base(&log->shape, log->durable_pos);
-         log->claims && base_pos <= log->recovery.highest_pos;
-         base_pos += log->shape.segment_bytes) {
-        segment_index_path(storage, log, base_pos, path);
-        unlink(path);
-    }
+         log->claims && base_pos <= log->recovery.highest_pos; base_pos += log->shape.segment_bytes)
+        segment_index_remove(storage, log, base_pos);
     if (!(log->standing_flags & LEAT_JOURNAL_DIVERGED))
         rebuild_forget_request(storage, log);
     missing_note_all(storage, index);

@@ -459,20 +459,12 @@ uint32_t log_find(const struct leat_storage *storage, uint32_t log_id);
 uint64_t log_key(uint32_t log_id, uint32_t generation);
 
 /* segment.c */
-void segment_path(const struct leat_storage *storage, const struct log *log, uint64_t base_pos,
-                  char path[LEAT_PATH_BYTES]);
-void segment_index_path(const struct leat_storage *storage, const struct log *log,
-                        uint64_t base_pos, char path[LEAT_PATH_BYTES]);
 /* Its index is there and whole: all of the segment was read through since it was sealed. */
 bool segment_index_holds(const struct leat_storage *storage, const struct log *log,
                          uint64_t base_pos);
-void segment_repair_path(const struct leat_storage *storage, const struct log *log,
-                         uint64_t base_pos, char path[LEAT_PATH_BYTES]);
-bool missing_segment(const struct leat_storage *storage, const struct log *log, uint64_t base_pos);
 /* Describes a missing segment as damaged from its first byte to its last. */
 struct helper_report missing_report(const struct leat_storage *storage, uint32_t index,
                                     uint64_t base_pos);
-bool segment_parse_name(const char *name, uint64_t *ret_base_pos);
 /* NULL with errno set: the file cannot be opened. */
 struct segment_fd *segment_for_write(struct leat_storage *storage, uint32_t index,
                                      uint64_t base_pos);
@@ -482,8 +474,6 @@ void segment_leave_below(struct leat_storage *storage, uint32_t index, uint64_t 
 /* Somebody has files below open: they will not be used again. */
 void segment_hold_below(struct log *log, uint64_t end_pos);
 void segment_pass_below(struct log *log, uint64_t end_pos);
-int segment_open_for_read(const struct leat_storage *storage, const struct log *log,
-                          uint64_t base_pos);
 void segment_close_all(struct leat_storage *storage);
 /* Takes note of segments that the helper has made ready; true when all below end_pos are. */
 bool segment_ready_below(struct log *log, uint64_t end_pos);

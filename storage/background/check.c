@@ -5,6 +5,7 @@
  * missing is reported as damage. Tests: test_space.c, test_missing.c.
  */
 #include "background.h"
+#include "../segments/store.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -29,15 +30,14 @@ static void check_file(struct leat_storage *storage, int fd, const char *name, i
 static void check_active(struct leat_storage *storage, struct log *log)
 {
     struct log_helper *helper = &log->helper;
-    char path[LEAT_PATH_BYTES];
     struct stat st = {0};
     uint64_t opened = atomic_load(&helper->opened);
     uint64_t inode = atomic_load(&helper->opened_inode);
     uint64_t base_pos = atomic_load_explicit(&helper->sealed_end, memory_order_acquire);
     uint64_t epoch = atomic_load_explicit(&helper->sealed_epoch, memory_order_acquire);
     uint64_t ready_end = atomic_load_explicit(&helper->want_begin, memory_order_acquire);
-    segment_path(storage, log, base_pos, path);
-    bool there = stat(path, &st) == 0 && st.st_size >= (int64_t)log->shape.segment_bytes;
+    bool there = segment_stat(storage, log, base_pos, &st) == 0 &&
+                 st.st_size >= (int64_t)log->shape.segment_bytes;
     bool same = opened != base_pos + 1 || inode == (uint64_t)st.st_ino;
     if (ready_end <= base_pos || opened != atomic_load(&helper->opened) ||
         base_pos < atomic_load_explicit(&helper->sealed_begin, memory_order_acquire) ||

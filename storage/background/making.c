@@ -4,6 +4,7 @@
  * log's, the name, and their removal. Blocks. Tests: test_life.c.
  */
 #include "background.h"
+#include "../segments/store.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -15,12 +16,10 @@
 
 static int making_begin(const struct leat_storage *storage, struct log *log, const char *directory)
 {
-    char path[LEAT_PATH_BYTES + 64];
     LEAT_ASSERT(log->background.preparing_fd < 0);
     if (making_remove(directory) != LEAT_OK || mkdir(directory, 0700) != 0)
         return -errno;
-    snprintf(path, sizeof(path), "%s/%016x.segment", directory, 0);
-    log->background.preparing_fd = leat_file_create(path);
+    log->background.preparing_fd = segment_create_first(directory);
     if (log->background.preparing_fd < 0)
         return -errno;
     return segment_reserve(storage, log) ? MAKING_MORE : -errno;

@@ -9,11 +9,9 @@
  * flush, or a file that is no more what was opened, is the node's end.
  */
 #include "background.h"
+#include "../segments/store.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <stdio.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #define UNLINKS_PER_STEP 64u
@@ -70,12 +68,12 @@ static enum prepared prepare_publish(struct leat_storage *storage, struct log *l
 }
 
 /* Space that does not suffice for a segment is given back: others may need less. */
-static enum prepared prepare_failed(struct leat_storage *storage, struct log *log, const char *path)
+static enum prepared prepare_failed(struct leat_storage *storage, struct log *log)
 {
     int error_number = errno;
     if (log->background.preparing_fd >= 0) {
         close(log->background.preparing_fd);
-        unlink(path);
+        segment_remove(storage, log, log->background.preparing_pos, false);
     }
     log->background.preparing_fd = -1;
     if (!helper_has_no_space(storage, error_number))
@@ -84,35 +82,31 @@ static enum prepared prepare_failed(struct leat_storage *storage, struct log *lo
 }
 
 /* What lies beside the lowest segment that has left goes, and the helper's hands off it. */
-static void leave_lowest(struct leat_storage *storage, uint32_t index, char path[LEAT_PATH_BYTES])
+static void leave_lowest(struct leat_storage *storage, uint32_t index)
 {
     const struct log *log = &storage->logs[index];
     uint64_t base_pos = log->background.unlinked_pos;
-    segment_index_path(storage, log, base_pos, path);
-    unlink(path);
-    segment_repair_path(storage, log, base_pos, path);
-    unlink(path);
+    segment_index_remove(storage, log, base_pos);
+    segment_repair_remove(storage, log, base_pos);
     scrub_leave(storage, index, base_pos);
-    segment_path(storage, log, base_pos, path);
 }
 
 /* The lowest trimmed segment's file becomes the one at `to`, and need not be written with zeros: of
  * what it holds nothing verifies at another position (ADR 0070). False: there is none that nobody
  * else may have open. */
-static bool prepare_reuse(struct leat_storage *storage, uint32_t index, const char *to)
+static bool prepare_reuse(struct leat_storage *storage, uint32_t index, uint64_t to)
 {
     struct log *log = &storage->logs[index];
     struct log_helper *helper = &log->helper;
     uint64_t segment_bytes = log->shape.segment_bytes;
-    char path[LEAT_PATH_BYTES];
     /* acquire: pairs with segment_leave_below() */
     if (log->background.unlinked_pos >=
             atomic_load_explicit(&helper->unlink_below, memory_order_acquire) ||
         log->background.unlinked_pos <
             atomic_load_explicit(&helper->held_below, memory_order_relaxed))
         return false;
-    leave_lowest(storage, index, path);
-    if (leat_path_size(path) != (int64_t)segment_bytes || rename(path, to) != 0)
+    leave_lowest(storage, index);
+    if (!segment_recycle(storage, log, log->background.unlinked_pos, to))
         return false;
     log->background.unlinked_pos += segment_bytes;
     return true;
@@ -122,20 +116,18 @@ static enum prepared prepare_open(struct leat_storage *storage, uint32_t index, 
 {
     struct log *log = &storage->logs[index];
     int64_t segment_bytes = (int64_t)log->shape.segment_bytes;
-    char path[LEAT_PATH_BYTES];
-    segment_path(storage, log, base_pos, path);
-    int64_t bytes = leat_path_size(path);
-    bool whole = bytes >= segment_bytes || (bytes < 0 && prepare_reuse(storage, index, path));
+    int64_t bytes = segment_size(storage, log, base_pos);
+    bool whole = bytes >= segment_bytes || (bytes < 0 && prepare_reuse(storage, index, base_pos));
     if (!whole && leat_storage_is_full(storage) &&
         helper_now_ns() - storage->background.full_since_ns < FULL_RETRY_NS)
         return PREPARED_WAITS;
-    log->background.preparing_fd = leat_file_create(path);
+    log->background.preparing_fd = segment_create(storage, log, base_pos);
     if (log->background.preparing_fd < 0)
-        return prepare_failed(storage, log, path);
+        return prepare_failed(storage, log);
     log->background.preparing_pos = base_pos;
     log->background.preparing_done = log->shape.segment_bytes;
     if (!whole && !segment_reserve(storage, log))
-        return prepare_failed(storage, log, path);
+        return prepare_failed(storage, log);
     return PREPARED_MORE;
 }
 
@@ -143,22 +135,20 @@ static enum prepared prepare_segment(struct leat_storage *storage, uint32_t inde
 {
     struct log *log = &storage->logs[index];
     uint64_t base_pos;
-    char path[LEAT_PATH_BYTES];
     if (log->background.preparing_fd < 0)
         return prepare_find(log, &base_pos) ? prepare_open(storage, index, base_pos)
                                             : PREPARED_NOTHING;
     if (log->background.preparing_done == log->shape.segment_bytes)
         return prepare_publish(storage, log);
     LEAT_ASSERT(log->shape.segment_bytes % HELPER_WRITE_BYTES == 0);
-    segment_path(storage, log, log->background.preparing_pos, path);
     if (leat_file_write(log->background.preparing_fd, helper_zeros, HELPER_WRITE_BYTES,
                         log->background.preparing_done) != LEAT_OK)
-        return prepare_failed(storage, log, path);
+        return prepare_failed(storage, log);
     log->background.preparing_done += HELPER_WRITE_BYTES;
     /* zeros that pile up in the disk's cache are waited for by the next flush, a vote's too */
     if (log->background.preparing_done < log->shape.segment_bytes &&
         fsync(log->background.preparing_fd) != 0)
-        return prepare_failed(storage, log, path);
+        return prepare_failed(storage, log);
     return PREPARED_MORE;
 }
 
@@ -170,21 +160,6 @@ static bool prepare_is_ahead(const struct leat_storage *storage, const struct lo
            atomic_load_explicit(&log->helper.want_end, memory_order_relaxed);
 }
 
-/* Of a file whose descriptor a reader was given: who keeps that is not to keep its bytes on the
- * disk. Empty after its name is gone, so that no start finds a short one; and not if it has another
- * name, which is somebody's backup. */
-static bool unlink_and_empty(const char *path)
-{
-    struct stat st;
-    int fd = open(path, O_WRONLY | O_CLOEXEC);
-    bool gone = unlink(path) == 0;
-    if (gone && fd >= 0 && fstat(fd, &st) == 0 && st.st_nlink == 0)
-        gone = ftruncate(fd, 0) == 0;
-    if (fd >= 0)
-        close(fd);
-    return gone;
-}
-
 /* Trimmed segments go, but for some that wait to be used again. */
 static enum prepared prepare_leave(struct leat_storage *storage, uint32_t index)
 {
@@ -193,7 +168,6 @@ static enum prepared prepare_leave(struct leat_storage *storage, uint32_t index)
     bool full =
         leat_storage_is_full(storage) || log->background.unlinked_pos < log->background.give_below;
     uint64_t spare_bytes = full ? 0 : storage->config.segments_ahead * log->shape.segment_bytes;
-    char path[LEAT_PATH_BYTES];
     /* acquire: pairs with segment_leave_below() */
     uint64_t below = atomic_load_explicit(&helper->unlink_below, memory_order_acquire);
     uint64_t held = atomic_load_explicit(&helper->held_below, memory_order_relaxed);
@@ -201,10 +175,10 @@ static enum prepared prepare_leave(struct leat_storage *storage, uint32_t index)
     uint64_t unlink_end = below > spare_bytes ? max_u64(below - spare_bytes, min_u64(held, below))
                                               : min_u64(held, below);
     for (unsigned i = 0; i < UNLINKS_PER_STEP && log->background.unlinked_pos < unlink_end; i++) {
-        leave_lowest(storage, index, path);
-        bool may_be_open = log->background.unlinked_pos < passed;
+        leave_lowest(storage, index);
+        uint64_t base_pos = log->background.unlinked_pos;
         log->background.unlinked_pos += log->shape.segment_bytes;
-        if (may_be_open ? unlink_and_empty(path) : unlink(path) == 0)
+        if (segment_remove(storage, log, base_pos, base_pos < passed))
             return full ? PREPARED_MORE : PREPARED_AHEAD;
     }
     return log->background.unlinked_pos < unlink_end ? PREPARED_AHEAD : PREPARED_NOTHING;

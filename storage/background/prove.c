@@ -8,6 +8,7 @@
  * side. Tests: test_before_cut.c, test_prove.c.
  */
 #include "background.h"
+#include "../segments/store.h"
 
 #include <unistd.h>
 
@@ -40,11 +41,9 @@ static bool is_noted_whole(const struct log *log, uint64_t base_pos)
 
 bool prove_found_whole(const struct leat_storage *storage, const struct log *log, uint64_t base_pos)
 {
-    char path[LEAT_PATH_BYTES];
     if (is_noted_whole(log, base_pos))
         return true;
-    segment_index_path(storage, log, base_pos, path);
-    return leat_path_size(path) >= 0;
+    return segment_index_exists(storage, log, base_pos);
 }
 
 int prove_read_base(const struct leat_storage *storage, const struct log *log, uint64_t base_pos,

@@ -4,9 +4,9 @@
  * the peer's bytes and replaces the segment's file. Tests: test_scrub.c.
  */
 #include "background.h"
+#include "../segments/store.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <unistd.h>
 
 static int repair_verify(struct leat_storage *storage, struct log *log)
@@ -35,22 +35,20 @@ static int repair_verify(struct leat_storage *storage, struct log *log)
 
 static int repair_write(struct leat_storage *storage, const struct log *log)
 {
-    char path[LEAT_PATH_BYTES], new_path[LEAT_PATH_BYTES], directory[LEAT_PATH_BYTES];
+    char directory[LEAT_PATH_BYTES];
     const struct repair *repair = &storage->shared.repair;
-    segment_path(storage, log, repair->base_pos, path);
-    segment_repair_path(storage, log, repair->base_pos, new_path);
     making_path(storage, log, "log", directory);
-    unlink(new_path); /* of a repair that a crash ended */
-    int fd = leat_file_create(new_path);
+    segment_repair_remove(storage, log, repair->base_pos); /* of a repair that a crash ended */
+    int fd = segment_repair_create(storage, log, repair->base_pos);
     bool done = fd >= 0 &&
                 leat_file_write(fd, repair->bytes, log->shape.segment_bytes, 0) == LEAT_OK &&
-                fsync(fd) == 0 && rename(new_path, path) == 0;
+                fsync(fd) == 0 && segment_repair_install(storage, log, repair->base_pos);
     int error_number = errno;
     if (fd >= 0)
         close(fd);
     if (done && leat_path_flush(directory) == LEAT_OK)
         return LEAT_OK;
-    unlink(new_path);
+    segment_repair_remove(storage, log, repair->base_pos);
     if (!done && helper_has_no_space(storage, error_number))
         return LEAT_ENOSPACE;
     helper_fence(storage, "repairing a segment", done ? errno : error_number);

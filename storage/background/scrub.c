@@ -10,6 +10,7 @@
  * test_before_cut.c.
  */
 #include "background.h"
+#include "../segments/store.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -201,7 +202,6 @@ static void scrub_verify(struct scrub *scrub, const struct leat_log_shape *shape
 /* Under another name until it is whole. Nothing depends on it: no space, no index. */
 static bool index_write(struct leat_storage *storage, struct scrub *scrub, const struct log *log)
 {
-    char path[LEAT_PATH_BYTES], new_path[LEAT_PATH_BYTES + 8];
     struct leat_index_head *head = scrub->index;
     uint64_t used = sizeof(*head) + head->row_count * sizeof(struct leat_index_row);
     LEAT_ASSERT(head->row_count >= 1 && used <= scrub->index_room_bytes);
@@ -214,17 +214,7 @@ static bool index_write(struct leat_storage *storage, struct scrub *scrub, const
     head->end_offset = scrub->chain.next_offset;
     head->crc = 0;
     head->crc = leat_crc32c(0, head, used);
-    segment_index_path(storage, log, scrub->base_pos, path);
-    snprintf(new_path, sizeof(new_path), "%s.new", path);
-    int fd = leat_file_create(new_path);
-    if (fd < 0)
-        return false;
-    bool whole = leat_file_write(fd, head, block_end(used), 0) == LEAT_OK && fsync(fd) == 0;
-    close(fd);
-    whole = whole && rename(new_path, path) == 0;
-    if (!whole)
-        unlink(new_path);
-    return whole;
+    return segment_index_write(storage, log, scrub->base_pos, head, block_end(used));
 }
 
 /* ---- its end ---- */

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define LEAT_PATH_BYTES 1024u
+#include "storage/storage.h"
 
 /* Opened with O_DIRECT. Return a descriptor or -1 with errno set. */
 int leat_file_open(const char *path, bool writable);

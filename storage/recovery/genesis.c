@@ -7,6 +7,7 @@
  * test_genesis.c.
  */
 #include "../state.h"
+#include "../segments/store.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -75,10 +76,8 @@ static int genesis_mend_log(struct leat_storage *storage, struct log *log)
 {
     _Alignas(LEAT_BLOCK_BYTES) uint8_t block[LEAT_BLOCK_BYTES];
     _Alignas(LEAT_BLOCK_BYTES) uint8_t copy[LEAT_BLOCK_BYTES];
-    char path[LEAT_PATH_BYTES];
     uint64_t extent = genesis_read(storage, log, copy);
-    segment_path(storage, log, 0, path);
-    int fd = leat_file_open(path, true);
+    int fd = segment_open_for_write(storage, log, 0);
     if (fd < 0 || extent == 0)
         return LEAT_ESYSTEM;
     leat_file_read_around(fd, block, sizeof(block), 0);

@@ -4,6 +4,7 @@
  * slots. Until all of it was accepted nothing is written, not even the lock's signature.
  */
 #include "rebuild.h"
+#include "../segments/store.h"
 #include "../write/positions.h"
 #include "../state.h"
 
@@ -326,30 +327,6 @@ static int open_logs(struct leat_storage *storage, struct refusal refusal)
     return LEAT_OK; /* a worker may have no log */
 }
 
-struct segment_list {
-    uint64_t segment_bytes;
-    uint64_t start_pos;
-    uint64_t held_pos;   /* lowest from start_pos on */
-    uint64_t lowest_pos; /* lowest of all */
-    uint64_t highest_pos;
-    uint64_t held_count; /* from start_pos on */
-};
-
-static bool segment_list_one(void *context, const char *name)
-{
-    struct segment_list *list = context;
-    uint64_t base_pos;
-    if (!segment_parse_name(name, &base_pos) || base_pos % list->segment_bytes != 0)
-        return true;
-    list->lowest_pos = min_u64(list->lowest_pos, base_pos);
-    list->highest_pos = max_u64(list->highest_pos, base_pos);
-    if (base_pos < list->start_pos)
-        return true;
-    list->held_pos = min_u64(list->held_pos, base_pos);
-    list->held_count++;
-    return true;
-}
-
 /* Beyond the highest file there are only the journal's tails, and those are the log's last bytes:
  * whatever a record says its end is, this is no endless way to it. */
 static uint64_t log_next_base(const struct leat_storage *storage, const struct log *log,
@@ -395,11 +372,8 @@ static int open_log_files(struct leat_storage *storage, struct log *log, struct 
     int length = snprintf(path, sizeof(path), "%s/%s", storage->worker_path, log->directory);
     LEAT_ASSERT(length > 0 && length < (int)sizeof(path));
     struct segment_list list = {.segment_bytes = log->shape.segment_bytes,
-                                .start_pos = log->start_pos,
-                                .held_pos = UINT64_MAX,
-                                .lowest_pos = UINT64_MAX};
-    bool listed = leat_directory_list(path, segment_list_one, &list) == LEAT_OK &&
-                  leat_path_flush(path) == LEAT_OK;
+                                .start_pos = log->start_pos};
+    bool listed = segment_list_read(path, &list) == LEAT_OK && leat_path_flush(path) == LEAT_OK;
     if (!listed && errno == ENOENT) /* or the disk lost the record that let go of the log */
         return leat_refuse(refusal.error, refusal.bytes, LEAT_ECORRUPT,
                            "%s is missing, but the journal lists log %u: replace the node", path,
@@ -419,8 +393,8 @@ static int open_log_files(struct leat_storage *storage, struct log *log, struct 
     for (uint64_t base = max_u64(floor_base, log->base_pos);
          base <= min_u64(log->recovery.found.end_pos, log->recovery.highest_pos);
          base += log->shape.segment_bytes) {
-        segment_path(storage, log, base, path);
-        if (leat_path_flush(path) != LEAT_OK && errno != ENOENT)
+        segment_describe(storage, log, base, path);
+        if (segment_flush(storage, log, base) != LEAT_OK && errno != ENOENT)
             return leat_refuse(refusal.error, refusal.bytes, LEAT_ESYSTEM, "cannot flush %s: %s",
                                path, strerror(errno));
     }

@@ -6,6 +6,7 @@
  * that begins at or below placed_pos.
  */
 #include "../state.h"
+#include "../segments/store.h"
 
 #include <errno.h>
 #include <string.h>
@@ -105,11 +106,9 @@ static void overlay_finish(const struct leat_storage *storage, struct log *log, 
 int overlay_read(const struct leat_storage *storage, struct log *log, uint8_t *bytes,
                  uint64_t begin_pos, uint64_t end_pos, uint64_t *ret_missing_pos)
 {
-    char path[LEAT_PATH_BYTES];
     uint64_t base_pos = leat_segment_base(&log->shape, begin_pos);
     LEAT_ASSERT(begin_pos < end_pos && end_pos <= base_pos + log->shape.segment_bytes);
-    segment_path(storage, log, base_pos, path);
-    int fd = leat_file_open(path, false);
+    int fd = segment_open_for_read(storage, log, base_pos);
     if (fd < 0 && errno != ENOENT)
         return LEAT_EIO;
     if (fd < 0) { /* not made yet: its first bytes may be in the journal all the same */

@@ -9,6 +9,7 @@
  * Tests: tests/storage/test_missing.c, tests/system/test_divergence.py.
  */
 #include "rebuild.h"
+#include "../segments/store.h"
 #include "../write/positions.h"
 #include "../state.h"
 

@@ -9,6 +9,7 @@
  * Tests: tests/storage/test_missing.c, tests/system/test_lost_files.py.
  */
 #include "../state.h"
+#include "store.h"
 
 #include <stdio.h>
 
@@ -38,7 +39,7 @@ bool leat_storage_segment_is_missing(const struct leat_storage *storage, uint32_
 {
     char whole[LEAT_PATH_BYTES];
     LEAT_ASSERT(leat_storage_log_exists(storage, index));
-    segment_path(storage, &storage->logs[index], base_pos, whole);
+    segment_describe(storage, &storage->logs[index], base_pos, whole);
     snprintf(path, path_bytes, "%s", whole);
     return missing_segment(storage, &storage->logs[index], base_pos);
 }

@@ -4,9 +4,9 @@
  * segment; the partial last one lies in the journal only, so its bytes come from the arena.
  */
 #include "../state.h"
+#include "store.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -169,7 +169,6 @@ int leat_storage_doubt(struct leat_storage *storage, uint32_t index, uint64_t po
 
 int leat_storage_segment_fd(struct leat_storage *storage, uint32_t index, uint64_t position)
 {
-    char path[LEAT_PATH_BYTES];
     LEAT_ASSERT(leat_storage_log_exists(storage, index));
     struct log *log = &storage->logs[index];
     LEAT_ASSERT(position % log->shape.segment_bytes == 0);
@@ -180,8 +179,7 @@ int leat_storage_segment_fd(struct leat_storage *storage, uint32_t index, uint64
     int rc = leat_storage_prove(storage, index, position);
     if (rc != LEAT_OK)
         return rc;
-    segment_path(storage, log, position, path);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int fd = segment_open_for_client(storage, log, position);
     if (fd >= 0)
         segment_pass_below(log, position + log->shape.segment_bytes);
     return fd >= 0 ? fd : missing_note(storage, index, position) ? LEAT_ECORRUPT : LEAT_ESYSTEM;
@@ -189,14 +187,12 @@ int leat_storage_segment_fd(struct leat_storage *storage, uint32_t index, uint64
 
 int leat_storage_index_fd(struct leat_storage *storage, uint32_t index, uint64_t position)
 {
-    char path[LEAT_PATH_BYTES];
     LEAT_ASSERT(leat_storage_log_exists(storage, index));
     struct log *log = &storage->logs[index];
     LEAT_ASSERT(position % log->shape.segment_bytes == 0);
     if (position < log->base_pos)
         return LEAT_ETRIMMED;
-    segment_index_path(storage, log, position, path);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int fd = segment_index_open(storage, log, position);
     return fd >= 0 ? fd : errno == ENOENT ? LEAT_EAGAIN : LEAT_ESYSTEM;
 }
 

@@ -1,56 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Segment files: names, descriptors, and what the worker knows of readiness. A segment is ready
+ * Segment files: descriptors, and what the worker knows of readiness. A segment is ready
  * when all of its space is its own, reserved, written with zeros (ADR 0086) or that of a segment
  * which was trimmed since, and flushed, file first, then directory (background/prepare.c).
  */
 #include "../state.h"
+#include "store.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/crc.h"
 #include "base/segment_index.h"
-
-static void segment_file_path(const struct leat_storage *storage, const struct log *log,
-                              uint64_t base_pos, const char *suffix, char path[LEAT_PATH_BYTES])
-{
-    int length = snprintf(path, LEAT_PATH_BYTES, "%s/%s/%016" PRIx64 ".%s", storage->worker_path,
-                          log->directory, base_pos, suffix);
-    LEAT_ASSERT(length > 0 && length < (int)LEAT_PATH_BYTES);
-}
-
-void segment_path(const struct leat_storage *storage, const struct log *log, uint64_t base_pos,
-                  char path[LEAT_PATH_BYTES])
-{
-    segment_file_path(storage, log, base_pos, "segment", path);
-}
-
-void segment_index_path(const struct leat_storage *storage, const struct log *log,
-                        uint64_t base_pos, char path[LEAT_PATH_BYTES])
-{
-    segment_file_path(storage, log, base_pos, "index", path);
-}
-
-void segment_repair_path(const struct leat_storage *storage, const struct log *log,
-                         uint64_t base_pos, char path[LEAT_PATH_BYTES])
-{
-    segment_file_path(storage, log, base_pos, "repair", path);
-}
-
-bool missing_segment(const struct leat_storage *storage, const struct log *log, uint64_t base_pos)
-{
-    char path[LEAT_PATH_BYTES];
-    segment_path(storage, log, base_pos, path);
-    int64_t bytes = leat_path_size(path);
-    return bytes < 0 ? errno == ENOENT : bytes < (int64_t)log->shape.segment_bytes;
-}
 
 struct helper_report missing_report(const struct leat_storage *storage, uint32_t index,
                                     uint64_t base_pos)
@@ -63,18 +26,6 @@ struct helper_report missing_report(const struct leat_storage *storage, uint32_t
         .begin_pos = base_pos,
         .end_pos = base_pos + log->shape.segment_bytes,
     };
-}
-
-bool segment_parse_name(const char *name, uint64_t *ret_base_pos)
-{
-    char *end;
-    if (strlen(name) != 16 + strlen(".segment") || strspn(name, "0123456789abcdef") != 16)
-        return false;
-    uint64_t base_pos = strtoull(name, &end, 16);
-    if (strcmp(end, ".segment") != 0)
-        return false;
-    *ret_base_pos = base_pos;
-    return true;
 }
 
 /* The least recently used that no request names, queued or in flight, makes room. NULL: requests
@@ -124,7 +75,6 @@ struct segment_fd *segment_for_write(struct leat_storage *storage, uint32_t inde
 {
     struct log *log = &storage->logs[index];
     struct segment_fd *segment = &storage->segment_fds[log->segments.hint];
-    char path[LEAT_PATH_BYTES];
 
     LEAT_ASSERT(base_pos % log->shape.segment_bytes == 0);
     for (unsigned i = 0; i < SEGMENT_FDS_MAX && !segment_fd_is(segment, index, base_pos); i++)
@@ -135,8 +85,7 @@ struct segment_fd *segment_for_write(struct leat_storage *storage, uint32_t inde
             errno = EAGAIN;
             return NULL;
         }
-        segment_path(storage, log, base_pos, path);
-        segment->fd = leat_file_open(path, true);
+        segment->fd = segment_open_for_write(storage, log, base_pos);
         if (segment->fd < 0)
             return NULL;
         if (!segment_note_opened(&log->helper, base_pos, segment->fd)) {
@@ -202,15 +151,6 @@ void segment_leave_below(struct leat_storage *storage, uint32_t index, uint64_t 
     helper_look_at(storage, index);
 }
 
-int segment_open_for_read(const struct leat_storage *storage, const struct log *log,
-                          uint64_t base_pos)
-{
-    char path[LEAT_PATH_BYTES];
-    LEAT_ASSERT(base_pos % log->shape.segment_bytes == 0);
-    segment_path(storage, log, base_pos, path);
-    return leat_file_open(path, false);
-}
-
 void segment_close_all(struct leat_storage *storage)
 {
     for (unsigned i = 0; i < SEGMENT_FDS_MAX; i++) {
@@ -260,11 +200,9 @@ void segment_want(struct leat_storage *storage, uint32_t index, uint64_t end_pos
 bool segment_index_holds(const struct leat_storage *storage, const struct log *log,
                          uint64_t base_pos)
 {
-    char path[LEAT_PATH_BYTES];
     uint64_t rows_max = log->shape.segment_bytes / LEAT_INDEX_STEP_BYTES;
     uint64_t room = sizeof(struct leat_index_head) + rows_max * sizeof(struct leat_index_row);
-    segment_index_path(storage, log, base_pos, path);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int fd = segment_index_open(storage, log, base_pos);
     struct leat_index_head *head = fd >= 0 ? calloc(1, room) : NULL;
     bool holds = false;
     ssize_t got = head ? pread(fd, head, room, 0) : -1;

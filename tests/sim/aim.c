@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "check_private.h"
+#include "segments/store.h"
 #include "draw.h"
 #include "faults.h"
 #include "files.h"
@@ -28,16 +29,16 @@ bool aim_at_base(struct sim_node *node)
     const struct log *log = &storage->logs[replica->log->index];
     if (log->segments.noted_base == UINT64_MAX || log->segments.noted_base <= log->start_pos)
         return false;
-    segment_path(storage, log, log->segments.noted_base, path);
+    segment_describe(storage, log, log->segments.noted_base, path);
     if (!spoil(path, 0))
         return false;
     for (uint64_t at = log->start_pos; at < log->segments.noted_base;
          at += log->shape.segment_bytes) {
-        segment_index_path(storage, log, at, path);
+        segment_index_describe(storage, log, at, path);
         (void)spoil(path, 0);
     }
     if (world_draw(STREAM_FAULTS, 2)) { /* and what a start finds at the lowest is short */
-        segment_path(storage, log, log->start_pos, path);
+        segment_describe(storage, log, log->start_pos, path);
         (void)spoil(path, world_draw(STREAM_FAULTS, log->shape.segment_bytes));
     }
     world_trace("node %u loses the base at %lu of log %u, and all indices below",
@@ -72,7 +73,7 @@ void aim_at_rest(unsigned number, const struct node_log *log)
         stored->recorded_floor != end_pos || stored->placed_done != end_pos || log->installing)
         return;
     uint64_t base_pos = leat_segment_base(&log->shape, page_pos);
-    segment_path(storage, stored, base_pos, path);
+    segment_describe(storage, stored, base_pos, path);
     struct sim_inode *file = path_find(path);
     if (!file || window_has(file, 0, log->shape.segment_bytes))
         return;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "check_private.h"
+#include "segments/store.h"
 #include "former.h"
 
 /* Of a complete record that is still there: it holds [begin, end) of the log. */
@@ -201,7 +202,7 @@ static bool is_in_place(const struct leat_storage *storage, const struct log *lo
         uint64_t bytes = min_u64(tail->end, min_u64(block_of(at) + SIM_PAGE_BYTES,
                                                     base_pos + log->shape.segment_bytes)) -
                          at;
-        segment_path(storage, log, base_pos, path);
+        segment_describe(storage, log, base_pos, path);
         struct sim_inode *segment = path_find(path);
         memset(placed, 0, sizeof(placed));
         if (segment)

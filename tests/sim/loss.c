@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "check_private.h"
+#include "segments/store.h"
 #include "draw.h"
 #include "faults.h"
 #include "files.h"
@@ -35,7 +36,7 @@ bool loss_of_segment(struct sim_node *node)
     uint64_t count = (stored->durable_pos - stored->start_pos) / log->shape.segment_bytes + 1;
     uint64_t base_pos =
         stored->start_pos + world_draw(STREAM_FAULTS, count) * log->shape.segment_bytes;
-    segment_path(storage, stored, base_pos, path);
+    segment_describe(storage, stored, base_pos, path);
     if (base_pos >= stored->segments.sealed_end || world_draw(STREAM_FAULTS, 2))
         cluster_power_cut(node);
     if (path_remove(path, false) != 0)

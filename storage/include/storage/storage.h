@@ -24,6 +24,8 @@
 #include "base/histogram.h"
 #include "storage/format.h"
 
+#define LEAT_PATH_BYTES 1024u
+
 struct leat_storage;
 
 /* ---- format ---- */
