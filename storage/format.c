@@ -5,6 +5,11 @@
  * genesis BASE frame of a log is less than a block, so it lies in the first journal record.
  */
 #include "state.h"
+#include "disk/files.h"
+#include "segments/segments.h"
+#include "write/write.h"
+#include "recovery/recovery.h"
+#include "votes/votes.h"
 #include "segments/store.h"
 
 #include <errno.h>

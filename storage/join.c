@@ -12,6 +12,9 @@
 
 #include "base/crc.h"
 #include "state.h"
+#include "disk/files.h"
+#include "segments/segments.h"
+#include "recovery/recovery.h"
 #include "segments/store.h"
 
 #define TOKEN_PREFIX       "leat1-"

@@ -8,6 +8,10 @@
  * leftover of a crash is named as one (docs/internals/recovery.md, table J). Tests: test_life.c.
  */
 #include "state.h"
+#include "segments/segments.h"
+#include "write/write.h"
+#include "recovery/recovery.h"
+#include "votes/votes.h"
 #include "write/positions.h"
 
 #include <string.h>

@@ -6,6 +6,10 @@
 #include "segments/store.h"
 #include "write/positions.h"
 #include "state.h"
+#include "disk/files.h"
+#include "segments/segments.h"
+#include "write/write.h"
+#include "votes/votes.h"
 
 #include "base/rng.h"
 

@@ -5,6 +5,7 @@
  * missing is reported as damage. Tests: test_space.c, test_missing.c.
  */
 #include "background.h"
+#include "../segments/segments.h"
 #include "../segments/store.h"
 
 #include <errno.h>

@@ -4,6 +4,9 @@
  * log's, the name, and their removal. Blocks. Tests: test_life.c.
  */
 #include "background.h"
+#include "../disk/files.h"
+#include "../segments/segments.h"
+#include "../recovery/recovery.h"
 #include "../segments/store.h"
 
 #include <errno.h>

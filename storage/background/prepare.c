@@ -9,6 +9,8 @@
  * flush, or a file that is no more what was opened, is the node's end.
  */
 #include "background.h"
+#include "../disk/files.h"
+#include "../segments/segments.h"
 #include "../segments/store.h"
 
 #include <errno.h>

@@ -8,6 +8,9 @@
  * side. Tests: test_before_cut.c, test_prove.c.
  */
 #include "background.h"
+#include "../disk/files.h"
+#include "../segments/segments.h"
+#include "../write/write.h"
 #include "../segments/store.h"
 
 #include <unistd.h>

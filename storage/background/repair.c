@@ -4,6 +4,8 @@
  * the peer's bytes and replaces the segment's file. Tests: test_scrub.c.
  */
 #include "background.h"
+#include "../disk/files.h"
+#include "../segments/segments.h"
 #include "../segments/store.h"
 
 #include <errno.h>

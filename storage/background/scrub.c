@@ -10,6 +10,8 @@
  * test_before_cut.c.
  */
 #include "background.h"
+#include "../disk/files.h"
+#include "../segments/segments.h"
 #include "../segments/store.h"
 
 #include <errno.h>

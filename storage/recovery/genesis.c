@@ -7,6 +7,8 @@
  * test_genesis.c.
  */
 #include "../state.h"
+#include "../disk/files.h"
+#include "recovery.h"
 #include "../segments/store.h"
 
 #include <errno.h>

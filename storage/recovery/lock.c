@@ -5,6 +5,8 @@
  * owner is refused at once. The file names the owner by process id and start time.
  */
 #include "../state.h"
+#include "../disk/files.h"
+#include "recovery.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -7,6 +7,11 @@
 #include "../segments/store.h"
 #include "../write/positions.h"
 #include "../state.h"
+#include "../disk/files.h"
+#include "../segments/segments.h"
+#include "../write/write.h"
+#include "recovery.h"
+#include "../votes/votes.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -6,6 +6,8 @@
  * that begins at or below placed_pos.
  */
 #include "../state.h"
+#include "../disk/files.h"
+#include "recovery.h"
 #include "../segments/store.h"
 
 #include <errno.h>

@@ -12,6 +12,9 @@
 #include "../segments/store.h"
 #include "../write/positions.h"
 #include "../state.h"
+#include "../disk/files.h"
+#include "../segments/segments.h"
+#include "recovery.h"
 
 #include <errno.h>
 #include <inttypes.h>

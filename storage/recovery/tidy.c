@@ -4,6 +4,10 @@
  * J5-J8). At open, once all else was accepted; blocks. Tests: test_life.c.
  */
 #include "../state.h"
+#include "../disk/files.h"
+#include "../segments/segments.h"
+#include "../write/write.h"
+#include "recovery.h"
 
 #include <errno.h>
 #include <inttypes.h>

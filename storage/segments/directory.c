@@ -3,6 +3,8 @@
  * A log's directory: its names and its removal. Either thread calls these; removal blocks.
  */
 #include "../state.h"
+#include "../disk/files.h"
+#include "segments.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -9,6 +9,7 @@
  * Tests: tests/storage/test_missing.c, tests/system/test_lost_files.py.
  */
 #include "../state.h"
+#include "segments.h"
 #include "store.h"
 
 #include <stdio.h>

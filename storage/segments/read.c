@@ -4,6 +4,7 @@
  * segment; the partial last one lies in the journal only, so its bytes come from the arena.
  */
 #include "../state.h"
+#include "segments.h"
 #include "store.h"
 
 #include <errno.h>

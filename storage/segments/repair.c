@@ -7,6 +7,7 @@
  * test_scrub.c.
  */
 #include "../state.h"
+#include "segments.h"
 
 #include <string.h>
 #include <unistd.h>

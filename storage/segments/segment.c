@@ -5,6 +5,7 @@
  * which was trimmed since, and flushed, file first, then directory (background/prepare.c).
  */
 #include "../state.h"
+#include "segments.h"
 #include "store.h"
 
 #include <errno.h>

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "../state.h"
+#include "../disk/files.h"
 
 static void segment_file_path(const struct leat_storage *storage, const struct log *log,
                               uint64_t base_pos, const char *suffix, char path[LEAT_PATH_BYTES])

@@ -8,6 +8,8 @@
  *   stage 0 (idle) -> 1 (the first in flight) -> 2 (the second in flight) -> 0
  */
 #include "../state.h"
+#include "../disk/files.h"
+#include "votes.h"
 
 #include <stdlib.h>
 #include <string.h>

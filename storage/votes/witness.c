@@ -8,6 +8,9 @@
  * Worker's thread. Tests: tests/storage/test_witness.c.
  */
 #include "../state.h"
+#include "../segments/segments.h"
+#include "../recovery/recovery.h"
+#include "votes.h"
 
 #include <string.h>
 

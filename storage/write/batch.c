@@ -6,6 +6,8 @@
  * of its full blocks in place, straight from the arena (ADR 0025).
  */
 #include "../state.h"
+#include "../segments/segments.h"
+#include "write.h"
 #include "positions.h"
 
 #include <errno.h>

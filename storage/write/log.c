@@ -4,6 +4,7 @@
  * of the newest whole entry, from which re-emission takes the oldest. Intrusive: no memory.
  */
 #include "../state.h"
+#include "write.h"
 
 void log_queue(struct leat_storage *storage, uint32_t index)
 {

@@ -4,6 +4,9 @@
  * blocks but pass_drain(). Completions may come in any order; batches are reported in theirs.
  */
 #include "../state.h"
+#include "../segments/segments.h"
+#include "write.h"
+#include "../votes/votes.h"
 #include "positions.h"
 
 #include <errno.h>

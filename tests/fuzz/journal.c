@@ -7,6 +7,7 @@
 #include "base/crc.h"
 #include "fuzz.h"
 #include "state.h"
+#include "write/write.h"
 
 #define PIECES_MAX 64u
 #define BLOCKS     (LEAT_JOURNAL_BYTES / LEAT_BLOCK_BYTES)

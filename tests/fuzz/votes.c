@@ -6,6 +6,7 @@
 #include "base/crc.h"
 #include "fuzz.h"
 #include "state.h"
+#include "votes/votes.h"
 
 static const struct leat_uuid node = {{1, 2, 3}};
 
