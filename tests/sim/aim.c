@@ -4,12 +4,11 @@
 #include <string.h>
 
 #include "check_private.h"
-#include "segments/store.h"
 #include "draw.h"
 #include "faults.h"
 #include "files.h"
 #include "rot.h"
-#include "state.h"
+#include "storage/peek.h"
 #include "window.h"
 
 static bool spoil(const char *path, uint64_t offset)
@@ -26,23 +25,25 @@ bool aim_at_base(struct sim_node *node)
     if (!replica->log)
         return false;
     const struct leat_storage *storage = replica->log->env->storage;
-    const struct log *log = &storage->logs[replica->log->index];
-    if (log->segments.noted_base == UINT64_MAX || log->segments.noted_base <= log->start_pos)
+    const struct log *log = leat_peek_log_at(storage, replica->log->index);
+    if (leat_peek_log(log).noted_base == UINT64_MAX ||
+        leat_peek_log(log).noted_base <= leat_peek_log(log).start_pos)
         return false;
-    segment_describe(storage, log, log->segments.noted_base, path);
+    leat_peek_segment_path(storage, log, leat_peek_log(log).noted_base, path);
     if (!spoil(path, 0))
         return false;
-    for (uint64_t at = log->start_pos; at < log->segments.noted_base;
-         at += log->shape.segment_bytes) {
-        segment_index_describe(storage, log, at, path);
+    for (uint64_t at = leat_peek_log(log).start_pos; at < leat_peek_log(log).noted_base;
+         at += leat_peek_log(log).shape.segment_bytes) {
+        leat_peek_index_path(storage, log, at, path);
         (void)spoil(path, 0);
     }
     if (world_draw(STREAM_FAULTS, 2)) { /* and what a start finds at the lowest is short */
-        segment_describe(storage, log, log->start_pos, path);
-        (void)spoil(path, world_draw(STREAM_FAULTS, log->shape.segment_bytes));
+        leat_peek_segment_path(storage, log, leat_peek_log(log).start_pos, path);
+        (void)spoil(path, world_draw(STREAM_FAULTS, leat_peek_log(log).shape.segment_bytes));
     }
     world_trace("node %u loses the base at %lu of log %u, and all indices below",
-                node->host.number + 1, (unsigned long)log->segments.noted_base, log->log_id);
+                node->host.number + 1, (unsigned long)leat_peek_log(log).noted_base,
+                leat_peek_log(log).log_id);
     return true;
 }
 
@@ -67,13 +68,14 @@ void aim_at_rest(unsigned number, const struct node_log *log)
     char path[LEAT_PATH_BYTES];
     struct sim_node *node = &cluster.nodes[number];
     const struct leat_storage *storage = log->env->storage;
-    const struct log *stored = &storage->logs[log->index];
+    const struct log *stored = leat_peek_log_at(storage, log->index);
     uint64_t end_pos = log->chain.position, page_pos = end_pos - SIM_PAGE_BYTES;
     if (draw.aimed_power_ppm == 0 || !node->victim || end_pos % SIM_PAGE_BYTES != 0 ||
-        stored->recorded_floor != end_pos || stored->placed_done != end_pos || log->installing)
+        leat_peek_log(stored).recorded_floor != end_pos ||
+        leat_peek_log(stored).placed_done != end_pos || log->installing)
         return;
     uint64_t base_pos = leat_segment_base(&log->shape, page_pos);
-    segment_describe(storage, stored, base_pos, path);
+    leat_peek_segment_path(storage, stored, base_pos, path);
     struct sim_inode *file = path_find(path);
     if (!file || window_has(file, 0, log->shape.segment_bytes))
         return;
@@ -98,10 +100,11 @@ void aim_at_block(unsigned number, const struct node_log *log)
     if (draw.aimed_block_ppm == 0)
         return;
     uint64_t before = placed_pos[number][log->id];
-    const struct log *stored = &log->env->storage->logs[log->index];
-    placed_pos[number][log->id] = stored->placed_pos;
-    if (log->core.role == LEAT_LEADER && stored->placed_pos > before && faults_are_on() &&
-        cluster.nodes[number].victim && world_chance(STREAM_AMBUSH, draw.aimed_block_ppm))
+    const struct log *stored = leat_peek_log_at(log->env->storage, log->index);
+    placed_pos[number][log->id] = leat_peek_log(stored).placed_pos;
+    if (log->core.role == LEAT_LEADER && leat_peek_log(stored).placed_pos > before &&
+        faults_are_on() && cluster.nodes[number].victim &&
+        world_chance(STREAM_AMBUSH, draw.aimed_block_ppm))
         at_once(&cluster.nodes[number]);
 }
 

@@ -11,32 +11,33 @@
 #include "copies.h"
 #include "files.h"
 #include "leat/error.h"
-#include "state.h"
+#include "storage/peek.h"
 
 /* ---- what is written ---- */
 
 static void entry_look(unsigned node, const struct log *log, const struct leat_journal_entry *entry)
 {
-    const struct leat_journal_entry *found = &log->recovery.found;
-    const struct node_log *serves =
-        ledger_follows(log->log_id) ? check_replicas[node][log->log_id].log : NULL;
+    const struct leat_journal_entry *found = leat_peek_log(log).found;
+    const struct node_log *serves = ledger_follows(leat_peek_log(log).log_id)
+                                        ? check_replicas[node][leat_peek_log(log).log_id].log
+                                        : NULL;
     if (entry->commit_d > entry->floor_pos || entry->floor_pos > entry->end_pos)
         world_fail("W6",
                    "node %u's journal says that log %u is committed to %lu, has it to %lu, and "
                    "ends it at %lu",
-                   node + 1, log->log_id, (unsigned long)entry->commit_d,
+                   node + 1, leat_peek_log(log).log_id, (unsigned long)entry->commit_d,
                    (unsigned long)entry->floor_pos, (unsigned long)entry->end_pos);
     if (entry->generation == found->generation && entry->cut_epoch == found->cut_epoch &&
         entry->end_pos < found->end_pos)
         world_fail("CE2",
                    "node %u's journal ends log %u at %lu in the epoch in which it ended at %lu "
                    "when the node started: that one's bytes would come back",
-                   node + 1, log->log_id, (unsigned long)entry->end_pos,
+                   node + 1, leat_peek_log(log).log_id, (unsigned long)entry->end_pos,
                    (unsigned long)found->end_pos);
     if (serves && serves->core.damaged && !(entry->flags & LEAT_JOURNAL_DAMAGED))
         world_fail("V5",
                    "node %u's journal says nothing of the damage of log %u, whose claim is not met",
-                   node + 1, log->log_id);
+                   node + 1, leat_peek_log(log).log_id);
 }
 
 typedef void entry_fill_call(const struct log *log, uint64_t end_pos, uint64_t floor_pos,
@@ -54,10 +55,9 @@ void __wrap_journal_entry_fill(const struct log *log, uint64_t end_pos, uint64_t
 static bool slot_is_of(struct sim_inode *votes, uint32_t slot, const struct leat_uuid *node)
 {
     static uint8_t bytes[LEAT_VOTE_SLOT_BYTES];
-    static struct vote_state state;
     memset(bytes, 0, sizeof(bytes));
     inode_read(votes, bytes, sizeof(bytes), (uint64_t)slot * LEAT_VOTE_SLOT_BYTES);
-    return votes_decode(bytes, slot, node, &state);
+    return leat_peek_slot_is_valid(bytes, slot, node);
 }
 
 bool check_vote_slot(struct sim_inode *votes, uint32_t slot)
@@ -82,8 +82,8 @@ void check_vote_write(unsigned node, struct sim_inode *inode, const void *bytes,
 /* V5: what was damaged when the node died is damaged still, and its claim no lower. */
 static void found_look(unsigned node, const struct log *log, const struct leat_recovered *recovered)
 {
-    const struct leat_journal_claim *before = &log->frozen.claim;
-    if (!(log->recovery.found.flags & LEAT_JOURNAL_DAMAGED))
+    const struct leat_journal_claim *before = leat_peek_log(log).found_claim;
+    if (!(leat_peek_log(log).found->flags & LEAT_JOURNAL_DAMAGED))
         return;
     if (!recovered->damaged || recovered->claim_term < before->term ||
         (recovered->claim_term == before->term && recovered->claim_end < before->end_pos))
@@ -92,18 +92,19 @@ static void found_look(unsigned node, const struct log *log, const struct leat_r
             "node %u starts with a claim of term %u, %lu in log %u; its journal has term %u, "
             "%lu",
             node + 1, recovered->damaged ? recovered->claim_term : 0,
-            recovered->damaged ? (unsigned long)recovered->claim_end : 0, log->log_id, before->term,
-            (unsigned long)before->end_pos);
+            recovered->damaged ? (unsigned long)recovered->claim_end : 0, leat_peek_log(log).log_id,
+            before->term, (unsigned long)before->end_pos);
 }
 
 /* U1: a start admits that its vote slots name a journal record that it has not found. */
 static void witness_look(unsigned node, const struct leat_storage *storage,
                          const struct leat_recovered *recovered)
 {
-    uint64_t newest = storage->image.rows[storage->image.row_count - 1].sequence;
-    if (storage->witness.acknowledged > newest && !recovered->lost_newest)
+    uint64_t newest = leat_peek(storage).newest_sequence;
+    if (leat_peek(storage).witnessed_sequence > newest && !recovered->lost_newest)
         world_fail("U1", "node %u finds its journal to record %lu of %lu, and admits no loss",
-                   node + 1, (unsigned long)newest, (unsigned long)storage->witness.acknowledged);
+                   node + 1, (unsigned long)newest,
+                   (unsigned long)leat_peek(storage).witnessed_sequence);
 }
 
 /* A0: memory that was filled from the disk says that it has nothing, until the node serves: else
@@ -116,7 +117,7 @@ static void filled_look(unsigned node, const struct log *log,
         world_fail("A0",
                    "node %u fills the arena of log %u from its disk, and the arena goes on saying "
                    "that its memory was kept to %lu",
-                   node + 1, log->log_id, (unsigned long)*arena->published_end);
+                   node + 1, leat_peek_log(log).log_id, (unsigned long)*arena->published_end);
 }
 
 /* ADR 0073: what is not known to be committed may be cut, and is in memory then. */
@@ -124,12 +125,12 @@ static void uncommitted_look(unsigned node, const struct log *log,
                              const struct leat_recovered *recovered)
 {
     if ((recovered->damaged || recovered->kind == LEAT_RECOVERED_ARENA) &&
-        recovered->chain.position > block_of(recovered->commit_d) + log->arena_bytes)
+        recovered->chain.position > block_of(recovered->commit_d) + leat_peek_log(log).arena_bytes)
         world_fail(
             "CUT",
             "node %u recovers log %u to %lu, committed to %lu: a cut or a commit there finds "
             "no memory",
-            node + 1, log->log_id, (unsigned long)recovered->chain.position,
+            node + 1, leat_peek_log(log).log_id, (unsigned long)recovered->chain.position,
             (unsigned long)recovered->commit_d);
 }
 
@@ -146,8 +147,8 @@ static void shown_visit(void *context, uint64_t position, const struct leat_fram
 {
     struct shown *shown = context;
     const struct log *log = shown->log;
-    if (position + leat_frame_extent(&log->shape, position, frame->length_bytes) ==
-        log->recovery.found.floor_pos)
+    if (position + leat_frame_extent(&leat_peek_log(log).shape, position, frame->length_bytes) ==
+        leat_peek_log(log).found->floor_pos)
         shown->floor_crc = frame->crc;
     shown->visit(shown->context, position, frame, payload);
 }
@@ -157,14 +158,14 @@ static void shown_visit(void *context, uint64_t position, const struct leat_fram
 static void floor_look(unsigned node, const struct shown *shown,
                        const struct leat_recovered *recovered)
 {
-    const struct leat_journal_entry *found = &shown->log->recovery.found;
+    const struct leat_journal_entry *found = leat_peek_log(shown->log).found;
     if (recovered->kind == LEAT_RECOVERED_DISK && !recovered->damaged && found->floor_crc != 0 &&
         found->floor_pos > recovered->start_pos && shown->floor_crc != found->floor_crc)
         world_fail(
             "V8",
             "node %u takes log %u for whole to %lu, and its disk shows another one than what "
             "was durable to %lu",
-            node + 1, shown->log->log_id, (unsigned long)recovered->durable_pos,
+            node + 1, leat_peek_log(shown->log).log_id, (unsigned long)recovered->durable_pos,
             (unsigned long)found->floor_pos);
 }
 
@@ -178,18 +179,18 @@ int __wrap_leat_storage_recover(struct leat_storage *storage, uint32_t index,
                                 void *context, struct leat_recovered *ret_recovered, char *error,
                                 unsigned error_bytes)
 {
-    struct shown shown = {visit, context, &storage->logs[index], 0};
+    struct shown shown = {visit, context, leat_peek_log_at(storage, index), 0};
     int rc = __real_leat_storage_recover(storage, index, arena, shown_visit, &shown, ret_recovered,
                                          error, error_bytes);
     unsigned node = sim_current->process->host->number;
-    if (rc != LEAT_OK || storage->read_only)
+    if (rc != LEAT_OK || leat_peek(storage).read_only)
         return rc;
-    disk_serves(storage->disk, storage);
-    copies_found(node, storage, &storage->logs[index]);
-    found_look(node, &storage->logs[index], ret_recovered);
+    disk_serves(leat_peek(storage).disk, storage);
+    copies_found(node, storage, leat_peek_log_at(storage, index));
+    found_look(node, leat_peek_log_at(storage, index), ret_recovered);
     witness_look(node, storage, ret_recovered);
-    filled_look(node, &storage->logs[index], arena, ret_recovered);
-    uncommitted_look(node, &storage->logs[index], ret_recovered);
+    filled_look(node, leat_peek_log_at(storage, index), arena, ret_recovered);
+    uncommitted_look(node, leat_peek_log_at(storage, index), ret_recovered);
     floor_look(node, &shown, ret_recovered);
     return rc;
 }

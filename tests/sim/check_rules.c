@@ -8,7 +8,7 @@
 #include "check_private.h"
 #include "draw.h"
 #include "files.h"
-#include "state.h"
+#include "storage/peek.h"
 
 #define DEAF_PASSES 50u
 
@@ -147,13 +147,16 @@ static void shown_look(unsigned node, const struct replica *before, const struct
 static void base_look(unsigned node, const struct replica *before, const struct node_log *log)
 {
     const struct leat_core *core = &log->core;
-    const struct log *stored = &log->env->storage->logs[log->index];
+    const struct log *stored = leat_peek_log_at(log->env->storage, log->index);
     bool cut = before->log == log && core->counters.cuts != before->plain_cuts &&
                core->counters.resets == before->resets;
-    if (cut && stored->cut_epoch == core->cut_epoch && /* or the storage takes nothing any more */
-        stored->want.cut_pos == leat_segment_base(&log->shape, stored->want.cut_pos))
+    if (cut &&
+        leat_peek_log(stored).cut_epoch ==
+            core->cut_epoch && /* or the storage takes nothing any more */
+        leat_peek_log(stored).cut_pos ==
+            leat_segment_base(&log->shape, leat_peek_log(stored).cut_pos))
         world_fail("B1", "node %u cuts log %u at %lu, and its disk loses the BASE frame there",
-                   node + 1, log->id, (unsigned long)stored->want.cut_pos);
+                   node + 1, log->id, (unsigned long)leat_peek_log(stored).cut_pos);
 }
 
 /* R7, F1: a term's first frame proves all below it: who has one of its leader's cuts nothing there.
@@ -178,7 +181,7 @@ static void shared_look(unsigned node, const struct replica *before, const struc
 /* W6: a start leaves its storage, which refuses cuts below it, no higher commit than its core. */
 static void begun_look(unsigned node, const struct replica *before, const struct node_log *log)
 {
-    uint64_t stored_pos = log->env->storage->logs[log->index].commit_d;
+    uint64_t stored_pos = leat_peek_log(leat_peek_log_at(log->env->storage, log->index)).commit_d;
     if (before->log != log && stored_pos > log->core.commit_d)
         world_fail("W6",
                    "node %u comes back with log %u committed to %lu, and its storage says %lu",
@@ -248,14 +251,14 @@ void check_rules(unsigned node, const struct replica *before, const struct node_
 /* R3: a vote is durable before it is spoken of, a candidate's own as well. */
 void check_vote_spoken(unsigned node, const struct node_log *log, uint32_t term)
 {
-    const struct log *kept = &log->env->storage->logs[log->index];
-    const struct leat_vote vote = {log->id, log->generation, term, kept->vote.voted_for};
+    const struct log *kept = leat_peek_log_at(log->env->storage, log->index);
+    const struct leat_vote vote = {log->id, log->generation, term, leat_peek_log(kept).voted_for};
     char path[LEAT_CONFIG_TEXT_BYTES + 32];
     snprintf(path, sizeof(path), "%s/w%u/votes", cluster.nodes[node].config.data_dir,
              log->env->number);
     /* A record with a new name or floor repeats the vote. */
     bool repeats = max_u64(log->core.name_seq, log->core.floor_seq) > log->core.vote_done_seq;
-    if (kept->vote.term == term && (kept->vote.wanted || kept->vote.flying) &&
+    if (leat_peek_log(kept).vote_term == term && leat_peek_log(kept).vote_is_pending &&
         !(repeats && files_hold(path, &vote, sizeof(vote))))
         world_fail("R3",
                    "node %u speaks of its vote in term %u of log %u, which is not on its disk",

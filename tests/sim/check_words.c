@@ -8,7 +8,7 @@
 
 #include "check_private.h"
 #include "map.h"
-#include "state.h"
+#include "storage/peek.h"
 
 /* What a node acknowledged to another, of one log. */
 struct word {

@@ -7,7 +7,7 @@
 #include "aim.h"
 #include "check_private.h"
 #include "roster.h"
-#include "state.h"
+#include "storage/peek.h"
 
 #define CONFIGS_MAX 2048u /* of one log */
 

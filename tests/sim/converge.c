@@ -6,7 +6,7 @@
 
 #include "check_private.h"
 #include "client.h"
-#include "state.h"
+#include "storage/peek.h"
 #include "spread.h"
 
 #define ACCEPT_NS (10 * SIM_S) /* without a leader, and without faults */
@@ -46,7 +46,8 @@ void check_end(void)
             reached.segments += log->core.memory_pos / log->shape.segment_bytes;
             reached.trimmed += log->core.base_pos / log->shape.segment_bytes;
             if (log->env->number == id) /* once a worker */
-                reached.ring_rounds += log->env->storage->journal.ring_head / draw_journal_bytes();
+                reached.ring_rounds +=
+                    leat_peek(log->env->storage).ring_head / draw_journal_bytes();
         }
     }
 }

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "check_private.h"
-#include "segments/store.h"
 #include "former.h"
 
 /* Of a complete record that is still there: it holds [begin, end) of the log. */
@@ -116,31 +115,24 @@ void copies_recorded(unsigned node, struct sim_inode *journal, uint64_t end)
         inode_read(journal, &entry, sizeof(entry), begin + at);
         if (ledger_follows(entry.log_id))
             entry_complete(&all[node][entry.log_id], &entry, head.at, at);
-        at += journal_entry_bytes(&entry);
+        at += leat_peek_entry_bytes(&entry);
     }
 }
 
 void copies_found(unsigned node, const struct leat_storage *storage, const struct log *log)
 {
-    const struct journal_image *image = &storage->image;
-    struct journal_cursor cursor;
-    if (!ledger_follows(log->log_id) || log->recovery.newest_link == NO_LINK)
+    uint32_t count = leat_peek_entries(storage, log, NULL, 0);
+    if (!ledger_follows(leat_peek_log(log).log_id) || count == 0)
         return;
-    struct copies *copies = &all[node][log->log_id];
-    uint32_t *links = sim_new(image->link_count * sizeof(links[0])), count = 0;
-    for (uint32_t link = log->recovery.newest_link; link != NO_LINK;
-         link = image->links[link].older)
-        links[count++] = link;
+    struct copies *copies = &all[node][leat_peek_log(log).log_id];
+    struct leat_peek_entry *found = sim_new(count * sizeof(*found));
+    leat_peek_entries(storage, log, found, count);
     copies->first = copies->count = 0;
     copies->cut_epoch = 0;
     copies->installed = false;
-    while (count-- > 0) {
-        journal_entry_at(image, links[count], &cursor);
-        const uint8_t *record = journal_record_at(image, image->links[links[count]].row);
-        entry_complete(copies, cursor.entry, cursor.row->at,
-                       (uint64_t)((const uint8_t *)cursor.entry - record));
-    }
-    __real_free(links);
+    while (count-- > 0)
+        entry_complete(copies, found[count].entry, found[count].record_at, found[count].offset);
+    __real_free(found);
 }
 
 uint64_t copies_entry_at(unsigned node, uint32_t log, uint32_t newer)
@@ -171,24 +163,27 @@ static uint64_t recorded_from(const struct copies *copies, uint64_t begin, uint6
 /* As far as it told others, or will; less after a cut. */
 static uint64_t acknowledged(unsigned node, const struct log *log)
 {
-    return min_u64(check_replicas[node][log->log_id].durable_pos, log->durable_pos);
+    return min_u64(check_replicas[node][leat_peek_log(log).log_id].durable_pos,
+                   leat_peek_log(log).durable_pos);
 }
 
 static void place_look(unsigned node, const struct log *log, uint64_t begin, uint64_t end)
 {
     if (former_lost(&cluster.nodes[node].host))
-        return;                             /* it was recorded, as far as the node can know */
-    begin = max_u64(begin, log->start_pos); /* the log began anew: the rest of a short write */
+        return; /* it was recorded, as far as the node can know */
+    begin = max_u64(
+        begin, leat_peek_log(log).start_pos); /* the log began anew: the rest of a short write */
     end = min_u64(end, acknowledged(node, log));
     if (begin >= end)
         return;
-    uint64_t from = recorded_from(&all[node][log->log_id], begin, end);
+    uint64_t from = recorded_from(&all[node][leat_peek_log(log).log_id], begin, end);
     if (from > begin)
         world_fail(
             "V1",
             "node %u writes log %u in place from %lu on, where it is acknowledged as durable "
             "to %lu, and no journal record has it below %lu",
-            node + 1, log->log_id, (unsigned long)begin, (unsigned long)end, (unsigned long)from);
+            node + 1, leat_peek_log(log).log_id, (unsigned long)begin, (unsigned long)end,
+            (unsigned long)from);
 }
 
 /* A disk that is hurt has other bytes than it should. */
@@ -198,11 +193,12 @@ static bool is_in_place(const struct leat_storage *storage, const struct log *lo
     static uint8_t recorded[SIM_PAGE_BYTES], placed[SIM_PAGE_BYTES];
     char path[LEAT_PATH_BYTES];
     for (uint64_t at = tail->begin; at < tail->end;) {
-        uint64_t base_pos = leat_segment_base(&log->shape, at);
-        uint64_t bytes = min_u64(tail->end, min_u64(block_of(at) + SIM_PAGE_BYTES,
-                                                    base_pos + log->shape.segment_bytes)) -
-                         at;
-        segment_describe(storage, log, base_pos, path);
+        uint64_t base_pos = leat_segment_base(&leat_peek_log(log).shape, at);
+        uint64_t bytes =
+            min_u64(tail->end, min_u64(block_of(at) + SIM_PAGE_BYTES,
+                                       base_pos + leat_peek_log(log).shape.segment_bytes)) -
+            at;
+        leat_peek_segment_path(storage, log, base_pos, path);
         struct sim_inode *segment = path_find(path);
         memset(placed, 0, sizeof(placed));
         if (segment)
@@ -219,10 +215,10 @@ static bool is_in_place(const struct leat_storage *storage, const struct log *lo
 static void ring_look(unsigned node, const struct leat_storage *storage, const struct log *log,
                       struct sim_inode *journal, uint64_t floor_at)
 {
-    struct copies *copies = &all[node][log->log_id];
+    struct copies *copies = &all[node][leat_peek_log(log).log_id];
     while (copies->first < copies->count && copies->tails[copies->first].at < floor_at) {
         struct tail tail = copies->tails[copies->first++];
-        uint64_t begin = max_u64(tail.begin, log->start_pos);
+        uint64_t begin = max_u64(tail.begin, leat_peek_log(log).start_pos);
         tail.bytes_at += begin - tail.begin;
         tail.begin = begin;
         tail.end = min_u64(tail.end, acknowledged(node, log));
@@ -233,30 +229,26 @@ static void ring_look(unsigned node, const struct leat_storage *storage, const s
             world_fail("V1",
                        "node %u writes over the journal record that alone has [%lu, %lu) of log "
                        "%u, which is acknowledged as durable",
-                       node + 1, (unsigned long)begin, (unsigned long)tail.end, log->log_id);
+                       node + 1, (unsigned long)begin, (unsigned long)tail.end,
+                       leat_peek_log(log).log_id);
     }
 }
 
 void copies_look(unsigned node, const struct leat_storage *storage, uint64_t tag)
 {
-    const struct operation *operation = &storage->io.operations[tag];
-    if (operation->kind == OPERATION_PLACE) {
-        const struct log *log = &storage->logs[operation->segment->log_index];
-        uint64_t begin = operation->segment->base_pos + operation->offset;
+    const struct leat_peek_request request = leat_peek_request(storage, tag);
+    const struct leat_peek peek = leat_peek(storage);
+    if (request.placed) {
         /* A start completes a torn block, whose whole sectors are all that is left of a rotten
          * record: the disk took the other copy (docs/internals/recovery.md). */
-        bool salvages =
-            !storage->serving && cluster.nodes[node].host.hurt && storage->image.gap_sequence != 0;
-        if (ledger_follows(log->log_id) && !salvages)
-            place_look(node, log, begin, begin + operation->left_bytes);
+        bool salvages = !peek.serving && cluster.nodes[node].host.hurt && peek.gap_sequence != 0;
+        if (ledger_follows(leat_peek_log(request.placed).log_id) && !salvages)
+            place_look(node, request.placed, request.begin_pos, request.end_pos);
     }
-    uint64_t end_at = operation->kind == OPERATION_RECORD
-                          ? operation->batch->at + operation->batch->record_bytes
-                          : 0;
-    for (uint32_t i = 0; i < storage->log_count && end_at > draw_journal_bytes(); i++) {
-        const struct log *log = &storage->logs[i];
-        if (log->begun && ledger_follows(log->log_id))
-            ring_look(node, storage, log, open_of(storage->journal_fd)->inode,
-                      end_at - draw_journal_bytes());
+    for (uint32_t i = 0; i < peek.log_count && request.record_end_at > draw_journal_bytes(); i++) {
+        const struct log *log = leat_peek_log_at(storage, i);
+        if (leat_peek_log(log).begun && ledger_follows(leat_peek_log(log).log_id))
+            ring_look(node, storage, log, open_of(peek.journal_fd)->inode,
+                      request.record_end_at - draw_journal_bytes());
     }
 }

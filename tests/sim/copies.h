@@ -9,7 +9,7 @@
 #define LEAT_SIM_COPIES_H
 
 #include "files.h"
-#include "state.h"
+#include "storage/peek.h"
 
 void copies_begin(void);
 /* The node has deleted its copy of the log. */

@@ -11,7 +11,7 @@
 #include "node/node.h"
 #include "reader.h"
 #include "reshape.h"
-#include "state.h"
+#include "storage/peek.h"
 
 #define RESTARTS_MOST 3u
 #define STRAY_PPM     100000u

@@ -18,7 +18,7 @@
 #include "files.h"
 #include "former.h"
 #include "leat/error.h"
-#include "state.h"
+#include "storage/peek.h"
 #include "window.h"
 
 #define FILES_MAX 8u

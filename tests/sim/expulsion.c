@@ -9,7 +9,7 @@
 #include "network.h"
 #include "reshape.h"
 #include "sealing.h"
-#include "state.h"
+#include "storage/peek.h"
 
 enum flaw {
     FLAW_PAST_LIFE,

@@ -5,7 +5,7 @@
 
 #include "draw.h"
 #include "faults.h"
-#include "state.h"
+#include "storage/peek.h"
 
 #define LOSSES 16u /* at a time, of all journals */
 #define SLOTS  64u /* of all vote files that were written last */

@@ -5,11 +5,10 @@
 #include <string.h>
 
 #include "check_private.h"
-#include "segments/store.h"
 #include "draw.h"
 #include "faults.h"
 #include "files.h"
-#include "state.h"
+#include "storage/peek.h"
 
 #define FILLED_BYTES     (2u << 20)
 #define LOST_RECORDS_MAX 24u
@@ -32,12 +31,14 @@ bool loss_of_segment(struct sim_node *node)
     if (!log || log->installing)
         return false;
     const struct leat_storage *storage = log->env->storage;
-    const struct log *stored = &storage->logs[log->index];
-    uint64_t count = (stored->durable_pos - stored->start_pos) / log->shape.segment_bytes + 1;
-    uint64_t base_pos =
-        stored->start_pos + world_draw(STREAM_FAULTS, count) * log->shape.segment_bytes;
-    segment_describe(storage, stored, base_pos, path);
-    if (base_pos >= stored->segments.sealed_end || world_draw(STREAM_FAULTS, 2))
+    const struct log *stored = leat_peek_log_at(storage, log->index);
+    uint64_t count = (leat_peek_log(stored).durable_pos - leat_peek_log(stored).start_pos) /
+                         log->shape.segment_bytes +
+                     1;
+    uint64_t base_pos = leat_peek_log(stored).start_pos +
+                        world_draw(STREAM_FAULTS, count) * log->shape.segment_bytes;
+    leat_peek_segment_path(storage, stored, base_pos, path);
+    if (base_pos >= leat_peek_log(stored).sealed_end || world_draw(STREAM_FAULTS, 2))
         cluster_power_cut(node);
     if (path_remove(path, false) != 0)
         return false;

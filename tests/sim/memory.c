@@ -14,7 +14,7 @@
 
 #include "faults.h"
 #include "files.h"
-#include "state.h"
+#include "storage/peek.h"
 #include "system.h"
 
 #define MARK 0x6c6c6f632d6d6973ull

@@ -18,7 +18,7 @@ sim_sources = files(
   'detours.c', 'notes.c', 'overflows.c',
   'draw.c', 'faults.c', 'files.c', 'former.c', 'garble.c', 'guests.c', 'hurt.c', 'image.c', 'ledger.c', 'main.c', 'map.c', 'memory.c', 'network.c', 'operator.c', 'options.c', 'passing.c',
   'loss.c', 'port.c', 'profile.c', 'reader.c', 'rot.c', 'run.c', 'scenes.c', 'scribble.c', 'sealing.c', 'tls.c', 'shrink.c', 'sleep.c', 'sleep_client.c', 'sockets.c', 'starts.c', 'thread.c', 'window.c', 'world.c')
-sim_includes = [inc_node, inc_node_private, include_directories('../../storage', '../../client')]
+sim_includes = [inc_node, inc_node_private, include_directories('../../client')]
 sim_deps = [crypto_aead_dep, dataplane_pure_dep, replication_dep, client_dep, yaml_dep, cjson_dep, threads_dep, cc.find_library('m')]
 leat_sim = executable('leat-sim', sim_sources, sim_commit, c_args: sim_c_args,
   link_args: sim_link_args, link_with: node_libs, include_directories: sim_includes,

@@ -8,7 +8,7 @@
 #include "draw.h"
 #include "faults.h"
 #include "former.h"
-#include "state.h"
+#include "storage/peek.h"
 #include "window.h"
 
 #define TRIES 16u

@@ -10,3 +10,4 @@ test('lint itself', find_program('test_lint.py'), protocol: 'tap', timeout: 120,
 test('layers', find_program('layers.py'), args: [meson.project_build_root()], protocol: 'tap',
   depends: [node_libs, storage_lib, storage_disk_lib, libleat.get_static_lib(), leat, leatd, leat_kv, leat_sql],
   suite: 'unsanitized')
+test('storage ownership', find_program('storage.py'), protocol: 'tap', suite: 'unsanitized')
