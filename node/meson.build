@@ -19,8 +19,10 @@ node_folders = {
               'session.c', 'submit.c', 'tail.c'],
   'control': ['audit.c', 'control.c', 'control_events.c', 'control_limit.c', 'control_serve.c', 'control_socket.c', 'left.c',
               'rings.c', 'status_cluster.c', 'status_json.c'],
-  '.': ['apply.c', 'boot.c', 'commands.c', 'expulsion.c', 'format.c', 'lifecycle.c', 'lifecycle_place.c', 'log_boot.c', 'log_life.c',
-        'mirrors.c', 'node.c', 'pass.c', 'port_config.c', 'preflight.c', 'receive.c', 'recover.c', 'removed.c',
+  # apply/ and lifecycle/ see the worker too, so they are part of its archive.
+  '.': ['apply/apply.c', 'lifecycle/expulsion.c', 'lifecycle/lifecycle.c', 'lifecycle/lifecycle_place.c',
+        'lifecycle/log_boot.c', 'lifecycle/log_life.c', 'lifecycle/mirrors.c', 'lifecycle/removed.c',
+        'boot.c', 'commands.c', 'format.c', 'node.c', 'pass.c', 'port_config.c', 'preflight.c', 'receive.c', 'recover.c',
         'report.c', 'sleep.c', 'status.c', 'status_view.c', 'trace.c'],
 }
 inc_node = include_directories('include')
@@ -30,7 +32,7 @@ node_sources = []
 node_libs = []
 node_lib_of = {}
 foreach folder : ['config', 'common', 'catalogue', 'peer', 'secure', 'log', 'txn', 'request', 'control', '.']
-  inc_node_private += include_directories(folder)
+  inc_node_private += folder == '.' ? include_directories('.', 'lifecycle') : include_directories(folder)
   sources = []
   foreach name : node_folders[folder]
     sources += files(folder / name)
