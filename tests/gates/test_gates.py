@@ -475,7 +475,7 @@ def the_fault_model_is_what_is_played(_folder):
     simulated = {row: cell.split(", ") for row, cell, _ in table if cell != "-"}
     real = {row for _, _, cell in table if cell != "-" for row in cell.split(", ")}
     numbers = set(re.findall(r"X\((\w+),[\s\\]+\"", text_of("tests", "sim", "draw.h")))
-    counted = set(re.findall(r"X\(\w+, ([PNDKMO]\d+)\)", text_of("tests", "sim", "faults.h")))
+    counted = set(re.findall(r"X\(\w+, ([PNDKMO]\d+)\)", text_of("tests", "sim", "faults", "faults.h")))
     listed = subprocess.run([*gates.CHAOS, "--list"], capture_output=True, text=True, check=True).stdout
     named = re.findall(r"^\| ([PNDKMO]\d+) ", text_of("docs/internals/faults.md"), re.M)
     check(named and [row for row, _, _ in table] == named and len(set(named)) == len(named),

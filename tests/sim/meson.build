@@ -13,12 +13,23 @@ sim_commit = vcs_tag(command: ['git', 'describe', '--always', '--dirty', '--abbr
   input: 'commit.h.in', output: 'commit.h')
 
 sim_sources = files(
-  'aim.c', 'answers.c', 'bounds.c', 'calls.c', 'check.c', 'check_base.c', 'check_frames.c', 'check_journal.c', 'check_lives.c', 'check_names.c', 'check_rules.c', 'check_said.c', 'check_words.c', 'client.c', 'clock.c', 'cluster.c', 'converge.c', 'copies.c', 'datagram.c', 'digests.c', 'disaster.c', 'disk.c',
-  'configs.c', 'dishonest.c', 'expulsion.c', 'footprint.c', 'reshape.c', 'restore.c', 'roster.c', 'spread.c', 'scenes_membership.c', 'transact.c', 'check_txn.c',
-  'detours.c', 'notes.c', 'overflows.c',
-  'draw.c', 'faults.c', 'files.c', 'former.c', 'garble.c', 'guests.c', 'hurt.c', 'image.c', 'ledger.c', 'main.c', 'map.c', 'memory.c', 'network.c', 'operator.c', 'options.c', 'passing.c',
-  'loss.c', 'port.c', 'profile.c', 'reader.c', 'rot.c', 'run.c', 'scenes.c', 'scribble.c', 'sealing.c', 'tls.c', 'shrink.c', 'sleep.c', 'sleep_client.c', 'sockets.c', 'starts.c', 'thread.c', 'window.c', 'world.c')
-sim_includes = [inc_node, inc_node_private, include_directories('../../client')]
+  'bounds.c', 'cluster.c', 'draw.c', 'main.c', 'map.c', 'options.c', 'profile.c', 'run.c', 'scenes.c',
+  'scenes_membership.c', 'shrink.c', 'world.c',
+  'fakes/calls.c', 'fakes/clock.c', 'fakes/datagram.c', 'fakes/disk.c', 'fakes/files.c', 'fakes/image.c',
+  'fakes/memory.c', 'fakes/network.c', 'fakes/port.c', 'fakes/sleep.c', 'fakes/sleep_client.c', 'fakes/sockets.c',
+  'fakes/thread.c', 'fakes/tls.c',
+  'faults/aim.c', 'faults/detours.c', 'faults/disaster.c', 'faults/dishonest.c', 'faults/faults.c', 'faults/former.c',
+  'faults/garble.c', 'faults/hurt.c', 'faults/loss.c', 'faults/notes.c', 'faults/rot.c', 'faults/scribble.c',
+  'faults/starts.c', 'faults/window.c',
+  'checks/check.c', 'checks/check_base.c', 'checks/check_frames.c', 'checks/check_journal.c', 'checks/check_lives.c',
+  'checks/check_names.c', 'checks/check_rules.c', 'checks/check_said.c', 'checks/check_txn.c', 'checks/check_words.c',
+  'checks/configs.c', 'checks/converge.c', 'checks/copies.c', 'checks/digests.c', 'checks/expulsion.c',
+  'checks/footprint.c', 'checks/ledger.c', 'checks/overflows.c', 'checks/roster.c', 'checks/sealing.c',
+  'checks/spread.c',
+  'actors/answers.c', 'actors/client.c', 'actors/guests.c', 'actors/operator.c', 'actors/passing.c',
+  'actors/reader.c', 'actors/reshape.c', 'actors/restore.c', 'actors/transact.c')
+sim_includes = [include_directories('.', 'fakes', 'faults', 'checks', 'actors'),
+  inc_node, inc_node_private, include_directories('../../client')]
 sim_deps = [crypto_aead_dep, dataplane_pure_dep, replication_dep, client_dep, yaml_dep, cjson_dep, threads_dep, cc.find_library('m')]
 leat_sim = executable('leat-sim', sim_sources, sim_commit, c_args: sim_c_args,
   link_args: sim_link_args, link_with: node_libs, include_directories: sim_includes,
