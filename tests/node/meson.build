@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Alone with the sources that they test; the others with all of a node.
 alone = {'catalogue': ['catalogue/catalogue'], 'replay': ['peer/replay'], 'held': ['common/held'],
-  'lifecycle': ['lifecycle', 'catalogue/catalogue', 'common/held'], 'heartbeats': ['log/heartbeats', 'log/worker_logs'],
+  'lifecycle': ['lifecycle/lifecycle', 'catalogue/catalogue', 'common/held'], 'heartbeats': ['log/heartbeats', 'log/worker_logs'],
   'absence': ['log/absence'], 'slow_disk': ['log/slow_disk'], 'pages': [], 'probe': ['peer/probe']}
 # What leaves the node, the test takes.
 wraps = {'forward': ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=leat_port_datagram_bytes_max',
