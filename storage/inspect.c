@@ -13,6 +13,9 @@
 
 #include "base/crc.h"
 #include "recovery/rebuild.h"
+#include "disk/files.h"
+#include "write/write.h"
+#include "recovery/recovery.h"
 #include "segments/store.h"
 
 struct inspection {

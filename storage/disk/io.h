@@ -15,8 +15,6 @@
 #define OPERATIONS_MAX       (LEAT_DISK_DEPTH)
 #define TRIES_MAX            1000u /* of one request that makes no progress */
 
-enum disk_slot { SLOT_LOCK, SLOT_JOURNAL, SLOT_VOTES, SLOT_COUNT };
-
 enum operation_kind { OPERATION_RECORD, OPERATION_PLACE, OPERATION_VOTE, OPERATION_READ };
 
 struct operation {

@@ -9,6 +9,9 @@
  *   4. clean, torn or damaged                 (table V)
  */
 #include "rebuild.h"
+#include "../disk/files.h"
+#include "../segments/segments.h"
+#include "recovery.h"
 
 #include <inttypes.h>
 #include <pthread.h>

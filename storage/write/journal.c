@@ -8,6 +8,7 @@
  * says that it was in flight.
  */
 #include "../state.h"
+#include "../disk/files.h"
 #include "write.h"
 
 #include <inttypes.h>

@@ -12,6 +12,9 @@
 #include <stdint.h>
 #include <sys/uio.h>
 
+/* The files that storage registers, in order. */
+enum disk_slot { SLOT_LOCK, SLOT_JOURNAL, SLOT_VOTES, SLOT_COUNT };
+
 struct leat_disk;
 
 /* Requests that may be in flight at once; the queue has room for all of them. */

@@ -147,7 +147,8 @@ static void shown_visit(void *context, uint64_t position, const struct leat_fram
 {
     struct shown *shown = context;
     const struct log *log = shown->log;
-    if (position + leat_frame_extent(&leat_peek_log(log).shape, position, frame->length_bytes) ==
+    const struct leat_log_shape shape = leat_peek_log(log).shape;
+    if (position + leat_frame_extent(&shape, position, frame->length_bytes) ==
         leat_peek_log(log).found->floor_pos)
         shown->floor_crc = frame->crc;
     shown->visit(shown->context, position, frame, payload);

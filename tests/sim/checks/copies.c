@@ -192,8 +192,9 @@ static bool is_in_place(const struct leat_storage *storage, const struct log *lo
 {
     static uint8_t recorded[SIM_PAGE_BYTES], placed[SIM_PAGE_BYTES];
     char path[LEAT_PATH_BYTES];
+    const struct leat_log_shape shape = leat_peek_log(log).shape;
     for (uint64_t at = tail->begin; at < tail->end;) {
-        uint64_t base_pos = leat_segment_base(&leat_peek_log(log).shape, at);
+        uint64_t base_pos = leat_segment_base(&shape, at);
         uint64_t bytes =
             min_u64(tail->end, min_u64(block_of(at) + SIM_PAGE_BYTES,
                                        base_pos + leat_peek_log(log).shape.segment_bytes)) -
