@@ -26,8 +26,8 @@ if get_option('fuzz')
   add_project_arguments('-fsanitize=fuzzer-no-link', language: 'c')
 endif
 
-# What is installed is optimized as a whole when it is linked, which saves an append an eighth of its instructions
-# (docs/performance.md). Tests and the simulator link the same objects as they are, and so can replace single calls.
+# What is installed is optimized as a whole when it is linked, which shortens the append path.
+# Tests and the simulator link the same objects as they are, and so can replace single calls.
 whole_objects = []
 whole_program = []
 if cc.get_id() == 'gcc' and get_option('b_sanitize') == 'none' and get_option('optimization') in ['2', '3']

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Measures leat backup and leat restore against the disk's sequential rate. docs/performance.md has the method.
+"""Measures leat backup and leat restore against the disk's sequential rate. bench/README.md has the method.
 
   bench/backup.py --mib 2048 --size 1024 --runs 3
 

@@ -69,8 +69,8 @@ storage:
   writes_in_flight: 1
   # Segment files to prepare in advance: 1 to 8. [4]
   segments_ahead: 2
-  # Fill new segments with zeros. This can shorten writes on a disk with spare bandwidth, and halves
-  # the rate on any other. [true]
+  # Fill new segments with zeros. This can shorten writes on a disk with spare bandwidth. It writes
+  # each new segment twice, which lowers the rate on any other. [true]
   zero_segments: false
   # Bytes per second at which sealed segments are verified. 0 turns this off. [100MiB]
   scrub: 10MiB

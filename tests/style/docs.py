@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Checks that what the sources and docs cite exists: rule names, ADRs, docs/ paths and links."""
+"""Checks that what the sources and docs cite exists: rule names, ADRs, docs/ paths, links and measured figures."""
 import re
 import sys
 from pathlib import Path
@@ -15,6 +15,7 @@ SUFFIXES = (".c", ".h", ".py", ".sh", ".md", ".scd", ".toml", ".trace", ".yaml",
 FROZEN = "tests/compat/b7d519a/", "tests/compat/5ebc2217/"  # the releases' files, which never change
 RULE = re.compile(r"(?<![\w%-])((?:CE|CM|PR|RB|WK|[ABCDEFGHJKLMNOPRSTUVWX])[0-9]{1,2}[abc]?)\b")
 NOT_RULES = {"C11"}  # the language standard
+PERFORMANCE, PERFORMANCE_WORDS_MAX = "docs/performance.md", 1500
 
 
 def read_tree():
@@ -67,6 +68,21 @@ def broken_links(files):
     return broken
 
 
+def figures(text):
+    return set(re.findall(r"\b\d+(?:[.,]\d+)*\b", text))
+
+
+def performance_problems(files):
+    """The README only repeats figures of the performance page, and that page stays short."""
+    page = files[PERFORMANCE]
+    section = files["README.md"].split("\n## Performance\n")[1].split("\n## ")[0]
+    problems = [f"README.md: {figure} is not in {PERFORMANCE}" for figure in sorted(figures(section) - figures(page))]
+    words = len(page.split())
+    if words > PERFORMANCE_WORDS_MAX:
+        problems.append(f"{PERFORMANCE}: {words} words, of at most {PERFORMANCE_WORDS_MAX}")
+    return problems
+
+
 CHECKS = (undefined_rules, unknown_adrs, unlisted_adrs, missing_paths, broken_links)
 
 
@@ -86,5 +102,18 @@ def each_kind_of_bad_citation_is_found(_folder):
         ["README.md: none.md#", "README.md: README.md#none"]]
 
 
+def the_readme_repeats_a_short_performance_page(_folder):
+    problems = performance_problems(read_tree())
+    assert not problems, "\n".join(problems)
+
+
+def a_stale_figure_and_a_long_page_are_found(_folder):
+    files = {"README.md": "7 nodes\n## Performance\n1,030,000 and 30,000 in 2.5 s.\n## Limits\n64 nodes",
+             PERFORMANCE: "1,030,000 2.5" + " word" * 1499}
+    assert performance_problems(files) == [
+        "README.md: 30,000 is not in docs/performance.md", "docs/performance.md: 1501 words, of at most 1500"]
+
+
 if __name__ == "__main__":
-    sys.exit(tap.run_tests([every_citation_resolves, each_kind_of_bad_citation_is_found]))
+    sys.exit(tap.run_tests([every_citation_resolves, each_kind_of_bad_citation_is_found,
+                            the_readme_repeats_a_short_performance_page, a_stale_figure_and_a_long_page_are_found]))

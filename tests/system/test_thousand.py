@@ -12,7 +12,7 @@ from measure_logs import MIB, OWN, SMALL, make_logs, memory_mib
 LOGS, SAMPLE = 1024, 30
 EBUDGET = -39
 LOG_MIB = 2 + 160 / 1024  # docs/configuration.md, Logs and retention: its arena, and about 160 KiB beside
-NODE_MIB = 80  # docs/performance.md: VmRSS of a node
+NODE_MIB = 80  # the VmRSS of a node without those logs
 
 
 def leat(node, *words, **more):
