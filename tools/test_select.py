@@ -8,6 +8,7 @@
 """
 import argparse
 import json
+import os
 import sys
 from fnmatch import fnmatchcase
 from pathlib import Path
@@ -69,8 +70,8 @@ SLOW_TEST_INPUTS = {
 
 def read_tests(build: Path) -> Tests:
     rows = json.loads((build / "meson-info/intro-tests.json").read_text(encoding="utf-8"))
-    return {row["name"]: [word.removeprefix(f"{build}/").removeprefix(f"{ROOT}/") for word in row["cmd"]]
-            for row in rows}
+    return {row["name"]: [os.path.normpath(build / word).removeprefix(f"{build}/").removeprefix(f"{ROOT}/")
+                          for word in row["cmd"]] for row in rows}
 
 
 def tests_of_file(path: str, tests: Tests) -> set[str]:

@@ -31,7 +31,8 @@ def the_tables_name_what_exists(_folder: str) -> None:
 
 def a_change_selects_its_tests(_folder: str) -> None:
     assert chosen() == chosen("CHANGELOG.md") == set()
-    assert {"storage_votes", "sim seeds"} <= chosen("storage/votes/votes.c") and "apps sql" not in chosen("storage/votes/votes.c")
+    assert {"storage_votes", "sim seeds"} <= chosen("storage/votes/votes.c")
+    assert "apps sql" not in chosen("storage/votes/votes.c")
     assert chosen("tests/system/test_tail.py") == {"system tail", "system tail, slow"}
     assert {"unit_base", "unit_frame"} <= chosen("tests/unit/test_frame.c")
     assert {"system tail", "system cli"} <= chosen("tests/system/cluster.py")

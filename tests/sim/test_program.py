@@ -3,6 +3,7 @@
 """What leat-sim does with what it is told: a run that would test nothing is refused, numbers have bounds, a failure is
 JSON where that is asked for, and what is left of it is kept while it becomes smaller (TAP).
 Usage: test_program.py SIMULATOR [VARIANT]; with a variant, only the tests that need one"""
+import glob
 import json
 import os
 import re
@@ -150,7 +151,7 @@ def text(*path):
 
 
 def the_readme_names_what_fails(_folder):
-    sources = "".join(text(name) for name in os.listdir(HERE) if name.endswith(".c"))
+    sources = "".join(text(name) for name in glob.glob("**/*.c", root_dir=HERE, recursive=True))
     fails = {name for call in re.findall(r"world_fail\(([^;]*?),\s", sources) for name in re.findall(r'"([A-Z0-9]+)"', call)}
     fails |= {"STUCK", "DIED"}  # of main.c, from outside
     table = text("README.md").split("## What is checked")[1].split("\n\n")[1]
