@@ -14,6 +14,7 @@
 
 #include "base/assert.h"
 #include "base/crc.h"
+#include "base/records.h"
 
 static const uint16_t wire_body_bytes[LEAT_WIRE_KIND_LAST + 1] = {
     [LEAT_WIRE_LOG] = sizeof(struct leat_message),
@@ -111,7 +112,7 @@ static bool wire_forward_is_valid(const struct leat_wire_forward *forward, uint3
     const uint32_t flags_all = restores | LEAT_FORWARD_OLDEST | LEAT_FORWARD_REPLICATED |
                                LEAT_FORWARD_BATCH | LEAT_FORWARD_FENCE | LEAT_FORWARD_CONDITION |
                                LEAT_FORWARD_AGAIN | LEAT_FORWARD_CLOSE | LEAT_FORWARD_PART |
-                               LEAT_FORWARD_KEYED;
+                               LEAT_FORWARD_KEYED | LEAT_FORWARD_MORE_MASK;
     const uint32_t kinds =
         LEAT_FORWARD_BATCH | LEAT_FORWARD_FENCE | LEAT_FORWARD_CLOSE | LEAT_FORWARD_PART | restores;
     const uint32_t kind = forward->flags & kinds;
@@ -131,6 +132,10 @@ static bool wire_forward_is_valid(const struct leat_wire_forward *forward, uint3
         (kind == LEAT_FORWARD_FENCE && epoch == 0) ||
         (kind == LEAT_FORWARD_CLOSE && (epoch != 0 || forward->sequence <= 1)))
         return false;
+    if (leat_forward_records(forward) > 1) /* plain appends, all in this message */
+        return (forward->flags & (kinds | LEAT_FORWARD_CONDITION | LEAT_FORWARD_AGAIN)) == 0 &&
+               forward->begin_byte == 0 && payload_bytes == forward->total_bytes &&
+               payload_bytes > 0 && payload_bytes <= LEAT_RECORDS_BYTES_MAX;
     if (payload_bytes == 0) /* the whole of one without bytes, or the question for what it became */
         return forward->begin_byte == 0;
     return (uint64_t)forward->begin_byte + payload_bytes <= forward->total_bytes;

@@ -97,6 +97,9 @@ worker:
   # What an idle worker does. block: sleep until it is woken; for shared hosts. spin: poll; needs a core of its own.
   # yield: poll, and let other tasks run. sleep: poll, with sleeps of up to 4 ms. [spin]
   idle: block
+  # On a host with a CPU quota or stolen time, 500us shortens the tail latency and raises the median.
+  # The worker then reads its clients' rings at most that often. It needs idle: block. 0 is off.
+  pace: 0
   # The core that worker 0 is pinned to. -1 leaves it unpinned.
   lcore: -1
   # Or a core for each worker:

@@ -192,6 +192,7 @@ static int boot_storage(struct node_worker *worker, char *error, unsigned error_
         .worker_count = config->worker_count,
         .writes_in_flight_max = config->writes_in_flight_max,
         .segments_ahead = config->segments_ahead,
+        .is_paced = config->pace_ns != 0,
         .zero_segments = config->zero_segments,
         .witness_rounds = true,
         .scrub_bytes_per_s = config->scrub_bytes_per_s / config->worker_count,

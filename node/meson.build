@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # One archive for each folder, from the bottom up. A folder sees its own headers and those of the
-# folders before it, and never worker.h. The worker needs the port's headers only; what it links
+# folders before it, but not worker.h. The worker needs the port's headers only; what it links
 # with comes once, with the executable.
 node_folders = {
   'config': ['config.c', 'config_addresses.c', 'config_check.c', 'config_error.c', 'config_file.c', 'config_listen.c',

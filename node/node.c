@@ -310,7 +310,7 @@ static void lane_loop(struct node_lane *lane)
             sleep_after_pass(&lane->sleep, work);
         else if (!lane_rests(lane, work))
             leat_idle_step(&lane->idle, worker->env.now_ns, work, worker->env.expect_ns);
-        if (worker->clients.move && work > 0)
+        if (worker->clients.move && work > 0 && node->config->pace_ns == 0)
             leat_idle_give_way(&lane->idle);
     }
 }

@@ -133,7 +133,11 @@ static void sleep_wait(struct node_sleep *sleep, uint64_t until_ns, bool writing
     if (!leat_doorbell_sleep_begin(&sleep->bell))
         return;
     if (leat_port_sleep_begin(worker->env.port, port_wakes)) {
-        if (doorbells_sleep_begin(&worker->clients, !writing)) {
+        if (worker->env.now_ns < worker->clients.paced_until_ns) { /* no client wakes it */
+            worker->sleeps++;
+            leat_waitset_wait(worker->env.waitset, worker->env.now_ns,
+                              earlier(until_ns, worker->clients.paced_until_ns));
+        } else if (doorbells_sleep_begin(&worker->clients, !writing)) {
             worker->sleeps++;
             leat_waitset_wait(worker->env.waitset, worker->env.now_ns, until_ns);
             doorbells_sleep_end(&worker->clients);
@@ -153,7 +157,9 @@ void sleep_after_pass(struct node_sleep *sleep, unsigned work)
     if (work > 0)
         sleep_wake_background(sleep);
     bool awaits_disks = work == 0 && sleep_awaits_disks(worker);
-    if (!leat_idle_blocks(sleep->idle, now_ns, work, worker->env.expect_ns, !awaits_disks))
+    bool spins = worker->env.config->pace_ns == 0;
+    if (!leat_idle_blocks(sleep->idle, now_ns, work, spins ? worker->env.expect_ns : 0,
+                          spins && !awaits_disks))
         return;
     /* A durable append that arrives during a journal write waits for that write anyway. The worker
      * sleeps until the write completes, and takes all such appends in one pass. */

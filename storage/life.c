@@ -443,6 +443,10 @@ unsigned life_report(struct leat_storage *storage, struct leat_storage_event *ev
         atomic_store_explicit(&storage->shared.attention, 1, memory_order_relaxed);
     storage->counters.full_waits =
         atomic_load_explicit(&storage->shared.full_waits, memory_order_relaxed);
+    storage->counters.recycled_segments =
+        atomic_load_explicit(&storage->shared.recycled, memory_order_relaxed);
+    storage->counters.indexed_bytes =
+        atomic_load_explicit(&storage->shared.indexed_bytes, memory_order_relaxed);
     storage->counters.scrubbed_bytes =
         atomic_load_explicit(&storage->shared.scrubbed_bytes, memory_order_relaxed);
     return count;

@@ -4,14 +4,15 @@ inc_storage = include_directories('include')
 storage_sources = files(
   'format.c', 'inspect.c', 'join.c', 'life.c', 'peek.c', 'probe.c', 'shared.c', 'start.c',
   'disk/files.c', 'disk/io.c',
-  'write/batch.c', 'write/journal.c', 'write/log.c', 'write/pass.c', 'write/positions.c',
+  'write/batch.c', 'write/behind.c', 'write/entry.c', 'write/journal.c', 'write/log.c', 'write/pass.c', 'write/place.c',
+  'write/positions.c',
   'segments/directory.c', 'segments/missing.c', 'segments/read.c', 'segments/repair.c', 'segments/segment.c',
-  'segments/store.c',
+  'segments/drafts.c', 'segments/store.c',
   'recovery/genesis.c', 'recovery/lock.c', 'recovery/open.c', 'recovery/overlay.c', 'recovery/rebuild.c',
   'recovery/recover.c', 'recovery/tidy.c',
   'votes/votes.c', 'votes/witness.c',
   'background/check.c', 'background/making.c', 'background/prepare.c', 'background/prove.c',
-  'background/repair.c', 'background/scrub.c', 'background/thread.c')
+  'background/index.c', 'background/repair.c', 'background/scrub.c', 'background/spares.c', 'background/thread.c')
 storage_lib = static_library('leat_storage', storage_sources, c_args: whole_objects,
   include_directories: inc_storage, dependencies: base_dep, pic: true)
 storage_disk_lib = static_library('leat_storage_disk', 'disk/disk_uring.c', c_args: whole_objects,

@@ -27,6 +27,14 @@ const struct log *leat_peek_log_at(const struct leat_storage *storage, uint32_t 
     return &storage->logs[index];
 }
 
+static uint64_t behind_pos(const struct log *log)
+{
+    const struct operation *operation = log->behind.operation;
+    return operation && log->behind.cut_epoch == log->cut_epoch
+               ? operation->segment->base_pos + operation->offset
+               : UINT64_MAX;
+}
+
 struct leat_peek_log leat_peek_log(const struct log *log)
 {
     return (struct leat_peek_log){
@@ -40,6 +48,7 @@ struct leat_peek_log leat_peek_log(const struct log *log)
         .durable_pos = log->durable_pos,
         .placed_done = log->placed_done,
         .placed_pos = log->placed_pos,
+        .behind_pos = behind_pos(log),
         .cut_epoch = log->cut_epoch,
         .cut_pos = log->want.cut_pos,
         .noted_base = log->segments.noted_base,

@@ -22,13 +22,14 @@ enum helper_task { TASK_NONE, TASK_MAKE, TASK_PLACE, TASK_REMOVE };
 
 /* Of one log. */
 struct log_helper {
-    _Atomic uint64_t want_begin;   /* worker writes: the first base not known to be ready */
-    _Atomic uint64_t want_end;     /* worker writes: prepare the bases below */
-    _Atomic uint64_t held_below;   /* worker writes, before unlink_below: not used again (H3) */
-    _Atomic uint64_t passed_below; /* worker writes, likewise: clients may have these open */
-    _Atomic uint64_t unlink_below; /* worker writes, after the start record is durable */
-    _Atomic bool waited_for;       /* worker writes: a write waits for a segment */
+    _Atomic uint64_t want_begin;         /* worker writes: the first base not known to be ready */
+    _Atomic uint64_t want_end;           /* worker writes: prepare the bases below */
+    _Atomic uint64_t held_below;         /* worker writes, before unlink_below: may be open (H3) */
+    _Atomic uint64_t passed_below;       /* worker writes, likewise: clients may have these open */
+    _Atomic uint64_t unlink_below;       /* worker writes, after the start record is durable */
+    _Atomic bool waited_for;             /* worker writes: a write waits for a segment */
     _Atomic uint64_t ready[READY_SLOTS]; /* helper writes: base + 1, by (base / segment) % slots */
+    _Atomic bool recycled[READY_SLOTS];  /* helper writes, before ready: no space in it is new */
     _Atomic int task;                    /* worker writes: enum helper_task; helper: TASK_NONE */
     _Atomic int task_result;             /* helper writes, before TASK_NONE */
     _Atomic uint64_t sealed_begin;       /* worker writes: the lowest base held */
@@ -52,11 +53,13 @@ struct storage_shared {
     _Atomic uint32_t attention;           /* helper raises: something is done, or it fences */
     _Atomic int helper_errno;             /* helper writes after helper_what: fence */
     const char *helper_what;              /* helper writes */
-    _Atomic bool full;                    /* helper writes, as it does the next four */
+    _Atomic bool full;                    /* helper writes, as it does the next six */
     _Atomic uint64_t full_waits;
     _Atomic uint64_t room_bytes; /* free on the disk when the helper looked last; 0: it did not */
     _Atomic uint64_t disk_bytes; /* its size, likewise */
     _Atomic uint64_t scrubbed_bytes;
+    _Atomic uint64_t indexed_bytes;
+    _Atomic uint64_t recycled;
     struct helper_report reports[REPORTS_MAX]; /* helper writes, worker reads */
     _Atomic uint32_t report_head;              /* worker writes */
     _Atomic uint32_t report_tail;              /* helper writes */

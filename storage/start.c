@@ -85,6 +85,7 @@ int leat_storage_begin(struct leat_storage *storage, uint32_t index,
     log->boot = *boot;
     positions_begin(log, recovered, log->recovery.recovered_placed_pos);
     atomic_store_explicit(&log->helper.was_cut, log->cut_epoch != 0, memory_order_relaxed);
+    drafts_begin(log);
     log_note_base(log, recovered->start_pos, recovered->start_crc);
     log->want.whole = true;
     log->installed_flag = log->recovery.found.cut_epoch == recovered->cut_epoch &&
@@ -116,6 +117,10 @@ static void begin_segments(struct leat_storage *storage, uint32_t index)
     segment_want(storage, index, log->want.end);
     life_publish_sealed(storage, index);
     helper_look_at(storage, index);
+    /* A lost file whose blocks are all in the journal is made again. */
+    while (!storage->fenced && !segment_ready_below(log, block_of(log->durable_pos)) &&
+           leat_storage_prepare_step(storage) != LEAT_STORAGE_IDLE)
+        ;
 }
 
 /* After the first record. An index above a damaged log's end describes frames that may be replaced

@@ -26,6 +26,8 @@
 #include "storage/storage.h"
 #include "votes/votes_state.h"
 #include "votes/witness.h"
+#include "write/behind.h"
+#include "segments/drafts.h"
 #include "write/write_state.h"
 
 #define HELPER_WRITE_BYTES (1u << 20)
@@ -75,7 +77,9 @@ struct log {
 
     struct log_want want;
     struct log_journal journal;
+    struct log_behind behind;
     struct log_segments segments;
+    struct log_drafts drafts;
     struct log_vote vote;
     struct log_recovery recovery;
     struct frozen_entry frozen;
@@ -115,6 +119,7 @@ struct leat_storage {
     struct storage_io io;
     struct storage_journal journal;
     struct storage_queues queues;
+    struct storage_behind behind;
     struct storage_votes votes;
     uint64_t seen_ns; /* the clock of the last submit */
 

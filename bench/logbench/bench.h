@@ -55,6 +55,7 @@ struct bench_options {
     const char *attach;
     const char *net;       /* the nodes' port; NULL with --attach: not asked for */
     const char *profile;   /* of the nodes' settings */
+    const char *pace;      /* of their workers; NULL: none */
     const char *idle;      /* of their workers; NULL: as fits this host */
     const char *directory; /* where the temporary directory is made */
     enum bench_fault fault;

@@ -147,13 +147,13 @@ static int write_config(const struct bench_options *options, const struct bench_
             "socket: %s\n"
             "storage: {data_dir: data%u, journal: %uMiB%s}\n"
             "memory: {arena_dir: %s, budget: 16GiB}\n"
-            "worker: {count: %u, lcore: %d, trace: %s, idle: %s}\n"
+            "worker: {count: %u, lcore: %d, trace: %s, idle: %s, pace: %s}\n"
             "default_log: {replicated: true}\n"
             "profile: %s\n",
             cluster->sockets[index], index + 1, journal_mib(options),
             options->scrub_hurries ? ", scrub: 64GiB" : "", memory, options->workers,
             place_node(options, index), options->trace ? "64MiB" : "0", place_idle(options),
-            options->profile);
+            options->pace ? options->pace : "0", options->profile);
     if (options->encrypt)
         fprintf(file,
                 "security: {ca: ca.crt, certificate: node%u.crt, key: node%u.key, rekey: %s}\n",
@@ -508,6 +508,7 @@ double cluster_scrub(const struct bench_options *options, struct bench_cluster *
     struct bench_options hurried = *options;
     hurried.scrub_hurries = true;
     hurried.idle = "sleep";
+    hurried.pace = NULL;
     hurried.no_pin = true;
     if (write_config(&hurried, cluster, index) || cluster_start_node(cluster, index))
         return 0;

@@ -80,6 +80,7 @@ static const char usage[] =
     "                    spin (here only if there is a core for each) [development]\n"
     "  --idle KIND       what an idle node does: block, yield, sleep or spin [as in the profile;\n"
     "                    block unless each node has a core]\n"
+    "  --pace TIME       the nodes' worker.pace: 100us, 250us, 500us, 1ms or 2ms [none]\n"
     "  --encrypt         encrypt the links between the nodes\n"
     "  --rekey TIME      the same, with new keys after 1s, 10s, 60s or 600s [600s]\n"
     "  --ack LEVEL       durable: on disk on a majority; replicated: in memory on one [durable;\n"
@@ -124,6 +125,7 @@ enum option_code {
     OPTION_NET,
     OPTION_PROFILE,
     OPTION_IDLE,
+    OPTION_PACE,
     OPTION_FAULT,
     OPTION_RUNS,
     OPTION_READERS,
@@ -160,6 +162,7 @@ static const struct option long_options[] = {
     {"net", required_argument, NULL, OPTION_NET},
     {"profile", required_argument, NULL, OPTION_PROFILE},
     {"idle", required_argument, NULL, OPTION_IDLE},
+    {"pace", required_argument, NULL, OPTION_PACE},
     {"fault", required_argument, NULL, OPTION_FAULT},
     {"runs", required_argument, NULL, OPTION_RUNS},
     {"readers", required_argument, NULL, OPTION_READERS},
@@ -192,12 +195,12 @@ static const struct option long_options[] = {
     {NULL, 0, NULL, 0},
 };
 
-#define BIT(code) (1u << ((code)-OPTION_LOCAL))
+#define BIT(code) (1ull << ((code)-OPTION_LOCAL))
 
 struct command {
     const char *name;
     bool lists;    /* its options may be lists */
-    uint32_t uses; /* BIT(option_code), ...: others are refused, not ignored */
+    uint64_t uses; /* BIT(option_code), ...: others are refused, not ignored */
 };
 
 int usage_error(const char *what, const char *value)
@@ -248,6 +251,7 @@ static int take_option(struct arguments *arguments, int code, const char *value)
     static const char *const overs[] = {"logs", "nodes", "clients", "length", NULL};
     static const char *const profiles[] = {"development", "rack", NULL};
     static const char *const rekeys[] = {"1s", "10s", "60s", "600s", NULL};
+    static const char *const paces[] = {"100us", "250us", "500us", "1ms", "2ms", NULL};
     static const char *const idles[] = {"yield", "sleep", "spin", "block", NULL};
     static const char *const nets[] = {"memif", "af_packet", "af_xdp", "pci", "udp", NULL};
     struct bench_options *options = &arguments->options;
@@ -278,6 +282,9 @@ static int take_option(struct arguments *arguments, int code, const char *value)
         break;
     case OPTION_IDLE:
         good = parse_choice(value, idles, &options->idle);
+        break;
+    case OPTION_PACE:
+        good = parse_choice(value, paces, &options->pace);
         break;
     case OPTION_FAULT:
         word = parse_word(value, faults);
@@ -368,16 +375,17 @@ static int take_option(struct arguments *arguments, int code, const char *value)
 
 #define USES_HOST (BIT(OPTION_NET) | BIT(OPTION_DIRECTORY) | BIT(OPTION_JSON) | BIT(OPTION_QUIET))
 #define USES_NODES                                                                                 \
-    (USES_HOST | BIT(OPTION_PROFILE) | BIT(OPTION_IDLE) | BIT(OPTION_HTML) | BIT(OPTION_NO_PIN) |  \
-     BIT(OPTION_ENCRYPT) | BIT(OPTION_REKEY))
+    (USES_HOST | BIT(OPTION_PROFILE) | BIT(OPTION_IDLE) | BIT(OPTION_PACE) | BIT(OPTION_HTML) |    \
+     BIT(OPTION_NO_PIN) | BIT(OPTION_ENCRYPT) | BIT(OPTION_REKEY))
 #define USES_APPEND (BIT(OPTION_ACK) | BIT(OPTION_SIZE) | BIT(OPTION_IN_FLIGHT))
 #define USES_LOAD                                                                                  \
     (USES_APPEND | BIT(OPTION_CLIENTS) | BIT(OPTION_RATE) | BIT(OPTION_SECONDS) | BIT(OPTION_WARM))
 #define USES_MEMBERS (USES_NODES & ~(BIT(OPTION_NET) | BIT(OPTION_HTML)))
 /* A running node is as it is. */
 #define NOT_ATTACHED                                                                               \
-    (BIT(OPTION_LOCAL) | BIT(OPTION_PROFILE) | BIT(OPTION_IDLE) | BIT(OPTION_WORKERS) |            \
-     BIT(OPTION_NO_PIN) | BIT(OPTION_LOGS) | BIT(OPTION_ENCRYPT) | BIT(OPTION_REKEY))
+    (BIT(OPTION_LOCAL) | BIT(OPTION_PROFILE) | BIT(OPTION_IDLE) | BIT(OPTION_PACE) |               \
+     BIT(OPTION_WORKERS) | BIT(OPTION_NO_PIN) | BIT(OPTION_LOGS) | BIT(OPTION_ENCRYPT) |           \
+     BIT(OPTION_REKEY))
 
 static const struct command commands[] = {
     [COMMAND_LIMITS] = {"limits", false, USES_HOST | BIT(OPTION_LOCAL) | BIT(OPTION_SIZE)},
@@ -425,7 +433,7 @@ static int refuse_unused(const struct arguments *arguments)
     const struct bench_options *options = &arguments->options;
     const struct command *command = &commands[arguments->command];
     const char *what = command->name;
-    uint32_t unused = arguments->given & ~command->uses;
+    uint64_t unused = arguments->given & ~command->uses;
     if (unused == 0 && options->attach) {
         unused = arguments->given & NOT_ATTACHED;
         what = "a node that runs already (--attach)";

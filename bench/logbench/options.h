@@ -28,7 +28,7 @@ struct arguments {
     enum command_name command;
     struct bench_options options;
     struct bench_lists lists;
-    uint32_t given; /* bits of options */
+    uint64_t given; /* bits of options */
 };
 
 /* 0; 2 after a line on stderr; ARGUMENTS_HELP: help was asked for, and is on stdout. */

@@ -278,6 +278,7 @@ cJSON *run_json(const struct bench_options *options, const char *what)
     if (!options->attach) {
         cJSON_AddStringToObject(object, "profile", options->profile);
         cJSON_AddStringToObject(object, "idle", place_idle(options));
+        cJSON_AddStringToObject(object, "pace", options->pace ? options->pace : "0");
         cJSON_AddBoolToObject(object, "encrypted", options->encrypt);
     }
     cJSON_AddStringToObject(object, "ack", options->replicated ? "replicated" : "durable");

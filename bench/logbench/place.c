@@ -71,6 +71,8 @@ const char *place_idle(const struct bench_options *options)
 {
     if (options->idle)
         return options->idle;
+    if (options->pace)
+        return "block";
     return !place_shares(options) && strcmp(options->profile, "rack") == 0 ? "spin" : "block";
 }
 

@@ -38,6 +38,7 @@ void micro_core_follower_polls(uint32_t appends);
  * measured: at one and at many in a pass. Also a pass that finds nothing to do. */
 void micro_node_leader(uint32_t appends);
 void micro_node_leader_replicated(uint32_t appends);
+void micro_node_leader_forwarded(uint32_t appends); /* the client is at a follower */
 void micro_node_follower(uint32_t appends);
 void micro_node_leader_many(uint32_t appends); /* over 64 logs by turns */
 void micro_node_leader_many_replicated(uint32_t appends);

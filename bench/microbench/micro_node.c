@@ -31,16 +31,22 @@
 #define MOST_LOGS     256u
 #define EVERYBODY     ((int)NODES)
 
+#define FORWARDED_LOG_BYTES_MAX 72u /* for a record of PAYLOAD_BYTES */
+
+struct client {
+    struct node_rings *rings;
+    struct leat_ring_client *shared;
+    uint8_t *records;
+    uint64_t sequences[MOST_LOGS + 2]; /* by log id */
+};
+
 static struct {
     bool up;
     char directory[64], memory[64]; /* of the nodes' files, of their arenas */
     struct leat_config configs[NODES];
     struct node_logger out[NODES];
     struct node_worker *workers[NODES];
-    struct node_rings *rings; /* the leader's client's */
-    struct leat_ring_client *shared;
-    uint8_t *records;
-    uint64_t sequences[MOST_LOGS + 2]; /* by log id */
+    struct client local, remote; /* on the leader's host, and on a follower's */
     uint32_t created;
     uint64_t now_ns;
     int measured; /* whose passes are measured, or EVERYBODY's; -1: nobody's */
@@ -213,22 +219,22 @@ static void create_many(uint32_t logs)
     }
 }
 
-static void attach(void)
+static void attach(struct client *to, struct node_worker *worker)
 {
     struct rings_descriptors descriptors;
     struct leat_uuid client;
     must(leat_uuid_random(&client), "client");
     node_client_stamp(&client, NODE_ADMIN_OPERATOR);
     const struct node_user user = {.operates = true};
-    must(rings_make(&client, &user, &node.workers[0]->env.instance, RING_BYTES, COMPLETIONS, 1,
-                    &node.rings, &descriptors),
+    must(rings_make(&client, &user, &worker->env.instance, RING_BYTES, COMPLETIONS, 1, &to->rings,
+                    &descriptors),
          "rings");
     void *map = mmap(NULL, LEAT_RING_HEADER_BYTES + RING_BYTES, PROT_READ | PROT_WRITE,
                      MAP_SHARED | MAP_POPULATE, descriptors.client_region, 0);
     LEAT_ASSERT(map != MAP_FAILED);
-    node.shared = map;
-    node.records = (uint8_t *)map + LEAT_RING_HEADER_BYTES;
-    must(clients_attach(&node.workers[0]->clients, node.rings), "attach");
+    to->shared = map;
+    to->records = (uint8_t *)map + LEAT_RING_HEADER_BYTES;
+    must(clients_attach(&worker->clients, to->rings), "attach");
     close(descriptors.client_region);
     close(descriptors.node_region);
 }
@@ -246,47 +252,48 @@ static void start(void)
     for (unsigned i = 0; i < NODES; i++)
         boot(i);
     elect();
-    attach();
+    attach(&node.local, node.workers[0]);
     node.up = true;
 }
 
 /* ---- appends ---- */
 
 /* From log `first` on, in `logs` of them by turns. */
-static void publish(uint32_t count, enum leat_level level, uint32_t first, uint32_t logs)
+static void publish(struct client *client, uint32_t count, enum leat_level level, uint32_t first,
+                    uint32_t logs)
 {
-    uint64_t tail = node.shared->tail.value;
+    uint64_t tail = client->shared->tail.value;
     for (uint32_t i = 0; i < count; i++) {
         struct leat_ring_record record = {.payload_bytes = PAYLOAD_BYTES,
                                           .kind = LEAT_RING_APPEND,
                                           .level = (uint8_t)level,
                                           .log_id = first + i % logs};
-        record.sequence = ++node.sequences[record.log_id];
+        record.sequence = ++client->sequences[record.log_id];
         uint64_t at = tail & (RING_BYTES - 1), extent = leat_ring_extent(PAYLOAD_BYTES);
         if (at + extent > RING_BYTES) { /* no record goes round the end */
             struct leat_ring_record skip = {.payload_bytes =
                                                 (uint32_t)(RING_BYTES - at - sizeof(skip)),
                                             .kind = LEAT_RING_SKIP};
-            memcpy(node.records + at, &skip, sizeof(skip));
+            memcpy(client->records + at, &skip, sizeof(skip));
             tail += RING_BYTES - at;
             at = 0;
         }
-        uint8_t *to = node.records + at;
+        uint8_t *to = client->records + at;
         memcpy(to, &record, sizeof(record));
         memset(to + sizeof(record), 0x5a, PAYLOAD_BYTES);
         tail += extent;
     }
-    __atomic_store_n(&node.shared->tail.value, tail, __ATOMIC_RELEASE);
+    __atomic_store_n(&client->shared->tail.value, tail, __ATOMIC_RELEASE);
 }
 
 /* From the ring until all have ended, and then until nobody has anything to tell any more. */
-static void appends(uint32_t count, enum leat_level level, int measured, uint32_t first,
-                    uint32_t logs)
+static void appends(struct client *client, uint32_t count, enum leat_level level, int measured,
+                    uint32_t first, uint32_t logs)
 {
-    uint64_t goal = node.rings->answers->completion_tail.value + count;
-    publish(count, level, first, logs);
+    uint64_t goal = client->rings->answers->completion_tail.value + count;
+    publish(client, count, level, first, logs);
     node.measured = measured;
-    for (unsigned round = 0; node.rings->answers->completion_tail.value < goal; round++) {
+    for (unsigned round = 0; client->rings->answers->completion_tail.value < goal; round++) {
         LEAT_ASSERT(round < ROUNDS_MAX);
         round_of_passes(PASS_NS);
         if (round > ROUNDS_USUAL)
@@ -294,8 +301,8 @@ static void appends(uint32_t count, enum leat_level level, int measured, uint32_
     }
     node.measured = -1;
     for (uint64_t i = goal - count; i < goal; i++)
-        LEAT_ASSERT(node.rings->completions[i & (COMPLETIONS - 1)].error == LEAT_OK);
-    node.shared->completion_head.value = goal;
+        LEAT_ASSERT(client->rings->completions[i & (COMPLETIONS - 1)].error == LEAT_OK);
+    client->shared->completion_head.value = goal;
     for (unsigned round = 0; round < 4; round++)
         round_of_passes(PASS_NS);
 }
@@ -304,7 +311,7 @@ static void one_log(uint32_t count, enum leat_level level, int measured)
 {
     if (!node.up)
         start();
-    appends(count, level, measured, 1, 1);
+    appends(&node.local, count, level, measured, 1, 1);
 }
 
 static void many_logs(uint32_t logs, uint32_t count, enum leat_level level, int measured)
@@ -312,12 +319,33 @@ static void many_logs(uint32_t logs, uint32_t count, enum leat_level level, int 
     if (!node.up)
         start();
     create_many(logs);
-    appends(count, level, measured, 2, logs);
+    appends(&node.local, count, level, measured, 2, logs);
 }
 
 void micro_node_leader(uint32_t count)
 {
     one_log(count, LEAT_LEVEL_DURABLE, 0);
+}
+
+void micro_node_leader_forwarded(uint32_t count)
+{
+    if (!node.up)
+        start();
+    if (!node.remote.rings) {
+        attach(&node.remote, node.workers[2]);
+        while (node.workers[2]->peers.all[0].wire_version == 0)
+            round_of_passes(SETTLE_NS); /* until a probe has told it that the leader reads packs */
+        appends(&node.remote, 1, LEAT_LEVEL_DURABLE, -1, 1, 1); /* opens the session */
+    }
+    const struct node_log *log = node.workers[0]->logs.all[LOG_INDEX];
+    uint64_t begin = log->chain.position;
+    appends(&node.remote, count, LEAT_LEVEL_DURABLE, 0, 1, 1);
+    uint64_t bytes = log->chain.position - begin;
+    if (bytes > (uint64_t)count * FORWARDED_LOG_BYTES_MAX) {
+        (void)fprintf(stderr, "micro_ops: %u forwarded records took %lu bytes of the log\n", count,
+                      (unsigned long)bytes);
+        exit(1);
+    }
 }
 
 void micro_node_follower(uint32_t count)

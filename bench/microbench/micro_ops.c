@@ -174,6 +174,7 @@ static const struct micro_op {
     {"node: leader, 64 replicated", micro_node_leader_replicated, 64, true},
     {"node: follower, 1 append", micro_node_follower, 1, true},
     {"node: follower, 64 appends", micro_node_follower, 64, true},
+    {"node: leader, 1024 forwarded", micro_node_leader_forwarded, 1024, true},
     {"node: leader, 64 in 64 logs", micro_node_leader_many, 64, true},
     {"node: leader, 64 replicated in 64 logs", micro_node_leader_many_replicated, 64, true},
     {"node: follower, 64 in 64 logs", micro_node_follower_many, 64, true},

@@ -90,7 +90,8 @@ tokens.
 *worker*
 	*count* (1 to 16, fixed by format), *idle* (block, spin, yield or sleep), *lcore* (of worker 0) or *lcores*
 	(one for each worker), *trace* (the size of each worker's trace buffer for
-	*logbench breakdown*; 0 turns tracing off).
+	*logbench breakdown*; 0 turns tracing off).++
+*pace*: for a host with a CPU quota or stolen time, such as 500us; at most 10ms. The worker reads its clients' rings at most that often, never spins, and writes replicated appends to disk within 50 ms instead of 8 ms. The tail latency falls, and the median rises. It needs *idle: block*. 0, the default, turns pacing off.
 
 *raft*
 	*election_timeout*: the range from which a follower draws its timeout.++

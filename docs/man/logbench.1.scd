@@ -23,7 +23,7 @@ a temporary directory below *--directory*, and removes it afterwards. With *appe
 is refused.
 
 *--encrypt* encrypts the private cluster's links. *--rekey* _TIME_ does the same, with new keys after 1s, 10s, 60s
-or 600s.
+or 600s. *--pace* _TIME_ sets the nodes' *worker.pace* to 100us, 250us, 500us, 1ms or 2ms.
 
 *--net* chooses the private cluster's network: *memif*, *udp* (on loopback), *af_packet* or *af_xdp*. The last two use
 veth pairs and a bridge in a private network namespace. *af_xdp* needs root, and *af_packet* needs root or user namespaces.

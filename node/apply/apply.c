@@ -199,6 +199,9 @@ int log_apply_commits(struct node_worker *worker, struct node_log *log)
                 ? !log_base_matches(log, frame)
                 : !log_apply_frame(worker, log, log->applied.position, frame, frame + 1))
             return LEAT_ECORRUPT;
+        if (log->applied.position >= log->index_due_pos)
+            log->index_due_pos = leat_storage_index_frame(log->env->storage, log->index,
+                                                          log->applied.position, frame);
         log_complete(worker, log, log->applied.position, frame, LEAT_LEVEL_DURABLE);
         chain_step(log, &log->applied, frame);
     }

@@ -94,6 +94,7 @@ static const struct config_key config_keys[] = {
     {"worker", "count", CONFIG_UNSIGNED, false, FIELD(worker_count), BOUNDS(1, LEAT_WORKERS_MAX), DEFAULTS(1, 1)},
     {"worker", "idle", CONFIG_CHOICE, false, FIELD(idle), .choices = idle_choices,
      DEFAULTS(LEAT_IDLE_BLOCK, LEAT_IDLE_SPIN)},
+    {"worker", "pace", CONFIG_TIME, false, FIELD(pace_ns), BOUNDS(0, 10 * MS)},
     {"worker", "lcore", CONFIG_SIGNED, false, FIELD(lcore), BOUNDS(-1, 1023),
      DEFAULTS(UINT64_MAX, UINT64_MAX)},
     {"worker", "lcores", CONFIG_IDS, false, FIELD(lcore_count),

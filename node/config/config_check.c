@@ -49,6 +49,8 @@ void config_fit(struct config_reader *reader)
         config->default_log.entry_bytes_max = (uint32_t)least(
             least(config->default_log.entry_bytes_max, config->default_log.segment_bytes / 4),
             (config->window_bytes - ENTRY_BESIDE_BYTES) / 2);
+    if (config->pace_ns != 0 && !given(reader, "worker", "idle"))
+        config->idle = LEAT_IDLE_BLOCK;
     if (!given(reader, "raft", "heartbeat"))
         config->heartbeat_ns = least(config->heartbeat_ns, config->election_min_ns / 3);
 }
@@ -193,6 +195,9 @@ static int check_workers(struct config_reader *reader)
                            config->nodes[self].worker_count, config->worker_count);
     if (given(reader, "worker", "lcore") && config->lcore_count != 0)
         return config_fail(reader, line, "worker has both lcore and lcores, expected one of them");
+    if (config->pace_ns != 0 && config->idle != LEAT_IDLE_BLOCK)
+        return config_fail(reader, config_line(reader, "worker", "pace", 1),
+                           "worker.pace is set, expected worker.idle: block with it");
     return LEAT_OK;
 }
 

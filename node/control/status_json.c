@@ -214,6 +214,8 @@ static void status_counters_json(cJSON *root, const struct node_status_worker *w
     add(disk, "journal_bytes", storage->journal_bytes);
     add(disk, "segment_writes", storage->segment_writes);
     add(disk, "segment_bytes", storage->segment_bytes);
+    add(disk, "placing_rounds", storage->placing_rounds);
+    add(disk, "recycled_segments", storage->recycled_segments);
     add(disk, "vote_writes", storage->vote_writes);
     add(disk, "floor_records", storage->floor_records);
     add(disk, "reemitted_logs", storage->reemitted_logs);
@@ -224,6 +226,7 @@ static void status_counters_json(cJSON *root, const struct node_status_worker *w
     add(disk, "logs_deleted", storage->logs_deleted);
     add(disk, "full_waits", storage->full_waits);
     add(disk, "scrubbed_bytes", storage->scrubbed_bytes);
+    add(disk, "indexed_bytes", storage->indexed_bytes);
     add(disk, "damages", storage->damages);
     add(disk, "repairs", storage->repairs);
     add(disk, "write_p50_ns", worker->disk_p50_ns);

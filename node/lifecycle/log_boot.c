@@ -89,6 +89,7 @@ static void boot_visit(void *context, uint64_t position, const struct leat_frame
         walk->misfit_pos = position;
         return;
     }
+    log->index_due_pos = leat_storage_index_frame(log->env->storage, log->index, position, frame);
     leat_chain_advance(&log->applied, frame,
                        leat_frame_extent(&log->shape, position, frame->length_bytes));
 }

@@ -144,8 +144,10 @@ struct node_log_counters {
     uint64_t rollbacks;
     uint64_t forwards_in;
     uint64_t forward_gaps;
-    uint64_t damages; /* segments found damaged */
-    uint64_t repairs; /* and repaired from peers */
+    uint64_t packs_in;
+    uint64_t packs_split; /* that began with records which the log had already */
+    uint64_t damages;     /* segments found damaged */
+    uint64_t repairs;     /* and repaired from peers */
     uint64_t appends_no_space;
     uint64_t appends_denied; /* by log_access.c */
     uint64_t tail_questions; /* of clients here, */
@@ -253,6 +255,7 @@ struct node_log {
     uint64_t cut_settled;    /* cut epoch that storage is done with; 0 none */
     uint64_t durable_wanted; /* somebody waits for what lies below to be durable */
     uint64_t write_asked;    /* end of the last write asked of storage */
+    uint64_t index_due_pos;  /* storage needs the next committed frame from here on */
     uint64_t kept_end;       /* of the BASE frame at which it was cut, which storage keeps */
     uint64_t needed_from;    /* log_needed_from() as of this pass */
     uint64_t told_commit_r;  /* the highest commitR that readers were ever shown here (W6) */

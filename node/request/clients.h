@@ -24,8 +24,9 @@
 #define NODE_PASS_RECORDS   1024u
 #define NODE_CLIENT_RECORDS 64u
 /* Of the only client: over hundreds of logs they fill more of a frame. */
-#define NODE_ALONE_RECORDS  4096u
-#define NODE_FORWARD_WINDOW 1024u
+#define NODE_ALONE_RECORDS 4096u
+/* Forwarded records of a client that may be in flight beyond its share of the leader's window. */
+#define NODE_FORWARD_RECORDS LEAT_TABLE_SIZE(1024u, 8u)
 /* Per client and pass, over all logs, but for one record: forwarded, and sealed where it leads. */
 #define NODE_FORWARD_BYTES (256u << 10)
 #define NODE_SEAL_BYTES    (1u << 20)
@@ -53,6 +54,8 @@ struct client_table {
     uint32_t attached;       /* as of the last pass */
     bool move;               /* this pass ended the last append of all: the next step is theirs */
     bool answer;             /* in this pass appends waited for a client's next step */
+    uint64_t paced_from_ns;  /* the last pass that took records under `worker.pace` */
+    uint64_t paced_until_ns; /* `worker.pace`: no ring is read before */
     uint64_t violations;
     uint64_t sleep_count; /* of the worker: its tickets */
     struct node_reassembly reassembly[NODE_REASSEMBLY_MAX];
@@ -188,6 +191,8 @@ void session_expire(struct client_table *clients, struct node_log *log);
  * more now. */
 bool forward_record(struct node_log *log, const struct leat_uuid *client,
                     const struct node_append *append, bool oldest);
+/* The payload that one pack may have; 0: the leader does not read packs. */
+uint32_t forward_pack_bytes(const struct node_log *log);
 /* What became of it? The client's oldest is answered in any case, others once they are committed.
  * Likewise. */
 bool forward_ask(struct node_log *log, const struct leat_uuid *client,

@@ -29,7 +29,7 @@ _Static_assert(sizeof(struct forward_datagram) ==
 
 static uint32_t forward_flags(const struct node_append *append, bool oldest)
 {
-    return (oldest ? LEAT_FORWARD_OLDEST : 0u) |
+    return (oldest ? LEAT_FORWARD_OLDEST : 0u) | (append->records - 1) << LEAT_FORWARD_MORE_SHIFT |
            (append->level == LEAT_LEVEL_REPLICATED ? LEAT_FORWARD_REPLICATED : 0u) |
            (append->kind == LEAT_RING_BATCH ? LEAT_FORWARD_BATCH : 0u) |
            (append->kind == LEAT_RING_FENCE ? LEAT_FORWARD_FENCE : 0u) |
@@ -74,6 +74,8 @@ static bool forward_piece(struct node_log *log, const struct leat_uuid *client,
     unsigned peer = log->peers->of_member[log->core.leader];
     struct forward_datagram datagram;
     peers_header(log->peers, peer, LEAT_WIRE_FORWARD, &datagram.header);
+    if (append->records > 1)
+        datagram.header.version = LEAT_WIRE_VERSION_RELAY;
     datagram.header.log_id = log->id;
     datagram.header.log_generation = log->generation;
     datagram.header.body_bytes = sizeof(datagram.body);
@@ -123,12 +125,37 @@ static bool forward_pieces(struct node_log *log, const struct leat_uuid *client,
     return true;
 }
 
+static uint32_t forward_room(const struct node_log *log, unsigned peer)
+{
+    return path_datagram_bytes(log->peers, peer) - (uint32_t)sizeof(struct forward_datagram);
+}
+
+uint32_t forward_pack_bytes(const struct node_log *log)
+{
+    unsigned peer = log->peers->of_member[log->core.leader];
+    bool reads_packs = log->peers->all[peer].wire_version >= LEAT_WIRE_VERSION_RELAY;
+    return reads_packs ? forward_room(log, peer) : 0;
+}
+
+static bool forward_pack(struct node_log *log, const struct leat_uuid *client,
+                         const struct node_append *append, bool oldest)
+{
+    uint64_t laid[LEAT_RECORDS_BYTES_MAX / sizeof(uint64_t)];
+    struct node_append pack = *append;
+    LEAT_ASSERT(append->payload_bytes <= sizeof(laid));
+    pack.payload = laid;
+    return forward_piece(log, client, &pack, oldest, 0,
+                         leat_records_lay(laid, append->parts, append->records));
+}
+
 bool forward_record(struct node_log *log, const struct leat_uuid *client,
                     const struct node_append *append, bool oldest)
 {
     unsigned peer = log->peers->of_member[log->core.leader];
-    uint32_t room =
-        path_datagram_bytes(log->peers, peer) - (uint32_t)sizeof(struct forward_datagram);
+    uint32_t room = forward_room(log, peer);
+    if (append->records > 1)
+        return !leat_port_is_full(log->env->port, peer) &&
+               forward_pack(log, client, append, oldest);
     if (append->payload_bytes > room)
         return forward_pieces(log, client, append, oldest, room);
     return !leat_port_is_full(log->env->port, peer) &&
@@ -243,38 +270,99 @@ static void forward_tell(struct node_log *log, unsigned peer,
         forward_answer(log, peer, forward, newest, LEAT_EAGAIN);
 }
 
-static void forward_append(struct client_table *clients, struct node_log *log, unsigned peer,
-                           const struct leat_wire_forward *forward, const void *payload)
+/* Returns how many of the append's sequences the log has now. */
+static uint32_t forward_submit(struct client_table *clients, struct node_log *log, unsigned peer,
+                               const struct leat_wire_forward *forward,
+                               const struct node_append *append)
 {
     struct leat_session_row row = {0};
     int error = LEAT_OK;
-    struct node_append append = forward_wants(forward, payload);
     log->leading.append_limit = log_share(log, false);
-    switch (session_append(clients, log, &forward->client, &append, forward->applied_pos,
+    switch (session_append(clients, log, &forward->client, append, forward->applied_pos,
                            (forward->flags & LEAT_FORWARD_OLDEST) != 0, &row, &error)) {
     case APPEND_SEALED:
-        log->counters.forwards_in++;
-        return;
-    case APPEND_RECORDED:
-        forward_tell(log, peer, forward, &append);
-        return;
+        log->counters.forwards_in += append->records;
+        return append->records;
+    case APPEND_RECORDED: {
+        uint64_t recorded = row.last_sequence - append->sequence + 1;
+        forward_tell(log, peer, forward, append);
+        log->counters.packs_split += recorded < append->records;
+        return recorded < append->records ? (uint32_t)recorded : append->records;
+    }
     case APPEND_GAP: /* those before it were lost with a majority's memory (W8) */
         log->counters.forward_gaps++;
         forward_answer(log, peer, forward, &row, LEAT_ESESSION);
-        return;
+        return 0;
     case APPEND_WAIT:
         if (error == LEAT_EAGAIN)
             log->leading.crowded_ns[false] = log->env->now_ns;
         if (log_has_no_space(log))
             forward_answer(log, peer, forward, &row, LEAT_ENOSPACE);
-        return;
+        return 0;
     case APPEND_DELAYED:
         log->parts.delayed_peers |= leat_member_bit(peer);
         forward_answer(log, peer, forward, &row, LEAT_EAGAIN);
-        return;
+        return 0;
     case APPEND_REFUSED:
         forward_answer(log, peer, forward, NULL, error);
+        return 0;
+    }
+    return 0;
+}
+
+static void forward_append(struct client_table *clients, struct node_log *log, unsigned peer,
+                           const struct leat_wire_forward *forward, const void *payload)
+{
+    struct node_append append = forward_wants(forward, payload);
+    forward_submit(clients, log, peer, forward, &append);
+}
+
+/* False: the payload is not laid out as the count says. */
+static bool pack_parse(const struct leat_wire_view *view, uint32_t count, struct leat_part *parts)
+{
+    const struct leat_frame frame = {.length_bytes = LEAT_FRAME_HEADER_BYTES + view->payload_bytes,
+                                     .type_flags = LEAT_FRAME_RECORD | LEAT_FRAME_MORE(count - 1)};
+    struct leat_records records;
+    if (!leat_records_are_sound(&frame, view->payload))
+        return false;
+    leat_records_begin(&records, &frame, view->payload);
+    for (uint32_t i = 0; i < count; i++)
+        leat_records_next(&records, &parts[i]);
+    return true;
+}
+
+static struct node_append pack_append(const struct leat_wire_forward *forward,
+                                      const struct leat_part *parts, uint32_t count)
+{
+    struct node_append append = forward_wants(forward, parts[0].bytes);
+    append.records = count;
+    append.parts = parts;
+    append.payload_bytes = count == 1 ? parts[0].length_bytes : leat_records_head_bytes(count);
+    for (uint32_t i = 0; i < count && count > 1; i++)
+        append.payload_bytes += leat_record_extent(parts[i].length_bytes);
+    return append;
+}
+
+/* A pack becomes one frame, without the records that the log has already. A writer that is fenced
+ * out gets a refusal for each record. */
+static void forward_unpack(struct client_table *clients, struct node_log *log, unsigned peer,
+                           const struct leat_wire_view *view)
+{
+    struct leat_wire_forward rest = *(const struct leat_wire_forward *)view->body;
+    struct leat_part parts[LEAT_RECORDS_MAX];
+    uint32_t count = leat_forward_records(&rest);
+    if (!pack_parse(view, count, parts)) {
+        clients->env->drops[LEAT_WIRE_DROP_BODY]++;
         return;
+    }
+    bool is_fenced = leat_forward_epoch(&rest) < log->tail.fence_epoch;
+    log->counters.packs_in++;
+    for (uint32_t first = 0, done = 1; first < count && done > 0; first += done) {
+        struct node_append append =
+            pack_append(&rest, parts + first, is_fenced ? 1 : count - first);
+        done = forward_submit(clients, log, peer, &rest, &append);
+        rest.sequence += done;
+        rest.flags &= ~(uint32_t)LEAT_FORWARD_OLDEST;
     }
 }
 
@@ -342,7 +430,9 @@ void forward_take(struct client_table *clients, struct node_log *log, unsigned p
         return;
     }
     struct node_append asked = forward_wants(forward, NULL);
-    if (view->payload_bytes == forward->total_bytes)
+    if (leat_forward_records(forward) > 1)
+        forward_unpack(clients, log, peer, view);
+    else if (view->payload_bytes == forward->total_bytes)
         forward_append(clients, log, peer, forward, view->payload);
     else if (view->payload_bytes == 0)
         forward_tell(log, peer, forward, &asked);

@@ -189,12 +189,30 @@ void clients_take_guest(struct client_table *clients, uint32_t home, struct node
         handover_ended(clients, guest, home_slot, &completion);
 }
 
+/* The pass that begins a pause still reads the other rings. */
+static bool clients_are_paused(const struct client_table *clients)
+{
+    return clients->env->now_ns < clients->paced_until_ns &&
+           clients->env->now_ns != clients->paced_from_ns;
+}
+
+/* No pause follows a pass in which a client had its full share, because that would limit it. */
+static void clients_pace(struct client_table *clients, uint32_t taken)
+{
+    uint64_t now_ns = clients->env->now_ns;
+    if (taken >= clients->records)
+        clients->paced_until_ns = 0;
+    else if (clients->paced_from_ns != now_ns)
+        clients->paced_until_ns = now_ns + clients->env->config->pace_ns;
+    clients->paced_from_ns = now_ns;
+}
+
 /* Takes what the client published. Returns how many, or -1 when it broke the protocol. */
 static int client_take_all(struct client_table *clients, struct node_client *client)
 {
     struct node_rings *rings = client->rings;
     uint64_t tail = shared_word(&rings->shared->tail);
-    if (tail == client->taken)
+    if (tail == client->taken || clients_are_paused(clients))
         return 0;
     uint64_t head = shared_word(&rings->shared->completion_head);
     if (tail - client->released > rings->ring_bytes || tail % LEAT_RING_ALIGN != 0 ||
@@ -216,6 +234,8 @@ static int client_take_all(struct client_table *clients, struct node_client *cli
             return -1;
         taken++;
     }
+    if (taken > 0 && clients->env->config->pace_ns != 0)
+        clients_pace(clients, (uint32_t)taken);
     return taken;
 }
 

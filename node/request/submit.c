@@ -126,9 +126,9 @@ static bool client_needs_access(const struct client_log *of_log, const struct cl
 
 /* Which appends may share a frame with others: plain ones. What a former leader may have had is
  * mostly recorded, and looked at one by one. */
-static bool client_may_join(const struct node_log *log, const struct client_log *of_log,
-                            const struct client_slot *slot, const struct node_append *first,
-                            uint32_t before)
+static inline bool client_may_join(const struct node_log *log, const struct client_log *of_log,
+                                   const struct client_slot *slot, const struct node_append *first,
+                                   uint32_t before)
 {
     if (slot->kind != first->kind || slot->keyed != first->keyed || slot->conditional ||
         slot->again || slot->ended || slot->sequence <= of_log->former_sequence ||
@@ -144,16 +144,18 @@ static bool client_may_join(const struct node_log *log, const struct client_log 
 
 /* Joins the appends that follow the one at `number`, `most` in all: they go into one frame (ADR
  * 0091). `parts` has room for LEAT_RECORDS_MAX. Returns the last one's slot. */
-static uint64_t client_join(const struct node_log *log, const struct node_client *client,
-                            uint64_t number, uint32_t most, struct node_append *append,
-                            struct leat_part *parts)
+__attribute__((always_inline)) static inline uint64_t
+client_join(const struct node_log *log, const struct node_client *client, uint64_t number,
+            uint32_t most, uint32_t room, struct node_append *append, struct leat_part *parts)
 {
     const struct client_log *of_log = &client->logs[log->index];
     const struct client_slot *slot = client_slot_at(client, number);
-    uint32_t room = log->shape.entry_bytes_max, bytes = 0, count = 0;
+    uint32_t bytes = 0, count = 0;
     uint64_t last = number;
     if (slot->next_of_log == CLIENT_NO_SLOT)
         return number;
+    if (room > log->shape.entry_bytes_max)
+        room = log->shape.entry_bytes_max;
     if (room > LEAT_RECORDS_BYTES_MAX)
         room = LEAT_RECORDS_BYTES_MAX;
     if (most > LEAT_RECORDS_MAX)
@@ -177,6 +179,52 @@ static uint64_t client_join(const struct node_log *log, const struct node_client
         append->payload_bytes = leat_records_head_bytes(count) + bytes;
     }
     return last;
+}
+
+/* How many appends from the one at `number` on have its writer epoch. A pack names only one. */
+static uint32_t client_epoch_run(const struct node_client *client, uint64_t number, uint32_t most)
+{
+    uint64_t epoch = client_slot_at(client, number)->writer_epoch;
+    uint32_t count = 0;
+    for (; count < most && count < LEAT_RECORDS_MAX && number != CLIENT_NO_SLOT; count++) {
+        const struct client_slot *slot = client_slot_at(client, number);
+        if (slot->writer_epoch != epoch)
+            break;
+        number = slot->next_of_log;
+    }
+    return count;
+}
+
+/* Joins plain appends that the leader may lack, as far as one datagram holds them. Appends that
+ * were sent before form packs of their own, because client_forward() may leave those out. */
+__attribute__((noinline)) static uint64_t
+client_pack(const struct node_log *log, const struct node_client *client, uint64_t number,
+            uint32_t most, struct node_append *append, struct leat_part *parts)
+{
+    const struct client_log *of_log = &client->logs[log->index];
+    if (append->kind != LEAT_RING_APPEND || append->sequence <= of_log->taken_sequence)
+        return number;
+    if (append->sequence <= of_log->sent_sequence &&
+        of_log->sent_sequence - append->sequence < most)
+        most = (uint32_t)(of_log->sent_sequence - append->sequence) + 1;
+    return client_join(log, client, number, client_epoch_run(client, number, most),
+                       forward_pack_bytes(log), append, parts);
+}
+
+/* The leader drops what its window cannot take. A client's bytes in flight, measured in its ring,
+ * stay within that window. Beyond NODE_FORWARD_RECORDS, it sends only packs, within its share. */
+static bool client_window_is_full(const struct client_table *clients, const struct node_log *log,
+                                  const struct node_client *client, const struct client_slot *slot,
+                                  bool is_pack)
+{
+    const struct client_log *of_log = &client->logs[log->index];
+    uint64_t bytes = slot->ring_pos - client_slot_at(client, of_log->first)->ring_pos;
+    uint64_t window_bytes = log->core.config.window_bytes;
+    if (bytes == 0)
+        return false;
+    if (of_log->submitted < NODE_FORWARD_RECORDS)
+        return bytes >= window_bytes;
+    return !is_pack || bytes * (clients->attached + 1) >= window_bytes;
 }
 
 static void client_note_judged(struct client_log *of_log, uint64_t sequence)
@@ -352,20 +400,24 @@ static void client_submit(struct client_table *clients, uint32_t owner, struct n
                 client_deny(clients, client, log, number);
             break;
         }
-        if (budget->bytes >= bytes_max || (forwards && of_log->submitted >= NODE_FORWARD_WINDOW))
+        if (budget->bytes >= bytes_max)
             break;
         struct node_append append = client_append(client, slot);
         if (joins)
-            last = client_join(log, client, number, budget->records, &append, parts);
+            last = client_join(log, client, number, budget->records, UINT32_MAX, &append, parts);
+        else if (forwards && access == LEAT_OK)
+            last = client_pack(log, client, number, budget->records, &append, parts);
+        if (forwards && client_window_is_full(clients, log, client, slot, append.records > 1))
+            break;
         if (leads || slot->sequence > of_log->taken_sequence)
             budget->bytes += append.payload_bytes;
         if (oldest)
             of_log->forwarded_ns = clients->env->now_ns;
         if (!leads) /* some of it may leave, and not all */
-            client_note_judged(of_log, append.sequence);
+            client_note_judged(of_log, append.sequence + append.records - 1);
         of_log->submitted += append.records;
         uint32_t done = leads ? client_seal(clients, owner, log, number, &append, oldest)
-                              : client_forward(log, client, &append, oldest);
+                              : client_forward(log, client, &append, oldest) * append.records;
         uint32_t left = append.records - done; /* some may have ended in the call */
         of_log->submitted -= left < of_log->submitted ? left : of_log->submitted;
         oldest = false;

@@ -5,6 +5,8 @@
  *   making.c   the files of logs that are created or deleted
  *   check.c    the periodic check that files are still there
  *   scrub.c    sealed segments, read through and indexed
+ *   index.c    their index files
+ *   spares.c   trimmed segments, which are used again or removed
  *   prove.c    what a sealed segment must end in
  *   repair.c   a damaged segment replaced by a peer's bytes
  *   thread.c   what all of them use; thread.h has the thread's state
@@ -60,6 +62,26 @@ void scrub_report(struct leat_storage *storage, const struct helper_report *repo
 void scrub_drop(struct leat_storage *storage, uint32_t index);
 /* That segment's file becomes another's. */
 void scrub_leave(struct leat_storage *storage, uint32_t index, uint64_t base_pos);
+
+/* index.c */
+/* `head` has its base, end offset and row count. Its rows follow it, in whole aligned blocks.
+ * Nothing depends on an index: no space, no index. */
+bool index_write(struct leat_storage *storage, const struct log *log, struct leat_index_head *head);
+/* Writes the index of one sealed segment from its draft. False: there is none. */
+bool index_write_draft(struct leat_storage *storage, struct log *log, uint64_t *ret_base_pos);
+
+/* spares.c */
+/* The log needs a file for the segment at `to`. True: a trimmed segment's file has become that. */
+bool spares_reuse(struct leat_storage *storage, uint32_t index, uint64_t to);
+enum spares_left {
+    SPARES_NONE_LEFT,
+    SPARES_LEFT,           /* some files were removed, and there may be more */
+    SPARES_LEFT_FOR_SPACE, /* likewise, and somebody needs their space */
+};
+/* Removes trimmed files that are not worth keeping. */
+enum spares_left spares_shrink(struct leat_storage *storage, uint32_t index);
+/* Once a second: how many each log keeps. */
+void spares_review(struct leat_storage *storage);
 
 /* prove.c */
 /* The segment was read through in this epoch and held, and no index says so. */

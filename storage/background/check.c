@@ -89,6 +89,7 @@ void helper_check(struct leat_storage *storage)
             helper_fence(storage, "writing", EROFS);
     }
     helper_tell_room(storage);
+    spares_review(storage);
     for (unsigned i = 0, looked = 0;
          i <= storage->background.known_last && looked < CHECKS_PER_STEP; i++) {
         struct log *log = &storage->logs[storage->background.checked_log];

@@ -80,6 +80,7 @@ static void making_place(struct leat_storage *storage, struct log *log)
     making_path(storage, log, "log", to);
     if (rename(from, to) != 0 || leat_path_flush(storage->worker_path) != LEAT_OK)
         helper_fence(storage, "renaming a log's directory", errno);
+    drafts_make(log);
     helper_know(storage, log);
 }
 
@@ -93,6 +94,7 @@ static void making_unmake(struct leat_storage *storage, struct log *log, uint32_
     log->background.known = false;
     scrub_drop(storage, index);
     repair_drop(storage, index);
+    drafts_free(log);
     if (making_remove(directory) != LEAT_OK || leat_path_flush(storage->worker_path) != LEAT_OK)
         helper_fence(storage, "removing a log", errno);
 }

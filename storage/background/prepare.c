@@ -16,8 +16,6 @@
 #include <errno.h>
 #include <unistd.h>
 
-#define UNLINKS_PER_STEP 64u
-
 enum prepared {
     PREPARED_NOTHING,
     PREPARED_MORE,  /* something was done */
@@ -60,6 +58,7 @@ static enum prepared prepare_publish(struct leat_storage *storage, struct log *l
         return PREPARED_WAITS;
     }
     uint64_t base_pos = log->background.preparing_pos;
+    log->background.prepared_now++;
     unsigned slot = (unsigned)(base_pos / log->shape.segment_bytes % READY_SLOTS);
     /* release: pairs with segment_ready_below() */
     atomic_store_explicit(&log->helper.ready[slot], base_pos + 1, memory_order_release);
@@ -83,43 +82,15 @@ static enum prepared prepare_failed(struct leat_storage *storage, struct log *lo
     return PREPARED_WAITS;
 }
 
-/* What lies beside the lowest segment that has left goes, and the helper's hands off it. */
-static void leave_lowest(struct leat_storage *storage, uint32_t index)
-{
-    const struct log *log = &storage->logs[index];
-    uint64_t base_pos = log->background.unlinked_pos;
-    segment_index_remove(storage, log, base_pos);
-    segment_repair_remove(storage, log, base_pos);
-    scrub_leave(storage, index, base_pos);
-}
-
-/* The lowest trimmed segment's file becomes the one at `to`, and need not be written with zeros: of
- * what it holds nothing verifies at another position (ADR 0070). False: there is none that nobody
- * else may have open. */
-static bool prepare_reuse(struct leat_storage *storage, uint32_t index, uint64_t to)
-{
-    struct log *log = &storage->logs[index];
-    struct log_helper *helper = &log->helper;
-    uint64_t segment_bytes = log->shape.segment_bytes;
-    /* acquire: pairs with segment_leave_below() */
-    if (log->background.unlinked_pos >=
-            atomic_load_explicit(&helper->unlink_below, memory_order_acquire) ||
-        log->background.unlinked_pos <
-            atomic_load_explicit(&helper->held_below, memory_order_relaxed))
-        return false;
-    leave_lowest(storage, index);
-    if (!segment_recycle(storage, log, log->background.unlinked_pos, to))
-        return false;
-    log->background.unlinked_pos += segment_bytes;
-    return true;
-}
-
 static enum prepared prepare_open(struct leat_storage *storage, uint32_t index, uint64_t base_pos)
 {
     struct log *log = &storage->logs[index];
     int64_t segment_bytes = (int64_t)log->shape.segment_bytes;
     int64_t bytes = segment_size(storage, log, base_pos);
-    bool whole = bytes >= segment_bytes || (bytes < 0 && prepare_reuse(storage, index, base_pos));
+    bool is_recycled = bytes < 0 && spares_reuse(storage, index, base_pos);
+    bool whole = bytes >= segment_bytes || is_recycled;
+    atomic_store_explicit(&log->helper.recycled[base_pos / log->shape.segment_bytes % READY_SLOTS],
+                          is_recycled, memory_order_relaxed);
     if (!whole && leat_storage_is_full(storage) &&
         helper_now_ns() - storage->background.full_since_ns < FULL_RETRY_NS)
         return PREPARED_WAITS;
@@ -162,30 +133,6 @@ static bool prepare_is_ahead(const struct leat_storage *storage, const struct lo
            atomic_load_explicit(&log->helper.want_end, memory_order_relaxed);
 }
 
-/* Trimmed segments go, but for some that wait to be used again. */
-static enum prepared prepare_leave(struct leat_storage *storage, uint32_t index)
-{
-    struct log *log = &storage->logs[index];
-    struct log_helper *helper = &log->helper;
-    bool full =
-        leat_storage_is_full(storage) || log->background.unlinked_pos < log->background.give_below;
-    uint64_t spare_bytes = full ? 0 : storage->config.segments_ahead * log->shape.segment_bytes;
-    /* acquire: pairs with segment_leave_below() */
-    uint64_t below = atomic_load_explicit(&helper->unlink_below, memory_order_acquire);
-    uint64_t held = atomic_load_explicit(&helper->held_below, memory_order_relaxed);
-    uint64_t passed = atomic_load_explicit(&helper->passed_below, memory_order_relaxed);
-    uint64_t unlink_end = below > spare_bytes ? max_u64(below - spare_bytes, min_u64(held, below))
-                                              : min_u64(held, below);
-    for (unsigned i = 0; i < UNLINKS_PER_STEP && log->background.unlinked_pos < unlink_end; i++) {
-        leave_lowest(storage, index);
-        uint64_t base_pos = log->background.unlinked_pos;
-        log->background.unlinked_pos += log->shape.segment_bytes;
-        if (segment_remove(storage, log, base_pos, base_pos < passed))
-            return full ? PREPARED_MORE : PREPARED_AHEAD;
-    }
-    return log->background.unlinked_pos < unlink_end ? PREPARED_AHEAD : PREPARED_NOTHING;
-}
-
 static enum prepared prepare_log(struct leat_storage *storage, uint32_t index)
 {
     struct log *log = &storage->logs[index];
@@ -193,9 +140,9 @@ static enum prepared prepare_log(struct leat_storage *storage, uint32_t index)
     if (atomic_load_explicit(&log->helper.task, memory_order_acquire) != TASK_NONE ||
         !log->background.known)
         return PREPARED_NOTHING; /* what is asked for is pressing_look()'s */
-    enum prepared left = prepare_leave(storage, index);
-    if (left != PREPARED_NOTHING)
-        return left;
+    enum spares_left left = spares_shrink(storage, index);
+    if (left != SPARES_NONE_LEFT)
+        return left == SPARES_LEFT_FOR_SPACE ? PREPARED_MORE : PREPARED_AHEAD;
     enum prepared segment = prepare_segment(storage, index);
     if (segment == PREPARED_MORE)
         return prepare_is_ahead(storage, log) ? PREPARED_AHEAD : PREPARED_MORE;

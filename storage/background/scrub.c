@@ -3,7 +3,8 @@
  * Sealed segments read by the helper, one at a time and as a whole, with its own O_DIRECT reads:
  * the chain is verified from the BASE frame to the segment's end and to the next one's BASE, and
  * the sparse index is written where it is missing. A segment just sealed is read at once for its
- * index; all of them in turn at the configured rate. Memory: one segment, of the largest so far.
+ * index, unless the worker has a draft of that; all of them in turn at the configured rate. Memory:
+ * one segment, of the largest so far.
  *
  * Sealed is what lies below log_helper.sealed_end: no write is in flight there. A cut or an install
  * meanwhile raises sealed_epoch, and what was read is forgotten. Tests: test_scrub.c,
@@ -21,7 +22,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/crc.h"
 #include "base/segment_index.h"
 
 #define SCRUB_READ_BYTES (256u << 10)
@@ -199,26 +199,6 @@ static void scrub_verify(struct scrub *scrub, const struct leat_log_shape *shape
     scrub->stopped = rc != LEAT_OK && (rc != LEAT_EAGAIN || all);
 }
 
-/* ---- the index ---- */
-
-/* Under another name until it is whole. Nothing depends on it: no space, no index. */
-static bool index_write(struct leat_storage *storage, struct scrub *scrub, const struct log *log)
-{
-    struct leat_index_head *head = scrub->index;
-    uint64_t used = sizeof(*head) + head->row_count * sizeof(struct leat_index_row);
-    LEAT_ASSERT(head->row_count >= 1 && used <= scrub->index_room_bytes);
-    head->magic = LEAT_INDEX_MAGIC;
-    head->version = LEAT_INDEX_VERSION;
-    head->log = log->uuid;
-    head->generation = log->generation;
-    head->base_pos = scrub->base_pos;
-    head->segment_bytes = log->shape.segment_bytes;
-    head->end_offset = scrub->chain.next_offset;
-    head->crc = 0;
-    head->crc = leat_crc32c(0, head, used);
-    return segment_index_write(storage, log, scrub->base_pos, head, block_end(used));
-}
-
 /* ---- its end ---- */
 
 /* A frame whose header is whole says where the next one begins: if that continues it, only the body
@@ -253,17 +233,17 @@ static bool scrub_is_true(const struct scrub *scrub, const struct log *log)
 }
 
 /* The segment below may have waited for this one's index, since nobody knew what it must end in. */
-static void scrub_look_below(struct leat_storage *storage, const struct scrub *scrub,
-                             struct log *log)
+static void scrub_look_below(struct leat_storage *storage, uint32_t index, uint64_t base_pos)
 {
+    struct log *log = &storage->logs[index];
     uint64_t begin_pos = atomic_load_explicit(&log->helper.sealed_begin, memory_order_relaxed);
-    if (scrub->base_pos <= begin_pos)
+    if (base_pos <= begin_pos)
         return;
-    uint64_t below_pos = scrub->base_pos - log->shape.segment_bytes;
+    uint64_t below_pos = base_pos - log->shape.segment_bytes;
     if (segment_index_holds(storage, log, below_pos))
         return;
     log->background.indexed_pos = min_u64(log->background.indexed_pos, below_pos);
-    helper_look_at(storage, scrub->log_index);
+    helper_look_at(storage, index);
 }
 
 /* It does not hold, nobody knows what it must end in, or it was known to hold. Where that was read
@@ -288,8 +268,10 @@ static void scrub_proved(struct leat_storage *storage, struct scrub *scrub, stru
     log->background.proved_epoch = scrub->epoch;
     if (segment_index_holds(storage, log, scrub->base_pos))
         return;
-    if (index_write(storage, scrub, log))
-        scrub_look_below(storage, scrub, log);
+    scrub->index->base_pos = scrub->base_pos;
+    scrub->index->end_offset = scrub->chain.next_offset;
+    if (index_write(storage, log, scrub->index))
+        scrub_look_below(storage, scrub->log_index, scrub->base_pos);
     else
         prove_note_whole(log, scrub->base_pos, scrub->epoch);
 }
@@ -386,7 +368,15 @@ bool scrub_wants_index(struct leat_storage *storage, uint32_t index)
     struct log_helper *helper = &log->helper;
     uint64_t end_pos = atomic_load_explicit(&helper->sealed_end, memory_order_acquire);
     uint64_t begin_pos = atomic_load_explicit(&helper->sealed_begin, memory_order_relaxed);
+    uint64_t drafted_pos;
     log->background.indexed_pos = max_u64(log->background.indexed_pos, begin_pos);
+    if (index_write_draft(storage, log, &drafted_pos)) {
+        if (log->background.indexed_pos == drafted_pos)
+            log->background.indexed_pos += log->shape.segment_bytes;
+        else
+            scrub_look_below(storage, index, drafted_pos);
+        return true;
+    }
     if (log->background.indexed_pos >= end_pos)
         return false;
     uint64_t base_pos = log->background.indexed_pos;

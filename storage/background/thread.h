@@ -15,9 +15,12 @@ struct log;
 
 /* Of one log. */
 struct log_background {
-    uint64_t unlinked_pos;  /* files below are gone */
-    uint64_t give_below;    /* none below waits to be used again */
-    uint64_t preparing_pos; /* base, when preparing_fd >= 0 */
+    uint64_t unlinked_pos;    /* files below are gone */
+    uint64_t give_below;      /* none below waits to be used again */
+    uint64_t inspected_pos;   /* spares below were checked for readers */
+    uint32_t prepared_now;    /* segments, since the last periodic check */
+    uint32_t prepared_before; /* between that and the one before */
+    uint64_t preparing_pos;   /* base, when preparing_fd >= 0 */
     uint64_t preparing_done;
     int preparing_fd;
     bool known;           /* the log is in service */
@@ -37,6 +40,7 @@ struct storage_background {
     struct scrub *scrub;
     uint64_t full_since_ns;
     uint64_t checked_ns;
+    bool space_is_short; /* no log keeps spares */
     uint32_t checked_log;
     uint32_t known_last;  /* the highest index of a log that the helper ever knew */
     uint32_t helper_log;  /* where the helper goes on, of logs with work */

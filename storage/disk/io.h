@@ -27,7 +27,8 @@ struct operation {
     int buffer;
     struct segment_fd *segment; /* in use until this is done */
     unsigned tries;
-    struct batch *batch;
+    bool is_behind;      /* write/behind.h */
+    struct batch *batch; /* that waits for it, or NULL */
     struct read_request *read;
     struct operation *next_free;
 };

@@ -315,7 +315,7 @@ static int open_logs(struct leat_storage *storage, struct refusal refusal)
         overlay_find_live(&storage->image, &storage->logs[i]);
     storage->queues.queue_head = storage->queues.queue_tail = NO_LOG;
     storage->queues.floor_head = storage->queues.floor_tail = NO_LOG;
-    storage->queues.oldest = storage->queues.youngest = NO_LOG;
+    storage->queues.oldest = storage->queues.youngest = storage->queues.ageing = NO_LOG;
     for (uint32_t inserted = 0; inserted < storage->log_count; inserted++) {
         uint32_t next = NO_LOG; /* by age, stable */
         for (uint32_t i = 0; i < storage->log_count; i++) {
@@ -403,6 +403,8 @@ static int open_log_files(struct leat_storage *storage, struct log *log, struct 
             return leat_refuse(refusal.error, refusal.bytes, LEAT_ESYSTEM, "cannot flush %s: %s",
                                path, strerror(errno));
     }
+    if (!storage->read_only)
+        drafts_make(log);
     bool holds = log_read_shape(storage, log, storage->segment_buffer) == LEAT_OK;
     if (rebuild_plan(storage, log, holds))
         return LEAT_OK;
@@ -559,6 +561,7 @@ void storage_free(struct leat_storage *storage)
         if (storage->logs[i].background.preparing_fd >= 0)
             close(storage->logs[i].background.preparing_fd);
         free(storage->logs[i].frozen.tail);
+        drafts_free(&storage->logs[i]);
     }
     for (unsigned i = 0; i < IN_FLIGHT_MAX; i++)
         free(storage->journal.batches[i].items);

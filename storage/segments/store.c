@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -163,6 +164,29 @@ int segment_flush(const struct leat_storage *storage, const struct log *log, uin
     char path[LEAT_PATH_BYTES];
     segment_path(storage, log, base_pos, path);
     return leat_path_flush(path);
+}
+
+/* The kernel grants a write lease only on a file without other descriptors, whatever a client says.
+ * If somebody opens the file during the lease, the signal is one that is ignored. */
+static bool path_is_closed(const char *path)
+{
+    int fd = open(path, O_WRONLY | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    bool is_closed = fcntl(fd, F_SETSIG, SIGURG) == 0 && fcntl(fd, F_SETLEASE, F_WRLCK) == 0;
+    close(fd);
+    return is_closed;
+}
+
+bool segment_is_unshared(const struct leat_storage *storage, const struct log *log,
+                         uint64_t base_pos, bool may_be_open)
+{
+    char path[LEAT_PATH_BYTES];
+    struct stat status;
+    segment_path(storage, log, base_pos, path);
+    return stat(path, &status) == 0 && status.st_nlink == 1 &&
+           status.st_size == (off_t)log->shape.segment_bytes &&
+           (!may_be_open || path_is_closed(path));
 }
 
 bool segment_recycle(const struct leat_storage *storage, const struct log *log, uint64_t from_pos,

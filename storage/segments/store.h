@@ -66,6 +66,10 @@ int segment_create(const struct leat_storage *storage, const struct log *log, ui
 int segment_create_first(const char *directory);
 /* Returns 0, or LEAT_EIO with errno set. */
 int segment_flush(const struct leat_storage *storage, const struct log *log, uint64_t base_pos);
+/* The file is whole and has no other name. With may_be_open, the kernel also confirms that no
+ * process has it open or mapped. */
+bool segment_is_unshared(const struct leat_storage *storage, const struct log *log,
+                         uint64_t base_pos, bool may_be_open);
 /* The file of one segment becomes that of another. False: it has the wrong size, or stays. */
 bool segment_recycle(const struct leat_storage *storage, const struct log *log, uint64_t from_pos,
                      uint64_t to_pos);

@@ -1,19 +1,33 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A batch: one journal record and blocks in place. Built from the logs that have something to say,
- * after those whose newest whole entry is reemit_bytes() behind (re-emission, before the ring comes
- * round). What is new of a log goes into the record until log_place_bytes() wait there, then all
- * of its full blocks in place, straight from the arena (ADR 0025).
+ * after those whose oldest needed record is reemit_bytes() behind (re-emission, before the ring
+ * comes round). A small round goes into the record, and behind.c places its blocks later. A large
+ * one goes in place with the record, straight from the arena (ADR 0025, ADR 0118).
  */
 #include "../state.h"
 #include "../segments/segments.h"
+#include "entry.h"
+#include "place.h"
 #include "write.h"
 #include "positions.h"
 
-#include <errno.h>
 #include <string.h>
 
-enum add_result { ADDED, NO_ROOM, NOTHING_TO_SAY };
+#define ROUND_BYTES_SMALL                                                                          \
+    (64u << 10)                       /* new bytes of all logs; more would halve the disk's rate   \
+                                       */
+#define SATURATED_ROUNDS 4u           /* that follow a large one */
+#define COVER_BYTES_MAX  (256u << 10) /* that an entry repeats and adds */
+
+enum add_result { ADDED, NO_ROOM, NOTHING_TO_SAY, NOT_YET };
+enum add_why { HAS_NEWS, FLOOR_IS_BEHIND, IS_OLD, IS_TOO_OLD };
+
+enum entry_form {
+    ENTRY_CONTINUES, /* has the bytes since the log's previous entry */
+    ENTRY_COVERS,    /* has all bytes that are not in place */
+    ENTRY_WHOLE,     /* has the partial block, and its batch places the full ones */
+};
 
 static uint32_t log_flags(const struct log *log)
 {
@@ -57,61 +71,80 @@ static void batch_lay_frozen(const struct log *log, uint8_t *to)
         memcpy(to + sizeof(frozen->entry) + tail_room, &frozen->claim, sizeof(frozen->claim));
 }
 
-static void batch_lay_entry(const struct log *log, const struct leat_journal_entry *entry,
-                            uint8_t *to)
+static bool tail_fits_a_record(uint64_t tail_bytes)
 {
-    uint32_t tail_room = (entry->tail_bytes + 7u) & ~7u;
-    uint64_t tail_pos = entry->end_pos - entry->tail_bytes;
-    LEAT_ASSERT((tail_pos & (log->arena_bytes - 1)) + entry->tail_bytes <= log->arena_bytes);
-    memcpy(to, entry, sizeof(*entry));
-    if (entry->tail_bytes > 0)
-        memcpy(to + sizeof(*entry), log->arena + (tail_pos & (log->arena_bytes - 1)),
-               entry->tail_bytes);
-    memset(to + sizeof(*entry) + entry->tail_bytes, 0, tail_room - entry->tail_bytes);
-    if (entry->flags & LEAT_JOURNAL_DAMAGED)
-        memcpy(to + sizeof(*entry) + tail_room, &log->claim, sizeof(log->claim));
+    return BATCH_HEAD_BYTES + entry_room_bytes(tail_bytes) <= LEAT_JOURNAL_RECORD_BYTES_MAX;
 }
 
-/* A larger ring makes for fewer and longer writes in place (ADR 0095). What waits stays in the
- * arena, of which it takes a sixteenth at most. */
-static uint64_t log_place_bytes(const struct leat_storage *storage, const struct log *log)
+static bool segment_is_recycled(const struct log *log, uint64_t position)
 {
-    return min_u64(storage->config.place_bytes << storage->identity.journal_doublings,
-                   log->arena_bytes / 32);
+    return atomic_load_explicit(
+        &log->helper.recycled[position / log->shape.segment_bytes % READY_SLOTS],
+        memory_order_relaxed);
+}
+
+/* The disk's rate then limits the log, and a write in place waits for no file system commit. */
+static bool log_saturates_written_space(const struct log *log, uint64_t reach)
+{
+    return log->journal.saturated_rounds > 0 && segment_is_recycled(log, log->placed_done) &&
+           segment_is_recycled(log, reach);
 }
 
 /* Whether all full blocks have to go in place with this record, and the partial one into it. */
-static bool log_has_to_begin_anew(const struct leat_storage *storage, const struct log *log,
-                                  uint64_t reach)
+static bool log_has_to_begin_anew(const struct leat_storage *storage, const struct batch *batch,
+                                  const struct log *log, uint64_t reach)
 {
     LEAT_ASSERT(log->placed_pos <= block_of(reach) && log->issued_end <= reach);
-    uint64_t arena_left = log->arena_bytes - (log->issued_end & (log->arena_bytes - 1));
-    if (leat_segment_base(&log->shape, log->placed_pos) < leat_segment_base(&log->shape, reach))
-        return true; /* the end of a segment does not wait: it is to be read, scrubbed, repaired
-                        from */
-    if ((log->issued_end & (log->shape.segment_bytes - 1)) < LEAT_BLOCK_BYTES)
-        return true; /* nor does its BASE frame, without which there is no log: it is in each
-                        record, then in place */
-    return log->want.whole ||
-           block_of(reach) - log->placed_pos >= 2 * log_place_bytes(storage, log) ||
-           reach - log->issued_end > min_u64(LEAT_JOURNAL_TAIL_BYTES_MAX, arena_left);
+    uint64_t new_bytes = reach - log->issued_end;
+    if (log->issued_end < log->start_pos + LEAT_BLOCK_BYTES)
+        return true; /* without its only BASE frame there is no log: it is in each record, then in
+                        place */
+    if (log->want.whole || block_of(reach) - log->placed_pos >= log->arena_bytes / 4)
+        return true;
+    /* Bytes that nobody waits for are written once. */
+    return new_bytes > LEAT_JOURNAL_TAIL_BYTES_MAX &&
+           (!storage->queues.urgent || batch->new_bytes + new_bytes > ROUND_BYTES_SMALL ||
+            !tail_fits_a_record(new_bytes) || log_saturates_written_space(log, reach));
 }
 
-/* Whether enough waits; some logs in each record, so that not all have to in one. */
-static bool log_may_begin_anew(const struct leat_storage *storage, const struct log *log,
-                               uint64_t reach)
+/* For a log whose records are old. If nothing is to be placed, a whole entry waits for nothing. */
+__attribute__((noinline)) static enum entry_form log_renewal_form(struct leat_storage *storage,
+                                                                  uint32_t index, uint64_t reach)
 {
-    return storage->journal.whole_left > 0 && storage->journal.place_credit >= 0 &&
-           block_of(reach) - log->placed_pos >= log_place_bytes(storage, log);
+    const struct log *log = &storage->logs[index];
+    uint64_t bytes = reach - log->placed_done;
+    if (log->placed_done == block_of(reach))
+        return ENTRY_WHOLE;
+    if (log->behind.renewal != RENEWAL_COVER)
+        return ENTRY_CONTINUES;
+    if (bytes <= COVER_BYTES_MAX && tail_fits_a_record(bytes) && log->start_pos <= log->placed_done)
+        return ENTRY_COVERS;
+    behind_renew(storage, index);
+    return ENTRY_CONTINUES;
 }
 
-static void batch_item_fill(struct log *log, uint32_t index, bool frozen, bool whole,
+static enum entry_form log_entry_form(struct leat_storage *storage, const struct batch *batch,
+                                      uint32_t index, uint64_t reach, enum add_why why)
+{
+    const struct log *log = &storage->logs[index];
+    if (why == IS_TOO_OLD || log_has_to_begin_anew(storage, batch, log, reach))
+        return ENTRY_WHOLE;
+    if (log->behind.renewal == RENEWAL_NONE && why != IS_OLD)
+        return ENTRY_CONTINUES;
+    enum entry_form form = log_renewal_form(storage, index, reach);
+    return form == ENTRY_CONTINUES && why == IS_OLD && !behind_is_busy(storage, index) ? ENTRY_WHOLE
+                                                                                       : form;
+}
+
+static void batch_item_fill(struct log *log, uint32_t index, bool frozen, enum entry_form form,
                             const struct leat_journal_entry *entry, struct batch_item *item)
 {
+    bool whole = form == ENTRY_WHOLE;
     *item = (struct batch_item){
         .log_index = index,
         .frozen = frozen,
         .whole = whole,
+        .renews = form != ENTRY_CONTINUES,
         .report_cut = log->want.cut,
         .cut_epoch = log->cut_epoch,
         .end_pos = entry->end_pos,
@@ -170,10 +203,13 @@ void log_look_for_base(struct log *log, uint64_t reach)
     log_note_base(log, base_pos, chain.crc);
 }
 
-static void log_entry_fill(struct log *log, uint64_t reach, bool whole, uint64_t placed_pos,
-                           struct leat_journal_entry *ret_entry)
+static void log_entry_fill(struct log *log, uint64_t reach, enum entry_form form,
+                           uint64_t placed_pos, struct leat_journal_entry *ret_entry)
 {
+    bool whole = form == ENTRY_WHOLE;
     uint64_t tail_bytes = whole ? reach % LEAT_BLOCK_BYTES : reach - log->issued_end;
+    if (form == ENTRY_COVERS)
+        tail_bytes = reach - log->placed_done;
     uint32_t flags = log_flags(log) | (whole ? LEAT_JOURNAL_WHOLE : 0u);
     if (log->segments.noted_base == UINT64_MAX)
         log_look_for_base(log, reach);
@@ -181,7 +217,15 @@ static void log_entry_fill(struct log *log, uint64_t reach, bool whole, uint64_t
                        ret_entry);
 }
 
-enum add_why { HAS_NEWS, FLOOR_IS_BEHIND, IS_OLDEST };
+/* When this record is complete, the log needs no older one. */
+static void log_renew(struct leat_storage *storage, uint32_t index)
+{
+    struct log *log = &storage->logs[index];
+    log->journal.issued_at = storage->journal.ring_head;
+    log->behind.renewal = RENEWAL_NONE;
+    log->behind.look_pos = 0; /* a truncation has lowered placed_pos, perhaps */
+    log_age_touch(storage, index);
+}
 
 static enum add_result batch_add(struct leat_storage *storage, struct batch *batch, uint32_t index,
                                  uint32_t *used_bytes, enum add_why why)
@@ -196,37 +240,41 @@ static enum add_result batch_add(struct leat_storage *storage, struct batch *bat
     if (why == HAS_NEWS && !log->want.say &&
         (frozen || (reach == log->issued_end && !(log->want.report && reach == log->want.end))))
         return NOTHING_TO_SAY;
-    bool whole = frozen || log_has_to_begin_anew(storage, log, reach);
-    bool early = !whole && (why == IS_OLDEST || log_may_begin_anew(storage, log, reach));
+    enum entry_form form = frozen ? ENTRY_WHOLE : log_entry_form(storage, batch, index, reach, why);
+    if (why == IS_OLD && form == ENTRY_CONTINUES)
+        return NOT_YET;
     /* then the record is issued when its blocks are in place */
     bool first = !storage->serving || (log->installing && !frozen);
-    whole |= early;
     if (frozen)
         entry = log->frozen.entry;
     else
-        log_entry_fill(log, reach, whole, first && whole ? reach : log->placed_done, &entry);
-    uint32_t bytes = journal_entry_bytes(&entry);
-    if (*used_bytes + bytes > LEAT_JOURNAL_RECORD_BYTES_MAX)
+        log_entry_fill(log, reach, form, first && form == ENTRY_WHOLE ? reach : log->placed_done,
+                       &entry);
+    if (*used_bytes + entry_room_bytes(entry.tail_bytes) > LEAT_JOURNAL_RECORD_BYTES_MAX)
         return NO_ROOM;
-    if (frozen)
+    if (frozen) {
         batch_lay_frozen(log, batch->record + *used_bytes);
-    else
-        batch_lay_entry(log, &entry, batch->record + *used_bytes);
+        *used_bytes += journal_entry_bytes(&entry);
+    } else {
+        *used_bytes += entry_lay(log, &entry, batch->record + *used_bytes);
+        batch->new_bytes += reach - log->issued_end;
+        if (reach - log->issued_end > ROUND_BYTES_SMALL)
+            log->journal.saturated_rounds = SATURATED_ROUNDS;
+        else if (log->journal.saturated_rounds > 0)
+            log->journal.saturated_rounds--;
+    }
+    batch->entry_count += entry_parts(entry.tail_bytes);
     if (!log->recovery.lost_record)
         batch->oldest_live_at = min_u64(batch->oldest_live_at, log->journal.live_at);
     batch->place_first |= first;
-    if (early)
-        storage->journal.place_credit -= (int64_t)(block_of(reach) - log->placed_pos);
     LEAT_ASSERT(batch->item_count < storage->log_count);
-    batch_item_fill(log, index, frozen, whole, &entry, &batch->items[batch->item_count++]);
+    batch_item_fill(log, index, frozen, form, &entry, &batch->items[batch->item_count++]);
     log->installing = log->installing && frozen;
     log->journal.in_batch = batch->sequence;
-    if (whole) {
-        log->journal.issued_at = storage->journal.ring_head;
-        log_age_touch(storage, index);
-    }
-    storage->journal.whole_left -= early && storage->journal.whole_left > 0;
-    *used_bytes += bytes;
+    if (form == ENTRY_WHOLE)
+        behind_join(log, batch);
+    if (form != ENTRY_CONTINUES)
+        log_renew(storage, index);
     return ADDED;
 }
 
@@ -239,20 +287,30 @@ static uint64_t reemit_bytes(const struct leat_storage *storage)
            (IN_FLIGHT_MAX + 3) * LEAT_JOURNAL_RECORD_BYTES_MAX;
 }
 
+/* A log places its blocks behind the rounds well before its records are due. */
+static void batch_renew_ageing(struct leat_storage *storage)
+{
+    uint32_t index;
+    while ((index = storage->queues.ageing) != NO_LOG &&
+           storage->journal.ring_head - storage->logs[index].journal.issued_at >
+               reemit_bytes(storage) / 2) {
+        storage->queues.ageing = storage->logs[index].journal.younger;
+        behind_renew(storage, index);
+    }
+}
+
 /* Before anything else: a log must not be caught up by the ring's head. Some take their turn early,
  * so that not all are due in one record. */
 static void batch_add_oldest(struct leat_storage *storage, struct batch *batch,
                              uint32_t *used_bytes)
 {
-    for (;;) {
+    for (unsigned added = 0; storage->queues.oldest != NO_LOG; added++) {
         uint32_t index = storage->queues.oldest;
-        if (index == NO_LOG)
-            return;
         uint64_t age = storage->journal.ring_head - storage->logs[index].journal.issued_at;
-        if (age <= (storage->journal.whole_left > 0 ? reemit_bytes(storage) / 4 * 3
-                                                    : reemit_bytes(storage)))
+        enum add_why why = age > reemit_bytes(storage) ? IS_TOO_OLD : IS_OLD;
+        if (why == IS_OLD && (age <= reemit_bytes(storage) / 4 * 3 || added >= WHOLE_PER_RECORD))
             return;
-        if (batch_add(storage, batch, index, used_bytes, IS_OLDEST) != ADDED)
+        if (batch_add(storage, batch, index, used_bytes, why) != ADDED)
             return;
         storage->counters.reemitted_logs++;
     }
@@ -307,15 +365,6 @@ static void batch_assert_room(const struct leat_storage *storage, const struct b
                 batch->at + batch->record_bytes <= oldest + storage->journal.ring_bytes);
 }
 
-/* Logs that grow alike have enough to place at the same time. They take turns, half as fast again
- * as the journal grows: all have had one before the last must. Nothing is saved up. */
-static void place_credit_earn(struct leat_storage *storage, uint32_t record_bytes)
-{
-    if (storage->journal.place_credit > 0)
-        storage->journal.place_credit = 0;
-    storage->journal.place_credit += record_bytes * 3 / 2;
-}
-
 static void batch_seal(struct leat_storage *storage, struct batch *batch, uint32_t used_bytes,
                        uint64_t now_ns)
 {
@@ -327,13 +376,16 @@ static void batch_seal(struct leat_storage *storage, struct batch *batch, uint32
     batch->at = storage->journal.ring_head;
     batch->issued_ns = now_ns;
     batch_assert_room(storage, batch);
+    bool places = batch->operations > 0;
     for (unsigned i = 0; i < batch->item_count; i++) {
-        if (batch->items[i].whole)
-            storage->logs[batch->items[i].log_index].journal.issued_at = batch->at;
+        const struct batch_item *item = &batch->items[i];
+        if (item->renews)
+            storage->logs[item->log_index].journal.issued_at = batch->at;
+        places = places || item->place_pos < item->place_end;
     }
+    storage->counters.placing_rounds += places;
     journal_record_seal(storage, batch, used_bytes);
     storage->journal.ring_head += batch->record_bytes;
-    place_credit_earn(storage, batch->record_bytes);
     storage->journal.record_sequence++;
     storage->journal.batch_count++;
     storage->journal.exclusive = batch->place_first;
@@ -357,7 +409,7 @@ bool batch_build(struct leat_storage *storage, uint64_t now_ns, bool floors)
         .sequence = storage->journal.record_sequence,
         .oldest_live_at = UINT64_MAX,
     };
-    storage->journal.whole_left = WHOLE_PER_RECORD;
+    batch_renew_ageing(storage);
     batch_add_oldest(storage, batch, &used_bytes);
     batch_add_queued(storage, batch, &used_bytes);
     if (floors)
@@ -385,37 +437,15 @@ static void batch_issue_record(struct leat_storage *storage, struct batch *batch
     operation_issue(storage, operation);
 }
 
-/* One write of the item's blocks: split at the arena's wrap, the segment's end and a maximum. */
 static bool batch_issue_piece(struct leat_storage *storage, struct batch *batch,
                               struct batch_item *item)
 {
-    struct log *log = &storage->logs[item->log_index];
-    uint64_t base_pos = leat_segment_base(&log->shape, item->place_pos);
-    uint64_t arena_at = item->place_pos & (log->arena_bytes - 1);
-    uint64_t length = min_u64(item->place_end - item->place_pos, PIECE_BYTES_MAX);
-    length = min_u64(length, log->arena_bytes - arena_at);
-    length = min_u64(length, base_pos + log->shape.segment_bytes - item->place_pos);
-    struct segment_fd *segment = segment_for_write(storage, item->log_index, base_pos);
-    if (!segment) {
-        if (errno != EAGAIN) /* else a write in flight has to end and free its descriptor */
-            storage_fence(storage, "opening a segment", errno);
+    struct operation *operation =
+        place_issue(storage, item->log_index, &item->place_pos, item->place_end);
+    if (!operation)
         return false;
-    }
-    struct operation *operation = operation_take(storage, OPERATION_PLACE);
-    LEAT_ASSERT(length > 0 && length % LEAT_BLOCK_BYTES == 0);
-    segment->users++;
-    operation->segment = segment;
-    operation->file = (struct leat_disk_file){segment->fd, LEAT_DISK_NO_SLOT};
-    operation->bytes = log->arena + arena_at;
-    operation->left_bytes = (uint32_t)length;
-    operation->offset = item->place_pos - base_pos;
-    operation->buffer = log->arena_buffer;
     operation->batch = batch;
     batch->operations++;
-    item->place_pos += length;
-    storage->counters.segment_writes++;
-    storage->counters.segment_bytes += length;
-    operation_issue(storage, operation);
     return true;
 }
 

@@ -87,7 +87,7 @@ void journal_record_seal(const struct leat_storage *storage, struct batch *batch
         .incarnation = storage->incarnation,
         .sequence = batch->sequence,
         .at = batch->at,
-        .entry_count = batch->item_count,
+        .entry_count = batch->entry_count,
         .in_flight = storage->journal.batch_count,
     };
     journal_record_finish(head, &storage->identity, used_bytes);

@@ -83,12 +83,16 @@ void log_age_insert(struct leat_storage *storage, uint32_t index)
     else
         storage->logs[storage->queues.youngest].journal.younger = index;
     storage->queues.youngest = index;
+    if (storage->queues.ageing == NO_LOG)
+        storage->queues.ageing = index;
 }
 
 void log_age_remove(struct leat_storage *storage, uint32_t index)
 {
     struct log *log = &storage->logs[index];
     LEAT_ASSERT(storage->queues.oldest != NO_LOG);
+    if (storage->queues.ageing == index)
+        storage->queues.ageing = log->journal.younger;
     if (log->journal.younger != NO_LOG)
         storage->logs[log->journal.younger].journal.older = log->journal.older;
     else

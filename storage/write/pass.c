@@ -36,8 +36,9 @@ static void operation_finish(struct leat_storage *storage, struct operation *ope
         batch->operations--;
         break;
     case OPERATION_PLACE:
-        LEAT_ASSERT(batch->operations > 0);
-        batch->operations--;
+        LEAT_ASSERT(batch ? batch->operations > 0 : operation->is_behind);
+        if (batch)
+            batch->operations--;
         break;
     case OPERATION_VOTE:
         break;
@@ -46,9 +47,12 @@ static void operation_finish(struct leat_storage *storage, struct operation *ope
         break;
     }
     enum operation_kind kind = operation->kind;
+    uint32_t behind_index = operation->is_behind ? operation->segment->log_index : NO_LOG;
     operation_give(storage, operation);
     if (kind == OPERATION_VOTE)
         votes_written(storage);
+    if (behind_index != NO_LOG)
+        behind_done(storage, behind_index);
 }
 
 /* A read that fails is halved down to the block that cannot be read, which is damage. */
@@ -187,6 +191,8 @@ void leat_storage_commit(struct leat_storage *storage, uint32_t index, uint64_t 
     if (commit_d <= log->commit_d)
         return;
     positions_commit(log, commit_d);
+    if (commit_d >= log->behind.look_pos)
+        behind_consider(storage, index);
     if (log_may_seal_more(log))
         life_publish_sealed(storage, index);
 }
@@ -203,6 +209,7 @@ void leat_storage_cut(struct leat_storage *storage, uint32_t index, const struct
     LEAT_ASSERT(log->begun && cut_epoch > log->cut_epoch);
     LEAT_ASSERT(position > log->start_pos && position >= log->commit_d);
     LEAT_ASSERT(log->want.end <= block_of(position) + log->arena_bytes); /* its tail is there */
+    drafts_note_truncation(log);
     batch_clamp(storage, index, position, end->crc);
     positions_new_epoch(log, cut_epoch, position);
     log->want.cut = true;
@@ -269,6 +276,8 @@ void leat_storage_reset(struct leat_storage *storage, uint32_t index, uint64_t p
         storage_fence(storage, "installing a log's new base", ENOMEM);
         return;
     }
+    drafts_note_truncation(log);
+    drafts_abandon(log);
     batch_clamp(storage, index, position, 0);
     positions_new_epoch(log, cut_epoch, position);
     if (!log->installing)
@@ -302,7 +311,8 @@ void leat_storage_trim(struct leat_storage *storage, uint32_t index, uint64_t tr
         return;
     positions_trim(log, trim_pos);
     log->want.trim = true;
-    log->want.whole = true; /* what is below goes in place before its file goes away */
+    /* What is below goes in place before its file goes away, and so does the new first block. */
+    log->want.whole = log->want.whole || log->placed_done <= trim_pos;
     log_say(storage, index);
 }
 
@@ -329,6 +339,8 @@ static uint64_t queue_lazy_times(const struct leat_storage *storage)
 /* More than a journal entry holds costs a segment write too, so it waits for the longest time. */
 static uint64_t queue_lazy_ns(const struct leat_storage *storage)
 {
+    if (storage->config.is_paced)
+        return LEAT_STORAGE_PACED_NS;
     if (storage->queues.lazy_bytes > LEAT_JOURNAL_TAIL_BYTES_MAX)
         return (uint64_t)LEAT_STORAGE_LAZY_MOST * LEAT_STORAGE_LAZY_NS;
     return min_u64(queue_lazy_times(storage), LEAT_STORAGE_LAZY_MOST) * LEAT_STORAGE_LAZY_NS;
@@ -341,7 +353,9 @@ static bool queue_is_due(const struct leat_storage *storage, uint64_t now_ns)
         return false;
     if (storage->queues.urgent)
         return true;
-    uint64_t times = max_u64(queue_lazy_times(storage), LEAT_STORAGE_LAZY_MOST);
+    uint64_t times =
+        max_u64(queue_lazy_times(storage),
+                storage->config.is_paced ? LEAT_STORAGE_PACED_TIMES : LEAT_STORAGE_LAZY_MOST);
     return storage->queues.lazy_bytes >= times * LEAT_STORAGE_LAZY_BYTES ||
            now_ns - storage->queues.lazy_since_ns >= queue_lazy_ns(storage);
 }
@@ -371,6 +385,8 @@ void leat_storage_submit(struct leat_storage *storage, uint64_t now_ns)
     }
     if (storage->journal.batch_count > 0)
         batch_issue(storage);
+    if (storage->behind.due_count > 0)
+        behind_issue(storage);
     if (storage->io.operations_free == OPERATIONS_MAX)
         return;
     storage->counters.submits += storage->io.unsubmitted;
@@ -386,7 +402,7 @@ static void item_settle(struct leat_storage *storage, const struct batch *batch,
                         const struct batch_item *item)
 {
     struct log *log = &storage->logs[item->log_index];
-    if (item->whole &&
+    if (item->renews &&
         item->cut_epoch == log->cut_epoch) { /* a cut since may have left blocks out */
         log->journal.live_at = batch->at;
         log->recovery.lost_record = false;
@@ -403,6 +419,8 @@ static void item_settle(struct leat_storage *storage, const struct batch *batch,
     LEAT_ASSERT(log->durable_pos <= log->issued_end);
     if (log->recorded_floor < log->durable_pos)
         log_floor_queue(storage, item->log_index);
+    if (item->end_pos >= log->behind.look_pos)
+        behind_consider(storage, item->log_index);
     if (item->start_moved && !log->installing) {
         positions_start_recorded(log, item->start_pos);
         segment_leave_below(storage, item->log_index, item->start_pos);

@@ -58,6 +58,12 @@ void positions_issue(struct log *log, const struct leat_journal_entry *entry, ui
     log->recorded_floor = entry->floor_pos;
 }
 
+void positions_issue_behind(struct log *log, uint64_t placed_pos)
+{
+    LEAT_ASSERT(placed_pos > log->placed_pos && placed_pos <= log->commit_d);
+    log->placed_pos = placed_pos;
+}
+
 void positions_durable(struct log *log, uint64_t end_pos, uint32_t crc)
 {
     if (log->durable_pos >= end_pos)

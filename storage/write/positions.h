@@ -11,7 +11,7 @@
  *   issued_end      the end, as of the newest issued batch
  *   want.end        the end that the caller has asked for
  *   placed_done     the blocks below are in their segments
- *   placed_pos      the blocks below are in their segments or in an issued batch
+ *   placed_pos      the blocks below are in their segments or on their way there
  *   want.cut_pos    where the newest truncation or install happened; cut_epoch counts them
  *
  * Each of the three ends has the CRC of the frame below it. last_term is the term of the newest
@@ -45,6 +45,8 @@ void positions_abandon(struct log *log);
 void positions_want(struct log *log, const struct leat_chain *end);
 /* A batch has this entry, and places the blocks below placed_pos. */
 void positions_issue(struct log *log, const struct leat_journal_entry *entry, uint64_t placed_pos);
+/* A write outside any batch places the committed blocks below placed_pos. */
+void positions_issue_behind(struct log *log, uint64_t placed_pos);
 /* The oldest batch is complete. These two never lower a position. */
 void positions_durable(struct log *log, uint64_t end_pos, uint32_t crc);
 void positions_placed(struct log *log, uint64_t placed_pos);

@@ -10,7 +10,8 @@
  *
  * A log's entry in a record is whole or continues the entries before it (ADR 0025). One that
  * continues has the log's bytes from issued_end on. A whole one places all full blocks and has the
- * partial one: when it is complete, older records of the log are needed no more. The bytes from
+ * partial one: when it is complete, older records of the log are needed no more. A covering
+ * one does the same by repeating what is not in place (ADR 0118). The bytes from
  * placed_done on are in the tails of the records from live_at on.
  *
  * The journal's ring is addressed by a "virtual" offset that only grows; the place in the file
@@ -62,8 +63,9 @@ struct log_want {
 
 /* The log's place in the queues and in the journal's ring. */
 struct log_journal {
-    bool queued;       /* in the queue of logs with something to say */
-    bool floor_queued; /* in the queue of logs whose floor is behind */
+    bool queued;              /* in the queue of logs with something to say */
+    bool floor_queued;        /* in the queue of logs whose floor is behind */
+    uint8_t saturated_rounds; /* counts down from a large round */
     uint32_t next_queued;
     uint32_t next_floor;
     uint32_t younger; /* list by issued_at */
@@ -81,6 +83,7 @@ struct batch_item {
     bool report_cut;
     bool frozen; /* says what an older record said */
     bool whole;
+    bool renews;      /* once it is complete, the log needs no older record */
     bool start_moved; /* the record's start_pos lets older files go */
     uint64_t end_pos; /* lowered by a cut */
     uint32_t end_crc;
@@ -101,7 +104,9 @@ struct batch {
     uint64_t issued_ns;
     struct batch_item *items;
     unsigned item_count;
-    unsigned placing; /* item whose blocks are being issued */
+    uint32_t entry_count; /* in the record: an item with a long tail has several */
+    uint64_t new_bytes;   /* of all its logs */
+    unsigned placing;     /* item whose blocks are being issued */
     unsigned reporting;
     unsigned operations; /* in flight */
     bool place_first;    /* the record only after all blocks in place (install, recovery) */
@@ -117,10 +122,8 @@ struct storage_journal {
     unsigned batch_first;
     unsigned batch_count;
     unsigned batch_max;
-    bool exclusive;       /* a place_first batch is in flight */
-    unsigned whole_left;  /* of WHOLE_PER_RECORD, in the record that is being built */
-    int64_t place_credit; /* bytes that may go in place before they have to; below 0: owed */
-    uint64_t active_ns;   /* when a batch was last issued or completed */
+    bool exclusive;     /* a place_first batch is in flight */
+    uint64_t active_ns; /* when a batch was last issued or completed */
 };
 
 /* The logs that wait for a record, and all logs by the age of theirs (log.c). */
@@ -131,6 +134,7 @@ struct storage_queues {
     uint64_t lazy_bytes;
     uint32_t floor_head, floor_tail;
     uint32_t oldest, youngest;
+    uint32_t ageing; /* the oldest log whose renewal has not begun */
 };
 
 #endif

@@ -408,6 +408,7 @@ static const struct mistake mistakes[] = {
     {9, "raft: {heartbeat: 100ms}", 0, "at most a third"},
     {9, "raft: {election_timeout: 150ms}", 0, "expected a list of two durations"},
     {9, "raft: {election_timeout: [1s, 1s]}", 0, "expected a range"},
+    {11, "worker: {pace: 500us, idle: spin}", 0, "worker.pace is set, expected worker.idle: block"},
     {11, "worker: {lcore: -2}", 0, "lcore is '-2', expected -1 to 1023"},
     {11, "worker: {count: 17}", 0, "expected 1 to 16"},
     {11, "worker: {count: 2, lcores: [1, 1]}", 0, "lcores names 1 twice"},

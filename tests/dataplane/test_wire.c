@@ -114,6 +114,14 @@ static void make_forward(struct datagram *datagram)
     forward->begin_byte = 50;
 }
 
+static void make_pack(struct datagram *datagram)
+{
+    begin(datagram, LEAT_WIRE_FORWARD, sizeof(struct leat_wire_forward), 24);
+    struct leat_wire_forward *forward = body_of(datagram);
+    forward->total_bytes = 24;
+    forward->flags = LEAT_FORWARD_KEYED | 1u << LEAT_FORWARD_MORE_SHIFT;
+}
+
 static void make_forwarded(struct datagram *datagram)
 {
     begin(datagram, LEAT_WIRE_FORWARDED, sizeof(struct leat_wire_forwarded), 0);
@@ -220,7 +228,7 @@ static void (*const makers[])(struct datagram *) = {
     make_append,      make_reply,        make_hello,   make_heartbeat,  make_forward,
     make_forwarded,   make_admin,        make_tail,    make_tail_reply, make_repair,
     make_repair_data, make_administered, make_operate, make_operated,   make_probe,
-    make_report,      make_usage,        make_note,    make_conflict,
+    make_report,      make_usage,        make_note,    make_conflict,   make_pack,
 };
 #define MAKERS (sizeof(makers) / sizeof(makers[0]))
 
@@ -487,6 +495,12 @@ static void each_body_field_is_checked(void **state)
     BODY(make_forward, leat_wire_forward, body->flags = LEAT_FORWARD_CLOSE); /* nor does this */
     BODY(make_forward, leat_wire_forward, body->condition = 1);              /* without its flag */
     BODY(make_forward, leat_wire_forward, body->begin_byte = 51);
+    BODY(make_forward, leat_wire_forward,
+         body->flags = 1u << LEAT_FORWARD_MORE_SHIFT); /* a piece */
+    BODY(make_pack, leat_wire_forward, body->total_bytes = 32);
+    BODY(make_pack, leat_wire_forward, body->flags |= LEAT_FORWARD_BATCH);
+    BODY(make_pack, leat_wire_forward, body->flags |= LEAT_FORWARD_CONDITION);
+    BODY(make_pack, leat_wire_forward, body->flags |= LEAT_FORWARD_AGAIN);
     BODY(make_forward, leat_wire_forward, body->begin_byte = UINT32_MAX - 49);
     BODY(make_operate, leat_wire_operate, body->operation = 0);
     BODY(make_operate, leat_wire_operate, body->operation = 3);

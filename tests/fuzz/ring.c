@@ -155,6 +155,12 @@ void path_stalls(struct peer_table *peers, unsigned peer, unsigned other)
     (void)peers, (void)peer, (void)other;
 }
 
+uint32_t forward_pack_bytes(const struct node_log *log)
+{
+    (void)log;
+    return 1000;
+}
+
 bool forward_record(struct node_log *log, const struct leat_uuid *client,
                     const struct node_append *append, bool oldest)
 {

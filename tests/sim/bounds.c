@@ -43,6 +43,7 @@ static const struct sim_bounds table[] = {
     {"journal_doublings", 0, 2, SIM_ANY},
     {"zero_segments", 0, 1, SIM_ANY},
     {"yields", 0, 2, SIM_ANY},
+    {"pace_us", 0, 10000, SIM_ANY},
     {"election_ms", 50, 5000, SIM_ANY},
     {"heartbeat_ms", 5, 1000, SIM_ANY},
     {"session_s", 1, 86400, SIM_ANY},

@@ -63,6 +63,7 @@ static void node_configure(struct sim_node *node, unsigned number)
     config->mtu_bytes = (uint16_t)draw.mtu;
     config->worker_count = (uint32_t)draw.workers;
     config->idle = draw_blocks() ? LEAT_IDLE_BLOCK : draw.yields ? LEAT_IDLE_YIELD : LEAT_IDLE_SPIN;
+    config->pace_ns = draw_blocks() ? draw.pace_us * SIM_US : 0;
     config->lcore = -1;
     config->writes_in_flight_max = (uint32_t)draw.writes_in_flight;
     config->journal_bytes = draw_journal_bytes();

@@ -82,6 +82,8 @@ static void draw_cluster(void)
     draw.yields = world_draw(STREAM_DRAW, 2);
     if (world_draw(STREAM_SLEEP, 3) == 0)
         draw.yields = 2;
+    if (world_draw(STREAM_SLEEP, 3) == 0)
+        draw.pace_us = world_log_uniform(STREAM_SLEEP, 50, 10000);
     draw.clients = world_between(STREAM_DRAW, 1, 4);
     draw.appends = pick(1000, 1400);
     draw.payload_bytes = pick(16, 65536);

@@ -32,6 +32,7 @@
     X(writes_in_flight, "journal records at one time")                                             \
     X(zero_segments, "segments are written with zeros ahead of need")                              \
     X(yields, "idle workers spin (0), yield (1) or block (2)")                                     \
+    X(pace_us, "workers that block read the rings at most so often")                               \
     X(election_ms, "least election timeout; the most is twice that")                               \
     X(heartbeat_ms, "time between heartbeats")                                                     \
     X(session_s, "sessions expire")                                                                \

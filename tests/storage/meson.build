@@ -13,13 +13,13 @@ endif
 
 # Each start reads the whole journal: over the small ring most tests show the same in a third of the time.
 # Some keep the ring that nodes have, for its layout or for its room for logs.
-whole_ring = ['format', 'life', 'many', 'write']
+whole_ring = ['behind', 'format', 'life', 'many', 'write']
 storage_test_args = {'genesis': '-DRIG_LOGS=3', 'random_ring': '-DRIG_LOGS=10', 'again': '-DRIG_LOGS=10',
   'large': '-DRIG_SEGMENT=0x1000000ull'}
 
 foreach name : ['format', 'write', 'segments', 'votes', 'journal', 'life', 'space', 'scrub', 'images', 'random',
     'random_ring', 'again', 'many', 'genesis', 'arena', 'reuse', 'before_cut', 'prove', 'large', 'witness', 'missing',
-    'join']
+    'join', 'behind', 'drafts']
   test('storage_' + name,
     executable('test_storage_' + name, 'test_' + (name == 'random_ring' ? 'random' : name) + '.c',
       storage_test_sources, c_args: storage_test_args.get(name, []),

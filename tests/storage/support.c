@@ -52,6 +52,7 @@ void rig_format_larger(struct rig *rig, uint32_t journal_doublings)
         .node_id = 1,
         .worker_count = 1,
         .segments_ahead = 1,
+        .spares_max = 1,
         .zero_segments = true,
     };
     rig->boot.bytes[0] = 0xb0;

@@ -300,6 +300,30 @@ static void records_and_blocks_in_flight(void **state)
         rig_write(&rig, 1);
         rig_turn(&rig);
     }
+    assert_int_equal(fake_queued(), 3); /* the first block goes in place with its record */
+    fake.newest_first = true;
+    fake.held = false;
+    rig_settle(&rig);
+    all_images();
+}
+
+/* A write behind the rounds, a record that does not wait for it, and a whole entry that does. */
+static void blocks_behind_the_rounds(void **state)
+{
+    (void)state;
+    in_flight_at_once();
+    for (int i = 0; i < 2; i++)
+        rig_append_durably(&rig, 1, 3900);
+    fake.held = true;
+    leat_storage_commit(rig.storage, 1, rig.logs[1].reported_end);
+    rig_append(&rig, 1, 3900);
+    rig_write(&rig, 1);
+    rig_turn(&rig);
+    assert_true(fake_queued() == 2 && fake_is_write_to(1, ".segment"));
+    rig_append(&rig, 1, LEAT_JOURNAL_TAIL_BYTES_MAX);
+    rig_write_lazily(&rig, 1);
+    rig.now_ns += (uint64_t)LEAT_STORAGE_LAZY_MOST * LEAT_STORAGE_LAZY_NS;
+    rig_turn(&rig);
     assert_int_equal(fake_queued(), 4);
     fake.newest_first = true;
     fake.held = false;
@@ -456,6 +480,7 @@ int main(void)
         CASE(blocks_in_place_one_at_a_time),
         CASE(four_records_in_flight),
         CASE(records_and_blocks_in_flight),
+        CASE(blocks_behind_the_rounds),
         CASE(a_cut_and_what_is_written_over_it),
         CASE(a_cut_behind_writes_in_flight),
         CASE(blocks_that_wait),

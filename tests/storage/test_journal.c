@@ -111,6 +111,7 @@ static void what_is_left_lies_where_the_next_record_goes(void **state)
     while (idle->journal.live_at == first_at)
         rig_append_durably(&rig, 1, 100);
     uint64_t again = newest_sequence();
+    rig_append_durably(&rig, 1, 30000); /* in place: this log needs that record no more */
     while (rig.storage->journal.ring_head < first_at + ROUND)
         rig_append_durably(&rig, 1, 100);
     assert_int_equal(rig.storage->journal.ring_head, first_at + ROUND);
@@ -449,10 +450,11 @@ static void inspection_changes_nothing_and_verifies(void **state)
     (void)state;
     char error[256];
     struct leat_digest digest;
-    for (int i = 0; i < 30; i++)
-        rig_append_durably(&rig, 1, 1300); /* blocks in place, and some that are not yet */
+    for (int i = 0; i < 30; i++) /* blocks in place, and some that are not yet */
+        rig_append_durably(&rig, 1, i == 0 ? 30000 : 400);
     uint64_t end = rig.logs[1].reported_end;
-    assert_true(end > LEAT_PLACE_BYTES_MAX + 2 * LEAT_BLOCK_BYTES);
+    assert_in_range(leat_storage_placed_pos(rig.storage, 1), 3 * LEAT_BLOCK_BYTES,
+                    end - 2 * LEAT_BLOCK_BYTES);
     assert_int_equal(
         leat_inspect(rig.directory, ~0u, take_finding, NULL, NULL, error, sizeof(error)),
         LEAT_EINUSE);

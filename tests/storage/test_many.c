@@ -109,22 +109,23 @@ static void a_thousand_logs_are_found_where_they_were(void **state)
     crash_and_find_all();
 }
 
-/* They grow alike, so all have enough to place at once: 8 MiB, beside records of 150 KiB. */
-static void a_larger_ring_places_longer_pieces_in_turns(void **state)
+/* They grow alike, so all have enough to place at once: 16 MiB, beside records of 150 KiB. */
+static void many_logs_place_long_pieces_behind_the_rounds(void **state)
 {
     (void)state;
     const struct leat_storage_counters *counters = start(128, 1024, 1);
     while (many[0].chain.position < 2 * LEAT_BLOCK_BYTES) /* first blocks do not wait */
         append_to_all();
+    const struct leat_storage_counters first = *counters;
     while (counters->journal_bytes < 2 * LEAT_JOURNAL_BYTES + LEAT_JOURNAL_BYTES / 4) {
-        struct leat_storage_counters before = *counters;
+        for (uint32_t i = 0; i < count; i++)
+            leat_storage_commit(rig.storage, many[i].index, many[i].chain.position);
         append_to_all();
-        assert_in_range(counters->segment_bytes - before.segment_bytes,
-                        (counters->segment_writes - before.segment_writes) * 2 *
-                            LEAT_PLACE_BYTES_MAX,
-                        3 * (counters->journal_bytes - before.journal_bytes));
     }
+    uint64_t writes = counters->segment_writes - first.segment_writes;
     assert_true(counters->segment_bytes > LEAT_JOURNAL_BYTES);
+    assert_true(counters->segment_bytes > writes * (64u << 10));
+    assert_int_equal(counters->placing_rounds, first.placing_rounds);
     crash_and_find_all();
 }
 
@@ -132,6 +133,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_thousand_logs_are_found_where_they_were),
-        cmocka_unit_test(a_larger_ring_places_longer_pieces_in_turns)};
+        cmocka_unit_test(many_logs_place_long_pieces_behind_the_rounds)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -8,9 +8,11 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "background/background.h"
 #include "disk_fake.h"
 #include "state.h"
 
@@ -22,7 +24,7 @@ static int setup(void **state)
 {
     fake_reset();
     rig_format(&the_rig);
-    the_rig.config.segments_ahead = 2;
+    the_rig.config.segments_ahead = the_rig.config.spares_max = 2;
     rig_start(&the_rig);
     *state = &the_rig;
     return 0;
@@ -115,7 +117,7 @@ static void a_trimmed_file_is_a_segment_to_come(void **state)
     fill_to(rig, 3 * RIG_SEGMENT + 1000);
     ino_t first = inode_at(rig, 0), second = inode_at(rig, 1), third = inode_at(rig, 2);
     trim_to(rig, 3);
-    assert_int_equal(segment_of(rig, first), BASES); /* it was there when the node started */
+    assert_int_equal(segment_of(rig, first), BASES); /* two are kept */
     assert_int_equal(segment_of(rig, second), 1);    /* they wait, below the log */
     assert_int_equal(segment_of(rig, third), 2);
     want_more(rig);
@@ -128,15 +130,14 @@ static void a_trimmed_file_is_a_segment_to_come(void **state)
     assert_int_equal(inode_at(rig, next), third);
 }
 
-/* What waits below the log is unlinked by the next life; what was renamed is prepared. */
+/* What waits below the log does so in the next life too; what was renamed is prepared. */
 static void a_crash_while_it_waits(void **state)
 {
     struct rig *rig = *state;
     ino_t second = trim_two(rig);
     goes_on(rig, 3);
-    rig_prepare_all(rig);
-    assert_int_equal(segment_of(rig, second), BASES);
-    goes_on(rig, 5);
+    want_more(rig);
+    goes_on(rig, now_at(rig, second));
 }
 
 static void a_crash_before_it_is_filled(void **state)
@@ -188,22 +189,48 @@ static void what_a_reader_has_open_is_emptied(void **state)
     close(fd);
 }
 
+static void what_a_reader_has_closed_is_used_again(void **state)
+{
+    struct rig *rig = *state;
+    fill_to(rig, 3 * RIG_SEGMENT + 1000);
+    ino_t second = inode_at(rig, 1);
+    assert_int_equal(close(leat_storage_segment_fd(rig->storage, 1, RIG_SEGMENT)), 0);
+    assert_int_equal(close(leat_storage_segment_fd(rig->storage, 1, 2 * RIG_SEGMENT)), 0);
+    trim_to(rig, 3);
+    want_more(rig);
+    goes_on(rig, now_at(rig, second));
+}
+
+/* The reader has closed its descriptor, and keeps a mapping. */
+static void what_a_reader_has_mapped_is_not(void **state)
+{
+    struct rig *rig = *state;
+    fill_to(rig, 3 * RIG_SEGMENT + 1000);
+    ino_t second = inode_at(rig, 1);
+    int fd = leat_storage_segment_fd(rig->storage, 1, RIG_SEGMENT);
+    void *mapping = mmap(NULL, RIG_SEGMENT, PROT_READ, MAP_SHARED, fd, 0);
+    assert_true(mapping != MAP_FAILED);
+    close(fd);
+    trim_to(rig, 3);
+    want_more(rig);
+    assert_int_equal(segment_of(rig, second), BASES);
+    munmap(mapping, RIG_SEGMENT);
+}
+
 static void a_former_life_may_have_passed_it(void **state)
 {
     struct rig *rig = *state;
-    ino_t inodes[4];
     fill_to(rig, 3 * RIG_SEGMENT + 1000);
+    int fd = leat_storage_segment_fd(rig->storage, 1, RIG_SEGMENT);
     rig_stop(rig);
     rig_start(rig);
     fill_to(rig, rig->logs[1].chain.position + 1); /* committed in this life */
-    for (unsigned i = 0; i < 4; i++)
-        inodes[i] = inode_at(rig, i);
+    ino_t second = inode_at(rig, 1), third = inode_at(rig, 2);
     trim_to(rig, 3);
     want_more(rig);
-    for (unsigned i = 0; i < 3; i++)
-        assert_int_equal(segment_of(rig, inodes[i]), BASES);
-    assert_int_equal(segment_of(rig, inodes[3]), 3);
-    goes_on(rig, 5);
+    assert_int_equal(segment_of(rig, second), BASES);
+    goes_on(rig, now_at(rig, third));
+    close(fd);
 }
 
 /* Trims to the fourth segment while a read of the second is on its way. */
@@ -265,6 +292,19 @@ static void what_has_another_name_keeps_its_bytes(void **state)
     assert_int_equal(inode_at(rig, 1), 0);
     assert_int_equal(stat(backup, &status), 0);
     assert_int_equal(status.st_size, RIG_SEGMENT);
+    assert_int_equal(unlink(backup), 0);
+}
+
+static void a_spare_that_gets_another_name_is_not_overwritten(void **state)
+{
+    struct rig *rig = *state;
+    char path[600], backup[620];
+    ino_t second = trim_two(rig);
+    rig_segment_path(rig, 1, RIG_SEGMENT, path);
+    snprintf(backup, sizeof(backup), "%s/backup", rig->directory);
+    assert_int_equal(link(path, backup), 0);
+    want_more(rig);
+    assert_int_equal(segment_of(rig, second), BASES);
     assert_int_equal(unlink(backup), 0);
 }
 
@@ -336,6 +376,34 @@ static void a_pool_has_its_size(void **state)
     goes_on(rig, 12);
 }
 
+/* Shrinks the spares of a log that has just used so many segments. */
+static uint64_t spares_kept(struct rig *rig, uint32_t used, bool space_is_short)
+{
+    struct log *log = &rig->storage->logs[1];
+    log->background.prepared_now = log->background.prepared_before = used;
+    rig->storage->background.space_is_short = space_is_short;
+    while (spares_shrink(rig->storage, 1) != SPARES_NONE_LEFT)
+        ;
+    uint64_t kept = 0;
+    for (unsigned i = 0; i < 8; i++)
+        kept += inode_at(rig, i) != 0;
+    return kept;
+}
+
+static void a_busy_log_keeps_more_spares(void **state)
+{
+    struct rig *rig = *state;
+    rig->storage->config.spares_max = 6;
+    fill_to(rig, 8 * RIG_SEGMENT + 1000);
+    leat_storage_trim(rig->storage, 1, 8 * RIG_SEGMENT);
+    while (leat_storage_base_pos(rig->storage, 1) < 8 * RIG_SEGMENT)
+        rig_turn(rig);
+    assert_int_equal(spares_kept(rig, 100, false), 6);
+    assert_int_equal(spares_kept(rig, 4, false), 4);
+    assert_int_equal(spares_kept(rig, 0, false), 2);
+    assert_int_equal(spares_kept(rig, 100, true), 0);
+}
+
 static void a_waiting_write_comes_first(void **state)
 {
     struct rig *rig = *state;
@@ -373,16 +441,18 @@ int main(void)
         CASE(a_crash_before_it_is_filled),
         CASE(a_cut_below_what_is_prepared),
         CASE(what_a_reader_has_open_is_emptied),
+        CASE(what_a_reader_has_closed_is_used_again),
+        CASE(what_a_reader_has_mapped_is_not),
         CASE(a_former_life_may_have_passed_it),
         CASE(what_a_read_names_is_unlinked),
-        CASE(a_full_disk_has_room_for_what_was_trimmed),
         CASE(a_read_of_what_was_emptied_is_no_damage),
-        CASE(a_full_disk_has_room_for_what_was_trimmed),
         CASE(what_has_another_name_keeps_its_bytes),
         CASE(a_full_disk_has_room_for_what_was_trimmed),
         CASE(space_goes_back_where_it_is_short),
         CASE(a_log_to_be_made_gets_it),
         CASE(a_pool_has_its_size),
+        CASE(a_spare_that_gets_another_name_is_not_overwritten),
+        CASE(a_busy_log_keeps_more_spares),
         CASE(a_waiting_write_comes_first),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -353,6 +353,7 @@ static void a_repair_of_what_was_trimmed_ends(void **state)
     (void)state;
     char path[600];
     unsigned before = rig.events[LEAT_STORAGE_REPAIRED];
+    int reader = leat_storage_segment_fd(rig.storage, 1, 0); /* so that the file is no spare */
     assert_int_equal(leat_storage_repair_begin(rig.storage, 1, 0), LEAT_OK);
     step();
     for (uint64_t at = 0; at < RIG_SEGMENT; at += PIECE)
@@ -365,6 +366,7 @@ static void a_repair_of_what_was_trimmed_ends(void **state)
     rig_prepare_all(&rig);
     rig_segment_path(&rig, 1, 0, path);
     assert_false(rig_file_exists(path));
+    assert_int_equal(close(reader), 0);
 }
 
 static void a_repair_may_be_abandoned(void **state)

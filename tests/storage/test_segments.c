@@ -360,7 +360,7 @@ static void a_trim_unlinks_after_its_record(void **state)
     fill_to(rig, 3 * RIG_SEGMENT + 1000);
     leat_storage_trim(rig->storage, 1, 2 * RIG_SEGMENT);
     rig_prepare_all(rig);
-    rig_segment_path(rig, 1, 0, path);  /* of an earlier life: not used again (test_reuse.c) */
+    rig_segment_path(rig, 1, 0, path);  /* only the next one is kept as a spare (test_reuse.c) */
     assert_true(rig_file_exists(path)); /* the record is not written yet */
     while (leat_storage_base_pos(rig->storage, 1) < 2 * RIG_SEGMENT)
         rig_turn(rig);
@@ -443,6 +443,7 @@ static bool install_until(struct rig *rig, unsigned writes, uint64_t base_pos)
 static void install_at_each_step(struct rig *rig, uint64_t base_pos)
 {
     bool done = false;
+    int reader = leat_storage_segment_fd(rig->storage, 1, 0); /* so that the file is no spare */
     for (unsigned writes = 0; !done; writes++) {
         uint64_t old_end = rig->logs[1].reported_end;
         done = install_until(rig, writes, base_pos);
@@ -466,6 +467,8 @@ static void install_at_each_step(struct rig *rig, uint64_t base_pos)
     char path[600];
     rig_segment_path(rig, 1, 0, path);
     assert_false(rig_file_exists(path));
+    if (reader >= 0)
+        close(reader);
     rig_append_durably(rig, 1, 3000);
     uint64_t end = rig->logs[1].reported_end;
     reopen(rig);

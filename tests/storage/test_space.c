@@ -197,7 +197,8 @@ static void a_block_that_cannot_be_read_is_damage(void **state)
     (void)state;
     static uint8_t buffer[65536] __attribute__((aligned(4096)));
     for (int i = 0; i < 40; i++)
-        rig_append_durably(&rig, 1, 2000);
+        rig_append(&rig, 1, 2000);
+    rig_append_durably(&rig, 1, 2000);
     fake.bad_block = 5 * 4096;
     assert_int_equal(leat_storage_read(rig.storage, 1, 0, 65536, buffer, NULL), LEAT_OK);
     while (rig.reads < 1 || rig.events[LEAT_STORAGE_DAMAGE] < 1)

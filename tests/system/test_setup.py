@@ -88,7 +88,7 @@ def before_and_after(cluster):
     check(sorted(os.listdir(cluster.dir)) == before, "doctor changes nothing")
     check(set(found) == {"config", "node", "card", "iommu", "huge_pages", "numa", "cores", "governor", "limits",
                          "io_uring", "clock", "filesystem", "write_cache", "flush", "arenas", "path", "at_rest",
-                         "swap", "encryption"}, f"{set(found)}")
+                         "swap", "encryption", "pace"}, f"{set(found)}")
     expect(found, "node", "skipped")
     expect(found, "encryption", "warning", "cleartext", "leat cert init")
     expect(found, "io_uring", "ok")
@@ -133,6 +133,22 @@ def at_rest(cluster):
     expect(found(volume, other), "at_rest", "ok", "is encrypted")
     expect(found(volume, other), "swap", "warning", "is not encrypted", "swapoff")
     expect(found(volume, config), "swap", "ok", "is encrypted")
+
+
+def quota_and_stolen_time(cluster):
+    config = init(cluster, "shared", "--hosts", "10.0.0.1")[0]
+    stat = os.path.join(cluster.dir, "stat")
+
+    def found(quota, stolen):
+        with open(stat, "w", encoding="utf-8") as file:
+            file.write(f"cpu  800 0 100 90000 500 0 0 {stolen} 0 0\n")
+        return doctor(config, f"{sysfs({'fs/cgroup/cpu.max': f'{quota} 100000'}, {})}\nmount --bind {stat} /proc/stat")
+    expect(found("max", 5), "pace", "ok")
+    expect(found("max", 100), "pace", "warning", "steals 10%", "worker.pace: 500us")
+    expect(found("150000", 0), "pace", "warning", "CPU quota", "worker.pace: 500us")
+    with open(config, "a", encoding="utf-8") as file:
+        file.write("worker: {pace: 500us}\n")
+    expect(found("150000", 0), "pace", "ok", "paced")
 
 
 def cards_and_cores(cluster):
@@ -207,6 +223,7 @@ def paths(cluster):
 TESTS = [
     ("config init writes a cluster that runs", configurations, settings()),
     ("doctor before and after a start", before_and_after, settings()),
+    ("doctor recommends pacing on a shared host", quota_and_stolen_time, settings(1)),
     ("doctor judges cards, pages and cores", cards_and_cores, settings(1)),
     ("doctor reports dm-crypt under the data and swap", at_rest, settings(1)),
     ("doctor checks the second port", second_port, {"count": 1}),

@@ -9,7 +9,7 @@
  *                                          a PAD's body; RECONCILE_REPLY: struct leat_run each
  *   HELLO       struct leat_wire_hello     -
  *   HEARTBEAT   struct leat_wire_heartbeat struct leat_wire_led each (when FULL)
- *   FORWARD     struct leat_wire_forward   bytes of a client's record
+ *   FORWARD     struct leat_wire_forward   bytes of a client's record; in version 15 also a pack
  *   FORWARDED   struct leat_wire_forwarded -
  *   ADMIN       struct leat_wire_admin     struct leat_catalogue_payload: to the leader of log 0;
  *                                          in version 14 also struct leat_cluster_request
@@ -43,7 +43,7 @@
 #define LEAT_WIRE_MAGIC          0x5441454cu /* "LEAT" */
 #define LEAT_WIRE_VERSION        13u         /* of every message that it can express */
 #define LEAT_WIRE_VERSION_NAMES  14u         /* adds replicas' names and requests about nodes */
-#define LEAT_WIRE_VERSION_RELAY  15u /* adds relayed notes, and news of disks and histories */
+#define LEAT_WIRE_VERSION_RELAY  15u /* adds relayed notes, packs, news of disks and histories */
 #define LEAT_WIRE_VERSION_MAX    LEAT_WIRE_VERSION_RELAY
 #define LEAT_WIRE_NUMBER_BITS    48u
 #define LEAT_WIRE_ALIGN          8u /* where a message in a datagram begins: a multiple of it */
@@ -171,6 +171,15 @@ struct leat_wire_forward {
 _Static_assert(sizeof(struct leat_wire_forward) == 56, "no padding");
 
 #define LEAT_FORWARD_WIDE_SHIFT 20u
+/* A pack holds consecutive plain appends, laid out as in a RECORD frame. These bits of the flags
+ * count its records behind the first. Version 15. */
+#define LEAT_FORWARD_MORE_SHIFT 12u
+#define LEAT_FORWARD_MORE_MASK  (63u << LEAT_FORWARD_MORE_SHIFT)
+
+static inline uint32_t leat_forward_records(const struct leat_wire_forward *forward)
+{
+    return 1 + ((forward->flags & LEAT_FORWARD_MORE_MASK) >> LEAT_FORWARD_MORE_SHIFT);
+}
 
 static inline uint64_t leat_forward_sequence(const struct leat_wire_forward *forward)
 {

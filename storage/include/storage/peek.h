@@ -37,6 +37,7 @@ struct leat_peek_log {
     uint64_t durable_pos;
     uint64_t placed_done;
     uint64_t placed_pos;
+    uint64_t behind_pos; /* where the write behind the rounds is; UINT64_MAX: none of this epoch */
     uint64_t cut_epoch;
     uint64_t cut_pos;
     uint64_t noted_base; /* UINT64_MAX: none */

@@ -71,7 +71,7 @@ int leat_storage_format(const struct leat_format_config *config, char *error, un
 
 /* ---- open ---- */
 
-#define LEAT_PLACE_BYTES_MAX (32u << 10)
+#define LEAT_PLACE_BYTES_MAX (256u << 10)
 
 struct leat_storage_config {
     const char *directory;
@@ -83,11 +83,13 @@ struct leat_storage_config {
     uint32_t worker;
     uint32_t worker_count;
     uint32_t writes_in_flight_max; /* journal records at once; 0: the default */
-    /* Of a log wait in the smallest journal before they go in place, twice as many when it is many
-     * logs' turn, and more in a larger one; whole blocks, at most LEAT_PLACE_BYTES_MAX; 0: that. */
+    /* Committed bytes of a log that wait in the smallest journal before they go in place, and more
+     * in a larger one; whole blocks, at most LEAT_PLACE_BYTES_MAX; 0: that. */
     uint32_t place_bytes;
     uint32_t segments_ahead;    /* made ahead of need, once the active one is half full */
+    uint32_t spares_max;        /* trimmed files that a busy log keeps for reuse; 0: the default */
     bool zero_segments;         /* and written with zeros, not only reserved (ADR 0086) */
+    bool is_paced;              /* lazy writes wait longer */
     bool witness_rounds;        /* write the vote slots soon after the journal moved (witness.c) */
     uint64_t scrub_bytes_per_s; /* of sealed segments, by the helper; 0: none are read */
     uint32_t lock_wait_ms;      /* for a dead owner's last writes */
@@ -259,16 +261,25 @@ void leat_storage_write(struct leat_storage *storage, uint32_t index, uint64_t w
  * - for that longest time once more bytes wait than a journal entry holds;
  * - but only until LEAT_STORAGE_LAZY_BYTES wait for each LEAT_STORAGE_LAZY_LOGS logs, and at least
  *   LEAT_STORAGE_LAZY_MOST times as many.
- * No log waits with more than an eighth of its arena, which is half of the largest window. */
-#define LEAT_STORAGE_LAZY_NS    1000000u
-#define LEAT_STORAGE_LAZY_BYTES (64u << 10)
-#define LEAT_STORAGE_LAZY_LOGS  16u
-#define LEAT_STORAGE_LAZY_MOST  8u
+ * A paced worker's writes wait for LEAT_STORAGE_PACED_NS, or for LEAT_STORAGE_PACED_TIMES times
+ * LEAT_STORAGE_LAZY_BYTES. No log waits with more than an eighth of its arena, which is half of the
+ * largest window. */
+#define LEAT_STORAGE_LAZY_NS     1000000u
+#define LEAT_STORAGE_LAZY_BYTES  (64u << 10)
+#define LEAT_STORAGE_LAZY_LOGS   16u
+#define LEAT_STORAGE_LAZY_MOST   8u
+#define LEAT_STORAGE_PACED_NS    50000000u
+#define LEAT_STORAGE_PACED_TIMES 16u
 void leat_storage_write_lazily(struct leat_storage *storage, uint32_t index, uint64_t write_seq,
                                const struct leat_chain *end);
 
 /* What waits lazily waits no longer. */
 void leat_storage_hurry(struct leat_storage *storage);
+
+/* Collects the rows of the segments' indexes. The caller passes committed frames in order, before
+ * it tells their commit. Returns the position below which it may leave frames out. */
+uint64_t leat_storage_index_frame(struct leat_storage *storage, uint32_t index, uint64_t position,
+                                  const struct leat_frame *frame);
 
 /* Told whenever it rises: goes into the next record that is written anyway. */
 void leat_storage_commit(struct leat_storage *storage, uint32_t index, uint64_t commit_d);
@@ -406,8 +417,8 @@ int leat_storage_read(struct leat_storage *storage, uint32_t index, uint64_t pos
 int leat_storage_prove(struct leat_storage *storage, uint32_t index, uint64_t position);
 
 /* A new read-only descriptor of the sealed segment with base `position`, for a reader (H3); its
- * file is never recycled. Returns the descriptor, LEAT_ETRIMMED, LEAT_EAGAIN (not sealed yet), or
- * as leat_storage_prove(). Worker's thread; opens a file. */
+ * file is not recycled while that is open. Returns the descriptor, LEAT_ETRIMMED, LEAT_EAGAIN (not
+ * sealed yet), or as leat_storage_prove(). Worker's thread; opens a file. */
 int leat_storage_segment_fd(struct leat_storage *storage, uint32_t index, uint64_t position);
 
 /* As above, of the segment's sparse index (base/segment_index.h). The helper makes it when the
@@ -466,6 +477,7 @@ struct leat_storage_counters {
     uint64_t journal_bytes;
     uint64_t segment_writes;
     uint64_t segment_bytes;
+    uint64_t placing_rounds; /* journal records whose completion waited for a segment write */
     uint64_t vote_writes;
     uint64_t floor_records;
     uint64_t reemitted_logs;
@@ -474,10 +486,12 @@ struct leat_storage_counters {
     uint64_t resubmitted;   /* short writes and EAGAIN */
     uint64_t logs_created;
     uint64_t logs_deleted;
-    uint64_t full_waits;     /* preparations that found no space */
-    uint64_t scrubbed_bytes; /* read by the helper to verify sealed segments */
-    uint64_t damages;        /* segments reported damaged */
-    uint64_t repairs;        /* segments put in place */
+    uint64_t full_waits;        /* preparations that found no space */
+    uint64_t scrubbed_bytes;    /* read by the helper to verify sealed segments */
+    uint64_t indexed_bytes;     /* of the segments whose index was written */
+    uint64_t recycled_segments; /* files of trimmed segments that were used again */
+    uint64_t damages;           /* segments reported damaged */
+    uint64_t repairs;           /* segments put in place */
 };
 
 /* The worker's thread. */

@@ -22,8 +22,11 @@
     X(rollbacks)                                                                                   \
     X(catchup_reads)                                                                               \
     X(forwards_in)                                                                                 \
+    X(packs)                                                                                       \
+    X(packs_split)                                                                                 \
     X(damages)                                                                                     \
     X(repairs)                                                                                     \
+    X(recycled)                                                                                    \
     X(segments)                                                                                    \
     X(aged)                                                                                        \
     X(trimmed)                                                                                     \

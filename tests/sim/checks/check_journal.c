@@ -34,6 +34,9 @@ static void entry_look(unsigned node, const struct log *log, const struct leat_j
                    "when the node started: that one's bytes would come back",
                    node + 1, leat_peek_log(log).log_id, (unsigned long)entry->end_pos,
                    (unsigned long)found->end_pos);
+    if (entry->placed_pos > leat_peek_log(log).behind_pos)
+        world_fail("V1", "node %u's journal says that log %u is in place to %lu, during that write",
+                   node + 1, entry->log_id, (unsigned long)entry->placed_pos);
     if (serves && serves->core.damaged && !(entry->flags & LEAT_JOURNAL_DAMAGED))
         world_fail("V5",
                    "node %u's journal says nothing of the damage of log %u, whose claim is not met",

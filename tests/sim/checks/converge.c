@@ -31,6 +31,8 @@ void check_log_reached(const struct node_log *log)
     reached.catchup_reads += counters->catchup_reads;
     reached.txn_reads += counters->part_reads;
     reached.forwards_in += counters->forwards_in;
+    reached.packs += counters->packs_in;
+    reached.packs_split += counters->packs_split;
     reached.damages += counters->damages;
     reached.repairs += counters->repairs;
 }
@@ -45,6 +47,8 @@ void check_end(void)
             check_log_reached(log);
             reached.segments += log->core.memory_pos / log->shape.segment_bytes;
             reached.trimmed += log->core.base_pos / log->shape.segment_bytes;
+            if (log->env->number == id)
+                reached.recycled += leat_storage_counters(log->env->storage)->recycled_segments;
             if (log->env->number == id) /* once a worker */
                 reached.ring_rounds +=
                     leat_peek(log->env->storage).ring_head / draw_journal_bytes();

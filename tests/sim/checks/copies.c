@@ -45,11 +45,13 @@ static struct tail *tail_room(struct copies *copies)
     return &copies->tails[copies->count++];
 }
 
-/* Records may complete before older ones do. */
+/* Records may complete before older ones do. The parts of a long tail come newest first. */
 static void tail_add(struct copies *copies, const struct tail *tail)
 {
     struct tail *to = tail_room(copies);
-    for (; to > &copies->tails[copies->first] && to[-1].at > tail->at; to--)
+    for (; to > &copies->tails[copies->first] &&
+           (to[-1].at > tail->at || (to[-1].at == tail->at && to[-1].end > tail->end));
+         to--)
         *to = to[-1];
     *to = *tail;
 }
@@ -80,9 +82,8 @@ static void entry_complete(struct copies *copies, const struct leat_journal_entr
         copies->installed = installed;
     }
     if (entry->cut_epoch > copies->cut_epoch) {
-        for (uint32_t i = copies->count;
-             i > copies->first && copies->tails[i - 1].end > entry->end_pos; i--)
-            copies->tails[i - 1].end = entry->end_pos;
+        for (uint32_t i = copies->first; i < copies->count; i++)
+            copies->tails[i].end = min_u64(copies->tails[i].end, entry->end_pos);
         copies->cut_epoch = entry->cut_epoch;
         copies->cut_pos = entry->end_pos;
     } else if (entry->cut_epoch < copies->cut_epoch) {

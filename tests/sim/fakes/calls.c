@@ -341,6 +341,7 @@ static void stat_fill(const struct sim_inode *inode, struct stat64 *status)
     status->st_mode = modes[inode->kind];
     status->st_size = (off_t)inode->bytes;
     status->st_ino = inode->number;
+    status->st_nlink = inode->kind == INODE_DISK;
     status->st_uid = geteuid();
     status->st_dev = inode->host ? inode->host->number + 1 : 0;
 }
@@ -449,7 +450,7 @@ int __wrap_fcntl64(int fd, int command, ...)
     const struct sim_open *open = open_of(fd);
     if (!open)
         return refuse(EBADF);
-    if (command == F_SETLEASE && open->inode->references > 1)
+    if (command == F_SETLEASE && open->inode->references > (open->inode->host ? 2 : 1)) /* a name */
         return refuse(EAGAIN);
     return command == F_GETFL ? open->flags : 0;
 }

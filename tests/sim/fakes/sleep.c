@@ -175,7 +175,10 @@ void leat_waitset_wait(struct leat_waitset *set, uint64_t now_ns, uint64_t until
     if (triggered)
         return;
     check_queues(worker, thread->process->host->number);
-    check_rings(worker, thread->process->host->number);
+    /* A paced worker reads the rings when its pause ends. */
+    if (until_ns > worker->clients.paced_until_ns ||
+        until_ns > now_ns + worker->env.config->pace_ns)
+        check_rings(worker, thread->process->host->number);
     if (early && !thread->process->signaled) {
         thread->sleep.quiet_until_ns = until_ns;
         thread->sleep.output_count = output_count(worker);

@@ -58,6 +58,7 @@ bool doctor_list_has(const char *list, long number);
 
 void doctor_card(struct doctor *doctor);
 void doctor_host(struct doctor *doctor);
+void doctor_pace(struct doctor *doctor);
 void doctor_disk(struct doctor *doctor);
 void doctor_at_rest(struct doctor *doctor, const char *data_path);
 void doctor_links(struct doctor *doctor);

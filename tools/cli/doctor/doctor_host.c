@@ -178,6 +178,7 @@ void doctor_host(struct doctor *doctor)
 {
     check_isolation(doctor);
     check_governor(doctor);
+    doctor_pace(doctor);
     check_limits(doctor);
     check_io_uring(doctor);
     check_clock(doctor);

@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * leat doctor: does the host withhold the processors? Then `worker.pace` shortens the tail latency.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "doctor.h"
+
+#define CGROUPS           "/sys/fs/cgroup"
+#define STOLEN_FIELD      8u /* of the first line of /proc/stat */
+#define STOLEN_SHARE_MOST 0.01
+
+/* The process' place in the unified hierarchy, or "". */
+static void cgroup_of(pid_t pid, char group[DOCTOR_TEXT_BYTES])
+{
+    char line[DOCTOR_TEXT_BYTES];
+    (void)snprintf(line, sizeof(line), pid != 0 ? "/proc/%d/cgroup" : "/proc/self/cgroup",
+                   (int)pid);
+    FILE *file = fopen(line, "re");
+    group[0] = 0;
+    while (file && fgets(line, sizeof(line), file)) {
+        if (strncmp(line, "0::", 3) == 0)
+            (void)snprintf(group, DOCTOR_TEXT_BYTES, "%.*s", (int)strcspn(line + 3, "\n"),
+                           line + 3);
+    }
+    if (file)
+        (void)fclose(file);
+}
+
+/* A quota of any ancestor applies too. */
+static bool has_quota(pid_t pid)
+{
+    char group[DOCTOR_TEXT_BYTES];
+    char quota[DOCTOR_TEXT_BYTES];
+    cgroup_of(pid, group);
+    for (;;) {
+        if (doctor_read(quota, CGROUPS "%s/cpu.max", group) && strtol(quota, NULL, 10) > 0)
+            return true;
+        char *last = strrchr(group, '/');
+        if (!last)
+            break;
+        *last = 0;
+    }
+    return doctor_read(quota, CGROUPS "/cpu/cpu.cfs_quota_us") && strtol(quota, NULL, 10) > 0;
+}
+
+/* Of the time since boot in which a processor had work. */
+static double stolen_share(void)
+{
+    char line[DOCTOR_TEXT_BYTES];
+    double busy = 0;
+    double ticks = 0;
+    if (!doctor_read(line, "/proc/stat") || strncmp(line, "cpu ", 4) != 0)
+        return 0;
+    char *at = line + 4;
+    for (unsigned field = 1; field <= STOLEN_FIELD; field++) {
+        ticks = strtod(at, &at);
+        bool is_idle = field == 4 || field == 5;
+        busy += is_idle ? 0 : ticks;
+    }
+    return busy > 0 ? ticks / busy : 0;
+}
+
+void doctor_pace(struct doctor *doctor)
+{
+    char cause[64] = "a CPU quota applies";
+    const struct leat_config *config = doctor->config;
+    if (!has_quota(doctor->pid)) {
+        double stolen = stolen_share();
+        if (stolen <= STOLEN_SHARE_MOST) {
+            doctor_say(doctor, "pace", DOCTOR_OK, "no CPU quota and little stolen time");
+            return;
+        }
+        (void)snprintf(cause, sizeof(cause), "the host steals %.0f%% of the busy time",
+                       100 * stolen);
+    }
+    if (config && config->pace_ns != 0) {
+        doctor_say(doctor, "pace", DOCTOR_OK, "%s, and the workers are paced", cause);
+        return;
+    }
+    doctor_say(doctor, "pace", DOCTOR_WARNING, "%s, which lengthens the tail latency", cause);
+    doctor_fix(doctor, "editor %s  # and set worker.pace: 500us, with worker.idle: block",
+               config ? config->path : "/etc/leat/leat.yaml");
+}
