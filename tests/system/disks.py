@@ -86,7 +86,7 @@ class Disk:
 
     def fill(self, leave=0):
         """A file that takes what there is but `leave` bytes: most of it is not written, only taken."""
-        with open(os.path.join(self.place, "filler"), "ab") as filler:
+        with open(os.path.join(self.place, "filler"), "ab", buffering=0) as filler:
             take = self.left() - leave
             while take > MIB:
                 try:
