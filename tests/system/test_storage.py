@@ -139,6 +139,20 @@ def trimmed_under_a_tail(cluster):
 
 # ---- damage ----
 
+def fill_last_segment(cluster, leader):
+    """Appends until the last segment is most of the way full, so that the journal has no copy of its first part."""
+    cluster.level()
+    while not 5 * SEGMENT // 8 <= leader.now()["durable"] % SEGMENT <= 7 * SEGMENT // 8:
+        done = subprocess.run([LEAT, "append", "--socket", leader.socket], input=("x" * 40000 + "\n") * 4,
+                              capture_output=True, text=True, timeout=60)
+        check(done.returncode == 0, f"append: {done.stderr}")
+        cluster.level()
+
+
+def flip_last_segment(node, end):
+    flip(segments(node)[end - end % SEGMENT], SEGMENT // 8)
+
+
 def stopped_follower(cluster, clean):
     """A follower with some segments of log, stopped; and what it held durable."""
     leader = cluster.start()
@@ -146,7 +160,7 @@ def stopped_follower(cluster, clean):
     ledger = load(cluster, leader, size=5000)
     grows(follower, 2 * SEGMENT + SEGMENT // 2)
     stop(ledger)
-    cluster.level()
+    fill_last_segment(cluster, leader)
     end = follower.now()["durable"]
     if clean:
         follower.stop()
@@ -174,15 +188,13 @@ def mended(cluster, leader, follower, said):
 
 def segment_damaged(cluster):
     leader, follower, end = stopped_follower(cluster, clean=True)
-    base = max(b for b in segments(follower) if b < end)
-    flip(segments(follower)[base], (end - base) // 2)
+    flip_last_segment(follower, end)
     mended(cluster, leader, follower, "damaged at")
 
 
 def segment_damaged_with_memory(cluster):
     leader, follower, end = stopped_follower(cluster, clean=False)
-    base = max(b for b in segments(follower) if b < end)
-    flip(segments(follower)[base], (end - base) // 2)
+    flip_last_segment(follower, end)
     mended(cluster, leader, follower, "log 1: ")
 
 
@@ -312,14 +324,13 @@ def every_replica_damaged(cluster):
     ledger = load(cluster, leader, size=5000)
     grows(leader, SEGMENT)
     stop(ledger)
-    cluster.level()
+    fill_last_segment(cluster, leader)
     end = leader.now()["durable"]
     for node in cluster.nodes:
         node.stop()  # a clean stop: all of it counts as acknowledged
         shutil.rmtree(node.arena, ignore_errors=True)
     for node in cluster.nodes:
-        base = max(b for b in segments(node) if b < end)
-        flip(segments(node)[base], (end - base) // 2)
+        flip_last_segment(node, end)
         node.start()
     for node in cluster.nodes:
         wait_for(lambda: node.now()["damaged"], f"node {node.id} to say that it is damaged")
