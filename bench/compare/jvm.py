@@ -1,45 +1,23 @@
 # SPDX-License-Identifier: Apache-2.0
 """Aeron Cluster and Apache Kafka: fetching them, and running three nodes of each under the drivers in jvm/."""
 import base64
+import contextlib
 import glob
 import json
 import os
 import shutil
 import socket
+import subprocess
 import uuid
-from collections.abc import Iterable
-from typing import NamedTuple
 
-from systems import Failed, free_ports, listens
-from workload import Contender, Figures, call
+from loads import FULL, ONE_CORE, RETENTION_BYTES, SINGLE, STEADY, Point, Stream
+from systems import Failed, NotUp, free_ports, listens
+from workload import Figures, call
 
 SOURCES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "jvm")
 COPY_GOAL = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"
 JAVA = ["java", "-XX:+UseParallelGC", "-XX:-UsePerfData", "-Xms1g", "-Xmx1g",
         "--add-opens", "java.base/jdk.internal.misc=ALL-UNNAMED", "--add-opens", "java.base/java.util.zip=ALL-UNNAMED"]
-
-
-class Point(NamedTuple):
-    size: int
-    inflight: int
-    rate: int = 0  # appends a second; 0: the window is kept full
-
-    @property
-    def name(self) -> str:
-        return f"{self.size} B at {self.rate:,}/s" if self.rate else f"{self.size} B, {self.inflight:,} in flight"
-
-
-POINTS = [Point(64, 4096), Point(64, 1), *(Point(288, 4096, rate) for rate in (10_000, 100_000, 500_000))]
-
-ONE_CORE = ("taskset", "--cpu-list", str(max(os.sched_getaffinity(0))))
-
-
-def figures_of(seen: Figures) -> Figures:
-    """Of the JSON object of a driver."""
-    if seen["errors"] or not seen["appends"]:
-        raise Failed(f"{seen['errors']} appends failed, and {seen['appends']} ended")
-    return {"rate": seen["appends"] / seen["seconds"], "p50": seen["p50_us"], "p99": seen["p99_us"],
-            "p99.9": seen["p999_us"], "cores": (seen["servers_cpu_s"] + seen["client_cpu_s"]) / seen["seconds"]}
 
 
 def prepare(build: str) -> str:
@@ -67,28 +45,41 @@ def versions(build: str) -> list[str]:
             call("java", "--version").splitlines()[0]]
 
 
-class Jvm(Contender):
-    # Light loads run first, so that they do not inherit a heavy load's backlog or garbage.
-    ORDER = sorted(POINTS, key=lambda point: point.rate or point.inflight * 1000)
-    launcher: tuple[str, ...] = ()
+class Jvm(Stream):
+    """The load's JVM stays up for all rows. It reads a request from each line of its input, and answers in JSON."""
     single_warming: float = 1 / 3  # of --jvm-warm
+    driver: "subprocess.Popen[str] | None" = None
+    acknowledged = 0.0
 
     def java(self, *words: str) -> list[str]:
         return [*self.launcher, *JAVA, "-cp", prepare(self.build), *words]
 
-    def drive(self, *words: str) -> list[Figures]:
-        """Runs the points of ORDER in one JVM, after loads that warm the JIT of the client and the nodes."""
-        warming = [f"{point.size}:{point.inflight}:{point.rate}:0:{self.options.jvm_warm * share}"
-                   for point, share in ((POINTS[0], 1 / 3), (POINTS[1], self.single_warming), (POINTS[3], 1 / 3))]
-        points = [f"{point.size}:{point.inflight}:{point.rate}:{self.options.warm}:{self.options.seconds}"
-                  for point in self.ORDER]
-        out = call(*self.java(*words), self.pids(), *warming, *points)
-        return [json.loads(line) for line in out.splitlines() if line.startswith("{")]
+    def start_driver(self, *words: str) -> None:
+        """Also runs the loads that warm the JIT of the client and the nodes."""
+        with open(os.path.join(self.folder, "node0.log"), "ab") as log:
+            self.driver = subprocess.Popen([*self.java(*words), self.pids()], stdin=subprocess.PIPE,
+                                           stdout=subprocess.PIPE, stderr=log, text=True)
+        for point, share in ((FULL, 1 / 3), (SINGLE, self.single_warming), (STEADY, 1 / 3)):
+            self.run(point, 0, self.options.jvm_warm * share)
 
-    def named(self, seen: list[Figures]) -> list[tuple[str, Figures]]:
-        return [(point.name, figures_of(one)) for point, one in zip(self.ORDER, seen[-len(POINTS):])]
+    def ask(self, request: str) -> Figures:
+        assert self.driver and self.driver.stdin and self.driver.stdout
+        with contextlib.suppress(BrokenPipeError):
+            print(request, file=self.driver.stdin, flush=True)
+        for line in self.driver.stdout:
+            if line.startswith("{"):
+                return dict(json.loads(line))
+        raise Failed(f"{self.name}: the client ended: {self.last_words(0)}")
+
+    def run(self, point: Point, warm: float, seconds: float) -> Figures:
+        seen = self.ask(f"{point.size}:{point.inflight}:{point.rate}:{warm}:{seconds}")
+        self.acknowledged += seen["acknowledged"]
+        return seen
 
     def close(self) -> None:
+        if self.driver:
+            self.driver.kill()
+            self.driver.wait()
         for node in self.nodes:
             node.kill()
         super().close()
@@ -118,7 +109,7 @@ class Aeron(Jvm):
         with open(os.path.join(self.folder, "node1.log"), encoding="utf-8", errors="replace") as log:
             return "role LEADER" in log.read()
 
-    def rows(self) -> Iterable[tuple[str, Figures]]:
+    def start(self) -> None:
         ports = free_ports(15, socket.SOCK_DGRAM)
         members = "|".join(",".join([str(i), *(f"127.0.0.1:{port}" for port in ports[5 * i:5 * i + 5])])
                            for i in range(3))
@@ -126,7 +117,29 @@ class Aeron(Jvm):
             self.spawn(i + 1, *self.java(*self.properties(), "AeronNode", str(i), self.place(i + 1), self.memory(i),
                                          members))
         self.wait(self.leads, "a leader")
-        return self.named(self.drive(*self.properties(), "AeronLoad", self.memory(0)))
+        self.start_driver(*self.properties(), "AeronLoad", self.memory(0))
+
+    def tell_nodes(self, name: str, value: int) -> None:
+        for number in (1, 2, 3):
+            path = os.path.join(self.place(number), name)
+            with open(path + ".new", "w", encoding="ascii") as file:
+                file.write(str(value))
+            os.rename(path + ".new", path)
+
+    def retain(self) -> None:
+        self.tell_nodes("retain", RETENTION_BYTES)
+
+    def check_stored(self) -> None:
+        def has_all(number: int) -> bool:
+            with open(os.path.join(self.folder, f"node{number}.log"), encoding="utf-8", errors="replace") as log:
+                return f"stored {self.acknowledged:.0f}\n" in log.read()
+
+        self.tell_nodes("count", 1)
+        try:
+            self.wait(lambda: sum(map(has_all, (1, 2, 3))) >= 2, "a majority to have recorded them")
+        except NotUp as error:
+            raise Failed(f"{self.name}: the client counted {self.acknowledged:.0f} appends; {error}; "
+                         f"the leader: {self.last_words(1)}") from error
 
     def close(self) -> None:
         super().close()
@@ -161,13 +174,14 @@ class Kafka(Jvm):
             "listeners": f"PLAINTEXT://127.0.0.1:{ports[number - 1]},CONTROLLER://127.0.0.1:{ports[number + 2]}",
             "controller.listener.names": "CONTROLLER", "log.dirs": os.path.join(self.place(number), "data"),
             "num.network.threads": 1, "num.io.threads": 2, "log.cleaner.enable": "false",
+            "log.retention.check.interval.ms": 500, "log.initial.task.delay.ms": 0, "log.segment.delete.delay.ms": 0,
             "broker.session.timeout.ms": 60000, "controller.quorum.fetch.timeout.ms": 10000}
         path = os.path.join(self.place(number), "server.properties")
         with open(path, "w", encoding="utf-8") as file:
             file.writelines(f"{name}={value}\n" for name, value in settings.items())
         return path
 
-    def rows(self) -> Iterable[tuple[str, Figures]]:
+    def start(self) -> None:
         ports = free_ports(6)
         cluster = base64.urlsafe_b64encode(uuid.uuid4().bytes).decode().rstrip("=")
         paths = [self.configure(number, ports) for number in (1, 2, 3)]
@@ -177,8 +191,12 @@ class Kafka(Jvm):
         for number, path in enumerate(paths, 1):
             self.spawn(number, *self.java("kafka.Kafka", path))
         self.wait(lambda: all(map(listens, ports[:3])), "the brokers to listen")
-        *seen, end = self.drive("KafkaLoad", ",".join(f"127.0.0.1:{port}" for port in ports[:3]))
-        acknowledged = sum(one["acknowledged"] for one in seen)
-        if acknowledged != end["records"]:
-            raise Failed(f"kafka: the client counted {acknowledged} appends, the partition has {end['records']}")
-        return self.named(seen)
+        self.start_driver("KafkaLoad", ",".join(f"127.0.0.1:{port}" for port in ports[:3]))
+
+    def retain(self) -> None:
+        self.ask(f"retain:{RETENTION_BYTES}")
+
+    def check_stored(self) -> None:
+        records = self.ask("count")["records"]
+        if records != self.acknowledged:
+            raise Failed(f"kafka: the client counted {self.acknowledged:.0f} appends, the partition has {records}")

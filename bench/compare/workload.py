@@ -28,11 +28,6 @@ def call(*words: object, seconds: float = 600, **options: Any) -> str:
     return str(done.stdout)
 
 
-def settle() -> None:
-    """Waits for the writeback and the deletions of the previous system. They stall the disk for hundreds of ms."""
-    os.sync()
-
-
 class Contender(System):
     """A system that is started once in a round, and then measures all its rows."""
 
@@ -54,7 +49,7 @@ def run_rounds(options: argparse.Namespace, kinds: Sequence[type[Contender]], re
         for kind in [*kinds[first:], *kinds[:first]]:
             folder = tempfile.mkdtemp(prefix="leat-compare-", dir=options.directory)
             system = kind(options, folder)
-            settle()
+            os.sync()
             try:
                 for row, figures in system.rows():
                     results.setdefault((kind.name, row), []).append(figures)

@@ -17,16 +17,22 @@ def rounds(rate, *p50s):
 
 
 def ratios_are_taken_within_a_round(_):
-    text = streams.report({("leat-durable", streams.STEADY): rounds(100_000, 1, 20, 3),
-                           ("leat-udp", streams.STEADY): rounds(100_000, 5, 50, 5),
-                           ("aeron-durable", streams.STEADY): rounds(100_000, 10, 100, 10)})
-    assert "| 3 (1 to 20) | 10 (10 to 100) | at most 0.25 | 0.2 (0.1 to 0.3) | yes | 0.5 (0.5 to 0.5) |" in text, text
+    text = streams.report({("leat-durable", streams.STEADY.name): rounds(100_000, 1, 20, 3),
+                           ("leat-udp", streams.STEADY.name): rounds(100_000, 5, 50, 5),
+                           ("aeron-durable", streams.STEADY.name): rounds(100_000, 10, 100, 10)})
+    assert "| 3 (1 to 20) | 10 (10 to 100) | at most 0.3 | 0.2 (0.1 to 0.3) | yes | 0.5 (0.5 to 0.5) |" in text, text
 
 
 def an_overloaded_system_has_no_latency_and_no_verdict(_):
-    text = streams.report({("leat-durable", streams.STEADY): rounds(100_000, 1),
-                           ("aeron-durable", streams.STEADY): rounds(60_000, 777)})
+    text = streams.report({("leat-durable", streams.STEADY.name): rounds(100_000, 1),
+                           ("aeron-durable", streams.STEADY.name): rounds(60_000, 777)})
     assert "| overloaded |" in text and "777" not in text and "| yes |" not in text, text
+
+
+def each_target_names_rows_that_its_systems_run(_):
+    for target in streams.TARGETS:
+        for kind, row, _ in (target.ours, target.yardstick):
+            assert row == streams.ALONE or row in [point.name for point in kind.points], target.title
 
 
 def a_bound_finds_a_loss_within_the_spread(_):
@@ -39,4 +45,4 @@ def a_bound_finds_a_loss_within_the_spread(_):
 
 if __name__ == "__main__":
     sys.exit(tap.run_tests([ratios_are_taken_within_a_round, an_overloaded_system_has_no_latency_and_no_verdict,
-                            a_bound_finds_a_loss_within_the_spread]))
+                            each_target_names_rows_that_its_systems_run, a_bound_finds_a_loss_within_the_spread]))

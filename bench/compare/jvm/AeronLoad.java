@@ -11,7 +11,7 @@ import org.agrona.concurrent.UnsafeBuffer;
 /**
  * Sends messages to the leader of an Aeron Cluster over IPC, and waits for the service's answers.
  *
- * <p>Arguments: SHARED_MEMORY_DIRECTORY SERVER_PIDS POINT...
+ * <p>Arguments: SHARED_MEMORY_DIRECTORY SERVER_PIDS. Each line of input is a point.
  */
 public final class AeronLoad implements EgressListener {
     private static final int BURST = 256;
@@ -41,14 +41,14 @@ public final class AeronLoad implements EgressListener {
         }
     }
 
-    public static void main(String[] arguments) throws IOException, InterruptedException {
+    public static void main(String[] arguments) throws IOException {
         AeronLoad client = new AeronLoad();
         AeronCluster.Context context = new AeronCluster.Context()
             .aeronDirectoryName(arguments[0]).ingressChannel("aeron:ipc").ingressEndpoints(null)
             .egressChannel("aeron:ipc").egressListener(client).messageTimeoutNs(60_000_000_000L);
         try (AeronCluster cluster = AeronCluster.connect(context)) {
-            for (int i = 2; i < arguments.length; i++) {
-                client.load = new Load(arguments[i], arguments[1]);
+            for (String point : Load.requests()) {
+                client.load = new Load(point, arguments[1]);
                 client.run(cluster);
                 client.load.report();
             }

@@ -15,15 +15,27 @@ import io.aeron.cluster.service.ClusteredServiceContainer;
 import io.aeron.driver.MediaDriver;
 import io.aeron.logbuffer.Header;
 import java.io.File;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.atomic.AtomicLong;
 import org.agrona.DirectBuffer;
 
 /**
  * A member of an Aeron Cluster whose service answers each message with its first eight bytes.
  * Member 0 leads. The tuning comes from system properties (jvm.py).
  *
+ * <p>The file "retain" in its directory makes it purge the log's recording down to so many bytes. A
+ * real service would take a snapshot first. The file "count" makes it print how many messages it has
+ * applied, once its archive has recorded them all.
+ *
  * <p>Arguments: ID DIRECTORY SHARED_MEMORY_DIRECTORY MEMBERS
  */
 public final class AeronNode implements ClusteredService {
+    private static final long LOG_RECORDING = 0;
+    private static final long LOOK_MS = 100;
+    private final AtomicLong applied = new AtomicLong();
+    private final AtomicLong appliedPosition = new AtomicLong();
     private Cluster cluster;
 
     @Override
@@ -34,6 +46,8 @@ public final class AeronNode implements ClusteredService {
     @Override
     public void onSessionMessage(ClientSession session, long timestamp, DirectBuffer buffer,
                                  int offset, int length, Header header) {
+        appliedPosition.lazySet(header.position());
+        applied.lazySet(applied.get() + 1);
         long result = session.offer(buffer, offset, Long.BYTES);
         while (result == Publication.BACK_PRESSURED || result == Publication.ADMIN_ACTION) {
             cluster.idleStrategy().idle();
@@ -61,7 +75,36 @@ public final class AeronNode implements ClusteredService {
     @Override
     public void onTerminate(Cluster ended) {}
 
-    public static void main(String[] arguments) throws InterruptedException {
+    private static void purge(AeronArchive archive, long retainedBytes) {
+        long segmentBytes = Archive.Configuration.segmentFileLength();
+        long start = (archive.getRecordingPosition(LOG_RECORDING) - retainedBytes)
+            / segmentBytes * segmentBytes;
+        if (start > archive.getStartPosition(LOG_RECORDING)) {
+            archive.purgeSegments(LOG_RECORDING, start);
+        }
+    }
+
+    private void serveFiles(Path directory, AeronArchive.Context context)
+        throws IOException, InterruptedException {
+        Path retain = directory.resolve("retain");
+        Path count = directory.resolve("count");
+        while (!Files.exists(retain) && !Files.exists(count)) {
+            Thread.sleep(LOOK_MS);
+        }
+        try (AeronArchive archive = AeronArchive.connect(context)) {
+            for (;; Thread.sleep(LOOK_MS)) {
+                long messages = applied.get();
+                if (Files.exists(count)
+                    && archive.getRecordingPosition(LOG_RECORDING) >= appliedPosition.get()) {
+                    System.out.println("stored " + messages);
+                } else if (Files.exists(retain)) {
+                    purge(archive, Long.parseLong(Files.readString(retain)));
+                }
+            }
+        }
+    }
+
+    public static void main(String[] arguments) throws IOException, InterruptedException {
         int id = Integer.parseInt(arguments[0]);
         File clusterDirectory = new File(arguments[1], "cluster");
         String aeronDirectory = arguments[2];
@@ -83,10 +126,16 @@ public final class AeronNode implements ClusteredService {
                 .appointedLeaderId(0).ingressChannel("aeron:udp?term-length=64k")
                 .isIpcIngressAllowed(true).replicationChannel(anyPort)
                 .archiveContext(archiveClient.clone()));
+        AeronNode node = new AeronNode();
         ClusteredServiceContainer.launch(
             new ClusteredServiceContainer.Context().aeronDirectoryName(aeronDirectory)
                 .clusterDir(clusterDirectory).archiveContext(archiveClient.clone())
-                .clusteredService(new AeronNode()));
-        Thread.currentThread().join();
+                .clusteredService(node));
+        try {
+            node.serveFiles(Path.of(arguments[1]), archiveClient.clone());
+        } catch (RuntimeException error) {
+            error.printStackTrace();
+            Runtime.getRuntime().halt(1); // a node that no longer purges must not be measured
+        }
     }
 }

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -33,8 +36,7 @@ final class Load {
     private int latencyCount;
 
     /** A point is SIZE:INFLIGHT:RATE:WARM:SECONDS. Rate 0 keeps the window full. */
-    Load(String point, String serverPids) throws IOException, InterruptedException {
-        settle();
+    Load(String point, String serverPids) {
         beganNs = System.nanoTime();
         String[] parts = point.split(":");
         size = Integer.parseInt(parts[0]);
@@ -45,11 +47,10 @@ final class Load {
         toNs = fromNs + (long) (Double.parseDouble(parts[4]) * SECOND_NS);
     }
 
-    /** The previous point's writeback must not stall this one. */
-    private static void settle() throws IOException, InterruptedException {
-        if (new ProcessBuilder("sync").inheritIO().start().waitFor() != 0) {
-            throw new IOException("sync failed");
-        }
+    /** The lines of standard input: one request each. */
+    static Iterable<String> requests() {
+        return new BufferedReader(new InputStreamReader(System.in, StandardCharsets.US_ASCII))
+            .lines()::iterator;
     }
 
     private static double cpuSeconds(String pid) throws IOException {
@@ -128,8 +129,9 @@ final class Load {
         Arrays.sort(latencies, 0, latencyCount);
         System.out.printf(Locale.ROOT,
             "{\"acknowledged\":%d,\"appends\":%d,\"errors\":%d,\"seconds\":%.3f,\"p50_us\":%.2f,"
-                + "\"p99_us\":%.2f,\"p999_us\":%.2f,\"servers_cpu_s\":%.3f,\"client_cpu_s\":%.3f}%n",
+                + "\"p99_us\":%.2f,\"p999_us\":%.2f,\"max_us\":%.2f,\"servers_cpu_s\":%.3f,"
+                + "\"client_cpu_s\":%.3f}%n",
             ended - errors, appends, errors, (toNs - fromNs) / 1e9, quantileUs(0.5),
-            quantileUs(0.99), quantileUs(0.999), cpu[0], cpu[1]);
+            quantileUs(0.99), quantileUs(0.999), quantileUs(1), cpu[0], cpu[1]);
     }
 }
