@@ -14,6 +14,7 @@
 
 #include "base/assert.h"
 #include "base/crc.h"
+#include "dataplane/wire_items.h"
 #include "base/records.h"
 
 static const uint16_t wire_body_bytes[LEAT_WIRE_KIND_LAST + 1] = {
@@ -32,6 +33,7 @@ static const uint16_t wire_body_bytes[LEAT_WIRE_KIND_LAST + 1] = {
     [LEAT_WIRE_OPERATED] = sizeof(struct leat_wire_operated),
     [LEAT_WIRE_PROBE] = sizeof(struct leat_wire_probe),
     [LEAT_WIRE_REPORT] = sizeof(struct leat_wire_report),
+    [LEAT_WIRE_LOGS] = sizeof(struct leat_wire_logs),
     [LEAT_WIRE_USAGE] = sizeof(struct leat_wire_usage),
     [LEAT_WIRE_NOTE] = sizeof(struct leat_wire_note),
     [LEAT_WIRE_CONFLICT] = sizeof(struct leat_wire_conflict),
@@ -85,6 +87,26 @@ static bool wire_log_is_valid(const struct leat_message *message, uint32_t paylo
     default:
         return message->run_count == 0 && payload_bytes == 0;
     }
+}
+
+static bool wire_item_is_valid(const struct leat_wire_item *item)
+{
+    if (item->kind == LEAT_MESSAGE_APPEND_ACK)
+        return item->payload_bytes == 0;
+    return item->kind == LEAT_MESSAGE_APPEND && item->payload_bytes % LEAT_WIRE_ALIGN == 0 &&
+           item->durable_pos == 0 && item->position <= UINT64_MAX - item->payload_bytes;
+}
+
+static bool wire_logs_are_valid(const struct leat_wire_logs *logs, uint32_t payload_bytes)
+{
+    uint64_t at = 0;
+    while (at + sizeof(struct leat_wire_item) <= payload_bytes) {
+        const struct leat_wire_item *item = leat_wire_item_at(logs + 1, (uint32_t)at);
+        if (!wire_item_is_valid(item))
+            return false;
+        at += leat_wire_item_extent(item);
+    }
+    return at == payload_bytes && at > 0;
 }
 
 static bool wire_hello_is_valid(const struct leat_wire_hello *hello, uint32_t payload_bytes)
@@ -242,6 +264,8 @@ static bool wire_body_is_valid(const struct leat_wire_header *header, const void
     switch ((enum leat_wire_kind)header->kind) {
     case LEAT_WIRE_LOG:
         return wire_log_is_valid(body, header->payload_bytes);
+    case LEAT_WIRE_LOGS:
+        return wire_logs_are_valid(body, header->payload_bytes);
     case LEAT_WIRE_HELLO:
         return wire_hello_is_valid(body, header->payload_bytes);
     case LEAT_WIRE_HEARTBEAT:

@@ -8,7 +8,7 @@ node_folders = {
   'common': ['conflicts.c', 'held.c', 'logger.c', 'pause.c', 'shared.c'],
   'catalogue': ['access.c', 'catalogue.c', 'catalogue_state.c', 'changes.c', 'directory.c', 'placement.c', 'planner.c',
                 'forced.c', 'forced_plan.c', 'guards.c', 'racks.c', 'rebalance.c'],
-  'peer': ['conflict.c', 'gate.c', 'hello.c', 'marks.c', 'outsiders.c', 'path.c', 'peers.c', 'probe.c',
+  'peer': ['conflict.c', 'gate.c', 'hello.c', 'items.c', 'marks.c', 'outsiders.c', 'path.c', 'peers.c', 'probe.c',
            'replay.c', 'roster.c', 'seal.c'],
   'secure': ['attempt.c', 'handshaker.c', 'requirement.c', 'sessions.c'],
   'log': ['absence.c', 'arena.c', 'assemble.c', 'balance.c', 'cut.c', 'heartbeats.c', 'history.c', 'links.c', 'log.c',

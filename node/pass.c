@@ -15,10 +15,10 @@
 #define PASS_EVENTS_MAX 256u
 #define PASS_WAIT_NS    1000000000u
 /* Commits of more busy logs than these are told at most once in so long and log. */
-#define PASS_FEW_LOGS  4u
+#define PASS_FEW_LOGS  LEAT_TABLE_SIZE(4u, 1u)
 #define PASS_COMMIT_NS 16000u
 /* Of fewer in the next pass: clients hear first, and what they append at once takes it along. */
-#define PASS_NEXT_NS 1u
+#define PASS_NEXT_NS LEAT_CORE_HOLD_BRIEF_NS
 
 void node_fatal(struct node_worker *worker, int error, const char *format, ...)
 {
@@ -39,6 +39,15 @@ static void pass_step(struct node_log *log, enum leat_input_kind kind, uint64_t 
 {
     struct leat_core_input input = {.kind = kind, .now_ns = log->env->now_ns, .sequence = sequence};
     leat_core_step(&log->core, &input);
+}
+
+/* A leader whose disk is the first sleeps on, until the acknowledgement that commits. */
+static void pass_written(struct node_log *log, uint64_t sequence)
+{
+    worker_catch_up(log);
+    pass_step(log, LEAT_INPUT_PERSISTED, sequence);
+    if (!leat_core_awaits_followers(&log->core))
+        worker_wake(log);
 }
 
 /* Of a log that comes or goes. */
@@ -80,11 +89,12 @@ static unsigned pass_storage(struct node_worker *worker)
             pass_take_life(worker, &events[i]);
             continue;
         }
+        if (events[i].kind == LEAT_STORAGE_WRITTEN) {
+            pass_written(log, events[i].sequence);
+            continue;
+        }
         worker_wake(log);
         switch (events[i].kind) {
-        case LEAT_STORAGE_WRITTEN:
-            pass_step(log, LEAT_INPUT_PERSISTED, events[i].sequence);
-            break;
         case LEAT_STORAGE_VOTED:
             pass_step(log, LEAT_INPUT_VOTE_PERSISTED, events[i].sequence);
             break;
@@ -113,6 +123,7 @@ static unsigned pass_storage(struct node_worker *worker)
         case LEAT_STORAGE_REPAIRED:
             repair_done(log, events[i].sequence, events[i].result);
             break;
+        case LEAT_STORAGE_WRITTEN:
         case LEAT_STORAGE_CREATED:
         case LEAT_STORAGE_DELETED:
             LEAT_ASSERT(!"a log that serves");
@@ -403,10 +414,13 @@ static void pass_timers(struct node_worker *worker)
 static void pass_logs(struct node_worker *worker, unsigned *work)
 {
     uint32_t first = pass_first(worker);
+    worker->peers.collects_items = worker->logs.active_count > 1;
     for (uint32_t i = first; i < worker->logs.active_count; i++)
         pass_log(worker, worker->logs.active[i], work);
     for (uint32_t i = 0; i < first && i < worker->logs.active_count; i++)
         pass_log(worker, worker->logs.active[i], work);
+    if (worker->peers.collects_items)
+        items_flush(&worker->peers);
 }
 
 static void pass_apply(struct node_worker *worker)

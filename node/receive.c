@@ -7,19 +7,14 @@
 #include "seal.h"
 #include "worker.h"
 
-static void pass_take_log(struct node_worker *worker, struct node_log *log, unsigned peer,
-                          const struct leat_wire_view *view)
+/* `message` has this worker's member indexes. */
+static void pass_step_message(struct node_worker *worker, struct node_log *log,
+                              const struct leat_message *message, const uint8_t *payload,
+                              uint32_t payload_bytes)
 {
-    const struct node_peer *from = &worker->peers.all[peer];
-    struct leat_message copy = *(const struct leat_message *)view->body;
-    const struct leat_message *message = &copy;
-    copy.from = from->member; /* each worker has its own member indexes */
-    copy.to = worker->env.self;
-    const struct node_link *link = &from->links[view->header->worker];
     bool carries = message->kind == LEAT_MESSAGE_APPEND && message->begin_pos < message->end_pos;
-    if (message->from_incarnation != link->incarnation || message->term >= LEAT_TERM_MAX ||
-        message->memory_pos < message->durable_pos ||
-        (carries && message->end_pos - message->begin_pos != view->payload_bytes) ||
+    if (message->term >= LEAT_TERM_MAX || message->memory_pos < message->durable_pos ||
+        (carries && message->end_pos - message->begin_pos != payload_bytes) ||
         (message->kind == LEAT_MESSAGE_RECONCILE_REPLY &&
          message->begin_pos % log->shape.segment_bytes != 0)) {
         worker->env.drops[LEAT_WIRE_DROP_BODY]++;
@@ -32,7 +27,7 @@ static void pass_take_log(struct node_worker *worker, struct node_log *log, unsi
         .kind = LEAT_INPUT_MESSAGE,
         .now_ns = worker->env.now_ns,
         .message = message,
-        .runs = (const struct leat_run *)(const void *)view->payload,
+        .runs = (const struct leat_run *)(const void *)payload,
     };
     leat_core_step(&log->core, &input);
     if (!carries) {
@@ -41,9 +36,55 @@ static void pass_take_log(struct node_worker *worker, struct node_log *log, unsi
         return;
     }
     if (leat_core_admits(&log->core, message))
-        log_receive(log, message, view->payload, view->payload_bytes);
+        log_receive(log, message, payload, payload_bytes);
     else
         worker->env.drops[LEAT_WIRE_DROP_UNRECONCILED]++;
+}
+
+static void pass_take_log(struct node_worker *worker, struct node_log *log, unsigned peer,
+                          const struct leat_wire_view *view)
+{
+    struct leat_message message = *(const struct leat_message *)view->body;
+    message.from = worker->peers.all[peer].member;
+    message.to = worker->env.self;
+    if (message.from_incarnation == view->header->from_incarnation)
+        pass_step_message(worker, log, &message, view->payload, view->payload_bytes);
+    else
+        worker->env.drops[LEAT_WIRE_DROP_BODY]++;
+}
+
+/* NULL, and counted: the log is not here, or the peer's worker does not host it. */
+static struct node_log *pass_find_log(struct node_worker *worker, const struct node_peer *peer,
+                                      unsigned from_worker, uint32_t log_id, uint32_t generation)
+{
+    struct node_log *log = worker_log(&worker->logs, log_id);
+    if (log && log->generation == generation && from_worker == peers_worker_of(peer, log_id))
+        return log;
+    worker->env.drops[LEAT_WIRE_DROP_LOG]++;
+    return NULL;
+}
+
+__attribute__((noinline)) static void pass_take_items(struct node_worker *worker,
+                                                      const struct node_peer *peer,
+                                                      const struct leat_wire_view *view)
+{
+    const struct leat_wire_logs *logs = view->body;
+    struct leat_message message = {.from = peer->member,
+                                   .to = worker->env.self,
+                                   .from_incarnation = view->header->from_incarnation,
+                                   .to_incarnation = logs->to_incarnation};
+    for (uint32_t at = 0; at < view->payload_bytes;) {
+        const struct leat_wire_item *item = leat_wire_item_at(view->payload, at);
+        at += leat_wire_item_extent(item);
+        struct node_log *log =
+            pass_find_log(worker, peer, view->header->worker, item->log_id, item->log_generation);
+        if (!log)
+            continue;
+        worker_wake(log);
+        log->counters.items_in++;
+        leat_wire_item_expand(item, &message);
+        pass_step_message(worker, log, &message, (const uint8_t *)(item + 1), item->payload_bytes);
+    }
 }
 
 static void pass_take_probe(struct node_worker *worker, unsigned index,
@@ -115,13 +156,14 @@ static bool pass_take_message(struct node_worker *worker, const struct leat_pack
         pass_take_note(worker, index, link, view);
         return true;
     }
-    struct node_log *log = worker_log(&worker->logs, view->header->log_id);
-    if (!log || log->generation != view->header->log_generation ||
-        view->header->worker != peers_worker_of(peer, log->id)) {
-        worker->env.drops[LEAT_WIRE_DROP_LOG]++;
+    if (view->header->kind == LEAT_WIRE_LOGS) {
+        if (peers_take_once(&worker->peers, link, view->header))
+            pass_take_items(worker, peer, view);
         return true;
     }
-    if (!peers_take_once(&worker->peers, link, view->header))
+    struct node_log *log = pass_find_log(worker, peer, view->header->worker, view->header->log_id,
+                                         view->header->log_generation);
+    if (!log || !peers_take_once(&worker->peers, link, view->header))
         return true;
     worker_wake(log);
     if (view->header->kind == LEAT_WIRE_LOG)

@@ -190,8 +190,10 @@ static void core_extend(struct leat_core *core, uint64_t position)
         if (core->role == LEAT_LEADER && run.term == core->term)
             core->term_end = position;
     }
+    bool is_awaited =
+        core->hold_ns <= LEAT_CORE_HOLD_BRIEF_NS || core->memory_pos < core->memory_wanted;
     core->memory_pos = position;
-    if (core->config.accepts_replicated)
+    if (core->config.accepts_replicated && is_awaited)
         core->ack_due = true;
     else if (core->ack_since_ns == 0)
         core->ack_since_ns = core->now_ns;

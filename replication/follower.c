@@ -62,6 +62,8 @@ void follower_append(struct leat_core *core, const struct leat_message *message)
         core->behind_base = true;
     if (!(message->flags & LEAT_MESSAGE_LAZY))
         core->durable_wanted = max_u64(core->durable_wanted, message->end_pos);
+    if (message->flags & (LEAT_MESSAGE_LAZY | LEAT_MESSAGE_WAKEFUL))
+        core->memory_wanted = max_u64(core->memory_wanted, message->end_pos);
     /* what goes on from here is acknowledged when it is verified (core_extend); bytes that were
      * there already, or that leave a gap, at once: an acknowledgement was lost, or bytes were */
     bool goes_on = message->begin_pos <= core->memory_pos && message->end_pos > core->memory_pos;

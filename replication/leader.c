@@ -283,6 +283,13 @@ bool leader_rests(const struct leat_core *core)
     return true;
 }
 
+bool leat_core_awaits_followers(const struct leat_core *core)
+{
+    return core->role == LEAT_LEADER && core->write_issued_end == core->memory_pos &&
+           !core->damage_ended && core->notices == 0 && core->commit_d < core->durable_pos &&
+           quorum_position(core, true) <= core->commit_d;
+}
+
 static bool leader_round_is_answered(const struct leat_core *core, uint64_t round)
 {
     uint64_t answered = member_bit(core->config.self);

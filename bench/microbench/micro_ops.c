@@ -176,8 +176,9 @@ static const struct micro_op {
     {"node: follower, 64 appends", micro_node_follower, 64, true},
     {"node: leader, 1024 forwarded", micro_node_leader_forwarded, 1024, true},
     {"node: leader, 64 in 64 logs", micro_node_leader_many, 64, true},
-    {"node: leader, 64 replicated in 64 logs", micro_node_leader_many_replicated, 64, true},
     {"node: follower, 64 in 64 logs", micro_node_follower_many, 64, true},
+    /* Last, because followers acknowledge memory at once for a while after it. */
+    {"node: leader, 64 replicated in 64 logs", micro_node_leader_many_replicated, 64, true},
 };
 
 uint64_t micro_begin_ticks, micro_ticks;

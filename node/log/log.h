@@ -144,6 +144,7 @@ struct node_log_counters {
     uint64_t rollbacks;
     uint64_t forwards_in;
     uint64_t forward_gaps;
+    uint64_t items_in; /* messages that came inside a LOGS message */
     uint64_t packs_in;
     uint64_t packs_split; /* that began with records which the log had already */
     uint64_t damages;     /* segments found damaged */

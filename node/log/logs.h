@@ -145,6 +145,8 @@ void worker_add_log(struct log_table *logs, struct node_log *log);
 void worker_remove_log(struct log_table *logs, struct node_log *log);
 /* The log shall be gone over in this pass; what depends on the pass is made anew for it. */
 void worker_wake(struct node_log *log);
+/* Before a core takes an input while its log may sleep. */
+void worker_catch_up(struct node_log *log);
 /* Until due_ns, if nothing wakes it before. The caller takes it off the list of active ones. */
 void worker_put_to_sleep(struct node_log *log, uint64_t due_ns);
 /* Wakes the logs whose time has come. */

@@ -31,6 +31,9 @@ static void send_datagram(struct node_log *log, const struct leat_message *messa
                           uint64_t payload_pos)
 {
     unsigned peer = log->peers->of_member[message->to];
+    if (log->peers->collects_items &&
+        items_add(log->peers, peer, log->id, log->generation, message, payload))
+        return;
     unsigned to_worker = peers_worker_of(&log->peers->all[peer], log->id);
     struct datagram datagram;
     peers_header(log->peers, peer, LEAT_WIRE_LOG, &datagram.header);

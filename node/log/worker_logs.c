@@ -122,14 +122,19 @@ void worker_put_to_sleep(struct node_log *log, uint64_t due_ns)
         log->table->due_next_ns = due_ns;
 }
 
+void worker_catch_up(struct node_log *log)
+{
+    if (!log->active && log->table->spoken_ns > log->core.now_ns)
+        heartbeat_catch_up(log);
+}
+
 void worker_wake(struct node_log *log)
 {
     if (log->active)
         return;
     LEAT_ASSERT(log->table->active_count < NODE_LOGS_MAX);
     LEAT_DASSERT(log->table->awaited_bytes >= log->awaited_bytes);
-    if (log->table->spoken_ns > log->core.now_ns)
-        heartbeat_catch_up(log);
+    worker_catch_up(log);
     log->active = true;
     log->table->awaited_bytes -= log->awaited_bytes;
     log->table->active[log->table->active_count++] = log;

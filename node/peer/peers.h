@@ -20,6 +20,7 @@
 #include <stdint.h>
 
 #include "conflicts.h"
+#include "dataplane/wire_items.h"
 #include "directory.h"
 #include "env.h"
 #include "forced.h"
@@ -70,6 +71,16 @@ struct node_forwarding {
     uint64_t tried_ns;
 };
 
+/* The LOGS message that is being filled for a peer (items.c). */
+struct node_items {
+    uint32_t used_bytes;
+    uint32_t room_bytes; /* 0 while there is none */
+    uint32_t worker;
+    uint32_t last_log_id;
+    uint64_t to_incarnation;
+    uint8_t bytes[LEAT_TABLE_SIZE(8192u, 320u)];
+};
+
 /* Where a peer's address comes from (MB12). */
 enum peer_address {
     PEER_ADDRESS_FILE,
@@ -105,6 +116,7 @@ struct node_peer {
     uint8_t heard_workers;
     uint64_t added_ns;
     uint64_t retired_ns; /* when the node table was first found without it */
+    struct node_items items;
 };
 
 /* What the workers of a node share about MB15. */
@@ -121,6 +133,8 @@ struct peer_table {
     uint32_t count;        /* the highest index in use, plus one */
     uint8_t of_member[LEAT_NODES_MAX];
     uint32_t node_ids[LEAT_NODES_MAX]; /* by member index, this node's too; 0: free */
+    bool collects_items;               /* until items_flush() */
+    uint64_t has_items;                /* a bit for each index */
     uint64_t probe_due_ns;
     uint64_t probed_ns;
     bool wall_is_off;     /* the wall clock disagrees with cluster time, as logged last */
@@ -249,6 +263,12 @@ bool peers_take_once(struct peer_table *peers, struct node_link *link,
 /* The worker of a peer that hosts a log (0 while its count is not known), and the link to it. */
 unsigned peers_worker_of(const struct node_peer *peer, uint32_t log_id);
 struct node_link *peers_link(struct peer_table *peers, unsigned peer, uint32_t log_id);
+
+/* items.c, while `collects_items` is set. False: the message needs a header of its own. `payload`
+ * holds the message's whole range. */
+bool items_add(struct peer_table *peers, unsigned index, uint32_t log_id, uint32_t log_generation,
+               const struct leat_message *message, const void *payload);
+void items_flush(struct peer_table *peers);
 
 /* hello.c */
 void peers_send_hello(struct peer_table *peers, const struct hello_logs *own, unsigned peer,

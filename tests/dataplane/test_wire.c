@@ -14,6 +14,7 @@
 #include "base/crc.h"
 #include "base/rng.h"
 #include "dataplane/wire.h"
+#include "dataplane/wire_items.h"
 
 #define ROOM_BYTES 2048u
 #define SELF_NODE  2u
@@ -204,6 +205,27 @@ static void make_usage(struct datagram *datagram)
     usage->count = 3;
 }
 
+/* An APPEND of 8 bytes and an acknowledgement. */
+struct two_items {
+    struct leat_wire_logs body;
+    struct leat_wire_item append;
+    uint64_t bytes;
+    struct leat_wire_item ack;
+};
+
+static void make_logs(struct datagram *datagram)
+{
+    struct two_items *items = body_of(datagram);
+    begin(datagram, LEAT_WIRE_LOGS, sizeof(items->body), sizeof(*items) - sizeof(items->body));
+    items->append = (struct leat_wire_item){.kind = LEAT_MESSAGE_APPEND, .payload_bytes = 8};
+    items->ack = (struct leat_wire_item){.kind = LEAT_MESSAGE_APPEND_ACK};
+}
+
+static void make_logs_without_items(struct datagram *datagram)
+{
+    begin(datagram, LEAT_WIRE_LOGS, sizeof(struct leat_wire_logs), 0);
+}
+
 static void make_report_of_half_a_replica(struct datagram *datagram)
 {
     begin(datagram, LEAT_WIRE_REPORT, sizeof(struct leat_wire_report),
@@ -229,6 +251,7 @@ static void (*const makers[])(struct datagram *) = {
     make_forwarded,   make_admin,        make_tail,    make_tail_reply, make_repair,
     make_repair_data, make_administered, make_operate, make_operated,   make_probe,
     make_report,      make_usage,        make_note,    make_conflict,   make_pack,
+    make_logs,
 };
 #define MAKERS (sizeof(makers) / sizeof(makers[0]))
 
@@ -515,6 +538,14 @@ static void each_body_field_is_checked(void **state)
     BODY(make_report, leat_wire_report, body->reserved = 1);
     BODY(make_usage, leat_wire_usage, body->first = 2);
     BODY(make_usage, leat_wire_usage, body->count = LEAT_LOGS_MAX + 1);
+    BODY(make_logs, two_items, body->append.kind = LEAT_MESSAGE_NAK);
+    BODY(make_logs, two_items, body->append.payload_bytes = 4);
+    BODY(make_logs, two_items, body->append.payload_bytes = 16);
+    BODY(make_logs, two_items, body->append.payload_bytes = 80);
+    BODY(make_logs, two_items, body->append.position = UINT64_MAX - 7);
+    BODY(make_logs, two_items, body->append.durable_pos = 8);
+    BODY(make_logs, two_items, body->append.kind = LEAT_MESSAGE_APPEND_ACK);
+    REFUSED(make_logs_without_items, (void)header, BODY);
     REFUSED(make_report_of_half_a_replica, (void)header, BODY);
     BODY(make_forwarded, leat_wire_forwarded, body->error = 1);
     BODY(make_admin, leat_wire_admin, body->reserved = 1);

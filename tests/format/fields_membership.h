@@ -107,6 +107,26 @@ static const struct field leat_wire_copy_fields[] = {
     F(leat_wire_copy, size_mib, "of its segment files on the sender's disk"),
 };
 
+static const struct field leat_wire_logs_fields[] = {
+    F(leat_wire_logs, to_incarnation, "the receiver's, as every item's log knows it"),
+};
+
+static const struct field leat_wire_item_fields[] = {
+    F(leat_wire_item, log_id, "log id"),
+    F(leat_wire_item, log_generation, "as in the header of a LOG message"),
+    F(leat_wire_item, term, "the sender's"),
+    F(leat_wire_item, kind, "APPEND or APPEND_ACK"),
+    F(leat_wire_item, flags, "enum leat_message_flag"),
+    F(leat_wire_item, payload_bytes, "of the log that follow, a multiple of 8; 0 in an APPEND_ACK"),
+    F(leat_wire_item, from_name, "of the sending replica"),
+    F(leat_wire_item, to_name, "of the receiving replica"),
+    F(leat_wire_item, position, "APPEND: begin_pos. APPEND_ACK: memory_pos"),
+    F(leat_wire_item, durable_pos, "0 in an APPEND"),
+    F(leat_wire_item, commit_r, "as the sender knows it"),
+    F(leat_wire_item, commit_d, "the same"),
+    F(leat_wire_item, round, "the leader's nonce"),
+};
+
 static const struct field leat_wire_replica_fields[] = {
     F(leat_wire_replica, log_id, "log id"),
     F(leat_wire_replica, node_id, "node id"),

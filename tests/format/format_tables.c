@@ -19,6 +19,7 @@
 #include "base/message.h"
 #include "base/ring.h"
 #include "dataplane/wire.h"
+#include "dataplane/wire_items.h"
 #include "base/segment_index.h"
 #include "field.h"
 #include "storage/format.h"
@@ -119,6 +120,8 @@ static const struct table tables[] = {
     TABLE(leat_wire_replica),
     TABLE(leat_wire_usage),
     TABLE(leat_wire_copy),
+    TABLE(leat_wire_logs),
+    TABLE(leat_wire_item),
 };
 #define TABLE_COUNT (sizeof(tables) / sizeof(tables[0]))
 

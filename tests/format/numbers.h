@@ -117,7 +117,7 @@
     N(LEAT_WIRE_OPERATE)                                                                           \
     N(LEAT_WIRE_OPERATED)                                                                          \
     N(LEAT_WIRE_PROBE)                                                                             \
-    N(LEAT_WIRE_REPORT) N(LEAT_WIRE_NOTE) N(LEAT_WIRE_CONFLICT) N(LEAT_WIRE_USAGE)
+    N(LEAT_WIRE_REPORT) N(LEAT_WIRE_NOTE) N(LEAT_WIRE_CONFLICT) N(LEAT_WIRE_USAGE) N(LEAT_WIRE_LOGS)
 #define CONFLICTS(N)                                                                               \
     N(LEAT_CONFLICT_NONE)                                                                          \
     N(LEAT_CONFLICT_REMOVED)                                                                       \

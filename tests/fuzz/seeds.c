@@ -12,6 +12,7 @@
 #include "base/records.h"
 #include "base/ring.h"
 #include "dataplane/wire.h"
+#include "dataplane/wire_items.h"
 #include "fuzz.h"
 #include "net.h"
 #include "ring_steps.h"
@@ -166,6 +167,8 @@ static void put_kind(unsigned kind)
     const struct leat_wire_led led[2] = {{1, 1}, {2, 1}};
     const struct leat_catalogue_payload change = {.operation = LEAT_CATALOGUE_CREATE};
     const struct leat_wire_replica replica = {.node_id = 1, .flags = LEAT_REPLICA_DAMAGED};
+    const struct leat_wire_item items[2] = {{.log_id = 1, .kind = LEAT_MESSAGE_APPEND},
+                                            {.log_id = 2, .kind = LEAT_MESSAGE_APPEND_ACK}};
     const uint8_t bytes[24] = {0};
 #define PUT(type, payload, payload_bytes, ...)                                                     \
     do {                                                                                           \
@@ -215,6 +218,9 @@ static void put_kind(unsigned kind)
         break;
     case LEAT_WIRE_PROBE:
         PUT(leat_wire_probe, "abcd", 4, .flags = LEAT_PROBE_REPLY, .client_total = 1);
+        break;
+    case LEAT_WIRE_LOGS:
+        PUT(leat_wire_logs, items, sizeof(items), .to_incarnation = 1);
         break;
     case LEAT_WIRE_USAGE:
         PUT(leat_wire_usage, "abcdefgh", 8, .to_incarnation = 1, .count = 1);

@@ -236,7 +236,8 @@ struct cluster {
     uint64_t election_min_ns;
     uint64_t election_max_ns;
     uint64_t retransmit_ns;
-    uint64_t hold_ns; /* leat_core_hold() */
+    uint64_t hold_ns;   /* leat_core_hold() */
+    bool awaits_memory; /* as leaders tell their followers */
 
     struct leat_rng net_rng;
     struct leat_rng disk_rng;

@@ -66,6 +66,7 @@ static void plan_network(const struct plan *plan)
     if (plan_has(plan, INJECTED_SLOW_DISK))
         cluster.disk_ns = 3000000u << leat_rng_below(rng, 4);
     cluster.hold_ns = plan->seed % 4 * 700000;
+    cluster.awaits_memory = plan->seed / 4 % 2 == 0;
 }
 
 static void plan_draw(struct plan *plan, uint64_t seed)

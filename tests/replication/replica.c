@@ -497,8 +497,10 @@ static void replica_effects(struct cluster *cluster, struct replica *replica)
         replica->issued_end = effects->write_end;
     }
     for (uint32_t i = 0; i < effects->message_count; i++) {
-        const struct leat_message *message = &effects->messages[i];
+        struct leat_message *message = &effects->messages[i];
         check_message(cluster, replica, message);
+        if (message->kind == LEAT_MESSAGE_APPEND && cluster->awaits_memory)
+            message->flags |= LEAT_MESSAGE_WAKEFUL;
         if (message->kind == LEAT_MESSAGE_APPEND)
             send_append(cluster, replica, message);
         else

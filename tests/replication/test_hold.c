@@ -160,11 +160,45 @@ static void bytes_do_not_wait_for_a_slow_disk(void **state)
     assert_in_range(acknowledged_after(), HOLD_NS, HOLD_NS + 2 * TRAVEL_NS);
 }
 
-static void bytes_of_a_log_that_accepts_replicated_do_not_wait(void **state)
+static void bytes_that_are_awaited_in_memory_do_not_wait(void **state)
 {
     (void)state;
     begin_anew(true, 4 * HOLD_NS);
+    cluster.awaits_memory = true;
     assert_in_range(acknowledged_after(), 0, 2 * TRAVEL_NS);
+}
+
+static void bytes_of_a_log_that_accepts_replicated_wait_only_among_many_logs(void **state)
+{
+    (void)state;
+    begin_anew(true, HOLD_NS / 2);
+    assert_in_range(acknowledged_after(), HOLD_NS / 2 - TRAVEL_NS, HOLD_NS / 2 + 2 * TRAVEL_NS);
+    cluster.hold_ns = LEAT_CORE_HOLD_BRIEF_NS;
+    run_until(cluster.now_ns + 5000000);
+    assert_in_range(acknowledged_after(), 0, 2 * TRAVEL_NS);
+}
+
+/* Takes the leader's write by hand, before it polls. */
+static bool awaits_followers_after_its_write(void)
+{
+    struct leat_core core = leader->core;
+    struct leat_core_input written = {.kind = LEAT_INPUT_PERSISTED,
+                                      .now_ns = cluster.now_ns,
+                                      .sequence = core.write_next_seq - 1};
+    leat_core_step(&core, &written);
+    return leat_core_awaits_followers(&core);
+}
+
+static void a_leaders_write_needs_a_poll_only_if_it_commits(void **state)
+{
+    (void)state;
+    struct leat_core_peer *follower = &leader->core.peers[(leader->self + 1) % 3];
+    append_one();
+    assert_true(awaits_followers_after_its_write());
+    follower->memory_pos = follower->durable_pos = leader->core.memory_pos;
+    assert_false(awaits_followers_after_its_write());
+    leader->core.commit_r = leader->core.commit_d = leader->core.memory_pos;
+    assert_false(awaits_followers_after_its_write()); /* no acknowledgement will follow */
 }
 
 int main(void)
@@ -176,7 +210,9 @@ int main(void)
         cmocka_unit_test_setup(it_is_bounded_by_the_retransmission, set_up),
         cmocka_unit_test(bytes_are_acknowledged_with_the_disks_word),
         cmocka_unit_test(bytes_do_not_wait_for_a_slow_disk),
-        cmocka_unit_test(bytes_of_a_log_that_accepts_replicated_do_not_wait),
+        cmocka_unit_test(bytes_that_are_awaited_in_memory_do_not_wait),
+        cmocka_unit_test(bytes_of_a_log_that_accepts_replicated_wait_only_among_many_logs),
+        cmocka_unit_test_setup(a_leaders_write_needs_a_poll_only_if_it_commits, set_up),
     };
     return cmocka_run_group_tests_name("hold", tests, NULL, NULL);
 }

@@ -25,6 +25,7 @@
  *   NOTE        struct leat_wire_note      -; version 14
  *   CONFLICT    struct leat_wire_conflict  -; version 15
  *   USAGE       struct leat_wire_usage     struct leat_wire_copy each; version 15
+ *   LOGS        struct leat_wire_logs      items (wire_items.h); version 15
  *
  * The header's CRC covers header and body. The payload of an APPEND is proved by the chain of
  * frames in it (ADR 0003), every other (RECONCILE_REPLY's runs too) by payload_crc.
@@ -43,7 +44,7 @@
 #define LEAT_WIRE_MAGIC          0x5441454cu /* "LEAT" */
 #define LEAT_WIRE_VERSION        13u         /* of every message that it can express */
 #define LEAT_WIRE_VERSION_NAMES  14u         /* adds replicas' names and requests about nodes */
-#define LEAT_WIRE_VERSION_RELAY  15u /* adds relayed notes, packs, news of disks and histories */
+#define LEAT_WIRE_VERSION_RELAY  15u /* adds relayed notes, packs, CONFLICT, USAGE and LOGS */
 #define LEAT_WIRE_VERSION_MAX    LEAT_WIRE_VERSION_RELAY
 #define LEAT_WIRE_NUMBER_BITS    48u
 #define LEAT_WIRE_ALIGN          8u /* where a message in a datagram begins: a multiple of it */
@@ -69,7 +70,8 @@ enum leat_wire_kind {
     LEAT_WIRE_NOTE = 16,
     LEAT_WIRE_CONFLICT = 17,
     LEAT_WIRE_USAGE = 18,
-    LEAT_WIRE_KIND_LAST = LEAT_WIRE_USAGE,
+    LEAT_WIRE_LOGS = 19,
+    LEAT_WIRE_KIND_LAST = LEAT_WIRE_LOGS,
 };
 
 struct leat_wire_header {
@@ -93,6 +95,10 @@ struct leat_wire_header {
 };
 _Static_assert(sizeof(struct leat_wire_header) == 72, "no padding");
 _Static_assert(offsetof(struct leat_wire_header, from_incarnation) == 40, "layout");
+
+struct leat_wire_logs {
+    uint64_t to_incarnation; /* of every item; the header has the sender's */
+};
 
 struct leat_wire_hello {
     struct leat_uuid node; /* pinned by the receiver */

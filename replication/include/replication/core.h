@@ -338,6 +338,7 @@ struct leat_core {
     uint64_t ack_since_ns; /* what may wait for hold_ns to be acknowledged came then; 0: nothing */
     uint64_t guest_acked_ns; /* a guest: when it last reminded the leader of itself */
     uint64_t durable_wanted; /* somebody waits for the word that what lies below is durable */
+    uint64_t memory_wanted;  /* somebody may wait for the word that it is in memory */
     bool behind_base;        /* the leader no longer has what follows memory_pos */
     uint64_t leader_incarnation;
     uint64_t reconcile_sent_ns;
@@ -399,10 +400,16 @@ int leat_core_best_voter(const struct leat_core *core, uint64_t among);
 /* A leader tells a commit with the bytes that it sends next, and if there are none for `hold_ns`
  * (half the retransmission time at most), by itself. A follower of a log that does not accept the
  * replicated level acknowledges bytes when they are durable, and if that takes longer, that it has
- * them in memory. 0, as from leat_core_init(): at once. With many busy logs the word by itself, and
+ * them in memory. Above LEAT_CORE_HOLD_BRIEF_NS, so does a follower of any log while nobody waits
+ * for memory. 0, as from leat_core_init(): at once. With many busy logs the word by itself, and
  * its acknowledgement, cost more than the bytes. It decides when a follower knows of a commit, so
  * when its own clients and readers do; safety does not depend on it. */
 void leat_core_hold(struct leat_core *core, uint64_t hold_ns);
+#define LEAT_CORE_HOLD_BRIEF_NS 1u
+
+/* A leader that has written all that it has, and can commit no more of it until a follower
+ * acknowledges. A completed write then gives the next poll nothing to do. */
+bool leat_core_awaits_followers(const struct leat_core *core);
 
 /* This replica did not run for `away_ns` until now: that it heard nobody meanwhile says nothing of
  * the others. A leader does not step down for it, nor does a follower campaign. */

@@ -22,6 +22,7 @@
     X(rollbacks)                                                                                   \
     X(catchup_reads)                                                                               \
     X(forwards_in)                                                                                 \
+    X(items)                                                                                       \
     X(packs)                                                                                       \
     X(packs_split)                                                                                 \
     X(damages)                                                                                     \
@@ -110,9 +111,9 @@ bool check_close_asked(unsigned node, uint32_t log, uint64_t which, struct leat_
 
 /* A datagram reached a node's port. */
 void check_heard(unsigned node, unsigned from);
-/* A message is handed to the port: header and body. */
+/* A message is handed to the port: `bytes` of header and body, and its payload. */
 void check_sent(unsigned node, const struct sim_process *process, const void *header,
-                uint32_t bytes);
+                uint32_t bytes, const void *payload);
 /* A node was told that a write failed: from now on nothing leaves it (V4, J7). */
 void check_disk_failed(struct sim_process *process);
 /* A dead process' write lands: nobody else may have its lock (V3). */

@@ -205,32 +205,19 @@ static void granted_look(unsigned node, struct replica *replica, const struct le
     vote_look(node, replica, message->term, log_id, message->to);
 }
 
-void check_sent(unsigned node, const struct sim_process *process, const void *header,
-                uint32_t bytes)
+static void message_look(unsigned node, const struct leat_wire_header *wire, uint32_t log_id,
+                         struct leat_message message)
 {
-    struct leat_wire_header wire;
-    struct leat_message message;
-    if (process->disk_failed && !cluster.nodes[node].lost &&
-        !expulsion_is_notice(node, header, bytes))
-        world_fail("J7", "node %u sends though a write or a flush of its disk failed", node + 1);
-    if (bytes < sizeof(wire))
+    if (!ledger_follows(log_id))
         return;
-    memcpy(&wire, header, sizeof(wire));
-    expulsion_check_sent(node, wire.worker, wire.kind);
-    if (!cluster.nodes[node].lost)
-        life_look(node, &wire);
-    if (bytes < sizeof(wire) + sizeof(message) || wire.kind != LEAT_WIRE_LOG ||
-        !ledger_follows(wire.log_id))
-        return;
-    memcpy(&message, (const uint8_t *)header + sizeof(wire), sizeof(message));
-    message.to = (uint8_t)(wire.to_node - 1);
-    struct replica *replica = &check_replicas[node][wire.log_id];
-    asked_look(node, &message, wire.log_id);
+    message.to = (uint8_t)(wire->to_node - 1);
+    struct replica *replica = &check_replicas[node][log_id];
+    asked_look(node, &message, log_id);
     if (cluster.nodes[node].lost)
         return; /* nobody may listen, whatever else it says */
-    granted_look(node, replica, &message, wire.log_id);
-    check_word(node, &message, wire.log_id);
-    check_names_said(node, &message, wire.log_id);
+    granted_look(node, replica, &message, log_id);
+    check_word(node, &message, log_id);
+    check_names_said(node, &message, log_id);
     if (message.kind != LEAT_MESSAGE_APPEND_ACK)
         return;
     if (replica->log)
@@ -246,4 +233,40 @@ void check_sent(unsigned node, const struct sim_process *process, const void *he
         replica->said_durable_pos = message.durable_pos;
         replica->said_durable_term = message.term;
     }
+}
+
+static void items_look(unsigned node, const struct leat_wire_header *wire,
+                       const struct leat_wire_logs *logs, const void *payload)
+{
+    struct leat_message message = {.from_incarnation = wire->from_incarnation,
+                                   .to_incarnation = logs->to_incarnation};
+    for (uint32_t at = 0; at < wire->payload_bytes;) {
+        const struct leat_wire_item *item = leat_wire_item_at(payload, at);
+        at += leat_wire_item_extent(item);
+        leat_wire_item_expand(item, &message);
+        message_look(node, wire, item->log_id, message);
+    }
+}
+
+void check_sent(unsigned node, const struct sim_process *process, const void *header,
+                uint32_t bytes, const void *payload)
+{
+    struct leat_wire_header wire;
+    struct leat_message message;
+    const void *body = (const uint8_t *)header + sizeof(wire);
+    if (process->disk_failed && !cluster.nodes[node].lost &&
+        !expulsion_is_notice(node, header, bytes))
+        world_fail("J7", "node %u sends though a write or a flush of its disk failed", node + 1);
+    if (bytes < sizeof(wire))
+        return;
+    memcpy(&wire, header, sizeof(wire));
+    expulsion_check_sent(node, wire.worker, wire.kind);
+    if (!cluster.nodes[node].lost)
+        life_look(node, &wire);
+    if (wire.kind == LEAT_WIRE_LOGS)
+        items_look(node, &wire, body, payload);
+    if (bytes < sizeof(wire) + sizeof(message) || wire.kind != LEAT_WIRE_LOG)
+        return;
+    memcpy(&message, body, sizeof(message));
+    message_look(node, &wire, wire.log_id, message);
 }

@@ -31,6 +31,7 @@ void check_log_reached(const struct node_log *log)
     reached.catchup_reads += counters->catchup_reads;
     reached.txn_reads += counters->part_reads;
     reached.forwards_in += counters->forwards_in;
+    reached.items += counters->items_in;
     reached.packs += counters->packs_in;
     reached.packs_split += counters->packs_split;
     reached.damages += counters->damages;

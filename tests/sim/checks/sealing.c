@@ -100,7 +100,7 @@ int __wrap_seal_stage(struct peer_table *peers, unsigned peer, unsigned to_worke
                       const struct leat_wire_header *header, const void *payload)
 {
     check_sent(node_look(peers), sim_current->process, header,
-               (uint32_t)sizeof(*header) + header->body_bytes);
+               (uint32_t)sizeof(*header) + header->body_bytes, payload);
     return __real_seal_stage(peers, peer, to_worker, header, payload);
 }
 

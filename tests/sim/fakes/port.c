@@ -432,7 +432,7 @@ int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const
         return LEAT_EAGAIN;
     }
     if (port->config.bundles) /* else the node seals, and sealing.c sees its messages */
-        check_sent(port->host, port->process, header, header_bytes);
+        check_sent(port->host, port->process, header, header_bytes, payload);
     sealing_check_sent(port->host, header);
     struct pending *pending = pending_for(port, peer, worker);
     uint32_t at =
