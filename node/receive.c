@@ -13,10 +13,11 @@ static void pass_step_message(struct node_worker *worker, struct node_log *log,
                               uint32_t payload_bytes)
 {
     bool carries = message->kind == LEAT_MESSAGE_APPEND && message->begin_pos < message->end_pos;
+    bool names_base = message->kind == LEAT_MESSAGE_RECONCILE_REPLY ||
+                      (message->kind == LEAT_MESSAGE_APPEND && !carries);
     if (message->term >= LEAT_TERM_MAX || message->memory_pos < message->durable_pos ||
         (carries && message->end_pos - message->begin_pos != payload_bytes) ||
-        (message->kind == LEAT_MESSAGE_RECONCILE_REPLY &&
-         message->begin_pos % log->shape.segment_bytes != 0)) {
+        (names_base && (message->begin_pos & (log->shape.segment_bytes - 1)) != 0)) {
         worker->env.drops[LEAT_WIRE_DROP_BODY]++;
         return;
     }

@@ -60,6 +60,8 @@ void follower_append(struct leat_core *core, const struct leat_message *message)
         core->clear_at = min_u64(core->clear_at, message->commit_r); /* each is enough */
     if (message->begin_pos == message->end_pos && message->begin_pos > core->memory_pos)
         core->behind_base = true;
+    else if (message->begin_pos == message->end_pos)
+        core->leader_base_pos = max_u64(core->leader_base_pos, message->begin_pos);
     if (!(message->flags & LEAT_MESSAGE_LAZY))
         core->durable_wanted = max_u64(core->durable_wanted, message->end_pos);
     if (message->flags & (LEAT_MESSAGE_LAZY | LEAT_MESSAGE_WAKEFUL))

@@ -7,7 +7,8 @@
 
 #include <string.h>
 
-#define LEADER_BACKOFF_MAX 6u
+#define LEADER_BACKOFF_MAX   6u
+#define LEADER_STALL_BACKOFF 3u
 
 bool core_note_incarnation(struct leat_core *core, uint8_t index, uint64_t incarnation)
 {
@@ -393,6 +394,15 @@ static void leader_emit_sends(struct leat_core *core, struct leat_core_effects *
         leader_emit_append(core, effects, to, 0, 0);
 }
 
+/* ADR 0079: a follower with a full disk may have no room for the TRIM frame that would free it. */
+__attribute__((noinline)) static void
+leader_emit_base(struct leat_core *core, struct leat_core_effects *effects, uint8_t to)
+{
+    const struct leat_core_peer *peer = &core->peers[to];
+    if (core->base_pos > 0 && peer->matched && peer->memory_pos >= core->base_pos)
+        leader_emit_append(core, effects, to, core->base_pos, core->base_pos);
+}
+
 static void leader_emit_transfer(struct leat_core *core, struct leat_core_effects *effects)
 {
     if (core->transfer_to == LEAT_CORE_NOBODY)
@@ -424,7 +434,10 @@ void leader_emit(struct leat_core *core, struct leat_core_effects *effects)
             message->run_count = core->run_count;
             message->last_term = core->reconfigured;
         }
+        bool stalls = peer->asked && peer->backoff >= LEADER_STALL_BACKOFF;
         leader_emit_sends(core, effects, i);
+        if (stalls)
+            leader_emit_base(core, effects, i);
     }
     leader_emit_transfer(core, effects);
 }

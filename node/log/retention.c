@@ -22,14 +22,17 @@
 /* ---- letting go ---- */
 
 /* What may go is what committed TRIM frames say. While this log waits for room on a full disk none
- * of its frames commits: there one counts that a majority has in memory (ADR 0079). */
+ * of its frames commits: there one counts that a majority has in memory, and so does the leader's
+ * base (ADR 0079). */
 static uint64_t retention_trimmed_to(const struct node_log *log)
 {
     const struct node_trim *seen = &log->retention.trim_seen;
-    bool counts = seen->trim_pos > log->committed.trim_pos &&
-                  seen->frame_pos < log->core.commit_r &&
+    uint64_t early_pos = log->core.leader_base_pos;
+    if (seen->trim_pos > early_pos && seen->frame_pos < log->core.commit_r)
+        early_pos = seen->trim_pos;
+    bool counts = early_pos > log->committed.trim_pos &&
                   leat_storage_lacks_space(log->env->storage, log->index);
-    return counts ? seen->trim_pos : log->committed.trim_pos;
+    return counts ? early_pos : log->committed.trim_pos;
 }
 
 void retention_let_go(struct node_log *log)

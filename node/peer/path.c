@@ -50,7 +50,7 @@ void path_stalls(struct peer_table *peers, unsigned index, unsigned other)
     const struct node_link *link = &peer->links[other];
     static _Thread_local struct logger_rate rate;
     LEAT_ASSERT(other < LEAT_WORKERS_MAX);
-    if (!link->known || peer->is_short ||
+    if (!link->known || link->no_space || peer->is_short ||
         peers->env->now_ns - link->heard_ns > PATH_HEARTBEATS * peers->env->config->heartbeat_ns)
         return;
     bool again =

@@ -196,6 +196,26 @@ def one_is_full(cluster):
         settle(cluster)
 
 
+def full_follower_hears_of_a_trim(cluster):
+    """Its arena has no room for the TRIM frame, and the trim is below its end, so it does not begin again either."""
+    node = cluster.nodes[2]
+    with Disks(cluster, [node], 96 * MIB) as disks:
+        cluster.start()
+        lead_elsewhere(cluster, node, 1)
+        leader = cluster.leader(but=node)
+        ledger = load(cluster, leader, size=60000, rate=200)
+        wait_for(lambda: end_of(node) > 30 * MIB, "some segments", 60)
+        disks[node].fill()
+        wait_for(lambda: leader.now()["commit_durable"] > node.now()["durable"] + 6 * MIB and node.says(ENOSPACE),
+                 "the full node to fall behind by more than its arena", 60)
+        stop(ledger)
+        done = subprocess.run([LEAT, "trim", "1", "--position", str(28 * MIB), "--socket", leader.socket],
+                              capture_output=True, text=True, timeout=30)
+        check(done.returncode == 0, f"the trim: {done}")
+        wait_for(lambda: node.now()["base"] == 28 * MIB, "the full node to trim")
+        settle(cluster, True, "--trimmed-allowed")
+
+
 def retained(cluster):
     """A log with a retention of bytes lives on a disk that holds a part of what is appended."""
     with Disks(cluster, cluster.nodes, 96 * MIB):
@@ -386,6 +406,7 @@ TESTS = [
     ("one node cannot make a log", one_cannot_make, SMALL),
     ("a log that filled all disks is trimmed", trimmed_when_full, SMALL),
     ("a log that filled a single node's disk is trimmed", trimmed_when_full, {"count": 1, **SMALL}),
+    ("a full follower hears of a trim", full_follower_hears_of_a_trim, SMALL),
     ("retention keeps a log on its disk", retained, SMALL),
     *((f"{which} under a running node", functools.partial(file_goes, which=which), SMALL)
       for which in ("journal truncated", "journal removed", "votes replaced", "segment truncated", "segment removed", "segment replaced")),

@@ -31,8 +31,8 @@
 #define LEAT_CORE_WRITES_MAX 128u
 #define LEAT_CORE_NOBODY     UINT8_MAX
 #define LEAT_CORE_FORGOTTEN  (UINT8_MAX - 1) /* as voted_for: a node that has no index any more */
-/* per peer: one vote message, one reconcile message, an append, a resend, an ack */
-#define LEAT_CORE_MESSAGES_MAX (LEAT_NODES_MAX * 5u)
+/* per peer: one vote message, one reconcile message, an append, a resend, the base, an ack */
+#define LEAT_CORE_MESSAGES_MAX (LEAT_NODES_MAX * 6u)
 
 /* A node's member index is the caller's choice, below LEAT_NODES_MAX. A set of nodes is a mask. */
 static inline uint64_t leat_member_bit(unsigned member)
@@ -343,6 +343,7 @@ struct leat_core {
     uint64_t leader_incarnation;
     uint64_t reconcile_sent_ns;
     uint64_t reconcile_request;
+    uint64_t leader_base_pos; /* the highest at which some leader's log began (ADR 0079) */
     uint64_t leader_commit_r;
     uint64_t leader_commit_d;
     uint64_t round_seen;
