@@ -67,11 +67,11 @@ static bool answered_all_the_same(const char **ret_why)
     return clients_are_done();
 }
 
-/* A stuck disk cannot create the mirror that a client needs. */
+/* A stuck disk cannot create the mirror that a client needs, or a log that does not exist yet. */
 static bool may_need_mirror(unsigned node)
 {
     for (uint32_t id = 1; id <= draw.logs; id++) {
-        if (check_log_exists(id) && roster_name(id, node) == LEAT_NAME_MIRROR)
+        if (!check_log_exists(id) || roster_name(id, node) == LEAT_NAME_MIRROR)
             return clients_attached(node) > 0;
     }
     return false;

@@ -54,10 +54,17 @@ bool check_close_asked(unsigned node, uint32_t log, uint64_t which, struct leat_
 void check_silence(unsigned node, const struct node_worker *worker)
 {
     uint64_t limit_ns = (draw.session_s < 5 ? draw.session_s : 5) * SIM_S;
+    bool is_reached[SIM_HOSTS_MAX] = {
+        false}; /* a node does not reach one that it has not heard of */
+    is_reached[node] = true;
     for (unsigned i = 0; i < worker->peers.count; i++) {
         const struct node_peer *peer = &worker->peers.all[i];
-        if (peer->node_id != 0 && peer->presence.silent_ns >= limit_ns)
-            times.silent_ns[node][worker->env.number][peer->node_id - 1] = worker->env.now_ns;
+        if (peer->node_id != 0 && peer->presence.silent_ns < limit_ns)
+            is_reached[peer->node_id - 1] = true;
+    }
+    for (unsigned other = 0; other < cluster.count; other++) {
+        if (!is_reached[other])
+            times.silent_ns[node][worker->env.number][other] = worker->env.now_ns;
     }
 }
 
