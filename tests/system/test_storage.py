@@ -142,10 +142,10 @@ def trimmed_under_a_tail(cluster):
 def fill_last_segment(cluster, leader):
     """Appends until the last segment is most of the way full, so that the journal has no copy of its first part."""
     cluster.level()
-    while not 5 * SEGMENT // 8 <= leader.now()["durable"] % SEGMENT <= 7 * SEGMENT // 8:
-        done = subprocess.run([LEAT, "append", "--socket", leader.socket], input=("x" * 40000 + "\n") * 4,
-                              capture_output=True, text=True, timeout=60)
-        check(done.returncode == 0, f"append: {done.stderr}")
+    while not 5 * SEGMENT // 8 <= leader.now()["durable"] % SEGMENT <= SEGMENT - 2 * BLOCK:
+        ledger = load(cluster, leader, ack="durable", threads=1, inflight=1, size=10000, rate=100)
+        wait_for(lambda: leader.now()["durable"] % SEGMENT >= 5 * SEGMENT // 8, "most of a segment")
+        stop(ledger)
         cluster.level()
 
 
