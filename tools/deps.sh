@@ -6,18 +6,23 @@ set -euo pipefail
 
 packages=(gcc g++ meson ninja-build pkg-config libdpdk-dev liburing-dev libisal-dev libyaml-dev
   libcjson-dev libbpf-dev libxdp-dev libnuma-dev libbsd-dev libmicrohttpd-dev libsystemd-dev
-  libuv1-dev libsqlite3-dev libssl-dev libipsec-mb-dev iproute2 util-linux scdoc python3)
+  libuv1-dev libsqlite3-dev libssl-dev libipsec-mb-dev libgmp-dev libpcre2-dev
+  iproute2 util-linux scdoc python3)
 # --tests: what tools/test.sh needs. --all-tests: also what tools/test.sh --all needs.
 test_packages=(libcmocka-dev ccache git clang-format clang-tidy flake8 mypy shellcheck abigail-tools
   e2fsprogs xfsprogs nftables valgrind prometheus openssl redis-tools python3-redis
-  libhiredis-dev mariadb-client python3-pymysql)
+  libhiredis-dev mariadb-client mariadb-server-core python3-pymysql)
 all_test_packages=(clang libclang-rt-dev libfuse3-dev fuse3 qemu-system-x86 busybox-static cpio chromium
-  sysbench default-jdk-headless maven python3-pip golang-go ansible-core mmdebstrap debian-archive-keyring)
+  sysbench default-jdk-headless maven python3-pip golang-go ansible-core mmdebstrap debian-archive-keyring
+  python3-mysqldb nodejs)
 compare_packages=(g++ libuv1-dev libraft-dev libnats-dev nats-server etcd-server redis-server libhiredis-dev
   libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc mariadb-server galera-4 rsync lsof sysbench
   redis-tools maven default-jdk-headless)
 package_packages=(build-essential debhelper lintian)
 soak_packages=(mmdebstrap debian-archive-keyring)
+
+# The packages of nodejs that do not come from Debian include npm, and conflict with Debian's.
+command -v npm >/dev/null || all_test_packages+=(npm)
 
 check_only=false
 for argument in "$@"; do

@@ -34,7 +34,7 @@ TESTS_BY_PREFIX = {
     "node/": [*ENGINE_TESTS, "node-*", "client *", "fuzz *", "sim transactions", "system logs", "system membership"],
     "client/": [*ENGINE_TESTS, "client *", "compat abi", "system topics", "system txn", "system consumers"],
     "include/": [*ENGINE_TESTS, "client *", "compat abi", "package"],
-    "apps/sql/": ["layers", "apps sql", "fuzz mysql", "fuzz dialect", "compat gateways"],
+    "apps/sql/": ["layers", "apps sql*", "fuzz mysql", "fuzz dialect", "compat gateways"],
     "apps/kv/": ["layers", "apps kv*", "fuzz resp", "compat gateways"],
     "apps/": ["layers", "apps *", "compat gateways"],
     "tools/cli/backup/": ["layers", "system backup*", "compat data"],

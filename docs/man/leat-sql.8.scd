@@ -52,7 +52,7 @@ has the grants of _UID_, by default the caller's. Once a user exists, every clie
 	The longest that a statement runs, or waits for another writer. The default is 30000.
 
 *--statement-memory* _BYTES_
-	The memory of a statement or transaction. The default is 256MiB.
+	The memory of a statement. The default is 256MiB.
 
 *--idle-write-ms* _MILLISECONDS_
 	A transaction that blocks other writers is rolled back after it has waited this long for its

@@ -29,7 +29,7 @@ class Gateway:
     """leat-kv or leat-sql beside one node. It takes a free port at each start: read `port` again afterwards."""
 
     def __init__(self, node, kind, *options, metrics=False):
-        self.node, self.kind, self.options = node, kind, list(options)
+        self.node, self.kind, self.options, self.program = node, kind, list(options), program(kind)
         self.cluster = node.cluster
         self.cluster.gateways = [*getattr(self.cluster, "gateways", []), self]
         self.dir = os.path.join(self.cluster.dir, f"{kind}{node.id}-{len(self.cluster.gateways)}")
@@ -38,7 +38,7 @@ class Gateway:
 
     def spawn(self):
         check(self.process is None, "the gateway runs already")
-        arguments = [program(self.kind), "--config", self.node.config, "--listen", "127.0.0.1:0", "--dir", self.dir,
+        arguments = [self.program, "--config", self.node.config, "--listen", "127.0.0.1:0", "--dir", self.dir,
                      "--timeout-ms", str(int(10000 * PATIENCE)), *self.options]
         if self.has_metrics:
             self.metrics_port = free_port()

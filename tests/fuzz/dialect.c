@@ -22,6 +22,13 @@ static struct value variable(void *context, const char *name, bool is_system)
     return is_system ? value_integer(1) : value_text(name);
 }
 
+static void execute(void *context, const struct step *step)
+{
+    (void)context;
+    for (unsigned i = 0; i < step->count; i++)
+        fuzz_touch(step->statements[i], strlen(step->statements[i]));
+}
+
 static void convert(const struct table *table, struct value input)
 {
     struct gateway_buffer scratch = {0};
@@ -36,8 +43,11 @@ static void convert(const struct table *table, struct value input)
     }
     gateway_buffer_release(&scratch);
     struct value subject = value_text("caf\xc3\xa9 100%");
-    text_like(&subject, &input, '\\', LIKE_FOLDED);
-    LEAT_ASSERT(text_compare(input.bytes, input.length, input.bytes, input.length) == 0);
+    text_like(&subject, &input, '\\', COLLATION_GENERAL);
+    for (enum collation collation = 0; collation < COLLATION_COUNT; collation++)
+        LEAT_ASSERT(
+            text_compare(collation, input.bytes, input.length, subject.bytes, subject.length) ==
+            -text_compare(collation, subject.bytes, subject.length, input.bytes, input.length));
 }
 
 static void define(void)
@@ -50,9 +60,9 @@ static void define(void)
         table_parse(&parser, &table);
     }
     table_print_sqlite(&parser, &table);
-    for (unsigned i = 0; i < table.key_count; i++)
-        index_print_sqlite(&parser, &table, &table.keys[i]);
-    struct table loaded = table_load(&parser, table.name, table_print(&parser, &table));
+    unsigned count;
+    table_indexes(&parser, &table, &count);
+    struct table loaded = table_load(&parser, table.name, table_print(&parser, &table, true));
     LEAT_ASSERT(loaded.column_count == table.column_count && loaded.key_count == table.key_count);
 }
 
@@ -67,10 +77,14 @@ static void translate(const struct schema *schema)
                                     .database = "db",
                                     .default_database = "db",
                                     .parameters = parameters,
-                                    .variable = variable};
+                                    .variable = variable,
+                                    .execute = execute};
     struct table result;
-    const char *sql =
-        peek_query(&parser) ? translate_query(&translator, &result) : translate_change(&translator);
+    if (!peek_query(&parser)) {
+        translate_change(&translator);
+        return;
+    }
+    const char *sql = translate_query(&translator, &result);
     fuzz_touch(sql, strlen(sql));
 }
 

@@ -107,6 +107,21 @@ struct value value_real(double real)
     return (struct value){.type = VALUE_REAL, .real = real};
 }
 
+struct value value_bytes(enum value_type type, const void *bytes, size_t length)
+{
+    return (struct value){.type = type, .bytes = bytes, .length = length};
+}
+
+bool value_is_same(const struct value *left, const struct value *right)
+{
+    if (left->type != right->type)
+        return false;
+    if (left->type >= VALUE_TEXT)
+        return left->length == right->length &&
+               (!left->length || memcmp(left->bytes, right->bytes, left->length) == 0);
+    return left->type == VALUE_REAL ? left->real == right->real : left->integer == right->integer;
+}
+
 static uint64_t mix(uint64_t hash, uint64_t word)
 {
     hash = (hash ^ word) * 0x9e3779b97f4a7c15u;

@@ -16,7 +16,16 @@
 #define COUNT_OF(array) (sizeof(array) / sizeof((array)[0]))
 #define PRINTF(index)   __attribute__((format(printf, index, (index) + 1)))
 
-enum value_type { VALUE_NULL, VALUE_INTEGER, VALUE_REAL, VALUE_TEXT, VALUE_BLOB };
+/* The last two are the digits of a parameter or variable as text. SQLite never sees them. */
+enum value_type {
+    VALUE_NULL,
+    VALUE_INTEGER,
+    VALUE_REAL,
+    VALUE_TEXT,
+    VALUE_BLOB,
+    VALUE_DECIMAL,
+    VALUE_UNSIGNED
+};
 
 /* It does not own its bytes, and they need not end in a zero. */
 struct value {
@@ -53,6 +62,8 @@ void buffer_clear(struct gateway_buffer *buffer);
 struct value value_text(const char *text); /* NULL gives VALUE_NULL */
 struct value value_integer(int64_t integer);
 struct value value_real(double real);
+struct value value_bytes(enum value_type type, const void *bytes, size_t length);
+bool value_is_same(const struct value *left, const struct value *right);
 
 uint64_t hash_bytes(uint64_t hash, const void *data, size_t length);
 

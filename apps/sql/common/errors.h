@@ -29,19 +29,26 @@
     X(ER_DUPLICATE, 1062, "23000")                                                                 \
     X(ER_SYNTAX, 1064, "42000")                                                                    \
     X(ER_EMPTY_QUERY, 1065, "42000")                                                               \
+    X(ER_SAME_ALIAS, 1066, "42000")                                                                \
     X(ER_DEFAULT, 1067, "42000")                                                                   \
     X(ER_TWO_PRIMARY_KEYS, 1068, "42000")                                                          \
     X(ER_KEY_COLUMN, 1072, "42000")                                                                \
     X(ER_AUTO_KEY, 1075, "42000")                                                                  \
     X(ER_DROP_NO_KEY, 1091, "42000")                                                               \
+    X(ER_NO_CONNECTION, 1094, "HY000")                                                             \
+    X(ER_KILL_DENIED, 1095, "HY000")                                                               \
+    X(ER_READ_LOCKED, 1099, "HY000")                                                               \
     X(ER_DATABASE_NAME, 1102, "42000")                                                             \
     X(ER_TABLE_NAME, 1103, "42000")                                                                \
     X(ER_OTHER, 1105, "HY000")                                                                     \
+    X(ER_UNKNOWN_TARGET, 1109, "42S02")                                                            \
     X(ER_COLUMN_TWICE, 1110, "42000")                                                              \
     X(ER_AGGREGATE, 1111, "HY000")                                                                 \
     X(ER_FULL, 1114, "HY000")                                                                      \
     X(ER_VALUE_COUNT, 1136, "21S01")                                                               \
+    X(ER_REGEXP, 1139, "42000")                                                                    \
     X(ER_UNKNOWN_TABLE, 1146, "42S02")                                                             \
+    X(ER_LOCAL_FILES, 1148, "42000")                                                               \
     X(ER_PACKET_SIZE, 1153, "08S01")                                                               \
     X(ER_UNKNOWN_VARIABLE, 1193, "HY000")                                                          \
     X(ER_LOCK_WAIT, 1205, "HY000")                                                                 \
@@ -49,15 +56,20 @@
     X(ER_CONFLICT, 1213, "40001")                                                                  \
     X(ER_VARIABLE_VALUE, 1231, "42000")                                                            \
     X(ER_UNSUPPORTED, 1235, "42000")                                                               \
+    X(ER_OPERAND_COLUMNS, 1241, "21000")                                                           \
     X(ER_SUBQUERY_ROWS, 1242, "21000")                                                             \
     X(ER_UNKNOWN_STATEMENT, 1243, "HY000")                                                         \
+    X(ER_FEW_FIELDS, 1261, "01000")                                                                \
+    X(ER_MANY_FIELDS, 1262, "01000")                                                               \
     X(ER_RANGE, 1264, "22003")                                                                     \
     X(ER_TRUNCATED, 1265, "01000")                                                                 \
+    X(ER_COLLATIONS, 1267, "HY000")                                                                \
     X(ER_TEMPORAL, 1292, "22007")                                                                  \
     X(ER_UNAVAILABLE, 1297, "HY000")                                                               \
     X(ER_DOES_NOT_EXIST, 1305, "42000")                                                            \
     X(ER_INTERRUPTED, 1317, "70100")                                                               \
     X(ER_NO_DEFAULT, 1364, "HY000")                                                                \
+    X(ER_DIVISION, 1365, "22012")                                                                  \
     X(ER_WRONG_VALUE, 1366, "HY000")                                                               \
     X(ER_TOO_LONG, 1406, "22001")                                                                  \
     X(ER_REFERENCED, 1451, "23000")                                                                \
@@ -68,9 +80,12 @@
     X(ER_TRUNCATE_PARENT, 1701, "42000")                                                           \
     X(ER_READ_ONLY, 1792, "25006")                                                                 \
     X(ER_NO_PARENT_TABLE, 1824, "HY000")                                                           \
+    X(ER_DROP_REFERENCED, 1829, "HY000")                                                           \
     X(ER_MALFORMED, 1835, "HY000")                                                                 \
     X(ER_TIMEOUT, 3024, "HY000")                                                                   \
+    X(ER_JSON, 3141, "22032")                                                                      \
     X(ER_NEEDS_TLS, 3159, "HY000")                                                                 \
+    X(ER_NOWAIT, 3572, "HY000")                                                                    \
     X(ER_DROP_PARENT, 3730, "HY000")                                                               \
     X(ER_CHECK, 3819, "HY000")
 

@@ -1,74 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Operators, with MySQL's precedence and MySQL's rules for operands of different types.
+ * Parses operators with MySQL's precedence.
  */
 #include <string.h>
 
-#include "dialect/text.h"
 #include "dialect/translate.h"
+
+#define OPERATORS_MAX 1000u
 
 /* ---- arithmetic ---- */
 
-static struct expression exact_integer(struct translator *translator, const char *sql,
-                                       bool is_unsigned)
+static struct expression negated(struct translator *translator, struct expression operand)
 {
-    struct expression result = expression_of(
-        format(translator->parser, "leat_exact(%s, %u)", sql, is_unsigned), KIND_INTEGER);
-    result.type.is_unsigned = is_unsigned;
-    return result;
-}
-
-/* Scales both operands to integers, because 0.3 and 0.1 as doubles leave a remainder. */
-static const char *decimal_remainder(struct parser *parser, const char *left, const char *right,
-                                     unsigned scale)
-{
-    return format(parser, "(mod(leat_round(%s * 1e%u, 0, 0), leat_round(%s * 1e%u, 0, 0)) / 1e%u)",
-                  left, scale, right, scale, scale);
-}
-
-struct expression expression_arithmetic(struct translator *translator, const char *symbol,
-                                        struct expression left, struct expression right)
-{
-    struct parser *parser = translator->parser;
-    left = as_number(translator, left);
-    right = as_number(translator, right);
-    struct type merged = type_merge(left.type, right.type);
-    struct expression result = {.type = {.kind = merged.kind, .scale = merged.scale}};
-    bool is_integer = merged.kind <= KIND_INTEGER;
-    if (strchr("&|<>", symbol[0])) {
-        if (!is_integer)
-            parser_refuse(parser, "bit operators on values other than integers");
-        return exact_integer(translator, format(parser, "%s %s %s", left.sql, symbol, right.sql),
-                             true);
-    }
-    if (word_in(symbol, "|DIV|")) {
-        const char *pattern = is_integer ? "%s / %s" : "leat_round(%s * 1.0 / %s, 0, 1)";
-        return exact_integer(translator, format(parser, pattern, left.sql, right.sql), false);
-    }
-    if (word_in(symbol, "|%|MOD|")) {
-        result.sql = is_integer ? format(parser, "(%s %s %s)", left.sql, "%", right.sql)
-                     : merged.kind == KIND_DECIMAL
-                         ? decimal_remainder(parser, left.sql, right.sql, merged.scale)
-                         : format(parser, "mod(%s, %s)", left.sql, right.sql);
-    } else if (symbol[0] == '/') {
-        result.sql = format(parser, "(%s * 1.0 / %s)", left.sql, right.sql);
-        result.type.kind = merged.kind == KIND_REAL ? KIND_REAL : KIND_DECIMAL;
-        result.type.scale = left.type.scale + 4;
-    } else {
-        result.sql = format(parser, "(%s %s %s)", left.sql, symbol, right.sql);
-        if (is_integer)
-            return exact_integer(translator, result.sql,
-                                 left.type.is_unsigned || right.type.is_unsigned);
-        if (symbol[0] == '*')
-            result.type.scale = left.type.scale + right.type.scale;
-    }
-    if (result.type.scale > DECIMAL_SCALE_MAX)
-        result.type.scale = DECIMAL_SCALE_MAX;
-    /* As in MySQL, a quotient keeps more digits than it shows. */
-    if (result.type.kind == KIND_DECIMAL)
-        result.sql = format(parser, "leat_round(%s, %u, 0)", result.sql,
-                            symbol[0] == '/' ? DECIMAL_SCALE_MAX : result.type.scale);
-    return result;
+    return expression_of(format(translator->parser, "(NOT %s)", as_condition(translator, operand)),
+                         KIND_INTEGER);
 }
 
 static struct expression unary(struct translator *translator)
@@ -78,29 +23,35 @@ static struct expression unary(struct translator *translator)
     parser_descend(parser);
     if (peek(parser, "-") && parser->token[1].kind != TOKEN_NUMBER) {
         parser->token++;
-        result = unary(translator);
-        result.type.is_unsigned = false;
-        result = expression_arithmetic(translator, "-", expression_of("0", KIND_INTEGER), result);
+        result = expression_negate(translator, unary(translator));
     } else if (take(parser, "+")) {
         result = unary(translator);
     } else if (take(parser, "!")) {
-        result = expression_of(format(parser, "(NOT %s)", unary(translator).sql), KIND_INTEGER);
+        result = negated(translator, unary(translator));
     } else if (take(parser, "BINARY")) {
         result = expression_of(
             as_type(translator, unary(translator), (struct type){.kind = KIND_BLOB}), KIND_BLOB);
-    } else if (peek(parser, "~")) {
-        parser_refuse(parser, "the operator ~");
+    } else if (take(parser, "~")) {
+        result = expression_arithmetic(translator, "^", unary(translator),
+                                       expression_of("(-1)", KIND_INTEGER));
     } else {
         result = expression_primary(translator);
     }
+    if (result.column && (peek(parser, "->") || peek(parser, "->>"))) {
+        bool unquotes = token_is(parser->token++, "->>");
+        struct expression arguments[] = {result, expression_primary(translator)};
+        result = expression_builtin(translator, "JSON_EXTRACT", arguments, 2);
+        if (unquotes)
+            result = expression_builtin(translator, "JSON_UNQUOTE", &result, 1);
+    }
     if (take(parser, "COLLATE")) {
         result = as_text(translator, result);
-        result.type.is_binary = collation_is_binary(parser, expect_label(parser));
+        result.type.collation = collation_find(parser, expect_label(parser));
+        result.type.strength = STRENGTH_EXPLICIT;
         result.column = NULL;
-        result.sql = collated(translator, result);
     }
-    if (peek(parser, "^") || peek(parser, "->") || peek(parser, ":="))
-        parser_refuse(parser, format(parser, "the operator %s", parser->token->text));
+    if (peek(parser, ":="))
+        parser_refuse(parser, "the operator := outside SET");
     parser->depth--;
     return result;
 }
@@ -111,8 +62,10 @@ static int precedence(const struct token *token)
     static const struct {
         const char *symbol;
         int level;
-    } operators[] = {{"|", 1}, {"&", 2}, {"<<", 3}, {">>", 3},  {"+", 4},  {"-", 4},
-                     {"*", 5}, {"/", 5}, {"%", 5},  {"DIV", 5}, {"MOD", 5}};
+    } operators[] = {{"|", 1}, {"&", 2}, {"<<", 3}, {">>", 3},  {"+", 4},   {"-", 4},
+                     {"*", 5}, {"/", 5}, {"%", 5},  {"DIV", 5}, {"MOD", 5}, {"^", 6}};
+    if (token->kind != TOKEN_SYMBOL && token->length != 3)
+        return 0;
     for (size_t i = 0; i < COUNT_OF(operators); i++)
         if (token_is(token, operators[i].symbol))
             return operators[i].level;
@@ -123,174 +76,92 @@ static struct expression arithmetic(struct translator *translator, int level_min
 {
     struct parser *parser = translator->parser;
     struct expression left = unary(translator);
-    unsigned depth = parser->depth;
+    unsigned count = 0;
     for (int level; (level = precedence(parser->token)) >= level_min;) {
         const char *symbol = parser->token++->text;
-        parser_descend(parser);
+        if (++count > OPERATORS_MAX)
+            parser_refuse(parser, "more than 1000 operators in a row");
         if (level == 4 && take(parser, "INTERVAL"))
-            left = expression_interval(translator, left, symbol[0] == '-');
+            left = expression_interval(translator, left, translate_expression(translator),
+                                       symbol[0] == '-');
         else
             left =
                 expression_arithmetic(translator, symbol, left, arithmetic(translator, level + 1));
     }
-    parser->depth = depth;
     return left;
+}
+
+struct expression expression_term(struct translator *translator)
+{
+    return arithmetic(translator, 1);
 }
 
 /* ---- comparisons ---- */
 
-static bool is_string(enum kind kind)
+/* Parses a query and its closing parenthesis. */
+static const char *with_query(struct translator *translator, struct expression left,
+                              const char *symbol, bool is_all)
 {
-    return kind == KIND_TEXT || kind == KIND_BLOB;
-}
-
-/* The expression as MySQL converts it for a comparison with a value of the type `other`. */
-static struct expression comparable(struct translator *translator, struct expression expression,
-                                    struct type other)
-{
-    enum kind kind = expression.type.kind;
-    if (kind == other.kind || kind == KIND_NULL || other.kind == KIND_NULL)
-        return expression;
-    if (kind_is_number(other.kind))
-        return as_number(translator, expression);
-    if (other.kind == KIND_DATE && is_string(kind))
-        return expression_of(
-            format(translator->parser, "leat_temporal(%s, %u)", expression.sql, KIND_NULL),
-            KIND_DATE);
-    if ((kind_is_temporal(other.kind) && is_string(kind)) || other.kind == KIND_TIME ||
-        (kind == KIND_DATE && other.kind == KIND_DATETIME))
-        return as_temporal(translator, expression, other.kind);
-    if (other.kind == KIND_BLOB && (kind == KIND_TEXT || kind == KIND_ENUM))
-        return expression_of(as_type(translator, expression, other), KIND_BLOB);
-    return expression;
-}
-
-/* SQLite takes a column's collation, but compares all other text by bytes. */
-static const char *left_side(struct translator *translator, struct expression left,
-                             struct expression right)
-{
-    bool is_binary = (left.type.kind == KIND_TEXT && left.type.is_binary) ||
-                     (right.type.kind == KIND_TEXT && right.type.is_binary);
-    if (right.column && !left.column && right.type.is_binary == is_binary)
-        return left.sql;
-    if (left.column && right.column && left.type.is_binary != is_binary)
-        left.column = NULL;
-    left.type.is_binary = is_binary;
-    return collated(translator, left);
-}
-
-/* Converts the values of a row for a comparison with another row. */
-static struct expression comparable_row(struct translator *translator, struct expression row,
-                                        struct expression other, bool is_left)
-{
-    struct string sql = {0};
-    if (!row.items || row.item_count != other.item_count)
-        return row;
-    for (unsigned i = 0; i < row.item_count; i++) {
-        struct expression mine = comparable(translator, row.items[i], other.items[i].type);
-        struct expression theirs = comparable(translator, other.items[i], row.items[i].type);
-        string_separate(translator->parser, &sql);
-        string_add(translator->parser, &sql, "%s",
-                   is_left ? left_side(translator, mine, theirs) : mine.sql);
-    }
-    row.sql = format(translator->parser, "(%s)", sql.text);
-    return row;
-}
-
-struct expression expression_compare(struct translator *translator, const char *symbol,
-                                     struct expression left, struct expression right)
-{
-    left = comparable_row(translator, left, right, true);
-    right = comparable_row(translator, right, left, false);
-    struct expression a = comparable(translator, left, right.type);
-    struct expression b = comparable(translator, right, left.type);
-    return expression_of(
-        format(translator->parser, "(%s %s %s)", left_side(translator, a, b), symbol, b.sql),
-        KIND_INTEGER);
-}
-
-static const char *in_query(struct translator *translator, struct expression left)
-{
-    struct parser *parser = translator->parser;
     struct table result;
     const char *query = translate_query(translator, &result);
-    if (result.column_count != 1)
-        return format(parser, "%s IN (%s)", left.sql, query);
-    struct expression item = {format(parser, "%q", result.columns[0].name), result.columns[0].type,
-                              .column = result.columns};
-    struct expression converted = comparable(translator, item, left.type);
-    if (converted.sql != item.sql)
-        query = format(parser, "SELECT %s FROM (%s)", converted.sql, query);
-    return format(parser, "%s IN (%s)",
-                  left_side(translator, comparable(translator, left, item.type), converted), query);
+    expect(translator->parser, ")");
+    return compare_query(translator, left, symbol, is_all, query, &result);
 }
 
-static const char *in_list(struct translator *translator, struct expression left)
+static const char *in(struct translator *translator, struct expression left)
 {
     struct parser *parser = translator->parser;
-    struct string list = {0};
-    struct expression subject = {0};
-    bool is_binary = false;
-    do {
-        struct expression item =
-            comparable_row(translator, translate_expression(translator), left, false);
-        is_binary |= item.type.kind == KIND_TEXT && item.type.is_binary;
-        struct expression converted = comparable(translator, left, item.type);
-        if (item.type.kind != KIND_NULL) {
-            if (subject.sql && subject.type.kind != converted.type.kind)
-                parser_refuse(parser, "an IN list that mixes numbers, text and bytes");
-            subject = converted;
-        }
-        string_separate(parser, &list);
-        string_add(parser, &list, "%s", comparable(translator, item, left.type).sql);
-    } while (take(parser, ","));
-    if (!subject.sql)
-        subject = left;
-    if (is_binary && !subject.type.is_binary) {
-        subject.type.is_binary = true;
-        subject.column = NULL;
-    }
-    return format(parser, "%s IN (%s)", collated(translator, subject), list.text);
-}
-
-static const char *like(struct translator *translator, struct expression left)
-{
-    struct expression text = as_text(translator, left);
-    struct expression pattern = as_text(translator, arithmetic(translator, 1));
-    const char *escape =
-        take(translator->parser, "ESCAPE") ? as_text(translator, unary(translator)).sql : "'\\'";
-    struct type type = type_merge(text.type, pattern.type);
-    enum like_mode mode = type.kind == KIND_BLOB ? LIKE_BYTES
-                          : type.is_binary       ? LIKE_EXACT
-                                                 : LIKE_FOLDED;
-    return format(translator->parser, "leat_like(%s, %s, %s, %u)", text.sql, pattern.sql, escape,
-                  mode);
+    struct in_list list = {.subject = left};
+    expect(parser, "(");
+    if (peek_any(parser, "|SELECT|WITH|"))
+        return with_query(translator, left, NULL, false);
+    do
+        in_list_add(translator, &list, translate_expression(translator));
+    while (take(parser, ","));
+    expect(parser, ")");
+    return in_list_print(translator, &list);
 }
 
 static struct expression predicate(struct translator *translator)
 {
     struct parser *parser = translator->parser;
-    struct expression left = arithmetic(translator, 1);
-    bool is_negated =
-        take(parser, "NOT IN") || take(parser, "NOT BETWEEN") || take(parser, "NOT LIKE");
-    const char *sql;
-    parser->token -= is_negated;
-    if (take(parser, "IN")) {
-        expect(parser, "(");
-        sql = peek_any(parser, "|SELECT|WITH|") ? in_query(translator, left)
-                                                : in_list(translator, left);
-        expect(parser, ")");
-    } else if (take(parser, "BETWEEN")) {
-        const char *low = expression_compare(translator, ">=", left, arithmetic(translator, 1)).sql;
-        expect(parser, "AND");
-        sql = format(parser, "%s AND %s", low,
-                     expression_compare(translator, "<=", left, arithmetic(translator, 1)).sql);
-    } else if (take(parser, "LIKE")) {
-        sql = like(translator, left);
-    } else {
+    struct expression left = expression_term(translator);
+    const struct token *word = parser->token + peek(parser, "NOT");
+    if (word->kind != TOKEN_WORD || !word_in(word->text, "|IN|BETWEEN|LIKE|REGEXP|RLIKE|"))
         return left;
+    bool is_negated = take(parser, "NOT");
+    const char *sql;
+    if (take(parser, "IN")) {
+        sql = in(translator, left);
+    } else if (take(parser, "BETWEEN")) {
+        struct expression low = expression_term(translator);
+        expect(parser, "AND");
+        sql = compare_between(translator, left, low, expression_term(translator));
+    } else {
+        bool is_like = token_is(parser->token++, "LIKE");
+        struct expression arguments[] = {left, expression_term(translator),
+                                         expression_of("'\\'", KIND_TEXT)};
+        if (is_like && take(parser, "ESCAPE"))
+            arguments[2] = unary(translator);
+        sql =
+            expression_builtin(translator, is_like ? "LIKE" : "REGEXP_LIKE", arguments, 2 + is_like)
+                .sql;
     }
     return expression_of(format(parser, is_negated ? "(NOT (%s))" : "(%s)", sql), KIND_INTEGER);
+}
+
+static struct expression truth_test(struct translator *translator, struct expression subject)
+{
+    struct parser *parser = translator->parser;
+    const char *negation = take(parser, "NOT") ? "NOT " : "";
+    if (take_any(parser, "|NULL|UNKNOWN|"))
+        return expression_of(format(parser, "(%s IS %sNULL)", subject.sql, negation), KIND_INTEGER);
+    bool is_false = take(parser, "FALSE");
+    if (!is_false)
+        expect(parser, "TRUE");
+    return expression_of(
+        format(parser, "(%s IS %s%u)", negated(translator, subject).sql, negation, is_false),
+        KIND_INTEGER);
 }
 
 static struct expression comparison(struct translator *translator)
@@ -300,18 +171,15 @@ static struct expression comparison(struct translator *translator)
     unsigned depth = parser->depth;
     for (;; parser_descend(parser)) {
         const char *symbol = take_any(parser, "|=|<|>|<=|>=|<>|!=|<=>|");
-        if (symbol) {
+        bool is_all = peek(parser, "ALL (");
+        if (symbol && (take(parser, "ALL (") || take(parser, "ANY (") || take(parser, "SOME ("))) {
+            left = expression_of(
+                format(parser, "(%s)", with_query(translator, left, symbol, is_all)), KIND_INTEGER);
+        } else if (symbol) {
             left = expression_compare(translator, strcmp(symbol, "<=>") == 0 ? "IS" : symbol, left,
                                       predicate(translator));
         } else if (take(parser, "IS")) {
-            const char *negation = take(parser, "NOT") ? "NOT " : "";
-            const char *pattern = take_any(parser, "|NULL|UNKNOWN|") ? "(%s IS %sNULL)"
-                                  : take(parser, "TRUE")             ? "((NOT %s) IS %s0)"
-                                  : take(parser, "FALSE")            ? "((NOT %s) IS %s1)"
-                                                                     : NULL;
-            if (!pattern)
-                parser_syntax(parser);
-            left = expression_of(format(parser, pattern, left.sql, negation), KIND_INTEGER);
+            left = truth_test(translator, left);
         } else {
             parser->depth = depth;
             return left;
@@ -327,9 +195,9 @@ static struct expression negation(struct translator *translator)
     if (!take(parser, "NOT"))
         return comparison(translator);
     parser_descend(parser);
-    const char *sql = format(parser, "(NOT %s)", negation(translator).sql);
+    struct expression result = negated(translator, negation(translator));
     parser->depth--;
-    return expression_of(sql, KIND_INTEGER);
+    return result;
 }
 
 static struct expression chain(struct translator *translator, const char *word, const char *symbol,
@@ -340,9 +208,9 @@ static struct expression chain(struct translator *translator, const char *word, 
     if (!peek(parser, word) && !peek(parser, symbol))
         return first;
     struct string sql = {0};
-    string_add(parser, &sql, "(%s", first.sql);
+    string_add(parser, &sql, "(%s", as_condition(translator, first));
     while (take(parser, word) || take(parser, symbol))
-        string_add(parser, &sql, " %s %s", word, operand(translator).sql);
+        string_add(parser, &sql, " %s %s", word, as_condition(translator, operand(translator)));
     string_add(parser, &sql, ")");
     return expression_of(sql.text, KIND_INTEGER);
 }
@@ -354,9 +222,8 @@ static struct expression exclusive(struct translator *translator)
     unsigned depth = parser->depth;
     while (take(parser, "XOR")) {
         parser_descend(parser);
-        const char *right = chain(translator, "AND", "&&", negation).sql;
-        left =
-            expression_of(format(parser, "((NOT %s) <> (NOT %s))", left.sql, right), KIND_INTEGER);
+        struct expression right = negated(translator, chain(translator, "AND", "&&", negation));
+        left = expression_compare(translator, "<>", negated(translator, left), right);
     }
     parser->depth = depth;
     return left;
@@ -365,6 +232,7 @@ static struct expression exclusive(struct translator *translator)
 struct expression translate_expression(struct translator *translator)
 {
     const struct token *token = translator->parser->token;
+    parser_pulse(translator->parser);
     bool is_literal = token->kind >= TOKEN_STRING; /* most expressions of a large INSERT */
     if (is_literal && (token_is(token + 1, ",") || token_is(token + 1, ")")))
         return expression_primary(translator);
@@ -380,7 +248,7 @@ const char *translate_check(struct parser *parser, const struct table *table, co
         .parser = parser, .schema = &no_tables, .scope = &scope, .is_check = true};
     const struct token *saved = parser->token;
     parser_scan(parser, text, strlen(text));
-    const char *sql = translate_expression(&translator).sql;
+    const char *sql = as_condition(&translator, translate_expression(&translator));
     expect_end(parser);
     parser->token = saved;
     return sql;

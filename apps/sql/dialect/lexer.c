@@ -186,7 +186,7 @@ static void scan_variable(struct lexer *lexer, struct token *token)
 static void scan_symbol(struct lexer *lexer, struct token *token)
 {
     static const char *const symbols[] = {
-        ",",  "(", ")", "=", "<=>", "<=", ">=", "<>", "!=", "<<", ">>", "||", "&&", ":=",
+        ",",  "(", ")", "=", "<=>", "<=", ">=", "<>", "!=", "<<", ">>", "||", "&&", ":=", "->>",
         "->", "<", ">", "+", "-",   "*",  "/",  "%",  ".",  "&",  "|",  "^",  "~",  "!"};
     for (size_t i = 0; i < COUNT_OF(symbols); i++) {
         size_t length = 0;
@@ -236,6 +236,7 @@ size_t parser_scan(struct parser *parser, const char *text, size_t length)
     size_t count = 0;
     for (;;) {
         skip_space(&lexer);
+        parser_pulse(parser);
         struct token *token = PARSER_APPEND(parser, tokens, count);
         *token = (struct token){.text = "", .begin = lexer.at, .end = lexer.at};
         if (lexer.at == lexer.end || *lexer.at == ';')

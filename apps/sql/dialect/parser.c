@@ -10,8 +10,9 @@
 
 #include "dialect/text.h"
 
-#define BLOCK_BYTES (16u << 10)
-#define DEPTH_MAX   100u
+#define BLOCK_BYTES      (16u << 10)
+#define DEPTH_MAX        100u
+#define PULSES_PER_SHARE 256u
 
 struct block {
     struct block *next;
@@ -20,7 +21,7 @@ struct block {
 };
 
 /* The reserved words that this grammar needs, and those that begin a construct which it refuses. */
-static const char reserved[] =
+const char reserved_words[] =
     "|ALL|AND|AS|ASC|BETWEEN|BINARY|BY|CASE|CHECK|COLLATE|CONSTRAINT|CROSS|DEFAULT|DESC|DISTINCT|"
     "DIV|ELSE|EXCEPT|EXISTS|FALSE|FOR|FORCE|FOREIGN|FROM|FULL|FULLTEXT|GROUP|HAVING|IGNORE|IN|"
     "INDEX|"
@@ -34,7 +35,9 @@ void parser_init(struct parser *parser, size_t bytes_max)
     static const struct token end = {.text = "", .begin = "", .end = ""};
     parser->fault.code = 0;
     parser->token = &end;
-    parser->parameter_count = parser->depth = 0;
+    parser->parameter_count = parser->depth = parser->pulses = 0;
+    parser->share = NULL;
+    parser->reads_stored = false;
     parser->blocks = NULL;
     parser->bytes_left = bytes_max;
 }
@@ -84,6 +87,12 @@ void parser_descend(struct parser *parser)
         parser_refuse(parser, "statements that are nested this deeply");
 }
 
+void parser_pulse(struct parser *parser)
+{
+    if (++parser->pulses % PULSES_PER_SHARE == 0 && parser->share)
+        parser->share();
+}
+
 static void *allocate(struct parser *parser, size_t bytes)
 {
     struct block *block = parser->blocks;
@@ -106,6 +115,23 @@ static void *allocate(struct parser *parser, size_t bytes)
 void *parser_allocate(struct parser *parser, size_t bytes)
 {
     return memset(allocate(parser, bytes), 0, bytes);
+}
+
+struct parser_mark parser_mark(const struct parser *parser)
+{
+    return (struct parser_mark){parser->blocks, parser->blocks ? parser->blocks->used : 0};
+}
+
+void parser_rewind(struct parser *parser, struct parser_mark mark)
+{
+    while (parser->blocks != mark.block) {
+        struct block *block = parser->blocks;
+        parser->blocks = block->next;
+        parser->bytes_left += block->bytes;
+        free(block);
+    }
+    if (mark.block)
+        mark.block->used = mark.used;
 }
 
 void *parser_grow(struct parser *parser, void *array, size_t count, size_t element_bytes)
@@ -281,7 +307,7 @@ const char *take_any(struct parser *parser, const char *list)
 bool token_is_name(const struct token *token)
 {
     return token->kind == TOKEN_NAME ||
-           (token->kind == TOKEN_WORD && !word_in(token->text, reserved));
+           (token->kind == TOKEN_WORD && !word_in(token->text, reserved_words));
 }
 
 const char *expect_label(struct parser *parser)
@@ -341,4 +367,25 @@ const char *parser_source(struct parser *parser, const struct token *first)
             string_add_bytes(parser, &source, token->begin, (size_t)(token->end - token->begin));
     }
     return source.text;
+}
+
+const char *expect_enclosed(struct parser *parser)
+{
+    expect(parser, "(");
+    const struct token *first = parser->token;
+    for (int depth = 0; depth > 0 || !peek(parser, ")"); parser->token++) {
+        if (parser->token->kind == TOKEN_END || parser->token->kind == TOKEN_PARAMETER)
+            parser_syntax(parser);
+        depth += peek(parser, "(") - peek(parser, ")");
+    }
+    const char *source = parser_source(parser, first);
+    parser->token++;
+    return source;
+}
+
+bool has_words(const struct token *token, const char *words)
+{
+    while (token->kind != TOKEN_END && !token_is(token, words))
+        token++;
+    return token->kind != TOKEN_END;
 }

@@ -42,8 +42,11 @@ struct parser {
     const struct token *token; /* the next one; the last is TOKEN_END */
     unsigned parameter_count;
     unsigned depth;
+    bool reads_stored; /* the tokens are those of a stored definition */
     struct block *blocks;
     size_t bytes_left;
+    void (*share)(void); /* lets other work run during a long statement; may be NULL */
+    unsigned pulses;
 };
 
 /* A string that grows in the arena. All zeros is empty. */
@@ -51,6 +54,9 @@ struct string {
     char *text;
     size_t length, capacity;
 };
+
+/* Between bars, as word_in takes them. */
+extern const char reserved_words[];
 
 void parser_init(struct parser *parser, size_t bytes_max);
 void parser_free(struct parser *parser);
@@ -64,8 +70,17 @@ _Noreturn void parser_syntax(struct parser *parser);
 _Noreturn void parser_refuse(struct parser *parser, const char *what);
 /* Bounds recursion. The caller lowers `depth` afterwards. */
 void parser_descend(struct parser *parser);
+/* Counts a small piece of work, and calls `share` now and then. */
+void parser_pulse(struct parser *parser);
 
 void *parser_allocate(struct parser *parser, size_t bytes); /* zeroed */
+/* parser_rewind frees what was allocated since the mark. */
+struct parser_mark {
+    struct block *block;
+    size_t used;
+};
+struct parser_mark parser_mark(const struct parser *parser);
+void parser_rewind(struct parser *parser, struct parser_mark mark);
 /* Returns an array with room for one more than `count` elements. */
 void *parser_grow(struct parser *parser, void *array, size_t count, size_t element_bytes);
 #define PARSER_APPEND(parser, array, count)                                                        \
@@ -83,6 +98,8 @@ void string_separate(struct parser *parser, struct string *string);
 /* `words` are keywords and symbols, separated by spaces. */
 bool token_is(const struct token *token, const char *words);
 bool peek(const struct parser *parser, const char *words);
+/* Whether the words come anywhere from the token on. */
+bool has_words(const struct token *token, const char *words);
 bool take(struct parser *parser, const char *words);
 void expect(struct parser *parser, const char *words);
 /* `list` is words between bars: "|ASC|DESC|". */
@@ -96,6 +113,8 @@ const char *expect_name(struct parser *parser);
 const char *expect_label(struct parser *parser);
 uint64_t expect_number(struct parser *parser, uint64_t max);
 void expect_end(struct parser *parser);
+/* Skips tokens in parentheses, and returns the source between these. */
+const char *expect_enclosed(struct parser *parser);
 /* [database.]name. *ret_database is NULL without one. */
 const char *expect_qualified(struct parser *parser, const char **ret_database);
 /* The source of the tokens from `first` to before the next one, without comments. */

@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Parses and validates MySQL's CREATE TABLE and ALTER TABLE. Options that cannot change a result,
+ * Parses and validates MySQL's CREATE TABLE. Options that cannot change a result,
  * such as ROW_FORMAT, are accepted and dropped.
  */
 #include "dialect/table.h"
 
 #include <string.h>
 
-#define KEYS_MAX      128u
-#define KEY_PARTS_MAX 16u
-#define NOW_WORDS     "|CURRENT_TIMESTAMP|NOW|LOCALTIME|LOCALTIMESTAMP|"
-#define KEY_WORDS     "|CONSTRAINT|PRIMARY|UNIQUE|KEY|INDEX|FOREIGN|CHECK|FULLTEXT|SPATIAL|"
+#define KEYS_MAX 128u
+
+#define CHARACTER_SETS "|UTF8|UTF8MB3|UTF8MB4|LATIN1|ASCII|"
+#define NOW_WORDS      "|CURRENT_TIMESTAMP|NOW|LOCALTIME|LOCALTIMESTAMP|"
+#define KEY_WORDS      "|CONSTRAINT|PRIMARY|UNIQUE|KEY|INDEX|FOREIGN|CHECK|FULLTEXT|SPATIAL|"
 
 struct table *schema_find(const struct schema *schema, const char *name)
 {
@@ -44,7 +45,7 @@ struct key *table_primary_key(const struct table *table)
     return NULL;
 }
 
-static struct key *find_key(const struct table *table, const char *name, bool is_index)
+struct key *key_find(const struct table *table, const char *name, bool is_index)
 {
     for (unsigned i = 0; i < table->key_count; i++) {
         struct key *key = &table->keys[i];
@@ -56,30 +57,36 @@ static struct key *find_key(const struct table *table, const char *name, bool is
 
 /* ---- character sets ---- */
 
-bool collation_is_binary(struct parser *parser, const char *name)
+enum collation collation_find(struct parser *parser, const char *name)
 {
+    static const char *const endings[] = {[COLLATION_GENERAL] = "|GENERAL_CI|SWEDISH_CI|",
+                                          [COLLATION_UNICODE] = "|UNICODE_CI|",
+                                          [COLLATION_UNICODE_520] =
+                                              "|UNICODE_520_CI|UCA1400_AI_CI|",
+                                          [COLLATION_0900] = "|0900_AI_CI|",
+                                          [COLLATION_BIN] = "|BIN|",
+                                          [COLLATION_0900_BIN] = "|0900_BIN|NOPAD_BIN|"};
     const char *rest = strchr(name, '_');
-    if (rest && word_in(parser_copy(parser, name, (size_t)(rest - name)),
-                        "|UTF8|UTF8MB3|UTF8MB4|LATIN1|ASCII|")) {
-        if (word_in(rest + 1, "|BIN|0900_BIN|NOPAD_BIN|"))
-            return true;
-        if (word_in(rest + 1, "|GENERAL_CI|UNICODE_CI|UNICODE_520_CI|0900_AI_CI|UCA1400_AI_CI|") ||
-            strcasecmp(name, "latin1_swedish_ci") == 0)
-            return false;
-    }
+    const char *set = rest ? parser_copy(parser, name, (size_t)(rest - name)) : "";
+    if (rest && word_in(set, word_in(rest + 1, "|SWEDISH_CI|") ? "|LATIN1|" : CHARACTER_SETS))
+        for (unsigned i = 0; i < COUNT_OF(endings); i++)
+            if (word_in(rest + 1, endings[i]))
+                return (enum collation)i;
     parser_refuse(parser, format(parser, "the collation %L", name));
 }
 
-bool collation_parse(struct parser *parser, bool *is_binary)
+bool collation_parse(struct parser *parser, enum collation *collation, bool *is_named)
 {
     bool is_collation = take(parser, "COLLATE");
     if (!is_collation && !take(parser, "CHARACTER SET") && !take(parser, "CHARSET"))
         return false;
     take(parser, "=");
     const char *name = expect_label(parser);
-    if (!is_collation && !word_in(name, "|UTF8|UTF8MB3|UTF8MB4|LATIN1|ASCII|"))
+    if (!is_collation && !word_in(name, CHARACTER_SETS))
         parser_refuse(parser, format(parser, "the character set %L", name));
-    *is_binary = is_collation && collation_is_binary(parser, name);
+    if (is_collation || !*is_named)
+        *collation = is_collation ? collation_find(parser, name) : COLLATION_GENERAL;
+    *is_named |= is_collation;
     return true;
 }
 
@@ -92,7 +99,7 @@ static struct key *add_key(struct parser *parser, struct table *table, enum key_
         parser_fail(parser, ER_TWO_PRIMARY_KEYS, "Multiple primary key defined");
     if (kind == KEY_PRIMARY)
         name = "PRIMARY";
-    if (name && (find_key(table, name, kind <= KEY_PLAIN) ||
+    if (name && (key_find(table, name, kind <= KEY_PLAIN) ||
                  (kind != KEY_PRIMARY && strcasecmp(name, "PRIMARY") == 0)))
         parser_fail(parser, ER_DUPLICATE_KEY_NAME, "Duplicate key name '%s'", name);
     if (table->key_count == KEYS_MAX)
@@ -138,37 +145,25 @@ static void parse_reference(struct parser *parser, struct key *key)
 {
     static const char *const actions[] = {"RESTRICT", "CASCADE", "SET NULL", "NO ACTION"};
     struct key parent = {0};
-    struct string text = {0};
     key->parent = expect_name(parser);
     parse_parts(parser, &parent);
     if (parent.part_count != key->part_count)
         parser_syntax(parser);
-    for (unsigned i = 0; i < parent.part_count; i++)
-        string_add(parser, &text, i ? ", %q" : "(%q", parent.parts[i].column);
-    string_add(parser, &text, ")");
+    key->parent_parts = parent.parts;
     while (peek(parser, "ON DELETE") || peek(parser, "ON UPDATE")) {
-        const char *event = peek(parser, "ON DELETE") ? "DELETE" : "UPDATE";
+        const char **action = peek(parser, "ON DELETE") ? &key->on_delete : &key->on_update;
         parser->token += 2;
         size_t i = 0;
         while (!take(parser, actions[i]))
             if (++i == COUNT_OF(actions))
                 parser_syntax(parser);
-        string_add(parser, &text, " ON %s %s", event, actions[i]);
+        *action = actions[i];
     }
-    key->text = text.text;
 }
 
 static void parse_check(struct parser *parser, struct table *table, const char *name)
 {
-    expect(parser, "(");
-    const struct token *first = parser->token;
-    for (int depth = 0; depth > 0 || !peek(parser, ")"); parser->token++) {
-        if (parser->token->kind == TOKEN_END || parser->token->kind == TOKEN_PARAMETER)
-            parser_syntax(parser);
-        depth += peek(parser, "(") - peek(parser, ")");
-    }
-    add_key(parser, table, KEY_CHECK, name)->text = parser_source(parser, first);
-    expect(parser, ")");
+    add_key(parser, table, KEY_CHECK, name)->text = expect_enclosed(parser);
 }
 
 static void parse_key(struct parser *parser, struct table *table)
@@ -198,17 +193,17 @@ static void parse_key(struct parser *parser, struct table *table)
     }
 }
 
-static void remove_key(struct table *table, struct key *key)
+void key_remove(struct table *table, struct key *key)
 {
     memmove(key, key + 1, (size_t)(&table->keys[--table->key_count] - key) * sizeof(*key));
 }
 
 void table_drop_key(struct parser *parser, struct table *table, const char *name, bool is_index)
 {
-    struct key *key = find_key(table, name, is_index);
+    struct key *key = key_find(table, name, is_index);
     if (!key)
         parser_fail(parser, ER_DROP_NO_KEY, "Can't DROP '%s'; check that the key exists", name);
-    remove_key(table, key);
+    key_remove(table, key);
 }
 
 /* ---- columns ---- */
@@ -234,6 +229,7 @@ static void parse_size(struct parser *parser, struct type *type)
     } else if (type->kind == KIND_DECIMAL || type->kind == KIND_REAL) {
         type->length = (uint32_t)expect_number(parser, 65);
         if (take(parser, ",")) {
+            type->is_fixed = type->kind == KIND_REAL && type->length > 0;
             type->scale = (uint32_t)expect_number(
                 parser, type->length < DECIMAL_SCALE_MAX ? type->length : DECIMAL_SCALE_MAX);
         } else if (type->kind == KIND_REAL) {
@@ -261,7 +257,8 @@ static void parse_type(struct parser *parser, const struct table *table, struct 
     if (!type->declared)
         parser_refuse(parser, format(parser, "the column type %L", name));
     type->kind = type->declared->kind;
-    type->is_binary = table->is_binary || word_in(name, "|JSON|");
+    type->is_json = word_in(name, "|JSON|");
+    type->collation = type->is_json ? COLLATION_BIN : table->collation;
     parse_size(parser, type);
     if (word_in(name, "|BOOL|BOOLEAN|"))
         type->length = 1;
@@ -282,23 +279,33 @@ static bool parse_now(struct parser *parser, const struct column *column)
     return true;
 }
 
-static void parse_default(struct parser *parser, struct column *column)
+void column_parse_default(struct parser *parser, struct column *column)
 {
-    bool is_enclosed = take(parser, "(");
     const struct token *first = parser->token;
+    bool is_enclosed = take(parser, "(");
     column->fallback = NULL;
-    column->defaults_to_now = parse_now(parser, column);
-    if (!column->defaults_to_now && !take(parser, "NULL")) {
+    column->defaults_to_now = column->type.kind == KIND_DATETIME && parse_now(parser, column);
+    if ((column->defaults_to_now || take(parser, "NULL")) && (!is_enclosed || take(parser, ")")))
+        return;
+    column->defaults_to_now = false;
+    parser->token = first;
+    if (is_enclosed) {
+        const char *text = expect_enclosed(parser);
+        column->fallback = parser->token - first == 3 && first[1].kind != TOKEN_WORD
+                               ? text
+                               : format(parser, "(%s)", text);
+    } else if (first->kind == TOKEN_WORD && token_is(first + 1, "(")) { /* as MariaDB shows it */
+        parser->token++;
+        column->fallback = format(parser, "(%s(%s))", first->text, expect_enclosed(parser));
+    } else {
         take_any(parser, "|-|+|_UTF8MB4|_BINARY|");
         enum token_kind kind = parser->token->kind;
         if (kind != TOKEN_STRING && kind != TOKEN_NUMBER && kind != TOKEN_BYTES &&
             !peek_any(parser, "|TRUE|FALSE|"))
-            parser_refuse(parser, "a DEFAULT other than a literal or CURRENT_TIMESTAMP");
+            parser_fail(parser, ER_DEFAULT, "Invalid default value for '%s'", column->name);
         parser->token++;
         column->fallback = parser_source(parser, first);
     }
-    if (is_enclosed)
-        expect(parser, ")");
 }
 
 static void add_column_key(struct parser *parser, struct table *table, enum key_kind kind,
@@ -308,9 +315,10 @@ static void add_column_key(struct parser *parser, struct table *table, enum key_
     *PARSER_APPEND(parser, key->parts, key->part_count) = (struct key_part){.column = column};
 }
 
-static struct column parse_column(struct parser *parser, struct table *table)
+struct column column_parse(struct parser *parser, struct table *table)
 {
     struct column column = {.name = expect_name(parser)};
+    bool has_collation = false;
     if (take(parser, "SERIAL")) {
         column.type = (struct type){KIND_INTEGER, type_name_find("bigint"), .is_unsigned = true};
         column.is_auto = true;
@@ -321,7 +329,7 @@ static struct column parse_column(struct parser *parser, struct table *table)
         if (take(parser, "NOT NULL")) {
             column.is_required = true;
         } else if (take(parser, "DEFAULT")) {
-            parse_default(parser, &column);
+            column_parse_default(parser, &column);
         } else if (take(parser, "ON UPDATE")) {
             column.updates_to_now = parse_now(parser, &column);
             if (!column.updates_to_now)
@@ -340,17 +348,22 @@ static struct column parse_column(struct parser *parser, struct table *table)
             add_column_key(parser, table, KEY_FOREIGN, column.name);
             parse_reference(parser, &table->keys[table->key_count - 1]);
         } else if (take(parser, "BINARY")) {
-            column.type.is_binary = true;
+            column.type.collation = COLLATION_BIN;
+            has_collation = true;
+        } else if (parser->reads_stored && take(parser, "LEAT_INITIAL")) {
+            column.initial = expect_label(parser);
+        } else if (parser->reads_stored && take(parser, "LEAT_OLD_KEYS")) {
+            column.has_old_keys = true;
         } else if (peek_any(parser, "|ZEROFILL|GENERATED|AS|INVISIBLE|")) {
             parser_refuse(parser, "ZEROFILL, generated and invisible columns");
-        } else if (!take(parser, "NULL") && !collation_parse(parser, &column.type.is_binary)) {
+        } else if (!take(parser, "NULL") &&
+                   !collation_parse(parser, &column.type.collation, &has_collation)) {
             return column;
         }
     }
 }
 
-static struct column *existing_column(struct parser *parser, const struct table *table,
-                                      const char *name)
+struct column *column_existing(struct parser *parser, const struct table *table, const char *name)
 {
     struct column *column = table_column(table, name);
     if (!column)
@@ -358,9 +371,7 @@ static struct column *existing_column(struct parser *parser, const struct table 
     return column;
 }
 
-/* Inserts the column at `index`, unless FIRST or AFTER follows. */
-static void place_column(struct parser *parser, struct table *table, struct column column,
-                         size_t index)
+void column_place(struct parser *parser, struct table *table, struct column column, size_t index)
 {
     if (table_column(table, column.name))
         parser_fail(parser, ER_DUPLICATE_COLUMN, "Duplicate column name '%s'", column.name);
@@ -369,7 +380,7 @@ static void place_column(struct parser *parser, struct table *table, struct colu
     if (take(parser, "FIRST"))
         index = 0;
     else if (take(parser, "AFTER"))
-        index = (size_t)(existing_column(parser, table, expect_name(parser)) - table->columns) + 1;
+        index = (size_t)(column_existing(parser, table, expect_name(parser)) - table->columns) + 1;
     table->columns = parser_grow(parser, table->columns, table->column_count, sizeof(column));
     memmove(&table->columns[index + 1], &table->columns[index],
             (table->column_count++ - index) * sizeof(column));
@@ -378,18 +389,18 @@ static void place_column(struct parser *parser, struct table *table, struct colu
 
 /* ---- tables ---- */
 
-static void parse_element(struct parser *parser, struct table *table)
+void table_parse_element(struct parser *parser, struct table *table)
 {
     if (peek_any(parser, KEY_WORDS))
         parse_key(parser, table);
     else
-        place_column(parser, table, parse_column(parser, table), table->column_count);
+        column_place(parser, table, column_parse(parser, table), table->column_count);
 }
 
-static bool parse_option(struct parser *parser, struct table *table)
+bool table_parse_option(struct parser *parser, struct table *table, bool *has_collation)
 {
     take(parser, "DEFAULT");
-    if (collation_parse(parser, &table->is_binary))
+    if (collation_parse(parser, &table->collation, has_collation))
         return true;
     const char *option =
         take_any(parser, "|ENGINE|AUTO_INCREMENT|COMMENT|ROW_FORMAT|KEY_BLOCK_SIZE|"
@@ -415,12 +426,12 @@ void table_parse(struct parser *parser, struct table *table)
     const struct token *elements = parser->token;
     for (int depth = 1; depth > 0 && parser->token->kind != TOKEN_END; parser->token++)
         depth += peek(parser, "(") - peek(parser, ")");
-    while (parse_option(parser, table))
+    for (bool has_collation = false; table_parse_option(parser, table, &has_collation);)
         take(parser, ",");
     expect_end(parser);
     parser->token = elements;
     do
-        parse_element(parser, table);
+        table_parse_element(parser, table);
     while (take(parser, ","));
     expect(parser, ")");
     table_finish(parser, table);
@@ -435,7 +446,9 @@ struct table table_load(struct parser *parser, const char *name, const char *def
         return table;
     }
     parser_scan(parser, definition, strlen(definition));
+    parser->reads_stored = true;
     table_parse(parser, &table);
+    parser->reads_stored = false;
     for (unsigned i = 0; i < table.column_count; i++)
         table.columns[i].origin = table.columns[i].name;
     parser->token = saved;
@@ -452,7 +465,7 @@ static void name_key(struct parser *parser, const struct table *table, struct ke
                       : format(parser, number == 1 ? "%s" : "%s_%u", key->parts[0].column, number);
         if (strlen(name) > NAME_LENGTH_MAX)
             name = format(parser, "key_%u", number);
-        if (!find_key(table, name, is_index) && strcasecmp(name, "PRIMARY") != 0)
+        if (!key_find(table, name, is_index) && strcasecmp(name, "PRIMARY") != 0)
             key->name = name;
     }
 }
@@ -461,6 +474,8 @@ void table_finish(struct parser *parser, struct table *table)
 {
     if (table->column_count == 0)
         parser_refuse(parser, "a table without columns");
+    for (unsigned i = 0; i < table->column_count; i++)
+        table->columns[i].is_key = false;
     for (struct key *key = table->keys; key && key < table->keys + table->key_count; key++) {
         for (unsigned i = 0; i < key->part_count; i++) {
             struct column *column = table_column(table, key->parts[i].column);
@@ -471,6 +486,7 @@ void table_finish(struct parser *parser, struct table *table)
                 (key->kind == KEY_PRIMARY || key->kind == KEY_FOREIGN ||
                  (column->type.kind != KIND_TEXT && column->type.kind != KIND_BLOB)))
                 parser_refuse(parser, "a prefix length in this key");
+            column->is_in_unique_key |= key->kind <= KEY_UNIQUE;
             if (key->kind == KEY_PRIMARY)
                 column->is_required = column->is_key = true;
         }
@@ -486,94 +502,4 @@ void table_finish(struct parser *parser, struct table *table)
                 parser, ER_AUTO_KEY,
                 "The AUTO_INCREMENT column '%s' must be an integer and the whole primary key",
                 column->name);
-}
-
-/* ---- ALTER TABLE ---- */
-
-/* Removes a column from the table. Its keys follow it to `new_name`; NULL: they lose it. */
-static void remove_column(struct parser *parser, struct table *table, struct column *column,
-                          const char *new_name)
-{
-    for (unsigned k = table->key_count; k-- > 0;) {
-        struct key *key = &table->keys[k];
-        unsigned kept = 0;
-        for (unsigned i = 0; i < key->part_count; i++) {
-            key->parts[kept] = key->parts[i];
-            if (strcasecmp(key->parts[i].column, column->name) == 0)
-                key->parts[kept].column = new_name;
-            kept += key->parts[kept].column != NULL;
-        }
-        if (kept < key->part_count && key->kind == KEY_FOREIGN)
-            parser_refuse(parser, "dropping a column of a foreign key");
-        key->part_count = kept;
-        if (kept == 0 && key->kind != KEY_CHECK)
-            remove_key(table, key);
-    }
-    memmove(column, column + 1,
-            (size_t)(&table->columns[--table->column_count] - column) * sizeof(*column));
-}
-
-static void change_column(struct parser *parser, struct table *table, const char *verb)
-{
-    take(parser, "COLUMN");
-    const struct token *first = parser->token;
-    struct column *old = existing_column(parser, table, expect_name(parser)), column = *old;
-    if (word_in(verb, "|RENAME|")) {
-        expect(parser, "TO");
-        column.name = expect_name(parser);
-    } else if (word_in(verb, "|CHANGE|MODIFY|")) {
-        parser->token = word_in(verb, "|MODIFY|") ? first : parser->token;
-        column = parse_column(parser, table);
-        column.origin = old->origin;
-    } else if (take(parser, "DROP DEFAULT")) {
-        column.fallback = NULL;
-        column.defaults_to_now = false;
-    } else {
-        expect(parser, "SET DEFAULT");
-        parse_default(parser, &column);
-    }
-    size_t index = (size_t)(old - table->columns);
-    remove_column(parser, table, old, column.name);
-    place_column(parser, table, column, index);
-}
-
-static void alter_drop(struct parser *parser, struct table *table)
-{
-    if (take(parser, "PRIMARY KEY")) {
-        table_drop_key(parser, table, "PRIMARY", true);
-    } else if (take_any(parser, "|INDEX|KEY|")) {
-        table_drop_key(parser, table, expect_name(parser), true);
-    } else if (take(parser, "FOREIGN KEY") || take_any(parser, "|CHECK|CONSTRAINT|")) {
-        const char *name = expect_name(parser);
-        table_drop_key(parser, table, name, !find_key(table, name, false));
-    } else {
-        take(parser, "COLUMN");
-        const char *name = expect_name(parser);
-        struct column *column = table_column(table, name);
-        if (!column)
-            parser_fail(parser, ER_DROP_NO_KEY, "Can't DROP '%s'; check that the column exists",
-                        name);
-        remove_column(parser, table, column, NULL);
-    }
-}
-
-void table_alter(struct parser *parser, struct table *table)
-{
-    do {
-        if (take(parser, "ADD COLUMN") || take(parser, "ADD")) {
-            parse_element(parser, table);
-        } else if (take(parser, "DROP")) {
-            alter_drop(parser, table);
-        } else if (peek(parser, "RENAME COLUMN") || peek_any(parser, "|CHANGE|MODIFY|ALTER|")) {
-            change_column(parser, table, parser->token++->text);
-        } else if (take(parser, "RENAME")) {
-            take_any(parser, "|TO|AS|");
-            table->name = expect_name(parser);
-        } else if (!take(parser, "DISABLE KEYS") && !take(parser, "ENABLE KEYS")) {
-            while (parse_option(parser, table))
-                continue;
-        }
-    } while (take(parser, ","));
-    expect_end(parser);
-    table_finish(parser, table);
 }

@@ -9,8 +9,9 @@
 #include "dialect/parser.h"
 #include "dialect/types.h"
 
-#define SCHEMA_TABLE "leat_schema"
-#define COLUMNS_MAX  1017u
+#define SCHEMA_TABLE  "leat_schema"
+#define COLUMNS_MAX   1017u
+#define KEY_PARTS_MAX 16u
 
 struct column {
     const char *name;
@@ -19,8 +20,14 @@ struct column {
     bool defaults_to_now, updates_to_now;
     const char *fallback; /* the literal after DEFAULT, as MySQL text; NULL: none */
     const char *comment;
-    const char *origin; /* during ALTER TABLE: its name before; NULL: it is new */
-    const char *table;  /* of a result: the table that it comes from */
+    const char
+        *origin; /* its name before ALTER TABLE, or without a result's alias; NULL: it is new */
+    const char *table, *base_table; /* of a result: the alias and the name of its table */
+    /* SQLite's literal for the rows that are older than the column; NULL: they hold NULL. */
+    const char *initial;
+    /* Its keys use the collation of release 0.2.0, because the present one finds duplicates. */
+    bool has_old_keys;
+    bool is_in_unique_key;
 };
 
 struct key_part {
@@ -38,7 +45,9 @@ struct key {
     struct key_part *parts;
     unsigned part_count;
     const char *parent; /* the table that a foreign key refers to */
-    const char *text;   /* its columns and actions; or the condition of a check */
+    struct key_part *parent_parts;
+    const char *on_delete, *on_update; /* NULL: not given */
+    const char *text;                  /* the condition of a check */
 };
 
 struct table {
@@ -51,13 +60,14 @@ struct table {
     const char *comment;
     uint64_t next_auto; /* the option AUTO_INCREMENT; not stored here */
     const char *definition;
-    bool is_binary; /* the default of its text columns */
+    enum collation collation; /* the default of its text columns */
+    bool is_used;             /* of a WITH clause: a query has named it */
 };
 
 struct schema {
     struct table *tables;
     unsigned table_count;
-    bool is_binary; /* the default of new tables */
+    enum collation collation; /* the default of new tables */
 };
 
 struct table *schema_find(const struct schema *schema, const char *name);
@@ -77,18 +87,46 @@ void table_add_index(struct parser *parser, struct table *table, enum key_kind k
 void table_drop_key(struct parser *parser, struct table *table, const char *name, bool is_index);
 /* Validates the table, and names the keys that have no name. */
 void table_finish(struct parser *parser, struct table *table);
-/* Parses a CHARACTER SET or COLLATE option, if one follows. */
-bool collation_parse(struct parser *parser, bool *is_binary);
-bool collation_is_binary(struct parser *parser, const char *name);
+/* Parses a CHARACTER SET or COLLATE option, if one follows. *is_named: a COLLATE has been seen. */
+bool collation_parse(struct parser *parser, enum collation *collation, bool *is_named);
+enum collation collation_find(struct parser *parser, const char *name);
+
+/* ---- for the files that parse definitions ---- */
+
+/* Parses a column's definition, and adds the keys in it to the table. */
+struct column column_parse(struct parser *parser, struct table *table);
+void column_parse_default(struct parser *parser, struct column *column);
+/* Inserts the column at `index`, unless FIRST or AFTER follows. */
+void column_place(struct parser *parser, struct table *table, struct column column, size_t index);
+struct column *column_existing(struct parser *parser, const struct table *table, const char *name);
+struct key *key_find(const struct table *table, const char *name, bool is_index);
+void key_remove(struct table *table, struct key *key);
+/* Parses a column or a key. */
+void table_parse_element(struct parser *parser, struct table *table);
+bool table_parse_option(struct parser *parser, struct table *table, bool *has_collation);
+
+/* ---- table_print.c ---- */
 
 const char *type_print(struct parser *parser, const struct type *type);
-/* What follows the name in MySQL's CREATE TABLE or CREATE VIEW. */
-const char *table_print(struct parser *parser, const struct table *table);
+/* What follows the name in MySQL's CREATE TABLE or CREATE VIEW. The stored form has attributes that
+ * only table_load accepts. */
+const char *table_print(struct parser *parser, const struct table *table, bool is_stored);
+/* The column that is SQLite's row id, or NULL. */
+const struct column *table_row_id(const struct table *table);
+/* A column's type and collation in SQLite. */
+const char *column_print_sqlite(struct parser *parser, const struct column *column);
+/* The columns of a key in SQLite. With `is_lookup`, in the collations that statements use. */
+const char *key_print_sqlite(struct parser *parser, const struct table *table,
+                             const struct key *key, bool is_lookup);
 /* What follows the name in SQLite's CREATE TABLE. */
 const char *table_print_sqlite(struct parser *parser, const struct table *table);
+/* SQLite's indexes for the table's keys. */
+struct index {
+    const char *name, *sql;
+};
+struct index *table_indexes(struct parser *parser, const struct table *table, unsigned *ret_count);
 const char *index_name(struct parser *parser, const struct table *table, const struct key *key);
-/* SQLite's CREATE INDEX. NULL: the key needs no index of its own. */
-const char *index_print_sqlite(struct parser *parser, const struct table *table,
-                               const struct key *key);
+/* Whether an index begins with the columns of the foreign key. */
+bool key_is_covered(const struct table *table, const struct key *foreign);
 
 #endif

@@ -5,26 +5,21 @@
 #include <string.h>
 
 #include "dialect/table.h"
-#include "dialect/text.h"
+
 #include "dialect/translate.h"
-
-static const char *collation_name(bool is_binary)
-{
-    return is_binary ? "utf8mb4_bin" : "utf8mb4_general_ci";
-}
-
-static bool has_collation(const struct type *type)
-{
-    return type->kind == KIND_TEXT || type->kind == KIND_ENUM;
-}
 
 const char *type_print(struct parser *parser, const struct type *type)
 {
     static const char *const of_kind[] = {"binary(0)", "bigint",   "decimal",  "double",
                                           "longtext",  "longtext", "longblob", "date",
                                           "datetime",  "time",     "row"};
+    if (!type->declared && type->kind == KIND_DECIMAL)
+        return format(parser, "decimal(%u,%u)",
+                      type->length && type->length < DECIMAL_DIGITS_MAX ? type->length
+                                                                        : DECIMAL_DIGITS_MAX,
+                      type->scale);
     if (!type->declared)
-        return of_kind[type->kind];
+        return format(parser, type->is_unsigned ? "%s unsigned" : "%s", of_kind[type->kind]);
     struct string text = {0};
     enum field field = type->declared->field;
     string_add(parser, &text, "%s", type->declared->name);
@@ -44,14 +39,17 @@ const char *type_print(struct parser *parser, const struct type *type)
 }
 
 static void print_column(struct parser *parser, struct string *text, const struct table *table,
-                         const struct column *column)
+                         const struct column *column, bool is_stored)
 {
     const char *now =
         format(parser, column->type.scale ? "CURRENT_TIMESTAMP(%u)" : "CURRENT_TIMESTAMP",
                column->type.scale);
     string_add(parser, text, "%q %s", column->name, type_print(parser, &column->type));
-    if (has_collation(&column->type) && column->type.is_binary != table->is_binary)
-        string_add(parser, text, " COLLATE %s", collation_name(column->type.is_binary));
+    if (kind_has_collation(column->type.kind) && column->type.collation != table->collation &&
+        !column->type.is_json)
+        string_add(parser, text, " COLLATE %s", collations[column->type.collation].name);
+    if (column->type.declared->field == FIELD_TIMESTAMP && !column->is_required)
+        string_add(parser, text, " NULL");
     if (column->is_required)
         string_add(parser, text, " NOT NULL");
     if (column->fallback || column->defaults_to_now || !column->is_required)
@@ -65,13 +63,18 @@ static void print_column(struct parser *parser, struct string *text, const struc
         string_add(parser, text, " AUTO_INCREMENT");
     if (column->comment)
         string_add(parser, text, " COMMENT %L", column->comment);
+    if (column->initial && is_stored)
+        string_add(parser, text, " LEAT_INITIAL %L", column->initial);
+    if (column->has_old_keys)
+        string_add(parser, text,
+                   is_stored ? " LEAT_OLD_KEYS" : " /* has duplicates in a unique key */");
 }
 
 static const char *print_parts(struct parser *parser, const struct key *key, bool with_details)
 {
     struct string text = {0};
     for (unsigned i = 0; i < key->part_count; i++) {
-        string_add(parser, &text, i ? ",%q" : "%q", key->parts[i].column);
+        string_add(parser, &text, !i ? "%q" : with_details ? ",%q" : ", %q", key->parts[i].column);
         if (with_details && key->parts[i].prefix)
             string_add(parser, &text, "(%u)", key->parts[i].prefix);
         if (with_details && key->parts[i].is_descending)
@@ -82,8 +85,11 @@ static const char *print_parts(struct parser *parser, const struct key *key, boo
 
 static const char *print_foreign(struct parser *parser, const struct key *key)
 {
-    return format(parser, "CONSTRAINT %q FOREIGN KEY (%s) REFERENCES %q %s", key->name,
-                  print_parts(parser, key, false), key->parent, key->text);
+    struct key parent = {.parts = key->parent_parts, .part_count = key->part_count};
+    return format(parser, "CONSTRAINT %q FOREIGN KEY (%s) REFERENCES %q (%s)%s%s%s%s", key->name,
+                  print_parts(parser, key, false), key->parent, print_parts(parser, &parent, false),
+                  key->on_delete ? " ON DELETE " : "", key->on_delete,
+                  key->on_update ? " ON UPDATE " : "", key->on_update);
 }
 
 static const char *print_key(struct parser *parser, const struct key *key)
@@ -98,52 +104,73 @@ static const char *print_key(struct parser *parser, const struct key *key)
                   print_parts(parser, key, true));
 }
 
-const char *table_print(struct parser *parser, const struct table *table)
+const char *table_print(struct parser *parser, const struct table *table, bool is_stored)
 {
     struct string text = {0};
     if (table->query)
         return format(parser, "AS %s", table->query);
     for (unsigned i = 0; i < table->column_count; i++) {
         string_add(parser, &text, i ? ",\n  " : "(\n  ");
-        print_column(parser, &text, table, &table->columns[i]);
+        print_column(parser, &text, table, &table->columns[i], is_stored);
     }
     for (enum key_kind kind = KEY_PRIMARY; kind <= KEY_CHECK; kind++)
         for (unsigned i = 0; i < table->key_count; i++)
             if (table->keys[i].kind == kind)
                 string_add(parser, &text, ",\n  %s", print_key(parser, &table->keys[i]));
-    string_add(parser, &text, "\n) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=%s",
-               collation_name(table->is_binary));
+    string_add(parser, &text, "\n) ENGINE=InnoDB");
+    if (!is_stored && table->next_auto > 1)
+        string_add(parser, &text, " AUTO_INCREMENT=%s",
+                   expression_inline(parser, value_integer((int64_t)table->next_auto)).sql);
+    string_add(parser, &text, " DEFAULT CHARSET=utf8mb4 COLLATE=%s",
+               collations[table->collation].name);
     if (table->comment)
         string_add(parser, &text, " COMMENT=%L", table->comment);
     return text.text;
 }
 
-static const char *affinity(const struct type *type)
+static const char *key_collation(const struct column *column)
 {
-    static const char *const of_kind[] = {[KIND_INTEGER] = "INTEGER",
-                                          [KIND_DECIMAL] = "NUMERIC",
-                                          [KIND_REAL] = "REAL",
-                                          [KIND_BLOB] = "BLOB"};
-    if (has_collation(type) && !type->is_binary)
-        return "TEXT COLLATE " COLLATION;
-    return type->kind < COUNT_OF(of_kind) && of_kind[type->kind] ? of_kind[type->kind] : "TEXT";
+    if (!column->has_old_keys)
+        return collations[column->type.collation].sqlite_name;
+    return collation_is_binary(column->type.collation) ? "BINARY"
+                                                       : collations[COLLATION_OLD].sqlite_name;
+}
+
+const char *column_print_sqlite(struct parser *parser, const struct column *column)
+{
+    enum kind kind = column->type.kind;
+    if (kind_has_collation(kind))
+        return format(parser, "TEXT COLLATE %s", key_collation(column));
+    return kind == KIND_INTEGER     ? "INTEGER"
+           : kind == KIND_REAL      ? "REAL"
+           : kind_is_temporal(kind) ? "TEXT"
+                                    : "BLOB";
+}
+
+const struct column *table_row_id(const struct table *table)
+{
+    const struct key *primary = table_primary_key(table);
+    const struct column *column =
+        primary && primary->part_count == 1 ? table_column(table, primary->parts[0].column) : NULL;
+    return column && column->type.kind == KIND_INTEGER &&
+                   (column->is_auto || !type_is_wide(&column->type))
+               ? column
+               : NULL;
 }
 
 const char *table_print_sqlite(struct parser *parser, const struct table *table)
 {
     struct string text = {0};
     const struct key *primary = table_primary_key(table);
-    const struct column *row_id = NULL;
-    if (primary && primary->part_count == 1)
-        row_id = table_column(table, primary->parts[0].column);
-    if (row_id && row_id->type.kind != KIND_INTEGER)
-        row_id = NULL;
+    const struct column *row_id = table_row_id(table);
     for (unsigned i = 0; i < table->column_count; i++) {
         const struct column *column = &table->columns[i];
         string_add(parser, &text, "%s%q %s%s%s%s", i ? ", " : "(", column->name,
-                   affinity(&column->type), column->is_required ? " NOT NULL" : "",
+                   column_print_sqlite(parser, column), column->is_required ? " NOT NULL" : "",
                    column == row_id ? " PRIMARY KEY" : "", column->is_auto ? " AUTOINCREMENT" : "");
-        if (strcmp(column->type.declared->name, "json") == 0)
+        if (column->initial)
+            string_add(parser, &text, " DEFAULT %s", column->initial);
+        if (column->type.is_json)
             string_add(parser, &text, " CONSTRAINT %q CHECK (%q IS NULL OR json_valid(%q))",
                        column->name, column->name, column->name);
     }
@@ -168,7 +195,7 @@ const char *index_name(struct parser *parser, const struct table *table, const s
                   key->kind == KEY_FOREIGN ? "foreign" : "key", key->name);
 }
 
-static bool is_covered(const struct table *table, const struct key *foreign)
+bool key_is_covered(const struct table *table, const struct key *foreign)
 {
     for (unsigned k = 0; k < table->key_count; k++) {
         const struct key *key = &table->keys[k];
@@ -182,21 +209,45 @@ static bool is_covered(const struct table *table, const struct key *foreign)
     return false;
 }
 
-const char *index_print_sqlite(struct parser *parser, const struct table *table,
-                               const struct key *key)
+const char *key_print_sqlite(struct parser *parser, const struct table *table,
+                             const struct key *key, bool is_lookup)
 {
-    if (key->kind == KEY_PRIMARY || key->kind == KEY_CHECK ||
-        (key->kind == KEY_FOREIGN && is_covered(table, key)))
-        return NULL;
     struct string parts = {0};
     for (const struct key_part *part = key->parts; part < key->parts + key->part_count; part++) {
+        const struct column *column = table_column(table, part->column);
         string_separate(parser, &parts);
-        if (part->prefix && key->kind == KEY_UNIQUE)
-            string_add(parser, &parts, "substr(%q, 1, %u) COLLATE %s", part->column, part->prefix,
-                       table_column(table, part->column)->type.is_binary ? "BINARY" : COLLATION);
-        else
-            string_add(parser, &parts, "%q%s", part->column, part->is_descending ? " DESC" : "");
+        string_add(parser, &parts,
+                   part->prefix && key->kind == KEY_UNIQUE ? "substr(%q, 1, %u)" : "%q",
+                   part->column, part->prefix);
+        if (kind_has_collation(column->type.kind))
+            string_add(parser, &parts, " COLLATE %s",
+                       is_lookup ? collations[column->type.collation].sqlite_name
+                                 : key_collation(column));
+        if (part->is_descending && !part->prefix)
+            string_add(parser, &parts, " DESC");
     }
-    return format(parser, "CREATE %sINDEX %q ON %q (%s)", key->kind == KEY_UNIQUE ? "UNIQUE " : "",
-                  index_name(parser, table, key), table->name, parts.text);
+    return parts.text;
+}
+
+struct index *table_indexes(struct parser *parser, const struct table *table, unsigned *ret_count)
+{
+    struct index *indexes = NULL;
+    *ret_count = 0;
+    for (const struct key *key = table->keys; key && key < table->keys + table->key_count; key++) {
+        if (key->kind == KEY_CHECK || (key->kind == KEY_FOREIGN && key_is_covered(table, key)))
+            continue;
+        const char *name = index_name(parser, table, key),
+                   *own = key_print_sqlite(parser, table, key, false);
+        const char *lookup = key_print_sqlite(parser, table, key, true);
+        if (key->kind != KEY_PRIMARY)
+            *PARSER_APPEND(parser, indexes, *ret_count) = (struct index){
+                name, format(parser, "CREATE %sINDEX %q ON %q (%s)",
+                             key->kind == KEY_UNIQUE ? "UNIQUE " : "", name, table->name, own)};
+        if (strcmp(own, lookup) == 0)
+            continue;
+        name = format(parser, "%s lookup", name);
+        *PARSER_APPEND(parser, indexes, *ret_count) = (struct index){
+            name, format(parser, "CREATE INDEX %q ON %q (%s)", name, table->name, lookup)};
+    }
+    return indexes;
 }

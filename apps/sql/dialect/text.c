@@ -1,17 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * UTF-8, the default collation and LIKE.
+ * UTF-8 and latin1.
  */
 #include "dialect/text.h"
 
-#define INVALID        0x110000u
-#define LIKE_STEPS_MAX 50000000u
-
-/* The base letters of U+00C0 to U+017F. A dot: the character has none. */
-static const char base_letters[] =
-    "AAAAAA.CEEEEIIII.NOOOOO..UUUUY..AAAAAA.CEEEEIIII.NOOOOO..UUUUY.Y"
-    "AAAAAACCCCCCCCDD..EEEEEEEEEEGGGGGGGGHH..IIIIIIIII...JJKK.LLLLLL."
-    "...NNNNNN...OOOOOO..RRRRRRSSSSSSSSTTTT..UUUUUUUUUUUUWWYYYZZZZZZ.";
+#define INVALID 0x110000u
 
 uint32_t text_next(const char *text, size_t length, size_t *at)
 {
@@ -59,83 +52,29 @@ bool text_count(const char *text, size_t length, size_t *ret_count)
     return true;
 }
 
-static bool is_within(uint32_t character, uint32_t first, uint32_t last)
-{
-    return character >= first && character <= last;
-}
+/* The characters of the bytes 0x80 to 0x9f. The other bytes are their own code points. */
+static const uint16_t windows_1252[32] = {
+    0x20ac, 0x81,   0x201a, 0x192,  0x201e, 0x2026, 0x2020, 0x2021, 0x2c6,  0x2030, 0x160,
+    0x2039, 0x152,  0x8d,   0x17d,  0x8f,   0x90,   0x2018, 0x2019, 0x201c, 0x201d, 0x2022,
+    0x2013, 0x2014, 0x2dc,  0x2122, 0x161,  0x203a, 0x153,  0x9d,   0x17e,  0x178};
 
-uint32_t text_fold(uint32_t c)
+void text_from_latin1(struct gateway_buffer *buffer, const char *text, size_t length)
 {
-    if (c < 0xc0)
-        return is_within(c, 'a', 'z') ? c - 32 : c;
-    if (c < 0x180 && base_letters[c - 0xc0] != '.')
-        return (uint32_t)base_letters[c - 0xc0];
-    if (c == 0x3c2) /* final sigma */
-        return 0x3a3;
-    if ((is_within(c, 0xe0, 0xfe) && c != 0xf7) || is_within(c, 0x3b1, 0x3cb) ||
-        is_within(c, 0x430, 0x44f))
-        return c - 32;
-    if (is_within(c, 0x450, 0x45f))
-        return c - 80;
-    if (is_within(c, 0x100, 0x12f) || is_within(c, 0x132, 0x137) || is_within(c, 0x14a, 0x177))
-        return c & ~1u;
-    return is_within(c, 0x139, 0x148) ? (c - 1) | 1 : c;
-}
-
-int text_compare(const char *left, size_t left_length, const char *right, size_t right_length)
-{
-    size_t i = 0, j = 0;
-    while (i < left_length && j < right_length) {
-        if (left[i] == right[j] && (uint8_t)left[i] < 0x80) {
-            i++;
-            j++;
-            continue;
-        }
-        uint32_t a = text_fold(text_next(left, left_length, &i));
-        uint32_t b = text_fold(text_next(right, right_length, &j));
-        if (a != b)
-            return a < b ? -1 : 1;
+    for (size_t i = 0; i < length; i++) {
+        uint8_t byte = (uint8_t)text[i];
+        text_add(buffer, byte >= 0x80 && byte < 0xa0 ? windows_1252[byte - 0x80] : byte);
     }
-    return (i < left_length) - (j < right_length);
 }
 
-static uint32_t like_next(const struct value *text, size_t *at, enum like_mode mode)
+void text_to_latin1(struct gateway_buffer *buffer, const char *text, size_t length)
 {
-    return mode == LIKE_BYTES ? (uint8_t)text->bytes[(*at)++]
-                              : text_next(text->bytes, text->length, at);
-}
-
-int text_like(const struct value *text, const struct value *pattern, uint32_t escape,
-              enum like_mode mode)
-{
-    size_t at = 0, pattern_at = 0, retry_at = 0, retry_pattern_at = 0;
-    for (unsigned steps = 0; steps < LIKE_STEPS_MAX; steps++) {
-        if (pattern_at < pattern->length) {
-            uint32_t wanted = like_next(pattern, &pattern_at, mode);
-            bool is_escaped = wanted == escape && pattern_at < pattern->length;
-            if (is_escaped)
-                wanted = like_next(pattern, &pattern_at, mode);
-            if (wanted == '%' && !is_escaped) {
-                if (pattern_at == pattern->length)
-                    return 1;
-                retry_at = at;
-                retry_pattern_at = pattern_at;
-                continue;
-            }
-            if (at == text->length)
-                return 0;
-            uint32_t found = like_next(text, &at, mode);
-            if (found == wanted || (wanted == '_' && !is_escaped) ||
-                (mode == LIKE_FOLDED && text_fold(found) == text_fold(wanted)))
-                continue;
-        } else if (at == text->length) {
-            return 1;
-        }
-        if (retry_pattern_at == 0 || retry_at == text->length)
-            return 0;
-        like_next(text, &retry_at, mode); /* the last % takes one more character */
-        at = retry_at;
-        pattern_at = retry_pattern_at;
+    for (size_t at = 0; at < length;) {
+        uint32_t character = text_next(text, length, &at);
+        uint32_t byte =
+            character < 0x80 || (character >= 0xa0 && character <= 0xff) ? character : '?';
+        for (unsigned i = 0; byte != character && i < COUNT_OF(windows_1252); i++)
+            if (windows_1252[i] == character)
+                byte = 0x80 + i;
+        buffer_add_number(buffer, byte, 1);
     }
-    return -1;
 }

@@ -3,19 +3,34 @@
  * Translates MySQL's queries and data changes into SQLite's dialect. The translator parses the
  * whole statement and knows the type of every expression. It writes only what it has understood, so
  * a construct that it does not know is an error and never reaches SQLite. The functions named
- * leat_* in its output are defined in replica/functions.c.
+ * leat_* in its output are defined in functions/.
  */
 #ifndef SQL_TRANSLATE_H
 #define SQL_TRANSLATE_H
 
 #include "dialect/table.h"
+#include "dialect/temporal.h"
+
+#define SYSTEM_DATABASE  "information_schema"
+#define BOUND_VALUES_MAX 1200u /* SQLite takes quadratic time in their number */
+
+/* The parts of an expression that can grow without nesting, because SQLite's parser has a small
+ * stack. It is valid while `sql` is the expression's. */
+struct flat {
+    const char *sql;
+    const char *program; /* of leat_calculate; NULL: it is a CASE */
+    const char *parts;   /* the operands, or the branches */
+    unsigned count;      /* of operands */
+};
 
 struct expression {
     const char *sql; /* needs no further parentheses */
     struct type type;
-    const struct column *column; /* if it is just a column */
-    const struct token *literal; /* if it is just a number or bytes */
-    bool is_negated;             /* that literal */
+    const struct column *column;  /* if it is just a column */
+    const struct source *source;  /* of that column */
+    const struct value *constant; /* if it is just a literal, parameter or variable */
+    bool is_hex;                  /* that literal is bytes, but a number among numbers */
+    const struct flat *flat;
 
     const struct expression *items; /* if it is a row such as (a, b) */
     unsigned item_count;
@@ -28,15 +43,50 @@ struct source {
     const struct table *table;
 };
 
+/* A column that `*` or a name without a table can mean. */
+struct visible {
+    unsigned source;
+    const struct column *column;
+};
+
 struct scope {
     struct scope *outer;
     struct source *sources;
     unsigned source_count;
-    bool has_using;             /* a join merges columns of the same name */
+    struct visible *visible; /* NULL: all columns of the sources */
+    unsigned visible_count;
     const struct table *result; /* the select list, once its aliases may be used */
     const struct expression *items;
+    struct expression *groups; /* the terms of GROUP BY */
+    unsigned group_count;
+    bool has_outer_join;
     bool prefers_aliases;
-    bool is_grouped; /* by GROUP BY, or by an aggregate */
+    bool is_grouped;                /* by GROUP BY, or by an aggregate */
+    struct assignment *assignments; /* of the present SET clause so far */
+    unsigned assignment_count;
+};
+
+struct assignment {
+    const struct source *source;
+    const struct column *column;
+    const char *sql; /* its value, converted for the column */
+};
+
+/* A `*` in a select list, and the columns that it stands for as MySQL text. */
+struct star {
+    const struct token *first, *end;
+    const char *columns;
+};
+
+/* A part of a change. SQLite's own UPDATE lets later rows see earlier changes, and takes the rows
+ * in an order of its own. Where that matters, a query first finds all rows and their new values. */
+struct step {
+    const char
+        *rows; /* NULL, or that query. Its columns are bound after the translator's values. */
+    const char *const *statements; /* run once, or for each row */
+    unsigned count;
+    bool is_alone;        /* nothing else runs, so SQLite makes it atomic */
+    bool skips_conflicts; /* IGNORE: a row that violates a key is left out */
 };
 
 struct translator {
@@ -47,32 +97,38 @@ struct translator {
     const char *default_database;   /* of names without one; NULL: none */
     const struct value *parameters; /* NULL: they are not known yet */
     int64_t now_micros;
-    bool keeps_zero; /* NO_AUTO_VALUE_ON_ZERO */
-    /* Gets a user or system variable, or fails. */
+    bool keeps_zero;          /* NO_AUTO_VALUE_ON_ZERO */
+    bool is_latin1;           /* the text was converted from latin1 */
+    enum collation collation; /* of literals */
+    /* Each returns a result or fails. They get a user or system variable, get a table of
+     * SYSTEM_DATABASE as SQLite text, and run a step. */
     struct value (*variable)(void *context, const char *name, bool is_system);
+    const char *(*system_table)(void *context, const char *name, struct table *ret_table);
+    void (*execute)(void *context, const struct step *step);
     void *context;
 
     /* The results. `values` are bound to ?1 and so on. */
     struct value *values;
     unsigned value_count;
-    struct table result;
-    const struct table *target; /* of an INSERT */
-    bool is_delete, changes_reference;
+    const struct table *target; /* of a change */
+    bool is_insert, is_delete, ignores, changes_reference;
+    struct star *stars;
+    unsigned star_count;
 
     struct scope *scope;
     struct table *common_tables; /* of WITH clauses */
     unsigned common_count, view_count;
+    unsigned query_count, volatile_count; /* of queries and of random functions so far */
     bool binds_literals; /* so that statements which differ only in them share one plan */
     bool is_check;
-    const struct table *inserted;   /* VALUES(column) refers to it */
-    const struct column **assigned; /* by the present SET clause so far */
-    unsigned assigned_count;
+    const struct table *inserted; /* VALUES(column) refers to it */
 };
 
 /* Each parses from the parser's token on, and returns SQLite text. */
 const char *translate_query(struct translator *translator, struct table *ret_result);
-const char *translate_change(struct translator *translator); /* INSERT, REPLACE, UPDATE, DELETE */
 struct expression translate_expression(struct translator *translator);
+/* Parses INSERT, REPLACE, UPDATE or DELETE to its end, and executes its steps. */
+void translate_change(struct translator *translator);
 const char *translate_check(struct parser *parser, const struct table *table, const char *text);
 /* The value that a column gets when a statement gives none. NULL: it has no default. */
 const char *translate_default(struct translator *translator, const struct column *column);
@@ -82,38 +138,159 @@ const char *translate_store(struct translator *translator, const struct table *t
 /* Parses a table's name. Fails if it lies in another database. */
 const char *translate_table_name(struct translator *translator);
 const struct table *translate_find_table(struct translator *translator, const char *name);
+bool peek_query(const struct parser *parser);
 
-/* ---- for the files of the translator ---- */
+/* ---- literal.c ---- */
 
 struct expression expression_of(const char *sql, enum kind kind);
 struct expression expression_value(struct translator *translator, struct value value);
+/* As expression_value, but always in the text. */
+struct expression expression_inline(struct parser *parser, struct value value);
+struct expression expression_parameter(struct translator *translator, struct value value);
 struct expression expression_now(struct translator *translator, enum kind kind, unsigned scale);
-struct expression expression_column(struct translator *translator, const struct source *source,
-                                    const struct column *column, bool is_qualified);
-struct expression expression_primary(struct translator *translator);
-/* Parses a function call, or returns false. */
-bool expression_call(struct translator *translator, struct expression *ret_expression);
-/* Parses what follows INTERVAL. */
-struct expression expression_interval(struct translator *translator, struct expression date,
-                                      bool subtracts);
-struct expression expression_arithmetic(struct translator *translator, const char *symbol,
-                                        struct expression left, struct expression right);
-struct expression expression_compare(struct translator *translator, const char *symbol,
-                                     struct expression left, struct expression right);
+/* Parses a number, string or bytes, or returns false. */
+bool expression_literal(struct translator *translator, struct expression *ret_literal);
+/* The bytes that the client sent for a text literal. */
+struct value literal_bytes(struct translator *translator, struct value text);
+
+/* ---- convert.c: MySQL's implicit conversions ---- */
+
 struct expression as_number(struct translator *translator, struct expression expression);
+struct expression as_real(struct translator *translator, struct expression expression);
+/* Rounds, and limits the result to the range of a signed BIGINT. */
+struct expression as_integer(struct translator *translator, struct expression expression);
+/* A number as it is, and any other value as text that holds its number. */
+const char *as_digits(struct translator *translator, struct expression expression);
+/* Rounds a DECIMAL to the digits that it shows. */
+struct expression as_shown(struct translator *translator, struct expression expression);
 struct expression as_text(struct translator *translator, struct expression expression);
 struct expression as_temporal(struct translator *translator, struct expression expression,
                               enum kind kind);
-/* Converts an expression to a type that type_merge gave. */
+const char *as_condition(struct translator *translator, struct expression expression);
+/* Converts an expression to a type, such as one that type_merge gave. */
 const char *as_type(struct translator *translator, struct expression expression, struct type type);
-/* The text of an expression with the collation that MySQL would use. */
+/* The text of an expression for sorting and grouping. */
 const char *collated(struct translator *translator, struct expression expression);
 /* The type that holds the values of both. */
 struct type type_merge(struct type left, struct type right);
+/* Fails if the text, which the caller will repeat, may have another value each time. */
+void refuse_volatile(struct translator *translator, const char *sql);
 
+/* ---- arithmetic.c ---- */
+
+struct expression expression_arithmetic(struct translator *translator, const char *symbol,
+                                        struct expression left, struct expression right);
+struct expression expression_negate(struct translator *translator, struct expression operand);
+/* ROUND, TRUNCATE, FLOOR and CEIL. `scale` may be NULL. */
+struct expression expression_round(struct translator *translator, struct expression number,
+                                   const struct expression *scale, enum rounding rounding);
+
+/* ---- compare.c ---- */
+
+struct branch {
+    struct expression test, result; /* without a test: ELSE */
+};
+
+struct expression expression_compare(struct translator *translator, const char *symbol,
+                                     struct expression left, struct expression right);
+const char *compare_between(struct translator *translator, struct expression subject,
+                            struct expression low, struct expression high);
+/* Collects the items of an IN list. Those that need the same conversion of the subject share a
+ * group. */
+struct in_list {
+    struct expression subject;
+    struct in_group {
+        const char *subject;
+        struct string items;
+    } * groups;
+    unsigned group_count;
+};
+void in_list_add(struct translator *translator, struct in_list *list, struct expression item);
+const char *in_list_print(struct translator *translator, const struct in_list *list);
+/* Compares with the rows of a query. `symbol` is NULL for IN, or the operator before ANY or ALL. */
+const char *compare_query(struct translator *translator, struct expression left, const char *symbol,
+                          bool is_all, const char *query, const struct table *result);
+/* `subject` is NULL if the tests are conditions. */
+struct expression expression_case(struct translator *translator, const struct expression *subject,
+                                  const struct branch *branches, unsigned count);
+
+/* ---- builtins.c ---- */
+
+struct arguments {
+    const char *name; /* of the function */
+    struct expression *items;
+    unsigned count;
+};
+
+/* Calls a function whose arguments are plain expressions. */
+struct expression expression_builtin(struct translator *translator, const char *name,
+                                     struct expression *items, unsigned count);
+
+/* ---- time_calls.c ---- */
+
+/* Each parses a unit such as DAY. */
+struct expression expression_interval(struct translator *translator, struct expression date,
+                                      struct expression amount, bool subtracts);
+struct expression expression_time_difference(struct translator *translator, struct expression from,
+                                             struct expression to);
+/* Returns false if the function is none of this file's. */
+bool expression_time_call(struct translator *translator, const struct arguments *call,
+                          struct expression *ret_expression);
+
+/* ---- scope.c ---- */
+
+struct expression expression_column(struct translator *translator, const struct source *source,
+                                    const struct column *column);
+/* Parses the name of a column, or of an item of the select list. */
+struct expression expression_name(struct translator *translator);
+void scope_add(struct translator *translator, struct source source);
+/* Parses USING, unless the join is natural, and returns the condition. The join's visible columns
+ * begin at `left`, and those of its right side at `right`. */
+const char *scope_merge(struct translator *translator, unsigned left, unsigned right,
+                        bool is_natural, bool is_right_join);
+const char *translate_limit(struct translator *translator);
+
+/* ---- the recursive parts of the grammar ---- */
+
+struct expression expression_primary(struct translator *translator);
+/* Parses an operand with its arithmetic, but no comparison. */
+struct expression expression_term(struct translator *translator);
+/* Parses a function call, or returns false. */
+bool expression_call(struct translator *translator, struct expression *ret_expression);
+/* Parses the tables of a FROM clause into the present scope. */
+const char *translate_tables(struct translator *translator);
 const char *translate_where(struct translator *translator);
 const char *translate_order(struct translator *translator);
-const char *translate_limit(struct translator *translator);
-bool peek_query(const struct parser *parser);
+
+/* ---- assign.c and insert.c ---- */
+
+/* Prepares an expression for leat_store, which does not know the expression's type. */
+const char *store_prepare(struct translator *translator, const struct column *column,
+                          struct expression value);
+const char *store_call(struct translator *translator, const struct table *table,
+                       const struct column *column, const char *sql);
+const char *store_required_default(struct translator *translator, const struct column *column);
+/* Parses an expression or DEFAULT, and prepares it. */
+const char *store_value(struct translator *translator, const struct column *column);
+/* Parses a SET clause into the present scope. */
+void store_assignments(struct translator *translator);
+/* SQLite's SET clause. With `first_bound`, the values are bound from that number on. */
+const char *store_print(struct translator *translator, unsigned first_bound);
+
+struct insert {
+    const struct table *table;
+    const struct column **columns; /* that the statement gives values for */
+    unsigned count;
+    bool replaces;
+    const char *conflict; /* SQLite's clause, or NULL */
+};
+
+void translate_insert(struct translator *translator);
+/* Parses an optional list of columns. */
+void insert_columns(struct translator *translator, struct insert *insert);
+/* The statement for one row whose values are bound after the translator's. */
+const char *insert_print_bound(struct translator *translator, const struct insert *insert);
+/* Adds a bound value, which the caller may change between steps. */
+void translate_bind(struct translator *translator, struct value value);
 
 #endif

@@ -2,18 +2,13 @@
  *
  * MySQL's column types on SQLite's five storage classes, and the conversions between them.
  *
- * A DECIMAL is a double, or an integer, that is rounded to its scale. It holds 15 significant
- * digits exactly, and more are refused. Dates and times are text in one form that sorts correctly.
+ * decimal.h and temporal.h describe how SQLite holds exact numbers, dates and times.
  */
 #ifndef SQL_TYPES_H
 #define SQL_TYPES_H
 
-#include "common/buffer.h"
-
-#define SCALAR_TEXT_BYTES 400u /* any number, date or time as text */
-#define DECIMAL_SCALE_MAX 30u
-#define MICROS_PER_SECOND 1000000ll
-#define MICROS_PER_DAY    (86400 * MICROS_PER_SECOND)
+#include "dialect/decimal.h"
+#include "dialect/text.h"
 
 enum kind {
     KIND_NULL, /* of the literal NULL */
@@ -67,40 +62,47 @@ struct type_name {
         size; /* bits of an integer; most bytes of a TEXT or BLOB type; else the default length */
 };
 
+/* Of two texts that meet, the stronger one's collation applies. */
+enum strength { STRENGTH_LITERAL, STRENGTH_COLUMN, STRENGTH_EXPLICIT };
+
 struct type {
     enum kind kind;
     const struct type_name *declared; /* NULL: of an expression */
     uint32_t length;                  /* characters, bytes, digits or bits */
     uint32_t scale;                   /* digits after the point */
+    uint32_t
+        kept_scale; /* of a DECIMAL, if it is larger: a quotient has more digits than it shows */
     bool is_unsigned;
-    bool is_binary; /* text that compares by bytes */
+    bool is_fixed; /* a FLOAT or DOUBLE that shows `scale` digits */
+    bool is_json;
+    enum collation collation;
+    enum strength strength;
     const char **members;
     unsigned member_count;
 };
 
+/* Arguments of the SQL functions leat_text and leat_integer. */
+enum text_form { TEXT_PLAIN, TEXT_FLOAT, TEXT_FIXED, TEXT_YEAR };
+enum integer_cast { CAST_LIMITED, CAST_SIGNED, CAST_UNSIGNED };
+
 const struct type_name *type_name_find(const char *name);
 bool kind_is_number(enum kind kind);
 bool kind_is_temporal(enum kind kind);
+bool kind_has_collation(enum kind kind);
+bool type_is(const struct type *type, enum field field);
+/* Whether it holds integers from 2^63 on. */
+bool type_is_wide(const struct type *type);
+/* The most digits before the point of an exact number. */
+unsigned type_whole_digits(const struct type *type);
+/* The digits after the point that its values can have. */
+unsigned type_kept_scale(const struct type *type);
 
 /* Converts a value that is not NULL for storage, as MySQL's strict mode does. The result may point
- * into `scratch`. Returns 0 or an error for the column `name`. */
+ * into `scratch`. A BLOB for a column of numbers is a key. Returns 0 or an error for the column
+ * `name`. */
 int type_convert(const struct type *type, const char *name, struct value *value,
                  struct gateway_buffer *scratch, struct fault *fault);
 /* A value that is not NULL as MySQL shows it. `text` has SCALAR_TEXT_BYTES. */
 struct value type_format(const struct type *type, const struct value *value, char *text);
-
-/* The number at the start of a text, or 0. *ret_is_whole: only spaces follow it. */
-struct value number_parse(const char *text, size_t length, bool *ret_is_whole);
-/* Rounds the decimal digits of a number, halves away from zero or by truncation. */
-struct value number_round(const struct value *number, int scale, bool truncates);
-
-/* Microseconds since 1970, from YYYY-MM-DD and an optional time. */
-bool datetime_parse(const char *text, size_t length, int64_t *ret_micros);
-bool time_parse(const char *text, size_t length, int64_t *ret_micros);
-/* With a negative `scale`, the stored form. Returns the length, or 0 outside the years 1 to 9999.
- */
-size_t temporal_format(enum kind kind, int64_t micros, int scale, char *text);
-/* Rounds towards minus infinity. */
-int64_t floor_to(int64_t number, int64_t unit);
 
 #endif

@@ -19,17 +19,18 @@
 
 #define RECORD_BYTES_MAX (256u << 10)
 #define GROUPS_IN_FLIGHT 2u /* later commits wait, and share the next record */
-#define YIELD_NS         (20 * NS_PER_MS)
 #define FENCE_NS         (2000 * NS_PER_MS)
 #define OLD_IMAGES_MAX   (1u << 20) /* 4 GiB of disk that only old views need */
 #define COOKIE_OFFSET    40u
+#define FORMAT_OFFSET    60u
 
 /* ---- views ---- */
 
 static bool is_writable(const struct database *database)
 {
     return !database->writer && !database->is_staged && !database->is_restoring &&
-           !database->is_unsettled && !database->yield_ns;
+           !database->is_unsettled &&
+           (!database->service || claims_admit_writer(&database->claims));
 }
 
 static void admit_writer(struct database *database)
@@ -88,6 +89,8 @@ void view_open_writer(struct view *view, struct database *database)
     view->version = store_push(&database->store)->version;
     link_view(view, database);
     database->writer = view;
+    if (!database->claims.began_ns)
+        database->claims.began_ns = clock_ns();
 }
 
 void view_close(struct view *view)
@@ -128,13 +131,23 @@ uint32_t view_page_count(const struct view *view)
     return view->is_writer ? view->database->store.top->page_count : view->page_count;
 }
 
-uint32_t database_cookie(struct database *database, uint64_t version)
+static uint32_t header_field(struct database *database, uint64_t version, unsigned offset)
 {
     const uint8_t *page = store_read(&database->store, 0, version);
-    uint32_t cookie = UINT32_MAX;
+    uint32_t field = UINT32_MAX;
     if (page)
-        memcpy(&cookie, page + COOKIE_OFFSET, sizeof(cookie));
-    return cookie;
+        memcpy(&field, page + offset, sizeof(field));
+    return __builtin_bswap32(field);
+}
+
+uint32_t database_cookie(struct database *database, uint64_t version)
+{
+    return header_field(database, version, COOKIE_OFFSET);
+}
+
+uint32_t database_format(struct database *database, uint64_t version)
+{
+    return header_field(database, version, FORMAT_OFFSET);
 }
 
 /* Discards everything above the applied state. */
@@ -214,10 +227,23 @@ static void unsettle(struct database *database)
     database->is_unsettled = true;
 }
 
+static void refuse_writers(struct database *database, int error)
+{
+    database->append_error = error;
+    database->claims.asked_ns = 0;
+    queue_wake(&database->writers, UINT64_MAX, WAKE_FAILED);
+}
+
 /* Handles a record in flight that will not be applied, or may not be. */
 static void append_failed(void *context, void *user, int error)
 {
     struct database *database = context;
+    if (user && (uintptr_t)user <= TICKET_MAX) {
+        queue_wake(&database->claims.lockers, (uintptr_t)user, WAKE_FAILED);
+        database->claims.is_asking = false;
+        if (error != LEAT_EDEADLINE && !claims_admit_writer(&database->claims))
+            refuse_writers(database, error);
+    }
     for (unsigned i = 0; i < database->flight_count; i++) {
         if (database->flights[i] != (uintptr_t)user)
             continue;
@@ -287,9 +313,21 @@ void database_flush(struct database *database, uint64_t now_ns)
     bool is_blocked = database->is_unsettled || (database->is_staged && database->writers.first);
     if (is_blocked && now_ns - database->progress_ns >= FENCE_NS)
         append_fence(database, now_ns);
-    if (database->yield_ns <= now_ns)
-        database->yield_ns = 0;
+    struct demand demand = {database->writers.first || database->is_writer_woken,
+                            database->writer || database->sending ||
+                                (!database->is_staged && database->sealed != database->store.top)};
+    int error = database->is_restoring
+                    ? 0
+                    : claims_flush(&database->claims, database->service, demand, now_ns);
+    if (error && error != LEAT_EAGAIN)
+        refuse_writers(database, error);
     admit_writer(database);
+}
+
+bool database_is_contended(const struct database *database)
+{
+    return database->service &&
+           (database->claims.holder == database->claims.me || database->writers.first);
 }
 
 /* ---- replay ---- */
@@ -302,30 +340,28 @@ static int apply_foreign(struct database *database, const struct leat_command *c
         store_push(&database->store);
     }
     database->is_staged = !(header->flags & RECORD_LAST);
-    database->yield_ns = 0;
+    claims_hear(&database->claims);
     if (database->is_staged)
-        database->progress_ns = clock_ns();
+        database->progress_ns = database->claims.heard_ns;
     return record_apply(&database->store, command->data, command->length) ? 0 : LEAT_EIO;
-}
-
-static bool is_mine(const struct database *database, uint64_t id)
-{
-    return database->next_id - id < UINT32_MAX;
 }
 
 static int apply(void *context, const struct leat_command *command)
 {
     struct database *database = context;
     struct record_header header;
-    if (!record_parse(command->data, command->length, &header))
-        return LEAT_EVERSION;
-    if (header.parent != database->last_id ||
-        !((header.flags & RECORD_FIRST) || database->is_unfinished)) {
-        /* A busy gateway would starve the one that lost, so it lets that one go next. */
-        if (!is_mine(database, header.id) && is_mine(database, database->last_id))
-            database->yield_ns = clock_ns() + YIELD_NS;
+    struct claim claim;
+    if (claim_parse(command->data, command->length, &claim)) {
+        database->has_new_records = true;
+        claims_apply(&database->claims, &claim, command);
         return 0;
     }
+    if (!record_parse(command->data, command->length, &header))
+        return LEAT_EVERSION;
+    database->has_new_records |= header.magic == RECORD_MAGIC;
+    if (header.parent != database->last_id ||
+        !((header.flags & RECORD_FIRST) || database->is_unfinished))
+        return 0;
     bool is_own = database->flight_count > 0 && database->flights[0] == header.id;
     if (is_own) {
         memmove(database->flights, database->flights + 1,
@@ -368,6 +404,8 @@ static int snapshot_begin(void *context)
     database->snapshot_id = database->last_id;
     database->snapshot_page = 0;
     database->snapshot_has_header = false;
+    database->snapshot_claims.length = 0;
+    claims_save(&database->claims, &database->snapshot_claims);
     return 0;
 }
 
@@ -378,11 +416,17 @@ static int snapshot_read(void *context, void *buffer, size_t capacity, size_t *r
     if (view->is_lost || capacity < RECORD_BYTES_MIN)
         return LEAT_EINVAL;
     if (database->snapshot_has_header && database->snapshot_page == view->page_count) {
-        *ret_length = 0;
+        struct gateway_buffer *claims = &database->snapshot_claims;
+        *ret_length = claims->length ? sizeof(struct claim) : 0;
+        claims->length -= *ret_length;
+        if (*ret_length)
+            memcpy(buffer, claims->bytes + claims->length, *ret_length);
         return 0;
     }
-    struct record_header header = {
-        .magic = RECORD_MAGIC, .id = database->snapshot_id, .page_count = view->page_count};
+    struct record_header header = {.magic =
+                                       database->has_new_records ? RECORD_MAGIC : RECORD_MAGIC_OLD,
+                                   .id = database->snapshot_id,
+                                   .page_count = view->page_count};
     struct record_range range = {.length = PAGE_BYTES};
     size_t length = sizeof(header);
     memcpy(buffer, &header, sizeof(header));
@@ -417,6 +461,7 @@ static int restore_begin(void *context)
     database->last_id = 0;
     database->is_unfinished = false;
     database->is_restoring = true;
+    claims_clear(&database->claims);
     return 0;
 }
 
@@ -424,8 +469,14 @@ static int restore_write(void *context, const void *data, size_t length)
 {
     struct database *database = context;
     struct record_header header;
+    struct claim claim;
+    if (claim_parse(data, length, &claim)) {
+        claims_restore(&database->claims, &claim);
+        return 0;
+    }
     if (!record_parse(data, length, &header))
         return LEAT_EVERSION;
+    database->has_new_records |= header.magic == RECORD_MAGIC;
     database->last_id = header.id;
     return record_apply(&database->store, data, length) ? 0 : LEAT_EIO;
 }
@@ -448,6 +499,7 @@ void database_stop(struct database *database, int error)
     lose_everything(database);
     queue_wake(&database->writers, UINT64_MAX, WAKE_FAILED);
     queue_wake(&database->barriers, UINT64_MAX, WAKE_FAILED);
+    queue_wake(&database->claims.lockers, UINT64_MAX, WAKE_FAILED);
 }
 
 static void stopped(void *context, int error)
@@ -479,7 +531,10 @@ int database_open(const char *name, const char *directory, struct leat_host *hos
     int error = 0;
     if (getrandom(&database->next_id, sizeof(database->next_id), 0) != sizeof(database->next_id))
         error = LEAT_ESYSTEM;
+    database->next_id = database->next_id >> 2 | UINT64_C(1) << 62; /* above every ticket */
+    database->claims.me = database->next_id;
     if (!error && options) {
+        database->claims.timeout_ns = options->timeout_ns;
         struct leat_service_options mine = *options;
         mine.machine = &machine;
         mine.context = database;
@@ -498,5 +553,6 @@ void database_free(struct database *database)
     database_stop(database, LEAT_ECLOSED);
     store_free(&database->store);
     gateway_buffer_release(&database->record);
+    gateway_buffer_release(&database->snapshot_claims);
     free(database);
 }

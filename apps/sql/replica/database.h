@@ -9,9 +9,7 @@
 #ifndef SQL_DATABASE_H
 #define SQL_DATABASE_H
 
-#include "gateway/fiber.h"
-#include "leat/service.h"
-#include "replica/store.h"
+#include "replica/claims.h"
 
 #define DATABASE_NAME_BYTES (LEAT_LOG_NAME_BYTES - 4u) /* its log is "sql.NAME" */
 #define FLIGHTS_MAX         8u
@@ -46,7 +44,8 @@ struct database {
     bool is_staged;     /* and it was another gateway's */
     bool is_restoring, is_unsettled;
     uint64_t progress_ns; /* when a record was last applied or a fence sent */
-    uint64_t yield_ns;    /* no writer starts before this time */
+    bool has_new_records; /* the log has records that release 0.2.0 cannot read */
+    struct claims claims;
 
     struct view *views, *writer;
     bool is_writer_woken;
@@ -65,6 +64,7 @@ struct database {
     uint64_t snapshot_id;
     uint32_t snapshot_page;
     bool snapshot_has_header;
+    struct gateway_buffer snapshot_claims; /* not yet read, last first */
 };
 
 /* With `options` NULL the database is empty and cannot be written. It has one reference. Returns 0
@@ -98,5 +98,9 @@ void view_close(struct view *view);
 uint32_t view_page_count(const struct view *view);
 /* SQLite's schema cookie, which every change of the schema raises. */
 uint32_t database_cookie(struct database *database, uint64_t version);
+/* SQLite's user_version. */
+uint32_t database_format(struct database *database, uint64_t version);
+/* Whether other gateways' records must be applied without delay. */
+bool database_is_contended(const struct database *database);
 
 #endif

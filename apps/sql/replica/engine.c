@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Engines: their pool, their limits of time and memory, and SQLite's errors in MySQL's terms.
+ * Engines: their pool, their plans and their transactions.
  */
 #include "replica/engine.h"
 
-#include <malloc.h>
 #define SQLITE_ENABLE_PREUPDATE_HOOK
 #include <sqlite3.h>
 #include <stdlib.h>
@@ -17,82 +16,11 @@
 #define INSTRUCTIONS_PER_PULSE 1000
 #define SCHEMA_BYTES_MAX       (256u << 20)
 #define RESULT_COLUMNS_INLINE  32u
-
-/* ---- memory and time ---- */
-
-/* The engine that SQLite's allocations are charged to. NULL whenever its fiber is not running. */
-static struct engine *running;
-
-static void *charged_resize(void *memory, int bytes)
-{
-    int64_t before = memory ? (int64_t)malloc_usable_size(memory) : 0;
-    if (running && running->memory_bytes + bytes - before > (int64_t)settings.statement_bytes)
-        return NULL;
-    memory = memory ? realloc(memory, (size_t)bytes) : malloc((size_t)bytes);
-    if (running && memory)
-        running->memory_bytes += (int64_t)malloc_usable_size(memory) - before;
-    return memory;
-}
-
-static void *charged_allocate(int bytes)
-{
-    return charged_resize(NULL, bytes);
-}
-
-static void charged_free(void *memory)
-{
-    if (running)
-        running->memory_bytes -= (int64_t)malloc_usable_size(memory);
-    free(memory);
-}
-
-static int allocated_bytes(void *memory)
-{
-    return (int)malloc_usable_size(memory);
-}
-
-static int round_up(int bytes)
-{
-    return (bytes + 7) & ~7;
-}
-
-static int start_allocator(void *unused)
-{
-    (void)unused;
-    return SQLITE_OK;
-}
-
-static bool may_continue(struct engine *engine, uint64_t now_ns)
-{
-    if (fiber_is_canceled())
-        fault_set(&engine->fault, ER_INTERRUPTED, "The connection was closed");
-    else if (now_ns > engine->deadline_ns)
-        fault_set(&engine->fault, ER_TIMEOUT, "The statement ran longer than --statement-ms (%llu)",
-                  (unsigned long long)settings.statement_ms);
-    else
-        return !engine->view.is_lost;
-    return false;
-}
-
-bool engine_pulse(struct engine *engine)
-{
-    struct engine *charged = running;
-    uint64_t now_ns = clock_ns();
-    running = NULL;
-    now_ns += fiber_share(now_ns);
-    running = charged;
-    return may_continue(engine, now_ns);
-}
-
-bool engine_sleep(struct engine *engine, uint64_t duration_ns)
-{
-    struct queue nobody = {0};
-    uint64_t end_ns = clock_ns() + duration_ns;
-    running = NULL;
-    queue_wait(&nobody, 0, end_ns < engine->deadline_ns ? end_ns : engine->deadline_ns);
-    running = engine;
-    return may_continue(engine, clock_ns());
-}
+#define REPEATED_SQL_BYTES_MAX (32u << 10)
+/* Optimizations of SQLite that are turned off. Its Bloom filter hashes the length of a text, which
+ * can differ between equal texts. Its search for equal constants takes quadratic time. */
+#define OPTIMIZATION_BLOOM_FILTER     0x80000u
+#define OPTIMIZATION_FACTOR_CONSTANTS 0x8u
 
 static int on_progress(void *engine)
 {
@@ -101,14 +29,10 @@ static int on_progress(void *engine)
 
 bool engines_init(const char *directory)
 {
-    static sqlite3_mem_methods allocator = {
-        charged_allocate, charged_free,    charged_resize, allocated_bytes,
-        round_up,         start_allocator, NULL,           NULL};
     sqlite3_config(SQLITE_CONFIG_SINGLETHREAD);
     sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
     sqlite3_config(SQLITE_CONFIG_PAGECACHE, NULL, 0, 0);
-    if (sqlite3_config(SQLITE_CONFIG_MALLOC, &allocator) != SQLITE_OK ||
-        sqlite3_initialize() != SQLITE_OK)
+    if (!budget_register() || sqlite3_initialize() != SQLITE_OK)
         return false;
     sqlite3_temp_directory = sqlite3_mprintf("%s", directory);
     return vfs_register();
@@ -119,60 +43,6 @@ void engines_free(void)
     sqlite3_free(sqlite3_temp_directory);
     sqlite3_temp_directory = NULL;
     sqlite3_shutdown();
-}
-
-/* ---- errors ---- */
-
-static int mysql_code(int code, const char *message)
-{
-    static const struct {
-        int sqlite, mysql;
-    } codes[] = {{SQLITE_CONSTRAINT_PRIMARYKEY, ER_DUPLICATE},
-                 {SQLITE_CONSTRAINT_UNIQUE, ER_DUPLICATE},
-                 {SQLITE_CONSTRAINT_NOTNULL, ER_NULL},
-                 {SQLITE_CONSTRAINT_CHECK, ER_CHECK},
-                 {SQLITE_CONSTRAINT_FOREIGNKEY, ER_REFERENCED},
-                 {SQLITE_CONSTRAINT_TRIGGER, ER_REFERENCED},
-                 {SQLITE_NOMEM, ER_MEMORY},
-                 {SQLITE_TOOBIG, ER_MEMORY},
-                 {SQLITE_FULL, ER_FULL}};
-    static const struct {
-        const char *words;
-        int mysql;
-    } messages[] = {{"no such savepoint", ER_DOES_NOT_EXIST},
-                    {"no such column", ER_UNKNOWN_COLUMN},
-                    {"no such table", ER_UNKNOWN_TABLE},
-                    {"ambiguous", ER_AMBIGUOUS},
-                    {"misuse of", ER_AGGREGATE},
-                    {"integer overflow", ER_OVERFLOW},
-                    {"syntax error", ER_SYNTAX}};
-    for (size_t i = 0; i < COUNT_OF(codes); i++)
-        if (codes[i].sqlite == code)
-            return codes[i].mysql;
-    for (size_t i = 0; i < COUNT_OF(messages); i++)
-        if (strstr(message, messages[i].words))
-            return messages[i].mysql;
-    return code == SQLITE_ERROR ? ER_OTHER : ER_STORAGE;
-}
-
-static int failed(struct engine *engine, struct fault *fault)
-{
-    const char *message = sqlite3_errmsg(engine->sqlite), *detail = strstr(message, "failed: ");
-    if (engine->view.is_lost)
-        return fault_set(fault, ER_CONFLICT,
-                         "The transaction's snapshot is gone; try restarting it");
-    if (engine->fault.code) {
-        *fault = engine->fault;
-        return fault->code;
-    }
-    int code = mysql_code(sqlite3_extended_errcode(engine->sqlite), message);
-    if (code == ER_DUPLICATE && detail)
-        return fault_set(fault, code, "Duplicate entry for key '%s'", detail + 8);
-    if (code == ER_MEMORY)
-        return fault_set(fault, code,
-                         "The statement needs more than --statement-memory, or a value "
-                         "is larger than --max-packet");
-    return fault_set(fault, code, "%s", message);
 }
 
 /* ---- running ---- */
@@ -201,20 +71,20 @@ static int step(struct engine *engine, sqlite3_stmt *statement, const struct req
     int bound = sqlite3_bind_parameter_count(statement), status = SQLITE_OK, code = 0;
     for (int i = 0; i < bound && i < (int)request->value_count; i++)
         if (bind_value(statement, i + 1, &request->values[i]) != SQLITE_OK)
-            return failed(engine, fault);
+            return engine_failure(engine, fault);
     struct value few[RESULT_COLUMNS_INLINE];
     unsigned count = (unsigned)sqlite3_column_count(statement);
     struct value *row = count > COUNT_OF(few) ? memory_zeroed(count * sizeof(*row)) : few;
     while (!code && (status = sqlite3_step(statement)) == SQLITE_ROW) {
         for (unsigned i = 0; i < count; i++)
             row[i] = value_of_sqlite(sqlite3_column_value(statement, (int)i));
-        running = NULL;
+        engine_charge(NULL);
         code = request->on_row ? request->on_row(request->context, row, count, fault) : 0;
-        running = engine;
+        engine_charge(engine);
     }
     if (row != few)
         free(row);
-    return code ? code : status == SQLITE_DONE ? 0 : failed(engine, fault);
+    return code ? code : status == SQLITE_DONE ? 0 : engine_failure(engine, fault);
 }
 
 static void forget_plan(struct plan *plan)
@@ -244,19 +114,31 @@ static struct plan *find_plan(struct engine *engine, const char *sql, size_t len
     return pair;
 }
 
+static int prepare(struct engine *engine, const char *sql, size_t length,
+                   sqlite3_stmt **ret_statement)
+{
+    unsigned disabled = OPTIMIZATION_BLOOM_FILTER |
+                        (length > REPEATED_SQL_BYTES_MAX ? OPTIMIZATION_FACTOR_CONSTANTS : 0);
+    sqlite3_test_control(SQLITE_TESTCTRL_OPTIMIZATIONS, engine->sqlite, disabled);
+    engine->is_preparing = true;
+    int status = sqlite3_prepare_v2(engine->sqlite, sql, -1, ret_statement, NULL);
+    engine->is_preparing = false;
+    return status;
+}
+
 int engine_run(struct engine *engine, const struct request *request, struct fault *fault)
 {
     size_t length = strlen(request->sql);
     struct plan once = {0}, *plan = &once;
     int code = 0;
     engine->fault.code = 0;
-    running = engine;
-    if (length <= PLAN_SQL_BYTES_MAX)
+    engine_charge(engine);
+    if (length <= (request->is_repeated ? REPEATED_SQL_BYTES_MAX : PLAN_SQL_BYTES_MAX) &&
+        !request->is_outer)
         plan = find_plan(engine, request->sql, length);
     if (!plan->sql) {
-        if (sqlite3_prepare_v2(engine->sqlite, request->sql, -1, &plan->statement, NULL) !=
-            SQLITE_OK)
-            code = failed(engine, fault);
+        if (prepare(engine, request->sql, length, &plan->statement) != SQLITE_OK)
+            code = engine_failure(engine, fault);
         else if (plan != &once)
             plan->sql = memory_copy(request->sql, length);
     }
@@ -265,7 +147,7 @@ int engine_run(struct engine *engine, const struct request *request, struct faul
         sqlite3_reset(plan->statement);
     }
     forget_plan(&once);
-    running = NULL;
+    engine_charge(NULL);
     return code;
 }
 
@@ -286,30 +168,6 @@ int engine_integer(struct engine *engine, const char *sql, int64_t *ret_integer,
 
 /* ---- effects ---- */
 
-static bool is_same(sqlite3_value *left, sqlite3_value *right)
-{
-    int type = sqlite3_value_type(left), other = sqlite3_value_type(right);
-    if (type == SQLITE_INTEGER && other == SQLITE_INTEGER)
-        return sqlite3_value_int64(left) == sqlite3_value_int64(right);
-    if (type <= SQLITE_FLOAT && other <= SQLITE_FLOAT)
-        return sqlite3_value_double(left) == sqlite3_value_double(right);
-    int length = sqlite3_value_bytes(left);
-    if (type != other || length != sqlite3_value_bytes(right))
-        return false;
-    const void *a = sqlite3_value_blob(left), *b = sqlite3_value_blob(right);
-    return length == 0 || (a && b && memcmp(a, b, (size_t)length) == 0);
-}
-
-static bool row_changes(sqlite3 *sqlite)
-{
-    sqlite3_value *before, *after;
-    for (int i = 0; i < sqlite3_preupdate_count(sqlite); i++)
-        if (sqlite3_preupdate_old(sqlite, i, &before) != SQLITE_OK ||
-            sqlite3_preupdate_new(sqlite, i, &after) != SQLITE_OK || !is_same(before, after))
-            return true;
-    return false;
-}
-
 static void on_change(void *context, sqlite3 *sqlite, int operation, const char *schema,
                       const char *table, sqlite3_int64 old_id, sqlite3_int64 new_id)
 {
@@ -323,10 +181,12 @@ static void on_change(void *context, sqlite3 *sqlite, int operation, const char 
         effects->deleted++;
         return;
     }
-    effects->last_id = new_id;
+    if (operation == SQLITE_INSERT || effects->row_differs)
+        effects->last_id = new_id;
     if (operation == SQLITE_UPDATE) {
         effects->matched++;
-        effects->changed += row_changes(sqlite);
+        effects->changed += effects->row_differs;
+        effects->row_differs = false;
         return;
     }
     effects->inserted++;
@@ -336,7 +196,7 @@ static void on_change(void *context, sqlite3 *sqlite, int operation, const char 
 
 /* ---- opening and closing ---- */
 
-/* The translator writes none of these. This is the second line of defence. */
+/* The translator writes none of what this denies. This is the second line of defence. */
 static int authorize(void *context, int action, const char *first, const char *second,
                      const char *schema, const char *trigger)
 {
@@ -344,7 +204,10 @@ static int authorize(void *context, int action, const char *first, const char *s
     (void)schema;
     (void)trigger;
     if (action == SQLITE_PRAGMA)
-        return word_in(first, "|INTEGRITY_CHECK|FOREIGN_KEY_CHECK|") ? SQLITE_OK : SQLITE_DENY;
+        return word_in(first, "|INTEGRITY_CHECK|FOREIGN_KEY_CHECK|USER_VERSION|WRITABLE_SCHEMA|"
+                              "IGNORE_CHECK_CONSTRAINTS|")
+                   ? SQLITE_OK
+                   : SQLITE_DENY;
     if (action == SQLITE_FUNCTION)
         return word_in(second, "|LOAD_EXTENSION|FTS3_TOKENIZER|") ? SQLITE_DENY : SQLITE_OK;
     return action == SQLITE_ATTACH || action == SQLITE_CREATE_VTABLE ? SQLITE_DENY : SQLITE_OK;
@@ -369,13 +232,12 @@ static int open_sqlite(struct engine *engine, struct fault *fault)
     if (sqlite3_open_v2("database", &engine->sqlite, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE,
                         VFS_NAME) != SQLITE_OK ||
         !functions_register(engine) ||
-        sqlite3_exec(
-            engine->sqlite,
-            "PRAGMA page_size = 4096; PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF;"
-            "PRAGMA secure_delete = OFF; PRAGMA legacy_alter_table = ON",
-            NULL, NULL, NULL) != SQLITE_OK) {
+        sqlite3_exec(engine->sqlite,
+                     "PRAGMA page_size = 4096;  PRAGMA synchronous = OFF;"
+                     "PRAGMA secure_delete = OFF; PRAGMA legacy_alter_table = ON",
+                     NULL, NULL, NULL) != SQLITE_OK) {
         engine->is_spent = true;
-        return failed(engine, fault);
+        return engine_failure(engine, fault);
     }
     for (size_t i = 0; i < COUNT_OF(off); i++)
         sqlite3_db_config(engine->sqlite, off[i], 0, NULL);
@@ -398,8 +260,9 @@ static int add_table(void *context, const struct value *row, unsigned count, str
         *fault = arena->fault;
         return fault->code;
     }
-    if (row[0].length == 0) { /* CREATE DATABASE named a binary collation */
-        engine->schema.is_binary = true;
+    if (row[0].length == 0) { /* the database's own row */
+        engine->schema.collation =
+            collation_find(arena, parser_copy(arena, row[1].bytes, row[1].length));
         return 0;
     }
     struct table table = table_load(arena, parser_copy(arena, row[0].bytes, row[0].length),
@@ -408,8 +271,9 @@ static int add_table(void *context, const struct value *row, unsigned count, str
     return 0;
 }
 
-static int load_schema(struct engine *engine, struct fault *fault)
+int engine_load_schema(struct engine *engine, struct fault *fault)
 {
+    engine->attempted = NULL;
     parser_free(&engine->schema_arena);
     parser_init(&engine->schema_arena, SCHEMA_BYTES_MAX);
     engine->schema = (struct schema){0};
@@ -423,6 +287,7 @@ int engine_begin(struct engine *engine, struct fault *fault)
     struct database *database = engine->database;
     uint32_t cookie = engine->view.is_lost ? 0 : database_cookie(database, engine->view.version);
     engine->memory_bytes = 0;
+    engine->is_killed = engine->is_strict = false;
     engine->deadline_ns = clock_ns() + settings.statement_ms * NS_PER_MS;
     engine->forgets_pages |= engine->page_epoch != database->page_epoch;
     engine->page_epoch = database->page_epoch;
@@ -433,7 +298,11 @@ int engine_begin(struct engine *engine, struct fault *fault)
         engine->schema_epoch = database->schema_epoch;
         engine->cookie = cookie;
         code = open_sqlite(engine, fault);
-        code = code ? code : load_schema(engine, fault);
+        engine->format = cookie ? database_format(database, engine->view.version) : FORMAT_VERSION;
+        if (!code && engine->format > FORMAT_VERSION)
+            code = fault_set(fault, ER_UNAVAILABLE,
+                             "Database '%s' needs a later version of leat-sql", database->name);
+        code = code ? code : engine_load_schema(engine, fault);
         engine->is_spent = code != 0;
     }
     if (!code && engine->view.is_writer)
@@ -457,9 +326,10 @@ void engine_check_references(struct engine *engine, bool checks)
 int engine_commit(struct engine *engine, uint64_t *ret_version, struct fault *fault)
 {
     engine->deadline_ns = FIBER_FOREVER;
+    engine->is_killed = false;
     int code = engine_run(engine, &(struct request){.sql = "COMMIT"}, fault);
     if (!code && engine->view.is_lost)
-        code = failed(engine, fault);
+        code = engine_failure(engine, fault);
     if (code) {
         engine->is_spent = true;
         return code;
@@ -475,6 +345,7 @@ void engine_end(struct engine *engine)
         /* The changes are discarded whatever SQLite does, so its cache must not outlive them. */
         engine->forgets_pages = true;
         engine->deadline_ns = FIBER_FOREVER;
+        engine->is_killed = false;
         if (engine->sqlite && !sqlite3_get_autocommit(engine->sqlite))
             engine->is_spent |=
                 engine_run(engine, &(struct request){.sql = "ROLLBACK"}, &ignored) != 0;

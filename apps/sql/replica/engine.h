@@ -10,8 +10,10 @@
 #include "dialect/table.h"
 #include "replica/database.h"
 
-#define PLANS_MAX     256u
-#define FUNCTIONS_MAX 32u
+#define PLANS_MAX      256u
+#define FUNCTIONS_MAX  64u
+#define ATTEMPTS_MAX   16u
+#define FORMAT_VERSION 2u /* SQLite's user_version; release 0.2.0 left it 0 */
 
 struct sqlite3_value;
 
@@ -21,8 +23,20 @@ struct effects {
     int64_t next_auto;       /* the next AUTO_INCREMENT value */
     int64_t first_generated; /* 0: none */
     int64_t generated_id;    /* the first of them that was inserted */
-    int64_t last_id;         /* of the last row inserted or updated */
+    int64_t last_id;         /* of the last row inserted or changed */
+    int64_t chosen_id;       /* by LAST_INSERT_ID(value) */
+    bool has_chosen_id;
+    bool row_differs; /* the row being updated gets a new value */
 };
+
+/* The last value that was converted for a column of a unique key. */
+struct attempt {
+    const struct column *column;
+    struct value value;
+    char bytes[64];
+};
+
+enum lock_action { LOCK_GET, LOCK_RELEASE, LOCK_IS_FREE };
 
 struct engine {
     struct engine *next;
@@ -34,10 +48,12 @@ struct engine {
     bool is_spent;      /* it is closed when it is returned */
     bool has_begun;     /* engine_begin has succeeded for this view */
     bool checks_references;
+    bool is_strict; /* what MySQL warns of is an error */
+    bool is_preparing, is_killed;
 
     struct schema schema;
     struct parser schema_arena;
-    uint32_t cookie;
+    uint32_t cookie, format;
     const struct table *altered; /* leat_store's table beyond the schema's last */
     struct plan {
         char *sql;
@@ -50,7 +66,14 @@ struct engine {
 
     uint64_t deadline_ns;
     int64_t memory_bytes; /* allocated since engine_begin */
-    unsigned page_accesses;
+    unsigned page_accesses, allocations;
+    struct queue sleeper;
+    const struct table *attempted;
+    struct attempt attempts[ATTEMPTS_MAX]; /* by the column's position */
+    /* Runs GET_LOCK and its relatives. */
+    struct value (*on_lock)(void *context, enum lock_action action, const struct value *name,
+                            double seconds, struct fault *fault);
+    void *lock_context;
     struct effects effects;
     struct fault fault; /* why a function or the file failed */
     struct gateway_buffer scratch;
@@ -67,6 +90,8 @@ struct request {
     row_handler *on_row; /* may be NULL */
     void *context;
     bool only_prepares;
+    bool is_repeated; /* its plan is kept even if it is large */
+    bool is_outer;    /* on_row runs other requests */
 };
 
 /* Temporary files go to `directory`. Returns false if SQLite cannot start. */
@@ -94,10 +119,20 @@ int engine_run(struct engine *engine, const struct request *request, struct faul
 int engine_integer(struct engine *engine, const char *sql, int64_t *ret_integer,
                    struct fault *fault);
 
-/* ---- for vfs.c and functions.c ---- */
+/* Ends the running statement with ER_INTERRUPTED. Any fiber may call it. */
+void engine_interrupt(struct engine *engine);
+/* Reads the tables' definitions again. Pointers to the old ones become invalid. */
+int engine_load_schema(struct engine *engine, struct fault *fault);
+
+/* ---- for the files of replica/ and functions/ ---- */
 
 #define VFS_NAME "leat"
 
+bool budget_register(void);
+/* Charges SQLite's allocations to the engine. It must be NULL whenever the fiber waits. */
+void engine_charge(struct engine *engine);
+/* Describes SQLite's last error. */
+int engine_failure(struct engine *engine, struct fault *fault);
 bool vfs_register(void);
 /* The next database file that SQLite opens is this engine's. */
 void vfs_expect(struct engine *engine);

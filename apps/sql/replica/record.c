@@ -17,8 +17,9 @@ bool record_parse(const void *data, size_t length, struct record_header *ret_hea
     if (length < sizeof(header))
         return false;
     memcpy(&header, data, sizeof(header));
-    if (header.magic != RECORD_MAGIC || header.flags > (RECORD_FIRST | RECORD_LAST) ||
-        header.reserved || header.page_count > PAGES_MAX)
+    if ((header.magic != RECORD_MAGIC && header.magic != RECORD_MAGIC_OLD) ||
+        header.flags > (RECORD_FIRST | RECORD_LAST) || header.reserved ||
+        header.page_count > PAGES_MAX)
         return false;
     for (size_t at = sizeof(header); at < length; at += range.length) {
         if (length - at < sizeof(range))
@@ -30,6 +31,18 @@ bool record_parse(const void *data, size_t length, struct record_header *ret_hea
             return false;
     }
     *ret_header = header;
+    return true;
+}
+
+bool claim_parse(const void *data, size_t length, struct claim *ret_claim)
+{
+    struct claim claim;
+    if (length != sizeof(claim))
+        return false;
+    memcpy(&claim, data, sizeof(claim));
+    if (claim.magic != CLAIM_MAGIC || claim.kind < CLAIM_WANT || claim.kind > CLAIM_UNLOCK)
+        return false;
+    *ret_claim = claim;
     return true;
 }
 

@@ -8,7 +8,10 @@
 
 #include "replica/store.h"
 
-#define RECORD_MAGIC 0x3151534cu /* "LSQ1" */
+/* A gateway of release 0.2.0 stops at the first record of the second kind. */
+#define RECORD_MAGIC_OLD 0x3151534cu /* "LSQ1" */
+#define RECORD_MAGIC     0x3251534cu /* "LSQ2" */
+#define CLAIM_MAGIC      0x3243534cu /* "LSC2" */
 /* The least room in which record_encode makes progress. */
 #define RECORD_BYTES_MIN (2 * PAGE_BYTES)
 
@@ -31,12 +34,29 @@ struct record_range {
     uint16_t offset, length;
 };
 
+enum claim_kind {
+    CLAIM_WANT = 1, /* the gateway `subject` wants to write */
+    CLAIM_PASS,     /* if it is `object`'s turn, it becomes `subject`'s */
+    CLAIM_LOCK,     /* `subject` takes or renews the named lock `object`, unless another holds it */
+    CLAIM_UNLOCK,
+};
+
+/* A record that changes no page. */
+struct claim {
+    uint32_t magic;
+    uint32_t kind;
+    uint64_t subject, object;
+    uint64_t duration_ns; /* of a lock; in a snapshot, the log time at which it ends */
+};
+
+_Static_assert(sizeof(struct claim) == 32, "a claim has no padding");
 _Static_assert(sizeof(struct record_header) == 32, "the header has no padding");
 _Static_assert(sizeof(struct record_range) == 8, "a range has no padding");
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "records are little-endian");
 
 /* Validates the whole record. */
 bool record_parse(const void *data, size_t length, struct record_header *ret_header);
+bool claim_parse(const void *data, size_t length, struct claim *ret_claim);
 /* Writes a valid record's ranges into the top layer. Returns false if the store failed. */
 bool record_apply(struct store *store, const void *data, size_t length);
 /* Adds the layer's changes from image *cursor on, while `out` stays within `bytes_max`. Returns

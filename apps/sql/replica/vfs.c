@@ -1,17 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A SQLite VFS whose database file is an engine's view. SQLite keeps its journals in memory, and
- * its temporary files are real ones. Locks do nothing, because a view never changes under a reader
+ * A SQLite VFS whose database file is an engine's view. A journal begins in memory and
+ * continues in a temporary file. Locks do nothing, because a view never changes under a reader
  * and a database has one writer.
  */
 #include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
 #include <sqlite3.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "replica/engine.h"
 
 #define CHANGE_COUNTER_OFFSET 24
 #define ACCESSES_PER_PULSE    64u
+#define JOURNAL_MEMORY_BYTES  (2u << 20)
 
 struct file {
     sqlite3_file base;
@@ -138,10 +144,110 @@ static const sqlite3_io_methods methods = {
     .xDeviceCharacteristics = file_nothing,
 };
 
+/* ---- journals ---- */
+
+struct journal {
+    sqlite3_file base;
+    struct gateway_buffer head; /* the first JOURNAL_MEMORY_BYTES */
+    int rest;                   /* the file of the others, or -1 */
+    size_t bytes;
+};
+
+static size_t head_bytes(size_t position, size_t length)
+{
+    size_t room = position < JOURNAL_MEMORY_BYTES ? JOURNAL_MEMORY_BYTES - position : 0;
+    return length < room ? length : room;
+}
+
+static int journal_read(sqlite3_file *file, void *to, int length, sqlite3_int64 position)
+{
+    struct journal *journal = (struct journal *)file;
+    size_t at = (size_t)position, left = at < journal->bytes ? journal->bytes - at : 0;
+    size_t count = (size_t)length < left ? (size_t)length : left, first = head_bytes(at, count);
+    memset(to, 0, (size_t)length);
+    if (first)
+        memcpy(to, journal->head.bytes + at, first);
+    if (count > first && pread(journal->rest, (char *)to + first, count - first,
+                               (off_t)(at + first)) != (ssize_t)(count - first))
+        return SQLITE_IOERR_READ;
+    return count < (size_t)length ? SQLITE_IOERR_SHORT_READ : SQLITE_OK;
+}
+
+static bool open_rest(struct journal *journal)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof(path), "%s/journal-XXXXXX", sqlite3_temp_directory);
+    journal->rest = mkostemp(path, O_CLOEXEC);
+    return journal->rest >= 0 && unlink(path) == 0;
+}
+
+static int journal_write(sqlite3_file *file, const void *from, int length, sqlite3_int64 position)
+{
+    struct journal *journal = (struct journal *)file;
+    size_t at = (size_t)position, end = at + (size_t)length, first = head_bytes(at, (size_t)length);
+    if (head_bytes(0, end) > journal->head.length) {
+        size_t missing = head_bytes(0, end) - journal->head.length;
+        memset(buffer_extend(&journal->head, missing), 0, missing);
+    }
+    if (first)
+        memcpy(journal->head.bytes + at, from, first);
+    size_t others = (size_t)length - first;
+    if (others && ((journal->rest < 0 && !open_rest(journal)) ||
+                   pwrite(journal->rest, (const char *)from + first, others, (off_t)(at + first)) !=
+                       (ssize_t)others))
+        return SQLITE_FULL;
+    journal->bytes = end > journal->bytes ? end : journal->bytes;
+    return SQLITE_OK;
+}
+
+static int journal_truncate(sqlite3_file *file, sqlite3_int64 bytes)
+{
+    struct journal *journal = (struct journal *)file;
+    journal->bytes = (size_t)bytes < journal->bytes ? (size_t)bytes : journal->bytes;
+    return SQLITE_OK;
+}
+
+static int journal_size(sqlite3_file *file, sqlite3_int64 *ret_bytes)
+{
+    *ret_bytes = (sqlite3_int64)((struct journal *)file)->bytes;
+    return SQLITE_OK;
+}
+
+static int journal_close(sqlite3_file *file)
+{
+    struct journal *journal = (struct journal *)file;
+    gateway_buffer_release(&journal->head);
+    if (journal->rest >= 0)
+        close(journal->rest);
+    return SQLITE_OK;
+}
+
+static const sqlite3_io_methods journal_methods = {
+    .iVersion = 1,
+    .xClose = journal_close,
+    .xRead = journal_read,
+    .xWrite = journal_write,
+    .xTruncate = journal_truncate,
+    .xSync = file_ignore,
+    .xFileSize = journal_size,
+    .xLock = file_ignore,
+    .xUnlock = file_ignore,
+    .xCheckReservedLock = file_is_reserved,
+    .xFileControl = file_control,
+    .xSectorSize = file_nothing,
+    .xDeviceCharacteristics = file_nothing,
+};
+
+/* ---- the file system ---- */
+
 static int vfs_open(sqlite3_vfs *self, const char *name, sqlite3_file *file, int flags,
                     int *ret_flags)
 {
     (void)self;
+    if (flags & (SQLITE_OPEN_MAIN_JOURNAL | SQLITE_OPEN_SUBJOURNAL)) {
+        *(struct journal *)file = (struct journal){.base.pMethods = &journal_methods, .rest = -1};
+        return SQLITE_OK;
+    }
     if (!name)
         return system_vfs->xOpen(system_vfs, NULL, file, flags, ret_flags);
     file->pMethods = NULL;
@@ -190,7 +296,7 @@ bool vfs_register(void)
         return false;
     vfs = *system_vfs;
     vfs.zName = VFS_NAME;
-    vfs.szOsFile += (int)sizeof(struct file);
+    vfs.szOsFile += (int)sizeof(struct journal);
     vfs.xOpen = vfs_open;
     vfs.xDelete = vfs_delete;
     vfs.xAccess = vfs_access;

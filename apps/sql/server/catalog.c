@@ -77,8 +77,14 @@ static void free_stopped(uint64_t now_ns)
 void catalog_flush(bool scans)
 {
     uint64_t now_ns = clock_ns();
-    for (struct database *database = databases; database; database = database->next)
+    static bool follows;
+    bool is_contended = false;
+    for (struct database *database = databases; database; database = database->next) {
         database_flush(database, now_ns);
+        is_contended |= database_is_contended(database);
+    }
+    gateway_follow(is_contended - follows);
+    follows = is_contended;
     if (!scans)
         return;
     free_stopped(now_ns);
@@ -275,6 +281,8 @@ bool catalog_create(struct session *session, const char *name, bool may_exist)
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
     struct parser *parser = &session->statement.parser;
     struct leat_log_entry log = {0};
+    if (strcasecmp(name, SYSTEM_DATABASE) == 0)
+        parser_fail(parser, ER_DATABASE_NAME, "The database name '%s' is reserved", name);
     if (name[strspn(name, allowed)] || strlen(name) >= DATABASE_NAME_BYTES)
         parser_fail(parser, ER_DATABASE_NAME,
                     "Incorrect database name '%s': use at most %u letters, digits, '_' and '-'",

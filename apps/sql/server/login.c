@@ -19,7 +19,7 @@
     (CLIENT_LONG_PASSWORD | CLIENT_FOUND_ROWS | CLIENT_LONG_FLAG | CLIENT_WITH_DATABASE |          \
      CLIENT_PROTOCOL_41 | CLIENT_TRANSACTIONS | CLIENT_SECURE_CONNECTION |                         \
      CLIENT_MULTI_STATEMENTS | CLIENT_MULTI_RESULTS | CLIENT_PLUGIN | CLIENT_ATTRIBUTES |          \
-     CLIENT_LONG_RESPONSE)
+     CLIENT_LONG_RESPONSE | CLIENT_LOCAL_FILES)
 
 struct exchange {
     char scramble[SCRAMBLE_BYTES + 1];
@@ -133,8 +133,7 @@ static bool check_password(struct session *session, const char *user, struct exc
 }
 
 /* The collations that MySQL or MariaDB have for ascii, binary, utf8mb3 and utf8mb4, and latin1's
- * default. Clients in the C locale announce that one, and then send the bytes that they are given.
- */
+ * default. */
 static bool is_utf8_or_default(unsigned collation)
 {
     static const uint16_t ranges[][2] = {
@@ -161,7 +160,10 @@ static bool authenticate(struct session *session, const struct login *login,
                          struct exchange *exchange)
 {
     if (!is_utf8_or_default(login->collation))
-        return refuse(session, ER_UNSUPPORTED, "leat-sql supports only the character set utf8mb4");
+        return refuse(session, ER_UNSUPPORTED,
+                      "leat-sql supports only the character sets utf8mb4 and latin1");
+    if (login->collation)
+        session->login_collation = login->collation;
     /* The packet is replaced below. One more byte keeps a name that is too long invalid. */
     char user[GATEWAY_NAME_BYTES + 1], database[DATABASE_NAME_BYTES + 1];
     snprintf(user, sizeof(user), "%s", login->user);
@@ -172,6 +174,7 @@ static bool authenticate(struct session *session, const struct login *login,
         !check_password(session, user, exchange) ||
         (database[0] && !statement_use(session, database, strlen(database))))
         return false;
+    variables_use_collation(session, session->login_collation);
     wire_ok(&session->output, 0, 0, session_status(session), NULL);
     return true;
 }

@@ -15,7 +15,7 @@ static const struct gateway_option options[] = {
      64u << 10, 256u << 20},
     {"statement-ms", "MS  the longest that a statement runs, or waits to write (30000)", NULL,
      &settings.statement_ms, 10, 86400000},
-    {"statement-memory", "BYTES  the memory of a statement or transaction (256MiB)", NULL,
+    {"statement-memory", "BYTES  the memory of a statement (256MiB)", NULL,
      &settings.statement_bytes, 8u << 20, 64ull << 30},
     {"idle-write-ms", "MS  the longest that a writing transaction waits for its client (10000)",
      NULL, &settings.idle_write_ms, 10, 86400000},
@@ -62,6 +62,7 @@ static void tick(uv_timer_t *handle)
     static unsigned ticks;
     (void)handle;
     fibers_expire(clock_ns());
+    locks_renew(clock_ns());
     if (ticks++ % TICKS_PER_SCAN == 0)
         catalog_flush(true);
 }

@@ -7,6 +7,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 
 #define LOGIN_PACKET_BYTES (64u << 10)
 
@@ -29,6 +30,7 @@ static void reset(struct session *session)
 {
     transaction_rollback(session);
     prepared_free_all(session);
+    locks_release_all(session);
     variables_reset(session);
 }
 
@@ -49,8 +51,10 @@ static void run_command(struct session *session)
         if (statement_use(session, (const char *)cursor.at, cursor.left))
             wire_ok(output, 0, 0, session_status(session), NULL);
     } else if (command == COMMAND_PING || command == COMMAND_RESET) {
-        if (command == COMMAND_RESET)
+        if (command == COMMAND_RESET) {
             reset(session);
+            variables_use_collation(session, session->login_collation);
+        }
         wire_ok(output, 0, 0, session_status(session), NULL);
     } else if (command == COMMAND_CHANGE_USER) {
         reset(session);
@@ -85,21 +89,39 @@ static void run(void *context)
     gateway_buffer_release(&session->input.packet);
     gateway_buffer_release(&session->output.buffer);
     gateway_buffer_release(&session->transaction.reads);
+    gateway_buffer_release(&session->transaction.savepoints);
+    *session->link = session->next;
+    if (session->next)
+        session->next->link = session->link;
     free(session);
+}
+
+/* Gateways number their connections differently. Behind a load balancer, a KILL can reach another
+ * gateway than its target's, and must not find a connection there. */
+static uint32_t first_id(void)
+{
+    static uint32_t id;
+    if (!id && getrandom(&id, sizeof(id), 0) == sizeof(id))
+        id >>= 2;
+    return id;
 }
 
 void *session_opened(struct gateway_connection *connection)
 {
     struct session *session = memory_zeroed(sizeof(*session));
     session->connection = connection;
-    session->id = (uint32_t)gateway_connection_id(connection);
+    session->id = (first_id() + (uint32_t)gateway_connection_id(connection)) & INT32_MAX;
     session->input.is_complete = true; /* no input before the greeting */
     session->fiber = fiber_start(run, session);
     if (!session->fiber) {
         free(session);
         return NULL;
     }
-    return session;
+    session->next = sessions;
+    session->link = &sessions;
+    if (sessions)
+        sessions->link = &session->next;
+    return sessions = session;
 }
 
 size_t session_input(void *context, const uint8_t *data, size_t length)

@@ -20,8 +20,9 @@ enum access {
     ACCESS_READ,
     ACCESS_LOCK, /* a read that makes its transaction the writer */
     ACCESS_WRITE,
-    ACCESS_SCHEMA, /* a write in a transaction of its own */
-    ACCESS_PEEK,   /* a read that begins no transaction */
+    ACCESS_SCHEMA,      /* a write in a transaction of its own */
+    ACCESS_PEEK,        /* a read that begins no transaction */
+    ACCESS_DEFINITIONS, /* a peek at the schema, which may have the format of release 0.2.0 */
 };
 
 struct transaction {
@@ -32,8 +33,19 @@ struct transaction {
     bool has_written;
     struct gateway_buffer reads; /* to repeat if it becomes the writer */
     bool has_unlisted_reads;
-    uint64_t applied_at_start; /* the database's applied version */
-    unsigned eager_count;      /* transactions that will be the writer from their start */
+    uint64_t applied_at_start;        /* the database's applied version */
+    unsigned eager_count;             /* transactions that will be the writer from their start */
+    struct gateway_buffer savepoints; /* the hashes of their names, oldest first; 0: replaced */
+    unsigned opened_savepoints;       /* those that SQLite has; it needs none until a change */
+};
+
+/* What transaction.c calls in the files above it. */
+struct hooks {
+    const char *(*system_table)(void *session, const char *name, struct table *ret_table);
+    void (*execute)(void *session, const struct step *step);
+    struct value (*on_lock)(void *session, enum lock_action action, const struct value *name,
+                            double seconds, struct fault *fault);
+    void (*upgrade)(struct session *session);
 };
 
 /* The statement being executed. */
@@ -55,7 +67,13 @@ struct statement {
     bool is_binary;      /* it was prepared */
     bool only_describes; /* it is being prepared */
     bool has_more;       /* another follows in the same packet */
-    bool met_dropped_database;
+    bool met_dropped_database, met_old_format, is_killed;
+    bool has_step_savepoint;
+    const struct hooks *hooks;
+    void *work; /* for `body` */
+    /* Of SHOW: information_schema lists only the statement's database, or only this table. */
+    bool lists_own_database;
+    const struct table *listed_table;
 
     struct result_column *columns; /* NULL: it returns no rows */
     unsigned column_count;
@@ -65,11 +83,13 @@ struct statement {
     bool is_applied_result;         /* its rows do not depend on unconfirmed commits */
     struct gateway_buffer captured; /* the result of statement_evaluate */
     uint64_t affected, insert_id;
-    int64_t generated_id;
+    int64_t generated_id; /* the next result of LAST_INSERT_ID() */
+    bool has_generated_id;
     const char *info;
 };
 
 struct session {
+    struct session *next, **link;          /* in the list of all */
     struct gateway_connection *connection; /* NULL: closed */
     struct fiber *fiber;
     struct queue events;
@@ -86,7 +106,13 @@ struct session {
     uint32_t prepared_count, last_prepared_id;
     struct variable *variables;
     size_t kept_bytes; /* of prepared statements and variables */
-    bool autocommits, checks_references, keeps_zero, is_read_only, has_table_locks;
+    bool autocommits, checks_references, keeps_zero, is_read_only;
+    bool is_latin1;           /* its statements are */
+    enum collation collation; /* of its literals */
+    unsigned login_collation; /* the protocol's number */
+    enum { TABLES_UNLOCKED, TABLES_READ, TABLES_WRITE } table_locks;
+    struct held_lock *locks;
+    bool has_lost_lock;
     int64_t last_insert_id, row_count;
 
     struct transaction transaction;
@@ -106,6 +132,7 @@ bool session_receive(struct session *session);
 bool session_send(struct session *session);
 
 /* session_state.c */
+extern struct session *sessions;
 unsigned session_status(const struct session *session);
 /* Accounts for memory that the session keeps between statements. */
 bool session_keep(struct session *session, size_t old_bytes, size_t new_bytes);
@@ -130,10 +157,39 @@ size_t statement_run(struct session *session, const char *text, size_t length);
 void statement_finish(struct session *session, bool replies);
 /* Selects the default database, or sends an error and returns false. */
 bool statement_use(struct session *session, const char *name, size_t length);
+
+/* execute.c */
+void execute_query(struct session *session);
+void execute_explain(struct session *session);
+void execute_change(struct session *session);
+/* Runs `rows`, which calls execute_step for the translator's target, as one atomic change. */
+void execute_rows(struct session *session, void (*rows)(struct session *session));
+void execute_step(void *context, const struct step *step);
 /* Runs SQLite text without results in the statement's engine. */
 void statement_execute(struct session *session, const char *sql);
-/* The value of the expression at the parser. It may not read tables. */
+/* The first value of a query in SQLite text, or VALUE_NULL. It is valid until the next call. */
+struct value statement_query(struct session *session, const char *sql);
+/* The value of the expression at the parser. */
 struct value statement_evaluate(struct session *session);
+/* The next AUTO_INCREMENT value, or 0 if the table has none. */
+int64_t statement_next_auto(struct session *session, const struct table *table);
+
+/* control.c: BEGIN, COMMIT, ROLLBACK, savepoints, LOCK TABLES and KILL. False: it is none. */
+bool control_statement(struct session *session);
+
+/* load.c: LOAD DATA */
+void load_statement(struct session *session);
+
+/* locks.c: GET_LOCK and its relatives */
+struct value locks_act(void *context, enum lock_action action, const struct value *name,
+                       double seconds, struct fault *fault);
+void locks_release_all(struct session *session);
+void locks_renew(uint64_t now_ns);
+
+/* information.c */
+const char *information_table(void *context, const char *name, struct table *ret_table);
+
+/* result.c */
 void result_begin(struct session *session, const struct table *result);
 /* `names` are separated by commas. A name that begins with # is of an integer column. */
 void result_begin_names(struct session *session, const char *names);
@@ -172,6 +228,26 @@ void catalog_drop(struct session *session, const char *name, bool may_be_missing
 /* schema.c: CREATE, DROP, ALTER, RENAME and TRUNCATE */
 void schema_statement(struct session *session);
 
+/* alter.c: changes the definitions, and SQLite's tables with them */
+void alter_check_name(struct session *session, const char *name);
+/* A table whose foreign key refers to this one, and whose quoted name is not in `except`. */
+const struct table *alter_find_child(struct session *session, const char *name, const char *except);
+/* Creates the table or view, or replaces the view. */
+void alter_create(struct session *session, const struct table *table);
+void alter_replace(struct session *session, const struct table *old, struct table *table);
+void alter_drop(struct session *session, const struct table *table);
+void alter_truncate(struct session *session, const struct table *table);
+void alter_set_collation(struct session *session, enum collation collation);
+/* Copies the rows into a table with the new definition. `items` are SQLite's select list. */
+void alter_copy(struct session *session, const struct table *old, const struct table *table,
+                const char *items);
+void alter_store(struct session *session, const struct table *table);
+/* Makes every engine read the definitions again. */
+void alter_announce(struct session *session);
+
+/* upgrade.c: converts a database of release 0.2.0 */
+void upgrade_database(struct session *session);
+
 /* show.c: SHOW, DESCRIBE and PRAGMA */
 void show_statement(struct session *session);
 
@@ -191,6 +267,8 @@ void variables_store(struct session *session, const char *name, bool is_system, 
 struct value variables_get(void *context, const char *name, bool is_system);
 /* NULL beyond the last. */
 const char *variables_name(size_t index);
+/* Sets the character set and collation that have this number in the protocol. */
+void variables_use_collation(struct session *session, unsigned id);
 /* Also restores the session's defaults. */
 void variables_reset(struct session *session);
 

@@ -7,6 +7,8 @@
 
 #include "server/session.h"
 
+struct session *sessions;
+
 unsigned session_status(const struct session *session)
 {
     return (session->transaction.is_open ? STATUS_IN_TRANSACTION : 0) |

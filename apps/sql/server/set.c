@@ -40,10 +40,17 @@ static void set_system(struct session *session, const char *name, struct value v
     }
     check_value(parser, variable, text);
     name = variable->name;
-    if (strcmp(name, "autocommit") == 0 && value.integer && !session->autocommits)
+    if (strcmp(name, "autocommit") == 0 && value.integer && !session->autocommits &&
+        session->table_locks != TABLES_READ)
         transaction_commit(session);
+    if (strcmp(name, "collation_connection") == 0)
+        session->collation = collation_find(parser, text);
     variables_store(session, name, true, value);
-    if (strcmp(name, "autocommit") == 0)
+    if (strcmp(name, "character_set_client") == 0)
+        session->is_latin1 = word_in(text, "|LATIN1|");
+    else if (strcmp(name, "character_set_results") == 0)
+        session->output.is_latin1 = word_in(text, "|LATIN1|");
+    else if (strcmp(name, "autocommit") == 0)
         session->autocommits = value.integer;
     else if (strcmp(name, "foreign_key_checks") == 0)
         session->checks_references = value.integer;
@@ -102,6 +109,19 @@ static void set_variable(struct session *session)
                    is_word ? value_text(expect_label(parser)) : statement_evaluate(session));
 }
 
+static void set_names(struct session *session)
+{
+    struct parser *parser = &session->statement.parser;
+    struct value name = value_text(take(parser, "DEFAULT") ? "utf8mb4" : expect_label(parser));
+    const char *collation =
+        take(parser, "COLLATE") ? expect_label(parser) : collations[COLLATION_GENERAL].name;
+    collation_find(parser, collation); /* so that an error changes nothing */
+    set_system(session, "character_set_client", name);
+    set_system(session, "character_set_connection", name);
+    set_system(session, "character_set_results", name);
+    set_system(session, "collation_connection", value_text(collation));
+}
+
 void variables_set(struct session *session)
 {
     struct parser *parser = &session->statement.parser;
@@ -110,9 +130,7 @@ void variables_set(struct session *session)
         if (take(parser, "TRANSACTION")) {
             set_transaction(session, is_for_session);
         } else if (take_any(parser, "|NAMES|CHARSET|") || take(parser, "CHARACTER SET")) {
-            set_system(session, "character_set_client", value_text(expect_label(parser)));
-            if (take(parser, "COLLATE"))
-                set_system(session, "collation_connection", value_text(expect_label(parser)));
+            set_names(session);
         } else {
             set_variable(session);
         }

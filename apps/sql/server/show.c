@@ -1,181 +1,136 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Statements that describe the server and the schema: SHOW, DESCRIBE and the integrity check.
+ * SHOW, DESCRIBE and the integrity check. Most kinds of SHOW become a query of information_schema.
  */
 #include <string.h>
 
-#include "dialect/text.h"
 #include "server/session.h"
 
-static struct parser *parser_of(struct session *session)
+struct view_of_listing {
+    const char *words;
+    enum { OF_SERVER, OF_DATABASE, OF_TABLE } scope;
+    const char *table;
+    const char *first, *label; /* the first column, which LIKE tests; %s is the database */
+    const char *others;
+};
+
+#define SHORT_COLUMNS "IS_NULLABLE `Null`, COLUMN_KEY `Key`, COLUMN_DEFAULT `Default`, EXTRA Extra"
+#define INDEX_COLUMNS                                                                              \
+    ", NON_UNIQUE Non_unique, INDEX_NAME Key_name, SEQ_IN_INDEX Seq_in_index, COLUMN_NAME "        \
+    "Column_name, COLLATION Collation, CARDINALITY Cardinality, SUB_PART Sub_part, PACKED "        \
+    "Packed, NULLABLE `Null`, INDEX_TYPE Index_type, COMMENT Comment, INDEX_COMMENT "              \
+    "Index_comment, IS_VISIBLE Visible, EXPRESSION Expression"
+
+static const struct view_of_listing views[] = {
+    {"COLUMNS", OF_TABLE, "COLUMNS", "COLUMN_NAME", "Field", ", COLUMN_TYPE Type, " SHORT_COLUMNS},
+    {"FULL COLUMNS", OF_TABLE, "COLUMNS", "COLUMN_NAME", "Field",
+     ", COLUMN_TYPE Type, COLLATION_NAME Collation, " SHORT_COLUMNS
+     ", PRIVILEGES Privileges, COLUMN_COMMENT Comment"},
+    {"INDEX", OF_TABLE, "STATISTICS", "TABLE_NAME", "Table", INDEX_COLUMNS},
+    {"TABLES", OF_DATABASE, "TABLES", "TABLE_NAME", "Tables_in_%s", ""},
+    {"FULL TABLES", OF_DATABASE, "TABLES", "TABLE_NAME", "Tables_in_%s", ", TABLE_TYPE Table_type"},
+    {"TABLE STATUS", OF_DATABASE, "TABLES", "TABLE_NAME", "Name",
+     ", ENGINE Engine, VERSION Version, ROW_FORMAT Row_format, TABLE_ROWS `Rows`, AVG_ROW_LENGTH "
+     "Avg_row_length, DATA_LENGTH Data_length, MAX_DATA_LENGTH Max_data_length, INDEX_LENGTH "
+     "Index_length, DATA_FREE Data_free, AUTO_INCREMENT Auto_increment, CREATE_TIME Create_time, "
+     "UPDATE_TIME Update_time, CHECK_TIME Check_time, TABLE_COLLATION Collation, CHECKSUM "
+     "Checksum, CREATE_OPTIONS Create_options, TABLE_COMMENT Comment"},
+    {"TRIGGERS", OF_DATABASE, "TRIGGERS", "TRIGGER_NAME", "Trigger",
+     ", EVENT_MANIPULATION Event, EVENT_OBJECT_TABLE `Table`"},
+    {"EVENTS", OF_DATABASE, "EVENTS", "EVENT_SCHEMA", "Db", ", EVENT_NAME Name"},
+    {"DATABASES", OF_SERVER, "LEAT_DATABASES", "NAME", "Database", ""},
+    {"VARIABLES", OF_SERVER, "SESSION_VARIABLES", "VARIABLE_NAME", "Variable_name",
+     ", VARIABLE_VALUE Value"},
+    {"STATUS", OF_SERVER, "SESSION_STATUS", "VARIABLE_NAME", "Variable_name",
+     ", VARIABLE_VALUE Value"},
+    {"COLLATION", OF_SERVER, "COLLATIONS", "COLLATION_NAME", "Collation",
+     ", CHARACTER_SET_NAME Charset, ID Id, IS_DEFAULT `Default`, IS_COMPILED Compiled, SORTLEN "
+     "Sortlen, PAD_ATTRIBUTE Pad_attribute"},
+    {"CHARACTER SET", OF_SERVER, "CHARACTER_SETS", "CHARACTER_SET_NAME", "Charset",
+     ", DESCRIPTION Description, DEFAULT_COLLATE_NAME `Default collation`, MAXLEN Maxlen"},
+    {"ENGINES", OF_SERVER, "ENGINES", "ENGINE", "Engine",
+     ", SUPPORT Support, COMMENT Comment, TRANSACTIONS Transactions, XA, SAVEPOINTS Savepoints"},
+    {"PROCEDURE STATUS", OF_SERVER, "ROUTINES", "ROUTINE_SCHEMA", "Db",
+     ", ROUTINE_NAME Name, ROUTINE_TYPE Type"},
+    {"FUNCTION STATUS", OF_SERVER, "ROUTINES", "ROUTINE_SCHEMA", "Db",
+     ", ROUTINE_NAME Name, ROUTINE_TYPE Type"},
+};
+
+struct show {
+    const struct view_of_listing *view;
+    const char *table;
+};
+
+static const struct view_of_listing *parse_view(struct parser *parser)
 {
-    return &session->statement.parser;
+    static const char *const synonyms[][2] = {
+        {"FIELDS", "COLUMNS"}, {"FULL FIELDS", "FULL COLUMNS"}, {"INDEXES", "INDEX"},
+        {"KEYS", "INDEX"},     {"SCHEMAS", "DATABASES"},        {"CHARSET", "CHARACTER SET"}};
+    const char *words = "";
+    take_any(parser, "|SESSION|GLOBAL|");
+    for (size_t i = 0; i < COUNT_OF(synonyms) && !words[0]; i++)
+        if (take(parser, synonyms[i][0]))
+            words = synonyms[i][1];
+    for (size_t i = 0; i < COUNT_OF(views); i++)
+        if (words[0] ? strcmp(words, views[i].words) == 0 : take(parser, views[i].words))
+            return &views[i];
+    parser_syntax(parser);
 }
 
-/* Parses the end of the statement, with an optional LIKE. */
-static struct value parse_filter(struct parser *parser)
-{
-    struct value pattern = value_text(take(parser, "LIKE") ? expect_label(parser) : "%");
-    expect_end(parser);
-    return pattern;
-}
-
-static bool passes(const char *name, const struct value *pattern)
-{
-    struct value text = value_text(name);
-    return text_like(&text, pattern, '\\', LIKE_FOLDED) > 0;
-}
-
-static void show_databases(struct session *session)
-{
-    struct parser *parser = parser_of(session);
-    struct value pattern = parse_filter(parser), *names = NULL;
-    size_t count, name_count = 0;
-    catalog_refresh(session);
-    const struct leat_log_entry *logs = gateway_logs(&count);
-    for (size_t i = 0; i < count && session->connection; i++) {
-        const char *name = logs[i].name + strlen(LOG_PREFIX);
-        if (strncmp(logs[i].name, LOG_PREFIX, strlen(LOG_PREFIX)) != 0 || !passes(name, &pattern) ||
-            !gateway_may(session->connection, logs[i].log, LEAT_MAY_READ))
-            continue;
-        struct value *place = PARSER_APPEND(parser, names, name_count);
-        for (; place > names && strcmp(place[-1].bytes, name) > 0; place--)
-            place[0] = place[-1];
-        *place = value_text(format(parser, "%s", name));
-    }
-    result_begin_names(session, "Database");
-    for (size_t i = 0; i < name_count; i++)
-        result_add(session, &names[i]);
-}
-
-static void show_variables(struct session *session)
-{
-    struct value pattern = parse_filter(parser_of(session));
-    result_begin_names(session, "Variable_name,Value");
-    const char *name;
-    for (size_t i = 0; (name = variables_name(i)); i++)
-        if (passes(name, &pattern))
-            result_add(session,
-                       (struct value[]){value_text(name), variables_get(session, name, true)});
-}
-
-static void skip_database(struct parser *parser)
-{
-    if (take_any(parser, "|FROM|IN|"))
-        expect_name(parser);
-}
-
-static void show_tables(struct session *session, bool is_full)
+static void query_listing(struct session *session)
 {
     struct statement *statement = &session->statement;
-    const struct schema *schema = statement->translator.schema;
-    skip_database(&statement->parser);
-    struct value pattern = parse_filter(&statement->parser);
-    result_begin_names(session, format(&statement->parser, "Tables_in_%s%s", statement->database,
-                                       is_full ? ",Table_type" : ""));
-    for (unsigned i = 0; i < schema->table_count; i++)
-        if (passes(schema->tables[i].name, &pattern))
-            result_add(session, (struct value[]){
-                                    value_text(schema->tables[i].name),
-                                    value_text(schema->tables[i].query ? "VIEW" : "BASE TABLE")});
-}
-
-static const struct table *named_table(struct session *session)
-{
-    struct translator *translator = &session->statement.translator;
-    translator->default_database = translator->database;
-    const struct table *table = translate_find_table(translator, translate_table_name(translator));
-    skip_database(translator->parser);
-    return table;
-}
-
-static void show_create(struct session *session)
-{
-    const struct table *table = named_table(session);
-    expect_end(parser_of(session));
-    result_begin_names(session, table->query ? "View,Create View" : "Table,Create Table");
-    const char *text = format(parser_of(session), "CREATE %s %q %s",
-                              table->query ? "VIEW" : "TABLE", table->name, table->definition);
-    result_add(session, (struct value[]){value_text(table->name), value_text(text)});
-}
-
-static const char *key_mark(const struct table *table, const struct column *column)
-{
-    const char *mark = column->is_key ? "PRI" : "";
-    for (unsigned i = 0; i < table->key_count && !mark[0]; i++) {
-        const struct key *key = &table->keys[i];
-        if (key->part_count && strcasecmp(key->parts[0].column, column->name) == 0)
-            mark = key->kind == KEY_UNIQUE && key->part_count == 1 ? "UNI" : "MUL";
+    struct parser *parser = &statement->parser;
+    struct show *show = statement->work;
+    const char *label = format(parser, show->view->label, statement->database), *filter = "";
+    const struct token *first = parser->token;
+    if (peek(parser, "LIKE") || peek(parser, "WHERE")) {
+        while (parser->token->kind != TOKEN_END)
+            parser->token++;
+        filter = token_is(first, "LIKE")
+                     ? format(parser, "WHERE %q %s", label, parser_source(parser, first))
+                     : parser_source(parser, first);
     }
-    return mark;
+    expect_end(parser);
+    statement->lists_own_database = show->view->scope != OF_SERVER;
+    statement->listed_table =
+        show->table ? translate_find_table(&statement->translator, show->table) : NULL;
+    const char *text =
+        format(parser, "SELECT * FROM (SELECT %s %q%s FROM " SYSTEM_DATABASE ".%s) AS shown %s",
+               show->view->first, label, show->view->others, show->view->table, filter);
+    parser->parameter_count = 0;
+    parser_scan(parser, text, strlen(text));
+    execute_query(session);
 }
 
-static const char *default_text(struct parser *parser, const struct column *column)
+static void show_create_table(struct session *session)
 {
-    if (!column->fallback)
-        return column->defaults_to_now ? "CURRENT_TIMESTAMP" : NULL;
-    parser_scan(parser, column->fallback, strlen(column->fallback));
-    return parser->token->kind == TOKEN_STRING ? parser->token->text : column->fallback;
+    struct parser *parser = &session->statement.parser;
+    const struct show *show = session->statement.work;
+    struct table table = *translate_find_table(&session->statement.translator, show->table);
+    table.next_auto = (uint64_t)statement_next_auto(session, &table);
+    result_begin_names(session, table.query
+                                    ? "View,Create View,character_set_client,collation_connection"
+                                    : "Table,Create Table");
+    const char *text =
+        format(parser, "CREATE %s %q %s",
+               table.query ? "ALGORITHM=UNDEFINED SQL SECURITY INVOKER VIEW" : "TABLE", table.name,
+               table_print(parser, &table, false));
+    result_add(session,
+               (struct value[]){value_text(table.name), value_text(text), value_text("utf8mb4"),
+                                value_text(collations[COLLATION_GENERAL].name)});
 }
 
-static void show_columns(struct session *session, bool is_full)
+static void show_create_database(struct session *session)
 {
-    struct parser *parser = parser_of(session);
-    const struct table *table = named_table(session);
-    struct value pattern = parse_filter(parser);
-    struct table view;
-    if (table->query) {
-        parser_scan(parser, table->query, strlen(table->query));
-        translate_query(&session->statement.translator, &view);
-        table = &view;
-    }
-    result_begin_names(session,
-                       is_full ? "Field,Type,Collation,Null,Key,Default,Extra,Privileges,Comment"
-                               : "Field,Type,Null,Key,Default,Extra");
-    for (const struct column *column = table->columns;
-         column < table->columns + table->column_count; column++) {
-        const char *collation = column->type.is_binary ? "utf8mb4_bin" : "utf8mb4_general_ci";
-        bool is_text = column->type.kind == KIND_TEXT || column->type.kind == KIND_ENUM;
-        struct value row[] = {value_text(column->name),
-                              value_text(type_print(parser, &column->type)),
-                              value_text(is_text ? collation : NULL),
-                              value_text(column->is_required ? "NO" : "YES"),
-                              value_text(key_mark(table, column)),
-                              value_text(default_text(parser, column)),
-                              value_text(column->is_auto          ? "auto_increment"
-                                         : column->updates_to_now ? "on update CURRENT_TIMESTAMP"
-                                                                  : ""),
-                              value_text("select,insert,update"),
-                              value_text(column->comment ? column->comment : "")};
-        if (!is_full)
-            memmove(&row[2], &row[3], 4 * sizeof(*row));
-        if (passes(column->name, &pattern))
-            result_add(session, row);
-    }
-}
-
-static void show_indexes(struct session *session)
-{
-    const struct table *table = named_table(session);
-    struct value null = value_text(NULL), none = value_text("");
-    expect_end(parser_of(session));
-    result_begin_names(
-        session, "Table,#Non_unique,Key_name,#Seq_in_index,Column_name,Collation,#Cardinality,"
-                 "#Sub_part,Packed,Null,Index_type,Comment,Index_comment");
-    for (unsigned k = 0; k < table->key_count; k++) {
-        const struct key *key = &table->keys[k];
-        for (unsigned i = 0; key->kind <= KEY_PLAIN && i < key->part_count; i++) {
-            const struct key_part *part = &key->parts[i];
-            result_add(session,
-                       (struct value[]){
-                           value_text(table->name), value_integer(key->kind == KEY_PLAIN),
-                           value_text(key->name), value_integer(i + 1), value_text(part->column),
-                           value_text(part->is_descending ? "D" : "A"), null,
-                           part->prefix ? value_integer(part->prefix) : null, null,
-                           value_text(table_column(table, part->column)->is_required ? "" : "YES"),
-                           value_text("BTREE"), none, none});
-        }
-    }
+    struct statement *statement = &session->statement;
+    result_begin_names(session, "Database,Create Database");
+    const char *text =
+        format(&statement->parser,
+               "CREATE DATABASE %s%q /*!40100 DEFAULT CHARACTER SET utf8mb4 COLLATE %s */",
+               has_words(statement->first, "IF NOT EXISTS") ? "/*!32312 IF NOT EXISTS*/ " : "",
+               statement->database, collations[statement->engine->schema.collation].name);
+    result_add(session, (struct value[]){value_text(statement->database), value_text(text)});
 }
 
 static void check_integrity(struct session *session)
@@ -184,66 +139,76 @@ static void check_integrity(struct session *session)
     struct request request = {"PRAGMA integrity_check", .on_row = result_row, .context = session,
                               .only_prepares = statement->only_describes};
     expect_end(&statement->parser);
+    /* The transaction cannot repeat this read if it becomes the writer. */
+    if (statement->engine == session->transaction.engine)
+        session->transaction.has_unlisted_reads = true;
     result_begin_names(session, "integrity_check");
     if (engine_run(statement->engine, &request, &statement->parser.fault))
         parser_throw(&statement->parser);
 }
 
-static void show_schema(struct session *session)
+static const char *parse_table(struct statement *statement)
 {
-    struct parser *parser = parser_of(session);
-    bool is_full = peek(parser, "SHOW FULL");
-    /* The transaction cannot repeat this read if it becomes the writer. */
-    if (session->statement.engine == session->transaction.engine)
-        session->transaction.has_unlisted_reads = true;
-    if (take(parser, "PRAGMA INTEGRITY_CHECK")) {
-        check_integrity(session);
-        return;
-    }
-    if (take_any(parser, "|DESCRIBE|DESC|")) {
-        show_columns(session, false);
-        return;
-    }
-    expect(parser, is_full ? "SHOW FULL" : "SHOW");
-    if (take(parser, "TABLES"))
-        show_tables(session, is_full);
-    else if (take(parser, "CREATE TABLE") || take(parser, "CREATE VIEW"))
-        show_create(session);
-    else if (take_any(parser, "|COLUMNS|FIELDS|") && take_any(parser, "|FROM|IN|"))
-        show_columns(session, is_full);
-    else if (take_any(parser, "|INDEX|INDEXES|KEYS|") && take_any(parser, "|FROM|IN|"))
-        show_indexes(session);
-    else
-        parser_syntax(parser);
+    const char *database, *name = expect_qualified(&statement->parser, &database);
+    statement->database = database ? database : statement->default_database;
+    return name;
 }
 
-/* SHOW TABLES FROM database, or SHOW COLUMNS FROM table FROM database. */
-static void find_database(struct statement *statement)
+static void run(struct session *session, void (*body)(struct session *session))
 {
-    unsigned seen = 0;
-    for (const struct token *token = statement->first; token->kind != TOKEN_END; token++)
-        if ((token_is(token, "FROM") || token_is(token, "IN")) &&
-            (seen++ || token_is(token - 1, "TABLES")))
-            statement->database = token[1].text;
+    struct statement *statement = &session->statement;
+    if (!statement->database)
+        parser_fail(&statement->parser, ER_NO_DATABASE, "No database selected");
+    transaction_run(session, ACCESS_PEEK, body);
+}
+
+static void show_listing(struct session *session, struct show *show)
+{
+    struct statement *statement = &session->statement;
+    struct parser *parser = &statement->parser;
+    show->view = parse_view(parser);
+    if (show->view->scope == OF_SERVER) {
+        statement->database = NULL;
+        transaction_run(session, ACCESS_PEEK, query_listing);
+        return;
+    }
+    if (show->view->scope == OF_TABLE) {
+        if (!take_any(parser, "|FROM|IN|"))
+            parser_syntax(parser);
+        show->table = parse_table(statement);
+    }
+    if (take_any(parser, "|FROM|IN|"))
+        statement->database = expect_name(parser);
+    run(session, query_listing);
 }
 
 void show_statement(struct session *session)
 {
     struct statement *statement = &session->statement;
     struct parser *parser = &statement->parser;
-    if (take(parser, "SHOW DATABASES") || take(parser, "SHOW SCHEMAS")) {
-        show_databases(session);
-    } else if (take(parser, "SHOW VARIABLES") || take(parser, "SHOW SESSION VARIABLES") ||
-               take(parser, "SHOW GLOBAL VARIABLES")) {
-        show_variables(session);
+    struct show *show = statement->work = parser_allocate(parser, sizeof(*show));
+    statement->database = statement->default_database;
+    if (take(parser, "PRAGMA INTEGRITY_CHECK")) {
+        run(session, check_integrity);
+    } else if (take_any(parser, "|DESCRIBE|DESC|EXPLAIN|")) {
+        show->view = views;
+        show->table = parse_table(statement);
+        run(session, query_listing);
+    } else if (take(parser, "SHOW CREATE TABLE") || take(parser, "SHOW CREATE VIEW")) {
+        show->table = parse_table(statement);
+        expect_end(parser);
+        run(session, show_create_table);
+    } else if (take(parser, "SHOW CREATE DATABASE") || take(parser, "SHOW CREATE SCHEMA")) {
+        take(parser, "IF NOT EXISTS");
+        statement->database = expect_name(parser);
+        expect_end(parser);
+        run(session, show_create_database);
     } else if (take(parser, "SHOW WARNINGS")) {
         expect_end(parser);
         result_begin_names(session,
                            "Level,#Code,Message"); /* what would be a warning is an error */
     } else {
-        find_database(statement);
-        if (!statement->database)
-            parser_fail(parser, ER_NO_DATABASE, "No database selected");
-        transaction_run(session, ACCESS_PEEK, show_schema);
+        expect(parser, "SHOW");
+        show_listing(session, show);
     }
 }

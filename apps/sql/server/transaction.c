@@ -86,7 +86,7 @@ static void await_turn(struct session *session, struct database *database)
         parser_fail(&session->statement.parser, ER_LOCK_WAIT,
                     "Lock wait timeout exceeded; try restarting transaction");
     if (reason != WAKE_OK)
-        unavailable(session, database, 0);
+        unavailable(session, database, reason == WAKE_FAILED ? database->append_error : 0);
 }
 
 /* Waits for --timeout-ms, and a second more for each 4 MiB that is still unconfirmed. */
@@ -116,13 +116,41 @@ static bool await_commit(struct session *session, struct database *database, uin
 
 /* ---- one execution of a statement's body ---- */
 
+static void open_savepoints(struct session *session)
+{
+    struct transaction *transaction = &session->transaction;
+    struct parser *parser = &session->statement.parser;
+    for (; transaction->opened_savepoints < transaction->savepoints.length / sizeof(uint64_t);
+         transaction->opened_savepoints++)
+        if (engine_run(transaction->engine,
+                       &(struct request){
+                           .sql = format(parser, "SAVEPOINT s%u", transaction->opened_savepoints)},
+                       &parser->fault))
+            parser_throw(parser);
+}
+
 static void run_body(struct session *session)
 {
     struct statement *statement = &session->statement;
     struct engine *engine = statement->engine;
     if (!engine->has_begun)
         start_engine(session, engine);
+    if (engine->format < FORMAT_VERSION && statement->access != ACCESS_DEFINITIONS &&
+        statement->body != statement->hooks->upgrade) {
+        statement->met_old_format = true;
+        parser_fail(&statement->parser, ER_UNAVAILABLE, "The database has not been converted yet");
+    }
+    if (statement->is_killed)
+        parser_fail(&statement->parser, ER_INTERRUPTED, "Query execution was interrupted");
     engine->deadline_ns = deadline();
+    engine->is_killed = false;
+    engine->effects = (struct effects){0};
+    engine->attempted = NULL;
+    engine->on_lock = statement->hooks->on_lock;
+    engine->lock_context = session;
+    if (statement->access == ACCESS_WRITE && engine == session->transaction.engine)
+        open_savepoints(session);
+    statement->has_generated_id = false;
     statement->row_hash = 0;
     statement->parser.token = statement->body_token;
     statement->parser.depth = 0;
@@ -133,7 +161,11 @@ static void run_body(struct session *session)
                                                 .parameters = statement->parameters,
                                                 .now_micros = statement->now_micros,
                                                 .keeps_zero = session->keeps_zero,
+                                                .is_latin1 = session->is_latin1,
+                                                .collation = session->collation,
                                                 .variable = variables_get,
+                                                .system_table = statement->hooks->system_table,
+                                                .execute = statement->hooks->execute,
                                                 .context = session};
     statement->body(session);
 }
@@ -157,7 +189,8 @@ static bool try_write(struct session *session, bool has_barrier)
     if (version)
         return await_commit(session, database, version);
     /* It wrote nothing, so it is a read, and the log will not tell whether its view was stale. */
-    if (fault->code == ER_TIMEOUT || fault->code == ER_MEMORY || fault->code == ER_INTERRUPTED)
+    if (statement->met_old_format || fault->code == ER_TIMEOUT || fault->code == ER_MEMORY ||
+        fault->code == ER_INTERRUPTED)
         parser_throw(&statement->parser);
     if (is_lost || !has_barrier || await_version(database, base) != WAKE_OK)
         return false;
@@ -344,6 +377,11 @@ static void run_inside(struct session *session)
         conflict(session);
     if (is_done)
         return;
+    if (statement->met_old_format) { /* it is the transaction's first statement */
+        engine_return(engine);
+        transaction->engine = NULL;
+        parser_throw(&statement->parser);
+    }
     transaction->has_unlisted_reads = true;
     if (!engine->has_begun || engine_has_aborted(engine))
         transaction_doom(session);
@@ -361,6 +399,21 @@ static void run_alone(struct session *session)
     statement->engine = engine_borrow(statement->replica);
     view_open_reader(&statement->engine->view, statement->replica);
     run_body(session);
+}
+
+/* Runs `body` in statement.replica, and returns whether it succeeded. */
+static bool try_body(struct session *session, enum access access,
+                     void (*body)(struct session *session), bool is_inside)
+{
+    struct statement *statement = &session->statement;
+    statement->access = access;
+    statement->body = body;
+    statement->met_old_format = false;
+    bool is_done = statement_try(session, is_inside ? run_inside : run_alone);
+    if (statement->engine)
+        engine_return(statement->engine);
+    statement->engine = NULL;
+    return is_done;
 }
 
 void transaction_run(struct session *session, enum access access,
@@ -383,7 +436,7 @@ void transaction_run(struct session *session, enum access access,
     if (is_inside) {
         catalog_check(session, database, may);
     } else {
-        is_inside = statement->database && access != ACCESS_SCHEMA && access != ACCESS_PEEK &&
+        is_inside = statement->database && access < ACCESS_SCHEMA &&
                     (transaction->is_open || !session->autocommits);
         if (is_inside && database)
             parser_refuse(parser, "a transaction in more than one database; commit first");
@@ -394,14 +447,12 @@ void transaction_run(struct session *session, enum access access,
         transaction->is_read_only = session->is_read_only;
     }
     statement->replica = database;
-    statement->access = access;
-    statement->body = body;
     statement->body_token = parser->token;
     database->references++;
-    bool is_done = statement_try(session, is_inside ? run_inside : run_alone);
-    if (statement->engine)
-        engine_return(statement->engine);
-    statement->engine = NULL;
+    bool is_done = try_body(session, access, body, is_inside);
+    if (!is_done && statement->met_old_format)
+        is_done = try_body(session, ACCESS_SCHEMA, statement->hooks->upgrade, false) &&
+                  try_body(session, access, body, is_inside);
     database->references--;
     if (!is_done)
         parser_throw(parser);
@@ -423,8 +474,10 @@ void transaction_rollback(struct session *session)
             transaction->eager_count = transaction->has_written ? transaction->eager_count - 1 : 0;
     }
     buffer_clear(&transaction->reads);
-    *transaction =
-        (struct transaction){.reads = transaction->reads, .eager_count = transaction->eager_count};
+    buffer_clear(&transaction->savepoints);
+    *transaction = (struct transaction){.reads = transaction->reads,
+                                        .savepoints = transaction->savepoints,
+                                        .eager_count = transaction->eager_count};
 }
 
 void transaction_doom(struct session *session)

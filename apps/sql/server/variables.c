@@ -7,14 +7,11 @@
 
 #include "server/session.h"
 
-#define VARIABLES_MAX 1024u
-#define ANY           ""
-#define SWITCH        "|0|1|"
-#define UTF8          "|UTF8MB4|UTF8MB3|UTF8|"
-#define COLLATIONS                                                                                 \
-    "|UTF8MB4_GENERAL_CI|UTF8MB4_0900_AI_CI|UTF8MB4_UNICODE_CI|UTF8MB4_UNICODE_520_CI|"            \
-    "UTF8MB4_UCA1400_AI_CI|UTF8_GENERAL_CI|UTF8MB3_GENERAL_CI|UTF8_UNICODE_CI|"
-#define ISOLATIONS "|SERIALIZABLE|REPEATABLE-READ|READ-COMMITTED|READ-UNCOMMITTED|"
+#define VARIABLES_MAX  1024u
+#define ANY            ""
+#define SWITCH         "|0|1|"
+#define CHARACTER_SETS "|UTF8MB4|UTF8MB3|UTF8|LATIN1|"
+#define ISOLATIONS     "|SERIALIZABLE|REPEATABLE-READ|READ-COMMITTED|READ-UNCOMMITTED|"
 #define MODES                                                                                      \
     "||STRICT_TRANS_TABLES|STRICT_ALL_TABLES|TRADITIONAL|NO_ENGINE_SUBSTITUTION|NO_ZERO_DATE|"     \
     "NO_ZERO_IN_DATE|ERROR_FOR_DIVISION_BY_ZERO|ONLY_FULL_GROUP_BY|NO_AUTO_CREATE_USER|"           \
@@ -31,20 +28,23 @@ static const struct system_variable system_variables[] = {
     {"auto_increment_increment", "1", "|1|"},
     {"auto_increment_offset", "1", "|1|"},
     {"autocommit", "1", SWITCH},
-    {"character_set_client", "utf8mb4", UTF8},
-    {"character_set_connection", "utf8mb4", UTF8},
-    {"character_set_database", "utf8mb4", UTF8},
-    {"character_set_results", "utf8mb4", UTF8 "NULL|BINARY|"},
-    {"character_set_server", "utf8mb4", UTF8},
-    {"collation_connection", "utf8mb4_general_ci", COLLATIONS},
+    {"character_set_client", "utf8mb4", CHARACTER_SETS},
+    {"character_set_connection", "utf8mb4", CHARACTER_SETS},
+    {"character_set_database", "utf8mb4", CHARACTER_SETS},
+    {"character_set_results", "utf8mb4", CHARACTER_SETS "NULL|BINARY|"},
+    {"character_set_server", "utf8mb4", CHARACTER_SETS},
+    {"collation_connection", "utf8mb4_general_ci", ANY},
     {"collation_database", "utf8mb4_general_ci", NULL},
     {"collation_server", "utf8mb4_general_ci", NULL},
     {"default_storage_engine", "InnoDB", "|INNODB|"},
     {"foreign_key_checks", "1", SWITCH},
+    {"group_concat_max_len", "4294967295", ANY},
     {"init_connect", "", NULL},
+    {"innodb_strict_mode", "1", SWITCH},
     {"interactive_timeout", "31536000", ANY},
     {"last_insert_id", "0", NULL},
     {"license", "Apache-2.0", NULL},
+    {"local_infile", "1", NULL},
     {"lower_case_table_names", "2", NULL},
     {"max_allowed_packet", "0", NULL},
     {"net_buffer_length", "16384", NULL},
@@ -58,7 +58,10 @@ static const struct system_variable system_variables[] = {
     {"read_only", "0", NULL},
     {"sql_auto_is_null", "0", "|0|"},
     {"sql_log_bin", "1", SWITCH},
-    {"sql_mode", "STRICT_TRANS_TABLES,NO_ZERO_IN_DATE,NO_ZERO_DATE,NO_ENGINE_SUBSTITUTION", MODES},
+    {"sql_mode",
+     "STRICT_TRANS_TABLES,NO_ZERO_IN_DATE,NO_ZERO_DATE,ERROR_FOR_DIVISION_BY_ZERO,NO_ENGINE_"
+     "SUBSTITUTION",
+     MODES},
     {"sql_notes", "1", SWITCH},
     {"sql_quote_show_create", "1", "|1|"},
     {"sql_safe_updates", "0", "|0|"},
@@ -124,6 +127,12 @@ struct value variables_get(void *context, const char *name, bool is_system)
                 : strcmp(name, "pseudo_thread_id") == 0 ? value_integer(session->id)
                                                         : variables_initial_value(system);
     }
+    if (is_system &&
+        word_in(name, "|CHARACTER_SET_CLIENT|CHARACTER_SET_CONNECTION|CHARACTER_SET_RESULTS|") &&
+        session->login_collation == LATIN1_ID)
+        value = value_text("latin1");
+    if (is_system && strcmp(name, "collation_connection") == 0)
+        value = value_text(collations[session->collation].name);
     const struct variable *variable = find(session, name, is_system);
     if (variable)
         buffer_get_value(&variable->value, 0, &value);
@@ -155,6 +164,14 @@ void variables_store(struct session *session, const char *name, bool is_system, 
     variable->value = copy;
 }
 
+void variables_use_collation(struct session *session, unsigned id)
+{
+    session->is_latin1 = session->output.is_latin1 = id == LATIN1_ID;
+    for (enum collation collation = 0; collation < COLLATION_OLD; collation++)
+        if (collations[collation].id == id)
+            session->collation = collation;
+}
+
 void variables_reset(struct session *session)
 {
     while (session->variables) {
@@ -166,6 +183,9 @@ void variables_reset(struct session *session)
         free(variable);
     }
     session->autocommits = session->checks_references = true;
-    session->keeps_zero = session->is_read_only = session->has_table_locks = false;
+    session->keeps_zero = session->is_read_only = session->has_lost_lock = false;
+    session->is_latin1 = session->output.is_latin1 = false;
+    session->collation = COLLATION_GENERAL;
+    session->table_locks = TABLES_UNLOCKED;
     session->last_insert_id = 0;
 }

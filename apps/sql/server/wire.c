@@ -161,7 +161,8 @@ static struct value parse_parameter(struct cursor *cursor, enum field field, boo
         uint64_t number = cursor_number(cursor, bytes),
                  sign = is_unsigned ? 0 : UINT64_C(1) << (8 * bytes - 1);
         if (is_unsigned && number > INT64_MAX)
-            return value_real((double)number);
+            return value_bytes(VALUE_UNSIGNED, text,
+                               (size_t)sprintf(text, "%llu", (unsigned long long)number));
         return value_integer((int64_t)((number ^ sign) - sign));
     }
     if (field == FIELD_FLOAT || field == FIELD_DOUBLE) {
@@ -177,7 +178,10 @@ static struct value parse_parameter(struct cursor *cursor, enum field field, boo
     if (field == FIELD_NULL)
         return value_text(NULL);
     cursor->is_bad |= field > FIELD_BIT && field < FIELD_JSON;
-    return cursor_counted(cursor);
+    struct value value = cursor_counted(cursor);
+    if (field == FIELD_DECIMAL || field == FIELD_OLD_DECIMAL)
+        value.type = VALUE_DECIMAL;
+    return value;
 }
 
 bool wire_parse_parameters(struct cursor *cursor, unsigned count, struct gateway_buffer *types,
@@ -224,6 +228,17 @@ static void add_counted(struct output *output, struct value value)
 {
     add_length(output, value.length);
     buffer_add(&output->buffer, value.bytes, value.length);
+}
+
+static void add_text(struct output *output, struct value text)
+{
+    struct gateway_buffer converted = {0};
+    if (output->is_latin1) {
+        text_to_latin1(&converted, text.bytes, text.length);
+        text = value_bytes(VALUE_TEXT, converted.bytes, converted.length);
+    }
+    add_counted(output, text);
+    gateway_buffer_release(&converted);
 }
 
 void wire_begin(struct output *output)
@@ -313,7 +328,10 @@ void wire_error(struct output *output, const struct fault *fault)
     add(output, (unsigned)fault->code, 2);
     add(output, '#', 1);
     buffer_add(&output->buffer, state, 5);
-    buffer_add(&output->buffer, fault->text, strlen(fault->text));
+    if (output->is_latin1)
+        text_to_latin1(&output->buffer, fault->text, strlen(fault->text));
+    else
+        buffer_add(&output->buffer, fault->text, strlen(fault->text));
     wire_end(output);
 }
 
@@ -330,7 +348,9 @@ static enum field field_of(const struct type *type)
                                          FIELD_DOUBLE,     FIELD_VAR_STRING, FIELD_STRING,
                                          FIELD_VAR_STRING, FIELD_DATE,       FIELD_DATETIME,
                                          FIELD_TIME,       FIELD_VAR_STRING};
-    return type->declared ? type->declared->field : of_kind[type->kind];
+    return type->is_json    ? FIELD_JSON
+           : type->declared ? type->declared->field
+                            : of_kind[type->kind];
 }
 
 void wire_column(struct output *output, const struct result_column *column)
@@ -343,7 +363,7 @@ void wire_column(struct output *output, const struct result_column *column)
                                                            : 20;
     if (type->kind == KIND_DECIMAL)
         length = (type->length ? type->length : 65) + 1 + (type->scale > 0);
-    length *= is_text ? 4 : 1;
+    length *= is_text && !output->is_latin1 ? 4 : 1;
     unsigned flags =
         (column->is_required ? FLAG_NOT_NULL : 0) | (column->is_key ? FLAG_PRIMARY : 0) |
         (column->is_auto ? FLAG_AUTO : 0) | (type->is_unsigned ? FLAG_UNSIGNED : 0) |
@@ -351,16 +371,17 @@ void wire_column(struct output *output, const struct result_column *column)
         (type->kind >= KIND_BLOB ? FLAG_BINARY : 0);
     wire_begin(output);
     add_counted(output, value_text("def"));
-    add(output, 0, 3); /* no database, table or original table */
-    add_counted(output, value_text(column->name));
-    add_counted(output, value_text(column->name));
+    const char *names[] = {column->database, column->table, column->base_table, column->name,
+                           column->base_name ? column->base_name : column->name};
+    for (size_t i = 0; i < COUNT_OF(names); i++)
+        add_text(output, value_text(names[i]));
     add(output, 12, 1);
-    add(output, is_text ? COLLATION_UTF8MB4 : COLLATION_BINARY, 2);
+    add(output, !is_text ? COLLATION_BINARY : output->is_latin1 ? LATIN1_ID : COLLATION_UTF8MB4, 2);
     add(output, length > UINT32_MAX ? UINT32_MAX : length, 4);
     add(output, field, 1);
     add(output, flags, 2);
     add(output,
-        type->kind == KIND_REAL                           ? FLOATING_SCALE
+        type->kind == KIND_REAL && !type->is_fixed        ? FLOATING_SCALE
         : kind_is_temporal(type->kind) && type->scale > 6 ? 6
                                                           : type->scale,
         3);
@@ -398,8 +419,8 @@ static bool add_value(struct output *output, const struct type *type, const stru
     char text[SCALAR_TEXT_BYTES];
     enum field field = is_binary ? field_of(type) : FIELD_STRING;
     if (integer_bytes(field)) {
-        add(output, (uint64_t)value->integer, integer_bytes(field));
-        return value->type == VALUE_INTEGER;
+        add(output, (uint64_t)wide_of(value), integer_bytes(field));
+        return value->type == VALUE_INTEGER || (value->type == VALUE_BLOB && type->is_unsigned);
     }
     if (field == FIELD_FLOAT || field == FIELD_DOUBLE) {
         double real = value->type == VALUE_INTEGER ? (double)value->integer : value->real;
@@ -410,7 +431,8 @@ static bool add_value(struct output *output, const struct type *type, const stru
     }
     if (is_temporal(field))
         return add_temporal(output, field, value);
-    add_counted(output, type_format(type, value, text));
+    (kind_has_collation(type->kind) ? add_text : add_counted)(output,
+                                                              type_format(type, value, text));
     return field != FIELD_NULL;
 }
 

@@ -6,10 +6,11 @@
 #ifndef SQL_WIRE_H
 #define SQL_WIRE_H
 
-#include "dialect/types.h"
+#include "dialect/temporal.h"
 #include "gateway/cursor.h"
 
 #define SCRAMBLE_BYTES 20u
+#define LATIN1_ID      8u        /* of the collation latin1_swedish_ci */
 #define FRAME_BYTES    0xffffffu /* a frame of this length is continued by the next */
 
 enum capability {
@@ -17,6 +18,7 @@ enum capability {
     CLIENT_FOUND_ROWS = 1 << 1,
     CLIENT_LONG_FLAG = 1 << 2,
     CLIENT_WITH_DATABASE = 1 << 3,
+    CLIENT_LOCAL_FILES = 1 << 7,
     CLIENT_PROTOCOL_41 = 1 << 9,
     CLIENT_TLS = 1 << 11,
     CLIENT_TRANSACTIONS = 1 << 13,
@@ -71,6 +73,7 @@ struct output {
     struct gateway_buffer buffer;
     size_t packet_begin;
     uint8_t sequence;
+    bool is_latin1; /* text is converted */
 };
 
 /* A column of a result. */
@@ -78,6 +81,7 @@ struct result_column {
     const char *name;
     struct type type;
     bool is_required, is_key, is_auto;
+    const char *database, *table, *base_table, *base_name; /* NULL: it is no column of a table */
 };
 
 /* Consumes input until a packet is complete, and returns how much. */

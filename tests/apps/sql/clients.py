@@ -2,14 +2,18 @@
 """Stock clients for the tests of leat-sql. They need Debian's Python, which has PyMySQL."""
 import ctypes
 import os
+import re
 import subprocess
 import sys
+import tempfile
 
 import pymysql
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.dirname(HERE))
 from gateways import PATIENCE, check  # noqa: E402
+
+CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME", os.path.expanduser("~/.cache")), "leat")
 
 
 def connect(gateway, database="db", **options):
@@ -40,6 +44,17 @@ def run(*command, **options):
     done = subprocess.run(command, capture_output=True, text=True, timeout=240 * PATIENCE, **options)
     check(done.returncode == 0, f"{command[0]}: exit {done.returncode}: {done.stdout[-2000:]}{done.stderr[-2000:]}")
     return done.stdout
+
+
+def cached(name, fetch):
+    """A folder outside the tree, which `fetch` fills once."""
+    path = os.path.join(CACHE, re.sub(r"\W+", "-", name))
+    if not os.path.exists(path):
+        os.makedirs(CACHE, exist_ok=True)
+        partial = tempfile.mkdtemp(dir=CACHE)
+        fetch(partial)
+        os.rename(partial, path)
+    return path
 
 
 def mariadb(gateway, script, *options):

@@ -14,6 +14,7 @@ import pymysql
 
 from clients import HERE, Native, connect, equal, error_of, mariadb, new_database, rows
 from gateways import PATIENCE, Gateway, certificate, check, run_gateway_tests, start_gateways, wait_for
+from oracle import Client
 
 ENDLESS = "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) "
 
@@ -92,7 +93,17 @@ def transactions(cluster):
     equal(rows(b, "SELECT v FROM t"), [(2,), (4,)])
     rows(a, "UPDATE t SET v = 100")
     equal(rows(connect(gateways[0]), "SELECT v FROM t"), [(2,), (4,)])
+    # Another gateway's writer waits for its turn.
+    with ThreadPoolExecutor(1) as pool:
+        waiting = pool.submit(rows, b, "UPDATE t SET v = v + 1")
+        a.commit()
+        waiting.result()
+    equal(rows(b, "SELECT v FROM t"), [(101,), (101,)])
+    # A gateway that is silent loses its turn, and its open transaction.
+    rows(a, "UPDATE t SET v = 200")
+    gateways[0].pause()
     rows(b, "UPDATE t SET v = 0")
+    gateways[0].go_on()
     equal(error_of(a.commit), 1213)
     with ThreadPoolExecutor(6) as pool:
         list(pool.map(transfer, gateways * 2, [15] * 6))
@@ -132,6 +143,7 @@ def no_majority(cluster):
     new_database(patient, "CREATE TABLE t (id INT PRIMARY KEY)")
     gateway = Gateway(cluster.nodes[0], "sql", "--timeout-ms", str(int(1000 * PATIENCE)), metrics=True).start()
     writer, elsewhere, *others = [connect(gateway) for _ in range(5)]
+    wait_for(lambda: error_of(lambda: rows(connect(gateway), "DELETE FROM t")) is None, "the gateway's turn to write")
     for reader in elsewhere, others[0]:
         rows(reader, "BEGIN")
         wait_for(lambda reader=reader: error_of(rows, reader, "SELECT 1 FROM t WHERE id = 0") is None,
@@ -172,8 +184,10 @@ def limits(cluster):
     slow._force_close()
     rows(db, "CREATE TABLE large (v LONGBLOB)")
     rows(db, "INSERT INTO large " + ENDLESS + "SELECT REPEAT('x', 900000) FROM n LIMIT 20")
-    equal(error_of(rows, db, "UPDATE large SET v = REPEAT('y', 900000)"), 1037)
-    equal(rows(db, "SELECT DISTINCT LEFT(v, 1) FROM large"), [(b"x",)])
+    for end, letter in ("ROLLBACK TO s", b"x"), ("COMMIT", b"y"):  # the old pages are more than --statement-memory
+        for sql in "BEGIN", "SAVEPOINT s", "UPDATE large SET v = REPEAT('y', 900000)", end:
+            rows(db, sql)
+        equal(rows(db, "SELECT DISTINCT LEFT(v, 1) FROM large"), [(letter,)])
     hasty = Gateway(cluster.nodes[0], "sql", "--statement-ms", "200").start()
     equal(error_of(rows, connect(hasty, None, autocommit=None), ENDLESS + "SELECT COUNT(*) FROM n"), 3024)
     idle = connect(gateway, autocommit=False)
@@ -254,6 +268,59 @@ def streamed_parameters_and_collations(cluster):
             equal((collation, replies.read(5)[4]), (collation, expected))
 
 
+def protocol_details(cluster):
+    gateway, = start_gateways(cluster, "sql", metrics=True)
+    db = new_database(gateway, "CREATE TABLE t (d DECIMAL(4,2), name VARCHAR(9) UNIQUE, data BLOB)",
+                      "INSERT INTO t VALUES (0.30, 'é€', NULL)")
+    tenth = decimal.Decimal("0.10")
+    equal(Client(db).execute("SELECT ? FROM t WHERE d - ? >= 0.20", [(1 << 64) - 1, tenth]), [(b"%d" % (2**64 - 1),)])
+    with db.cursor() as cursor:
+        cursor.execute("SELECT x.d AS amount FROM t x")
+        field, = cursor._result.fields
+        equal((field.table_name, field.org_table, field.name, field.org_name), ("x", "t", "amount", "d"))
+    try:
+        rows(db, "INSERT INTO t (name) VALUES ('E€')")
+        check(False, "a duplicate was stored")
+    except pymysql.IntegrityError as error:
+        equal(error.args[1], "Duplicate entry 'E€' for key 't.name'")
+
+    latin1 = connect(gateway, charset="latin1")
+    rows(latin1, "INSERT INTO t (name, data) VALUES ('ü', 'ü')")
+    equal(Client(latin1).query("SELECT name, data FROM t ORDER BY name"), [(b"\xe9\x80", None), (b"\xfc", b"\xfc")])
+    equal(rows(db, "SELECT data FROM t WHERE name = 'ü'"), [(b"\xfc",)])
+
+    statements = gateway.metric("statements_total")
+    with ThreadPoolExecutor(1) as pool:
+        endless = pool.submit(error_of, rows, db, ENDLESS + "SELECT COUNT(*) FROM n")
+        wait_for(lambda: gateway.metric("statements_total") > statements, "the endless statement to start")
+        rows(latin1, "KILL QUERY %s", db.thread_id())
+        equal(endless.result(), 1317)
+    equal(rows(db, "SELECT 1"), [(1,)])
+
+    path = os.path.join(cluster.dir, "rows.csv")
+    load = "LOAD DATA LOCAL INFILE %s INTO TABLE t FIELDS TERMINATED BY ',' ENCLOSED BY '\"' IGNORE 1 LINES (name, d)"
+    loader = connect(gateway, local_infile=True)
+    for last, error in ("z", 1261), ("z,1,2", 1262), ("z,x", 1366), ("ü,1", None):
+        with open(path, "w", encoding="utf-8") as file:
+            file.write(f'name,d\n"a,""b""\n",1.5\nc\\td,\\N\n{last}\n')
+        equal(error_of(rows, loader, load, path), error)
+        equal(rows(db, "SELECT name, d FROM t WHERE name < 'd' ORDER BY name"),
+              [] if error else [('a,"b"\n', 15 * tenth), ("c\td", None)])
+    equal(error_of(rows, db, load, path), 1148)
+
+
+def named_locks(cluster):
+    first, second = start_gateways(cluster, "sql")[:2]
+    owner, other = new_database(first), connect(second)
+    equal(rows(owner, "SELECT GET_LOCK('a', 0), GET_LOCK('A', 0), RELEASE_LOCK('a')"), [(1, 1, 1)])
+    equal(rows(other, "SELECT GET_LOCK('a', 0), RELEASE_LOCK('a'), IS_FREE_LOCK('a'), RELEASE_LOCK('b')"),
+          [(0, 0, 0, None)])
+    with ThreadPoolExecutor(1) as pool:
+        waiting = pool.submit(rows, other, "SELECT GET_LOCK('a', -1)")
+        owner.close()
+        equal(waiting.result(), [(1,)])
+
+
 def example(cluster):
     gateways = start_gateways(cluster, "sql")
     program = subprocess.Popen([sys.executable, os.path.join(HERE, "..", "..", "..", "examples", "sql_threads.py"),
@@ -278,5 +345,7 @@ if __name__ == "__main__":
         ("users, TLS and grants", users, {"count": 1}),
         ("a connection changes its user", change_user, {"count": 1}),
         ("streamed parameters and collations keep their meaning", streamed_parameters_and_collations, {"count": 1}),
+        ("parameters, names, latin1, KILL and LOAD DATA", protocol_details, {"count": 1}),
+        ("a named lock holds across gateways", named_locks, {}),
         ("the threaded example survives the loss of a node", example, {}),
     ]))

@@ -7,24 +7,12 @@ import importlib
 import os
 import re
 import sys
-import tempfile
 
-from clients import HERE, connect, equal, new_database, rows, run
+from clients import HERE, cached, connect, equal, new_database, rows, run
 from gateways import Gateway, certificate, check, run_gateway_tests, start_gateways
 
-CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME", os.path.expanduser("~/.cache")), "leat")
 CONNECTOR_PYTHON = "mysql-connector-python==9.1.0"
 CONNECTOR_J = "com.mysql:mysql-connector-j:9.1.0"
-
-
-def cached(name, fetch):
-    path = os.path.join(CACHE, re.sub(r"\W+", "-", name))
-    if not os.path.exists(path):
-        os.makedirs(CACHE, exist_ok=True)
-        partial = tempfile.mkdtemp(dir=CACHE)
-        fetch(partial)
-        os.rename(partial, path)
-    return path
 
 
 def open_then_secured(cluster):

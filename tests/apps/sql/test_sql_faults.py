@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """leat-sql under faults. LEAT_SQL_REBUILD_MIB is the size of the database that is rebuilt (50)."""
 import os
+import random
 import re
 import sys
 import time
@@ -119,6 +120,43 @@ def large_transactions(cluster):
         equal(rows(connect(gateway), "PRAGMA integrity_check"), [("ok",)])
 
 
+def transfers(cluster):
+    """Each transfer locks its account, as an application would for MySQL."""
+    gateways = start_gateways(cluster, "sql")
+    db = new_database(gateways[0], "CREATE TABLE account (id INT PRIMARY KEY, balance DECIMAL(12,2))")
+    rows(db, "INSERT INTO account " + COUNT_TO + "SELECT i, 100 FROM n", 20)
+
+    def work(number):
+        connection, choices, conflicts = connect(gateways[number % 3], autocommit=False), random.Random(number), 0
+        for _ in range(100):
+            source, target = choices.sample(range(1, 21), 2)
+            try:
+                balance = rows(connection, "SELECT balance FROM account WHERE id = %s FOR UPDATE", source)[0][0]
+                rows(connection, "UPDATE account SET balance = %s - 0.07 WHERE id = %s", balance, source)
+                rows(connection, "UPDATE account SET balance = balance + 0.07 WHERE id = %s", target)
+                connection.commit()
+            except pymysql.OperationalError as error:
+                equal(error.args[0], 1213)
+                conflicts += 1
+        return conflicts
+    with ThreadPoolExecutor(12) as pool:
+        conflicts = sum(pool.map(work, range(12)))
+    print(f"# {conflicts} of 1200 transfers got error 1213", flush=True)
+    check(conflicts < 60, f"{conflicts} of 1200 transfers got error 1213")
+    equal(rows(db, "SELECT SUM(balance) FROM account"), [(2000,)])
+
+
+def lock_of_dead_gateway(cluster):
+    first, second = start_gateways(cluster, "sql")[:2]
+    owner = new_database(first)
+    equal(rows(owner, "SELECT GET_LOCK('a', 0)"), [(1,)])
+    first.pause()
+    other = connect(second)
+    equal(rows(other, "SELECT GET_LOCK('a', -1)"), [(1,)])
+    first.go_on()
+    wait_for(lambda: error_of(rows, owner, "SELECT 1") == 1297, "the first owner to learn of its loss")
+
+
 def rebuild(cluster):
     mebibytes = int(os.environ.get("LEAT_SQL_REBUILD_MIB", "50"))
     cluster.start()
@@ -157,5 +195,7 @@ if __name__ == "__main__":
     sys.exit(run_gateway_tests([
         ("a history under faults is linearizable, and the replicas are equal", history, {}),
         ("large transactions are atomic when they compete and when their gateway dies", large_transactions, {}),
+        ("writers on three gateways take turns", transfers, {}),
+        ("a silent gateway loses its named locks, and their connections are told", lock_of_dead_gateway, {}),
         ("an empty gateway rebuilds a database from the snapshot and the trimmed log", rebuild, {"count": 1}),
     ]))

@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Arithmetic and rounding, with MySQL's result types.
+ *
+ * A calculation is one call of leat_calculate, whose first argument is a program in postfix order.
+ * "v" takes the next argument. Any other step is an operator and its mode: "i" for a signed and "u"
+ * for an unsigned BIGINT, "d" for a DECIMAL and "r" for a DOUBLE. The operators are + - * / % & |
+ * ^, "q" for DIV, "<" and ">" for shifts, and "n" for negation. Two digits after "/d" are the
+ * scale.
+ */
+#include <string.h>
+
+#include "dialect/translate.h"
+
+#define OPERANDS_MAX 48u /* of each side; a function takes 100 arguments */
+
+static uint32_t at_most(uint32_t number, uint32_t max)
+{
+    return number < max ? number : max;
+}
+
+static struct flat flat_of(struct expression operand)
+{
+    const struct flat *flat = operand.flat;
+    if (flat && flat->sql == operand.sql && flat->program && flat->count <= OPERANDS_MAX)
+        return *flat;
+    return (struct flat){.program = "v", .parts = operand.sql, .count = 1};
+}
+
+/* `right` is NULL for negation. */
+static struct expression calculation(struct parser *parser, char symbol, struct type type,
+                                     struct expression left, const struct expression *right)
+{
+    struct flat first = flat_of(left), second = right ? flat_of(*right) : (struct flat){0};
+    struct flat *flat = parser_allocate(parser, sizeof(*flat));
+    char step[5] = {symbol, type.kind == KIND_REAL      ? 'r'
+                            : type.kind == KIND_DECIMAL ? 'd'
+                            : type.is_unsigned          ? 'u'
+                                                        : 'i'};
+    if (symbol == '/' && type.kind == KIND_DECIMAL) {
+        step[2] = (char)('0' + type.kept_scale / 10);
+        step[3] = (char)('0' + type.kept_scale % 10);
+    }
+    flat->program = format(parser, "%s%s%s", first.program, second.program, step);
+    flat->parts = right ? format(parser, "%s, %s", first.parts, second.parts) : first.parts;
+    flat->count = first.count + second.count;
+    flat->sql = format(parser, "leat_calculate('%s', %s)", flat->program, flat->parts);
+    return (struct expression){flat->sql, type, .flat = flat};
+}
+
+static struct type exact_type(char symbol, const struct type *left, const struct type *right)
+{
+    struct type merged = type_merge(*left, *right),
+                type = {KIND_DECIMAL, .scale = merged.scale, .kept_scale = merged.kept_scale};
+    uint32_t a = type_whole_digits(left), b = type_whole_digits(right);
+    uint32_t whole = (a > b ? a : b) + (symbol != '%');
+    if (symbol == '*') {
+        whole = a + b;
+        type.scale = left->scale + right->scale;
+        type.kept_scale = type_kept_scale(left) + type_kept_scale(right);
+    } else if (symbol == '/') {
+        whole = a + right->scale;
+        type.scale = left->scale + 4;
+        type.kept_scale = quotient_scale(type_kept_scale(left), type_kept_scale(right));
+    }
+    type.scale = at_most(type.scale, DECIMAL_SCALE_MAX);
+    type.kept_scale = at_most(type.kept_scale, WORKING_DIGITS);
+    type.length = at_most(whole, DECIMAL_DIGITS_MAX) + type.scale;
+    if (symbol != '/' && left->kind <= KIND_INTEGER && right->kind <= KIND_INTEGER) {
+        type.kind = KIND_INTEGER;
+        type.is_unsigned = left->is_unsigned || (right->is_unsigned && symbol != '%');
+        type.length = at_most(type.length, 20);
+    }
+    return type;
+}
+
+struct expression expression_arithmetic(struct translator *translator, const char *symbol,
+                                        struct expression left, struct expression right)
+{
+    struct parser *parser = translator->parser;
+    char letter = word_in(symbol, "|DIV|") ? 'q' : word_in(symbol, "|MOD|") ? '%' : symbol[0];
+    if (strchr("&|^<>q", letter)) {
+        bool is_unsigned = letter != 'q' || as_number(translator, left).type.is_unsigned ||
+                           as_number(translator, right).type.is_unsigned;
+        struct type exact = {.kind = letter == 'q' ? KIND_DECIMAL : KIND_INTEGER};
+        left.sql = left.type.kind == KIND_INTEGER ? left.sql : as_type(translator, left, exact);
+        right.sql = right.type.kind == KIND_INTEGER ? right.sql : as_type(translator, right, exact);
+        return calculation(parser, letter, (struct type){KIND_INTEGER, .is_unsigned = is_unsigned},
+                           left, &right);
+    }
+    left = as_number(translator, left);
+    right = as_number(translator, right);
+    struct type merged = type_merge(left.type, right.type), type = {.kind = KIND_REAL};
+    if (merged.kind != KIND_REAL) {
+        type = exact_type(letter, &left.type, &right.type);
+    } else if (merged.is_fixed) {
+        type.scale = merged.scale + (letter == '/' ? 4 : 0);
+        type.is_fixed = type.scale <= DECIMAL_SCALE_MAX;
+    }
+    return calculation(parser, letter, type, left, &right);
+}
+
+struct expression expression_negate(struct translator *translator, struct expression operand)
+{
+    operand = as_number(translator, operand);
+    struct type from = operand.type,
+                type = {from.kind == KIND_NULL ? KIND_REAL : from.kind, .scale = from.scale,
+                        .kept_scale = from.kept_scale, .is_fixed = from.is_fixed};
+    if (type.kind != KIND_REAL)
+        type.length = type_whole_digits(&from) + from.scale;
+    if (type.kind == KIND_INTEGER && operand.constant &&
+        !wide_fits(-wide_of(operand.constant), false))
+        type.kind = KIND_DECIMAL;
+    return calculation(translator->parser, 'n', type, operand, NULL);
+}
+
+struct expression expression_round(struct translator *translator, struct expression number,
+                                   const struct expression *scale, enum rounding rounding)
+{
+    struct parser *parser = translator->parser;
+    number = as_number(translator, number);
+    struct type from = number.type,
+                type = {from.kind, .is_unsigned = from.is_unsigned && from.kind == KIND_INTEGER};
+    const char *digits = scale ? as_integer(translator, *scale).sql : "0";
+    bool is_known = !scale || (scale->constant && scale->constant->type == VALUE_INTEGER);
+    int64_t wanted = scale && is_known ? scale->constant->integer : 0;
+    if (from.kind <= KIND_INTEGER) {
+        if (!scale)
+            return (struct expression){number.sql,
+                                       .type = {from.kind, .length = type_whole_digits(&from),
+                                                .is_unsigned = type.is_unsigned}};
+        return (struct expression){format(parser, "leat_round_integer(%s, %s, %u, %u)", number.sql,
+                                          digits, rounding, type.is_unsigned),
+                                   .type = type};
+    }
+    type.scale = !is_known                    ? from.scale
+                 : wanted < 0                 ? 0
+                 : wanted > DECIMAL_SCALE_MAX ? DECIMAL_SCALE_MAX
+                                              : (uint32_t)wanted;
+    if (from.kind == KIND_DECIMAL) {
+        type.length = type_whole_digits(&from) + 1 + type.scale;
+        digits = is_known && wanted <= DECIMAL_SCALE_MAX
+                     ? digits
+                     : format(parser, "min(%s, %u)", digits, type.scale);
+    }
+    const char *sql = format(parser, "leat_round(%s, %s, %u)", number.sql, digits, rounding);
+    if (from.kind == KIND_DECIMAL && rounding >= ROUND_DOWN && type.length < 19)
+        return (struct expression){format(parser, "leat_integer(%s, 0)", sql),
+                                   .type = {KIND_INTEGER, .length = type.length}};
+    return (struct expression){sql, .type = type};
+}

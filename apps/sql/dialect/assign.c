@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The values that a statement gives to columns. Every value passes through leat_store, which
+ * converts it to the column's type or fails. The translator fills in defaults.
+ */
+#include <string.h>
+
+#include "dialect/translate.h"
+
+const char *store_prepare(struct translator *translator, const struct column *column,
+                          struct expression value)
+{
+    enum kind kind = column->type.kind, from = value.type.kind;
+    if (type_is(&column->type, FIELD_BIT) && from == KIND_BLOB)
+        return format(translator->parser, "CAST(%s AS TEXT)", value.sql);
+    if (kind_is_number(kind))
+        return as_digits(translator, value);
+    if (kind == KIND_TIME && (from == KIND_DATETIME || from == KIND_DATE))
+        return as_temporal(translator, value, kind).sql;
+    if (kind_is_temporal(kind) && kind_is_temporal(from))
+        return from == KIND_TIME ? as_temporal(translator, value, kind).sql : value.sql;
+    if (kind == KIND_ENUM && kind_is_number(from))
+        return format(translator->parser, "leat_bound(%s)", value.sql);
+    if (kind == KIND_BLOB && translator->is_latin1)
+        return as_type(translator, value, column->type);
+    return as_text(translator, value).sql;
+}
+
+const char *store_call(struct translator *translator, const struct table *table,
+                       const struct column *column, const char *sql)
+{
+    const struct schema *schema = translator->schema;
+    unsigned index = 0;
+    while (index < schema->table_count && &schema->tables[index] != table)
+        index++;
+    return format(translator->parser, "leat_store(%s, %u, %u)", sql, index,
+                  (unsigned)(column - table->columns));
+}
+
+const char *translate_store(struct translator *translator, const struct table *table,
+                            const struct column *column, struct expression expression)
+{
+    return store_call(translator, table, column, store_prepare(translator, column, expression));
+}
+
+const char *translate_default(struct translator *translator, const struct column *column)
+{
+    struct parser *parser = translator->parser;
+    if (column->defaults_to_now)
+        return expression_now(translator, KIND_DATETIME, column->type.scale).sql;
+    if (column->is_auto || !column->fallback)
+        return column->is_required && !column->is_auto ? NULL : "NULL";
+    const struct token *saved = parser->token;
+    parser_scan(parser, column->fallback, strlen(column->fallback));
+    const char *sql = store_prepare(translator, column, translate_expression(translator));
+    parser->token = saved;
+    return sql;
+}
+
+const char *store_required_default(struct translator *translator, const struct column *column)
+{
+    const char *sql = translate_default(translator, column);
+    if (!sql)
+        parser_fail(translator->parser, ER_NO_DEFAULT, "Field '%s' doesn't have a default value",
+                    column->name);
+    return sql;
+}
+
+const char *store_value(struct translator *translator, const struct column *column)
+{
+    if (take(translator->parser, "DEFAULT"))
+        return store_required_default(translator, column);
+    return store_prepare(translator, column, translate_expression(translator));
+}
+
+/* ---- SET ---- */
+
+static bool is_in_foreign_key(const struct table *table, const struct column *column)
+{
+    for (unsigned k = 0; k < table->key_count; k++)
+        for (unsigned i = 0; table->keys[k].kind == KEY_FOREIGN && i < table->keys[k].part_count;
+             i++)
+            if (strcasecmp(table->keys[k].parts[i].column, column->name) == 0)
+                return true;
+    return false;
+}
+
+void store_assignments(struct translator *translator)
+{
+    struct parser *parser = translator->parser;
+    struct scope *scope = translator->scope;
+    do {
+        unsigned count = scope->assignment_count, i = 0;
+        scope->assignment_count = 0;
+        struct expression target = expression_name(translator);
+        scope->assignment_count = count;
+        if (target.source->sql_alias ||
+            (count > 0 && target.source != scope->assignments[0].source))
+            parser_refuse(parser, "changing several tables in one UPDATE");
+        const struct table *table = target.source->table;
+        if (!take_any(parser, "|=|:=|"))
+            parser_syntax(parser);
+        const char *sql =
+            store_call(translator, table, target.column, store_value(translator, target.column));
+        while (i < count && scope->assignments[i].column != target.column)
+            i++;
+        if (i == count)
+            (void)PARSER_APPEND(parser, scope->assignments, scope->assignment_count);
+        scope->assignments[i] = (struct assignment){target.source, target.column, sql};
+        translator->changes_reference |= is_in_foreign_key(table, target.column);
+    } while (take(parser, ","));
+}
+
+const char *store_print(struct translator *translator, unsigned first_bound)
+{
+    struct parser *parser = translator->parser;
+    const struct scope *scope = translator->scope;
+    const struct source *source = scope->assignments[0].source;
+    const struct table *table = source->table;
+    struct string sql = {0}, changes = {0};
+    for (unsigned i = 0; i < scope->assignment_count; i++) {
+        const char *name = scope->assignments[i].column->name;
+        const char *value =
+            first_bound ? format(parser, "?%u", first_bound + i) : scope->assignments[i].sql;
+        string_separate(parser, &sql);
+        string_add(parser, &sql, "%q = leat_assign(%s, %q.%q)", name, value, source->alias, name);
+        string_add(parser, &changes, "%s%q.%q COLLATE BINARY IS NOT %s", i ? " OR " : "",
+                   source->alias, name, value);
+    }
+    for (const struct column *column = table->columns;
+         column < table->columns + table->column_count; column++) {
+        bool is_due = column->updates_to_now;
+        for (unsigned i = 0; i < scope->assignment_count; i++)
+            is_due &= scope->assignments[i].column != column;
+        if (is_due)
+            string_add(parser, &sql, ", %q = iif(%s, %s, %q.%q)", column->name, changes.text,
+                       expression_now(translator, KIND_DATETIME, column->type.scale).sql,
+                       source->alias, column->name);
+    }
+    return sql.text;
+}

@@ -1,0 +1,301 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Comparisons. Both sides are converted to one of SQLite's storage classes, and the left one names
+ * the collation. A column that meets a constant stays as it is, so that its index can be used.
+ */
+#include <float.h>
+#include <string.h>
+
+#include "dialect/translate.h"
+
+#define IN_GROUPS_MAX 16u
+
+struct pair {
+    const char *left, *right;
+};
+
+/* A value that compares with any integer as the expression does. */
+static const char *integer_bound(struct translator *translator, struct expression expression)
+{
+    return format(translator->parser, "leat_bound(%s)", as_digits(translator, expression));
+}
+
+static struct expression full_year(struct translator *translator, struct expression year)
+{
+    double number = real_of(year.constant);
+    bool is_zero_text =
+        number == 0 && year.constant->type == VALUE_TEXT && year.constant->length != 4;
+    if (year.is_hex || ((number < 1 || number > 99 || number != (int)number) && !is_zero_text))
+        return year;
+    return expression_inline(translator->parser,
+                             value_integer((int)number + (number < 70 ? 2000 : 1900)));
+}
+
+/* No double lies between two large integers, so a large fraction has no bound. */
+static bool has_bound(struct expression expression)
+{
+    return expression.constant &&
+           (expression.type.scale == 0 || type_whole_digits(&expression.type) <= DBL_DIG);
+}
+
+/* One side is a number, and neither is a date or time. */
+static const char *number_side(struct translator *translator, struct expression mine,
+                               struct expression other)
+{
+    if (mine.is_hex)
+        mine = as_number(translator, mine);
+    if (other.is_hex)
+        other = as_number(translator, other);
+    if (mine.constant && type_is(&other.type, FIELD_YEAR))
+        mine = full_year(translator, mine);
+    enum kind kind = mine.type.kind, other_kind = other.type.kind;
+    if (kind == KIND_INTEGER &&
+        (other_kind == KIND_INTEGER || other_kind > KIND_REAL || (mine.column && has_bound(other))))
+        return mine.sql;
+    if (other_kind == KIND_INTEGER && (kind > KIND_REAL || (other.column && has_bound(mine))))
+        return integer_bound(translator, mine);
+    if (kind != KIND_REAL && other_kind != KIND_REAL)
+        return as_type(translator, as_shown(translator, mine), (struct type){.kind = KIND_DECIMAL});
+    struct type merged = type_merge(mine.type, other.type);
+    const char *sql = as_real(translator, mine).sql;
+    return merged.is_fixed ? format(translator->parser, "leat_round(%s, %u, 0)", sql, merged.scale)
+                           : sql;
+}
+
+static const char *temporal_side(struct translator *translator, struct expression mine,
+                                 struct type other)
+{
+    enum kind kind = mine.type.kind;
+    if (kind_is_temporal(kind) && kind != other.kind &&
+        (kind == KIND_TIME || other.kind == KIND_TIME) && kind_is_temporal(other.kind))
+        parser_refuse(translator->parser, "comparing a TIME value with a date");
+    if (kind_is_temporal(kind))
+        return kind == KIND_DATE && other.kind == KIND_DATETIME
+                   ? as_temporal(translator, mine, other.kind).sql
+                   : mine.sql;
+    if (other.kind != KIND_DATE)
+        return as_temporal(translator, mine, other.kind).sql;
+    return format(translator->parser, "leat_temporal(%s, %u)", as_text(translator, mine).sql,
+                  KIND_NULL);
+}
+
+static const char *side(struct translator *translator, struct expression mine,
+                        struct expression other)
+{
+    enum kind kind = mine.type.kind, other_kind = other.type.kind;
+    if (kind == KIND_NULL || other_kind == KIND_NULL)
+        return mine.sql;
+    if (kind_is_temporal(kind) || kind_is_temporal(other_kind))
+        return temporal_side(translator, mine, other.type);
+    if (kind_is_number(kind) || kind_is_number(other_kind))
+        return number_side(translator, mine, other);
+    if (kind == KIND_BLOB || other_kind == KIND_BLOB)
+        return as_type(translator, mine, (struct type){.kind = KIND_BLOB});
+    /* A JSON string equals the text in it, and JSON numbers compare as numbers. */
+    if (mine.type.is_json && !mine.column)
+        return format(translator->parser,
+                      other.type.is_json ? "(%s ->> '$')" : "CAST(%s ->> '$' AS TEXT)", mine.sql);
+    return mine.type.is_json && other.type.is_json && !other.column
+               ? format(translator->parser, "(%s ->> '$')", mine.sql)
+               : mine.sql;
+}
+
+static _Noreturn void wrong_columns(struct parser *parser, unsigned count)
+{
+    parser_fail(parser, ER_OPERAND_COLUMNS, "Operand should contain %u column(s)",
+                count ? count : 1);
+}
+
+static struct pair pair_of(struct translator *translator, struct expression left,
+                           struct expression right)
+{
+    struct parser *parser = translator->parser;
+    if (left.item_count != right.item_count)
+        wrong_columns(parser, left.item_count);
+    if (left.items) {
+        struct string a = {0}, b = {0};
+        for (unsigned i = 0; i < left.item_count; i++) {
+            struct pair item = pair_of(translator, left.items[i], right.items[i]);
+            string_add(parser, &a, i ? ", %s" : "(%s", item.left);
+            string_add(parser, &b, i ? ", %s" : "(%s", item.right);
+        }
+        return (struct pair){format(parser, "%s)", a.text), format(parser, "%s)", b.text)};
+    }
+    struct pair pair = {side(translator, left, right), side(translator, right, left)};
+    if (kind_has_collation(left.type.kind) &&
+        (kind_has_collation(right.type.kind) || right.type.kind == KIND_NULL)) {
+        struct type merged = type_merge(left.type, right.type);
+        if (left.type.strength == STRENGTH_EXPLICIT && right.type.strength == STRENGTH_EXPLICIT &&
+            left.type.collation != right.type.collation)
+            parser_fail(parser, ER_COLLATIONS, "Illegal mix of collations");
+        pair.left = collated(translator, (struct expression){pair.left, .type = merged});
+    } else if (kind_is_temporal(left.type.kind) != kind_is_temporal(right.type.kind)) {
+        pair.left = format(parser, "(%s COLLATE BINARY)", pair.left);
+    }
+    return pair;
+}
+
+struct expression expression_compare(struct translator *translator, const char *symbol,
+                                     struct expression left, struct expression right)
+{
+    struct pair pair = pair_of(translator, left, right);
+    return (struct expression){
+        format(translator->parser, "(%s %s %s)", pair.left, symbol, pair.right),
+        .type = {KIND_INTEGER, .length = 1}};
+}
+
+const char *compare_between(struct translator *translator, struct expression subject,
+                            struct expression low, struct expression high)
+{
+    struct parser *parser = translator->parser;
+    /* All three compare as numbers if one of them is a number. */
+    bool has_number = kind_is_number(low.type.kind) || kind_is_number(high.type.kind);
+    if (has_number && (subject.type.kind == KIND_TEXT || subject.type.kind == KIND_BLOB))
+        subject = as_number(translator, subject);
+    if (subject.type.kind == KIND_TEXT && kind_has_collation(low.type.kind) &&
+        kind_has_collation(high.type.kind))
+        subject.type = type_merge(subject.type, type_merge(low.type, high.type));
+    struct pair first = pair_of(translator, subject, low),
+                second = pair_of(translator, subject, high);
+    if (strcmp(first.left, second.left) == 0)
+        return format(parser, "%s BETWEEN %s AND %s", first.left, first.right, second.right);
+    refuse_volatile(translator, subject.sql);
+    return format(parser, "%s >= %s AND %s <= %s", first.left, first.right, second.left,
+                  second.right);
+}
+
+/* ---- IN, ANY and ALL ---- */
+
+void in_list_add(struct translator *translator, struct in_list *list, struct expression item)
+{
+    struct parser *parser = translator->parser;
+    struct pair pair = pair_of(translator, list->subject, item);
+    unsigned i = 0;
+    while (i < list->group_count && strcmp(list->groups[i].subject, pair.left) != 0)
+        i++;
+    if (i == IN_GROUPS_MAX)
+        parser_refuse(parser, "an IN list of this many types");
+    if (i == list->group_count)
+        *PARSER_APPEND(parser, list->groups, list->group_count) =
+            (struct in_group){.subject = pair.left};
+    string_separate(parser, &list->groups[i].items);
+    string_add(parser, &list->groups[i].items, "%s", pair.right);
+}
+
+const char *in_list_print(struct translator *translator, const struct in_list *list)
+{
+    struct string sql = {0};
+    if (list->group_count > 1)
+        refuse_volatile(translator, list->subject.sql);
+    for (unsigned i = 0; i < list->group_count; i++)
+        string_add(translator->parser, &sql, "%s%s IN (%s)", i ? " OR " : "",
+                   list->groups[i].subject, list->groups[i].items.text);
+    return sql.text;
+}
+
+const char *compare_query(struct translator *translator, struct expression left, const char *symbol,
+                          bool is_all, const char *query, const struct table *result)
+{
+    struct parser *parser = translator->parser;
+    unsigned count = result->column_count, number = translator->query_count++;
+    struct string names = {0}, mine = {0}, theirs = {0};
+    bool is_converted = false;
+    if (count != (left.items ? left.item_count : 1) || (symbol && count != 1))
+        wrong_columns(parser, left.item_count);
+    for (unsigned i = 0; i < count; i++) {
+        struct expression item = {format(parser, "leat_%u_%u", number, i),
+                                  .type = result->columns[i].type};
+        struct pair pair = pair_of(translator, left.items ? left.items[i] : left, item);
+        is_converted |= pair.right != item.sql;
+        string_add(parser, &names, i ? ", %s" : "%s", item.sql);
+        string_add(parser, &mine, i ? ", %s" : "%s", pair.left);
+        string_add(parser, &theirs, i ? ", %s" : "%s", pair.right);
+    }
+    const char *with =
+        format(parser, "WITH leat_%u (%s) AS (%s) SELECT", number, names.text, query);
+    if (!symbol)
+        return format(parser, "(%s) IN (%s)", mine.text,
+                      is_converted ? format(parser, "%s %s FROM leat_%u", with, theirs.text, number)
+                                   : query);
+    /* ANY is true if a comparison is, and otherwise NULL if one is. ALL is its mirror image. */
+    refuse_volatile(translator, mine.text);
+    if (translator->scope && translator->scope->is_grouped && !left.column && !left.constant)
+        parser_refuse(parser, "ANY and ALL after an aggregate");
+    return format(parser, "(1 IN (%s %s(%s %s %s) FROM leat_%u)) = %u", with, is_all ? "NOT " : "",
+                  mine.text, symbol, theirs.text, number, !is_all);
+}
+
+/* ---- CASE ---- */
+
+static bool is_flat_case(struct expression expression, struct type type)
+{
+    return expression.flat && expression.flat->sql == expression.sql && !expression.flat->program &&
+           expression.type.kind == type.kind;
+}
+
+static const char *searched_branches(struct translator *translator, const struct branch *branches,
+                                     unsigned count, struct type type)
+{
+    struct parser *parser = translator->parser;
+    struct string sql = {0};
+    if (count == 2 && !branches[1].test.sql && is_flat_case(branches[0].result, type))
+        return format(
+            parser, " WHEN (NOT %s) IS NOT 0 THEN %s%s", as_condition(translator, branches[0].test),
+            as_type(translator, branches[1].result, type), branches[0].result.flat->parts);
+    for (const struct branch *branch = branches; branch < branches + count; branch++) {
+        if (branch->test.sql)
+            string_add(parser, &sql, " WHEN %s THEN %s", as_condition(translator, branch->test),
+                       as_type(translator, branch->result, type));
+        else if (is_flat_case(branch->result, type))
+            string_add(parser, &sql, "%s", branch->result.flat->parts);
+        else
+            string_add(parser, &sql, " ELSE %s", as_type(translator, branch->result, type));
+    }
+    return sql.text;
+}
+
+/* Evaluates the subject once. Returns NULL if the tests need different conversions of it. */
+static const char *simple_case(struct translator *translator, struct expression subject,
+                               const struct branch *branches, unsigned count, struct type type)
+{
+    struct parser *parser = translator->parser;
+    struct string sql = {0};
+    const char *converted = NULL;
+    for (const struct branch *branch = branches; branch < branches + count; branch++) {
+        const char *result = as_type(translator, branch->result, type);
+        if (!branch->test.sql) {
+            string_add(parser, &sql, " ELSE %s", result);
+            continue;
+        }
+        struct pair pair = pair_of(translator, subject, branch->test);
+        if (converted && strcmp(converted, pair.left) != 0)
+            return NULL;
+        converted = pair.left;
+        string_add(parser, &sql, " WHEN %s THEN %s", pair.right, result);
+    }
+    return format(parser, "CASE %s%s END", converted, sql.text);
+}
+
+struct expression expression_case(struct translator *translator, const struct expression *subject,
+                                  const struct branch *branches, unsigned count)
+{
+    struct parser *parser = translator->parser;
+    struct type type = {0};
+    for (unsigned i = 0; i < count; i++)
+        type = type_merge(type, branches[i].result.type);
+    if (subject) {
+        const char *sql = simple_case(translator, *subject, branches, count, type);
+        if (sql)
+            return (struct expression){sql, .type = type};
+        refuse_volatile(translator, subject->sql);
+        struct branch *searched = memcpy(parser_allocate(parser, count * sizeof(*searched)),
+                                         branches, count * sizeof(*searched));
+        for (unsigned i = 0; i < count && searched[i].test.sql; i++)
+            searched[i].test = expression_compare(translator, "=", *subject, searched[i].test);
+        branches = searched;
+    }
+    struct flat *flat = parser_allocate(parser, sizeof(*flat));
+    flat->parts = searched_branches(translator, branches, count, type);
+    flat->sql = format(parser, "CASE%s END", flat->parts);
+    return (struct expression){flat->sql, type, .flat = flat};
+}

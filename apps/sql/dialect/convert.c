@@ -1,0 +1,273 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The conversions that MySQL applies to operands implicitly, and the types of mixed results.
+ */
+#include <string.h>
+
+#include "dialect/translate.h"
+
+static void refuse_row(struct translator *translator, struct expression expression)
+{
+    if (expression.type.kind == KIND_ROW)
+        parser_fail(translator->parser, ER_OPERAND_COLUMNS, "Operand should contain 1 column(s)");
+}
+
+void refuse_volatile(struct translator *translator, const char *sql)
+{
+    if (translator->volatile_count &&
+        (strstr(sql, "random(") || strstr(sql, "randomblob(") || strstr(sql, "leat_uuid(")))
+        parser_refuse(translator->parser, "a random value here; store it in a variable first");
+}
+
+/* ---- numbers ---- */
+
+static struct expression hex_number(struct parser *parser, const struct value *bytes)
+{
+    char text[SCALAR_TEXT_BYTES];
+    struct digits digits;
+    wide_int number = 0;
+    for (size_t i = 0; i < bytes->length; i++)
+        if ((number = number << 8 | (uint8_t)bytes->bytes[i]) > UINT64_MAX)
+            parser_fail(parser, ER_OVERFLOW, "BIGINT UNSIGNED value is out of range");
+    if (wide_fits(number, false))
+        return expression_inline(parser, value_integer((int64_t)number));
+    digits_of_wide(number, &digits);
+    return expression_inline(parser,
+                             value_bytes(VALUE_UNSIGNED, text, digits_format(&digits, 0, text)));
+}
+
+static struct expression member_number(struct parser *parser, struct expression member)
+{
+    struct string sql = {0};
+    string_add(parser, &sql, "(CASE %s COLLATE BINARY", member.sql);
+    for (unsigned i = 0; i < member.type.member_count; i++)
+        string_add(parser, &sql, " WHEN %s THEN %u",
+                   expression_inline(parser, value_text(member.type.members[i])).sql, i + 1);
+    string_add(parser, &sql, " END)");
+    return expression_of(sql.text, KIND_INTEGER);
+}
+
+const char *as_digits(struct translator *translator, struct expression expression)
+{
+    struct parser *parser = translator->parser;
+    refuse_row(translator, expression);
+    if (kind_is_temporal(expression.type.kind))
+        parser_refuse(parser, "a date or time as a number");
+    if (expression.is_hex)
+        return hex_number(parser, expression.constant).sql;
+    if (expression.type.kind == KIND_ENUM)
+        return member_number(parser, expression).sql;
+    if (expression.type.is_json)
+        return format(parser, "(%s ->> '$')", expression.sql);
+    return expression.type.kind == KIND_BLOB ? format(parser, "CAST(%s AS TEXT)", expression.sql)
+                                             : expression.sql;
+}
+
+struct expression as_number(struct translator *translator, struct expression expression)
+{
+    struct parser *parser = translator->parser;
+    expression.type.is_unsigned |=
+        type_is(&expression.type, FIELD_BIT) || type_is(&expression.type, FIELD_YEAR);
+    if (kind_is_number(expression.type.kind) || expression.type.kind == KIND_NULL)
+        return expression;
+    if (expression.is_hex)
+        return hex_number(parser, expression.constant);
+    return expression_of(format(parser, "leat_real(%s)", as_digits(translator, expression)),
+                         KIND_REAL);
+}
+
+struct expression as_real(struct translator *translator, struct expression expression)
+{
+    expression = as_number(translator, expression);
+    if (expression.type.kind == KIND_REAL)
+        return expression;
+    return expression_of(format(translator->parser, "leat_real(%s)", expression.sql), KIND_REAL);
+}
+
+struct expression as_integer(struct translator *translator, struct expression expression)
+{
+    if (expression.type.kind <= KIND_INTEGER && !type_is_wide(&expression.type))
+        return expression;
+    return expression_of(
+        format(translator->parser, "leat_integer(%s, 0)", as_digits(translator, expression)),
+        KIND_INTEGER);
+}
+
+struct expression as_shown(struct translator *translator, struct expression expression)
+{
+    struct type type = expression.type;
+    if (type.kind != KIND_DECIMAL || type.kept_scale <= type.scale)
+        return expression;
+    type.kept_scale = 0;
+    return (struct expression){
+        format(translator->parser, "leat_round(%s, %u, 0)", expression.sql, type.scale),
+        .type = type};
+}
+
+const char *as_condition(struct translator *translator, struct expression expression)
+{
+    struct parser *parser = translator->parser;
+    if (expression.type.kind == KIND_DECIMAL || type_is_wide(&expression.type))
+        return format(parser, "leat_sign(%s)", expression.sql);
+    if (kind_is_temporal(expression.type.kind))
+        return format(parser, "(%s <> '00:00:00')", expression.sql);
+    return as_number(translator, expression).sql;
+}
+
+/* ---- text, dates and times ---- */
+
+struct expression as_text(struct translator *translator, struct expression expression)
+{
+    struct parser *parser = translator->parser;
+    struct type type = expression.type;
+    refuse_row(translator, expression);
+    if (!kind_is_number(type.kind) && type.kind != KIND_DATETIME && type.kind != KIND_TIME) {
+        expression.type = (struct type){.kind = type.kind == KIND_BLOB ? KIND_BLOB : KIND_TEXT};
+        if (kind_has_collation(type.kind)) {
+            expression.type.collation = type.collation;
+            expression.type.strength = type.strength;
+        }
+        expression.is_hex = false;
+        return expression;
+    }
+    if (type_is(&type, FIELD_BIT))
+        parser_refuse(parser, "a BIT value as text");
+    unsigned form = type.is_fixed                 ? TEXT_FIXED
+                    : type_is(&type, FIELD_FLOAT) ? TEXT_FLOAT
+                    : type_is(&type, FIELD_YEAR)  ? TEXT_YEAR
+                                                  : TEXT_PLAIN;
+    return expression_of(
+        format(parser, "leat_text(%s, %u, %u, %u)", expression.sql, type.kind, type.scale, form),
+        KIND_TEXT);
+}
+
+/* The digits of a second that MySQL expects in a value. */
+static unsigned temporal_scale(struct expression expression)
+{
+    const struct value *text = expression.constant;
+    if (expression.type.kind != KIND_TEXT && expression.type.kind != KIND_BLOB &&
+        expression.type.kind != KIND_REAL)
+        return expression.type.scale < 6 ? expression.type.scale : 6;
+    if (!text || text->type < VALUE_TEXT)
+        return 6;
+    const char *point = text->length > 8 ? memrchr(text->bytes + 6, '.', text->length - 6) : NULL;
+    size_t count = point && memchr(text->bytes, ':', text->length)
+                       ? (size_t)(text->bytes + text->length - point - 1)
+                       : 0;
+    return count < 6 ? (unsigned)count : 6;
+}
+
+struct expression as_temporal(struct translator *translator, struct expression expression,
+                              enum kind kind)
+{
+    enum kind from = expression.type.kind;
+    if (from == kind)
+        return expression;
+    if (from == KIND_TIME)
+        parser_refuse(translator->parser, "a TIME value as a date");
+    struct expression converted = expression_of(format(translator->parser, "leat_temporal(%s, %u)",
+                                                       kind_is_number(from) || from == KIND_ROW
+                                                           ? as_text(translator, expression).sql
+                                                           : expression.sql,
+                                                       kind),
+                                                kind);
+    converted.type.scale = kind == KIND_DATE ? 0 : temporal_scale(expression);
+    return converted;
+}
+
+/* ---- mixed types ---- */
+
+static uint32_t larger(uint32_t left, uint32_t right)
+{
+    return left > right ? left : right;
+}
+
+static void merge_numbers(struct type *merged, const struct type *left, const struct type *right)
+{
+    bool are_integers = merged->kind == KIND_INTEGER;
+    merged->is_unsigned = are_integers && left->is_unsigned && right->is_unsigned;
+    if (are_integers && !merged->is_unsigned && (type_is_wide(left) || type_is_wide(right)))
+        merged->kind = KIND_DECIMAL;
+    if (merged->kind == KIND_REAL) {
+        merged->is_fixed = (left->kind != KIND_REAL || left->is_fixed) &&
+                           (right->kind != KIND_REAL || right->is_fixed);
+        if (type_is(left, FIELD_FLOAT) && type_is(right, FIELD_FLOAT))
+            merged->declared = left->declared;
+        return;
+    }
+
+    merged->kept_scale = larger(left->kept_scale, right->kept_scale);
+    merged->length = larger(type_whole_digits(left), type_whole_digits(right)) + merged->scale;
+}
+
+static void merge_collations(struct type *merged, const struct type *left, const struct type *right)
+{
+    const struct type *stronger = left;
+    if (!kind_has_collation(left->kind) ||
+        (kind_has_collation(right->kind) &&
+         (right->strength > left->strength ||
+          (right->strength == left->strength && collation_is_binary(right->collation)))))
+        stronger = right;
+    if (!kind_has_collation(stronger->kind))
+        return;
+    merged->collation = stronger->collation;
+    merged->strength = stronger->strength;
+    merged->is_json = left->is_json && right->is_json;
+}
+
+struct type type_merge(struct type left, struct type right)
+{
+    if (left.kind == KIND_NULL || right.kind == KIND_NULL) {
+        struct type known = left.kind == KIND_NULL ? right : left;
+        if (known.kind == KIND_ENUM)
+            known =
+                (struct type){KIND_TEXT, .collation = known.collation, .strength = known.strength};
+        return known;
+    }
+    struct type merged = {.kind = left.kind > right.kind ? left.kind : right.kind,
+                          .scale = larger(left.scale, right.scale)};
+    bool are_dates =
+        left.kind + right.kind == KIND_DATE + KIND_DATETIME && merged.kind == KIND_DATETIME;
+    if (left.kind == KIND_BLOB || right.kind == KIND_BLOB)
+        merged.kind = KIND_BLOB;
+    else if (merged.kind == KIND_ENUM ||
+             (left.kind != right.kind && !kind_is_number(merged.kind) && !are_dates))
+        merged.kind = KIND_TEXT;
+    if (kind_is_number(merged.kind))
+        merge_numbers(&merged, &left, &right);
+    else if (merged.kind == KIND_TEXT)
+        merge_collations(&merged, &left, &right);
+    if (merged.kind == KIND_TEXT || merged.kind == KIND_BLOB)
+        merged.scale = 0;
+    return merged;
+}
+
+const char *as_type(struct translator *translator, struct expression expression, struct type type)
+{
+    struct parser *parser = translator->parser;
+    refuse_row(translator, expression);
+    if (expression.type.kind == type.kind || expression.type.kind == KIND_NULL)
+        return expression.sql;
+    if (type.kind == KIND_INTEGER)
+        return format(parser, "leat_integer(%s, %u)", as_digits(translator, expression),
+                      type.is_unsigned ? CAST_UNSIGNED : CAST_SIGNED);
+    if (type.kind == KIND_DECIMAL)
+        return format(parser, "leat_decimal(%s)", as_digits(translator, expression));
+    if (type.kind == KIND_REAL)
+        return as_real(translator, expression).sql;
+    if (kind_is_temporal(type.kind))
+        return as_temporal(translator, expression, type.kind).sql;
+    if (type.kind == KIND_BLOB && translator->is_latin1 && expression.constant &&
+        expression.type.kind == KIND_TEXT)
+        return expression_inline(parser, literal_bytes(translator, *expression.constant)).sql;
+    const char *text = as_text(translator, expression).sql;
+    return type.kind == KIND_BLOB ? format(parser, "CAST(%s AS BLOB)", text) : text;
+}
+
+const char *collated(struct translator *translator, struct expression expression)
+{
+    if (!kind_has_collation(expression.type.kind))
+        return expression.sql;
+    return format(translator->parser, "(%s COLLATE %s)", expression.sql,
+                  collations[expression.type.collation].sqlite_name);
+}

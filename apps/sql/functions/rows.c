@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The SQL functions that store values in rows, or that act on the session.
+ */
+#include <math.h>
+#include <string.h>
+
+#include "functions/function.h"
+
+/* Keeps the value for the message of a duplicate key. */
+static void note_attempt(struct engine *engine, const struct table *table,
+                         const struct column *column, const struct value *value)
+{
+    struct attempt *attempt = &engine->attempts[(size_t)(column - table->columns) % ATTEMPTS_MAX];
+    engine->attempted = table;
+    attempt->column = column;
+    attempt->value = *value;
+    attempt->value.bytes = attempt->bytes;
+    if (value->length > sizeof(attempt->bytes))
+        attempt->value.length = sizeof(attempt->bytes);
+    if (value->type >= VALUE_TEXT && value->length)
+        memcpy(attempt->bytes, value->bytes, attempt->value.length);
+}
+
+static struct value run_store(const struct call *call)
+{
+    struct engine *engine = call->engine;
+    int64_t index = call->arguments[1].integer;
+    const struct table *table =
+        index < engine->schema.table_count ? &engine->schema.tables[index] : engine->altered;
+    const struct column *column = &table->columns[call->arguments[2].integer];
+    struct value value = call->arguments[0];
+    if (value.type != VALUE_NULL)
+        type_convert(&column->type, column->name, &value, call->scratch, &engine->fault);
+    else if (column->is_required)
+        fault_set(&engine->fault, ER_NULL, "Column '%s' cannot be null", column->name);
+    if (column->is_in_unique_key)
+        note_attempt(engine, table, column, &value);
+    return value;
+}
+
+static struct value run_assign(const struct call *call)
+{
+    call->engine->effects.row_differs |= !value_is_same(call->arguments, call->arguments + 1);
+    return call->arguments[0];
+}
+
+static struct value run_auto(const struct call *call)
+{
+    struct effects *effects = &call->engine->effects;
+    struct value value = call->arguments[0];
+    if (value.type > VALUE_INTEGER) {
+        struct type wide = {KIND_INTEGER, .declared = type_name_find("bigint")};
+        struct fault fault;
+        int code = type_convert(&wide, "", &value, call->scratch, &fault);
+        if (code == ER_RANGE)
+            return call_fail(call, code,
+                             "An AUTO_INCREMENT column holds values up to 9223372036854775807");
+        if (code)
+            return call->arguments[0]; /* leat_store refuses it */
+    }
+    if (value.type == VALUE_NULL || (value.integer == 0 && !call->arguments[1].integer)) {
+        if (effects->next_auto == INT64_MAX)
+            return call_fail(call, ER_RANGE, "The AUTO_INCREMENT column has no values left");
+        value = value_integer(effects->next_auto);
+        if (!effects->first_generated)
+            effects->first_generated = value.integer;
+    }
+    if (value.integer >= effects->next_auto)
+        effects->next_auto = value.integer + (value.integer < INT64_MAX);
+    return value;
+}
+
+static struct value run_insert_id(const struct call *call)
+{
+    call->engine->effects.has_chosen_id = true;
+    call->engine->effects.chosen_id = call->arguments[0].integer;
+    return call->arguments[0];
+}
+
+static struct value run_sleep(const struct call *call)
+{
+    double seconds = fmin(fmax(real_of(call->arguments), 0), 1e6);
+    engine_sleep(call->engine, (uint64_t)(seconds * 1e9));
+    return value_integer(0);
+}
+
+static struct value run_lock(const struct call *call)
+{
+    struct engine *engine = call->engine;
+    if (!engine->on_lock)
+        return call_fail(call, ER_UNSUPPORTED, "leat-sql does not support named locks here");
+    engine_charge(NULL);
+    struct value result =
+        engine->on_lock(engine->lock_context, (enum lock_action)call->arguments[2].integer,
+                        call->arguments, real_of(&call->arguments[1]), &engine->fault);
+    engine_charge(engine);
+    return result;
+}
+
+const struct function row_functions[] = {
+    {"leat_store", 3, TAKES_NULL, run_store},
+    {"leat_assign", 2, TAKES_NULL, run_assign},
+    {"leat_auto", 2, TAKES_NULL, run_auto},
+    {"leat_insert_id", 1, 0, run_insert_id},
+    {"leat_sleep", 1, 0, run_sleep},
+    {"leat_lock", 3, 0, run_lock},
+    {0},
+};

@@ -1,0 +1,469 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Changes the stored definitions, and SQLite's tables and indexes with them. A table is copied only
+ * if its stored rows would not fit the new definition. Otherwise SQLite's text of it is replaced.
+ */
+#include <string.h>
+
+#include "server/session.h"
+
+#define COPY_TABLE "leat_copy"
+
+static struct parser *parser_of(struct session *session)
+{
+    return &session->statement.parser;
+}
+
+static const char *literal(struct session *session, struct value value)
+{
+    return expression_inline(parser_of(session), value).sql;
+}
+
+/* ---- definitions ---- */
+
+static void forget(struct session *session, const char *name)
+{
+    statement_execute(session,
+                      format(parser_of(session), "DELETE FROM " SCHEMA_TABLE " WHERE name = %s",
+                             literal(session, value_text(name))));
+}
+
+static void remember(struct session *session, const char *name, const char *definition)
+{
+    statement_execute(session, "CREATE TABLE IF NOT EXISTS " SCHEMA_TABLE
+                               " (name TEXT PRIMARY KEY COLLATE NOCASE, definition TEXT NOT NULL)");
+    statement_execute(session,
+                      format(parser_of(session), "REPLACE INTO " SCHEMA_TABLE " VALUES (%s, %s)",
+                             literal(session, value_text(name)),
+                             literal(session, value_text(definition))));
+}
+
+void alter_announce(struct session *session)
+{
+    /* A view raises SQLite's schema cookie. */
+    statement_execute(session, "CREATE VIEW leat_change AS SELECT 1");
+    statement_execute(session, "DROP VIEW leat_change");
+    statement_execute(session,
+                      format(parser_of(session), "PRAGMA user_version = %u", FORMAT_VERSION));
+}
+
+void alter_store(struct session *session, const struct table *table)
+{
+    const char *definition = table_print(parser_of(session), table, true);
+    table_load(parser_of(session), table->name, definition); /* what is stored must load */
+    remember(session, table->name, definition);
+}
+
+void alter_set_collation(struct session *session, enum collation collation)
+{
+    remember(session, "", collations[collation].name);
+    alter_announce(session);
+}
+
+/* ---- checks ---- */
+
+void alter_check_name(struct session *session, const char *name)
+{
+    if (strncasecmp(name, "sqlite_", 7) == 0 || strncasecmp(name, "leat_index ", 11) == 0 ||
+        word_in(name, "|LEAT_SCHEMA|LEAT_COPY|LEAT_CHANGE|EXCLUDED|"))
+        parser_fail(parser_of(session), ER_TABLE_NAME, "The table name '%s' is reserved", name);
+    if (schema_find(session->statement.translator.schema, name))
+        parser_fail(parser_of(session), ER_TABLE_EXISTS, "Table '%s' already exists", name);
+}
+
+const struct table *alter_find_child(struct session *session, const char *name, const char *except)
+{
+    const struct schema *schema = session->statement.translator.schema;
+    for (unsigned t = 0; t < schema->table_count; t++) {
+        const struct table *table = &schema->tables[t];
+        if (except && strcasestr(except, format(parser_of(session), "%q", table->name)))
+            continue;
+        for (unsigned k = 0; k < table->key_count; k++)
+            if (table->keys[k].parent && strcasecmp(table->keys[k].parent, name) == 0)
+                return table;
+    }
+    return NULL;
+}
+
+static void check_parents(struct session *session, const struct table *table)
+{
+    for (unsigned i = 0; i < table->key_count && session->checks_references; i++) {
+        const char *parent = table->keys[i].parent;
+        if (parent && strcasecmp(parent, table->name) != 0 &&
+            !schema_find(session->statement.translator.schema, parent))
+            parser_fail(parser_of(session), ER_NO_PARENT_TABLE,
+                        "Failed to open the referenced table '%s'", parent);
+    }
+}
+
+static const char *stored(struct session *session, const struct table *table,
+                          const struct column *column, const char *sql)
+{
+    session->statement.engine->altered = table;
+    return store_call(&session->statement.translator, table, column, sql);
+}
+
+static bool succeeds(struct session *session, const char *sql)
+{
+    struct fault ignored;
+    return engine_run(session->statement.engine, &(struct request){.sql = sql}, &ignored) == 0;
+}
+
+static void check_defaults(struct session *session, const struct table *table)
+{
+    struct parser *parser = parser_of(session);
+    for (const struct column *column = table->columns;
+         column < table->columns + table->column_count; column++) {
+        if (!column->fallback)
+            continue;
+        struct translator plain = {.parser = parser,
+                                   .schema = &(struct schema){0},
+                                   .database = "",
+                                   .now_micros = session->statement.now_micros};
+        if (column->is_auto ||
+            !succeeds(session,
+                      format(parser, "SELECT %s",
+                             stored(session, table, column, translate_default(&plain, column)))))
+            parser_fail(parser, ER_DEFAULT, "Invalid default value for '%s'", column->name);
+    }
+}
+
+static int refuse_orphan(void *context, const struct value *row, unsigned count,
+                         struct fault *fault)
+{
+    (void)context;
+    (void)count;
+    return fault_set(fault, ER_NO_PARENT, "A row of '%.*s' violates a foreign key constraint",
+                     (int)row[0].length, row[0].bytes);
+}
+
+static void check_references(struct session *session, const struct table *table, bool as_parent)
+{
+    struct parser *parser = parser_of(session);
+    struct request check = {
+        format(parser, as_parent ? "PRAGMA foreign_key_check" : "PRAGMA foreign_key_check(%q)",
+               table->name),
+        .on_row = refuse_orphan, .is_outer = true};
+    if (session->checks_references && engine_run(session->statement.engine, &check, &parser->fault))
+        parser_throw(parser);
+}
+
+static bool has_key(const struct table *table, const struct key *key)
+{
+    const struct key *other = key_find(table, key->name, key->kind <= KEY_PLAIN);
+    bool is_same = other && other->kind == key->kind && other->part_count == key->part_count &&
+                   (!key->text || strcmp(key->text, other->text) == 0) &&
+                   (!key->parent || strcmp(key->parent, other->parent) == 0);
+    for (unsigned i = 0; is_same && i < key->part_count; i++)
+        is_same = strcmp(key->parts[i].column, other->parts[i].column) == 0 &&
+                  (!key->parent ||
+                   strcmp(key->parent_parts[i].column, other->parent_parts[i].column) == 0);
+    return is_same;
+}
+
+/* Checks the rows of a table that was not copied against its new constraints. */
+static void check_new_keys(struct session *session, const struct table *old,
+                           const struct table *table)
+{
+    struct parser *parser = parser_of(session);
+    for (unsigned i = 0; i < table->key_count; i++) {
+        const struct key *key = &table->keys[i];
+        if (key->kind == KEY_FOREIGN && !has_key(old, key))
+            check_references(session, table, false);
+        if (key->kind == KEY_CHECK && !has_key(old, key) &&
+            statement_query(session, format(parser, "SELECT 1 FROM %q WHERE NOT %s LIMIT 1",
+                                            table->name, translate_check(parser, table, key->text)))
+                    .type != VALUE_NULL)
+            parser_fail(parser, ER_CHECK, "Check constraint '%s' is violated.", key->name);
+    }
+}
+
+/* ---- SQLite's tables ---- */
+
+/* Drops or creates the table's indexes that `except`, which may be NULL, does not have. */
+static void change_indexes(struct session *session, const struct table *owner,
+                           const struct table *except, bool drops)
+{
+    struct parser *parser = parser_of(session);
+    unsigned count, other_count = 0;
+    const struct index *indexes = table_indexes(parser, owner, &count);
+    const struct index *others = except ? table_indexes(parser, except, &other_count) : NULL;
+    for (unsigned i = 0; i < count; i++) {
+        unsigned same = 0;
+        while (same < other_count && strcmp(others[same].sql, indexes[i].sql) != 0)
+            same++;
+        if (same == other_count)
+            statement_execute(session, drops ? format(parser, "DROP INDEX %q", indexes[i].name)
+                                             : indexes[i].sql);
+    }
+}
+
+static void set_last_auto(struct session *session, const char *table, int64_t last)
+{
+    struct parser *parser = parser_of(session);
+    const char *name = literal(session, value_text(table));
+    statement_execute(session, format(parser, "DELETE FROM sqlite_sequence WHERE name = %s", name));
+    statement_execute(session, format(parser, "INSERT INTO sqlite_sequence VALUES (%s, %s)", name,
+                                      literal(session, value_integer(last))));
+}
+
+static void create_rows(struct session *session, const struct table *table)
+{
+    struct parser *parser = parser_of(session);
+    statement_execute(session, format(parser, "CREATE TABLE %q %s", table->name,
+                                      table_print_sqlite(parser, table)));
+    change_indexes(session, table, NULL, false);
+}
+
+void alter_create(struct session *session, const struct table *table)
+{
+    if (!table->query) {
+        check_parents(session, table);
+        check_defaults(session, table);
+        create_rows(session, table);
+    }
+    if (table->next_auto && table_auto_column(table))
+        set_last_auto(session, table->name, (int64_t)table->next_auto - 1);
+    alter_store(session, table);
+    alter_announce(session);
+}
+
+void alter_drop(struct session *session, const struct table *table)
+{
+    if (!table->query)
+        statement_execute(session, format(parser_of(session), "DROP TABLE %q", table->name));
+    forget(session, table->name);
+    alter_announce(session);
+}
+
+void alter_truncate(struct session *session, const struct table *table)
+{
+    statement_execute(session, format(parser_of(session), "DROP TABLE %q", table->name));
+    create_rows(session, table);
+}
+
+void alter_copy(struct session *session, const struct table *old, const struct table *table,
+                const char *items)
+{
+    struct parser *parser = parser_of(session);
+    int64_t next_auto = statement_next_auto(session, old);
+    for (unsigned i = 0; i < table->column_count; i++)
+        table->columns[i].initial = NULL;
+    statement_execute(session, format(parser, "CREATE TABLE " COPY_TABLE " %s",
+                                      table_print_sqlite(parser, table)));
+    statement_execute(
+        session, format(parser, "INSERT INTO " COPY_TABLE " SELECT %s FROM %q", items, old->name));
+    statement_execute(session, format(parser, "DROP TABLE %q", old->name));
+    statement_execute(session,
+                      format(parser, "ALTER TABLE " COPY_TABLE " RENAME TO %q", table->name));
+    if (next_auto && table_auto_column(table))
+        set_last_auto(session, table->name, next_auto - 1);
+    session->statement.engine->attempted = NULL;
+    change_indexes(session, table, NULL, false);
+}
+
+/* SQLite documents this way for changes that leave the stored rows valid. */
+static void redefine(struct session *session, const struct table *table)
+{
+    struct parser *parser = parser_of(session);
+    const char *sql =
+        format(parser, "CREATE TABLE %q %s", table->name, table_print_sqlite(parser, table));
+    /* A definition that SQLite cannot parse would make the whole database unreadable. */
+    statement_execute(session, format(parser, "CREATE TABLE " COPY_TABLE " %s",
+                                      table_print_sqlite(parser, table)));
+    statement_execute(session, "DROP TABLE " COPY_TABLE);
+    statement_execute(session, "PRAGMA writable_schema = ON");
+    statement_execute(
+        session,
+        format(parser, "UPDATE sqlite_master SET sql = %s WHERE type = 'table' AND name = %s",
+               literal(session, value_text(sql)), literal(session, value_text(table->name))));
+    statement_execute(session, "PRAGMA writable_schema = RESET");
+}
+
+/* ---- ALTER TABLE ---- */
+
+/* MySQL gives a new column without a default the zero of its type. */
+static const char *initial_value(struct session *session, const struct table *table,
+                                 const struct column *column)
+{
+    const char *sql = column->is_auto ? "row_number() OVER ()"
+                                      : translate_default(&session->statement.translator, column);
+    if (!sql)
+        sql = column->type.kind == KIND_ENUM      ? "1"
+              : kind_is_number(column->type.kind) ? "0"
+              : column->type.kind == KIND_TIME    ? "'0'"
+              : column->type.is_json              ? "'null'"
+                                                  : "''";
+    return stored(session, table, column, sql);
+}
+
+static const char *converted_columns(struct session *session, const struct table *old,
+                                     const struct table *table)
+{
+    struct parser *parser = parser_of(session);
+    struct string items = {0};
+    for (const struct column *column = table->columns;
+         column < table->columns + table->column_count; column++) {
+        string_separate(parser, &items);
+        if (!column->origin) {
+            string_add(parser, &items, "%s", initial_value(session, table, column));
+            continue;
+        }
+        struct expression value = {format(parser, "%q", column->origin),
+                                   .type = table_column(old, column->origin)->type};
+        string_add(parser, &items, "%s",
+                   stored(session, table, column,
+                          store_prepare(&session->statement.translator, column, value)));
+    }
+    return items.text;
+}
+
+/* Whether every stored value of the old column is the same in the new one. */
+static bool keeps_values(struct parser *parser, const struct column *old,
+                         const struct column *column)
+{
+    const struct type *from = &old->type, *to = &column->type;
+    if (!column->origin || strcmp(column->origin, old->name) != 0 ||
+        column->is_required > old->is_required || column->is_auto != old->is_auto ||
+        strcmp(column_print_sqlite(parser, old), column_print_sqlite(parser, column)) != 0)
+        return false;
+    if (from->declared == to->declared && from->kind == KIND_ENUM) {
+        unsigned same = 0;
+        while (same < from->member_count && same < to->member_count &&
+               strcmp(from->members[same], to->members[same]) == 0)
+            same++;
+        return same == from->member_count;
+    }
+    if (from->declared == to->declared && type_is(from, FIELD_VAR_STRING))
+        return to->length >= from->length;
+    return strcmp(type_print(parser, from), type_print(parser, to)) == 0;
+}
+
+static bool keeps_primary_key(const struct table *old, const struct table *table)
+{
+    const struct key *before = table_primary_key(old), *after = table_primary_key(table);
+    if (!before || !after || before->part_count != after->part_count)
+        return !before && !after;
+    for (unsigned i = 0; i < after->part_count; i++)
+        if (table_column(old, before->parts[i].column) - old->columns !=
+                table_column(table, after->parts[i].column) - table->columns ||
+            before->parts[i].is_descending != after->parts[i].is_descending)
+            return false;
+    return true;
+}
+
+/* Finds the literal that old rows will show for a new last column, or returns false. */
+static bool find_initial(struct session *session, const struct table *table, struct column *column)
+{
+    struct parser *parser = parser_of(session);
+    unsigned volatile_count = session->statement.translator.volatile_count;
+    const char *sql = initial_value(session, table, column);
+    if (column->origin || column->is_auto ||
+        session->statement.translator.volatile_count > volatile_count ||
+        !succeeds(session, format(parser, "SELECT %s", sql)))
+        return false;
+    struct value quoted = statement_query(session, format(parser, "SELECT quote(%s)", sql));
+    const char *text = parser_copy(parser, quoted.bytes, quoted.length);
+    column->initial = strcmp(text, "NULL") == 0 ? NULL : text;
+    return statement_query(session, format(parser,
+                                           column->type.is_json && column->initial
+                                               ? "SELECT %s IS %s AND json_valid(%s)"
+                                               : "SELECT %s IS %s",
+                                           text, sql, text))
+        .integer;
+}
+
+static bool keeps_rows(struct session *session, const struct table *old, struct table *table)
+{
+    if (table->column_count < old->column_count || !keeps_primary_key(old, table))
+        return false;
+    for (unsigned i = 0; i < table->column_count; i++)
+        if (i < old->column_count
+                ? !keeps_values(parser_of(session), &old->columns[i], &table->columns[i])
+                : !find_initial(session, table, &table->columns[i]))
+            return false;
+    return true;
+}
+
+/* Makes the child's foreign keys follow a parent's new names. Returns whether any has changed. */
+static bool follow_parent(struct parser *parser, struct table *child, const struct table *old,
+                          const struct table *parent)
+{
+    bool has_changed = false;
+    for (struct key *key = child->keys; key && key < child->keys + child->key_count; key++) {
+        if (!key->parent || strcasecmp(key->parent, old->name) != 0)
+            continue;
+        has_changed |= strcmp(old->name, parent->name) != 0;
+        key->parent = parent->name;
+        for (struct key_part *part = key->parent_parts; part < key->parent_parts + key->part_count;
+             part++) {
+            const struct column *column = parent->columns, *end = column + parent->column_count;
+            while (column < end &&
+                   (!column->origin || strcasecmp(column->origin, part->column) != 0))
+                column++;
+            if (column == end && !table_column(parent, part->column))
+                parser_fail(parser, ER_DROP_REFERENCED,
+                            "Cannot drop column '%s': the foreign key '%s' of '%s' refers to it",
+                            part->column, key->name, child->name);
+            has_changed |= column < end && strcasecmp(column->name, part->column) != 0;
+            part->column = column < end ? column->name : part->column;
+        }
+    }
+    return has_changed;
+}
+
+static void update_children(struct session *session, const struct table *old,
+                            const struct table *table)
+{
+    struct parser *parser = parser_of(session);
+    const struct schema *schema = session->statement.translator.schema;
+    for (const struct table *other = schema->tables; other < schema->tables + schema->table_count;
+         other++) {
+        if (other == old || other->query || !strstr(other->definition, "REFERENCES"))
+            continue;
+        struct table child = table_load(parser, other->name, other->definition);
+        if (!follow_parent(parser, &child, old, table))
+            continue;
+        redefine(session, &child);
+        alter_store(session, &child);
+    }
+}
+
+void alter_replace(struct session *session, const struct table *old, struct table *table)
+{
+    struct parser *parser = parser_of(session);
+    bool is_renamed = strcmp(old->name, table->name) != 0, loses_key = false;
+    if (is_renamed)
+        alter_check_name(session, table->name);
+    follow_parent(parser, table, old, table);
+    bool is_copied = !keeps_rows(session, old, table);
+    if (!is_renamed && !is_copied && !table->next_auto &&
+        strcmp(table_print(parser, table, true), old->definition) == 0)
+        return;
+    check_parents(session, table);
+    check_defaults(session, table);
+    if (is_copied) {
+        alter_copy(session, old, table, converted_columns(session, old, table));
+    } else {
+        change_indexes(session, old, table, true);
+        if (is_renamed)
+            statement_execute(
+                session, format(parser, "ALTER TABLE %q RENAME TO %q", old->name, table->name));
+        redefine(session, table);
+        session->statement.engine->attempted = NULL;
+        change_indexes(session, table, old, false);
+    }
+    update_children(session, old, table);
+    for (unsigned i = 0; i < old->key_count; i++)
+        loses_key |= old->keys[i].kind <= KEY_UNIQUE && !has_key(table, &old->keys[i]);
+    bool is_parent = alter_find_child(session, old->name, NULL) != NULL;
+    if (is_copied || (is_parent && loses_key))
+        check_references(session, table, is_parent);
+    if (!is_copied)
+        check_new_keys(session, old, table);
+    if (table->next_auto && table_auto_column(table))
+        set_last_auto(session, table->name, (int64_t)table->next_auto - 1);
+    forget(session, old->name);
+    alter_store(session, table);
+    alter_announce(session);
+}

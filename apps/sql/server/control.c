@@ -1,0 +1,177 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The statements that control transactions and connections.
+ */
+#include <ctype.h>
+#include <string.h>
+
+#include "server/session.h"
+
+#define SAVEPOINTS_MAX 65536u
+
+static void begin(struct session *session)
+{
+    struct parser *parser = &session->statement.parser;
+    bool is_read_only = session->is_read_only;
+    if (!take(parser, "BEGIN WORK") && !take(parser, "BEGIN")) {
+        expect(parser, "START TRANSACTION");
+        do {
+            if (take(parser, "READ ONLY") || take(parser, "READ WRITE"))
+                is_read_only = token_is(parser->token - 1, "ONLY");
+            else
+                take(parser, "WITH CONSISTENT SNAPSHOT");
+        } while (take(parser, ","));
+    }
+    expect_end(parser);
+    transaction_commit(session);
+    session->table_locks = TABLES_UNLOCKED;
+    session->transaction.is_open = true;
+    session->transaction.is_read_only = is_read_only;
+}
+
+static void end(struct session *session)
+{
+    struct parser *parser = &session->statement.parser;
+    bool commits = token_is(parser->token++, "COMMIT");
+    take(parser, "WORK");
+    expect_end(parser);
+    if (commits)
+        transaction_commit(session);
+    else
+        transaction_rollback(session);
+}
+
+/* ---- savepoints ---- */
+
+static void run_work(struct session *session)
+{
+    statement_execute(session, session->statement.work);
+}
+
+static uint64_t name_hash(const char *name)
+{
+    uint64_t hash = 0;
+    for (; *name; name++)
+        hash = hash_bytes(hash, &(int){tolower((uint8_t)*name)}, sizeof(int));
+    return hash | 1;
+}
+
+/* SQLite knows a savepoint by its position, and only once a statement has followed it. */
+static void savepoint(struct session *session)
+{
+    struct statement *statement = &session->statement;
+    struct transaction *transaction = &session->transaction;
+    struct parser *parser = &statement->parser;
+    bool releases = peek(parser, "RELEASE"), sets = peek(parser, "SAVEPOINT");
+    while (parser->token[1].kind != TOKEN_END &&
+           take_any(parser, "|RELEASE|ROLLBACK|WORK|TO|SAVEPOINT|"))
+        continue;
+    const char *name = expect_name(parser);
+    expect_end(parser);
+    if (transaction->is_doomed)
+        transaction_commit(session); /* which reports it */
+    uint64_t hash = name_hash(name), *hashes = (uint64_t *)transaction->savepoints.bytes;
+    unsigned count = (unsigned)(transaction->savepoints.length / sizeof(hash)), end = count;
+    while (end > 0 && hashes[end - 1] != hash)
+        end--;
+    if (sets) {
+        if (count == SAVEPOINTS_MAX)
+            parser_refuse(parser, "more than 65536 savepoints in a transaction");
+        if (end > 0)
+            hashes[end - 1] = 0;
+        if (transaction->is_open || !session->autocommits)
+            buffer_add(&transaction->savepoints, &hash, sizeof(hash));
+        return;
+    }
+    if (end == 0)
+        parser_fail(parser, ER_DOES_NOT_EXIST, "SAVEPOINT %.100s does not exist", name);
+    if (end <= transaction->opened_savepoints) {
+        statement->database = transaction->engine->database->name;
+        statement->work =
+            (void *)format(parser, releases ? "RELEASE s%u" : "ROLLBACK TO s%u", end - 1);
+        transaction_run(session, ACCESS_LOCK, run_work);
+        transaction->opened_savepoints = end - releases;
+    }
+    transaction->savepoints.length = (end - releases) * sizeof(hash);
+}
+
+/* ---- LOCK TABLES ---- */
+
+static void parse_locks(struct session *session)
+{
+    struct translator *translator = &session->statement.translator;
+    struct parser *parser = translator->parser;
+    do {
+        translate_find_table(translator, translate_table_name(translator));
+        if (take(parser, "AS"))
+            expect_name(parser);
+        if (!take(parser, "READ LOCAL") && !take_any(parser, "|READ|WRITE|"))
+            parser_syntax(parser);
+    } while (take(parser, ","));
+    expect_end(parser);
+}
+
+/* A dump is written under READ locks, which give it one snapshot, and loaded under WRITE locks. */
+static void lock_tables(struct session *session)
+{
+    struct parser *parser = &session->statement.parser;
+    bool locks = token_is(parser->token++, "LOCK"), writes = has_words(parser->token, "WRITE");
+    if (!take_any(parser, "|TABLE|TABLES|"))
+        parser_syntax(parser);
+    const struct token *first = parser->token;
+    if (locks)
+        transaction_run(session, ACCESS_PEEK, parse_locks);
+    expect_end(parser);
+    if (locks || session->table_locks != TABLES_UNLOCKED)
+        transaction_commit(session);
+    session->table_locks = !locks ? TABLES_UNLOCKED : writes ? TABLES_WRITE : TABLES_READ;
+    if (session->table_locks != TABLES_READ)
+        return;
+    session->transaction.is_open = session->transaction.is_read_only = true;
+    parser->token = first;
+    transaction_run(session, ACCESS_READ, parse_locks);
+}
+
+/* ---- KILL ---- */
+
+static void kill_session(struct session *session)
+{
+    struct parser *parser = &session->statement.parser;
+    bool closes = take(parser, "CONNECTION") || !take(parser, "QUERY");
+    session->statement.database = NULL;
+    struct value id = statement_evaluate(session);
+    expect_end(parser);
+    struct session *target = sessions;
+    while (target && (!target->connection || id.type == VALUE_NULL || real_of(&id) != target->id))
+        target = target->next;
+    if (!target)
+        parser_fail(parser, ER_NO_CONNECTION,
+                    "Unknown thread id: this gateway has no such connection");
+    if (!session->connection || !target->is_logged_in ||
+        gateway_uid(target->connection) != gateway_uid(session->connection))
+        parser_fail(parser, ER_KILL_DENIED, "You are not owner of thread %u", target->id);
+    target->statement.is_killed = target->statement.text != NULL;
+    if (target->statement.engine)
+        engine_interrupt(target->statement.engine);
+    if (closes)
+        gateway_close(target->connection);
+}
+
+bool control_statement(struct session *session)
+{
+    struct parser *parser = &session->statement.parser;
+    if (peek_any(parser, "|SAVEPOINT|RELEASE|") || peek(parser, "ROLLBACK TO") ||
+        peek(parser, "ROLLBACK WORK TO"))
+        savepoint(session);
+    else if (peek_any(parser, "|BEGIN|START|"))
+        begin(session);
+    else if (peek_any(parser, "|COMMIT|ROLLBACK|"))
+        end(session);
+    else if (peek_any(parser, "|LOCK|UNLOCK|"))
+        lock_tables(session);
+    else if (take(parser, "KILL"))
+        kill_session(session);
+    else
+        return false;
+    return true;
+}

@@ -1,0 +1,135 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: Apache-2.0
+"""Runs generated statements in leat-sql and in MariaDB. leat-sql must give the same answer, or an error.
+
+    LEAT_BUILD=$PWD/build-test/plain tests/apps/sql/compare.py --seed 1 --statements 1000000
+
+A difference is printed with its seed. `--seed N --statements 1` repeats that case alone.
+"""
+import argparse
+import decimal
+import re
+import sys
+from collections import Counter
+
+import pymysql
+
+from clients import connect, new_database, rows
+from gateways import check, run_gateway_tests, start_gateways
+from generator import Case
+from oracle import Client, MariaDB
+
+STATEMENTS_PER_CASE = 300
+# A server may skip an expression whose value it does not need, and then does not meet these errors.
+EVALUATION_ERRORS = {1690, 1365}
+LONG_DECIMAL = re.compile(rb"(?<![\d.])-?\d+\.\d{31,38}(?!\d)")
+NEGATIVE_ZERO = re.compile(rb"-(?=0(\.0*)?$)")
+
+
+def as_in_mysql(value):
+    """MariaDB shows up to 38 digits after the point where MySQL shows 30, and can show a zero with a sign."""
+    if not isinstance(value, bytes):
+        return value
+    if LONG_DECIMAL.fullmatch(value):
+        context = decimal.Context(100, decimal.ROUND_HALF_UP)
+        value = f"{context.quantize(decimal.Decimal(value.decode()), decimal.Decimal('1e-30')):f}".encode()
+    return value[1:] if NEGATIVE_ZERO.match(value) else value
+
+
+def outcome(client, statement):
+    try:
+        result = (client.query(statement.sql) if statement.parameters is None else
+                  client.execute(statement.sql, statement.parameters))
+    except pymysql.MySQLError as error:
+        check(not 2000 <= error.args[0] < 3000, f"{statement}: {error}")
+        return error
+    return result
+
+
+def is_same(mine, theirs, is_ordered):
+    if mine == theirs or isinstance(mine, int):
+        return mine == theirs
+    mine, theirs = ([tuple(as_in_mysql(value) for value in row) for row in result] for result in (mine, theirs))
+    return mine == theirs if is_ordered else Counter(mine) == Counter(theirs)
+
+
+class Comparison:
+    def __init__(self, leat, mariadb):
+        self.leat, self.mariadb = Client(leat), Client(mariadb)
+        self.counts, self.refusals, self.differences = Counter(), Counter(), []
+
+    def difference_in(self, statement):
+        mine = outcome(self.leat, statement)
+        is_refused = isinstance(mine, Exception)
+        if is_refused and statement.changes:
+            self.mariadb.query("BEGIN")
+        theirs = outcome(self.mariadb, statement)
+        if is_refused and statement.changes:
+            self.mariadb.query("ROLLBACK")
+        if is_refused:
+            self.counts["errors in both" if isinstance(theirs, Exception) else "refused"] += 1
+            if not isinstance(theirs, Exception):
+                self.refusals[mine.args[1][:70]] += 1
+        elif isinstance(theirs, Exception):
+            if statement.changes or theirs.args[0] not in EVALUATION_ERRORS:
+                return f"leat-sql gives {mine}, MariaDB {theirs}"
+            self.counts["skipped an error"] += 1
+        elif is_same(mine, theirs, statement.is_ordered) or statement.sql.startswith("ALTER"):
+            self.counts["equal"] += 1
+        else:
+            return self.describe(mine, theirs)
+        if statement.changes:
+            mine, theirs = (client.query(f"SELECT * FROM {statement.changes} ORDER BY id")
+                            for client in (self.leat, self.mariadb))
+            if mine != theirs:
+                return "afterwards " + self.describe(mine, theirs)
+        return None
+
+    @staticmethod
+    def describe(mine, theirs):
+        if isinstance(mine, list) and Counter(mine) != Counter(theirs):
+            mine, theirs = list(Counter(mine) - Counter(theirs))[:2], list(Counter(theirs) - Counter(mine))[:2]
+        return f"leat-sql gives {mine}, MariaDB {theirs}"
+
+    def run_case(self, seed):
+        for statement in Case(seed).statements(STATEMENTS_PER_CASE):
+            self.counts["statements"] += 1
+            self.counts["prepared"] += statement.parameters is not None
+            if difference := self.difference_in(statement):
+                self.differences.append(f"seed {seed}: {statement.sql} {statement.parameters or ''}: {difference}")
+                if statement.changes:
+                    return
+        check(self.leat.query("PRAGMA integrity_check") == [(b"ok",)], f"seed {seed}: the database is damaged")
+
+    def run(self, seed, statements, differences_max=20):
+        while self.counts["statements"] < statements and len(self.differences) < differences_max:
+            self.run_case(seed)
+            seed += 1
+        print(f"# {dict(self.counts)}\n# refused: {self.refusals.most_common(8)}", flush=True)
+        return self
+
+
+def start(cluster, gateway=None):
+    gateway = gateway or start_gateways(cluster, "sql")[0]
+    mariadb = MariaDB(cluster)
+    new_database(gateway)
+    rows(mariadb.connect(None), "CREATE DATABASE db")
+    return Comparison(connect(gateway), mariadb.connect())
+
+
+def agree(cluster, seed, statements):
+    comparison = start(cluster).run(seed, statements)
+    check(not comparison.differences, "\n".join(comparison.differences))
+    # Errors are always allowed, so a server that refuses much would pass without showing anything.
+    check(comparison.counts["equal"] > 0.85 * comparison.counts["statements"], comparison.counts)
+    check(comparison.counts["refused"] < 0.02 * comparison.counts["statements"], comparison.refusals)
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("--seed", type=int, default=1, help="of the first case")
+    parser.add_argument("--statements", type=int, default=3000)
+    options = parser.parse_args()
+    del sys.argv[1:]
+    sys.exit(run_gateway_tests([(f"{options.statements} generated statements give MariaDB's answers",
+                                 lambda cluster: agree(cluster, options.seed, options.statements), {"count": 1})]))

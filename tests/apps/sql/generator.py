@@ -1,0 +1,220 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Random schemas, data and statements. A seed gives one case: two tables, and statements that use them."""
+import random
+from collections import namedtuple
+from decimal import Decimal
+
+from expressions import COMPARISONS, MARK, Expressions
+
+# `parameters` is None for the text protocol. `changes` names the table to compare afterwards.
+Statement = namedtuple("Statement", "sql parameters is_ordered changes")
+Column = namedtuple("Column", "name kind type")
+TYPES = {
+    "integer": ["TINYINT", "SMALLINT UNSIGNED", "INT", "INT", "INT UNSIGNED", "BIGINT", "BIGINT UNSIGNED"],
+    "decimal": ["DECIMAL(5,2)", "DECIMAL(12,2)", "DECIMAL(19,4)", "DECIMAL(30,10)", "DECIMAL(40,1)"],
+    "real": ["DOUBLE"],
+    "text": ["VARCHAR(30)", "VARCHAR(30)", "CHAR(20)"],
+    "bytes": ["VARBINARY(8)", "BINARY(3)"],
+    "date": ["DATE"],
+    "datetime": ["DATETIME", "DATETIME(3)", "DATETIME(6)"],
+    "time": ["TIME"],
+}
+KINDS = ["integer", "exact", "decimal", "decimal", "real", "text", "text", "date", "datetime", "condition"]
+TABLES = "t", "u"
+
+
+def quoted(value):
+    if isinstance(value, str):
+        return "'" + value.replace("'", "''") + "'"
+    if isinstance(value, bytes):
+        return f"_binary x'{value.hex()}'"
+    if isinstance(value, Decimal):
+        return f"({value:f})" if value < 0 else f"{value:f}"
+    text = "NULL" if value is None else f"{value:.17e}" if isinstance(value, float) else str(value)
+    return f"({text})" if text.startswith("-") else text
+
+
+class Case(Expressions):
+    def __init__(self, seed):
+        super().__init__(random.Random(seed))
+        self.collation = self.pick("general_ci", "general_ci", "unicode_520_ci", "bin")
+        self.tables = {name: self.new_columns() for name in TABLES}
+        self.next_id = self.added = 0
+
+    def new_columns(self):
+        kinds = ["integer", "integer", "decimal", "decimal", "text", *self.random.sample(list(TYPES), 4)]
+        return [Column(f"c{i}", kind, self.pick(*TYPES[kind])) for i, kind in enumerate(kinds)]
+
+    def finish(self, text, is_ordered=False, changes=None, may_prepare=True):
+        parameters = [] if may_prepare and self.chance(0.35) else None
+        parts = text.split(MARK)
+        for i in range(1, len(parts), 2):
+            value = self.literals[int(parts[i])]
+            if parameters is not None and self.chance(0.6):
+                parameters.append(value)
+                parts[i] = "?"
+            else:
+                parts[i] = quoted(value)
+        self.literals = []
+        return Statement("".join(parts), parameters, is_ordered, changes)
+
+    def use(self, **aliases):
+        """Brings the columns of tables into scope."""
+        self.columns = {}
+        for alias, table in aliases.items():
+            self.columns.setdefault("integer", []).append(f"{alias}.id")
+            for column in self.tables[table]:
+                self.columns.setdefault(column.kind, []).append(f"{alias}.{column.name}")
+
+    def column_of(self, table, *kinds):
+        return self.pick(*(column for column in self.tables[table] if column.kind in kinds))
+
+    # ---- schemas and data ----
+
+    def setup(self):
+        yield self.finish(f"DROP TABLE IF EXISTS {', '.join(TABLES)}", may_prepare=False)
+        for table, columns in self.tables.items():
+            keys = [f"KEY ({', '.join(column.name for column in self.random.sample(columns, self.pick(1, 1, 2)))})"
+                    for _ in range(self.pick(0, 2, 3))]
+            if self.chance(0.4):
+                keys.append(f"UNIQUE ({self.column_of(table, 'text', 'decimal').name})")
+            elements = ["id INT PRIMARY KEY", *(f"{column.name} {column.type}" for column in columns), *keys]
+            yield self.finish(f"CREATE TABLE {table} ({', '.join(elements)}) COLLATE utf8mb4_{self.collation}",
+                              may_prepare=False)
+            for _ in range(4):
+                yield self.insert(table, "INSERT IGNORE")
+
+    def fitting_value(self, column):
+        if self.chance(0.12):
+            return None
+        if column.kind == "integer":
+            bits = {"TINY": 8, "SMAL": 16, "BIGI": 64}.get(column.type[:4], 32)
+            low = 0 if "UNSIGNED" in column.type else 1 - (1 << bits - 1)
+            return max(low, min(self.value("integer"), (1 << bits - (low < 0)) - 1))
+        if column.kind == "decimal":
+            length, scale = map(int, column.type[8:-1].split(","))
+            whole = self.pick(0, 1, 1, 2, min(length - scale - 1, 20))
+            return self.decimal_value(whole, self.pick(1, scale, scale + 1))
+        return self.value(column.kind)
+
+    def insert(self, table, verb, ending="", reuses_ids=False):
+        rows = []
+        for _ in range(self.pick(1, 2, 3)):
+            self.next_id += 1
+            values = [self.random.randint(1, self.next_id) if reuses_ids else self.next_id,
+                      *map(self.fitting_value, self.tables[table])]
+            rows.append(f"({', '.join(map(self.literal, values))})")
+        return self.finish(f"{verb} INTO {table} VALUES {', '.join(rows)}{ending}", changes=table)
+
+    def alter(self, table):
+        self.added += 1
+        kind = self.pick(*TYPES)
+        column = Column(f"a{self.added}", kind, self.pick(*TYPES[kind]))
+        default = quoted(self.fitting_value(column)).strip("()")
+        self.tables[table].append(column)
+        return self.finish(f"ALTER TABLE {table} ADD {column.name} {column.type} DEFAULT {default}"
+                           f"{self.pick('', f', ADD KEY ({column.name})')}", changes=table, may_prepare=False)
+
+    # ---- changes ----
+
+    def assignments(self, table, prefix=""):
+        def value_for(column):
+            return self.of("exact" if column.kind in ("integer", "decimal") else column.kind, self.pick(0, 1, 2))
+        return ", ".join(f"{prefix}{column.name} = {value_for(column)}"
+                         for column in self.random.sample(self.tables[table], self.pick(1, 1, 2, 3)))
+
+    def change(self):
+        table, other = self.random.sample(TABLES, 2)
+        self.use(**{table: table})
+        number = self.column_of(table, "decimal").name
+        form = self.random.randrange(12)
+        if form < 2:
+            return self.insert(table, "INSERT")
+        if form == 2:
+            return self.insert(table, "INSERT", f" ON DUPLICATE KEY UPDATE {number} = {number} + VALUES({number})",
+                               reuses_ids=True)
+        if form == 3:
+            return self.insert(table, "INSERT IGNORE", reuses_ids=True)
+        if form < 7:
+            sql = (f"UPDATE {table} SET {self.assignments(table)} WHERE {self.condition(1)}"
+                   f" ORDER BY id {self.pick('', 'DESC', 'LIMIT 2')}" if form == 4 else
+                   f"UPDATE {table} SET {self.assignments(table)} WHERE id % 3 = {self.small(0, 2)}")
+        elif form == 7:
+            sql = (f"UPDATE {table} SET {number} = {number} - (SELECT {self.pick('MIN', 'MAX', 'COUNT')}(x.{number})"
+                   f" FROM (SELECT * FROM {table}) x WHERE x.id {self.pick('<', '<=', '<>')} {table}.id)")
+        elif form == 8:
+            sql = f"UPDATE {table} SET id = id + 1 WHERE id > {self.small(0, self.next_id)} ORDER BY id DESC"
+            self.next_id += 1
+        elif form == 9:
+            sql = (f"UPDATE {table} JOIN {other} ON {table}.id % 7 = {other}.id SET {table}.{number} ="
+                   f" {other}.{self.column_of(other, 'integer', 'decimal').name} / 3")
+        elif form == 10:
+            sql = f"DELETE FROM {table} WHERE {self.condition(1)} ORDER BY {number} DESC, id LIMIT 2"
+        else:
+            sql = f"DELETE {table} FROM {table} JOIN {other} ON {table}.c0 = {other}.c1 WHERE {table}.id % 2 = 0"
+        return self.finish(sql, changes=table)
+
+    # ---- queries ----
+
+    def items(self, depth=None):
+        return ", ".join(self.of(self.pick(*KINDS), depth or self.pick(1, 2, 2, 3)) for _ in range(self.pick(1, 2)))
+
+    def aggregate(self):
+        number = self.pick(*self.columns["integer"], *self.columns["decimal"])
+        return self.pick(f"SUM({number})", f"AVG({number})", f"AVG({number}) * 100", f"SUM({number} * {number})",
+                         f"MIN({self.of('exact', 1)})", f"MAX({self.leaf('datetime')})", "COUNT(*)",
+                         f"COUNT(DISTINCT {self.of(self.pick('text', 'integer'), 1)})", f"SUM(DISTINCT {number})",
+                         f"ROUND(SUM({number}) / COUNT(*), 2)", f"GROUP_CONCAT({number} ORDER BY a.id DESC)")
+
+    def related(self, left, right):
+        """A column of each table, of kinds that compare."""
+        kinds = self.pick(("integer", "decimal"), ("text",), ("integer",))
+        return self.column_of(left, *kinds).name, self.column_of(right, *kinds).name
+
+    def query(self):
+        table, other = self.random.sample(TABLES, 2)
+        mine, theirs = self.related(table, other)
+        form = self.random.randrange(14)
+        self.use(**({} if form < 2 else {"a": table}))
+        if form < 2:
+            return self.finish(f"SELECT {self.items()}")
+        if form < 5:
+            return self.finish(f"SELECT a.id, {self.items()} FROM {table} a")
+        if form < 8:
+            order = f"{self.pick(*self.tables[table]).name} {self.pick('', 'DESC')}"
+            return self.finish(f"SELECT a.id FROM {table} a WHERE {self.condition(self.pick(0, 0, 1, 2))}"
+                               f" ORDER BY {order}, id {self.pick('', 'LIMIT 3', 'LIMIT 1, 2')}", True)
+        if form == 8:
+            group = self.pick("", f"GROUP BY {mine}", "GROUP BY a.id % 3 HAVING COUNT(*) > 1")
+            return self.finish(f"SELECT {self.aggregate()}, {self.aggregate()} FROM {table} a {group}")
+        if form == 9:
+            self.use(a=table, b=other)
+            return self.finish(f"SELECT a.id, b.id, {self.items(1)} FROM {table} a {self.pick('', 'LEFT', 'RIGHT')}"
+                               f" JOIN {other} b ON a.{mine} {self.pick('=', '=', '<')} b.{theirs}")
+        if form == 10:
+            # With an index of the column, MariaDB overlooks its NULLs for a value that the column cannot hold.
+            inner = f"SELECT COALESCE(b.{theirs}) FROM {other} b WHERE b.id % 2 = {self.small(0, 1)}"
+            test = self.pick(f"a.{mine} IN ({inner})", f"a.{mine} NOT IN ({inner})",
+                             f"EXISTS ({inner} AND b.{theirs} = a.{mine})",
+                             f"a.{mine} {self.pick(*COMPARISONS[:6])} {self.pick('ANY', 'ALL')} ({inner})",
+                             f"(a.{mine}, a.c0) IN (SELECT b.{theirs}, b.c2 FROM {other} b)")
+            return self.finish(f"SELECT a.id FROM {table} a WHERE {test}")
+        if form == 11:
+            selects = [f"SELECT {self.column_of(name, 'integer', 'decimal').name} FROM {name}" for name in TABLES * 2]
+            sql = selects[0] + "".join(f" {self.pick('UNION', 'UNION ALL', 'EXCEPT', 'INTERSECT')} {select}"
+                                       for select in selects[1:self.pick(2, 3, 4)])
+            return self.finish(sql)
+        number = self.column_of(table, "integer", "decimal").name
+        if form == 12:
+            window = self.pick(f"SUM({number}) OVER (ORDER BY id ROWS 1 PRECEDING)", f"RANK() OVER (ORDER BY {mine})",
+                               f"AVG({number}) OVER (PARTITION BY {mine})", f"LAG({number}) OVER (ORDER BY id)",
+                               f"SUM({number}) OVER (ORDER BY {mine} DESC)")
+            return self.finish(f"SELECT id, {window} FROM {table}")
+        return self.finish(f"SELECT a.id, (SELECT MAX(b.c2) FROM {other} b WHERE b.{theirs} <= a.{mine}) + a.{number}"
+                           f" FROM {table} a")
+
+    def statements(self, count):
+        yield from self.setup()
+        for _ in range(count):
+            draw = self.random.random()
+            yield self.alter(self.pick(*TABLES)) if draw < 0.004 else self.change() if draw < 0.15 else self.query()

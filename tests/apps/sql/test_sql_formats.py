@@ -1,0 +1,96 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: Apache-2.0
+"""A database in each format of leat-sql opens with every row and index.
+
+formats/ holds backups of one database. Format 1 is from release 0.2.0. Never change one. To record a new format:
+
+    test_sql_formats.py --record LEAT_SQL_PROGRAM formats/N
+"""
+import hashlib
+import os
+import shutil
+import sys
+from decimal import Decimal
+
+from clients import HERE, connect, equal, error_of, new_database, rows
+from gateways import Gateway, check, run_gateway_tests
+from members import run, settings
+
+WEIGHTS_SHA256 = "d5dca7556400f55ab74d2d662fe18c3dfe23f688106ee47cc98fbe802903bebd"
+STATEMENTS = [
+    "CREATE TABLE person (id SERIAL KEY, name VARCHAR(20) UNIQUE, code VARCHAR(5) COLLATE utf8mb4_bin, KEY (code))",
+    "CREATE TABLE city (name VARCHAR(20) PRIMARY KEY, tax DECIMAL(4,3) CHECK (tax * 2 < 1), UNIQUE (name(3)))",
+    "CREATE TABLE sale (token BIGINT UNSIGNED PRIMARY KEY, city VARCHAR(20), total DECIMAL(30,2), KEY (total),"
+    " FOREIGN KEY (city) REFERENCES city (name))",
+    "CREATE TABLE plain (a INT, b DATE, KEY (b))",
+    "CREATE VIEW big AS SELECT token FROM sale WHERE total > 1",
+    # In format 1 the first two names differ.
+    "INSERT IGNORE INTO person (name, code) VALUES ('Ștefan', 'a '), ('ștefan', 'a'), ('Ann', 'A')",
+    "INSERT INTO person (id, name) VALUES (50, 'gone')", "DELETE FROM person WHERE id = 50",
+    "INSERT INTO city VALUES ('Άργος', 0.075), ('Zürich', 0.1)",
+    "INSERT INTO sale VALUES (1, 'Άργος', 0.10), (2, 'ZURICH', -1234567890123.45), (3, NULL, 9007199254740993)",
+    "INSERT INTO plain VALUES (1, '2024-02-29')", "ALTER TABLE plain ADD c INT DEFAULT 5",
+]
+
+
+def record(cluster, program, path):
+    gateway = Gateway(cluster.start(), "sql")
+    gateway.program = program
+    new_database(gateway.start(), *STATEMENTS)
+    backup = os.path.join(cluster.dir, "backup")
+    run(gateway.node, "backup", backup, "--database", "db")
+    shutil.make_archive(path, "xztar", backup)
+
+
+def open_format(cluster, number):
+    """Checks what is the same in every format, and returns the gateway."""
+    node, backup = cluster.start(), os.path.join(cluster.dir, "backup")
+    shutil.unpack_archive(os.path.join(HERE, "formats", f"{number}.tar.xz"), backup)
+    run(node, "restore", backup, "--database", "db")
+    gateway = Gateway(node, "sql").start()
+    db = connect(gateway)
+    rows(db, "START TRANSACTION READ ONLY")
+    equal(rows(db, "SELECT total FROM sale ORDER BY total"),
+          [(Decimal("-1234567890123.45"),), (Decimal("0.10"),), (9007199254740993,)])
+    rows(db, "COMMIT")
+    equal(rows(db, "SELECT tax * total FROM city JOIN sale ON city = name WHERE name = 'αργοσ'"),
+          [(Decimal("0.0075"),)])
+    equal(rows(db, "SELECT * FROM big"), [(3,)])
+    equal(rows(db, "SELECT a, c FROM plain WHERE b = '2024-02-29'"), [(1, 5)])
+    for sql, error in (("INSERT INTO city VALUES ('αργώ', 0)", 1062), ("INSERT INTO city VALUES ('Bern', 0.5)", 3819),
+                       ("DELETE FROM city", 1451), ("INSERT INTO person (name) VALUES ('ANN')", 1062),
+                       ("INSERT INTO sale VALUES (18446744073709551615, 'ΑΡΓΟΣ', 1e20)", None),
+                       ("INSERT INTO person (name) VALUES ('Bo')", None)):
+        equal((sql, error_of(rows, db, sql)), (sql, error))
+    equal(rows(db, "SELECT id FROM person WHERE name = 'bo'"), [(51,)])
+    equal(rows(db, "PRAGMA integrity_check"), [("ok",)])
+    return gateway
+
+
+def first_format(cluster):
+    gateway = open_format(cluster, 1)
+    db = connect(gateway)
+    for condition in "name = 'ȘTEFAN'", "code = 'a'":
+        equal(rows(db, f"SELECT name FROM person WHERE {condition} ORDER BY id"), [("Ștefan",), ("ștefan",)])
+    check("unique key 'name' of table 'person' has rows that are now equal" in gateway.said(), gateway.said())
+    check("has duplicates" in rows(db, "SHOW CREATE TABLE person")[0][1], "the definition hides the duplicates")
+    repair = "ALTER TABLE person MODIFY name VARCHAR(20)"
+    equal(error_of(rows, db, repair), 1062)
+    for sql in "DELETE FROM person WHERE id = 2", repair:
+        rows(db, sql)
+    equal(error_of(rows, db, "INSERT INTO person (name) VALUES ('ștefan')"), 1062)
+
+
+def second_format(cluster):
+    check("converting" not in open_format(cluster, 2).said(), "the present format was converted")
+    with open(os.path.join(HERE, "../../../apps/sql/dialect/weights.inc"), "rb") as weights:
+        equal(hashlib.sha256(weights.read()).hexdigest(), WEIGHTS_SHA256)
+
+
+if __name__ == "__main__":
+    tests = [("a database of release 0.2.0 is converted, and keeps rows that are now equal", first_format),
+             ("a database of format 2 opens, and its collations have not changed", second_format)]
+    if sys.argv[1:2] == ["--record"]:
+        arguments, sys.argv[1:] = sys.argv[2:], []
+        tests = [("record a format", lambda cluster: record(cluster, *arguments))]
+    sys.exit(run_gateway_tests([(name, test, settings(1)) for name, test in tests]))

@@ -1,0 +1,90 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: Apache-2.0
+"""leat-sql beside a real MariaDB server: a long comparison, and dumps in both directions."""
+import os
+import random
+import subprocess
+import sys
+
+import compare
+from clients import connect, equal, rows
+from gateways import PATIENCE, Gateway, check, run_gateway_tests, start_gateways
+from cluster import BUILD
+from generator import TABLES, Case
+from oracle import Client, MariaDB
+
+SCHEMA = """
+CREATE TABLE people (id BIGINT UNSIGNED AUTO_INCREMENT PRIMARY KEY, name VARCHAR(20) NOT NULL UNIQUE COMMENT 'it''s',
+    code CHAR(2) COLLATE utf8mb4_bin, photo BLOB, flags BIT(9), size ENUM('s','m') DEFAULT 'm', facts JSON, born YEAR,
+    share FLOAT, seen TIMESTAMP(3) NULL DEFAULT CURRENT_TIMESTAMP(3) ON UPDATE CURRENT_TIMESTAMP(3), KEY (name(3)));
+CREATE TABLE orders (person BIGINT UNSIGNED, token BIGINT UNSIGNED, total DECIMAL(65,30) CHECK (total > 0),
+    FOREIGN KEY (person) REFERENCES people (id) ON DELETE CASCADE) COLLATE utf8mb4_unicode_ci;
+CREATE TABLE link (a INT, b INT);
+CREATE VIEW sums AS SELECT name, SUM(total) AS total FROM people JOIN orders ON person = id GROUP BY name;
+INSERT INTO people VALUES (7, 'Zoë \\\\''😀\\n', 'aB', x'00ff275c0d0a1a', 300, 's', '{"a": [1]}', 1999, 0.1, NOW(3));
+INSERT INTO people (name) VALUES ('gone'), ('Bo');
+DELETE FROM people WHERE name <> 'Zoë \\\\''😀\\n';
+INSERT INTO orders VALUES (7, 18446744073709551615, 12345678901234567890123456789012345.000000000000000000000000000001);
+INSERT INTO link SELECT seq, -seq FROM seq_1_to_120000
+"""
+DEFINITIONS = ("SHOW FULL COLUMNS FROM people", "SHOW FULL COLUMNS FROM orders",
+               "SELECT table_name, auto_increment, table_collation FROM information_schema.tables"
+               " WHERE table_schema = DATABASE() ORDER BY 1")
+
+
+def long_comparison(cluster):
+    seed = int(os.environ.get("LEAT_SQL_SEED", random.randrange(1 << 30)))
+    print(f"# LEAT_SQL_SEED={seed}", flush=True)
+    compare.agree(cluster, seed, 30000)
+
+
+def planted_rounding(cluster):
+    gateway = Gateway(cluster.start(), "sql")
+    gateway.program = os.path.join(BUILD, "tests/apps/sql/leat-sql-planted")
+    comparison = compare.start(cluster, gateway.start()).run(1, 3000, differences_max=1)
+    check(comparison.differences, "the comparison did not notice that halves are rounded to even")
+    print(f"# {comparison.differences[0][:300]}", flush=True)
+
+
+def tool(name, *words, data=None):
+    done = subprocess.run([name, "--no-defaults", "-uroot", *words], input=data, capture_output=True,
+                          timeout=240 * PATIENCE)
+    check(done.returncode == 0 and not done.stderr, f"{name} {words}: {done.stderr[-2000:]}")
+    return done.stdout
+
+
+def contents(connection):
+    client = Client(connection)
+    return {name: sorted(client.query(f"SELECT * FROM {name}"), key=repr)
+            for name in ("people", "orders", "link", "sums", *TABLES)}
+
+
+def dumps(cluster):
+    gateway, = start_gateways(cluster, "sql")
+    mariadb = MariaDB(cluster)
+    at_mariadb, at_leat = [f"-S{mariadb.socket}"], ["-h127.0.0.1", f"-P{gateway.port}"]
+    tool("mariadb", *at_mariadb, "--default-character-set=utf8mb4",
+         data=f"CREATE DATABASE db; USE db;{SCHEMA}".encode())
+    source = Client(mariadb.connect())
+    for statement in Case(1).setup():
+        compare.outcome(source, statement)
+    expected = contents(source.connection)
+    tool("mariadb", *at_leat, data=tool("mariadb-dump", *at_mariadb, "--databases", "db"))
+    equal(contents(connect(gateway)), expected)
+    for options in [], ["--single-transaction", "--routines", "--events", "--hex-blob"]:
+        tool("mariadb", *at_mariadb, data=b"DROP DATABASE IF EXISTS back; CREATE DATABASE back")
+        tool("mariadb", *at_mariadb, "back", data=tool("mariadb-dump", *at_leat, *options, "db"))
+        back = mariadb.connect("back")
+        equal(contents(back), expected)
+        for sql in DEFINITIONS:
+            equal(rows(back, sql), rows(source.connection, sql))
+    tool("mariadb", *at_leat, data=tool("mariadb-dump", *at_leat, "--add-drop-database", "--databases", "db"))
+    equal(contents(connect(gateway)), expected)
+
+
+if __name__ == "__main__":
+    sys.exit(run_gateway_tests([
+        ("generated statements with a fresh seed give MariaDB's answers", long_comparison, {"count": 1}),
+        ("the comparison finds a planted wrong rounding", planted_rounding, {"count": 1}),
+        ("a database goes from MariaDB to Leat and back by mariadb-dump", dumps, {"count": 1}),
+    ]))
