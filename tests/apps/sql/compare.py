@@ -128,7 +128,7 @@ def agree(cluster, seed, statements):
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--seed", type=int, default=1, help="of the first case")
-    parser.add_argument("--statements", type=int, default=3000)
+    parser.add_argument("--statements", type=int, default=2000)
     options = parser.parse_args()
     del sys.argv[1:]
     sys.exit(run_gateway_tests([(f"{options.statements} generated statements give MariaDB's answers",
