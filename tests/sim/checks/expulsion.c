@@ -88,9 +88,10 @@ static bool can_be_told(unsigned node, unsigned by)
 {
     const struct node_worker *worker = first_worker(node), *teller = first_worker(by);
     return teller && !has_left(by) && !cluster_is_out(&cluster.nodes[by]) &&
-           !cluster.nodes[by].host.hurt && !cluster.nodes[node].host.hurt &&
-           !network.links[node][by].cut && !network.links[by][node].cut && lists(worker, by) &&
-           lists(worker, node) && !worker->peers.sealer == !teller->peers.sealer;
+           !cluster.nodes[by].has_moved && !cluster.nodes[by].host.hurt &&
+           !cluster.nodes[node].host.hurt && !network.links[node][by].cut &&
+           !network.links[by][node].cut && lists(worker, by) && lists(worker, node) &&
+           !worker->peers.sealer == !teller->peers.sealer;
 }
 
 bool expulsion_is_complete(const char **ret_why)
