@@ -89,11 +89,11 @@ class Leat(Stream):
 
     def run(self, point: Point, warm: float, seconds: float) -> Figures:
         leader = self.wait(self.leader, "a leader")
+        host = leader % len(NODES) + 1 if point.at_follower else leader
         before_s = self.servers_cpu_s()
-        seen = self.logbench("append", "--attach", self.socket(leader % len(NODES) + 1 if point.at_follower else leader),
-                             "--ack", self.ack, "--size", point.size, "--inflight", point.inflight,
-                             *(("--rate", point.rate) if point.rate else ()), "--warm", warm, "--seconds", seconds,
-                             "--no-limits")[0]
+        seen = self.logbench("append", "--attach", self.socket(host), "--ack", self.ack, "--size", point.size,
+                             "--inflight", point.inflight, *(("--rate", point.rate) if point.rate else ()),
+                             "--warm", warm, "--seconds", seconds, "--no-limits")[0]
         return {**seen, **{f"{name}_us": seen["latency_us"][name] for name in ("p50", "p99", "p999", "max")},
                 "servers_cpu_s": (self.servers_cpu_s() - before_s) * seconds / (warm + seconds),
                 "client_cpu_s": seen["client_cpu_seconds"]}
