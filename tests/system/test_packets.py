@@ -183,7 +183,7 @@ def send(raw, frames, seconds, a_second):
     """`frames` in turn at a rate; returns how many were sent."""
     begin, sent = time.monotonic(), 0
     while time.monotonic() < begin + seconds:
-        while sent < (time.monotonic() - begin) * a_second:
+        while sent < min(time.monotonic() - begin, seconds) * a_second:
             try:
                 raw.send(frames[sent % len(frames)])
             except OSError:  # the queue is full
