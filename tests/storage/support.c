@@ -260,7 +260,8 @@ void rig_append_frame(struct rig *rig, uint32_t index, struct leat_frame frame, 
 
 void rig_append(struct rig *rig, uint32_t index, uint32_t payload_bytes)
 {
-    static uint8_t payload[64 << 10], both[sizeof(payload)];
+    static uint8_t payload[2 * LEAT_PLACE_BYTES_MAX], both[sizeof(payload)];
+    assert_true(payload_bytes <= sizeof(payload));
     memset(payload, (int)(rig->session_time_ns * 31 + 1), payload_bytes);
     if (!rig->shares_frames || payload_bytes % 8 != 0 || payload_bytes < 16) {
         rig_append_payload(rig, index, payload, payload_bytes);
