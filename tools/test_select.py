@@ -20,6 +20,8 @@ Tests = dict[str, list[str]]  # the command of each test, with paths relative to
 
 LINTERS = ["style", "docs", "lint"]
 ENGINE_TESTS = ["layers", "sim seeds", "sim calls", "planted bugs match*", "bench budget", "system append"]
+STORAGE_TESTS = [*ENGINE_TESTS, "storage_*", "format tables", "fuzz *", "system storage", "compat data"]
+NODE_TESTS = [*ENGINE_TESTS, "node-*", "client *", "fuzz *", "sim transactions"]
 # Patterns of test names, by the first prefix that matches. Any other file outside tests/ selects every test.
 TESTS_BY_PREFIX = {
     "README.md": ["guide", "apps in a local cluster"],
@@ -30,14 +32,19 @@ TESTS_BY_PREFIX = {
     "crypto/": [*ENGINE_TESTS, "node-tls", "node-seal", "sim encryption", "system encryption", "system cert"],
     "dataplane/": [*ENGINE_TESTS, "dataplane-*", "format tables", "fuzz wire", "fuzz ethernet", "system udp"],
     "replication/": [*ENGINE_TESTS, "replication_*", "sim transactions", "system failure"],
-    "storage/": [*ENGINE_TESTS, "storage_*", "format tables", "fuzz *", "system storage", "compat data"],
-    "node/": [*ENGINE_TESTS, "node-*", "client *", "fuzz *", "sim transactions", "system logs", "system membership"],
+    "storage/write/": [*STORAGE_TESTS, "system write_path", "system disk"],
+    "storage/background/": [*STORAGE_TESTS, "system repair", "system space"],
+    "storage/": STORAGE_TESTS,
+    "node/txn/": [*NODE_TESTS, "system txn*", "system bank"],
+    "node/secure/": [*NODE_TESTS, "sim encryption", "system encryption"],
+    "node/": [*NODE_TESTS, "system logs", "system membership"],
     "client/": [*ENGINE_TESTS, "client *", "compat abi", "system topics", "system txn", "system consumers"],
     "include/": [*ENGINE_TESTS, "client *", "compat abi", "package"],
     "apps/sql/": ["layers", "apps sql*", "fuzz mysql", "fuzz dialect", "compat gateways"],
     "apps/kv/": ["layers", "apps kv*", "fuzz resp", "compat gateways"],
     "apps/": ["layers", "apps *", "compat gateways"],
     "tools/cli/backup/": ["layers", "system backup*", "compat data"],
+    "tools/cli/doctor/": ["layers", "system setup", "system encryption", "compat interfaces"],
     "tools/cli/": ["layers", "client cli", "system cli", "system json", "system *_input", "compat interfaces", "guide"],
     "tools/daemon/": ["layers", "system metrics", "system environment", "system bad_input"],
     "tools/demo.sh": ["system demo"],
