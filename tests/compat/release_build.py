@@ -18,22 +18,24 @@ def call(*words, cwd):
     check(done.returncode == 0, f"{' '.join(map(str, words))}: {done.stdout[-2000:]} {done.stderr[-2000:]}")
 
 
-def release_build(commit):
-    """The folder that has PROGRAMS. $LEAT_RELEASE_<commit> may name one that exists."""
+def release_build(commit, programs=PROGRAMS):
+    """The folder that has `programs`. $LEAT_RELEASE_<commit> may name one that exists."""
     variable, root = f"LEAT_RELEASE_{commit}", HERE.parent.parent
     if variable in os.environ:
         return Path(os.environ[variable]).resolve()
     source = Path(BUILD, f"release-{commit}").resolve()
     with open(f"{source}.lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        if not (source / "built").exists():
+        if not (source / "configured").exists():
             if subprocess.run(["git", "cat-file", "-e", commit], cwd=root, capture_output=True).returncode != 0:
                 raise Skip(f"needs commit {commit} in the git history, or a build of it in ${variable}")
             shutil.rmtree(source, ignore_errors=True)
             source.mkdir()
             call("git", "archive", "--output", source / "source.tar", commit, cwd=root)
             call("tar", "-xf", "source.tar", cwd=source)
-            call("meson", "setup", FOLDER, "-Dtests=true", "-Doptimization=2", "-Ddebug=false", cwd=source)
-            call("ninja", "-C", FOLDER, *PROGRAMS, cwd=source)
-            (source / "built").touch()
+            has_option = "'tests'" in (source / "meson_options.txt").read_text(encoding="utf-8")
+            call("meson", "setup", FOLDER, *["-Dtests=true"] * has_option, "-Doptimization=2", "-Ddebug=false",
+                 cwd=source)
+            (source / "configured").touch()
+        call("ninja", "-C", FOLDER, *programs, cwd=source)
     return source / FOLDER
