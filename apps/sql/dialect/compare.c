@@ -55,7 +55,7 @@ static const char *number_side(struct translator *translator, struct expression 
     if (other_kind == KIND_INTEGER && (kind > KIND_REAL || (other.column && has_bound(mine))))
         return integer_bound(translator, mine);
     if (kind != KIND_REAL && other_kind != KIND_REAL)
-        return as_type(translator, as_shown(translator, mine), (struct type){.kind = KIND_DECIMAL});
+        return as_type(translator, mine, (struct type){.kind = KIND_DECIMAL});
     struct type merged = type_merge(mine.type, other.type);
     const char *sql = as_real(translator, mine).sql;
     return merged.is_fixed ? format(translator->parser, "leat_round(%s, %u, 0)", sql, merged.scale)
@@ -138,6 +138,11 @@ static struct pair pair_of(struct translator *translator, struct expression left
 struct expression expression_compare(struct translator *translator, const char *symbol,
                                      struct expression left, struct expression right)
 {
+    /* MariaDB compares two exact numbers as they are shown, but not in IN, BETWEEN or CASE. */
+    if (left.type.kind != KIND_REAL && right.type.kind != KIND_REAL) {
+        left = as_shown(translator, left);
+        right = as_shown(translator, right);
+    }
     struct pair pair = pair_of(translator, left, right);
     return (struct expression){
         format(translator->parser, "(%s %s %s)", pair.left, symbol, pair.right),
