@@ -5,6 +5,7 @@
 #include "base/base_frame.h"
 #include "base/control.h"
 #include "dataplane/wire.h"
+#include "dataplane/wire_items.h"
 #include "field.h"
 #include "storage/format.h"
 
