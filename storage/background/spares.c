@@ -100,10 +100,21 @@ enum spares_left spares_shrink(struct leat_storage *storage, uint32_t index)
     return own->unlinked_pos < kept_pos ? SPARES_LEFT : SPARES_NONE_LEFT;
 }
 
+/* The room that storage reports includes the spares, but other programs cannot use them. */
+static bool spares_space_is_short(const struct leat_storage *storage)
+{
+    uint64_t wanted_bytes = leat_storage_disk_bytes(storage) / SHORT_SHARE;
+    for (uint32_t i = 0; i <= storage->background.known_last; i++) {
+        const struct log *log = &storage->logs[i];
+        if (log->background.known && spares_end(log) > log->background.unlinked_pos)
+            wanted_bytes += spares_end(log) - log->background.unlinked_pos;
+    }
+    return leat_storage_room_bytes(storage) < wanted_bytes;
+}
+
 void spares_review(struct leat_storage *storage)
 {
-    storage->background.space_is_short =
-        leat_storage_room_bytes(storage) < leat_storage_disk_bytes(storage) / SHORT_SHARE;
+    storage->background.space_is_short = spares_space_is_short(storage);
     for (uint32_t i = 0; i <= storage->background.known_last; i++) {
         struct log *log = &storage->logs[i];
         if (!log->background.known)

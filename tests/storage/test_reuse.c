@@ -401,6 +401,13 @@ static void a_busy_log_keeps_more_spares(void **state)
     assert_int_equal(spares_kept(rig, 100, false), 6);
     assert_int_equal(spares_kept(rig, 4, false), 4);
     assert_int_equal(spares_kept(rig, 0, false), 2);
+    atomic_store(&rig->storage->shared.disk_bytes, 100 * RIG_SEGMENT);
+    atomic_store(&rig->storage->shared.room_bytes, 8 * RIG_SEGMENT); /* with the two spares */
+    spares_review(rig->storage);
+    assert_false(rig->storage->background.space_is_short);
+    atomic_store(&rig->storage->shared.room_bytes, 6 * RIG_SEGMENT);
+    spares_review(rig->storage);
+    assert_true(rig->storage->background.space_is_short);
     assert_int_equal(spares_kept(rig, 100, true), 0);
 }
 
