@@ -12,8 +12,8 @@
 #define STOLEN_FIELD      8u /* of the first line of /proc/stat */
 #define STOLEN_SHARE_MOST 0.01
 
-/* The process' place in the unified hierarchy, or "". */
-static void cgroup_of(pid_t pid, char group[DOCTOR_TEXT_BYTES])
+/* The process' place in the hierarchy whose line in /proc contains `marker`, or "". */
+static void cgroup_of(pid_t pid, const char *marker, char group[DOCTOR_TEXT_BYTES])
 {
     char line[DOCTOR_TEXT_BYTES];
     (void)snprintf(line, sizeof(line), pid != 0 ? "/proc/%d/cgroup" : "/proc/self/cgroup",
@@ -21,29 +21,37 @@ static void cgroup_of(pid_t pid, char group[DOCTOR_TEXT_BYTES])
     FILE *file = fopen(line, "re");
     group[0] = 0;
     while (file && fgets(line, sizeof(line), file)) {
-        if (strncmp(line, "0::", 3) == 0)
-            (void)snprintf(group, DOCTOR_TEXT_BYTES, "%.*s", (int)strcspn(line + 3, "\n"),
-                           line + 3);
+        const char *found = strstr(line, marker);
+        const char *path = strchr(line, '/');
+        if (found && path && found < path)
+            (void)snprintf(group, DOCTOR_TEXT_BYTES, "%.*s", (int)strcspn(path, "\n"), path);
     }
     if (file)
         (void)fclose(file);
 }
 
 /* A quota of any ancestor applies too. */
-static bool has_quota(pid_t pid)
+static bool hierarchy_has_quota(pid_t pid, const char *marker, const char *mount, const char *name)
 {
     char group[DOCTOR_TEXT_BYTES];
     char quota[DOCTOR_TEXT_BYTES];
-    cgroup_of(pid, group);
+    cgroup_of(pid, marker, group);
     for (;;) {
-        if (doctor_read(quota, CGROUPS "%s/cpu.max", group) && strtol(quota, NULL, 10) > 0)
+        if (doctor_read(quota, "%s%s/%s", mount, group, name) && strtol(quota, NULL, 10) > 0)
             return true;
         char *last = strrchr(group, '/');
         if (!last)
-            break;
+            return false;
         *last = 0;
     }
-    return doctor_read(quota, CGROUPS "/cpu/cpu.cfs_quota_us") && strtol(quota, NULL, 10) > 0;
+}
+
+/* Version 1 mounts its CPU controller alone, or together with cpuacct. */
+static bool has_quota(pid_t pid)
+{
+    return hierarchy_has_quota(pid, "0::", CGROUPS, "cpu.max") ||
+           hierarchy_has_quota(pid, ":cpu:", CGROUPS "/cpu", "cpu.cfs_quota_us") ||
+           hierarchy_has_quota(pid, ":cpu,", CGROUPS "/cpu", "cpu.cfs_quota_us");
 }
 
 /* Of the time since boot in which a processor had work. */
