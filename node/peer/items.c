@@ -10,7 +10,8 @@
 #include "peers.h"
 
 /* A longer payload costs more to copy and checksum than a header of its own does. */
-#define ITEM_PAYLOAD_BYTES_MAX 1536u
+#define ITEM_PAYLOAD_BYTES_MAX  1536u
+#define ITEMS_SILENT_HEARTBEATS 2u
 
 struct logs_head {
     struct leat_wire_header header;
@@ -31,7 +32,8 @@ static void items_send(struct peer_table *peers, unsigned index)
     peers->has_items &= ~(1ULL << index);
 }
 
-/* Sends what was collected. False: not even an empty message would hold so many bytes. */
+/* Sends what was collected. False: not even an empty message would hold so many bytes, or the peer
+ * is silent, and may be starting an older release. */
 __attribute__((noinline)) static bool items_begin(struct peer_table *peers, unsigned index,
                                                   unsigned worker, uint64_t to_incarnation,
                                                   uint32_t item_bytes)
@@ -39,6 +41,9 @@ __attribute__((noinline)) static bool items_begin(struct peer_table *peers, unsi
     struct node_items *items = &peers->all[index].items;
     if (items->used_bytes > 0)
         items_send(peers, index);
+    if (peers->env->now_ns - peers->all[index].links[worker].heard_ns >
+        ITEMS_SILENT_HEARTBEATS * peers->env->config->heartbeat_ns)
+        return false;
     uint32_t room_bytes = path_datagram_bytes(peers, index) - (uint32_t)sizeof(struct logs_head);
     if (room_bytes > sizeof(items->bytes))
         room_bytes = sizeof(items->bytes);

@@ -18,6 +18,8 @@
 #define INCARNATION    77u
 
 static struct {
+    struct leat_config config;
+    struct node_env env;
     struct peer_table peers;
     uint32_t datagram_bytes;
     unsigned sent, last_worker;
@@ -66,6 +68,10 @@ static int setup(void **state)
 {
     (void)state;
     rig.sent = 0;
+    rig.config.heartbeat_ns = 1000;
+    rig.env.config = &rig.config;
+    rig.env.now_ns = 2000;
+    rig.peers.env = &rig.env;
     rig.datagram_bytes = DATAGRAM_BYTES;
     rig.peers.collects_items = true;
     rig.peers.all[PEER].worker_count = 1;
@@ -156,6 +162,13 @@ static void a_peer_of_an_older_release_gets_none(void **state)
     assert_int_equal(rig.sent, 0);
 }
 
+static void a_silent_peer_gets_none(void **state)
+{
+    (void)state;
+    rig.env.now_ns++;
+    assert_false(add(2, acknowledgement()));
+}
+
 static void a_logs_other_message_does_not_overtake_its_item(void **state)
 {
     struct leat_message asks = append_of(8), vote = {.kind = LEAT_MESSAGE_VOTE_REQUEST};
@@ -203,6 +216,7 @@ int main(void)
         TEST(items_give_the_same_messages_back),
         TEST(sixty_four_acknowledgements_take_four_datagrams),
         TEST(a_peer_of_an_older_release_gets_none),
+        TEST(a_silent_peer_gets_none),
         TEST(a_logs_other_message_does_not_overtake_its_item),
         TEST(a_message_has_one_worker_and_one_incarnation),
         TEST(a_short_path_takes_what_fits),
