@@ -9,6 +9,7 @@ SECTOR_BYTES = 512
 PROBE_PAUSE_S = 0.02
 STALL_S = 0.04  # a host with a CPU quota stops the machine for about half of that
 PATIENCE_S = 30
+CALM_S, CALM_AFTER_DELETION_S = 1, 3
 
 
 def written_bytes(folder: str) -> int | None:

@@ -9,8 +9,7 @@ from collections.abc import Iterable
 from typing import Any
 
 import disk
-from loads import (CALM_AFTER_DELETION_S, FULL, LIGHT, ONE_CORE, POINTS, RETENTION_BYTES, SINGLE, STEADY,
-                   STEADY_RETAINED, Point, Stream)
+from loads import FULL, LIGHT, ONE_CORE, POINTS, RETENTION_BYTES, SINGLE, STEADY, STEADY_RETAINED, Point, Stream
 from systems import Failed
 from workload import Figures, call
 
@@ -110,7 +109,7 @@ class LeatDurable(Leat):
     name, points = "leat-durable", POINTS
 
     def own_cluster(self, *words: object) -> list[Any]:
-        disk.wait_until_calm(self.folder, CALM_AFTER_DELETION_S)
+        disk.wait_until_calm(self.folder, disk.CALM_AFTER_DELETION_S)
         return self.logbench(*words, "--no-pin")
 
     def rows(self) -> Iterable[tuple[str, Figures]]:

@@ -9,7 +9,6 @@ from systems import Failed
 from workload import Contender, Figures
 
 RETENTION_BYTES = 128 << 20
-CALM_S, CALM_AFTER_DELETION_S = 1, 3
 
 
 class Point(NamedTuple):
@@ -71,8 +70,7 @@ class Stream(Contender):
                 is_retained = True
                 self.retain()
                 figures_of(self.run(FULL, 0, self.options.seconds))  # deletes the backlog
-            follows_deletion = is_retained or point == self.points[0]
-            disk.wait_until_calm(self.folder, CALM_AFTER_DELETION_S if follows_deletion else CALM_S)
+            disk.wait_until_calm(self.folder, disk.CALM_AFTER_DELETION_S if is_retained else disk.CALM_S)
             figures = figures_of(self.run(point, self.options.warm, self.options.seconds))
             if (left_bytes := disk.flush(self.folder)) is not None:
                 figures["left"] = left_bytes / 1e6

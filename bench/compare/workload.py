@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the fixed sets of bench/compare.sh share: a run's options, rounds in turn, and tables of medians."""
 import argparse
-import os
 import shutil
 import statistics
 import subprocess
@@ -10,6 +9,7 @@ import tempfile
 from collections.abc import Iterable, Sequence
 from typing import Any
 
+import disk
 from systems import Failed, System
 
 Figures = dict[str, float]
@@ -49,8 +49,8 @@ def run_rounds(options: argparse.Namespace, kinds: Sequence[type[Contender]], re
         for kind in [*kinds[first:], *kinds[:first]]:
             folder = tempfile.mkdtemp(prefix="leat-compare-", dir=options.directory)
             system = kind(options, folder)
-            os.sync()
             try:
+                disk.wait_until_calm(folder, disk.CALM_AFTER_DELETION_S)
                 for row, figures in system.rows():
                     results.setdefault((kind.name, row), []).append(figures)
                     shown = ", ".join(f"{name} {value:,.1f}" for name, value in figures.items())
