@@ -130,7 +130,7 @@ run_tests() {
   local stage=$1 folder=$build_root/$2 kind listed tests only='' left_out=''
   wanted "$stage" || return 0
   if [ "$mode" = --changed ]; then only=$(select_tests tests); fi
-  if [ "$mode $stage" = "--all slow" ]; then left_out=$(select_tests left-out); fi
+  if [ "$mode" = --all ] && [ "$stage" != short ]; then left_out=$(select_tests left-out); fi
   [ -n "$only$left_out" ] || floors+=(--must "$stage") # a floor is for a whole stage
   mkdir -p "$results/$stage/meson-logs"
   for kind in "${@:3}"; do

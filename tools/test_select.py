@@ -4,7 +4,7 @@
 
   tests     the tests for --changed: those of the changed folders, and the linters
   stages    the stages for --all: those whose inputs changed
-  left-out  the tests of the stage "slow" that --all leaves out, because their inputs did not change
+  left-out  the slow and sanitized tests that --all leaves out, because their inputs did not change
 """
 import argparse
 import json
@@ -66,12 +66,29 @@ STAGE_INPUTS = {
     "chaos": (*ENGINE, "tools/cli/", "tools/daemon/", "tests/chaos/", "tests/system/"),
     "fuzz": (*ENGINE, "apps/", "tests/fuzz/", "tests/limits/", "tests/client/", "tests/node/", "tests/storage/"),
 }
-# The most expensive tests of the stage "slow". Its other tests always run.
+NODES = (*ENGINE, "tools/cli/", "tools/daemon/", "tests/system/")
+GATEWAYS = (*NODES, "apps/gateway/", "apps/service/", "apps/meson.build", "examples/", "tests/apps/*.*")
+SQL = (*GATEWAYS, "apps/sql/", "tests/apps/sql/")
+KV = (*GATEWAYS, "apps/kv/")
+# What the tests of the stages "slow" and "sanitized" depend on, by the first pattern that matches a test's name.
+# A test that no pattern matches always runs.
 SLOW_TEST_INPUTS = {
     "explorer*": ("tests/explorer/",),
     "pci-guest*": ("dataplane/", "tools/daemon/", "tools/cli/doctor/", "tests/pci/", "tests/dataplane/"),
     "deploy": ("deploy/", "debian/", "docs/deployment.md", "tests/deploy/", "tools/package.sh", "tools/daemon/"),
     "bench logbench": ("bench/", "tests/bench/"),
+    "bench *": (*NODES, "bench/", "tests/bench/"),
+    "apps sql*": SQL,
+    "apps kv*": KV,
+    "system demo*": (*NODES, "tools/demo.sh"),
+    "system *": NODES,
+    "operations*": (*NODES, "tests/chaos/"),
+    "chaos harness": (*NODES, "tests/chaos/"),
+    "compat *": (*NODES, "apps/", "tests/compat/"),
+    "sim *": STAGE_INPUTS["sim"],
+    "dataplane-*": (*ENGINE, "tests/dataplane/"),
+    "replication_*": (*ENGINE, "tests/replication/", "tests/traces/"),
+    "storage_*": (*ENGINE, "tests/storage/", "tests/limits/"),
 }
 
 
@@ -101,8 +118,9 @@ def affected_tests(changed: list[str], tests: Tests) -> list[str]:
 
 
 def touches(changed: list[str], inputs: tuple[str, ...]) -> bool:
-    return any(path.startswith(inputs + EVERY_STAGE) and (path in inputs or not path.endswith(".md"))
-               for path in changed)
+    """An input is a prefix of paths, or a pattern for the files directly in one folder."""
+    return any((path.startswith(inputs + EVERY_STAGE) or any(Path(path).match(name) for name in inputs if "*" in name))
+               and (path in inputs or not path.endswith(".md")) for path in changed)
 
 
 def affected_stages(changed: list[str]) -> list[str]:
@@ -110,8 +128,10 @@ def affected_stages(changed: list[str]) -> list[str]:
 
 
 def left_out(changed: list[str], tests: Tests) -> list[str]:
-    return [name for pattern, inputs in SLOW_TEST_INPUTS.items() if not touches(changed, inputs)
-            for name in tests if fnmatchcase(name, pattern)]
+    def is_left_out(name: str) -> bool:
+        inputs = next((inputs for pattern, inputs in SLOW_TEST_INPUTS.items() if fnmatchcase(name, pattern)), None)
+        return inputs is not None and not touches(changed, inputs)
+    return [name for name in tests if is_left_out(name)]
 
 
 def main() -> int:

@@ -25,7 +25,7 @@ def the_tables_name_what_exists(_folder: str) -> None:
                if not matching(TESTS, pattern)]
     prefixes = {*selection.TESTS_BY_PREFIX, *selection.EVERY_STAGE}.union(*selection.STAGE_INPUTS.values(),
                                                                           *selection.SLOW_TEST_INPUTS.values())
-    unknown += [prefix for prefix in prefixes if not any(ROOT.glob(prefix + "*"))]
+    unknown += [prefix for prefix in prefixes if not any(ROOT.glob(prefix.rstrip("*") + "*"))]
     assert not unknown, unknown
 
 
@@ -51,6 +51,12 @@ def stages_follow_their_inputs(_folder: str) -> None:
     assert {"deploy", "explorer", "pci-guest"} <= set(selection.left_out(["node/node.c"], TESTS))
     assert "deploy" not in selection.left_out(["docs/deployment.md"], TESTS)
     assert not selection.left_out(["meson.build"], TESTS)
+    after_node = set(selection.left_out(["node/node.c"], TESTS))
+    assert not {"system txn, slow", "apps sql_faults", "storage_again"} & after_node
+    after_sql = set(selection.left_out(["apps/sql/server/main.c", "tests/apps/sql/compare.py"], TESTS))
+    assert {"system txn, slow", "apps kv_history", "sim small ring"} <= after_sql
+    assert not {"apps sql_faults", "compat upgrade", "lint, every file analyzed"} & after_sql
+    assert not {"apps sql_faults", "apps kv_history"} & set(selection.left_out(["tests/apps/gateways.py"], TESTS))
 
 
 def git_reports_every_kind_of_change(folder: str) -> None:
