@@ -7,7 +7,7 @@ public_client_dep = declare_dependency(link_with: libleat.get_static_lib(), incl
 
 inc_service = include_directories('service/include')
 service_sources = files('service/append.c', 'service/barrier.c', 'service/host.c', 'service/replay.c',
-  'service/snapshot.c')
+  'service/snapshot.c', 'service/witness.c')
 libservice = shared_library('leat-service', service_sources, include_directories: [inc_leat, inc_service],
   link_with: libleat.get_shared_lib(), dependencies: [apps_crypto_dep, threads_dep],
   version: '0.1.0', soversion: '0', install: true)
@@ -26,7 +26,7 @@ gateway_core_dep = declare_dependency(include_directories: inc_gateway,
     include_directories: inc_gateway))
 gateway_deps = [gateway_core_dep, service_dep, uv_dep, dependency('libssl'), yaml_dep, http_dep, systemd_dep]
 gateway_dep = declare_dependency(include_directories: inc_gateway, compile_args: version_args,
-  link_with: static_library('gateway', 'gateway/connection.c',
+  link_with: static_library('gateway', 'gateway/connection.c', 'gateway/health.c',
     'gateway/login.c', 'gateway/logs.c', 'gateway/main.c',
     'gateway/metrics.c', 'gateway/options.c', 'gateway/process.c', 'gateway/tls.c',
     'gateway/user_command.c', 'gateway/users.c',

@@ -4,7 +4,8 @@
  * (main.c) then gives input to the program and sends the output, with one write for each.
  *
  * A closing connection sends its output and a FIN, and discards input until the peer closes too.
- * Otherwise a reset could destroy the last reply.
+ * Otherwise a reset could destroy the last reply. If the peer closes first, a program with
+ * `is_working` still gets the remaining input, and its replies are sent for as long as they can be.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -14,6 +15,7 @@
 #include "gateway_private.h"
 
 #define READ_BYTES   (64u << 10) /* also the input limit while paused, and before a login */
+#define TURN_BYTES   (1u << 20)  /* of a connection's input in one turn */
 #define CLOSE_MS     5000u
 #define REFUSALS_MAX 64u /* refused connections that linger */
 #define KEEPALIVE_S  60u
@@ -50,10 +52,35 @@ void gateway_close(struct gateway_connection *connection)
     connection_touch(connection);
 }
 
-static void connection_break(struct gateway_connection *connection)
+void gateway_abort(struct gateway_connection *connection)
 {
     connection->is_broken = true;
     gateway_close(connection);
+}
+
+/* The peer takes no more output. */
+static void peer_lose(struct gateway_connection *connection)
+{
+    connection->is_deaf = true;
+    connection_touch(connection);
+    if (!gateway_program->is_working || connection->is_closing)
+        gateway_abort(connection);
+}
+
+/* The peer has closed, and nothing is left to do for it. */
+static bool is_finished(const struct gateway_connection *connection)
+{
+    if (!connection->is_at_eof)
+        return false;
+    return !connection->session || !gateway_program->is_working ||
+           !(connection->login || (connection->has_input && !connection->is_paused) ||
+             gateway_program->is_working(connection->session));
+}
+
+void gateway_review(struct gateway_connection *connection)
+{
+    if (connection->is_at_eof)
+        connection_touch(connection);
 }
 
 static void session_end(struct gateway_connection *connection)
@@ -97,7 +124,21 @@ size_t gateway_unsent_bytes(const struct gateway_connection *connection)
 
 bool gateway_is_congested(const struct gateway_connection *connection)
 {
-    return gateway_unsent_bytes(connection) >= GATEWAY_OUTPUT_BYTES;
+    size_t bytes = gateway_unsent_bytes(connection);
+    return bytes >= GATEWAY_OUTPUT_BYTES &&
+           (bytes >= gateway_program->output_bytes || !gateway_is_logged_in(connection));
+}
+
+static size_t unread_bytes(const struct gateway_connection *connection)
+{
+    return connection->input.length - connection->consumed;
+}
+
+/* Its peer may be unable to read before it has written everything. */
+static bool reads_ahead(const struct gateway_connection *connection)
+{
+    return gateway_program->ahead_bytes > 0 && gateway_is_congested(connection) &&
+           gateway_is_logged_in(connection);
 }
 
 static bool takes_input(const struct gateway_connection *connection)
@@ -124,7 +165,7 @@ static void on_read(uv_stream_t *stream, ssize_t length, const uv_buf_t *buffer)
         connection->is_reading = false;
         uv_read_stop(stream);
         if (length != UV_EOF)
-            connection_break(connection);
+            peer_lose(connection);
         return;
     }
     gateway_counters.received_bytes += (uint64_t)length;
@@ -136,8 +177,8 @@ static void on_read(uv_stream_t *stream, ssize_t length, const uv_buf_t *buffer)
     else if (!tls_decrypt(connection, buffer->base, (size_t)length))
         gateway_close(connection);
     if (connection->input.has_failed)
-        connection_break(connection);
-    if (connection->input.length >= READ_BYTES) { /* the turn decides whether to read on */
+        gateway_abort(connection);
+    if (unread_bytes(connection) >= READ_BYTES) { /* the turn decides whether to read on */
         connection->is_reading = false;
         uv_read_stop(stream);
     }
@@ -145,16 +186,18 @@ static void on_read(uv_stream_t *stream, ssize_t length, const uv_buf_t *buffer)
 
 static void reading_update(struct gateway_connection *connection)
 {
-    bool reads = !connection->is_at_eof &&
-                 (connection->is_closing || connection->input.length < READ_BYTES ||
-                  (takes_input(connection) && !connection->has_input));
+    bool reads =
+        !connection->is_at_eof &&
+        (connection->is_closing || unread_bytes(connection) < READ_BYTES ||
+         (reads_ahead(connection) && unread_bytes(connection) < gateway_program->ahead_bytes) ||
+         (takes_input(connection) && !connection->has_input));
     if (reads == connection->is_reading)
         return;
     connection->is_reading = reads;
     if (!reads)
         uv_read_stop((uv_stream_t *)&connection->tcp);
     else if (uv_read_start((uv_stream_t *)&connection->tcp, on_allocate, on_read) != 0)
-        connection_break(connection);
+        gateway_abort(connection);
 }
 
 static void tls_begin(struct gateway_connection *connection)
@@ -172,22 +215,27 @@ static void tls_begin(struct gateway_connection *connection)
 static void input_give(struct gateway_connection *connection)
 {
     struct gateway_buffer *input = &connection->input;
-    while (connection->has_input && takes_input(connection)) {
-        size_t length = input->length - connection->consumed;
+    for (size_t given = 0;
+         given < TURN_BYTES && connection->has_input && takes_input(connection);) {
+        size_t length = unread_bytes(connection);
         size_t used = length == 0
                           ? 0
                           : gateway_program->input(connection->session,
                                                    input->bytes + connection->consumed, length);
         connection->consumed += used;
+        given += used;
         if (connection->wants_tls)
             tls_begin(connection);
         else if (used == 0 && takes_input(connection))
             connection->has_input = false;
     }
-    gateway_buffer_drop(input, connection->consumed);
-    connection->consumed = 0;
+    if (connection->consumed >=
+        unread_bytes(connection)) { /* so that a byte moves once, on average */
+        gateway_buffer_drop(input, connection->consumed);
+        connection->consumed = 0;
+    }
     if (!connection->has_input &&
-        input->length >=
+        unread_bytes(connection) >=
             (gateway_is_logged_in(connection) ? *gateway_program->input_bytes : READ_BYTES))
         gateway_close(connection);
 }
@@ -204,7 +252,7 @@ void connections_serve(void)
         }
         if (connection->session && connection->has_input)
             input_give(connection);
-        if (connection->is_at_eof)
+        if (is_finished(connection))
             gateway_close(connection);
         if (connection->is_closing)
             session_end(connection);
@@ -231,7 +279,7 @@ void gateway_start_tls(struct gateway_connection *connection)
 
 void gateway_write(struct gateway_connection *connection, const void *data, size_t length)
 {
-    if (connection->is_closing)
+    if (connection->is_closing || connection->is_deaf)
         return;
     gateway_buffer_add(&connection->output, data, length);
     connection->was_congested |= gateway_is_congested(connection);
@@ -244,7 +292,7 @@ static void on_written(uv_write_t *write, int status)
     struct gateway_connection *connection = write->handle->data;
     gateway_buffer_drop(&connection->flying, connection->flying.length);
     if (status != 0)
-        connection_break(connection);
+        peer_lose(connection);
     connection_touch(connection);
 }
 
@@ -260,8 +308,10 @@ static bool output_send(struct gateway_connection *connection)
     gateway_counters.sent_bytes += source->length;
     uv_buf_t rest = {.base = (char *)source->bytes, .len = source->length};
     int sent = uv_try_write(stream, &rest, 1);
-    if (sent < 0 && sent != UV_EAGAIN)
-        return false;
+    if (sent < 0 && sent != UV_EAGAIN) {
+        peer_lose(connection);
+        return true;
+    }
     if (sent > 0 && (size_t)sent == source->length) {
         gateway_buffer_drop(source, source->length);
         return true;
@@ -278,18 +328,25 @@ static bool output_send(struct gateway_connection *connection)
 static bool needs_serving(const struct gateway_connection *connection)
 {
     return connection->session &&
-           (connection->is_closing || connection->is_at_eof ||
+           (connection->is_closing || is_finished(connection) ||
             (connection->has_input && takes_input(connection)) ||
             (connection->was_congested && gateway_unsent_bytes(connection) == 0));
 }
 
 static void connection_send(struct gateway_connection *connection)
 {
-    if (!connection->is_broken && !connection->is_shut && !output_send(connection))
+    if (!connection->is_broken && !connection->is_shut && !connection->is_deaf &&
+        !output_send(connection))
         connection->is_broken = connection->is_closing = true;
+    if (connection->is_deaf) {
+        gateway_buffer_release(&connection->output);
+        gateway_buffer_release(&connection->wire);
+        connection->is_broken |= connection->is_closing;
+    }
     bool is_sent = connection->wire.length + connection->flying.length == 0 &&
                    (connection->tls || connection->output.length == 0);
-    if (!connection->session && (connection->is_broken || (is_sent && connection->is_at_eof))) {
+    if (!connection->session && !connection->is_due &&
+        (connection->is_broken || (is_sent && connection->is_at_eof))) {
         connection_destroy(connection);
         return;
     }
@@ -363,7 +420,7 @@ static void on_connection(uv_stream_t *server, int status)
     if (uv_accept(server, (uv_stream_t *)&connection->tcp) == 0)
         connection_greet(connection);
     else
-        connection_break(connection);
+        gateway_abort(connection);
 }
 
 static bool listen_failed(const char *reason)
@@ -390,30 +447,84 @@ bool connections_bind(void)
     return true;
 }
 
-bool connections_listen(char *ret_address, size_t address_bytes)
+bool connections_listen(void)
 {
+    int rc = uv_listen((uv_stream_t *)&listener, BACKLOG, on_connection);
+    return rc == 0 || listen_failed(uv_strerror(rc));
+}
+
+struct gateway_address gateway_local_address(const struct gateway_connection *connection)
+{
+    struct gateway_address local = {0};
     struct sockaddr_storage address = {0};
     int bytes = sizeof(address);
-    char ip[INET6_ADDRSTRLEN] = "";
-    int rc = uv_listen((uv_stream_t *)&listener, BACKLOG, on_connection);
-    if (rc != 0)
-        return listen_failed(uv_strerror(rc));
-    (void)uv_tcp_getsockname(&listener, (struct sockaddr *)&address, &bytes);
-    (void)uv_ip_name((struct sockaddr *)&address, ip, sizeof(ip));
-    (void)snprintf(ret_address, address_bytes, address.ss_family == AF_INET ? "%s:%u" : "[%s]:%u",
-                   ip, ntohs(((struct sockaddr_in *)&address)->sin_port));
-    return true;
+    if (uv_tcp_getsockname(connection ? &connection->tcp : &listener, (struct sockaddr *)&address,
+                           &bytes) != 0)
+        return local;
+    (void)uv_ip_name((struct sockaddr *)&address, local.host, sizeof(local.host));
+    local.port = ntohs(((struct sockaddr_in *)&address)->sin_port);
+    return local;
+}
+
+/* ---- limits of time and memory ---- */
+
+static void connection_overflow(struct gateway_connection *connection, const char *reason)
+{
+    gateway_say("closed the connection from %s: %s", connection->peer, reason);
+    gateway_counters.overflows++;
+    gateway_abort(connection);
+}
+
+static void memory_sweep(uint64_t limit_bytes)
+{
+    for (;;) {
+        struct gateway_connection *largest = NULL;
+        uint64_t total_bytes = 0, largest_bytes = 0;
+        for (struct gateway_connection *each = all; each; each = each->next) {
+            if (each->is_broken)
+                continue;
+            uint64_t bytes = each->input.length + gateway_unsent_bytes(each);
+            if (each->session && gateway_program->held_bytes)
+                bytes += gateway_program->held_bytes(each->session);
+            total_bytes += bytes;
+            if (bytes > largest_bytes) {
+                largest = each;
+                largest_bytes = bytes;
+            }
+        }
+        if (!largest || total_bytes <= limit_bytes)
+            return;
+        connection_overflow(largest, "all connections together exceed --client-memory");
+    }
+}
+
+static void progress_sweep(struct gateway_connection *connection, uint64_t now_ms)
+{
+    size_t left_bytes = gateway_unsent_bytes(connection) - connection->flying.length +
+                        uv_stream_get_write_queue_size((uv_stream_t *)&connection->tcp);
+    if (connection->is_closing && left_bytes != connection->left_bytes)
+        connection->deadline_ms = now_ms + CLOSE_MS;
+    if (left_bytes != connection->left_bytes || connection->is_reading)
+        connection->moved_ms = now_ms;
+    connection->left_bytes = left_bytes;
+    if (!connection->is_closing && reads_ahead(connection) &&
+        unread_bytes(connection) >= gateway_program->ahead_bytes &&
+        now_ms - connection->moved_ms >= gateway_settings.timeout_ms)
+        connection_overflow(connection, "its buffers are full, and it reads no replies");
 }
 
 void connections_sweep(void)
 {
     uint64_t now_ms = uv_now(gateway_loop());
     for (struct gateway_connection *connection = all; connection; connection = connection->next) {
+        progress_sweep(connection, now_ms);
         if (!connection->is_closing && (gateway_is_logged_in(connection) || connection->login))
             connection->deadline_ms = now_ms + gateway_settings.timeout_ms;
         else if (now_ms >= connection->deadline_ms)
-            connection_break(connection);
+            gateway_abort(connection);
     }
+    if (gateway_program->memory_bytes)
+        memory_sweep(*gateway_program->memory_bytes);
 }
 
 void connections_stop(void)
@@ -423,12 +534,12 @@ void connections_stop(void)
         uv_close((uv_handle_t *)&listener, NULL);
     for (struct gateway_connection *connection = all; connection; connection = connection->next)
         session_end(connection);
-    due = NULL;
     while (all) {
-        if (!all->is_broken && !all->is_shut)
+        if (!all->is_broken && !all->is_shut && !all->is_deaf)
             (void)output_send(all);
         connection_destroy(all);
     }
+    due = NULL;
 }
 
 bool gateway_is_tls(const struct gateway_connection *connection)

@@ -9,6 +9,7 @@
  *   users.c         the table of users, replayed from a log; user_command.c changes it
  *   login.c         checking passwords
  *   logs.c          the copy of the catalogue, and grants
+ *   health.c        probing the cluster
  *   metrics.c       the HTTP endpoint
  *   buffer.c, cursor.c and fiber.c have no I/O, and headers of their own in include/gateway/
  */
@@ -20,13 +21,14 @@
 #define GATEWAY_EXIT_FAILED 1
 #define GATEWAY_EXIT_USAGE  2
 #define GATEWAY_GROUPS_MAX  64
+#define GATEWAY_TICK_MS     250u
 #define USERS_LOG           "gateway-users"
 #define USERS_MAX           1024u
 #define USER_HASH_BYTES     32u
 
 struct gateway_settings {
     const char *config, *socket, *listen, *dir, *metrics, *certificate, *key;
-    uint64_t connections_max, timeout_ms, snapshot_bytes, uid;
+    uint64_t connections_max, timeout_ms, unhealthy_ms, snapshot_bytes, uid;
     bool allows_insecure;
     struct sockaddr_storage address, metrics_address;
     bool is_loopback;
@@ -36,6 +38,7 @@ struct gateway_settings {
 
 struct gateway_counters {
     uint64_t connections, accepted, refused, failed_logins, tls_errors, received_bytes, sent_bytes;
+    uint64_t overflows; /* connections closed for their memory */
 };
 
 /* The loop's next turn shuts down once `wants_stop` is set. */
@@ -67,6 +70,8 @@ struct gateway_connection {
     void *session; /* NULL after `closed` */
     uint64_t id;
     uint64_t deadline_ms; /* for the login, or for closing */
+    uint64_t moved_ms;    /* when `left_bytes` last changed */
+    size_t left_bytes;    /* of output that the kernel had not taken at the last sweep */
     char peer[INET6_ADDRSTRLEN];
     struct gateway_buffer input;
     size_t consumed;
@@ -74,6 +79,7 @@ struct gateway_connection {
     struct ssl_st *tls;
     bool is_due, has_input, is_reading, is_paused, was_congested, wants_tls;
     bool is_closing, is_shut, is_at_eof, is_broken;
+    bool is_deaf;        /* the peer has gone, but its input is still served */
     struct login *login; /* that is being checked */
     unsigned refused_logins;
     struct identity identity;
@@ -90,6 +96,7 @@ struct user_record {
 };
 _Static_assert(sizeof(struct user_record) == 96, "no padding");
 
+/* USER_REMOVE with an empty name allows anonymous access, if no user is left. */
 enum user_change { USER_SET = 1, USER_REMOVE = 2 };
 #define USER_ITERATIONS 200000u
 
@@ -105,7 +112,7 @@ int options_parse(int argc, char **argv);
 
 /* connection.c */
 bool connections_bind(void);
-bool connections_listen(char *ret_address, size_t address_bytes);
+bool connections_listen(void);
 void connection_touch(struct gateway_connection *connection);
 void connections_serve(void); /* gives input to the program */
 void connections_send(void);
@@ -126,6 +133,7 @@ int users_open(struct leat_host *host); /* blocks until the table is current */
 int users_change(struct leat_host *host, const struct user_record *record);
 int users_read(void (*done)(void *user, int error), void *user);
 unsigned users_count(void);
+bool users_are_required(void); /* stays true when the last user is removed */
 struct user *users_at(uint32_t slot);
 struct user *users_find(const char *name, uint32_t *ret_slot);
 bool user_hash(const struct user_record *record, const void *password, size_t password_bytes,
@@ -143,6 +151,10 @@ void logs_tick(void);
 void logs_release(void);
 int logs_ensure(const struct leat_log_entry *settings, struct leat_log_entry *ret_entry);
 bool logs_is_operator(uint32_t uid);
+
+/* health.c */
+void health_start(void);
+void health_tick(void);
 
 /* metrics.c */
 bool metrics_start(void);

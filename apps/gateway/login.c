@@ -37,7 +37,7 @@ static unsigned hashing;
 
 bool gateway_needs_login(void)
 {
-    return users_count() > 0 || gateway_requires_tls();
+    return users_are_required() || gateway_requires_tls();
 }
 
 bool gateway_is_logged_in(const struct gateway_connection *connection)

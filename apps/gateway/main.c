@@ -15,7 +15,6 @@
 
 #include "gateway_private.h"
 
-#define TICK_MS      250u
 #define ATTACH_TRIES 12 /* of 5 s each: the node may be starting too */
 
 static struct leat_host *host;
@@ -23,7 +22,7 @@ static uv_prepare_t turn;
 static uv_poll_t host_watcher;
 static uv_timer_t wake_timer, tick_timer;
 static uv_signal_t signals[3];
-static bool is_watching, is_started, is_ready;
+static bool is_watching, is_started, is_ready, wants_turn;
 static int followers;
 
 struct leat_host *gateway_host(void)
@@ -36,18 +35,25 @@ void gateway_follow(int change)
     followers += change;
 }
 
+void gateway_wake(void)
+{
+    wants_turn = true;
+}
+
 void gateway_ready(void)
 {
-    char address[INET6_ADDRSTRLEN + 16];
     if (is_ready || gateway_ending.wants_stop)
         return;
     is_ready = true;
-    if (!connections_listen(address, sizeof(address))) {
+    if (!connections_listen()) {
         gateway_ending.exit_code = GATEWAY_EXIT_FAILED;
         gateway_ending.wants_stop = true;
         return;
     }
-    printf("%s: ready at %s\n", gateway_program->name, address);
+    health_start();
+    struct gateway_address address = gateway_local_address(NULL);
+    printf(strchr(address.host, ':') ? "%s: ready at [%s]:%u\n" : "%s: ready at %s:%u\n",
+           gateway_program->name, address.host, address.port);
     (void)fflush(stdout);
     (void)sd_notify(0, "READY=1");
 }
@@ -61,13 +67,16 @@ static void on_wake(uv_timer_t *timer)
 
 static void on_host_event(uv_poll_t *watcher, int status, int events)
 {
-    (void)watcher, (void)status, (void)events;
+    (void)watcher, (void)events;
+    if (status != 0) /* libuv has stopped the watcher */
+        gateway_fail("cannot poll the connection to the node: %s", uv_strerror(status));
 }
 
 static void on_tick(uv_timer_t *timer)
 {
     (void)timer;
     logs_tick();
+    health_tick();
     connections_sweep();
     metrics_tick();
 }
@@ -121,8 +130,9 @@ static void on_turn(uv_prepare_t *handle)
     else if (!watches && is_watching)
         (void)uv_poll_stop(&host_watcher);
     is_watching = watches;
-    if (connections_are_due() || leat_host_is_due(host))
+    if (wants_turn || connections_are_due() || leat_host_is_due(host))
         wait_ms = 0;
+    wants_turn = false;
     (void)uv_timer_start(&wake_timer, on_wake, (uint64_t)wait_ms, 0);
 }
 
@@ -139,7 +149,7 @@ static void loop_run(void)
         (void)uv_signal_start(&signals[i], on_signal, numbers[i]);
     }
     uv_update_time(loop);
-    (void)uv_timer_start(&tick_timer, on_tick, TICK_MS, TICK_MS);
+    (void)uv_timer_start(&tick_timer, on_tick, GATEWAY_TICK_MS, GATEWAY_TICK_MS);
     if (is_started && metrics_start()) {
         (void)uv_prepare_start(&turn, on_turn);
     } else {
@@ -176,9 +186,19 @@ static bool host_open(int tries)
     return rc == LEAT_OK && users_open(host) == LEAT_OK;
 }
 
+/* Until the loop runs, the gateway only waits, and has no clients to finish with. */
+static void on_early_signal(int number)
+{
+    (void)number;
+    _exit(0);
+}
+
 static int gateway_run(void)
 {
     struct rlimit files;
+    (void)signal(SIGTERM, on_early_signal);
+    (void)signal(SIGINT, on_early_signal);
+    (void)signal(SIGHUP, SIG_IGN);
     if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
         files.rlim_cur = files.rlim_max;
         (void)setrlimit(RLIMIT_NOFILE, &files);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Prometheus metrics over HTTP. libmicrohttpd runs on the loop's thread, so no counter is shared.
+ * Prometheus metrics and the health check over HTTP. libmicrohttpd runs on the loop's thread, so no
+ * counter is shared.
  */
 #include <inttypes.h>
 #include <microhttpd.h>
@@ -30,6 +31,9 @@ static void metrics_write(FILE *out)
     gateway_metric(out, "connections_accepted_total", "Accepted connections.", counters->accepted);
     gateway_metric(out, "connections_refused_total", "Connections beyond --max-connections.",
                    counters->refused);
+    gateway_metric(out, "connections_overflowed_total", "Connections closed at a memory limit.",
+                   counters->overflows);
+    gateway_metric(out, "healthy", "1 if the node and a majority answer.", gateway_is_healthy());
     gateway_metric(out, "logins_failed_total", "Refused logins.", counters->failed_logins);
     gateway_metric(out, "tls_errors_total", "Connections ended by TLS errors.",
                    counters->tls_errors);
@@ -40,6 +44,23 @@ static void metrics_write(FILE *out)
         gateway_program->metrics(out);
 }
 
+/* Returns the HTTP status. */
+static unsigned body_write(FILE *out, const char *method, const char *path)
+{
+    bool reads =
+        strcmp(method, MHD_HTTP_METHOD_GET) == 0 || strcmp(method, MHD_HTTP_METHOD_HEAD) == 0;
+    if (reads && strcmp(path, "/metrics") == 0) {
+        metrics_write(out);
+        return MHD_HTTP_OK;
+    }
+    if (reads && strcmp(path, "/health") == 0) {
+        (void)fputs(gateway_is_healthy() ? "healthy\n" : GATEWAY_UNHEALTHY "\n", out);
+        return gateway_is_healthy() ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE;
+    }
+    (void)fputs("this gateway serves GET /metrics and GET /health\n", out);
+    return MHD_HTTP_NOT_FOUND;
+}
+
 static enum MHD_Result serve(void *context, struct MHD_Connection *connection, const char *path,
                              const char *method, const char *version, const char *upload,
                              size_t *upload_bytes, void **request)
@@ -47,15 +68,10 @@ static enum MHD_Result serve(void *context, struct MHD_Connection *connection, c
     char *body = NULL;
     size_t bytes = 0;
     (void)context, (void)version, (void)upload, (void)upload_bytes, (void)request;
-    bool is_known = strcmp(path, "/metrics") == 0 && (strcmp(method, MHD_HTTP_METHOD_GET) == 0 ||
-                                                      strcmp(method, MHD_HTTP_METHOD_HEAD) == 0);
     FILE *out = open_memstream(&body, &bytes);
     if (!out)
         return MHD_NO;
-    if (is_known)
-        metrics_write(out);
-    else
-        (void)fputs("this gateway serves GET /metrics\n", out);
+    unsigned status = body_write(out, method, path);
     struct MHD_Response *response =
         fclose(out) == 0 ? MHD_create_response_from_buffer(bytes, body, MHD_RESPMEM_MUST_FREE)
                          : NULL;
@@ -65,8 +81,7 @@ static enum MHD_Result serve(void *context, struct MHD_Connection *connection, c
     }
     MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE,
                             "text/plain; version=0.0.4; charset=utf-8");
-    enum MHD_Result result =
-        MHD_queue_response(connection, is_known ? MHD_HTTP_OK : MHD_HTTP_NOT_FOUND, response);
+    enum MHD_Result result = MHD_queue_response(connection, status, response);
     MHD_destroy_response(response);
     return result;
 }

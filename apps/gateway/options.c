@@ -13,8 +13,11 @@
 
 #define GO_ON (-1)
 
-struct gateway_settings gateway_settings = {
-    .connections_max = 1024, .timeout_ms = 10000, .snapshot_bytes = 64u << 20, .uid = UINT32_MAX};
+struct gateway_settings gateway_settings = {.connections_max = 1024,
+                                            .timeout_ms = 10000,
+                                            .unhealthy_ms = 2000,
+                                            .snapshot_bytes = 64u << 20,
+                                            .uid = UINT32_MAX};
 
 static const struct gateway_option common_options[] = {
     {"config", "FILE  the local node's configuration", .text = &gateway_settings.config},
@@ -25,10 +28,14 @@ static const struct gateway_option common_options[] = {
     {"dir", "DIRECTORY  for local files, which can be rebuilt", .text = &gateway_settings.dir},
     {"tls-cert", "FILE  the certificate chain, as PEM", .text = &gateway_settings.certificate},
     {"tls-key", "FILE  its private key, as PEM", .text = &gateway_settings.key},
-    {"metrics", "ADDRESS:PORT  where to serve /metrics (off)", .text = &gateway_settings.metrics},
+    {"metrics", "ADDRESS:PORT  where to serve /metrics and /health (off)",
+     .text = &gateway_settings.metrics},
     {"max-connections", "COUNT  (1024)", NULL, &gateway_settings.connections_max, 1, 1000000},
     {"timeout-ms", "MILLISECONDS  how long a request waits for the cluster (10000)", NULL,
      &gateway_settings.timeout_ms, 100, 3600000},
+    {"unhealthy-ms",
+     "MILLISECONDS  without the cluster, after which the gateway is unhealthy (2000)", NULL,
+     &gateway_settings.unhealthy_ms, GATEWAY_TICK_MS, 3600000},
     {"snapshot-bytes", "BYTES  the least log growth between snapshots (64MiB)", NULL,
      &gateway_settings.snapshot_bytes, 4096, 1ull << 50},
     {"uid", "UID  user add: whose grants the user has (your own)", NULL, &gateway_settings.uid, 0,
@@ -48,8 +55,9 @@ static void usage_print(void)
     printf("Usage: %s [OPTION...]\n"
            "       %s user add NAME [--uid UID] [OPTION...]   (reads the password from stdin)\n"
            "       %s user remove NAME [OPTION...]\n"
-           "       %s user list [OPTION...]\n\n",
-           name, name, name, name);
+           "       %s user list [OPTION...]\n"
+           "       %s user allow-anonymous [OPTION...]   (after the last user is removed)\n\n",
+           name, name, name, name, name);
     options_print(common_options);
     options_print(gateway_program->options);
     printf("  --allow-insecure  listen beyond loopback without users or TLS\n"
@@ -206,7 +214,7 @@ static bool words_are_legal(const struct gateway_settings *settings)
     if (settings->word_count < 2 || strcmp(words[0], "user") != 0)
         return settings->word_count == 0;
     if (settings->word_count == 2)
-        return strcmp(words[1], "list") == 0;
+        return strcmp(words[1], "list") == 0 || strcmp(words[1], "allow-anonymous") == 0;
     return settings->word_count == 3 &&
            (strcmp(words[1], "add") == 0 || strcmp(words[1], "remove") == 0);
 }
@@ -215,7 +223,8 @@ static bool settings_complete(struct gateway_settings *settings)
 {
     static char listen[32];
     if (!words_are_legal(settings))
-        return refuse("expected options only, or: user add NAME, user remove NAME, user list");
+        return refuse("expected options only, or: user add NAME, user remove NAME, user list, "
+                      "user allow-anonymous");
     if (settings->config && settings->socket)
         return refuse("give --config or --socket, not both");
     if (!settings->certificate != !settings->key)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * `user add`, `user remove` and `user list`. A password comes from stdin, never from an argument.
+ * The `user` commands. A password comes from stdin, never from an argument.
  */
 #include <openssl/rand.h>
 #include <string.h>
@@ -53,11 +53,22 @@ static int user_list(void)
     return fflush(stdout) == 0 ? 0 : GATEWAY_EXIT_FAILED;
 }
 
+static int anonymous_allow(struct leat_host *host)
+{
+    int rc = users_change(host, &(struct user_record){.kind = USER_REMOVE});
+    if (rc != LEAT_OK)
+        gateway_say("cannot allow anonymous access: %s",
+                    rc == LEAT_EEXISTS ? "remove all users first" : leat_error_text(rc));
+    return rc == LEAT_OK ? 0 : GATEWAY_EXIT_FAILED;
+}
+
 int user_command(struct leat_host *host)
 {
     const char *verb = gateway_settings.words[1], *name = gateway_settings.words[2];
     if (strcmp(verb, "list") == 0)
         return user_list();
+    if (strcmp(verb, "allow-anonymous") == 0)
+        return anonymous_allow(host);
     size_t length = strlen(name);
     if (length == 0 || length >= GATEWAY_NAME_BYTES || strspn(name, NAME_CHARACTERS) != length) {
         gateway_say("the user name '%s' must have 1 to %u letters, digits or _-.@", name,
@@ -74,7 +85,8 @@ int user_command(struct leat_host *host)
     else if (rc != LEAT_OK)
         gateway_say("cannot %s user %s: %s", verb, name, leat_error_text(rc));
     else if (users_count() == 0)
-        gateway_say("warning: no user is left, so gateways on loopback or with --allow-insecure "
-                    "admit anyone");
+        gateway_say("warning: no user is left, so nobody can log in; run `%s user add NAME` or `%s "
+                    "user allow-anonymous`",
+                    gateway_program->name, gateway_program->name);
     return rc == LEAT_OK ? 0 : GATEWAY_EXIT_FAILED;
 }

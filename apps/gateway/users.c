@@ -16,11 +16,17 @@
 
 static struct user users[USERS_MAX];
 static unsigned count;
+static bool is_required;
 static struct leat_service *service;
 
 unsigned users_count(void)
 {
     return count;
+}
+
+bool users_are_required(void)
+{
+    return is_required;
 }
 
 struct user *users_at(uint32_t slot)
@@ -50,6 +56,10 @@ static int change_apply(const struct user_record *record, uint64_t version)
 {
     uint32_t slot = 0;
     struct user *user = users_find(record->name, &slot);
+    if (record->kind == USER_REMOVE && !record->name[0]) {
+        is_required = count > 0;
+        return is_required ? LEAT_EEXISTS : LEAT_OK;
+    }
     if (record->kind == USER_REMOVE) {
         if (!user)
             return LEAT_ENOTFOUND;
@@ -64,6 +74,7 @@ static int change_apply(const struct user_record *record, uint64_t version)
             slot++;
         count++;
     }
+    is_required = true;
     users[slot] = (struct user){.record = *record, .version = version};
     return LEAT_OK;
 }

@@ -188,6 +188,7 @@ static void host_free_closed(struct leat_host *host)
         *link = service->next;
         trim_join(service);
         append_release(service);
+        witnesses_release(service);
         leat_reader_close(service->reader);
         EVP_MD_CTX_free(service->load_hash);
         EVP_MD_CTX_free(service->snapshot.hash);

@@ -18,7 +18,7 @@ static struct record_head head_of(const struct leat_record *record)
     struct record_head head = {0};
     if (record->length >= sizeof(head))
         memcpy(&head, record->data, sizeof(head));
-    if (head.magic != SERVICE_MAGIC ||
+    if (head.magic != SERVICE_MAGIC || head.kind > RECORD_MANIFEST ||
         (head.kind == RECORD_MANIFEST && record->length != sizeof(struct manifest)))
         head = (struct record_head){0};
     return head;
@@ -83,7 +83,8 @@ static void follow_manifest(struct leat_service *service, const struct leat_reco
 {
     struct manifest manifest;
     memcpy(&manifest, record->data, sizeof(manifest));
-    if (manifest.state.offset > service->state.snapshot_offset &&
+    if (witness_confirms(service, &manifest) &&
+        manifest.state.offset > service->state.snapshot_offset &&
         manifest.state.offset <= record->offset) {
         service->state.snapshot_offset = manifest.state.offset;
         service->state.snapshot_position = manifest.state.position;
@@ -116,16 +117,15 @@ static int follow(struct leat_service *service, const struct leat_record *record
         }
         return LEAT_OK;
     case RECORD_CHUNK:
+        witness_chunk(service, &head, record);
         service->snapshot.rest_until_ns = service->host->now_ns + OTHER_WRITES_NS;
         return LEAT_OK;
     case RECORD_MANIFEST:
         follow_manifest(service, record);
         return LEAT_OK;
-    case 0:
+    default:
         service->info.skipped++;
         return LEAT_OK;
-    default:
-        return LEAT_EVERSION;
     }
 }
 
@@ -146,6 +146,7 @@ static int restore_finish(struct leat_service *service, const struct replay_stat
 {
     service->state = *state;
     service->info.restores++;
+    service->rejected_error = LEAT_OK;
     phase_enter(service, REPLAY_FOLLOW);
     return service->options.machine->restore_end(service->options.context);
 }
@@ -158,6 +159,12 @@ static int restore_empty(struct leat_service *service)
                : restore_finish(service, &(struct replay_state){0});
 }
 
+static bool place_is_before(struct manifest_place left, struct manifest_place right)
+{
+    return left.state_offset != right.state_offset ? left.state_offset < right.state_offset
+                                                   : left.offset > right.offset;
+}
+
 static int seek(struct leat_service *service, const struct leat_record *record)
 {
     struct manifest manifest;
@@ -168,10 +175,13 @@ static int seek(struct leat_service *service, const struct leat_record *record)
     if (head_of(record).kind != RECORD_MANIFEST)
         return LEAT_OK;
     memcpy(&manifest, record->data, sizeof(manifest));
-    if (manifest.state.offset >= service->oldest_offset &&
-        manifest.state.offset <= record->offset &&
-        (service->found.head.magic == 0 || manifest.state.offset > service->found.state.offset))
+    struct manifest_place place = {manifest.state.offset, record->offset};
+    if (place.state_offset >= service->oldest_offset && place.state_offset <= record->offset &&
+        (service->rejected_error == LEAT_OK || place_is_before(place, service->rejected_place)) &&
+        (service->found.head.magic == 0 || place_is_before(service->found_place, place))) {
         service->found = manifest;
+        service->found_place = place;
+    }
     return LEAT_OK;
 }
 
@@ -183,7 +193,7 @@ static int seek_without_snapshot(struct leat_service *service)
         return LEAT_OK;
     bool is_settled = host_log_is_restoring(service->host, service->options.log) == 0;
     if (is_settled && service->may_give_up)
-        return LEAT_ETRIMMED;
+        return service->rejected_error != LEAT_OK ? service->rejected_error : LEAT_ETRIMMED;
     service->may_give_up = is_settled && !service->tail_is_out;
     service->ready_offset = UINT64_MAX;
     service->seek_rest_ns = service->host->now_ns + SEEK_REST_NS;
@@ -230,6 +240,18 @@ static int load(struct leat_service *service, const struct leat_record *record)
     return restore_finish(service, &found->state);
 }
 
+/* Anyone who may append can write a manifest, so one that does not load gives way to the next. */
+static int load_or_reject(struct leat_service *service, const struct leat_record *record)
+{
+    int rc = load(service, record);
+    if ((rc != LEAT_ECORRUPT && rc != LEAT_EVERSION) || service->phase != REPLAY_LOAD)
+        return rc;
+    service->rejected_place = service->found_place;
+    service->rejected_error = rc;
+    replay_rebuild(service);
+    return LEAT_OK;
+}
+
 /* ---- the step ---- */
 
 static int reader_open(struct leat_service *service)
@@ -256,7 +278,7 @@ static int replay_record(struct leat_service *service, const struct leat_record 
     case REPLAY_SEEK:
         return seek(service, record);
     default:
-        return load(service, record);
+        return load_or_reject(service, record);
     }
 }
 

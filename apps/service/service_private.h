@@ -6,6 +6,7 @@
  *   append.c    commands from the call to their outcome
  *   barrier.c   linearizable reads
  *   replay.c    applying the log, and restoring from a snapshot
+ *   witness.c   checking each manifest against the chunks before it
  *   snapshot.c  writing snapshots, and trimming
  */
 #ifndef LEAT_SERVICE_PRIVATE_H
@@ -17,10 +18,11 @@
 
 #include "leat/service.h"
 
-#define SERVICE_MS    1000000ull
-#define SERVICE_MAGIC 0x3176534cu /* "LSv1" */
-#define SERVICE_SEALS 16u
-#define SERVICE_HASH  32u
+#define SERVICE_MS        1000000ull
+#define SERVICE_MAGIC     0x3176534cu /* "LSv1" */
+#define SERVICE_SEALS     16u
+#define SERVICE_HASH      32u
+#define SERVICE_WITNESSES 16u
 
 enum record_kind { RECORD_COMMAND = 1, RECORD_SEAL, RECORD_CHUNK, RECORD_MANIFEST };
 
@@ -93,6 +95,18 @@ struct snapshot {
     uint64_t located_offset, located_position;
 };
 
+/* The chunks of one snapshot, as far as they were read. */
+struct witness {
+    uint64_t writer, id, chunks;
+    uint64_t seen_offset; /* of its newest chunk, plus one; 0: the slot is free */
+    EVP_MD_CTX *hash;
+};
+
+/* A manifest's rank among those of a log. */
+struct manifest_place {
+    uint64_t state_offset, offset;
+};
+
 struct trim {
     bool is_running;
     pthread_t thread;
@@ -116,10 +130,13 @@ struct leat_service {
     struct leat_reader *reader;
     uint64_t oldest_offset; /* SEEK: of the first record; UINT64_MAX: none was read */
     struct manifest found;  /* SEEK, LOAD; magic 0: none */
-    bool may_give_up;       /* SEEK: ready_offset is newer than the end of any restore */
-    uint64_t seek_rest_ns;  /* SEEK: when to ask again whether the log is being restored */
+    struct manifest_place found_place, rejected_place; /* the latter could not be loaded, */
+    int rejected_error;                                /* for this reason; 0: none was rejected */
+    bool may_give_up;      /* SEEK: ready_offset is newer than the end of any restore */
+    uint64_t seek_rest_ns; /* SEEK: when to ask again whether the log is being restored */
     uint64_t loaded_chunks;
     EVP_MD_CTX *load_hash;
+    struct witness witnesses[SERVICE_WITNESSES];
 
     struct queue pendings;
     uint64_t first_unsent;
@@ -195,6 +212,12 @@ void barrier_fail_all(struct leat_service *service, int error);
 /* replay.c */
 void replay_step(struct leat_service *service);
 void replay_rebuild(struct leat_service *service);
+
+/* witness.c */
+void witness_chunk(struct leat_service *service, const struct record_head *head,
+                   const struct leat_record *record);
+bool witness_confirms(struct leat_service *service, const struct manifest *manifest);
+void witnesses_release(struct leat_service *service);
 
 /* snapshot.c */
 void snapshot_step(struct leat_service *service);

@@ -128,8 +128,9 @@ releases the lock. _COMMAND_ finds the fencing token in $LEAT_LOCK_TOKEN and the
 $LEAT_LOCK_NAME. If renewals fail, _COMMAND_ and its descendants get SIGTERM, and SIGKILL before the
 lease ends. The exit code is that of _COMMAND_, or 75 if the lock was not acquired or was lost.
 
-*--server* _HOST_:_PORT_
-	The gateway. The default is $LEAT_KV, then 127.0.0.1:6379.
+*--server* _HOST_:_PORT_[,_HOST_:_PORT_...]
+	The gateways. If one fails, or leaves a renewal unanswered for an eighth of the lease, the next
+	is used. The default is $LEAT_KV, then 127.0.0.1:6379.
 
 *--lease* _TIME_
 	How long the lock outlives a dead holder. The default is 10s.

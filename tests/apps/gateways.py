@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Gateways beside the nodes of a test cluster. Tests import this module before those of tests/system."""
+import contextlib
+import http.client
 import os
 import re
 import signal
 import socket
 import subprocess
 import sys
-import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
 from cluster import BUILD, CRIES, PATIENCE, check, run_tests, wait_for  # noqa: E402
@@ -34,12 +35,16 @@ class Gateway:
         self.cluster.gateways = [*getattr(self.cluster, "gateways", []), self]
         self.dir = os.path.join(self.cluster.dir, f"{kind}{node.id}-{len(self.cluster.gateways)}")
         self.log = self.dir + ".log"
+        self.enter = []  # a command that runs the program
         self.process, self.port, self.began, self.has_metrics, self.metrics_port = None, None, 0, metrics, None
 
     def spawn(self):
         check(self.process is None, "the gateway runs already")
-        arguments = [self.program, "--config", self.node.config, "--listen", "127.0.0.1:0", "--dir", self.dir,
-                     "--timeout-ms", str(int(10000 * PATIENCE)), *self.options]
+        arguments = [*self.enter, self.program, "--config", self.node.config, "--listen", "127.0.0.1:0",
+                     "--dir", self.dir, "--timeout-ms", str(int(10000 * PATIENCE))]
+        if self.program == program(self.kind):  # a release may lack the option
+            arguments += ["--unhealthy-ms", str(int(10000 * PATIENCE))]
+        arguments += self.options
         if self.has_metrics:
             self.metrics_port = free_port()
             arguments += ["--metrics", f"127.0.0.1:{self.metrics_port}"]
@@ -83,10 +88,17 @@ class Gateway:
     def go_on(self):
         self.process.send_signal(signal.SIGCONT)
 
+    def get(self, path):
+        """Returns the HTTP status and the body."""
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.metrics_port, 20 * PATIENCE)) as server:
+            server.request("GET", path)
+            reply = server.getresponse()
+            return reply.status, reply.read().decode()
+
     def metrics_text(self):
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with opener.open(f"http://127.0.0.1:{self.metrics_port}/metrics", timeout=20 * PATIENCE) as reply:
-            return reply.read().decode()
+        status, text = self.get("/metrics")
+        check(status == 200, f"/metrics: {status} {text}")
+        return text
 
     def metric(self, name):
         return int(re.search(rf"^leat_{self.kind}_{name} (\d+)$", self.metrics_text(), re.M).group(1))

@@ -4,6 +4,7 @@ import os
 import pwd
 import signal
 import socket
+import ssl
 import subprocess
 import sys
 
@@ -34,6 +35,15 @@ def test_options(cluster):
     refused(1, "not found", *node, "user", "remove", "ann")
     subprocess.run([LEAT, "append", "-q", "--socket", cluster.nodes[0].socket], input=b"precious\n", check=True)
     refused(1, "holds other records", *node, "--listen", "127.0.0.1:0", "--log", "default")
+    with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as mute:  # a node that does not answer
+        mute.bind(os.path.join(cluster.dir, "mute"))
+        mute.listen()
+        mute.settimeout(60 * PATIENCE)
+        waiting = subprocess.Popen([program("kv"), "--socket", mute.getsockname()])
+        cluster.helpers.append(waiting)
+        with mute.accept()[0]:
+            waiting.terminate()
+            expect(waiting.wait(60 * PATIENCE), 0)
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
         manager.bind(os.path.join(cluster.dir, "notify"))
         manager.settimeout(60 * PATIENCE)
@@ -48,6 +58,19 @@ def test_options(cluster):
     gateway.process = None
 
 
+def server_name_is_sent(cert, key):
+    context, names = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), []
+    context.load_cert_chain(cert, key)
+    context.sni_callback = lambda _socket, name, _context: names.append(name)
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        server.settimeout(60 * PATIENCE)
+        for host in "localhost", "127.0.0.1":
+            with subprocess.Popen([LEAT, "lock", "--server", f"{host}:{server.getsockname()[1]}", "--tls-ca", cert, "l",
+                                   "--", "true"], stderr=subprocess.DEVNULL):
+                context.wrap_socket(server.accept()[0], server_side=True).close()
+    expect(names, ["localhost", None])
+
+
 def test_users(cluster):
     cert, key = certificate(cluster)
     gateways = start_gateways(cluster, "kv", "--tls-cert", cert, "--tls-key", key)
@@ -57,6 +80,7 @@ def test_users(cluster):
     gateways[0].user("add", "ann", "--uid", "54321", password="secret one")
     wait_for(lambda: code_of(anonymous("GET", "k")) == "NOAUTH", "anonymous access to end")
     gateways[0].user("add", "default", password="secret two")
+    refused(1, "remove all users first", "--config", cluster.nodes[0].config, "user", "allow-anonymous")
     expect(gateways[1].user("list"), f"ann 54321\ndefault {os.geteuid()}\n")
     stored = subprocess.run([LEAT, "tail", "gateway-users", "--from", "0", "--socket", cluster.nodes[0].socket],
                             capture_output=True, check=True, timeout=60 * PATIENCE).stdout
@@ -84,6 +108,7 @@ def test_users(cluster):
                           env={**os.environ, "REDISCLI_AUTH": "secret two"}, capture_output=True, text=True,
                           timeout=60 * PATIENCE)
     expect(done.stdout, "500000\n")
+    server_name_is_sent(cert, key)
     clear = Client(gateways[0].port)
     clear.send("AUTH", "secret two")
     check(b"OK" not in clear.input.read(), "a connection without TLS was served")
@@ -117,7 +142,13 @@ def test_access(cluster):
     secure.user("remove", "ann")
     expect([code_of(stranger("AUTH", "ann", "secret")), code_of(stranger("GET", "k")), code_of(ann("GET", "k"))],
            ["WRONGPASS", "NOAUTH", "NOAUTH"])
+    anyone = Client(insecure.port)
+    expect([code_of(anyone("AUTH", "ann", "secret")), code_of(anyone("GET", "k"))], ["WRONGPASS", "NOAUTH"])
+    insecure.stop()
+    expect(code_of(Client(insecure.start().port)("GET", "k")), "NOAUTH")
+    secure.user("allow-anonymous")
     wait_for(lambda: Client(insecure.port)("GET", "k") == "1", "--allow-insecure to admit anyone again")
+    expect(code_of(Client(secure.port, cert)("GET", "k")), "NOAUTH")
 
 
 def bad_requests(port):

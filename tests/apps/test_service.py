@@ -11,7 +11,7 @@ from gateways import PATIENCE, PROGRAMS, check, run_gateway_tests, start_gateway
 from resp import Client, code_of, expect
 from cluster import LEAT, library
 
-COMMAND, SEAL, CHUNK = 1, 2, 3
+COMMAND, SEAL, CHUNK, MANIFEST = 1, 2, 3, 4
 
 
 def counter(node, *arguments):
@@ -56,6 +56,10 @@ def test_counter(cluster):
     expect(counter(first, -2).stdout, "310\n")  # only the sealed writer's late command is void
     fill_and_trim("snapshot", 1)
     append(first, (COMMAND, 77, 0, 1000), (CHUNK, 79, 1, 5))  # the snapshot has the seal; half a snapshot is ignored
+    append(first, (99, 77, 0, 1000))  # an unknown kind is skipped, and so is a manifest without its chunks
+    end = json.loads(leat(first, "tail-position", "counter", "--json"))["next_offset"]
+    leat(first, "append", "--log", "counter", "--raw", "--size", 248,
+         data=struct.pack("<4sIQQQQ", b"LSv1", MANIFEST, 80, 0, 1, end).ljust(248, b"\0"))
     expect(counter(second, 1).stdout, "312\n")
     fill_and_trim()
     done = counter(first)

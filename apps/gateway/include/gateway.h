@@ -17,6 +17,7 @@
 #define GATEWAY_NAME_BYTES     33u /* of a user, with the zero */
 #define GATEWAY_PASSWORD_BYTES 256u
 #define GATEWAY_OUTPUT_BYTES   (1u << 20) /* unsent bytes at which a connection is congested */
+#define GATEWAY_UNHEALTHY      "the gateway cannot reach its node, or a majority of the replicas"
 
 struct gateway_connection;
 
@@ -40,6 +41,11 @@ struct gateway_program {
     const uint64_t *input_bytes; /* unconsumed input at which a connection is closed */
     const void *busy;            /* sent to a connection beyond --max-connections */
     size_t busy_bytes;
+    /* For clients that write a whole pipeline before they read. After the login, a connection is
+     * congested only at `output_bytes`, and then takes `ahead_bytes` of input. Both may be 0. */
+    size_t output_bytes, ahead_bytes;
+    /* Optional. While all connections together hold more, the largest is closed. */
+    const uint64_t *memory_bytes;
 
     /* The node is attached, and users and logs are loaded. It may block. The program calls
      * gateway_ready, now or later. A result other than 0 ends the process. */
@@ -52,6 +58,8 @@ struct gateway_program {
     void (*flush)(void);
     /* Optional. Adds metrics with gateway_metric. */
     void (*metrics)(FILE *out);
+    /* Optional. gateway_is_healthy has changed. */
+    void (*health_changed)(bool is_healthy);
 
     /* Returns the program's state for a new connection, or NULL to close it. */
     void *(*opened)(struct gateway_connection *connection);
@@ -60,6 +68,11 @@ struct gateway_program {
     size_t (*input)(void *session, const uint8_t *data, size_t length);
     /* Optional. The connection was congested, and its output has been sent. */
     void (*drained)(void *session);
+    /* Optional. Without it, a connection closes when its peer does. With it, the remaining input is
+     * given first, and the connection stays until this returns false. See gateway_review. */
+    bool (*is_working)(void *session);
+    /* Optional. What the session adds to the connection's memory. */
+    size_t (*held_bytes)(void *session);
     /* The last callback. The connection is invalid afterwards. */
     void (*closed)(void *session);
 };
@@ -82,10 +95,29 @@ const char *gateway_dir(void);        /* any thread */
 struct leat_service_options gateway_service_options(uint32_t log);
 /* While the sum of the changes is positive, commands are applied at once even if nothing waits. */
 void gateway_follow(int change);
+/* The loop turns again without sleeping. */
+void gateway_wake(void);
 /* Writes PREFIX_name. A name that ends in _total is a counter, any other a gauge. */
 void gateway_metric(FILE *out, const char *name, const char *help, uint64_t value);
 
+/* ---- health ---- */
+
+/* False until the gateway is ready, and while a read barrier has waited for --unhealthy-ms. */
+bool gateway_is_healthy(void);
+/* The service whose barriers decide that. By default it is the one of the users' log. */
+void gateway_probe(struct leat_service *service);
+/* The program itself holds that service up, so the barrier's wait begins anew. */
+void gateway_probe_excuse(void);
+
 /* ---- connections ---- */
+
+struct gateway_address {
+    char host[256];
+    uint16_t port;
+};
+
+/* The gateway's end of a connection. With NULL, where it listens once it is ready. */
+struct gateway_address gateway_local_address(const struct gateway_connection *connection);
 
 /* Copies bytes to the output, which is sent before the loop sleeps. */
 void gateway_write(struct gateway_connection *connection, const void *data, size_t length);
@@ -94,8 +126,12 @@ bool gateway_is_congested(const struct gateway_connection *connection);
 size_t gateway_unsent_bytes(const struct gateway_connection *connection);
 /* A paused connection gets no input. After the pause it gets what is unconsumed. */
 void gateway_pause(struct gateway_connection *connection, bool paused);
-/* Sends the remaining output, for 5 s at most, and closes. `closed` follows later. */
+/* Sends the remaining output, until the peer takes none for 5 s, and closes. `closed` follows. */
 void gateway_close(struct gateway_connection *connection);
+/* Closes without sending the remaining output. */
+void gateway_abort(struct gateway_connection *connection);
+/* Call it when the result of `is_working` may have changed. */
+void gateway_review(struct gateway_connection *connection);
 /* Inside `input`: the bytes after those that this call consumes, and later output, are TLS. */
 void gateway_start_tls(struct gateway_connection *connection);
 bool gateway_has_tls(void); /* a certificate is configured */
@@ -107,7 +143,7 @@ const char *gateway_peer(const struct gateway_connection *connection);       /* 
 
 /* ---- users and grants ---- */
 
-/* True if users are defined, or if the listening address forbids anonymous connections. */
+/* True once a user was added, or if the listening address forbids anonymous connections. */
 bool gateway_needs_login(void);
 /* Checks a password on another thread, and pauses the connection meanwhile. Without
  * gateway_needs_login every name is accepted, as anonymous. `done` is not called if the connection

@@ -17,6 +17,7 @@
 #define MS_NS         1000000ull
 #define REPLY_NS      (15 * CLI_SECOND_NS) /* beyond the time that a request may wait */
 #define WAIT_SLICE_NS (10 * CLI_SECOND_NS) /* of one request, so that a dead gateway is noticed */
+#define ATTEMPT_SHARE 8u /* of the lease, after which a silent server is left for the next */
 #define RETRY_NS      (50 * MS_NS)
 #define NAME_BYTES    1024u
 
@@ -28,7 +29,8 @@ static const char help[] =
     "COMMAND and its descendants get SIGTERM, and SIGKILL before the lease ends. The exit code\n"
     "is COMMAND's, or 75 if the lock was not acquired or was lost.\n"
     "\n"
-    "  --server HOST:PORT  the gateway (default: $LEAT_KV, then 127.0.0.1:6379)\n"
+    "  --server HOST:PORT  the gateway, or several separated by commas, which are tried in turn\n"
+    "                      (default: $LEAT_KV, then 127.0.0.1:6379)\n"
     "  --lease TIME        how long the lock outlives a dead holder (default: 10s)\n"
     "  --wait TIME         give up after this time; 0 tries once (default: no limit)\n"
     "  --user NAME         log in, with the password in $LEAT_KV_PASSWORD\n"
@@ -52,12 +54,34 @@ static bool reply_is_passing(const char *line)
     return strncmp(line, "-TRYAGAIN", 9) == 0 || strncmp(line, "-UNKNOWN", 8) == 0;
 }
 
+/* For a command that may be repeated. Tries each server once, and returns whether one answered
+ * with a number. The link then stays with that server. */
+static bool lock_ask_any(struct lock *lock, const char *const *words, unsigned count,
+                         uint64_t deadline_ns, uint64_t *ret_asked_ns)
+{
+    struct lock_link *link = &lock->link;
+    for (unsigned i = 0; i < link->server_count && lock_now_ns() < deadline_ns; i++) {
+        uint64_t asked_ns = lock_now_ns(), until_ns = asked_ns + lock->lease_ns / ATTEMPT_SHARE;
+        if (until_ns > asked_ns + REPLY_NS)
+            until_ns = asked_ns + REPLY_NS;
+        if (link->server_count == 1 || until_ns > deadline_ns)
+            until_ns = deadline_ns;
+        if (lock_link_ask(link, words, count, until_ns) && link->line[0] == ':') {
+            *ret_asked_ns = asked_ns;
+            return true;
+        }
+        if (link->server_count > 1)
+            lock_link_move(link);
+    }
+    return false;
+}
+
 /* 1: renewed; 0: the lock is lost; -1: not known. */
 static int lock_renew(struct lock *lock, uint64_t deadline_ns)
 {
     const char *const words[] = {"LEAT.RENEW", lock->name, lock->token, lock->lease_ms};
-    uint64_t asked_ns = lock_now_ns();
-    if (!lock_link_ask(&lock->link, words, 4, deadline_ns) || lock->link.line[0] != ':')
+    uint64_t asked_ns;
+    if (!lock_ask_any(lock, words, 4, deadline_ns, &asked_ns))
         return -1;
     if (strcmp(lock->link.line, ":1") != 0)
         return 0;
@@ -70,27 +94,32 @@ static int lock_acquire(struct lock *lock, uint64_t wait_ns)
     const char *line = lock->link.line;
     char wait_ms[24];
     const char *const words[] = {"LEAT.LOCK", lock->name, lock->lease_ms, "WAIT", wait_ms};
-    for (uint64_t began_ns = lock_now_ns(), waited_ns = 0; waited_ns <= wait_ns;
+    unsigned failed = 0, silent = 0; /* servers in a row; even --wait 0 gets to try each */
+    for (uint64_t began_ns = lock_now_ns(), waited_ns = 0;
+         waited_ns <= wait_ns || (failed > 0 && failed < lock->link.server_count);
          waited_ns = lock_now_ns() - began_ns) {
-        uint64_t slice_ns =
-            wait_ns - waited_ns < WAIT_SLICE_NS ? wait_ns - waited_ns : WAIT_SLICE_NS;
+        uint64_t slice_ns = waited_ns < wait_ns ? wait_ns - waited_ns : 0;
+        slice_ns = slice_ns < WAIT_SLICE_NS ? slice_ns : WAIT_SLICE_NS;
         (void)snprintf(wait_ms, sizeof(wait_ms), "%" PRIu64, (uint64_t)(slice_ns / MS_NS));
         lock->since_ns = lock_now_ns();
         bool is_answered =
             lock_link_ask(&lock->link, words, 5, lock->since_ns + slice_ns + REPLY_NS);
         if (cli_interrupted)
             return CLI_INTERRUPTED;
-        if (!is_answered)
+        silent = is_answered ? 0 : silent + 1;
+        failed = is_answered && !reply_is_passing(line) ? 0 : failed + 1;
+        if (silent == lock->link.server_count)
             return cli_fail(CLI_UNREACHABLE, LEAT_ENONODE, "lock: no answer from leat-kv at %s: %s",
-                            lock->link.server, line);
-        if (line[0] == ':') {
+                            lock->link.servers, line);
+        if (failed > 0) {
+            lock_link_move(&lock->link);
+            usleep(RETRY_NS / 1000);
+        } else if (line[0] == ':') {
             (void)snprintf(lock->token, sizeof(lock->token), "%.20s", line + 1);
             /* After a wait, only a renewal tells when the lease began. */
             if (lock_now_ns() - lock->since_ns < lock->lease_ns / 3 ||
                 lock_renew(lock, lock_now_ns() + lock->lease_ns) == 1)
                 return CLI_OK;
-        } else if (reply_is_passing(line)) {
-            usleep(RETRY_NS / 1000);
         } else if (strcmp(line, "$-1") != 0) {
             return cli_fail(CLI_FAILED, LEAT_EPROTO, "lock: %s answers: %s", lock->link.server,
                             line + (line[0] == '-'));
@@ -162,9 +191,8 @@ static int lock_hold(struct lock *lock, char **command)
                     : cli_interrupted ? CLI_INTERRUPTED
                                       : cli_fail(CLI_FAILED, LEAT_ESYSTEM, "lock: cannot fork");
     (void)sigprocmask(SIG_SETMASK, &keeper.former, NULL);
-    uint64_t end_ns = lock->since_ns + lock->lease_ns;
-    if (lock_now_ns() < end_ns &&
-        (!lock_link_ask(&lock->link, release, 3, end_ns) || lock->link.line[0] != ':'))
+    uint64_t end_ns = lock->since_ns + lock->lease_ns, asked_ns;
+    if (lock_now_ns() < end_ns && !lock_ask_any(lock, release, 3, end_ns, &asked_ns))
         cli_say(CLI_OK, "warning: lock: %s stays held until its lease ends: %s", lock->name,
                 lock->link.line);
     return exit_code;
@@ -173,10 +201,10 @@ static int lock_hold(struct lock *lock, char **command)
 int cli_lock(int count, char **arguments)
 {
     struct cli_common common = {.name = "lock", .help = help, .local = true};
-    struct lock lock = {.lease_ns = 10 * CLI_SECOND_NS, .link.server = getenv("LEAT_KV")};
+    struct lock lock = {.lease_ns = 10 * CLI_SECOND_NS, .link.servers = getenv("LEAT_KV")};
     uint64_t wait_ns = UINT64_MAX;
     const struct cli_option options[] = {
-        {"server", CLI_TEXT, &lock.link.server, NULL},
+        {"server", CLI_TEXT, &lock.link.servers, NULL},
         {"lease", CLI_SECONDS, &lock.lease_ns, NULL},
         {"wait", CLI_SECONDS, &wait_ns, NULL},
         {"user", CLI_TEXT, &lock.link.user, NULL},
@@ -202,8 +230,11 @@ int cli_lock(int count, char **arguments)
         return cli_usage(&common, "--user needs the password in $LEAT_KV_PASSWORD");
     if (!lock.link.user)
         lock.link.user = "default";
-    if (!lock.link.server || !lock.link.server[0])
-        lock.link.server = "127.0.0.1:6379";
+    if (!lock.link.servers || !lock.link.servers[0])
+        lock.link.servers = "127.0.0.1:6379";
+    if (!lock_link_open(&lock.link))
+        return cli_usage(&common, "--server is '%s', expected HOST:PORT[,HOST:PORT...]",
+                         lock.link.servers);
     lock.link.uses_tls |= lock.link.authority != NULL;
     (void)snprintf(lock.lease_ms, sizeof(lock.lease_ms), "%" PRIu64,
                    (uint64_t)(lock.lease_ns / MS_NS + 2)); /* the log rounds its time down */

@@ -4,6 +4,7 @@
  */
 #include "lock/lock_link.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <openssl/err.h>
@@ -26,6 +27,28 @@ void lock_link_close(struct lock_link *link)
 {
     BIO_free_all(link->bio);
     link->bio = NULL;
+}
+
+void lock_link_move(struct lock_link *link)
+{
+    size_t length = strcspn(link->next, ",");
+    lock_link_close(link);
+    (void)snprintf(link->server, sizeof(link->server), "%.*s", (int)length, link->next);
+    link->next = link->next[length] ? link->next + length + 1 : link->servers;
+}
+
+bool lock_link_open(struct lock_link *link)
+{
+    link->next = link->servers;
+    do {
+        size_t length = strcspn(link->next, ",");
+        if (length == 0 || length >= sizeof(link->server))
+            return false;
+        link->server_count++;
+        lock_link_move(link);
+    } while (link->next != link->servers);
+    lock_link_move(link);
+    return true;
 }
 
 static bool link_fail(struct lock_link *link, const char *reason)
@@ -71,7 +94,10 @@ static bool tls_push(struct lock_link *link)
     link->bio = BIO_push(filter, link->bio);
     (void)BIO_get_ssl(filter, &tls);
     SSL_set_verify(tls, SSL_VERIFY_PEER, NULL);
-    return SSL_set1_host(tls, host) == 1;
+    struct in6_addr address; /* SNI carries only names */
+    bool is_name =
+        inet_pton(AF_INET, host, &address) != 1 && inet_pton(AF_INET6, host, &address) != 1;
+    return SSL_set1_host(tls, host) == 1 && (!is_name || SSL_set_tlsext_host_name(tls, host) == 1);
 }
 
 static bool link_exchange(struct lock_link *link, const char *const *words, unsigned count,
