@@ -41,7 +41,7 @@ TESTS_BY_PREFIX = {
     "client/": [*ENGINE_TESTS, "client *", "compat abi", "system topics", "system txn", "system consumers"],
     "include/": [*ENGINE_TESTS, "client *", "compat abi", "package"],
     "apps/sql/": ["layers", "apps sql*", "fuzz mysql", "fuzz dialect", "compat gateways"],
-    "apps/kv/": ["layers", "apps kv*", "fuzz resp", "compat gateways"],
+    "apps/kv/": ["layers", "apps kv*", "fuzz resp", "fuzz lua", "compat gateways"],
     "apps/": ["layers", "apps *", "compat gateways"],
     "tools/cli/backup/": ["layers", "system backup*", "compat data"],
     "tools/cli/doctor/": ["layers", "system setup", "system encryption", "compat interfaces"],
@@ -69,7 +69,7 @@ STAGE_INPUTS = {
 NODES = (*ENGINE, "tools/cli/", "tools/daemon/", "tests/system/")
 GATEWAYS = (*NODES, "apps/gateway/", "apps/service/", "apps/meson.build", "examples/", "tests/apps/*.*")
 SQL = (*GATEWAYS, "apps/sql/", "tests/apps/sql/")
-KV = (*GATEWAYS, "apps/kv/")
+KV = (*GATEWAYS, "apps/kv/", "tests/apps/kv_clients/")
 # What the tests of the stages "slow" and "sanitized" depend on, by the first pattern that matches a test's name.
 # A test that no pattern matches always runs.
 SLOW_TEST_INPUTS = {

@@ -468,8 +468,10 @@ struct gateway_address gateway_local_address(const struct gateway_connection *co
 
 /* ---- limits of time and memory ---- */
 
-static void connection_overflow(struct gateway_connection *connection, const char *reason)
+void gateway_overflow(struct gateway_connection *connection, const char *reason)
 {
+    if (connection->is_broken)
+        return;
     gateway_say("closed the connection from %s: %s", connection->peer, reason);
     gateway_counters.overflows++;
     gateway_abort(connection);
@@ -494,7 +496,7 @@ static void memory_sweep(uint64_t limit_bytes)
         }
         if (!largest || total_bytes <= limit_bytes)
             return;
-        connection_overflow(largest, "all connections together exceed --client-memory");
+        gateway_overflow(largest, "all connections together exceed --client-memory");
     }
 }
 
@@ -510,7 +512,7 @@ static void progress_sweep(struct gateway_connection *connection, uint64_t now_m
     if (!connection->is_closing && reads_ahead(connection) &&
         unread_bytes(connection) >= gateway_program->ahead_bytes &&
         now_ms - connection->moved_ms >= gateway_settings.timeout_ms)
-        connection_overflow(connection, "its buffers are full, and it reads no replies");
+        gateway_overflow(connection, "its buffers are full, and it reads no replies");
 }
 
 void connections_sweep(void)

@@ -131,7 +131,6 @@ void tls_close(struct gateway_connection *connection);
 /* users.c */
 int users_open(struct leat_host *host); /* blocks until the table is current */
 int users_change(struct leat_host *host, const struct user_record *record);
-int users_read(void (*done)(void *user, int error), void *user);
 unsigned users_count(void);
 bool users_are_required(void); /* stays true when the last user is removed */
 struct user *users_at(uint32_t slot);

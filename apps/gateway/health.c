@@ -15,6 +15,11 @@ bool gateway_is_healthy(void)
     return is_healthy;
 }
 
+uint64_t gateway_unhealthy_ms(void)
+{
+    return gateway_settings.unhealthy_ms;
+}
+
 void gateway_probe(struct leat_service *service)
 {
     probed = service;
@@ -59,5 +64,5 @@ void health_tick(void)
     waited_ms += GATEWAY_TICK_MS;
     if (!is_probing)
         is_probing = (probed ? leat_service_read(probed, on_probed, NULL)
-                             : users_read(on_probed, NULL)) == LEAT_OK;
+                             : gateway_users_read(on_probed, NULL)) == LEAT_OK;
 }

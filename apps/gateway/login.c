@@ -179,6 +179,6 @@ void gateway_login(struct gateway_connection *connection, const char *name, cons
         login->password_bytes = password_bytes;
     }
     connection->login = login;
-    if (users_read(login_enqueue, login) != LEAT_OK)
+    if (gateway_users_read(login_enqueue, login) != LEAT_OK)
         login_enqueue(login, LEAT_OK);
 }

@@ -245,6 +245,8 @@ static bool settings_complete(struct gateway_settings *settings)
     settings->is_loopback = is_loopback(&settings->address);
     if (settings->word_count > 0)
         return true;
+    if (gateway_program->options_check && !gateway_program->options_check())
+        return false;
     if (gateway_program->needs_dir && !settings->dir)
         return refuse("give --dir, a directory for this gateway's local files");
     if (gateway_requires_tls() && !settings->certificate)

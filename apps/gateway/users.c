@@ -4,6 +4,7 @@
  * it has no snapshots. A slot's version changes with its user, which ends that user's logins.
  */
 #include <openssl/evp.h>
+#include <openssl/hmac.h>
 #include <poll.h>
 #include <string.h>
 #include <unistd.h>
@@ -17,6 +18,7 @@
 static struct user users[USERS_MAX];
 static unsigned count;
 static bool is_required;
+static uint8_t secret[GATEWAY_SIGNATURE_BYTES]; /* a digest of all records, with their salts */
 static struct leat_service *service;
 
 unsigned users_count(void)
@@ -52,6 +54,11 @@ bool user_hash(const struct user_record *record, const void *password, size_t pa
                              (int)record->iterations, EVP_sha256(), USER_HASH_BYTES, ret_hash) == 1;
 }
 
+bool gateway_sign(const void *data, size_t length, uint8_t *ret_signature)
+{
+    return HMAC(EVP_sha256(), secret, sizeof(secret), data, length, ret_signature, NULL) != NULL;
+}
+
 static int change_apply(const struct user_record *record, uint64_t version)
 {
     uint32_t slot = 0;
@@ -82,12 +89,16 @@ static int change_apply(const struct user_record *record, uint64_t version)
 static int users_apply(void *context, const struct leat_command *command)
 {
     struct user_record record;
+    uint8_t digest[sizeof(secret)];
     (void)context;
     if (command->length != sizeof(record))
         return LEAT_EVERSION;
     memcpy(&record, command->data, sizeof(record));
     if (record.kind != USER_SET && record.kind != USER_REMOVE)
         return LEAT_EVERSION;
+    if (!gateway_sign(&record, sizeof(record), digest))
+        return LEAT_ESYSTEM;
+    memcpy(secret, digest, sizeof(secret));
     record.name[GATEWAY_NAME_BYTES - 1] = 0;
     int rc = change_apply(&record, command->offset + 1);
     if (command->user)
@@ -136,7 +147,7 @@ static int outcome_await(struct leat_host *host, const int *outcome)
     }
 }
 
-int users_read(void (*done)(void *user, int error), void *user)
+int gateway_users_read(void (*done)(void *user, int error), void *user)
 {
     return leat_service_read(service, done, user);
 }
@@ -172,7 +183,7 @@ int users_open(struct leat_host *host)
         host, &(struct leat_service_options){.log = log.log, .machine = &machine}, &service);
     for (int i = 0; rc == LEAT_OK || (rc == LEAT_EDEADLINE && i < USERS_OPEN_TRIES); i++) {
         outcome = WAITING;
-        rc = users_read(outcome_set, &outcome);
+        rc = gateway_users_read(outcome_set, &outcome);
         if (rc == LEAT_OK && (rc = outcome_await(host, &outcome)) == LEAT_OK)
             return LEAT_OK;
     }

@@ -5,12 +5,13 @@
  */
 #include <inttypes.h>
 
-#include "kv.h"
+#include "server/kv.h"
 
-#define TICK_MS 20u /* between two records that only advance the time */
+#define TICK_MS      20u /* between two records that only advance the time */
+#define OUTPUT_BYTES (64u << 20)
+#define AHEAD_BYTES  (256u << 20)
 
-static const char *log_name = "kv";
-static uint64_t budget_bytes, history_bytes = 16u << 20;
+static uint64_t budget_bytes, history_bytes = 16u << 20, client_bytes = 1u << 30;
 static const uint64_t input_bytes = RESP_REQUEST_BYTES + 64;
 static struct store *loading; /* replaces kv.store when its snapshot is complete */
 static uint64_t ticked_ms;
@@ -26,17 +27,22 @@ static void on_caught_up(void *user, int error)
     int rc = LEAT_OK;
     (void)user;
     leat_service_info(kv.service, &info);
-    if (error == LEAT_OK && info.skipped > 0 && kv.store->head.revision == 0) {
+    if (error == LEAT_OK && kv.store->head.version < 2 && kv.store->head.revision > 0)
+        gateway_say("the keyspace has version 1, without scripts, hashes and more; once all its "
+                    "gateways are upgraded, send LEAT.UPGRADE");
+    if (error == LEAT_OK && info.skipped > 0 && kv.store->head.revision == 0 &&
+        kv.store->head.version < 2) {
         gateway_fail(
             "the log %s holds other records, which a trim would delete; give --log a new name",
-            log_name);
+            kv.log_name);
         leat_service_cancel(kv.service);
     } else if (error == LEAT_EDEADLINE) {
         rc = leat_service_read(kv.service, on_caught_up, NULL);
     } else if (error == LEAT_OK && budget_bytes != 0 &&
                budget_bytes != kv.store->head.budget_bytes) {
-        int length = snprintf(digits, sizeof(digits), "%" PRIu64, budget_bytes);
-        command_encode(&record, CODE_BUDGET, &(struct text){(uint8_t *)digits, (size_t)length}, 1);
+        (void)snprintf(digits, sizeof(digits), "%" PRIu64, budget_bytes);
+        const struct text argument = text_of(digits);
+        command_encode(&record, &(struct order){CODE_BUDGET, 0, &argument, 1});
         rc = record.has_failed
                  ? LEAT_ENOMEM
                  : leat_service_append(kv.service, record.bytes, record.length, &budget_append);
@@ -45,25 +51,36 @@ static void on_caught_up(void *user, int error)
         gateway_ready();
     }
     if (rc != LEAT_OK)
-        gateway_fail("cannot use the log %s: %s", log_name, leat_error_text(rc));
+        gateway_fail("cannot use the log %s: %s", kv.log_name, leat_error_text(rc));
 }
 
 /* ---- the state machine ---- */
 
+static void store_adopt(struct store *store)
+{
+    store_free(kv.store);
+    kv.store = store;
+    store->keeps_history = true;
+    store->rest = executor_rest;
+    history_reset(store->head.revision);
+    clock_reset();
+    channels_interrupt();
+}
+
 static int machine_apply(void *context, const struct leat_command *command)
 {
-    if (command->user != &budget_append)
-        return batch_apply(context, command);
-    struct leat_command own = *command;
-    own.user = NULL;
-    gateway_ready();
-    return batch_apply(context, &own);
+    bool sets_budget = command->user == &budget_append;
+    (void)context;
+    if (sets_budget)
+        gateway_ready();
+    return apply_record(command, sets_budget ? NULL : command->user);
 }
 
 static void machine_failed(void *context, void *user, int error)
 {
+    (void)context;
     if (user != &budget_append)
-        batch_failed(context, user, error);
+        batch_failed(user, error);
     else if (error != LEAT_ECLOSED)
         gateway_fail("cannot set --max-memory: %s", leat_error_text(error));
 }
@@ -71,12 +88,15 @@ static void machine_failed(void *context, void *user, int error)
 static uint64_t machine_bytes(void *context)
 {
     (void)context;
-    return sizeof(kv.store->head) + kv.store->used_bytes;
+    return sizeof(kv.store->head) + kv.store->used_bytes + kv.store->script_bytes +
+           kv.store->part_bytes;
 }
 
 static int machine_snapshot_begin(void *context)
 {
     (void)context;
+    if (executor_is_busy() || executor_is_held() || kv.store->error != LEAT_OK)
+        return LEAT_EAGAIN;
     return store_snapshot_begin(kv.store);
 }
 
@@ -112,18 +132,15 @@ static int machine_restore_end(void *context)
     int rc = store_load_end(loading);
     if (rc != LEAT_OK)
         return rc;
-    store_free(kv.store);
-    kv.store = loading;
+    store_adopt(loading);
     loading = NULL;
-    kv.store->changed = history_add;
-    history_reset(kv.store->head.revision);
     return LEAT_OK;
 }
 
 static void machine_stopped(void *context, int error)
 {
     (void)context;
-    gateway_fail("cannot follow the log %s: %s", log_name, leat_error_text(error));
+    gateway_fail("cannot follow the log %s: %s", kv.log_name, leat_error_text(error));
 }
 
 static const struct leat_machine machine = {
@@ -144,39 +161,48 @@ static const struct leat_machine machine = {
 static int kv_start(void)
 {
     struct leat_service_info info;
-    int rc = gateway_log_ensure(log_name, &kv.log);
+    int rc = gateway_log_ensure(kv.log_name, &kv.log);
     if (rc != LEAT_OK)
         return rc;
-    const struct leat_log_entry *entry = gateway_log_find(log_name);
+    const struct leat_log_entry *entry = gateway_log_find(kv.log_name);
     if (entry->retention_bytes != 0 || entry->retention_ns != 0) {
         gateway_say("the log %s has a retention limit, which would lose keys; remove the limit",
-                    log_name);
+                    kv.log_name);
         return LEAT_EINVAL;
     }
+    sentinel_start(entry->created_ns);
     struct leat_service_options options = gateway_service_options(kv.log);
     options.machine = &machine;
-    kv.store = store_new();
-    rc = kv.store && history_open(history_bytes)
+    struct store *store = store_new();
+    if (store)
+        store_adopt(store);
+    rc = store && history_open(history_bytes) && executor_start()
              ? leat_service_open(gateway_host(), &options, &kv.service)
              : LEAT_ENOMEM;
     if (rc == LEAT_OK)
         rc = leat_service_read(kv.service, on_caught_up, NULL);
     if (rc != LEAT_OK) {
-        gateway_say("cannot open the log %s: %s", log_name, leat_error_text(rc));
+        gateway_say("cannot open the log %s: %s", kv.log_name, leat_error_text(rc));
         return rc;
     }
     leat_service_info(kv.service, &info);
     kv.command_bytes = info.command_bytes;
-    kv.store->changed = history_add;
+    kv.timeout_ms = options.timeout_ns / 1000000;
+    gateway_probe(kv.service);
     kv.started_ms = uv_now(gateway_loop());
     return LEAT_OK;
 }
 
 static void kv_stop(void)
 {
+    executor_stop();
+    reads_run(); /* their sessions are closed, and only wait to be freed */
+    roster_leave();
+    batch_flush();
     leat_service_cancel(kv.service);
     leat_service_close(kv.service);
     batches_release();
+    apply_release();
     sessions_release();
     store_free(kv.store);
     store_free(loading);
@@ -187,13 +213,16 @@ static void kv_stop(void)
 static void kv_flush(void)
 {
     uint64_t now_ms = uv_now(gateway_loop());
+    executor_turn();
+    if (kv.store->error != LEAT_OK)
+        return;
+    reads_run();
     waiters_look();
-    if (now_ms - ticked_ms >= TICK_MS) {
-        struct leat_service_info info;
-        leat_service_info(kv.service, &info);
+    gate_look();
+    roster_turn();
+    if (now_ms - ticked_ms >= TICK_MS && !executor_is_busy() && gateway_is_healthy()) {
         ticked_ms = now_ms;
-        if (info.is_ready && store_next_expiry(kv.store) <= kv_clock_ms())
-            batch_tick();
+        batch_tick(clock_wants_record());
     }
     batch_flush();
 }
@@ -206,6 +235,12 @@ static void kv_metrics(FILE *out)
     gateway_metric(out, "commands_total", "Requests from clients.", kv.commands);
     gateway_metric(out, "records_total", "Batches of commands appended.", kv.records);
     gateway_metric(out, "tails_total", "Tail queries, shared by reads.", info.tails);
+    gateway_metric(out, "malformed_records_total", "Records that were ignored in whole or in part.",
+                   kv.malformed_records);
+    gateway_metric(out, "keyspace_version", "The version of the keyspace.", store->head.version);
+    gateway_metric(out, "scripts", "Scripts that are loaded.", store->heaps[HEAP_SCRIPTS].count);
+    gateway_metric(out, "channels", "Channels and patterns with subscribers on this gateway.",
+                   channels_count(false) + channels_count(true));
     gateway_metric(out, "keys", "Keys.", store->key_count);
     gateway_metric(out, "locks", "Locks that are held.", store->lock_count);
     gateway_metric(out, "waiters", "Requests that wait for a lock or a change.", waiters_count());
@@ -223,11 +258,17 @@ int main(int argc, char **argv)
 {
     static const char busy[] = "-ERR max number of clients reached\r\n";
     static const struct gateway_option options[] = {
-        {"log", "NAME  the log that holds the keys; created if missing (kv)", .text = &log_name},
+        {"log", "NAME  the log that holds the keys; created if missing (kv)", .text = &kv.log_name},
         {"max-memory", "BYTES  sets the budget for all gateways of the log (at first 256MiB)", NULL,
          &budget_bytes, 64u << 10, 1ull << 50},
         {"history-bytes", "BYTES  of changes kept for LEAT.WATCH (16MiB)", NULL, &history_bytes,
          4096, 1ull << 36},
+        {"client-memory", "BYTES  that the buffers of all connections may take (1GiB)", NULL,
+         &client_bytes, 4u << 20, 1ull << 50},
+        {"master-name", "NAME  for Sentinel clients (the log's name, and mymaster)",
+         .text = &sentinel_options.name},
+        {"announce", "HOST:PORT  for Sentinel clients (that of --listen)",
+         .text = &sentinel_options.announce},
         {0},
     };
     static const struct gateway_program program = {
@@ -238,14 +279,21 @@ int main(int argc, char **argv)
         .input_bytes = &input_bytes,
         .busy = busy,
         .busy_bytes = sizeof(busy) - 1,
+        .output_bytes = OUTPUT_BYTES,
+        .ahead_bytes = AHEAD_BYTES,
+        .memory_bytes = &client_bytes,
+        .options_check = sentinel_options_check,
         .start = kv_start,
         .stop = kv_stop,
         .flush = kv_flush,
         .metrics = kv_metrics,
+        .health_changed = gate_health_changed,
         .opened = session_open,
-        .input = session_input,
-        .drained = session_drained,
-        .closed = session_close,
+        .input = requests_input,
+        .drained = reads_resume,
+        .is_working = requests_are_working,
+        .held_bytes = requests_held_bytes,
+        .closed = requests_close,
     };
     return gateway_main(&program, argc, argv);
 }

@@ -35,12 +35,14 @@ static long head_parse(const uint8_t *data, size_t length, uint64_t *ret_number)
 static long array_parse(const uint8_t *data, size_t length, struct request *request)
 {
     uint64_t count = 0, bytes = 0;
-    long used = head_parse(data, length, &count);
+    size_t sign = length > 1 && data[1] == '-';
+    long used = head_parse(data + sign, length - sign, &count);
     if (used <= 0)
         return used == 0 ? 0 : refuse(request, "invalid multibulk length");
+    count = sign ? 0 : count;
     if (count > RESP_ARGUMENTS_MAX)
         return refuse(request, "a request has at most 65535 arguments");
-    size_t at = (size_t)used;
+    size_t at = (size_t)used + sign;
     for (unsigned i = 0; i < count; i++) {
         if (at == length)
             return 0;
@@ -118,6 +120,37 @@ long resp_parse(const uint8_t *data, size_t length, struct request *request)
 
 /* ---- texts ---- */
 
+struct text text_of(const char *string)
+{
+    return (struct text){(const uint8_t *)string, strlen(string)};
+}
+
+bool bytes_take(struct text *rest, void *ret_bytes, size_t length)
+{
+    if (rest->length < length)
+        return false;
+    memcpy(ret_bytes, rest->bytes, length);
+    *rest = (struct text){rest->bytes + length, rest->length - length};
+    return true;
+}
+
+bool text_take(struct text *rest, struct text *ret_text)
+{
+    uint32_t length;
+    if (!bytes_take(rest, &length, sizeof(length)) || rest->length < length)
+        return false;
+    *ret_text = (struct text){rest->bytes, length};
+    *rest = (struct text){rest->bytes + length, rest->length - length};
+    return true;
+}
+
+void text_add(struct gateway_buffer *buffer, struct text text)
+{
+    uint32_t length = (uint32_t)text.length;
+    gateway_buffer_add(buffer, &length, sizeof(length));
+    gateway_buffer_add(buffer, text.bytes, text.length);
+}
+
 bool text_is(struct text text, const char *lowercase)
 {
     for (size_t i = 0; i < text.length; i++) {
@@ -193,7 +226,8 @@ void reply_raw(struct reply *reply, const void *bytes, size_t length)
 {
     if (reply->is_muted)
         return;
-    reply->is_too_long |= reply->buffer.length + length > RESP_REPLY_BYTES;
+    reply->is_too_long |=
+        reply->buffer.length + length > (reply->is_exec ? RESP_EXEC_BYTES : RESP_REPLY_BYTES);
     if (!reply->is_too_long)
         gateway_buffer_add(&reply->buffer, bytes, length);
 }
@@ -239,6 +273,18 @@ void reply_error(struct reply *reply, const char *format, ...)
     reply_raw(reply, "\r\n", 2);
 }
 
+void reply_line(struct reply *reply, char type, struct text text)
+{
+    reply_raw(reply, &type, 1);
+    size_t at = reply->buffer.length;
+    reply_raw(reply, text.bytes, text.length);
+    for (; at < reply->buffer.length; at++) {
+        if (reply->buffer.bytes[at] == '\r' || reply->buffer.bytes[at] == '\n')
+            reply->buffer.bytes[at] = ' ';
+    }
+    reply_raw(reply, "\r\n", 2);
+}
+
 void reply_integer(struct reply *reply, int64_t number)
 {
     reply_head(reply, ':', number);
@@ -253,7 +299,7 @@ void reply_bulk(struct reply *reply, struct text text)
 
 void reply_string(struct reply *reply, const char *string)
 {
-    reply_bulk(reply, (struct text){(const uint8_t *)string, strlen(string)});
+    reply_bulk(reply, text_of(string));
 }
 
 void reply_null(struct reply *reply)
@@ -274,6 +320,16 @@ void reply_array(struct reply *reply, size_t count)
 void reply_map(struct reply *reply, size_t pairs)
 {
     reply_head(reply, reply->is_resp3 ? '%' : '*', (int64_t)(reply->is_resp3 ? pairs : 2 * pairs));
+}
+
+void reply_set(struct reply *reply, size_t count)
+{
+    reply_head(reply, reply->is_resp3 ? '~' : '*', (int64_t)count);
+}
+
+void reply_push(struct reply *reply, size_t count)
+{
+    reply_head(reply, reply->is_resp3 ? '>' : '*', (int64_t)count);
 }
 
 void reply_array_at(struct reply *reply, size_t at, size_t count)

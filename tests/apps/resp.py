@@ -48,6 +48,8 @@ class Client:
             return text if kind == b"+" else Error(text)
         if kind == b":":
             return int(text)
+        if kind in b",#":
+            return float(text) if kind == b"," else text == "t"
         if kind == b"_" or text == "-1":
             return None
         if kind == b"$":
@@ -57,7 +59,7 @@ class Client:
             return data[:-2].decode("latin-1")
         if kind == b"%":
             return {self.read(): self.read() for _ in range(int(text))}
-        gateways.check(kind == b"*", f"not a reply: {line}")
+        gateways.check(kind in b"*~>", f"not a reply: {line}")
         return [self.read() for _ in range(int(text))]
 
     def __call__(self, *words):
@@ -84,3 +86,20 @@ class Client:
 
 def expect(got, wanted):
     gateways.check(got == wanted, f"got {str(got)[:400]!r}, expected {str(wanted)[:400]!r}")
+
+
+def agreed_master(among):
+    """Waits until these gateways know each other, and name one of them as Sentinel's master. Returns it."""
+    clients = [Client(gateway.port) for gateway in among]
+
+    def master():
+        try:
+            known = [{int(peer[5]) for peer in client("SENTINEL", "SENTINELS", "mymaster")} for client in clients]
+            named = [client("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster") for client in clients]
+        except ConnectionError:  # a gateway closes its connections when it becomes unhealthy
+            clients[:] = [Client(gateway.port) for gateway in among]
+            return None
+        if any({gateway.port for gateway in among} - ports - {own.port} for own, ports in zip(among, known)):
+            return None
+        return next((gateway for gateway in among if named == [["127.0.0.1", str(gateway.port)]] * len(among)), None)
+    return gateways.wait_for(master, "the gateways to agree on a master")

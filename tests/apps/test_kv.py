@@ -25,7 +25,7 @@ STORY = [
     ("TTL z", -1), ("TTL x", -2), ("EXPIREAT z 9000000000 XX", 0), ("EXPIREAT z 9000000000", 1),
     ("EXPIREAT z 8000000000 GT", 0), ("INCR z", 2), ("SET z 5 KEEPTTL", "OK"), ("EXPIRETIME z", 9000000000),
     ("GETEX z PERSIST", "5"), ("PERSIST z", 0), ("PEXPIRE z -1", 1), ("GET z", None), ("DEL a y nothing", 2),
-    ("KEYS [e-g]", ["f"]), ("DBSIZE", 2), ("LPUSH l 1", "ERR"), ("SELECT 1", "ERR"), ("PING", "PONG"),
+    ("KEYS [e-g]", ["f"]), ("DBSIZE", 2), ("LPUSH l 1", "ERR"), ("SELECT 16", "ERR"), ("PING", "PONG"),
     ("EXEC", "ERR"), ("MULTI", "OK"), ("SET t 1", "QUEUED"), ("NOPE", "ERR"), ("EXEC", "EXECABORT"), ("GET t", None),
     ("MULTI", "OK"), ("INCR t", "QUEUED"), ("GET t", "QUEUED"), ("EXEC", [1, "1"]), ("FLUSHALL", "OK"), ("DBSIZE", 0),
 ]
@@ -270,17 +270,20 @@ def test_snapshots(cluster):
 
 def test_no_majority(cluster):
     cluster.start()
-    gateway = Gateway(cluster.nodes[0], "kv", "--timeout-ms", str(int(1500 * PATIENCE))).start()
+    gateway = Gateway(cluster.nodes[0], "kv", "--timeout-ms", str(int(1500 * PATIENCE)),
+                      "--unhealthy-ms", str(int(3000 * PATIENCE))).start()
     reader, writer = Client(gateway.port), Client(gateway.port)
     wait_for(lambda: writer("SET", "j", 1) == "OK", "a write within the short timeout")
     for node in cluster.nodes[1:]:
         node.pause()
     reader.send("GET", "k")
-    writer.socket.sendall(encode("INCR", "k") + encode("PING"))
-    expect([code_of(reader.read()), code_of(writer.read()), writer.read()], ["TRYAGAIN", "UNKNOWN", "PONG"])
+    writer.socket.sendall(encode("INCR", "k") + encode("ECHO", "last"))
+    expect([code_of(reader.read()), code_of(writer.read()), writer.read()], ["TRYAGAIN", "UNKNOWN", "last"])
+    wait_for(lambda: code_of(reader("PING")) == "MASTERDOWN", "PING to fail")
     for node in cluster.nodes[1:]:
         node.go_on()
     wait_for(lambda: writer("SET", "j", 2) == "OK", "writes to work again")
+    expect(reader("PING"), "PONG")
     value = Client(Gateway(cluster.nodes[1], "kv").start().port)("GET", "k")
     check(value in (None, "1"), f"after one unknown increment the value is {value}")
 

@@ -46,7 +46,7 @@ def an_unknown_file_selects_every_test(_folder: str) -> None:
 def stages_follow_their_inputs(_folder: str) -> None:
     every = ["short", "slow", *selection.STAGE_INPUTS]
     assert selection.affected_stages(["docs/guide.md", "tests/sim/README.md"]) == ["short", "slow"]
-    assert selection.affected_stages(["apps/kv/keys.c"]) == ["short", "slow", "sanitized", "fuzz"]
+    assert selection.affected_stages(["apps/kv/commands/keys.c"]) == ["short", "slow", "sanitized", "fuzz"]
     assert selection.affected_stages(["node/node.c"]) == selection.affected_stages(["tools/test.sh"]) == every
     assert {"deploy", "explorer", "pci-guest"} <= set(selection.left_out(["node/node.c"], TESTS))
     assert "deploy" not in selection.left_out(["docs/deployment.md"], TESTS)

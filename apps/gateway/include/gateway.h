@@ -14,10 +14,12 @@
 #include "gateway/buffer.h"
 #include "leat/service.h"
 
-#define GATEWAY_NAME_BYTES     33u /* of a user, with the zero */
-#define GATEWAY_PASSWORD_BYTES 256u
-#define GATEWAY_OUTPUT_BYTES   (1u << 20) /* unsent bytes at which a connection is congested */
-#define GATEWAY_UNHEALTHY      "the gateway cannot reach its node, or a majority of the replicas"
+#define GATEWAY_NAME_BYTES      33u /* of a user, with the zero */
+#define GATEWAY_PASSWORD_BYTES  256u
+#define GATEWAY_HOST_BYTES      256u
+#define GATEWAY_SIGNATURE_BYTES 32u
+#define GATEWAY_OUTPUT_BYTES    (1u << 20) /* unsent bytes at which a connection is congested */
+#define GATEWAY_UNHEALTHY       "the gateway cannot reach its node, or a majority of the replicas"
 
 struct gateway_connection;
 
@@ -47,6 +49,8 @@ struct gateway_program {
     /* Optional. While all connections together hold more, the largest is closed. */
     const uint64_t *memory_bytes;
 
+    /* Optional. Checks the program's options, and prints what is wrong. */
+    bool (*options_check)(void);
     /* The node is attached, and users and logs are loaded. It may block. The program calls
      * gateway_ready, now or later. A result other than 0 ends the process. */
     int (*start)(void);
@@ -104,6 +108,7 @@ void gateway_metric(FILE *out, const char *name, const char *help, uint64_t valu
 
 /* False until the gateway is ready, and while a read barrier has waited for --unhealthy-ms. */
 bool gateway_is_healthy(void);
+uint64_t gateway_unhealthy_ms(void);
 /* The service whose barriers decide that. By default it is the one of the users' log. */
 void gateway_probe(struct leat_service *service);
 /* The program itself holds that service up, so the barrier's wait begins anew. */
@@ -112,11 +117,11 @@ void gateway_probe_excuse(void);
 /* ---- connections ---- */
 
 struct gateway_address {
-    char host[256];
+    char host[GATEWAY_HOST_BYTES];
     uint16_t port;
 };
 
-/* The gateway's end of a connection. With NULL, where it listens once it is ready. */
+/* The gateway's end of a connection. With NULL, where it listens. */
 struct gateway_address gateway_local_address(const struct gateway_connection *connection);
 
 /* Copies bytes to the output, which is sent before the loop sleeps. */
@@ -130,6 +135,8 @@ void gateway_pause(struct gateway_connection *connection, bool paused);
 void gateway_close(struct gateway_connection *connection);
 /* Closes without sending the remaining output. */
 void gateway_abort(struct gateway_connection *connection);
+/* As gateway_abort, at a memory limit. It is counted, and logged with the reason. */
+void gateway_overflow(struct gateway_connection *connection, const char *reason);
 /* Call it when the result of `is_working` may have changed. */
 void gateway_review(struct gateway_connection *connection);
 /* Inside `input`: the bytes after those that this call consumes, and later output, are TLS. */
@@ -158,6 +165,11 @@ uint32_t gateway_uid(const struct gateway_connection *connection);
 /* Whether the connection is logged in and may do this to the log. Call it for every request. It
  * reads a copy of the catalogue that is refreshed four times a second. */
 bool gateway_may(const struct gateway_connection *connection, uint32_t log, enum leat_may may);
+/* A barrier on the users' log, as leat_service_read. */
+int gateway_users_read(void (*done)(void *user, int error), void *user);
+/* Writes GATEWAY_SIGNATURE_BYTES that only the cluster's gateways can compute, once a user was
+ * added. The key changes with every change of a user. */
+bool gateway_sign(const void *data, size_t length, uint8_t *ret_signature);
 
 /* ---- logs ---- */
 

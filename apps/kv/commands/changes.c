@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "commands.h"
+#include "commands/commands.h"
 
 #define EVENTS_COUNT 1000
 #define EVENTS_BYTES (4u << 20) /* after which a reply takes no further event */
@@ -52,15 +52,16 @@ static bool start_parse(struct call *call, uint64_t *ret_revision)
     return *ret_revision <= newest && *ret_revision >= history_floor();
 }
 
-static bool event_matches(const struct event *event, struct text prefix)
+static bool event_matches(const struct call *call, const struct event *event)
 {
-    return event->key.length >= prefix.length &&
+    struct text prefix = call->arguments[0];
+    return event->space == call_space(call) && event->key.length >= prefix.length &&
            memcmp(event->key.bytes, prefix.bytes, prefix.length) == 0;
 }
 
 static void event_reply(struct reply *reply, const struct event *event)
 {
-    static const char *const names[] = {"set", "del", "expired", "evicted"};
+    static const char *const names[] = {"set", "del", "expired", "evicted", "hset"};
     reply_array(reply, 4);
     reply_integer(reply, (int64_t)event->revision);
     reply_string(reply, names[event->change]);
@@ -74,7 +75,6 @@ static void event_reply(struct reply *reply, const struct event *event)
 /* LEAT.WATCH prefix revision [COUNT n] [WAIT ms] */
 void run_changes(struct call *call)
 {
-    struct text prefix = call->arguments[0];
     int64_t count_max = EVENTS_COUNT, wait_ms = 0, count = 0;
     uint64_t revision, bytes = 0;
     struct event event;
@@ -84,7 +84,7 @@ void run_changes(struct call *call)
     revision = call->store->head.revision;
     while (history_get(end, &event)) {
         end++;
-        if (!event_matches(&event, prefix))
+        if (!event_matches(call, &event))
             continue;
         bytes += entry_cost(event.key.length, event.value.length);
         if (++count == count_max || bytes >= EVENTS_BYTES) {
@@ -92,11 +92,12 @@ void run_changes(struct call *call)
             break;
         }
     }
+    store_breathe(call->store, 2 * (end - begin));
     reply_array(call->reply, 2);
     reply_integer(call->reply, (int64_t)revision);
     reply_array(call->reply, (size_t)count);
     for (uint64_t i = begin; count > 0 && i < end && history_get(i, &event); i++) {
-        if (event_matches(&event, prefix))
+        if (event_matches(call, &event))
             event_reply(call->reply, &event);
     }
     call->resume_from = revision + 1;

@@ -2,11 +2,12 @@
  *
  * The newest changes of keys, for LEAT.WATCH. Keys and values lie in a ring of bytes and never
  * wrap. A ring of rows indexes them. The oldest event is dropped when either ring is full.
+ * Consecutive appends to a key share the bytes of its value.
  */
 #include <stdlib.h>
 #include <string.h>
 
-#include "store.h"
+#include "state/store.h"
 
 #define BYTES_PER_ROW 128u
 
@@ -15,6 +16,7 @@ struct row {
     uint64_t position; /* counts bytes since the start */
     uint32_t key_bytes, value_bytes;
     enum change change;
+    uint32_t space;
 };
 
 static uint8_t *ring;
@@ -55,8 +57,25 @@ static struct row *row_at(uint64_t number)
     return &rows[number & (row_count - 1)];
 }
 
+/* The bytes at the ring's end that an appended entry begins with, if the rest fits behind them. */
+static uint64_t shared_bytes(const struct entry *entry, uint64_t bytes)
+{
+    if (first == next)
+        return 0;
+    const struct row *last = row_at(next - 1);
+    uint64_t at = last->position & (ring_bytes - 1);
+    uint64_t last_bytes = (uint64_t)last->key_bytes + last->value_bytes;
+    bool continues = last->change == CHANGE_SET && last->position + last_bytes == end_position &&
+                     at + bytes <= ring_bytes && last->space == (entry->flags & ENTRY_SPACE) &&
+                     last->key_bytes == entry->key_bytes &&
+                     memcmp(ring + at, entry->bytes, entry->key_bytes) == 0;
+    return continues ? last_bytes : 0;
+}
+
 void history_add(enum change change, const struct entry *entry, uint64_t revision)
 {
+    bool is_append = change == CHANGE_APPENDED;
+    change = is_append ? CHANGE_SET : change;
     uint32_t value_bytes = change == CHANGE_SET ? entry->value_bytes : 0;
     uint64_t bytes = (uint64_t)entry->key_bytes + value_bytes;
     if (bytes > ring_bytes) {
@@ -64,13 +83,23 @@ void history_add(enum change change, const struct entry *entry, uint64_t revisio
         return;
     }
     uint64_t room = ring_bytes - (end_position & (ring_bytes - 1));
-    uint64_t position = end_position + (bytes > room ? room : 0);
+    uint64_t shared = is_append ? shared_bytes(entry, bytes) : 0;
+    uint64_t position =
+        shared > 0 ? end_position - shared : end_position + (bytes > room ? room : 0);
     end_position = position + bytes;
     while (first < next &&
            (next - first == row_count || row_at(first)->position + ring_bytes < end_position))
         floor_revision = row_at(first++)->revision;
-    *row_at(next++) = (struct row){revision, position, entry->key_bytes, value_bytes, change};
-    memcpy(ring + (position & (ring_bytes - 1)), entry->bytes, bytes);
+    *row_at(next++) = (struct row){revision,    position, entry->key_bytes,
+                                   value_bytes, change,   entry->flags & ENTRY_SPACE};
+    memcpy(ring + (position & (ring_bytes - 1)) + shared, entry->bytes + shared, bytes - shared);
+}
+
+void history_undo(uint64_t revision)
+{
+    next = history_seek(revision);
+    if (floor_revision > revision)
+        floor_revision = revision;
 }
 
 uint64_t history_seek(uint64_t revision)
@@ -94,6 +123,7 @@ bool history_get(uint64_t number, struct event *ret_event)
     const uint8_t *key = ring + (row->position & (ring_bytes - 1));
     *ret_event = (struct event){row->revision,
                                 row->change,
+                                row->space,
                                 {key, row->key_bytes},
                                 {key + row->key_bytes, row->value_bytes}};
     return true;

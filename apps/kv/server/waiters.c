@@ -2,9 +2,10 @@
  *
  * Sessions whose LEAT.LOCK or LEAT.WATCH waits, oldest first. They are looked at when the store has
  * changed, and every few milliseconds for their deadlines. Waiting is not replicated: a waiter for
- * a lock appends its command again when the lock is free.
+ * a lock appends its command again when the lock is free. An unhealthy gateway would notice neither
+ * a change nor a free lock, so it ends the wait with an error.
  */
-#include "kv.h"
+#include "server/kv.h"
 
 #define LOOK_MS 10u
 
@@ -17,7 +18,7 @@ unsigned waiters_count(void)
     return count;
 }
 
-void waiter_park(struct session *session)
+static void waiter_park(struct session *session)
 {
     session->is_parked = true;
     session->next_parked = NULL;
@@ -25,6 +26,26 @@ void waiter_park(struct session *session)
     parked_end = &session->next_parked;
     count++;
     gateway_follow(1);
+}
+
+void waiter_conclude(struct session *session, const struct call *call)
+{
+    if (call->wait_ms != 0 && session->waiting.length > 0 && session->connection) {
+        if (session->wait_until_ms == 0)
+            session->wait_until_ms = uv_now(gateway_loop()) + call->wait_ms;
+        session->resume_from = call->resume_from;
+        waiter_park(session);
+        return;
+    }
+    for (unsigned i = 0; call->code == CODE_WATCH && i < call->count; i++) {
+        if (session->watched.length <= COMMAND_BYTES_MAX) /* beyond that, EXEC is refused */
+            watched_encode(&session->watched, call->arguments[i], call->db,
+                           kv.store->head.revision);
+    }
+    if (call->code == CODE_EXEC)
+        session->db = call->db;
+    session->waiting.length = 0;
+    session_send(session);
 }
 
 static void waiter_unlink(struct session **link)
@@ -49,11 +70,16 @@ void waiter_leave(struct session *session)
 /* Returns true while the session is to stay parked. */
 static bool waiter_retry(struct session *session, uint64_t now_ms)
 {
+    static struct text arguments[ANY];
     struct text rest = {session->waiting.bytes, session->waiting.length};
     struct call call = {
         .store = kv.store, .reply = session_reply(session), .resume_from = session->resume_from};
     bool has_time = now_ms < session->wait_until_ms;
-    if (command_decode(&rest, &call) && session_may(session, commands[call.code].flags)) {
+    if (!gateway_is_healthy()) {
+        reply_error(call.reply, "TRYAGAIN the wait has ended: " GATEWAY_UNHEALTHY);
+    } else if (!command_decode(&rest, &call, arguments)) {
+        reply_error(call.reply, "TRYAGAIN the wait has ended: the keyspace was replaced");
+    } else if (session_may(session, commands[call.code].flags)) {
         if (call.code == CODE_CHANGES) {
             command_run(&call);
             session->resume_from = call.resume_from;
@@ -64,7 +90,7 @@ static bool waiter_retry(struct session *session, uint64_t now_ms)
         } else if (store_find(kv.store, call.arguments[0], ENTRY_LOCK)) {
             return true;
         } else {
-            batch_add(session, call.code, call.arguments, call.count);
+            batch_add(session, &(struct order){call.code, call.db, call.arguments, call.count});
             return false;
         }
     }
@@ -76,7 +102,8 @@ static bool waiter_retry(struct session *session, uint64_t now_ms)
 void waiters_look(void)
 {
     uint64_t now_ms = uv_now(gateway_loop());
-    if (!parked || (seen_revision == kv.store->head.revision && now_ms - looked_ms < LOOK_MS))
+    if (!parked || executor_is_busy() ||
+        (seen_revision == kv.store->head.revision && now_ms - looked_ms < LOOK_MS))
         return;
     seen_revision = kv.store->head.revision;
     looked_ms = now_ms;

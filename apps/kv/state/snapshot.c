@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A store as a stream of bytes: its head, then each entry in the order of revisions. While a
- * snapshot is read, store.c keeps the removed entries that it has not reached. This file frees
- * them.
+ * A store as a stream of bytes: its head, from version 2 on struct store_more, then each entry in
+ * the order of revisions. While a snapshot is read, store.c keeps the removed entries that it has
+ * not reached. This file frees them.
  */
 #include <string.h>
 
-#include "store.h"
+#include "state/store.h"
 
 struct stored_entry {
     uint64_t revision, expiry_ms;
-    uint32_t flags, key_bytes, value_bytes, zero;
+    uint32_t flags, key_bytes, value_bytes, use;
 };
 _Static_assert(sizeof(struct stored_entry) == 32, "no padding");
 
@@ -18,6 +18,9 @@ int store_snapshot_begin(struct store *store)
 {
     gateway_buffer_release(&store->staged);
     gateway_buffer_add(&store->staged, &store->head, sizeof(store->head));
+    if (store->head.version >= 2)
+        gateway_buffer_add(&store->staged, &store->more, sizeof(store->more));
+    store->snapshot_version = store->head.version;
     store->snapshot_revision = store->head.revision;
     store->unread = store->oldest;
     return LEAT_OK;
@@ -28,7 +31,8 @@ static void unread_pass(struct store *store)
     struct entry *entry = store->unread;
     store->unread =
         entry->newer && entry->newer->revision <= store->snapshot_revision ? entry->newer : NULL;
-    if (entry->flags & ENTRY_DEAD)
+    entry->flags &= (uint16_t)~ENTRY_SAVED;
+    if ((entry->flags & (ENTRY_DEAD | ENTRY_HELD)) == ENTRY_DEAD)
         store_unlist(store, entry);
 }
 
@@ -37,11 +41,13 @@ int store_snapshot_read(struct store *store, void *buffer, size_t capacity, size
     struct gateway_buffer *staged = &store->staged;
     for (; store->unread && staged->length < capacity; unread_pass(store)) {
         const struct entry *entry = store->unread;
+        uint32_t use = entry->flags & ENTRY_SAVED ? entry->saved_use : entry->use;
         struct stored_entry stored = {.revision = entry->revision,
                                       .expiry_ms = entry->expiry_ms,
-                                      .flags = entry->flags & ~(uint32_t)ENTRY_DEAD,
+                                      .flags = entry->flags & ~(uint32_t)ENTRY_LOCAL,
                                       .key_bytes = entry->key_bytes,
-                                      .value_bytes = entry->value_bytes};
+                                      .value_bytes = entry->value_bytes,
+                                      .use = store->snapshot_version >= 2 ? use : 0};
         gateway_buffer_add(staged, &stored, sizeof(stored));
         gateway_buffer_add(staged, entry->bytes, (size_t)entry->key_bytes + entry->value_bytes);
     }
@@ -61,28 +67,64 @@ void store_snapshot_end(struct store *store)
     gateway_buffer_release(&store->staged);
 }
 
+static bool flags_are_legal(const struct store *store, const struct stored_entry *stored)
+{
+    uint32_t flags = stored->flags;
+    if (flags & ENTRY_LOCK)
+        return (flags & ~(uint32_t)ENTRY_PINNED) == ENTRY_LOCK &&
+               stored->value_bytes == sizeof(uint64_t);
+    if (store->head.version < 2)
+        return (flags & ~(uint32_t)ENTRY_PINNED) == 0;
+    if (flags == ENTRY_SCRIPT || flags == ENTRY_PART)
+        return stored->expiry_ms != 0;
+    return (flags & ~(ENTRY_PINNED | ENTRY_HASH | ENTRY_DB)) == 0;
+}
+
 /* Returns the bytes of the entry, 0 if it is incomplete, or an error. */
 static long entry_load(struct store *store, const uint8_t *bytes, size_t length)
 {
     struct stored_entry stored;
-    uint64_t revision = store->head.revision;
+    uint64_t revision = store->head.revision, uses = store->more.uses;
     if (length < sizeof(stored))
         return 0;
     memcpy(&stored, bytes, sizeof(stored));
     if (stored.key_bytes > STORE_KEY_BYTES || stored.value_bytes > STORE_VALUE_BYTES ||
-        stored.flags >= ENTRY_DEAD || stored.revision > revision ||
-        stored.revision <= (store->newest ? store->newest->revision : 0) ||
-        ((stored.flags & ENTRY_LOCK) && stored.value_bytes != sizeof(uint64_t)))
+        !flags_are_legal(store, &stored) || stored.revision > revision ||
+        stored.revision <= (store->newest ? store->newest->revision : 0))
         return LEAT_ECORRUPT;
     struct text key = {bytes + sizeof(stored), stored.key_bytes};
     size_t total = sizeof(stored) + key.length + stored.value_bytes;
     if (length < total)
         return 0;
     store->head.revision = stored.revision - 1;
-    store_put(store, key, (struct text){key.bytes + key.length, stored.value_bytes},
-              stored.expiry_ms, stored.flags);
+    struct entry *entry =
+        store_put(store, key, (struct text){key.bytes + key.length, stored.value_bytes},
+                  stored.expiry_ms, stored.flags);
     store->head.revision = revision;
-    return store->has_failed ? LEAT_ENOMEM : (long)total;
+    store->more.uses = uses;
+    if (!entry)
+        return LEAT_ENOMEM;
+    entry->use = stored.use;
+    return (long)total;
+}
+
+/* Returns as entry_load. */
+static long head_load(struct store *store, const uint8_t *bytes, size_t length)
+{
+    uint64_t version;
+    if (length < sizeof(store->head))
+        return 0;
+    memcpy(&version, bytes, sizeof(version));
+    if (version < 1 || version > STORE_VERSION)
+        return LEAT_EVERSION;
+    size_t more_bytes = version >= 2 ? sizeof(store->more) : 0;
+    if (length < sizeof(store->head) + more_bytes)
+        return 0;
+    memcpy(&store->head, bytes, sizeof(store->head));
+    memcpy(&store->more, bytes + sizeof(store->head), more_bytes);
+    store->has_head = true;
+    return store->more.policy < POLICY_COUNT ? (long)(sizeof(store->head) + more_bytes)
+                                             : LEAT_ECORRUPT;
 }
 
 int store_load(struct store *store, const void *data, size_t length)
@@ -93,16 +135,8 @@ int store_load(struct store *store, const void *data, size_t length)
     gateway_buffer_add(staged, data, length);
     if (staged->has_failed)
         return LEAT_ENOMEM;
-    if (!store->has_head) {
-        if (staged->length < sizeof(store->head))
-            return LEAT_OK;
-        memcpy(&store->head, staged->bytes, at = sizeof(store->head));
-        store->has_head = true;
-    }
-    if (store->head.version != 1)
-        return LEAT_EVERSION;
-    while (at < staged->length &&
-           (used = entry_load(store, staged->bytes + at, staged->length - at)) > 0)
+    while (at < staged->length && (used = (store->has_head ? entry_load : head_load)(
+                                       store, staged->bytes + at, staged->length - at)) > 0)
         at += (size_t)used;
     gateway_buffer_drop(staged, at);
     return used < 0 ? (int)used : LEAT_OK;

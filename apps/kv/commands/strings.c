@@ -2,18 +2,14 @@
  *
  * The commands for strings and counters.
  *
- * A key that is set with NX and an expiry is the usual Redis lock, so it is pinned. It stays pinned
- * while it has an expiry, unless a SET without XX replaces it.
+ * A key that is set with NX and an expiry is the usual Redis lock, so it is pinned: the default
+ * policy does not evict it. It stays pinned while it has an expiry, unless a SET without XX
+ * replaces it.
  */
 #include <ctype.h>
-#include <inttypes.h>
-#include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "commands.h"
-
-#define FLOAT_BYTES 5120 /* the longest long double without an exponent */
+#include "commands/commands.h"
 
 static const struct text empty = {(const uint8_t *)"", 0};
 
@@ -27,29 +23,35 @@ static void reply_entry(struct reply *reply, const struct entry *entry)
 
 void run_get(struct call *call)
 {
-    reply_entry(call->reply, call_find(call, call->arguments[0], 0));
+    struct entry *entry;
+    if (call_value(call, 0, &entry))
+        reply_entry(call->reply, entry);
 }
 
 void run_mget(struct call *call)
 {
     reply_array(call->reply, call->count);
-    for (unsigned i = 0; i < call->count; i++)
-        reply_entry(call->reply, call_find(call, call->arguments[i], 0));
+    for (unsigned i = 0; i < call->count; i++) {
+        const struct entry *entry = call_find(call, call->arguments[i], 0);
+        call_use(call, entry);
+        reply_entry(call->reply, entry && !(entry->flags & ENTRY_HASH) ? entry : NULL);
+    }
 }
 
 void run_strlen(struct call *call)
 {
-    const struct entry *entry = call_find(call, call->arguments[0], 0);
-    reply_integer(call->reply, entry ? entry->value_bytes : 0);
+    struct entry *entry;
+    if (call_value(call, 0, &entry))
+        reply_integer(call->reply, entry ? entry->value_bytes : 0);
 }
 
 void run_getrange(struct call *call)
 {
+    struct entry *entry;
     int64_t first, last;
     if (!call_integer(call, call->arguments[1], &first) ||
-        !call_integer(call, call->arguments[2], &last))
+        !call_integer(call, call->arguments[2], &last) || !call_value(call, 0, &entry))
         return;
-    const struct entry *entry = call_find(call, call->arguments[0], 0);
     struct text value = entry ? entry_value(entry) : empty;
     int64_t length = (int64_t)value.length;
     bool is_reversed = first < 0 && last < 0 && first > last;
@@ -87,7 +89,7 @@ static bool options_parse(struct call *call, unsigned at, struct set_options *op
         } else if ((is_relative || text_is(word, "exat") || text_is(word, "pxat")) && !has_time &&
                    at + 1 < call->count) {
             if (!call_expiry(call, call->arguments[++at], tolower(word.bytes[0]) == 'e' ? 1000 : 1,
-                             is_relative ? call->now_ms : 0, true, &options->expiry_ms))
+                             is_relative ? EXPIRY_TTL : EXPIRY_DATE, true, &options->expiry_ms))
                 return false;
         } else {
             reply_error(call->reply, ERROR_SYNTAX);
@@ -114,18 +116,21 @@ static void reply_and_put(struct call *call, const struct entry *former, struct 
 void run_set(struct call *call)
 {
     struct set_options options = {0};
-    if (!options_parse(call, 2, &options))
+    struct entry *former = NULL;
+    if (!options_parse(call, 2, &options) || (options.gets && !call_value(call, 0, &former)))
         return;
-    const struct entry *former = call->count > 2 ? call_find(call, call->arguments[0], 0) : NULL;
+    if (options.if_absent || options.if_present || options.keeps_ttl)
+        former = call_find(call, call->arguments[0], 0);
     if (former ? options.if_absent : options.if_present) {
         reply_entry(call->reply, options.gets ? former : NULL);
         return;
     }
     uint64_t expiry_ms = options.keeps_ttl && former ? former->expiry_ms : options.expiry_ms;
-    uint32_t flags = expiry_ms == 0                                        ? 0
-                     : options.if_absent                                   ? ENTRY_PINNED
-                     : former && (options.if_present || options.keeps_ttl) ? former->flags
-                                                                           : 0;
+    uint32_t flags = expiry_ms == 0      ? 0
+                     : options.if_absent ? ENTRY_PINNED
+                     : former && (options.if_present || options.keeps_ttl)
+                         ? former->flags & ENTRY_PINNED
+                         : 0;
     if (options.gets)
         reply_and_put(call, former, call->arguments[1], expiry_ms, flags);
     else if (call_put(call, call->arguments[0], call->arguments[1], expiry_ms, flags))
@@ -135,20 +140,24 @@ void run_set(struct call *call)
 void run_setex(struct call *call)
 {
     uint64_t expiry_ms;
-    if (call_expiry(call, call->arguments[1], call->code == CODE_SETEX ? 1000 : 1, call->now_ms,
-                    true, &expiry_ms) &&
+    if (call_expiry(call, call->arguments[1], call->code == CODE_SETEX ? 1000 : 1, EXPIRY_TTL, true,
+                    &expiry_ms) &&
         call_put(call, call->arguments[0], call->arguments[2], expiry_ms, 0))
         reply_status(call->reply, "OK");
 }
 
 void run_getset(struct call *call)
 {
-    reply_and_put(call, call_find(call, call->arguments[0], 0), call->arguments[1], 0, 0);
+    struct entry *former;
+    if (call_value(call, 0, &former))
+        reply_and_put(call, former, call->arguments[1], 0, 0);
 }
 
 void run_getdel(struct call *call)
 {
-    struct entry *entry = call_find(call, call->arguments[0], 0);
+    struct entry *entry;
+    if (!call_value(call, 0, &entry))
+        return;
     reply_entry(call->reply, entry);
     if (entry)
         store_remove(call->store, entry, CHANGE_DEL);
@@ -157,9 +166,9 @@ void run_getdel(struct call *call)
 void run_getex(struct call *call)
 {
     struct set_options options = {0};
-    if (!options_parse(call, 1, &options))
+    struct entry *entry;
+    if (!options_parse(call, 1, &options) || !call_value(call, 0, &entry))
         return;
-    const struct entry *entry = call_find(call, call->arguments[0], 0);
     if (entry && (options.expiry_ms != 0 || (options.persists && entry->expiry_ms != 0)))
         reply_and_put(call, entry, entry_value(entry), options.expiry_ms,
                       options.persists ? 0 : entry->flags);
@@ -173,25 +182,22 @@ void run_mset(struct call *call)
     const struct text *arguments = call->arguments;
     uint64_t cost = 0;
     if (call->count % 2 != 0) {
-        reply_error(call->reply, "ERR wrong number of arguments for '%s' command",
-                    commands[call->code].name);
+        reply_error(call->reply, ERROR_ARITY, call->name);
         return;
     }
     for (unsigned i = 0; i < call->count; i += 2) {
-        if (arguments[i].length > STORE_KEY_BYTES || arguments[i + 1].length > STORE_VALUE_BYTES) {
-            (void)call_put(call, arguments[i], arguments[i + 1], 0, 0); /* gives the error */
+        if (!call_sizes(call, arguments[i].length, arguments[i + 1].length))
             return;
-        }
         if (call->code != CODE_MSET && call_find(call, arguments[i], 0)) {
             reply_integer(call->reply, 0);
             return;
         }
         cost += entry_cost(arguments[i].length, arguments[i + 1].length);
     }
-    if (!call_has_room(call, cost))
+    if (!call_has_room(call, cost, 0, NULL))
         return;
     for (unsigned i = 0; i < call->count; i += 2)
-        store_put(call->store, arguments[i], arguments[i + 1], 0, 0);
+        store_put(call->store, arguments[i], arguments[i + 1], 0, call_space(call));
     if (call->code == CODE_MSET)
         reply_status(call->reply, "OK");
     else
@@ -200,89 +206,75 @@ void run_mset(struct call *call)
 
 /* ---- changing a value ---- */
 
-static bool value_replace(struct call *call, const struct entry *former, const void *bytes,
-                          size_t length)
+static bool value_replace(struct call *call, const struct entry *former, const char *digits)
 {
-    return call_put(call, call->arguments[0], (struct text){bytes, length},
-                    former ? former->expiry_ms : 0, former ? former->flags : 0);
+    return call_put(call, call->arguments[0], text_of(digits), former ? former->expiry_ms : 0,
+                    former ? former->flags : 0);
+}
+
+static bool padded_put(struct call *call, size_t at, struct text part)
+{
+    static uint8_t bytes[STORE_VALUE_BYTES];
+    memset(bytes, 0, at);
+    memcpy(bytes + at, part.bytes, part.length);
+    return store_put(call->store, call->arguments[0], (struct text){bytes, at + part.length}, 0,
+                     call_space(call));
 }
 
 /* APPEND and SETRANGE. */
 void run_splice(struct call *call)
 {
-    static uint8_t bytes[STORE_VALUE_BYTES];
-    const struct entry *former = call_find(call, call->arguments[0], 0);
-    struct text value = former ? entry_value(former) : empty;
-    struct text part = call->arguments[call->count - 1];
-    int64_t at = (int64_t)value.length;
+    struct text key = call->arguments[0], part = call->arguments[call->count - 1];
+    struct entry *entry;
+    int64_t at = 0;
     if (call->code == CODE_SETRANGE && !call_integer(call, call->arguments[1], &at))
         return;
-    if (at >= 0 && part.length == 0 && (former || call->code == CODE_SETRANGE)) {
-        reply_integer(call->reply, (int64_t)value.length);
+    if (at < 0) {
+        reply_error(call->reply, "ERR offset is out of range");
         return;
     }
-    if (at < 0 || (uint64_t)at + part.length > sizeof(bytes)) {
-        reply_error(call->reply, "ERR offset is out of range: a value has at most %u bytes",
-                    STORE_VALUE_BYTES);
+    if (!call_value(call, 0, &entry))
+        return;
+    size_t length = entry ? entry->value_bytes : 0;
+    at = call->code == CODE_APPEND ? (int64_t)length : at;
+    if (part.length == 0 && (entry || call->code == CODE_SETRANGE)) {
+        reply_integer(call->reply, (int64_t)length);
         return;
     }
-    size_t end = (size_t)at + part.length, length = end > value.length ? end : value.length;
-    memcpy(bytes, value.bytes, value.length);
-    memset(bytes + value.length, 0, length - value.length);
-    memcpy(bytes + at, part.bytes, part.length);
-    if (value_replace(call, former, bytes, length))
+    length = (size_t)at + part.length > length ? (size_t)at + part.length : length;
+    if (!call_sizes(call, key.length, length) ||
+        !call_has_room(call, entry_cost(key.length, length), 0, entry))
+        return;
+    if (entry ? store_splice(call->store, entry, (size_t)at, part)
+              : padded_put(call, (size_t)at, part))
         reply_integer(call->reply, (int64_t)length);
 }
 
 /* Also DECR, INCRBY and DECRBY. */
 void run_incr(struct call *call)
 {
-    const struct entry *former = call_find(call, call->arguments[0], 0);
-    int64_t number = 0, step = 1;
-    char digits[24];
+    struct entry *former;
+    int64_t step = 1, sum;
+    char digits[NUMBER_BYTES];
     if ((call->count > 1 && !call_integer(call, call->arguments[1], &step)) ||
-        (former && !call_integer(call, entry_value(former), &number)))
+        !call_value(call, 0, &former))
         return;
-    if (call->code == CODE_DECR || call->code == CODE_DECRBY
-            ? __builtin_sub_overflow(number, step, &number)
-            : __builtin_add_overflow(number, step, &number)) {
-        reply_error(call->reply, "ERR increment or decrement would overflow");
-        return;
-    }
-    int length = snprintf(digits, sizeof(digits), "%" PRId64, number);
-    if (value_replace(call, former, digits, (size_t)length))
-        reply_integer(call->reply, number);
-}
-
-static bool float_parse(struct text text, long double *ret_number)
-{
-    char digits[FLOAT_BYTES], *end;
-    if (text.length == 0 || text.length >= sizeof(digits) || isspace(text.bytes[0]))
-        return false;
-    memcpy(digits, text.bytes, text.length);
-    digits[text.length] = 0;
-    *ret_number = strtold(digits, &end);
-    return end == digits + text.length && !isnan(*ret_number);
+    struct text value = former ? entry_value(former) : empty;
+    if (call_add_integer(call, former ? &value : NULL, step,
+                         call->code == CODE_DECR || call->code == CODE_DECRBY, digits, &sum) &&
+        value_replace(call, former, digits))
+        reply_integer(call->reply, sum);
 }
 
 void run_incrbyfloat(struct call *call)
 {
-    const struct entry *former = call_find(call, call->arguments[0], 0);
-    long double number = 0, step;
-    char digits[FLOAT_BYTES];
-    if (!float_parse(call->arguments[1], &step) ||
-        (former && !float_parse(entry_value(former), &number))) {
-        reply_error(call->reply, "ERR value is not a valid float");
+    struct entry *former;
+    long double step;
+    char digits[NUMBER_BYTES];
+    if (!call_value(call, 0, &former) || !call_float(call, call->arguments[1], &step))
         return;
-    }
-    if (!isfinite(number + step)) {
-        reply_error(call->reply, "ERR increment would produce NaN or Infinity");
-        return;
-    }
-    size_t length = (size_t)snprintf(digits, sizeof(digits), "%.17Lf", number + step);
-    while (digits[length - 1] == '0')
-        length--;
-    length -= digits[length - 1] == '.';
-    if (value_replace(call, former, digits, length))
-        reply_bulk(call->reply, (struct text){(const uint8_t *)digits, length});
+    struct text value = former ? entry_value(former) : empty;
+    if (call_add_float(call, former ? &value : NULL, step, digits) &&
+        value_replace(call, former, digits))
+        reply_string(call->reply, digits);
 }

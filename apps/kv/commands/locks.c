@@ -5,7 +5,7 @@
  */
 #include <string.h>
 
-#include "commands.h"
+#include "commands/commands.h"
 
 static uint64_t lock_token(const struct entry *lock)
 {
@@ -31,7 +31,7 @@ void run_lock(struct call *call)
         reply_error(call->reply, ERROR_SYNTAX);
         return;
     }
-    if (!call_expiry(call, call->arguments[1], 1, call->now_ms, true, &expiry_ms))
+    if (!call_expiry(call, call->arguments[1], 1, EXPIRY_LEASE, true, &expiry_ms))
         return;
     if (call_find(call, call->arguments[0], ENTRY_LOCK)) {
         call->wait_ms = (uint64_t)wait_ms;
@@ -72,7 +72,7 @@ void run_unlock(struct call *call)
 void run_renew(struct call *call)
 {
     uint64_t expiry_ms;
-    if (!call_expiry(call, call->arguments[2], 1, call->now_ms, true, &expiry_ms))
+    if (!call_expiry(call, call->arguments[2], 1, EXPIRY_LEASE, true, &expiry_ms))
         return;
     const struct entry *lock = lock_held(call);
     if (lock && lock_put(call, lock_token(lock), expiry_ms))
@@ -89,5 +89,5 @@ void run_holder(struct call *call)
     }
     reply_array(call->reply, 2);
     reply_integer(call->reply, (int64_t)lock_token(lock));
-    reply_integer(call->reply, (int64_t)(lock->expiry_ms - call->now_ms));
+    reply_integer(call->reply, (int64_t)(lock->expiry_ms - call->time.leases_ms));
 }

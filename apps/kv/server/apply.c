@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Applies a record as a job of the executor, and answers the commands of this gateway's sessions.
+ */
+#include "server/kv.h"
+
+const struct call_hooks apply_hooks = {.publish = channels_publish, .read = batch_note_read};
+
+static struct {
+    struct gateway_buffer bytes; /* a copy, because the job may outlast the service's callback */
+    struct batch *batch;
+    uint64_t offset, log_ns;
+} present;
+
+/* Only a restore of an older keyspace makes a gateway's own record malformed. */
+static void members_refuse(const struct member *members, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        struct session *session = members[i].kind == MEMBER_REPLY ? members[i].session : NULL;
+        if (session) {
+            reply_error(session_reply(session),
+                        "TRYAGAIN the command had no effect: the keyspace was replaced");
+            session_send(session);
+            session->waiting.length = 0;
+        }
+        member_end(&members[i], false);
+    }
+}
+
+/* Anyone who may append can write an upgrade to a later version. A real one is first announced in
+ * the users' log, which only operators write, by a record that stops this program. So a gateway
+ * that outlives a barrier on that log may ignore the upgrade. */
+static void on_users_read(void *user, int error)
+{
+    if (error == LEAT_EDEADLINE)
+        error = gateway_users_read(on_users_read, user);
+    else if (error == LEAT_OK)
+        executor_hold(false);
+    if (error != LEAT_OK)
+        gateway_fail("the keyspace in the log %s may have a later version: %s", kv.log_name,
+                     leat_error_text(error));
+}
+
+static void later_version_check(void)
+{
+    executor_hold(true);
+    on_users_read(NULL, LEAT_EDEADLINE);
+}
+
+static void record_apply(void)
+{
+    struct store *store = kv.store;
+    uint64_t former_log_ns = store->more.log_ns;
+    struct record record;
+    size_t count, done = 0;
+    const struct member *members = batch_take(present.batch, &count);
+    record_begin(&record, store, (struct text){present.bytes.bytes, present.bytes.length},
+                 present.log_ns);
+    clock_observe(former_log_ns, present.batch ? present.batch->sent_ms : 0);
+    for (; record.rest.length > 0; done++) {
+        struct session *session =
+            done < count && members[done].kind == MEMBER_REPLY ? members[done].session : NULL;
+        struct call call = {.store = store,
+                            .hooks = &apply_hooks,
+                            .reply = session_reply(session),
+                            .offset = present.offset,
+                            .is_own = session != NULL};
+        if (!record_run(&record, &call)) {
+            kv.malformed_records += store->error == LEAT_OK;
+            break;
+        }
+        if (call.code == CODE_ECHO)
+            roster_observe(call.arguments[0]);
+        if (session)
+            waiter_conclude(session, &call);
+        if (done < count)
+            member_end(&members[done], true);
+    }
+    record_end(&record);
+    if (record.has_later_version)
+        later_version_check();
+    if (store->error != LEAT_OK)
+        gateway_fail("cannot follow the log %s: %s", kv.log_name, leat_error_text(store->error));
+    else if (done < count)
+        members_refuse(members + done, count - done);
+    if (present.batch)
+        batch_free(present.batch);
+}
+
+int apply_record(const struct leat_command *command, struct batch *batch)
+{
+    present.bytes.length = 0;
+    gateway_buffer_add(&present.bytes, command->data, command->length);
+    if (present.bytes.has_failed || kv.store->error != LEAT_OK)
+        return present.bytes.has_failed ? LEAT_ENOMEM : kv.store->error;
+    present.batch = batch;
+    present.offset = command->offset;
+    present.log_ns = command->time_ns;
+    executor_run(record_apply);
+    return kv.store->error;
+}
+
+void apply_release(void)
+{
+    gateway_buffer_release(&present.bytes);
+}

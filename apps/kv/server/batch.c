@@ -1,0 +1,308 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Collects the logged commands of one turn into one record. A large command goes in parts, a few at
+ * a time, so that other sessions' commands pass between them.
+ *
+ * Batches are answered in the order of their appends, whatever the order of their outcomes. A batch
+ * that a later one overtakes is answered as unknown, and freed when the service reports it.
+ */
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "server/kv.h"
+
+#define BATCH_BYTES   (256u << 10) /* a single command may be larger */
+#define PARTS_FLYING  4u
+#define FRAMING_BYTES 64u /* of a PART or a USED, at most */
+
+static struct batch *first, *last; /* appended, or still open */
+static struct batch *open_batch;
+static struct gateway_buffer record; /* of the open batch */
+static bool has_note;                /* it begins with room for one */
+static struct gateway_buffer used;   /* the argument of the next USED */
+
+/* ---- appending ---- */
+
+bool batch_is_large(size_t bytes)
+{
+    return bytes + KV_NOTE_BYTES > kv.command_bytes;
+}
+
+static size_t piece_bytes(void)
+{
+    return (kv.command_bytes < BATCH_BYTES ? kv.command_bytes : BATCH_BYTES) - KV_NOTE_BYTES -
+           FRAMING_BYTES;
+}
+
+static bool batch_open(void)
+{
+    static const struct clock_note blank;
+    open_batch = calloc(1, sizeof(*open_batch));
+    if (!open_batch)
+        return false;
+    *(last ? &last->next : &first) = open_batch;
+    last = open_batch;
+    has_note = kv.store->head.version >= 2;
+    if (has_note)
+        command_encode(&record,
+                       &(struct order){CODE_CLOCK, 0,
+                                       &(struct text){(const uint8_t *)&blank, sizeof(blank)}, 1});
+    return true;
+}
+
+static void batch_append(void)
+{
+    if (has_note && !record.has_failed) {
+        struct clock_note note = clock_note();
+        memcpy(record.bytes + KV_NOTE_BYTES - sizeof(note), &note, sizeof(note));
+    }
+    open_batch->sent_ms = clock_now_ms();
+    open_batch->error = record.has_failed ? LEAT_ENOMEM
+                                          : leat_service_append(kv.service, record.bytes,
+                                                                record.length, open_batch);
+    kv.records++;
+    open_batch = NULL;
+    record.length = 0;
+    record.has_failed = false;
+}
+
+static bool member_add(struct session *session, enum member_kind kind, const struct order *order)
+{
+    struct member member = {session, command_bytes(order), kind};
+    size_t bytes = record.length + member.bytes;
+    if (open_batch && open_batch->members.length > 0 &&
+        (bytes > BATCH_BYTES || bytes > kv.command_bytes))
+        batch_append();
+    if ((!open_batch && !batch_open()) ||
+        !gateway_buffer_reserve(&open_batch->members, sizeof(member))) {
+        if (session && session->connection)
+            gateway_close(session->connection);
+        return false;
+    }
+    gateway_buffer_add(&open_batch->members, &member, sizeof(member));
+    command_encode(&record, order);
+    if (session) {
+        session->logged++;
+        session->logged_bytes += member.bytes;
+    }
+    return true;
+}
+
+void batch_add_silent(const struct order *order)
+{
+    (void)member_add(NULL, MEMBER_SILENT, order);
+}
+
+void batch_upgrade(struct session *session, enum member_kind kind)
+{
+    uint8_t secret[sizeof(kv.store->more.secret)];
+    const struct text arguments[] = {text_of("2"), {secret, sizeof(secret)}};
+    if (getrandom(secret, sizeof(secret), 0) == sizeof(secret))
+        (void)member_add(session, kind, &(struct order){CODE_UPGRADE, 0, arguments, 2});
+    else
+        gateway_close(session->connection);
+}
+
+/* ---- reads that count for eviction ---- */
+
+/* When the buffer is full, recency only gets less exact. */
+void batch_note_read(const struct entry *entry)
+{
+    uint8_t db = (uint8_t)(entry->flags >> ENTRY_DB_SHIFT);
+    if (used.length + 1 + sizeof(uint32_t) + entry->key_bytes > piece_bytes())
+        return;
+    gateway_buffer_add(&used, &db, 1);
+    text_add(&used, entry_key(entry));
+}
+
+static void used_add(void)
+{
+    if (used.length == 0)
+        return;
+    batch_add_silent(&(struct order){CODE_USED, 0, &(struct text){used.bytes, used.length}, 1});
+    used.length = 0;
+}
+
+void batch_tick(bool needs_record)
+{
+    if (first)
+        return;
+    used_add();
+    if (needs_record && !first)
+        (void)batch_open();
+}
+
+/* ---- large commands ---- */
+
+static void upload_close(struct upload *upload)
+{
+    gateway_buffer_release(&upload->head);
+    gateway_buffer_release(&upload->body);
+    upload->is_open = false;
+}
+
+/* Adds the next parts, and the JOIN behind the last. That answers for them, also if one fails. */
+static void upload_continue(struct session *session)
+{
+    struct upload *upload = &session->upload;
+    struct text arguments[] = {{(const uint8_t *)&upload->name, sizeof(upload->name)}, {0}};
+    while (upload->is_open && !upload->has_failed && upload->flying < PARTS_FLYING) {
+        bool in_head = upload->sent_bytes < upload->head.length;
+        const struct gateway_buffer *source = in_head ? &upload->head : &upload->body;
+        size_t at = upload->sent_bytes - (in_head ? 0 : upload->head.length),
+               left = source->length - at;
+        if (left == 0) {
+            (void)member_add(session, MEMBER_REPLY, &(struct order){CODE_JOIN, 0, arguments, 1});
+            upload_close(upload);
+            return;
+        }
+        arguments[1] =
+            (struct text){source->bytes + at, left < piece_bytes() ? left : piece_bytes()};
+        upload->has_failed =
+            !member_add(session, MEMBER_PART, &(struct order){CODE_PART, 0, arguments, 2});
+        upload->flying += !upload->has_failed;
+        upload->sent_bytes += arguments[1].length;
+        upload->name.number++;
+    }
+    if (upload->is_open && upload->has_failed && upload->flying == 0) {
+        upload_close(upload);
+        session->waiting.length = 0;
+        reply_error(session_reply(session),
+                    "TRYAGAIN the command had no effect: a part of it was not appended");
+        session_send(session);
+    }
+}
+
+static void upload_open(struct session *session, const struct order *order)
+{
+    struct upload *upload = &session->upload;
+    *upload = (struct upload){.is_open = true};
+    if (order->code == CODE_EXEC && order->arguments[1].bytes == session->multi.bytes) {
+        const struct text arguments[] = {order->arguments[0], {0}};
+        uint32_t length = (uint32_t)session->multi.length;
+        command_encode(&upload->head, &(struct order){CODE_EXEC, order->db, arguments, 2});
+        if (!upload->head.has_failed)
+            memcpy(upload->head.bytes + upload->head.length - sizeof(length), &length,
+                   sizeof(length));
+        upload->body = session->multi;
+        session->multi = (struct gateway_buffer){0};
+    } else {
+        command_encode(&upload->head, order);
+    }
+    upload->has_failed =
+        upload->head.has_failed ||
+        getrandom(upload->name.id, sizeof(upload->name.id), 0) != sizeof(upload->name.id);
+    upload_continue(session);
+}
+
+void batch_add(struct session *session, const struct order *order)
+{
+    used_add(); /* a write may evict, so it must see the earlier reads */
+    if (kv.store->head.version >= 2 && batch_is_large(command_bytes(order)))
+        upload_open(session, order);
+    else
+        (void)member_add(session, MEMBER_REPLY, order);
+}
+
+/* ---- outcomes ---- */
+
+void member_end(const struct member *member, bool has_run)
+{
+    struct session *session = member->session;
+    if (!session)
+        return;
+    if (member->kind == MEMBER_PART) {
+        session->upload.flying--;
+        session->upload.has_failed |= !has_run;
+        upload_continue(session);
+    }
+    session->logged--;
+    session->logged_bytes -= member->bytes;
+    session_settle(session);
+}
+
+void batch_free(struct batch *batch)
+{
+    gateway_buffer_release(&batch->members);
+    free(batch);
+}
+
+static const struct member *first_remove(size_t *ret_count)
+{
+    const struct batch *batch = first;
+    first = first->next;
+    if (!first)
+        last = NULL;
+    *ret_count = batch->members.length / sizeof(struct member);
+    return (const struct member *)batch->members.bytes;
+}
+
+/* Answers the first batch with its error, or as unknown if it has none yet. */
+static void first_refuse(void)
+{
+    struct batch *batch = first;
+    size_t count;
+    const struct member *members = first_remove(&count);
+    for (size_t i = 0; i < count; i++) {
+        struct session *session = members[i].session;
+        if (members[i].kind == MEMBER_REPLY) {
+            if (batch->error == LEAT_OK || batch->error == LEAT_EDEADLINE)
+                reply_error(
+                    session_reply(session),
+                    "UNKNOWN the cluster did not confirm the command, which may take effect");
+            else
+                reply_error(session_reply(session), "TRYAGAIN the command had no effect: %s",
+                            leat_error_name(batch->error));
+            session_send(session);
+            session->waiting.length = 0;
+        }
+        member_end(&members[i], false);
+    }
+    batch->is_answered = true;
+    if (batch->error != LEAT_OK)
+        batch_free(batch);
+}
+
+/* The executor may be answering an earlier batch, and a failure must not overtake that. */
+static void failures_answer(void)
+{
+    while (!executor_is_busy() && first && first->error != LEAT_OK)
+        first_refuse();
+}
+
+const struct member *batch_take(struct batch *batch, size_t *ret_count)
+{
+    *ret_count = 0;
+    if (!batch || batch->is_answered)
+        return NULL;
+    while (first != batch)
+        first_refuse();
+    return first_remove(ret_count);
+}
+
+void batch_failed(struct batch *batch, int error)
+{
+    batch->error = error;
+    if (batch->is_answered)
+        batch_free(batch);
+    failures_answer();
+}
+
+void batch_flush(void)
+{
+    if (open_batch)
+        batch_append();
+    failures_answer();
+}
+
+void batches_release(void)
+{
+    while (first) {
+        first->error = LEAT_EDEADLINE;
+        first_refuse();
+    }
+    open_batch = NULL;
+    gateway_buffer_release(&record);
+    gateway_buffer_release(&used);
+}
