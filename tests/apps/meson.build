@@ -4,13 +4,16 @@ apps_depends = [leatd, leat, libleat.get_shared_lib()]
 example_counter = executable('example_counter', '../../examples/counter.c', include_directories: [inc_leat, inc_service],
   link_with: [libservice, libleat.get_shared_lib()])
 
-foreach name, suite : {'service': [], 'gateway': [], 'kv': [], 'kv_backup': [], 'kv_history': ['slow']}
-  test('apps ' + name, python, args: files('test_' + name + '.py'), depends: [apps_depends, leat_kv, example_counter],
+foreach name, suite : {'service': [], 'gateway': [], 'kv': [], 'kv_backup': [], 'kv_features': [],
+    'kv_clock': ['slow'], 'kv_failover': ['slow'], 'kv_history': ['slow'], 'kv_libraries': ['slow'],
+    'kv_limits': ['slow'], 'kv_oracle': ['slow']}
+  test('apps ' + name, python, args: files('test_' + name + '.py'),
+    depends: [apps_depends, leat_kv, example_counter] + (name == 'kv_failover' ? [leat_sql] : []),
     env: apps_env, protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'] + suite)
 endforeach
 # Sanitized gateways beside the nodes of $LEAT_BUILD, as in tests/system.
 if get_option('b_sanitize') != 'none'
-  foreach name : ['service', 'gateway', 'kv']
+  foreach name : ['service', 'gateway', 'kv', 'kv_features']
     test('sanitized gateways, ' + name, python, args: files('test_' + name + '.py'), depends: [leat_kv, example_counter],
       env: {'LEAT_GATEWAYS': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}, protocol: 'tap', timeout: 600,
       suite: ['nodes', 'unsanitized'])

@@ -145,6 +145,8 @@ def check_and_continue(node, kv, sql, counter):
     equal(client("AUTH", USER, PASSWORD), "OK")
     equal(dict(zip(KEYS, client("MGET", *KEYS))), KEYS)
     equal([client("DBSIZE"), client("PEXPIRETIME", "expires"), client("INCR", "count")], [4, YEAR_2100_MS, 43])
+    equal([client("LEAT.UPGRADE"), client("EVAL", "return redis.call('decr', 'count')", 0)], [2, 42])
+    equal([client("MGET", *KEYS), client("PEXPIRETIME", "expires")], [list(KEYS.values()), YEAR_2100_MS])
     equal(error_of(connect, sql), 1045)
     connection = connect(sql, user=USER, password=PASSWORD)
     equal(rows(connection, "SELECT * FROM people ORDER BY id"), PEOPLE)

@@ -27,6 +27,9 @@ test('compat gateways', find_program('/usr/bin/python3'), args: files('test_gate
 test('compat upgrade', python, args: files('test_upgrade.py'),
   depends: [leatd, leat, libleat.get_shared_lib(), ledger, transact],
   env: compat_env, protocol: 'tap', timeout: 1800, suite: ['compat', 'unsanitized', 'slow'])
+test('compat kv upgrade', python, args: files('test_kv_upgrade.py'),
+  depends: [leatd, leat, libleat.get_shared_lib(), leat_kv],
+  env: compat_env, protocol: 'tap', timeout: 1800, suite: ['compat', 'unsanitized', 'slow'])
 test('compat full journal', python, args: files('test_full_journal.py'),
   depends: [leatd, leat, libleat.get_shared_lib(), ledger],
   env: compat_env, protocol: 'tap', timeout: 1800, suite: ['compat', 'unsanitized', 'slow'])

@@ -7,9 +7,11 @@ import sys
 from functools import partial
 
 import gateway_data
+import keyspace_data
 from fixtures import HERE, leat, run, unpack
 from cluster import BUILD, check
-from gateways import run_gateway_tests
+from gateways import Gateway, run_gateway_tests
+from resp import Client, expect
 
 RELEASES = sorted(path.parent for path in HERE.glob("*/gateways.json"))
 
@@ -42,6 +44,19 @@ def restores(release, cluster):
     gateway_data.check_and_continue(node, *gateway_data.gateways(node), counter(release))
 
 
-sys.exit(run_gateway_tests([test for release in RELEASES for test in (
-    (f"the gateways' data of {release.name} opens", partial(opens, release), gateway_data.SETTINGS),
-    (f"its backup by {release.name} restores", partial(restores, release), gateway_data.SETTINGS))]))
+def keyspace2_opens(cluster):
+    manifest = json.loads((keyspace_data.FOLDER / "cluster.json").read_text(encoding="utf-8"))
+    cluster.uuid = manifest["cluster"]
+    node = gateway_data.configure(cluster)
+    unpack(cluster, keyspace_data.FOLDER / "cluster.tar.xz", arenas=False)
+    node.start()
+    cluster.leader()
+    client = Client(Gateway(node, "kv").start().port)
+    expect(keyspace_data.contents(client), manifest["contents"])
+    expect([client("EVALSHA", keyspace_data.SCRIPT_NAME, 1, "hash", "n"), client.info("leat_restores")], [3, 1])
+
+
+sys.exit(run_gateway_tests([("a keyspace of version 2 opens", keyspace2_opens, gateway_data.SETTINGS)] + [
+    test for release in RELEASES for test in (
+        (f"the gateways' data of {release.name} opens", partial(opens, release), gateway_data.SETTINGS),
+        (f"its backup by {release.name} restores", partial(restores, release), gateway_data.SETTINGS))]))

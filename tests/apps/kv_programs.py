@@ -1,0 +1,78 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Fetches, lints and builds the programs in kv_clients/. Each function returns the command that runs one."""
+import glob
+import hashlib
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+from functools import partial
+
+from gateways import PATIENCE, check
+
+CLIENTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "kv_clients")
+CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME", os.path.expanduser("~/.cache")), "leat")
+
+
+def run(*words, **options):
+    done = subprocess.run(words, capture_output=True, text=True, timeout=600 * PATIENCE, **options)
+    check(done.returncode == 0, f"{words}: {done.stdout[-2000:]} {done.stderr[-2000:]}")
+    return done.stdout
+
+
+def fetched(files, *command):
+    """A folder outside the tree in which the command has run beside copies of the files."""
+    paths, digest = [os.path.join(CLIENTS, name) for name in files], hashlib.sha256()
+    for path in paths:
+        with open(path, "rb") as file:
+            digest.update(file.read())
+    folder = os.path.join(CACHE, "kv-" + digest.hexdigest()[:16])
+    if not os.path.exists(folder):
+        os.makedirs(CACHE, exist_ok=True)
+        with tempfile.TemporaryDirectory(dir=CACHE) as scratch:
+            os.mkdir(partial_folder := os.path.join(scratch, "partial"))
+            for path in paths:
+                shutil.copy(path, partial_folder)
+            run(*command, cwd=partial_folder)
+            os.rename(partial_folder, folder)
+    return folder
+
+
+def python(program):
+    folder = fetched(["requirements.txt"], sys.executable, "-m", "pip", "install", "--quiet", "--no-deps",
+                     "--target", "lib", "--requirement", "requirements.txt")
+    return ["env", f"PYTHONPATH={folder}/lib", sys.executable, os.path.join(CLIENTS, program)]
+
+
+def go(cluster, name):
+    program = os.path.join(cluster.dir, name)
+    call = partial(run, "env", "-u", "GOROOT", cwd=os.path.join(CLIENTS, "go", name))
+    call("/usr/bin/go", "vet", ".")
+    check(not call("/usr/bin/gofmt", "-l", "."), "run gofmt")
+    call("/usr/bin/go", "build", "-buildvcs=false", "-o", program, ".")
+    return [program]
+
+
+def redis_py(_):
+    return python("locker.py")
+
+
+def redsync(cluster):
+    return go(cluster, "locker")
+
+
+def redlock(_):
+    folder = fetched(["node/package.json", "node/package-lock.json"], "npm", "ci", "--ignore-scripts")
+    program = os.path.join(CLIENTS, "node", "locker.js")
+    run(folder + "/node_modules/.bin/jshint", program)
+    return ["env", f"NODE_PATH={folder}/node_modules", "node", program]
+
+
+def redisson(cluster):
+    jars = fetched(["pom.xml"], "mvn", "-B", "-q", "-DoutputDirectory=lib",
+                   "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies")
+    path = ":".join([*glob.glob(jars + "/lib/*.jar"), cluster.dir])
+    run("javac", "-Xlint:all,-classfile,-path", "-Werror", "-cp", path, "-d", cluster.dir,
+        os.path.join(CLIENTS, "Locker.java"))
+    return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx128m", "-cp", path, "Locker"]

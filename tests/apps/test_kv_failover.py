@@ -1,0 +1,107 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a gateway does without its node or a majority, and how Sentinel clients and leat lock leave it."""
+import subprocess
+import sys
+
+from gateways import PATIENCE, Gateway, check, run_gateway_tests, start_gateways, wait_for
+from resp import Client, agreed_master, code_of, expect
+from cluster import LEAT
+
+QUICK = "--unhealthy-ms", str(int(1500 * PATIENCE))
+
+
+def test_health(cluster):
+    cluster.start()
+    node, others = cluster.nodes[0], cluster.nodes[1:]
+    kv, sql = (Gateway(node, kind, *QUICK, "--timeout-ms", "3600000", metrics=True).start() for kind in ("kv", "sql"))
+    client, locker, watcher, patient = (Client(kv.port) for _ in range(4))
+    client("LEAT.LOCK", "l", 3600000)
+
+    def statuses():
+        return [gateway.get("/health")[0] for gateway in (kv, sql)]
+    for count, (fail, mend) in enumerate((([node.kill], [node.start]),
+                                          ([other.pause for other in others], [other.go_on for other in others])), 1):
+        expect([statuses(), client("PING")], [[200, 200], "PONG"])
+        locker.send("LEAT.LOCK", "l", 1, "WAIT", 3600000)
+        watcher.send("LEAT.WATCH", "none", "$", "WAIT", 3600000)
+        wait_for(lambda: kv.metric("waiters") == 2, "both calls to wait")
+        for step in fail:
+            step()
+        expect([code_of(locker.read()), code_of(watcher.read())], ["TRYAGAIN"] * 2)
+        expect([code_of(client("PING")), code_of(client("ROLE")), kv.metric("healthy")], ["MASTERDOWN"] * 2 + [0])
+        check("role:master" not in client("INFO", "replication"), "an unhealthy gateway calls itself the master")
+        wait_for(lambda: statuses() == [503, 503], "both health checks to fail")
+        patient.send("INCR", "n")
+        impatient = Client(kv.port)
+        expect(impatient("ECHO", "here"), "here")
+        impatient.send("INCRBY", "n", 100)
+        impatient.close()
+        wait_for(lambda: kv.metric("connections") == 4, "the gateway to notice the close")
+        for step in mend:
+            step()
+        expect([patient.read(), client("GET", "n")], [count, str(count)])
+        wait_for(lambda: statuses() == [200, 200], "both health checks to pass")
+
+
+def test_master(cluster):
+    gateways = start_gateways(cluster, "kv", *QUICK)
+    first = agreed_master(gateways)
+    others = [gateway for gateway in gateways if gateway is not first]
+    client = Client(first.port)
+    expect(client("INCR", "n"), 1)
+    first.node.kill()
+    check(client.is_closed(), "the client was not made to leave")
+    client = Client(first.port)
+    expect(client("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "kv"), None)
+    check("o_down" in client("SENTINEL", "MASTER", "kv")[7], "an unhealthy gateway calls its master healthy")
+    expect([code_of(client("INCR", "n")), client.is_closed()], ["TRYAGAIN", True])
+    second = agreed_master(others)
+    expect(Client(second.port)("INCR", "n"), 2)
+    first.node.start()
+    second.kill()
+    agreed_master([gateway for gateway in gateways if gateway is not second])
+
+
+def test_announce(cluster):
+    """The keyspace keeps version 1, as it does beside gateways of 0.2.0."""
+    cluster.start()
+    one, two = (Gateway(node, "kv", "--announce", address, "--master-name", "cache").start()
+                for node, address in zip(cluster.nodes, ("one.invalid:7", "[2001:db8::2]:8")))
+    client, other = Client(one.port), Client(two.port)
+    expect([client("SENTINEL", "GET-MASTER-ADDR-BY-NAME", name) for name in ("cache", "mymaster")],
+           [["one.invalid", "7"], None])
+    expect([peer[3:6] for peer in client("SENTINEL", "SENTINELS", "cache")], [["2001:db8::2", "port", "8"]])
+    expect([other("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "cache"), other.info("leat_keyspace_version")],
+           [["one.invalid", "7"], 1])
+    for address in "host", "host:0", ":1", "a:1,b:2", "[]:1":
+        done = subprocess.run([one.program, "--socket", one.node.socket, "--announce", address], capture_output=True,
+                              text=True, timeout=60 * PATIENCE)
+        check(done.returncode == 2 and "HOST:PORT" in done.stderr, f"{address}: {done.returncode} {done.stderr}")
+
+
+def test_lock_command(cluster):
+    gateways = start_gateways(cluster, "kv", "--unhealthy-ms", "3600000")
+    servers = ",".join(f"127.0.0.1:{gateway.port}" for gateway in gateways)
+    command = [LEAT, "lock", "--server", servers, "--lease", f"{int(3000 * PATIENCE)}ms"]
+    holder = subprocess.Popen([*command, "job", "--", "sh", "-c", "echo $LEAT_LOCK_TOKEN; read -r line"],
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+    cluster.helpers.append(holder)
+    token, client = int(holder.stdout.readline()), Client(gateways[2].port)
+    for fault in gateways[0].kill, gateways[1].node.kill:
+        fault()
+        revision = client("LEAT.REVISION")
+        wait_for(lambda: holder.poll() is not None or client("LEAT.REVISION") >= revision + 2, "two renewals")
+        expect([holder.poll(), client("LEAT.HOLDER", "job")[0]], [None, token])
+    holder.communicate("\n", 60 * PATIENCE)
+    expect([holder.returncode, client("LEAT.HOLDER", "job")], [0, None])
+    gateways[1].node.start()
+    expect(subprocess.run([*command, "--wait", "0", "job", "--", "true"], timeout=60 * PATIENCE).returncode, 0)
+
+
+if __name__ == "__main__":
+    sys.exit(run_gateway_tests([
+        ("without its node or a majority, a gateway fails PING, /health and waiting calls", test_health, {}),
+        ("the gateways agree on a master, and replace it", test_master, {}),
+        ("announced addresses and the master's name", test_announce, {}),
+        ("leat lock keeps its lease through the loss of a gateway and of a node", test_lock_command, {}),
+    ]))
