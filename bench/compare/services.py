@@ -14,6 +14,7 @@ from workload import Contender, Figures, Results, call, column, markdown, spread
 
 INSERT, READ_WRITE = "oltp_insert", "oltp_read_write"
 SET, STOCK_SET, LOCK = "SET", "SET by redis-benchmark", "lock and unlock"
+SCRIPTS = "lock and release by scripts"
 THREADS, CONNECTIONS, PIPELINE, VALUE_BYTES = 16, 50, 16, 64
 
 
@@ -40,9 +41,11 @@ class Service(Contender):
             raise Failed(f"{self.name}: {seen['errors']} requests failed")
         return {"rate": seen["appends"] / seen["seconds"], "p50": seen["p50_us"]}
 
-    def sets(self, port: int, mode: str) -> Iterable[tuple[str, Figures]]:
+    def cache(self, port: int, waits: bool) -> Iterable[tuple[str, Figures]]:
         """redis-benchmark cannot send WAIT, so Redis does not wait for a replica under it."""
-        figures = self.drive("compare_cache", port, mode, CONNECTIONS * PIPELINE)
+        suffix = "-wait" if waits else ""
+        yield SCRIPTS, {"rate": self.drive("compare_cache", port, "script" + suffix, CONNECTIONS)["rate"]}
+        figures = self.drive("compare_cache", port, "set" + suffix, CONNECTIONS * PIPELINE)
         yield SET, {"rate": figures["rate"]}
         out = call("redis-benchmark", "-h", "127.0.0.1", "-p", port, "-t", "set", "-c", CONNECTIONS, "-P", PIPELINE,
                    "-d", VALUE_BYTES, "-r", 100000, "-n", round(figures["rate"] * self.options.seconds), "--csv")
@@ -88,7 +91,7 @@ class Redis(Service, RedisAlways):
     name = "redis"
 
     def rows(self) -> Iterable[tuple[str, Figures]]:
-        return self.sets(self.start(), "set-wait")
+        return self.cache(self.start(), waits=True)
 
 
 class EtcdLock(Service, Etcd):
@@ -134,7 +137,7 @@ class LeatKv(Gateway):
         leader = json.loads(self.leat("log", "info", "kv", "--json", "--socket", nodes[0]["socket"]))["leader"]
         port = self.port(nodes[leader - 1])
         yield LOCK, {"p50": self.drive("compare_cache", port, "lock", 1)["p50"]}
-        yield from self.sets(port, "set")
+        yield from self.cache(port, waits=False)
 
 
 KINDS: list[type[Contender]] = [LeatSql, Galera, LeatKv, Redis, EtcdLock]
@@ -143,7 +146,7 @@ KINDS: list[type[Contender]] = [LeatSql, Galera, LeatKv, Redis, EtcdLock]
 TARGETS = [(INSERT, "rate", "transactions/s", LeatSql, Galera, 2),
            (READ_WRITE, "rate", "transactions/s", LeatSql, Galera, 1),
            (SET, "rate", "commands/s", LeatKv, Redis, 2), (STOCK_SET, "rate", "commands/s", LeatKv, Redis, 0),
-           (LOCK, "p50", "p50 in us", LeatKv, EtcdLock, 3)]
+           (SCRIPTS, "rate", "pairs/s", LeatKv, Redis, 1), (LOCK, "p50", "p50 in us", LeatKv, EtcdLock, 3)]
 
 
 def report(results: Results) -> str:
