@@ -12,19 +12,22 @@ leat-kv - replicated cache and lock service with the Redis protocol
 
 *leat-kv user add* _NAME_ [*--uid* _UID_] [_OPTION_...]++
 *leat-kv user remove* _NAME_ [_OPTION_...]++
-*leat-kv user list* [_OPTION_...]
+*leat-kv user list* [_OPTION_...]++
+*leat-kv user allow-anonymous* [_OPTION_...]
 
 # DESCRIPTION
 
 *leat-kv* serves the keys and locks in one log of the local node. Run one beside each node, as the
 node's user. Commands are linearizable, and a write is answered when it is durable on a majority.
 
-It supports Redis's commands for strings, counters, expiry, SCAN and transactions. It has no other
-data types, no scripts, and no publish and subscribe. /usr/share/doc/leat/kv.md lists the commands
-and limits.
+It supports Redis's commands for strings, counters, hashes, expiry, SCAN, transactions, Lua scripts,
+and publish and subscribe. It has no lists, sets, sorted sets or streams. Every gateway answers
+Sentinel's commands, so that clients find a healthy one. /usr/share/doc/leat/kv.md lists the
+commands and limits.
 
 *user add* creates or changes a user of all gateways, and reads the password from stdin. The user
 has the grants of _UID_, by default the caller's. Once a user exists, every client must log in.
+After the last user is removed, nobody can log in until *user add* or *user allow-anonymous* runs.
 
 # OPTIONS
 
@@ -47,8 +50,22 @@ has the grants of _UID_, by default the caller's. Once a user exists, every clie
 *--history-bytes* _BYTES_
 	The changes kept for LEAT.WATCH, rounded down to a power of two. The default is 16MiB.
 
+*--client-memory* _BYTES_
+	While the buffers of all connections take more, the largest is closed. The default is 1GiB.
+
+*--announce* _HOST_:_PORT_
+	The address that Sentinel clients are told. The default is that of *--listen*. Give it if that
+	is a wildcard.
+
+*--master-name* _NAME_
+	The name for which Sentinel clients ask. By default, both the log's name and mymaster work.
+
 *--metrics* _ADDRESS_:_PORT_
-	Serve Prometheus metrics at /metrics.
+	Serve Prometheus metrics at /metrics, and a health check at /health.
+
+*--unhealthy-ms* _MILLISECONDS_
+	After so long without its node or a majority, the gateway fails PING, /health and waiting
+	calls. The default is 2000.
 
 *--max-connections* _COUNT_
 	The default is 1024.
@@ -78,6 +95,10 @@ has the grants of _UID_, by default the caller's. Once a user exists, every clie
 
 *LEAT.REVISION*
 	Returns the present revision.
+
+*LEAT.UPGRADE*
+	Raises a keyspace of release 0.2.0 to the present version, and returns that. Upgrade all its
+	gateways first.
 
 # EXIT STATUS
 

@@ -12,7 +12,8 @@ leat-sql - replicated SQL database with the MySQL protocol
 
 *leat-sql user add* _NAME_ [*--uid* _UID_] [_OPTION_...]++
 *leat-sql user remove* _NAME_ [_OPTION_...]++
-*leat-sql user list* [_OPTION_...]
+*leat-sql user list* [_OPTION_...]++
+*leat-sql user allow-anonymous* [_OPTION_...]
 
 # DESCRIPTION
 
@@ -68,7 +69,10 @@ has the grants of _UID_, by default the caller's. Once a user exists, every clie
 	The least growth of a log between two snapshots. The default is 64MiB.
 
 *--metrics* _ADDRESS_:_PORT_
-	Serve Prometheus metrics at /metrics.
+	Serve Prometheus metrics at /metrics, and a health check at /health.
+
+*--unhealthy-ms* _MILLISECONDS_
+	After so long without its node or a majority, /health fails. The default is 2000.
 
 # EXIT STATUS
 
