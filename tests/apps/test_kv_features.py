@@ -84,6 +84,9 @@ def hashes_and_databases(first, second, _):
             code_of(second("GET", "k"))], ["OK", "OK", "OK", ["a", "6"], "WRONGTYPE"])
     expect([event[1:] for event in second("LEAT.WATCH", "", revision)[1]], [["hset", "k", None]] * 3)
     expect(first.pipeline([("MULTI",), ("SELECT", 2), ("SET", "k", 2), ("EXEC",), ("GET", "k")])[3:], [["OK"] * 2, "2"])
+    second.pipeline([("SELECT", 3), ("SET", "b", 1)])
+    first("WATCH", "c")
+    expect([second("DEL", "b"), first.pipeline([("MULTI",), ("EXEC",)])[1]], [1, []])  # another database's key
     expect(first("HSET", "wide", *range(40000)), 20000)
     expect([code_of(first("HSET", "wide", "more", "x" * 900000)), first("HMGET", "wide", 0, 39998, "more")],
            ["ERR", ["1", "39999", None]])

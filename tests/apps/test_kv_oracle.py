@@ -2,7 +2,8 @@
 """Sends the same seeded commands to leat-kv and to redis-server, and compares the replies.
 
 $LEAT_SEED chooses another seed. Errors are compared by their code. Times to live are long, and are compared
-coarsely. Sets of keys are compared without their order.
+coarsely. Sets of keys are compared without their order. AUTH, BGSAVE, COMMAND and SENTINEL are left out: they
+describe the server, and differ on purpose.
 """
 import os
 import random
@@ -67,7 +68,7 @@ class Commands:
     SELECT database; PUBLISH key value"""
     RARE = "FLUSHDB [ASYNC|SYNC|NOW]; FLUSHALL [ASYNC]; SCRIPT FLUSH [SYNC]; EXEC; DISCARD; UNWATCH"
     OUTSIDE = """CLIENT SETNAME key; CLIENT GETNAME; CONFIG GET MAXMEMORY-p*; CONFIG SET MAXMEMORY-POLICY policy;
-    PUBSUB CHANNELS; PUBSUB NUMSUB key; PUBSUB NUMPAT; SCRIPT KILL"""
+    PUBSUB CHANNELS; PUBSUB NUMSUB key; PUBSUB NUMPAT; SCRIPT KILL; HELLO 4; INFO CLUSTER|NOTHING; ROLE"""
 
     def __init__(self, seed):
         self.random, self.names = random.Random(seed), []
@@ -143,7 +144,8 @@ def date(time, unit=1):
 
 
 INEXACT = {"KEYS": sorted, "SCAN": lambda reply: [reply[0], sorted(reply[1])], "TIME": len, "TTL": coarse(10**5),
-           "PTTL": coarse(10**8), "EXPIRETIME": date, "PEXPIRETIME": lambda time: date(time, 1000)}
+           "PTTL": coarse(10**8), "EXPIRETIME": date, "PEXPIRETIME": lambda time: date(time, 1000),
+           "ROLE": lambda reply: reply[::2]}
 
 
 def normal(name, reply):
@@ -231,8 +233,9 @@ def test_replies(cluster):
             compare(generator.pick(*pairs), [generator.of("SET key value; DEL key; HSET key field value; GET key")])
             compare(pair, [["MULTI"], *(words for words in generator.some()[:6] if words[0] not in ("EXEC", "DISCARD")),
                            [generator.pick("EXEC", "EXEC", "EXEC", "DISCARD")]])
-    for seed in range(SEED, SEED + 20):
-        expect(subscriptions(gateways[0].port, seed), subscriptions(redis_port, seed))
+    for seed in range(SEED, SEED + 40):
+        for ours, theirs in zip(subscriptions(gateways[0].port, seed), subscriptions(redis_port, seed), strict=True):
+            expect((seed, ours), (seed, theirs))
     with open(os.path.join(ROOT, "apps/kv/commands/commands.h"), encoding="ascii") as table:
         rows = re.findall(r'X\(\w+, \w+, "([^"]+)", [^)]*?(HIDDEN)?(?: \| ALONE)?\)', table.read())
     missing = {name for name, hidden in rows if not hidden and not name.startswith("leat.")} - sent

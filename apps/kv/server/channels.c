@@ -289,7 +289,8 @@ int64_t channels_publish(struct text name, struct text message)
 {
     const struct channel *channel = channel_find(name, false);
     int64_t count = channel ? channel_deliver(channel, name, message) : 0;
-    for (channel = lists[true]; channel; channel = channel->next)
+    /* As in Redis, no pattern matches the empty channel. */
+    for (channel = lists[true]; channel && name.length > 0; channel = channel->next)
         count += text_matches(channel->name, name) ? channel_deliver(channel, name, message) : 0;
     store_breathe(kv.store, counts[true] * (1 + name.length) +
                                 (uint64_t)count * (32 + message.length / sizeof(uint64_t)));

@@ -11,10 +11,10 @@
 
 #define CHANGE_STEPS 32u
 
-/* FNV-1a, which is the same on all replicas. */
+/* FNV-1a, which is the same on all replicas. The database must not cancel a key's first byte. */
 static size_t removal_slot(struct text key, uint32_t space)
 {
-    uint32_t hash = 2166136261u ^ space >> ENTRY_DB_SHIFT;
+    uint32_t hash = 2166136261u ^ (space >> ENTRY_DB_SHIFT) * 0x9e3779b9u;
     for (size_t i = 0; i < key.length; i++)
         hash = (hash ^ key.bytes[i]) * 16777619u;
     return (hash ^ hash >> 16) % STORE_REMOVALS;
