@@ -87,14 +87,14 @@ def million(cluster):
     pings = [longest_ping_ms(gateway, "a million keys", fill)]
     with open(f"/proc/{gateway.process.pid}/status", encoding="ascii") as status:
         resident = {name: int(kib) / 1024 for name, kib in re.findall(r"(VmRSS|RssAnon):\s+(\d+)", status.read())}
-    print(f"# with values of 100 bytes, the gateway has {resident['RssAnon']:.0f} MiB of its own, and "
-          f"{resident['VmRSS']:.0f} MiB with its program and the node's shared memory")
+    print(f"# with values of 100 bytes, the gateway has {resident['RssAnon']:.1f} MiB of its own, and "
+          f"{resident['VmRSS']:.1f} MiB with its program and the node's shared memory")
     pings += [longest_ping_ms(gateway, *job) for job in (
         ("KEYS", partial(client, "KEYS", "*999")), ("FLUSHALL", partial(client, "FLUSHALL")),
         ("a runaway script", partial(client, "EVAL", "while true do end", 0)),
         ("20,000 APPENDs", partial(transaction, ("SET", "text", "x" * 900000), *[("APPEND", "text", "y")] * 20000)),
         ("64 MiB of SETs", partial(transaction, *(("SET", i, "x" * (1 << 20)) for i in range(64)))))]
-    check(resident["RssAnon"] <= RESIDENT_MIB, f"the target is {RESIDENT_MIB} MiB")
+    check(round(resident["VmRSS"]) <= RESIDENT_MIB, f"the target is {RESIDENT_MIB} MiB, as release 0.2.0 has")
     check(max(pings) <= TURN_MS, f"the target is {TURN_MS} ms")
 
 

@@ -14,10 +14,11 @@
 struct row {
     uint64_t revision;
     uint64_t position; /* counts bytes since the start */
-    uint32_t key_bytes, value_bytes;
-    enum change change;
-    uint32_t space;
+    uint32_t value_bytes;
+    uint16_t key_bytes;
+    uint8_t change, db;
 };
+_Static_assert(sizeof(struct row) == 24, "it adds to the memory of the history");
 
 static uint8_t *ring;
 static struct row *rows;
@@ -66,7 +67,7 @@ static uint64_t shared_bytes(const struct entry *entry, uint64_t bytes)
     uint64_t at = last->position & (ring_bytes - 1);
     uint64_t last_bytes = (uint64_t)last->key_bytes + last->value_bytes;
     bool continues = last->change == CHANGE_SET && last->position + last_bytes == end_position &&
-                     at + bytes <= ring_bytes && last->space == (entry->flags & ENTRY_SPACE) &&
+                     at + bytes <= ring_bytes && last->db == entry->flags >> ENTRY_DB_SHIFT &&
                      last->key_bytes == entry->key_bytes &&
                      memcmp(ring + at, entry->bytes, entry->key_bytes) == 0;
     return continues ? last_bytes : 0;
@@ -90,8 +91,9 @@ void history_add(enum change change, const struct entry *entry, uint64_t revisio
     while (first < next &&
            (next - first == row_count || row_at(first)->position + ring_bytes < end_position))
         floor_revision = row_at(first++)->revision;
-    *row_at(next++) = (struct row){revision,    position, entry->key_bytes,
-                                   value_bytes, change,   entry->flags & ENTRY_SPACE};
+    *row_at(next++) =
+        (struct row){revision,         position,        value_bytes,
+                     entry->key_bytes, (uint8_t)change, (uint8_t)(entry->flags >> ENTRY_DB_SHIFT)};
     memcpy(ring + (position & (ring_bytes - 1)) + shared, entry->bytes + shared, bytes - shared);
 }
 
@@ -123,7 +125,7 @@ bool history_get(uint64_t number, struct event *ret_event)
     const uint8_t *key = ring + (row->position & (ring_bytes - 1));
     *ret_event = (struct event){row->revision,
                                 row->change,
-                                row->space,
+                                (uint32_t)row->db << ENTRY_DB_SHIFT,
                                 {key, row->key_bytes},
                                 {key + row->key_bytes, row->value_bytes}};
     return true;
