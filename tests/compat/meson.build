@@ -24,6 +24,9 @@ compat_env = {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}
 test('compat gateways', find_program('/usr/bin/python3'), args: files('test_gateways.py'), # it has Debian's PyMySQL
   depends: [leatd, leat, leat_kv, leat_sql, libleat.get_shared_lib(), compat_counters],
   env: compat_env, protocol: 'tap', timeout: 240, suite: ['compat', 'unsanitized'])
+test('compat sql upgrade', find_program('/usr/bin/python3'), args: files('test_sql_upgrade.py'),
+  depends: [leatd, leat, leat_sql, libleat.get_shared_lib()],
+  env: compat_env, protocol: 'tap', timeout: 1800, suite: ['compat', 'unsanitized', 'slow'])
 test('compat upgrade', python, args: files('test_upgrade.py'),
   depends: [leatd, leat, libleat.get_shared_lib(), ledger, transact],
   env: compat_env, protocol: 'tap', timeout: 1800, suite: ['compat', 'unsanitized', 'slow'])
