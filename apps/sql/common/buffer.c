@@ -4,6 +4,7 @@
  */
 #include "common/buffer.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -141,6 +142,13 @@ uint64_t hash_bytes(uint64_t hash, const void *data, size_t length)
     for (word = 0; length > 0; length--)
         word = word << 8 | from[length - 1];
     return mix(hash, word);
+}
+
+uint64_t hash_name(uint64_t hash, struct value name)
+{
+    for (size_t i = 0; i < name.length; i++)
+        hash = hash_bytes(hash, &(uint8_t){(uint8_t)tolower((uint8_t)name.bytes[i])}, 1);
+    return hash;
 }
 
 int fault_set(struct fault *fault, int code, const char *format, ...)

@@ -66,6 +66,8 @@ struct value value_bytes(enum value_type type, const void *bytes, size_t length)
 bool value_is_same(const struct value *left, const struct value *right);
 
 uint64_t hash_bytes(uint64_t hash, const void *data, size_t length);
+/* It ignores the case of ASCII letters. */
+uint64_t hash_name(uint64_t hash, struct value name);
 
 /* Returns `code`. */
 int fault_set(struct fault *fault, int code, const char *format, ...) PRINTF(3);

@@ -23,6 +23,7 @@
     X(ER_DROP_NO_TABLE, 1051, "42S02")                                                             \
     X(ER_AMBIGUOUS, 1052, "23000")                                                                 \
     X(ER_UNKNOWN_COLUMN, 1054, "42S22")                                                            \
+    X(ER_NOT_GROUPED, 1055, "42000")                                                               \
     X(ER_LONG_NAME, 1059, "42000")                                                                 \
     X(ER_DUPLICATE_COLUMN, 1060, "42S21")                                                          \
     X(ER_DUPLICATE_KEY_NAME, 1061, "42000")                                                        \
@@ -38,6 +39,7 @@
     X(ER_NO_CONNECTION, 1094, "HY000")                                                             \
     X(ER_KILL_DENIED, 1095, "HY000")                                                               \
     X(ER_READ_LOCKED, 1099, "HY000")                                                               \
+    X(ER_NOT_LOCKED, 1100, "HY000")                                                                \
     X(ER_DATABASE_NAME, 1102, "42000")                                                             \
     X(ER_TABLE_NAME, 1103, "42000")                                                                \
     X(ER_OTHER, 1105, "HY000")                                                                     \
@@ -47,6 +49,7 @@
     X(ER_FULL, 1114, "HY000")                                                                      \
     X(ER_VALUE_COUNT, 1136, "21S01")                                                               \
     X(ER_REGEXP, 1139, "42000")                                                                    \
+    X(ER_NO_GROUPS, 1140, "42000")                                                                 \
     X(ER_UNKNOWN_TABLE, 1146, "42S02")                                                             \
     X(ER_LOCAL_FILES, 1148, "42000")                                                               \
     X(ER_PACKET_SIZE, 1153, "08S01")                                                               \
@@ -59,6 +62,7 @@
     X(ER_OPERAND_COLUMNS, 1241, "21000")                                                           \
     X(ER_SUBQUERY_ROWS, 1242, "21000")                                                             \
     X(ER_UNKNOWN_STATEMENT, 1243, "HY000")                                                         \
+    X(ER_CUT, 1260, "HY000")                                                                       \
     X(ER_FEW_FIELDS, 1261, "01000")                                                                \
     X(ER_MANY_FIELDS, 1262, "01000")                                                               \
     X(ER_RANGE, 1264, "22003")                                                                     \

@@ -5,8 +5,12 @@
  * A calculation is one call of leat_calculate, whose first argument is a program in postfix order.
  * "v" takes the next argument. Any other step is an operator and its mode: "i" for a signed and "u"
  * for an unsigned BIGINT, "d" for a DECIMAL and "r" for a DOUBLE. The operators are + - * / % & |
- * ^, "q" for DIV, "<" and ">" for shifts, and "n" for negation. Two digits after "/d" are the
- * scale.
+ * ^, "q" for DIV, "<" and ">" for shifts, "g" and "l" for GREATEST and LEAST, "n" for negation and
+ * "a" for ABS.
+ *
+ * MySQL's quotient has more digits the more its operands have, counting trailing zeros. That count,
+ * the scale, belongs to a value and not to its type. Two digits after "v" give the scale of a key.
+ * leat_scaled runs the same programs, and returns text with the result's trailing zeros.
  */
 #include <string.h>
 
@@ -19,28 +23,64 @@ static uint32_t at_most(uint32_t number, uint32_t max)
     return number < max ? number : max;
 }
 
-static struct flat flat_of(struct expression operand)
+static const struct flat *valid_flat(struct expression expression)
 {
-    const struct flat *flat = operand.flat;
-    if (flat && flat->sql == operand.sql && flat->program && flat->count <= OPERANDS_MAX)
-        return *flat;
-    return (struct flat){.program = "v", .parts = operand.sql, .count = 1};
+    return expression.flat && expression.flat->sql == expression.sql ? expression.flat : NULL;
 }
 
-/* `right` is NULL for negation. */
-static struct expression calculation(struct parser *parser, char symbol, struct type type,
-                                     struct expression left, const struct expression *right)
+bool has_scale_of(struct expression number, struct type type)
 {
-    struct flat first = flat_of(left), second = right ? flat_of(*right) : (struct flat){0};
+    const struct flat *flat = valid_flat(number);
+    if (number.type.kind == KIND_DECIMAL && flat && (flat->program || flat->scaled))
+        return false;
+    return number.type.kind == KIND_NULL || type_kept_scale(&number.type) == type_kept_scale(&type);
+}
+
+static struct flat single_operand(struct parser *parser, struct expression operand)
+{
+    unsigned scale = operand.type.kind == KIND_DECIMAL ? type_kept_scale(&operand.type) : 0;
+    return (struct flat){.program = scale ? format(parser, "v%u%u", scale / 10, scale % 10) : "v",
+                         .parts = operand.sql,
+                         .count = 1};
+}
+
+struct expression as_scaled(struct translator *translator, struct expression number)
+{
+    const struct flat *flat = valid_flat(number);
+    struct expression scaled = expression_of(number.sql, KIND_DECIMAL);
+    if (number.type.kind != KIND_DECIMAL)
+        return scaled;
+    if (flat && flat->scaled) {
+        scaled.flat = flat->scaled;
+        scaled.sql = flat->scaled->sql;
+        return scaled;
+    }
+    struct flat call = flat && flat->program ? *flat : single_operand(translator->parser, number);
+    scaled.sql = format(translator->parser, "leat_scaled('%s', %s)", call.program, call.parts);
+    return scaled;
+}
+
+static struct flat flat_of(struct translator *translator, struct expression operand, enum kind mode)
+{
+    const struct flat *flat = valid_flat(operand);
+    if (flat && flat->program && flat->count <= OPERANDS_MAX)
+        return *flat;
+    if (mode == KIND_DECIMAL && !has_scale_of(operand, operand.type))
+        operand = as_scaled(translator, operand);
+    return single_operand(translator->parser, operand);
+}
+
+struct expression expression_step(struct translator *translator, char symbol, struct type type,
+                                  struct expression left, const struct expression *right)
+{
+    struct parser *parser = translator->parser;
+    struct flat first = flat_of(translator, left, type.kind),
+                second = right ? flat_of(translator, *right, type.kind) : (struct flat){0};
     struct flat *flat = parser_allocate(parser, sizeof(*flat));
-    char step[5] = {symbol, type.kind == KIND_REAL      ? 'r'
+    char step[3] = {symbol, type.kind == KIND_REAL      ? 'r'
                             : type.kind == KIND_DECIMAL ? 'd'
                             : type.is_unsigned          ? 'u'
                                                         : 'i'};
-    if (symbol == '/' && type.kind == KIND_DECIMAL) {
-        step[2] = (char)('0' + type.kept_scale / 10);
-        step[3] = (char)('0' + type.kept_scale % 10);
-    }
     flat->program = format(parser, "%s%s%s", first.program, second.program, step);
     flat->parts = right ? format(parser, "%s, %s", first.parts, second.parts) : first.parts;
     flat->count = first.count + second.count;
@@ -77,7 +117,6 @@ static struct type exact_type(char symbol, const struct type *left, const struct
 struct expression expression_arithmetic(struct translator *translator, const char *symbol,
                                         struct expression left, struct expression right)
 {
-    struct parser *parser = translator->parser;
     char letter = word_in(symbol, "|DIV|") ? 'q' : word_in(symbol, "|MOD|") ? '%' : symbol[0];
     if (strchr("&|^<>q", letter)) {
         bool is_unsigned = letter != 'q' || as_number(translator, left).type.is_unsigned ||
@@ -85,8 +124,9 @@ struct expression expression_arithmetic(struct translator *translator, const cha
         struct type exact = {.kind = letter == 'q' ? KIND_DECIMAL : KIND_INTEGER};
         left.sql = left.type.kind == KIND_INTEGER ? left.sql : as_type(translator, left, exact);
         right.sql = right.type.kind == KIND_INTEGER ? right.sql : as_type(translator, right, exact);
-        return calculation(parser, letter, (struct type){KIND_INTEGER, .is_unsigned = is_unsigned},
-                           left, &right);
+        return expression_step(translator, letter,
+                               (struct type){KIND_INTEGER, .is_unsigned = is_unsigned}, left,
+                               &right);
     }
     left = as_number(translator, left);
     right = as_number(translator, right);
@@ -97,7 +137,7 @@ struct expression expression_arithmetic(struct translator *translator, const cha
         type.scale = merged.scale + (letter == '/' ? 4 : 0);
         type.is_fixed = type.scale <= DECIMAL_SCALE_MAX;
     }
-    return calculation(parser, letter, type, left, &right);
+    return expression_step(translator, letter, type, left, &right);
 }
 
 struct expression expression_negate(struct translator *translator, struct expression operand)
@@ -111,7 +151,7 @@ struct expression expression_negate(struct translator *translator, struct expres
     if (type.kind == KIND_INTEGER && operand.constant &&
         !wide_fits(-wide_of(operand.constant), false))
         type.kind = KIND_DECIMAL;
-    return calculation(translator->parser, 'n', type, operand, NULL);
+    return expression_step(translator, 'n', type, operand, NULL);
 }
 
 struct expression expression_round(struct translator *translator, struct expression number,

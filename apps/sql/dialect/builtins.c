@@ -7,14 +7,14 @@
 
 #include "dialect/translate.h"
 
-/* The result has the type of the first argument, of the arguments `m` merged, or is JSON. */
+/* The result has the type of the first argument, of the arguments `u` merged, or is JSON. */
 #define LIKE_FIRST  KIND_NULL
 #define LIKE_MERGED KIND_ROW
 #define JSON_TEXT   KIND_ENUM
 
 /* Each letter converts one argument. a: none; n: number; r: double; i: integer; t: text or bytes;
- * u: text, or bytes if another `u` is; s: text; d: datetime; c: time; p: JSON path; m: the merged
- * type. In `sql`, $1 to $4 are the arguments, and $C is the collation of the arguments `u`. */
+ * u: text, or bytes if another `u` is; s: text; d: datetime; c: time; p: JSON path. In `sql`, $1 to
+ * $4 are the arguments, and $C is the collation of the arguments `u`. */
 static const struct function {
     const char *names, *arguments;
     enum kind result;
@@ -93,7 +93,6 @@ static const struct function {
     {"|RADIANS|", "r", KIND_REAL, "radians($1)"},
     {"|PI|", "", KIND_REAL, "pi()"},
     {"|ISNULL|", "a", KIND_INTEGER, "($1 IS NULL)"},
-    {"|IFNULL|", "mm", LIKE_MERGED, "ifnull($1, $2)"},
     {"|DATE|", "d", KIND_DATE, "substr($1, 1, 10)"},
     {"|TIME|", "c", LIKE_FIRST, "$1"},
     {"|TIMESTAMP|", "d", LIKE_FIRST, "$1"},
@@ -147,9 +146,9 @@ static struct expression convert(struct translator *translator, struct expressio
                                 : as_integer)(translator, argument);
     if (letter == 'd' || letter == 'c')
         return as_temporal(translator, argument, letter == 'd' ? KIND_DATETIME : KIND_TIME);
-    if (letter == 'm' || letter == 'u')
+    if (letter == 'u')
         argument.sql = as_type(translator, argument, merged);
-    if (letter == 'a' || letter == 'm' || letter == 'u')
+    if (letter == 'a' || letter == 'u')
         return argument;
     argument = as_text(translator, argument);
     if (letter != 't' && argument.type.kind == KIND_BLOB)
@@ -167,13 +166,19 @@ static struct expression expand(struct translator *translator, const struct func
     struct expression converted[4] = {0};
     struct string sql = {0};
     unsigned used = 0;
-    for (unsigned i = 0; i < call->count; i++)
-        if (function->arguments[i] == 'm' || function->arguments[i] == 'u')
-            merged = type_merge(merged, call->items[i].type);
+    for (unsigned i = 0; i < call->count; i++) {
+        converted[i] = call->items[i];
+        if (function->arguments[i] != 'u')
+            continue;
+        for (unsigned other = 0; other < call->count; other++)
+            if (function->arguments[other] == 'u')
+                converted[i] = as_weaker(translator, converted[i], call->items[other].type);
+        merged = type_merge(merged, converted[i].type);
+    }
     if (merged.kind == KIND_TEXT && merged.strength == STRENGTH_LITERAL)
         merged.collation = translator->collation;
     for (unsigned i = 0; i < call->count; i++)
-        converted[i] = convert(translator, call->items[i], function->arguments[i], merged);
+        converted[i] = convert(translator, converted[i], function->arguments[i], merged);
     for (const char *at = function->sql; *at; at++) {
         if (*at == '$' && at[1] == 'C') {
             string_add(parser, &sql, "%u", merged.collation);
@@ -201,6 +206,31 @@ static struct expression expand(struct translator *translator, const struct func
 
 /* ---- functions with any number of arguments ---- */
 
+/* COALESCE, GREATEST or LEAST of exact numbers. The result keeps the scale of the chosen one. */
+static struct expression choose_decimal(struct translator *translator, const struct arguments *call,
+                                        struct type type)
+{
+    struct parser *parser = translator->parser;
+    if (word_in(call->name, "|GREATEST|LEAST|")) {
+        char symbol = word_in(call->name, "|GREATEST|") ? 'g' : 'l';
+        struct expression result = call->items[0];
+        for (unsigned i = 1; i < call->count; i++)
+            result = expression_step(translator, symbol, type, result, &call->items[i]);
+        return result;
+    }
+    struct string keys = {0}, scaled = {0};
+    struct flat *flats = parser_allocate(parser, 2 * sizeof(*flats));
+    for (unsigned i = 0; i < call->count; i++) {
+        string_add(parser, &keys, "%s, ", as_type(translator, call->items[i], type));
+        string_add(parser, &scaled, "%s, ", as_scaled(translator, call->items[i]).sql);
+        if (!has_scale_of(call->items[i], type))
+            flats[0].scaled = &flats[1];
+    }
+    flats[0].sql = format(parser, "coalesce(%sNULL)", keys.text);
+    flats[1].sql = format(parser, "coalesce(%sNULL)", scaled.text);
+    return (struct expression){flats[0].sql, type, .flat = flats};
+}
+
 static struct expression variadic(struct translator *translator, const struct arguments *call)
 {
     struct parser *parser = translator->parser;
@@ -215,6 +245,8 @@ static struct expression variadic(struct translator *translator, const struct ar
         needs_text |=
             kind_is_number(call->items[i].type.kind) || kind_is_temporal(call->items[i].type.kind);
     }
+    if (type.kind == KIND_DECIMAL)
+        return choose_decimal(translator, call, type);
     /* Dates and text compare as dates. */
     for (unsigned i = 0; compares && needs_text && type.kind == KIND_TEXT && i < call->count; i++)
         if (call->items[i].type.kind >= KIND_DATE)
@@ -292,6 +324,7 @@ static bool irregular_call(struct translator *translator, const struct arguments
     const struct expression *items = call->items;
     unsigned count = call->count;
     if ((count > 0 && word_in(name, "|CONCAT|COALESCE|")) ||
+        (count == 2 && word_in(name, "|IFNULL|")) ||
         (count > 1 && word_in(name, "|CONCAT_WS|GREATEST|LEAST|"))) {
         *ret_expression = variadic(translator, call);
     } else if (count > 1 && word_in(name, "|FIELD|ELT|")) {
@@ -306,6 +339,10 @@ static bool irregular_call(struct translator *translator, const struct arguments
     } else if (count == 1 && word_in(name, "|FLOOR|CEIL|CEILING|")) {
         *ret_expression = expression_round(translator, items[0], NULL,
                                            word_in(name, "|FLOOR|") ? ROUND_DOWN : ROUND_UP);
+    } else if (count == 1 && items[0].type.kind == KIND_DECIMAL && word_in(name, "|ABS|")) {
+        struct type type = items[0].type;
+        type.declared = NULL;
+        *ret_expression = expression_step(translator, 'a', type, items[0], NULL);
     } else if (count == 2 && word_in(name, "|MOD|")) {
         *ret_expression = expression_arithmetic(translator, "%", items[0], items[1]);
     } else if (count == 1 && kind_is_number(items[0].type.kind) && word_in(name, "|HEX|")) {

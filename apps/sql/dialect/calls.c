@@ -6,7 +6,8 @@
 
 #include "dialect/translate.h"
 
-#define ARGUMENTS_MAX 96u
+#define ARGUMENTS_MAX    96u
+#define CONCAT_BYTES_MIN 4 /* of group_concat_max_len */
 
 /* ---- aggregates and windows ---- */
 
@@ -109,6 +110,13 @@ static struct expression group_concat(struct translator *translator, const struc
     expect(parser, ")");
     text.sql = format(parser, "leat_concat('%s', %s, %s%s)", modes.text,
                       expression_inline(parser, value_text(separator)).sql, text.sql, keys.text);
+    struct value most = translator->variable ? translator->variable(translator->context,
+                                                                    "group_concat_max_len", true)
+                                             : value_text(NULL);
+    if (most.type == VALUE_INTEGER && most.integer < UINT32_MAX)
+        text.sql =
+            format(parser, "leat_cut(%s, %u)", text.sql,
+                   most.integer < CONCAT_BYTES_MIN ? CONCAT_BYTES_MIN : (unsigned)most.integer);
     return text;
 }
 
@@ -410,7 +418,11 @@ bool expression_call(struct translator *translator, struct expression *ret_expre
     }
     parser->token += 2;
     if (word_in(call.name, "|COUNT|SUM|AVG|MIN|MAX|GROUP_CONCAT|")) {
+        struct scope *scope = translator->scope;
+        unsigned loose_count = scope ? scope->loose_count : 0;
         *ret_expression = aggregate(translator, call.name);
+        if (scope)
+            scope->loose_count = loose_count;
         return true;
     }
     if (special_call(translator, call.name, ret_expression)) {

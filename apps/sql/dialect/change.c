@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * UPDATE and DELETE. A simple one is a single statement of SQLite. One with a subquery, a join or
- * ORDER BY first finds its rows and their new values, and then changes them one by one.
+ * ORDER BY first finds its rows and their new values, and then changes them one by one. So does one
+ * in which a later row could repair a foreign key that an earlier row violates.
  */
 #include <string.h>
 
@@ -20,6 +21,7 @@ static void add_target(struct translator *translator, struct change *change, uns
         parser_refuse(translator->parser, "changing rows through a view or a subquery");
     *PARSER_APPEND(translator->parser, change->targets, change->target_count) = index;
     translator->target = table;
+    translate_use_table(translator, table, true);
 }
 
 /* Parses the tables that a DELETE with a join deletes from. Without a scope it only skips them. */
@@ -113,16 +115,29 @@ static void change_by_rows(struct translator *translator, const struct change *c
                        where[0] ? "AND" : "WHERE", list.text);
         group = format(parser, " GROUP BY %s", list.text);
     }
+    /* MySQL scans a table by its primary key. That order decides whether unique values collide. */
+    const char *order = change->order;
+    if (!order[0] && !change->limit[0] && scope->source_count == 1)
+        order = format(parser, " ORDER BY %s", list.text);
     for (unsigned i = 0; i < scope->assignment_count; i++)
         string_add(parser, &list, ", %s", scope->assignments[i].sql);
     /* Without a limit, SQLite may drop the order of a subquery. */
     const char *rows =
         format(parser,
                "WITH leat_rows AS MATERIALIZED (SELECT %s FROM %s%s%s%s%s) SELECT * FROM leat_rows",
-               list.text, change->tables, where, group, change->order,
+               list.text, change->tables, where, group, order,
                change->limit[0] ? change->limit : " LIMIT -1");
     translator->execute(translator->context, &(struct step){rows, statements, change->target_count,
                                                             false, translator->ignores});
+}
+
+static bool checks_each_row(const struct translator *translator)
+{
+    const struct scope *scope = translator->scope;
+    unsigned kinds = translator->is_delete ? REFERRED_BY_ITSELF | REFERRED_WITH_CASCADE : 0;
+    for (unsigned i = 0; i < scope->assignment_count; i++)
+        kinds |= scope->assignments[i].column->is_in_unique_key ? REFERRED : 0;
+    return kinds && (table_referrers(translator->schema, translator->target) & kinds);
 }
 
 static void update_or_delete(struct translator *translator, struct scope *scope)
@@ -150,7 +165,7 @@ static void update_or_delete(struct translator *translator, struct scope *scope)
     if (scope->source_count > 1 && (change.order[0] || change.limit[0]))
         parser_refuse(parser, "ORDER BY and LIMIT in a change with a join");
     if (scope->source_count > 1 || translator->query_count || change.order[0] ||
-        translator->ignores) {
+        translator->ignores || checks_each_row(translator)) {
         change_by_rows(translator, &change);
         return;
     }

@@ -106,6 +106,16 @@ static _Noreturn void wrong_columns(struct parser *parser, unsigned count)
                 count ? count : 1);
 }
 
+/* IN, BETWEEN and CASE compare all their texts in the strongest collation among them. */
+static void share_collation(struct type *subject, struct type other)
+{
+    if (!kind_has_collation(subject->kind) || !kind_has_collation(other.kind))
+        return;
+    struct type merged = type_merge(*subject, other);
+    subject->collation = merged.collation;
+    subject->strength = merged.strength;
+}
+
 static struct pair pair_of(struct translator *translator, struct expression left,
                            struct expression right)
 {
@@ -121,6 +131,8 @@ static struct pair pair_of(struct translator *translator, struct expression left
         }
         return (struct pair){format(parser, "%s)", a.text), format(parser, "%s)", b.text)};
     }
+    left = as_weaker(translator, left, right.type);
+    right = as_weaker(translator, right, left.type);
     struct pair pair = {side(translator, left, right), side(translator, right, left)};
     if (kind_has_collation(left.type.kind) &&
         (kind_has_collation(right.type.kind) || right.type.kind == KIND_NULL)) {
@@ -135,18 +147,29 @@ static struct pair pair_of(struct translator *translator, struct expression left
     return pair;
 }
 
+static struct expression compare_exactly(struct translator *translator, const char *symbol,
+                                         struct expression left, struct expression right)
+{
+    struct pair pair = pair_of(translator, left, right);
+    return (struct expression){
+        format(translator->parser, "(%s %s %s)", pair.left, symbol, pair.right),
+        .type = {KIND_INTEGER, .length = 1}};
+}
+
 struct expression expression_compare(struct translator *translator, const char *symbol,
                                      struct expression left, struct expression right)
 {
+    struct scope *scope = translator->scope;
+    if (translator->checks_groups && scope && !scope->notes_columns && strcmp(symbol, "=") == 0) {
+        *PARSER_APPEND(translator->parser, scope->equated, scope->equated_count) = left;
+        *PARSER_APPEND(translator->parser, scope->equated, scope->equated_count) = right;
+    }
     /* MariaDB compares two exact numbers as they are shown, but not in IN, BETWEEN or CASE. */
     if (left.type.kind != KIND_REAL && right.type.kind != KIND_REAL) {
         left = as_shown(translator, left);
         right = as_shown(translator, right);
     }
-    struct pair pair = pair_of(translator, left, right);
-    return (struct expression){
-        format(translator->parser, "(%s %s %s)", pair.left, symbol, pair.right),
-        .type = {KIND_INTEGER, .length = 1}};
+    return compare_exactly(translator, symbol, left, right);
 }
 
 const char *compare_between(struct translator *translator, struct expression subject,
@@ -157,9 +180,8 @@ const char *compare_between(struct translator *translator, struct expression sub
     bool has_number = kind_is_number(low.type.kind) || kind_is_number(high.type.kind);
     if (has_number && (subject.type.kind == KIND_TEXT || subject.type.kind == KIND_BLOB))
         subject = as_number(translator, subject);
-    if (subject.type.kind == KIND_TEXT && kind_has_collation(low.type.kind) &&
-        kind_has_collation(high.type.kind))
-        subject.type = type_merge(subject.type, type_merge(low.type, high.type));
+    share_collation(&subject.type, low.type);
+    share_collation(&subject.type, high.type);
     struct pair first = pair_of(translator, subject, low),
                 second = pair_of(translator, subject, high);
     if (strcmp(first.left, second.left) == 0)
@@ -174,15 +196,23 @@ const char *compare_between(struct translator *translator, struct expression sub
 void in_list_add(struct translator *translator, struct in_list *list, struct expression item)
 {
     struct parser *parser = translator->parser;
+    item = as_weaker(translator, item, list->subject.type);
     struct pair pair = pair_of(translator, list->subject, item);
+    bool is_text =
+        kind_has_collation(list->subject.type.kind) && kind_has_collation(item.type.kind);
     unsigned i = 0;
-    while (i < list->group_count && strcmp(list->groups[i].subject, pair.left) != 0)
+    if (is_text) {
+        share_collation(&list->subject.type, item.type);
+        pair.left = side(translator, list->subject, item);
+    }
+    while (i < list->group_count &&
+           (list->groups[i].is_text != is_text || strcmp(list->groups[i].subject, pair.left) != 0))
         i++;
     if (i == IN_GROUPS_MAX)
         parser_refuse(parser, "an IN list of this many types");
     if (i == list->group_count)
         *PARSER_APPEND(parser, list->groups, list->group_count) =
-            (struct in_group){.subject = pair.left};
+            (struct in_group){.subject = pair.left, .is_text = is_text};
     string_separate(parser, &list->groups[i].items);
     string_add(parser, &list->groups[i].items, "%s", pair.right);
 }
@@ -192,9 +222,12 @@ const char *in_list_print(struct translator *translator, const struct in_list *l
     struct string sql = {0};
     if (list->group_count > 1)
         refuse_volatile(translator, list->subject.sql);
-    for (unsigned i = 0; i < list->group_count; i++)
+    for (unsigned i = 0; i < list->group_count; i++) {
+        struct expression subject = {list->groups[i].subject, .type = list->subject.type};
         string_add(translator->parser, &sql, "%s%s IN (%s)", i ? " OR " : "",
-                   list->groups[i].subject, list->groups[i].items.text);
+                   list->groups[i].is_text ? collated(translator, subject) : subject.sql,
+                   list->groups[i].items.text);
+    }
     return sql.text;
 }
 
@@ -235,7 +268,7 @@ const char *compare_query(struct translator *translator, struct expression left,
 static bool is_flat_case(struct expression expression, struct type type)
 {
     return expression.flat && expression.flat->sql == expression.sql && !expression.flat->program &&
-           expression.type.kind == type.kind;
+           expression.flat->parts && expression.type.kind == type.kind;
 }
 
 static const char *searched_branches(struct translator *translator, const struct branch *branches,
@@ -266,6 +299,8 @@ static const char *simple_case(struct translator *translator, struct expression 
     struct parser *parser = translator->parser;
     struct string sql = {0};
     const char *converted = NULL;
+    for (unsigned i = 0; i < count && branches[i].test.sql; i++)
+        share_collation(&subject.type, branches[i].test.type);
     for (const struct branch *branch = branches; branch < branches + count; branch++) {
         const char *result = as_type(translator, branch->result, type);
         if (!branch->test.sql) {
@@ -281,26 +316,43 @@ static const char *simple_case(struct translator *translator, struct expression 
     return format(parser, "CASE %s%s END", converted, sql.text);
 }
 
-struct expression expression_case(struct translator *translator, const struct expression *subject,
-                                  const struct branch *branches, unsigned count)
+static struct flat *print_case(struct translator *translator, const struct expression *subject,
+                               const struct branch *branches, unsigned count, struct type type)
 {
     struct parser *parser = translator->parser;
-    struct type type = {0};
-    for (unsigned i = 0; i < count; i++)
-        type = type_merge(type, branches[i].result.type);
+    struct flat *flat = parser_allocate(parser, sizeof(*flat));
     if (subject) {
-        const char *sql = simple_case(translator, *subject, branches, count, type);
-        if (sql)
-            return (struct expression){sql, .type = type};
+        flat->sql = simple_case(translator, *subject, branches, count, type);
+        if (flat->sql)
+            return flat;
         refuse_volatile(translator, subject->sql);
         struct branch *searched = memcpy(parser_allocate(parser, count * sizeof(*searched)),
                                          branches, count * sizeof(*searched));
         for (unsigned i = 0; i < count && searched[i].test.sql; i++)
-            searched[i].test = expression_compare(translator, "=", *subject, searched[i].test);
+            searched[i].test = compare_exactly(translator, "=", *subject, searched[i].test);
         branches = searched;
     }
-    struct flat *flat = parser_allocate(parser, sizeof(*flat));
     flat->parts = searched_branches(translator, branches, count, type);
     flat->sql = format(parser, "CASE%s END", flat->parts);
+    return flat;
+}
+
+struct expression expression_case(struct translator *translator, const struct expression *subject,
+                                  const struct branch *branches, unsigned count)
+{
+    struct type type = {0};
+    bool has_one_scale = true;
+    for (unsigned i = 0; i < count; i++)
+        type = type_merge(type, branches[i].result.type);
+    for (unsigned i = 0; i < count && type.kind == KIND_DECIMAL; i++)
+        has_one_scale &= has_scale_of(branches[i].result, type);
+    struct flat *flat = print_case(translator, subject, branches, count, type);
+    if (!has_one_scale) {
+        struct branch *scaled = parser_allocate(translator->parser, count * sizeof(*scaled));
+        for (unsigned i = 0; i < count; i++)
+            scaled[i] =
+                (struct branch){branches[i].test, as_scaled(translator, branches[i].result)};
+        flat->scaled = print_case(translator, subject, scaled, count, type);
+    }
     return (struct expression){flat->sql, type, .flat = flat};
 }

@@ -141,6 +141,17 @@ struct expression as_text(struct translator *translator, struct expression expre
         KIND_TEXT);
 }
 
+struct expression as_weaker(struct translator *translator, struct expression expression,
+                            struct type other)
+{
+    const struct value *bytes = expression.constant;
+    size_t count;
+    if (expression.type.kind != KIND_BLOB || !bytes || !kind_has_collation(other.kind) ||
+        other.strength == STRENGTH_LITERAL || !text_count(bytes->bytes, bytes->length, &count))
+        return expression;
+    return expression_of(format(translator->parser, "CAST(%s AS TEXT)", expression.sql), KIND_TEXT);
+}
+
 /* The digits of a second that MySQL expects in a value. */
 static unsigned temporal_scale(struct expression expression)
 {

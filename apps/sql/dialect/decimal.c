@@ -13,6 +13,7 @@
 
 #define KEY_POINT_MAX 120 /* beyond every DECIMAL */
 #define WIDE_DIGITS   30
+#define HIDDEN_SCALE  36 /* digits after this one are too small to change a result */
 
 enum key_sign { KEY_NEGATIVE = 1, KEY_ZERO, KEY_POSITIVE };
 
@@ -266,6 +267,29 @@ static int fraction_digits(const struct digits *digits)
     return digits->count > digits->point ? digits->count - digits->point : 0;
 }
 
+int digits_room(const struct digits *digits)
+{
+    return WORKING_DIGITS - (digits->point > 0 ? whole_groups(digits->point) : 0);
+}
+
+static bool cut_shows(const struct digits *factor, int kept_scale, const struct digits *other)
+{
+    return fraction_digits(factor) > kept_scale && other->point - kept_scale > -HIDDEN_SCALE;
+}
+
+bool product_is_inexact(const struct digits *left, int left_scale, const struct digits *right,
+                        int right_scale)
+{
+    int a = whole_groups(left_scale), b = whole_groups(right_scale);
+    int excess = whole_groups(left->point > 0 ? left->point : 1) +
+                 whole_groups(right->point > 0 ? right->point : 1) + a + b - WORKING_DIGITS;
+    if (excess <= 0 || left->count == 0 || right->count == 0)
+        return false;
+    /* Each fraction loses half of the groups. The longer one loses an odd group. */
+    int half = excess / GROUP_DIGITS / 2 * GROUP_DIGITS, of_left = a <= b ? half : excess - half;
+    return cut_shows(left, a - of_left, right) || cut_shows(right, b - (excess - of_left), left);
+}
+
 /* Sets `integer` to the number times ten to the power of `scale`, which leaves no fraction. */
 static void scale_up(mpz_t integer, const struct digits *digits, int scale)
 {
@@ -301,7 +325,6 @@ bool digits_calculate(struct digits *left, char symbol, const struct digits *rig
         left->point -= symbol == '*' ? left_scale + right_scale : symbol == '/' ? scale : common;
     if (left->point > WORKING_DIGITS)
         return false;
-    digits_round(left, WORKING_DIGITS - (left->point > 0 ? whole_groups(left->point) : 0),
-                 ROUND_TO_ZERO);
+    digits_round(left, digits_room(left), ROUND_TO_ZERO);
     return true;
 }

@@ -38,6 +38,12 @@ void digits_round(struct digits *digits, int scale, enum rounding rounding);
 /* `symbol` is one of + - * / %. A quotient is cut after `scale` digits, and its divisor is not 0.
  * Returns false if the result is too large. */
 bool digits_calculate(struct digits *left, char symbol, const struct digits *right, int scale);
+/* The digits after the point that MySQL has room for in this number. */
+int digits_room(const struct digits *digits);
+/* MySQL cuts the factors of a product that needs more than WORKING_DIGITS. Where it cuts depends on
+ * how it came by them. Returns whether that can change a digit that a result shows. */
+bool product_is_inexact(const struct digits *left, int left_scale, const struct digits *right,
+                        int right_scale);
 /* The digits after the point that MySQL keeps of a quotient, given those of its operands. */
 unsigned quotient_scale(unsigned left, unsigned right);
 

@@ -233,6 +233,27 @@ static const char *value_query(struct translator *translator, const struct inser
                   items.text);
 }
 
+static void insert_query(struct translator *translator, const struct insert *insert,
+                         const char *query)
+{
+    struct parser *parser = translator->parser;
+    unsigned kinds = insert->replaces || insert->conflict ? REFERRED : REFERRED_BY_ITSELF;
+    if (!(table_referrers(translator->schema, insert->table) & kinds)) {
+        run(translator,
+            print_insert(translator, insert, query_columns(parser, insert->count), query), true,
+            false);
+        return;
+    }
+    /* A later row must not repair a foreign key that an earlier one violates. */
+    const char *sql = insert_print_bound(translator, insert);
+    const char *rows =
+        format(parser,
+               "WITH leat_all AS MATERIALIZED (SELECT * FROM (%s) LIMIT -1) SELECT * FROM leat_all",
+               query);
+    translator->execute(translator->context,
+                        &(struct step){rows, &sql, 1, false, translator->ignores});
+}
+
 static const char *assigned_row(struct translator *translator, struct insert *insert)
 {
     const char **given =
@@ -314,6 +335,7 @@ void translate_insert(struct translator *translator)
         translate_find_table(translator, translate_table_name(translator));
     if (insert.table->query)
         parser_refuse(parser, "changing rows through a view");
+    translate_use_table(translator, insert.table, true);
     bool has_assignments = take(parser, "SET"), has_query = false;
     if (!has_assignments)
         insert_columns(translator, &insert);
@@ -333,11 +355,11 @@ void translate_insert(struct translator *translator)
     else if (has_rows && !has_query)
         insert_rows(translator, &insert, end);
     else
-        sql = print_insert(
-            translator, &insert, query_columns(parser, insert.count),
-            (has_rows ? rows_as_query(translator, &insert) : value_query(translator, &insert)));
+        sql = has_rows ? rows_as_query(translator, &insert) : value_query(translator, &insert);
     if (parser->token != end)
         parser_syntax(parser);
-    if (sql)
-        run(translator, sql, true, has_assignments);
+    if (has_assignments)
+        run(translator, sql, true, true);
+    else if (sql)
+        insert_query(translator, &insert, sql);
 }

@@ -282,15 +282,16 @@ void expect(struct parser *parser, const char *words)
 
 bool word_in(const char *word, const char *list)
 {
-    char wanted[48] = "|";
-    size_t length = 1;
-    for (; *word; word++) {
-        if (length == sizeof(wanted) - 2 || *word == '|')
-            return false;
-        wanted[length++] = upper(*word);
+    char first = upper(*word);
+    for (const char *at = list; *at && (at = strchr(at + 1, first ? first : '|'));) {
+        size_t length = 0;
+        while (at[-1] == '|' && word[length] && word[length] != '|' &&
+               upper(word[length]) == at[length])
+            length++;
+        if (at[-1] == '|' && !word[length] && at[length] == '|')
+            return true;
     }
-    wanted[length] = '|';
-    return strstr(list, wanted) != NULL;
+    return false;
 }
 
 bool peek_any(const struct parser *parser, const char *list)

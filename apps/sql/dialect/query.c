@@ -80,6 +80,7 @@ static const char *named_table(struct translator *translator, struct source *sou
     }
     source->alias = translate_table_name(translator);
     const struct table *table = source->table = translate_find_table(translator, source->alias);
+    translate_use_table(translator, table, false);
     if (!table->query)
         return format(parser, "main.%q", table->name);
     struct table *result = parser_allocate(parser, sizeof(*result));
@@ -230,11 +231,13 @@ static void plain_select(struct translator *translator, struct select *select)
         after = parser->token;
         parser->token = list;
     }
+    select->scope.notes_columns = translator->checks_groups;
     do {
         const struct token *first = parser->token;
         if (!select_star(translator, select))
             select_add(translator, select, first, translate_expression(translator));
     } while (take(parser, ","));
+    select->scope.notes_columns = false;
     if (from && parser->token != from)
         parser_syntax(parser);
     if (from)
@@ -249,6 +252,8 @@ static void plain_select(struct translator *translator, struct select *select)
         while (take(parser, ","))
             string_add(parser, &tail, ", %s", sort_term(translator, false));
     }
+    if (translator->checks_groups && select->scope.is_grouped)
+        select_check_groups(parser, select);
     if (take(parser, "HAVING")) {
         select->scope.prefers_aliases = true;
         const char *condition = as_condition(translator, translate_expression(translator));

@@ -38,6 +38,12 @@ const struct table *translate_find_table(struct translator *translator, const ch
     return table;
 }
 
+void translate_use_table(struct translator *translator, const struct table *table, bool changes)
+{
+    if (translator->use_table)
+        translator->use_table(translator->context, table, changes);
+}
+
 void scope_add(struct translator *translator, struct source source)
 {
     struct parser *parser = translator->parser;
@@ -197,11 +203,14 @@ struct expression expression_name(struct translator *translator)
         name = expect_label(parser);
     }
     struct expression found;
-    for (const struct scope *scope = translator->scope; scope; scope = scope->outer) {
+    for (struct scope *scope = translator->scope; scope; scope = scope->outer) {
         if (!qualifier && scope->prefers_aliases && find_preferred(scope, name, &found))
             return found;
-        if (find_column(translator, scope, qualifier, name, &found))
+        if (find_column(translator, scope, qualifier, name, &found)) {
+            if (scope == translator->scope && scope->notes_columns)
+                *PARSER_APPEND(parser, scope->loose, scope->loose_count) = found;
             return latest_value(translator, scope, found);
+        }
         if (!qualifier && find_alias(scope, name, &found))
             return found;
     }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The parts of a SELECT that contain no expression to parse. Only query.c uses them.
+ * The parts of a SELECT that contain no expression to parse. Only query.c calls them.
  */
 #ifndef SQL_SELECT_H
 #define SQL_SELECT_H
@@ -41,6 +41,9 @@ const char *select_combine(struct translator *translator, struct select *first,
                            const struct term *terms, unsigned count, bool keeps_types);
 /* Parses a term of GROUP BY or ORDER BY if it is an item's position or, in ORDER BY, its alias. */
 const struct column *select_reference(struct translator *translator, bool is_order);
+
+/* Fails if a SELECT with groups violates ONLY_FULL_GROUP_BY. */
+void select_check_groups(struct parser *parser, const struct select *select);
 
 /* The FROM of the SELECT whose list begins at the token, or NULL. */
 const struct token *select_find_from(const struct token *token);

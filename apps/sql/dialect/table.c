@@ -45,6 +45,23 @@ struct key *table_primary_key(const struct table *table)
     return NULL;
 }
 
+unsigned table_referrers(const struct schema *schema, const struct table *table)
+{
+    unsigned kinds = 0;
+    for (unsigned t = 0; t < schema->table_count; t++) {
+        const struct table *child = &schema->tables[t];
+        for (unsigned k = 0; k < child->key_count; k++) {
+            const struct key *key = &child->keys[k];
+            if (!key->parent || strcasecmp(key->parent, table->name) != 0)
+                continue;
+            kinds |= child == table ? REFERRED | REFERRED_BY_ITSELF : REFERRED;
+            if (key->on_delete && strcmp(key->on_delete, "CASCADE") == 0)
+                kinds |= REFERRED_WITH_CASCADE;
+        }
+    }
+    return kinds;
+}
+
 struct key *key_find(const struct table *table, const char *name, bool is_index)
 {
     for (unsigned i = 0; i < table->key_count; i++) {

@@ -74,6 +74,10 @@ struct table *schema_find(const struct schema *schema, const char *name);
 struct column *table_column(const struct table *table, const char *name);
 struct column *table_auto_column(const struct table *table);
 struct key *table_primary_key(const struct table *table);
+enum referrers { REFERRED = 1, REFERRED_BY_ITSELF = 2, REFERRED_WITH_CASCADE = 4 };
+/* The kinds of foreign keys that refer to the table. MySQL checks them after each row, and SQLite
+ * after its statement. */
+unsigned table_referrers(const struct schema *schema, const struct table *table);
 
 /* Parses "(columns and keys) options" into a table that has its name. */
 void table_parse(struct parser *parser, struct table *table);

@@ -18,9 +18,12 @@
  * stack. It is valid while `sql` is the expression's. */
 struct flat {
     const char *sql;
-    const char *program; /* of leat_calculate; NULL: it is a CASE */
-    const char *parts;   /* the operands, or the branches */
+    const char *program; /* of leat_calculate, or NULL */
+    const char *parts;   /* its operands, the branches of a CASE, or NULL */
     unsigned count;      /* of operands */
+    /* Of a choice between DECIMAL values of different scales: the same choice, made of as_scaled.
+     */
+    const struct flat *scaled;
 };
 
 struct expression {
@@ -64,6 +67,12 @@ struct scope {
     bool is_grouped;                /* by GROUP BY, or by an aggregate */
     struct assignment *assignments; /* of the present SET clause so far */
     unsigned assignment_count;
+
+    /* For ONLY_FULL_GROUP_BY. */
+    bool notes_columns;         /* it is parsing the select list */
+    struct expression *loose;   /* the columns that it met there, outside aggregates */
+    struct expression *equated; /* the two sides of each `=` elsewhere */
+    unsigned loose_count, equated_count;
 };
 
 struct assignment {
@@ -98,6 +107,7 @@ struct translator {
     const struct value *parameters; /* NULL: they are not known yet */
     int64_t now_micros;
     bool keeps_zero;          /* NO_AUTO_VALUE_ON_ZERO */
+    bool checks_groups;       /* ONLY_FULL_GROUP_BY */
     bool is_latin1;           /* the text was converted from latin1 */
     enum collation collation; /* of literals */
     /* Each returns a result or fails. They get a user or system variable, get a table of
@@ -105,6 +115,8 @@ struct translator {
     struct value (*variable)(void *context, const char *name, bool is_system);
     const char *(*system_table)(void *context, const char *name, struct table *ret_table);
     void (*execute)(void *context, const struct step *step);
+    /* Hears of each table or view that is read or changed, and may fail. It may be NULL. */
+    void (*use_table)(void *context, const struct table *table, bool changes);
     void *context;
 
     /* The results. `values` are bound to ?1 and so on. */
@@ -138,6 +150,7 @@ const char *translate_store(struct translator *translator, const struct table *t
 /* Parses a table's name. Fails if it lies in another database. */
 const char *translate_table_name(struct translator *translator);
 const struct table *translate_find_table(struct translator *translator, const char *name);
+void translate_use_table(struct translator *translator, const struct table *table, bool changes);
 bool peek_query(const struct parser *parser);
 
 /* ---- literal.c ---- */
@@ -164,6 +177,9 @@ const char *as_digits(struct translator *translator, struct expression expressio
 /* Rounds a DECIMAL to the digits that it shows. */
 struct expression as_shown(struct translator *translator, struct expression expression);
 struct expression as_text(struct translator *translator, struct expression expression);
+/* A binary literal that meets a text column is text, because the column's collation is stronger. */
+struct expression as_weaker(struct translator *translator, struct expression expression,
+                            struct type other);
 struct expression as_temporal(struct translator *translator, struct expression expression,
                               enum kind kind);
 const char *as_condition(struct translator *translator, struct expression expression);
@@ -181,6 +197,13 @@ void refuse_volatile(struct translator *translator, const char *sql);
 struct expression expression_arithmetic(struct translator *translator, const char *symbol,
                                         struct expression left, struct expression right);
 struct expression expression_negate(struct translator *translator, struct expression operand);
+/* A step of leat_calculate. `right` is NULL if it has one operand. */
+struct expression expression_step(struct translator *translator, char symbol, struct type type,
+                                  struct expression left, const struct expression *right);
+/* Whether an exact number always has the scale of `type`. */
+bool has_scale_of(struct expression number, struct type type);
+/* An exact number in a form that shows its scale. Only a calculation can read it. */
+struct expression as_scaled(struct translator *translator, struct expression number);
 /* ROUND, TRUNCATE, FLOOR and CEIL. `scale` may be NULL. */
 struct expression expression_round(struct translator *translator, struct expression number,
                                    const struct expression *scale, enum rounding rounding);
@@ -201,6 +224,7 @@ struct in_list {
     struct expression subject;
     struct in_group {
         const char *subject;
+        bool is_text; /* its subject gets the collation of the whole list */
         struct string items;
     } * groups;
     unsigned group_count;

@@ -34,9 +34,9 @@ static int collate(void *context, int left_length, const void *left, int right_l
 
 bool functions_register(struct engine *engine)
 {
-    static const struct function *const tables[] = {row_functions,    number_functions,
-                                                    string_functions, time_functions,
-                                                    json_functions,   regexp_functions};
+    static const struct function *const tables[] = {
+        row_functions,  calculate_functions, number_functions, string_functions,
+        time_functions, json_functions,      regexp_functions};
     unsigned count = 0;
     int status = SQLITE_OK;
     for (size_t i = 0; i < COLLATION_COUNT; i++)

@@ -30,8 +30,8 @@ struct function {
     struct value (*run)(const struct call *call);
 };
 
-extern const struct function row_functions[], number_functions[], string_functions[],
-    time_functions[], json_functions[], regexp_functions[];
+extern const struct function row_functions[], calculate_functions[], number_functions[],
+    string_functions[], time_functions[], json_functions[], regexp_functions[];
 
 /* Each returns NULL_VALUE. call_warn fails only where MySQL's strict mode makes a warning an error.
  */
@@ -43,6 +43,11 @@ struct value call_result(const struct call *call, enum value_type type);
 char *call_room(const struct call *call);
 /* Returns a value, or the engine's fault, to SQLite. */
 void call_return(struct sqlite3_context *context, struct engine *engine, struct value result);
+
+/* Each fails if the number is out of its type's range. */
+struct value checked_integer(const struct call *call, wide_int integer, bool is_unsigned,
+                             char *room);
+struct value checked_real(const struct call *call, double real);
 
 bool aggregates_register(struct engine *engine);
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The SQL functions of numbers. dialect/arithmetic.c describes the programs of leat_calculate.
+ * The SQL functions of numbers, other than their operators.
  */
 #include <ctype.h>
 #include <math.h>
@@ -8,126 +8,11 @@
 
 #include "functions/function.h"
 
-static struct value out_of_range(const struct call *call, const char *type)
-{
-    fault_set(&call->engine->fault, ER_OVERFLOW, "%s value is out of range", type);
-    return NULL_VALUE;
-}
-
-static struct value checked_integer(const struct call *call, wide_int integer, bool is_unsigned,
-                                    char *room)
-{
-    return wide_fits(integer, is_unsigned)
-               ? wide_value(integer, room)
-               : out_of_range(call, is_unsigned ? "BIGINT UNSIGNED" : "BIGINT");
-}
-
-static struct value checked_real(const struct call *call, double real)
-{
-    return isfinite(real) ? value_real(real) : out_of_range(call, "DOUBLE");
-}
-
 /* The first argument as a number. */
 static void read_digits(const struct call *call, struct digits *digits)
 {
     if (!digits_of(call->arguments, digits))
         call_warn(call, ER_TEMPORAL, "Truncated incorrect value: the text is not a number");
-}
-
-/* ---- arithmetic ---- */
-
-static struct value division_by_zero(const struct call *call)
-{
-    return call_warn(call, ER_DIVISION, "Division by 0");
-}
-
-static struct value calculate_real(const struct call *call, char symbol, double a, double b)
-{
-    if ((symbol == '/' || symbol == '%') && b == 0)
-        return division_by_zero(call);
-    return checked_real(call, symbol == '+'   ? a + b
-                              : symbol == '-' ? a - b
-                              : symbol == '*' ? a * b
-                              : symbol == '/' ? a / b
-                                              : fmod(a, b));
-}
-
-static struct value calculate_integer(const struct call *call, const char *step, wide_int a,
-                                      wide_int b, char *room)
-{
-    uint64_t bits = (uint64_t)a, other = (uint64_t)b;
-    wide_int result;
-    switch (*step) {
-    case '+':
-    case '-':
-        result = *step == '+' ? a + b : a - b;
-        break;
-    case '*':
-        if (__builtin_mul_overflow(a, b, &result))
-            result = (wide_int)UINT64_MAX + 1;
-        break;
-    case 'q':
-    case '%':
-        if (b == 0)
-            return division_by_zero(call);
-        result = *step == 'q' ? a / b : a % b;
-        break;
-    case '<':
-    case '>':
-        result = other >= 64 ? 0 : *step == '<' ? bits << other : bits >> other;
-        break;
-    default:
-        result = *step == '&' ? bits & other : *step == '|' ? bits | other : bits ^ other;
-    }
-    return checked_integer(call, result, step[1] == 'u', room);
-}
-
-static struct value calculate(const struct call *call, const char *step, const struct value *left,
-                              const struct value *right, char *room)
-{
-    struct digits a, b;
-    if (left->type == VALUE_NULL || right->type == VALUE_NULL)
-        return NULL_VALUE;
-    if (step[1] == 'r')
-        return calculate_real(call, *step, real_of(left), real_of(right));
-    if (step[1] != 'd' &&
-        (*step != 'q' || (left->type == VALUE_INTEGER && right->type == VALUE_INTEGER)))
-        return calculate_integer(call, step, wide_of(left), wide_of(right), room);
-    digits_of(left, &a);
-    digits_of(right, &b);
-    if (strchr("/%q", *step) && b.count == 0)
-        return division_by_zero(call);
-    if (!digits_calculate(&a, *step == 'q' ? '/' : *step, &b,
-                          *step == '/' ? (step[2] - '0') * 10 + step[3] - '0' : 0))
-        return out_of_range(call, "DECIMAL");
-    return *step == 'q' ? checked_integer(call, digits_wide(&a), step[1] == 'u', room)
-                        : digits_key(&a, room);
-}
-
-static struct value run_calculate(const struct call *call)
-{
-    static const struct value zero = {.type = VALUE_INTEGER};
-    const char *step = call->arguments[0].bytes, *end = step + call->arguments[0].length;
-    char *rooms = (char *)buffer_extend(call->scratch, (size_t)call->count * SCALAR_TEXT_BYTES);
-    struct value stack[ARGUMENTS_MAX];
-    int depth = 0, next = 1;
-    while (step < end && !call->engine->fault.code) {
-        bool is_unary = *step == 'n';
-        if (*step == 'v' ? next == call->count : depth < 2 - is_unary)
-            break;
-        if (*step == 'v') {
-            stack[depth++] = call->arguments[next++];
-            step++;
-            continue;
-        }
-        depth -= !is_unary;
-        struct value *top = &stack[depth - 1];
-        char *room = rooms + depth * SCALAR_TEXT_BYTES;
-        *top = is_unary ? calculate(call, (char[]){'-', step[1], 0, 0}, &zero, top, room)
-                        : calculate(call, step, top, top + 1, room);
-        step += step[0] == '/' && step[1] == 'd' ? 4 : 2;
-    }
-    return depth == 1 ? stack[0] : NULL_VALUE;
 }
 
 /* ---- conversions ---- */
@@ -309,7 +194,6 @@ static struct value run_log10(const struct call *call)
 }
 
 const struct function number_functions[] = {
-    {"leat_calculate", -1, PURE | TAKES_NULL, run_calculate},
     {"leat_real", 1, PURE, run_real},
     {"leat_decimal", 1, PURE, run_decimal},
     {"leat_limit", 3, PURE, run_limit},

@@ -80,6 +80,18 @@ static struct value run_right(const struct call *call)
                  text->length);
 }
 
+static struct value run_cut(const struct call *call)
+{
+    const struct value *text = call->arguments;
+    size_t end = (size_t)call->arguments[1].integer;
+    if (text->length <= end)
+        return *text;
+    call_warn(call, ER_CUT, "The result of GROUP_CONCAT is longer than group_concat_max_len");
+    while (text->type == VALUE_TEXT && end > 0 && (text->bytes[end] & 0xc0) == 0x80)
+        end--;
+    return slice(text, 0, end);
+}
+
 /* The position of the bytes from `at` on, or the text's length. */
 static size_t find_bytes(const struct value *text, size_t at, const struct value *wanted)
 {
@@ -348,6 +360,7 @@ const struct function string_functions[] = {
     {"leat_characters", 1, PURE, run_characters},
     {"leat_substring", 3, PURE, run_substring},
     {"leat_right", 2, PURE, run_right},
+    {"leat_cut", 2, PURE, run_cut},
     {"leat_substring_index", 3, PURE, run_substring_index},
     {"leat_trim", 3, PURE, run_trim},
     {"leat_code", 2, PURE, run_code},

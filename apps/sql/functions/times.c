@@ -2,6 +2,7 @@
  *
  * The SQL functions of dates and times.
  */
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -106,14 +107,18 @@ static struct value run_make_date(const struct call *call)
     return temporal_of(call, KIND_DATE, timegm(&date) * MICROS_PER_SECOND);
 }
 
-/* As in a MySQL server without time zone tables, other names than UTC are unknown. */
-static bool zone_offset(const struct value *zone, int64_t *ret_micros)
+static bool zone_offset(const struct call *call, int index, int64_t *ret_micros)
 {
+    const struct value *zone = &call->arguments[index];
     char name[8] = "";
     memcpy(name, zone->bytes, zone->length < sizeof(name) ? zone->length : 0);
     *ret_micros = 0;
     if (word_in(name, "|UTC|SYSTEM|"))
         return true;
+    if (zone->length > 0 && isalpha((uint8_t)zone->bytes[0]))
+        call_fail(
+            call, ER_UNSUPPORTED,
+            "leat-sql does not support named time zones: give UTC or an offset, such as +01:00");
     if ((name[0] != '+' && name[0] != '-') || !strchr(name, ':') ||
         !time_parse(name + 1, strlen(name + 1), ret_micros))
         return false;
@@ -125,8 +130,8 @@ static bool zone_offset(const struct value *zone, int64_t *ret_micros)
 static struct value run_convert_zone(const struct call *call)
 {
     int64_t micros, from, to;
-    if (!datetime_of(call, 0, &micros) || !zone_offset(&call->arguments[1], &from) ||
-        !zone_offset(&call->arguments[2], &to))
+    if (!datetime_of(call, 0, &micros) || !zone_offset(call, 1, &from) ||
+        !zone_offset(call, 2, &to))
         return NULL_VALUE;
     return temporal_of(call, KIND_DATETIME,
                        micros - from < MICROS_PER_SECOND ? micros : micros - from + to);

@@ -75,6 +75,7 @@ static void apply_lock(struct claims *claims, const struct claim *claim, uint64_
     if (claim->kind == CLAIM_LOCK && kept < LOCKS_MAX && !claims_lock_owner(claims, claim->object))
         claims->locks[claims->lock_count++] =
             (struct named_lock){claim->object, claim->subject, now_ns + claim->duration_ns};
+    queue_wake(&claims->blocked, UINT64_MAX, WAKE_OK);
 }
 
 void claims_apply(struct claims *claims, const struct claim *claim,
@@ -184,6 +185,22 @@ uint64_t claims_lock_owner(const struct claims *claims, uint64_t name)
         if (claims->locks[i].name == name)
             return claims->locks[i].owner;
     return 0;
+}
+
+uint64_t claims_owner_of(const struct claims *claims, uint32_t connection)
+{
+    return hash_bytes(claims->me, &connection, sizeof(connection)) | 1;
+}
+
+bool claims_lock_out(const struct claims *claims, uint32_t connection, uint64_t first,
+                     uint64_t last)
+{
+    for (const struct named_lock *lock = claims->locks; lock < claims->locks + claims->lock_count;
+         lock++)
+        if (lock->name >= first && lock->name <= last &&
+            lock->owner != claims_owner_of(claims, connection))
+            return true;
+    return false;
 }
 
 uint32_t claims_send_lock(struct claims *claims, struct leat_service *service, enum claim_kind kind,

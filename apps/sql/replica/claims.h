@@ -15,8 +15,14 @@
 
 #define WAITING_GATEWAYS_MAX 64u
 #define LOCKS_MAX            256u
+#define RENEWALS_PER_TIMEOUT 5u /* of a lock */
 /* The `user` of a claim's append is at most this, and that of any other record is larger. */
 #define TICKET_MAX UINT32_MAX
+
+/* The names of locks. A WRITE lock of LOCK TABLES has its table's name, and a READ lock its
+ * owner's. Those of GET_LOCK come after both. */
+#define WRITE_LOCK_LAST UINT64_C(0x7fffffff)
+#define READ_LOCK_LAST  UINT64_C(0xffffffff)
 
 struct named_lock {
     uint64_t name, owner;
@@ -42,6 +48,7 @@ struct claims {
     bool is_asking;         /* its last request has not been applied */
     uint32_t tickets;
     struct queue lockers; /* wait for their tickets */
+    struct queue blocked; /* wait for any change of the locks */
 };
 
 /* What the database's writers are doing. */
@@ -66,6 +73,11 @@ void claims_restore(struct claims *claims, const struct claim *claim);
 
 /* The owner, or 0. A lock whose time has ended keeps its owner until the next claim of any lock. */
 uint64_t claims_lock_owner(const struct claims *claims, uint64_t name);
+/* The owner that stands for one of this gateway's connections. */
+uint64_t claims_owner_of(const struct claims *claims, uint32_t connection);
+/* Whether another connection has a lock with a name from `first` to `last`. */
+bool claims_lock_out(const struct claims *claims, uint32_t connection, uint64_t first,
+                     uint64_t last);
 /* Appends CLAIM_LOCK or CLAIM_UNLOCK. Returns the ticket to wait for in `lockers`, or 0. */
 uint32_t claims_send_lock(struct claims *claims, struct leat_service *service, enum claim_kind kind,
                           uint64_t name, uint64_t owner);

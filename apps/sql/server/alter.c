@@ -198,7 +198,7 @@ static void change_indexes(struct session *session, const struct table *owner,
     }
 }
 
-static void set_last_auto(struct session *session, const char *table, int64_t last)
+void alter_set_last_auto(struct session *session, const char *table, int64_t last)
 {
     struct parser *parser = parser_of(session);
     const char *name = literal(session, value_text(table));
@@ -223,7 +223,7 @@ void alter_create(struct session *session, const struct table *table)
         create_rows(session, table);
     }
     if (table->next_auto && table_auto_column(table))
-        set_last_auto(session, table->name, (int64_t)table->next_auto - 1);
+        alter_set_last_auto(session, table->name, (int64_t)table->next_auto - 1);
     alter_store(session, table);
     alter_announce(session);
 }
@@ -257,7 +257,7 @@ void alter_copy(struct session *session, const struct table *old, const struct t
     statement_execute(session,
                       format(parser, "ALTER TABLE " COPY_TABLE " RENAME TO %q", table->name));
     if (next_auto && table_auto_column(table))
-        set_last_auto(session, table->name, next_auto - 1);
+        alter_set_last_auto(session, table->name, next_auto - 1);
     session->statement.engine->attempted = NULL;
     change_indexes(session, table, NULL, false);
 }
@@ -462,7 +462,7 @@ void alter_replace(struct session *session, const struct table *old, struct tabl
     if (!is_copied)
         check_new_keys(session, old, table);
     if (table->next_auto && table_auto_column(table))
-        set_last_auto(session, table->name, (int64_t)table->next_auto - 1);
+        alter_set_last_auto(session, table->name, (int64_t)table->next_auto - 1);
     forget(session, old->name);
     alter_store(session, table);
     alter_announce(session);

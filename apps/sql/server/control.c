@@ -2,7 +2,6 @@
  *
  * The statements that control transactions and connections.
  */
-#include <ctype.h>
 #include <string.h>
 
 #include "server/session.h"
@@ -24,9 +23,36 @@ static void begin(struct session *session)
     }
     expect_end(parser);
     transaction_commit(session);
-    session->table_locks = TABLES_UNLOCKED;
+    table_locks_release(session);
     session->transaction.is_open = true;
     session->transaction.is_read_only = is_read_only;
+}
+
+/* Runs statement.work. As in InnoDB, a rollback does not take back AUTO_INCREMENT values. */
+static void undo(struct session *session)
+{
+    const struct gateway_buffer *noted = &session->transaction.counters;
+    const struct auto_counter *all = (const struct auto_counter *)noted->bytes;
+    statement_execute(session, session->statement.work);
+    if (engine_has_aborted(session->statement.engine))
+        statement_execute(session, "BEGIN");
+    for (size_t i = 0; i < noted->length / sizeof(*all); i++)
+        if (statement_next_auto(session, all[i].table) < all[i].next)
+            alter_set_last_auto(session, all[i].table->name, all[i].next - 1);
+}
+
+static void run_in_transaction(struct session *session, void (*body)(struct session *session),
+                               const char *sql)
+{
+    session->statement.database = session->transaction.engine->database->name;
+    session->statement.work = (void *)sql;
+    transaction_run(session, ACCESS_LOCK, body);
+}
+
+static void commit_counters(struct session *session)
+{
+    run_in_transaction(session, undo, "ROLLBACK");
+    transaction_commit(session);
 }
 
 static void end(struct session *session)
@@ -35,10 +61,14 @@ static void end(struct session *session)
     bool commits = token_is(parser->token++, "COMMIT");
     take(parser, "WORK");
     expect_end(parser);
-    if (commits)
+    if (commits) {
         transaction_commit(session);
-    else
-        transaction_rollback(session);
+        return;
+    }
+    /* The rows are rolled back whether or not this succeeds. */
+    if (session->transaction.counters.length && !statement_try(session, commit_counters))
+        parser->fault.code = 0;
+    transaction_rollback(session);
 }
 
 /* ---- savepoints ---- */
@@ -48,20 +78,11 @@ static void run_work(struct session *session)
     statement_execute(session, session->statement.work);
 }
 
-static uint64_t name_hash(const char *name)
-{
-    uint64_t hash = 0;
-    for (; *name; name++)
-        hash = hash_bytes(hash, &(int){tolower((uint8_t)*name)}, sizeof(int));
-    return hash | 1;
-}
-
 /* SQLite knows a savepoint by its position, and only once a statement has followed it. */
 static void savepoint(struct session *session)
 {
-    struct statement *statement = &session->statement;
     struct transaction *transaction = &session->transaction;
-    struct parser *parser = &statement->parser;
+    struct parser *parser = &session->statement.parser;
     bool releases = peek(parser, "RELEASE"), sets = peek(parser, "SAVEPOINT");
     while (parser->token[1].kind != TOKEN_END &&
            take_any(parser, "|RELEASE|ROLLBACK|WORK|TO|SAVEPOINT|"))
@@ -70,7 +91,8 @@ static void savepoint(struct session *session)
     expect_end(parser);
     if (transaction->is_doomed)
         transaction_commit(session); /* which reports it */
-    uint64_t hash = name_hash(name), *hashes = (uint64_t *)transaction->savepoints.bytes;
+    uint64_t hash = hash_name(0, value_text(name)) | 1,
+             *hashes = (uint64_t *)transaction->savepoints.bytes;
     unsigned count = (unsigned)(transaction->savepoints.length / sizeof(hash)), end = count;
     while (end > 0 && hashes[end - 1] != hash)
         end--;
@@ -86,50 +108,11 @@ static void savepoint(struct session *session)
     if (end == 0)
         parser_fail(parser, ER_DOES_NOT_EXIST, "SAVEPOINT %.100s does not exist", name);
     if (end <= transaction->opened_savepoints) {
-        statement->database = transaction->engine->database->name;
-        statement->work =
-            (void *)format(parser, releases ? "RELEASE s%u" : "ROLLBACK TO s%u", end - 1);
-        transaction_run(session, ACCESS_LOCK, run_work);
+        run_in_transaction(session, releases ? run_work : undo,
+                           format(parser, releases ? "RELEASE s%u" : "ROLLBACK TO s%u", end - 1));
         transaction->opened_savepoints = end - releases;
     }
     transaction->savepoints.length = (end - releases) * sizeof(hash);
-}
-
-/* ---- LOCK TABLES ---- */
-
-static void parse_locks(struct session *session)
-{
-    struct translator *translator = &session->statement.translator;
-    struct parser *parser = translator->parser;
-    do {
-        translate_find_table(translator, translate_table_name(translator));
-        if (take(parser, "AS"))
-            expect_name(parser);
-        if (!take(parser, "READ LOCAL") && !take_any(parser, "|READ|WRITE|"))
-            parser_syntax(parser);
-    } while (take(parser, ","));
-    expect_end(parser);
-}
-
-/* A dump is written under READ locks, which give it one snapshot, and loaded under WRITE locks. */
-static void lock_tables(struct session *session)
-{
-    struct parser *parser = &session->statement.parser;
-    bool locks = token_is(parser->token++, "LOCK"), writes = has_words(parser->token, "WRITE");
-    if (!take_any(parser, "|TABLE|TABLES|"))
-        parser_syntax(parser);
-    const struct token *first = parser->token;
-    if (locks)
-        transaction_run(session, ACCESS_PEEK, parse_locks);
-    expect_end(parser);
-    if (locks || session->table_locks != TABLES_UNLOCKED)
-        transaction_commit(session);
-    session->table_locks = !locks ? TABLES_UNLOCKED : writes ? TABLES_WRITE : TABLES_READ;
-    if (session->table_locks != TABLES_READ)
-        return;
-    session->transaction.is_open = session->transaction.is_read_only = true;
-    parser->token = first;
-    transaction_run(session, ACCESS_READ, parse_locks);
 }
 
 /* ---- KILL ---- */
@@ -168,7 +151,7 @@ bool control_statement(struct session *session)
     else if (peek_any(parser, "|COMMIT|ROLLBACK|"))
         end(session);
     else if (peek_any(parser, "|LOCK|UNLOCK|"))
-        lock_tables(session);
+        table_locks_statement(session);
     else if (take(parser, "KILL"))
         kill_session(session);
     else

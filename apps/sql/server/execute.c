@@ -255,6 +255,19 @@ static void end_steps(struct statement *statement, bool is_done)
         engine->view.is_lost = true; /* a part of the statement may remain, so nothing may commit */
 }
 
+static void note_counter(struct session *session, struct auto_counter counter)
+{
+    struct gateway_buffer *noted = &session->transaction.counters;
+    struct auto_counter *all = (struct auto_counter *)noted->bytes;
+    for (size_t i = 0; i < noted->length / sizeof(counter); i++) {
+        if (all[i].table == counter.table) {
+            all[i] = counter;
+            return;
+        }
+    }
+    buffer_add(noted, &counter, sizeof(counter));
+}
+
 void execute_rows(struct session *session, void (*rows)(struct session *session))
 {
     struct statement *statement = &session->statement;
@@ -265,6 +278,8 @@ void execute_rows(struct session *session, void (*rows)(struct session *session)
     end_steps(statement, is_done);
     if (!is_done)
         parser_throw(&statement->parser);
+    if (effects->next_auto && effects->inserted && is_inside(session))
+        note_counter(session, (struct auto_counter){translator->target, effects->next_auto});
     uint64_t unchanged =
         session->capabilities & CLIENT_FOUND_ROWS ? effects->matched - effects->changed : 0;
     statement->affected = effects->inserted + effects->deleted +

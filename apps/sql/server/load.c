@@ -83,6 +83,7 @@ static void parse(struct session *session)
     load->insert.table = translate_find_table(translator, translate_table_name(translator));
     if (load->insert.table->query)
         parser_refuse(parser, "changing rows through a view");
+    translate_use_table(translator, load->insert.table, true);
     if (take(parser, "CHARACTER SET") || take(parser, "CHARSET")) {
         const char *name = expect_label(parser);
         load->is_latin1 = word_in(name, "|LATIN1|");

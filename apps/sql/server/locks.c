@@ -1,16 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * GET_LOCK, RELEASE_LOCK and IS_FREE_LOCK. A lock lies in the log of the connection's default
+ * A session's named locks, and GET_LOCK, RELEASE_LOCK and IS_FREE_LOCK. A lock lies in the log of a
  * database, so it holds across gateways. It ends after --timeout-ms unless its gateway renews it.
  */
-#include <ctype.h>
 #include <stdlib.h>
 
 #include "server/session.h"
 
-#define RETRY_NS             (50 * NS_PER_MS)
-#define RENEWALS_PER_TIMEOUT 5u
-#define WAIT_SECONDS_MAX     1e9
+#define RETRY_NS         (50 * NS_PER_MS)
+#define WAIT_SECONDS_MAX 1e9
 
 struct held_lock {
     struct held_lock *next;
@@ -44,6 +42,16 @@ static void forget(struct held_lock **link)
     *link = lock->next;
     lock->database->references--;
     free(lock);
+}
+
+static void add(struct session *session, struct held_lock **link, struct database *database,
+                uint64_t name)
+{
+    *link = memory_zeroed(sizeof(**link));
+    **link = (struct held_lock){.database = database,
+                                .name = name,
+                                .owner = claims_owner_of(&database->claims, session->id)};
+    database->references++;
 }
 
 static struct value unavailable(struct fault *fault)
@@ -119,31 +127,52 @@ struct value locks_act(void *context, enum lock_action action, const struct valu
         *fault = session->statement.parser.fault;
         return value_text(NULL);
     }
-    uint64_t hash = 0;
-    for (size_t i = 0; i < name->length; i++)
-        hash = hash_bytes(hash, &(uint8_t){(uint8_t)tolower((uint8_t)name->bytes[i])}, 1);
+    uint64_t hash = hash_name(0, *name) | (READ_LOCK_LAST + 1);
     struct held_lock **link = &session->locks;
     while (*link &&
            ((*link)->name != hash || ((*link)->database != database && action == LOCK_GET)))
         link = &(*link)->next;
-    if (!*link) {
-        *link = memory_zeroed(sizeof(**link));
-        **link = (struct held_lock){.database = database, .name = hash};
-        (*link)->owner = hash_bytes(database->claims.me, &session->id, sizeof(session->id)) | 1;
-        database->references++;
-    }
+    if (!*link)
+        add(session, link, database, hash);
     struct value result = act(session, action, *link, seconds, fault);
     if ((*link)->count == 0)
         forget(link);
     return result;
 }
 
-void locks_release_all(struct session *session)
+bool locks_try(struct session *session, struct database *database, uint64_t name)
 {
-    while (session->locks) {
-        send_claim(session->locks, CLAIM_UNLOCK);
-        forget(&session->locks);
+    struct held_lock **link = &session->locks;
+    struct fault ignored;
+    while (*link && (*link)->name != name)
+        link = &(*link)->next;
+    if (!*link)
+        add(session, link, database, name);
+    act(session, LOCK_GET, *link, 0, &ignored);
+    bool is_taken = (*link)->count > 0;
+    if (!is_taken)
+        forget(link);
+    return is_taken;
+}
+
+void locks_release(struct session *session, uint64_t last)
+{
+    for (struct held_lock **link = &session->locks; *link;) {
+        if ((*link)->name > last) {
+            link = &(*link)->next;
+            continue;
+        }
+        send_claim(*link, CLAIM_UNLOCK);
+        forget(link);
     }
+}
+
+bool locks_are_held(const struct session *session)
+{
+    for (const struct held_lock *lock = session->locks; lock; lock = lock->next)
+        if (owner_of(lock) != lock->owner)
+            return false;
+    return true;
 }
 
 void locks_renew(uint64_t now_ns)

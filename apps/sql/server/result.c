@@ -58,7 +58,7 @@ int result_row(void *context, const struct value *row, unsigned count, struct fa
     struct statement *statement = &session->statement;
     if (statement->only_describes)
         return 0;
-    if (session->transaction.engine && !session->transaction.has_written)
+    if (transaction_checks_result(session))
         statement->row_hash = transaction_hash_row(statement->row_hash, row, count);
     size_t bytes = 0;
     for (unsigned i = 0; i < count; i++)

@@ -18,6 +18,7 @@ static const struct table *existing_table(struct session *session)
     const struct table *table = translate_find_table(translator, translate_table_name(translator));
     if (table->query)
         parser_refuse(translator->parser, "this statement for a view");
+    translate_use_table(translator, table, true);
     return table;
 }
 
@@ -270,6 +271,9 @@ void schema_statement(struct session *session)
     struct parser *parser = parser_of(session);
     const struct token *first = parser->token++;
     bool creates = token_is(first, "CREATE");
+    if (session->locked_tables.length && !token_is(first, "TRUNCATE") &&
+        !token_is(first, "ALTER TABLE") && !peek_any(parser, "|INDEX|UNIQUE|"))
+        parser_refuse(parser, "this statement under LOCK TABLES; use UNLOCK TABLES first");
     if ((creates || token_is(first, "DROP")) && take_any(parser, "|DATABASE|SCHEMA|")) {
         database_statement(session, creates);
         return;

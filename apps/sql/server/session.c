@@ -30,7 +30,8 @@ static void reset(struct session *session)
 {
     transaction_rollback(session);
     prepared_free_all(session);
-    locks_release_all(session);
+    table_locks_release(session);
+    locks_release(session, UINT64_MAX);
     variables_reset(session);
 }
 
@@ -90,6 +91,7 @@ static void run(void *context)
     gateway_buffer_release(&session->output.buffer);
     gateway_buffer_release(&session->transaction.reads);
     gateway_buffer_release(&session->transaction.savepoints);
+    gateway_buffer_release(&session->transaction.counters);
     *session->link = session->next;
     if (session->next)
         session->next->link = session->link;

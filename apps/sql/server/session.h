@@ -25,6 +25,12 @@ enum access {
     ACCESS_DEFINITIONS, /* a peek at the schema, which may have the format of release 0.2.0 */
 };
 
+/* A table's next AUTO_INCREMENT value. The schema does not change during a transaction. */
+struct auto_counter {
+    const struct table *table;
+    int64_t next;
+};
+
 struct transaction {
     struct engine *engine; /* NULL until a statement uses a database */
     bool is_open;
@@ -37,12 +43,14 @@ struct transaction {
     unsigned eager_count;             /* transactions that will be the writer from their start */
     struct gateway_buffer savepoints; /* the hashes of their names, oldest first; 0: replaced */
     unsigned opened_savepoints;       /* those that SQLite has; it needs none until a change */
+    struct gateway_buffer counters; /* a struct auto_counter for each table that it inserted into */
 };
 
 /* What transaction.c calls in the files above it. */
 struct hooks {
     const char *(*system_table)(void *session, const char *name, struct table *ret_table);
     void (*execute)(void *session, const struct step *step);
+    void (*use_table)(void *session, const struct table *table, bool changes);
     struct value (*on_lock)(void *session, enum lock_action action, const struct value *name,
                             double seconds, struct fault *fault);
     void (*upgrade)(struct session *session);
@@ -69,6 +77,9 @@ struct statement {
     bool has_more;       /* another follows in the same packet */
     bool met_dropped_database, met_old_format, is_killed;
     bool has_step_savepoint;
+    bool has_new_snapshot; /* no earlier statement has read it */
+    bool shares_locks;     /* it does not wait for the READ locks of others */
+    uint64_t met_lock;     /* the name of another's lock, after which it runs again; 0: none */
     const struct hooks *hooks;
     void *work; /* for `body` */
     /* Of SHOW: information_schema lists only the statement's database, or only this table. */
@@ -106,11 +117,11 @@ struct session {
     uint32_t prepared_count, last_prepared_id;
     struct variable *variables;
     size_t kept_bytes; /* of prepared statements and variables */
-    bool autocommits, checks_references, keeps_zero, is_read_only;
-    bool is_latin1;           /* its statements are */
-    enum collation collation; /* of its literals */
-    unsigned login_collation; /* the protocol's number */
-    enum { TABLES_UNLOCKED, TABLES_READ, TABLES_WRITE } table_locks;
+    bool autocommits, checks_references, keeps_zero, checks_groups, is_read_only;
+    bool is_latin1;                      /* its statements are */
+    enum collation collation;            /* of its literals */
+    unsigned login_collation;            /* the protocol's number */
+    struct gateway_buffer locked_tables; /* by LOCK TABLES */
     struct held_lock *locks;
     bool has_lost_lock;
     int64_t last_insert_id, row_count;
@@ -174,17 +185,27 @@ struct value statement_evaluate(struct session *session);
 /* The next AUTO_INCREMENT value, or 0 if the table has none. */
 int64_t statement_next_auto(struct session *session, const struct table *table);
 
-/* control.c: BEGIN, COMMIT, ROLLBACK, savepoints, LOCK TABLES and KILL. False: it is none. */
+/* control.c: BEGIN, COMMIT, ROLLBACK, savepoints and KILL. False: it is none. */
 bool control_statement(struct session *session);
 
 /* load.c: LOAD DATA */
 void load_statement(struct session *session);
 
-/* locks.c: GET_LOCK and its relatives */
+/* locks.c: named locks, and GET_LOCK and its relatives */
 struct value locks_act(void *context, enum lock_action action, const struct value *name,
                        double seconds, struct fault *fault);
-void locks_release_all(struct session *session);
+/* Takes a lock without waiting for another owner. Returns whether the session has it. */
+bool locks_try(struct session *session, struct database *database, uint64_t name);
+/* Releases the session's locks whose names are at most `last`. */
+void locks_release(struct session *session, uint64_t last);
+bool locks_are_held(const struct session *session);
 void locks_renew(uint64_t now_ns);
+
+/* table_locks.c: LOCK TABLES and UNLOCK TABLES */
+void table_locks_statement(struct session *session);
+void table_locks_release(struct session *session);
+/* Fails unless the locks of this session and of others allow the statement to use the table. */
+void table_locks_check(void *context, const struct table *table, bool changes);
 
 /* information.c */
 const char *information_table(void *context, const char *name, struct table *ret_table);
@@ -202,6 +223,8 @@ void transaction_run(struct session *session, enum access access,
                      void (*body)(struct session *session));
 /* Waits until what the statement has read is certain to commit (DB5). */
 int transaction_confirm(struct session *session, struct fault *fault);
+/* Whether transaction_note_read will need statement.row_hash. */
+bool transaction_checks_result(const struct session *session);
 void transaction_note_read(struct session *session, const struct request *request);
 uint64_t transaction_hash_row(uint64_t hash, const struct value *row, unsigned count);
 void transaction_commit(struct session *session);
@@ -237,6 +260,7 @@ void alter_create(struct session *session, const struct table *table);
 void alter_replace(struct session *session, const struct table *old, struct table *table);
 void alter_drop(struct session *session, const struct table *table);
 void alter_truncate(struct session *session, const struct table *table);
+void alter_set_last_auto(struct session *session, const char *table, int64_t last);
 void alter_set_collation(struct session *session, enum collation collation);
 /* Copies the rows into a table with the new definition. `items` are SQLite's select list. */
 void alter_copy(struct session *session, const struct table *old, const struct table *table,

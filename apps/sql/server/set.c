@@ -26,6 +26,12 @@ static void check_value(struct parser *parser, const struct system_variable *var
     }
 }
 
+static void use_modes(struct session *session, const char *modes)
+{
+    session->keeps_zero = strcasestr(modes, "NO_AUTO_VALUE_ON_ZERO") != NULL;
+    session->checks_groups = strcasestr(modes, "ONLY_FULL_GROUP_BY") != NULL;
+}
+
 static void set_system(struct session *session, const char *name, struct value value)
 {
     struct parser *parser = &session->statement.parser;
@@ -40,8 +46,7 @@ static void set_system(struct session *session, const char *name, struct value v
     }
     check_value(parser, variable, text);
     name = variable->name;
-    if (strcmp(name, "autocommit") == 0 && value.integer && !session->autocommits &&
-        session->table_locks != TABLES_READ)
+    if (strcmp(name, "autocommit") == 0 && value.integer && !session->autocommits)
         transaction_commit(session);
     if (strcmp(name, "collation_connection") == 0)
         session->collation = collation_find(parser, text);
@@ -57,7 +62,7 @@ static void set_system(struct session *session, const char *name, struct value v
     else if (strcmp(name, "transaction_read_only") == 0)
         session->is_read_only = value.integer;
     else if (strcmp(name, "sql_mode") == 0)
-        session->keeps_zero = strcasestr(text, "NO_AUTO_VALUE_ON_ZERO") != NULL;
+        use_modes(session, text);
 }
 
 static void set_transaction(struct session *session, bool is_for_session)

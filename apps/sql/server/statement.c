@@ -108,22 +108,6 @@ static void other_statement(struct session *session)
     }
 }
 
-/* LOCK TABLES takes no lock, so every statement that could rely on one is refused. */
-static void check_table_locks(struct session *session)
-{
-    struct parser *parser = &session->statement.parser;
-    if (session->table_locks == TABLES_UNLOCKED ||
-        peek_any(parser, "|LOCK|UNLOCK|BEGIN|START|SHOW|USE|") || parser->token->kind == TOKEN_END)
-        return;
-    if (session->table_locks == TABLES_READ && !peek_query(parser) && !peek(parser, "SET"))
-        parser_fail(parser, ER_READ_LOCKED,
-                    "The tables were locked with a READ lock; use UNLOCK TABLES first");
-    if (session->table_locks == TABLES_WRITE &&
-        (!peek_any(parser, "|INSERT|REPLACE|LOAD|ALTER|SET|COMMIT|ROLLBACK|") ||
-         has_words(parser->token, "SELECT")))
-        parser_refuse(parser, "this statement under LOCK TABLES; use a transaction");
-}
-
 static bool is_explain(const struct parser *parser)
 {
     const struct token *next = parser->token + 1;
@@ -140,7 +124,6 @@ static void dispatch(struct session *session)
     statement->database = find_database(statement, &has_table);
     if (!has_table && (peek_query(parser) || peek_any(parser, "|SET|DO|")))
         statement->database = NULL;
-    check_table_locks(session);
     if (peek_query(parser))
         select_statement(session);
     else if (peek_any(parser, "|INSERT|UPDATE|DELETE|REPLACE|"))
@@ -202,7 +185,7 @@ static void scan(struct session *session)
     if (session->has_lost_lock) {
         session->must_close = true;
         parser_fail(parser, ER_UNAVAILABLE,
-                    "The connection has lost a named lock, because its node had no majority");
+                    "The connection has lost a lock, because its node had no majority");
     }
     if (statement->length == 0)
         parser_fail(parser, ER_EMPTY_QUERY, "Query was empty");
@@ -221,8 +204,8 @@ static void scan(struct session *session)
 static void start(struct session *session)
 {
     struct statement *statement = &session->statement;
-    static const struct hooks hooks = {information_table, execute_step, locks_act,
-                                       upgrade_database};
+    static const struct hooks hooks = {information_table, execute_step, table_locks_check,
+                                       locks_act, upgrade_database};
     struct timespec now;
     clock_gettime(CLOCK_REALTIME, &now);
     parser_init(&statement->parser, settings.statement_bytes);

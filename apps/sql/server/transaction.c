@@ -13,6 +13,7 @@
 
 #define READS_BYTES_MAX (1u << 20)
 #define EAGER_COUNT     16u
+#define LOCK_POLL_NS    (50 * NS_PER_MS) /* a wait for a lock notices KILL so late */
 
 static _Noreturn void conflict(struct session *session)
 {
@@ -71,9 +72,38 @@ static void start_engine(struct session *session, struct engine *engine)
         parser_throw(&session->statement.parser);
 }
 
-static void await_turn(struct session *session, struct database *database)
+static _Noreturn void waited_too_long(struct session *session)
 {
-    uint64_t deadline_ns = deadline(), step_ns = gateway_service_options(database->log).timeout_ns;
+    parser_fail(&session->statement.parser, ER_LOCK_WAIT,
+                "Lock wait timeout exceeded; try restarting transaction");
+}
+
+/* Waits until no other session has a lock with a name from `first` to `last`. */
+static void await_unlock(struct session *session, struct database *database, uint64_t first,
+                         uint64_t last, uint64_t deadline_ns)
+{
+    struct claims *claims = &database->claims;
+    for (uint64_t asked_ns = 0; claims_lock_out(claims, session->id, first, last);) {
+        uint64_t now_ns = clock_ns();
+        if (now_ns > deadline_ns)
+            waited_too_long(session);
+        if (now_ns - asked_ns > claims->timeout_ns / RENEWALS_PER_TIMEOUT) {
+            /* Only a claim finds out that the owner's time has ended. No lock has the name 0. */
+            claims_send_lock(claims, database->service, CLAIM_UNLOCK, 0, 0);
+            asked_ns = now_ns;
+        }
+        if (queue_wait(&claims->blocked, 0, now_ns + LOCK_POLL_NS) == WAKE_CANCELED ||
+            session->statement.is_killed)
+            parser_fail(&session->statement.parser, ER_INTERRUPTED,
+                        "Query execution was interrupted");
+        if (database->error)
+            unavailable(session, database, 0);
+    }
+}
+
+static void await_place(struct session *session, struct database *database, uint64_t deadline_ns)
+{
+    uint64_t step_ns = gateway_service_options(database->log).timeout_ns;
     enum wake reason;
     do {
         uint64_t step_end_ns = clock_ns() + step_ns;
@@ -83,10 +113,20 @@ static void await_turn(struct session *session, struct database *database)
             barrier(session, database); /* the log holds it up; fail if there is no majority */
     } while (reason == WAKE_TIMEOUT && clock_ns() < deadline_ns);
     if (reason == WAKE_TIMEOUT)
-        parser_fail(&session->statement.parser, ER_LOCK_WAIT,
-                    "Lock wait timeout exceeded; try restarting transaction");
+        waited_too_long(session);
     if (reason != WAKE_OK)
         unavailable(session, database, reason == WAKE_FAILED ? database->append_error : 0);
+}
+
+/* Waits until the session may become the writer. */
+static void await_turn(struct session *session, struct database *database)
+{
+    uint64_t deadline_ns = deadline(),
+             last = session->statement.shares_locks ? WRITE_LOCK_LAST : READ_LOCK_LAST;
+    do {
+        await_unlock(session, database, 0, last, deadline_ns);
+        await_place(session, database, deadline_ns);
+    } while (claims_lock_out(&database->claims, session->id, 0, last));
 }
 
 /* Waits for --timeout-ms, and a second more for each 4 MiB that is still unconfirmed. */
@@ -161,11 +201,13 @@ static void run_body(struct session *session)
                                                 .parameters = statement->parameters,
                                                 .now_micros = statement->now_micros,
                                                 .keeps_zero = session->keeps_zero,
+                                                .checks_groups = session->checks_groups,
                                                 .is_latin1 = session->is_latin1,
                                                 .collation = session->collation,
                                                 .variable = variables_get,
                                                 .system_table = statement->hooks->system_table,
                                                 .execute = statement->hooks->execute,
+                                                .use_table = statement->hooks->use_table,
                                                 .context = session};
     statement->body(session);
 }
@@ -247,6 +289,13 @@ static bool has_result(struct engine *engine, struct request request, uint64_t e
     request.on_row = hash_row;
     request.context = &hash;
     return engine_run(engine, &request, &ignored) == 0 && hash == expected_hash;
+}
+
+bool transaction_checks_result(const struct session *session)
+{
+    const struct engine *engine = session->transaction.engine;
+    return engine && !session->transaction.has_written &&
+           (!engine->view.is_writer || engine->view.base > engine->database->applied->version);
 }
 
 /* DB5: a writer's query need not wait if the applied version gives the same result. All such
@@ -339,11 +388,13 @@ static void join_transaction(struct session *session)
     }
     barrier(session, database);
     writes |= transaction->eager_count > 0 && !transaction->is_read_only && session->connection &&
+              !claims_lock_out(&database->claims, session->id, 0, READ_LOCK_LAST) &&
               gateway_may(session->connection, database->log, LEAT_MAY_APPEND);
     if (writes)
         await_turn(session, database);
     transaction->engine = engine_borrow(database);
     transaction->applied_at_start = database->applied->version;
+    statement->has_new_snapshot = !writes;
     (writes ? view_open_writer : view_open_reader)(&transaction->engine->view, database);
 }
 
@@ -377,7 +428,8 @@ static void run_inside(struct session *session)
         conflict(session);
     if (is_done)
         return;
-    if (statement->met_old_format) { /* it is the transaction's first statement */
+    if (statement->met_old_format ||
+        statement->met_lock) { /* it is the transaction's first statement */
         engine_return(engine);
         transaction->engine = NULL;
         parser_throw(&statement->parser);
@@ -398,6 +450,7 @@ static void run_alone(struct session *session)
     barrier(session, statement->replica);
     statement->engine = engine_borrow(statement->replica);
     view_open_reader(&statement->engine->view, statement->replica);
+    statement->has_new_snapshot = true;
     run_body(session);
 }
 
@@ -408,12 +461,19 @@ static bool try_body(struct session *session, enum access access,
     struct statement *statement = &session->statement;
     statement->access = access;
     statement->body = body;
-    statement->met_old_format = false;
+    statement->met_old_format = statement->has_new_snapshot = false;
+    statement->met_lock = 0;
     bool is_done = statement_try(session, is_inside ? run_inside : run_alone);
     if (statement->engine)
         engine_return(statement->engine);
     statement->engine = NULL;
     return is_done;
+}
+
+static void await_table(struct session *session)
+{
+    struct statement *statement = &session->statement;
+    await_unlock(session, statement->replica, statement->met_lock, statement->met_lock, deadline());
 }
 
 void transaction_run(struct session *session, enum access access,
@@ -453,6 +513,8 @@ void transaction_run(struct session *session, enum access access,
     if (!is_done && statement->met_old_format)
         is_done = try_body(session, ACCESS_SCHEMA, statement->hooks->upgrade, false) &&
                   try_body(session, access, body, is_inside);
+    while (!is_done && statement->met_lock && statement_try(session, await_table))
+        is_done = try_body(session, access, body, is_inside);
     database->references--;
     if (!is_done)
         parser_throw(parser);
@@ -475,8 +537,10 @@ void transaction_rollback(struct session *session)
     }
     buffer_clear(&transaction->reads);
     buffer_clear(&transaction->savepoints);
+    buffer_clear(&transaction->counters);
     *transaction = (struct transaction){.reads = transaction->reads,
                                         .savepoints = transaction->savepoints,
+                                        .counters = transaction->counters,
                                         .eager_count = transaction->eager_count};
 }
 

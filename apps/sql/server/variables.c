@@ -183,9 +183,9 @@ void variables_reset(struct session *session)
         free(variable);
     }
     session->autocommits = session->checks_references = true;
-    session->keeps_zero = session->is_read_only = session->has_lost_lock = false;
+    session->keeps_zero = session->checks_groups = false;
+    session->is_read_only = session->has_lost_lock = false;
     session->is_latin1 = session->output.is_latin1 = false;
     session->collation = COLLATION_GENERAL;
-    session->table_locks = TABLES_UNLOCKED;
     session->last_insert_id = 0;
 }

@@ -20,6 +20,7 @@ from generator import Case
 from oracle import Client, MariaDB
 
 STATEMENTS_PER_CASE = 300
+GATEWAY_OPTIONS = "--idle-write-ms", "3600000"  # a transaction waits while MariaDB answers
 # A server may skip an expression whose value it does not need, and then does not meet these errors.
 EVALUATION_ERRORS = {1690, 1365}
 LONG_DECIMAL = re.compile(rb"(?<![\d.])-?\d+\.\d{31,38}(?!\d)")
@@ -38,70 +39,75 @@ def as_in_mysql(value):
 
 def outcome(client, statement):
     try:
-        result = (client.query(statement.sql) if statement.parameters is None else
-                  client.execute(statement.sql, statement.parameters))
+        return client.run(statement.sql, statement.parameters)
     except pymysql.MySQLError as error:
-        check(not 2000 <= error.args[0] < 3000, f"{statement}: {error}")
         return error
-    return result
 
 
-def is_same(mine, theirs, is_ordered):
-    if mine == theirs or isinstance(mine, int):
-        return mine == theirs
-    mine, theirs = ([tuple(as_in_mysql(value) for value in row) for row in result] for result in (mine, theirs))
-    return mine == theirs if is_ordered else Counter(mine) == Counter(theirs)
+def mismatch(mine, theirs, is_ordered):
+    """How two replies differ, or None."""
+    if isinstance(mine, int):
+        return None if mine == theirs else f"leat-sql changes {mine} rows, MariaDB {theirs}"
+    if mine.packets == theirs.packets and (not mine.is_binary or mine.fields == theirs.fields):
+        return None
+    mine, theirs = mine.values(), theirs.values()
+    if mine == theirs:
+        return None
+    mine, theirs = ([tuple(map(as_in_mysql, row)) for row in result] for result in (mine, theirs))
+    if Counter(mine) != Counter(theirs):
+        mine, theirs = list(Counter(mine) - Counter(theirs))[:2], list(Counter(theirs) - Counter(mine))[:2]
+    elif mine == theirs or not is_ordered:
+        return None
+    return f"leat-sql gives {mine}, MariaDB {theirs}"
 
 
 class Comparison:
     def __init__(self, leat, mariadb):
         self.leat, self.mariadb = Client(leat), Client(mariadb)
         self.counts, self.refusals, self.differences = Counter(), Counter(), []
+        self.autocommits = True
 
     def difference_in(self, statement):
         mine = outcome(self.leat, statement)
         is_refused = isinstance(mine, Exception)
         if is_refused and statement.changes:
-            self.mariadb.query("BEGIN")
+            self.mariadb.query("BEGIN" if self.autocommits else "SAVEPOINT refused")
         theirs = outcome(self.mariadb, statement)
         if is_refused and statement.changes:
-            self.mariadb.query("ROLLBACK")
+            self.mariadb.query("ROLLBACK" if self.autocommits else "ROLLBACK TO refused")
         if is_refused:
             self.counts["errors in both" if isinstance(theirs, Exception) else "refused"] += 1
             if not isinstance(theirs, Exception):
                 self.refusals[mine.args[1][:70]] += 1
         elif isinstance(theirs, Exception):
             if statement.changes or theirs.args[0] not in EVALUATION_ERRORS:
-                return f"leat-sql gives {mine}, MariaDB {theirs}"
+                return f"leat-sql succeeds, MariaDB gives {theirs}"
             self.counts["skipped an error"] += 1
-        elif is_same(mine, theirs, statement.is_ordered) or statement.sql.startswith("ALTER"):
-            self.counts["equal"] += 1
+        elif not statement.sql.startswith("ALTER") and (difference := mismatch(mine, theirs, statement.is_ordered)):
+            return difference
         else:
-            return self.describe(mine, theirs)
+            self.counts["equal"] += 1
         if statement.changes:
-            mine, theirs = (client.query(f"SELECT * FROM {statement.changes} ORDER BY id")
-                            for client in (self.leat, self.mariadb))
-            if mine != theirs:
-                return "afterwards " + self.describe(mine, theirs)
+            sql = f"SELECT * FROM {statement.changes} ORDER BY id"
+            if difference := mismatch(self.leat.run(sql), self.mariadb.run(sql), True):
+                return "afterwards " + difference
         return None
 
-    @staticmethod
-    def describe(mine, theirs):
-        if isinstance(mine, list) and Counter(mine) != Counter(theirs):
-            mine, theirs = list(Counter(mine) - Counter(theirs))[:2], list(Counter(theirs) - Counter(mine))[:2]
-        return f"leat-sql gives {mine}, MariaDB {theirs}"
-
     def run_case(self, seed):
+        self.autocommits = seed % 4 == 1  # the other cases are long transactions, which is faster
+        for client in self.leat, self.mariadb:
+            client.query(f"SET autocommit = {self.autocommits}")
         for statement in Case(seed).statements(STATEMENTS_PER_CASE):
             self.counts["statements"] += 1
             self.counts["prepared"] += statement.parameters is not None
             if difference := self.difference_in(statement):
                 self.differences.append(f"seed {seed}: {statement.sql} {statement.parameters or ''}: {difference}")
+                print(f"# {self.differences[-1]}", flush=True)
                 if statement.changes:
                     return
         check(self.leat.query("PRAGMA integrity_check") == [(b"ok",)], f"seed {seed}: the database is damaged")
 
-    def run(self, seed, statements, differences_max=20):
+    def run(self, seed, statements, differences_max=1000):
         while self.counts["statements"] < statements and len(self.differences) < differences_max:
             self.run_case(seed)
             seed += 1
@@ -110,7 +116,7 @@ class Comparison:
 
 
 def start(cluster, gateway=None):
-    gateway = gateway or start_gateways(cluster, "sql")[0]
+    gateway = gateway or start_gateways(cluster, "sql", *GATEWAY_OPTIONS)[0]
     mariadb = MariaDB(cluster)
     new_database(gateway)
     rows(mariadb.connect(None), "CREATE DATABASE db")
@@ -119,7 +125,8 @@ def start(cluster, gateway=None):
 
 def agree(cluster, seed, statements):
     comparison = start(cluster).run(seed, statements)
-    check(not comparison.differences, "\n".join(comparison.differences))
+    check(not comparison.differences,
+          "\n".join([f"{len(comparison.differences)} differences", *comparison.differences[:5]]))
     # Errors are always allowed, so a server that refuses much would pass without showing anything.
     check(comparison.counts["equal"] > 0.85 * comparison.counts["statements"], comparison.counts)
     check(comparison.counts["refused"] < 0.02 * comparison.counts["statements"], comparison.refusals)

@@ -18,12 +18,20 @@ UNITS = ["MICROSECOND", "SECOND", "MINUTE", "HOUR", "DAY", "WEEK", "MONTH", "QUA
 COMPARISONS = ["=", "<>", "<", "<=", ">", ">=", "<=>"]
 
 
+def integer(text: str, divisor: str = "1") -> str:
+    """Makes sure that MariaDB has the integer that MySQL has.
+
+    In MariaDB, ROUND of a BIGINT and a choice between signed and unsigned integers are DECIMAL values. Its prepared
+    protocol cuts the result of DIV to 32 bits where its text protocol does not, unless something is added.
+    """
+    return f"({text} DIV {divisor} + 0)"
+
+
 class Expressions:
     """`columns` maps each kind to the names that are in scope."""
 
     def __init__(self, random):
         self.random, self.literals, self.columns = random, [], {}
-        self.divisions = 0  # around the present expression
 
     def pick(self, *choices):
         return self.random.choice(choices)
@@ -80,11 +88,7 @@ class Expressions:
             return self.leaf(kind)
         if self.chance(0.15):
             return self.choice_of(kind, depth - 1)
-        form = self.pick(*getattr(self, kind + "_forms")())
-        self.divisions += "/" in form
-        text = self.fill(form, depth - 1)
-        self.divisions -= "/" in form
-        return text
+        return self.fill(self.pick(*getattr(self, kind + "_forms")()), depth - 1)
 
     def fill(self, form, depth):
         """Replaces each {kind} by an expression."""
@@ -100,15 +104,16 @@ class Expressions:
         if kind != "text":  # which of two equal texts they return is not defined
             forms += [f"GREATEST({own}, {other})", f"LEAST({other}, {own})"]
         text = self.fill(self.pick(*forms), depth)
-        # The servers take the length of a quotient from the branch that was chosen, and leat-sql from the longest.
-        return f"CAST({text} AS DECIMAL(50, 10))" if self.divisions and kind == "decimal" else text
+        return integer(text) if kind == "integer" else text
 
     def integer_forms(self):
         return ["({integer} + {integer})", "({integer} - {integer})", "({integer} * {integer})", "ABS({integer})",
-                f"({{exact}} DIV {self.literal(self.pick(*DIVISORS))})", "({integer} % {integer})", "SIGN({exact})",
+                integer("{exact}", self.literal(self.pick(*DIVISORS))), "({integer} % {integer})",
                 f"({{integer}} {self.pick('&', '|', '^')} {{integer}})", f"({{integer}} >> {self.small(0, 70)})",
-                "CAST({exact} AS SIGNED)", "CAST({integer} AS UNSIGNED)", f"ROUND({{integer}}, {self.pick(-2, -1, 1)})",
-                "CHAR_LENGTH({text})", "LENGTH({text})", "STRCMP({text}, {text})", "ASCII({text})", "({condition})",
+                "CAST({exact} AS SIGNED)", "CAST({integer} AS UNSIGNED)", "SIGN({exact})",
+                integer(f"ROUND({{integer}}, {self.pick(-2, -1, 1)})"),
+                "CHAR_LENGTH({text})", "LENGTH({text})", "STRCMP({text}, {text})", "ASCII({text})",
+                "({condition} + 0)",  # in MariaDB, (1, NULL) > (1, 2) is NULL, but IS NULL denies that
                 f"LOCATE({self.literal(self.pick('a', 'B', 'e', ','))}, {{text}})", "DATEDIFF({date}, {datetime})",
                 f"{self.pick('YEAR', 'MONTH', 'DAY', 'QUARTER', 'WEEKDAY', 'DAYOFWEEK', 'DAYOFYEAR')}({{date}})",
                 f"EXTRACT({self.pick(*UNITS)} FROM {{datetime}})", f"{self.pick('WEEK', 'YEARWEEK')}({{date}}, "
@@ -116,17 +121,20 @@ class Expressions:
                 "TO_DAYS({date})", "HOUR({time})"]
 
     def decimal_forms(self):
+        # MariaDB's -1.5 % 1.5 is less than 0, though its SIGN is 0. Adding 0 makes it a plain zero.
         divisor = self.literal(self.pick(*DIVISORS))
         return ["({decimal} + {exact})", "({exact} - {decimal})", "({decimal} * {exact})", "({exact} / {exact})",
-                f"({{exact}} / {divisor})", f"({{exact}} * (1 + {{exact}} / {divisor}))", "({decimal} % {exact})",
+                f"({{exact}} / {divisor})", f"({{exact}} * (1 + {{exact}} / {divisor}))", "({decimal} % {exact} + 0)",
                 "(-{decimal})", "ABS({decimal})", f"ROUND({{decimal}}, {self.pick(-1, 0, 1)})", "ROUND({decimal})",
                 f"TRUNCATE({{decimal}}, {self.pick(-1, 0, 1)})", "(FLOOR({decimal}) + 0.0)", "(CEIL({decimal}) + 0.0)",
                 f"CAST({{exact}} AS DECIMAL({self.pick('10, 2', '30, 1', '65, 12', '20')}))"]
 
     def real_forms(self):
+        # MariaDB fixes the digits of FLOOR and ROUND, and then rounds what is calculated from them in the text protocol
+        # but not in the prepared one. Adding a double undoes that.
         return ["({real} + {number})", "({number} - {real})", "({real} * {number})", "({number} / {real})",
-                "ABS({real})", "FLOOR({real})", "ROUND({real})", "SQRT({number})", "CAST({exact} AS DOUBLE)",
-                f"({self.literal(self.pick('12', '1.50', '-3', '1e2'))} + {{exact}})"]
+                "ABS({real})", "(FLOOR({real}) + 0e0)", "(ROUND({real}) + 0e0)", "SQRT({number})",
+                "CAST({exact} AS DOUBLE)", f"({self.literal(self.pick('12', '1.50', '-3', '1e2'))} + {{exact}})"]
 
     def text_forms(self):
         return ["CONCAT({text}, {text})", "CONCAT({text}, {exact})", "CONCAT_WS('-', {text}, {datetime}, {text})",

@@ -21,6 +21,9 @@ TYPES = {
 }
 KINDS = ["integer", "exact", "decimal", "decimal", "real", "text", "text", "date", "datetime", "condition"]
 TABLES = "t", "u"
+# Through an index, MariaDB misses rows that it finds without: 'a\t' for LIKE 'a%', and NULL bounds for NOT BETWEEN.
+# leat-sql ignores this hint, and uses its indexes.
+NO_INDEX = "USE INDEX ()"
 
 
 def quoted(value):
@@ -136,7 +139,7 @@ class Case(Expressions):
         if form == 3:
             return self.insert(table, "INSERT IGNORE", reuses_ids=True)
         if form < 7:
-            sql = (f"UPDATE {table} SET {self.assignments(table)} WHERE {self.condition(1)}"
+            sql = (f"UPDATE {table} {NO_INDEX} SET {self.assignments(table)} WHERE {self.condition(1)}"
                    f" ORDER BY id {self.pick('', 'DESC', 'LIMIT 2')}" if form == 4 else
                    f"UPDATE {table} SET {self.assignments(table)} WHERE id % 3 = {self.small(0, 2)}")
         elif form == 7:
@@ -148,8 +151,8 @@ class Case(Expressions):
         elif form == 9:
             sql = (f"UPDATE {table} JOIN {other} ON {table}.id % 7 = {other}.id SET {table}.{number} ="
                    f" {other}.{self.column_of(other, 'integer', 'decimal').name} / 3")
-        elif form == 10:
-            sql = f"DELETE FROM {table} WHERE {self.condition(1)} ORDER BY {number} DESC, id LIMIT 2"
+        elif form == 10:  # DELETE takes no hint
+            sql = f"DELETE FROM {table} WHERE {self.condition(1)} + 0 ORDER BY {number} DESC, id LIMIT 2"
         else:
             sql = f"DELETE {table} FROM {table} JOIN {other} ON {table}.c0 = {other}.c1 WHERE {table}.id % 2 = 0"
         return self.finish(sql, changes=table)
@@ -182,7 +185,7 @@ class Case(Expressions):
             return self.finish(f"SELECT a.id, {self.items()} FROM {table} a")
         if form < 8:
             order = f"{self.pick(*self.tables[table]).name} {self.pick('', 'DESC')}"
-            return self.finish(f"SELECT a.id FROM {table} a WHERE {self.condition(self.pick(0, 0, 1, 2))}"
+            return self.finish(f"SELECT a.id FROM {table} a {NO_INDEX} WHERE {self.condition(self.pick(0, 0, 1, 2))}"
                                f" ORDER BY {order}, id {self.pick('', 'LIMIT 3', 'LIMIT 1, 2')}", True)
         if form == 8:
             group = self.pick("", f"GROUP BY {mine}", "GROUP BY a.id % 3 HAVING COUNT(*) > 1")
@@ -196,7 +199,8 @@ class Case(Expressions):
             inner = f"SELECT COALESCE(b.{theirs}) FROM {other} b WHERE b.id % 2 = {self.small(0, 1)}"
             test = self.pick(f"a.{mine} IN ({inner})", f"a.{mine} NOT IN ({inner})",
                              f"EXISTS ({inner} AND b.{theirs} = a.{mine})",
-                             f"a.{mine} {self.pick(*COMPARISONS[:6])} {self.pick('ANY', 'ALL')} ({inner})",
+                             # As a whole WHERE clause, MariaDB takes values from 2^63 on for negative ones.
+                             f"IFNULL(a.{mine} {self.pick(*COMPARISONS[:6])} {self.pick('ANY', 'ALL')} ({inner}), 0)",
                              f"(a.{mine}, a.c0) IN (SELECT b.{theirs}, b.c2 FROM {other} b)")
             return self.finish(f"SELECT a.id FROM {table} a WHERE {test}")
         if form == 11:

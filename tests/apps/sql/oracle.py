@@ -5,6 +5,7 @@ import getpass
 import os
 import struct
 import subprocess
+from typing import NamedTuple
 
 import pymysql
 from pymysql.constants import COMMAND, FIELD_TYPE, FLAG
@@ -17,7 +18,15 @@ SQL_MODE = "STRICT_ALL_TABLES,ERROR_FOR_DIVISION_BY_ZERO,NO_ZERO_DATE,NO_ZERO_IN
 OPTIMIZER_SWITCH = "materialization=off,semijoin=off,derived_with_keys=off,subquery_cache=off"
 INTEGER_FORMATS = {FIELD_TYPE.TINY: "b", FIELD_TYPE.SHORT: "h", FIELD_TYPE.YEAR: "h", FIELD_TYPE.LONG: "i",
                    FIELD_TYPE.INT24: "i", FIELD_TYPE.LONGLONG: "q"}
-DATES = FIELD_TYPE.DATE, FIELD_TYPE.DATETIME, FIELD_TYPE.TIMESTAMP
+REAL_FORMATS = {FIELD_TYPE.FLOAT: "f", FIELD_TYPE.DOUBLE: "d"}
+TEMPORALS = FIELD_TYPE.DATE, FIELD_TYPE.DATETIME, FIELD_TYPE.TIMESTAMP, FIELD_TYPE.TIME
+Row = tuple[bytes | float | None, ...]
+
+
+class Field(NamedTuple):
+    type: int
+    flags: int
+    scale: int
 
 
 class MariaDB:
@@ -69,68 +78,110 @@ def encode_parameter(value):
     return bytes([FIELD_TYPE.VAR_STRING, 0]), counted(value.encode())
 
 
-def temporal_text(field, data):
+def temporal_text(field: Field, data: bytes) -> bytes:
     data = data.ljust(12, b"\0")
-    if field.type_code == FIELD_TYPE.TIME:
+    if field.type == FIELD_TYPE.TIME:
         is_negative, days, hour, minute, second, micros = struct.unpack("<BIBBBI", data)
         text = f"{'-' * is_negative}{days * 24 + hour:02}:{minute:02}:{second:02}"
     else:
         year, month, day, hour, minute, second, micros = struct.unpack_from("<HBBBBBI", data)
         text = f"{year:04}-{month:02}-{day:02}"
-        if field.type_code != FIELD_TYPE.DATE:
+        if field.type != FIELD_TYPE.DATE:
             text += f" {hour:02}:{minute:02}:{second:02}"
     return (text + f".{micros:06}"[:field.scale + 1] if 0 < field.scale <= 6 else text).encode()
 
 
-def binary_value(field, packet):
-    kind = field.type_code
-    if kind in INTEGER_FORMATS:
-        letter = INTEGER_FORMATS[kind].upper() if field.flags & FLAG.UNSIGNED else INTEGER_FORMATS[kind]
-        return b"%d" % packet.read_struct("<" + letter)[0]
-    if kind in (FIELD_TYPE.FLOAT, FIELD_TYPE.DOUBLE):
-        return repr(packet.read_struct("<f" if kind == FIELD_TYPE.FLOAT else "<d")[0]).encode()
-    data = packet.read_length_coded_string()
-    return temporal_text(field, data) if kind in DATES or kind == FIELD_TYPE.TIME else data
+def read_number(packet: bytes, at: int) -> tuple[int, int]:
+    """A length-encoded integer, and the position after it."""
+    if packet[at] < 251:
+        return packet[at], at + 1
+    end = at + {252: 3, 253: 4, 254: 9}[packet[at]]
+    return int.from_bytes(packet[at + 1:end], "little"), end
+
+
+def text_row(fields: list[Field], packet: bytes) -> Row:
+    row, at = [], 0
+    for field in fields:
+        if packet[at] == 251:
+            value, at = None, at + 1
+        else:
+            length, begin = read_number(packet, at)
+            at = begin + length
+            value = float(packet[begin:at]) if field.type in REAL_FORMATS else packet[begin:at]
+        row.append(value)
+    return tuple(row)
+
+
+def binary_row(fields: list[Field], packet: bytes) -> Row:
+    row, at = [], 1 + (len(fields) + 9) // 8
+    nulls = int.from_bytes(packet[1:at], "little") >> 2
+    for i, field in enumerate(fields):
+        if nulls >> i & 1:
+            value = None
+        elif letter := INTEGER_FORMATS.get(field.type):
+            begin, at = at, at + struct.calcsize(letter)
+            value = b"%d" % int.from_bytes(packet[begin:at], "little", signed=not field.flags & FLAG.UNSIGNED)
+        elif letter := REAL_FORMATS.get(field.type):
+            value, at = struct.unpack_from("<" + letter, packet, at)[0], at + struct.calcsize(letter)
+        else:
+            length, begin = read_number(packet, at)
+            at = begin + length
+            value = temporal_text(field, packet[begin:at]) if field.type in TEMPORALS else packet[begin:at]
+        row.append(value)
+    return tuple(row)
+
+
+class Rows(NamedTuple):
+    """A result as it was sent. Most comparisons need no more."""
+    fields: list[Field]
+    packets: list[bytes]
+    is_binary: bool
+
+    def values(self) -> list[Row]:
+        return [(binary_row if self.is_binary else text_row)(self.fields, packet) for packet in self.packets]
 
 
 class Client:
-    """Runs a statement, and returns the count of changed rows, or the rows as bytes, floats and None."""
+    """Runs a statement, and returns the count of changed rows, or the rows as bytes, floats and None.
+
+    It reads the packets itself, because PyMySQL would take most of a comparison's time.
+    """
 
     def __init__(self, connection):
         self.connection = connection
 
-    def packets_to_end(self, *kind):
+    def send(self, *commands: tuple[int, bytes]) -> None:
+        self.connection._sock.sendall(b"".join(struct.pack("<IB", len(data) + 1, command) + data
+                                               for command, data in commands))
+
+    def packet(self) -> bytes:
+        read = self.connection._rfile.read
+        packet = read(int.from_bytes(read(4)[:3], "little"))
+        check(packet, "the server closed the connection")
+        if packet[0] == 255:
+            pymysql.err.raise_mysql_exception(packet)
+        return packet
+
+    def packets_to_end(self) -> list[bytes]:
         found = []
-        while not (packet := self.connection._read_packet(*kind)).is_eof_packet():
+        while (packet := self.packet())[0] != 254:
             found.append(packet)
         return found
 
-    def result(self, is_binary):
-        first = self.connection._read_packet()
-        if first.is_ok_packet():
-            first.advance(1)
-            return first.read_length_encoded_integer()
-        fields = [self.connection._read_packet(pymysql.protocol.FieldDescriptorPacket)
-                  for _ in range(first.read_length_encoded_integer())]
-        self.connection._read_packet()
-        found = []
-        for packet in self.packets_to_end():
-            if is_binary:
-                nulls = int.from_bytes(packet.read(1 + (len(fields) + 9) // 8)[1:], "little") >> 2
-                row = [None if nulls >> i & 1 else binary_value(field, packet) for i, field in enumerate(fields)]
-            else:
-                row = [packet.read_length_coded_string() for _ in fields]
-            found.append(tuple(float(value) if value and field.type_code in (FIELD_TYPE.FLOAT, FIELD_TYPE.DOUBLE)
-                               else value for field, value in zip(fields, row)))
-        return found
+    def reply(self, is_binary: bool) -> int | Rows:
+        first = self.packet()
+        if first[0] == 0:
+            return read_number(first, 1)[0]
+        fields = [Field(*struct.unpack("<BHB", packet[-6:-2])) for packet in self.packets_to_end()]
+        return Rows(fields, self.packets_to_end(), is_binary)
 
-    def query(self, sql):
-        self.connection._execute_command(COMMAND.COM_QUERY, sql)
-        return self.result(False)
-
-    def execute(self, sql, parameters):
-        self.connection._execute_command(COMMAND.COM_STMT_PREPARE, sql)
-        statement, *counts = struct.unpack_from("<x4sHH", self.connection._read_packet().get_all_data())
+    def run(self, sql: str, parameters: list | None = None) -> int | Rows:
+        """Without `parameters`, it uses the text protocol."""
+        if parameters is None:
+            self.send((COMMAND.COM_QUERY, sql.encode()))
+            return self.reply(False)
+        self.send((COMMAND.COM_STMT_PREPARE, sql.encode()))
+        statement, *counts = struct.unpack_from("<x4sHH", self.packet())
         for _ in filter(None, counts):
             self.packets_to_end()
         request = statement + b"\0\1\0\0\0"
@@ -138,8 +189,12 @@ class Client:
             types, values = zip(*map(encode_parameter, parameters))
             nulls = sum(1 << i for i, value in enumerate(parameters) if value is None)
             request += nulls.to_bytes((len(parameters) + 7) // 8, "little") + b"\1" + b"".join(types + values)
-        try:
-            self.connection._execute_command(COMMAND.COM_STMT_EXECUTE, request)
-            return self.result(True)
-        finally:
-            self.connection._execute_command(COMMAND.COM_STMT_CLOSE, statement)
+        self.send((COMMAND.COM_STMT_EXECUTE, request), (COMMAND.COM_STMT_CLOSE, statement))
+        return self.reply(True)
+
+    def execute(self, sql: str, parameters: list | None) -> int | list[Row]:
+        reply = self.run(sql, parameters)
+        return reply if isinstance(reply, int) else reply.values()
+
+    def query(self, sql: str) -> int | list[Row]:
+        return self.execute(sql, None)

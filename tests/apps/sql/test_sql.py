@@ -321,6 +321,33 @@ def named_locks(cluster):
         equal(waiting.result(), [(1,)])
 
 
+def table_locks(cluster):
+    first, second, _ = start_gateways(cluster, "sql", metrics=True)
+    owner = new_database(first, "CREATE TABLE t (a INT)", "CREATE TABLE u (a INT)", "CREATE VIEW v AS SELECT a FROM t")
+    hasty = Gateway(cluster.nodes[2], "sql", "--statement-ms", str(int(100 * PATIENCE))).start()
+    wait_for(lambda: error_of(lambda: rows(connect(hasty), "SELECT * FROM t")) is None, "the third gateway's replay")
+    other = connect(hasty)
+    rows(owner, "LOCK TABLES t READ")
+    for sql in "LOCK TABLES t READ", "SELECT * FROM t", "UNLOCK TABLES":
+        rows(connect(second), sql)
+    equal([error_of(rows, other, sql) for sql in ("INSERT INTO t VALUES (1)", "LOCK TABLES t WRITE")], [1205] * 2)
+    rows(owner, "LOCK TABLES t WRITE")
+    equal([error_of(rows, other, f"SELECT * FROM {name}") for name in "tu"], [1205, None])
+    # Those who wait see none of the states between LOCK and UNLOCK.
+    rows(owner, "INSERT INTO t VALUES (1)")
+    waiters = [connect(second), connect(second, autocommit=False), connect(second)]
+    statements = second.metric("statements_total")
+    with ThreadPoolExecutor(3) as pool:
+        results = pool.map(rows, waiters, ["SELECT * FROM v", "SELECT * FROM t", "INSERT INTO u SELECT * FROM t"])
+        wait_for(lambda: second.metric("statements_total") == statements + 3, "the statements to start")
+        for sql in "UPDATE t SET a = 2", "UNLOCK TABLES":
+            rows(owner, sql)
+        equal(list(results), [[(2,)], [(2,)], []])
+    rows(owner, "LOCK TABLES u WRITE")
+    owner.close()
+    equal(rows(waiters[0], "SELECT * FROM u"), [(2,)])
+
+
 def example(cluster):
     gateways = start_gateways(cluster, "sql")
     program = subprocess.Popen([sys.executable, os.path.join(HERE, "..", "..", "..", "examples", "sql_threads.py"),
@@ -347,5 +374,6 @@ if __name__ == "__main__":
         ("streamed parameters and collations keep their meaning", streamed_parameters_and_collations, {"count": 1}),
         ("parameters, names, latin1, KILL and LOAD DATA", protocol_details, {"count": 1}),
         ("a named lock holds across gateways", named_locks, {}),
+        ("LOCK TABLES holds across gateways", table_locks, {}),
         ("the threaded example survives the loss of a node", example, {}),
     ]))

@@ -32,15 +32,14 @@ DEFINITIONS = ("SHOW FULL COLUMNS FROM people", "SHOW FULL COLUMNS FROM orders",
 
 
 def long_comparison(cluster):
-    compare.agree(cluster, 1002, 4900)
+    compare.agree(cluster, 1000, 10000)
 
 
 def planted_rounding(cluster):
-    gateway = Gateway(cluster.start(), "sql")
+    gateway = Gateway(cluster.start(), "sql", *compare.GATEWAY_OPTIONS)
     gateway.program = os.path.join(BUILD, "tests/apps/sql/leat-sql-planted")
     comparison = compare.start(cluster, gateway.start()).run(1, 3000, differences_max=1)
     check(comparison.differences, "the comparison did not notice that halves are rounded to even")
-    print(f"# {comparison.differences[0][:300]}", flush=True)
 
 
 def tool(name, *words, data=None):
