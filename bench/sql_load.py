@@ -10,6 +10,7 @@ import contextlib
 import getpass
 import json
 import re
+import signal
 import subprocess
 import sys
 import tempfile
@@ -70,6 +71,7 @@ def main() -> None:
     parser.add_argument("--build", type=Path, default=ROOT / "build")
     parser.add_argument("--dir", default="/var/tmp", help="where the data goes")
     options = parser.parse_args()
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # so that the servers are stopped
     leat = options.build / "tools/leat"
     with tempfile.TemporaryDirectory(dir=options.dir) as name:
         dump, cluster = Path(name, "dump.sql"), Path(name, "leat")
