@@ -58,6 +58,17 @@ def scripts(first, second, third):
            ["ERR", "1"])
 
 
+def script_library(first, *_):
+    """The results are those of Redis 7.0."""
+    for source, result in (
+            ("math.randomseed(redis.call('time')[1]) math.randomseed(1.7e12) return 1", 1),
+            ("return {bit.rol(0x80000001, 4), bit.ror(24, 4), bit.rol(5, 32), bit.bswap(1)}",
+             [24, -0x7fffffff, 5, 1 << 24]),
+            ("return {{big_number = '12'}, {verbatim_string = {format = 'txt', string = 'hi'}}}", ["12", "hi"]),
+            ("local keys = {} for i = 1, 7998 do keys[i] = i end return #redis.call('mget', unpack(keys))", 7998)):
+        expect(first("EVAL", source, 0), result)
+
+
 def script_limits(first, second, third):
     first.pipeline([("FLUSHALL",), ("MSET", "a", 1, "b", 2), ("SET", "c", 3, "EX", 9000), ("HSET", "h", "f", 1)])
     state = [("LEAT.REVISION",), ("MGET", "a", "b", "c", "d"), ("PEXPIRETIME", "c"), ("HGETALL", "h"), ("DBSIZE",),
@@ -147,6 +158,41 @@ def eviction(first, second, third):
     first("CONFIG", "SET", "maxmemory", "256mb")
 
 
+def full_cache_keeps_script_locks(first, second, _):
+    """The first takes its lock as Redisson does, and the second as node's redlock does."""
+    takes = ["redis.call('hincrby', KEYS[1], 'me', 1) redis.call('pexpire', KEYS[1], 9e6)",
+             "redis.call('set', KEYS[1], 'me', 'px', 9e6)", "redis.call('setex', KEYS[1], 9000, 'me')",
+             "redis.call('setnx', KEYS[1], 'me') redis.call('getex', KEYS[1], 'ex', 9000)"]
+    first.pipeline([("FLUSHALL",), ("CONFIG", "SET", "maxmemory", "128kb", "maxmemory-policy", "oldest-write"),
+                    *(("EVAL", take, 1, f"lock{i}") for i, take in enumerate(takes)), ("HINCRBY", "lock0", "me", 1),
+                    ("SET", "cached", 1, "EX", 9000), ("EVAL", "redis.call('incr', 'cached')", 0),
+                    *(("SET", i, "x" * 1000) for i in range(300))])
+    expect([sorted(second("KEYS", "lock*")), second("GET", "cached")], [[f"lock{i}" for i in range(4)], None])
+
+
+def full_cache_stops_nothing_halfway(first, second, _):
+    value = "x" * 5000
+
+    def transaction(*commands):
+        return code_of(first.pipeline([("MULTI",), *commands, ("EXEC",)])[-1])
+    for policy, options in ("noeviction", ()), ("volatile-lru", ()), ("oldest-write", ("NX", "EX", 9000)):
+        first.pipeline([("FLUSHALL",), ("CONFIG", "SET", "maxmemory", "128kb", "maxmemory-policy", policy),
+                        ("SET", "stock", 100, *options)])
+        expect(code_of(first.pipeline([("SET", i, value, *options) for i in range(30)])[-1]), "OOM")
+        order = "SET", "order", value, *options
+        expect(transaction(("DEL", "stock"), order), "EXECABORT")
+        for call in "call", "pcall":
+            expect(code_of(first("EVAL", f"redis.call('del', 'stock') redis.{call}(unpack(ARGV))", 0, *order)), "OOM")
+        expect(first("EVAL", "return redis.pcall(unpack(ARGV)).err:sub(1, 3)", 0, *order), "OOM")
+        expect(second("MGET", "stock", "order"), ["100", None])
+        expect(transaction(("DEL", 0)), [1])
+        expect(transaction(order, ("SET", "receipt", value, *options)), ["OK", "OK"])  # only one has room
+        expect([second("EXISTS", "order", "receipt"), transaction(("SET", "more", 1))], [2, "EXECABORT"])
+        token, = transaction(("LEAT.LOCK", policy, 9000000))
+        expect(transaction(("LEAT.UNLOCK", policy, token)), [1])
+    first("CONFIG", "SET", "maxmemory", "256mb")
+
+
 def connections(first, second, third):
     value = "v" * 10000
     first("SET", "page", value)
@@ -228,7 +274,8 @@ def grants(gateway):
 
 def test_features(cluster):
     gateways = start_gateways(cluster, "kv", "--unhealthy-ms", "3600000", metrics=True)
-    for part in scripts, script_limits, hashes_and_databases, messages, scan, eviction, connections:
+    for part in (scripts, script_library, script_limits, hashes_and_databases, messages, scan, eviction,
+                 full_cache_keeps_script_locks, full_cache_stops_nothing_halfway, connections):
         clients = [Client(gateway.port) for gateway in gateways]
         part(*clients)
         for client in clients:

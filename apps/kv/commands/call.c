@@ -187,8 +187,9 @@ bool call_sizes(struct call *call, size_t key_bytes, size_t value_bytes)
 
 bool call_has_room(struct call *call, uint64_t cost, uint32_t flags, const struct entry *former)
 {
-    if (store_has_room(call->store, cost, flags, former))
+    if (store_has_room(call->store, cost, flags, former, call->excess_bytes))
         return true;
+    call->lacks_room = true;
     reply_error(call->reply, "OOM command not allowed when used memory > 'maxmemory', and %s",
                 flags & ENTRY_LOCK ? "locks fill it" : "maxmemory-policy can evict no more");
     return false;
@@ -201,7 +202,7 @@ bool call_put(struct call *call, struct text key, struct text value, uint64_t ex
     uint64_t cost = entry_cost(key.length, value.length);
     bool is_lock = flags & ENTRY_LOCK;
     bool has_passed = !is_lock && expiry_ms != 0 && expiry_ms <= call->time.keys_ms;
-    bool is_tight = !store_has_room(store, cost, flags, NULL);
+    bool is_tight = !store_has_room(store, cost, flags, NULL, call->excess_bytes);
     if (!call_sizes(call, key.length, value.length))
         return false;
     flags |= is_lock ? 0 : call_space(call);

@@ -6,7 +6,8 @@
 
 #include <string.h>
 
-#define OVERDRAFT_BYTES  (32u << 20) /* of a transaction; it affects how a log is applied */
+#define OVERDRAFT_BYTES  (32u << 20)  /* of a transaction; it affects how a log is applied */
+#define EXCESS_BYTES     (128u << 20) /* likewise, of what cannot be evicted */
 #define CODE_BITS        12u
 #define WATCHED_DB_SHIFT 60u
 #define COMMAND_STEPS    32u
@@ -127,6 +128,24 @@ static bool watched_has_changed(struct call *call, struct text watched)
     return has_changed;
 }
 
+/* A transaction must not stop halfway for lack of memory. It starts only if its largest write fits,
+ * and may then exceed the budget. Version 1 checks each write when it runs. */
+static bool transaction_fits(const struct call *call, struct text *arguments)
+{
+    struct text rest = call->arguments[1];
+    struct call each = *call;
+    uint64_t largest_cost = 0;
+    while (command_decode(&rest, &each, arguments)) {
+        uint64_t cost = entry_cost(0, 0);
+        for (unsigned i = 0; i < each.count; i++)
+            cost += arguments[i].length;
+        if ((commands[each.code].flags & GROWS) && cost > largest_cost)
+            largest_cost = cost;
+        store_breathe(call->store, 1 + each.count);
+    }
+    return largest_cost == 0 || store_has_room(call->store, largest_cost, 0, NULL, 0);
+}
+
 /* The call ends with the database of the last SELECT. */
 void run_exec(struct call *call)
 {
@@ -139,6 +158,12 @@ void run_exec(struct call *call)
         reply_null_array(call->reply);
         return;
     }
+    if (store->head.version >= 2 && !transaction_fits(call, arguments)) {
+        reply_error(call->reply, "EXECABORT Transaction discarded because of: OOM command not "
+                                 "allowed when used memory > 'maxmemory'");
+        return;
+    }
+    inner.excess_bytes = store->head.version >= 2 ? EXCESS_BYTES : 0;
     call->reply->is_exec = true;
     for (; store->error == LEAT_OK && command_decode(&rest, &inner, arguments) &&
            !(commands[inner.code].flags & ALONE);

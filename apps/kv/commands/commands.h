@@ -22,6 +22,7 @@ enum command_flag {
     NOSCRIPT = 32, /* a script cannot call it */
     ALONE = 64,    /* a transaction cannot hold it */
     KEEPS = 128,   /* with READS: in the log, it stores its script */
+    GROWS = 256,   /* it adds data, so a transaction with it needs room */
 };
 
 #define ANY RESP_ARGUMENTS_MAX
@@ -30,8 +31,8 @@ enum command_flag {
  * A row's place is its code in the log. Add rows only at the end, and only for a new version. */
 #define COMMANDS(X)                                                                                \
     X(GET, run_get, "get", 1, 1, READS)                                                            \
-    X(SET, run_set, "set", 2, ANY, WRITES)                                                         \
-    X(INCR, run_incr, "incr", 1, 1, WRITES)                                                        \
+    X(SET, run_set, "set", 2, ANY, WRITES | GROWS)                                                 \
+    X(INCR, run_incr, "incr", 1, 1, WRITES | GROWS)                                                \
     X(DEL, run_del, "del", 1, ANY, WRITES)                                                         \
     X(LOCK, run_lock, "leat.lock", 2, 4, WRITES)                                                   \
     X(UNLOCK, run_unlock, "leat.unlock", 2, 2, WRITES)                                             \
@@ -40,22 +41,22 @@ enum command_flag {
     X(CHANGES, run_changes, "leat.watch", 2, 6, READS | NOSCRIPT)                                  \
     X(REVISION, run_revision, "leat.revision", 0, 0, READS)                                        \
     X(MGET, run_mget, "mget", 1, ANY, READS)                                                       \
-    X(MSET, run_mset, "mset", 2, ANY, WRITES)                                                      \
-    X(MSETNX, run_mset, "msetnx", 2, ANY, WRITES)                                                  \
-    X(SETNX, run_mset, "setnx", 2, 2, WRITES)                                                      \
-    X(SETEX, run_setex, "setex", 3, 3, WRITES)                                                     \
-    X(PSETEX, run_setex, "psetex", 3, 3, WRITES)                                                   \
-    X(GETSET, run_getset, "getset", 2, 2, WRITES)                                                  \
+    X(MSET, run_mset, "mset", 2, ANY, WRITES | GROWS)                                              \
+    X(MSETNX, run_mset, "msetnx", 2, ANY, WRITES | GROWS)                                          \
+    X(SETNX, run_mset, "setnx", 2, 2, WRITES | GROWS)                                              \
+    X(SETEX, run_setex, "setex", 3, 3, WRITES | GROWS)                                             \
+    X(PSETEX, run_setex, "psetex", 3, 3, WRITES | GROWS)                                           \
+    X(GETSET, run_getset, "getset", 2, 2, WRITES | GROWS)                                          \
     X(GETDEL, run_getdel, "getdel", 1, 1, WRITES)                                                  \
     X(GETEX, run_getex, "getex", 1, 3, WRITES)                                                     \
-    X(APPEND, run_splice, "append", 2, 2, WRITES)                                                  \
-    X(SETRANGE, run_splice, "setrange", 3, 3, WRITES)                                              \
+    X(APPEND, run_splice, "append", 2, 2, WRITES | GROWS)                                          \
+    X(SETRANGE, run_splice, "setrange", 3, 3, WRITES | GROWS)                                      \
     X(GETRANGE, run_getrange, "getrange", 3, 3, READS)                                             \
     X(STRLEN, run_strlen, "strlen", 1, 1, READS)                                                   \
-    X(DECR, run_incr, "decr", 1, 1, WRITES)                                                        \
-    X(INCRBY, run_incr, "incrby", 2, 2, WRITES)                                                    \
-    X(DECRBY, run_incr, "decrby", 2, 2, WRITES)                                                    \
-    X(INCRBYFLOAT, run_incrbyfloat, "incrbyfloat", 2, 2, WRITES)                                   \
+    X(DECR, run_incr, "decr", 1, 1, WRITES | GROWS)                                                \
+    X(INCRBY, run_incr, "incrby", 2, 2, WRITES | GROWS)                                            \
+    X(DECRBY, run_incr, "decrby", 2, 2, WRITES | GROWS)                                            \
+    X(INCRBYFLOAT, run_incrbyfloat, "incrbyfloat", 2, 2, WRITES | GROWS)                           \
     X(UNLINK, run_del, "unlink", 1, ANY, WRITES)                                                   \
     X(EXISTS, run_exists, "exists", 1, ANY, READS)                                                 \
     X(TYPE, run_type, "type", 1, 1, READS)                                                         \
@@ -93,8 +94,8 @@ enum command_flag {
     X(TIME, run_time, "time", 0, 0, 0)                                                             \
     X(TOUCH, run_exists, "touch", 1, ANY, READS)                                                   \
     X(PUBLISH, run_publish, "publish", 2, 2, WRITES)                                               \
-    X(EVALSHA, run_eval, "evalsha", 2, ANY, WRITES | NOSCRIPT)                                     \
-    X(EVAL, run_eval, "eval", 2, ANY, WRITES | NOSCRIPT)                                           \
+    X(EVALSHA, run_eval, "evalsha", 2, ANY, WRITES | GROWS | NOSCRIPT)                             \
+    X(EVAL, run_eval, "eval", 2, ANY, WRITES | GROWS | NOSCRIPT)                                   \
     X(EVALSHA_RO, run_eval, "evalsha_ro", 2, ANY, READS | NOSCRIPT)                                \
     X(EVAL_RO, run_eval, "eval_ro", 2, ANY, READS | KEEPS | NOSCRIPT)                              \
     X(EVALSHA_READER, run_eval, "evalsha", 2, ANY,                                                 \
@@ -103,12 +104,12 @@ enum command_flag {
     X(SCRIPT_LOAD, run_script_load, "script|load", 1, 1, READS | LOGGED | NOSCRIPT)                \
     X(SCRIPT_EXISTS, run_script_exists, "script|exists", 1, ANY, READS | NOSCRIPT)                 \
     X(SCRIPT_FLUSH, run_script_flush, "script|flush", 0, 1, WRITES | NOSCRIPT)                     \
-    X(HSET, run_hset, "hset", 3, ANY, WRITES)                                                      \
-    X(HMSET, run_hset, "hmset", 3, ANY, WRITES)                                                    \
-    X(HSETNX, run_hset, "hsetnx", 3, 3, WRITES)                                                    \
+    X(HSET, run_hset, "hset", 3, ANY, WRITES | GROWS)                                              \
+    X(HMSET, run_hset, "hmset", 3, ANY, WRITES | GROWS)                                            \
+    X(HSETNX, run_hset, "hsetnx", 3, 3, WRITES | GROWS)                                            \
     X(HDEL, run_hdel, "hdel", 2, ANY, WRITES)                                                      \
-    X(HINCRBY, run_hincr, "hincrby", 3, 3, WRITES)                                                 \
-    X(HINCRBYFLOAT, run_hincr, "hincrbyfloat", 3, 3, WRITES)                                       \
+    X(HINCRBY, run_hincr, "hincrby", 3, 3, WRITES | GROWS)                                         \
+    X(HINCRBYFLOAT, run_hincr, "hincrbyfloat", 3, 3, WRITES | GROWS)                               \
     X(HGET, run_hget, "hget", 2, 2, READS)                                                         \
     X(HMGET, run_hget, "hmget", 2, ANY, READS)                                                     \
     X(HEXISTS, run_hget, "hexists", 2, 2, READS)                                                   \
@@ -149,6 +150,8 @@ struct call {
     bool is_own;            /* a client of this gateway sent it */
     struct gateway_buffer *outbox; /* in a script: the messages to publish if it is not undone */
     bool met_due;                  /* it must run in the log: an entry may have expired */
+    bool lacks_room;               /* it got OOM */
+    uint64_t excess_bytes;         /* by which its writes may exceed the budget */
     uint64_t wait_ms;     /* the reply is a refusal, and the client would wait this long instead */
     uint64_t resume_from; /* LEAT.WATCH: the revision reached, plus one; 0: as the argument says */
 };
@@ -216,6 +219,12 @@ void record_end(struct record *record);
 static inline uint32_t call_space(const struct call *call)
 {
     return call->db << ENTRY_DB_SHIFT;
+}
+
+/* The flag for a key to which the call gives an expiry. Libraries take locks with scripts. */
+static inline uint32_t call_pin(const struct call *call)
+{
+    return call->outbox ? ENTRY_PINNED : 0;
 }
 
 void call_notice(struct call *call, const struct entry *entry); /* updates `met_due` */

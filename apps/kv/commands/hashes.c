@@ -103,7 +103,8 @@ static bool hash_write(const struct hash *hash)
     store_spend(call->store, FIELD_STEPS * hash->count);
     if (length > 0)
         return call_put(call, call->arguments[0], (struct text){bytes, length},
-                        hash->entry ? hash->entry->expiry_ms : 0, ENTRY_HASH);
+                        hash->entry ? hash->entry->expiry_ms : 0,
+                        hash->entry ? hash->entry->flags : ENTRY_HASH);
     if (hash->entry)
         store_remove(call->store, hash->entry, CHANGE_DEL);
     return true;

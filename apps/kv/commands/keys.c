@@ -121,7 +121,8 @@ void run_expire(struct call *call)
                    (expiry_ms < former_ms ? IF_EARLIER : 0);
     if (!entry || (conditions & ~met) != 0)
         reply_integer(call->reply, 0);
-    else if (call_put(call, call->arguments[0], entry_value(entry), expiry_ms, entry->flags))
+    else if (call_put(call, call->arguments[0], entry_value(entry), expiry_ms,
+                      entry->flags | call_pin(call)))
         reply_integer(call->reply, 1);
 }
 

@@ -3,8 +3,8 @@
  * The commands for strings and counters.
  *
  * A key that is set with NX and an expiry is the usual Redis lock, so it is pinned: the default
- * policy does not evict it. It stays pinned while it has an expiry, unless a SET without XX
- * replaces it.
+ * policy does not evict it. So is a key to which a script gives an expiry. It stays pinned while it
+ * has an expiry, unless a SET without XX replaces it.
  */
 #include <ctype.h>
 #include <string.h>
@@ -131,6 +131,7 @@ void run_set(struct call *call)
                      : former && (options.if_present || options.keeps_ttl)
                          ? former->flags & ENTRY_PINNED
                          : 0;
+    flags |= options.expiry_ms != 0 ? call_pin(call) : 0;
     if (options.gets)
         reply_and_put(call, former, call->arguments[1], expiry_ms, flags);
     else if (call_put(call, call->arguments[0], call->arguments[1], expiry_ms, flags))
@@ -142,7 +143,7 @@ void run_setex(struct call *call)
     uint64_t expiry_ms;
     if (call_expiry(call, call->arguments[1], call->code == CODE_SETEX ? 1000 : 1, EXPIRY_TTL, true,
                     &expiry_ms) &&
-        call_put(call, call->arguments[0], call->arguments[2], expiry_ms, 0))
+        call_put(call, call->arguments[0], call->arguments[2], expiry_ms, call_pin(call)))
         reply_status(call->reply, "OK");
 }
 
@@ -171,7 +172,7 @@ void run_getex(struct call *call)
         return;
     if (entry && (options.expiry_ms != 0 || (options.persists && entry->expiry_ms != 0)))
         reply_and_put(call, entry, entry_value(entry), options.expiry_ms,
-                      options.persists ? 0 : entry->flags);
+                      options.persists ? 0 : entry->flags | call_pin(call));
     else
         reply_entry(call->reply, entry);
 }

@@ -128,6 +128,25 @@ static void double_write(const struct writer *writer)
         reply_string(writer->reply, digits);
 }
 
+static void big_number_write(const struct writer *writer, struct text digits)
+{
+    if (writer->reply->is_resp3)
+        reply_line(writer->reply, '(', digits);
+    else
+        reply_bulk(writer->reply, digits);
+}
+
+/* RESP3 gets a plain string too, without the format. */
+static void verbatim_write(const struct writer *writer)
+{
+    struct text text = convert_tag(writer->lua, "string");
+    lua_pop(writer->lua, 1);
+    if (text.bytes)
+        reply_bulk(writer->reply, text);
+    else
+        reply_array(writer->reply, 0);
+}
+
 static void array_write(struct writer *writer)
 {
     lua_State *lua = writer->lua;
@@ -147,10 +166,15 @@ static void table_write(struct writer *writer)
 {
     lua_State *lua = writer->lua;
     struct text error = convert_tag(lua, "err"), status = convert_tag(lua, "ok");
+    struct text digits = convert_tag(lua, "big_number");
     if (error.bytes || status.bytes)
         reply_line(writer->reply, error.bytes ? '-' : '+', error.bytes ? error : status);
     else if (field_push(lua, "double", LUA_TNUMBER))
         double_write(writer);
+    else if (digits.bytes)
+        big_number_write(writer, digits);
+    else if (field_push(lua, "verbatim_string", LUA_TTABLE))
+        verbatim_write(writer);
     else if (field_push(lua, "map", LUA_TTABLE))
         pairs_write(writer, true);
     else if (field_push(lua, "set", LUA_TTABLE))

@@ -99,6 +99,7 @@ static void order_run(const struct order *order)
     inner.db = running->db;
     inner.arguments = order->arguments;
     inner.count = order->count;
+    inner.lacks_room = false;
     command_run(&inner);
     running->db = inner.db;
     running->call->met_due |= inner.met_due;
@@ -107,6 +108,10 @@ static void order_run(const struct order *order)
     if (inner_reply.is_too_long ||
         inner.store->undo.added_bytes + outbox.length > SCRIPT_MEMORY_BYTES)
         sandbox_exceed(SANDBOX_MEMORY);
+    /* Redis refuses only a script's first write, so no script expects to be stopped halfway. */
+    if (inner.lacks_room &&
+        (inner.store->head.revision != inner.store->undo.revision || outbox.length > 0))
+        sandbox_exceed(SANDBOX_BUDGET);
 }
 
 static int redis_pcall(lua_State *lua)
@@ -122,6 +127,7 @@ static int redis_pcall(lua_State *lua)
         order_run(&order);
     if (inner_reply.buffer.has_failed)
         sandbox_fail();
+    lua_settop(lua, 0); /* the arguments may have filled the stack */
     convert_reply(lua, &(struct text){inner_reply.buffer.bytes, inner_reply.buffer.length});
     return 1;
 }
@@ -257,6 +263,9 @@ static bool limit_check(const struct run *run, enum sandbox_end end)
         reply_error(run->call->reply,
                     "ERR the script exceeded the memory limit of %u MiB, and changed nothing",
                     SCRIPT_MEMORY_BYTES >> 20);
+    else if (end == SANDBOX_BUDGET)
+        reply_error(run->call->reply, "OOM command not allowed when used memory > 'maxmemory', and "
+                                      "the script changed nothing");
     return end == SANDBOX_DONE;
 }
 

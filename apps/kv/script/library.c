@@ -198,7 +198,8 @@ static int math_random(lua_State *lua)
 
 static int math_randomseed(lua_State *lua)
 {
-    library_seed((uint64_t)index_check(lua, 1, 0));
+    lua_Number seed = luaL_checknumber(lua, 1);
+    library_seed(fabs(seed) < 0x1p63 ? (uint64_t)(int64_t)seed : 0);
     return 0;
 }
 
@@ -220,9 +221,12 @@ enum bit_operation {
     BIT_AND,
     BIT_OR,
     BIT_XOR,
+    BIT_SWAP,
     BIT_LEFT,
     BIT_RIGHT,
     BIT_SIGNED_RIGHT,
+    BIT_ROTATE_LEFT,
+    BIT_ROTATE_RIGHT,
     BIT_COUNT
 };
 
@@ -243,10 +247,13 @@ static int bit_operate(lua_State *lua)
                : operation == BIT_OR ? bits | other
                                      : bits ^ other;
     }
-    bits = operation == BIT_NOT     ? ~bits
-           : operation == BIT_LEFT  ? bits << shift
-           : operation == BIT_RIGHT ? bits >> shift
-                                    : bits;
+    bits = operation == BIT_NOT            ? ~bits
+           : operation == BIT_LEFT         ? bits << shift
+           : operation == BIT_RIGHT        ? bits >> shift
+           : operation == BIT_SWAP         ? __builtin_bswap32(bits)
+           : operation == BIT_ROTATE_LEFT  ? bits << shift | bits >> (32 - shift) % 32
+           : operation == BIT_ROTATE_RIGHT ? bits >> shift | bits << (32 - shift) % 32
+                                           : bits;
     lua_pushnumber(lua, (int32_t)bits >> (operation == BIT_SIGNED_RIGHT ? shift : 0));
     return 1;
 }
@@ -264,8 +271,9 @@ static int bit_tohex(lua_State *lua)
 
 static void bit_open(lua_State *lua)
 {
-    static const char *const names[BIT_COUNT] = {"tobit", "bnot",   "band",   "bor",
-                                                 "bxor",  "lshift", "rshift", "arshift"};
+    static const char *const names[BIT_COUNT] = {"tobit",   "bnot",  "band",   "bor",
+                                                 "bxor",    "bswap", "lshift", "rshift",
+                                                 "arshift", "rol",   "ror"};
     for (int i = 0; i < BIT_COUNT; i++) {
         lua_pushinteger(lua, i);
         lua_pushcclosure(lua, bit_operate, 1);

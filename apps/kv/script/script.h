@@ -24,7 +24,7 @@
 #define SCRIPT_SOURCE_BYTES (256u << 10)
 #define SCRIPT_SCAN_BYTES   8u /* looking at so many bytes of a string counts as one step */
 
-enum sandbox_end { SANDBOX_DONE, SANDBOX_STEPS, SANDBOX_MEMORY };
+enum sandbox_end { SANDBOX_DONE, SANDBOX_STEPS, SANDBOX_MEMORY, SANDBOX_BUDGET };
 
 /* A copy of all of Lua's memory. */
 struct image {

@@ -81,7 +81,7 @@ bool store_wants_touch(const struct store *store, const struct entry *entry)
 /* ---- room ---- */
 
 bool store_has_room(const struct store *store, uint64_t cost, uint32_t flags,
-                    const struct entry *former)
+                    const struct entry *former, uint64_t excess_bytes)
 {
     uint64_t budget_bytes = store->head.budget_bytes, kept_bytes = store->lock_bytes;
     uint64_t former_cost = former ? entry_cost(former->key_bytes, former->value_bytes) : 0;
@@ -89,6 +89,7 @@ bool store_has_room(const struct store *store, uint64_t cost, uint32_t flags,
     if ((flags & ENTRY_LOCK) && store->head.version >= 2)
         return keeps_size ||
                kept_bytes + cost <= (budget_bytes > LOCK_BYTES_MIN ? budget_bytes : LOCK_BYTES_MIN);
+    budget_bytes += excess_bytes;
     if (store->more.policy == POLICY_OLDEST) /* a lease can be extended whatever the budget is */
         return (keeps_size && (former->flags & ENTRY_PINNED)) ||
                store->pinned_bytes + cost <= budget_bytes;

@@ -269,9 +269,9 @@ void store_touch(struct store *store, struct entry *entry);
 /* Whether a read of the entry is worth a touch in the log. */
 bool store_wants_touch(const struct store *store, const struct entry *entry);
 /* Whether entries of this cost fit beside those that cannot be evicted. `former`, which may be
- * NULL, is replaced by them. */
+ * NULL, is replaced by them. Keys may exceed the budget by `excess_bytes`. */
 bool store_has_room(const struct store *store, uint64_t cost, uint32_t flags,
-                    const struct entry *former);
+                    const struct entry *former, uint64_t excess_bytes);
 void store_evict(struct store *store);
 
 /* clock.c */
