@@ -461,7 +461,11 @@ struct gateway_address gateway_local_address(const struct gateway_connection *co
     if (uv_tcp_getsockname(connection ? &connection->tcp : &listener, (struct sockaddr *)&address,
                            &bytes) != 0)
         return local;
-    (void)uv_ip_name((struct sockaddr *)&address, local.host, sizeof(local.host));
+    const struct in6_addr *ipv6 = &((struct sockaddr_in6 *)&address)->sin6_addr;
+    if (address.ss_family == AF_INET6 && IN6_IS_ADDR_V4MAPPED(ipv6)) /* an IPv4 client of [::] */
+        (void)uv_inet_ntop(AF_INET, ipv6->s6_addr + 12, local.host, sizeof(local.host));
+    else
+        (void)uv_ip_name((struct sockaddr *)&address, local.host, sizeof(local.host));
     local.port = ntohs(((struct sockaddr_in *)&address)->sin_port);
     return local;
 }

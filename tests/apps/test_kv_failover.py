@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a gateway does without its node or a majority, and how Sentinel clients and leat lock leave it."""
+import os
+import socket
 import subprocess
 import sys
 
 from gateways import PATIENCE, Gateway, check, run_gateway_tests, start_gateways, wait_for
 from resp import Client, agreed_master, code_of, expect
-from cluster import LEAT
+from cluster import LEAT, Skip
+from links import enter_namespace
 
 QUICK = "--unhealthy-ms", str(int(1500 * PATIENCE))
 
@@ -98,10 +101,40 @@ def test_lock_command(cluster):
     expect(subprocess.run([*command, "--wait", "0", "job", "--", "true"], timeout=60 * PATIENCE).returncode, 0)
 
 
+def test_lock_command_skips_stalled_servers(cluster):
+    stalled, healthy, _ = start_gateways(cluster, "kv", *QUICK, "--timeout-ms", "3600000", metrics=True)
+    command = [LEAT, "lock", "--server", f"127.0.0.1:{stalled.port},127.0.0.1:{healthy.port}", "--lease", "1h",
+               "--wait", "0", "job", "--", "true"]
+    stalled.pause()
+    expect(subprocess.run(command, timeout=60 * PATIENCE).returncode, 0)
+    stalled.go_on()
+    wait_for(lambda: stalled.metric("commands_total") > 0, "the gateway to read the abandoned connection")
+    expect(Client(stalled.port)("LEAT.HOLDER", "job"), None)
+    stalled.node.kill()
+    wait_for(lambda: stalled.metric("healthy") == 0, "the gateway to become unhealthy")
+    expect(subprocess.run(command, timeout=14).returncode, 0)  # it would wait 15 s for a held request
+
+
+def test_wildcard(cluster):
+    if os.environ.get("LEAT_TEST_NAMESPACE") != str(os.getpid()):
+        raise Skip("listening at every address needs a network namespace")
+    cluster.start()
+    try:
+        socket.create_server(("::1", 0), family=socket.AF_INET6).close()
+    except OSError as error:
+        raise Skip("needs IPv6") from error
+    for address in "0.0.0.0:0", "[::]:0":
+        gateway = Gateway(cluster.nodes[0], "kv", "--listen", address, "--allow-insecure").start()
+        expect(Client(gateway.port)("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "kv"), ["127.0.0.1", str(gateway.port)])
+
+
 if __name__ == "__main__":
+    enter_namespace()
     sys.exit(run_gateway_tests([
         ("without its node or a majority, a gateway fails PING, /health and waiting calls", test_health, {}),
         ("the gateways agree on a master, and replace it", test_master, {}),
         ("announced addresses and the master's name", test_announce, {}),
         ("leat lock keeps its lease through the loss of a gateway and of a node", test_lock_command, {}),
+        ("leat lock skips a stalled or unhealthy gateway", test_lock_command_skips_stalled_servers, {}),
+        ("a gateway at a wildcard address names the address that its client used", test_wildcard, {"count": 1}),
     ]))

@@ -18,6 +18,7 @@
 #define REPLY_NS      (15 * CLI_SECOND_NS) /* beyond the time that a request may wait */
 #define WAIT_SLICE_NS (10 * CLI_SECOND_NS) /* of one request, so that a dead gateway is noticed */
 #define ATTEMPT_SHARE 8u /* of the lease, after which a silent server is left for the next */
+#define PING_NS       CLI_SECOND_NS
 #define RETRY_NS      (50 * MS_NS)
 #define NAME_BYTES    1024u
 
@@ -89,6 +90,19 @@ static int lock_renew(struct lock *lock, uint64_t deadline_ns)
     return 1;
 }
 
+/* Moves to the first server that answers a PING and is healthy, or else back to the present one.
+ * A stalled gateway would hold a request for the lock, and later grant it to nobody. */
+static void lock_choose_server(struct lock_link *link)
+{
+    static const char *const ping[] = {"PING"};
+    for (unsigned i = 0; i < link->server_count && !cli_interrupted; i++) {
+        if (lock_link_ask(link, ping, 1, lock_now_ns() + PING_NS) &&
+            strncmp(link->line, "-MASTERDOWN", 11) != 0 && !reply_is_passing(link->line))
+            return;
+        lock_link_move(link);
+    }
+}
+
 static int lock_acquire(struct lock *lock, uint64_t wait_ns)
 {
     const char *line = lock->link.line;
@@ -98,6 +112,11 @@ static int lock_acquire(struct lock *lock, uint64_t wait_ns)
     for (uint64_t began_ns = lock_now_ns(), waited_ns = 0;
          waited_ns <= wait_ns || (failed > 0 && failed < lock->link.server_count);
          waited_ns = lock_now_ns() - began_ns) {
+        if (lock->link.server_count > 1)
+            lock_choose_server(&lock->link);
+        if (cli_interrupted)
+            return CLI_INTERRUPTED;
+        waited_ns = lock_now_ns() - began_ns;
         uint64_t slice_ns = waited_ns < wait_ns ? wait_ns - waited_ns : 0;
         slice_ns = slice_ns < WAIT_SLICE_NS ? slice_ns : WAIT_SLICE_NS;
         (void)snprintf(wait_ms, sizeof(wait_ms), "%" PRIu64, (uint64_t)(slice_ns / MS_NS));
