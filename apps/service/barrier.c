@@ -67,8 +67,8 @@ static void tail_take(struct leat_service *service)
         barrier_at(service, service->barriers_answered)->offset = offset;
     if (service->ready_offset == UINT64_MAX)
         service->ready_offset = offset;
-    if (service->phase == REPLAY_VERIFY && offset < service->state.offset)
-        replay_rebuild(service); /* the mark is of a longer log */
+    if (offset < service->tail_floor)
+        replay_rebuild(service); /* the state is of a longer log */
 }
 
 void barrier_step(struct leat_service *service)
@@ -107,6 +107,8 @@ void barrier_ask(struct leat_service *service)
         return;
     }
     service->tail_is_out = true;
+    bool has_state = service->phase == REPLAY_VERIFY || service->phase == REPLAY_FOLLOW;
+    service->tail_floor = has_state ? service->state.offset : 0;
     service->barriers_asked = service->barriers.next;
     service->info.tails++;
 }

@@ -42,6 +42,7 @@ void replay_rebuild(struct leat_service *service)
     phase_enter(service, REPLAY_SEEK);
     service->oldest_offset = service->ready_offset = UINT64_MAX;
     service->found.head.magic = 0;
+    service->tail_floor = 0;
     service->may_give_up = false;
     service->snapshot.located_offset = service->snapshot.located_position = 0;
     service->info.is_ready = service->needs_seal = service->seal_is_sent = false;
@@ -303,6 +304,12 @@ static int reader_failed(struct leat_service *service, int error)
     case LEAT_ENONODE:
     case LEAT_ECLOSED:
     case LEAT_EVERIFYING:
+        /* A forced recovery may take records away before the node is back. */
+        if (service->phase == REPLAY_FOLLOW && service->state.offset > 0) {
+            phase_enter(service, REPLAY_VERIFY);
+            service->ready_offset = UINT64_MAX;
+        }
+        return LEAT_OK;
     case LEAT_EDEADLINE:
         return LEAT_OK;
     default:

@@ -147,6 +147,7 @@ struct leat_service {
     uint64_t barriers_asked, barriers_answered;
     bool tail_is_out;
     uint64_t tail_retry_ns;
+    uint64_t tail_floor;   /* what was applied when the tail was asked for */
     uint64_t ready_offset; /* UINT64_MAX: not known */
 
     struct snapshot snapshot;

@@ -7,8 +7,11 @@ import sys
 
 from gateways import PATIENCE, Gateway, check, run_gateway_tests, start_gateways, wait_for
 from resp import Client, agreed_master, code_of, expect
+import members
 from cluster import LEAT, Skip
+from disks import Disks
 from links import enter_namespace
+from test_recover import lose, recover_all
 
 QUICK = "--unhealthy-ms", str(int(1500 * PATIENCE))
 
@@ -128,6 +131,37 @@ def test_wildcard(cluster):
         expect(Client(gateway.port)("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "kv"), ["127.0.0.1", str(gateway.port)])
 
 
+def test_forced_recovery(cluster):
+    """Node 1's disk is full, so its gateway applies writes that the recovery from that disk loses."""
+    one, two, three = cluster.nodes
+    with Disks(cluster, [one], 90 * members.MIB) as disks:
+        cluster.start()
+        log = members.create(one, "kv")
+        stale, writer = Gateway(one, "kv").start(), Gateway(two, "kv").start()
+        members.lead(two, log)
+        disks[one].fill()
+        client = Client(writer.port)
+        while one.now(log)["memory"] - one.now(log)["durable"] < 600000:
+            client("SET", "filler", "x" * 50000)
+            count = client("INCR", "n")
+        expect(Client(stale.port)("GET", "n"), str(count))
+        writer.kill()
+        lose(cluster, two.id, three.id)
+        one.power_cut()
+        disks[one].make_room()
+        one.start()
+        one.answer()
+        recover_all([one], "2,3")
+        fresh = Gateway(one, "kv").start()
+        kept = int(Client(fresh.port)("GET", "n") or 0)
+        check(kept < count, "the recovery lost nothing")
+        wait_for(lambda: Client(stale.port)("PING") == "PONG", "the gateway to have its node again")
+        expect(int(Client(stale.port)("GET", "n") or 0), kept)
+        expect([Client(gateway.port)("INCR", "n") for gateway in (stale, fresh)], [kept + 1, kept + 2])
+        stale.stop()
+        fresh.stop()
+
+
 if __name__ == "__main__":
     enter_namespace()
     sys.exit(run_gateway_tests([
@@ -137,4 +171,5 @@ if __name__ == "__main__":
         ("leat lock keeps its lease through the loss of a gateway and of a node", test_lock_command, {}),
         ("leat lock skips a stalled or unhealthy gateway", test_lock_command_skips_stalled_servers, {}),
         ("a gateway at a wildcard address names the address that its client used", test_wildcard, {"count": 1}),
+        ("a gateway forgets what a forced recovery has lost", test_forced_recovery, members.settings()),
     ]))
