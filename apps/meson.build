@@ -5,6 +5,8 @@ apps_crypto_dep = dependency('libcrypto')
 public_client_dep = declare_dependency(link_with: libleat.get_static_lib(), include_directories: inc_leat,
   dependencies: base_dep.partial_dependency(link_args: true, links: true))
 
+subdir('keeper')
+
 inc_service = include_directories('service/include')
 service_sources = files('service/append.c', 'service/barrier.c', 'service/host.c', 'service/replay.c',
   'service/snapshot.c', 'service/witness.c')

@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/base_frame.h"
 #include "base/crc.h"
+#include "base/label.h"
 #include "base/records.h"
 
 #define FRAME_CRC_AT offsetof(struct leat_frame, crc)
@@ -172,6 +173,8 @@ static bool frame_payload_is_sane(const struct leat_frame *frame, const void *pa
         return leat_part_is_sane(payload, payload_bytes);
     case LEAT_FRAME_DECIDE:
         return leat_decide_is_sane(payload, payload_bytes);
+    case LEAT_FRAME_TOPIC:
+        return leat_topic_payload_is_sane(payload, payload_bytes);
     default:
         return true;
     }
@@ -287,6 +290,9 @@ static bool base_head_is_sane(const struct leat_base_head *head)
     return head->member_count >= 1 && head->member_count <= LEAT_MEMBERS_MAX &&
            head->session_count <= LEAT_SESSIONS_MAX && head->closed_count <= LEAT_SESSIONS_CLOSED &&
            head->catalogue_count <= LEAT_LOGS_MAX &&
+           (head->version == LEAT_BASE_VERSION_DIGEST
+                ? head->log_id == 0 && head->catalogue_count == 0
+                : head->feature_level < LEAT_FEATURE_LEVEL_TOPICS) &&
            leat_log_sizes_are_legal(head->segment_bytes, head->arena_bytes,
                                     head->entry_bytes_max) &&
            head->position % head->segment_bytes == 0 && head->trim_pos <= head->position &&

@@ -360,6 +360,7 @@ const char *client_socket_path(const char *socket);
 /* Returns a non-blocking descriptor, or ESYSTEM (nobody there), EPERM, EAGAIN, EINVAL (too long).
  */
 int client_connect(const char *path);
+/* A request of a longer kind is the head of its struct. */
 int client_send(int socket, const struct leat_control_request *request);
 
 /* 0 (a whole reply, which may carry an error), EAGAIN, ECLOSED, EPROTO. Descriptors are the
@@ -369,12 +370,10 @@ int client_receive(int socket, unsigned kind, struct client_reply *ret_reply, ch
 /* Send and receive, waiting. Also EDEADLINE. */
 int client_exchange(int socket, const struct leat_control_request *request,
                     struct client_reply *ret_reply, char *text, uint64_t timeout_ns);
-int client_exchange_cluster(int socket, const struct leat_control_cluster *request,
-                            struct client_reply *ret_reply, char *text, uint64_t timeout_ns);
 
 /* cluster.c: gives the request a fresh uuid and sends it over a connection of its own. Returns the
  * reply's error. `ret_result` and `explanation` may be NULL. */
-int client_cluster_ask(const char *socket, struct leat_control_cluster *request,
+int client_cluster_ask(const char *socket, struct leat_control_request *request,
                        uint64_t timeout_ns, uint32_t *ret_result, char *explanation,
                        size_t explanation_bytes);
 /* Writes the explanation, if there is room for one, and returns LEAT_EINVAL. */

@@ -9,15 +9,20 @@ client_sources = files(
   'append/txn.c',
   'read/reader.c', 'read/reader_bytes.c', 'read/reader_memory.c', 'read/reader_seek.c', 'read/tail.c',
   'read/txn_read.c', 'read/watch.c',
-  'admin/admin.c', 'admin/cluster.c', 'admin/logs.c',
-  'topic/consumer.c', 'topic/consumer_history.c', 'topic/consumer_stored.c', 'topic/topic.c', 'topic/topic_admin.c',
-  'topic/topic_names.c', 'topic/topic_reader.c')
+  'admin/admin.c', 'admin/catalogue.c', 'admin/cluster.c', 'admin/logs.c',
+  'topic/consumer.c', 'topic/consumer_history.c', 'topic/consumer_stored.c', 'topic/image_read.c', 'topic/outputs.c',
+  'topic/topic.c', 'topic/topic_admin.c', 'topic/topic_by_logs.c', 'topic/topic_lane.c', 'topic/topic_list.c',
+  'topic/topic_names.c', 'topic/topic_offset.c', 'topic/topic_reader.c',
+  'group/group.c', 'group/group_admin.c', 'group/group_log.c', 'group/group_state.c',
+  'compact/compact.c', 'compact/image_write.c', 'compact/key_table.c', 'compact/merge.c', 'compact/refill.c')
+cc.has_header('xxhash.h', required: true) # compact/key_table.c compiles it in
 libleat = both_libraries('leat', client_sources, c_args: whole_objects,
   include_directories: [inc_leat, inc_base], dependencies: base_dep,
   link_args: ['-Wl,--version-script,' + client_map, '-Wl,-u,leat_error_text'] + whole_program, link_depends: 'libleat.map',
   version: '0.1.0', soversion: '0', install: true)
 install_headers('../include/leat/leat.h', '../include/leat/error.h', '../include/leat/txn.h',
-  '../include/leat/cluster.h', '../include/leat/topic.h', subdir: 'leat')
+  '../include/leat/cluster.h', '../include/leat/topic.h', '../include/leat/stream.h', '../include/leat/group.h',
+  subdir: 'leat')
 # Our own programs and tests link the archive as it is built, with all its names.
 meson.add_install_script(files('../tools/localize.sh'), get_option('libdir'), client_map, find_program('objcopy'),
   find_program('ar'), cc.cmd_array())

@@ -173,7 +173,9 @@ static bool wire_admin_is_valid(const struct leat_wire_admin *admin, uint32_t pa
 {
     return admin->reserved == 0 && (payload_bytes == sizeof(struct leat_catalogue_payload) ||
                                     payload_bytes == sizeof(struct leat_catalogue_payload) +
-                                                         sizeof(struct leat_cluster_request));
+                                                         sizeof(struct leat_cluster_request) ||
+                                    (payload_bytes >= LEAT_WIRE_ADMIN_TOPIC_BYTES_MIN &&
+                                     payload_bytes <= LEAT_WIRE_ADMIN_TOPIC_BYTES_MAX));
 }
 
 static bool wire_administered_is_valid(const struct leat_wire_administered *administered,

@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "status.h"
+#include "topics.h"
 #include "worker.h"
 
 static int command_log_fd(struct node_command *command, struct node_log *log)
@@ -117,6 +118,16 @@ static int command_catalogue(struct node_worker *worker, struct node_command *co
     return LEAT_OK;
 }
 
+static int command_partitions(const struct node_worker *worker, struct node_command *command)
+{
+    const struct node_catalogue *catalogue = worker->catalogue.committed;
+    const struct leat_label_row *label = catalogue_label(catalogue, command->log_id);
+    if (!catalogue_find(catalogue, command->log_id))
+        return LEAT_ENOLOG;
+    command->ret_position = label && label->role == LEAT_LABEL_TOPIC ? label->index : 0;
+    return LEAT_OK;
+}
+
 static int command_run(struct node_worker *worker, struct node_command *command)
 {
     struct node_log *log = worker_log(&worker->logs, command->log_id);
@@ -136,6 +147,8 @@ static int command_run(struct node_worker *worker, struct node_command *command)
         return LEAT_OK;
     case NODE_COMMAND_CATALOGUE:
         return command_catalogue(worker, command);
+    case NODE_COMMAND_PARTITIONS:
+        return command_partitions(worker, command);
     case NODE_COMMAND_CHANGE:
         return worker->env.is_expelled ? LEAT_EREMOVED : admin_begin(&worker->requests, command);
     case NODE_COMMAND_LOG_CREATE:

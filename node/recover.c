@@ -21,6 +21,7 @@
 #include "logs.h"
 #include "node/node.h"
 #include "storage/inspect.h"
+#include "topics.h"
 
 #define RECOVER_PATH_BYTES (LEAT_CONFIG_TEXT_BYTES + 32u)
 
@@ -198,6 +199,8 @@ static void survey_frame(void *context, uint64_t position, const struct leat_fra
         survey->misfit |= catalogue_apply(&survey->report->catalogue, payload) != LEAT_OK;
     if (type == LEAT_FRAME_CLUSTER && survey->copy.row.log_id == 0)
         survey->misfit |= catalogue_apply_cluster(&survey->report->catalogue, payload) != LEAT_OK;
+    if (type == LEAT_FRAME_TOPIC && survey->copy.row.log_id == 0)
+        survey->misfit |= catalogue_apply_topic(&survey->report->catalogue, payload) != LEAT_OK;
 }
 
 static void survey_found(void *context, const struct leat_storage_log_info *info,

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/label.h"
 #include "base/crc.h"
 #include "recovery/rebuild.h"
 #include "disk/files.h"
@@ -160,6 +161,7 @@ static void inspect_frame(void *context, uint64_t position, const struct leat_fr
         [LEAT_FRAME_ORIGIN] = "origin",
         [LEAT_FRAME_PREPARE] = "prepare",
         [LEAT_FRAME_DECIDE] = "decide",
+        [LEAT_FRAME_TOPIC] = "topic",
     };
     const struct inspection *inspection = context;
     unsigned type = leat_frame_type(frame);
@@ -304,7 +306,24 @@ static void inspect_cluster(struct inspection *inspection,
         inspect_placement(inspection, &change->placement);
 }
 
-/* The first base frame has what was there before, CATALOGUE and CLUSTER frames what came since. */
+static void inspect_topic(const struct inspection *inspection,
+                          const struct leat_topic_payload *change)
+{
+    const struct leat_founding *foundings = (const void *)(change + 1);
+    struct leat_new_log log;
+    for (uint32_t i = 0; i < change->founding_count && leat_topic_new_log(change, i, &log); i++) {
+        struct leat_placement_row row = {.log_id = log.row.log_id};
+        for (uint8_t node = 0; node < LEAT_NODES_MAX; node++) {
+            if ((foundings[i].nodes >> node & 1) && row.holder_count < LEAT_HOLDERS_MAX)
+                row.rows[row.holder_count++] = node;
+        }
+        row.target = row.settled = UINT16_MAX;
+        inspect_row(inspection, &log.row);
+        inspect_placement(inspection, &row);
+    }
+}
+
+/* The first base frame has what was there before, and later frames what came since. */
 static void inspect_catalogue_frame(void *context, uint64_t position,
                                     const struct leat_frame *frame, const void *payload)
 {
@@ -326,6 +345,8 @@ static void inspect_catalogue_frame(void *context, uint64_t position,
     if (leat_frame_type(frame) == LEAT_FRAME_CLUSTER &&
         payload_bytes == sizeof(struct leat_cluster_payload))
         inspect_cluster(inspection, payload);
+    if (leat_frame_type(frame) == LEAT_FRAME_TOPIC)
+        inspect_topic(inspection, payload);
     if (leat_frame_type(frame) == LEAT_FRAME_CATALOGUE && payload_bytes == sizeof(*change) &&
         change->operation == LEAT_CATALOGUE_CREATE)
         inspect_row(inspection, &change->row);

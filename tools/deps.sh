@@ -4,7 +4,7 @@
 # sudo is needed only then. Usage: tools/deps.sh [--check] [--tests | --all-tests] [--compare] [--package] [--soak]
 set -euo pipefail
 
-packages=(gcc g++ meson ninja-build pkg-config libdpdk-dev liburing-dev libisal-dev libyaml-dev
+packages=(gcc g++ meson ninja-build pkg-config libdpdk-dev liburing-dev libisal-dev libxxhash-dev libyaml-dev
   libcjson-dev libbpf-dev libxdp-dev libnuma-dev libbsd-dev libmicrohttpd-dev libsystemd-dev
   libuv1-dev libsqlite3-dev libssl-dev libipsec-mb-dev libgmp-dev libpcre2-dev liblua5.1-0-dev
   iproute2 util-linux scdoc python3)

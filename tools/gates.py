@@ -34,6 +34,9 @@ SEEDS_OF_ALL_ROWS = 700  # so many meet each fault that the simulator has
 SELDOM = {"ring_rounds", "rollbacks", "rolled_back", "txn_reads"}
 ON_REQUEST = {"restored", "origins"}  # need --set restore_ppm; the tests "sim restores" do that
 ENCRYPTED = {"sealed", "migrated"}  # only the profile "encryption" reaches these, and it must
+# Only the profile "topics" reaches these, and it must. It runs with small tables.
+TOPICS = {"stream", "topics_grown", "topics_deleted", "group_copies", "members_evicted", "members_revoked",
+          "full_group", "compactions", "compacted_reads", "keepers_fenced", "full_keys"}
 SMALL_TABLES = "full_"  # begins the names of what leat-sim-few-sessions must reach with transactions
 SHRINK_SECONDS = 120
 SEED_SECONDS = 120  # more than the simulator gives one seed
@@ -174,6 +177,9 @@ def sim(name, build, count, first=None, jobs=2, options=(), program="leat-sim"):
     due -= overflows
     if command[0].endswith("few-sessions") and "transactions" in options:
         due |= overflows
+    due -= TOPICS
+    if "topics" in options and record.counts["seeds"] > 0:
+        due |= TOPICS
     if command[0].endswith("small-ring") and record.counts["seeds"] > 0:
         due.add("ring_rounds")
     if "encryption" in options and record.counts["seeds"] > 0:

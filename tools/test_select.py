@@ -38,10 +38,13 @@ TESTS_BY_PREFIX = {
     "node/txn/": [*NODE_TESTS, "system txn*", "system bank"],
     "node/secure/": [*NODE_TESTS, "sim encryption", "system encryption"],
     "node/": [*NODE_TESTS, "system logs", "system membership"],
+    "client/group/": ["layers", "client group_state", "sim topics", "system groups"],
+    "client/compact/": ["layers", "sim topics", "system compaction"],
     "client/": [*ENGINE_TESTS, "client *", "compat abi", "system topics", "system txn", "system consumers"],
     "include/": [*ENGINE_TESTS, "client *", "compat abi", "package"],
     "apps/sql/": ["layers", "apps sql*", "fuzz mysql", "fuzz dialect", "compat gateways"],
     "apps/kv/": ["layers", "apps kv*", "fuzz resp", "fuzz lua", "compat gateways"],
+    "apps/keeper/": ["layers", "system compaction"],
     "apps/": ["layers", "apps *", "compat gateways"],
     "tools/cli/backup/": ["layers", "system backup*", "compat data"],
     "tools/cli/doctor/": ["layers", "system setup", "system encryption", "compat interfaces"],
@@ -66,7 +69,7 @@ STAGE_INPUTS = {
     "chaos": (*ENGINE, "tools/cli/", "tools/daemon/", "tests/chaos/", "tests/system/"),
     "fuzz": (*ENGINE, "apps/", "tests/fuzz/", "tests/limits/", "tests/client/", "tests/node/", "tests/storage/"),
 }
-NODES = (*ENGINE, "tools/cli/", "tools/daemon/", "tests/system/")
+NODES = (*ENGINE, "apps/keeper/", "tools/cli/", "tools/daemon/", "tests/system/")
 GATEWAYS = (*NODES, "apps/gateway/", "apps/service/", "apps/meson.build", "examples/", "tests/apps/*.*")
 SQL = (*GATEWAYS, "apps/sql/", "tests/apps/sql/")
 KV = (*GATEWAYS, "apps/kv/", "tests/apps/kv_clients/")

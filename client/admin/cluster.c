@@ -11,18 +11,19 @@
 #include <unistd.h>
 
 #include "client_private.h"
+#include "include/client/catalogue.h"
 
 #define REQUEST_NS   (12000 * CLIENT_MS) /* the node gives up after ten seconds */
 #define NAME_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_"
 
 _Static_assert(LEAT_REPLICAS_MAX == LEAT_MEMBERS_MAX, "one limit");
 
-int client_cluster_ask(const char *socket, struct leat_control_cluster *request,
+int client_cluster_ask(const char *socket, struct leat_control_request *request,
                        uint64_t timeout_ns, uint32_t *ret_result, char *explanation,
                        size_t explanation_bytes)
 {
     struct client_reply reply;
-    int rc = leat_uuid_random(&request->head.change.request);
+    int rc = leat_uuid_random(&request->change.request);
     if (rc != LEAT_OK)
         return rc;
     char *text = calloc(1, LEAT_CONTROL_TEXT_BYTES_MAX + 1);
@@ -30,7 +31,7 @@ int client_cluster_ask(const char *socket, struct leat_control_cluster *request,
         return LEAT_ENOMEM;
     int descriptor = client_connect(client_socket_path(socket));
     rc = descriptor < 0 ? descriptor
-                        : client_exchange_cluster(descriptor, request, &reply, text, timeout_ns);
+                        : client_exchange(descriptor, request, &reply, text, timeout_ns);
     if (descriptor >= 0)
         close(descriptor);
     if (explanation && explanation_bytes > 0)
@@ -51,7 +52,7 @@ static int operate(const char *socket, const struct leat_cluster_request *cluste
                    uint32_t *ret_result, char *explanation, size_t explanation_bytes)
 {
     struct leat_control_cluster request = {client_request(LEAT_CONTROL_CLUSTER, 0), *cluster};
-    return client_cluster_ask(socket, &request, REQUEST_NS, ret_result, explanation,
+    return client_cluster_ask(socket, &request.head, REQUEST_NS, ret_result, explanation,
                               explanation_bytes);
 }
 
@@ -159,11 +160,36 @@ int leat_cluster_revoke(const char *socket, uint32_t node, uint64_t below_serial
     return operate(socket, &request, NULL, explanation, explanation_bytes);
 }
 
+int client_raise_level(const char *socket, uint32_t level, uint32_t *ret_level, char *explanation,
+                       size_t explanation_bytes)
+{
+    struct leat_cluster_request request = {.operation = LEAT_CLUSTER_UPGRADE,
+                                           .version =
+                                               level >= LEAT_FEATURE_LEVEL_TOPICS ? level : 0};
+    uint32_t reached = 0;
+    int rc = operate(socket, &request, &reached, explanation, explanation_bytes);
+    if (rc == LEAT_OK && reached < level) /* release 0.2.0 does not read the wanted level */
+        return client_invalid(explanation, explanation_bytes,
+                              "this needs feature level %u, and a node runs a release without it: "
+                              "upgrade all nodes first",
+                              level);
+    if (rc == LEAT_OK && ret_level)
+        *ret_level = reached;
+    return rc;
+}
+
 int leat_cluster_upgrade(const char *socket, uint32_t *ret_level, char *explanation,
                          size_t explanation_bytes)
 {
-    struct leat_cluster_request request = {.operation = LEAT_CLUSTER_UPGRADE};
-    return operate(socket, &request, ret_level, explanation, explanation_bytes);
+    char why[512] = "";
+    int rc = client_raise_level(socket, LEAT_FEATURE_LEVEL_MAX, ret_level, explanation,
+                                explanation_bytes);
+    if (rc != LEAT_EINVAL && rc != LEAT_EPERM)
+        return rc;
+    rc = client_raise_level(socket, LEAT_FEATURE_LEVEL_TRANSACTIONS, ret_level, why, sizeof(why));
+    if (rc != LEAT_OK && explanation && explanation_bytes > 0)
+        (void)snprintf(explanation, explanation_bytes, "%s", why);
+    return rc;
 }
 
 /* ---- logs ---- */

@@ -8,12 +8,12 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "client_private.h"
+#include "admin/logs_private.h"
 
 #define LOGS_CHANGE_NS (12000 * CLIENT_MS) /* the node gives up after ten seconds */
 #define LOGS_SEGMENT   (16u << 20)
 
-static void reply_close(struct client_reply *reply)
+void client_reply_close(struct client_reply *reply)
 {
     for (unsigned i = 0; i < 2; i++) {
         if (reply->descriptors[i] >= 0)
@@ -22,7 +22,7 @@ static void reply_close(struct client_reply *reply)
 }
 
 /* One request on a connection of its own; `text` as for client_exchange. */
-static int logs_ask(const char *socket, const struct leat_control_request *request, char *text,
+int client_logs_ask(const char *socket, const struct leat_control_request *request, char *text,
                     uint64_t timeout_ns, struct client_reply *ret_reply)
 {
     int descriptor = client_connect(client_socket_path(socket));
@@ -31,7 +31,7 @@ static int logs_ask(const char *socket, const struct leat_control_request *reque
     int rc = client_exchange(descriptor, request, ret_reply, text, timeout_ns);
     close(descriptor);
     if (rc == LEAT_OK && ret_reply->head.error != LEAT_OK) {
-        reply_close(ret_reply);
+        client_reply_close(ret_reply);
         return ret_reply->head.error;
     }
     return rc;
@@ -49,7 +49,7 @@ static int logs_change(const char *socket, struct leat_catalogue_payload *change
         return rc;
     request.change = *change;
     text[0] = 0;
-    rc = logs_ask(socket, &request, text, timeout_ns, &reply);
+    rc = client_logs_ask(socket, &request, text, timeout_ns, &reply);
     if (explanation && explanation_bytes > 0)
         snprintf(explanation, explanation_bytes, "%s", text);
     if (rc == LEAT_OK && ret_log)
@@ -59,7 +59,7 @@ static int logs_change(const char *socket, struct leat_catalogue_payload *change
 
 /* ---- creating ---- */
 
-static int access_fill(const struct leat_grant *grants, unsigned count, struct leat_access *access)
+int client_access_fill(const struct leat_grant *grants, unsigned count, struct leat_access *access)
 {
     _Static_assert(LEAT_LOG_GRANTS == LEAT_GRANTS_MAX &&
                        (int)LEAT_MAY_ADMIN == (int)LEAT_ACCESS_ADMIN &&
@@ -76,7 +76,7 @@ static int access_fill(const struct leat_grant *grants, unsigned count, struct l
     return LEAT_OK; /* the node judges it, and says why */
 }
 
-static void row_fill(const struct leat_log_entry *settings, struct leat_catalogue_row *row)
+void client_row_fill(const struct leat_log_entry *settings, struct leat_catalogue_row *row)
 {
     row->segment_bytes = settings->segment_bytes ? settings->segment_bytes : LOGS_SEGMENT;
     row->arena_bytes = settings->arena_bytes ? settings->arena_bytes : 2 * row->segment_bytes;
@@ -88,7 +88,7 @@ static void row_fill(const struct leat_log_entry *settings, struct leat_catalogu
 
 /* The log has a leader, which answers for the copy here if there is one. It is in the catalogue:
  * whatever is in the way, it may come to be. */
-static int log_await(const char *socket, uint32_t log, uint64_t deadline_ns)
+int client_log_await(const char *socket, uint32_t log, uint64_t deadline_ns)
 {
     for (;;) {
         struct client_reply reply;
@@ -98,9 +98,9 @@ static int log_await(const char *socket, uint32_t log, uint64_t deadline_ns)
         uint64_t now_ns = client_now_ns();
         if (now_ns >= deadline_ns)
             return LEAT_EDEADLINE;
-        int rc = logs_ask(socket, &request, NULL, deadline_ns - now_ns, &reply);
+        int rc = client_logs_ask(socket, &request, NULL, deadline_ns - now_ns, &reply);
         if (rc == LEAT_OK) {
-            reply_close(&reply);
+            client_reply_close(&reply);
             return LEAT_OK;
         }
         if (rc != LEAT_ENOLOG && rc != LEAT_ENOLEADER && rc != LEAT_EAGAIN && rc != LEAT_ENONODE &&
@@ -123,7 +123,7 @@ static int logs_create(const char *socket, struct leat_catalogue_payload *change
     struct leat_control_cluster request = {client_request(LEAT_CONTROL_CLUSTER, 0),
                                            {.operation = LEAT_CLUSTER_CREATE, .count = replicas}};
     request.head.change = *change;
-    return client_cluster_ask(socket, &request, timeout_ns, ret_log, explanation,
+    return client_cluster_ask(socket, &request.head, timeout_ns, ret_log, explanation,
                               explanation_bytes);
 }
 
@@ -145,13 +145,13 @@ static int log_create(const char *socket, const struct leat_log_entry *settings,
     if (strnlen(settings->name, sizeof(settings->name)) == sizeof(settings->name))
         return LEAT_EINVAL;
     memcpy(change.row.name, settings->name, strlen(settings->name));
-    row_fill(settings, &change.row);
-    int rc = access_fill(settings->grants, LEAT_LOG_GRANTS, &change.row.access);
+    client_row_fill(settings, &change.row);
+    int rc = client_access_fill(settings->grants, LEAT_LOG_GRANTS, &change.row.access);
     if (rc == LEAT_OK)
         rc = logs_create(socket, &change, replicas, timeout_ns, &log, explanation,
                          explanation_bytes);
     if (rc == LEAT_OK)
-        rc = log_await(socket, log, deadline_ns);
+        rc = client_log_await(socket, log, deadline_ns);
     if (rc == LEAT_OK)
         *ret_log = log;
     return rc;
@@ -203,7 +203,7 @@ int leat_log_allow(const char *socket, uint32_t log, const struct leat_grant *gr
 {
     struct leat_catalogue_payload change = {.operation = LEAT_CATALOGUE_ALLOW,
                                             .row = {.log_id = log}};
-    int rc = access_fill(grants, count, &change.row.access);
+    int rc = client_access_fill(grants, count, &change.row.access);
     return rc != LEAT_OK
                ? rc
                : logs_change(socket, &change, LOGS_CHANGE_NS, NULL, explanation, explanation_bytes);
@@ -211,7 +211,7 @@ int leat_log_allow(const char *socket, uint32_t log, const struct leat_grant *gr
 
 /* ---- listing ---- */
 
-static void entry_fill(const struct leat_catalogue_row *row, struct leat_log_entry *entry)
+void client_entry_fill(const struct leat_catalogue_row *row, struct leat_log_entry *entry)
 {
     *entry = (struct leat_log_entry){
         .log = row->log_id,
@@ -240,7 +240,7 @@ static int logs_visit(const char *socket, bool (*visit)(void *, const struct lea
     struct leat_catalogue_row row;
     struct leat_log_entry entry;
     struct leat_control_request request = client_request(LEAT_CONTROL_LOGS, 0);
-    int rc = logs_ask(socket, &request, NULL, CLIENT_ATTACH_NS, &reply);
+    int rc = client_logs_ask(socket, &request, NULL, CLIENT_ATTACH_NS, &reply);
     if (rc != LEAT_OK)
         return rc;
     for (uint64_t i = 0; i < reply.head.position && rc == LEAT_OK; i++) {
@@ -249,11 +249,11 @@ static int logs_visit(const char *socket, bool (*visit)(void *, const struct lea
             rc = LEAT_EPROTO;
         if (rc != LEAT_OK || (row.flags & LEAT_CATALOGUE_DELETED))
             continue;
-        entry_fill(&row, &entry);
+        client_entry_fill(&row, &entry);
         if (!visit(context, &entry))
             break;
     }
-    reply_close(&reply);
+    client_reply_close(&reply);
     return rc;
 }
 
@@ -313,9 +313,9 @@ int leat_logs_sync(const char *socket)
     struct client_reply reply;
     struct leat_control_request request = client_request(LEAT_CONTROL_TAIL, 0);
     request.node_id = LEAT_ACK_DURABLE;
-    int rc = logs_ask(socket, &request, NULL, CLIENT_TAIL_NS, &reply);
+    int rc = client_logs_ask(socket, &request, NULL, CLIENT_TAIL_NS, &reply);
     if (rc == LEAT_OK)
-        reply_close(&reply);
+        client_reply_close(&reply);
     return rc;
 }
 
@@ -335,7 +335,7 @@ int leat_tail(struct leat_client *client, uint32_t log, enum leat_ack level, uin
     int rc = client_ask(client, &request, &reply);
     if (rc != LEAT_OK)
         return rc;
-    reply_close(&reply);
+    client_reply_close(&reply);
     if (ret_position)
         *ret_position = reply.head.position;
     if (ret_offset)

@@ -1,19 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Writes and reads the key and headers of a record (base/keyed.h). A message is encoded straight
- * into the ring, the batch or the transaction. Tests:
- * tests/system/test_topics.py.
+ * Writes and reads the key, headers and marks of a record (base/keyed.h). A message is encoded
+ * straight into the ring, the batch or the transaction. Tests: tests/system/test_topics.py.
  */
 #include <string.h>
 
 #include "base/keyed.h"
 #include "read/reader_private.h"
 
+_Static_assert((int)LEAT_KEYED_NULL == LEAT_ENVELOPE_NULL << 1 &&
+                   (int)LEAT_KEYED_TIMED == LEAT_ENVELOPE_TIMED << 1,
+               "one order of flags");
+
 /* ---- writing ---- */
 
-static bool message_is_plain(const struct leat_message *message)
+static bool message_is_plain(const struct leat_envelope *message)
 {
-    return !message->key && message->key_length == 0 && message->header_count == 0;
+    return !message->key && message->key_length == 0 && message->header_count == 0 &&
+           message->flags == 0;
 }
 
 /* Each length is checked before it is added, so the total cannot wrap. */
@@ -28,15 +32,19 @@ static int measure_field(const void *bytes, size_t length, uint64_t *total_bytes
 }
 
 /* Checks the message and the feature level. */
-static int message_admit(struct leat_client *client, const struct leat_message *message,
+static int message_admit(struct leat_client *client, const struct leat_envelope *message,
                          size_t *ret_bytes)
 {
+    if ((message->flags & ~(uint32_t)(LEAT_ENVELOPE_NULL | LEAT_ENVELOPE_TIMED)) ||
+        ((message->flags & LEAT_ENVELOPE_NULL) && message->value_length > 0))
+        return LEAT_EINVAL;
     if (message->header_count > LEAT_MESSAGE_HEADERS)
         return LEAT_ETOOBIG;
     if (message->header_count > 0 && !message->headers)
         return LEAT_EINVAL;
     uint64_t bytes =
         sizeof(struct leat_keyed_prefix) + message->header_count * sizeof(struct leat_keyed_header);
+    bytes += message->flags & LEAT_ENVELOPE_TIMED ? sizeof(message->create_time_ns) : 0;
     int rc = measure_field(message->key, message->key_length, &bytes);
     if (rc == LEAT_OK)
         rc = measure_field(message->value, message->value_length, &bytes);
@@ -60,11 +68,11 @@ static uint8_t *put(uint8_t *to, const void *bytes, size_t length)
     return to + length;
 }
 
-static void message_encode(const struct leat_message *message, size_t bytes, uint8_t *to)
+static void message_encode(const struct leat_envelope *message, size_t bytes, uint8_t *to)
 {
     const struct leat_keyed_prefix prefix = {
         .value_at = (uint32_t)(bytes - message->value_length),
-        .flags = message->key ? LEAT_KEYED_HAS_KEY : 0,
+        .flags = (uint16_t)((message->key ? LEAT_KEYED_HAS_KEY : 0) | message->flags << 1),
         .header_count = (uint16_t)message->header_count,
         .key_bytes = (uint32_t)message->key_length,
     };
@@ -78,17 +86,21 @@ static void message_encode(const struct leat_message *message, size_t bytes, uin
         to = put(to, header->name, header->name_length);
         to = put(to, header->value, header->value_length);
     }
+    if (message->flags & LEAT_ENVELOPE_TIMED)
+        to = put(to, &message->create_time_ns, sizeof(message->create_time_ns));
     put(to, message->value, message->value_length);
 }
 
-/* A client_starter whose `data` is a struct leat_message. */
+/* A client_starter whose `data` is a struct leat_envelope. */
 static int message_start(struct leat_client *client, uint32_t log, const void *data, size_t unused,
                          const struct client_wish *wish, uint64_t *ret_sequence)
 {
-    const struct leat_message *message = data;
+    const struct leat_envelope *message = data;
     struct client_wish keyed = *wish;
     size_t bytes;
     (void)unused;
+    if (message->size < sizeof(*message))
+        return LEAT_EINVAL;
     if (message_is_plain(message))
         return client_start(client, log, message->value, message->value_length, wish, ret_sequence);
     int rc = message_admit(client, message, &bytes);
@@ -104,48 +116,91 @@ static int message_start(struct leat_client *client, uint32_t log, const void *d
     return rc;
 }
 
+int leat_envelope_start(struct leat_client *client, uint32_t log,
+                        const struct leat_envelope *envelope, enum leat_ack ack,
+                        uint64_t timeout_ns, uint64_t user, uint64_t *ret_sequence)
+{
+    struct client_wish wish = wish_of_one(ack, timeout_ns, user);
+    return message_start(client, log, envelope, 0, &wish, ret_sequence);
+}
+
+int leat_envelope_append(struct leat_client *client, uint32_t log,
+                         const struct leat_envelope *envelope, enum leat_ack ack,
+                         uint64_t timeout_ns, struct leat_result *result)
+{
+    struct client_wish wish = wish_of_one(ack, timeout_ns, 0);
+    return client_run(client, message_start, log, envelope, 0, &wish, result);
+}
+
+int leat_batch_add_envelope(struct leat_client *client, const struct leat_envelope *envelope)
+{
+    size_t bytes;
+    void *to;
+    int rc =
+        envelope->size < sizeof(*envelope) ? LEAT_EINVAL : message_admit(client, envelope, &bytes);
+    if (rc == LEAT_OK)
+        rc = client_batch_reserve(client, bytes, true, &to);
+    if (rc == LEAT_OK)
+        message_encode(envelope, bytes, to);
+    return rc;
+}
+
+int leat_txn_add_envelope(struct leat_client *client, uint32_t log,
+                          const struct leat_envelope *envelope)
+{
+    size_t bytes;
+    void *to;
+    if (envelope->size < sizeof(*envelope))
+        return client_txn_fail(client, log, LEAT_EINVAL);
+    if (message_is_plain(envelope))
+        return leat_txn_add(client, log, envelope->value, envelope->value_length);
+    int rc = message_admit(client, envelope, &bytes);
+    if (rc != LEAT_OK)
+        return client_txn_fail(client, log, rc);
+    rc = client_txn_reserve(client, log, bytes, true, &to);
+    if (rc == LEAT_OK)
+        message_encode(envelope, bytes, to);
+    return rc;
+}
+
+static struct leat_envelope envelope_of(const struct leat_message *message)
+{
+    return (struct leat_envelope){.size = sizeof(struct leat_envelope),
+                                  .key = message->key,
+                                  .key_length = message->key_length,
+                                  .value = message->value,
+                                  .value_length = message->value_length,
+                                  .headers = message->headers,
+                                  .header_count = message->header_count};
+}
+
 int leat_message_start(struct leat_client *client, uint32_t log, const struct leat_message *message,
                        enum leat_ack ack, uint64_t timeout_ns, uint64_t user,
                        uint64_t *ret_sequence)
 {
-    struct client_wish wish = wish_of_one(ack, timeout_ns, user);
-    return message_start(client, log, message, 0, &wish, ret_sequence);
+    const struct leat_envelope envelope = envelope_of(message);
+    return leat_envelope_start(client, log, &envelope, ack, timeout_ns, user, ret_sequence);
 }
 
 int leat_message_append(struct leat_client *client, uint32_t log,
                         const struct leat_message *message, enum leat_ack ack, uint64_t timeout_ns,
                         struct leat_result *result)
 {
-    struct client_wish wish = wish_of_one(ack, timeout_ns, 0);
-    return client_run(client, message_start, log, message, 0, &wish, result);
+    const struct leat_envelope envelope = envelope_of(message);
+    return leat_envelope_append(client, log, &envelope, ack, timeout_ns, result);
 }
 
 int leat_batch_add_message(struct leat_client *client, const struct leat_message *message)
 {
-    size_t bytes;
-    void *to;
-    int rc = message_admit(client, message, &bytes);
-    if (rc == LEAT_OK)
-        rc = client_batch_reserve(client, bytes, true, &to);
-    if (rc == LEAT_OK)
-        message_encode(message, bytes, to);
-    return rc;
+    const struct leat_envelope envelope = envelope_of(message);
+    return leat_batch_add_envelope(client, &envelope);
 }
 
 int leat_txn_add_message(struct leat_client *client, uint32_t log,
                          const struct leat_message *message)
 {
-    size_t bytes;
-    void *to;
-    if (message_is_plain(message))
-        return leat_txn_add(client, log, message->value, message->value_length);
-    int rc = message_admit(client, message, &bytes);
-    if (rc != LEAT_OK)
-        return client_txn_fail(client, log, rc);
-    rc = client_txn_reserve(client, log, bytes, true, &to);
-    if (rc == LEAT_OK)
-        message_encode(message, bytes, to);
-    return rc;
+    const struct leat_envelope envelope = envelope_of(message);
+    return leat_txn_add_envelope(client, log, &envelope);
 }
 
 /* ---- reading ---- */
@@ -187,4 +242,24 @@ int leat_reader_headers(const struct leat_reader *reader, struct leat_header *he
         at += (size_t)lengths.name_bytes + lengths.value_bytes;
     }
     return reader->prefix.header_count;
+}
+
+int leat_reader_envelope(const struct leat_reader *reader, struct leat_envelope *envelope)
+{
+    if (!reader->stored.bytes || envelope->size < sizeof(*envelope))
+        return LEAT_EINVAL;
+    const struct leat_keyed_prefix prefix =
+        reader->is_keyed ? reader->prefix : (struct leat_keyed_prefix){0};
+    const uint8_t *value = (const uint8_t *)reader->stored.bytes + prefix.value_at;
+    *envelope = (struct leat_envelope){
+        .size = envelope->size,
+        .flags = prefix.flags >> 1 & (LEAT_ENVELOPE_NULL | LEAT_ENVELOPE_TIMED),
+        .value = value,
+        .value_length = reader->stored.length_bytes - prefix.value_at,
+        .header_count = prefix.header_count,
+        .create_time_ns = (int64_t)reader->last_given.time_ns};
+    (void)leat_reader_key(reader, &envelope->key, &envelope->key_length);
+    if (prefix.flags & LEAT_KEYED_TIMED)
+        memcpy(&envelope->create_time_ns, value - sizeof(int64_t), sizeof(int64_t));
+    return LEAT_OK;
 }

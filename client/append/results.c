@@ -34,6 +34,7 @@ enum leat_end leat_outcome(int error)
     case LEAT_EFORK:
     case LEAT_EBUDGET: /* no room for a mirror */
     case LEAT_EREMOVED:
+    case LEAT_EREVOKED:
         return LEAT_END_NO;
     default:
         return LEAT_END_UNKNOWN;

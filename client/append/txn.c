@@ -26,7 +26,7 @@ int client_require_level(struct leat_client *client)
         return LEAT_EAGAIN;
     struct leat_control_cluster request = {client_request(LEAT_CONTROL_CLUSTER, 0),
                                            {.operation = LEAT_CLUSTER_UPGRADE}};
-    int rc = client_cluster_ask(client->path, &request, LEVEL_NS, NULL, NULL, 0);
+    int rc = client_cluster_ask(client->path, &request.head, LEVEL_NS, NULL, NULL, 0);
     if (rc == LEAT_OK)
         client->level_attach_count = client->attach_count;
     if (rc == LEAT_EINVAL || rc == LEAT_EPROTO) /* release 0.1.0 calls the request malformed */

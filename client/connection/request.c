@@ -50,7 +50,7 @@ static int send_packet(int descriptor, const void *packet, size_t bytes)
 
 int client_send(int descriptor, const struct leat_control_request *request)
 {
-    return send_packet(descriptor, request, sizeof(*request));
+    return send_packet(descriptor, request, leat_control_bytes(request->kind));
 }
 
 /* Takes the descriptors out of a message; more than expected are closed. */
@@ -137,14 +137,6 @@ int client_exchange(int descriptor, const struct leat_control_request *request,
 {
     int rc = client_send(descriptor, request);
     return rc != LEAT_OK ? rc : reply_await(descriptor, request->kind, ret_reply, text, timeout_ns);
-}
-
-int client_exchange_cluster(int descriptor, const struct leat_control_cluster *request,
-                            struct client_reply *ret_reply, char *text, uint64_t timeout_ns)
-{
-    int rc = send_packet(descriptor, request, sizeof(*request));
-    return rc != LEAT_OK ? rc
-                         : reply_await(descriptor, request->head.kind, ret_reply, text, timeout_ns);
 }
 
 struct leat_control_request client_request(enum leat_control_kind kind, uint32_t log_id)

@@ -555,6 +555,8 @@ int leat_reader_wait(struct leat_reader *reader, uint64_t timeout_ns,
 
 uint64_t leat_reader_offset(const struct leat_reader *reader)
 {
+    if (reader->is_in_image)
+        return reader->image_offset;
     uint64_t offset = next_offset(reader);
     return offset > reader->known.end_offset ? offset : reader->known.end_offset;
 }

@@ -86,6 +86,8 @@ struct leat_reader {
     bool is_keyed;                   /* that frame is */
     struct leat_part stored;         /* the record that the last call gave; bytes NULL: none */
     struct leat_keyed_prefix prefix; /* of `stored`, if is_keyed */
+    bool is_in_image; /* a topic reader gives compacted records in its place, from this offset: */
+    uint64_t image_offset;
 };
 
 /* It stands at the end of a frame of which some records are still to be given. */

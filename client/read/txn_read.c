@@ -42,6 +42,8 @@ int leat_reader_txn(struct leat_reader *reader, struct leat_txn_info *ret_info)
     struct decide_frame found;
     if (client_is_forked(reader->client))
         return LEAT_EFORK;
+    if (reader->is_in_image)
+        return reader->stored.bytes ? 0 : LEAT_EINVAL;
     if (!reader->arena || reader->records.count == 0)
         return LEAT_EINVAL;
     memcpy(&record, reader->buffer, sizeof(record));

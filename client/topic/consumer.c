@@ -9,8 +9,6 @@
 #include <unistd.h>
 
 #include "topic/consumer_private.h"
-#include "read/reader_private.h"
-#include "append/txn_private.h"
 
 #define RETENTION_BYTES (4 * TOPIC_MIB)
 /* Aborted transactions also fill the log. The last record is written again when it is this far from
@@ -24,10 +22,7 @@ struct leat_consumer {
     bool needs_rewind; /* `stored` may not be what the log has */
     struct consumer_stored stored;
     struct consumer_resume resumes[LEAT_TOPIC_PARTITIONS]; /* while its readers are placed */
-    /* Logs that have published all output of the consumer's other instances. */
-    uint32_t settled_logs[LEAT_LOGS_MAX];
-    uint32_t settled_count;
-    struct leat_uuid settled_as; /* the client's identity then */
+    struct topic_outputs outputs;
 };
 
 static int consumer_store(struct leat_consumer *consumer, const struct consumer_places *places,
@@ -40,29 +35,41 @@ static int consumer_store(struct leat_consumer *consumer, const struct consumer_
 
 /* ENOTFOUND: the name is free. EEXISTS: an ordinary log has it. */
 static int consumer_find(const struct leat_topic *topic, const char *name,
-                         struct leat_log_entry *ret_entry)
+                         struct leat_log_entry *ret_entry, struct leat_label_row *ret_label)
 {
+    struct topic_catalogue *catalogue = NULL;
     char log_name[LEAT_LOG_NAME_BYTES];
-    consumer_log_name(topic->name, topic->is_log, name, log_name);
-    int rc = leat_log_find(topic->client->path, log_name, ret_entry);
-    if (rc != LEAT_OK)
-        return rc == LEAT_ENOLOG ? LEAT_ENOTFOUND : rc;
-    return consumer_name_of(ret_entry, topic->name, topic->is_log) ? LEAT_OK : LEAT_EEXISTS;
+    leat_name_consumer(topic->name, topic->is_log, name, log_name);
+    int rc = topic_catalogue_read(topic->client->path, &catalogue);
+    const struct leat_log_entry *entry =
+        rc == LEAT_OK ? topic_catalogue_named(catalogue, log_name) : NULL;
+    if (entry) {
+        *ret_entry = *entry;
+        *ret_label = *topic_label_of(catalogue, entry);
+        rc = ret_label->role == LEAT_LABEL_CONSUMER ? LEAT_OK : LEAT_EEXISTS;
+    }
+    free(catalogue);
+    return rc == LEAT_OK && !entry ? LEAT_ENOTFOUND : rc;
 }
 
 /* The topic's owner may administer the log, to see the lag and to delete the topic. */
 static int consumer_create(const struct leat_topic *topic, const char *name, uint64_t deadline_ns,
                            uint32_t *ret_log, const struct topic_why *why)
 {
-    struct leat_log_entry log = {.segment_bytes = CONSUMER_SEGMENT_BYTES,
-                                 .entry_bytes_max = CONSUMER_ENTRY_BYTES,
+    struct leat_log_entry log = {.segment_bytes = LEAT_CONSUMER_SEGMENT_BYTES,
+                                 .entry_bytes_max = LEAT_CONSUMER_ENTRY_BYTES,
                                  .retention_bytes = RETENTION_BYTES};
-    consumer_log_name(topic->name, topic->is_log, name, log.name);
+    leat_name_consumer(topic->name, topic->is_log, name, log.name);
     if (topic->owner_uid != 0 && topic->owner_uid != geteuid())
         log.grants[0] =
             (struct leat_grant){LEAT_GRANT_USER, topic->owner_uid, LEAT_MAY_READ | LEAT_MAY_ADMIN};
-    return leat_log_create(topic->client->path, &log, topic_time_left(deadline_ns), ret_log,
-                           why->text, why->bytes);
+    if (!topic->has_labels)
+        return leat_log_create(topic->client->path, &log, topic_time_left(deadline_ns), ret_log,
+                               why->text, why->bytes);
+    const struct leat_topic_request request = {
+        .label = {.role = LEAT_LABEL_CONSUMER, .parent = topic->label.uuid}};
+    return client_log_create_labelled(topic->client->path, &log, &request,
+                                      topic_time_left(deadline_ns), ret_log, why->text, why->bytes);
 }
 
 /* A stranger's log could make the consumer skip or repeat records, so it is never used. */
@@ -85,11 +92,11 @@ static int consumer_await_restore(const struct leat_topic *topic, const char *na
     struct topic_catalogue *catalogue = NULL;
     char log_name[LEAT_LOG_NAME_BYTES];
     int rc;
-    consumer_log_name(topic->name, topic->is_log, name, log_name);
+    leat_name_consumer(topic->name, topic->is_log, name, log_name);
     do {
         rc = topic_catalogue_read(topic->client->path, &catalogue);
-        for (size_t i = 0; rc == LEAT_OK && i < catalogue->count; i++) {
-            const struct leat_log_entry *entry = &catalogue->entries[i];
+        for (size_t i = 0; rc == LEAT_OK && i < catalogue->all.count; i++) {
+            const struct leat_log_entry *entry = &catalogue->all.entries[i];
             if (entry->retention_ns != LEAT_RETENTION_RESTORING)
                 continue;
             bool is_needed = strcmp(entry->name, log_name) == 0;
@@ -108,8 +115,16 @@ static int consumer_await_restore(const struct leat_topic *topic, const char *na
 static bool consumer_was_replaced(const struct leat_topic *topic, const char *name, uint32_t log)
 {
     struct leat_log_entry entry;
-    int rc = consumer_find(topic, name, &entry);
+    struct leat_label_row label;
+    int rc = consumer_find(topic, name, &entry, &label);
     return rc == LEAT_ENOTFOUND || (rc == LEAT_OK && entry.log != log);
+}
+
+/* An open topic may have been deleted. It must not discard the offsets of its successor. */
+static int source_check(const struct leat_topic *topic)
+{
+    struct leat_log_label label = {.size = sizeof(label)};
+    return leat_log_label(topic->client->path, topic->log, &label);
 }
 
 struct consumer_log {
@@ -124,25 +139,29 @@ static int consumer_log_get(const struct leat_topic *topic, const char *name, ui
 {
     do {
         struct leat_log_entry entry = {0};
-        int rc = consumer_find(topic, name, &entry);
+        struct leat_label_row label;
+        int rc = consumer_find(topic, name, &entry, &label);
         if (rc == LEAT_EEXISTS)
             return topic_explain(why, rc, "the log '%s' is not a consumer's: choose another name",
                                  entry.name);
         if (rc == LEAT_OK)
             rc = consumer_check_owner(topic, &entry, why);
         if (rc == LEAT_OK)
-            rc = history_is_shared(topic, entry.log, deadline_ns);
+            rc = history_is_shared(topic, entry.log, &label, deadline_ns);
         if (rc == 1) {
+            (void)history_relink(topic, entry.log, &label); /* or the next one compares again */
             got->log = entry.log;
             got->created_ns = entry.created_ns;
             return LEAT_OK;
         }
+        if (rc == 0 && (rc = source_check(topic)) != LEAT_OK)
+            return rc;
         got->is_replacement |= rc == 0;
         if (rc == 0)
             rc = topic_log_delete(topic->client->path, entry.log, why);
         if (rc == LEAT_OK || rc == LEAT_ENOTFOUND)
             rc = consumer_create(topic, name, deadline_ns, &got->log, why);
-        if (rc == LEAT_ENOLOG && consumer_was_replaced(topic, name, entry.log))
+        if (rc == LEAT_ENOLOG && entry.log != 0 && consumer_was_replaced(topic, name, entry.log))
             continue;
         if (rc != LEAT_EEXISTS && rc != LEAT_EAGAIN)
             return rc;
@@ -152,19 +171,11 @@ static int consumer_log_get(const struct leat_topic *topic, const char *name, ui
 
 /* ---- opening ---- */
 
-/* A reader that has not yet reported trimmed records keeps its offset, so that a later one does. */
-static uint64_t reader_offset(const struct leat_consumer *consumer, uint32_t partition)
-{
-    const struct leat_reader *reader = leat_topic_reader_of(consumer->reader, partition);
-    if (reader->pending != LEAT_ETRIMMED)
-        return leat_reader_offset(reader);
-    return reader->value > reader->known.end_offset ? reader->value : reader->known.end_offset;
-}
-
 static bool reader_is_at_stored(const struct leat_consumer *consumer, uint32_t partition)
 {
-    return consumer->reader &&
-           reader_offset(consumer, partition) == consumer->stored.places.offsets[partition];
+    const struct leat_reader *lane =
+        consumer->reader ? leat_topic_reader_of(consumer->reader, partition) : NULL;
+    return lane && history_offset(lane) == consumer->stored.places.offsets[partition];
 }
 
 /* Sets `resumes`. Stores them if an offset goes back, or if the last record is due for renewal.
@@ -240,28 +251,12 @@ static int consumer_begin(struct leat_consumer *consumer, enum leat_from from, u
     return rc == LEAT_OK ? 1 : rc;
 }
 
-static uint64_t resume_first_offset(const struct consumer_resume *resume)
-{
-    return resume->is_unchecked && resume->local_end < resume->offset ? resume->local_end
-                                                                      : resume->offset;
-}
-
-static void reader_resume(const struct leat_consumer *consumer, uint32_t partition)
-{
-    const struct consumer_resume *resume = &consumer->resumes[partition];
-    if (resume->is_unchecked)
-        leat_topic_reader_of(consumer->reader, partition)->known =
-            (struct reader_given){resume->offset, resume->limit_ns};
-}
-
 static int consumer_open_reader(struct leat_consumer *consumer)
 {
-    uint64_t offsets[LEAT_TOPIC_PARTITIONS];
-    for (uint32_t i = 0; i < consumer->topic->count; i++)
-        offsets[i] = resume_first_offset(&consumer->resumes[i]);
-    int rc = topic_reader_open_at(consumer->topic, offsets, &consumer->reader);
+    consumer->reader = topic_reader_new(consumer->topic);
+    int rc = consumer->reader ? LEAT_OK : LEAT_ENOMEM;
     for (uint32_t i = 0; i < consumer->topic->count && rc == LEAT_OK; i++)
-        reader_resume(consumer, i);
+        rc = history_seek(consumer->reader, i, &consumer->resumes[i]);
     return rc;
 }
 
@@ -271,7 +266,7 @@ static int consumer_check(struct leat_topic *topic, const char *name, enum leat_
 {
     struct leat_log_info info;
     int rc;
-    if (!topic_name_is_legal(name, LEAT_CONSUMER_NAME_BYTES, "-_"))
+    if (!leat_name_is_legal(name, LEAT_CONSUMER_NAME_BYTES, "-_"))
         return topic_explain(why, LEAT_EINVAL,
                              "the consumer's name is '%.64s', expected a letter, then letters, "
                              "digits, '-' or '_', at most %u in all",
@@ -316,9 +311,10 @@ int leat_consumer_open(struct leat_topic *topic, const char *name, enum leat_fro
         topic_explain(&why, rc, "the stored offsets were those of a deleted %s: they are discarded",
                       topic->is_log ? "log" : "topic");
     if (rc != LEAT_OK) {
-        free(consumer);
+        leat_consumer_close(consumer);
         return rc;
     }
+    consumer->reader->added_offsets = consumer->stored.places.offsets;
     *ret_consumer = consumer;
     return is_new;
 }
@@ -339,14 +335,15 @@ int leat_consumer_offsets(struct leat_topic *topic, const char *name, uint64_t t
                           uint64_t *ret_offsets)
 {
     struct leat_log_entry entry;
+    struct leat_label_row label;
     struct consumer_stored stored = {0};
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
-    if (!topic_name_is_legal(name, LEAT_CONSUMER_NAME_BYTES, "-_"))
+    if (!leat_name_is_legal(name, LEAT_CONSUMER_NAME_BYTES, "-_"))
         return LEAT_ENOTFOUND;
-    int rc = consumer_find(topic, name, &entry);
+    int rc = consumer_find(topic, name, &entry, &label);
     if (rc != LEAT_OK)
         return rc == LEAT_EEXISTS ? LEAT_ENOTFOUND : rc;
-    rc = history_is_shared(topic, entry.log, deadline_ns);
+    rc = history_is_shared(topic, entry.log, &label, deadline_ns);
     if (rc <= 0)
         return rc == 0 ? LEAT_ENOTFOUND : rc;
     rc = stored_load(topic, entry.log, deadline_ns, &stored);
@@ -366,20 +363,9 @@ int leat_consumer_offsets(struct leat_topic *topic, const char *name, uint64_t t
 /* Returns whether they differ from the stored ones. */
 static bool reader_places(const struct leat_consumer *consumer, struct consumer_places *places)
 {
-    const struct consumer_places *stored = &consumer->stored.places;
     bool have_moved = false;
-    for (uint32_t i = 0; i < consumer->topic->count; i++) {
-        const struct reader_given *last = &leat_topic_reader_of(consumer->reader, i)->last_given;
-        uint64_t offset = places->offsets[i] = reader_offset(consumer, i);
-        if (offset > 0 && offset == last->end_offset)
-            places->stamps[i] = last->time_ns;
-        else if (offset == stored->offsets[i])
-            places->stamps[i] = stored->stamps[i];
-        else
-            places->stamps[i] = history_stamp(consumer->topic, i, offset);
-        have_moved |= offset != stored->offsets[i] || (places->stamps[i] != stored->stamps[i] &&
-                                                       stored->stamps[i] != STAMP_UNKNOWN);
-    }
+    for (uint32_t i = 0; i < consumer->topic->count; i++)
+        have_moved |= history_place(consumer->reader, i, &consumer->stored.places, places);
     return have_moved;
 }
 
@@ -395,38 +381,6 @@ int leat_consumer_commit(struct leat_consumer *consumer, uint64_t timeout_ns)
     return rc;
 }
 
-static bool is_settled(const struct leat_consumer *consumer, uint32_t log)
-{
-    for (uint32_t i = 0; i < consumer->settled_count; i++) {
-        if (consumer->settled_logs[i] == log)
-            return true;
-    }
-    return false;
-}
-
-/* Another instance's transaction may be committed while one of its logs has not yet published it.
- * This client's records could overtake it there. A tail waits for it. */
-static int outputs_settle(struct leat_consumer *consumer, uint64_t deadline_ns)
-{
-    struct leat_client *client = consumer->topic->client;
-    const struct client_txn *txn = client->txn;
-    if (!leat_uuid_equal(&consumer->settled_as, &client->id))
-        consumer->settled_count = 0; /* logs keep the order of one identity only */
-    consumer->settled_as = client->id;
-    for (unsigned i = 0; txn && txn->state == TXN_OPEN && txn->error == LEAT_OK && i < txn->count;
-         i++) {
-        uint32_t log = client->logs[txn->parts[i].place].log_id;
-        if (txn->parts[i].record_count == 0 || is_settled(consumer, log))
-            continue;
-        int rc = topic_log_end(client, log, deadline_ns, NULL, NULL);
-        if (rc != LEAT_OK) /* nothing was sent, so the outcome is "no" */
-            return rc == LEAT_EDEADLINE || rc == LEAT_ECLOSED ? LEAT_EAGAIN : rc;
-        consumer->settled_count %= LEAT_LOGS_MAX;
-        consumer->settled_logs[consumer->settled_count++] = log;
-    }
-    return LEAT_OK;
-}
-
 int leat_consumer_commit_txn(struct leat_consumer *consumer, uint64_t timeout_ns,
                              struct leat_result *result)
 {
@@ -434,7 +388,8 @@ int leat_consumer_commit_txn(struct leat_consumer *consumer, uint64_t timeout_ns
     struct consumer_places places;
     (void)reader_places(consumer, &places);
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
-    int rc = consumer->needs_rewind ? LEAT_EINVAL : outputs_settle(consumer, deadline_ns);
+    int rc = consumer->needs_rewind ? LEAT_EINVAL
+                                    : topic_outputs_settle(&consumer->outputs, client, deadline_ns);
     if (rc == LEAT_OK)
         rc = stored_add(consumer->topic, consumer->log, &consumer->stored, &places);
     if (rc == LEAT_OK) {
@@ -458,16 +413,13 @@ int leat_consumer_rewind(struct leat_consumer *consumer, uint64_t timeout_ns)
     if (rc == LEAT_OK && consumer->stored.version == 0)
         rc = LEAT_ETRIMMED; /* a forced recovery has emptied the log */
     if (consumer->stored.version != version)
-        consumer->settled_count = 0;
+        consumer->outputs.count = 0;
     for (uint32_t i = 0; i < consumer->topic->count && rc == LEAT_OK; i++) {
         if (reader_is_at_stored(consumer, i))
             continue;
         do
-            rc = leat_topic_reader_seek(consumer->reader, i,
-                                        resume_first_offset(&consumer->resumes[i]));
+            rc = history_seek(consumer->reader, i, &consumer->resumes[i]);
         while (topic_retries(consumer->topic->client, rc, deadline_ns));
-        if (rc == LEAT_OK)
-            reader_resume(consumer, i);
     }
     consumer->needs_rewind = rc != LEAT_OK;
     return rc == LEAT_EAGAIN ? LEAT_EDEADLINE : rc;

@@ -5,8 +5,9 @@
  * so the new records are those that are later than the consumer's stamp. In doubt a consumer
  * repeats records. Tests: tests/system/test_consumers.py.
  */
-#include "topic/consumer_private.h"
 #include "include/client/adopt.h"
+#include "read/reader_private.h"
+#include "topic/consumer_private.h"
 
 #define SKEW_NS (1000 * CLIENT_MS) /* between the times of two logs */
 
@@ -137,17 +138,37 @@ static int topic_is_restored(const struct leat_topic *topic, uint64_t deadline_n
     return 0;
 }
 
-int history_is_shared(const struct leat_topic *topic, uint32_t log, uint64_t deadline_ns)
+static bool is_child(const struct leat_topic *topic, const struct leat_label_row *label)
+{
+    return leat_uuid_equal(&label->parent, &topic->label.uuid) &&
+           !(label->flags & LEAT_LABEL_UNPROVEN);
+}
+
+/* CT1: the label decides. Only what is older than the labels needs its records compared. */
+int history_is_shared(const struct leat_topic *topic, uint32_t log,
+                      const struct leat_label_row *label, uint64_t deadline_ns)
 {
     struct consumer_stored stored = {0};
-    if (log > topic->oldest_log)
+    if (is_child(topic, label))
         return 1;
+    if (!((label->flags | topic->label.flags) & LEAT_LABEL_CONVERTED))
+        return 0;
     int rc = stored_load(topic, log, deadline_ns, &stored);
     if (rc == LEAT_ECORRUPT || rc == LEAT_ETRIMMED || (rc == LEAT_OK && stored.version == 0))
         return 0;
     if (rc != LEAT_OK)
         return rc;
     return stored.source_ns == topic->created_ns ? 1 : topic_is_restored(topic, deadline_ns);
+}
+
+int history_relink(const struct leat_topic *topic, uint32_t log, const struct leat_label_row *label)
+{
+    const struct leat_topic_request request = {.operation = LEAT_TOPIC_RELINK,
+                                               .label.parent = topic->label.uuid};
+    if (!topic->has_labels || is_child(topic, label))
+        return LEAT_OK;
+    return client_topic_ask(topic->client->path, &(struct leat_catalogue_row){.log_id = log},
+                            &request, TOPIC_CHANGE_NS, NULL, NULL, 0);
 }
 
 /* The new commit's time cannot stand in for a missing stamp, so such an offset is checked now. */
@@ -171,12 +192,50 @@ static int adopt_once(const struct leat_topic *topic, uint32_t log, uint64_t dea
     return stored_append(topic, log, &stored, &places, topic_time_left(deadline_ns));
 }
 
-int consumer_adopt(const struct leat_topic *topic, uint32_t log, uint64_t timeout_ns)
+int consumer_adopt(const struct leat_topic *topic, uint32_t log, const struct leat_label_row *label,
+                   uint64_t timeout_ns)
 {
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
     int rc;
     do
         rc = adopt_once(topic, log, deadline_ns);
     while (rc == LEAT_ECONDITION && topic_pause(deadline_ns));
+    return rc == LEAT_OK ? history_relink(topic, log, label) : rc;
+}
+
+/* ---- lanes ---- */
+
+int history_seek(struct leat_topic_reader *reader, uint32_t partition,
+                 const struct consumer_resume *resume)
+{
+    bool begins_earlier = resume->is_unchecked && resume->local_end < resume->offset;
+    int rc = leat_topic_reader_seek(reader, partition,
+                                    begins_earlier ? resume->local_end : resume->offset);
+    if (rc == LEAT_OK && resume->is_unchecked)
+        reader->lanes[partition].reader->known =
+            (struct reader_given){resume->offset, resume->limit_ns};
     return rc;
+}
+
+uint64_t history_offset(const struct leat_reader *reader)
+{
+    if (reader->pending != LEAT_ETRIMMED || reader->is_in_image)
+        return leat_reader_offset(reader);
+    return reader->value > reader->known.end_offset ? reader->value : reader->known.end_offset;
+}
+
+bool history_place(const struct leat_topic_reader *reader, uint32_t partition,
+                   const struct consumer_places *stored, struct consumer_places *places)
+{
+    const struct leat_reader *lane = reader->lanes[partition].reader;
+    const uint64_t stored_offset = stored->offsets[partition];
+    const uint64_t stored_stamp = stored->stamps[partition];
+    uint64_t offset = lane ? history_offset(lane) : stored_offset, stamp = stored_stamp;
+    if (lane && offset > 0 && offset == lane->last_given.end_offset)
+        stamp = lane->last_given.time_ns;
+    else if (offset != stored_offset)
+        stamp = history_stamp(reader->topic, partition, offset);
+    places->offsets[partition] = offset;
+    places->stamps[partition] = stamp;
+    return offset != stored_offset || (stamp != stored_stamp && stored_stamp != STAMP_UNKNOWN);
 }

@@ -26,8 +26,16 @@ struct consumer_stored {
     uint64_t behind_bytes; /* from the last record to the log's end */
     uint64_t time_ns;      /* of the last record */
     uint64_t source_ns;    /* the topic's created_ns when it was written; 0: not known */
+    uint32_t count;        /* of its offsets. The topic may have grown before or after it */
     struct consumer_places places;
 };
+
+/* The offsets that a commit holds. Added partitions that it does not know begin at 0 (CG3). */
+static inline uint32_t stored_width(const struct leat_topic *topic,
+                                    const struct consumer_stored *stored)
+{
+    return stored->count > topic->count ? stored->count : topic->count;
+}
 
 /* ---- consumer_stored.c ---- */
 
@@ -61,6 +69,19 @@ int history_resume(const struct leat_topic *topic, const struct consumer_stored 
                    uint32_t partition, bool asks_leader, uint64_t deadline_ns,
                    struct consumer_resume *ret_resume);
 /* Returns 1 if `log` holds offsets into this topic, or 0 if they are of a deleted one. */
-int history_is_shared(const struct leat_topic *topic, uint32_t log, uint64_t deadline_ns);
+int history_is_shared(const struct leat_topic *topic, uint32_t log,
+                      const struct leat_label_row *label, uint64_t deadline_ns);
+/* Makes the topic the parent of the consumer's log, if the cluster stores labels. */
+int history_relink(const struct leat_topic *topic, uint32_t log,
+                   const struct leat_label_row *label);
+/* Opens a lane where the consumer resumes. */
+int history_seek(struct leat_topic_reader *reader, uint32_t partition,
+                 const struct consumer_resume *resume);
+/* The offset behind what a lane has given. It stays below trimmed records until they are reported.
+ */
+uint64_t history_offset(const struct leat_reader *reader);
+/* Writes a lane's offset and its stamp. Returns whether they differ from `stored`. */
+bool history_place(const struct leat_topic_reader *reader, uint32_t partition,
+                   const struct consumer_places *stored, struct consumer_places *places);
 
 #endif

@@ -32,36 +32,39 @@ struct commit {
     size_t first_bytes, line_bytes;
 };
 _Static_assert(sizeof(struct commit) + (56 * COMMIT_RECORDS + 48 + 16 * LEAT_TXN_LOGS) <=
-                   CONSUMER_ENTRY_BYTES,
+                   LEAT_CONSUMER_ENTRY_BYTES,
                "a commit fits a transaction's part");
 
 /* ---- reading ---- */
 
-static int line_parse(const struct leat_record *record, uint32_t count, uint64_t *offsets)
+static int line_parse(const struct leat_record *record, struct consumer_stored *stored)
 {
     char line[LINE_BYTES], *at = line;
     if (record->length >= sizeof(line))
         return LEAT_ECORRUPT;
     memcpy(line, record->data, record->length);
     line[record->length] = 0;
-    for (uint32_t i = 0; i < count; i++) {
-        if (*at < '0' || *at > '9')
+    memset(stored->places.offsets, 0, sizeof(stored->places.offsets));
+    stored->count = 0;
+    do {
+        if (*at < '0' || *at > '9' || stored->count == LEAT_TOPIC_PARTITIONS)
             return LEAT_ECORRUPT;
         errno = 0;
-        offsets[i] = strtoull(at, &at, 10);
-        if (errno != 0 || *at++ != (i + 1 < count ? ' ' : '\n'))
+        stored->places.offsets[stored->count++] = strtoull(at, &at, 10);
+        if (errno != 0)
             return LEAT_ECORRUPT;
-    }
-    return at == line + record->length ? LEAT_OK : LEAT_ECORRUPT;
+    } while (*at++ == ' ');
+    return at[-1] == '\n' && at == line + record->length ? LEAT_OK : LEAT_ECORRUPT;
 }
 
-static bool is_stamps(const struct leat_record *record, uint32_t count)
+static bool is_stamps(const struct leat_record *record)
 {
     struct stamps_head head;
-    if (record->length != sizeof(head) + count * sizeof(uint64_t))
+    if (record->length < sizeof(head))
         return false;
     memcpy(&head, record->data, sizeof(head));
-    return head.magic == STAMPS_MAGIC && head.count == count;
+    return head.magic == STAMPS_MAGIC && head.count <= LEAT_TOPIC_PARTITIONS &&
+           record->length == sizeof(head) + head.count * sizeof(uint64_t);
 }
 
 /* Takes the last line, and the stamps if they directly precede it. The log can end with stamps
@@ -80,11 +83,13 @@ static int records_take(const struct leat_topic *topic, struct leat_reader *read
             return rc;
         if (record.offset >= stored->version)
             return LEAT_EAGAIN; /* later commits have trimmed the wanted one */
-        if (is_stamps(&record, topic->count)) {
+        if (is_stamps(&record)) {
             memcpy(&before.first, record.data, record.length);
             continue;
         }
-        verdict = line_parse(&record, topic->count, stored->places.offsets);
+        verdict = line_parse(&record, stored);
+        if (verdict == LEAT_OK && topic->is_log && stored->count != 1)
+            verdict = LEAT_ECORRUPT;
         stored->behind_bytes = end_pos - record.position;
         stored->time_ns = record.time_ns;
         stored->source_ns = before.first.head.source_ns;
@@ -123,17 +128,21 @@ int stored_load(const struct leat_topic *topic, uint32_t log, uint64_t deadline_
 
 /* ---- writing ---- */
 
-static void commit_format(const struct leat_topic *topic, const struct consumer_places *places,
-                          struct commit *commit)
+/* `places` has the topic's partitions. Those that it does not know yet keep their offsets. */
+static void commit_format(const struct leat_topic *topic, const struct consumer_stored *stored,
+                          const struct consumer_places *places, struct commit *commit)
 {
-    commit->first.head = (struct stamps_head){STAMPS_MAGIC, topic->count, topic->created_ns};
-    memcpy(commit->first.stamps, places->stamps, topic->count * sizeof(uint64_t));
-    commit->first_bytes = sizeof(commit->first.head) + topic->count * sizeof(uint64_t);
+    uint32_t count = stored_width(topic, stored);
+    commit->first.head = (struct stamps_head){STAMPS_MAGIC, count, topic->created_ns};
+    commit->first_bytes = sizeof(commit->first.head) + count * sizeof(uint64_t);
     commit->line_bytes = 0;
-    for (uint32_t i = 0; i < topic->count; i++)
-        commit->line_bytes += (size_t)snprintf(
-            commit->line + commit->line_bytes, LINE_BYTES - commit->line_bytes, "%" PRIu64 "%c",
-            places->offsets[i], i + 1 < topic->count ? ' ' : '\n');
+    for (uint32_t i = 0; i < count; i++) {
+        const struct consumer_places *from = i < topic->count ? places : &stored->places;
+        commit->first.stamps[i] = from->stamps[i];
+        commit->line_bytes +=
+            (size_t)snprintf(commit->line + commit->line_bytes, LINE_BYTES - commit->line_bytes,
+                             "%" PRIu64 "%c", from->offsets[i], i + 1 < count ? ' ' : '\n');
+    }
 }
 
 /* A client_starter whose data is a struct commit. */
@@ -160,6 +169,7 @@ void stored_advance(const struct leat_topic *topic, struct consumer_stored *stor
 {
     memmove(stored->places.offsets, places->offsets, topic->count * sizeof(uint64_t));
     memmove(stored->places.stamps, places->stamps, topic->count * sizeof(uint64_t));
+    stored->count = stored_width(topic, stored);
     stored->version += COMMIT_RECORDS;
     stored->behind_bytes = 0;
     stored->source_ns = topic->created_ns;
@@ -172,7 +182,7 @@ int stored_append(const struct leat_topic *topic, uint32_t log, struct consumer_
     struct leat_result result;
     const struct client_wish wish = {
         .condition = stored->version, .ack = LEAT_ACK_DURABLE, .timeout_ns = timeout_ns};
-    commit_format(topic, places, &commit);
+    commit_format(topic, stored, places, &commit);
     int rc = client_run(topic->client, commit_start, log, &commit,
                         commit.first_bytes + commit.line_bytes, &wish, &result);
     if (leat_outcome(rc) != LEAT_END_OK)
@@ -185,7 +195,7 @@ int stored_add(const struct leat_topic *topic, uint32_t log, const struct consum
                const struct consumer_places *places)
 {
     struct commit commit;
-    commit_format(topic, places, &commit);
+    commit_format(topic, stored, places, &commit);
     int rc = leat_txn_expect(topic->client, log, stored->version);
     if (rc == LEAT_OK)
         rc = leat_txn_add(topic->client, log, &commit.first, commit.first_bytes);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * An open topic: its partitions' logs, the partition of a message, and offsets within a partition.
- * It belongs to its client's thread. Tests: tests/system/test_topics.py.
+ * An open topic: its partitions' logs, and the partition of a message. It
+ * belongs to its client's thread. Tests: tests/system/test_topics.py.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,45 +10,63 @@
 #include "topic/topic_private.h"
 
 #define STICKY_BYTES        (16u << 10)
-#define STICKY_RECORD_BYTES 8u /* so that empty messages move on too */
+#define STICKY_RECORD_BYTES 8u                /* so that empty messages move on too */
+#define LEADERS_NS          (200 * CLIENT_MS) /* that a refresh waits for added partitions */
 
 /* ---- opening ---- */
 
-static int topic_make(struct leat_client *client, const char *name,
-                      const struct leat_log_entry *oldest,
-                      const struct leat_log_entry *const *parts, uint32_t count,
-                      struct leat_topic **ret_topic)
+static struct leat_topic *topic_new(struct leat_client *client,
+                                    const struct topic_catalogue *catalogue,
+                                    const struct leat_log_entry *log, const char *name)
 {
-    struct leat_uuid random;
-    struct leat_topic *topic = calloc(1, sizeof(*topic) + count * sizeof(topic->logs[0]));
+    struct leat_topic *topic = calloc(1, sizeof(*topic));
     if (!topic)
-        return LEAT_ENOMEM;
+        return NULL;
     topic->client = client;
     (void)snprintf(topic->name, sizeof(topic->name), "%s", name);
-    topic->owner_uid = parts[0]->owner_uid;
-    topic->count = count;
-    for (uint32_t i = 0; i < count; i++) {
-        topic->logs[i] = parts[i]->log;
-        oldest = parts[i]->log < oldest->log ? parts[i] : oldest;
+    topic->has_labels = catalogue->all.has_labels;
+    topic->log = topic->oldest_log = log->log;
+    topic->label = *topic_label_of(catalogue, log);
+    topic->owner_uid = log->owner_uid;
+    topic->created_ns = log->created_ns;
+    return topic;
+}
+
+/* Takes those of the selected topic's partitions that it does not have yet. */
+static void topic_extend(struct leat_topic *topic, const struct topic_catalogue *catalogue)
+{
+    for (; topic->count < catalogue->partitions; topic->count++) {
+        const struct leat_log_entry *part = catalogue->parts[topic->count];
+        const struct leat_log_entry *image = catalogue->images[topic->count];
+        topic->logs[topic->count] = part->log;
+        topic->images[topic->count] = image ? image->log : 0;
+        topic->uuids[topic->count] = topic_label_of(catalogue, part)->uuid;
+        if (part->log < topic->oldest_log) {
+            topic->oldest_log = part->log;
+            topic->created_ns = part->created_ns;
+        }
     }
-    topic->oldest_log = oldest->log;
-    topic->created_ns = oldest->created_ns;
-    if (leat_uuid_random(&random) == LEAT_OK) /* short-lived writers spread too */
-        topic->sticky = leat_key_partition(&random, sizeof(random), count);
-    *ret_topic = topic;
-    return LEAT_OK;
 }
 
 int leat_topic_open(struct leat_client *client, const char *name, struct leat_topic **ret_topic)
 {
     struct topic_catalogue *catalogue = NULL;
+    struct leat_topic *topic = NULL;
+    struct leat_uuid random;
     if (client_is_forked(client))
         return LEAT_EFORK;
     int rc = topic_catalogue_find(client->path, name, &catalogue);
-    if (rc == LEAT_OK)
-        rc = catalogue->missing > 0 ? LEAT_ENOLOG
-                                    : topic_make(client, name, catalogue->marker, catalogue->parts,
-                                                 catalogue->partitions, ret_topic);
+    if (rc == LEAT_OK && catalogue->missing > 0)
+        rc = LEAT_ENOLOG;
+    if (rc == LEAT_OK &&
+        !(topic = topic_new(client, catalogue, catalogue->marker, catalogue->stem)))
+        rc = LEAT_ENOMEM;
+    if (rc == LEAT_OK) {
+        topic_extend(topic, catalogue);
+        if (leat_uuid_random(&random) == LEAT_OK) /* short-lived writers spread too */
+            topic->sticky = leat_key_partition(&random, sizeof(random), topic->count);
+        *ret_topic = topic;
+    }
     free(catalogue);
     return rc;
 }
@@ -56,16 +74,64 @@ int leat_topic_open(struct leat_client *client, const char *name, struct leat_to
 int leat_topic_open_log(struct leat_client *client, uint32_t log, struct leat_topic **ret_topic)
 {
     struct topic_catalogue *catalogue = NULL;
-    const struct leat_log_entry *entry = NULL;
+    struct leat_topic *topic = NULL;
     if (client_is_forked(client))
         return LEAT_EFORK;
     int rc = topic_catalogue_read(client->path, &catalogue);
-    for (size_t i = 0; rc == LEAT_OK && log != 0 && i < catalogue->count; i++)
-        entry = catalogue->entries[i].log == log ? &catalogue->entries[i] : entry;
-    if (rc == LEAT_OK)
-        rc = entry ? topic_make(client, entry->name, entry, &entry, 1, ret_topic) : LEAT_ENOLOG;
-    if (rc == LEAT_OK)
-        (*ret_topic)->is_log = true;
+    uint32_t row = rc == LEAT_OK ? client_catalogue_row(&catalogue->all, log) : LEAT_NO_ROW;
+    if (rc == LEAT_OK && (log == 0 || row == LEAT_NO_ROW))
+        rc = LEAT_ENOLOG;
+    if (rc == LEAT_OK) {
+        const struct leat_log_entry *entry = &catalogue->all.entries[row];
+        topic = topic_new(client, catalogue, entry, entry->name);
+    }
+    free(catalogue);
+    if (!topic)
+        return rc == LEAT_OK ? LEAT_ENOMEM : rc;
+    topic->is_log = true;
+    topic->logs[topic->count++] = log;
+    *ret_topic = topic;
+    return LEAT_OK;
+}
+
+int topic_catalogue_of(const struct leat_topic *topic, struct topic_catalogue **catalogue)
+{
+    int rc = topic_catalogue_read(topic->client->path, catalogue);
+    if (rc != LEAT_OK)
+        return rc;
+    uint32_t row = client_catalogue_row(&(*catalogue)->all, topic->log);
+    return row != LEAT_NO_ROW && topic_select_row(*catalogue, row) ? LEAT_OK : LEAT_ENOLOG;
+}
+
+static bool added_have_leaders(const struct leat_topic *topic,
+                               const struct topic_catalogue *catalogue)
+{
+    uint64_t deadline_ns = client_now_ns() + LEADERS_NS;
+    for (uint32_t i = topic->count; i < catalogue->partitions; i++) {
+        if (client_log_await(topic->client->path, catalogue->parts[i]->log, deadline_ns) != LEAT_OK)
+            return false;
+    }
+    return true;
+}
+
+int leat_topic_refresh(struct leat_topic *topic)
+{
+    const struct leat_control_request request = client_request(LEAT_CONTROL_PARTITIONS, topic->log);
+    struct topic_catalogue *catalogue = NULL;
+    struct client_reply reply;
+    if (client_is_forked(topic->client))
+        return LEAT_EFORK;
+    int rc = client_logs_ask(topic->client->path, &request, NULL, CLIENT_REQUEST_NS, &reply);
+    if (rc != LEAT_OK)
+        return rc == LEAT_EINVAL ? 0 : rc; /* a node that does not know the request grows nothing */
+    client_reply_close(&reply);
+    if (topic->is_log || reply.head.position <= topic->count)
+        return 0;
+    rc = topic_catalogue_of(topic, &catalogue);
+    if (rc == LEAT_OK && catalogue->missing == 0 && added_have_leaders(topic, catalogue)) {
+        topic_extend(topic, catalogue);
+        rc = 1;
+    }
     free(catalogue);
     return rc;
 }
@@ -87,30 +153,9 @@ uint32_t leat_topic_log(const struct leat_topic *topic, uint32_t partition)
 
 /* ---- routing ---- */
 
-/* MurmurHash2 with Kafka's seed. */
-static uint32_t murmur2(const uint8_t *bytes, size_t length)
-{
-    const uint32_t multiplier = 0x5bd1e995;
-    uint32_t hash = 0x9747b28c ^ (uint32_t)length;
-    for (; length >= 4; bytes += 4, length -= 4) {
-        uint32_t word;
-        memcpy(&word, bytes, sizeof(word)); /* little-endian, like all of Leat's formats */
-        word *= multiplier;
-        word ^= word >> 24;
-        hash = hash * multiplier ^ word * multiplier;
-    }
-    if (length > 0) {
-        uint32_t rest = 0;
-        memcpy(&rest, bytes, length);
-        hash = (hash ^ rest) * multiplier;
-    }
-    hash = (hash ^ hash >> 13) * multiplier;
-    return hash ^ hash >> 15;
-}
-
 uint32_t leat_key_partition(const void *key, size_t length, uint32_t partitions)
 {
-    return partitions > 0 ? (murmur2(key, length) & 0x7fffffff) % partitions : 0;
+    return partitions > 0 ? (leat_murmur2(key, length) & 0x7fffffff) % partitions : 0;
 }
 
 /* If no partition has a leader, it stays where it was. */
@@ -137,7 +182,7 @@ uint32_t leat_topic_route(struct leat_topic *topic, const struct leat_message *m
     return topic->logs[topic->sticky];
 }
 
-/* ---- offsets ---- */
+/* ---- waiting ---- */
 
 bool topic_retries(struct leat_client *client, int error, uint64_t deadline_ns)
 {
@@ -156,45 +201,4 @@ int topic_log_end(struct leat_client *client, uint32_t log, uint64_t deadline_ns
         rc = leat_tail(client, log, LEAT_ACK_DURABLE, ret_position, ret_offset);
     while (topic_retries(client, rc, deadline_ns));
     return rc == LEAT_EAGAIN || rc == LEAT_ENOLEADER ? LEAT_EDEADLINE : rc;
-}
-
-static int offset_search(struct leat_client *client, uint32_t log, enum leat_from from,
-                         uint64_t value, uint64_t *ret_offset)
-{
-    struct leat_reader *reader;
-    struct leat_record record;
-    int rc = leat_reader_open(client, log, from, value, LEAT_ACK_DURABLE, &reader);
-    if (rc != LEAT_OK)
-        return rc;
-    do
-        rc = leat_reader_next(reader, &record);
-    while (rc == LEAT_ETRIMMED);
-    if (rc == LEAT_OK || rc == LEAT_EAGAIN)
-        *ret_offset = rc == LEAT_OK ? record.offset : leat_reader_offset(reader);
-    leat_reader_close(reader);
-    return rc == LEAT_EAGAIN ? LEAT_OK : rc;
-}
-
-int leat_topic_offset(struct leat_topic *topic, uint32_t partition, enum leat_from from,
-                      uint64_t value, uint64_t timeout_ns, uint64_t *ret_offset)
-{
-    uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
-    int rc = LEAT_OK;
-    if (partition >= topic->count)
-        return LEAT_EINVAL;
-    uint32_t log = topic->logs[partition];
-    if (from == LEAT_FROM_OFFSET) {
-        *ret_offset = value;
-        return LEAT_OK;
-    }
-    if (from == LEAT_FROM_END)
-        return topic_log_end(topic->client, log, deadline_ns, NULL, ret_offset);
-    if (from == LEAT_FROM_TIME) /* a copy that lags would give its own end */
-        rc = topic_log_end(topic->client, log, deadline_ns, NULL, NULL);
-    if (rc != LEAT_OK)
-        return rc;
-    do
-        rc = offset_search(topic->client, log, from, value, ret_offset);
-    while (topic_retries(topic->client, rc, deadline_ns));
-    return rc == LEAT_EAGAIN || rc == LEAT_EVERIFYING ? LEAT_EDEADLINE : rc;
 }

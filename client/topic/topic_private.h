@@ -1,59 +1,67 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Topics and consumers are ordinary logs with special names. Nodes know nothing of them.
+ * A topic's logs are related by their labels (base/label.h, docs/internals/topics.md). Below
+ * feature level 4 the labels follow from the logs' names.
  *
- *   NAME.topic-N   the marker: an empty log that claims NAME for a topic of N partitions
- *   NAME.0, ...    the partitions
- *   NAME.tc.C      the offsets of the topic's consumer C; LOG.lc.C for a consumer of a plain log
+ *   topic_names.c    finds a topic in a copy of the catalogue
+ *   topic_list.c     describes topics and consumers
+ *   topic_admin.c    creates, changes and deletes a topic
+ *   topic_by_logs.c  the same below feature level 4, one log at a time
+ *   topic.c          an open topic: routes messages
+ *   topic_offset.c   what a start means in a partition
+ *   topic_reader.c   follows all partitions
+ *   topic_lane.c     follows one, and its image
+ *   image_read.c     reads an image (client/image.h)
+ *   consumer.c       named consumers (consumer_private.h)
  *
- * Of several markers for one name, the one with the lowest id counts. A partition counts only if it
- * has the marker's owner. The catalogue alone therefore defines a topic, and no log has to be
- * available. A consumer that is older than its topic may be a deleted topic's: its records tell.
- *
- *   topic_names.c   finds topics and consumers in a copy of the catalogue
- *   topic_admin.c   creates, changes and deletes a topic
- *   topic.c         an open topic: routes messages, resolves offsets
- *   topic_reader.c  follows all partitions
- *   consumer.c      named consumers (consumer_private.h)
- *
- * Tests: tests/system/test_topics.py.
+ * Tests: tests/system/test_topics.py, test_topic_rows.py.
  */
 #ifndef LEAT_CLIENT_TOPIC_PRIVATE_H
 #define LEAT_CLIENT_TOPIC_PRIVATE_H
 
-#include "client_private.h"
+#include "admin/logs_private.h"
+#include "include/client/catalogue.h"
 #include "include/client/topic_names.h"
 
-#define TOPIC_MIB ((uint64_t)1 << 20)
-
-/* These sizes tell a consumer's log from an ordinary one with a similar name. */
-#define CONSUMER_SEGMENT_BYTES TOPIC_MIB
-#define CONSUMER_ENTRY_BYTES   (16u << 10)
+#define TOPIC_MIB       ((uint64_t)1 << 20)
+#define TOPIC_CHANGE_NS (12000 * CLIENT_MS) /* the node gives up after ten seconds */
 
 struct leat_topic {
     struct leat_client *client;
-    char name[LEAT_LOG_NAME_BYTES];
-    bool is_log; /* from leat_topic_open_log */
+    char name[LEAT_LOG_NAME_BYTES]; /* the stem, or the log's name */
+    bool is_log;                    /* from leat_topic_open_log */
+    bool has_labels;                /* the cluster stores them */
+    uint32_t log;                   /* the marker, or the log */
+    struct leat_label_row label;    /* of that log */
     uint32_t owner_uid;
     uint32_t oldest_log;   /* of its marker and partitions */
     uint64_t created_ns;   /* of that log */
     uint32_t sticky;       /* the partition for messages without a key */
     uint64_t sticky_bytes; /* that it may still take */
     uint32_t count;
-    uint32_t logs[];
+    uint32_t logs[LEAT_TOPIC_PARTITIONS];
+    uint32_t images[LEAT_TOPIC_PARTITIONS]; /* 0: the topic is not compacted */
+    struct leat_uuid uuids[LEAT_TOPIC_PARTITIONS];
 };
 
 /* ---- topic_names.c ---- */
 
 struct topic_catalogue {
-    size_t count;
-    struct leat_log_entry entries[LEAT_LOGS_MAX]; /* in order of id */
+    struct client_catalogue all;
 
-    /* Set by topic_select(). They point into `entries`. */
+    /* Set by topic_select(). They point into `all`. */
     const struct leat_log_entry *marker;                       /* NULL: there is no such topic */
     const struct leat_log_entry *parts[LEAT_TOPIC_PARTITIONS]; /* NULL: missing */
+    const struct leat_log_entry *images[LEAT_TOPIC_PARTITIONS];
     uint32_t partitions, missing;
+    char stem[LEAT_LOG_NAME_BYTES];
 };
+
+static inline const struct leat_label_row *topic_label_of(const struct topic_catalogue *catalogue,
+                                                          const struct leat_log_entry *entry)
+{
+    return &catalogue->all.labels[entry - catalogue->all.entries];
+}
 
 /* Reads into *catalogue, which is allocated if it is NULL. The caller frees it, also on an error.
  */
@@ -61,15 +69,14 @@ int topic_catalogue_read(const char *socket, struct topic_catalogue **catalogue)
 /* The same, and topic_select(). Before it reports a topic as incomplete or as absent (ENOTFOUND),
  * it lets the node catch up with the cluster. */
 int topic_catalogue_find(const char *socket, const char *name, struct topic_catalogue **catalogue);
-/* False: there is no such topic. */
+/* By its name or its stem. False: there is no such topic. */
 bool topic_select(struct topic_catalogue *catalogue, const char *name);
+/* By the row of its marker. False: that row is not a topic's. */
+bool topic_select_row(struct topic_catalogue *catalogue, uint32_t row);
+/* The selected topic's full name. */
+const char *topic_selected_name(const struct topic_catalogue *catalogue);
 const struct leat_log_entry *topic_catalogue_named(const struct topic_catalogue *catalogue,
                                                    const char *name);
-
-/* A letter, then letters, digits and the characters of `others`. */
-bool topic_name_is_legal(const char *name, size_t bytes_max, const char *others);
-
-/* ---- topic_admin.c ---- */
 
 struct topic_why {
     char *text; /* may be NULL */
@@ -79,8 +86,6 @@ struct topic_why {
 /* Writes the explanation and returns `error`. */
 int topic_explain(const struct topic_why *why, int error, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* leat_log_delete, repeated while the node is busy. A log that is gone already is no error. */
-int topic_log_delete(const char *socket, uint32_t log, const struct topic_why *why);
 /* Sleeps between two requests about the catalogue. False: the deadline has passed. */
 bool topic_pause(uint64_t deadline_ns);
 
@@ -90,8 +95,38 @@ static inline uint64_t topic_time_left(uint64_t deadline_ns)
     return now_ns < deadline_ns ? deadline_ns - now_ns : 0;
 }
 
+/* ---- topic_list.c ---- */
+
+/* Describes the selected topic. */
+void topic_info_fill(const struct topic_catalogue *catalogue, struct leat_topic_info *info);
+
+/* ---- topic_admin.c ---- */
+
+/* Raises the feature level to 4 for `what`, such as "groups". Errors: EPERM, EVERSION, and those of
+ * leat_cluster_upgrade. */
+int topic_require_labels(const char *socket, const char *what, const struct topic_why *why);
+
+/* ---- topic_by_logs.c ---- */
+
+/* leat_log_delete, repeated while the node is busy. A log that is gone already is no error. */
+int topic_log_delete(const char *socket, uint32_t log, const struct topic_why *why);
+/* `settings` has the stem, and the sizes of a partition. Also completes a topic. */
+int topic_create_by_logs(const char *socket, const struct leat_log_entry *settings,
+                         uint32_t partitions, uint32_t replicas, uint64_t deadline_ns,
+                         const struct topic_why *why);
+/* These three change the selected topic. */
+int topic_delete_by_logs(const char *socket, const struct topic_catalogue *catalogue,
+                         const struct topic_why *why);
+int topic_configure_by_logs(const char *socket, const struct topic_catalogue *catalogue,
+                            const struct leat_log_entry *retention, const struct topic_why *why);
+int topic_allow_by_logs(const char *socket, const struct topic_catalogue *catalogue,
+                        const struct leat_grant *grants, unsigned count,
+                        const struct topic_why *why);
+
 /* ---- topic.c ---- */
 
+/* Reads the catalogue, and selects this open topic in it. Errors: ENOLOG, and as leat_logs. */
+int topic_catalogue_of(const struct leat_topic *topic, struct topic_catalogue **catalogue);
 /* leat_tail at the durable level, repeated until the deadline. */
 int topic_log_end(struct leat_client *client, uint32_t log, uint64_t deadline_ns,
                   uint64_t *ret_position, uint64_t *ret_offset);
@@ -99,10 +134,57 @@ int topic_log_end(struct leat_client *client, uint32_t log, uint64_t deadline_ns
  */
 bool topic_retries(struct leat_client *client, int error, uint64_t deadline_ns);
 
+/* ---- topic_lane.c ---- */
+
+/* All zeros: the partition is not read. */
+struct topic_lane {
+    struct leat_reader *reader;
+    bool is_paused;
+    /* Of a compacted topic: */
+    uint32_t image_log;
+    const struct leat_uuid *partition;
+    uint64_t log_start;         /* the oldest record of the partition when it was found trimmed */
+    uint64_t trimmed_manifest;  /* 1 + the offset of the last one whose image was found trimmed */
+    struct image_cursor *image; /* NULL: the image is not open */
+};
+
+/* Errors: as leat_reader_open; the lane is then unchanged. */
+int topic_lane_open(struct topic_lane *lane, const struct leat_topic *topic, uint32_t partition,
+                    enum leat_from from, uint64_t value, enum leat_ack level);
+void topic_lane_close(struct topic_lane *lane);
+/* leat_reader_next of a compacted partition. */
+int topic_lane_next(struct topic_lane *lane, struct leat_record *ret_record);
+
 /* ---- topic_reader.c ---- */
 
-/* A durable reader that begins at `offsets`. */
-int topic_reader_open_at(struct leat_topic *topic, const uint64_t *offsets,
-                         struct leat_topic_reader **ret_reader);
+struct leat_topic_reader {
+    struct leat_topic *topic;
+    enum leat_ack level;
+    const uint64_t *added_offsets; /* where it opens added partitions; NULL: a group does that */
+    uint64_t follows;              /* leat_ring_log_bit() of the partitions that were ever open */
+    uint32_t count;      /* of lanes; below the topic's until the added partitions are open */
+    uint32_t turn;       /* the partition that is read */
+    uint32_t turn_given; /* its records in this turn */
+    struct topic_lane lanes[LEAT_TOPIC_PARTITIONS];
+};
+
+/* A durable reader without open lanes. NULL: no memory. */
+struct leat_topic_reader *topic_reader_new(struct leat_topic *topic);
+/* Sleeps until a lane or a log in `also_follows` may have news. */
+void topic_reader_await(struct leat_topic_reader *reader, struct client_pace *pace,
+                        uint64_t also_follows, uint64_t until_ns);
+
+/* ---- outputs.c ---- */
+
+/* The logs that have published all output of those who read the same partitions before. */
+struct topic_outputs {
+    uint32_t logs[LEAT_LOGS_MAX];
+    uint32_t count;
+    struct leat_uuid identity; /* the client's then */
+};
+
+/* Call it before the open transaction is committed. After an error the outcome is "no". */
+int topic_outputs_settle(struct topic_outputs *outputs, struct leat_client *client,
+                         uint64_t deadline_ns);
 
 #endif

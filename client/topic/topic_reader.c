@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Follows all partitions of a topic, with one reader for each. The partitions take turns, so a busy
+ * Follows the partitions of a topic, with one lane for each. The partitions take turns, so a busy
  * or failing one starves no other. Tests: tests/system/test_topics.py.
  */
 #include <stdlib.h>
@@ -9,91 +9,112 @@
 #include "topic/topic_private.h"
 
 #define TURN_RECORDS 64u
+#define SEARCH_NS    (10000 * CLIENT_MS) /* for a time in the image of one partition */
 
-struct leat_topic_reader {
-    const struct leat_topic *topic;
-    enum leat_ack level;
-    uint64_t follows;    /* leat_ring_log_bit() of all partitions */
-    uint32_t turn;       /* the partition that is read */
-    uint32_t turn_given; /* its records in this turn */
-    struct leat_reader *readers[];
-};
-
-/* `offsets` replaces `value` unless it is NULL. */
-static int readers_open(struct leat_topic *topic, enum leat_from from, uint64_t value,
-                        const uint64_t *offsets, enum leat_ack level,
-                        struct leat_topic_reader **ret_reader)
+static int lane_open(struct leat_topic_reader *reader, uint32_t partition, enum leat_from from,
+                     uint64_t value)
 {
-    struct leat_topic_reader *reader =
-        calloc(1, sizeof(*reader) + topic->count * sizeof(struct leat_reader *));
-    if (!reader)
-        return LEAT_ENOMEM;
-    reader->topic = topic;
-    reader->level = level;
-    for (uint32_t i = 0; i < topic->count; i++) {
-        int rc = leat_reader_open(topic->client, topic->logs[i], from, offsets ? offsets[i] : value,
-                                  level, &reader->readers[i]);
-        if (rc != LEAT_OK) {
-            leat_topic_reader_close(reader);
-            return rc;
-        }
-        reader->follows |= leat_ring_log_bit(topic->logs[i]);
+    struct leat_topic *topic = reader->topic;
+    int rc = LEAT_OK;
+    if (from == LEAT_FROM_TIME && topic->images[partition] != 0) {
+        rc = leat_topic_offset(topic, partition, from, value, SEARCH_NS, &value);
+        from = LEAT_FROM_OFFSET;
     }
-    *ret_reader = reader;
-    return LEAT_OK;
+    if (rc == LEAT_OK)
+        rc = topic_lane_open(&reader->lanes[partition], topic, partition, from, value,
+                             reader->level);
+    if (rc == LEAT_OK)
+        reader->follows |= leat_ring_log_bit(topic->logs[partition]);
+    return rc == LEAT_EDEADLINE ? LEAT_EAGAIN : rc;
+}
+
+struct leat_topic_reader *topic_reader_new(struct leat_topic *topic)
+{
+    struct leat_topic_reader *reader = calloc(1, sizeof(*reader));
+    if (!reader)
+        return NULL;
+    reader->topic = topic;
+    reader->level = LEAT_ACK_DURABLE;
+    reader->count = topic->count;
+    return reader;
 }
 
 int leat_topic_reader_open(struct leat_topic *topic, enum leat_from from, uint64_t value,
                            enum leat_ack level, struct leat_topic_reader **ret_reader)
 {
-    return readers_open(topic, from, value, NULL, level, ret_reader);
-}
-
-int topic_reader_open_at(struct leat_topic *topic, const uint64_t *offsets,
-                         struct leat_topic_reader **ret_reader)
-{
-    return readers_open(topic, LEAT_FROM_OFFSET, 0, offsets, LEAT_ACK_DURABLE, ret_reader);
+    static const uint64_t beginnings[LEAT_TOPIC_PARTITIONS];
+    struct leat_topic_reader *reader = topic_reader_new(topic);
+    if (!reader)
+        return LEAT_ENOMEM;
+    reader->level = level;
+    reader->added_offsets = beginnings;
+    for (uint32_t i = 0; i < topic->count; i++) {
+        int rc = lane_open(reader, i, from, value);
+        if (rc != LEAT_OK) {
+            leat_topic_reader_close(reader);
+            return rc;
+        }
+    }
+    *ret_reader = reader;
+    return LEAT_OK;
 }
 
 void leat_topic_reader_close(struct leat_topic_reader *reader)
 {
     for (uint32_t i = 0; reader && i < reader->topic->count; i++)
-        leat_reader_close(reader->readers[i]);
+        topic_lane_close(&reader->lanes[i]);
     free(reader);
 }
 
 struct leat_reader *leat_topic_reader_of(const struct leat_topic_reader *reader, uint32_t partition)
 {
-    return partition < reader->topic->count ? reader->readers[partition] : NULL;
+    return partition < reader->topic->count ? reader->lanes[partition].reader : NULL;
 }
 
 int leat_topic_reader_seek(struct leat_topic_reader *reader, uint32_t partition, uint64_t offset)
 {
-    const struct leat_topic *topic = reader->topic;
-    struct leat_reader *moved;
-    if (partition >= topic->count)
-        return LEAT_EINVAL;
-    int rc = leat_reader_open(topic->client, topic->logs[partition], LEAT_FROM_OFFSET, offset,
-                              reader->level, &moved);
-    if (rc != LEAT_OK)
-        return rc;
-    leat_reader_close(reader->readers[partition]);
-    reader->readers[partition] = moved;
-    return LEAT_OK;
+    return partition < reader->topic->count ? lane_open(reader, partition, LEAT_FROM_OFFSET, offset)
+                                            : LEAT_EINVAL;
+}
+
+/* CG3: added partitions are read from their beginning, or from what a consumer has stored. */
+static int lanes_add(struct leat_topic_reader *reader, uint32_t *partition)
+{
+    for (; reader->count < reader->topic->count; reader->count++) {
+        int rc = !reader->added_offsets || reader->lanes[reader->count].reader
+                     ? LEAT_OK
+                     : lane_open(reader, reader->count, LEAT_FROM_OFFSET,
+                                 reader->added_offsets[reader->count]);
+        if (rc != LEAT_OK) {
+            *partition = reader->count;
+            return rc == LEAT_EAGAIN ? LEAT_ENONODE : rc;
+        }
+    }
+    return LEAT_EAGAIN;
+}
+
+static int lane_next(struct topic_lane *lane, struct leat_record *ret_record)
+{
+    if (!lane->reader || lane->is_paused)
+        return LEAT_EAGAIN;
+    return lane->image_log != 0 ? topic_lane_next(lane, ret_record)
+                                : leat_reader_next(lane->reader, ret_record);
 }
 
 int leat_topic_reader_next(struct leat_topic_reader *reader, struct leat_record *ret_record,
                            uint32_t *partition)
 {
     uint32_t unused;
-    int later = LEAT_EAGAIN;
     partition = partition ? partition : &unused;
     *partition = reader->turn;
-    for (uint32_t i = 0; i < reader->topic->count; i++) {
+    int later = lanes_add(reader, partition);
+    if (later != LEAT_EAGAIN && later != LEAT_ENONODE)
+        return later;
+    for (uint32_t i = 0; i < reader->count; i++) {
         uint32_t turn = reader->turn;
-        int rc = leat_reader_next(reader->readers[turn], ret_record);
+        int rc = lane_next(&reader->lanes[turn], ret_record);
         if (rc != LEAT_OK || ++reader->turn_given == TURN_RECORDS) {
-            reader->turn = (turn + 1) % reader->topic->count;
+            reader->turn = (turn + 1) % reader->count;
             reader->turn_given = 0;
         }
         if (rc == LEAT_EAGAIN)
@@ -108,11 +129,21 @@ int leat_topic_reader_next(struct leat_topic_reader *reader, struct leat_record 
 
 static bool all_at_end(const struct leat_topic_reader *reader)
 {
-    for (uint32_t i = 0; i < reader->topic->count; i++) {
-        if (!reader->readers[i]->is_at_end)
+    for (uint32_t i = 0; i < reader->count; i++) {
+        const struct topic_lane *lane = &reader->lanes[i];
+        if (lane->reader && !lane->is_paused && !lane->reader->is_at_end)
             return false;
     }
-    return true;
+    return reader->count == reader->topic->count;
+}
+
+void topic_reader_await(struct leat_topic_reader *reader, struct client_pace *pace,
+                        uint64_t also_follows, uint64_t until_ns)
+{
+    if (all_at_end(reader))
+        client_await(reader->topic->client, pace, reader->follows | also_follows, until_ns);
+    else
+        client_pause(pace);
 }
 
 int leat_topic_reader_wait(struct leat_topic_reader *reader, uint64_t timeout_ns,
@@ -126,9 +157,6 @@ int leat_topic_reader_wait(struct leat_topic_reader *reader, uint64_t timeout_ns
             return rc;
         if (client_now_ns() >= deadline_ns)
             return rc == LEAT_EAGAIN ? LEAT_EDEADLINE : rc;
-        if (all_at_end(reader))
-            client_await(reader->topic->client, &pace, reader->follows, deadline_ns);
-        else
-            client_pause(&pace);
+        topic_reader_await(reader, &pace, 0, deadline_ns);
     }
 }

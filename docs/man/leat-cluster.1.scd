@@ -69,6 +69,8 @@ After an interruption, *up*, *add*, *replace* and *remove* resume when they are 
 The commands signal only processes that they started. They refuse to stop or delete a
 node that was started in another way.
 
+A *leat-keeper*(8) starts and stops with each node, if it is installed beside *leatd*.
+
 # OPTIONS
 
 *--dir* _DIR_

@@ -79,6 +79,10 @@ across a restart of the node.
 	Each record of the input is a key, _SEP_ and a value; or every record gets _KEY_; and every
 	record gets up to eight headers. *\\t* means a tab. A record without _SEP_ stops the command.
 
+*--null* _MARK_, *--create-time* _TIME_
+	A value that equals _MARK_ is null, and deletes its key in a compacted topic; and every record
+	gets a producer's timestamp.
+
 *--ack* *durable*|*replicated*
 	A record counts as appended when it is on the disks of a majority (the default), or in their
 	memory.
@@ -191,6 +195,13 @@ node without a replica, *tail* first waits until the node's mirror has copied th
 	at the end, after it has written the records. *--from* places a new consumer. If another process
 	stores offsets of the same consumer meanwhile, *tail* exits with 1.
 
+*--group* _NAME_ [*--lease* _TIME_]
+	Like *--consumer*, but shares the topic's partitions with the group's other members. They take
+	over the partitions of a member that dies or pauses when its lease ends, after 10 s by default.
+
+*--null* _MARK_
+	Prints _MARK_ for a null value.
+
 *--key-separator* _SEP_
 	Prints a record's key and _SEP_ before it, if it has a key. *--json* always shows _key_ (or
 	_key_base64_) and _headers_, and for a topic _partition_.
@@ -250,6 +261,10 @@ Any node accepts these commands.
 *log trim* _LOG_ *--position* _P_|*--offset* _N_|*--keep-bytes* _SIZE_
 	Deletes the whole segments before that point. It succeeds if they are deleted already.
 
+*log new-history* _LOG_|*--all*
+	Gives logs new history ids, which tell programs that offsets may have been reused. Run it after
+	putting copies of the data directories back on hosts that were restarted.
+
 *log rm* _LOG_ [*-y*|*--yes*] [*--force*]
 	Deletes a log and its records. It asks on a terminal, and requires *--yes* elsewhere. It waits
 	until the log's transactions are decided. *--force* neither asks nor waits; an undecided
@@ -258,18 +273,31 @@ Any node accepts these commands.
 
 # MANAGING TOPICS
 
-A topic's partitions are the logs _NAME_.0, _NAME_.1 and so on. If a command that changes a topic is
-interrupted, run it again.
+A topic's partitions are the logs _NAME_.0, _NAME_.1 and so on. A name has 1 to 249 letters,
+digits, dots, underscores or hyphens. Below feature level 4, an interrupted command can leave part of
+a topic: run it again.
 
 *topic create* _NAME_ *--partitions* _N_
 	Creates a topic of 1 to 512 partitions, or completes it. It takes the options of *log create*,
 	which apply to each partition. The defaults are *--segment 4MiB* and *--arena 16MiB*.
 
+*topic create* _NAME_ *--compact* [*--compact-lag* _TIME_] [*--tombstone-age* _TIME_]
+	Creates a topic that keeps the newest record of each key. Records that are younger than the lag
+	(15m) are not compacted. A null value stays for the age (1d) after its first compaction.
+	*topic configure* changes both times.
+
+*topic grow* _NAME_ *--partitions* _N_
+	Adds partitions. Keys then map to other partitions. Consumers and groups keep their offsets.
+
+*topic compact* _NAME_ [*--accept-loss*] [*--memory* _SIZE_] [*--rate* _SIZE_]
+	Does the work of *leat-keeper*(8) now, and shows its progress. *--accept-loss* goes on although
+	records were lost before their compaction.
+
 *topic ls* [*--names*], *topic info* _NAME_
 	List the topics, or show one with the leader and replicas of each partition.
 
 *topic configure* _NAME_, *topic allow* _NAME_ _GRANT_..., *topic rm* _NAME_ [*-y*|*--yes*]
-	Like the *log* commands, for all partitions. *topic rm* also deletes the topic's consumers.
+	Like the *log* commands, for all partitions. *topic rm* also deletes consumers and groups.
 
 *consumer ls* [_NAME_] [*--topic* _TOPIC_|*--log* _LOG_] [*--partitions*]
 	Lists consumers and their lag: the number of records behind their stored offsets. The lag is
@@ -278,6 +306,15 @@ interrupted, run it again.
 
 *consumer rm* _NAME_ [*--topic* _TOPIC_|*--log* _LOG_]
 	Deletes a consumer's stored offsets.
+
+*group ls* [_NAME_] [*--topic* _TOPIC_] [*--partitions*]
+	Lists groups with their members and their lag.
+
+*group reset* _NAME_ *--to* _WHERE_ [*--topic* _TOPIC_]
+	Moves a group's offsets to *start*, *end*, an offset or a time. The group must have no members.
+
+*group rm* _NAME_ [*--topic* _TOPIC_] [*--force*]
+	Deletes a group and its offsets. *--force* does so although it has members.
 
 # CHANGING THE NODES
 

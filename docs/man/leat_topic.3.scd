@@ -37,17 +37,18 @@ uint32_t leat_key_partition(const void *key, size_t length, uint32_t partitions)
 
 # DESCRIPTION
 
-A topic is a fixed number of logs, its partitions. The calls that change a topic change its logs one
-by one. If one is interrupted, call it again.
+A topic is a number of logs, its partitions. From feature level 4 on, each call changes a topic at
+once. Below that level it changes the logs one by one: if it is interrupted, call it again.
+*leat_stream*(3) has long names, growing and compaction.
 
 *leat_topic_create* creates or completes the topic whose name is in _settings_. The other settings
 and _replicas_ apply to each partition, as in *leat_log_create_replicas*(3). The default segment is
 4 MiB, and the default arena 16 MiB. When a call completes a topic, the new partitions get the
 settings of partition 0. A refusal removes what the call has begun. The call raises the feature
-level to 3.
+level to 4, or to 3 while a node supports no more.
 
 *leat_topic_delete*, *leat_topic_configure* and *leat_topic_allow* do to all of a topic's logs what
-*leat_log*(3) describes for one. Deleting also removes the topic's consumers.
+*leat_log*(3) describes for one. Deleting also removes the topic's consumers and groups.
 
 *leat_topics* lists up to _max_ topics. *leat_topic_find* describes one, and writes the logs of its
 first _max_ partitions. A missing partition's log is 0.

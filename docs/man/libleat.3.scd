@@ -45,6 +45,12 @@ pages group the functions:
 *leat_consumer*(3)
 	Read a topic, and store offsets in the cluster.
 
+*leat_group*(3)
+	Share a topic among several processes.
+
+*leat_stream*(3)
+	Null values, labels, growing and compacted topics.
+
 *leat_log*(3)
 	Create, delete, configure and list logs.
 

@@ -51,9 +51,9 @@ LEAT_API int leat_cluster_drain(const char *socket, uint32_t node, int drained, 
 LEAT_API int leat_cluster_revoke(const char *socket, uint32_t node, uint64_t below_serial,
                                  char *explanation, size_t explanation_bytes);
 
-/* Raises the feature level to the highest that this node supports, if all nodes support it. Every
- * other change first raises it to 2. Older versions of leatd cannot run in the cluster afterwards.
- */
+/* Raises the feature level to the highest that all nodes support, which must be 3 at least. If that
+ * is below this node's highest, `explanation` says why. Every other change first raises the level
+ * to 2. Older versions of leatd cannot run in the cluster afterwards. */
 LEAT_API int leat_cluster_upgrade(const char *socket, uint32_t *ret_level, char *explanation,
                                   size_t explanation_bytes);
 

@@ -63,7 +63,10 @@ extern "C" {
       "the node's data was restored or formatted since this client attached: attach again")        \
     X(LEAT_EREMOVED, -48, "this node was removed from the cluster: use another node")              \
     X(LEAT_ECONFLICT, -49, "the transaction conflicted with another one, or was too slow: retry")  \
-    X(LEAT_ESTRANDED, -50, "this node was removed from the cluster while the append was in flight")
+    X(LEAT_ESTRANDED, -50,                                                                         \
+      "this node was removed from the cluster while the append was in flight")                     \
+    X(LEAT_EREVOKED, -51, "the member's lease ran out: its uncommitted records go to others")      \
+    X(LEAT_EBUSY, -52, "the group has running members")
 
 enum leat_error {
 #define LEAT_ERROR_ENUM(name, value, sentence) name = value,

@@ -559,6 +559,8 @@ LEAT_API int leat_restore_append(struct leat_client *client, uint32_t log,
 #endif
 
 #include "leat/cluster.h"
+#include "leat/group.h"
+#include "leat/stream.h"
 #include "leat/topic.h"
 #include "leat/txn.h"
 

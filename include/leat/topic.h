@@ -75,16 +75,17 @@ LEAT_API int leat_restore_append_stored(struct leat_client *client, uint32_t log
 
 /* ---- topics ----
  *
- * A topic is a fixed number of logs, its partitions, named NAME.0, NAME.1 and so on. An empty log
- * named NAME.topic-N records their number. The calls that change a topic change its logs one by
- * one. If one is interrupted, call it again. A topic that lacks a partition cannot be opened.
+ * A topic is a number of logs, its partitions, named NAME.0, NAME.1 and so on. An empty log named
+ * NAME.topic-N stands for the topic. From feature level 4 on, each call changes a topic at once.
+ * Below that it changes the logs one by one: if it is interrupted, call it again. A topic that
+ * lacks a partition cannot be opened. leat/stream.h has long names, growing and compaction.
  * `explanation` may be NULL. */
 
 #define LEAT_TOPIC_PARTITIONS 512u
-#define LEAT_TOPIC_NAME_BYTES 38u /* with the zero */
+#define LEAT_TOPIC_NAME_BYTES 38u /* with the zero; the logs of a longer name get a short form */
 
 struct leat_topic_entry {
-    char name[LEAT_LOG_NAME_BYTES];
+    char name[LEAT_LOG_NAME_BYTES]; /* the short form, which every call accepts too */
     uint32_t partitions;
     uint32_t missing;               /* partitions that do not exist; 0: the topic is complete */
     struct leat_log_entry settings; /* of its first partition that exists, else of NAME.topic-N */
@@ -102,7 +103,7 @@ LEAT_API int leat_topic_create(const char *socket, const struct leat_log_entry *
                                char *explanation, size_t explanation_bytes);
 
 /* leat_log_delete, leat_log_configure and leat_log_allow for all logs of a topic. Deleting also
- * removes its consumers. Errors: as those calls, and ENOTFOUND. */
+ * removes its consumers and groups. Errors: as those calls, and ENOTFOUND. */
 LEAT_API int leat_topic_delete(const char *socket, const char *name, char *explanation,
                                size_t explanation_bytes);
 LEAT_API int leat_topic_configure(const char *socket, const char *name, uint64_t retention_bytes,

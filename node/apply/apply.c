@@ -9,6 +9,7 @@
  */
 #include <string.h>
 
+#include "topics.h"
 #include "worker.h"
 
 /* ---- what a frame does to the replicated state ---- */
@@ -60,6 +61,27 @@ static bool log_apply_cluster(struct node_worker *worker, const struct node_log 
     return true;
 }
 
+static bool log_apply_topic(struct node_worker *worker, const struct node_log *log,
+                            const struct leat_topic_payload *payload)
+{
+    if (log->id != 0 || catalogue_apply_topic(worker->catalogue.committed, payload) != LEAT_OK)
+        return false;
+    catalogue_changed(&worker->catalogue);
+    catalogue_note_request(&worker->catalogue, &payload->request, log->core.term, true);
+    admin_applied(&worker->requests, &payload->request, payload->result);
+    return true;
+}
+
+/* LG1: a start has rebuilt the catalogue that this frame stands for. */
+static bool log_digest_matches(const struct node_worker *worker, const void *payload)
+{
+    const struct leat_base_digest *stored = leat_base_parts(payload).digest;
+    if (!stored)
+        return true;
+    const struct leat_base_digest own = catalogue_digest(worker->catalogue.committed);
+    return own.row_count == stored->row_count && own.crc == stored->crc;
+}
+
 static bool log_apply_config(struct node_log *log, const void *payload)
 {
     uint32_t epoch = log->committed.config.epoch;
@@ -89,6 +111,10 @@ bool log_apply_frame(struct node_worker *worker, struct node_log *log, uint64_t 
         return log_apply_catalogue(worker, log, payload);
     case LEAT_FRAME_CLUSTER:
         return log_apply_cluster(worker, log, payload);
+    case LEAT_FRAME_TOPIC:
+        return log_apply_topic(worker, log, payload);
+    case LEAT_FRAME_BASE:
+        return log->id != 0 || log_digest_matches(worker, payload);
     case LEAT_FRAME_CONFIG:
         return log_apply_config(log, payload);
     case LEAT_FRAME_PREPARE:

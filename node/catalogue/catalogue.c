@@ -56,6 +56,7 @@ void catalogue_load(struct node_catalogue *catalogue, const struct leat_catalogu
 {
     LEAT_ASSERT(count <= LEAT_LOGS_MAX);
     catalogue->count = count;
+    catalogue->title_count = 0;
     memcpy(catalogue->rows, rows, count * sizeof(*rows));
 }
 
@@ -77,6 +78,11 @@ void catalogue_copy(struct node_catalogue *to, const struct node_catalogue *from
 {
     memcpy(to, from, offsetof(struct node_catalogue, rows) + from->count * sizeof(from->rows[0]));
     memcpy(to->placements, from->placements, from->count * sizeof(from->placements[0]));
+    to->title_count = from->title_count;
+    if (!catalogue_has_labels(from))
+        return;
+    memcpy(to->labels, from->labels, from->count * sizeof(from->labels[0]));
+    memcpy(to->titles, from->titles, from->title_count * sizeof(from->titles[0]));
 }
 
 /* ---- applying ---- */
@@ -87,7 +93,37 @@ static void row_remove(struct node_catalogue *catalogue, uint32_t place)
             (catalogue->count - place - 1) * sizeof(catalogue->rows[0]));
     memmove(&catalogue->placements[place], &catalogue->placements[place + 1],
             (catalogue->count - place - 1) * sizeof(catalogue->placements[0]));
+    memmove(&catalogue->labels[place], &catalogue->labels[place + 1],
+            (catalogue->count - place - 1) * sizeof(catalogue->labels[0]));
     catalogue->count--;
+}
+
+void catalogue_delete(struct node_catalogue *catalogue, uint32_t index)
+{
+    for (uint64_t i = catalogue->title_count; i-- > 0;) {
+        if (catalogue->titles[i].log_id == catalogue->rows[index].log_id)
+            memmove(&catalogue->titles[i], &catalogue->titles[i + 1],
+                    (--catalogue->title_count - i) * sizeof(catalogue->titles[0]));
+    }
+    catalogue->placements[index] = (struct leat_placement_row){0};
+    if (index == catalogue->count - 1)
+        catalogue->rows[index].flags |= LEAT_CATALOGUE_DELETED;
+    else
+        row_remove(catalogue, index);
+}
+
+/* CT4: a restore marks a log before it appends records that the log had lost. */
+void catalogue_configure(struct node_catalogue *catalogue, uint32_t index,
+                         const struct leat_catalogue_row *retention, const struct leat_uuid *random)
+{
+    struct leat_label_row *label = &catalogue->labels[index];
+    catalogue->rows[index].retention_bytes = retention->retention_bytes;
+    catalogue->rows[index].retention_ns = retention->retention_ns;
+    if (!catalogue_has_labels(catalogue))
+        return;
+    label->flags &= (uint16_t)~LEAT_LABEL_SHORTENED;
+    if (retention->retention_ns == LEAT_ROW_RESTORING)
+        label->history = leat_history_next(random, label->history);
 }
 
 int catalogue_add(struct node_catalogue *catalogue, const struct leat_catalogue_row *row,
@@ -120,15 +156,10 @@ int catalogue_apply(struct node_catalogue *catalogue, const struct leat_catalogu
     uint32_t place = row_place(catalogue, row->log_id);
     switch (payload->operation) {
     case LEAT_CATALOGUE_DELETE:
-        catalogue->placements[place] = no_placement;
-        if (place == catalogue->count - 1)
-            catalogue->rows[place].flags |= LEAT_CATALOGUE_DELETED;
-        else
-            row_remove(catalogue, place);
+        catalogue_delete(catalogue, place);
         return LEAT_OK;
     case LEAT_CATALOGUE_CONFIGURE:
-        catalogue->rows[place].retention_bytes = row->retention_bytes;
-        catalogue->rows[place].retention_ns = row->retention_ns;
+        catalogue_configure(catalogue, place, row, &payload->request);
         return LEAT_OK;
     case LEAT_CATALOGUE_ALLOW:
         if (!leat_access_is_legal(&row->access))
@@ -337,6 +368,25 @@ static int judge_disk(const struct node_catalogue *catalogue,
     return LEAT_EQUOTA;
 }
 
+/* CP1: only the keeper trims a compacted partition and its image. */
+static int judge_compacted(const struct node_catalogue *catalogue,
+                           const struct leat_catalogue_row *known,
+                           const struct leat_catalogue_row *row, char *why, unsigned why_bytes)
+{
+    const struct leat_label_row *label = &catalogue->labels[known - catalogue->rows];
+    bool is_compacted = label->role == LEAT_LABEL_IMAGE || (label->role == LEAT_LABEL_PARTITION &&
+                                                            (label->flags & LEAT_LABEL_COMPACTED));
+    if (!catalogue_has_labels(catalogue) || !is_compacted ||
+        (row->retention_bytes == 0 &&
+         (row->retention_ns == 0 || row->retention_ns == LEAT_ROW_RESTORING)))
+        return LEAT_OK;
+    (void)snprintf(why, why_bytes,
+                   "log %u belongs to a compacted topic and cannot have retention: see leat topic "
+                   "configure",
+                   known->log_id);
+    return LEAT_EINVAL;
+}
+
 static int judge_access(const struct leat_access *access, char *why, unsigned why_bytes)
 {
     if (leat_access_is_legal(access))
@@ -419,6 +469,8 @@ int catalogue_judge(const struct node_catalogue *catalogue,
     int rc = judge_retention(&row, why, why_bytes);
     if (rc == LEAT_OK)
         rc = judge_access(&row.access, why, why_bytes);
+    if (rc == LEAT_OK && payload->operation == LEAT_CATALOGUE_CONFIGURE)
+        rc = judge_compacted(catalogue, known, &row, why, why_bytes);
     if (rc == LEAT_OK && payload->operation == LEAT_CATALOGUE_CONFIGURE)
         rc = judge_disk(catalogue, known, &row, limits, why, why_bytes);
     if (rc == LEAT_OK)

@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/base_frame.h"
+#include "base/label.h"
 
 struct node_catalogue {
     uint32_t count;
@@ -22,7 +22,16 @@ struct node_catalogue {
     struct leat_node_row nodes[LEAT_NODES_MAX];
     struct leat_catalogue_row rows[LEAT_LOGS_MAX];
     struct leat_placement_row placements[LEAT_LOGS_MAX]; /* of rows[]; zero where a row has none */
+    /* From feature level 4 on (topics.h): */
+    struct leat_label_row labels[LEAT_LOGS_MAX]; /* of rows[] */
+    uint64_t title_count;
+    struct leat_title_row titles[LEAT_LOGS_MAX]; /* in the order in which they were given */
 };
+
+static inline bool catalogue_has_labels(const struct node_catalogue *catalogue)
+{
+    return catalogue->feature_level >= LEAT_FEATURE_LEVEL_TOPICS;
+}
 
 /* What a leader holds against a change beyond the catalogue itself. */
 struct node_catalogue_limits {
@@ -46,6 +55,12 @@ void catalogue_copy(struct node_catalogue *to, const struct node_catalogue *from
 /* A new log. Returns 0 or LEAT_ECORRUPT. */
 int catalogue_add(struct node_catalogue *catalogue, const struct leat_catalogue_row *row,
                   const struct leat_placement_row *placement);
+
+/* These two change the log of rows[index]. `random` is the request's id. */
+void catalogue_delete(struct node_catalogue *catalogue, uint32_t index);
+void catalogue_configure(struct node_catalogue *catalogue, uint32_t index,
+                         const struct leat_catalogue_row *retention,
+                         const struct leat_uuid *random);
 
 /* Goes over one committed or sealed CATALOGUE frame. Returns 0, or LEAT_ECORRUPT when it does not
  * fit: a correct leader never writes such a frame. */

@@ -364,6 +364,13 @@ static int judge_moved(const struct change *change)
     return LEAT_OK;
 }
 
+static uint32_t higher_level(const struct node_catalogue *catalogue,
+                             const struct leat_cluster_request *request)
+{
+    uint32_t wanted = leat_upgrade_level(request);
+    return wanted > catalogue->feature_level ? wanted : catalogue->feature_level;
+}
+
 int changes_judge(const struct node_catalogue *catalogue, const struct node_health *health,
                   const struct leat_cluster_request *request,
                   struct leat_cluster_payload *ret_payload, char *why, unsigned why_bytes)
@@ -373,7 +380,7 @@ int changes_judge(const struct node_catalogue *catalogue, const struct node_heal
     switch (request->operation) {
     case LEAT_CLUSTER_UPGRADE:
         ret_payload->effect = LEAT_EFFECT_LEVEL;
-        ret_payload->result = LEAT_FEATURE_LEVEL_MAX;
+        ret_payload->result = higher_level(catalogue, request);
         return LEAT_OK;
     case LEAT_CLUSTER_ADD:
         return judge_add(&change);

@@ -152,6 +152,12 @@ static bool next_placement(const struct recovery_order *order,
                                           .placement = order_placement(order, log, catalogue)};
         if (!known)
             ret_payload->row = log->row;
+        if (known && catalogue_has_labels(catalogue)) {
+            ret_payload->result = recovery_id(order);
+            ret_payload->index = log->outcome == RECOVERY_WHOLE
+                                     ? LEAT_PLACE_RECOVERED
+                                     : LEAT_PLACE_RECOVERED | LEAT_PLACE_SHORTENED;
+        }
         return true;
     }
     return false;

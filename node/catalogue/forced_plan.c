@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "forced.h"
+#include "topics.h"
 
 struct planning {
     const struct recovery_report *const *reports;
@@ -43,8 +44,8 @@ bool recovery_report_is_sane(const struct recovery_report *report)
 {
     const struct node_catalogue *catalogue = &report->catalogue;
     if (report->copy_count > LEAT_LOGS_MAX || catalogue->count == 0 ||
-        catalogue->count > LEAT_LOGS_MAX || !founders_are_sane(report->founder_count) ||
-        !leat_node_row_is_sane(&report->node))
+        catalogue->count > LEAT_LOGS_MAX || catalogue->title_count > LEAT_LOGS_MAX ||
+        !founders_are_sane(report->founder_count) || !leat_node_row_is_sane(&report->node))
         return false;
     for (uint32_t i = 0; i < report->copy_count; i++) {
         const struct recovery_copy *copy = &report->copies[i];
@@ -314,6 +315,10 @@ static int plan_log(const struct planning *plan, const struct leat_catalogue_row
     if (!chosen)
         return plan_empty_log(plan, log);
     plan_surviving_log(plan, chosen, log);
+    const struct leat_label_row *label = catalogue_label(&plan->source->catalogue, row->log_id);
+    if (label && label->role == LEAT_LABEL_PARTITION && (label->flags & LEAT_LABEL_COMPACTED) &&
+        log->outcome != RECOVERY_WHOLE)
+        log->row.retention_ns = LEAT_ROW_RESTORING; /* CP4, until log 0 has the order */
     return LEAT_OK;
 }
 

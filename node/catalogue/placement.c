@@ -188,18 +188,22 @@ static int apply_node(struct node_catalogue *catalogue, unsigned index,
 }
 
 /* Until here every log was on every founder. */
-static int apply_level(struct node_catalogue *catalogue, uint32_t level)
+static int apply_level(struct node_catalogue *catalogue, uint32_t level,
+                       const struct leat_uuid *random)
 {
+    const struct leat_labelled_rows table = {catalogue->rows, catalogue->labels, catalogue->count};
     uint64_t founders = catalogue_nodes_in(catalogue, LEAT_NODE_ACTIVE);
     unsigned count = node_set_count(founders);
     if (level < LEAT_FEATURE_LEVEL_MEMBERSHIP || level > LEAT_FEATURE_LEVEL_MAX)
         return LEAT_ECORRUPT;
     if (catalogue_has_nodes(catalogue)) {
+        if (level >= LEAT_FEATURE_LEVEL_TOPICS && !catalogue_has_labels(catalogue))
+            leat_labels_convert(&table, random);
         if (level > catalogue->feature_level)
             catalogue->feature_level = level;
         return LEAT_OK;
     }
-    if (count == 0 || count > LEAT_MEMBERS_MAX)
+    if (count == 0 || count > LEAT_MEMBERS_MAX || level >= LEAT_FEATURE_LEVEL_TOPICS)
         return LEAT_ECORRUPT;
     for (uint32_t i = 0; i < catalogue->count; i++) {
         uint32_t log_id = catalogue->rows[i].log_id;
@@ -215,12 +219,48 @@ static int apply_level(struct node_catalogue *catalogue, uint32_t level)
     return LEAT_OK;
 }
 
-static int apply_placement(struct node_catalogue *catalogue, const struct leat_placement_row *row)
+/* CT4: a forced recovery may reuse positions. CP4: a compacted partition then takes no appends
+ * until the keeper has compared it with its image. */
+static void apply_recovery(struct node_catalogue *catalogue, size_t index,
+                           const struct leat_cluster_payload *payload)
 {
+    struct leat_label_row *label = &catalogue->labels[index];
+    struct leat_uuid random = {{0}};
+    memcpy(random.bytes, &payload->result, sizeof(payload->result));
+    label->history = leat_history_next(&random, label->history);
+    if ((payload->index & LEAT_PLACE_SHORTENED) && label->role == LEAT_LABEL_PARTITION &&
+        (label->flags & LEAT_LABEL_COMPACTED) && catalogue->rows[index].retention_ns == 0) {
+        label->flags |= LEAT_LABEL_SHORTENED;
+        catalogue->rows[index].retention_ns = LEAT_ROW_RESTORING;
+    }
+}
+
+static int apply_placement(struct node_catalogue *catalogue,
+                           const struct leat_cluster_payload *payload)
+{
+    const struct leat_placement_row *row = &payload->placement;
     const struct leat_placement_row *known = catalogue_placement(catalogue, row->log_id);
     if (!known || row->version < known->version || !leat_placement_is_sane(row, catalogue->nodes))
         return LEAT_ECORRUPT;
     catalogue->placements[known - catalogue->placements] = *row;
+    if (catalogue_has_labels(catalogue) && (payload->index & LEAT_PLACE_RECOVERED))
+        apply_recovery(catalogue, (size_t)(known - catalogue->placements), payload);
+    return LEAT_OK;
+}
+
+static int apply_create(struct node_catalogue *catalogue,
+                        const struct leat_cluster_payload *payload)
+{
+    if (!catalogue_has_nodes(catalogue) || payload->placement.log_id != payload->row.log_id ||
+        payload->row.name[LEAT_CATALOGUE_NAME_BYTES - 1] != 0 ||
+        !leat_placement_is_sane(&payload->placement, catalogue->nodes))
+        return LEAT_ECORRUPT;
+    int rc = catalogue_add(catalogue, &payload->row, &payload->placement);
+    if (rc != LEAT_OK || !catalogue_has_labels(catalogue))
+        return rc;
+    const struct leat_labelled_rows table = {catalogue->rows, catalogue->labels, catalogue->count};
+    table.labels[table.count - 1] = leat_label_new(&payload->row, &payload->request);
+    leat_labels_adopt(&table, table.count - 1);
     return LEAT_OK;
 }
 
@@ -231,14 +271,11 @@ int catalogue_apply_cluster(struct node_catalogue *catalogue,
     case LEAT_EFFECT_NODE:
         return apply_node(catalogue, payload->index, &payload->node);
     case LEAT_EFFECT_LEVEL:
-        return apply_level(catalogue, payload->result);
+        return apply_level(catalogue, payload->result, &payload->request);
     case LEAT_EFFECT_PLACE:
-        return apply_placement(catalogue, &payload->placement);
+        return apply_placement(catalogue, payload);
     case LEAT_EFFECT_CREATE:
-        if (!catalogue_has_nodes(catalogue) || payload->placement.log_id != payload->row.log_id ||
-            !leat_placement_is_sane(&payload->placement, catalogue->nodes))
-            return LEAT_ECORRUPT;
-        return catalogue_add(catalogue, &payload->row, &payload->placement);
+        return apply_create(catalogue, payload);
     default:
         return LEAT_ECORRUPT;
     }

@@ -118,6 +118,7 @@ enum node_command_kind {
     NODE_COMMAND_LOG_CONFIGURE, /* log_id, change.row: its retention; placement */
     NODE_COMMAND_LOG_DELETE,    /* log_id -> log, unused by the worker from done on */
     NODE_COMMAND_SESSION_CLOSE, /* log_id, client */
+    NODE_COMMAND_PARTITIONS,    /* worker 0: log_id of a marker -> ret_position */
     NODE_COMMAND_MIRROR_DELETE, /* as LOG_DELETE, but refused if the log is no idle mirror */
 };
 
@@ -146,6 +147,7 @@ struct node_command {
     struct leat_uuid client;
     struct leat_catalogue_payload change;
     struct leat_cluster_request cluster;       /* CHANGE; operation 0: `change` is all */
+    struct leat_topic_request topic;           /* likewise */
     const struct log_placement *placement;     /* LOG_CREATE, LOG_CONFIGURE */
     const struct leat_placement_row *founding; /* LOG_CREATE; NULL below feature level 2 */
     struct node_log *log;

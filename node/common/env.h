@@ -57,6 +57,7 @@ struct node_env {
     uint64_t arena_budget_bytes;           /* of all logs of the node */
     const struct recovery_order *recovery; /* of the newest forced recovery; NULL: there was none */
     bool recovery_is_new;                  /* this is the first start since */
+    bool was_restored;                     /* U3: this start found an older data directory */
     uint64_t drops[LEAT_WIRE_DROP_COUNT];
 };
 

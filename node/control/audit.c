@@ -49,7 +49,7 @@ static cJSON *line_new(const struct leat_config *config, uint32_t uid, pid_t pid
 /* The bytes come from a client. They need not end, and need not be UTF-8. */
 static void add_untrusted(cJSON *line, const char *key, const char *bytes, size_t bytes_max)
 {
-    char text[128] = "";
+    char text[LEAT_TITLE_BYTES] = "";
     for (size_t i = 0; i < bytes_max && i < sizeof(text) - 1 && bytes[i] != 0; i++)
         text[i] = (char)(bytes[i] >= ' ' && bytes[i] <= '~' ? bytes[i] : '?');
     cJSON_AddStringToObject(line, key, text);
@@ -191,7 +191,7 @@ static const char *name_in(const char *const *names, size_t count, uint32_t inde
     return index < count && names[index] ? names[index] : "unknown";
 }
 
-static const char *action_of(const struct leat_control_cluster *request)
+static const char *action_of(const union leat_control_packet *request)
 {
     static const char *const of_kind[] = {
         [LEAT_CONTROL_ATTACH] = "attach",
@@ -222,10 +222,18 @@ static const char *action_of(const struct leat_control_cluster *request)
         [LEAT_CLUSTER_CREATE] = "log create",       [LEAT_CLUSTER_REVOKE] = "cert revoke",
         [LEAT_CLUSTER_UNPIN] = "log unpin",
     };
+    static const char *const of_topic[] = {
+        [LEAT_TOPIC_CREATE] = "topic create",    [LEAT_TOPIC_GROW] = "topic grow",
+        [LEAT_TOPIC_DELETE] = "topic rm",        [LEAT_TOPIC_CONFIGURE] = "topic configure",
+        [LEAT_TOPIC_ALLOW] = "topic allow",      [LEAT_TOPIC_CREATE_LOG] = "log create",
+        [LEAT_TOPIC_RELINK] = "consumer relink", [LEAT_TOPIC_NEW_HISTORY] = "log new-history",
+    };
+    if (request->head.kind == LEAT_CONTROL_TOPIC)
+        return name_in(of_topic, COUNT_OF(of_topic), request->of_topic.topic.operation);
     if (request->head.kind == LEAT_CONTROL_CHANGE)
         return name_in(of_change, COUNT_OF(of_change), request->head.change.operation);
     if (request->head.kind == LEAT_CONTROL_CLUSTER)
-        return name_in(of_cluster, COUNT_OF(of_cluster), request->cluster.operation);
+        return name_in(of_cluster, COUNT_OF(of_cluster), request->of_cluster.cluster.operation);
     if (request->head.kind == LEAT_CONTROL_LOG && request->head.node_id == LEAT_CONTROL_TO_APPEND)
         return "log append";
     return name_in(of_kind, COUNT_OF(of_kind), request->head.kind);
@@ -235,9 +243,10 @@ static bool is_administrative(const struct control_connection *connection)
 {
     switch (connection->request.head.kind) {
     case LEAT_CONTROL_CLUSTER: /* other users only ask whether the level is reached */
-        return connection->request.cluster.operation != LEAT_CLUSTER_UPGRADE ||
+        return connection->request.of_cluster.cluster.operation != LEAT_CLUSTER_UPGRADE ||
                connection->user.operates;
     case LEAT_CONTROL_CHANGE:
+    case LEAT_CONTROL_TOPIC:
     case LEAT_CONTROL_TRIM:
     case LEAT_CONTROL_TRANSFER:
     case LEAT_CONTROL_AMNESIA_ACCEPT:
@@ -317,12 +326,34 @@ static void add_cluster(cJSON *line, const struct leat_cluster_request *request,
         cJSON_AddItemToArray(nodes, cJSON_CreateNumber(request->node_ids[i]));
 }
 
-static void add_details(cJSON *line, const struct leat_control_cluster *request, uint64_t result)
+static void add_topic(cJSON *line, const struct leat_control_topic *request, uint64_t result)
+{
+    static const uint32_t as_change[LEAT_TOPIC_OPERATION_LAST + 1] = {
+        [LEAT_TOPIC_CREATE] = LEAT_CATALOGUE_CREATE,
+        [LEAT_TOPIC_CREATE_LOG] = LEAT_CATALOGUE_CREATE,
+        [LEAT_TOPIC_CONFIGURE] = LEAT_CATALOGUE_CONFIGURE,
+        [LEAT_TOPIC_ALLOW] = LEAT_CATALOGUE_ALLOW};
+    const struct leat_topic_request *topic = &request->topic;
+    struct leat_catalogue_payload change = request->head.change;
+    change.operation = topic->operation < COUNT_OF(as_change) ? as_change[topic->operation] : 0;
+    add_change(line, &change, result);
+    if (topic->operation == LEAT_TOPIC_CREATE) {
+        cJSON_DeleteItemFromObjectCaseSensitive(line, "name");
+        add_untrusted(line, "name", topic->title.name, sizeof(topic->title.name));
+    }
+    if (topic->partitions != 0)
+        leat_json_add_integer(line, "partitions", topic->partitions);
+}
+
+static void add_details(cJSON *line, const union leat_control_packet *request, uint64_t result)
 {
     const struct leat_control_request *head = &request->head;
     char client[LEAT_UUID_TEXT_BYTES];
-    if (head->kind == LEAT_CONTROL_CLUSTER && request->cluster.operation != LEAT_CLUSTER_CREATE)
-        add_cluster(line, &request->cluster, result);
+    if (head->kind == LEAT_CONTROL_TOPIC)
+        add_topic(line, &request->of_topic, result);
+    else if (head->kind == LEAT_CONTROL_CLUSTER &&
+             request->of_cluster.cluster.operation != LEAT_CLUSTER_CREATE)
+        add_cluster(line, &request->of_cluster.cluster, result);
     else if (head->kind == LEAT_CONTROL_CLUSTER || head->kind == LEAT_CONTROL_CHANGE)
         add_change(line, &head->change, result);
     else if (head->kind != LEAT_CONTROL_ATTACH && head->kind != LEAT_CONTROL_STATUS &&

@@ -17,6 +17,7 @@
 #ifndef LEAT_NODE_CONTROL_PRIVATE_H
 #define LEAT_NODE_CONTROL_PRIVATE_H
 
+#include <sys/uio.h>
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -45,11 +46,11 @@ struct control_connection {
     int descriptor;
     struct node_user user;
     pid_t pid;
-    struct leat_control_cluster request; /* being served; kept for the audit log */
-    bool allowed;                        /* may attach: what then, the logs say */
-    bool hung_up;                        /* leaves when it is no longer BUSY */
-    bool attached;                       /* the worker has the rings */
-    bool queued;                         /* `command` is in the worker's queue */
+    union leat_control_packet request; /* being served; kept for the audit log */
+    bool allowed;                      /* may attach: what then, the logs say */
+    bool hung_up;                      /* leaves when it is no longer BUSY */
+    bool attached;                     /* the worker has the rings */
+    bool queued;                       /* `command` is in the worker's queue */
     uint64_t heard_ns;
     uint64_t ring_memory_bytes;
     struct node_rings *rings;
@@ -151,6 +152,9 @@ int events_descriptor(const struct control_events *events);
 int events_watch(struct control_events *events, uint32_t log_id, int descriptor);
 /* At most every CONTROL_EVENTS_NS. */
 void events_look(struct control_events *events, const struct node_rings *rings);
+
+/* control_memfd.c: a descriptor of the parts, or -1. */
+int control_memfd(const struct iovec *parts, unsigned count);
 
 /* control_serve.c: reads one request and answers it or hands it to the worker. False: hang up. */
 bool serve_request(struct node_control *control, struct control_connection *connection);

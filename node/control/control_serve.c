@@ -12,7 +12,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -184,7 +183,8 @@ static uint32_t worker_of(const struct node_control *control,
 {
     if (kind == NODE_COMMAND_ATTACH)
         return connection->worker;
-    if (kind == NODE_COMMAND_CHANGE || kind == NODE_COMMAND_CATALOGUE)
+    if (kind == NODE_COMMAND_CHANGE || kind == NODE_COMMAND_CATALOGUE ||
+        kind == NODE_COMMAND_PARTITIONS)
         return 0;
     return log_id % control->config->worker_count;
 }
@@ -200,8 +200,10 @@ static bool push_command(struct node_control *control, struct control_connection
     command->position = request->position;
     command->rings = connection->attached || kind == NODE_COMMAND_ATTACH ? connection->rings : NULL;
     command->change = request->change;
-    if (request->kind == LEAT_CONTROL_CLUSTER) /* serve_request() has the longer struct */
-        command->cluster = ((const struct leat_control_cluster *)(const void *)request)->cluster;
+    if (request->kind == LEAT_CONTROL_CLUSTER)
+        command->cluster = connection->request.of_cluster.cluster;
+    if (request->kind == LEAT_CONTROL_TOPIC)
+        command->topic = connection->request.of_topic.topic;
     command->client = request->client;
     command->uid = connection->user.operates ? NODE_ADMIN_OPERATOR : connection->user.uid;
     command->user = &connection->user;
@@ -314,6 +316,15 @@ static bool serve_cluster(struct node_control *control, struct control_connectio
     return push_command(control, connection, NODE_COMMAND_CHANGE, &request->head);
 }
 
+static bool serve_topic(struct node_control *control, struct control_connection *connection,
+                        const struct leat_control_topic *request)
+{
+    if (request->topic.operation == 0 || request->topic.operation > LEAT_TOPIC_OPERATION_LAST ||
+        leat_uuid_is_zero(&request->head.change.request) || request->head.change.operation != 0)
+        return refuse(control, connection, LEAT_EINVAL, "unknown topic operation");
+    return push_command(control, connection, NODE_COMMAND_CHANGE, &request->head);
+}
+
 static bool serve_checked(struct node_control *control, struct control_connection *connection,
                           const struct leat_control_request *request)
 {
@@ -343,7 +354,11 @@ static bool serve_checked(struct node_control *control, struct control_connectio
     case LEAT_CONTROL_CHANGE: /* whose log it may be, the leader judges */
         return push_command(control, connection, NODE_COMMAND_CHANGE, request);
     case LEAT_CONTROL_CLUSTER:
-        return serve_cluster(control, connection, (const void *)request);
+        return serve_cluster(control, connection, &connection->request.of_cluster);
+    case LEAT_CONTROL_TOPIC:
+        return serve_topic(control, connection, &connection->request.of_topic);
+    case LEAT_CONTROL_PARTITIONS:
+        return push_command(control, connection, NODE_COMMAND_PARTITIONS, request);
     case LEAT_CONTROL_SESSION_CLOSE: /* the worker checks access */
         return push_command(control, connection, NODE_COMMAND_SESSION_CLOSE, request);
     case LEAT_CONTROL_STATUS:
@@ -366,8 +381,8 @@ static bool serve_checked(struct node_control *control, struct control_connectio
 bool serve_request(struct node_control *control, struct control_connection *connection)
 {
     struct {
-        struct leat_control_cluster request; /* the longest */
-        char more;                           /* a packet that reaches it is too long */
+        union leat_control_packet request;
+        char more; /* a packet that reaches it is too long */
     } packet;
     LEAT_ASSERT(connection->state == CONTROL_IDLE);
     memset(&packet, 0, sizeof(packet));
@@ -379,9 +394,8 @@ bool serve_request(struct node_control *control, struct control_connection *conn
         return false;
     connection->heard_ns = control->now_ns;
     const struct leat_control_request *request = &packet.request.head;
-    size_t bytes =
-        request->kind == LEAT_CONTROL_CLUSTER ? sizeof(packet.request) : sizeof(*request);
-    bool whole = length == (ssize_t)bytes && request->magic == LEAT_CONTROL_MAGIC;
+    bool whole = length == (ssize_t)leat_control_bytes(request->kind) &&
+                 request->magic == LEAT_CONTROL_MAGIC;
     connection->kind = whole ? request->kind : 0;
     if (!whole) {
         refuse(control, connection, LEAT_EPROTO, "malformed request");
@@ -440,28 +454,6 @@ static char *add_counters(const struct node_control *control, char *text)
     return longer;
 }
 
-/* What is too long for a packet goes out as a file in memory that cannot be changed. */
-static int make_memfd(const void *bytes, size_t length)
-{
-    int descriptor = memfd_create("leat-reply", MFD_CLOEXEC | MFD_ALLOW_SEALING);
-    if (descriptor < 0)
-        return -1;
-    for (size_t at = 0; at < length;) {
-        ssize_t done = write(descriptor, (const char *)bytes + at, length - at);
-        if (done <= 0) {
-            close(descriptor);
-            return -1;
-        }
-        at += (size_t)done;
-    }
-    if (fcntl(descriptor, F_ADD_SEALS, F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_WRITE | F_SEAL_SEAL) !=
-        0) {
-        close(descriptor);
-        return -1;
-    }
-    return descriptor;
-}
-
 static bool reply_status(struct node_control *control, struct control_connection *connection)
 {
     char *text = node_status_json(connection->status);
@@ -475,7 +467,7 @@ static bool reply_status(struct node_control *control, struct control_connection
         reply.text = text;
         reply.text_bytes = (uint32_t)length;
     } else {
-        reply.descriptors[0] = make_memfd(text, length);
+        reply.descriptors[0] = control_memfd(&(struct iovec){text, length}, 1);
         reply.descriptor_count = reply.descriptors[0] >= 0;
         reply.error = reply.descriptor_count ? LEAT_OK : LEAT_ENOMEM;
     }
@@ -489,11 +481,16 @@ static bool reply_status(struct node_control *control, struct control_connection
 static bool logs_done(struct node_control *control, struct control_connection *connection)
 {
     struct node_catalogue *catalogue = connection->catalogue;
-    struct reply reply = {.error = connection->command.error, .position = catalogue->count};
+    struct reply reply = {.error = connection->command.error,
+                          .position = catalogue->count,
+                          .offset = catalogue->feature_level};
+    const struct iovec tables[] = {
+        {catalogue->rows, catalogue->count * sizeof(catalogue->rows[0])},
+        {catalogue->labels, catalogue->count * sizeof(catalogue->labels[0])},
+        {catalogue->titles, catalogue->title_count * sizeof(catalogue->titles[0])}};
     connection->catalogue = NULL;
     if (reply.error == LEAT_OK) {
-        reply.descriptors[0] =
-            make_memfd(catalogue->rows, catalogue->count * sizeof(catalogue->rows[0]));
+        reply.descriptors[0] = control_memfd(tables, catalogue_has_labels(catalogue) ? 3 : 1);
         reply.descriptor_count = reply.descriptors[0] >= 0;
         reply.error = reply.descriptor_count ? LEAT_OK : LEAT_ENOMEM;
     }

@@ -154,7 +154,7 @@ static cJSON *view_log_json(const struct node_status *status, uint32_t index,
     add_ids(object, "target", catalogue, target);
     cJSON_AddBoolToObject(object, "moving", placement->moving);
     cJSON_AddBoolToObject(object, "restoring",
-                          catalogue->rows[index].retention_ns == LOG_RETENTION_RESTORING);
+                          catalogue->rows[index].retention_ns == LEAT_ROW_RESTORING);
     add(object, "leader", log->leader);
     add(object, "preferred_leader", placement->leader_id);
     add_ids(object, "damaged", catalogue,

@@ -169,6 +169,15 @@ static bool report_move(struct node_lifecycle *life, struct leat_cluster_request
     return false;
 }
 
+/* CT4: the other nodes may have been rolled back with this one. */
+static bool owes_histories(const struct node_lifecycle *life)
+{
+    bool was_restored = false;
+    for (uint32_t w = 0; w < life->config->worker_count; w++)
+        was_restored |= life->workers[w]->env.was_restored;
+    return was_restored && !life->renewed_histories && catalogue_has_labels(&life->catalogue);
+}
+
 void life_tell_leader(struct node_lifecycle *life)
 {
     struct node_command *command = &life->report;
@@ -177,15 +186,22 @@ void life_tell_leader(struct node_lifecycle *life)
         if (!atomic_load_explicit(&command->done, memory_order_acquire))
             return;
         life->reports = false;
+        life->renewed_histories |= command->topic.operation != 0 && command->error == LEAT_OK;
         life->report_ns =
             command->error == LEAT_OK ? 0 : leat_clock_monotonic_ns() + REPORT_RETRY_NS;
         return; /* the catalogue is taken again first */
     }
-    if (!catalogue_has_nodes(&life->catalogue) || leat_clock_monotonic_ns() < life->report_ns ||
-        (!report_description(life, &request) && !report_move(life, &request)))
+    if (!catalogue_has_nodes(&life->catalogue) || leat_clock_monotonic_ns() < life->report_ns)
         return;
+    if (!report_description(life, &request) && !report_move(life, &request)) {
+        if (!owes_histories(life))
+            return;
+        request = (struct leat_cluster_request){0};
+    }
     *command = (struct node_command){
         .kind = NODE_COMMAND_CHANGE, .uid = NODE_ADMIN_OPERATOR, .cluster = request};
+    if (request.operation == 0)
+        command->topic.operation = LEAT_TOPIC_NEW_HISTORY;
     life->reports = leat_uuid_random(&command->change.request) == LEAT_OK &&
                     node_commands_push(&life->workers[0]->commands[NODE_QUEUE_LIFECYCLE], command);
 }

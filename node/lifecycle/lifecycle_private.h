@@ -67,6 +67,7 @@ struct node_lifecycle {
     uint64_t wanted_bytes;      /* an arena that the last round could not create */
     bool has_waiters;           /* as of this round: a client waits for a mirror */
     bool stored_expulsion;
+    bool renewed_histories;
     bool refused_disk; /* the node table pins another disk for this node, as logged */
     struct life_slot slots[LEAT_WORKERS_MAX];
 };

@@ -113,6 +113,8 @@ static uint32_t log_genesis_crc(const struct node_log *log)
 static void boot_accept_recovery(struct node_log *log, struct leat_core_boot *boot)
 {
     const struct recovery_log *recovery = log_recovery(log, boot->name);
+    if (recovery && recovery->row.retention_ns == LEAT_ROW_RESTORING)
+        log->retention.ns = LEAT_ROW_RESTORING; /* until the lifecycle thread tells its retention */
     if (!recovery || boot->vote_term >= recovery->term ||
         boot->runs[boot->run_count - 1].term >= recovery->term)
         return;
@@ -420,6 +422,7 @@ void log_boot_serve(struct node_log *log)
     struct boot_log *state = log->boot;
     boot_core(log, &state->walk, &state->info, &state->recovered, state->amnesiac);
     boot_publish(log, &state->recovered);
+    log->env->was_restored |= state->restored;
     if (state->restored)
         logger_line(log->env->out, LEAT_LOG_WARNING,
                     "log %u: the data directory was restored from an older copy: dropped the arena "

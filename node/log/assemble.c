@@ -161,6 +161,8 @@ static int assembler_begin_at_base(struct node_log *log, uint64_t available)
     struct leat_chain chain;
     const uint8_t *bytes = log_at(log, log->chain.position);
     int rc = leat_chain_at_base(&log->shape, log->chain.position, bytes, available, &chain);
+    if (rc == LEAT_OK && leat_base_parts(bytes + LEAT_FRAME_HEADER_BYTES).digest)
+        return LEAT_ECHAIN; /* LG1: log 0 is never trimmed, so no leader installs this frame */
     if (rc == LEAT_OK) {
         log_load_base(log, &chain, bytes + LEAT_FRAME_HEADER_BYTES);
         log->installing = false;

@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "logs.h"
 #include "replication/quorum.h"
+#include "topics.h"
 
 #define LOG_NO_SPACE_NS 500000000u
 #define TURN_NS         50000000u /* a follower sends again within it, more than once */
@@ -67,6 +68,10 @@ static void base_count(const struct node_log *log, const struct replicated_state
     head->session_count = (uint16_t)sessions->count;
     head->closed_count = (uint16_t)leat_sessions_closed_known(sessions);
     head->catalogue_count = log->id == 0 ? (uint16_t)catalogue->count : 0;
+    if (log->id == 0 && catalogue_has_labels(catalogue)) { /* LG1 */
+        head->version = LEAT_BASE_VERSION_DIGEST;
+        head->catalogue_count = 0;
+    }
 }
 
 /* MB11 */
@@ -80,6 +85,10 @@ static void base_membership(const struct leat_base_head *head, const struct repl
     memcpy(to, catalogue->nodes, sizeof(catalogue->nodes));
     memcpy(to + sizeof(catalogue->nodes), catalogue->placements,
            head->catalogue_count * sizeof(catalogue->placements[0]));
+    if (head->version == LEAT_BASE_VERSION_DIGEST) {
+        const struct leat_base_digest digest = catalogue_digest(catalogue);
+        memcpy(to + sizeof(catalogue->nodes), &digest, sizeof(digest));
+    }
 }
 
 static uint32_t base_payload(struct node_log *log, const struct leat_chain *chain,
@@ -173,6 +182,11 @@ static void log_note_tail(struct node_log *log, uint64_t position, const struct 
         LEAT_ASSERT(rc == LEAT_OK); /* judged before it was sealed */
         if (!leat_uuid_is_zero(&change->request))
             catalogue_note_request(log->table->catalogue, &change->request, log->core.term, false);
+    } else if (leat_frame_type(frame) == LEAT_FRAME_TOPIC) {
+        const struct leat_topic_payload *change = payload;
+        int rc = catalogue_apply_topic(log->table->catalogue->tail, change);
+        LEAT_ASSERT(rc == LEAT_OK); /* judged before it was sealed */
+        catalogue_note_request(log->table->catalogue, &change->request, log->core.term, false);
     } else if (leat_frame_type(frame) == LEAT_FRAME_CATALOGUE) {
         int rc = catalogue_apply(log->table->catalogue->tail, payload);
         LEAT_ASSERT(rc == LEAT_OK); /* judged before it was sealed */

@@ -408,12 +408,9 @@ int log_append(struct node_log *log, uint32_t type_flags, uint32_t session, uint
  * frame that its condition or its writer's epoch earned it. Also LEAT_EPROTO: not a batch. */
 int log_append_client(struct node_log *log, uint32_t session, const struct node_append *append);
 
-/* LEAT_RETENTION_RESTORING of leat/leat.h, which the node cannot include. */
-#define LOG_RETENTION_RESTORING (36500ull * 86400 * 1000000000 + 1)
-
 static inline bool log_is_being_restored(const struct node_log *log)
 {
-    return log->retention.ns == LOG_RETENTION_RESTORING;
+    return log->retention.ns == LEAT_ROW_RESTORING;
 }
 
 /* A batch's records: their lengths (room for LEAT_BATCH_RECORDS_MAX), and what they take in the

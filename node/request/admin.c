@@ -18,6 +18,7 @@
 #include "requests.h"
 
 #define ADMIN_RETRY_NS    50000000u
+#define ADMIN_TOPIC_NS    5000000u /* between two judgements: each copies the catalogue */
 #define ADMIN_DEADLINE_NS 10000000000u
 #define ADMIN_BURST       64u
 #define ADMIN_PACE_NS     10000000000u
@@ -26,6 +27,23 @@
 struct admin_payload {
     struct leat_catalogue_payload change;
     struct leat_cluster_request cluster;
+};
+
+/* On the wire without the zeros behind the title, but always longer than the other. */
+struct admin_topic_payload {
+    struct leat_catalogue_payload change;
+    struct leat_topic_request topic;
+};
+_Static_assert(sizeof(struct admin_topic_payload) == LEAT_WIRE_ADMIN_TOPIC_BYTES_MAX &&
+                   sizeof(struct admin_payload) < LEAT_WIRE_ADMIN_TOPIC_BYTES_MIN,
+               "the length tells them apart");
+
+/* At most one of `cluster` and `topic` has an operation. */
+struct admin_asked {
+    const struct leat_catalogue_payload *change;
+    const struct leat_cluster_request *cluster;
+    const struct leat_topic_request *topic;
+    uint32_t uid;
 };
 
 static struct node_log *admin_log(struct request_table *requests)
@@ -115,10 +133,12 @@ static bool admin_has_descriptors(struct request_table *requests,
 }
 
 /* Judges a change of a log, and makes *ret_frame if it becomes a CLUSTER frame. */
-static int admin_judge(struct request_table *requests, struct leat_catalogue_payload *payload,
-                       const struct leat_cluster_request *cluster, uint32_t uid,
+static int admin_judge(struct request_table *requests, const struct admin_asked *asked,
+                       struct leat_catalogue_payload *payload,
                        struct leat_cluster_payload *ret_frame, char *why, unsigned why_bytes)
 {
+    const struct leat_cluster_request *cluster = asked->cluster;
+    uint32_t uid = asked->uid;
     const struct node_catalogue *tail = requests->logs->catalogue->tail;
     struct node_catalogue_limits limits = {
         .window_bytes = requests->env->config->window_bytes,
@@ -129,6 +149,8 @@ static int admin_judge(struct request_table *requests, struct leat_catalogue_pay
         .uid = uid == NODE_ADMIN_OPERATOR ? 0 : uid,
     };
     admin_least_budget(requests, &limits);
+    if (asked->topic->operation != 0)
+        return topics_judge(requests, &limits, payload, asked->topic, why, why_bytes);
     if (payload->operation == LEAT_CATALOGUE_CREATE &&
         (cluster->operation != 0 || catalogue_has_nodes(tail)))
         return cluster_judge_create(requests, &limits, payload, cluster->count, ret_frame, why,
@@ -151,10 +173,12 @@ static int admin_drain(struct request_table *requests, const struct leat_catalog
 }
 
 /* At the leader. Returns 0 when it is written (or was), LEAT_EAGAIN to ask again, or a refusal. */
-static int admin_write(struct request_table *requests, const struct leat_catalogue_payload *asked,
-                       const struct leat_cluster_request *cluster, uint32_t uid, char *why,
+static int admin_write(struct request_table *requests, const struct admin_asked *request, char *why,
                        unsigned why_bytes)
 {
+    const struct leat_catalogue_payload *asked = request->change;
+    const struct leat_cluster_request *cluster = request->cluster;
+    const uint32_t uid = request->uid, of_topic = request->topic->operation;
     struct node_log *log = admin_log(requests);
     struct leat_catalogue_payload payload = *asked;
     struct leat_cluster_payload frame = {0};
@@ -166,14 +190,17 @@ static int admin_write(struct request_table *requests, const struct leat_catalog
         return LEAT_OK;
     if (cluster->operation != 0 && cluster->operation != LEAT_CLUSTER_CREATE)
         return cluster_write(requests, &asked->request, cluster, uid, why, why_bytes);
-    int rc = admin_judge(requests, &payload, cluster, uid, &frame, why, why_bytes);
-    if (rc == LEAT_OK && asked->operation == LEAT_CATALOGUE_DELETE)
+    if (of_topic)
+        payload.operation = 0;
+    int rc = admin_judge(requests, request, &payload, &frame, why, why_bytes);
+    if (rc == LEAT_OK && payload.operation == LEAT_CATALOGUE_DELETE)
         rc = admin_drain(requests, asked, uid, why, why_bytes);
     if (rc != LEAT_OK)
         return rc;
     if (!admin_has_descriptors(requests, requests->logs->catalogue->tail, &payload, why, why_bytes))
         return LEAT_EBUDGET;
-    bool paced = uid != NODE_ADMIN_OPERATOR && payload.operation != LEAT_CATALOGUE_DELETE;
+    bool paced = uid != NODE_ADMIN_OPERATOR && payload.operation != LEAT_CATALOGUE_DELETE &&
+                 of_topic != LEAT_TOPIC_DELETE;
     struct node_admin_pace *pace = paced ? admin_pace(requests, uid) : NULL;
     if (pace && pace->until_ns - requests->env->now_ns >= ADMIN_BURST * ADMIN_PACE_NS) {
         snprintf(
@@ -183,11 +210,14 @@ static int admin_write(struct request_table *requests, const struct leat_catalog
             uid, ADMIN_BURST, (unsigned)(ADMIN_PACE_NS / 1000000000u));
         return LEAT_EQUOTA;
     }
-    rc = frame.effect != 0 ? cluster_append(requests, &frame)
-                           : log_append(log, LEAT_FRAME_CATALOGUE, 0, 0, &payload, sizeof(payload));
+    rc = of_topic ? topics_append(requests, uid)
+         : frame.effect != 0
+             ? cluster_append(requests, &frame)
+             : log_append(log, LEAT_FRAME_CATALOGUE, 0, 0, &payload, sizeof(payload));
     if (rc != LEAT_OK)
         return rc;
-    admin_audit(requests, &payload, uid);
+    if (!of_topic)
+        admin_audit(requests, &payload, uid);
     if (pace) /* only what was written counts: who is told to ask again is not charged */
         *pace = (struct node_admin_pace){.uid = uid, .until_ns = pace->until_ns + ADMIN_PACE_NS};
     worker_wake(log);
@@ -200,7 +230,8 @@ static bool admin_is_upgraded(const struct request_table *requests,
                               const struct node_command *command)
 {
     return command->cluster.operation == LEAT_CLUSTER_UPGRADE &&
-           requests->logs->catalogue->committed->feature_level == LEAT_FEATURE_LEVEL_MAX;
+           requests->logs->catalogue->committed->feature_level >=
+               leat_upgrade_level(&command->cluster);
 }
 
 int admin_begin(struct request_table *requests, struct node_command *command)
@@ -208,7 +239,7 @@ int admin_begin(struct request_table *requests, struct node_command *command)
     if (!requests->admin)
         return LEAT_EWORKER;
     if (admin_is_upgraded(requests, command)) { /* every client asks: it takes no place */
-        command->ret_position = LEAT_FEATURE_LEVEL_MAX;
+        command->ret_position = requests->logs->catalogue->committed->feature_level;
         return LEAT_OK;
     }
     if (!admin_has_descriptors(requests, requests->logs->catalogue->committed, &command->change,
@@ -232,6 +263,24 @@ int admin_begin(struct request_table *requests, struct node_command *command)
     return LEAT_EAGAIN;
 }
 
+static void admin_send_topic(struct node_log *log, unsigned leader,
+                             struct node_admin_request *request, const struct leat_wire_admin *body)
+{
+    const struct admin_topic_payload payload = {request->command->change, request->command->topic};
+    size_t bytes = offsetof(struct admin_topic_payload, topic.title.name) +
+                   strnlen(payload.topic.title.name, LEAT_TITLE_BYTES);
+    if (bytes < LEAT_WIRE_ADMIN_TOPIC_BYTES_MIN)
+        bytes = LEAT_WIRE_ADMIN_TOPIC_BYTES_MIN;
+    if (sizeof(struct leat_wire_header) + sizeof(*body) + bytes >
+        path_datagram_bytes(log->peers, leader))
+        admin_finish(request, LEAT_ETOOBIG,
+                     "the name is too long for the MTU of the path to the leader of log 0: ask "
+                     "that node",
+                     0);
+    else
+        peers_send(log, leader, LEAT_WIRE_ADMIN, body, sizeof(*body), &payload, (uint32_t)bytes);
+}
+
 static void admin_ask_leader(struct request_table *requests, struct node_admin_request *request)
 {
     struct node_log *log = admin_log(requests);
@@ -243,7 +292,9 @@ static void admin_ask_leader(struct request_table *requests, struct node_admin_r
     const struct node_peer *leader = &log->peers->all[index];
     const struct admin_payload payload = {command->change, command->cluster};
     struct leat_wire_admin body = {.request = command->change.request, .uid = command->uid};
-    if (command->cluster.operation == 0) {
+    if (command->topic.operation != 0) {
+        admin_send_topic(log, index, request, &body);
+    } else if (command->cluster.operation == 0) {
         peers_send(log, index, LEAT_WIRE_ADMIN, &body, sizeof(body), &payload,
                    sizeof(payload.change));
     } else if (leader->wire_version >= LEAT_WIRE_VERSION_NAMES) {
@@ -267,7 +318,7 @@ __attribute__((noinline)) static void admin_step(struct request_table *requests,
     struct node_log *log = admin_log(requests);
     char why[LEAT_WIRE_TEXT_BYTES_MAX] = "";
     if (admin_is_upgraded(requests, request->command)) {
-        admin_finish(request, LEAT_OK, "", LEAT_FEATURE_LEVEL_MAX);
+        admin_finish(request, LEAT_OK, "", requests->logs->catalogue->committed->feature_level);
         return;
     }
     if (requests->env->now_ns - request->began_ns > ADMIN_DEADLINE_NS) {
@@ -277,6 +328,10 @@ __attribute__((noinline)) static void admin_step(struct request_table *requests,
                      : request->command->cluster.operation != 0
                          ? "timed out; the change may still take effect: check 'leat node ls' and "
                            "'leat log ls'"
+                     : request->command->topic.operation == LEAT_TOPIC_DELETE
+                         ? "timed out; the topic may still be deleted: check 'leat topic ls'. Each "
+                           "of its logs needs a leader, disk space and no undecided transaction; "
+                           "'leat log rm --force' deletes one that lacks them"
                      : request->command->change.operation == LEAT_CATALOGUE_DELETE &&
                              log_has_level(log, LEAT_FEATURE_LEVEL_TRANSACTIONS)
                          ? "timed out; the log may still be deleted: check 'leat log ls'. It needs "
@@ -293,8 +348,13 @@ __attribute__((noinline)) static void admin_step(struct request_table *requests,
         admin_ask_leader(requests, request);
         return;
     }
-    int rc = admin_write(requests, &request->command->change, &request->command->cluster,
-                         request->command->uid, why, sizeof(why));
+    const struct node_command *command = request->command;
+    if (command->topic.operation != 0 && requests->env->now_ns - request->asked_ns < ADMIN_TOPIC_NS)
+        return;
+    request->asked_ns = requests->env->now_ns;
+    const struct admin_asked asked = {&command->change, &command->cluster, &command->topic,
+                                      command->uid};
+    int rc = admin_write(requests, &asked, why, sizeof(why));
     if (rc != LEAT_OK && rc != LEAT_EAGAIN)
         admin_finish(request, rc, why, 0);
 }
@@ -334,15 +394,21 @@ void admin_take(struct request_table *requests, struct node_log *log, unsigned p
 {
     const struct leat_wire_admin *asked = view->body;
     struct admin_payload payload = {0};
+    struct admin_topic_payload of_topic = {0};
     char why[LEAT_WIRE_TEXT_BYTES_MAX] = "";
     if (log->id != 0 || log->core.role != LEAT_LEADER)
-        return;                                           /* it asks again */
-    memcpy(&payload, view->payload, view->payload_bytes); /* one of its two sizes (wire.c) */
+        return;                                               /* it asks again */
+    bool is_of_topic = view->payload_bytes > sizeof(payload); /* wire.c has checked the length */
+    memcpy(&payload, view->payload, is_of_topic ? sizeof(payload.change) : view->payload_bytes);
+    if (is_of_topic)
+        memcpy(&of_topic, view->payload, view->payload_bytes);
     if (!leat_uuid_equal(&payload.change.request, &asked->request)) {
         requests->env->drops[LEAT_WIRE_DROP_BODY]++;
         return;
     }
-    int rc = admin_write(requests, &payload.change, &payload.cluster, asked->uid, why, sizeof(why));
+    const struct admin_asked request = {&payload.change, &payload.cluster, &of_topic.topic,
+                                        asked->uid};
+    int rc = admin_write(requests, &request, why, sizeof(why));
     if (rc == LEAT_OK || rc == LEAT_EAGAIN)
         return;
     struct leat_wire_administered reply = {.request = asked->request, .error = rc};

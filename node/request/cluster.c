@@ -56,8 +56,8 @@ static void cluster_note_steady(const struct request_table *requests)
     }
 }
 
-static struct node_health cluster_health(const struct request_table *requests,
-                                         const struct node_catalogue *catalogue)
+struct node_health cluster_health(const struct request_table *requests,
+                                  const struct node_catalogue *catalogue)
 {
     struct peer_table *peers = requests->logs->peers;
     struct node_admin *admin = requests->admin;
@@ -151,20 +151,29 @@ static int raise_check(struct request_table *requests, uint32_t leaves, char *wh
     return LEAT_OK;
 }
 
-/* Every release that can be in a node table reads level 3, unless it has announced otherwise. */
+/* Every release that can be in a node table reads level 3. An active node must have announced any
+ * higher level. */
 static int upgrade_check(const struct request_table *requests,
-                         const struct node_catalogue *catalogue, char *why, unsigned why_bytes)
+                         const struct node_catalogue *catalogue, uint32_t level, char *why,
+                         unsigned why_bytes)
 {
-    for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
+    const struct peer_table *peers = requests->logs->peers;
+    for (unsigned i = 0; i < LEAT_NODES_MAX && level > catalogue->feature_level; i++) {
         uint32_t node_id = catalogue->nodes[i].node_id;
-        const struct node_peer *peer =
-            node_id ? cluster_peer(requests->logs->peers, node_id) : NULL;
-        if (!peer || peer->feature_level == 0 || peer->feature_level >= LEAT_FEATURE_LEVEL_MAX)
+        const struct node_peer *peer = node_id ? cluster_peer(peers, node_id) : NULL;
+        bool is_unknown = !peer || peer->feature_level == 0;
+        bool is_live = peer && peers_is_live(peers, peer);
+        if (node_id == requests->env->config->node_id ||
+            (is_unknown ? level == LEAT_FEATURE_LEVEL_TRANSACTIONS ||
+                              catalogue->nodes[i].state != LEAT_NODE_ACTIVE
+                        : peer->feature_level >= level))
             continue;
-        snprintf(why, why_bytes,
-                 "this needs feature level %u, and node %" PRIu32
-                 " runs a release without it: upgrade that node first",
-                 LEAT_FEATURE_LEVEL_MAX, node_id);
+        if (is_unknown && is_live)
+            return LEAT_EAGAIN; /* its first probe is about to arrive */
+        snprintf(why, why_bytes, "this needs feature level %u, and node %" PRIu32 " %s", level,
+                 node_id,
+                 is_unknown ? "is down and has not announced it: start that node, or remove it"
+                            : "runs a release without it: upgrade that node first");
         return LEAT_EINVAL;
     }
     return LEAT_OK;
@@ -257,14 +266,15 @@ int cluster_write(struct request_table *requests, const struct leat_uuid *id,
                                                                   : 0;
     bool upgrades = request->operation == LEAT_CLUSTER_UPGRADE;
     if (uid != NODE_ADMIN_OPERATOR) {
-        if (upgrades && requests->logs->catalogue->tail->feature_level == LEAT_FEATURE_LEVEL_MAX)
+        if (upgrades &&
+            requests->logs->catalogue->tail->feature_level >= leat_upgrade_level(request))
             return LEAT_EAGAIN; /* the asker's node will apply the level, and then answer itself */
         snprintf(why, why_bytes, "only the node's user or root may do this");
         return LEAT_EPERM;
     }
     int rc = cluster_catalogue(requests, leaves, &catalogue, why, why_bytes);
     if (rc == LEAT_OK && upgrades)
-        rc = upgrade_check(requests, catalogue, why, why_bytes);
+        rc = upgrade_check(requests, catalogue, leat_upgrade_level(request), why, why_bytes);
     if (rc != LEAT_OK)
         return rc;
     struct node_health health = cluster_health(requests, catalogue);

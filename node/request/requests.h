@@ -6,11 +6,13 @@
  *   operate.c  trims, transfers and closes of sessions
  *   admin.c    changes of the catalogue
  *   cluster.c  those that concern nodes and placements, at the leader
+ *   topics.c   those that concern topics and labels, at the leader
  */
 #ifndef LEAT_NODE_REQUESTS_H
 #define LEAT_NODE_REQUESTS_H
 
 #include "commands.h"
+#include "topics.h"
 #include "txn.h"
 
 /* Questions of this node's clients where a log ends (tail.c). */
@@ -58,6 +60,14 @@ struct node_admin_pace {
     uint64_t until_ns;
 };
 
+/* A topic that is being deleted, and the highest id up to which its logs are drained (topics.c). */
+#define NODE_TOPIC_DRAINS LEAT_TABLE_SIZE(64u, 4u)
+
+struct node_topic_drain {
+    uint32_t topic_id;
+    uint32_t drained_id;
+};
+
 struct node_admin {
     struct node_admin_pace paces[NODE_ADMIN_PACES];
     uint32_t waiting;
@@ -68,7 +78,10 @@ struct node_admin {
     uint32_t given_up; /* founders, by index, that a request has removed or replaced */
     uint64_t steady_since_ns[LEAT_NODES_MAX]; /* by row: heard, with a sound disk; 0: it is not */
     struct node_space space;                  /* scratch */
-    struct node_catalogue raised; /* scratch: what the tail would be at feature level 2 */
+    struct node_catalogue raised; /* scratch: the tail at feature level 2, or with a topic's logs */
+    struct topic_frame topic_frame; /* scratch */
+    struct node_topic_drain drains[NODE_TOPIC_DRAINS];
+    uint32_t drain_next;
 };
 
 struct request_table {
@@ -109,10 +122,19 @@ int cluster_write(struct request_table *requests, const struct leat_uuid *id,
 int cluster_judge_create(struct request_table *requests, const struct node_catalogue_limits *limits,
                          struct leat_catalogue_payload *create, uint32_t factor,
                          struct leat_cluster_payload *ret_payload, char *why, unsigned why_bytes);
+struct node_health cluster_health(const struct request_table *requests,
+                                  const struct node_catalogue *catalogue);
 /* Raises the feature level first, if necessary. */
 int cluster_append(struct request_table *requests, const struct leat_cluster_payload *payload);
 /* Due at plan_due_ns, on any node's worker 0. */
 void cluster_plan(struct request_table *requests);
+
+/* topics.c; at the leader of log 0. topics_append() writes what topics_judge() has just accepted.
+ */
+int topics_judge(struct request_table *requests, const struct node_catalogue_limits *limits,
+                 const struct leat_catalogue_payload *asked,
+                 const struct leat_topic_request *request, char *why, unsigned why_bytes);
+int topics_append(struct request_table *requests, uint32_t uid);
 
 /* tail.c */
 int tail_begin(struct request_table *requests, struct node_log *log, struct node_command *command);

@@ -210,6 +210,7 @@ static int walk_arena(struct walk *walk)
 
 /* ---- table S: where to begin ---- */
 
+/* LG1: a BASE frame with a digest lacks the catalogue, so log 0 begins before it. */
 static bool start_holds(struct leat_storage *storage, struct log *log, uint64_t base_pos,
                         struct leat_chain *ret_chain)
 {
@@ -218,7 +219,8 @@ static bool start_holds(struct leat_storage *storage, struct log *log, uint64_t 
     return overlay_read(storage, log, storage->segment_buffer, base_pos, base_pos + bytes,
                         &missing_pos) == LEAT_OK &&
            leat_chain_at_base(&log->shape, base_pos, storage->segment_buffer, bytes, ret_chain) ==
-               LEAT_OK;
+               LEAT_OK &&
+           !leat_base_parts(storage->segment_buffer + LEAT_FRAME_HEADER_BYTES).digest;
 }
 
 /* Where a log was cut once, a disk that lost what was written in the cut's place may show a BASE

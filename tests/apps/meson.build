@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 apps_env = {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}
-apps_depends = [leatd, leat, libleat.get_shared_lib()]
+apps_depends = [leatd, leat, leat_keeper, libleat.get_shared_lib()]
 example_counter = executable('example_counter', '../../examples/counter.c', include_directories: [inc_leat, inc_service],
   link_with: [libservice, libleat.get_shared_lib()])
 

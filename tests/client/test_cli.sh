@@ -236,7 +236,7 @@ for command in append tail tail-position fence status 'session ls' counters tran
 done
 expect "log --help" 0 "$leat" log --help
 contains "log --help" '^  log rm  *delete a log' "$dir/out"
-[ "$(grep -c '^  ' "$dir/out")" -eq 8 ] || { echo "FAILED: log --help"; failures=$((failures + 1)); }
+[ "$(grep -c '^  ' "$dir/out")" -eq 9 ] || { echo "FAILED: log --help"; failures=$((failures + 1)); }
 expect "session --help" 0 "$leat" session -h
 contains "session --help" '^  session ls  ' "$dir/out"
 expect "help log rm" 0 "$leat" help log rm

@@ -36,3 +36,5 @@ test('compat kv upgrade', python, args: files('test_kv_upgrade.py'),
 test('compat full journal', python, args: files('test_full_journal.py'),
   depends: [leatd, leat, libleat.get_shared_lib(), ledger],
   env: compat_env, protocol: 'tap', timeout: 1800, suite: ['compat', 'unsanitized', 'slow'])
+test('compat old topics', python, args: files('test_old_topics.py'), depends: [leatd, leat, libleat.get_shared_lib()],
+  env: compat_env, protocol: 'tap', timeout: 1800, suite: ['compat', 'unsanitized', 'slow'])

@@ -133,6 +133,34 @@ def format10_opens(cluster):
     check([(row["key"], row["data"], len(row["headers"])) for row in rest] == [("ann", "two\n", 1)], f"{rest}")
 
 
+def check_format11(node, manifest):
+    name, expected = manifest["topic"], [{**row, "position": 0} for row in manifest["records"]]
+    info = leat(node, "topic", "info", name)[0]
+    check((info["uuid"], info["partition_count"], info["compact"]) == (manifest["uuid"], 2, True), f"{info}")
+    for options, first in ((), 0), (("--consumer", "billing"), 1), (("--group", "billing"), 1):
+        rows = [{**row, "position": 0} for row in leat(node, "tail", "--topic", name, *options)]
+        check(rows == expected[first:], f"{options}: {rows}")
+    check(leat(node, "topic", "compact", name)[0]["kept_records"] == len(expected), "a compaction")
+
+
+def format11_opens(cluster):
+    manifest = json.loads((HERE / "format11/cluster.json").read_text(encoding="utf-8"))
+    node = Node(cluster, 1)
+    cluster.uuid, cluster.nodes = manifest["cluster"], [node]
+    unpack(cluster, HERE / "format11/cluster.tar.xz", arenas=False)
+    cluster.write_config(node)
+    node.start()
+    members.healthy(node)
+    check_format11(node, manifest)
+
+
+def backup4_restores(cluster):
+    node, folder = cluster.start(), os.path.join(cluster.dir, "backup")
+    shutil.unpack_archive(HERE / "format11/backup.tar.xz", folder)
+    leat(node, "restore", folder)
+    check_format11(node, json.loads((HERE / "format11/cluster.json").read_text(encoding="utf-8")))
+
+
 def split_is_found(cluster):
     """Release 0.2.0 has committed the last transaction in log x and aborted it in log y."""
     cluster.uuid = json.loads((HERE / "split/cluster.json").read_text(encoding="utf-8"))["cluster"]
@@ -214,5 +242,7 @@ sys.exit(run_tests([case(release, *how) for release in RELEASES for how in (
     ("backup format 1 restores", backup1_restores, members.settings(1)),
     ("backup format 2 restores", backup2_restores, members.settings(1)),
     ("backup format 3 restores", backup3_restores, members.settings(1)),
+    ("backup format 4 restores", backup4_restores, members.settings(1)),
+    ("storage format 11 opens", format11_opens, members.settings(0)),
     ("storage format 9 opens", format9_opens, members.settings(0, racks="abccc")),
     ("storage format 10 opens", format10_opens, members.settings(0))]))

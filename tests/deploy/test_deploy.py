@@ -86,7 +86,7 @@ def count_visits(hosts, before):
     for number, host in enumerate(hosts, before + 1):
         answer = host.shell(ASK_KV + "'INCR visits'").stdout
         check(answer == f"+OK :{number}\n", f"leat-kv on {host.name}: {answer}")
-        host.shell("systemctl is-active leat-sql")
+        host.shell("systemctl is-active leat-sql && systemctl is-active leat-keeper")
 
 
 def form(books, hosts):

@@ -42,6 +42,7 @@ struct table {
 #include "fields.h"
 #include "fields_membership.h"
 #include "fields_sealed.h"
+#include "fields_topics.h"
 #include "fields_txn.h"
 #include "numbers.h"
 
@@ -122,6 +123,14 @@ static const struct table tables[] = {
     TABLE(leat_wire_copy),
     TABLE(leat_wire_logs),
     TABLE(leat_wire_item),
+    TABLE(leat_topic_payload),
+    TABLE(leat_topic_request),
+    TABLE(leat_label_row),
+    TABLE(leat_title_row),
+    TABLE(leat_founding),
+    TABLE(leat_base_digest),
+    TABLE(image_head),
+    TABLE(image_manifest),
 };
 #define TABLE_COUNT (sizeof(tables) / sizeof(tables[0]))
 

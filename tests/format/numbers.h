@@ -18,7 +18,7 @@
     N(LEAT_FRAME_PREPARE)                                                                          \
     N(LEAT_FRAME_DECIDE)                                                                           \
     N(LEAT_FRAME_REFUSED)                                                                          \
-    N(LEAT_FRAME_CLUSTER) N(LEAT_FRAME_ORIGIN)
+    N(LEAT_FRAME_CLUSTER) N(LEAT_FRAME_ORIGIN) N(LEAT_FRAME_TOPIC)
 #define FRAME_FLAGS(N)                                                                             \
     N(LEAT_FRAME_FLAG_CONTINUES)                                                                   \
     N(LEAT_FRAME_FLAG_CONDITIONAL)                                                                 \
@@ -58,6 +58,22 @@
     N(LEAT_CLUSTER_CREATE)                                                                         \
     N(LEAT_CLUSTER_DESCRIBE)                                                                       \
     N(LEAT_CLUSTER_MOVED) N(LEAT_CLUSTER_REVOKE) N(LEAT_CLUSTER_UNPIN)
+#define TOPIC_OPERATIONS(N)                                                                        \
+    N(LEAT_TOPIC_CREATE)                                                                           \
+    N(LEAT_TOPIC_GROW)                                                                             \
+    N(LEAT_TOPIC_DELETE)                                                                           \
+    N(LEAT_TOPIC_CONFIGURE)                                                                        \
+    N(LEAT_TOPIC_ALLOW) N(LEAT_TOPIC_CREATE_LOG) N(LEAT_TOPIC_RELINK) N(LEAT_TOPIC_NEW_HISTORY)
+#define LABEL_ROLES(N)                                                                             \
+    N(LEAT_LABEL_PLAIN)                                                                            \
+    N(LEAT_LABEL_TOPIC)                                                                            \
+    N(LEAT_LABEL_PARTITION)                                                                        \
+    N(LEAT_LABEL_CONSUMER) N(LEAT_LABEL_GROUP) N(LEAT_LABEL_IMAGE) N(LEAT_LABEL_SERVICE)
+#define LABEL_FLAGS(N)                                                                             \
+    N(LEAT_LABEL_CONVERTED) N(LEAT_LABEL_UNPROVEN) N(LEAT_LABEL_COMPACTED) N(LEAT_LABEL_SHORTENED)
+#define SETTING_KEYS(N)                                                                            \
+    N(LEAT_SETTING_NONE)                                                                           \
+    N(LEAT_SETTING_COMPACT_LAG_NS) N(LEAT_SETTING_TOMBSTONE_NS) N(LEAT_SETTING_EXPIRE_NS)
 #define ACCESS_VERBS(N)                                                                            \
     N(LEAT_ACCESS_READ) N(LEAT_ACCESS_APPEND) N(LEAT_ACCESS_TRIM) N(LEAT_ACCESS_ADMIN)
 #define ACCESS_WHO(N) N(LEAT_ACCESS_USER) N(LEAT_ACCESS_GROUP) N(LEAT_ACCESS_EVERYONE)
@@ -101,7 +117,7 @@
     N(LEAT_CONTROL_EVENTS)                                                                         \
     N(LEAT_CONTROL_DAMAGE_ACCEPT)                                                                  \
     N(LEAT_CONTROL_SESSION_CLOSE)                                                                  \
-    N(LEAT_CONTROL_CLUSTER)
+    N(LEAT_CONTROL_CLUSTER) N(LEAT_CONTROL_TOPIC) N(LEAT_CONTROL_PARTITIONS)
 #define WIRE_KINDS(N)                                                                              \
     N(LEAT_WIRE_LOG)                                                                               \
     N(LEAT_WIRE_HELLO)                                                                             \
@@ -170,6 +186,10 @@
     LISTED(leat_node_state, 0, "LEAT_NODE_", NODE_STATES, )                                        \
     LISTED(leat_node_flag, 0, "LEAT_NODE_", NODE_FLAGS, )                                          \
     LISTED(leat_cluster_operation, 0, "LEAT_CLUSTER_", CLUSTER_OPERATIONS, )                       \
+    LISTED(leat_topic_operation, 0, "LEAT_TOPIC_", TOPIC_OPERATIONS, )                             \
+    LISTED(leat_label_role, 0, "LEAT_LABEL_", LABEL_ROLES, )                                       \
+    LISTED(leat_label_flag, 0, "LEAT_LABEL_", LABEL_FLAGS, case LEAT_LABEL_FLAGS:)                 \
+    LISTED(leat_setting_key, 0, "LEAT_SETTING_", SETTING_KEYS, )                                   \
     LISTED(leat_access_verb, 0, "LEAT_ACCESS_", ACCESS_VERBS, case LEAT_ACCESS_VERBS:)             \
     LISTED(leat_access_who, 0, "LEAT_ACCESS_", ACCESS_WHO, )                                       \
     LISTED(leat_journal_flag, 0, "LEAT_JOURNAL_", JOURNAL_FLAGS, )                                 \
@@ -200,6 +220,7 @@
     M("base frame", 0, LEAT_BASE_VERSION)                                                          \
     M("base frame with a configuration", 0, LEAT_BASE_VERSION_MEMBERSHIP)                          \
     M("base frame with transactions", 0, LEAT_BASE_VERSION_PARTS)                                  \
+    M("base frame with a digest", 0, LEAT_BASE_VERSION_DIGEST)                                     \
     M("arena", LEAT_ARENA_MAGIC, LEAT_ARENA_VERSION)                                               \
     M("trace", LEAT_TRACE_MAGIC, LEAT_TRACE_VERSION)                                               \
     M("control socket and rings", LEAT_CONTROL_MAGIC, LEAT_CONTROL_VERSION)                        \

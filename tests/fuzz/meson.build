@@ -19,6 +19,10 @@ fuzz_targets = {
   'base': {'sources': fuzz_placement, 'deps': [base_dep, replication_dep], 'includes': fuzz_node_private},
   'part': {'deps': [base_dep, replication_dep]},
   'placement': {'sources': fuzz_placement, 'deps': base_dep, 'includes': fuzz_node_private},
+  'topics': {'sources': [fuzz_placement, files('../../node/catalogue/labels.c',
+                         '../../node/catalogue/topic_apply.c', '../../node/catalogue/topic_judge.c')],
+             'deps': base_dep, 'includes': [fuzz_node_private, include_directories('../node')]},
+  'streams': {'deps': [base_dep, client_dep], 'includes': inc_client_private},
   'resp': {'deps': [base_dep, kv_core_dep]},
   'lua': {'deps': [base_dep, kv_core_dep]},
   'mysql': {'deps': [base_dep, sql_core_dep]},
@@ -70,10 +74,10 @@ foreach name, target : fuzz_targets
 endforeach
 
 # Makes the seeds of the corpora: fuzz_seeds tests/fuzz/corpus docs/leat.example.yaml
-fuzz_seeds = executable('fuzz_seeds', 'seeds.c', 'seeds_disk.c', 'seeds_membership.c', 'seeds_txn.c',
+fuzz_seeds = executable('fuzz_seeds', 'seeds.c', 'seeds_disk.c', 'seeds_membership.c', 'seeds_topics.c', 'seeds_txn.c',
   fuzz_recovery['sources'],
   dependencies: [fuzz_recovery['deps'], dataplane_pure_dep],
-  include_directories: [fuzz_recovery['includes'], include_directories('../../dataplane')],
+  include_directories: [fuzz_recovery['includes'], include_directories('../../dataplane', '../../client/include')],
   c_args: fuzz_recovery['args'])
 test('fuzz seeds', find_program('seeds.sh'),
   args: [fuzz_seeds, meson.current_source_dir() / 'corpus',

@@ -541,5 +541,6 @@ int main(int argc, char **argv)
     seeds_recovery();
     seeds_membership();
     seeds_txn();
+    seeds_topics();
     return 0;
 }

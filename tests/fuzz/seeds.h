@@ -35,6 +35,8 @@ void seeds_recovery(void);
 void seeds_membership(void);
 /* seeds_txn.c */
 void seeds_txn(void);
+/* seeds_topics.c */
+void seeds_topics(void);
 
 /* Append a CONFIG and a CLUSTER frame, and version 5 of log 0's genesis payload. */
 void seed_membership_frames(void);

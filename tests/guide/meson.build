@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 test('guide', python, args: files('test_guide.py'),
-  depends: [libleat.get_shared_lib(), leatd, leat],
+  depends: [libleat.get_shared_lib(), leatd, leat, leat_keeper],
   env: environment({'LEAT_SOURCE': meson.project_source_root(), 'LEAT_BUILD': meson.project_build_root()}),
   protocol: 'tap', timeout: 180, is_parallel: false, suite: ['system', 'unsanitized'])
 test('runbooks', python, args: [files('test_guide.py'), 'operations', 'upgrades', 'backup'],
-  depends: [leatd, leat],
+  depends: [leatd, leat, leat_keeper],
   env: environment({'LEAT_SOURCE': meson.project_source_root(), 'LEAT_BUILD': meson.project_build_root()}),
   protocol: 'tap', timeout: 300, is_parallel: false, suite: ['system', 'unsanitized', 'slow'])
-test('topics page', python, args: [files('test_guide.py'), 'topics'], depends: [leatd, leat],
+test('topics page', python, args: [files('test_guide.py'), 'topics'], depends: [leatd, leat, leat_keeper],
   env: environment({'LEAT_SOURCE': meson.project_source_root(), 'LEAT_BUILD': meson.project_build_root()}),
   protocol: 'tap', timeout: 120, is_parallel: false, suite: ['system', 'unsanitized', 'slow'])

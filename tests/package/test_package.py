@@ -12,7 +12,7 @@ import subprocess
 import sys
 import tempfile
 
-HEADERS = "leat.h", "error.h", "txn.h", "topic.h", "cluster.h"
+HEADERS = "leat.h", "error.h", "txn.h", "topic.h", "stream.h", "group.h", "cluster.h"
 LIBDIR = "lib"  # of the build, as it was configured
 SOURCE, BUILD = os.environ["LEAT_SOURCE"], os.environ["LEAT_BUILD"]
 sys.path.insert(0, os.path.join(SOURCE, "tests"))
@@ -129,7 +129,7 @@ def installed(prefix):
 def version(prefix):
     """All programs and pkg-config give one version. Only a release has the number of a release."""
     ours = run("pkg-config", "--modversion", "leat", env=environment(prefix)).strip()
-    for program in "leat", "leatd", "leat-kv", "leat-sql":
+    for program in "leat", "leatd", "leat-keeper", "leat-kv", "leat-sql":
         printed = run(os.path.join(prefix, "bin", program), "--version", env=environment(prefix))
         check(printed == f"{program} {ours}\n", f"{printed} is not {ours}")
     with open(os.path.join(SOURCE, "CHANGELOG.md"), encoding="utf-8") as changelog:
@@ -168,7 +168,8 @@ def default_build(prefix):
     targets = json.loads(run("meson", "introspect", build, "--targets"))
     programs = {target["name"]: target["installed"] for target in targets
                 if target["type"] == "executable" and target["build_by_default"]}
-    check(programs == dict.fromkeys(("leat", "leatd", "logbench", "leat-kv", "leat-sql"), True), f"built by default: {programs}")
+    wanted = "leat", "leatd", "logbench", "leat-keeper", "leat-kv", "leat-sql"
+    check(programs == dict.fromkeys(wanted, True), f"built by default: {programs}")
 
 
 def prototypes():

@@ -16,6 +16,7 @@
 #include "node/node.h"
 #include "roster.h"
 #include "starts.h"
+#include "streams.h"
 #include "storage/format.h"
 #include "storage/join.h"
 
@@ -380,6 +381,7 @@ bool cluster_power_cut(struct sim_node *node)
     network.power_cut_ns[node->host.number] = world.now_ns;
     cluster_kill(node);
     clients_host_down(node->host.number);
+    streams_power_cut(&node->host);
     disk_power_cut(&node->host);
     files_power_cut(&node->host);
     host_new_boot(&node->host);

@@ -324,7 +324,7 @@ static void draw_reconcile(void)
     if (2 * (draw.write_us + draw.write_jitter_us) > 1000 * draw.election_ms)
         draw.balance_after_ms = 0;
     if (draw.disaster) /* audits expect that nothing is lost, and the last append has no epoch */
-        draw.passing_ms = draw.garble_ms = draw.fence_ms = 0;
+        draw.passing_ms = draw.garble_ms = draw.fence_ms = draw.stream_ms = 0;
     if (draw_reshapes())
         draw.rollback_ms = draw.clone_ms = 0;
     else

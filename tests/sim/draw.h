@@ -161,6 +161,7 @@
     X(rekey_ms, "security.rekey")                                                                  \
     X(epoch_bits, "a key seals 2 to the power of so many datagrams")                               \
     X(reissue_ms, "a node's certificate is replaced")                                              \
+    X(stream_ms, "a program that uses topics is killed or paused; 0: there are none")              \
     X(loose, "1: about a fourth of the scene's numbers are drawn instead")
 
 struct sim_draw {
@@ -203,7 +204,7 @@ uint64_t draw_journal_bytes(void);
 static inline bool draw_reshapes(void)
 {
     return draw.reshape_ms > 0 || draw.joiners > 0 || draw.idle_logs > 0 || draw.disaster ||
-           draw.txn_ppm > 0;
+           draw.txn_ppm > 0 || draw.stream_ms > 0;
 }
 
 /* How many nodes may be hurt or missing: a minority of every configuration. */

@@ -27,7 +27,8 @@ sim_sources = files(
   'checks/footprint.c', 'checks/ledger.c', 'checks/overflows.c', 'checks/roster.c', 'checks/sealing.c',
   'checks/spread.c',
   'actors/answers.c', 'actors/client.c', 'actors/guests.c', 'actors/operator.c', 'actors/passing.c',
-  'actors/reader.c', 'actors/reshape.c', 'actors/restore.c', 'actors/transact.c')
+  'actors/reader.c', 'actors/reshape.c', 'actors/restore.c', 'actors/streams.c', 'actors/streams_catalogue.c',
+  'actors/streams_compact.c', 'actors/streams_group.c', 'actors/transact.c')
 sim_includes = [include_directories('.', 'fakes', 'faults', 'checks', 'actors'),
   inc_node, inc_node_private, include_directories('../../client')]
 sim_deps = [crypto_aead_dep, dataplane_pure_dep, replication_dep, client_dep, yaml_dep, cjson_dep, threads_dep, cc.find_library('m')]
@@ -74,7 +75,8 @@ test('planted bugs match the source', python, args: files('test_bug_list.py'), p
 sim_args = ['--jobs', '2']
 # The short stage runs the first half of each range, and the slow stage the second.
 foreach name, run : {'seeds': [32, []], 'beyond the atlas': [5, ['--profile', 'beyond']],
-    'transactions': [6, ['--profile', 'transactions']], 'encryption': [5, ['--profile', 'encryption']]}
+    'transactions': [6, ['--profile', 'transactions']], 'encryption': [5, ['--profile', 'encryption']],
+    'topics': [2, ['--scene', 'topics']]}
   args = sim_args + run[1] + ['--seeds', run[0].to_string(), '--seed']
   test('sim ' + name, leat_sim, args: args + ['1'], timeout: 600, priority: 3, suite: ['sim', 'unsanitized'])
   test('sim ' + name + ', second half', leat_sim, args: args + [(run[0] + 1).to_string()], timeout: 600,
@@ -88,6 +90,8 @@ test('sim restores, fresh seeds', leat_sim,
   args: sim_args + ['--seeds', '40', '--profile', 'membership', '--set', 'restore_ppm=500000'],
   suite: ['sim', 'unsanitized', 'slow'], timeout: 600)
 test('sim encryption, fresh seeds', leat_sim, args: sim_args + ['--seeds', '50', '--profile', 'encryption', '--twice'],
+  suite: ['sim', 'unsanitized', 'slow'], timeout: 900)
+test('sim topics, fresh seeds', leat_sim, args: sim_args + ['--seeds', '20', '--profile', 'topics', '--twice'],
   suite: ['sim', 'unsanitized', 'slow'], timeout: 900)
 test('sim is deterministic', leat_sim, args: sim_args + ['--seed', '101', '--seeds', '5', '--twice'],
   timeout: 300, suite: ['sim', 'unsanitized'])

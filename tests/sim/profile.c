@@ -5,6 +5,7 @@
 
 #include "draw.h"
 #include "sealing.h"
+#include "streams.h"
 
 enum subject { NETWORK = 1, DISK = 2, PROCESS = 4, CLOCK = 8, USERS = 16, DAMAGE = 32 };
 
@@ -94,6 +95,7 @@ static const struct {
     {"membership", "swarm, and an operator changes the membership in every run", ~0u},
     {"transactions", "membership, and clients commit transactions in every run", ~0u},
     {"encryption", "swarm, and links are encrypted or become so", ~0u},
+    {"topics", "membership, and programs use groups and compacted topics in every run", ~0u},
     {"beyond", "swarm, and any disk may rot: right or halted is owed, not that it goes on", ~0u},
 };
 #define PROFILES (sizeof(profiles) / sizeof(profiles[0]))
@@ -116,7 +118,8 @@ const char *profile_name(unsigned profile)
 
 bool profile_reshapes(unsigned profile)
 {
-    return !strcmp(profiles[profile].name, "membership") || profile_transacts(profile);
+    return !strcmp(profiles[profile].name, "membership") || profile_transacts(profile) ||
+           !strcmp(profiles[profile].name, "topics");
 }
 
 bool profile_transacts(unsigned profile)
@@ -148,6 +151,8 @@ void profile_apply(unsigned profile)
         go_beyond();
     if (profile_encrypts(profile))
         sealing_draw();
+    if (!strcmp(profiles[profile].name, "topics"))
+        streams_draw();
 }
 
 void profiles_list(FILE *to)

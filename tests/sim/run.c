@@ -17,6 +17,7 @@
 #include "reader.h"
 #include "reshape.h"
 #include "roster.h"
+#include "streams.h"
 #include "transact.h"
 
 #define START_NS    (20 * SIM_S) /* for all nodes to be formatted and up, before any fault */
@@ -44,8 +45,8 @@ static bool converged(const char **ret_why)
     bool is_mended = reshape_has_mended(ret_why);
     if (is_mended)
         *ret_why = "appends have not ended";
-    return is_mended && clients_are_done() && passing_is_over() && check_converged(ret_why) &&
-           check_txn_rows_are_gone(ret_why);
+    return is_mended && clients_are_done() && passing_is_over() && streams_are_over(ret_why) &&
+           check_converged(ret_why) && check_txn_rows_are_gone(ret_why);
 }
 
 static bool all_listen(const char **ret_why)
@@ -216,6 +217,15 @@ static void run_fill(void)
     footprint_measure();
 }
 
+/* In the other runs the feature level is raised, and the topics are created, during the faults. */
+static void run_founding(void)
+{
+    const char *why = "";
+    streams_begin();
+    if (draw.stream_ms > 0 && world_draw(STREAM_TOPICS, 4) != 0)
+        (void)run_until(streams_are_founded, START_NS, &why);
+}
+
 static void run_disaster(void)
 {
     const char *why = "";
@@ -239,6 +249,7 @@ static void run_phases(void)
     create_logs();
     if (draw.idle_logs > 0)
         run_fill();
+    run_founding();
     clients_begin();
     followers_begin();
     faults_begin();
@@ -252,6 +263,7 @@ static void run_phases(void)
     cluster_start_all();
     send_minority_away();
     clients_hurry();
+    streams_finish();
     create_logs();
     if (draw.beyond && !run_until(converged, CONVERGE_NS, &why) && check_told_of_damage()) {
         clients_stop(); /* it halted; what it said until then was right */

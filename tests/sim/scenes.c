@@ -475,7 +475,7 @@ unsigned scenes_count(void)
 
 unsigned scenes_drawn(void)
 {
-    return SCENES - 1;
+    return SCENES - 2;
 }
 
 bool scene_find(const char *name, uint64_t *ret_scene)

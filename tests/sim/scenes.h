@@ -17,7 +17,7 @@
 #define SCENE_LONG_MS 60000u
 
 unsigned scenes_count(void);
-/* The first so many are drawn. The last one is played only when it is named. */
+/* The first so many are drawn. The last two are played only when they are named. */
 unsigned scenes_drawn(void);
 /* By name; false: no such scene. */
 bool scene_find(const char *name, uint64_t *ret_scene);

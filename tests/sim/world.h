@@ -38,6 +38,7 @@ enum sim_stream {
     STREAM_RESHAPE, /* changes of membership and placement */
     STREAM_TXN,     /* transactions */
     STREAM_SEALING, /* encryption */
+    STREAM_TOPICS,  /* topics, groups and compaction */
     STREAM_COUNT,
 };
 

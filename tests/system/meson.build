@@ -11,6 +11,7 @@ bank = executable('bank', 'bank.c', dependencies: [client_dep])
 old_reader = executable('old_reader', 'old_reader.c', link_with: libleat.get_shared_lib(),
   include_directories: include_directories('../compat/b7d519a/include'))
 topic_programs = [executable('topics', 'topics.c', dependencies: [client_dep]),
+  executable('group_member', 'group_member.c', dependencies: [client_dep]),
   executable('example_bank', '../../examples/bank.c', dependencies: [client_dep]),
   executable('example_exactly_once', '../../examples/exactly_once.c', dependencies: [client_dep])]
 python = import('python').find_installation('python3')
@@ -22,7 +23,7 @@ slow_tests = fs.read('slow.txt')
 alone = {'short': ['demo', 'namespaces'], 'slow': ['demo', 'hostile', 'failure', 'namespaces']}
 # Most nodes block when idle. These files cover the strategies that poll.
 idle_of = {'failure': 'yield', 'packets': 'sleep', 'clock': 'sleep'}
-system_depends = [leatd, leat, logbench, ledger, abuse, hostile, sequencer, tails, event_loop, libleat.get_shared_lib(),
+system_depends = [leatd, leat, leat_keeper, logbench, ledger, abuse, hostile, sequencer, tails, event_loop, libleat.get_shared_lib(),
   transact, waiter, bank, old_reader, topic_programs]
 foreach name, bound : {'disk': 600, 'namespaces': 300, 'repair': 400, 'failure': 600, 'storage': 300, 'packets': 300,
     'topics': 400, 'backup_history': 400, 'consumers': 400, 'json': 120, 'histories': 400,
@@ -31,7 +32,7 @@ foreach name, bound : {'disk': 600, 'namespaces': 300, 'repair': 400, 'failure':
     'lost_files': 300, 'divergence': 300, 'restore': 240, 'cluster': 240, 'udp': 300, 'network': 300, 'block': 240,
     'encryption': 600, 'cert': 240, 'txn': 400, 'txn_links': 300, 'backup_txn': 400, 'bank': 600,
     'membership': 600, 'placement': 600, 'recover': 400, 'backup': 400, 'setup': 200, 'metrics': 400,
-    'health': 400, 'space': 400, 'write_path': 300}
+    'health': 400, 'space': 400, 'write_path': 300, 'topic_rows': 400, 'groups': 600, 'compaction': 900}
   foreach stage : slow_tests.contains('test_' + name + '.py: ') ? ['short', 'slow'] : ['short']
     test('system ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),
       depends: system_depends, protocol: 'tap', timeout: bound, is_parallel: name not in alone[stage], priority: 5,

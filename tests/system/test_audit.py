@@ -57,6 +57,8 @@ def actions(cluster):
     expect(two, action="log configure", retention_bytes=64 << 20)
     run(two, "log", "create", "orders", code=1)
     expect(two, action="log create", result="failed", error="LEAT_EEXISTS")
+    run(two, "topic", "create", "t" * 249, "--partitions", 1)
+    expect(two, action="topic create", result="ok", name="t" * 249, partitions=1)
     run(one, "node", "add", "127.0.0.99")
     expect(one, action="node add", result="ok", target_node=4, address="127.0.0.99")
     count = len(lines(audit_path(two)))

@@ -397,7 +397,8 @@ def completed(cluster):
     check(run("--json", *before, "help", "log", "rm") == run("help", "log", "rm") != run("help", "log"), "help behind options")
     check({"append", "log"} <= complete("help", "") and complete("help", "log", "r") == {"rm"}, "help")
     check(complete("help", "tail", "") == set() == complete("help", "log", "rm", ""), "help of a whole command")
-    check(complete("log", "") == {"create", "ls", "info", "configure", "allow", "trim", "move", "rm"}, "a command of two words")
+    check(complete("log", "") == {"create", "ls", "info", "configure", "allow", "trim", "move", "new-history", "rm"},
+          "a command of two words")
     check("--writer-epoch" in complete("append", "--w"), "an option")
     check(complete(*before, "tail", "o") == {"orders"} == complete(*before, "log", "delete", "o"), "a log as an operand")
     check(complete("tail", "--level", "r") == {"replicated"}, "a level")

@@ -53,11 +53,12 @@ class Local:
         with open(self.path("cluster.json"), encoding="utf-8") as file:
             return "/dev/shm/leat-cluster-" + json.load(file)["cluster"]
 
-    def processes(self):
+    def processes(self, keepers=False):
         found = []
         for pid in filter(str.isdigit, os.listdir("/proc")):
             with contextlib.suppress(OSError), open(f"/proc/{pid}/cmdline", "rb") as line:
-                if self.path("node").encode() in line.read():
+                words = line.read()
+                if self.path("node").encode() in words and (b"leat-keeper" in words) == keepers:
                     found.append(int(pid))
         return sorted(found)
 
@@ -77,6 +78,8 @@ def life(scratch):
         says(local.cluster("up"), "3 of 3 nodes running", "  echo hello | leat append\n")
         pids, runtime = local.nodes("pid"), local.runtime()
         check(sorted(pids) == local.processes(), f"{pids} are not the nodes' processes")
+        with open(local.path("node1.keeper.pid"), encoding="ascii") as file:
+            check(int(file.read().split()[0]) in local.processes(keepers=True), "the keeper of node 1")
         local.leat("append", text="one\n")
         local.cluster("up", "--nodes", "3")
         check(local.nodes("pid") == pids, "a second up restarted nodes")
@@ -99,7 +102,7 @@ def life(scratch):
         says(local.cluster("stop", "3"), "already stopped")
         says(local.cluster("status", code=3), "1 of 3 nodes running, no quorum")
         local.cluster("down")
-        check(local.processes() == [], "down left a process")
+        check(local.processes() == [] == local.processes(keepers=True), "down left a process")
 
         shutil.rmtree(runtime)  # as a reboot does
         local.cluster("up")

@@ -111,8 +111,8 @@ def keys_and_headers(cluster):
 def administration(cluster):
     node = cluster.start()
     for words, saying in ((["t"], "--partitions is missing"), (["t", "--partitions", 513], "1 to 512"),
-                          (["9", "--partitions", 1], "expected a letter"),
-                          (["t" * 38, "--partitions", 1], "at most 37"),
+                          (["a/b", "--partitions", 1], "expected 1 to 249 letters"),
+                          (["t" * 250, "--partitions", 1], "at most 249"),
                           (["t", "--partitions", 2, "--replicas", 3], "1 node"),
                           (["t", "--partitions", 2, "--segment", "3MiB"], "a power of two")):
         refused(node, "topic", "create", *words, code=2, saying=[saying])

@@ -30,18 +30,20 @@ _leat() {
   done
   command=${COMP_WORDS[at]-} place=$((at + 1))
   if [ "$COMP_CWORD" -eq "$at" ]; then
-    mapfile -t COMPREPLY < <(compgen -W 'append tail tail-position fence lock txn log topic consumer node health status session counters transfer
+    mapfile -t COMPREPLY < <(compgen -W 'append tail tail-position fence lock txn log topic consumer group node health status session counters transfer
       amnesia damage backup restore cert config doctor format recover inspect verify replica cluster help version --help --version --socket --config --json' -- "$word")
     return
   fi
   if [ "$command" = log ] || [ "$command" = session ] || [ "$command" = replica ] || [ "$command" = cluster ] ||
-    [ "$command" = node ] || [ "$command" = cert ] || [ "$command" = config ] || [ "$command" = topic ] || [ "$command" = consumer ]; then
+    [ "$command" = node ] || [ "$command" = cert ] || [ "$command" = config ] || [ "$command" = topic ] || [ "$command" = consumer ] ||
+    [ "$command" = group ]; then
     if [ "$COMP_CWORD" -eq "$place" ]; then
       local words='ls close'
-      [ "$command" = session ] || words='create ls info configure allow trim move rm'
+      [ "$command" = session ] || words='create ls info configure allow trim move new-history rm'
       [ "$command" != replica ] || words='export rebuild'
       [ "$command" != cluster ] || words='up status stop kill start add remove replace down'
-      [ "$command" != topic ] || words='create ls info configure allow rm'
+      [ "$command" != topic ] || words='create ls info grow compact configure allow rm'
+      [ "$command" != group ] || words='ls reset rm'
       [ "$command" != consumer ] || words='ls rm'
       [ "$command" != config ] || words=init
       [ "$command" != cert ] || words='init issue ls revoke'
@@ -54,9 +56,9 @@ _leat() {
   $helps && return
   case $command in
     append) options='--log --ack --lines --length-prefix --raw --size --batch --if-offset --writer-epoch --timeout
-      --in-flight --quiet --topic --key --key-separator --header' ;;
+      --in-flight --quiet --topic --key --key-separator --header --null --create-time' ;;
     tail) options='--log --from --last --count --follow --level --raw --lines --length-prefix --topic --consumer
-      --key-separator' logs=true ;;
+      --group --lease --null --key-separator' logs=true ;;
     tail-position) options=--level logs=true ;;
     lock) options='--server --lease --wait --user --tls --tls-ca' ;;
     fence) options=--timeout logs=true ;;
@@ -68,10 +70,16 @@ _leat() {
     'log trim') options='--position --offset --keep-bytes' logs=true ;;
     'log rm' | 'log delete' | 'log remove') options='--yes --force' logs=true ;;
     'topic create') options='--partitions --replicas --segment --arena --largest-entry --replicated --retention-bytes
-      --retention-age --allow --timeout' ;;
+      --retention-age --allow --timeout --compact --compact-lag --tombstone-age' ;;
+    'topic grow') options='--partitions --timeout' topics=true ;;
+    'topic compact') options='--accept-loss --memory --rate --timeout --quiet' topics=true ;;
+    'group ls' | groups) options='--topic --partitions' ;;
+    'group reset') options='--topic --to' ;;
+    'group rm') options='--topic --force' ;;
+    'log new-history') options=--all logs=true ;;
     'topic ls' | topics) options=--names ;;
     'topic info' | 'topic allow') topics=true ;;
-    'topic configure') options='--retention-bytes --retention-age' topics=true ;;
+    'topic configure') options='--retention-bytes --retention-age --compact-lag --tombstone-age' topics=true ;;
     'topic rm') options=--yes topics=true ;;
     'consumer ls' | consumers) options='--topic --log --partitions' ;;
     'consumer rm') options='--topic --log' ;;
@@ -111,7 +119,7 @@ _leat() {
   case $previous in
     --log) mapfile -t COMPREPLY < <(compgen -W "$(_leat_names log "${COMP_WORDS[@]}")" -- "$word"); return ;;
     --topic) mapfile -t COMPREPLY < <(compgen -W "$(_leat_names topic "${COMP_WORDS[@]}")" -- "$word"); return ;;
-    --consumer | --key | --key-separator | --header | --if-offset) return ;;
+    --consumer | --group | --null | --create-time | --key | --key-separator | --header | --if-offset) return ;;
     --ack | --level) mapfile -t COMPREPLY < <(compgen -W 'durable replicated' -- "$word"); return ;;
     --replicas) mapfile -t COMPREPLY < <(compgen -W '1 3 5 7' -- "$word"); return ;;
     --to | --rack | --id | --join) return ;;

@@ -33,16 +33,22 @@ static const char usage[] =
     "  log allow      set who may use a log besides its owner\n"
     "  log trim       delete a log's oldest records\n"
     "  log move       move a log's replicas to other nodes\n"
+    "  log new-history  tell programs that a log's offsets may have been reused\n"
     "  log rm         delete a log and all its records\n"
     "\n"
     "  topic create   create a topic: a stream that is partitioned over several logs\n"
     "  topic ls       list the topics\n"
     "  topic info     show a topic's settings and partitions\n"
+    "  topic grow     add partitions to a topic\n"
+    "  topic compact  drop the overwritten records of a compacted topic now\n"
     "  topic configure  set a topic's retention\n"
     "  topic allow    set who may use a topic besides its owner\n"
     "  topic rm       delete a topic, its records and its consumers\n"
     "  consumer ls    list the named consumers and their lag\n"
     "  consumer rm    delete a consumer's stored offsets\n"
+    "  group ls       list the consumer groups, their members and their lag\n"
+    "  group reset    move a group's offsets\n"
+    "  group rm       delete a group\n"
     "\n"
     "  node ls        list the cluster's nodes\n"
     "  node add       register a new node and print its token\n"
@@ -116,12 +122,18 @@ static const struct command {
     {"log trim", cli_trim},
     {"log rm", cli_log_rm},
     {"log move", cli_log_move},
+    {"log new-history", cli_log_new_history},
     {"topic create", cli_topic_create},
     {"topic ls", cli_topic_ls},
     {"topic info", cli_topic_info},
     {"topic configure", cli_topic_configure},
     {"topic allow", cli_topic_allow},
     {"topic rm", cli_topic_rm},
+    {"topic grow", cli_topic_grow},
+    {"topic compact", cli_topic_compact},
+    {"group ls", cli_group_ls},
+    {"group reset", cli_group_reset},
+    {"group rm", cli_group_rm},
     {"consumer ls", cli_consumer_ls},
     {"consumer rm", cli_consumer_rm},
     {"txn ls", cli_txn_ls},
@@ -194,6 +206,9 @@ static const struct command aliases[] = {
     {"consumer list", cli_consumer_ls},
     {"consumers", cli_consumer_ls},
     {"consumer delete", cli_consumer_rm},
+    {"group list", cli_group_ls},
+    {"groups", cli_group_ls},
+    {"group delete", cli_group_rm},
     {"cert list", cli_cert_ls},
     {"node list", cli_node_ls},
     {"nodes", cli_node_ls},
@@ -241,7 +256,8 @@ static bool is_group(const char *word)
     return strcmp(word, "log") == 0 || strcmp(word, "session") == 0 ||
            strcmp(word, "replica") == 0 || strcmp(word, "cluster") == 0 ||
            strcmp(word, "node") == 0 || strcmp(word, "cert") == 0 || strcmp(word, "config") == 0 ||
-           strcmp(word, "topic") == 0 || strcmp(word, "consumer") == 0;
+           strcmp(word, "topic") == 0 || strcmp(word, "consumer") == 0 ||
+           strcmp(word, "group") == 0;
 }
 
 /* The lines of the usage that are of "log ..." or "session ...". */

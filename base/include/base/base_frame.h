@@ -8,6 +8,8 @@
  * Version 5 continues with the log's configuration and, in log 0, the node table and a placement
  * for each catalogue entry. A log uses it from its first CONFIG or CLUSTER frame on. Version 6
  * continues with the log's transaction parts (base/txn.h). A log uses it while it has any.
+ * Log 0 uses version 7 from feature level 4 on. That is version 5 without catalogue entries and
+ * placements, and ends with their digest (LG1).
  */
 #ifndef LEAT_BASE_BASE_FRAME_H
 #define LEAT_BASE_BASE_FRAME_H
@@ -24,6 +26,7 @@
 #define LEAT_BASE_VERSION            4u
 #define LEAT_BASE_VERSION_MEMBERSHIP 5u
 #define LEAT_BASE_VERSION_PARTS      6u
+#define LEAT_BASE_VERSION_DIGEST     7u
 #define LEAT_LOGS_MAX                1024u
 
 enum leat_base_flag {
@@ -94,6 +97,9 @@ _Static_assert(sizeof(struct leat_session_closed) == 24, "no padding");
 /* Log ids are never reused: the row of the highest id stays behind when that log is deleted. */
 #define LEAT_CATALOGUE_DELETED (1u << 31)
 
+/* As a row's retention_ns: LEAT_RETENTION_RESTORING of leat/leat.h. */
+#define LEAT_ROW_RESTORING (36500ull * 86400 * 1000000000 + 1)
+
 /* One log, as the catalogue (log 0) has it; sorted by log id. */
 struct leat_catalogue_row {
     char name[LEAT_CATALOGUE_NAME_BYTES]; /* zero-padded, unique among the logs that exist */
@@ -135,6 +141,12 @@ enum leat_cluster_effect {
     LEAT_EFFECT_CREATE = 4, /* a new log: `row` and `placement` */
 };
 
+/* The `index` of a PLACE by a forced recovery, from feature level 4 on. */
+enum leat_place_flag {
+    LEAT_PLACE_RECOVERED = 1, /* `result` is the recovery's id */
+    LEAT_PLACE_SHORTENED = 2, /* the log may have lost records */
+};
+
 /* The payload of a CLUSTER frame (log 0 only). What an effect does not use is zero. */
 struct leat_cluster_payload {
     uint16_t effect; /* enum leat_cluster_effect */
@@ -146,6 +158,13 @@ struct leat_cluster_payload {
     struct leat_catalogue_row row;
 };
 _Static_assert(sizeof(struct leat_cluster_payload) == 456, "no padding");
+
+/* Stands for the catalogue, which a node rebuilds from the frames since the last full table. */
+struct leat_base_digest {
+    uint32_t row_count;
+    uint32_t crc; /* of the rows, placements, labels and titles, in that order */
+};
+_Static_assert(sizeof(struct leat_base_digest) == 8, "no padding");
 
 /* A log's window keeps this much for a BASE frame beside the largest entry. */
 #define LEAT_BASE_WINDOW_BYTES                                                                     \
@@ -173,7 +192,7 @@ _Static_assert(sizeof(struct leat_base_txn) + LEAT_PARTS_BARRED * sizeof(struct 
 static inline bool leat_base_has_config(const struct leat_base_head *head)
 {
     return head->version == LEAT_BASE_VERSION_MEMBERSHIP ||
-           head->version == LEAT_BASE_VERSION_PARTS;
+           head->version == LEAT_BASE_VERSION_PARTS || head->version == LEAT_BASE_VERSION_DIGEST;
 }
 
 static inline uint32_t leat_base_txn_bytes(const struct leat_base_head *head)
@@ -192,6 +211,8 @@ static inline uint32_t leat_base_payload_bytes(const struct leat_base_head *head
         membership_bytes = sizeof(struct leat_log_config) +
                            (head->log_id == 0 ? LEAT_NODES_MAX * sizeof(struct leat_node_row) : 0) +
                            head->catalogue_count * sizeof(struct leat_placement_row);
+    if (head->version == LEAT_BASE_VERSION_DIGEST)
+        membership_bytes += sizeof(struct leat_base_digest);
     return (uint32_t)(sizeof(*head) + membership_bytes + leat_base_txn_bytes(head) +
                       head->member_count * sizeof(struct leat_base_member) +
                       head->session_count * sizeof(struct leat_session_row) +
@@ -209,7 +230,8 @@ struct leat_base {
     const struct leat_log_config *config;        /* NULL in version 4 */
     const struct leat_node_row *nodes;           /* likewise, and in other logs than 0 */
     const struct leat_placement_row *placements; /* likewise */
-    const struct leat_base_txn *txn;             /* NULL below version 6 */
+    const struct leat_base_digest *digest;       /* NULL but in version 7 */
+    const struct leat_base_txn *txn;             /* NULL but in version 6 */
     const struct leat_part_bar *bars;
     const struct leat_part_row *part_rows;
 };
@@ -228,6 +250,8 @@ static inline struct leat_base leat_base_parts(const void *payload)
         base.nodes = (const void *)(base.config + 1);
         base.placements = (const void *)(base.nodes + LEAT_NODES_MAX);
     }
+    if (base.head->version == LEAT_BASE_VERSION_DIGEST)
+        base.digest = (const void *)base.placements;
     if (base.head->version == LEAT_BASE_VERSION_PARTS) {
         base.txn = (const void *)(base.config + 1);
         base.bars = (const void *)(base.txn + 1);

@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "base/base_frame.h"
+#include "base/label.h"
 #include "base/uuid.h"
 
 #define LEAT_CONTROL_MAGIC          0x4c544354u
@@ -44,14 +45,17 @@ enum leat_control_kind {
     LEAT_CONTROL_TAIL = 11,   /* log_id, node_id: enum leat_level -> position, offset: where the log
                                  ends, linearizable */
     LEAT_CONTROL_LOGS = 12,   /* -> descriptor of a sealed memfd: `position` many struct
-                                 leat_catalogue_row */
+                                 leat_catalogue_row. offset: the feature level. From level 4
+                                 on, as many labels follow, and then the titles */
     LEAT_CONTROL_EVENTS = 13, /* attached; log_id 0 -> an eventfd that becomes readable when results
                                  are there (base/ring.h); else: also when this log moved */
     LEAT_CONTROL_DAMAGE_ACCEPT = 14, /* log_id */
     LEAT_CONTROL_SESSION_CLOSE = 15, /* log_id, client */
     LEAT_CONTROL_CLUSTER = 16,       /* a struct leat_control_cluster; change.request names it ->
                                         position: the result. Done when this node has applied it */
-    LEAT_CONTROL_KIND_LAST = LEAT_CONTROL_CLUSTER,
+    LEAT_CONTROL_TOPIC = 17,         /* a struct leat_control_topic; otherwise as CLUSTER */
+    LEAT_CONTROL_PARTITIONS = 18,    /* log_id of a topic's marker -> position: their number */
+    LEAT_CONTROL_KIND_LAST = LEAT_CONTROL_PARTITIONS,
 };
 
 #define LEAT_CONTROL_STATUS_ONE 1u
@@ -79,12 +83,31 @@ struct leat_control_request {
 };
 _Static_assert(sizeof(struct leat_control_request) == 208, "no padding");
 
-/* The one request that is longer. */
+/* The two requests that are longer. */
 struct leat_control_cluster {
     struct leat_control_request head;
     struct leat_cluster_request cluster;
 };
 _Static_assert(sizeof(struct leat_control_cluster) == 448, "no padding");
+
+struct leat_control_topic {
+    struct leat_control_request head;
+    struct leat_topic_request topic;
+};
+_Static_assert(sizeof(struct leat_control_topic) == 672, "no padding");
+
+union leat_control_packet {
+    struct leat_control_request head;
+    struct leat_control_cluster of_cluster;
+    struct leat_control_topic of_topic;
+};
+
+static inline size_t leat_control_bytes(unsigned kind)
+{
+    return kind == LEAT_CONTROL_CLUSTER ? sizeof(struct leat_control_cluster)
+           : kind == LEAT_CONTROL_TOPIC ? sizeof(struct leat_control_topic)
+                                        : sizeof(struct leat_control_request);
+}
 
 struct leat_control_reply {
     uint32_t magic;

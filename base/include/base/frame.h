@@ -54,6 +54,7 @@ enum leat_frame_type {
     LEAT_FRAME_REFUSED = 13,      /* struct leat_refused_payload: an append that did not hold */
     LEAT_FRAME_CLUSTER = 14,      /* log 0's nodes and placements: struct leat_cluster_payload */
     LEAT_FRAME_ORIGIN = 15,       /* no payload: its offset becomes an empty log's next offset */
+    LEAT_FRAME_TOPIC = 16,        /* log 0's topics and labels: struct leat_topic_payload */
 };
 
 #define LEAT_FRAME_TYPES_BUILT                                                                     \
@@ -61,7 +62,8 @@ enum leat_frame_type {
      1u << LEAT_FRAME_BASE | 1u << LEAT_FRAME_SESSION_OPEN | 1u << LEAT_FRAME_SESSION_CLOSE |      \
      1u << LEAT_FRAME_TRIM | 1u << LEAT_FRAME_CATALOGUE | 1u << LEAT_FRAME_FENCE |                 \
      1u << LEAT_FRAME_REFUSED | 1u << LEAT_FRAME_CONFIG | 1u << LEAT_FRAME_CLUSTER |               \
-     1u << LEAT_FRAME_ORIGIN | 1u << LEAT_FRAME_PREPARE | 1u << LEAT_FRAME_DECIDE)
+     1u << LEAT_FRAME_ORIGIN | 1u << LEAT_FRAME_PREPARE | 1u << LEAT_FRAME_DECIDE |                \
+     1u << LEAT_FRAME_TOPIC)
 
 enum leat_frame_flag {
     LEAT_FRAME_FLAG_CONTINUES = 1 << 16, /* RECORD, DECIDE: its batch goes on in the next frame; no

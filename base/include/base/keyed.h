@@ -14,6 +14,9 @@
 
 enum leat_keyed_flag {
     LEAT_KEYED_HAS_KEY = 1, /* the key may still be empty */
+    LEAT_KEYED_NULL = 2,    /* there is no value */
+    LEAT_KEYED_TIMED = 4,   /* the producer's time, an int64_t, directly precedes the value */
+    LEAT_KEYED_FILLER = 8,  /* it only takes an offset, and topic readers skip it (CP4) */
 };
 
 /* The key follows, then the headers, then the value. Nothing is aligned. */
@@ -51,6 +54,7 @@ static inline struct leat_keyed_prefix leat_keyed_parse(const uint8_t *record, s
         memcpy(&header, record + at, sizeof(header));
         at += sizeof(header) + (uint64_t)header.name_bytes + header.value_bytes;
     }
+    at += prefix.flags & LEAT_KEYED_TIMED ? sizeof(int64_t) : 0;
     return at <= prefix.value_at ? prefix : none;
 }
 

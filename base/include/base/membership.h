@@ -16,11 +16,12 @@
 #define LEAT_HOLDERS_MAX 12u /* replicas of a log while it moves */
 
 /* Level 1 writes what release 0.1.0 reads. Level 2 adds CONFIG and CLUSTER frames. Level 3 adds
- * transactions and keys. */
+ * transactions and keys. Level 4 adds labels and TOPIC frames. */
 #define LEAT_FEATURE_LEVEL_FIRST        1u
 #define LEAT_FEATURE_LEVEL_MEMBERSHIP   2u
 #define LEAT_FEATURE_LEVEL_TRANSACTIONS 3u
-#define LEAT_FEATURE_LEVEL_MAX          LEAT_FEATURE_LEVEL_TRANSACTIONS
+#define LEAT_FEATURE_LEVEL_TOPICS       4u
+#define LEAT_FEATURE_LEVEL_MAX          LEAT_FEATURE_LEVEL_TOPICS
 
 /* A replica's name is the placement version that added it (MB6). A mirror is a copy for the clients
  * of one node: it follows the leader, never votes, and is in no configuration. */
@@ -122,7 +123,8 @@ _Static_assert(sizeof(struct leat_placement_row) == 112, "no padding");
 
 enum leat_cluster_operation {
     /* Of operators. Each raises the feature level to 2 first if that is necessary. */
-    LEAT_CLUSTER_UPGRADE = 1, /* to the highest -> the level. Any user may ask if it is reached. */
+    /* version: the level, or 0 for level 3 -> the level. Any user may ask if it is reached. */
+    LEAT_CLUSTER_UPGRADE = 1,
     /* node: address, rack, worker_count, replaces; node_id, or 0 for the next -> the node's id */
     LEAT_CLUSTER_ADD = 2,
     LEAT_CLUSTER_REMOVE = 3, /* node.node_id */
@@ -152,6 +154,13 @@ struct leat_cluster_request {
     struct leat_node_row node;
 };
 _Static_assert(sizeof(struct leat_cluster_request) == 240, "no padding");
+
+/* The level that an UPGRADE asks for. */
+static inline uint32_t leat_upgrade_level(const struct leat_cluster_request *request)
+{
+    return request->version < LEAT_FEATURE_LEVEL_TOPICS ? LEAT_FEATURE_LEVEL_TRANSACTIONS
+                                                        : LEAT_FEATURE_LEVEL_TOPICS;
+}
 
 /* Checks of what was read from a disk or the network (base/membership.c). */
 bool leat_log_config_is_sane(const struct leat_log_config *config);

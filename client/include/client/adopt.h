@@ -6,10 +6,12 @@
 #ifndef LEAT_CLIENT_ADOPT_H
 #define LEAT_CLIENT_ADOPT_H
 
+#include "base/label.h"
 #include "leat/leat.h"
 
 /* Makes the offsets in the consumer's log `log` count for this restored topic, although that log is
  * older. Call it before the topic takes new records. A log without offsets is left as it is. */
-int consumer_adopt(const struct leat_topic *topic, uint32_t log, uint64_t timeout_ns);
+int consumer_adopt(const struct leat_topic *topic, uint32_t log, const struct leat_label_row *label,
+                   uint64_t timeout_ns);
 
 #endif

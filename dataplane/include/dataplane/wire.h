@@ -49,7 +49,11 @@
 #define LEAT_WIRE_NUMBER_BITS    48u
 #define LEAT_WIRE_ALIGN          8u /* where a message in a datagram begins: a multiple of it */
 #define LEAT_WIRE_TEXT_BYTES_MAX 256u
-#define LEAT_NET_HEADERS_BYTES   42u /* Ethernet 14, IPv4 20, UDP 8 */
+
+/* The payload of an ADMIN with a struct leat_topic_request, which omits its last zeros. */
+#define LEAT_WIRE_ADMIN_TOPIC_BYTES_MIN 400u
+#define LEAT_WIRE_ADMIN_TOPIC_BYTES_MAX 616u
+#define LEAT_NET_HEADERS_BYTES          42u /* Ethernet 14, IPv4 20, UDP 8 */
 
 enum leat_wire_kind {
     LEAT_WIRE_LOG = 1,

@@ -407,7 +407,7 @@ static void restore_mark(struct node_log *log)
     if (draw.restore_ppm == 0 || draw.fence_ms != 0 || log->id == 0)
         return;
     if (faults_are_on() && world.now_ns % SIM_S < SIM_S / 5)
-        log->retention.ns = LOG_RETENTION_RESTORING;
+        log->retention.ns = LEAT_ROW_RESTORING;
     else if (log_is_being_restored(log))
         log->retention.ns = 0;
 }

@@ -76,6 +76,16 @@
     X(floors)                                                                                      \
     X(sealed)                                                                                      \
     X(migrated)                                                                                    \
+    X(topics_grown)                                                                                \
+    X(topics_deleted)                                                                              \
+    X(group_copies)                                                                                \
+    X(members_evicted)                                                                             \
+    X(members_revoked)                                                                             \
+    X(full_group)                                                                                  \
+    X(compactions)                                                                                 \
+    X(compacted_reads)                                                                             \
+    X(keepers_fenced)                                                                              \
+    X(full_keys)                                                                                   \
     X(digests)
 
 struct sim_reached {

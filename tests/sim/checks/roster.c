@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/label.h"
 #include "check.h"
 #include "cluster.h"
 #include "configs.h"
@@ -280,6 +281,54 @@ static void cluster_commit(const struct leat_cluster_payload *payload)
         placement_commit(&payload->placement);
 }
 
+/* ---- topics ---- */
+
+static void founding_commit(uint32_t log, const struct leat_founding *founding)
+{
+    struct leat_placement_row placement = {
+        .log_id = log, .leader_id = founding->leader_id, .factor = (uint8_t)founding->factor};
+    for (unsigned row = 0; row < LEAT_NODES_MAX; row++) {
+        if (founding->nodes >> row & 1)
+            placement.rows[placement.holder_count++] = (uint8_t)row;
+    }
+    for (uint32_t id = 1; id <= roster.last_node_id; id++) {
+        const struct leat_node_row *row = roster_row(id - 1);
+        if (row && founding->nodes >> (row - roster.nodes) & 1)
+            placement.founders[placement.founder_count++] = id;
+    }
+    placement.target = placement.settled = (uint16_t)((1u << placement.holder_count) - 1);
+    placement_commit(&placement);
+}
+
+/* The marker of the topic to which a new log belongs; 0: none. */
+static uint32_t topic_of(const struct leat_topic_payload *payload)
+{
+    if (payload->change.operation != LEAT_TOPIC_CREATE_LOG)
+        return payload->result;
+    for (uint32_t id = 1; id <= roster.last_log_id; id++) {
+        if (roster.topics[id] == id &&
+            leat_uuid_equal(&roster.uuids[id], &payload->change.label.parent))
+            return id;
+    }
+    return 0;
+}
+
+static void topic_commit(const struct leat_topic_payload *payload)
+{
+    const struct leat_founding *foundings = (const void *)(payload + 1);
+    for (uint32_t i = 0; i < payload->founding_count; i++) {
+        uint32_t log = payload->row.log_id + i;
+        founding_commit(log, &foundings[i]);
+        roster.topics[log] = topic_of(payload);
+    }
+    if (payload->change.operation == LEAT_TOPIC_CREATE)
+        roster.uuids[payload->result] = leat_label_new(&payload->row, &payload->request).uuid;
+    for (uint32_t id = 1; id <= roster.last_log_id; id++) {
+        if (payload->change.operation == LEAT_TOPIC_DELETE && roster.topics[id] == payload->result)
+            memset(&roster.placements[id], 0, sizeof(roster.placements[id]));
+    }
+}
+
 /* T2: log 0's BASE frame repeats the node table and the placements. */
 static void base_look(const struct leat_base *base)
 {
@@ -305,6 +354,8 @@ void roster_commit(const struct leat_frame *frame)
         catalogue_commit(payload);
     if (type == LEAT_FRAME_CLUSTER)
         cluster_commit(payload);
+    if (type == LEAT_FRAME_TOPIC)
+        topic_commit(payload);
     if (type == LEAT_FRAME_BASE && roster.is_on) {
         struct leat_base base = leat_base_parts(payload);
         base_look(&base);

@@ -16,6 +16,8 @@ struct sim_roster {
     uint32_t last_log_id;
     struct leat_node_row nodes[LEAT_NODES_MAX];
     struct leat_placement_row placements[ROSTER_LOGS_MAX]; /* by log id; no holders: no such log */
+    uint32_t topics[ROSTER_LOGS_MAX];        /* the marker of each log's topic; 0: none */
+    struct leat_uuid uuids[ROSTER_LOGS_MAX]; /* of the markers */
 };
 extern struct sim_roster roster;
 

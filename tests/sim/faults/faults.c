@@ -20,6 +20,7 @@
 #include "notes.h"
 #include "passing.h"
 #include "reshape.h"
+#include "streams.h"
 #include "starts.h"
 
 /* A write that takes longer counts as stuck, and its leader goes: no disk that healed does that. */
@@ -471,6 +472,7 @@ static const struct fault {
     {garble_somebody, SIM_garble_ms},
     {reshape_once, SIM_reshape_ms},
     {hurt_by_destruction, SIM_destroy_ms},
+    {streams_disturb, SIM_stream_ms},
 };
 
 static void fault_event(void *context, uint64_t argument);

@@ -100,6 +100,7 @@ extern struct sim_disk_faults disk_faults;
     X(fence, -)                                                                                    \
     X(tail, -)                                                                                     \
     X(passing, -)                                                                                  \
+    X(stream, -)                                                                                   \
     X(strangers, -)                                                                                \
     X(minority, -)
 

@@ -5,6 +5,8 @@
  *   backup_manifest.c  the list of logs and chunks
  *   backup_chunk.c     the files that hold the records
  *   backup_cipher.c    encryption of both
+ *   backup_labels.c    the logs' labels, and the logs that belong together
+ *   backup_images.c    a compacted partition and its image
  *   backup_select.c    the logs that --log, --topic and --database mean
  *   backup_report.c    verifying and listing a backup's logs; progress
  *   backup_usable.c    whether a service or a consumer could use a range of records
@@ -26,6 +28,7 @@
 #define LEAT_TOOLS_BACKUP_H
 
 #include "base/uuid.h"
+#include "client/catalogue.h"
 #include "client/topic_names.h"
 #include "common/leat_cli.h"
 
@@ -85,6 +88,9 @@ struct backup_span {
 
 struct backup_log {
     struct leat_log_entry entry;
+    bool has_label; /* the cluster stored it. A restore derives the others */
+    struct leat_label_row label;
+    struct leat_title_row title; /* its name is empty: it has none */
     uint32_t replication_factor;
     uint64_t fence_epoch;
     bool deleted;           /* the cluster no longer has it */
@@ -109,6 +115,7 @@ struct backup_log {
     bool selected;
     bool selected_by_id;
     bool is_implied;         /* selected as a part of a topic, or as a consumer */
+    bool is_added_later;     /* to its topic, after --until */
     const char *lack;        /* what the last pass's copy lacked; NULL: nothing */
     bool is_urgent;          /* it is copied first in this pass */
     uint64_t missed_records; /* that were trimmed since the last run, and never copied */
@@ -118,6 +125,7 @@ struct backup_log {
     uint32_t restored_id;
     struct {
         struct leat_log_entry entry; /* before the restore; id 0: the cluster lacked the log */
+        struct leat_uuid uuid;
         uint64_t fence_epoch;
         bool is_changed; /* its settings may differ from `entry` now */
     } found;
@@ -246,6 +254,44 @@ struct chunk_reader {
 int chunk_read(struct chunk_reader *reader, struct leat_record *ret_record);
 void chunk_reader_end(struct chunk_reader *reader);
 
+/* ---- backup_labels.c ---- */
+
+static inline bool backup_is_compacted(const struct backup_log *log)
+{
+    return log->label.role == LEAT_LABEL_PARTITION && (log->label.flags & LEAT_LABEL_COMPACTED);
+}
+
+/* A consumer's or a group's log. Only its last commit counts. */
+static inline bool backup_holds_offsets(const struct backup_log *log)
+{
+    return log->label.role == LEAT_LABEL_GROUP || consumer_name_in(&log->entry);
+}
+
+void backup_label_put(cJSON *object, const struct backup_log *log);
+/* False: it is malformed. */
+bool backup_label_take(struct backup_log *log, const cJSON *object);
+/* The log means something else without its label, so release 0.2.0 must not restore it. */
+bool backup_needs_labels(const struct backup_log *log);
+/* Is it the marker of a grown or compacted topic, as release 0.2.0 has copied it? */
+bool backup_lacks_label(const struct backup_log *log);
+/* Labels the logs that have none. Call it when they are selected. */
+void backup_labels_derive(struct backup *backup);
+/* NULL: the log's parent is not selected. */
+struct backup_log *backup_parent(const struct backup *backup, const struct backup_log *child);
+/* The selected image of a compacted partition, or else its newest. NULL: there is none. */
+struct backup_log *backup_image(const struct backup *backup, const struct backup_log *partition);
+/* Selects the image of each selected partition. Drops implied logs whose parent is not selected. */
+void backup_select_images(struct backup *backup);
+
+/* ---- backup_images.c ---- */
+
+/* Lowers the oldest_offset of a compacted partition and of its image to what joins them, or says
+ * what they lack. A restore can do without `must_reach_cut`, because it refills the partition. */
+int backup_join_image(struct backup *backup, struct backup_log *partition, bool must_reach_cut,
+                      const char **ret_lack);
+/* Call it when both logs have their records, and the partition is still marked. */
+int restore_refill(const struct backup *backup, const struct backup_log *partition);
+
 /* ---- backup_select.c ---- */
 
 struct backup_names {
@@ -351,6 +397,7 @@ int restore_cut(struct backup *backup, struct backup_log *log, uint64_t until_ns
 /* ---- restore_target.c ---- */
 
 struct restore_target {
+    struct client_catalogue *catalogue; /* before the restore */
     bool is_other_cluster;
     bool wants_all; /* see restore_check() */
 };

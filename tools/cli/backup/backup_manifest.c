@@ -17,7 +17,8 @@
 #include "backup/backup.h"
 #include "base/crc.h"
 
-#define MANIFEST_FORMAT     3u
+#define MANIFEST_FORMAT     4u
+#define FORMAT_WITH_GAPS    3u
 #define FORMAT_WITHOUT_GAPS 2u /* which release 0.2.0 reads */
 #define MANIFEST_TEMPORARY  "manifest.tmp"
 #define CIPHER_NAME         "manifest" /* whichever name the file has */
@@ -157,6 +158,7 @@ static void log_put(cJSON *object, const struct backup_log *log)
 #define PUT(name, field) cli_add_number(object, name, log->field);
     LOG_NUMBERS(PUT)
 #undef PUT
+    backup_label_put(object, log);
     cJSON *grants = cJSON_AddArrayToObject(object, "grants");
     for (unsigned i = 0; i < LEAT_LOG_GRANTS; i++) {
         const struct leat_grant *grant = &log->entry.grants[i];
@@ -222,10 +224,15 @@ static bool manifest_write(const struct backup *backup, const char *rest, const 
 int backup_save(const struct backup *backup, const char *name)
 {
     cJSON *root = cJSON_CreateObject();
-    bool has_gaps = false;
-    for (size_t i = 0; i < backup->log_count; i++)
+    bool has_gaps = false, needs_labels = false;
+    for (size_t i = 0; i < backup->log_count; i++) {
         has_gaps |= log_has_gaps(&backup->logs[i]);
-    cli_add_number(root, "format", has_gaps ? MANIFEST_FORMAT : FORMAT_WITHOUT_GAPS);
+        needs_labels |= backup_needs_labels(&backup->logs[i]);
+    }
+    cli_add_number(root, "format",
+                   needs_labels ? MANIFEST_FORMAT
+                   : has_gaps   ? FORMAT_WITH_GAPS
+                                : FORMAT_WITHOUT_GAPS);
     cJSON_AddStringToObject(root, "cluster", backup->cluster);
     cli_add_number(root, "finished_ns", backup->finished_ns);
     cJSON *failures = cJSON_AddArrayToObject(root, "failed_logs");
@@ -313,7 +320,7 @@ static bool log_take(struct backup_log *log, const cJSON *object)
                                 .id = (uint32_t)cli_json_number(item, "id"),
                                 .may = (uint32_t)cli_json_number(item, "may")};
     }
-    return chunks_take(log, object) && spans_take(log, object);
+    return backup_label_take(log, object) && chunks_take(log, object) && spans_take(log, object);
 }
 
 static int manifest_take(struct backup *backup, const char *name, const char *text, size_t bytes)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Which logs of a backup --log, --topic and --database mean. A topic is its marker and its
- * partitions. A topic or a log brings its consumers along.
+ * partitions. A topic or a log brings its consumers, groups and images along.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -47,9 +47,11 @@ static struct backup_log *log_named(const struct choice *choice, const char *wor
     return found;
 }
 
-static struct backup_log *marker_named(const struct choice *choice, const char *topic)
+static struct backup_log *marker_named(const struct choice *choice, const char *name)
 {
     struct backup_log *found = NULL;
+    char topic[LEAT_LOG_NAME_BYTES];
+    leat_name_stem(name, topic);
     for (size_t i = 0; i < choice->backup->log_count; i++) {
         struct backup_log *log = &choice->backup->logs[i];
         if (is_in_scope(choice, log) && topic_marker_count(&log->entry, topic) > 0 &&
@@ -61,7 +63,7 @@ static struct backup_log *marker_named(const struct choice *choice, const char *
 
 static struct backup_log *database_named(const struct choice *choice, const char *name)
 {
-    char log_name[sizeof(BACKUP_DATABASE_PREFIX) + BACKUP_NAME_BYTES];
+    char log_name[sizeof(BACKUP_DATABASE_PREFIX) + LEAT_TITLE_BYTES];
     (void)snprintf(log_name, sizeof(log_name), BACKUP_DATABASE_PREFIX "%s", name);
     return log_named(choice, log_name);
 }
@@ -119,26 +121,42 @@ static void consumers_select(const struct choice *choice, uint64_t source_gone_n
     }
 }
 
-static int topic_choose(const struct choice *choice, const char *topic)
+/* Of the selected markers. A group that was deleted before its topic stays deleted. */
+static void groups_select(const struct choice *choice, uint64_t topic_gone_ns, const char *stem)
 {
-    struct backup_log *marker = marker_named(choice, topic);
-    char name[LEAT_LOG_NAME_BYTES];
+    for (size_t i = 0; i < choice->backup->log_count; i++) {
+        struct backup_log *log = &choice->backup->logs[i];
+        const struct backup_log *topic =
+            log->label.role == LEAT_LABEL_GROUP ? backup_parent(choice->backup, log) : NULL;
+        if (topic && topic_marker_count(&topic->entry, stem) > 0 &&
+            (choice->scope == BACKUP_OF_ANY_TIME ||
+             (gone_ns(log) >= topic_gone_ns && log == log_named(choice, log->entry.name))))
+            imply(log);
+    }
+}
+
+static int topic_choose(const struct choice *choice, const char *full_name)
+{
+    struct backup_log *marker = marker_named(choice, full_name);
+    char topic[LEAT_LOG_NAME_BYTES], name[LEAT_LOG_NAME_BYTES];
     if (!marker)
-        return fail_missing(choice, "topic", "topic", "", topic);
+        return fail_missing(choice, "topic", "topic", "", full_name);
+    leat_name_stem(full_name, topic);
     uint64_t topic_gone_ns = gone_ns(marker);
     if (choice->scope == BACKUP_OF_ANY_TIME) { /* restore_until.c keeps those of one time */
         for (size_t i = 0; i < choice->backup->log_count; i++) {
             struct backup_log *log = &choice->backup->logs[i];
             if (topic_marker_count(&log->entry, topic) > 0 ||
-                topic_partition_number(&log->entry, topic) < LEAT_TOPIC_PARTITIONS)
+                leat_partition_parse(log->entry.name, topic) < LEAT_TOPIC_PARTITIONS)
                 imply(log);
         }
         consumers_select(choice, topic_gone_ns, topic, false);
+        groups_select(choice, topic_gone_ns, topic);
         return CLI_OK;
     }
     imply(marker);
     for (uint32_t i = 0; i < topic_marker_count(&marker->entry, topic); i++) {
-        topic_partition_name(topic, i, name);
+        leat_name_partition(topic, i, name);
         struct backup_log *part = log_named(choice, name);
         if (!part || (part->deleted && part < marker)) /* the latter is an earlier topic's */
             return fail_missing(choice, "topic", "partition", "", name);
@@ -147,6 +165,7 @@ static int topic_choose(const struct choice *choice, const char *topic)
             topic_gone_ns = gone_ns(part);
     }
     consumers_select(choice, topic_gone_ns, topic, false);
+    groups_select(choice, topic_gone_ns, topic);
     return CLI_OK;
 }
 
@@ -187,7 +206,7 @@ static int list_select(const struct choice *choice, const struct cli_list *list,
     for (unsigned i = 0; i < list->count; i++) {
         const char *rest = list->items[i];
         do {
-            char word[BACKUP_NAME_BYTES];
+            char word[LEAT_TITLE_BYTES];
             size_t length = strcspn(rest, ",");
             (void)snprintf(word, sizeof(word), "%.*s", (int)length, rest);
             int exit_code = select(choice, word);
@@ -209,8 +228,16 @@ int backup_select(struct backup *backup, const struct backup_names *names, enum 
     int exit_code = list_select(&choice, &names->logs, word_select);
     if (exit_code == CLI_OK)
         exit_code = list_select(&choice, &names->topics, topic_choose);
-    return exit_code == CLI_OK ? list_select(&choice, &names->databases, database_select)
-                               : exit_code;
+    if (exit_code == CLI_OK)
+        exit_code = list_select(&choice, &names->databases, database_select);
+    if (scope != BACKUP_OF_ANY_TIME)
+        backup_select_images(backup);
+    for (size_t i = 0; i < backup->log_count && scope == BACKUP_OF_ANY_TIME; i++) {
+        if (backup->logs[i].label.role == LEAT_LABEL_IMAGE &&
+            backup_parent(backup, &backup->logs[i]))
+            imply(&backup->logs[i]);
+    }
+    return exit_code;
 }
 
 bool backup_selection_has_failed(const struct backup *backup)
@@ -222,7 +249,7 @@ bool backup_selection_has_failed(const struct backup *backup)
         for (size_t j = 0; j < backup->failure_count && log->selected; j++) {
             const char *failed = backup->failures[j].name;
             char prefix[LEAT_LOG_NAME_BYTES]; /* of the logs of its consumers */
-            consumer_log_name(is_marker ? topic : log->entry.name, !is_marker, "", prefix);
+            leat_name_consumer(is_marker ? topic : log->entry.name, !is_marker, "", prefix);
             if (strcmp(failed, log->entry.name) == 0 ||
                 strncmp(failed, prefix, strlen(prefix)) == 0)
                 return true;

@@ -127,7 +127,7 @@ int backup_find_lack(struct backup *backup, struct backup_log *log, uint64_t fir
         return exit_code;
     if (is_whole && manifest.head.kind != 0)
         log->snapshot_offset = manifest.offset;
-    if (first > 0 && first == end && consumer_name_in(&log->entry))
+    if (first > 0 && first == end && backup_holds_offsets(log))
         *ret_lack = "its consumer's offsets";
     else
         *ret_lack = is_whole ? NULL : "a complete snapshot of its service";
@@ -164,6 +164,10 @@ int backup_require_usable(struct backup *backup)
         int exit_code = service_recognize(backup, log);
         if (exit_code == CLI_OK)
             exit_code = backup_find_lack(backup, log, log->oldest_offset, log->end_offset, &lack);
+        if (exit_code == CLI_OK && !lack)
+            exit_code = backup_join_image(backup, log, false, &lack);
+        if (exit_code == CLI_OK && backup_lacks_label(log))
+            lack = "the topic's description, which leat backup of release 0.2.0 does not copy";
         if (exit_code == CLI_OK && lack)
             exit_code = cli_fail(CLI_DAMAGE, LEAT_ETRIMMED,
                                  "%s: log '%s': its %" PRIu64 " records from offset %" PRIu64

@@ -31,9 +31,13 @@ static const char help[] =
     "  leat backup /mnt/backup/leat\n"
     "  leat backup --verify /mnt/backup/leat\n";
 
+/* A topic's marker changes its name when the topic grows. */
 static bool is_same_log(const struct leat_log_entry *entry, const struct leat_log_entry *other)
 {
-    return entry->created_ns == other->created_ns && strcmp(entry->name, other->name) == 0;
+    char stem[LEAT_LOG_NAME_BYTES];
+    return entry->created_ns == other->created_ns &&
+           (strcmp(entry->name, other->name) == 0 ||
+            (topic_of_marker(entry, stem) > 0 && topic_marker_count(other, stem) > 0));
 }
 
 /* Within one history, a log's id is never given again and the highest id never falls. Otherwise the
@@ -64,15 +68,20 @@ static int history_check(struct backup *backup, const struct leat_log_entry *ent
     return CLI_OK;
 }
 
-static void catalogue_take_log(struct backup *backup, const struct leat_log_entry *entry,
-                               const cJSON *view)
+static void catalogue_take_log(struct backup *backup, const struct client_catalogue *catalogue,
+                               uint32_t row, const cJSON *view)
 {
+    const struct leat_log_entry *entry = &catalogue->entries[row];
+    const struct leat_title_row *title = client_catalogue_title(catalogue, entry->log);
     struct backup_log *log = backup_log_at(backup, entry->log);
     if (!is_same_log(&log->entry, entry)) {
         log->chunk_count = 0;
         log->is_service = false;
     }
     log->entry = *entry;
+    log->has_label = catalogue->has_labels;
+    log->label = catalogue->labels[row];
+    log->title = title ? *title : (struct leat_title_row){0};
     log->deleted = false;
     log->deleted_ns = 0;
     log->replication_factor =
@@ -99,27 +108,25 @@ static void failures_prune(struct backup *backup, const struct leat_log_entry *e
     backup->failure_count = kept;
 }
 
-static void catalogue_take_logs(struct backup *backup, const struct leat_log_entry *entries,
-                                size_t count, const cJSON *view)
+static void catalogue_take_logs(struct backup *backup, const struct client_catalogue *catalogue,
+                                const cJSON *view)
 {
     uint64_t now_ns = backup_now_ns();
     for (size_t i = 0; i < backup->log_count; i++)
         backup->logs[i].deleted = true;
-    for (size_t i = 0; i < count; i++) {
-        if (entries[i].log != 0)
-            catalogue_take_log(backup, &entries[i], view);
+    for (uint32_t i = 0; i < catalogue->count; i++) {
+        if (catalogue->entries[i].log != 0)
+            catalogue_take_log(backup, catalogue, i, view);
     }
     for (size_t i = 0; i < backup->log_count; i++) {
         if (backup->logs[i].deleted && backup->logs[i].deleted_ns == 0)
             backup->logs[i].deleted_ns = now_ns;
     }
-    failures_prune(backup, entries, count);
+    failures_prune(backup, catalogue->entries, catalogue->count);
 }
 
 static int catalogue_take(struct backup *backup, const cJSON *view)
 {
-    size_t count = 0;
-    size_t most = leat_limits()->logs_max;
     const char *cluster = cli_json_string(view, "cluster");
     if (backup->cluster[0] && strcmp(backup->cluster, cluster) != 0)
         return cli_fail(CLI_FAILED, LEAT_EINVAL,
@@ -127,14 +134,14 @@ static int catalogue_take(struct backup *backup, const cJSON *view)
                         "new directory",
                         backup->path, backup->cluster, cluster);
     (void)snprintf(backup->cluster, sizeof(backup->cluster), "%s", cluster);
-    struct leat_log_entry *entries = backup_grow(NULL, most * sizeof(*entries));
-    int rc = leat_logs(backup->common->socket, entries, most, &count);
-    count = count < most ? count : most;
-    int exit_code = rc == LEAT_OK ? history_check(backup, entries, count, view)
-                                  : cli_fail_look(backup->common, rc);
+    struct client_catalogue *catalogue = backup_grow(NULL, sizeof(*catalogue));
+    int rc = client_catalogue_read(backup->common->socket, catalogue);
+    int exit_code = rc == LEAT_OK
+                        ? history_check(backup, catalogue->entries, catalogue->count, view)
+                        : cli_fail_look(backup->common, rc);
     if (exit_code == CLI_OK)
-        catalogue_take_logs(backup, entries, count, view);
-    free(entries);
+        catalogue_take_logs(backup, catalogue, view);
+    free(catalogue);
     return exit_code;
 }
 
@@ -165,6 +172,28 @@ static int log_copy(struct backup *backup, struct backup_log *log, bool is_last_
     return exit_code;
 }
 
+/* CP4: a compaction between the copies of a partition and of its image needs another pass. */
+static int images_join(struct backup *backup, bool is_last_pass)
+{
+    int result = CLI_OK;
+    for (size_t i = 0; i < backup->log_count && !cli_interrupted; i++) {
+        struct backup_log *log = &backup->logs[i];
+        const char *lack = NULL;
+        if (!log->selected || log->plan.exit_code != CLI_OK)
+            continue;
+        log->plan.exit_code = backup_join_image(backup, log, true, &lack);
+        if (lack && is_last_pass)
+            log->plan.exit_code =
+                cli_fail(CLI_FAILED, LEAT_ETRIMMED,
+                         "backup: log '%s': the copy lacks %s, after %u attempts: see leat topic "
+                         "compact --accept-loss, and check the speed of %s",
+                         log->entry.name, lack, PASSES_MAX, backup->path);
+        else if (lack)
+            result = BACKUP_AGAIN;
+    }
+    return result;
+}
+
 /* Logs that the last pass could not copy come first. A log that fails does not stop the others. */
 static int logs_copy(struct backup *backup, bool is_last_pass)
 {
@@ -181,6 +210,8 @@ static int logs_copy(struct backup *backup, bool is_last_pass)
         result = exit_code == BACKUP_AGAIN ? exit_code : result;
     }
     cli_about_log = -1;
+    if (result == CLI_OK)
+        result = images_join(backup, is_last_pass);
     return cli_interrupted ? cli_fail(CLI_INTERRUPTED, LEAT_ECLOSED,
                                       "backup: interrupted: run the command again to continue")
                            : result;
@@ -188,7 +219,8 @@ static int logs_copy(struct backup *backup, bool is_last_pass)
 
 static void warn_of_gap(const struct backup *backup, const struct backup_log *log)
 {
-    if (log->missed_records > 0 && !log->is_service && !consumer_name_in(&log->entry))
+    if (log->missed_records > 0 && !log->is_service && !backup_holds_offsets(log) &&
+        !backup_is_compacted(log) && log->label.role != LEAT_LABEL_IMAGE)
         cli_warn(backup->common,
                  "log '%s': %" PRIu64 " records were trimmed before they were copied: the backup "
                  "continues at offset %" PRIu64,

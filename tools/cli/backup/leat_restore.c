@@ -7,6 +7,7 @@
  */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -70,9 +71,15 @@ static int cluster_look(struct restore *restore)
     restore->node_count = cli_view_ids(view, "active").count;
     restore->feature_level = cli_json_number(view, "feature_level");
     restore->target = (struct restore_target){
+        .catalogue = backup_grow(NULL, sizeof(*restore->target.catalogue)),
         .is_other_cluster = strcmp(cli_json_string(view, "cluster"), backup->cluster) != 0,
         .wants_all = restore->no_retention};
     cJSON_Delete(view);
+    int rc = exit_code == CLI_OK
+                 ? client_catalogue_read(backup->common->socket, restore->target.catalogue)
+                 : LEAT_OK;
+    if (rc != LEAT_OK)
+        return cli_fail_look(backup->common, rc);
     if (exit_code == CLI_OK && restore->replicas > restore->node_count)
         return cli_usage(backup->common, "--replicas is %" PRIu64 ", and the cluster has %u node%s",
                          restore->replicas, restore->node_count,
@@ -114,6 +121,7 @@ static int restore_prepare(struct restore *restore)
         exit_code = cluster_look(restore);
     if (exit_code == CLI_OK && restore->has_until)
         exit_code = restore_select_at(backup, backup_has_names(&restore->names), restore->until_ns);
+    backup_labels_derive(backup);
     if (exit_code == CLI_OK)
         exit_code = backup_verify(backup);
     for (size_t i = 0; i < backup->log_count && exit_code == CLI_OK; i++)
@@ -124,7 +132,9 @@ static int restore_prepare(struct restore *restore)
         exit_code = backup_require_usable(backup);
     for (size_t i = 0; i < backup->log_count && restore->no_retention; i++) {
         struct leat_log_entry *entry = &backup->logs[i].entry;
-        if (!consumer_name_in(entry)) /* only its last commit counts */
+        if (leat_title_setting(&backup->logs[i].title, LEAT_SETTING_EXPIRE_NS, 0) != 0)
+            (void)leat_title_set(&backup->logs[i].title, LEAT_SETTING_EXPIRE_NS, 0);
+        if (!backup_holds_offsets(&backup->logs[i]))
             entry->retention_bytes = entry->retention_ns = 0;
     }
     return exit_code == CLI_OK ? restore_survey(backup, &restore->target) : exit_code;
@@ -150,6 +160,38 @@ static uint32_t log_replicas(const struct restore *restore, const struct backup_
     return 0;
 }
 
+/* A partition that is restored alone fills its place in the topic that has its name now. */
+static void partition_place(const struct client_catalogue *catalogue, const struct backup_log *log,
+                            struct leat_label_row *label)
+{
+    char stem[LEAT_LOG_NAME_BYTES];
+    for (uint32_t i = 0; i < catalogue->count; i++) {
+        const struct leat_label_row *topic = &catalogue->labels[i];
+        if (topic->role == LEAT_LABEL_TOPIC && !(topic->flags & LEAT_LABEL_COMPACTED) &&
+            topic_of_marker(&catalogue->entries[i], stem) > label->index &&
+            leat_partition_parse(log->entry.name, stem) == label->index &&
+            catalogue->entries[i].owner_uid == log->entry.owner_uid)
+            label->parent = topic->uuid;
+    }
+}
+
+/* CT2: the log keeps its label. A parent that the cluster has already may have another UUID. */
+static struct leat_topic_request log_request(const struct restore *restore,
+                                             const struct backup_log *log)
+{
+    const struct leat_labelled_rows table = client_labelled(restore->target.catalogue);
+    const struct backup_log *parent = backup_parent(&restore->backup, log);
+    struct leat_topic_request request = {
+        .replicas = log_replicas(restore, log), .label = log->label, .title = log->title};
+    request.label.flags &= (uint16_t)~LEAT_LABEL_SHORTENED;
+    if (parent && parent->found.entry.log != 0)
+        request.label.parent = parent->found.uuid;
+    if (!parent && log->label.role == LEAT_LABEL_PARTITION && !backup_is_compacted(log) &&
+        leat_labels_find(&table, &log->label.parent) == LEAT_NO_ROW)
+        partition_place(restore->target.catalogue, log, &request.label);
+    return request;
+}
+
 static int log_create(struct restore *restore, struct backup_log *log)
 {
     const struct cli_common *common = restore->backup.common;
@@ -160,8 +202,13 @@ static int log_create(struct restore *restore, struct backup_log *log)
     settings.retention_bytes = 0;
     settings.retention_ns = LEAT_RETENTION_RESTORING;
     memset(settings.grants, 0, sizeof(settings.grants));
-    int rc = leat_restore_create(common->socket, &settings, log_replicas(restore, log),
-                                 BACKUP_PATIENCE_NS, &log->restored_id, why, sizeof(why));
+    const struct leat_topic_request labelled = log_request(restore, log);
+    int rc =
+        restore->feature_level >= LEAT_FEATURE_LEVEL_TOPICS
+            ? client_log_create_labelled(common->socket, &settings, &labelled, BACKUP_PATIENCE_NS,
+                                         &log->restored_id, why, sizeof(why))
+            : leat_restore_create(common->socket, &settings, labelled.replicas, BACKUP_PATIENCE_NS,
+                                  &log->restored_id, why, sizeof(why));
     if (rc != LEAT_OK)
         return fail_change(log, rc, why);
     if (log->restored_id != log->entry.log)
@@ -203,12 +250,12 @@ static int log_settle(struct restore *restore, struct backup_log *log)
 
 static int log_settle_consumer(struct restore *restore, struct backup_log *log)
 {
-    return consumer_name_in(&log->entry) ? log_settle(restore, log) : CLI_OK;
+    return backup_holds_offsets(log) ? log_settle(restore, log) : CLI_OK;
 }
 
 static int log_settle_other(struct restore *restore, struct backup_log *log)
 {
-    return consumer_name_in(&log->entry) ? CLI_OK : log_settle(restore, log);
+    return backup_holds_offsets(log) ? CLI_OK : log_settle(restore, log);
 }
 
 /* A log may exceed its retention_bytes by less than a segment. */
@@ -268,25 +315,42 @@ static int logs_each(struct restore *restore, int (*step)(struct restore *, stru
     return exit_code;
 }
 
-/* Any user may expect a restored topic or transaction's log to take keys and transactions. */
-static int level_raise(const struct restore *restore)
+/* Any user may expect a restored topic or transaction's log to take keys and transactions. Labels
+ * are kept if every node can store them. */
+static int level_raise(struct restore *restore)
 {
     const struct backup *backup = &restore->backup;
-    char topic[LEAT_LOG_NAME_BYTES];
+    const char *socket = backup->common->socket;
     char why[256] = "";
-    bool is_needed = false;
+    uint32_t needed = 0, level = (uint32_t)restore->feature_level;
+    bool has_labels = false;
     for (size_t i = 0; i < backup->log_count; i++) {
         const struct backup_log *log = &backup->logs[i];
-        is_needed |= log->selected && !log->keeps_settings &&
-                     (log->has_parts || topic_of_marker(&log->entry, topic) > 0);
+        if (!log->selected || log->keeps_settings)
+            continue;
+        has_labels |= log->has_label && log->restored_id == 0;
+        if (backup_needs_labels(log))
+            needed = LEAT_FEATURE_LEVEL_TOPICS;
+        else if (needed == 0 && (log->has_parts || log->label.role == LEAT_LABEL_TOPIC))
+            needed = LEAT_FEATURE_LEVEL_TRANSACTIONS;
     }
-    if (!is_needed || restore->feature_level >= LEAT_FEATURE_LEVEL_TRANSACTIONS)
-        return CLI_OK;
-    int rc = leat_cluster_upgrade(backup->common->socket, NULL, why, sizeof(why));
+    if (has_labels && level < LEAT_FEATURE_LEVEL_TOPICS &&
+        client_raise_level(socket, LEAT_FEATURE_LEVEL_TOPICS, &level, why, sizeof(why)) !=
+            LEAT_OK &&
+        needed < LEAT_FEATURE_LEVEL_TOPICS)
+        cli_warn(backup->common, "the logs get new UUIDs: %s", why);
+    int rc =
+        level < needed ? client_raise_level(socket, needed, &level, why, sizeof(why)) : LEAT_OK;
+    restore->feature_level = level;
     return rc == LEAT_OK
                ? CLI_OK
                : cli_fail(cli_exit_for(rc), rc, "restore: cannot raise the feature level: %s",
                           why[0] ? why : leat_error_text(rc));
+}
+
+static int log_refill(struct restore *restore, struct backup_log *log)
+{
+    return restore_refill(&restore->backup, log);
 }
 
 /* Puts the settings of the cluster's own logs back. With `removes_new`, the new logs are still
@@ -321,14 +385,16 @@ static int restore_run(struct restore *restore)
     int exit_code = restore_prepare(restore);
     if (exit_code != CLI_OK)
         return exit_code;
-    exit_code = logs_each(restore, log_create);
+    exit_code = level_raise(restore);
     if (exit_code == CLI_OK)
-        exit_code = level_raise(restore);
+        exit_code = logs_each(restore, log_create);
     if (exit_code == CLI_OK)
         exit_code = logs_each(restore, log_mark);
     bool is_refused = exit_code == CLI_FAILED;
     if (exit_code == CLI_OK)
         exit_code = logs_each(restore, log_fill);
+    if (exit_code == CLI_OK)
+        exit_code = logs_each(restore, log_refill);
     if (exit_code == CLI_OK)
         exit_code = logs_each(restore, log_settle_consumer);
     if (exit_code == CLI_OK)
@@ -385,5 +451,6 @@ int cli_restore(int count, char **arguments)
     if (exit_code == CLI_OK)
         exit_code = restore_run(&restore);
     backup_close(&restore.backup);
+    free(restore.target.catalogue);
     return exit_code;
 }

@@ -112,11 +112,12 @@ static int import_survey(struct import *import)
 int restore_check(struct backup *backup, struct backup_log *log, bool wants_all,
                   uint64_t *ret_next_offset)
 {
-    struct import import = {.backup = backup,
-                            .log = log,
-                            .may_differ =
-                                consumer_name_in(&log->found.entry) &&
-                                log->found.entry.retention_ns != LEAT_RETENTION_RESTORING};
+    struct import import = {
+        .backup = backup,
+        .log = log,
+        .may_differ =
+            (log->label.role == LEAT_LABEL_GROUP || consumer_name_in(&log->found.entry)) &&
+            log->found.entry.retention_ns != LEAT_RETENTION_RESTORING};
     int exit_code = cli_attach(backup->common, &import.client);
     if (exit_code == CLI_OK)
         exit_code = import_survey(&import);
@@ -133,7 +134,8 @@ int restore_check(struct backup *backup, struct backup_log *log, bool wants_all,
     exit_code = backup_find_lack(backup, log, import.oldest_offset, log->end_offset, &lack);
     if (exit_code != CLI_OK)
         return exit_code;
-    bool trims_itself = log->is_service || consumer_name_in(&log->entry);
+    bool trims_itself = log->is_service || backup_holds_offsets(log) || backup_is_compacted(log) ||
+                        log->label.role == LEAT_LABEL_IMAGE;
     bool has_retention = log->entry.retention_bytes != 0 || log->entry.retention_ns != 0;
     if (lack || (!trims_itself && (wants_all || !has_retention)))
         return cli_fail(CLI_FAILED, LEAT_ETRIMMED, "restore: " TRIMMED_TEXT, log->entry.name,
@@ -211,7 +213,8 @@ static int import_origin(struct import *import)
     const struct cli_common *common = import->backup->common;
     struct leat_result result;
     char why[256] = "";
-    int rc = leat_cluster_upgrade(common->socket, NULL, why, sizeof(why));
+    int rc =
+        client_raise_level(common->socket, LEAT_FEATURE_LEVEL_TRANSACTIONS, NULL, why, sizeof(why));
     if (rc != LEAT_OK)
         return cli_fail(cli_exit_for(rc), rc, "restore: cannot raise the feature level: %s",
                         why[0] ? why : leat_error_text(rc));

@@ -108,22 +108,39 @@ static int log_check_state(struct backup *backup, struct backup_log *log, uint64
     return exit_code;
 }
 
+/* By name. A topic that has grown since has its marker under another one. */
+static uint32_t row_of(struct client_catalogue *catalogue, const struct backup_log *log)
+{
+    const struct leat_labelled_rows table = client_labelled(catalogue);
+    for (uint32_t i = 0; i < catalogue->count; i++) {
+        if (strcmp(catalogue->entries[i].name, log->entry.name) == 0)
+            return i;
+    }
+    return log->label.role == LEAT_LABEL_TOPIC ? leat_labels_find(&table, &log->label.uuid)
+                                               : LEAT_NO_ROW;
+}
+
 static int log_find(struct backup *backup, const struct restore_target *target,
                     struct backup_log *log)
 {
     const struct cli_common *common = backup->common;
-    struct leat_log_entry found;
     uint64_t next_offset = 0;
     for (const struct backup_log *other = backup->logs; other < log; other++) {
         if (other->selected && strcmp(other->entry.name, log->entry.name) == 0)
             return cli_usage(common, "logs %" PRIu32 " and %" PRIu32 " are both named '%s'",
                              other->entry.log, log->entry.log, log->entry.name);
     }
-    int rc = leat_log_find(common->socket, log->entry.name, &found);
-    if (rc == LEAT_ENOLOG)
+    uint32_t row = row_of(target->catalogue, log);
+    if (row == LEAT_NO_ROW)
         return CLI_OK;
-    if (rc != LEAT_OK)
-        return cli_fail_look(common, rc);
+    const struct leat_log_entry found = target->catalogue->entries[row];
+    log->found.uuid = target->catalogue->labels[row].uuid;
+    if (((log->label.flags | target->catalogue->labels[row].flags) & LEAT_LABEL_COMPACTED) &&
+        !leat_uuid_equal(&log->found.uuid, &log->label.uuid))
+        return cli_fail(CLI_FAILED, LEAT_EEXISTS,
+                        "restore: log '%s' is another topic's than that of the backup, and one of "
+                        "the two is compacted: delete the topic first",
+                        found.name);
     if (found.entry_bytes_max < log->entry.entry_bytes_max)
         return cli_fail(CLI_FAILED, LEAT_ETOOBIG,
                         "restore: log '%s' takes records of %" PRIu32
@@ -155,7 +172,7 @@ static bool has_partition(const struct backup *backup, const struct backup_log *
     struct leat_log_entry found;
     char name[LEAT_LOG_NAME_BYTES];
     uint32_t owner = (marker->restored_id != 0 ? marker->found.entry : marker->entry).owner_uid;
-    topic_partition_name(topic, partition, name);
+    leat_name_partition(topic, partition, name);
     for (size_t i = 0; i < backup->log_count; i++) {
         const struct backup_log *log = &backup->logs[i];
         if (log->selected && log->restored_id == 0 && strcmp(log->entry.name, name) == 0)
@@ -175,7 +192,8 @@ static int topic_check(const struct backup *backup, const struct backup_log *mar
                        : LEAT_ENOTFOUND;
     if (rc != LEAT_OK && rc != LEAT_ENOTFOUND)
         return cli_fail_look(backup->common, rc);
-    if (rc == LEAT_OK && found.partitions != count && marker->restored_id == 0)
+    if (rc == LEAT_OK && found.partitions != count &&
+        (marker->restored_id == 0 || found.partitions < count))
         return cli_fail(CLI_FAILED, LEAT_EEXISTS,
                         "restore: topic '%s' has %" PRIu32 " partitions, and that of the backup "
                         "had %" PRIu32 ": delete the topic first",

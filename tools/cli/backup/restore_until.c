@@ -102,11 +102,11 @@ static void topic_revive(struct backup *backup, const enum fit *fits, size_t mar
     for (; end < backup->log_count && topic_marker_count(&backup->logs[end].entry, topic) == 0;
          end++)
         is_restored |= backup->logs[end].selected && fits[end] == FIT_RESTORED &&
-                       topic_partition_number(&backup->logs[end].entry, topic) < count;
+                       leat_partition_parse(backup->logs[end].entry.name, topic) < count;
     for (size_t i = marker; i < end && is_restored; i++) {
         struct backup_log *log = &backup->logs[i];
         if (i == marker || (fits[i] == FIT_LATER && is_best(backup, fits, i) &&
-                            topic_partition_number(&log->entry, topic) < count)) {
+                            leat_partition_parse(log->entry.name, topic) < count)) {
             log->selected = true;
             log->skipped = NULL;
         }
@@ -136,11 +136,29 @@ static int topic_fit(struct backup *backup, const enum fit *fits, size_t index)
     }
     uint32_t count = topic_marker_count(&newest->entry, topic);
     for (size_t i = 0; i < backup->log_count; i++) {
-        uint32_t number = topic_partition_number(&backup->logs[i].entry, topic);
+        uint32_t number = leat_partition_parse(backup->logs[i].entry.name, topic);
         if (backup->logs[i].is_implied && number >= count && number != UINT32_MAX)
             backup->logs[i].selected = false;
     }
     return CLI_OK;
+}
+
+/* A topic that has grown since the time keeps its number of partitions. The added ones are empty.
+ */
+static void added_partitions_select(struct backup *backup, const enum fit *fits)
+{
+    for (size_t i = 0; i < backup->log_count; i++) {
+        struct backup_log *log = &backup->logs[i];
+        const struct backup_log *topic = backup_parent(backup, log);
+        if (fits[i] != FIT_LATER || log->selected || log->label.role != LEAT_LABEL_PARTITION ||
+            !topic || !is_best(backup, fits, i))
+            continue;
+        struct backup_log *image = backup_image(backup, log);
+        log->selected = log->is_added_later = true;
+        log->skipped = NULL;
+        if (image)
+            image->is_added_later = true;
+    }
 }
 
 int restore_select_at(struct backup *backup, bool has_names, uint64_t until_ns)
@@ -173,6 +191,8 @@ int restore_select_at(struct backup *backup, bool has_names, uint64_t until_ns)
     }
     for (size_t i = 0; i < backup->log_count && exit_code == CLI_OK; i++)
         exit_code = topic_fit(backup, fits, i);
+    added_partitions_select(backup, fits);
+    backup_select_images(backup);
     free(wishes);
     free(fits);
     return exit_code;
@@ -202,7 +222,7 @@ static int span_choose(struct backup *backup, struct backup_log *log, uint64_t u
         if (exit_code != CLI_OK || begin_ns <= until_ns)
             return exit_code;
         span = log->earlier[left - 1];
-        if (span.copied_ns < until_ns && (log->has_parts || !consumer_name_in(&log->entry)))
+        if (span.copied_ns < until_ns && (log->has_parts || !backup_holds_offsets(log)))
             return cli_fail(CLI_FAILED, LEAT_ETRIMMED,
                             "restore: log '%s': the records between %s and %s were trimmed before "
                             "they were copied: give another --until, or choose other logs",
@@ -220,6 +240,10 @@ static int span_choose(struct backup *backup, struct backup_log *log, uint64_t u
 /* Records that the cluster trimmed later still existed then, so all of the backup counts. */
 int restore_cut(struct backup *backup, struct backup_log *log, uint64_t until_ns)
 {
+    if (log->is_added_later) {
+        log->first_offset = log->oldest_offset = log->end_offset = 0;
+        return CLI_OK;
+    }
     int exit_code = span_choose(backup, log, until_ns);
     if (exit_code != CLI_OK)
         return exit_code;

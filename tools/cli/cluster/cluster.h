@@ -7,7 +7,7 @@
  *   cluster_config.c   writing the nodes' configurations
  *   cluster_dir.c      the directory: cluster.json, the lock, finding the default cluster
  *   cluster_files.c    creating and deleting the nodes' files
- *   cluster_gateways.c leat-sql and leat-kv beside the nodes
+ *   cluster_gateways.c leat-sql, leat-kv and leat-keeper beside the nodes
  *   cluster_process.c  starting, finding and stopping the nodes' processes
  *   cluster_status.c   asking the nodes; waiting until they serve
  *
@@ -19,6 +19,7 @@
  *   DIR/nodeN.pid      locked by its process while that runs
  *   DIR/nodeN.sock     its control socket; in the runtime directory if DIR is too long for that
  *   DIR/nodeN.sql*     its leat-sql: the cache, and .pid, .log and .old; likewise nodeN.kv*
+ *   DIR/nodeN.keeper.* its leat-keeper: .pid, .log and .old
  *   /dev/shm/leat-cluster-UUID/   the runtime directory: arenas and memif sockets
  *
  * Functions that return an int return CLI_OK, or an exit code after they printed the error.
@@ -51,7 +52,14 @@ struct cluster_change {
     char rack[LEAT_RACK_BYTES];
 };
 
-enum cluster_gateway_kind { CLUSTER_SQL, CLUSTER_KV, CLUSTER_GATEWAY_KINDS };
+/* The programs beside a node. The keeper is no gateway: it always runs, and has no port. */
+enum cluster_gateway_kind {
+    CLUSTER_SQL,
+    CLUSTER_KV,
+    CLUSTER_GATEWAY_KINDS,
+    CLUSTER_KEEPER = CLUSTER_GATEWAY_KINDS,
+    CLUSTER_PROGRAM_KINDS,
+};
 
 struct cluster_gateway {
     bool is_on;
@@ -220,7 +228,8 @@ void cluster_gateways_parse(struct cluster *cluster, const cJSON *root);
 void cluster_gateways_print(const struct cluster *cluster, cJSON *root);
 void cluster_gateway_process(const struct cluster *cluster, unsigned index, unsigned kind,
                              struct cluster_process *ret_process);
-/* Starts the missing gateways of the nodes that serve, and waits until they are ready. */
+/* Starts the missing keepers of the nodes that run, and the gateways of those that serve. Waits
+ * until the gateways are ready. */
 int cluster_gateways_start(const struct cluster *cluster, uint64_t timeout_ns);
 void cluster_gateways_add_status(const struct cluster *cluster, unsigned index, cJSON *row);
 void cluster_gateways_put_status(const struct cluster *cluster);

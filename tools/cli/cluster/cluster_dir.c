@@ -51,7 +51,7 @@ uint64_t cluster_node_set(const struct cluster *cluster, uint32_t id)
 const char *cluster_node_path(const struct cluster *cluster, unsigned index, const char *suffix,
                               char path[CLUSTER_PATH_BYTES])
 {
-    snprintf(path, CLUSTER_PATH_BYTES, "%s/node%" PRIu32 "%.8s", cluster->dir,
+    snprintf(path, CLUSTER_PATH_BYTES, "%s/node%" PRIu32 "%.12s", cluster->dir,
              cluster->node_ids[index], suffix);
     return path;
 }

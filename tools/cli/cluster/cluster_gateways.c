@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * leat-sql and leat-kv beside the nodes of a local cluster. A gateway stops with its node, and
- * starts when its node runs and the cluster has a quorum. See cluster.h.
+ * leat-sql, leat-kv and leat-keeper beside the nodes of a local cluster. Each stops with its node.
+ * A gateway starts when its node runs and the cluster has a quorum. See cluster.h.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -22,9 +22,10 @@ static const struct {
     const char *name;
     unsigned port;
     const char *client; /* a command, up to the port's number */
-} kinds[CLUSTER_GATEWAY_KINDS] = {
+} kinds[CLUSTER_PROGRAM_KINDS] = {
     [CLUSTER_SQL] = {"sql", 3306, "mariadb -h 127.0.0.1 -P "},
     [CLUSTER_KV] = {"kv", 6379, "redis-cli -p "},
+    [CLUSTER_KEEPER] = {"keeper", 0, NULL},
 };
 
 static const char *gateway_path(const struct cluster *cluster, unsigned index, unsigned kind,
@@ -131,6 +132,19 @@ static int gateway_spawn(const struct cluster *cluster, unsigned index, unsigned
     return cluster_process_spawn(cluster, &process, words, "install it beside leat");
 }
 
+static int keeper_spawn(const struct cluster *cluster, unsigned index)
+{
+    struct cluster_process process;
+    char program[PATH_MAX], socket[CLUSTER_PATH_BYTES], old[CLUSTER_PATH_BYTES];
+    cluster_gateway_process(cluster, index, CLUSTER_KEEPER, &process);
+    if (cluster_process_pid(&process) != 0)
+        return CLI_OK;
+    (void)rename(process.log_path, gateway_path(cluster, index, CLUSTER_KEEPER, ".old", old));
+    const char *const words[] = {program_of(CLUSTER_KEEPER, program), "--socket",
+                                 cluster_socket(cluster, index, socket), NULL};
+    return cluster_process_spawn(cluster, &process, words, "install it beside leat");
+}
+
 /* False: the gateway does not run, or is not ready yet. */
 static bool gateway_address(const struct cluster *cluster, unsigned index, unsigned kind,
                             char ret_address[ADDRESS_BYTES])
@@ -180,6 +194,8 @@ int cluster_gateways_start(const struct cluster *cluster, uint64_t timeout_ns)
 {
     uint64_t deadline_ns = leat_clock_monotonic_ns() + timeout_ns;
     int exit_code = CLI_OK;
+    for (unsigned i = 0; i < cluster->node_count && exit_code == CLI_OK; i++)
+        exit_code = cluster_pid(cluster, i) > 0 ? keeper_spawn(cluster, i) : CLI_OK;
     for (unsigned kind = 0; kind < CLUSTER_GATEWAY_KINDS && exit_code == CLI_OK; kind++) {
         uint64_t nodes = cluster->gateways[kind].is_on ? cluster_serving(cluster) : 0;
         for (unsigned i = 0; i < cluster->node_count && exit_code == CLI_OK; i++)

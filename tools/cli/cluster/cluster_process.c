@@ -235,7 +235,7 @@ static int process_wait(const struct cluster *cluster, const char *name, int pid
                     name, cluster->dir);
 }
 
-/* Stops one kind of gateway, or with CLUSTER_GATEWAY_KINDS the nodes themselves. */
+/* Stops one kind of program, or with CLUSTER_PROGRAM_KINDS the nodes themselves. */
 static int processes_stop(const struct cluster *cluster, uint64_t nodes, unsigned kind,
                           int signal_number)
 {
@@ -244,7 +244,7 @@ static int processes_stop(const struct cluster *cluster, uint64_t nodes, unsigne
     unsigned count = cluster->node_count;
     for (unsigned i = 0; i < count; i++) {
         bool chosen = (nodes >> i & 1) != 0;
-        if (kind == CLUSTER_GATEWAY_KINDS)
+        if (kind == CLUSTER_PROGRAM_KINDS)
             processes[i] = node_process(cluster, i);
         else
             cluster_gateway_process(cluster, i, kind, &processes[i]);
@@ -270,7 +270,7 @@ static int processes_stop(const struct cluster *cluster, uint64_t nodes, unsigne
 int cluster_stop(const struct cluster *cluster, uint64_t nodes, int signal_number)
 {
     int exit_code = CLI_OK;
-    for (unsigned kind = 0; kind <= CLUSTER_GATEWAY_KINDS; kind++) {
+    for (unsigned kind = 0; kind <= CLUSTER_PROGRAM_KINDS; kind++) {
         int stopped = processes_stop(cluster, nodes, kind, signal_number);
         exit_code = exit_code == CLI_OK ? stopped : exit_code;
     }

@@ -219,6 +219,11 @@ struct cli_start {
 enum leat_parse cli_instant(const struct cli_common *common, const char *text, uint64_t *ret_ns);
 /* The values of --from and of -n. CLI_OK, or an exit code after its message. */
 int cli_start_from(const struct cli_common *common, const char *text, struct cli_start *ret_start);
+/* The same for another option, such as "--to". */
+int cli_start_of(const struct cli_common *common, const char *option, const char *text,
+                 struct cli_start *ret_start);
+/* For the library. A count of records becomes LEAT_FROM_START. */
+enum leat_from cli_start_kind(const struct cli_start *start);
 int cli_start_last(const struct cli_common *common, const char *text, struct cli_start *ret_start);
 
 /* ---- leat_input.c ---- */

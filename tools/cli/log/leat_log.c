@@ -346,14 +346,15 @@ void cli_settings_print(const struct leat_log_entry *entry)
     }
 }
 
-static void info_print(const struct leat_log_entry *entry, const cJSON *state,
-                       const cJSON *placement)
+static void info_print(const struct leat_log_entry *entry, const struct leat_log_label *label,
+                       const cJSON *state, const cJSON *placement)
 {
     char text[96];
     uint64_t base_pos = cli_json_number(state, "base");
     uint64_t commit_d = cli_json_number(state, "commit_durable");
     printf("log            %" PRIu32 ", %s\n", entry->log, entry->name);
     cli_settings_print(entry);
+    cli_label_print(label);
     cli_placement_print(placement);
     if (state)
         printf("role here      %s, term %" PRIu64 ", worker %" PRIu64 "\n", cli_role(state),
@@ -375,7 +376,8 @@ static void info_print(const struct leat_log_entry *entry, const cJSON *state,
 }
 
 /* `state` is NULL for a log without a copy on this node. */
-static void info_json(const struct leat_log_entry *entry, const cJSON *state, const cJSON *view)
+static void info_json(const struct leat_log_entry *entry, const struct leat_log_label *label,
+                      const cJSON *state, const cJSON *view)
 {
     const cJSON *placement = cli_view_log(view, entry->log);
     cJSON *object = state ? cJSON_Duplicate(state, true) : cJSON_CreateObject();
@@ -389,6 +391,7 @@ static void info_json(const struct leat_log_entry *entry, const cJSON *state, co
         cJSON_AddStringToObject(object, "role", "none");
         cli_add_number(object, "leader", cli_json_number(placement, "leader"));
     }
+    cli_add_label(object, label);
     cli_put_json(object);
 }
 
@@ -406,15 +409,18 @@ int cli_log_info(int count, char **arguments)
     exit_code = cli_only_log(&common, option, false, &log);
     if (exit_code == CLI_OK)
         exit_code = log_entry(&common, log, &entry);
+    struct leat_log_label label = {.size = sizeof(label)};
+    int rc = exit_code == CLI_OK ? leat_log_label(common.socket, log, &label) : LEAT_OK;
     if (exit_code == CLI_OK)
-        exit_code = cli_copy_state(&common, log, &state);
+        exit_code =
+            rc == LEAT_OK ? cli_copy_state(&common, log, &state) : cli_fail_look(&common, rc);
     if (exit_code != CLI_OK)
         return exit_code;
     cJSON *view = cli_view_try(common.socket);
     if (common.json)
-        info_json(&entry, state, view);
+        info_json(&entry, &label, state, view);
     else
-        info_print(&entry, state, cli_view_log(view, log));
+        info_print(&entry, &label, state, cli_view_log(view, log));
     cJSON_Delete(view);
     cJSON_Delete(state);
     return CLI_OK;
@@ -583,6 +589,8 @@ int cli_trim(int count, char **arguments)
     if (by_position + by_offset + by_size != 1)
         return cli_usage(&common, "expected exactly one of --position, --offset and --keep-bytes");
     exit_code = cli_only_log(&common, option, false, &log);
+    if (exit_code == CLI_OK)
+        exit_code = cli_refuse_compacted(&common, log);
     if (exit_code == CLI_OK && by_offset)
         exit_code = trim_by_offset(&common, log, offset, &position);
     if (exit_code == CLI_OK && by_size)

@@ -295,6 +295,8 @@ int cli_node_upgrade(int count, char **arguments)
     int rc = leat_cluster_upgrade(common.socket, &level, explanation, sizeof(explanation));
     if (rc != LEAT_OK)
         return cli_changed(&common, rc, explanation);
+    if (explanation[0])
+        cli_warn(&common, "a higher level was refused: %s", explanation);
     printf(common.json ? "{\"done\":true,\"feature_level\":%" PRIu32 "}\n"
                        : "the cluster is at feature level %" PRIu32 "\n",
            level);

@@ -6,11 +6,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "dataplane/clock.h"
 #include "records/leat_append.h"
 
 bool append_is_keyed(const struct append_run *run)
 {
-    return run->key || run->key_separator || run->message.header_count > 0;
+    return run->key || run->key_separator || run->message.header_count > 0 || run->null_mark ||
+           run->create_time;
 }
 
 int append_message_check(struct append_run *run, const struct cli_common *common,
@@ -27,15 +29,35 @@ int append_message_check(struct append_run *run, const struct cli_common *common
         run->headers[i] =
             (struct leat_header){text, (size_t)(equals - text), equals + 1, strlen(equals + 1)};
     }
-    run->message = (struct leat_message){.key = run->key,
-                                         .key_length = run->key ? strlen(run->key) : 0,
-                                         .headers = run->headers,
-                                         .header_count = headers->count};
+    run->message = (struct leat_envelope){.size = sizeof(run->message),
+                                          .key = run->key,
+                                          .key_length = run->key ? strlen(run->key) : 0,
+                                          .headers = run->headers,
+                                          .header_count = headers->count};
+    uint64_t time_ns = 0;
+    enum leat_parse parsed =
+        run->create_time ? cli_instant(common, run->create_time, &time_ns) : LEAT_PARSED;
+    if (parsed != LEAT_PARSED || time_ns > INT64_MAX)
+        return cli_usage(common,
+                         "--create-time: '%s' is not a time like '2026-11-24 15:50' (UTC), -10m or "
+                         "1795535400 (Unix time)%s",
+                         run->create_time, leat_parse_reason(parsed));
+    run->message.flags = run->create_time ? LEAT_ENVELOPE_TIMED : 0;
+    run->message.create_time_ns = (int64_t)time_ns;
     if (append_is_keyed(run) && run->conditional && !run->batches) {
         run->batches = true; /* only a batch gives a message a condition */
         run->batch_count = 1;
     }
     return cli_key_separator(common, &run->key_separator);
+}
+
+/* A line's ending does not count. */
+static bool is_null_mark(const struct append_run *run, const char *value, size_t length)
+{
+    if (run->input.cut == CLI_LINES && length > 0 && value[length - 1] == '\n')
+        length -= length > 1 && value[length - 2] == '\r' ? 2 : 1;
+    return run->null_mark && length == strlen(run->null_mark) &&
+           memcmp(value, run->null_mark, length) == 0;
 }
 
 bool append_message_parse(struct append_run *run, size_t bytes)
@@ -59,7 +81,27 @@ bool append_message_parse(struct append_run *run, size_t bytes)
     }
     run->message.value = input->record + value_at;
     run->message.value_length = bytes - value_at;
+    run->message.flags &= ~(uint32_t)LEAT_ENVELOPE_NULL;
+    if (is_null_mark(run, run->message.value, run->message.value_length)) {
+        run->message.flags |= LEAT_ENVELOPE_NULL;
+        run->message.value_length = 0;
+    }
     return true;
+}
+
+uint32_t append_route(struct append_run *run)
+{
+    if (!run->topic)
+        return run->log;
+    uint64_t now_ns = leat_clock_monotonic_ns();
+    if (now_ns - (run->refreshed_ns ? run->refreshed_ns : run->begin_ns) >= CLI_SECOND_NS) {
+        (void)leat_topic_refresh(run->topic); /* an append meets any error too */
+        run->refreshed_ns = now_ns;
+    }
+    return leat_topic_route(run->topic,
+                            &(struct leat_message){.key = run->message.key,
+                                                   .key_length = run->message.key_length,
+                                                   .value_length = run->message.value_length});
 }
 
 /* The ids of a topic's logs ascend, and are consecutive unless other logs were made meanwhile. */

@@ -32,6 +32,9 @@ static const char help[] =
     "  --key-separator SEP  each record is a key, SEP and a value; '\\t' means a tab\n"
     "  --key KEY         give every record this key\n"
     "  --header NAME=VALUE  give every record this header; up to 8 times\n"
+    "  --null MARK       a value that equals MARK is null, and deletes its key in a compacted "
+    "topic\n"
+    "  --create-time TIME  give every record this producer's timestamp\n"
     "  --ack LEVEL       durable (on a majority's disks) or replicated (in memory) [durable]\n"
     "  --lines           one record per line, including its line ending [default]\n"
     "  --length-prefix   each record follows its length (4 bytes, little-endian)\n"
@@ -151,15 +154,15 @@ static bool is_full(struct append_run *run, int rc)
 
 static int start_record(struct append_run *run, size_t bytes)
 {
-    uint32_t log = run->topic ? leat_topic_route(run->topic, &run->message) : run->log;
+    uint32_t log = append_route(run);
     int rc;
     do {
         rc = run->conditional
                  ? leat_append_at(run->client, run->log, run->first_condition + run->started,
                                   run->input.record, bytes, run->ack, run->timeout_ns, run->started,
                                   NULL)
-                 : leat_message_start(run->client, log, &run->message, run->ack, run->timeout_ns,
-                                      run->started, NULL);
+                 : leat_envelope_start(run->client, log, &run->message, run->ack, run->timeout_ns,
+                                       run->started, NULL);
     } while (is_full(run, rc));
     if (rc == LEAT_OK)
         run->started++;
@@ -200,7 +203,7 @@ static int batch_record(struct append_run *run, size_t bytes)
     if (rc == LEAT_OK) {
         run->batch_open++; /* one that does not fit takes the batch with it */
         do
-            rc = append_is_keyed(run) ? leat_batch_add_message(run->client, &run->message)
+            rc = append_is_keyed(run) ? leat_batch_add_envelope(run->client, &run->message)
                                       : leat_batch_add(run->client, run->input.record, bytes);
         while (is_full(run, rc));
     }
@@ -458,6 +461,8 @@ int cli_append(int count, char **arguments)
         {"key", CLI_TEXT, &run.key, NULL},
         {"key-separator", CLI_TEXT, &run.key_separator, NULL},
         {"header", CLI_LIST, &headers, NULL},
+        {"null", CLI_TEXT, &run.null_mark, NULL},
+        {"create-time", CLI_TEXT, &run.create_time, NULL},
         {"ack", CLI_LEVEL, &run.ack, NULL},
         {"lines", CLI_FLAG, &lines, NULL},
         {"length-prefix", CLI_FLAG, &prefix, NULL},

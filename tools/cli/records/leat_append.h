@@ -47,7 +47,9 @@ struct append_run {
     struct append_partition partitions[LEAT_TOPIC_PARTITIONS];
     const char *key, *key_separator;
     struct leat_header headers[CLI_LIST_MAX];
-    struct leat_message message; /* of the input's last record */
+    const char *null_mark, *create_time;
+    struct leat_envelope message; /* of the input's last record */
+    uint64_t refreshed_ns;        /* when it last looked for added partitions */
 
     struct acked *acked; /* a ring of the newest; NULL: all are durable */
     uint64_t acked_count;
@@ -74,6 +76,8 @@ int append_message_check(struct append_run *run, const struct cli_common *common
 /* Makes `message` of the input's record. False: it has no key separator, and the input is broken.
  */
 bool append_message_parse(struct append_run *run, size_t bytes);
+/* The log for `message`. */
+uint32_t append_route(struct append_run *run);
 bool append_is_keyed(const struct append_run *run);
 /* Counts an append to the topic that ended well. */
 void append_partition_note(struct append_run *run, const struct leat_result *result);

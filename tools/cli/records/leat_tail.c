@@ -24,13 +24,17 @@ static const char help[] =
     "  --topic TOPIC    read all partitions of a topic; -n and --from apply to each of them\n"
     "  --consumer NAME  resume at the offsets that the cluster stores under NAME, and store new\n"
     "                   ones each second and at the end; --from places a new consumer\n"
+    "  --group NAME     the same, and share the topic's partitions with the group's other members\n"
+    "  --lease TIME     how long they wait for this member if it dies or pauses [10s]\n"
     "  --level LEVEL    what counts as committed: durable or replicated [durable]\n"
     "  --raw            print the records' bytes unchanged [default]\n"
     "  --lines [N]      add a newline to records that lack one; N is like -n N\n"
     "  --length-prefix  print each record's length before it (4 bytes, little-endian)\n"
     "  --key-separator SEP  print a record's key and SEP before it, if it has a key\n"
+    "  --null MARK      print MARK for a null value\n"
     "  --json           print one JSON object per record: offset, position, time_ns, and data\n"
-    "                   (or data_base64 if it is not UTF-8); also partition, key and headers\n"
+    "                   (or data_base64 if it is not UTF-8); also partition, key, headers and\n"
+    "                   create_time_ns\n"
     "  --socket PATH    the node's control socket\n"
     "  --config FILE    take the socket from a node's configuration\n"
     "\n"
@@ -41,7 +45,8 @@ static const char help[] =
     "  leat tail orders -n 10 -f\n"
     "  leat tail orders --from -10m --json\n"
     "  leat tail --from 100 --count 10\n"
-    "  leat tail --topic orders --consumer billing -f\n";
+    "  leat tail --topic orders --consumer billing -f\n"
+    "  leat tail --topic orders --group shipping -f\n";
 
 #define AWAY_NS 10000000000u /* for a node that is started again */
 
@@ -285,12 +290,17 @@ static int tail_check(struct cli_common *common, const char *log, struct cli_tai
     enum cli_form form = tail->output.form;
     if (tail->topic && (log || common->operand_count > 0))
         return cli_usage(common, "expected either LOG or --topic");
-    if (tail->consumer &&
+    if (tail->group && (!tail->topic || tail->consumer))
+        return cli_usage(common, "--group needs --topic, and excludes --consumer");
+    if (tail->lease_ns != 0 && !tail->group)
+        return cli_usage(common, "--lease needs --group");
+    if ((tail->consumer || tail->group) &&
         (tail->start.kind == CLI_START_LAST || tail->start.kind == CLI_START_SKIP))
         return cli_usage(common, "a consumer cannot start at the last N records: use --from with "
                                  "start, end, an offset or a time, and --count N");
-    if (tail->consumer && tail->level != LEAT_ACK_DURABLE)
-        return cli_usage(common, "--consumer reads at --level durable only");
+    if ((tail->consumer || tail->group) && tail->level != LEAT_ACK_DURABLE)
+        return cli_usage(common, "--%s reads at --level durable only",
+                         tail->group ? "group" : "consumer");
     if (tail->output.key_separator && form == CLI_FORM_LENGTH_PREFIX)
         return cli_usage(common, "expected at most one of --key-separator and --length-prefix");
     int exit_code = cli_key_separator(common, &tail->output.key_separator);
@@ -303,11 +313,14 @@ int cli_tail(int count, char **arguments)
     struct cli_common common = {.name = "tail", .help = help};
     struct cli_tail_topic tail = {.count = UINT64_MAX, .level = LEAT_ACK_DURABLE};
     const char *log = NULL, *from = NULL, *last = NULL, *lines = NULL;
-    bool prefix = false, raw = false;
+    bool prefix = false, raw = false, has_lease = false;
     const struct cli_option options[] = {
         {"log", CLI_TEXT, &log, NULL},
         {"topic", CLI_TEXT, &tail.topic, NULL},
         {"consumer", CLI_TEXT, &tail.consumer, NULL},
+        {"group", CLI_TEXT, &tail.group, NULL},
+        {"lease", CLI_SECONDS, &tail.lease_ns, &has_lease},
+        {"null", CLI_TEXT, &tail.output.null_mark, NULL},
         {"from", CLI_TEXT, &from, &tail.has_start},
         {"last", CLI_TEXT, &last, NULL},
         {"count", CLI_NUMBER, &tail.count, NULL},
@@ -330,6 +343,8 @@ int cli_tail(int count, char **arguments)
                        : prefix        ? CLI_FORM_LENGTH_PREFIX
                        : lines && !raw ? CLI_FORM_LINES
                                        : CLI_FORM_RAW;
+    if (has_lease && tail.lease_ns == 0)
+        return cli_usage(&common, "--lease is 0, expected 100ms to 1h");
     if (from && common.operand_count > 0)
         snprintf(common.split_hint, sizeof(common.split_hint),
                  " (quote a time that contains a space)");

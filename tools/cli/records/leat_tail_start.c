@@ -46,22 +46,38 @@ enum leat_parse cli_instant(const struct cli_common *common, const char *text, u
     return LEAT_PARSED;
 }
 
-static int time_read(const struct cli_common *common, const char *from, struct cli_start *ret_start)
+static int time_read(const struct cli_common *common, const char *option, const char *from,
+                     struct cli_start *ret_start)
 {
     uint64_t time_ns = 0;
     bool prefixed = strncasecmp(from, "time:", 5) == 0;
     enum leat_parse result = cli_instant(common, from, &time_ns);
     if (result != LEAT_PARSED)
         return cli_usage(common,
-                         "--from: '%s' is not %sa time like '2026-11-24 15:50' (UTC), today, -10m, "
+                         "%s: '%s' is not %sa time like '2026-11-24 15:50' (UTC), today, -10m, "
                          "'1h ago' or time:1795535400 (Unix time)%s",
-                         from, prefixed ? "" : "start, end, an offset, -N (the last N records) or ",
+                         option, from,
+                         prefixed ? "" : "start, end, an offset, -N (the last N records) or ",
                          leat_parse_reason(result));
     *ret_start = (struct cli_start){CLI_START_TIME, time_ns};
     return CLI_OK;
 }
 
 int cli_start_from(const struct cli_common *common, const char *text, struct cli_start *ret_start)
+{
+    return cli_start_of(common, "--from", text, ret_start);
+}
+
+enum leat_from cli_start_kind(const struct cli_start *start)
+{
+    return start->kind == CLI_START_END      ? LEAT_FROM_END
+           : start->kind == CLI_START_OFFSET ? LEAT_FROM_OFFSET
+           : start->kind == CLI_START_TIME   ? LEAT_FROM_TIME
+                                             : LEAT_FROM_START;
+}
+
+int cli_start_of(const struct cli_common *common, const char *option, const char *text,
+                 struct cli_start *ret_start)
 {
     for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
         if (strcasecmp(text, words[i].word) == 0) {
@@ -71,10 +87,10 @@ int cli_start_from(const struct cli_common *common, const char *text, struct cli
     }
     const char *digits = text + (text[0] == '-');
     if (digits[strspn(digits, "0123456789")] != 0)
-        return time_read(common, text, ret_start);
+        return time_read(common, option, text, ret_start);
     ret_start->kind = text[0] == '-' ? CLI_START_LAST : CLI_START_OFFSET;
     if (!cli_number(digits, UINT64_MAX - 1, &ret_start->value))
-        return cli_usage(common, "--from: '%s' is not an offset from 0 to 2^64 - 2", text);
+        return cli_usage(common, "%s: '%s' is not an offset from 0 to 2^64 - 2", option, text);
     return CLI_OK;
 }
 

@@ -4,6 +4,7 @@
  */
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "topic/leat_topic.h"
 
@@ -21,17 +22,19 @@ static void put_member(const char *name, const void *bytes, size_t length)
 }
 
 static void put_json(const struct leat_reader *reader, const struct leat_record *record,
-                     uint32_t partition)
+                     const struct leat_envelope *envelope, uint32_t partition)
 {
-    const void *key;
-    size_t key_length;
     putchar('{');
     if (partition != CLI_NO_PARTITION)
         printf("\"partition\":%" PRIu32 ",", partition);
-    printf("\"offset\":%" PRIu64 ",\"position\":%" PRIu64 ",\"time_ns\":%" PRIu64 ",",
-           record->offset, record->position, record->time_ns);
-    if (leat_reader_key(reader, &key, &key_length) == 1) {
-        put_member("key", key, key_length);
+    printf("\"offset\":%" PRIu64 ",", record->offset);
+    if (record->position != UINT64_MAX) /* a compacted record has none */
+        printf("\"position\":%" PRIu64 ",", record->position);
+    printf("\"time_ns\":%" PRIu64 ",", record->time_ns);
+    if (envelope->flags & LEAT_ENVELOPE_TIMED)
+        printf("\"create_time_ns\":%" PRId64 ",", envelope->create_time_ns);
+    if (envelope->key) {
+        put_member("key", envelope->key, envelope->key_length);
         putchar(',');
     }
     int count = leat_reader_headers(reader, headers, LEAT_MESSAGE_HEADERS);
@@ -42,7 +45,10 @@ static void put_json(const struct leat_reader *reader, const struct leat_record 
         put_member("value", headers[i].value, headers[i].value_length);
         printf("}%s,", i + 1 == count ? "]" : "");
     }
-    put_member("data", record->data, record->length);
+    if (envelope->flags & LEAT_ENVELOPE_NULL)
+        (void)fputs("\"data\":null", stdout);
+    else
+        put_member("data", record->data, record->length);
     (void)fputs("}\n", stdout);
 }
 
@@ -50,23 +56,28 @@ static void put_json(const struct leat_reader *reader, const struct leat_record 
 void cli_put_record(const struct cli_output *output, const struct leat_reader *reader,
                     const struct leat_record *record, uint32_t partition)
 {
-    const uint8_t *bytes = record->data;
-    const void *key;
-    size_t key_length;
+    struct leat_envelope envelope = {.size = sizeof(envelope)};
+    (void)leat_reader_envelope(reader, &envelope);
     if (output->form == CLI_FORM_JSON) {
-        put_json(reader, record, partition);
+        put_json(reader, record, &envelope, partition);
         return;
     }
+    bool is_marked = (envelope.flags & LEAT_ENVELOPE_NULL) && output->null_mark;
+    const char *bytes = is_marked ? output->null_mark : record->data;
+    size_t length = is_marked ? strlen(output->null_mark) : record->length;
     if (output->form == CLI_FORM_LENGTH_PREFIX) {
         for (unsigned shift = 0; shift < 32; shift += 8)
-            putchar((int)(record->length >> shift & 0xff));
+            putchar((int)(length >> shift & 0xff));
     }
-    if (output->key_separator && leat_reader_key(reader, &key, &key_length) == 1) {
-        (void)fwrite(key, 1, key_length, stdout);
+    if (output->key_separator && envelope.key) {
+        (void)fwrite(envelope.key, 1, envelope.key_length, stdout);
         (void)fputs(output->key_separator, stdout);
     }
-    (void)fwrite(bytes, 1, record->length, stdout);
-    if (output->form == CLI_FORM_LINES &&
-        (record->length == 0 || bytes[record->length - 1] != '\n'))
+    (void)fwrite(bytes, 1, length, stdout);
+    /* A null value has no line ending of its own. */
+    bool ends_line = output->form == CLI_FORM_LINES ||
+                     (output->form == CLI_FORM_RAW && (envelope.flags & LEAT_ENVELOPE_NULL) &&
+                      (is_marked || output->key_separator));
+    if (ends_line && (length == 0 || bytes[length - 1] != '\n'))
         putchar('\n');
 }

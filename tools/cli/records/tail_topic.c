@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * leat tail with --topic or --consumer. A consumer's offsets are stored only after the records
+ * leat tail with --topic, --consumer or --group. Offsets are stored only after the records
  * before them were written to stdout, so a record may be printed twice but is never skipped.
  * See leat_topic.h.
  */
 #include <inttypes.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "dataplane/clock.h"
 #include "topic/leat_topic.h"
@@ -20,11 +21,12 @@ struct tail {
     struct leat_client *client;
     struct leat_topic *topic;
     struct leat_consumer *consumer;
-    struct leat_topic_reader *reader;
-    bool has_ends; /* -n stops at them, unless it follows */
+    struct leat_group *group;
+    struct leat_topic_reader *reader; /* NULL with a group */
+    bool has_ends;                    /* -n stops at them, unless it follows */
     uint64_t ends[LEAT_TOPIC_PARTITIONS];
     uint64_t printed;
-    uint64_t committed_ns;
+    uint64_t committed_ns, refreshed_ns;
     uint64_t away_ns; /* since when the node has not given what there is; 0: it does */
     bool has_gap;     /* records are missing from the output, or were taken back */
 };
@@ -78,13 +80,33 @@ static int consumer_open(struct tail *tail, enum leat_from from)
     return CLI_OK;
 }
 
+static int group_join(struct tail *tail, enum leat_from from)
+{
+    const struct cli_tail_topic *options = tail->options;
+    char explanation[512] = "", host[256] = "", member[LEAT_MEMBER_NAME_BYTES];
+    const struct leat_group_options joining = {sizeof(joining), from, options->start.value,
+                                               options->lease_ns, member};
+    (void)gethostname(host, sizeof(host) - 1);
+    (void)snprintf(member, sizeof(member), "%.28s:%d", host, (int)getpid() & 0x7fffffff);
+    int rc = leat_group_join(tail->topic, options->group, &joining, TIMEOUT_NS, &tail->group,
+                             explanation, sizeof(explanation));
+    if (rc < 0)
+        return cli_settled(tail->common, rc, explanation);
+    if (rc == 0 && options->has_start)
+        cli_warn(tail->common,
+                 "--from has no effect: the group '%s' resumes at its stored offsets (leat group "
+                 "reset moves them)",
+                 options->group);
+    tail->committed_ns = leat_clock_monotonic_ns();
+    return CLI_OK;
+}
+
 static int reader_open(struct tail *tail)
 {
     const struct cli_start *start = &tail->options->start;
-    enum leat_from from = start->kind == CLI_START_END      ? LEAT_FROM_END
-                          : start->kind == CLI_START_OFFSET ? LEAT_FROM_OFFSET
-                          : start->kind == CLI_START_TIME   ? LEAT_FROM_TIME
-                                                            : LEAT_FROM_START;
+    enum leat_from from = cli_start_kind(start);
+    if (tail->options->group) /* it reads only some partitions */
+        return group_join(tail, from);
     for (uint32_t i = 0; i < leat_topic_partitions(tail->topic); i++) {
         int exit_code =
             cli_mirror_await(tail->common, tail->client, leat_topic_log(tail->topic, i));
@@ -115,11 +137,41 @@ static int commit_recover(struct tail *tail, int error)
     return rc == LEAT_OK ? CLI_OK : cli_fail_error(tail->common, rc);
 }
 
+static void warn_of_revocation(const struct tail *tail)
+{
+    cli_warn(tail->common,
+             "this member's lease ran out: another one prints its uncommitted records again");
+}
+
+/* After a failure the member goes on at the stored offsets. */
+static int group_commit(struct tail *tail, bool is_last)
+{
+    int rc = leat_group_commit(tail->group, TIMEOUT_NS);
+    bool is_unknown = leat_outcome(rc) == LEAT_END_UNKNOWN;
+    tail->committed_ns = leat_clock_monotonic_ns();
+    if (rc == LEAT_OK || rc == LEAT_EINVAL) /* the latter: it has printed nothing since a failure */
+        return CLI_OK;
+    if (is_last ||
+        !(is_unknown || rc == LEAT_EAGAIN || rc == LEAT_ECONFLICT || rc == LEAT_EREVOKED))
+        return cli_fail(is_unknown ? CLI_UNKNOWN : cli_exit_for(rc), rc,
+                        "tail: cannot store the offsets of the group '%s' (%s): records may be "
+                        "printed again",
+                        tail->options->group, leat_error_text(rc));
+    if (rc == LEAT_EREVOKED)
+        warn_of_revocation(tail);
+    else
+        cli_warn(tail->common, "cannot store the offsets (%s): records may be printed again",
+                 leat_error_text(rc));
+    return CLI_OK;
+}
+
 static int commit(struct tail *tail, bool is_last)
 {
     const char *name = tail->options->consumer;
-    if (fflush(stdout) != 0 || ferror(stdout) || !tail->consumer)
+    if (fflush(stdout) != 0 || ferror(stdout))
         return CLI_OK; /* main() reports lost output */
+    if (tail->group)
+        return group_commit(tail, is_last);
     int rc = leat_consumer_commit(tail->consumer, TIMEOUT_NS);
     bool is_unknown = leat_outcome(rc) == LEAT_END_UNKNOWN;
     tail->committed_ns = leat_clock_monotonic_ns();
@@ -140,19 +192,53 @@ static int commit(struct tail *tail, bool is_last)
 
 static int commit_if_due(struct tail *tail)
 {
-    bool is_due = tail->consumer && leat_clock_monotonic_ns() - tail->committed_ns >= COMMIT_NS;
+    uint64_t now_ns = leat_clock_monotonic_ns();
+    bool is_due = (tail->consumer || tail->group) && now_ns - tail->committed_ns >= COMMIT_NS;
+    if (tail->options->follow && !tail->group && now_ns - tail->refreshed_ns >= CLI_SECOND_NS) {
+        (void)leat_topic_refresh(tail->topic); /* reading meets any error too */
+        tail->refreshed_ns = now_ns;
+    }
     return is_due ? commit(tail, false) : CLI_OK;
 }
 
 /* ---- reading ---- */
 
-static int note_away(struct tail *tail)
+static struct leat_reader *reader_of(const struct tail *tail, uint32_t partition)
+{
+    return tail->group ? leat_group_reader_of(tail->group, partition)
+                       : leat_topic_reader_of(tail->reader, partition);
+}
+
+static int record_wait(struct tail *tail, uint64_t timeout_ns, struct leat_record *ret_record,
+                       uint32_t *partition)
+{
+    if (timeout_ns == 0)
+        return tail->group ? leat_group_next(tail->group, ret_record, partition)
+                           : leat_topic_reader_next(tail->reader, ret_record, partition);
+    (void)fflush(stdout);
+    return tail->group ? leat_group_wait(tail->group, timeout_ns, ret_record, partition)
+                       : leat_topic_reader_wait(tail->reader, timeout_ns, ret_record, partition);
+}
+
+/* Without --follow, a member waits until it has its share of the partitions. */
+static bool waits_for_more(const struct tail *tail)
+{
+    uint32_t share = 0;
+    return tail->options->follow ||
+           (tail->group && leat_group_assigned(tail->group, &share) < share);
+}
+
+static int note_away(struct tail *tail, int error)
 {
     uint64_t now_ns = leat_clock_monotonic_ns();
     if (tail->away_ns == 0)
         tail->away_ns = now_ns;
     if (tail->options->follow || now_ns - tail->away_ns < TIMEOUT_NS)
         return CLI_OK;
+    if (error == LEAT_ENOLEADER)
+        return cli_fail(CLI_FAILED, error,
+                        "tail: the group's log takes no appends, so some records were not printed: "
+                        "see leat health");
     return cli_fail(CLI_UNREACHABLE, LEAT_ENONODE,
                     "tail: the node stopped answering: some records were not printed");
 }
@@ -161,8 +247,7 @@ static void note_move(struct tail *tail, uint32_t partition, int error)
 {
     tail->has_gap = true;
     cli_fail(CLI_FAILED, error, "tail: partition %" PRIu32 ": %s; going on at offset %" PRIu64,
-             partition, leat_error_text(error),
-             leat_reader_offset(leat_topic_reader_of(tail->reader, partition)));
+             partition, leat_error_text(error), leat_reader_offset(reader_of(tail, partition)));
 }
 
 static void warn_of_missing(const struct tail *tail)
@@ -184,27 +269,30 @@ static void warn_of_missing(const struct tail *tail)
 static int read_one(struct tail *tail, bool *ret_is_done)
 {
     struct leat_record record;
-    uint32_t partition;
-    int rc = leat_topic_reader_next(tail->reader, &record, &partition);
-    if (rc == LEAT_ENONODE || (rc == LEAT_EAGAIN && tail->options->follow)) {
-        (void)fflush(stdout);
-        rc = leat_topic_reader_wait(tail->reader, WAIT_NS, &record, &partition);
-    }
-    if (rc == LEAT_ENONODE)
-        return note_away(tail);
+    uint32_t partition = 0;
+    int rc = record_wait(tail, 0, &record, &partition);
+    if (rc == LEAT_ENONODE || rc == LEAT_ENOLEADER || (rc == LEAT_EAGAIN && waits_for_more(tail)))
+        rc = record_wait(tail, WAIT_NS, &record, &partition);
+    if (rc == LEAT_ENONODE || rc == LEAT_ENOLEADER)
+        return note_away(tail, rc);
     tail->away_ns = 0;
     if (rc == LEAT_OK && tail->has_ends && record.offset >= tail->ends[partition])
         return CLI_OK;
     if (rc == LEAT_OK) {
-        cli_put_record(&tail->options->output, leat_topic_reader_of(tail->reader, partition),
-                       &record, tail->options->topic ? partition : CLI_NO_PARTITION);
+        cli_put_record(&tail->options->output, reader_of(tail, partition), &record,
+                       tail->options->topic ? partition : CLI_NO_PARTITION);
         tail->printed++;
         return commit_if_due(tail);
     }
     if (rc == LEAT_ETRIMMED || rc == LEAT_EROLLBACK)
         note_move(tail, partition, rc);
     else if (rc == LEAT_EAGAIN || rc == LEAT_EDEADLINE)
-        *ret_is_done = !tail->options->follow;
+        *ret_is_done = !waits_for_more(tail);
+    else if (rc == LEAT_EREVOKED)
+        warn_of_revocation(tail);
+    else if (rc == LEAT_ENOLOG && tail->group)
+        return cli_fail(CLI_FAILED, rc, "tail: the group '%s' or its topic was deleted",
+                        tail->options->group);
     else if (rc != LEAT_EVERIFYING)
         return fail_partition(tail, partition, rc);
     return commit_if_due(tail);
@@ -219,9 +307,14 @@ static int read_all(struct tail *tail)
         if (exit_code != CLI_OK)
             return exit_code;
     }
-    if (is_done)
+    uint32_t count = leat_topic_partitions(tail->topic);
+    uint32_t others = tail->group ? count - leat_group_assigned(tail->group, NULL) : 0;
+    if (is_done && others > 0)
+        cli_warn(tail->common, "other members read %" PRIu32 " of the %" PRIu32 " partitions",
+                 others, count);
+    else if (is_done)
         warn_of_missing(tail);
-    int exit_code = tail->consumer ? commit(tail, true) : CLI_OK;
+    int exit_code = tail->consumer || tail->group ? commit(tail, true) : CLI_OK;
     return exit_code == CLI_OK && tail->has_gap ? CLI_FAILED : exit_code;
 }
 
@@ -241,6 +334,7 @@ int cli_tail_topic(const struct cli_common *common, const struct cli_tail_topic 
         exit_code = reader_open(&tail);
     if (exit_code == CLI_OK)
         exit_code = read_all(&tail);
+    leat_group_leave(tail.group);
     if (tail.consumer)
         leat_consumer_close(tail.consumer);
     else

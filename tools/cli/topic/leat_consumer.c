@@ -60,7 +60,7 @@ static int consumers_select(const struct cli_common *common, const char *topic, 
     for (const struct leat_consumer_entry *one = consumers; one < consumers + count; one++) {
         if ((!name || strcmp(one->name, name) == 0) &&
             (!log || (one->source_log != 0 && one->source_log == log_id)) &&
-            (!topic || (one->source_log == 0 && strcmp(one->source, topic) == 0)))
+            (!topic || (one->source_log == 0 && strcmp(one->source, entry.name) == 0)))
             consumers[kept++] = *one;
     }
     *ret_count = kept;
@@ -69,47 +69,11 @@ static int consumers_select(const struct cli_common *common, const char *topic, 
 
 /* ---- ls ---- */
 
-/* A question about a log without a leader would wait for seconds. */
-static bool lacks_leader(const cJSON *view, uint32_t log)
-{
-    return cli_view_log(view, log) && cli_json_number(cli_view_log(view, log), "leader") == 0;
-}
-
-/* Adds "partitions", and "lag" if that of every partition is known. */
-static int add_lag(cJSON *object, struct leat_topic *topic, const char *name, const cJSON *view)
-{
-    uint64_t offsets[LEAT_TOPIC_PARTITIONS], total = 0;
-    int error = leat_consumer_offsets(topic, name, TIMEOUT_NS, offsets);
-    if (error != LEAT_OK)
-        return error;
-    cJSON *partitions = cJSON_AddArrayToObject(object, "partitions");
-    for (uint32_t i = 0; i < leat_topic_partitions(topic) && !cli_interrupted; i++) {
-        uint64_t end = 0;
-        cJSON *one = cJSON_CreateObject();
-        cJSON_AddItemToArray(partitions, one);
-        cli_add_number(one, "partition", i);
-        cli_add_number(one, "offset", offsets[i]);
-        int rc = lacks_leader(view, leat_topic_log(topic, i))
-                     ? LEAT_ENOLEADER
-                     : leat_topic_offset(topic, i, LEAT_FROM_END, 0, TIMEOUT_NS, &end);
-        if (rc != LEAT_OK) {
-            error = rc;
-            continue;
-        }
-        uint64_t lag = end > offsets[i] ? end - offsets[i] : 0;
-        cli_add_number(one, "end", end);
-        cli_add_number(one, "lag", lag);
-        total += lag;
-    }
-    if (error == LEAT_OK && !cli_interrupted)
-        cli_add_number(object, "lag", total);
-    return error;
-}
-
 static cJSON *consumer_json(struct leat_client *client, const struct leat_consumer_entry *consumer,
                             const cJSON *view)
 {
     struct leat_topic *topic = NULL;
+    uint64_t offsets[LEAT_TOPIC_PARTITIONS];
     cJSON *object = cJSON_CreateObject();
     int rc = LEAT_ENOLOG;
     cJSON_AddStringToObject(object, "name", consumer->name);
@@ -121,8 +85,11 @@ static cJSON *consumer_json(struct leat_client *client, const struct leat_consum
         rc = consumer->source_log ? leat_topic_open_log(client, consumer->source_log, &topic)
                                   : leat_topic_open(client, consumer->source, &topic);
     if (rc == LEAT_OK)
-        rc = lacks_leader(view, consumer->log) ? LEAT_ENOLEADER
-                                               : add_lag(object, topic, consumer->name, view);
+        rc = cli_lacks_leader(view, consumer->log)
+                 ? LEAT_ENOLEADER
+                 : leat_consumer_offsets(topic, consumer->name, TIMEOUT_NS, offsets);
+    if (rc == LEAT_OK)
+        rc = cli_add_lag(object, topic, offsets, view);
     if (rc != LEAT_OK)
         cJSON_AddStringToObject(object, "error",
                                 leat_error_name(rc == LEAT_EDEADLINE ? LEAT_ENOLEADER : rc));
@@ -130,18 +97,10 @@ static cJSON *consumer_json(struct leat_client *client, const struct leat_consum
     return object;
 }
 
-static const char *number_text(const cJSON *object, const char *name, char text[24])
-{
-    if (!cJSON_HasObjectItem(object, name))
-        return "?";
-    (void)snprintf(text, 24, "%" PRIu64, cli_json_number(object, name));
-    return text;
-}
-
 static void ls_table(const cJSON *array, size_t count, bool shows_partitions)
 {
-    char text[24], end[24];
-    const cJSON *object = array->child, *one;
+    char text[24];
+    const cJSON *object = array->child;
     int name_width = 8, source_width = 9;
     for (size_t i = 0; i < count; i++) {
         int name_length = (int)strlen(consumers[i].name);
@@ -155,12 +114,9 @@ static void ls_table(const cJSON *array, size_t count, bool shows_partitions)
         const char *kind = at->source_log ? "log" : "topic";
         printf("%-*s  %-5s  %-*s  %5" PRIu32 "  %12s\n", name_width, at->name,
                at->source[0] ? kind : "-", source_width, at->source[0] ? at->source : "(deleted)",
-               at->owner_uid, number_text(object, "lag", text));
-        const cJSON *partitions = cJSON_GetObjectItemCaseSensitive(object, "partitions");
-        for (one = shows_partitions && partitions ? partitions->child : NULL; one; one = one->next)
-            printf("  partition %" PRIu64 ": offset %" PRIu64 ", end %s, lag %s\n",
-                   cli_json_number(one, "partition"), cli_json_number(one, "offset"),
-                   number_text(one, "end", end), number_text(one, "lag", text));
+               at->owner_uid, cli_number_text(object, "lag", text));
+        if (shows_partitions)
+            cli_lag_print(object);
     }
 }
 

@@ -2,10 +2,12 @@
  *
  * The commands about topics, consumers and transactions.
  *
- *   leat_topic.c     leat topic
+ *   leat_topic.c     leat topic: the changes; topic_show.c has ls and info
+ *   topic_compact.c  leat topic compact
  *   topic_lookup.c   finds a topic by its name
  *   leat_consumer.c  leat consumer
- *   tail_topic.c     leat tail with --topic or --consumer
+ *   leat_group.c     leat group; topic_lag.c has what it shares with leat consumer
+ *   tail_topic.c     leat tail with --topic, --consumer or --group
  *   tail_output.c    how leat tail prints a record
  *   leat_txn.c       leat txn; txn_list.c has leat txn ls
  *
@@ -25,6 +27,12 @@ int cli_topic_info(int count, char **arguments);
 int cli_topic_configure(int count, char **arguments);
 int cli_topic_allow(int count, char **arguments);
 int cli_topic_rm(int count, char **arguments);
+int cli_topic_grow(int count, char **arguments);
+int cli_topic_compact(int count, char **arguments);
+int cli_group_ls(int count, char **arguments);
+int cli_group_reset(int count, char **arguments);
+int cli_group_rm(int count, char **arguments);
+int cli_log_new_history(int count, char **arguments);
 int cli_consumer_ls(int count, char **arguments);
 int cli_consumer_rm(int count, char **arguments);
 int cli_txn(int count, char **arguments);
@@ -37,8 +45,38 @@ int cli_topic_open(const struct cli_common *common, struct leat_client *client, 
 /* `logs` has room for LEAT_TOPIC_PARTITIONS, or is NULL. */
 int cli_topic_find(const struct cli_common *common, const char *name,
                    struct leat_topic_entry *ret_entry, uint32_t *logs);
+int cli_topic_describe(const struct cli_common *common, const char *name,
+                       struct leat_topic_info *ret_info, uint32_t *logs);
+/* Requires one operand. */
+int cli_name_operand(const struct cli_common *common);
+/* The topic that the only operand names. */
+int cli_topic_operand(const struct cli_common *common, struct leat_topic_info *ret_info);
 /* Does the node know a topic of that name? Prints nothing. */
 bool cli_is_topic(const struct cli_common *common, const char *name);
+
+/* ---- topic_show.c ---- */
+
+/* Prints the topic that the first operand names, as leat topic info. */
+int cli_topic_show(const struct cli_common *common);
+
+/* ---- topic_lag.c ---- */
+
+/* A question about a log without a leader would wait for seconds. `view` may be NULL. */
+bool cli_lacks_leader(const cJSON *view, uint32_t log);
+/* Adds "partitions", and "lag" if that of every partition is known. Returns a library's error. */
+int cli_add_lag(cJSON *object, struct leat_topic *topic, const uint64_t *offsets,
+                const cJSON *view);
+/* Prints a line for each of those partitions. */
+void cli_lag_print(const cJSON *object);
+/* "?" if the object lacks the number. */
+const char *cli_number_text(const cJSON *object, const char *name, char text[24]);
+
+/* ---- leat_label.c ---- */
+
+/* CP1: fails for a compacted partition and its image, which only a compaction may trim. */
+int cli_refuse_compacted(const struct cli_common *common, uint32_t log);
+void cli_label_print(const struct leat_log_label *label);
+void cli_add_label(cJSON *object, const struct leat_log_label *label);
 
 /* ---- leat_topic.c ---- */
 
@@ -64,6 +102,7 @@ enum cli_form { CLI_FORM_RAW, CLI_FORM_LINES, CLI_FORM_LENGTH_PREFIX, CLI_FORM_J
 struct cli_output {
     enum cli_form form;
     const char *key_separator; /* NULL: only JSON shows keys */
+    const char *null_mark;     /* printed for a null value; NULL: nothing */
 };
 
 #define CLI_NO_PARTITION UINT32_MAX
@@ -77,6 +116,8 @@ void cli_put_record(const struct cli_output *output, const struct leat_reader *r
 struct cli_tail_topic {
     const char *topic;    /* NULL: `log` is read */
     const char *consumer; /* NULL: none */
+    const char *group;    /* likewise */
+    uint64_t lease_ns;    /* 0: the default */
     uint32_t log;
     struct cli_start start;
     bool has_start;

@@ -15,6 +15,8 @@ leat_net: {kind: udp}  # the section net of leat.yaml(5)
 leat_cores: []  # one dedicated core for each worker; selects the rack profile
 leat_data_dir: /var/lib/leat/data
 leat_metrics: ""  # metrics.listen
+leat_keeper_metrics: ""  # ADDRESS:PORT
+leat_keeper_options: ""  # see leat-keeper(8)
 leat_client_gids: []  # groups whose members may use the node
 leat_settings: {}  # any other keys of leat.yaml(5), merged over the rest
 

@@ -10,3 +10,17 @@
     dest: /etc/leat/leat.yaml
     mode: "0644"
     validate: leatd --check --config %s
+
+- name: Write the keeper's options
+  ansible.builtin.copy:
+    content: >
+      OPTIONS={{ '--socket ' + leat_settings.socket if leat_settings.socket is defined else '' }}
+      {{ '--metrics ' + leat_keeper_metrics if leat_keeper_metrics else '' }} {{ leat_keeper_options }}
+    dest: /etc/leat/leat-keeper.env
+    mode: "0644"
+  register: leat_keeper_file
+
+- name: Restart a running keeper with them
+  ansible.builtin.command: systemctl try-restart leat-keeper
+  when: leat_keeper_file is changed
+  changed_when: true

@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * /metrics and /health of leat-keeper (keeper.h). libmicrohttpd's thread reads only the counters.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <microhttpd.h>
+#include <netdb.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "keeper.h"
+
+#define BODY_BYTES 4096u
+
+static struct MHD_Daemon *server;
+
+static void metrics_format(const struct keeper_counters *counters, char body[BODY_BYTES])
+{
+    const struct {
+        const char *name, *help;
+        uint64_t value;
+    } rows[] = {
+        {"node_up", "1 if the node answered in the last round", counters->has_node},
+        {"partitions", "Compacted partitions that the node leads", counters->partitions},
+        {"failing_partitions", "Those that could not be compacted", counters->failing_partitions},
+        {"lost_partitions", "Those that lost records before their compaction",
+         counters->lost_partitions},
+        {"compactions_total", "Images that were published", counters->compactions},
+        {"failures_total", "Compactions that failed", counters->failures},
+        {"read_bytes_total", "Bytes that compactions read", counters->read_bytes},
+        {"kept_bytes_total", "Bytes of records that they wrote", counters->kept_bytes},
+        {"dropped_records_total", "Records that they dropped", counters->dropped_records},
+    };
+    size_t used = 0;
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+        used += (size_t)snprintf(
+            body + used, BODY_BYTES - used,
+            "# HELP leat_keeper_%s %s\n# TYPE leat_keeper_%s %s\nleat_keeper_%s %" PRIu64 "\n",
+            rows[i].name, rows[i].help, rows[i].name,
+            strstr(rows[i].name, "_total") ? "counter" : "gauge", rows[i].name, rows[i].value);
+}
+
+static unsigned body_format(const struct keeper_counters *counters, const char *path,
+                            char body[BODY_BYTES])
+{
+    const char *problem = !counters->has_node            ? "the node does not answer"
+                          : counters->failing_partitions ? "a partition cannot be compacted"
+                                                         : NULL;
+    if (strcmp(path, "/metrics") == 0) {
+        metrics_format(counters, body);
+        return MHD_HTTP_OK;
+    }
+    if (strcmp(path, "/health") != 0) {
+        (void)snprintf(body, BODY_BYTES, "leat-keeper serves /metrics and /health\n");
+        return MHD_HTTP_NOT_FOUND;
+    }
+    (void)snprintf(body, BODY_BYTES, "%s\n", problem ? problem : "ok");
+    return problem ? MHD_HTTP_SERVICE_UNAVAILABLE : MHD_HTTP_OK;
+}
+
+static enum MHD_Result answer(void *counters, struct MHD_Connection *connection, const char *path,
+                              const char *method, const char *version, const char *upload,
+                              size_t *upload_bytes, void **request)
+{
+    char body[BODY_BYTES];
+    (void)method, (void)version, (void)upload, (void)upload_bytes, (void)request;
+    unsigned status = body_format(counters, path, body);
+    struct MHD_Response *response =
+        MHD_create_response_from_buffer(strlen(body), body, MHD_RESPMEM_MUST_COPY);
+    if (!response)
+        return MHD_NO;
+    MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, "text/plain; version=0.0.4");
+    enum MHD_Result result = MHD_queue_response(connection, status, response);
+    MHD_destroy_response(response);
+    return result;
+}
+
+static struct addrinfo *address_parse(const char *text)
+{
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
+                                   .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV};
+    struct addrinfo *found = NULL;
+    const char *colon = strrchr(text, ':');
+    char host[64];
+    unsigned long port = colon ? strtoul(colon + 1, NULL, 10) : 0;
+    int brackets = colon && text[0] == '[' && colon[-1] == ']';
+    if (port == 0 || port > UINT16_MAX)
+        return NULL;
+    (void)snprintf(host, sizeof(host), "%.*s", (int)(colon - text) - 2 * brackets, text + brackets);
+    return getaddrinfo(host, colon + 1, &hints, &found) == 0 ? found : NULL;
+}
+
+bool keeper_metrics_start(const char *address, struct keeper_counters *counters)
+{
+    struct addrinfo *found = address_parse(address);
+    if (!found) {
+        keeper_say("--metrics is '%s', expected an address and a port such as 127.0.0.1:9465",
+                   address);
+        return false;
+    }
+    server = MHD_start_daemon(MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC |
+                                  (found->ai_family == AF_INET6 ? MHD_USE_IPv6 : 0),
+                              0, NULL, NULL, answer, counters, MHD_OPTION_SOCK_ADDR, found->ai_addr,
+                              MHD_OPTION_CONNECTION_LIMIT, 16u, MHD_OPTION_CONNECTION_TIMEOUT, 10u,
+                              MHD_OPTION_END);
+    if (!server)
+        keeper_say("--metrics: cannot listen at %s: %s", address, strerror(errno));
+    freeaddrinfo(found);
+    return server != NULL;
+}
+
+void keeper_metrics_stop(void)
+{
+    if (server)
+        MHD_stop_daemon(server);
+}

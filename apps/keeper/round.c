@@ -1,0 +1,172 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * One pass over the compacted topics (keeper.h). A partition that fails does not stop the others.
+ */
+#include <cjson/cJSON.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "keeper.h"
+
+#define SECOND_NS   1000000000ull
+#define PATIENCE_NS (10 * SECOND_NS)
+#define SAY_NS      (60 * SECOND_NS) /* between two rounds that report their failures */
+
+struct round {
+    struct keeper *keeper;
+    cJSON *status;
+    bool says_failures;
+    bool needs_attach;
+    uint64_t partitions, lost, failing;
+};
+
+void keeper_say(const char *format, ...)
+{
+    char line[512];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(line, sizeof(line), format, arguments);
+    va_end(arguments);
+    (void)fprintf(stderr, "leat-keeper: %s\n", line);
+}
+
+static uint64_t now_ns(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (uint64_t)now.tv_sec * SECOND_NS + (uint64_t)now.tv_nsec;
+}
+
+static bool is_led_here(const struct round *round, uint32_t log)
+{
+    const cJSON *one;
+    cJSON_ArrayForEach(one, cJSON_GetObjectItemCaseSensitive(round->status, "logs"))
+    {
+        const char *role = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(one, "role"));
+        if (cJSON_GetNumberValue(cJSON_GetObjectItemCaseSensitive(one, "log")) == log)
+            return role && strcmp(role, "leader") == 0;
+    }
+    return false;
+}
+
+static int is_stopped(const struct leat_compaction *run, void *context)
+{
+    const struct keeper *keeper = context;
+    (void)run;
+    return *keeper->stops;
+}
+
+/* A takeover, a restore and a deletion are no failures. */
+static void note_failure(struct round *round, const char *topic, uint32_t partition, int error)
+{
+    if (error == LEAT_EFENCEDOUT || error == LEAT_EAGAIN || error == LEAT_EDELETED ||
+        error == LEAT_ENOTFOUND || *round->keeper->stops)
+        return;
+    round->keeper->counters.failures++;
+    round->lost += error == LEAT_ETRIMMED;
+    round->failing++;
+    round->needs_attach = true; /* some errors end a client */
+    if (!round->says_failures)
+        return;
+    round->keeper->said_ns = now_ns();
+    keeper_say("topic %s, partition %" PRIu32 ": %s", topic, partition,
+               error == LEAT_ETRIMMED
+                   ? "records were trimmed or lost before they were compacted: restore the topic, "
+                     "or run leat topic compact --accept-loss"
+                   : leat_error_text(error));
+}
+
+static int partition_keep(struct keeper *keeper, struct leat_topic *topic, const char *name,
+                          uint32_t partition)
+{
+    struct leat_compaction run = {.size = sizeof(run),
+                                  .flags = LEAT_COMPACT_IF_DUE | LEAT_COMPACT_GENTLY,
+                                  .memory_bytes = keeper->memory_bytes,
+                                  .bytes_per_s = keeper->bytes_per_s,
+                                  .progress = is_stopped,
+                                  .context = keeper};
+    uint64_t began_ns = now_ns();
+    int rc = leat_topic_compact(topic, partition, &run, PATIENCE_NS);
+    keeper->counters.read_bytes += run.read_bytes;
+    if (rc != 1)
+        return rc;
+    keeper->counters.compactions++;
+    keeper->counters.kept_bytes += run.kept_bytes;
+    keeper->counters.dropped_records += run.dropped_records;
+    keeper_say("topic %s, partition %" PRIu32 ": compacted below offset %" PRIu64 " in %" PRIu64
+               " ms: kept %" PRIu64 " records, dropped %" PRIu64,
+               name, partition, run.cut, (now_ns() - began_ns) / 1000000, run.kept_records,
+               run.dropped_records);
+    return LEAT_OK;
+}
+
+static void topic_keep(struct round *round, struct leat_topic_info *info)
+{
+    struct keeper *keeper = round->keeper;
+    struct leat_topic *topic = NULL;
+    uint32_t logs[LEAT_TOPIC_PARTITIONS];
+    char name[sizeof(info->name)];
+    memcpy(name, info->name, sizeof(name));
+    if (leat_topic_describe(keeper->socket, name, info, logs, LEAT_TOPIC_PARTITIONS) != LEAT_OK)
+        return;
+    for (uint32_t i = 0; i < info->partitions && !*keeper->stops; i++) {
+        int rc = LEAT_OK;
+        if (!is_led_here(round, logs[i]) || logs[i] == 0)
+            continue;
+        round->partitions++;
+        if (!keeper->client)
+            rc = leat_attach(&(struct leat_options){.socket = keeper->socket}, &keeper->client);
+        if (rc == LEAT_OK && !topic)
+            rc = leat_topic_open(keeper->client, name, &topic);
+        if (rc == LEAT_OK && i < leat_topic_partitions(topic))
+            rc = partition_keep(keeper, topic, name, i);
+        if (rc != LEAT_OK)
+            note_failure(round, name, i, rc);
+    }
+    leat_topic_close(topic);
+}
+
+static int topics_keep(struct round *round, struct leat_topic_info *topics, size_t most)
+{
+    struct keeper *keeper = round->keeper;
+    size_t count = 0;
+    topics->size = sizeof(*topics);
+    int rc = leat_topic_list(keeper->socket, topics, most, &count);
+    for (size_t i = 0; rc == LEAT_OK && i < count && i < most && !*keeper->stops; i++) {
+        char *text = NULL;
+        if (!(topics[i].flags & LEAT_TOPIC_COMPACTED))
+            continue;
+        rc = leat_status(keeper->socket, &text); /* anew: the last topic may have taken long */
+        round->status = rc == LEAT_OK ? cJSON_Parse(text) : NULL;
+        topic_keep(round, &topics[i]);
+        cJSON_Delete(round->status);
+        free(text);
+    }
+    return rc;
+}
+
+void keeper_round(struct keeper *keeper)
+{
+    struct round round = {.keeper = keeper,
+                          .says_failures =
+                              keeper->said_ns == 0 || now_ns() - keeper->said_ns >= SAY_NS};
+    size_t most = leat_limits()->logs_max;
+    struct leat_topic_info *topics = malloc(most * sizeof(*topics));
+    int rc = topics ? topics_keep(&round, topics, most) : LEAT_ENOMEM;
+    free(topics);
+    if (rc != keeper->said_error)
+        keeper_say("%s", rc == LEAT_OK ? "the node answers again" : leat_error_text(rc));
+    keeper->said_error = rc;
+    keeper->counters.has_node = rc == LEAT_OK;
+    keeper->counters.partitions = round.partitions;
+    keeper->counters.lost_partitions = round.lost;
+    keeper->counters.failing_partitions = round.failing;
+    if (round.partitions == 0 || round.needs_attach || rc != LEAT_OK) {
+        leat_detach(keeper->client);
+        keeper->client = NULL;
+    }
+}

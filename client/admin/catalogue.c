@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See client/catalogue.h. Tests: tests/system/test_topic_rows.py.
+ */
+#include "include/client/catalogue.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "admin/logs_private.h"
+
+#define CHANGE_NS (12000 * CLIENT_MS) /* the node gives up after ten seconds */
+
+_Static_assert((int)LEAT_LOG_TOPIC == (int)LEAT_LABEL_TOPIC &&
+                   (int)LEAT_LOG_SERVICE == (int)LEAT_LABEL_SERVICE &&
+                   (uint64_t)LEAT_RETENTION_RESTORING == LEAT_ROW_RESTORING &&
+                   LEAT_TOPIC_PARTITIONS == LEAT_PARTITIONS_MAX &&
+                   LEAT_LONG_NAME_BYTES == LEAT_TITLE_BYTES,
+               "one numbering");
+
+/* ---- reading ---- */
+
+static int tables_read(const struct client_reply *reply, struct client_catalogue *catalogue)
+{
+    int descriptor = reply->descriptors[0];
+    if (reply->head.position == 0 || reply->head.position > LEAT_LOGS_MAX)
+        return LEAT_EPROTO;
+    catalogue->count = (uint32_t)reply->head.position;
+    catalogue->has_labels = reply->head.offset >= LEAT_FEATURE_LEVEL_TOPICS;
+    catalogue->title_count = 0;
+    ssize_t rows_bytes = (ssize_t)(catalogue->count * sizeof(catalogue->rows[0]));
+    ssize_t labels_bytes = (ssize_t)(catalogue->count * sizeof(catalogue->labels[0]));
+    if (pread(descriptor, catalogue->rows, (size_t)rows_bytes, 0) != rows_bytes)
+        return LEAT_EPROTO;
+    if (!catalogue->has_labels)
+        return LEAT_OK;
+    ssize_t titles_bytes =
+        pread(descriptor, catalogue->titles, sizeof(catalogue->titles), rows_bytes + labels_bytes);
+    if (titles_bytes < 0 ||
+        pread(descriptor, catalogue->labels, (size_t)labels_bytes, rows_bytes) != labels_bytes)
+        return LEAT_EPROTO;
+    catalogue->title_count = (uint32_t)((size_t)titles_bytes / sizeof(catalogue->titles[0]));
+    return LEAT_OK;
+}
+
+int client_catalogue_read(const char *socket, struct client_catalogue *catalogue)
+{
+    struct client_reply reply;
+    const struct leat_control_request request = client_request(LEAT_CONTROL_LOGS, 0);
+    int rc = client_logs_ask(socket, &request, NULL, CLIENT_ATTACH_NS, &reply);
+    if (rc != LEAT_OK)
+        return rc;
+    rc = tables_read(&reply, catalogue);
+    client_reply_close(&reply);
+    if (rc != LEAT_OK)
+        return rc;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < catalogue->count; i++) {
+        if (catalogue->rows[i].flags & LEAT_CATALOGUE_DELETED)
+            continue;
+        catalogue->rows[kept] = catalogue->rows[i];
+        if (catalogue->has_labels)
+            catalogue->labels[kept] = catalogue->labels[i];
+        client_entry_fill(&catalogue->rows[kept], &catalogue->entries[kept]);
+        kept++;
+    }
+    catalogue->count = kept;
+    const struct leat_labelled_rows table = client_labelled(catalogue);
+    if (!catalogue->has_labels)
+        leat_labels_convert(&table, &(struct leat_uuid){{0}});
+    for (uint32_t i = 0; i < kept && !catalogue->has_labels; i++)
+        catalogue->labels[i].history = 0;
+    return LEAT_OK;
+}
+
+uint32_t client_catalogue_row(const struct client_catalogue *catalogue, uint32_t log)
+{
+    for (uint32_t i = 0; i < catalogue->count; i++) {
+        if (catalogue->rows[i].log_id == log)
+            return i;
+    }
+    return LEAT_NO_ROW;
+}
+
+const struct leat_title_row *client_catalogue_title(const struct client_catalogue *catalogue,
+                                                    uint32_t log)
+{
+    for (uint32_t i = 0; i < catalogue->title_count; i++) {
+        if (catalogue->titles[i].log_id == log)
+            return &catalogue->titles[i];
+    }
+    return NULL;
+}
+
+static void label_fill(struct client_catalogue *catalogue, uint32_t row, struct leat_log_label *to)
+{
+    const struct leat_labelled_rows table = client_labelled(catalogue);
+    const struct leat_label_row *label = &catalogue->labels[row];
+    uint32_t parent = leat_labels_find(&table, &label->parent);
+    *to = (struct leat_log_label){.size = to->size,
+                                  .role = label->role,
+                                  .parent_log =
+                                      parent == LEAT_NO_ROW ? 0 : catalogue->rows[parent].log_id,
+                                  .index = label->index,
+                                  .history = label->history};
+    leat_uuid_format(&label->uuid, to->uuid);
+    if (!leat_uuid_is_zero(&label->parent))
+        leat_uuid_format(&label->parent, to->parent);
+}
+
+int leat_log_label(const char *socket, uint32_t log, struct leat_log_label *label)
+{
+    if (label->size < sizeof(*label))
+        return LEAT_EINVAL;
+    struct client_catalogue *catalogue = malloc(sizeof(*catalogue));
+    int rc = catalogue ? client_catalogue_read(socket, catalogue) : LEAT_ENOMEM;
+    uint32_t row = rc == LEAT_OK ? client_catalogue_row(catalogue, log) : LEAT_NO_ROW;
+    if (row != LEAT_NO_ROW)
+        label_fill(catalogue, row, label);
+    free(catalogue);
+    return rc == LEAT_OK && row == LEAT_NO_ROW ? LEAT_ENOLOG : rc;
+}
+
+/* ---- changing ---- */
+
+int client_topic_ask(const char *socket, const struct leat_catalogue_row *row,
+                     const struct leat_topic_request *request, uint64_t timeout_ns,
+                     uint32_t *ret_log, char *explanation, size_t explanation_bytes)
+{
+    struct leat_control_topic packet = {client_request(LEAT_CONTROL_TOPIC, 0), *request};
+    uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    packet.head.change.row = *row;
+    for (;;) {
+        int rc = client_cluster_ask(socket, &packet.head, timeout_ns, ret_log, explanation,
+                                    explanation_bytes);
+        if (rc != LEAT_EAGAIN || client_now_ns() >= deadline_ns)
+            return rc;
+        nanosleep(&(struct timespec){.tv_nsec = 5 * CLIENT_MS}, NULL);
+    }
+}
+
+int client_log_create_labelled(const char *socket, const struct leat_log_entry *settings,
+                               const struct leat_topic_request *request, uint64_t timeout_ns,
+                               uint32_t *ret_log, char *explanation, size_t explanation_bytes)
+{
+    struct leat_catalogue_row row = {.access.owner_uid = settings->owner_uid};
+    struct leat_topic_request create = *request;
+    uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    uint32_t log = 0;
+    create.operation = LEAT_TOPIC_CREATE_LOG;
+    memcpy(row.name, settings->name, strnlen(settings->name, sizeof(row.name) - 1));
+    client_row_fill(settings, &row);
+    int rc = client_access_fill(settings->grants, LEAT_LOG_GRANTS, &row.access);
+    if (rc == LEAT_OK)
+        rc = client_topic_ask(socket, &row, &create, timeout_ns, &log, explanation,
+                              explanation_bytes);
+    if (rc == LEAT_OK)
+        rc = client_log_await(socket, log, deadline_ns);
+    if (rc == LEAT_OK)
+        *ret_log = log;
+    return rc;
+}
+
+int leat_log_new_history(const char *socket, uint32_t log, char *explanation,
+                         size_t explanation_bytes)
+{
+    int rc = client_topic_ask(socket, &(struct leat_catalogue_row){.log_id = log},
+                              &(struct leat_topic_request){.operation = LEAT_TOPIC_NEW_HISTORY},
+                              CHANGE_NS, NULL, explanation, explanation_bytes);
+    return rc == LEAT_EPROTO ? LEAT_EVERSION : rc; /* an older node calls the request malformed */
+}

@@ -1,0 +1,345 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * One compaction of a partition (compact_private.h): fence the image log, choose a cut, append the
+ * next image and its manifest, and trim both logs. The local clock only says whether a run is due.
+ * The log time of the run's BEGIN decides what is compacted and dropped.
+ */
+#include <stdlib.h>
+#include <time.h>
+
+#include "compact/compact_private.h"
+
+#define SECOND_NS      (1000 * CLIENT_MS)
+#define MEMORY_BYTES   (384 * TOPIC_MIB)
+#define DUE_SEGMENTS   4u
+#define OPEN_RUN_NS    (30 * SECOND_NS) /* without a record; then another may take over */
+#define DROP_SHARE     4u /* of the time that records stay, between two runs that only drop some */
+#define FENCE_ATTEMPTS 4u
+#define RECORDS_MOST   (UINT64_C(1) << 28) /* in one run, because each takes a bit of memory */
+
+/* A record's place, or the log's end. */
+struct place {
+    uint64_t offset, position, time_ns;
+};
+
+static uint64_t deadline_of(const struct compaction *compaction)
+{
+    return client_deadline(client_now_ns(), compaction->patience_ns);
+}
+
+static uint64_t wall_clock_ns(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (uint64_t)now.tv_sec * SECOND_NS + (uint64_t)now.tv_nsec;
+}
+
+/* ---- looking ---- */
+
+/* The first record that the partition holds at `from` and `value`, if that is below `end`. */
+static int place_find(const struct compaction *compaction, enum leat_from from, uint64_t value,
+                      const struct place *end, struct place *ret_place)
+{
+    struct leat_reader *reader = NULL;
+    struct leat_record record = {0};
+    uint64_t deadline_ns = deadline_of(compaction);
+    int rc = leat_reader_open(compaction->client, compaction->log, from, value, LEAT_ACK_DURABLE,
+                              &reader);
+    if (rc != LEAT_OK)
+        return rc;
+    do
+        rc = leat_reader_next(reader, &record);
+    while (rc == LEAT_ETRIMMED ||
+           (rc != LEAT_EAGAIN && topic_retries(compaction->client, rc, deadline_ns)));
+    leat_reader_close(reader);
+    *ret_place = rc == LEAT_OK && record.offset < end->offset
+                     ? (struct place){record.offset, record.position, record.time_ns}
+                     : *end;
+    return rc == LEAT_EAGAIN ? LEAT_OK : rc;
+}
+
+static int position_of(const struct compaction *compaction, uint32_t log, uint64_t offset,
+                       uint64_t *ret_position)
+{
+    struct leat_reader *reader;
+    struct leat_record record;
+    int rc =
+        image_record_at(compaction->client, log, offset, deadline_of(compaction), &reader, &record);
+    if (rc != LEAT_OK)
+        return rc;
+    *ret_position = record.position;
+    leat_reader_close(reader);
+    return LEAT_OK;
+}
+
+/* Loads the view, and finds the records that it does not stand for. ETRIMMED: some are lost. */
+static int survey(struct compaction *compaction, struct place *ret_first, struct place *ret_end)
+{
+    struct image_view *view = &compaction->view;
+    uint64_t unused;
+    *ret_end = (struct place){.time_ns = UINT64_MAX};
+    int rc = image_view_load(compaction->client, compaction->writer.log, compaction->partition,
+                             deadline_of(compaction), view);
+    if (rc == LEAT_OK && view->manifest_offset != IMAGE_NO_MANIFEST)
+        rc = position_of(compaction, compaction->writer.log, view->manifest.begin, &unused);
+    if (rc == LEAT_ETRIMMED) {
+        view->manifest_offset = IMAGE_NO_MANIFEST;
+        view->manifest = (struct image_manifest){.cut = 0};
+    } else if (rc != LEAT_OK) {
+        return rc;
+    }
+    rc = topic_log_end(compaction->client, compaction->log, deadline_of(compaction),
+                       &ret_end->position, &ret_end->offset);
+    if (rc == LEAT_OK)
+        rc = place_find(compaction, LEAT_FROM_OFFSET, view->manifest.cut, ret_end, ret_first);
+    if (rc != LEAT_OK)
+        return rc;
+    compaction->first = compaction->run->cut = ret_first->offset;
+    compaction->run->young_records = ret_end->offset - ret_first->offset;
+    if (ret_end->offset < view->manifest.cut)
+        return LEAT_ECORRUPT;
+    return ret_first->offset > view->manifest.cut &&
+                   !(compaction->run->flags & LEAT_COMPACT_ACCEPT_LOSS)
+               ? LEAT_ETRIMMED
+               : LEAT_OK;
+}
+
+/* CP2: the first record that is younger than the lag at `now_ns`. */
+static int cut_find(const struct compaction *compaction, uint64_t now_ns, const struct place *first,
+                    const struct place *end, struct place *ret_cut)
+{
+    uint64_t lag_ns = compaction->settings.compact_lag_ns;
+    int rc = LEAT_OK;
+    *ret_cut = lag_ns == 0 ? *end : *first;
+    if (lag_ns != 0 && lag_ns < now_ns)
+        rc = place_find(compaction, LEAT_FROM_TIME, now_ns - lag_ns + 1, end, ret_cut);
+    if (rc == LEAT_OK && ret_cut->offset < first->offset)
+        *ret_cut = *first;
+    return rc;
+}
+
+/* When the previous image has something to drop; 0: its settings were others. */
+static uint64_t first_drop_ns(const struct compaction *compaction)
+{
+    const struct image_manifest *manifest = &compaction->view.manifest;
+    if (manifest->record_count == 0)
+        return UINT64_MAX;
+    return manifest->tombstone_ns == compaction->settings.tombstone_ns &&
+                   manifest->expire_ns == compaction->settings.settings.retention_ns
+               ? manifest->first_drop_ns
+               : 0;
+}
+
+static bool has_work(const struct compaction *compaction, uint64_t cut, uint64_t now_ns)
+{
+    return cut > compaction->view.manifest.cut || first_drop_ns(compaction) <= now_ns;
+}
+
+/* The new bytes must exceed the image, so that work stays linear. */
+static uint64_t due_bytes(const struct compaction *compaction)
+{
+    uint64_t least = DUE_SEGMENTS * compaction->settings.settings.segment_bytes;
+    uint64_t image_bytes = compaction->view.manifest.chunk_bytes;
+    return image_bytes > least ? image_bytes : least;
+}
+
+/* Returns 1, 0 or an error. */
+static int is_due(const struct compaction *compaction, const struct place *first,
+                  const struct place *end)
+{
+    const struct image_view *view = &compaction->view;
+    const struct leat_log_entry *log = &compaction->settings.settings;
+    uint64_t now_ns = wall_clock_ns(), stay_ns = compaction->settings.tombstone_ns;
+    struct place cut;
+    if (view->has_open_run && now_ns < client_deadline(view->last_time_ns, OPEN_RUN_NS))
+        return 0;
+    int rc = cut_find(compaction, now_ns, first, end, &cut);
+    if (rc != LEAT_OK)
+        return rc;
+    if (cut.position - first->position > due_bytes(compaction))
+        return 1;
+    if (log->retention_ns != 0 && log->retention_ns < stay_ns)
+        stay_ns = log->retention_ns;
+    bool has_expired = log->retention_ns != 0 && cut.offset > first->offset &&
+                       client_deadline(first->time_ns, log->retention_ns) <= now_ns;
+    return (has_expired || first_drop_ns(compaction) <= now_ns) &&
+           now_ns >= client_deadline(view->manifest.made_ns, stay_ns / DROP_SHARE);
+}
+
+/* ---- the steps ---- */
+
+/* CP1: no earlier run appends from here on. */
+static int fence(const struct compaction *compaction)
+{
+    struct leat_result result = {.detail = 0};
+    int rc = LEAT_EFENCEDOUT;
+    for (unsigned i = 0; i < FENCE_ATTEMPTS && rc == LEAT_EFENCEDOUT; i++)
+        rc = leat_fence64(compaction->client, compaction->writer.log, result.detail + 1,
+                          compaction->patience_ns, &result);
+    return leat_outcome(rc) == LEAT_END_OK ? LEAT_OK : rc;
+}
+
+static int trim_below(const struct compaction *compaction, uint32_t log, uint64_t offset)
+{
+    struct leat_log_info info;
+    uint64_t position = 0, deadline_ns = deadline_of(compaction);
+    int rc = position_of(compaction, log, offset, &position);
+    if (rc == LEAT_OK)
+        rc = leat_log_info(compaction->client, log, &info);
+    if (rc != LEAT_OK || position < info.begin_position + info.segment_bytes)
+        return rc == LEAT_ETRIMMED ? LEAT_OK : rc;
+    do
+        rc = leat_trim(compaction->client->path, log, position, NULL, 0);
+    while ((rc == LEAT_ENOTLEADER || rc == LEAT_EDEADLINE || rc == LEAT_EAGAIN) &&
+           topic_pause(deadline_ns));
+    return rc == LEAT_ENOTLEADER ? LEAT_ENOLEADER : rc;
+}
+
+/* CP1: `manifest` is durable. */
+static int trim(const struct compaction *compaction, const struct image_manifest *manifest)
+{
+    if (manifest->cut == 0)
+        return LEAT_OK;
+    int rc = trim_below(compaction, compaction->log, manifest->cut - 1);
+    return rc == LEAT_OK ? trim_below(compaction, compaction->writer.log, manifest->begin) : rc;
+}
+
+static int image_make(struct compaction *compaction, const struct place *first,
+                      const struct place *cut)
+{
+    struct leat_compaction *run = compaction->run;
+    struct image_manifest *manifest = &compaction->writer.manifest;
+    compaction->cut =
+        cut->offset - first->offset < RECORDS_MOST ? cut->offset : first->offset + RECORDS_MOST;
+    run->total_bytes = compaction->view.manifest.chunk_bytes +
+                       16 * compaction->view.manifest.record_count +
+                       2 * (cut->position - first->position);
+    int rc = key_table_open(&compaction->keys, cut->offset - first->offset,
+                            run->memory_bytes != 0 ? run->memory_bytes : MEMORY_BYTES);
+    if (rc == LEAT_OK)
+        rc = merge_survey(compaction);
+    if (rc == LEAT_OK)
+        rc = merge_write(compaction);
+    manifest->partition = *compaction->partition;
+    manifest->cut = compaction->cut;
+    manifest->compact_lag_ns = compaction->settings.compact_lag_ns;
+    manifest->tombstone_ns = compaction->settings.tombstone_ns;
+    manifest->expire_ns = compaction->settings.settings.retention_ns;
+    if (rc == LEAT_OK)
+        rc = image_writer_finish(&compaction->writer);
+    if (rc != LEAT_OK)
+        return rc;
+    run->cut = compaction->cut;
+    run->due_records = cut->offset - compaction->cut;
+    run->young_records -= cut->offset - first->offset;
+    return trim(compaction, manifest);
+}
+
+static int compact_fenced(struct compaction *compaction)
+{
+    struct place first, end, cut;
+    int rc = survey(compaction, &first, &end);
+    if (rc == LEAT_OK)
+        rc = image_writer_begin(&compaction->writer, &compaction->view);
+    uint64_t now_ns = compaction->writer.manifest.made_ns;
+    if (rc == LEAT_OK)
+        rc = cut_find(compaction, now_ns, &first, &end, &cut);
+    if (rc != LEAT_OK)
+        return rc;
+    if (!has_work(compaction, cut.offset, now_ns))
+        return trim(compaction, &compaction->view.manifest);
+    if (compaction->run->flags & LEAT_COMPACT_GENTLY)
+        compaction->hurry_position =
+            first.position + 2 * due_bytes(compaction) + (end.position - cut.position);
+    rc = image_make(compaction, &first, &cut);
+    return rc == LEAT_OK ? 1 : rc;
+}
+
+/* Another run's trim looks like a loss, but it moves the image log. */
+static bool was_overtaken(struct compaction *compaction)
+{
+    uint64_t own_end = compaction->view.end_offset, end = 0;
+    if (own_end < compaction->writer.next_offset)
+        own_end = compaction->writer.next_offset;
+    return topic_log_end(compaction->client, compaction->writer.log, deadline_of(compaction), NULL,
+                         &end) != LEAT_OK ||
+           end != own_end || compaction->writer.next_offset != 0;
+}
+
+static int compact(struct compaction *compaction)
+{
+    struct place first, end;
+    int rc = survey(compaction, &first, &end);
+    if (rc == LEAT_OK)
+        rc = compaction->run->flags & LEAT_COMPACT_IF_DUE
+                 ? is_due(compaction, &first, &end)
+                 : has_work(compaction, end.offset, UINT64_MAX - 1);
+    if (rc == 0) /* a run may have died before its trims */
+        return trim(compaction, &compaction->view.manifest);
+    if (rc == 1)
+        rc = fence(compaction);
+    if (rc == LEAT_OK)
+        rc = compact_fenced(compaction);
+    return rc == LEAT_ECONDITION || (rc == LEAT_ETRIMMED && was_overtaken(compaction))
+               ? LEAT_EFENCEDOUT
+               : rc;
+}
+
+/* Reads the settings. CP4: ends the wait of a partition after a forced recovery. */
+static int prepare(struct compaction *compaction, const struct leat_topic *topic,
+                   uint32_t partition)
+{
+    struct topic_catalogue *catalogue = NULL;
+    int rc = topic_catalogue_of(topic, &catalogue);
+    const struct leat_log_entry *part = rc == LEAT_OK ? catalogue->parts[partition] : NULL;
+    const struct leat_log_entry *image = rc == LEAT_OK ? catalogue->images[partition] : NULL;
+    if (!part || !image) {
+        free(catalogue);
+        return rc == LEAT_OK ? LEAT_ENOLOG : rc;
+    }
+    topic_info_fill(catalogue, &compaction->settings);
+    if (topic_label_of(catalogue, part)->flags & LEAT_LABEL_SHORTENED) {
+        rc = image_refill(topic->client, part->log, image->log, compaction->partition,
+                          compaction->patience_ns);
+        if (rc == LEAT_OK)
+            rc = leat_log_configure(topic->client->path, part->log, 0, 0, NULL, 0);
+    } else if (part->retention_ns != 0 || image->retention_ns != 0) {
+        rc = LEAT_EAGAIN;
+    }
+    free(catalogue);
+    return rc == LEAT_ECONDITION ? LEAT_EFENCEDOUT : rc;
+}
+
+int leat_topic_compact(struct leat_topic *topic, uint32_t partition, struct leat_compaction *run,
+                       uint64_t patience_ns)
+{
+    struct leat_result ended[32];
+    if (client_is_forked(topic->client))
+        return LEAT_EFORK;
+    if (run->size < sizeof(*run) || partition >= topic->count || topic->images[partition] == 0 ||
+        (run->flags &
+         ~(uint32_t)(LEAT_COMPACT_IF_DUE | LEAT_COMPACT_ACCEPT_LOSS | LEAT_COMPACT_GENTLY)) ||
+        leat_in_flight(topic->client) > 0)
+        return LEAT_EINVAL;
+    memset(&run->read_bytes, 0, sizeof(*run) - offsetof(struct leat_compaction, read_bytes));
+    struct compaction compaction = {
+        .client = topic->client,
+        .run = run,
+        .log = topic->logs[partition],
+        .partition = &topic->uuids[partition],
+        .patience_ns = patience_ns,
+        .settings.size = sizeof(compaction.settings),
+        .writer = {topic->client, topic->images[partition], patience_ns},
+        .began_ns = client_now_ns()};
+    int rc = prepare(&compaction, topic, partition);
+    if (rc == LEAT_OK)
+        rc = compact(&compaction);
+    key_table_close(&compaction.keys);
+    free(compaction.newest);
+    image_writer_close(&compaction.writer);
+    while (leat_in_flight(topic->client) > 0) /* each ends by its own deadline */
+        (void)leat_wait(topic->client, ended, 32, patience_ns);
+    while (leat_poll(topic->client, ended, 32) > 0)
+        continue;
+    return rc;
+}

@@ -1,0 +1,201 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The two passes of a compaction (compact_private.h). The first finds each new key's newest record.
+ * The second keeps the previous image's entries whose keys are not new, and then those records.
+ */
+#include <stdlib.h>
+#include <time.h>
+
+#include "compact/compact_private.h"
+#include "read/reader_private.h"
+
+#define LOOK_BYTES   (256u << 10) /* between two looks at the clock */
+#define RECORD_BYTES 16u          /* so that empty records count too */
+#define TELL_NS      (100 * CLIENT_MS)
+#define REST_SHARE   9u /* times as long as it has worked */
+#define REST_NS_MAX  (200 * CLIENT_MS)
+
+/* Leaves most of the disk and the processor to appends, unless the partition outgrows the run. The
+ * time of its work includes that of the nodes, so it first waits for its own appends. */
+static int rest(struct compaction *compaction)
+{
+    struct leat_log_info info;
+    if (compaction->hurry_position == 0 ||
+        leat_log_info(compaction->client, compaction->log, &info) != LEAT_OK ||
+        info.commit_durable >= compaction->hurry_position)
+        return LEAT_OK;
+    int rc = appends_await(compaction->client, 0, compaction->patience_ns);
+    uint64_t rest_ns = REST_SHARE * (client_now_ns() - compaction->rested_ns);
+    if (rc == LEAT_OK)
+        nanosleep(
+            &(struct timespec){.tv_nsec = (long)(rest_ns < REST_NS_MAX ? rest_ns : REST_NS_MAX)},
+            NULL);
+    compaction->rested_ns = client_now_ns();
+    return rc;
+}
+
+/* Keeps the pace, and tells the progress. */
+static int count_read(struct compaction *compaction, size_t bytes)
+{
+    struct leat_compaction *run = compaction->run;
+    run->read_bytes += bytes + RECORD_BYTES;
+    if (run->read_bytes - compaction->looked_bytes < LOOK_BYTES)
+        return LEAT_OK;
+    compaction->looked_bytes = run->read_bytes;
+    int rc = rest(compaction);
+    if (rc != LEAT_OK)
+        return rc;
+    for (;;) {
+        uint64_t now_ns = client_now_ns();
+        if (run->progress && now_ns - compaction->told_ns >= TELL_NS) {
+            compaction->told_ns = now_ns;
+            if (run->progress(run, run->context) != 0)
+                return LEAT_ECLOSED;
+        }
+        if (run->bytes_per_s == 0 || (double)(now_ns - compaction->began_ns) >=
+                                         1e9 * (double)run->read_bytes / (double)run->bytes_per_s)
+            return LEAT_OK;
+        nanosleep(&(struct timespec){.tv_nsec = CLIENT_MS}, NULL);
+    }
+}
+
+/* False: the record has no key. */
+static bool key_of(const struct image_entry *entry, struct leat_keyed_prefix *ret_prefix,
+                   const uint8_t **ret_key)
+{
+    *ret_prefix = entry->flags & IMAGE_ENTRY_KEYED ? leat_keyed_parse(entry->bytes, entry->length)
+                                                   : (struct leat_keyed_prefix){0};
+    *ret_key = entry->bytes + sizeof(*ret_prefix);
+    return ret_prefix->flags & LEAT_KEYED_HAS_KEY;
+}
+
+/* ---- the partition's new records ---- */
+
+/* Returns 0 to go on, IMAGE_END to stop before this record, or an error. */
+typedef int entry_visit(struct compaction *compaction, struct image_entry *entry);
+
+static int records_visit(struct compaction *compaction, entry_visit *visit)
+{
+    struct leat_reader *reader = NULL;
+    struct leat_record record;
+    int rc = leat_reader_open(compaction->client, compaction->log, LEAT_FROM_OFFSET,
+                              compaction->first, LEAT_ACK_DURABLE, &reader);
+    for (uint64_t offset = compaction->first; offset < compaction->cut && rc == LEAT_OK; offset++) {
+        rc = leat_reader_next(reader, &record);
+        if (rc == LEAT_EAGAIN || rc == LEAT_ENONODE || rc == LEAT_EVERIFYING)
+            rc = leat_reader_wait(reader, compaction->patience_ns, &record);
+        if (rc != LEAT_OK)
+            break;
+        struct image_entry entry = {.offset = record.offset,
+                                    .time_ns = record.time_ns,
+                                    .flags = reader->is_keyed ? IMAGE_ENTRY_KEYED : 0,
+                                    .bytes = reader->stored.bytes,
+                                    .length = reader->stored.length_bytes};
+        rc = visit(compaction, &entry);
+        if (rc == IMAGE_END)
+            compaction->cut = offset;
+        else if (rc == LEAT_OK)
+            rc = count_read(compaction, entry.length);
+    }
+    leat_reader_close(reader);
+    return rc == IMAGE_END ? LEAT_OK : rc;
+}
+
+static int note_key(struct compaction *compaction, struct image_entry *entry)
+{
+    struct leat_keyed_prefix prefix;
+    const uint8_t *key;
+    return !key_of(entry, &prefix, &key) ||
+                   key_table_put(&compaction->keys, key, prefix.key_bytes, entry->offset)
+               ? LEAT_OK
+               : IMAGE_END;
+}
+
+int merge_survey(struct compaction *compaction)
+{
+    int rc = records_visit(compaction, note_key);
+    if (rc != LEAT_OK)
+        return rc;
+    compaction->newest = calloc((compaction->cut - compaction->first) / 64 + 1, sizeof(uint64_t));
+    if (!compaction->newest)
+        return LEAT_ENOMEM;
+    key_table_finish(&compaction->keys, compaction->first, compaction->newest);
+    return LEAT_OK;
+}
+
+/* ---- the next image ---- */
+
+/* When the entry may go although it is its key's newest; UINT64_MAX: never. CP3: a tombstone's time
+ * counts from the first image that held it. */
+static uint64_t drop_time(const struct compaction *compaction, const struct image_entry *entry)
+{
+    const struct leat_topic_info *settings = &compaction->settings;
+    uint64_t expire_ns = settings->settings.retention_ns;
+    if (entry->flags & IMAGE_ENTRY_TOMBSTONE)
+        return client_deadline(entry->held_since_ns, settings->tombstone_ns);
+    return expire_ns != 0 ? client_deadline(entry->time_ns, expire_ns) : UINT64_MAX;
+}
+
+static bool is_overwritten(const struct compaction *compaction, uint64_t offset, const uint8_t *key,
+                           size_t key_bytes)
+{
+    uint64_t bit = offset - compaction->first;
+    return offset < compaction->first ? key_table_has(&compaction->keys, key, key_bytes)
+                                      : !(compaction->newest[bit / 64] >> bit % 64 & 1);
+}
+
+static int keep_newest(struct compaction *compaction, struct image_entry *entry)
+{
+    struct image_manifest *manifest = &compaction->writer.manifest;
+    struct leat_keyed_prefix prefix;
+    const uint8_t *key;
+    bool has_key = key_of(entry, &prefix, &key);
+    bool is_new_tombstone =
+        has_key && (prefix.flags & LEAT_KEYED_NULL) && !(entry->flags & IMAGE_ENTRY_TOMBSTONE);
+    if (is_new_tombstone) {
+        entry->flags |= IMAGE_ENTRY_TOMBSTONE;
+        entry->held_since_ns = manifest->made_ns;
+    }
+    uint64_t drop_ns = drop_time(compaction, entry);
+    if ((prefix.flags & LEAT_KEYED_FILLER) || (drop_ns <= manifest->made_ns && !is_new_tombstone) ||
+        (has_key && is_overwritten(compaction, entry->offset, key, prefix.key_bytes))) {
+        compaction->run->dropped_records++;
+        return LEAT_OK;
+    }
+    if (drop_ns < manifest->first_drop_ns)
+        manifest->first_drop_ns = drop_ns;
+    compaction->run->kept_records++;
+    compaction->run->kept_bytes += entry->length;
+    return image_writer_add(&compaction->writer, entry);
+}
+
+static int previous_merge(struct compaction *compaction)
+{
+    struct image_cursor *cursor = NULL;
+    struct image_entry entry;
+    uint64_t deadline_ns = client_deadline(client_now_ns(), compaction->patience_ns);
+    int rc = image_cursor_open(compaction->client, compaction->writer.log, &compaction->view, 0,
+                               deadline_ns, &cursor);
+    while (rc == LEAT_OK) {
+        rc = image_cursor_next(cursor, &entry);
+        if (rc < 0)
+            deadline_ns = client_deadline(client_now_ns(), compaction->patience_ns);
+        while (rc < 0 && topic_retries(compaction->client, rc, deadline_ns))
+            rc = image_cursor_next(cursor, &entry);
+        if (rc == LEAT_OK)
+            rc = keep_newest(compaction, &entry);
+        if (rc == LEAT_OK)
+            rc = count_read(compaction, entry.length);
+    }
+    if (rc == IMAGE_END)
+        rc = cursor && cursor->crc == compaction->view.manifest.crc ? LEAT_OK : LEAT_ECORRUPT;
+    image_cursor_close(cursor);
+    return rc;
+}
+
+int merge_write(struct compaction *compaction)
+{
+    int rc = compaction->view.manifest_offset == IMAGE_NO_MANIFEST ? LEAT_OK
+                                                                   : previous_merge(compaction);
+    return rc == LEAT_OK ? records_visit(compaction, keep_newest) : rc;
+}

@@ -1,0 +1,485 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A member of a group (group_private.h). Its lanes follow the state that it has read: a lane is
+ * open while the state gives it the partition, and paused while that partition is above its share.
+ * It gives no record while it does not know what became of one of its writes.
+ * Tests: tests/system/test_groups.py, tests/sim/.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "append/txn_private.h"
+#include "base/rng.h"
+#include "group/group_private.h"
+
+#define SECOND_NS    (1000 * CLIENT_MS)
+#define LEASE_NS     (10 * SECOND_NS)
+#define LEASE_NS_MIN (100 * CLIENT_MS)
+#define LEASE_NS_MAX (3600 * SECOND_NS)
+#define WRITE_NS     SECOND_NS        /* for a renewal */
+#define LOOK_NS      CLIENT_MS        /* between two looks at the group's log, while records come */
+#define IDLE_NS      (20 * CLIENT_MS) /* and while none do; also between two probes of log time */
+#define REFRESH_NS   (SECOND_NS / 2)  /* between two looks at the number of partitions */
+#define BACKOFF_NS   200000u          /* doubles with each lost race, six times */
+
+struct leat_group {
+    struct leat_topic *topic;
+    struct leat_topic_reader *reader;
+    struct leat_rng rng;
+    struct group_member own;
+    bool was_member;   /* under this id */
+    bool is_unsettled; /* a write of this member may still be appended */
+    bool needs_rewind; /* once that is settled */
+    bool wants_change; /* it can take or release a partition */
+    uint64_t synced_version;
+    uint64_t renewed_ns; /* when its last successful write began */
+    uint64_t look_ns, refresh_ns;
+    bool is_held[LEAT_TOPIC_PARTITIONS]; /* it has given records there since its last commit */
+    struct topic_outputs outputs;
+    struct group_log log;
+    struct group_state next;
+};
+
+static bool is_transient(int error)
+{
+    return error == LEAT_EAGAIN || error == LEAT_ENONODE || error == LEAT_EVERIFYING ||
+           error == LEAT_ENOLEADER || error == LEAT_EDEADLINE || error == LEAT_ECLOSED;
+}
+
+/* ---- lanes ---- */
+
+/* Returns whether any lane had given uncommitted records. */
+static bool lanes_close(struct leat_group *group)
+{
+    bool had_records = false;
+    for (uint32_t i = 0; i < group->topic->count; i++) {
+        had_records |= group->is_held[i];
+        group->is_held[i] = false;
+        topic_lane_close(&group->reader->lanes[i]);
+    }
+    group->synced_version = 0;
+    return had_records;
+}
+
+static int lane_take(struct leat_group *group, uint32_t partition)
+{
+    struct consumer_resume resume;
+    if (partition >= group->topic->count)
+        return LEAT_EAGAIN; /* until the next refresh */
+    int rc = history_resume(group->topic, &group->log.state.stored, partition, true,
+                            client_now_ns(), &resume);
+    group->outputs.count = 0;
+    return rc == LEAT_OK ? history_seek(group->reader, partition, &resume) : rc;
+}
+
+/* LEAT_EREVOKED: records that it gave are another member's now. */
+static int lanes_sync(struct leat_group *group)
+{
+    const struct group_state *state = &group->log.state;
+    bool surplus[LEAT_TOPIC_PARTITIONS], is_whole = true;
+    unsigned member = group_find(state, group->own.id);
+    if (member == GROUP_NOBODY && group->was_member) {
+        group->was_member = false;
+        group->own.id = leat_rng_next(&group->rng) | 1;
+        return lanes_close(group) && !group->needs_rewind ? LEAT_EREVOKED : LEAT_OK;
+    }
+    if (member == GROUP_NOBODY || group->synced_version == state->stored.version)
+        return LEAT_OK;
+    group->was_member = true;
+    group->wants_change = group_surplus(state, member, surplus) > 0;
+    for (uint32_t i = 0; i < state->stored.count; i++) {
+        struct topic_lane *lane = &group->reader->lanes[i];
+        int rc = LEAT_OK;
+        if (state->owners[i] != member)
+            topic_lane_close(lane);
+        else if (!lane->reader && !surplus[i] && !group->needs_rewind)
+            rc = lane_take(group, i);
+        if (rc != LEAT_OK && !is_transient(rc))
+            return rc;
+        is_whole &= rc == LEAT_OK;
+        lane->is_paused = surplus[i];
+        group->wants_change |= surplus[i] && !group->is_held[i];
+    }
+    group->synced_version = is_whole ? state->stored.version : 0;
+    return LEAT_OK;
+}
+
+static int group_look(struct leat_group *group, uint64_t deadline_ns)
+{
+    int rc = group_log_follow(&group->log, deadline_ns);
+    return rc == LEAT_OK ? lanes_sync(group) : rc;
+}
+
+/* ---- writing ---- */
+
+/* Makes `next` of the state. False: the group is full. */
+static bool next_make(struct leat_group *group, bool commits)
+{
+    static const bool none[LEAT_TOPIC_PARTITIONS];
+    const struct group_state *state = &group->log.state;
+    struct group_state *next = &group->next;
+    *next = *state;
+    group_evict(next, group->own.id);
+    group_widen(next, group->topic->count);
+    for (uint32_t i = 0; commits && i < group->topic->count; i++) {
+        if (group->reader->lanes[i].reader)
+            (void)history_place(group->reader, i, &state->stored.places, &next->stored.places);
+    }
+    return group_renew(next, &group->own, commits ? none : group->is_held);
+}
+
+static void write_ended(struct leat_group *group, int rc, uint64_t began_ns)
+{
+    if (rc == LEAT_OK)
+        group->renewed_ns = began_ns;
+    if (rc == LEAT_OK || leat_outcome(rc) == LEAT_END_UNKNOWN)
+        group->is_unsettled = rc != LEAT_OK;
+}
+
+static bool backs_off(struct leat_group *group, unsigned races, uint64_t deadline_ns)
+{
+    uint64_t pause_ns = leat_rng_below(&group->rng, BACKOFF_NS << (races < 6 ? races : 6));
+    if (races > 0)
+        nanosleep(&(struct timespec){.tv_nsec = (long)pause_ns}, NULL);
+    return client_now_ns() < deadline_ns;
+}
+
+/* The local clock only says when to look. The time of the record that it then writes decides. */
+static bool lease_looks_over(const struct leat_group *group, uint64_t now_ns)
+{
+    const struct group_log *log = &group->log;
+    uint64_t end_ns = group_first_expiry(&log->state, group->own.id);
+    uint64_t since_ns = now_ns - log->seen_ns;
+    return end_ns <= log->state.stored.time_ns ||
+           (since_ns >= IDLE_NS && end_ns - log->state.stored.time_ns <= since_ns);
+}
+
+static bool write_is_due(const struct leat_group *group, uint64_t now_ns)
+{
+    return !group->was_member || group->is_unsettled || group->wants_change ||
+           now_ns - group->renewed_ns >= group->own.lease_ns / 3 ||
+           group->log.state.stored.count < group->topic->count || lease_looks_over(group, now_ns);
+}
+
+/* Writes until nothing is due. A full group gets one record all the same, which shows the time. */
+static int group_maintain(struct leat_group *group, uint64_t deadline_ns)
+{
+    bool has_probed = false, has_written = false;
+    for (unsigned races = 0;;) {
+        int rc = group_look(group, deadline_ns);
+        if (rc == LEAT_OK && group->needs_rewind && !group->is_unsettled) {
+            group->needs_rewind = false;
+            (void)lanes_close(group);
+            rc = lanes_sync(group);
+        }
+        uint64_t now_ns = client_now_ns();
+        if (rc != LEAT_OK || !write_is_due(group, now_ns))
+            return rc;
+        if (has_written && now_ns >= deadline_ns)
+            return LEAT_OK; /* a lease below the time of a write is always due */
+        bool has_place = next_make(group, false);
+        if (!has_place && has_probed)
+            return LEAT_ESESSIONS;
+        rc = group_log_append(&group->log, &group->next, deadline_ns);
+        write_ended(group, rc, now_ns);
+        has_probed = !has_place;
+        has_written |= rc == LEAT_OK;
+        if (rc != LEAT_OK && (rc != LEAT_ECONDITION || !backs_off(group, races++, deadline_ns)))
+            return rc == LEAT_ECONDITION ? LEAT_EDEADLINE : rc;
+    }
+}
+
+/* ---- joining and leaving ---- */
+
+/* Returns 1 if this call stored the first offsets, and 0 if there were some. */
+static int group_begin(struct leat_group *group, const struct leat_group_options *options,
+                       uint64_t deadline_ns)
+{
+    struct group_state *first = &group->next;
+    struct consumer_places *places = &first->stored.places;
+    enum leat_from from = (enum leat_from)options->from;
+    uint64_t value = options->value;
+    if (group->log.state.stored.version > 0)
+        return 0;
+    if (from == LEAT_FROM_END && group->log.created_ns != 0) {
+        from = LEAT_FROM_TIME; /* a forced recovery may have emptied the log */
+        value = group->log.created_ns;
+    }
+    group_widen(first, group->topic->count);
+    for (uint32_t i = 0; i < group->topic->count; i++) {
+        int rc = leat_topic_offset(group->topic, i, from, value, topic_time_left(deadline_ns),
+                                   &places->offsets[i]);
+        if (rc != LEAT_OK)
+            return rc;
+        places->stamps[i] = history_stamp(group->topic, i, places->offsets[i]);
+    }
+    int rc = group_log_append(&group->log, first, deadline_ns);
+    return rc == LEAT_OK ? 1 : rc == LEAT_ECONDITION ? 0 : rc;
+}
+
+/* Before a log is created, so that a refused call leaves none behind. */
+static int join_check(struct leat_topic *topic, const struct leat_group_options *options,
+                      uint64_t deadline_ns, const struct topic_why *why)
+{
+    struct leat_log_info info;
+    int rc;
+    if (options->size < sizeof(*options) || options->from > LEAT_FROM_TIME)
+        return topic_explain(why, LEAT_EINVAL, "the options have a wrong size or start");
+    if (options->lease_ns != 0 &&
+        (options->lease_ns < LEASE_NS_MIN || options->lease_ns > LEASE_NS_MAX))
+        return topic_explain(why, LEAT_EINVAL,
+                             "the lease is %" PRIu64 " ms, expected 100 ms to 1 h",
+                             (uint64_t)(options->lease_ns / CLIENT_MS));
+    do
+        rc = leat_log_info(topic->client, topic->logs[0], &info);
+    while (topic_retries(topic->client, rc, deadline_ns));
+    return rc;
+}
+
+static void group_free(struct leat_group *group)
+{
+    leat_topic_reader_close(group->reader);
+    group_log_close(&group->log);
+    free(group);
+}
+
+static int group_enter(struct leat_group *group, const char *name,
+                       const struct leat_group_options *options, uint64_t deadline_ns,
+                       const struct topic_why *why)
+{
+    group->reader = topic_reader_new(group->topic);
+    int rc = group->reader ? leat_rng_seed_from_system(&group->rng) : LEAT_ENOMEM;
+    group->own.id = leat_rng_next(&group->rng) | 1;
+    group->own.lease_ns = options->lease_ns != 0 ? options->lease_ns : LEASE_NS;
+    (void)snprintf(group->own.name, sizeof(group->own.name), "%s",
+                   options->member ? options->member : "");
+    if (rc == LEAT_OK)
+        rc = group_log_open(&group->log, group->topic, name, true, deadline_ns, why);
+    int is_new = rc == LEAT_OK ? group_begin(group, options, deadline_ns) : rc;
+    if (is_new < 0)
+        return is_new;
+    do
+        rc = group_maintain(group, deadline_ns);
+    while (topic_retries(group->topic->client, rc, deadline_ns));
+    if (rc == LEAT_ESESSIONS)
+        topic_explain(why, rc, "the group has the maximum of %u members", GROUP_MEMBERS_MAX);
+    return rc == LEAT_OK ? is_new : rc;
+}
+
+int leat_group_join(struct leat_topic *topic, const char *name,
+                    const struct leat_group_options *options, uint64_t timeout_ns,
+                    struct leat_group **ret_group, char *explanation, size_t explanation_bytes)
+{
+    static const struct leat_group_options defaults = {.size = sizeof(defaults),
+                                                       .from = LEAT_FROM_START};
+    const struct topic_why why = {explanation, explanation_bytes};
+    uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    options = options ? options : &defaults;
+    topic_explain(&why, LEAT_OK, "%s", "");
+    int rc = join_check(topic, options, deadline_ns, &why);
+    if (rc != LEAT_OK)
+        return rc;
+    struct leat_group *group = calloc(1, sizeof(*group));
+    if (!group)
+        return LEAT_ENOMEM;
+    group->topic = topic;
+    rc = group_enter(group, name, options, deadline_ns, &why);
+    if (rc < 0)
+        group_free(group);
+    else
+        *ret_group = group;
+    return rc;
+}
+
+void leat_group_leave(struct leat_group *group)
+{
+    if (!group)
+        return;
+    uint64_t deadline_ns = client_now_ns() + WRITE_NS;
+    for (unsigned races = 0; group_log_follow(&group->log, deadline_ns) == LEAT_OK;) {
+        unsigned member = group_find(&group->log.state, group->own.id);
+        if (member == GROUP_NOBODY)
+            break;
+        group->next = group->log.state;
+        group_remove(&group->next, member);
+        if (group_log_append(&group->log, &group->next, deadline_ns) != LEAT_ECONDITION ||
+            !backs_off(group, races++, deadline_ns))
+            break;
+    }
+    group_free(group);
+}
+
+/* ---- reading ---- */
+
+static int group_step(struct leat_group *group, uint64_t now_ns)
+{
+    struct leat_client *client = group->topic->client;
+    if (now_ns >= group->refresh_ns) {
+        int rc = leat_topic_refresh(group->topic);
+        group->refresh_ns = client_now_ns() + REFRESH_NS;
+        if (rc == LEAT_ENOLOG)
+            return rc;
+    }
+    int rc = group_maintain(group, now_ns + WRITE_NS);
+    now_ns = client_now_ns();
+    if (rc == LEAT_OK && now_ns - group->renewed_ns < group->own.lease_ns) {
+        group->look_ns = now_ns + LOOK_NS;
+        return LEAT_OK;
+    }
+    group->look_ns = 0;
+    if (rc == LEAT_EREVOKED)
+        return client_txn_fail(client, group->log.id, rc);
+    if (rc == LEAT_EDELETED)
+        return LEAT_ENOLOG;
+    (void)leat_poll(client, NULL, 0); /* it attaches again */
+    bool is_passing = rc == LEAT_OK || is_transient(rc) || rc == LEAT_ESESSION ||
+                      rc == LEAT_ENOSESSION || rc == LEAT_ENOSPACE;
+    return is_passing ? LEAT_ENOLEADER : rc;
+}
+
+int leat_group_next(struct leat_group *group, struct leat_record *ret_record, uint32_t *partition)
+{
+    uint32_t at = 0;
+    uint64_t now_ns = client_now_ns();
+    int rc = now_ns < group->look_ns ? leat_topic_reader_next(group->reader, ret_record, &at)
+                                     : LEAT_EAGAIN;
+    if (rc == LEAT_EAGAIN) {
+        rc = group_step(group, now_ns);
+        if (rc != LEAT_OK)
+            return rc;
+        rc = leat_topic_reader_next(group->reader, ret_record, &at);
+    }
+    if (rc == LEAT_OK)
+        group->is_held[at] = true;
+    if (partition)
+        *partition = at;
+    return rc;
+}
+
+int leat_group_wait(struct leat_group *group, uint64_t timeout_ns, struct leat_record *ret_record,
+                    uint32_t *partition)
+{
+    uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    struct client_pace pace = {0};
+    for (;;) {
+        int rc = leat_group_next(group, ret_record, partition);
+        uint64_t now_ns = client_now_ns();
+        if (rc != LEAT_EAGAIN && rc != LEAT_ENONODE && rc != LEAT_EVERIFYING &&
+            rc != LEAT_ENOLEADER)
+            return rc;
+        if (now_ns >= deadline_ns)
+            return rc == LEAT_EAGAIN ? LEAT_EDEADLINE : rc;
+        if (rc == LEAT_ENOLEADER)
+            (void)topic_pause(deadline_ns);
+        else
+            topic_reader_await(group->reader, &pace, leat_ring_log_bit(group->log.id),
+                               deadline_ns - now_ns < IDLE_NS ? deadline_ns : now_ns + IDLE_NS);
+    }
+}
+
+struct leat_reader *leat_group_reader_of(const struct leat_group *group, uint32_t partition)
+{
+    return leat_topic_reader_of(group->reader, partition);
+}
+
+uint32_t leat_group_assigned(const struct leat_group *group, uint32_t *ret_share)
+{
+    unsigned member = group_find(&group->log.state, group->own.id);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < group->topic->count; i++)
+        count += group->reader->lanes[i].reader && !group->reader->lanes[i].is_paused;
+    if (ret_share)
+        *ret_share = member == GROUP_NOBODY ? 0 : group_share(&group->log.state, member);
+    return count;
+}
+
+/* ---- committing ---- */
+
+void leat_group_rewind(struct leat_group *group)
+{
+    group->needs_rewind = true;
+    group->look_ns = 0;
+}
+
+static int commit_once(struct leat_group *group, bool is_txn, uint64_t deadline_ns,
+                       struct leat_result *result)
+{
+    *result = (struct leat_result){.log = group->log.id,
+                                   .ack = LEAT_ACK_DURABLE,
+                                   .position = UINT64_MAX,
+                                   .offset = UINT64_MAX};
+    int rc = group_look(group, deadline_ns);
+    if (rc == LEAT_OK && !group->was_member) /* CG1 */
+        rc = LEAT_EREVOKED;
+    if (rc != LEAT_OK) /* nothing was sent, so the outcome is "no" */
+        return result->error = is_transient(rc) ? LEAT_EAGAIN : rc;
+    uint64_t began_ns = client_now_ns();
+    (void)next_make(group, true);
+    if (is_txn)
+        rc = group_log_commit(&group->log, &group->next, deadline_ns, result);
+    else
+        rc = result->error = group_log_append(&group->log, &group->next, deadline_ns);
+    write_ended(group, rc, began_ns);
+    return rc;
+}
+
+static int group_commit(struct leat_group *group, bool is_txn, uint64_t deadline_ns,
+                        struct leat_result *result)
+{
+    unsigned races = 0;
+    int rc;
+    do
+        rc = commit_once(group, is_txn, deadline_ns, result);
+    while (group_lost_race(&group->log, result) && backs_off(group, races++, deadline_ns));
+    group->look_ns = 0;
+    if (rc == LEAT_OK) {
+        memset(group->is_held, 0, sizeof(group->is_held));
+        return LEAT_OK;
+    }
+    if (group_lost_race(&group->log, result))
+        rc = result->error = LEAT_ECONFLICT;
+    if (is_txn) /* aborted transactions fill the log too, so a record must follow */
+        group->is_unsettled = true;
+    leat_group_rewind(group);
+    return rc;
+}
+
+static bool lanes_have_moved(struct leat_group *group)
+{
+    const struct consumer_places *stored = &group->log.state.stored.places;
+    for (uint32_t i = 0; i < group->topic->count; i++) {
+        const struct leat_reader *lane = group->reader->lanes[i].reader;
+        if (group->is_held[i] || (lane && history_offset(lane) != stored->offsets[i]))
+            return true;
+    }
+    return false;
+}
+
+int leat_group_commit(struct leat_group *group, uint64_t timeout_ns)
+{
+    struct leat_result result;
+    if (group->needs_rewind || !lanes_have_moved(group))
+        return group->needs_rewind ? LEAT_EINVAL : LEAT_OK;
+    return group_commit(group, false, client_deadline(client_now_ns(), timeout_ns), &result);
+}
+
+int leat_group_commit_txn(struct leat_group *group, uint64_t timeout_ns, struct leat_result *result)
+{
+    struct leat_client *client = group->topic->client;
+    uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    int rc = group->needs_rewind || !client->txn || client->txn->state != TXN_OPEN
+                 ? LEAT_EINVAL
+                 : topic_outputs_settle(&group->outputs, client, deadline_ns);
+    if (rc == LEAT_OK) {
+        rc = group_commit(group, true, deadline_ns, result);
+    } else {
+        client_result_begin(result, group->log.id, &(struct client_wish){.ack = LEAT_ACK_DURABLE});
+        result->error = rc;
+        leat_group_rewind(group);
+    }
+    leat_txn_abort(client); /* if it is still open */
+    return rc;
+}

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A copy of the catalogue with its labels, and the requests that change those. leat backup and leat
+ * restore need them beyond the public API. The shared library does not export them. Any thread.
+ */
+#ifndef LEAT_CLIENT_CATALOGUE_H
+#define LEAT_CLIENT_CATALOGUE_H
+
+#include "base/label.h"
+#include "leat/leat.h"
+
+/* The logs that exist, in order of id. Below feature level 4 the labels are those that raising it
+ * would give, without history ids. */
+struct client_catalogue {
+    uint32_t count, title_count;
+    bool has_labels;
+    struct leat_log_entry entries[LEAT_LOGS_MAX];
+    struct leat_catalogue_row rows[LEAT_LOGS_MAX];
+    struct leat_label_row labels[LEAT_LOGS_MAX];
+    struct leat_title_row titles[LEAT_LOGS_MAX];
+};
+
+static inline struct leat_labelled_rows client_labelled(struct client_catalogue *catalogue)
+{
+    return (struct leat_labelled_rows){catalogue->rows, catalogue->labels, catalogue->count};
+}
+
+/* Errors: as leat_logs. */
+int client_catalogue_read(const char *socket, struct client_catalogue *catalogue);
+/* The log's row, or LEAT_NO_ROW. */
+uint32_t client_catalogue_row(const struct client_catalogue *catalogue, uint32_t log);
+/* NULL: the log has none. */
+const struct leat_title_row *client_catalogue_title(const struct client_catalogue *catalogue,
+                                                    uint32_t log);
+
+/* Raises the feature level to 3 or 4 exactly. Errors: as leat_cluster_upgrade. */
+int client_raise_level(const char *socket, uint32_t level, uint32_t *ret_level, char *explanation,
+                       size_t explanation_bytes);
+
+/* Sends a request, and repeats it while the node is busy. `ret_log` may be NULL. */
+int client_topic_ask(const char *socket, const struct leat_catalogue_row *row,
+                     const struct leat_topic_request *request, uint64_t timeout_ns,
+                     uint32_t *ret_log, char *explanation, size_t explanation_bytes);
+
+/* leat_restore_create with the replicas, label and title of `request`. */
+int client_log_create_labelled(const char *socket, const struct leat_log_entry *settings,
+                               const struct leat_topic_request *request, uint64_t timeout_ns,
+                               uint32_t *ret_log, char *explanation, size_t explanation_bytes);
+
+#endif

@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Follows one partition. Where a compacted partition is trimmed, the lane takes the newest image,
+ * gives its records in the place of the partition's reader, and goes on in the partition at the cut
+ * (CP4). The reader's image_offset is the next offset to give in both states.
+ * Tests: tests/system/test_compaction.py, tests/sim/.
+ */
+#include "read/reader_private.h"
+#include "topic/image_private.h"
+
+int topic_lane_open(struct topic_lane *lane, const struct leat_topic *topic, uint32_t partition,
+                    enum leat_from from, uint64_t value, enum leat_ack level)
+{
+    struct leat_reader *reader;
+    if (topic->images[partition] != 0 && from == LEAT_FROM_START) {
+        from = LEAT_FROM_OFFSET;
+        value = 0;
+    }
+    int rc = leat_reader_open(topic->client, topic->logs[partition], from, value, level, &reader);
+    if (rc != LEAT_OK)
+        return rc;
+    reader->image_offset = from == LEAT_FROM_OFFSET ? value : leat_reader_offset(reader);
+    topic_lane_close(lane);
+    *lane = (struct topic_lane){.reader = reader,
+                                .image_log = topic->images[partition],
+                                .partition = &topic->uuids[partition]};
+    return LEAT_OK;
+}
+
+void topic_lane_close(struct topic_lane *lane)
+{
+    image_cursor_close(lane->image);
+    leat_reader_close(lane->reader);
+    *lane = (struct topic_lane){0};
+}
+
+/* The image has stood for all below `cut`. LEAT_ETRIMMED: the partition begins above that. */
+static int lane_leave_image(struct topic_lane *lane, uint64_t cut)
+{
+    struct leat_reader *reader = lane->reader;
+    image_cursor_close(lane->image);
+    lane->image = NULL;
+    reader->is_in_image = false;
+    if (reader->image_offset < cut)
+        reader->image_offset = cut;
+    if (reader->image_offset < lane->log_start) {
+        reader->image_offset = lane->log_start;
+        return LEAT_ETRIMMED;
+    }
+    reader->value = reader->image_offset;
+    return LEAT_OK;
+}
+
+static int lane_open_image(struct topic_lane *lane)
+{
+    struct leat_reader *reader = lane->reader;
+    struct image_view view;
+    uint64_t deadline_ns = client_now_ns() + READER_PATIENCE_NS;
+    int rc = image_view_load(reader->client, lane->image_log, lane->partition, deadline_ns, &view);
+    if (rc != LEAT_OK)
+        return rc;
+    if (view.manifest.cut <= reader->image_offset ||
+        view.manifest_offset + 1 == lane->trimmed_manifest)
+        return lane_leave_image(lane, 0);
+    rc = image_cursor_open(reader->client, lane->image_log, &view, reader->image_offset,
+                           deadline_ns, &lane->image);
+    if (rc == LEAT_ETRIMMED)
+        lane->trimmed_manifest = view.manifest_offset + 1;
+    return rc == LEAT_ETRIMMED ? LEAT_OK : rc;
+}
+
+static void lane_give(struct leat_reader *reader, const struct image_entry *entry,
+                      struct leat_record *ret_record)
+{
+    reader->stored = (struct leat_part){.bytes = entry->bytes};
+    reader->stored.length_bytes = (uint32_t)entry->length;
+    reader->is_keyed = entry->flags & IMAGE_ENTRY_KEYED;
+    reader->prefix = reader->is_keyed ? leat_keyed_parse(entry->bytes, entry->length)
+                                      : (struct leat_keyed_prefix){0};
+    reader->last_given = (struct reader_given){entry->offset + 1, entry->time_ns};
+    reader->image_offset = entry->offset + 1;
+    *ret_record = (struct leat_record){.data = entry->bytes + reader->prefix.value_at,
+                                       .length = entry->length - reader->prefix.value_at,
+                                       .offset = entry->offset,
+                                       .position = UINT64_MAX,
+                                       .time_ns = entry->time_ns};
+}
+
+/* Returns 1 with a record, 0 to be called again, or an error. */
+static int lane_step_image(struct topic_lane *lane, struct leat_record *ret_record)
+{
+    struct image_entry entry;
+    lane->reader->stored.bytes = NULL;
+    if (!lane->image) {
+        int rc = lane_open_image(lane);
+        return rc == LEAT_EDEADLINE || rc == LEAT_EAGAIN || rc == LEAT_ECLOSED ? LEAT_ENONODE : rc;
+    }
+    int rc = image_cursor_next(lane->image, &entry);
+    if (rc == LEAT_OK) {
+        lane_give(lane->reader, &entry, ret_record);
+        return 1;
+    }
+    if (rc == IMAGE_END)
+        return lane_leave_image(lane, lane->image->cut);
+    if (rc == LEAT_ENONODE || rc == LEAT_EVERIFYING)
+        return rc;
+    if (rc == LEAT_ETRIMMED)
+        lane->trimmed_manifest = lane->image->manifest_offset + 1;
+    image_cursor_close(lane->image); /* the next call begins with the newest one */
+    lane->image = NULL;
+    return rc == LEAT_ETRIMMED ? 0 : rc;
+}
+
+static int lane_step_log(struct topic_lane *lane, struct leat_record *ret_record)
+{
+    struct leat_reader *reader = lane->reader;
+    if (reader->image_offset < reader->known.end_offset)
+        reader->image_offset = reader->known.end_offset;
+    int rc = leat_reader_next(reader, ret_record);
+    if (rc == LEAT_OK) {
+        reader->image_offset = ret_record->offset + 1;
+        return !reader->is_keyed || !(reader->prefix.flags & LEAT_KEYED_FILLER);
+    }
+    if (rc == LEAT_EROLLBACK)
+        reader->image_offset = leat_reader_offset(reader);
+    if (rc != LEAT_ETRIMMED)
+        return rc;
+    lane->log_start = leat_reader_offset(reader);
+    reader->known.end_offset = 0;
+    reader->is_in_image = true;
+    return 0;
+}
+
+int topic_lane_next(struct topic_lane *lane, struct leat_record *ret_record)
+{
+    int rc;
+    do
+        rc = lane->reader->is_in_image ? lane_step_image(lane, ret_record)
+                                       : lane_step_log(lane, ret_record);
+    while (rc == 0);
+    return rc == 1 ? LEAT_OK : rc;
+}

@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The offset that a start means in a partition. The client's thread.
+ * Tests: tests/system/test_topics.py, test_compaction.py.
+ */
+#include "topic/topic_private.h"
+
+static int offset_search(struct leat_client *client, uint32_t log, enum leat_from from,
+                         uint64_t value, uint64_t *ret_offset)
+{
+    struct leat_reader *reader;
+    struct leat_record record;
+    int rc = leat_reader_open(client, log, from, value, LEAT_ACK_DURABLE, &reader);
+    if (rc != LEAT_OK)
+        return rc;
+    do
+        rc = leat_reader_next(reader, &record);
+    while (rc == LEAT_ETRIMMED);
+    if (rc == LEAT_OK || rc == LEAT_EAGAIN)
+        *ret_offset = rc == LEAT_OK ? record.offset : leat_reader_offset(reader);
+    leat_reader_close(reader);
+    return rc == LEAT_EAGAIN ? LEAT_OK : rc;
+}
+
+/* The time lies at or before the partition's oldest record, so the image is read up to it. */
+static int image_search(struct leat_topic *topic, uint32_t partition, uint64_t time_ns,
+                        uint64_t deadline_ns, uint64_t *offset)
+{
+    struct topic_lane lane = {0};
+    struct leat_record record = {0};
+    int rc = topic_lane_open(&lane, topic, partition, LEAT_FROM_START, 0, LEAT_ACK_DURABLE);
+    if (rc != LEAT_OK)
+        return rc;
+    do
+        rc = topic_lane_next(&lane, &record);
+    while (rc == LEAT_OK ? record.time_ns < time_ns
+                         : rc == LEAT_ETRIMMED || (rc != LEAT_EAGAIN &&
+                                                   topic_retries(topic->client, rc, deadline_ns)));
+    if (rc == LEAT_OK && record.offset < *offset)
+        *offset = record.offset;
+    topic_lane_close(&lane);
+    return rc == LEAT_EAGAIN ? LEAT_OK : rc;
+}
+
+static int offset_find(struct leat_topic *topic, uint32_t partition, enum leat_from from,
+                       uint64_t value, uint64_t deadline_ns, uint64_t *ret_offset)
+{
+    uint32_t log = topic->logs[partition];
+    uint64_t offset = 0, oldest = 0;
+    int rc = offset_search(topic->client, log, from, value, &offset);
+    if (rc == LEAT_OK && topic->images[partition] != 0)
+        rc = offset_search(topic->client, log, LEAT_FROM_START, 0, &oldest);
+    if (rc == LEAT_OK && oldest > 0 && offset <= oldest)
+        rc = image_search(topic, partition, value, deadline_ns, &offset);
+    if (rc == LEAT_OK)
+        *ret_offset = offset;
+    return rc;
+}
+
+int leat_topic_offset(struct leat_topic *topic, uint32_t partition, enum leat_from from,
+                      uint64_t value, uint64_t timeout_ns, uint64_t *ret_offset)
+{
+    uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    int rc = LEAT_OK;
+    if (partition >= topic->count)
+        return LEAT_EINVAL;
+    uint32_t log = topic->logs[partition];
+    if (from == LEAT_FROM_OFFSET || (from == LEAT_FROM_START && topic->images[partition] != 0)) {
+        *ret_offset = from == LEAT_FROM_OFFSET ? value : 0;
+        return LEAT_OK;
+    }
+    if (from == LEAT_FROM_END)
+        return topic_log_end(topic->client, log, deadline_ns, NULL, ret_offset);
+    if (from == LEAT_FROM_TIME) /* a copy that lags would give its own end */
+        rc = topic_log_end(topic->client, log, deadline_ns, NULL, NULL);
+    if (rc != LEAT_OK)
+        return rc;
+    do
+        rc = offset_find(topic, partition, from, value, deadline_ns, ret_offset);
+    while (topic_retries(topic->client, rc, deadline_ns));
+    return rc == LEAT_EAGAIN || rc == LEAT_EVERIFYING ? LEAT_EDEADLINE : rc;
+}

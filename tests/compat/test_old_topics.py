@@ -1,0 +1,86 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The releases' own programs read and write their topics at feature level 4."""
+import json
+import os
+import subprocess
+import sys
+
+from release_build import release_build
+import members
+from cluster import LEATD, check, run_tests
+from test_topics import numbers_of, produce, records
+
+
+def tool_of(commit, node):
+    program = release_build(commit, ("tools/leat", "tools/leatd")) / "tools/leat"
+
+    def call(*words, data=b"", succeeds=True):
+        done = subprocess.run([program, *map(str, words), "--socket", node.socket, "--json"], input=data,
+                              capture_output=True, timeout=120, check=False)
+        check((done.returncode == 0) == succeeds, f"leat {words} of {commit}: exit {done.returncode}: {done.stderr}")
+        return [json.loads(line) for line in done.stdout.splitlines()]
+    return program, call
+
+
+def old_append(old, name, numbers):
+    old("append", "--topic", name, "--key-separator", ":", data="".join(f"k{n}:v{n}\n" for n in numbers).encode())
+
+
+def topics_are_converted(cluster):
+    (node,) = cluster.nodes
+    program, old = tool_of("5ebc2217", node)
+    subprocess.run([program, "format", "--config", node.config], capture_output=True, check=True)
+    node.program = program.with_name("leatd")
+    node.start()
+    members.until(lambda: (node.state() or {}).get("role") == "leader", "a leader")
+    old("topic", "create", "t", "--partitions", 3)
+    old_append(old, "t", range(30))
+    old("tail", "--topic", "t", "--consumer", "c")
+    old_append(old, "t", range(30, 40))
+    node.stop()
+    node.program = LEATD
+    node.start()
+    members.healthy(node)
+    members.run(node, "node", "upgrade")
+    check(members.ask(node, "log", "info", "t.tc.c")["label"]["kind"] == "consumer", "the conversion")
+    check(numbers_of(records(node, "--topic", "t", "--consumer", "c")) == list(range(30, 40)), "the old offsets")
+
+    old("topic", "create", "u", "--partitions", 2)
+    members.run(node, "topic", "create", "v", "--partitions", 2)
+    for name in "t", "u", "v":
+        old("tail", "--topic", name, "--consumer", "c")
+        old_append(old, name, range(40, 50))
+        produce(node, name, range(50, 60))
+        members.run(node, "append", "--topic", name, "--key", "k", "--create-time", "today", data=b"v60\n")
+        check(numbers_of(old("tail", "--topic", name, "--consumer", "c")) == list(range(40, 61)), f"0.2.0 on {name}")
+        check(records(node, "--topic", name, "--consumer", "c") == [], f"its offsets in {name}")
+        check(len(records(node, "--topic", name, "--group", "g")) >= 21, f"a group of {name}")
+    old("topic", "rm", "u", "--yes")
+    check([row["name"] for row in members.ask(node, "topic", "ls")["topics"]] == ["t", "v"], "the topics")
+
+    members.run(node, "topic", "grow", "t", "--partitions", 4)
+    old("tail", "--topic", "t", "--consumer", "c", succeeds=False)
+    check(records(node, "--topic", "t", "--consumer", "c") == [], "CG3: 0.2.0 has deleted the consumer")
+    members.run(node, "topic", "create", "w", "--partitions", 1, "--compact")
+    old("tail", "--topic", "w", succeeds=False)
+    dest = os.path.join(cluster.dir, "backup")
+    old("backup", dest)
+    members.run(node, "topic", "rm", "w", "--yes")
+    members.refused(node, "restore", dest, "--topic", "w", saying=["release 0.2.0"], code=5)
+
+
+def partitions_are_logs(cluster):
+    """Release 0.1.0 has no topics."""
+    node = cluster.start()
+    _, old = tool_of("b7d519a", node)
+    members.run(node, "topic", "create", "t", "--partitions", 1)
+    old("append", "--log", "t.0", data=b"v1\n")
+    members.run(node, "append", "--topic", "t", data=b"v2\n")
+    check(numbers_of(old("tail", "--log", "t.0")) == numbers_of(records(node, "--topic", "t")) == [1, 2], "the records")
+    check("t.0" in [row["name"] for row in old("log", "ls")[0]["logs"]], "the list of logs")
+
+
+sys.exit(run_tests([("the topics of 0.2.0 are converted, and it still uses them", topics_are_converted,
+                     members.settings(1)),
+                    ("0.1.0 uses a topic's partition", partitions_are_logs, members.settings(1))]))

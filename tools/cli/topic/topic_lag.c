@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * How far the stored offsets of a consumer or a group are behind. See leat_topic.h.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "topic/leat_topic.h"
+
+#define TIMEOUT_NS (5 * CLI_SECOND_NS)
+
+bool cli_lacks_leader(const cJSON *view, uint32_t log)
+{
+    return cli_view_log(view, log) && cli_json_number(cli_view_log(view, log), "leader") == 0;
+}
+
+int cli_add_lag(cJSON *object, struct leat_topic *topic, const uint64_t *offsets, const cJSON *view)
+{
+    uint64_t total = 0;
+    int error = LEAT_OK;
+    cJSON *partitions = cJSON_AddArrayToObject(object, "partitions");
+    for (uint32_t i = 0; i < leat_topic_partitions(topic) && !cli_interrupted; i++) {
+        uint64_t end = 0;
+        cJSON *one = cJSON_CreateObject();
+        cJSON_AddItemToArray(partitions, one);
+        cli_add_number(one, "partition", i);
+        cli_add_number(one, "offset", offsets[i]);
+        int rc = cli_lacks_leader(view, leat_topic_log(topic, i))
+                     ? LEAT_ENOLEADER
+                     : leat_topic_offset(topic, i, LEAT_FROM_END, 0, TIMEOUT_NS, &end);
+        if (rc != LEAT_OK) {
+            error = rc;
+            continue;
+        }
+        uint64_t lag = end > offsets[i] ? end - offsets[i] : 0;
+        cli_add_number(one, "end", end);
+        cli_add_number(one, "lag", lag);
+        total += lag;
+    }
+    if (error == LEAT_OK && !cli_interrupted)
+        cli_add_number(object, "lag", total);
+    return error;
+}
+
+const char *cli_number_text(const cJSON *object, const char *name, char text[24])
+{
+    if (!cJSON_HasObjectItem(object, name))
+        return "?";
+    (void)snprintf(text, 24, "%" PRIu64, cli_json_number(object, name));
+    return text;
+}
+
+void cli_lag_print(const cJSON *object)
+{
+    char end[24], lag[24];
+    const cJSON *one;
+    cJSON_ArrayForEach(one, cJSON_GetObjectItemCaseSensitive(object, "partitions"))
+    {
+        printf("  partition %" PRIu64 ": offset %" PRIu64 ", end %s, lag %s\n",
+               cli_json_number(one, "partition"), cli_json_number(one, "offset"),
+               cli_number_text(one, "end", end), cli_number_text(one, "lag", lag));
+    }
+}
