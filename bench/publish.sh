@@ -36,6 +36,7 @@ measure services bench/compare.sh --set services "${rounds[@]}"
 measure failover "$build/bench/logbench" failover --fault kill --inflight 64 --runs 5
 measure failover-rack "$build/bench/logbench" failover --profile rack --fault kill --inflight 64 --runs 5
 measure transactions "$build/bench/logbench" txn
+measure topics "$build/bench/logbench" topics
 measure backup bench/backup.py --build "$build" --mib 1024 --runs 3
 echo "[$SECONDS s] finished"
 if [ ${#failed[@]} -gt 0 ]; then

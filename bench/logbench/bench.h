@@ -61,6 +61,7 @@ struct bench_options {
     enum bench_fault fault;
     int over;            /* what a scale goes over: enum bench_over; -1: all */
     unsigned runs;       /* so many faults */
+    unsigned keys;       /* of a compacted topic */
     unsigned readers;    /* that follow */
     unsigned share;      /* per cent of the top rate that is offered; 0: all that the window lets */
     unsigned retain_mib; /* of the log */

@@ -11,6 +11,7 @@
 #include "members.h"
 #include "options.h"
 #include "standard.h"
+#include "topics.h"
 
 static struct bench_cluster running; /* for the signal handler's sake */
 volatile sig_atomic_t bench_interrupted;
@@ -167,6 +168,16 @@ static int run_txn(struct arguments *arguments)
     return txn_run(options, &running);
 }
 
+static int run_topics(struct arguments *arguments)
+{
+    struct bench_options *options = &arguments->options;
+    if (arguments->lists.in_flights.count == 0)
+        options->in_flight = 1024;
+    if (options->nodes == 0)
+        options->nodes = 3;
+    return topics_run(options, &running);
+}
+
 /* Each node has its own disk, so one writer measures this one. */
 static int run_report(struct arguments *arguments)
 {
@@ -252,6 +263,7 @@ static int run(int argc, char **argv)
         [COMMAND_REBUILD] = run_rebuild,
         [COMMAND_MOVE] = run_move,
         [COMMAND_TXN] = run_txn,
+        [COMMAND_TOPICS] = run_topics,
         [COMMAND_REPORT] = run_report,
     };
     struct arguments arguments;

@@ -20,105 +20,6 @@
 #define OPEN_IN_FLIGHT  1024u
 #define OPEN_BYTES      (16u << 20) /* of payloads in flight */
 
-static const char usage[] =
-    "usage: logbench limits [--local NODES] [--size SIZE] [--directory DIR] [--json]\n"
-    "       logbench append | tail   --local NODES | --attach SOCKET [options]\n"
-    "       logbench report --attach SOCKET [--html FILE] [--directory DIR] [--seconds TIME]\n"
-    "       logbench breakdown [options]\n"
-    "       logbench sustain [--share PERCENT] [--retain SIZE] [options]\n"
-    "       logbench failover [--fault kill|pause|transfer] [--runs N] [options]\n"
-    "       logbench txn [--runs N] [options]\n"
-    "       logbench sweep | scale [options]\n"
-    "       logbench grow | idle [--nodes N] [options]\n"
-    "       logbench rebuild [--length SIZE] [--throttle SIZE] [options]\n"
-    "       logbench move [--runs N] [options]\n"
-    "\n"
-    "limits    what this machine can do: round trips between two processes over shared words and\n"
-    "          over the raw port, the durable 4 KiB write, alone and with as many writers as\n"
-    "          nodes, bytes a second that the disk takes (in blocks of --size, and of 1 MiB) and\n"
-    "          gives, and how long a thread that spins is kept from its core\n"
-    "append    clients append: latency, rate, the time line by 100 ms, beside the limits of the\n"
-    "          same run\n"
-    "tail      readers follow while clients append, then one replays the log: from files and from\n"
-    "          memory\n"
-    "report    a standard set of loads on a deployed cluster, as one page [logbench.html]\n"
-    "breakdown where the time of an append goes: the median of each stage of its way, by what\n"
-    "          client and nodes noted\n"
-    "sustain   the log keeps little, so that its segments roll, are trimmed, unlinked and made\n"
-    "          anew: bytes a second beside the disk's, the longest wait beside the longest write\n"
-    "          and the longest time without a core\n"
-    "failover  the leader is killed, stopped or asked to hand over, again and again, while a "
-    "client\n"
-    "          at another node appends: how long it waits\n"
-    "txn       transactions over two logs beside plain appends: latency, rate, and the time until\n"
-    "          they are decided after the client's node is killed\n"
-    "sweep     append, over all combinations of sizes, appends in flight, clients and levels; "
-    "each\n"
-    "          of these options, --logs and --local may be a list: --size 64,1024\n"
-    "scale     append, one thing at a time: 1 to 1022 logs, 1 to 7 nodes, 1 to 64 clients, and "
-    "logs\n"
-    "          that are long already, with the time that a cluster takes to come back from a kill\n"
-    "grow      append to a log of three replicas, before and after idle nodes have joined\n"
-    "idle      traffic, CPU time and memory of nodes whose --logs have no clients\n"
-    "rebuild   a replica moves: its rate beside the disk's, and appends during a throttled one\n"
-    "move      the longest gap in acknowledgements during a move, beside that of a transfer\n"
-    "\n"
-    "All but limits and --attach run on a private cluster of this build, removed afterwards.\n"
-    "grow, idle, rebuild and move use udp. "
-    "An option that a command does not use is refused.\n"
-    "\n"
-    "  --local N         1, 3, 5 or 7 nodes on this host [3 where it is optional]\n"
-    "  --nodes N         3 to 64: the size that the cluster grows to [grow, idle: 9]\n"
-    "  --throttle SIZE   placement.rebuild_rate, a second; a bare number is MiB [100MiB]\n"
-    "  --mtu BYTES       net.mtu of the nodes, 1280 to 9000 [rebuild: 1500]\n"
-    "  --attach SOCKET   a running node's control socket instead: its log `default` takes the "
-    "records\n"
-    "                    and keeps them; --directory says on which disk the limits are measured\n"
-    "  --net KIND        memif, udp, af_packet or af_xdp; with --attach what the node has [memif]\n"
-    "  --profile NAME    of the nodes' settings: development, or rack: short timeouts, workers "
-    "that\n"
-    "                    spin (here only if there is a core for each) [development]\n"
-    "  --idle KIND       what an idle node does: block, yield, sleep or spin [as in the profile;\n"
-    "                    block unless each node has a core]\n"
-    "  --pace TIME       the nodes' worker.pace: 100us, 250us, 500us, 1ms or 2ms [none]\n"
-    "  --encrypt         encrypt the links between the nodes\n"
-    "  --rekey TIME      the same, with new keys after 1s, 10s, 60s or 600s [600s]\n"
-    "  --ack LEVEL       durable: on disk on a majority; replicated: in memory on one [durable;\n"
-    "                    sweep: both]\n"
-    "  --size SIZE       of a record, like 64 or 1KiB [64; sweep: 32,64,288,1024,4096,65536]\n"
-    "  --in-flight N     pending appends per client; also --inflight [1; with --rate or --share:\n"
-    "                    1024; scale, grow, rebuild: 64; txn: 1024; sweep: 1,64,1024]\n"
-    "  --clients N       threads that append, each with its own rings [1; sweep: 1,4]\n"
-    "  --readers N       threads that follow [1]\n"
-    "  --logs N          the appends go round over N logs, all led by the clients' node [1]\n"
-    "  --over WHAT       logs, nodes, clients or length alone [scale: all]\n"
-    "  --length SIZE,... of the log on each of three nodes, in whole GiB [1GiB]\n"
-    "  --workers N       of each node [1]\n"
-    "  --rate R          appends a second in all, open loop: latency counts from when each was\n"
-    "                    meant to be sent [none: closed loop, as fast as the window lets]\n"
-    "  --share PERCENT   of the top rate, measured first, is offered, open loop [none]\n"
-    "  --retain SIZE     the log's retention; a bare number is MiB [64MiB]\n"
-    "  --fault KIND      kill, pause or transfer [kill]\n"
-    "  --runs N          so many faults or moves [10; grow, rebuild: 5]\n"
-    "  --seconds TIME    measured time, like 3, 500ms or 2min [3; sustain: 30; sweep, scale: 1 "
-    "each]\n"
-    "  --warm TIME       warm-up before it [0.5]\n"
-    "  --directory DIR   on a real disk; everything in it that is logbench's is removed "
-    "[/var/tmp]\n"
-    "  --no-pin          leaves it to the scheduler which node and client runs where [the\n"
-    "                    leader beside the clients, the others on the other cores; failover: "
-    "this]\n"
-    "  --no-limits       leaves the machine's limits out\n"
-    "  --json            one JSON object on stdout; of a sweep one a line\n"
-    "  --html FILE       also one page of charts that needs nothing else: percentiles, time line,\n"
-    "                    latency over throughput, limits, host\n"
-    "  --quiet           no progress line\n"
-    "  --help\n"
-    "\n"
-    "examples: logbench append --local 3 --ack durable --size 64 --in-flight 1 --seconds 3\n"
-    "          logbench failover --fault transfer --runs 20 --profile rack\n"
-    "exit codes: 0 measured, 1 failed, 2 usage\n";
-
 enum option_code {
     OPTION_LOCAL = 256,
     OPTION_ATTACH,
@@ -128,6 +29,7 @@ enum option_code {
     OPTION_PACE,
     OPTION_FAULT,
     OPTION_RUNS,
+    OPTION_KEYS,
     OPTION_READERS,
     OPTION_ACK,
     OPTION_SIZE,
@@ -165,6 +67,7 @@ static const struct option long_options[] = {
     {"pace", required_argument, NULL, OPTION_PACE},
     {"fault", required_argument, NULL, OPTION_FAULT},
     {"runs", required_argument, NULL, OPTION_RUNS},
+    {"keys", required_argument, NULL, OPTION_KEYS},
     {"readers", required_argument, NULL, OPTION_READERS},
     {"ack", required_argument, NULL, OPTION_ACK},
     {"size", required_argument, NULL, OPTION_SIZE},
@@ -294,6 +197,9 @@ static int take_option(struct arguments *arguments, int code, const char *value)
     case OPTION_RUNS:
         good = parse_whole(value, 1, 100000, &options->runs);
         break;
+    case OPTION_KEYS:
+        good = parse_whole(value, 1, 1000000000, &options->keys);
+        break;
     case OPTION_READERS:
         good = parse_whole(value, 1, BENCH_CLIENTS_MAX, &options->readers);
         break;
@@ -412,6 +318,10 @@ static const struct command commands[] = {
                      (USES_NODES & ~BIT(OPTION_HTML)) | BIT(OPTION_LOCAL) | BIT(OPTION_SIZE) |
                          BIT(OPTION_IN_FLIGHT) | BIT(OPTION_SECONDS) | BIT(OPTION_WARM) |
                          BIT(OPTION_WORKERS) | BIT(OPTION_RUNS)},
+    [COMMAND_TOPICS] = {"topics", false,
+                        (USES_NODES & ~BIT(OPTION_HTML)) | BIT(OPTION_LOCAL) | BIT(OPTION_SIZE) |
+                            BIT(OPTION_IN_FLIGHT) | BIT(OPTION_SECONDS) | BIT(OPTION_WARM) |
+                            BIT(OPTION_KEYS) | BIT(OPTION_RUNS)},
     [COMMAND_REPORT] = {"report", false,
                         USES_HOST | BIT(OPTION_ATTACH) | BIT(OPTION_HTML) | BIT(OPTION_SECONDS) |
                             BIT(OPTION_WARM) | BIT(OPTION_NO_LIMITS)},
@@ -561,6 +471,7 @@ int arguments_read(int argc, char **argv, struct arguments *ret_arguments)
         .directory = "/var/tmp",
         .over = -1,
         .runs = 10,
+        .keys = 10000000,
         .readers = 1,
         .retain_mib = 64,
         .throttle_mib = 100,
@@ -578,7 +489,7 @@ int arguments_read(int argc, char **argv, struct arguments *ret_arguments)
     opterr = 0; /* an error is one line, ours */
     while ((code = getopt_long(argc, argv, ":h", long_options, NULL)) != -1) {
         if (code == OPTION_HELP || code == 'h') {
-            fputs(usage, stdout);
+            fputs(options_usage, stdout);
             return ARGUMENTS_HELP;
         }
         if (code == '?')
@@ -591,7 +502,7 @@ int arguments_read(int argc, char **argv, struct arguments *ret_arguments)
     }
     if (optind == argc)
         return usage_error("say what to do: limits, append, tail, breakdown, sustain, failover, "
-                           "txn, report, sweep, scale, grow, idle, rebuild or move",
+                           "txn, topics, report, sweep, scale, grow, idle, rebuild or move",
                            NULL);
     if (!command_of(argv[optind], &arguments->command))
         return refuse_command(argv[optind]);

@@ -14,6 +14,7 @@ enum command_name {
     COMMAND_SCALE,
     COMMAND_SUSTAIN,
     COMMAND_TXN,
+    COMMAND_TOPICS,
     COMMAND_REPORT,
     COMMAND_GROW, /* from here on: members.h */
     COMMAND_IDLE,
@@ -35,5 +36,7 @@ struct arguments {
 int arguments_read(int argc, char **argv, struct arguments *ret_arguments);
 /* A line on stderr; returns 2. */
 int usage_error(const char *what, const char *value);
+
+extern const char options_usage[];
 
 #endif

@@ -11,7 +11,7 @@ logbench - measure a Leat cluster and the limits of its host
 *logbench* *limits* [_options_]++
 *logbench* *append* | *tail* *--local* _NODES_ | *--attach* _SOCKET_ [_options_]++
 *logbench* *report* *--attach* _SOCKET_ [*--html* _FILE_] [*--directory* _DIR_]++
-*logbench* *breakdown* | *failover* | *sustain* | *txn* | *sweep* | *scale* [_options_]++
+*logbench* *breakdown* | *failover* | *sustain* | *txn* | *topics* | *sweep* | *scale* [_options_]++
 *logbench* *grow* | *idle* | *rebuild* | *move* [_options_]++
 *logbench* *--help*
 
@@ -67,6 +67,12 @@ veth pairs and a bridge in a private network namespace. *af_xdp* needs root, and
 	It measures the median latency with one in flight, and the rate with *--in-flight*. It then kills
 	the client's node under that load, *--runs* times, and measures the time until both logs have
 	decided all their parts. That time includes an election. Its unit is the shortest election timeout.
+
+*topics*
+	Kills one of a group's four members *--runs* times, and measures the longest pause of its
+	partitions and of the others. It then compacts a partition with *--keys* keys and two records for
+	each, and measures the memory and the rate at which the log's bytes are compacted. Last, it
+	compares the rate of appends to another log with and without a compaction at the keeper's pace.
 
 *sweep*
 	Runs *append* for every combination of the given sizes, appends in flight, clients, levels, logs
