@@ -35,7 +35,7 @@ SELDOM = {"ring_rounds", "rollbacks", "rolled_back", "txn_reads"}
 ON_REQUEST = {"restored", "origins"}  # need --set restore_ppm; the tests "sim restores" do that
 ENCRYPTED = {"sealed", "migrated"}  # only the profile "encryption" reaches these, and it must
 # Only the profile "topics" reaches these, and it must. It runs with small tables.
-TOPICS = {"stream", "topics_grown", "topics_deleted", "group_copies", "members_evicted", "members_revoked",
+TOPICS = {"- stream", "topics_grown", "topics_deleted", "group_copies", "members_evicted", "members_revoked",
           "full_group", "compactions", "compacted_reads", "keepers_fenced", "full_keys"}
 SMALL_TABLES = "full_"  # begins the names of what leat-sim-few-sessions must reach with transactions
 SHRINK_SECONDS = 120

@@ -157,7 +157,9 @@ static bool halted;
 static bool converges(const char *which)
 {
     const char *why = "";
-    bool has_converged = run_until(converged, CONVERGE_NS, &why);
+    /* A node creates a topic's logs when log 0 has a leader. Each may take raft.recovery_wait. */
+    uint64_t topics_ns = draw.stream_ms > 0 ? cluster.nodes[0].config.recovery_wait_ns : 0;
+    bool has_converged = run_until(converged, CONVERGE_NS + topics_ns, &why);
     /* raft.recovery_wait begins again when the operator restarts a node or accepts amnesia. */
     uint64_t helped_ns =
         cluster.refiled_ns > cluster.accepted_ns ? cluster.refiled_ns : cluster.accepted_ns;

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "client.h"
 #include "client_private.h"
 #include "cluster.h"
 #include "faults.h"
@@ -212,6 +213,9 @@ static void life_start(void *context, uint64_t index)
     (void)context;
     if (streams.phase == STREAMS_RUNNING && streams.is_healed)
         streams.phase = STREAMS_FINISHING;
+    if (streams.phase == STREAMS_FOUNDING && streams.is_healed && operators_are_done() &&
+        !run_has_its_logs())
+        streams.phase = STREAMS_AUDITED; /* nobody creates those logs any more */
     if (streams.phase > role->last)
         return;
     if (streams.phase < role->first || !run_has_its_logs() || cluster_is_out(node) || node->away ||
