@@ -52,8 +52,9 @@ static int copy_once(struct stream_life *life, struct leat_group *group, uint32_
     int count = rc == LEAT_OK ? copy_some(life, group, output) : rc;
     if (count > 0 && stream_any(16) == 0) /* slow work, which may outlast the lease */
         thread_sleep(stream_any(2 * streams.lease_ns) * !streams.is_healed);
+    uint64_t timeout_ns = stream_any(4) == 0 ? 1 + stream_any(draw_append_ns()) : STREAM_CALL_NS;
     if (count > 0)
-        return leat_group_commit_txn(group, STREAM_CALL_NS, &result);
+        return leat_group_commit_txn(group, timeout_ns, &result);
     leat_txn_abort(life->client);
     if (count < 0)
         leat_group_rewind(group);
