@@ -322,15 +322,16 @@ int leat_topic_compact(struct leat_topic *topic, uint32_t partition, struct leat
         leat_in_flight(topic->client) > 0)
         return LEAT_EINVAL;
     memset(&run->read_bytes, 0, sizeof(*run) - offsetof(struct leat_compaction, read_bytes));
-    struct compaction compaction = {
-        .client = topic->client,
-        .run = run,
-        .log = topic->logs[partition],
-        .partition = &topic->uuids[partition],
-        .patience_ns = patience_ns,
-        .settings.size = sizeof(compaction.settings),
-        .writer = {topic->client, topic->images[partition], patience_ns},
-        .began_ns = client_now_ns()};
+    struct compaction compaction = {.client = topic->client,
+                                    .run = run,
+                                    .log = topic->logs[partition],
+                                    .partition = &topic->uuids[partition],
+                                    .patience_ns = patience_ns,
+                                    .settings.size = sizeof(compaction.settings),
+                                    .writer = {.client = topic->client,
+                                               .log = topic->images[partition],
+                                               .patience_ns = patience_ns},
+                                    .began_ns = client_now_ns()};
     int rc = prepare(&compaction, topic, partition);
     if (rc == LEAT_OK)
         rc = compact(&compaction);
