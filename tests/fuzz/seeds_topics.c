@@ -56,7 +56,8 @@ static void seeds_records(void)
 {
     const uint64_t member[8] = {5, 0, 1000}, places[4] = {3, 4};
     const struct image_head head = {IMAGE_MAGIC, IMAGE_CHUNK, .piece_count = 1};
-    const struct image_manifest manifest = {.head = {IMAGE_MAGIC, IMAGE_MANIFEST}, .cut = 4};
+    const struct image_manifest manifest = {.head = {.magic = IMAGE_MAGIC, .kind = IMAGE_MANIFEST},
+                                            .cut = 4};
     seed_put("LGr1", 4);
     seed_u16(2);
     seed_u16(1);
