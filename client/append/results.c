@@ -35,6 +35,8 @@ enum leat_end leat_outcome(int error)
     case LEAT_EBUDGET: /* no room for a mirror */
     case LEAT_EREMOVED:
     case LEAT_EREVOKED:
+    case LEAT_EPENDING:
+    case LEAT_EBLOCKS:
         return LEAT_END_NO;
     default:
         return LEAT_END_UNKNOWN;

@@ -66,7 +66,10 @@ extern "C" {
     X(LEAT_ESTRANDED, -50,                                                                         \
       "this node was removed from the cluster while the append was in flight")                     \
     X(LEAT_EREVOKED, -51, "the member's lease ran out: its uncommitted records go to others")      \
-    X(LEAT_EBUSY, -52, "the group has running members")
+    X(LEAT_EBUSY, -52, "the group has running members")                                            \
+    X(LEAT_EPENDING, -53, "the library is asking the node: call again after leat_poll")            \
+    X(LEAT_EBLOCKS, -54, "the call waits, and the client is non-blocking: use leat_call_start")    \
+    X(LEAT_EEND, -55, "the feed has given all its records")
 
 enum leat_error {
 #define LEAT_ERROR_ENUM(name, value, sentence) name = value,

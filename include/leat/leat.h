@@ -15,6 +15,7 @@
  * anew). That takes microseconds, and up to 2 s with a node that is alive and silent. A node
  * without a replica of the log first creates a mirror, a full copy. It answers within 2 s even if
  * that is incomplete: readers then see a node that lags, and appends wait for the copy.
+ * leat/async.h has a mode in which no call waits. libleat(3) lists what waits, and for how long.
  *
  * Every append ends in one of three ways, within its deadline:
  *   ok       error 0: it is in the log, at the level asked for or better;
