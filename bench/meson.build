@@ -19,3 +19,6 @@ executable('cipher', 'cipher.c', dependencies: [crypto_aead_dep, libcrypto_dep],
 if get_option('compare')
   subdir('compare')
 endif
+
+# Linked as a binding is.
+bindings_c = executable('bindings_c', 'bindings_c.c', include_directories: inc_leat, link_with: libleat.get_shared_lib())

@@ -19,6 +19,8 @@
  *   reader.c          the next record; reader_seek.c: where to begin; reader_bytes.c: arena, files
  *   sleep.c           doorbells: waking a sleeping worker, and sleeping until woken
  *   wake.c            the descriptor for event loops
+ *   task.c            runs waiting code for a non-blocking client (task_private.h)
+ *   call/             calls, flat records and feeds (call_private.h)
  *   lineage.c         notices that the node's data was restored or formatted
  *   fork.c            a child's copy of a client is none
  *   admin.c           status and operating; logs.c: the catalogue's logs
@@ -39,7 +41,8 @@
 #include "base/frame.h"
 #include "base/ring.h"
 #include "base/spin.h"
-#include "leat/leat.h"
+#include "connection/task_private.h"
+#include "leat/async.h"
 
 #define CLIENT_MS               1000000ull
 #define CLIENT_RING_BYTES       (8u << 20)
@@ -100,6 +103,9 @@ struct client_rings {
     struct client_doorbells doorbells;
 };
 
+/* Who has an append's result. An awaited one is passed over by leat_poll, and keeps its place. */
+enum client_taken { CLIENT_UNTAKEN, CLIENT_TAKEN, CLIENT_AWAITED };
+
 /* An append from start until the node answered it and its result was taken. An append that ended
  * by its deadline stays until then: it must go into a new ring too, or the session has a gap. */
 struct client_append {
@@ -120,7 +126,7 @@ struct client_append {
     bool ended;           /* `result` holds */
     bool answered;        /* the node is done with it */
     bool given_up;        /* with the session's end: never sent again */
-    bool taken;           /* the application has the result */
+    uint8_t taken;        /* enum client_taken */
     /* A transaction's first part has its result. The later ones begin as ended and taken. */
     uint8_t part;       /* its index plus one; 0: this is no part */
     uint8_t votes_left; /* of the first part */
@@ -202,6 +208,7 @@ struct leat_client {
     uint32_t batch_count;
     uint64_t batch_frames_bytes; /* what it takes in the log */
 
+    uint64_t txn_count;          /* that were started */
     struct client_txn *txn;      /* NULL: none was begun yet */
     uint64_t level_attach_count; /* when the node was last known to have feature level 3 */
 
@@ -222,6 +229,9 @@ struct leat_client {
     uint64_t wake_follows;       /* leat_ring_log_bit() of the logs that are watched or read */
     uint64_t wake_unread_ns;     /* since when a log has news that no call has seen; 0: none has */
     struct leat_reader *readers; /* the open ones, as a list */
+
+    bool is_nonblocking;
+    struct client_tasks tasks;
 };
 
 static inline struct client_append *client_at(const struct leat_client *client, uint64_t count)
@@ -274,6 +284,11 @@ uint64_t client_now_ns(void);
 /* now + timeout, without wrapping. */
 uint64_t client_deadline(uint64_t now_ns, uint64_t timeout_ns);
 
+/* The deadline has passed, or the task that runs is late. */
+bool client_is_late(uint64_t deadline_ns);
+/* Sleeps for less than a second, or suspends the task that runs. */
+void client_sleep(uint64_t sleep_ns);
+
 /* A wait between two looks: spins CLIENT_SPINS times, yields for CLIENT_YIELD_NS, then sleeps
  * CLIENT_SLEEP_NS each time. Begin with zeros. */
 struct client_pace {
@@ -311,6 +326,23 @@ static inline bool client_is_forked(const struct leat_client *client)
 {
     return *client_process_word != client->process;
 }
+
+static inline bool client_may_wait(const struct leat_client *client)
+{
+    return !client->is_nonblocking || client->tasks.running;
+}
+
+/* At the top of a function whose job is to wait. Errors: EFORK, EBLOCKS. */
+static inline int client_check_wait(const struct leat_client *client)
+{
+    return client_is_forked(client) ? LEAT_EFORK : client_may_wait(client) ? LEAT_OK : LEAT_EBLOCKS;
+}
+
+/* Keys of client_task_attempt(). A log's id is added to the first two. */
+#define CLIENT_ATTEMPT_LOG    (1ull << 32)
+#define CLIENT_ATTEMPT_APPEND (2ull << 32)
+#define CLIENT_ATTEMPT_LEVEL  (3ull << 32)
+#define CLIENT_ATTEMPT_WAKE   (4ull << 32)
 
 /* ---- lineage.c ---- */
 
@@ -383,9 +415,11 @@ int client_invalid(char *explanation, size_t explanation_bytes, const char *form
 struct leat_control_request client_request(enum leat_control_kind kind, uint32_t log_id);
 
 /* On an attached client's socket; the reply's error is returned too. EAGAIN while it is not UP, and
- * when no answer comes in time: that hangs up. */
+ * when no answer comes in time: that hangs up. Also EAGAIN unless client_may_wait(). */
 int client_ask(struct leat_client *client, const struct leat_control_request *request,
                struct client_reply *ret_reply);
+
+void client_reply_close(struct client_reply *reply);
 
 /* logs.c: waits until the node has applied what log 0 has committed, if it lets this user ask. */
 void client_logs_refresh(const char *socket);
@@ -474,7 +508,6 @@ int client_txn_reserve(struct leat_client *client, uint32_t log_id, size_t lengt
                        void **ret_bytes);
 /* Makes the open transaction's commit fail with `error`, unless that is EAGAIN. Returns it. */
 int client_txn_fail(struct leat_client *client, uint32_t log_id, int error);
-void client_txn_free(struct leat_client *client);
 
 /* ---- session.c ---- */
 
@@ -494,6 +527,9 @@ typedef int client_starter(struct leat_client *client, uint32_t log_id, const vo
                            size_t length, const struct client_wish *wish, uint64_t *ret_sequence);
 int client_run(struct leat_client *client, client_starter *start, uint32_t log_id, const void *data,
                size_t length, const struct client_wish *wish, struct leat_result *result);
+/* Waits until an append that was just started has ended. The caller retires it. */
+void client_append_await(struct leat_client *client, struct client_append *append,
+                         struct leat_result *result);
 /* As of an append that never started: nothing is known. */
 void client_result_begin(struct leat_result *result, uint32_t log, const struct client_wish *wish);
 

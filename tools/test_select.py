@@ -18,6 +18,7 @@ from changes import GitError, changed_files, last_release
 ROOT = Path(__file__).resolve().parents[1]
 Tests = dict[str, list[str]]  # the command of each test, with paths relative to the source or the build
 
+BINDINGS = ("go", "java", "python", "rust")
 LINTERS = ["style", "docs", "lint"]
 ENGINE_TESTS = ["layers", "sim seeds", "sim calls", "planted bugs match*", "bench budget", "system append"]
 STORAGE_TESTS = [*ENGINE_TESTS, "storage_*", "format tables", "fuzz *", "system storage", "compat data"]
@@ -40,7 +41,9 @@ TESTS_BY_PREFIX = {
     "node/": [*NODE_TESTS, "system logs", "system membership"],
     "client/group/": ["layers", "client group_state", "sim topics", "system groups"],
     "client/compact/": ["layers", "sim topics", "system compaction"],
-    "client/": [*ENGINE_TESTS, "client *", "compat abi", "system topics", "system txn", "system consumers"],
+    "client/call/": ["layers", "system async", "bindings *"],
+    "client/": [*ENGINE_TESTS, "client *", "compat abi", "system async",
+                "system topics", "system txn", "system consumers"],
     "include/": [*ENGINE_TESTS, "client *", "compat abi", "package"],
     "apps/sql/": ["layers", "apps sql*", "fuzz mysql", "fuzz dialect", "compat gateways"],
     "apps/kv/": ["layers", "apps kv*", "fuzz resp", "fuzz lua", "compat gateways"],
@@ -53,6 +56,7 @@ TESTS_BY_PREFIX = {
     "tools/demo.sh": ["system demo"],
     "tools/meson.build": ["*"],
     "tools/": ["gates", "test selection", "lint itself"],
+    **{f"bindings/{name}/": [f"bindings {name}*", "bindings together*"] for name in BINDINGS},
     "bench/": ["bench *", "gates"],
     "examples/": ["package", "apps service"],
     "deploy/": ["package", "system metrics"],
@@ -81,6 +85,7 @@ SLOW_TEST_INPUTS = {
     "deploy": ("deploy/", "debian/", "docs/deployment.md", "tests/deploy/", "tools/package.sh", "tools/daemon/"),
     "bench logbench": ("bench/", "tests/bench/"),
     "bench *": (*NODES, "bench/", "tests/bench/"),
+    "bindings *": (*NODES, "bindings/", "tests/bindings/", *(f"docs/{name}.md" for name in BINDINGS)),
     "apps sql*": SQL,
     "apps kv*": KV,
     "system demo*": (*NODES, "tools/demo.sh"),

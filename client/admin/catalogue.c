@@ -6,7 +6,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "admin/logs_private.h"
@@ -135,9 +134,9 @@ int client_topic_ask(const char *socket, const struct leat_catalogue_row *row,
     for (;;) {
         int rc = client_cluster_ask(socket, &packet.head, timeout_ns, ret_log, explanation,
                                     explanation_bytes);
-        if (rc != LEAT_EAGAIN || client_now_ns() >= deadline_ns)
+        if (rc != LEAT_EAGAIN || client_is_late(deadline_ns))
             return rc;
-        nanosleep(&(struct timespec){.tv_nsec = 5 * CLIENT_MS}, NULL);
+        client_sleep(5 * CLIENT_MS);
     }
 }
 

@@ -4,22 +4,14 @@
  * request over a connection of its own, but for leat_tail. Any thread.
  */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "admin/logs_private.h"
 
 #define LOGS_CHANGE_NS (12000 * CLIENT_MS) /* the node gives up after ten seconds */
 #define LOGS_SEGMENT   (16u << 20)
-
-void client_reply_close(struct client_reply *reply)
-{
-    for (unsigned i = 0; i < 2; i++) {
-        if (reply->descriptors[i] >= 0)
-            close(reply->descriptors[i]);
-    }
-}
 
 /* One request on a connection of its own; `text` as for client_exchange. */
 int client_logs_ask(const char *socket, const struct leat_control_request *request, char *text,
@@ -42,16 +34,18 @@ static int logs_change(const char *socket, struct leat_catalogue_payload *change
                        size_t explanation_bytes)
 {
     struct client_reply reply;
-    static _Thread_local char text[LEAT_CONTROL_TEXT_BYTES_MAX + 1];
     struct leat_control_request request = client_request(LEAT_CONTROL_CHANGE, 0);
     int rc = leat_uuid_random(&change->request);
     if (rc != LEAT_OK)
         return rc;
     request.change = *change;
-    text[0] = 0;
+    char *text = calloc(1, LEAT_CONTROL_TEXT_BYTES_MAX + 1);
+    if (!text)
+        return LEAT_ENOMEM;
     rc = client_logs_ask(socket, &request, text, timeout_ns, &reply);
     if (explanation && explanation_bytes > 0)
         snprintf(explanation, explanation_bytes, "%s", text);
+    free(text);
     if (rc == LEAT_OK && ret_log)
         *ret_log = (uint32_t)reply.head.position;
     return rc;
@@ -96,7 +90,7 @@ int client_log_await(const char *socket, uint32_t log, uint64_t deadline_ns)
         request.node_id = LEAT_ACK_DURABLE;
         request.position = LEAT_CONTROL_TAIL_ANY;
         uint64_t now_ns = client_now_ns();
-        if (now_ns >= deadline_ns)
+        if (now_ns >= deadline_ns || client_is_late(UINT64_MAX))
             return LEAT_EDEADLINE;
         int rc = client_logs_ask(socket, &request, NULL, deadline_ns - now_ns, &reply);
         if (rc == LEAT_OK) {
@@ -106,7 +100,7 @@ int client_log_await(const char *socket, uint32_t log, uint64_t deadline_ns)
         if (rc != LEAT_ENOLOG && rc != LEAT_ENOLEADER && rc != LEAT_EAGAIN && rc != LEAT_ENONODE &&
             rc != LEAT_ECLOSED)
             return LEAT_EDEADLINE;
-        nanosleep(&(struct timespec){.tv_nsec = CLIENT_MS}, NULL); /* each look is a connection */
+        client_sleep(CLIENT_MS); /* each look is a connection */
     }
 }
 
@@ -324,6 +318,20 @@ void client_logs_refresh(const char *socket)
     (void)leat_logs_sync(socket);
 }
 
+/* On a connection of its own, because it may take seconds and the other tasks need the socket. */
+static int tail_ask_apart(struct leat_client *client, const struct leat_control_request *request,
+                          struct client_reply *ret_reply)
+{
+    uint32_t place;
+    int rc = client_check_wait(client);
+    if (rc == LEAT_OK)
+        rc = client_log(client, request->log_id, &place);
+    if (rc != LEAT_OK || client->state != CLIENT_UP) /* only attaching notices a restored node */
+        return rc != LEAT_OK ? rc : LEAT_EAGAIN;
+    rc = client_logs_ask(client->path, request, NULL, CLIENT_TAIL_NS, ret_reply);
+    return rc == LEAT_ECLOSED || rc == LEAT_ENONODE ? LEAT_EAGAIN : rc;
+}
+
 int leat_tail(struct leat_client *client, uint32_t log, enum leat_ack level, uint64_t *ret_position,
               uint64_t *ret_offset)
 {
@@ -332,7 +340,7 @@ int leat_tail(struct leat_client *client, uint32_t log, enum leat_ack level, uin
     if (level != LEAT_ACK_DURABLE && level != LEAT_ACK_REPLICATED)
         return LEAT_EINVAL;
     request.node_id = (uint32_t)level;
-    int rc = client_ask(client, &request, &reply);
+    int rc = (client->is_nonblocking ? tail_ask_apart : client_ask)(client, &request, &reply);
     if (rc != LEAT_OK)
         return rc;
     client_reply_close(&reply);

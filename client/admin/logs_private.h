@@ -9,7 +9,6 @@
 
 int client_logs_ask(const char *socket, const struct leat_control_request *request, char *text,
                     uint64_t timeout_ns, struct client_reply *ret_reply);
-void client_reply_close(struct client_reply *reply);
 int client_access_fill(const struct leat_grant *grants, unsigned count, struct leat_access *access);
 /* All but the name and the access. */
 void client_row_fill(const struct leat_log_entry *settings, struct leat_catalogue_row *row);

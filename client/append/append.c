@@ -353,7 +353,8 @@ int client_close_session(struct leat_client *client, uint32_t place)
         return rc;
     struct client_append *append = client_at(client, client->next);
     append_enter(client, place, position, 0, &wish);
-    append->ended = append->taken = true;
+    append->ended = true;
+    append->taken = CLIENT_TAKEN;
     client->in_flight--;
     return LEAT_OK;
 }

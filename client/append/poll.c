@@ -6,10 +6,34 @@
 #include "base/assert.h"
 #include "client_private.h"
 
+/* In a task it only takes results: the leat_poll that resumed the task does the rest. */
+static unsigned poll_tasks(struct leat_client *client, struct leat_result *results, unsigned max,
+                           bool arms)
+{
+    uint64_t now_ns = client_now_ns();
+    if (client->tasks.running)
+        return client_take_results(client, results, max, now_ns);
+    if (client->state != CLIENT_FAILED)
+        client_take_completions(client, now_ns);
+    client_drive(client, now_ns);
+    unsigned count = client_take_results(client, results, max, now_ns);
+    arms &= count == 0;
+    if (arms) /* before the tasks look, so that they miss nothing */
+        client_arm(client, now_ns);
+    if (!client->tasks.first)
+        return count;
+    client_tasks_run(client, now_ns);
+    if (arms)
+        client_remind(client, client->ready_first != 0 ? 0 : client_tasks_due_ns(client));
+    return count;
+}
+
 int leat_poll(struct leat_client *client, struct leat_result *results, unsigned max)
 {
     if (client_is_forked(client))
         return LEAT_EFORK;
+    if (client->is_nonblocking)
+        return (int)poll_tasks(client, results, max, true);
     uint64_t now_ns = client_now_ns();
     if (client->state != CLIENT_FAILED)
         client_take_completions(client, now_ns);
@@ -24,16 +48,22 @@ int leat_wait(struct leat_client *client, struct leat_result *results, unsigned 
               uint64_t timeout_ns)
 {
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    uint64_t ended_count = client->tasks.ended_count;
     struct client_pace pace = {0};
     if (max == 0)
         return LEAT_EINVAL;
+    bool has_tasks = client_check_wait(client) == LEAT_EBLOCKS;
     for (;;) {
-        int count = leat_poll(client, results, max);
-        if (count != 0)
+        int count = has_tasks ? (int)poll_tasks(client, results, max, false)
+                              : leat_poll(client, results, max);
+        if (count != 0 || (has_tasks && client->tasks.ended_count != ended_count))
             return count;
-        if (client_now_ns() >= deadline_ns)
+        if (client_is_late(deadline_ns))
             return LEAT_EDEADLINE;
-        client_await(client, &pace, 0, client_next_deadline(client, deadline_ns));
+        if (has_tasks && client->tasks.first)
+            client_pause(&pace);
+        else
+            client_await(client, &pace, 0, client_next_deadline(client, deadline_ns));
     }
 }
 
@@ -48,6 +78,30 @@ void client_result_begin(struct leat_result *result, uint32_t log, const struct 
     };
 }
 
+void client_append_await(struct leat_client *client, struct client_append *append,
+                         struct leat_result *result)
+{
+    struct client_pace pace = {0};
+    struct client_task *task = client->tasks.running;
+    LEAT_ASSERT(append && !append->taken);
+    client_append_take(client, &client->logs[append->log_place], append);
+    append->taken = CLIENT_AWAITED;
+    while (!append->ended && !(task && client_is_late(UINT64_MAX))) {
+        if (task) {
+            client_task_wait((struct client_wait){
+                .until_ns = append->deadline_ns, .descriptor = -1, .condition = &append->ended});
+            continue;
+        }
+        client_await(client, &pace, 0, client->deadline_next_ns);
+        (void)leat_poll(client, NULL, 0);
+    }
+    if (append->ended)
+        *result = append->result;
+    else
+        result->error = LEAT_EDEADLINE;
+    append->taken = CLIENT_TAKEN;
+}
+
 int client_run(struct leat_client *client, client_starter *start, uint32_t log, const void *data,
                size_t length, const struct client_wish *wish, struct leat_result *result)
 {
@@ -56,6 +110,8 @@ int client_run(struct leat_client *client, client_starter *start, uint32_t log, 
     uint64_t deadline_ns = client_deadline(start_ns, wish->timeout_ns);
     struct client_pace pace = {0};
     client_result_begin(result, log, wish);
+    if (!client_may_wait(client))
+        return result->error = LEAT_EBLOCKS;
     for (;;) {
         uint64_t now_ns = client_now_ns();
         left.timeout_ns = now_ns < deadline_ns ? deadline_ns - now_ns : 0;
@@ -64,22 +120,15 @@ int client_run(struct leat_client *client, client_starter *start, uint32_t log, 
             break;
         result->error = rc;
         result->latency_ns = now_ns - start_ns;
-        if (rc != LEAT_EAGAIN || left.timeout_ns == 0 || client->claimed)
+        if (rc != LEAT_EAGAIN || left.timeout_ns == 0 || client->claimed ||
+            client_is_late(UINT64_MAX))
             return rc;
         client_await(client, &pace, 0, now_ns + CLIENT_MS); /* or the node was busy */
         (void)leat_poll(client, NULL, 0);
     }
     /* Its own deadline ends it. Others' results stay to be taken. */
     struct client_log *own = client_log_find(client, log);
-    struct client_append *append = client_append_find(client, own, result->sequence);
-    LEAT_ASSERT(append && !append->taken);
-    pace.ticket = pace.spins_since_ns = 0;
-    while (!append->ended) {
-        client_await(client, &pace, 0, client->deadline_next_ns);
-        (void)leat_poll(client, NULL, 0);
-    }
-    *result = append->result;
-    client_append_take(client, own, append);
+    client_append_await(client, client_append_find(client, own, result->sequence), result);
     client_retire(client);
     return result->error;
 }
@@ -113,15 +162,26 @@ int leat_fence(struct leat_client *client, uint32_t log, uint32_t epoch, uint64_
     return leat_fence64(client, log, epoch, timeout_ns, result);
 }
 
+static struct client_wish wish_of_fence(uint64_t epoch, uint64_t timeout_ns, uint64_t user)
+{
+    return (struct client_wish){.kind = LEAT_RING_FENCE,
+                                .fence_epoch = epoch,
+                                .ack = LEAT_ACK_DURABLE,
+                                .timeout_ns = timeout_ns,
+                                .user = user};
+}
+
+int leat_fence_start(struct leat_client *client, uint32_t log, uint64_t epoch, uint64_t timeout_ns,
+                     uint64_t user, uint64_t *ret_sequence)
+{
+    const struct client_wish wish = wish_of_fence(epoch, timeout_ns, user);
+    return epoch != 0 ? client_start(client, log, NULL, 0, &wish, ret_sequence) : LEAT_EINVAL;
+}
+
 int leat_fence64(struct leat_client *client, uint32_t log, uint64_t epoch, uint64_t timeout_ns,
                  struct leat_result *result)
 {
-    struct client_wish wish = {
-        .kind = LEAT_RING_FENCE,
-        .fence_epoch = epoch,
-        .ack = LEAT_ACK_DURABLE,
-        .timeout_ns = timeout_ns,
-    };
+    const struct client_wish wish = wish_of_fence(epoch, timeout_ns, 0);
     if (epoch != 0) /* its completion sets the epoch that appends carry */
         return client_start_and_wait(client, log, NULL, 0, &wish, result);
     client_result_begin(result, log, &wish);

@@ -235,7 +235,7 @@ static void deadlines_pass(struct leat_client *client, uint64_t now_ns)
 void client_append_take(struct leat_client *client, struct client_log *log,
                         struct client_append *append)
 {
-    append->taken = true;
+    append->taken = CLIENT_TAKEN;
     while ((append = client_append_find(client, log, log->deliver)) && append->taken)
         log->deliver++;
 }
@@ -257,7 +257,7 @@ static unsigned results_take(struct leat_client *client, struct client_log *log,
 bool client_all_taken(const struct leat_client *client)
 {
     for (uint64_t i = client->first; i < client->next; i++) {
-        if (!client_at(client, i)->taken)
+        if (client_at(client, i)->taken != CLIENT_TAKEN)
             return false;
     }
     return true;
@@ -267,7 +267,7 @@ void client_retire(struct leat_client *client)
 {
     while (client->first < client->next) {
         struct client_append *append = client_at(client, client->first);
-        if (!append->answered || !append->taken)
+        if (!append->answered || append->taken != CLIENT_TAKEN)
             return;
         client->logs[append->log_place].held--;
         client->first++;

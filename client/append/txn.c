@@ -14,6 +14,11 @@ _Static_assert(LEAT_TXN_RECORDS == LEAT_PART_RECORDS_MAX, "one limit, two header
 
 #define LEVEL_NS (12000 * CLIENT_MS) /* the node gives up after ten seconds */
 
+static int level_attempt(void *task)
+{
+    return client_require_level(((struct client_task *)task)->client);
+}
+
 int client_require_level(struct leat_client *client)
 {
     if (client_is_forked(client))
@@ -24,11 +29,14 @@ int client_require_level(struct leat_client *client)
         return LEAT_OK;
     if (client->state != CLIENT_UP)
         return LEAT_EAGAIN;
+    if (!client_may_wait(client))
+        return client_task_attempt(client, CLIENT_ATTEMPT_LEVEL, level_attempt);
+    uint64_t attach_count = client->attach_count;
     struct leat_control_cluster request = {client_request(LEAT_CONTROL_CLUSTER, 0),
                                            {.operation = LEAT_CLUSTER_UPGRADE}};
     int rc = client_cluster_ask(client->path, &request.head, LEVEL_NS, NULL, NULL, 0);
     if (rc == LEAT_OK)
-        client->level_attach_count = client->attach_count;
+        client->level_attach_count = attach_count;
     if (rc == LEAT_EINVAL || rc == LEAT_EPROTO) /* release 0.1.0 calls the request malformed */
         return LEAT_EVERSION;
     if (rc == LEAT_ECLOSED)
@@ -56,13 +64,6 @@ void leat_txn_abort(struct leat_client *client)
 {
     if (client->txn && client->txn->state == TXN_OPEN)
         client->txn->state = TXN_NONE;
-}
-
-void client_txn_free(struct leat_client *client)
-{
-    for (unsigned i = 0; client->txn && i < LEAT_TXN_LOGS_MAX; i++)
-        free(client->txn->parts[i].items);
-    free(client->txn);
 }
 
 /* ---- building ---- */
@@ -222,7 +223,7 @@ static int txn_start(struct leat_client *client, uint64_t timeout_ns, uint64_t u
         rc = client_parts_reserve(client, txn->count, extent);
     if (rc != LEAT_OK)
         return rc;
-    txn->name = (struct leat_txn_name){client->id, txn->name.number + 1};
+    txn->name = (struct leat_txn_name){client->id, ++client->txn_count};
     txn->first = client->next;
     for (unsigned i = 0; i < txn->count; i++) {
         const struct client_txn_part *part = &txn->parts[i];
@@ -266,7 +267,7 @@ static int txn_start_in_time(struct leat_client *client, uint64_t deadline_ns)
     for (;;) {
         uint64_t now_ns = client_now_ns();
         int rc = txn_start(client, now_ns < deadline_ns ? deadline_ns - now_ns : 0, 0);
-        if (rc != LEAT_EAGAIN || now_ns >= deadline_ns)
+        if (rc != LEAT_EAGAIN || now_ns >= deadline_ns || client_is_late(UINT64_MAX))
             return rc;
         client_await(client, &pace, 0, now_ns + CLIENT_MS);
         (void)leat_poll(client, NULL, 0);
@@ -276,9 +277,8 @@ static int txn_start_in_time(struct leat_client *client, uint64_t deadline_ns)
 int leat_txn_commit(struct leat_client *client, uint64_t timeout_ns, struct leat_result *result)
 {
     struct client_txn *txn = client->txn;
-    struct client_pace pace = {0};
     client_result_begin(result, 0, &(struct client_wish){.ack = LEAT_ACK_DURABLE});
-    result->error = txn_check_open(client);
+    result->error = client_may_wait(client) ? txn_check_open(client) : LEAT_EBLOCKS;
     if (result->error != LEAT_OK)
         return result->error;
     result->error = txn_start_in_time(client, client_deadline(client_now_ns(), timeout_ns));
@@ -286,17 +286,11 @@ int leat_txn_commit(struct leat_client *client, uint64_t timeout_ns, struct leat
     txn->state = TXN_NONE;
     if (result->error != LEAT_OK)
         return result->error;
-    struct client_append *first = client_at(client, txn->first);
-    while (!first->ended) {
-        client_await(client, &pace, 0, client->deadline_next_ns);
-        (void)leat_poll(client, NULL, 0);
-    }
-    *result = first->result;
+    client_append_await(client, client_at(client, txn->first), result);
     for (unsigned i = 0; i < txn->count; i++) /* the first part keeps them all in the table */
         txn->parts[i].offset = client_at(client, txn->first + i)->prepared_offset;
     if (result->error == LEAT_OK)
         txn->state = TXN_COMMITTED;
-    client_append_take(client, &client->logs[first->log_place], first);
     client_retire(client);
     return result->error;
 }

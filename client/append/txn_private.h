@@ -5,6 +5,8 @@
 #ifndef LEAT_CLIENT_TXN_PRIVATE_H
 #define LEAT_CLIENT_TXN_PRIVATE_H
 
+#include <stdlib.h>
+
 #include "client_private.h"
 
 struct client_txn_part {
@@ -31,5 +33,12 @@ struct client_txn {
     unsigned count;
     struct client_txn_part parts[LEAT_TXN_LOGS_MAX];
 };
+
+static inline void client_txn_free(struct client_txn *txn)
+{
+    for (unsigned i = 0; txn && i < LEAT_TXN_LOGS_MAX; i++)
+        free(txn->parts[i].items);
+    free(txn);
+}
 
 #endif

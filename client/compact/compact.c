@@ -314,8 +314,8 @@ int leat_topic_compact(struct leat_topic *topic, uint32_t partition, struct leat
                        uint64_t patience_ns)
 {
     struct leat_result ended[32];
-    if (client_is_forked(topic->client))
-        return LEAT_EFORK;
+    if (client_check_wait(topic->client) != LEAT_OK)
+        return client_check_wait(topic->client);
     if (run->size < sizeof(*run) || partition >= topic->count || topic->images[partition] == 0 ||
         (run->flags &
          ~(uint32_t)(LEAT_COMPACT_IF_DUE | LEAT_COMPACT_ACCEPT_LOSS | LEAT_COMPACT_GENTLY)) ||

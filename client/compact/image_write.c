@@ -41,8 +41,8 @@ int appends_make_room(struct leat_client *client, uint64_t deadline_ns)
     if (rc < 0)
         return rc;
     if (rc == 0)
-        nanosleep(&(struct timespec){.tv_nsec = CLIENT_MS / 4}, NULL);
-    return client_now_ns() < deadline_ns ? LEAT_OK : LEAT_EDEADLINE;
+        client_sleep(CLIENT_MS / 4);
+    return !client_is_late(deadline_ns) ? LEAT_OK : LEAT_EDEADLINE;
 }
 
 static int record_append(struct image_writer *writer, const void *record, size_t bytes)

@@ -27,9 +27,7 @@ static int rest(struct compaction *compaction)
     int rc = appends_await(compaction->client, 0, compaction->patience_ns);
     uint64_t rest_ns = REST_SHARE * (client_now_ns() - compaction->rested_ns);
     if (rc == LEAT_OK)
-        nanosleep(
-            &(struct timespec){.tv_nsec = (long)(rest_ns < REST_NS_MAX ? rest_ns : REST_NS_MAX)},
-            NULL);
+        client_sleep(rest_ns < REST_NS_MAX ? rest_ns : REST_NS_MAX);
     compaction->rested_ns = client_now_ns();
     return rc;
 }
@@ -55,7 +53,7 @@ static int count_read(struct compaction *compaction, size_t bytes)
         if (run->bytes_per_s == 0 || (double)(now_ns - compaction->began_ns) >=
                                          1e9 * (double)run->read_bytes / (double)run->bytes_per_s)
             return LEAT_OK;
-        nanosleep(&(struct timespec){.tv_nsec = CLIENT_MS}, NULL);
+        client_sleep(CLIENT_MS);
     }
 }
 

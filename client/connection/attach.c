@@ -12,8 +12,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "append/txn_private.h"
 #include "base/assert.h"
-#include "client_private.h"
 
 /* ---- the machine ---- */
 
@@ -234,6 +234,8 @@ static int client_make(const struct leat_options *options, struct leat_client **
     client->in_flight_max = in_flight;
     client->table_count = table_count_for(in_flight);
     client->deadline_next_ns = UINT64_MAX;
+    client->tasks = (struct client_tasks){
+        .end = &client->tasks.first, .remind_ns = UINT64_MAX, .socket_is_free = true};
     client->appends = calloc(client->table_count, sizeof(*client->appends));
     client->log_places = calloc(CLIENT_LOG_PLACES, sizeof(*client->log_places));
     client->log_places_mask = CLIENT_LOG_PLACES - 1;
@@ -278,10 +280,30 @@ int leat_attach(const struct leat_options *options, struct leat_client **ret_cli
     return LEAT_OK;
 }
 
+/* Members that are leaving their groups get the time that they would have waited for. */
+static void tasks_finish(struct leat_client *client)
+{
+    struct client_pace pace = {0};
+    leat_claim_abort(client);
+    while (client->tasks.children)
+        client->tasks.children->close(client->tasks.children);
+    while (!client_is_forked(client) && client_tasks_linger(client)) {
+        uint64_t now_ns = client_now_ns();
+        if (client->state != CLIENT_FAILED)
+            client_take_completions(client, now_ns);
+        client_drive(client, now_ns);
+        client_tasks_run(client, now_ns);
+        client_pause(&pace);
+    }
+    client_tasks_free(client);
+}
+
 void leat_detach(struct leat_client *client)
 {
     if (!client)
         return;
+    if (client->is_nonblocking)
+        tasks_finish(client);
     if (!client_is_forked(client))
         client_goodbye_and_wait(client);
     client_socket_close(client);
@@ -294,7 +316,7 @@ void leat_detach(struct leat_client *client)
         client_tail_close(client, &client->logs[i]);
         free(client->logs[i].places);
     }
-    client_txn_free(client);
+    client_txn_free(client->txn);
     free(client->logs);
     free(client->log_places);
     free(client->appends);

@@ -7,6 +7,8 @@
 
 #include "client_private.h"
 
+#define TASK_PAUSE_NS (CLIENT_MS / 2)
+
 uint64_t client_now_ns(void)
 {
     struct timespec now;
@@ -19,8 +21,28 @@ uint64_t client_deadline(uint64_t now_ns, uint64_t timeout_ns)
     return timeout_ns > UINT64_MAX - now_ns ? UINT64_MAX : now_ns + timeout_ns;
 }
 
+bool client_is_late(uint64_t deadline_ns)
+{
+    const struct client_task *task = client_task_current();
+    uint64_t now_ns = client_now_ns();
+    return now_ns >= deadline_ns || (task && now_ns >= task->deadline_ns);
+}
+
+void client_sleep(uint64_t sleep_ns)
+{
+    if (client_task_current())
+        client_task_wait(
+            (struct client_wait){.until_ns = client_now_ns() + sleep_ns, .descriptor = -1});
+    else
+        nanosleep(&(struct timespec){.tv_nsec = (long)sleep_ns}, NULL);
+}
+
 void client_pause(struct client_pace *pace)
 {
+    if (client_task_current()) {
+        client_sleep(TASK_PAUSE_NS);
+        return;
+    }
     if (++pace->looks < CLIENT_SPINS) {
         __builtin_ia32_pause();
         return;

@@ -118,16 +118,6 @@ static int log_add(struct leat_client *client, uint32_t log_id, uint32_t *ret_pl
     return LEAT_OK;
 }
 
-/* The node does not have it: who asks for any number leaves nothing behind. */
-static void log_take_back(struct leat_client *client)
-{
-    uint32_t at = client->logs[client->log_count - 1].log_id;
-    while (client->log_places[at & client->log_places_mask] != client->log_count)
-        at++;
-    client->log_places[at & client->log_places_mask] = 0; /* nothing was placed behind it since */
-    free(client->logs[--client->log_count].places);
-}
-
 void client_logs_begin(struct leat_client *client)
 {
     for (uint32_t i = 0; i < client->log_count; i++) {
@@ -148,51 +138,62 @@ void client_log_unmap(struct client_log *log)
     log->header = NULL;
 }
 
-static int log_read_limits(struct leat_client *client, uint32_t place, uint32_t purpose)
+/* A log that the node does not have leaves nothing behind. `key` is that of an attempt. */
+static int log_read_limits(struct leat_client *client, uint64_t key)
 {
     const struct leat_arena_header *header;
     size_t bytes;
     unsigned verbs;
-    struct client_log *log = &client->logs[place];
-    int rc =
-        map_arena(client, log->log_id, purpose, LEAT_ARENA_HEADER_BYTES, &header, &bytes, &verbs);
+    uint32_t log_id = (uint32_t)key, place;
+    bool to_append = key - log_id == CLIENT_ATTEMPT_APPEND;
+    int rc = map_arena(client, log_id, to_append ? LEAT_CONTROL_TO_APPEND : 0,
+                       LEAT_ARENA_HEADER_BYTES, &header, &bytes, &verbs);
     if (rc != LEAT_OK)
         return rc;
+    if (!client_log_find(client, log_id) && (rc = log_add(client, log_id, &place)) != LEAT_OK) {
+        munmap((void *)header, bytes);
+        return rc;
+    }
+    struct client_log *log = client_log_find(client, log_id);
     log->verbs = verbs;
     log->entry_bytes_max = header->entry_bytes_max;
     log->accepts_replicated = header->flags & LEAT_ARENA_ACCEPTS_REPLICATED;
     log->attach_count = client->attach_count;
     client_log_unmap(log);
     log->header = header;
-    return LEAT_OK;
+    return to_append && !(verbs & LEAT_ACCESS_APPEND) ? LEAT_EACCESS : LEAT_OK;
+}
+
+static int log_attempt(void *argument)
+{
+    const struct client_task *task = argument;
+    return log_read_limits(task->client, task->key);
+}
+
+__attribute__((noinline)) static int log_ask(struct leat_client *client, uint64_t key)
+{
+    if (client->state != CLIENT_UP)
+        return LEAT_EAGAIN;
+    return client_may_wait(client) ? log_read_limits(client, key)
+                                   : client_task_attempt(client, key, log_attempt);
 }
 
 int client_log(struct leat_client *client, uint32_t log_id, uint32_t *ret_place)
 {
-    uint32_t place;
     if (client_is_forked(client))
         return LEAT_EFORK;
     if (client->state == CLIENT_FAILED)
         return client->error;
     if (log_id == 0)
         return LEAT_ENOLOG; /* the node's own */
-    int rc = LEAT_OK;
-    const struct client_log *used = client_log_find(client, log_id);
-    if (used)
-        place = (uint32_t)(used - client->logs);
-    else
-        rc = log_add(client, log_id, &place);
-    if (rc != LEAT_OK)
-        return rc;
-    struct client_log *log = &client->logs[place];
-    bool known = log->attach_count != 0;
-    if (!known || (client->state == CLIENT_UP && log->attach_count != client->attach_count))
-        rc = log_read_limits(client, place, 0);
-    if (rc != LEAT_OK && !used)
-        log_take_back(client);
-    if (rc != LEAT_OK)
-        return rc;
-    *ret_place = place;
+    const struct client_log *log = client_log_find(client, log_id);
+    if (!log || (client->state == CLIENT_UP && log->attach_count != client->attach_count)) {
+        int rc = log_ask(client, CLIENT_ATTEMPT_LOG + log_id);
+        if (rc != LEAT_OK)
+            return rc;
+        log = client_log_find(client, log_id);
+    }
+    *ret_place = (uint32_t)(log - client->logs);
     return LEAT_OK;
 }
 
@@ -201,7 +202,7 @@ int client_log_to_append(struct leat_client *client, uint32_t log_id, uint32_t *
     int rc = client_log(client, log_id, ret_place);
     if (rc != LEAT_OK || client->logs[*ret_place].verbs & LEAT_ACCESS_APPEND)
         return rc;
-    if (client->state == CLIENT_UP) /* it may have been allowed since */
-        rc = log_read_limits(client, *ret_place, LEAT_CONTROL_TO_APPEND);
-    return rc != LEAT_OK || client->logs[*ret_place].verbs & LEAT_ACCESS_APPEND ? rc : LEAT_EACCESS;
+    /* it may have been allowed since */
+    return client->state == CLIENT_UP ? log_ask(client, CLIENT_ATTEMPT_APPEND + log_id)
+                                      : LEAT_EACCESS;
 }

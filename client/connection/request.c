@@ -3,6 +3,7 @@
  * One request and its reply on the node's control socket (base/control.h).
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,7 +22,7 @@ const char *client_socket_path(const char *path)
     return path && path[0] ? path : LEAT_DEFAULT_SOCKET;
 }
 
-int client_connect(const char *path)
+CLIENT_READS_ERRNO int client_connect(const char *path)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     size_t length = strlen(path);
@@ -40,7 +41,7 @@ int client_connect(const char *path)
     return error == EAGAIN ? LEAT_EAGAIN : LEAT_ENONODE;
 }
 
-static int send_packet(int descriptor, const void *packet, size_t bytes)
+CLIENT_READS_ERRNO static int send_packet(int descriptor, const void *packet, size_t bytes)
 {
     ssize_t sent = send(descriptor, packet, bytes, MSG_DONTWAIT | MSG_NOSIGNAL);
     if (sent == (ssize_t)bytes)
@@ -82,7 +83,8 @@ static bool reply_is_whole(const struct leat_control_reply *head, size_t bytes, 
            head->descriptor_count == descriptor_count;
 }
 
-int client_receive(int descriptor, unsigned kind, struct client_reply *ret_reply, char *text)
+CLIENT_READS_ERRNO int client_receive(int descriptor, unsigned kind, struct client_reply *ret_reply,
+                                      char *text)
 {
     struct client_reply reply = {.descriptors = {-1, -1}, .text = text};
     char ignored[256]; /* an explanation that is not wanted; what is longer is cut off */
@@ -125,17 +127,21 @@ static int reply_await(int descriptor, unsigned kind, struct client_reply *ret_r
         if (rc != LEAT_EAGAIN)
             return rc;
         uint64_t now_ns = client_now_ns();
-        if (now_ns >= deadline_ns)
+        if (now_ns >= deadline_ns || client_is_late(UINT64_MAX))
             return LEAT_EDEADLINE;
         struct pollfd wait = {.fd = descriptor, .events = POLLIN};
-        (void)poll(&wait, 1, (int)((deadline_ns - now_ns) / CLIENT_MS) + 1);
+        if (client_task_current())
+            client_task_wait(
+                (struct client_wait){.until_ns = deadline_ns, .descriptor = descriptor});
+        else
+            (void)poll(&wait, 1, (int)((deadline_ns - now_ns) / CLIENT_MS) + 1);
     }
 }
 
 int client_exchange(int descriptor, const struct leat_control_request *request,
                     struct client_reply *ret_reply, char *text, uint64_t timeout_ns)
 {
-    int rc = client_send(descriptor, request);
+    int rc = client_is_late(UINT64_MAX) ? LEAT_EDEADLINE : client_send(descriptor, request);
     return rc != LEAT_OK ? rc : reply_await(descriptor, request->kind, ret_reply, text, timeout_ns);
 }
 
@@ -149,6 +155,79 @@ struct leat_control_request client_request(enum leat_control_kind kind, uint32_t
     };
 }
 
+void client_reply_close(struct client_reply *reply)
+{
+    for (unsigned i = 0; i < 2; i++) {
+        if (reply->descriptors[i] >= 0)
+            close(reply->descriptors[i]);
+    }
+}
+
+/* A stopped task leaves its reply to the next one, which discards it. */
+static int task_exchange(struct leat_client *client, int socket,
+                         const struct leat_control_request *request, struct client_reply *ret_reply)
+{
+    struct client_tasks *tasks = &client->tasks;
+    if (tasks->owed_kind != 0 && tasks->owed_attach_count == client->attach_count) {
+        int rc = reply_await(socket, tasks->owed_kind, ret_reply, NULL, CLIENT_REQUEST_NS);
+        if (rc != LEAT_OK)
+            return rc;
+        client_reply_close(ret_reply);
+    }
+    tasks->owed_kind = 0;
+    int rc = client_send(socket, request);
+    if (rc != LEAT_OK)
+        return rc;
+    tasks->owed_kind = request->kind;
+    tasks->owed_attach_count = client->attach_count;
+    rc = reply_await(socket, request->kind, ret_reply, NULL, CLIENT_REQUEST_NS);
+    if (rc == LEAT_OK)
+        tasks->owed_kind = 0;
+    return rc;
+}
+
+/* The client may hang up and attach again meanwhile, so the task waits on a copy of the socket. */
+static int task_ask(struct leat_client *client, const struct leat_control_request *request,
+                    struct client_reply *ret_reply)
+{
+    struct client_tasks *tasks = &client->tasks;
+    tasks->is_wanted = !tasks->running;
+    while (tasks->running && !tasks->socket_is_free && !client_is_late(UINT64_MAX))
+        client_task_wait((struct client_wait){
+            .until_ns = UINT64_MAX, .descriptor = -1, .condition = &tasks->socket_is_free});
+    if (!tasks->running || client->state != CLIENT_UP || client_is_late(UINT64_MAX))
+        return LEAT_EAGAIN;
+    uint64_t attach_count = client->attach_count;
+    int socket = fcntl(client->socket, F_DUPFD_CLOEXEC, 0);
+    if (socket < 0)
+        return LEAT_ESYSTEM;
+    tasks->socket_is_free = false;
+    int rc = task_exchange(client, socket, request, ret_reply);
+    tasks->socket_is_free = true;
+    close(socket);
+    bool is_same = client->state == CLIENT_UP && client->attach_count == attach_count;
+    if (rc == LEAT_OK && is_same)
+        return LEAT_OK;
+    if (rc == LEAT_OK) {
+        client_reply_close(ret_reply);
+    } else if (is_same && !(rc == LEAT_EDEADLINE && client_is_late(UINT64_MAX))) {
+        client_hang_up(client, LEAT_ECLOSED, client_now_ns());
+        client_remind(client, 0);
+    }
+    return LEAT_EAGAIN;
+}
+
+static int blocking_ask(struct leat_client *client, const struct leat_control_request *request,
+                        struct client_reply *ret_reply)
+{
+    uint64_t timeout_ns = request->kind == LEAT_CONTROL_TAIL ? CLIENT_TAIL_NS : CLIENT_REQUEST_NS;
+    if (client_exchange(client->socket, request, ret_reply, NULL, timeout_ns) == LEAT_OK)
+        return LEAT_OK;
+    /* An answer that comes later would be taken for another's. */
+    client_hang_up(client, LEAT_ECLOSED, client_now_ns());
+    return LEAT_EAGAIN;
+}
+
 int client_ask(struct leat_client *client, const struct leat_control_request *request,
                struct client_reply *ret_reply)
 {
@@ -159,17 +238,11 @@ int client_ask(struct leat_client *client, const struct leat_control_request *re
         return client->error;
     if (client->state != CLIENT_UP)
         return LEAT_EAGAIN;
-    uint64_t timeout_ns = request->kind == LEAT_CONTROL_TAIL ? CLIENT_TAIL_NS : CLIENT_REQUEST_NS;
-    int rc = client_exchange(client->socket, request, &reply, NULL, timeout_ns);
-    if (rc != LEAT_OK) { /* an answer that comes later would be taken for another's */
-        client_hang_up(client, LEAT_ECLOSED, client_now_ns());
-        return LEAT_EAGAIN;
-    }
+    int rc = (client->is_nonblocking ? task_ask : blocking_ask)(client, request, &reply);
+    if (rc != LEAT_OK)
+        return rc;
     if (reply.head.error != LEAT_OK) {
-        for (unsigned i = 0; i < 2; i++) {
-            if (reply.descriptors[i] >= 0)
-                close(reply.descriptors[i]);
-        }
+        client_reply_close(&reply);
         return reply.head.error;
     }
     *ret_reply = reply;

@@ -9,8 +9,9 @@
 
 #include "client_private.h"
 
-#define SLEEP_MAX_NS (100 * CLIENT_MS)
-#define SLEEP_MANY   8u /* durable appends in flight; their results come a disk write apart */
+#define SLEEP_MAX_NS  (100 * CLIENT_MS)
+#define SLEEP_TASK_NS (5 * CLIENT_MS) /* the descriptor follows only logs that are read */
+#define SLEEP_MANY    8u /* durable appends in flight; their results come a disk write apart */
 
 /* ---- the client wakes the worker (WK2) ---- */
 
@@ -91,6 +92,13 @@ static bool sleep_spin(struct leat_client *client, struct client_pace *pace)
 void client_await(struct leat_client *client, struct client_pace *pace, uint64_t follows,
                   uint64_t until_ns)
 {
+    if (client_task_current()) {
+        uint64_t look_ns = client_now_ns() + SLEEP_TASK_NS;
+        client_task_wait((struct client_wait){.until_ns = until_ns < look_ns ? until_ns : look_ns,
+                                              .descriptor = -1,
+                                              .on_poll = true});
+        return;
+    }
     if (client->state != CLIENT_UP || client->identity != CLIENT_ID_GOOD ||
         !client->rings.doorbells.are_open) {
         pace->ticket = 0;

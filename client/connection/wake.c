@@ -70,6 +70,11 @@ static void wake_ask(struct leat_client *client)
     (void)wake_add(client, client->socket, EPOLLRDHUP);
 }
 
+static bool log_is_followed(const struct client_log *log)
+{
+    return log->watched || log->readers > 0;
+}
+
 static void wake_ask_for_logs(struct leat_client *client)
 {
     client->wake_follows = 0;
@@ -77,7 +82,7 @@ static void wake_ask_for_logs(struct leat_client *client)
         struct client_log *log = &client->logs[i];
         struct client_reply reply;
         struct leat_control_request request = client_request(LEAT_CONTROL_EVENTS, log->log_id);
-        if (!log->watched && log->readers == 0)
+        if (!log_is_followed(log))
             continue;
         client->wake_follows |= leat_ring_log_bit(log->log_id);
         if (client->rings.doorbells.are_open || log->wake_attach_count == client->attach_count)
@@ -85,6 +90,31 @@ static void wake_ask_for_logs(struct leat_client *client)
         log->wake_attach_count = client->attach_count;
         (void)client_ask(client, &request, &reply);
     }
+}
+
+static void wake_ask_all(struct leat_client *client)
+{
+    if (client->wake_attach_count != client->attach_count)
+        wake_ask(client);
+    wake_ask_for_logs(client);
+}
+
+static bool wake_needs_requests(const struct leat_client *client)
+{
+    bool needs = client->wake_attach_count != client->attach_count;
+    for (uint32_t i = 0; i < client->log_count; i++) {
+        const struct client_log *log = &client->logs[i];
+        needs |= log_is_followed(log) && log->wake_attach_count != client->attach_count;
+    }
+    return needs && !client->rings.doorbells.are_open;
+}
+
+static int wake_attempt(void *task)
+{
+    struct leat_client *client = ((struct client_task *)task)->client;
+    wake_ask_all(client);
+    client_remind(client, client_now_ns() + CLIENT_MS); /* to be armed with what it has got */
+    return LEAT_OK;
 }
 
 static bool reader_has_news(const struct leat_reader *reader)
@@ -139,7 +169,12 @@ static bool wake_has_results(const struct leat_client *client)
 /* When something is due that the node does not know of. */
 static void wake_set_timer(struct leat_client *client, uint64_t now_ns)
 {
-    uint64_t due_ns = client_next_deadline(client, wake_unread_due_ns(client, now_ns));
+    if (client->tasks.remind_ns <= now_ns)
+        client->tasks.remind_ns = UINT64_MAX;
+    /* A non-blocking client's readers look after it is armed, so they leave nothing unread. */
+    uint64_t due_ns =
+        client_next_deadline(client, client->is_nonblocking ? client->tasks.remind_ns
+                                                            : wake_unread_due_ns(client, now_ns));
     if (client->ready_first != 0 || wake_has_results(client))
         due_ns = now_ns; /* leat_append and leat_flush left results to be taken */
     if (client->state == CLIENT_DOWN && client->retry_ns < due_ns)
@@ -182,11 +217,10 @@ void client_arm(struct leat_client *client, uint64_t now_ns)
 {
     if (client->wake < 0)
         return;
-    if (client->state == CLIENT_UP) {
-        if (client->wake_attach_count != client->attach_count)
-            wake_ask(client);
-        wake_ask_for_logs(client);
-    }
+    if (client->state == CLIENT_UP && client->is_nonblocking && wake_needs_requests(client))
+        (void)client_task_attempt(client, CLIENT_ATTEMPT_WAKE, wake_attempt);
+    else if (client->state == CLIENT_UP)
+        wake_ask_all(client);
     if (client->state != CLIENT_UP)
         wake_forget_node(client); /* the descriptor of a node that went may stay readable */
     else if (client->wake_event >= 0)
@@ -211,4 +245,19 @@ int leat_poll_fd(struct leat_client *client)
     client->wake_attach_count = 0;
     client_arm(client, client_now_ns());
     return client->wake;
+}
+
+int leat_nonblocking(struct leat_client *client)
+{
+    bool was_nonblocking = client->is_nonblocking;
+    client->is_nonblocking = true;
+    int descriptor = leat_poll_fd(client);
+    client->is_nonblocking = was_nonblocking || descriptor >= 0;
+    return descriptor;
+}
+
+void leat_wake(struct leat_client *client)
+{
+    if (!client_is_forked(client) && client->wake >= 0)
+        client_remind(client, 0);
 }

@@ -9,7 +9,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "append/txn_private.h"
 #include "base/rng.h"
@@ -28,6 +27,7 @@
 struct leat_group {
     struct leat_topic *topic;
     struct leat_topic_reader *reader;
+    struct client_task *step; /* of a non-blocking client: group_step() */
     struct leat_rng rng;
     struct group_member own;
     bool was_member;   /* under this id */
@@ -143,8 +143,8 @@ static bool backs_off(struct leat_group *group, unsigned races, uint64_t deadlin
 {
     uint64_t pause_ns = leat_rng_below(&group->rng, BACKOFF_NS << (races < 6 ? races : 6));
     if (races > 0)
-        nanosleep(&(struct timespec){.tv_nsec = (long)pause_ns}, NULL);
-    return client_now_ns() < deadline_ns;
+        client_sleep(pause_ns);
+    return !client_is_late(deadline_ns);
 }
 
 /* The local clock only says when to look. The time of the record that it then writes decides. */
@@ -273,6 +273,8 @@ int leat_group_join(struct leat_topic *topic, const char *name,
                     const struct leat_group_options *options, uint64_t timeout_ns,
                     struct leat_group **ret_group, char *explanation, size_t explanation_bytes)
 {
+    if (!client_may_wait(topic->client))
+        return LEAT_EBLOCKS;
     static const struct leat_group_options defaults = {.size = sizeof(defaults),
                                                        .from = LEAT_FROM_START};
     const struct topic_why why = {explanation, explanation_bytes};
@@ -294,10 +296,9 @@ int leat_group_join(struct leat_topic *topic, const char *name,
     return rc;
 }
 
-void leat_group_leave(struct leat_group *group)
+static int group_leave(void *argument)
 {
-    if (!group)
-        return;
+    struct leat_group *group = argument;
     uint64_t deadline_ns = client_now_ns() + WRITE_NS;
     for (unsigned races = 0; group_log_follow(&group->log, deadline_ns) == LEAT_OK;) {
         unsigned member = group_find(&group->log.state, group->own.id);
@@ -310,6 +311,29 @@ void leat_group_leave(struct leat_group *group)
             break;
     }
     group_free(group);
+    return LEAT_OK;
+}
+
+/* A non-blocking client's member leaves in a task, which may outlive the topic. */
+void leat_group_leave(struct leat_group *group)
+{
+    if (!group)
+        return;
+    struct leat_client *client = group->topic->client;
+    const struct client_task task = {.client = client,
+                                     .run = group_leave,
+                                     .argument = group,
+                                     .deadline_ns = client_now_ns() + WRITE_NS,
+                                     .is_detached = true};
+    client_task_drop(&group->step);
+    if (!client->is_nonblocking || client_is_forked(client)) {
+        (void)group_leave(group);
+        return;
+    }
+    leat_topic_reader_close(group->reader);
+    group->reader = NULL;
+    if (client_task_start(&task, NULL) != LEAT_OK)
+        group_free(group);
 }
 
 /* ---- reading ---- */
@@ -340,14 +364,47 @@ static int group_step(struct leat_group *group, uint64_t now_ns)
     return is_passing ? LEAT_ENOLEADER : rc;
 }
 
+static int step_run(void *group)
+{
+    return group_step(group, client_now_ns());
+}
+
+/* Nothing else wakes an idle member for its renewals. */
+static int step_try(struct leat_group *group, uint64_t now_ns)
+{
+    struct leat_client *client = group->topic->client;
+    if (client_is_forked(client))
+        return LEAT_EFORK;
+    client_remind(client, now_ns + IDLE_NS);
+    return client_task_try(client, &group->step, step_run, group);
+}
+
+/* Before a commit. Any error but a revocation comes again. */
+static int step_finish(struct leat_group *group)
+{
+    while (group->step && !group->step->has_ended && !client_is_late(UINT64_MAX))
+        client_task_wait((struct client_wait){
+            .until_ns = UINT64_MAX, .descriptor = -1, .condition = &group->step->has_ended});
+    int rc = group->step ? client_task_take(&group->step) : LEAT_OK;
+    if (rc == LEAT_EPENDING)
+        leat_group_rewind(group);
+    return rc == LEAT_EPENDING ? LEAT_EAGAIN : rc == LEAT_EREVOKED ? rc : LEAT_OK;
+}
+
 int leat_group_next(struct leat_group *group, struct leat_record *ret_record, uint32_t *partition)
 {
     uint32_t at = 0;
     uint64_t now_ns = client_now_ns();
-    int rc = now_ns < group->look_ns ? leat_topic_reader_next(group->reader, ret_record, &at)
-                                     : LEAT_EAGAIN;
+    int rc = now_ns < group->look_ns && !group->step && !group->needs_rewind
+                 ? leat_topic_reader_next(group->reader, ret_record, &at)
+                 : LEAT_EAGAIN;
     if (rc == LEAT_EAGAIN) {
-        rc = group_step(group, now_ns);
+        bool was_pending = group->step != NULL; /* it may have missed a rewind, or be too old */
+        rc = client_may_wait(group->topic->client) && !group->step ? group_step(group, now_ns)
+                                                                   : step_try(group, now_ns);
+        if (rc == LEAT_OK && was_pending &&
+            (group->needs_rewind || now_ns >= group->look_ns + IDLE_NS))
+            rc = step_try(group, now_ns);
         if (rc != LEAT_OK)
             return rc;
         rc = leat_topic_reader_next(group->reader, ret_record, &at);
@@ -362,15 +419,17 @@ int leat_group_next(struct leat_group *group, struct leat_record *ret_record, ui
 int leat_group_wait(struct leat_group *group, uint64_t timeout_ns, struct leat_record *ret_record,
                     uint32_t *partition)
 {
+    if (!client_may_wait(group->topic->client))
+        return LEAT_EBLOCKS;
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
     struct client_pace pace = {0};
     for (;;) {
         int rc = leat_group_next(group, ret_record, partition);
         uint64_t now_ns = client_now_ns();
         if (rc != LEAT_EAGAIN && rc != LEAT_ENONODE && rc != LEAT_EVERIFYING &&
-            rc != LEAT_ENOLEADER)
+            rc != LEAT_ENOLEADER && rc != LEAT_EPENDING)
             return rc;
-        if (now_ns >= deadline_ns)
+        if (now_ns >= deadline_ns || client_is_late(UINT64_MAX))
             return rc == LEAT_EAGAIN ? LEAT_EDEADLINE : rc;
         if (rc == LEAT_ENOLEADER)
             (void)topic_pause(deadline_ns);
@@ -460,7 +519,12 @@ static bool lanes_have_moved(struct leat_group *group)
 
 int leat_group_commit(struct leat_group *group, uint64_t timeout_ns)
 {
+    if (!client_may_wait(group->topic->client))
+        return LEAT_EBLOCKS;
     struct leat_result result;
+    int rc = step_finish(group);
+    if (rc != LEAT_OK)
+        return rc;
     if (group->needs_rewind || !lanes_have_moved(group))
         return group->needs_rewind ? LEAT_EINVAL : LEAT_OK;
     return group_commit(group, false, client_deadline(client_now_ns(), timeout_ns), &result);
@@ -468,9 +532,13 @@ int leat_group_commit(struct leat_group *group, uint64_t timeout_ns)
 
 int leat_group_commit_txn(struct leat_group *group, uint64_t timeout_ns, struct leat_result *result)
 {
+    if (!client_may_wait(group->topic->client))
+        return result->error = LEAT_EBLOCKS;
     struct leat_client *client = group->topic->client;
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
-    int rc = group->needs_rewind || !client->txn || client->txn->state != TXN_OPEN
+    int rc = step_finish(group);
+    if (rc == LEAT_OK)
+        rc = group->needs_rewind || !client->txn || client->txn->state != TXN_OPEN
                  ? LEAT_EINVAL
                  : topic_outputs_settle(&group->outputs, client, deadline_ns);
     if (rc == LEAT_OK) {

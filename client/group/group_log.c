@@ -107,8 +107,8 @@ int group_log_open(struct group_log *log, struct leat_topic *topic, const char *
 {
     int rc;
     log->client = topic->client;
-    if (client_is_forked(topic->client))
-        return LEAT_EFORK;
+    if (client_check_wait(topic->client) != LEAT_OK)
+        return client_check_wait(topic->client);
     if (topic->is_log)
         return topic_explain(why, LEAT_EINVAL, "only a topic can have groups");
     if (!leat_title_is_legal(name))

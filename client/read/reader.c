@@ -7,7 +7,6 @@
  */
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/assert.h"
 #include "read/reader_private.h"
@@ -135,12 +134,6 @@ int reader_step(struct leat_reader *reader, struct leat_frame *ret_frame)
 
 /* ---- what moves a reader ---- */
 
-/* Nothing is wrong with the log: a later call goes on. */
-static bool is_for_later(int rc)
-{
-    return rc == LEAT_EAGAIN || rc == LEAT_EVERIFYING || rc == LEAT_ENONODE;
-}
-
 /* Since it was looked at, when this call began. */
 static bool was_cut_meanwhile(const struct leat_reader *reader)
 {
@@ -263,6 +256,8 @@ static int look_for_cut(struct leat_reader *reader)
 /* The node may have gone: a reader that waits sees to it that its client attaches again. */
 static void look_after_node(struct leat_reader *reader)
 {
+    if (reader->client->is_nonblocking)
+        return; /* leat_poll does */
     client_drive(reader->client, client_now_ns());
     client_arm(reader->client, client_now_ns());
 }
@@ -275,7 +270,7 @@ static int move_to_oldest(struct leat_reader *reader)
     reader->placed = false;
     reader->from = LEAT_FROM_START;
     int rc = reader_locate(reader);
-    if (is_for_later(rc) && stood.position < client_load(&reader->arena->base_pos.value) &&
+    if (reader_is_for_later(rc) && stood.position < client_load(&reader->arena->base_pos.value) &&
         !client_arena_is_deleted(reader->arena)) { /* the next call comes here again */
         reader->placed = true;
         reader->chain = stood;
@@ -320,11 +315,6 @@ static int told(struct leat_reader *reader, int rc)
 
 /* ---- the interface ---- */
 
-static bool is_damage(int rc)
-{
-    return rc == LEAT_ECORRUPT || rc == LEAT_EIO;
-}
-
 /* The end of a copy that is still being made lies in the log's history. */
 static int await_copy(struct leat_reader *reader)
 {
@@ -332,6 +322,44 @@ static int await_copy(struct leat_reader *reader)
         return LEAT_OK;
     int rc = leat_tail(reader->client, reader->log_id, LEAT_ACK_DURABLE, NULL, NULL);
     return rc == LEAT_EDEADLINE || rc == LEAT_ENOLEADER ? LEAT_EAGAIN : rc;
+}
+
+static int reader_place(struct leat_reader *reader)
+{
+    int rc = reader_map(reader);
+    if (rc == LEAT_OK && reader->from == LEAT_FROM_END && (rc = await_copy(reader)) != LEAT_OK)
+        return rc;
+    if (rc == LEAT_OK)
+        rc = reader_locate(reader);
+    for (unsigned i = 0; i < 100 && rc == LEAT_EAGAIN && reader->arena; i++) {
+        if (reader_commit(reader) == 0)
+            break;
+        client_sleep(CLIENT_MS); /* a restarting node says what is committed later */
+        rc = reader_locate(reader);
+    }
+    /* damage is the next call's, which has it repaired */
+    bool later =
+        reader_is_for_later(rc) || (reader_is_damage(rc) && reader->file_pos != READER_NO_SEGMENT);
+    return later && reader->arena ? LEAT_OK : rc;
+}
+
+/* Where it may not wait, its first leat_reader_next maps and places it. The end moves meanwhile. */
+static int reader_begin(struct leat_reader *reader)
+{
+    uint32_t place;
+    struct leat_client *client = reader->client;
+    int rc = client_may_wait(client)         ? reader_place(reader)
+             : reader->from == LEAT_FROM_END ? LEAT_EBLOCKS
+                                             : LEAT_OK;
+    if (rc != LEAT_OK)
+        return rc;
+    rc = client_log(client, reader->log_id, &place);
+    reader->is_counted = rc == LEAT_OK;
+    if (rc != LEAT_OK)
+        return client->is_nonblocking ? rc : LEAT_OK;
+    if (client->logs[place].readers++ == 0 && client->is_nonblocking)
+        client_remind(client, 0); /* to be armed for this log */
+    return LEAT_OK;
 }
 
 int leat_reader_open(struct leat_client *client, uint32_t log, enum leat_from from, uint64_t value,
@@ -354,29 +382,10 @@ int leat_reader_open(struct leat_client *client, uint32_t log, enum leat_from fr
     reader->time_from_ns = from == LEAT_FROM_TIME ? value : 0;
     reader->segment = -1;
     reader->segment_base = reader->file_pos = READER_NO_SEGMENT;
-    int rc = reader_map(reader);
-    if (rc == LEAT_OK && from == LEAT_FROM_END && (rc = await_copy(reader)) != LEAT_OK) {
+    int rc = reader_begin(reader);
+    if (rc != LEAT_OK) {
         leat_reader_close(reader);
         return rc;
-    }
-    if (rc == LEAT_OK)
-        rc = reader_locate(reader);
-    for (unsigned i = 0; i < 100 && rc == LEAT_EAGAIN && reader->arena; i++) {
-        if (reader_commit(reader) == 0)
-            break;
-        usleep(1000); /* a restarting node says what is committed later */
-        rc = reader_locate(reader);
-    }
-    /* damage is the next call's, which has it repaired */
-    bool later = is_for_later(rc) || (is_damage(rc) && reader->file_pos != READER_NO_SEGMENT);
-    if (rc != LEAT_OK && !(later && reader->arena)) {
-        leat_reader_close(reader);
-        return rc;
-    }
-    uint32_t place;
-    if (client_log(client, log, &place) == LEAT_OK) {
-        client->logs[place].readers++;
-        reader->is_counted = true;
     }
     reader->next_open = client->readers;
     client->readers = reader;
@@ -388,6 +397,7 @@ void leat_reader_close(struct leat_reader *reader)
 {
     if (!reader)
         return;
+    client_task_drop(&reader->task);
     for (uint32_t i = 0; i < reader->client->log_count && reader->is_counted; i++)
         reader->client->logs[i].readers -= reader->client->logs[i].log_id == reader->log_id;
     struct leat_reader **link = &reader->client->readers;
@@ -459,6 +469,11 @@ static bool give_record(struct leat_reader *reader, struct leat_record *ret_reco
     return false;
 }
 
+bool reader_give(struct leat_reader *reader, struct leat_record *ret_record)
+{
+    return give_record(reader, ret_record);
+}
+
 static int reader_next(struct leat_reader *reader, struct leat_record *ret_record)
 {
     struct leat_frame frame;
@@ -467,7 +482,7 @@ static int reader_next(struct leat_reader *reader, struct leat_record *ret_recor
     int rc = reader_ready(reader);
     bool deleted = reader->arena && client_arena_is_deleted(reader->arena); /* before the commit */
     while (rc == LEAT_OK) {
-        if (give_record(reader, ret_record))
+        if (ret_record ? give_record(reader, ret_record) : reader_is_within_frame(reader))
             return LEAT_OK;
         struct leat_chain begin = reader->chain;
         rc = reader_step(reader, &frame);
@@ -492,6 +507,8 @@ static int reader_next(struct leat_reader *reader, struct leat_record *ret_recor
         reader->next = (struct leat_record){
             .offset = frame.offset, .position = begin.position, .time_ns = frame.time_ns};
         reader->begin = begin;
+        if (!ret_record && reader->value < frame.offset)
+            reader->value = frame.offset; /* for leat_reader_offset */
         reader->is_keyed = frame.type_flags & LEAT_FRAME_FLAG_KEYED;
     }
     if (rc == LEAT_EAGAIN && deleted)
@@ -517,40 +534,13 @@ static uint64_t next_offset(const struct leat_reader *reader)
                : reader->value;
 }
 
-/* Damage on the node's disk is mostly repaired from its peers within a moment, once it is known. */
-int leat_reader_next(struct leat_reader *reader, struct leat_record *ret_record)
+int reader_advance(struct leat_reader *reader, struct leat_record *ret_record)
 {
-    struct client_pace pace = {0};
     int rc = reader_next(reader, ret_record);
     while (rc == LEAT_ETRIMMED && reader->known.end_offset != 0 &&
            next_offset(reader) <= reader->known.end_offset)
         rc = reader_next(reader, ret_record); /* it would have passed over those records */
-    if (!is_damage(rc))
-        return rc;
-    uint64_t deadline_ns = client_now_ns() + READER_PATIENCE_NS;
-    while (is_damage(rc) && client_now_ns() < deadline_ns && reader_tell_damage(reader)) {
-        client_pause(&pace);
-        rc = reader_next(reader, ret_record);
-    }
     return rc;
-}
-
-int leat_reader_wait(struct leat_reader *reader, uint64_t timeout_ns,
-                     struct leat_record *ret_record)
-{
-    uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
-    struct client_pace pace = {0};
-    for (;;) {
-        int rc = leat_reader_next(reader, ret_record);
-        if (!is_for_later(rc))
-            return rc;
-        if (client_now_ns() >= deadline_ns)
-            return rc == LEAT_EAGAIN ? LEAT_EDEADLINE : rc;
-        if (reader->is_at_end)
-            client_await(reader->client, &pace, leat_ring_log_bit(reader->log_id), deadline_ns);
-        else
-            client_pause(&pace);
-    }
 }
 
 uint64_t leat_reader_offset(const struct leat_reader *reader)

@@ -131,7 +131,7 @@ static int segment_ask(struct leat_reader *reader, const struct leat_control_req
     uint64_t deadline_ns = client_now_ns() + READER_PATIENCE_NS; /* mostly it is done */
     int rc;
     while ((rc = client_ask(reader->client, request, ret_reply)) == LEAT_EVERIFYING &&
-           client_now_ns() < deadline_ns)
+           !client_is_late(deadline_ns))
         client_pause(&pace);
     return rc == LEAT_EAGAIN ? LEAT_ENONODE : rc;
 }
@@ -160,8 +160,8 @@ static int segment_open(struct leat_reader *reader, uint64_t position)
     return LEAT_OK;
 }
 
-static int segment_read(const struct leat_reader *reader, uint64_t position, uint64_t length,
-                        uint8_t *to)
+CLIENT_READS_ERRNO static int segment_read(const struct leat_reader *reader, uint64_t position,
+                                           uint64_t length, uint8_t *to)
 {
     while (length > 0) {
         ssize_t bytes =

@@ -70,7 +70,8 @@ struct leat_reader {
     /* A consumer's: records below this offset are passed over, until one is later than this time.
      */
     struct reader_given known;
-    int pending; /* an error to be told by the next call */
+    struct client_task *task; /* of a non-blocking client: it reads up to the next record */
+    int pending;              /* an error to be told by the next call */
 
     int segment; /* descriptor; -1 */
     uint64_t segment_base;
@@ -121,6 +122,11 @@ int reader_copy(struct leat_reader *reader, uint64_t position, uint64_t length, 
 /* The arena holds it, and what lies behind it. */
 bool reader_in_arena(const struct leat_reader *reader, uint64_t position);
 
+/* ---- reader_wait.c ---- */
+
+/* Returns `run`'s result, or LEAT_EPENDING while it runs as the reader's task. */
+int reader_in_task(struct leat_reader *reader, int (*run)(void *reader));
+
 /* ---- reader_memory.c ---- */
 
 /* Copies from the arena, where the node may be writing: what was copied is looked at afterwards. */
@@ -133,6 +139,22 @@ void reader_memory(void *to, const uint8_t *from, uint64_t length);
 int reader_locate(struct leat_reader *reader);
 
 /* ---- reader.c ---- */
+
+/* leat_reader_next without its waits for a repair. With NULL it stops before the record. */
+int reader_advance(struct leat_reader *reader, struct leat_record *ret_record);
+/* The next record of the frame that the last call gave one of. False: there is none. */
+bool reader_give(struct leat_reader *reader, struct leat_record *ret_record);
+
+/* Nothing is wrong with the log: a later call goes on. */
+static inline bool reader_is_for_later(int rc)
+{
+    return rc == LEAT_EAGAIN || rc == LEAT_EVERIFYING || rc == LEAT_ENONODE || rc == LEAT_EPENDING;
+}
+
+static inline bool reader_is_damage(int rc)
+{
+    return rc == LEAT_ECORRUPT || rc == LEAT_EIO;
+}
 
 /* leat_frame_check() of the frame in `buffer`. It also passes an unknown frame that holds no
  * records, and then returns READER_UNKNOWN. */

@@ -55,6 +55,8 @@ int leat_tail_start(struct leat_client *client, uint32_t log_id, enum leat_ack l
         return rc;
     }
     log->tail.deadline_ns = client_now_ns() + CLIENT_TAIL_NS;
+    if (client->is_nonblocking)
+        client_remind(client, log->tail.deadline_ns);
     return LEAT_OK;
 }
 

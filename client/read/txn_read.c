@@ -36,12 +36,24 @@ static int decide_copy(struct leat_reader *reader, uint64_t position, struct dec
                : LEAT_ECORRUPT;
 }
 
+/* Leaves the segment of the DECIDE frame open for the next leat_reader_txn. */
+static int decide_fetch(void *argument)
+{
+    struct leat_reader *reader = argument;
+    struct leat_frame record;
+    memcpy(&record, reader->buffer, sizeof(record));
+    (void)reader_copy(reader, record.sequence, sizeof(record), &record);
+    return LEAT_OK;
+}
+
 int leat_reader_txn(struct leat_reader *reader, struct leat_txn_info *ret_info)
 {
     struct leat_frame record;
     struct decide_frame found;
     if (client_is_forked(reader->client))
         return LEAT_EFORK;
+    if (reader->task && !reader->task->has_ended)
+        return LEAT_EPENDING;
     if (reader->is_in_image)
         return reader->stored.bytes ? 0 : LEAT_EINVAL;
     if (!reader->arena || reader->records.count == 0)
@@ -54,7 +66,11 @@ int leat_reader_txn(struct leat_reader *reader, struct leat_txn_info *ret_info)
     if (record.sequence >= reader->begin.position ||
         leat_segment_room(&reader->shape, record.sequence) < sizeof(record))
         return LEAT_ECORRUPT;
+    client_task_drop(&reader->task);
+    reader->client->tasks.is_wanted = false;
     int rc = decide_copy(reader, record.sequence, &found);
+    if (rc == LEAT_ENONODE && reader->client->tasks.is_wanted)
+        return reader_in_task(reader, decide_fetch);
     if (rc != LEAT_OK)
         return rc == LEAT_EAGAIN ? LEAT_ENONODE : rc;
     *ret_info = (struct leat_txn_info){.first_offset = found.frame.offset,
@@ -127,8 +143,8 @@ int leat_txn_wait(struct leat_client *client, uint64_t timeout_ns, struct leat_t
     struct client_txn *txn = client->txn;
     struct client_pace pace = {0};
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
-    if (client_is_forked(client))
-        return LEAT_EFORK;
+    if (client_check_wait(client) != LEAT_OK)
+        return client_check_wait(client);
     if (!txn || txn->state != TXN_COMMITTED)
         return LEAT_EINVAL;
     for (unsigned i = 0; i < txn->count; i++) {
@@ -141,7 +157,7 @@ int leat_txn_wait(struct leat_client *client, uint64_t timeout_ns, struct leat_t
             if (rc != LEAT_EAGAIN && rc != LEAT_ENONODE && rc != LEAT_EVERIFYING &&
                 rc != LEAT_ENOLEADER && rc != LEAT_EDEADLINE)
                 return rc;
-            if (client_now_ns() >= deadline_ns)
+            if (client_is_late(deadline_ns))
                 return LEAT_EDEADLINE;
             client_pause(&pace);
             (void)leat_poll(client, NULL, 0); /* it attaches again */

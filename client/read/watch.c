@@ -86,6 +86,8 @@ int leat_watch(struct leat_client *client, uint32_t log_id)
     if (rc != LEAT_OK)
         return rc;
     client->logs[place].watched = true;
+    if (client->is_nonblocking)
+        client_remind(client, 0); /* to be armed for this log */
     client->logs[place].seen_version = 0;
     memset(&client->logs[place].told, 0, sizeof(client->logs[place].told));
     return LEAT_OK;
@@ -122,12 +124,14 @@ int leat_events(struct leat_client *client, struct leat_event *events, unsigned 
     uint32_t place;
     if (client_is_forked(client))
         return LEAT_EFORK;
-    client_drive(client, client_now_ns()); /* the node may have gone, or be back */
+    if (!client->is_nonblocking)
+        client_drive(client, client_now_ns()); /* the node may have gone, or be back */
     if (client->state == CLIENT_FAILED && client->error == LEAT_ERESTORED)
         return LEAT_ERESTORED;
     for (uint32_t i = 0; i < client->log_count && count < max; i++) {
+        int rc = client->logs[i].watched ? client_log(client, client->logs[i].log_id, &place)
+                                         : LEAT_ENOLOG;
         struct client_log *log = &client->logs[i];
-        int rc = log->watched ? client_log(client, log->log_id, &place) : LEAT_ENOLOG;
         if (rc == LEAT_OK && client_arena_refusal(log->header) == LEAT_EREMOVED)
             rc = LEAT_EREMOVED;
         if (rc == LEAT_EREMOVED && count == 0)
@@ -136,7 +140,7 @@ int leat_events(struct leat_client *client, struct leat_event *events, unsigned 
             continue;
         count += event_look(log, &events[count]);
     }
-    if (count == 0)
+    if (count == 0 && !client->is_nonblocking)
         client_arm(client, client_now_ns());
     return (int)count;
 }
@@ -144,6 +148,8 @@ int leat_events(struct leat_client *client, struct leat_event *events, unsigned 
 int leat_wait_position(struct leat_client *client, uint32_t log_id, uint64_t position,
                        enum leat_ack level, uint64_t timeout_ns)
 {
+    if (!client_may_wait(client))
+        return LEAT_EBLOCKS;
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
     struct client_pace pace = {0};
     if ((level != LEAT_ACK_DURABLE && level != LEAT_ACK_REPLICATED) || position == UINT64_MAX)
@@ -166,7 +172,7 @@ int leat_wait_position(struct leat_client *client, uint32_t log_id, uint64_t pos
         } else if (rc != LEAT_EAGAIN) {
             return rc;
         }
-        if (client_now_ns() >= deadline_ns)
+        if (client_is_late(deadline_ns))
             return LEAT_EDEADLINE;
         (void)leat_poll(client, NULL, 0);
         client_await(client, &pace, leat_ring_log_bit(log_id),
@@ -177,6 +183,8 @@ int leat_wait_position(struct leat_client *client, uint32_t log_id, uint64_t pos
 
 int leat_flush(struct leat_client *client, uint64_t timeout_ns)
 {
+    if (!client_may_wait(client))
+        return LEAT_EBLOCKS;
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
     struct client_pace pace = {0};
     for (;;) {
@@ -184,7 +192,7 @@ int leat_flush(struct leat_client *client, uint64_t timeout_ns)
             return LEAT_EFORK;
         if (client->in_flight == 0)
             return LEAT_OK;
-        if (client_now_ns() >= deadline_ns)
+        if (client_is_late(deadline_ns))
             return LEAT_EDEADLINE;
         client_await(client, &pace, 0, client_next_deadline(client, deadline_ns));
     }

@@ -283,6 +283,8 @@ int leat_consumer_open(struct leat_topic *topic, const char *name, enum leat_fro
                        uint64_t value, uint64_t timeout_ns, struct leat_consumer **ret_consumer,
                        char *explanation, size_t explanation_bytes)
 {
+    if (!client_may_wait(topic->client))
+        return LEAT_EBLOCKS;
     const struct topic_why why = {explanation, explanation_bytes};
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
     struct consumer_log got = {0};
@@ -334,6 +336,8 @@ struct leat_topic_reader *leat_consumer_reader(struct leat_consumer *consumer)
 int leat_consumer_offsets(struct leat_topic *topic, const char *name, uint64_t timeout_ns,
                           uint64_t *ret_offsets)
 {
+    if (!client_may_wait(topic->client))
+        return LEAT_EBLOCKS;
     struct leat_log_entry entry;
     struct leat_label_row label;
     struct consumer_stored stored = {0};
@@ -371,6 +375,8 @@ static bool reader_places(const struct leat_consumer *consumer, struct consumer_
 
 int leat_consumer_commit(struct leat_consumer *consumer, uint64_t timeout_ns)
 {
+    if (!client_may_wait(consumer->topic->client))
+        return LEAT_EBLOCKS;
     struct consumer_places places;
     if (consumer->needs_rewind)
         return LEAT_EINVAL;
@@ -384,6 +390,8 @@ int leat_consumer_commit(struct leat_consumer *consumer, uint64_t timeout_ns)
 int leat_consumer_commit_txn(struct leat_consumer *consumer, uint64_t timeout_ns,
                              struct leat_result *result)
 {
+    if (!client_may_wait(consumer->topic->client))
+        return result->error = LEAT_EBLOCKS;
     struct leat_client *client = consumer->topic->client;
     struct consumer_places places;
     (void)reader_places(consumer, &places);
@@ -407,6 +415,8 @@ int leat_consumer_commit_txn(struct leat_consumer *consumer, uint64_t timeout_ns
 
 int leat_consumer_rewind(struct leat_consumer *consumer, uint64_t timeout_ns)
 {
+    if (!client_may_wait(consumer->topic->client))
+        return LEAT_EBLOCKS;
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
     uint64_t version = consumer->stored.version;
     int rc = consumer_load(consumer, deadline_ns, &(struct topic_why){0});

@@ -53,8 +53,8 @@ int leat_topic_open(struct leat_client *client, const char *name, struct leat_to
     struct topic_catalogue *catalogue = NULL;
     struct leat_topic *topic = NULL;
     struct leat_uuid random;
-    if (client_is_forked(client))
-        return LEAT_EFORK;
+    if (client_check_wait(client) != LEAT_OK)
+        return client_check_wait(client);
     int rc = topic_catalogue_find(client->path, name, &catalogue);
     if (rc == LEAT_OK && catalogue->missing > 0)
         rc = LEAT_ENOLOG;
@@ -75,8 +75,8 @@ int leat_topic_open_log(struct leat_client *client, uint32_t log, struct leat_to
 {
     struct topic_catalogue *catalogue = NULL;
     struct leat_topic *topic = NULL;
-    if (client_is_forked(client))
-        return LEAT_EFORK;
+    if (client_check_wait(client) != LEAT_OK)
+        return client_check_wait(client);
     int rc = topic_catalogue_read(client->path, &catalogue);
     uint32_t row = rc == LEAT_OK ? client_catalogue_row(&catalogue->all, log) : LEAT_NO_ROW;
     if (rc == LEAT_OK && (log == 0 || row == LEAT_NO_ROW))
@@ -119,8 +119,8 @@ int leat_topic_refresh(struct leat_topic *topic)
     const struct leat_control_request request = client_request(LEAT_CONTROL_PARTITIONS, topic->log);
     struct topic_catalogue *catalogue = NULL;
     struct client_reply reply;
-    if (client_is_forked(topic->client))
-        return LEAT_EFORK;
+    if (client_check_wait(topic->client) != LEAT_OK)
+        return client_check_wait(topic->client);
     int rc = client_logs_ask(topic->client->path, &request, NULL, CLIENT_REQUEST_NS, &reply);
     if (rc != LEAT_OK)
         return rc == LEAT_EINVAL ? 0 : rc; /* a node that does not know the request grows nothing */
@@ -138,6 +138,10 @@ int leat_topic_refresh(struct leat_topic *topic)
 
 void leat_topic_close(struct leat_topic *topic)
 {
+    if (topic && topic->has_calls)
+        client_tasks_stop(topic->client, topic);
+    if (topic)
+        client_child_remove(&topic->child);
     free(topic);
 }
 
@@ -190,7 +194,7 @@ bool topic_retries(struct leat_client *client, int error, uint64_t deadline_ns)
         error != LEAT_ENOLEADER && error != LEAT_EDEADLINE && error != LEAT_ECLOSED)
         return false;
     (void)leat_poll(client, NULL, 0); /* it attaches again */
-    return client->state != CLIENT_FAILED && topic_pause(deadline_ns);
+    return client->state != CLIENT_FAILED && client_may_wait(client) && topic_pause(deadline_ns);
 }
 
 int topic_log_end(struct leat_client *client, uint32_t log, uint64_t deadline_ns,

@@ -29,6 +29,7 @@ int topic_lane_open(struct topic_lane *lane, const struct leat_topic *topic, uin
 
 void topic_lane_close(struct topic_lane *lane)
 {
+    client_task_drop(&lane->task);
     image_cursor_close(lane->image);
     leat_reader_close(lane->reader);
     *lane = (struct topic_lane){0};
@@ -51,8 +52,9 @@ static int lane_leave_image(struct topic_lane *lane, uint64_t cut)
     return LEAT_OK;
 }
 
-static int lane_open_image(struct topic_lane *lane)
+static int lane_open_image(void *argument)
 {
+    struct topic_lane *lane = argument;
     struct leat_reader *reader = lane->reader;
     struct image_view view;
     uint64_t deadline_ns = client_now_ns() + READER_PATIENCE_NS;
@@ -91,8 +93,13 @@ static int lane_step_image(struct topic_lane *lane, struct leat_record *ret_reco
 {
     struct image_entry entry;
     lane->reader->stored.bytes = NULL;
-    if (!lane->image) {
-        int rc = lane_open_image(lane);
+    if (!lane->image || lane->task) {
+        struct leat_client *client = lane->reader->client;
+        int rc = client_may_wait(client) && !lane->task
+                     ? lane_open_image(lane)
+                     : client_task_try(client, &lane->task, lane_open_image, lane);
+        if (client->is_nonblocking && rc != LEAT_OK && rc != LEAT_EPENDING)
+            client_remind(client, client_now_ns() + CLIENT_LOOK_NS);
         return rc == LEAT_EDEADLINE || rc == LEAT_EAGAIN || rc == LEAT_ECLOSED ? LEAT_ENONODE : rc;
     }
     int rc = image_cursor_next(lane->image, &entry);
@@ -102,7 +109,7 @@ static int lane_step_image(struct topic_lane *lane, struct leat_record *ret_reco
     }
     if (rc == IMAGE_END)
         return lane_leave_image(lane, lane->image->cut);
-    if (rc == LEAT_ENONODE || rc == LEAT_EVERIFYING)
+    if (reader_is_for_later(rc))
         return rc;
     if (rc == LEAT_ETRIMMED)
         lane->trimmed_manifest = lane->image->manifest_offset + 1;
@@ -135,8 +142,8 @@ int topic_lane_next(struct topic_lane *lane, struct leat_record *ret_record)
 {
     int rc;
     do
-        rc = lane->reader->is_in_image ? lane_step_image(lane, ret_record)
-                                       : lane_step_log(lane, ret_record);
+        rc = lane->reader->is_in_image || lane->task ? lane_step_image(lane, ret_record)
+                                                     : lane_step_log(lane, ret_record);
     while (rc == 0);
     return rc == 1 ? LEAT_OK : rc;
 }

@@ -26,8 +26,8 @@ int topic_explain(const struct topic_why *why, int error, const char *format, ..
 
 bool topic_pause(uint64_t deadline_ns)
 {
-    nanosleep(&(struct timespec){.tv_nsec = 5 * CLIENT_MS}, NULL);
-    return client_now_ns() < deadline_ns;
+    client_sleep(5 * CLIENT_MS);
+    return !client_is_late(deadline_ns);
 }
 
 int topic_catalogue_read(const char *socket, struct topic_catalogue **catalogue)

@@ -60,6 +60,8 @@ static int offset_find(struct leat_topic *topic, uint32_t partition, enum leat_f
 int leat_topic_offset(struct leat_topic *topic, uint32_t partition, enum leat_from from,
                       uint64_t value, uint64_t timeout_ns, uint64_t *ret_offset)
 {
+    if (!client_may_wait(topic->client))
+        return LEAT_EBLOCKS;
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
     int rc = LEAT_OK;
     if (partition >= topic->count)

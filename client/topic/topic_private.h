@@ -27,6 +27,8 @@
 #define TOPIC_CHANGE_NS (12000 * CLIENT_MS) /* the node gives up after ten seconds */
 
 struct leat_topic {
+    struct client_child child; /* if a call opened it */
+    bool has_calls;
     struct leat_client *client;
     char name[LEAT_LOG_NAME_BYTES]; /* the stem, or the log's name */
     bool is_log;                    /* from leat_topic_open_log */
@@ -146,6 +148,7 @@ struct topic_lane {
     uint64_t log_start;         /* the oldest record of the partition when it was found trimmed */
     uint64_t trimmed_manifest;  /* 1 + the offset of the last one whose image was found trimmed */
     struct image_cursor *image; /* NULL: the image is not open */
+    struct client_task *task;   /* of a non-blocking client: it opens the image */
 };
 
 /* Errors: as leat_reader_open; the lane is then unchanged. */

@@ -120,7 +120,7 @@ int leat_topic_reader_next(struct leat_topic_reader *reader, struct leat_record 
         if (rc == LEAT_EAGAIN)
             continue;
         *partition = turn;
-        if (rc != LEAT_ENONODE && rc != LEAT_EVERIFYING)
+        if (!reader_is_for_later(rc))
             return rc;
         later = rc;
     }
@@ -149,13 +149,15 @@ void topic_reader_await(struct leat_topic_reader *reader, struct client_pace *pa
 int leat_topic_reader_wait(struct leat_topic_reader *reader, uint64_t timeout_ns,
                            struct leat_record *ret_record, uint32_t *partition)
 {
+    if (!client_may_wait(reader->topic->client))
+        return LEAT_EBLOCKS;
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
     struct client_pace pace = {0};
     for (;;) {
         int rc = leat_topic_reader_next(reader, ret_record, partition);
-        if (rc != LEAT_EAGAIN && rc != LEAT_ENONODE && rc != LEAT_EVERIFYING)
+        if (!reader_is_for_later(rc))
             return rc;
-        if (client_now_ns() >= deadline_ns)
+        if (client_is_late(deadline_ns))
             return rc == LEAT_EAGAIN ? LEAT_EDEADLINE : rc;
         topic_reader_await(reader, &pace, 0, deadline_ns);
     }

@@ -63,11 +63,92 @@ pages group the functions:
 *leat_poll_fd*(3)
 	Wait for a client in an event loop.
 
+*leat_async*(3)
+	Use a client without blocking.
+
+*leat_admin*(3)
+	Administer logs and topics by name, with timeouts.
+
+*leat_bulk*(3)
+	Append and read many records with one function call.
+
 *leat_status*(3)
 	Inspect and operate a node.
 
 *leat_cluster*(3)
 	Add and remove nodes, and move logs between them.
+
+# WHAT WAITS
+
+The times are the longest waits, with a node that is alive and silent. A first use comes again after
+each restart of the node. Inside a call (*leat_async*(3)), every wait suspends the call instead.
+
+[< *functions*
+:< *an ordinary client waits*
+:< *a non-blocking client*
+|  leat_attach
+:  for its timeout
+:  the same
+|  leat_detach
+:  200 ms
+:  the same, and 1 s for groups
+|  leat_wait, leat_call_wait
+:  for the timeout
+:  the same
+|  leat_append_start, leat_bulk_append, leat_claim, leat_batch_begin, leat_txn_add, leat_log_info, leat_watch, leat_tail_start
+:  2 s at a log's first use
+:  LEAT_EAGAIN
+|  leat_txn_begin, and records with keys or headers
+:  12 s at the first use
+:  LEAT_EAGAIN
+|  leat_poll, leat_events
+:  2 s at a log's first use
+:  never waits
+|  leat_publish, leat_batch_add, leat_batch_commit, leat_tail_poll
+:  never
+:  never waits
+|  leat_reader_open, leat_topic_reader_open
+:  2 s for each request; 5 s at the end of a log that is being copied
+:  LEAT_EAGAIN; LEAT_EBLOCKS for the end
+|  leat_reader_next, leat_topic_reader_next
+:  2 s for a segment or a repair
+:  LEAT_EPENDING
+|  leat_group_next
+:  the same, and 1 s for a renewal
+:  LEAT_EPENDING
+|  leat_group_leave
+:  1 s
+:  leaves in leat_poll
+|  leat_tail, leat_topic_open, leat_topic_refresh
+:  7 s for each request
+:  LEAT_EBLOCKS
+|  leat_append, leat_fence, leat_flush, leat_txn_commit, leat_reader_wait, leat_group_join, and all others with a client and a timeout
+:  for the timeout
+:  LEAT_EBLOCKS
+|  all that take a socket
+:  5 to 12 s for each request, or the timeout
+:  the same; use leat_call_start
+
+# NAMES
+
+leat/names.h has consistent names for some functions and errors:
+
+[[ *name*
+:[ *stands for*
+|  leat_append_at_start
+:  leat_append_at
+|  leat_append_at_wait
+:  leat_append_if
+|  leat_publish_start
+:  leat_publish
+|  leat_batch_commit_start
+:  leat_batch_commit
+|  leat_batch_commit_at_start
+:  leat_batch_commit_at
+|  LEAT_ERECORDED
+:  LEAT_EUNKNOWN, which is a success
+|  LEAT_ESTOPPED
+:  LEAT_EFENCED, which is about a node
 
 # EXAMPLE
 

@@ -9,7 +9,7 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests"))
 import tap  # noqa: E402
 
-FOLDERS = ("apps", "base", "bench", "client", "dataplane", "docs", "examples", "include", "node",
+FOLDERS = ("apps", "base", "bench", "bindings", "client", "dataplane", "docs", "examples", "include", "node",
            "crypto", "replication", "storage", "tests", "tools")
 SUFFIXES = (".c", ".h", ".py", ".sh", ".md", ".scd", ".toml", ".trace", ".yaml", ".build")
 FROZEN = "tests/compat/b7d519a/", "tests/compat/5ebc2217/"  # the releases' files, which never change

@@ -5,6 +5,8 @@ hostile = executable('hostile', 'hostile.c', 'hostile_socket.c', dependencies: [
 sequencer = executable('sequencer', 'sequencer.c', dependencies: [client_dep, base_dep])
 tails = executable('tails', 'tails.c', dependencies: [client_dep, threads_dep])
 event_loop = executable('event_loop', 'event_loop.c', dependencies: [client_dep])
+async_client = executable('async', 'async.c', dependencies: [client_dep],
+  link_args: '-Wl,--wrap=poll,--wrap=ppoll,--wrap=nanosleep')
 waiter = executable('waiter', 'waiter.c', dependencies: [client_dep])
 transact = executable('transact', 'transact.c', dependencies: [client_dep])
 bank = executable('bank', 'bank.c', dependencies: [client_dep])
@@ -24,7 +26,7 @@ alone = {'short': ['demo', 'namespaces'], 'slow': ['demo', 'hostile', 'failure',
 # Most nodes block when idle. These files cover the strategies that poll.
 idle_of = {'failure': 'yield', 'packets': 'sleep', 'clock': 'sleep'}
 system_depends = [leatd, leat, leat_keeper, logbench, ledger, abuse, hostile, sequencer, tails, event_loop, libleat.get_shared_lib(),
-  transact, waiter, bank, old_reader, topic_programs]
+  transact, waiter, bank, old_reader, topic_programs, async_client]
 foreach name, bound : {'disk': 600, 'namespaces': 300, 'repair': 400, 'failure': 600, 'storage': 300, 'packets': 300,
     'topics': 400, 'backup_history': 400, 'consumers': 400, 'json': 120, 'histories': 400,
     'bad_input': 240, 'typed_input': 240, 'tail': 240, 'append': 240, 'logs': 400, 'cli': 240, 'hostile': 300,
@@ -32,7 +34,7 @@ foreach name, bound : {'disk': 600, 'namespaces': 300, 'repair': 400, 'failure':
     'lost_files': 300, 'divergence': 300, 'restore': 240, 'cluster': 240, 'udp': 300, 'network': 300, 'block': 240,
     'encryption': 600, 'cert': 240, 'txn': 400, 'txn_links': 300, 'backup_txn': 400, 'bank': 600,
     'membership': 600, 'placement': 600, 'recover': 400, 'backup': 400, 'setup': 200, 'metrics': 400,
-    'health': 400, 'space': 400, 'write_path': 300, 'topic_rows': 400, 'groups': 600, 'compaction': 900}
+    'async': 240, 'health': 400, 'space': 400, 'write_path': 300, 'topic_rows': 400, 'groups': 600, 'compaction': 900}
   foreach stage : slow_tests.contains('test_' + name + '.py: ') ? ['short', 'slow'] : ['short']
     test('system ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),
       depends: system_depends, protocol: 'tap', timeout: bound, is_parallel: name not in alone[stage], priority: 5,

@@ -1,0 +1,376 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A feed copies the records of a reader, a topic reader or a group into flat records
+ * (leat/bulk.h). Every record that it takes from its source is returned by the same
+ * leat_feed_read, so a group's commit covers exactly what the application has got.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "call/call_private.h"
+#include "read/reader_private.h"
+
+#define READ_BYTES (64u << 10)
+#define REFRESH_NS (1000 * CLIENT_MS) /* between two looks for added partitions */
+#define RETRY_NS   (10 * CLIENT_MS)
+
+struct leat_feed {
+    struct client_child child;
+    struct leat_client *client;
+    struct leat_reader *reader; /* one of these three */
+    struct leat_topic_reader *lanes;
+    struct leat_group *group;
+    struct leat_topic *topic;
+
+    uint64_t *ends; /* for each partition; NULL: it follows */
+    struct client_task *refresh;
+    uint64_t refresh_ns;
+    int error; /* for the next read; LEAT_ENOMEM stays, because a record was lost */
+    uint8_t *buffer;
+    size_t buffer_bytes;
+};
+
+void leat_feed_close(struct leat_feed *feed)
+{
+    if (!feed)
+        return;
+    client_tasks_stop(feed->client, feed);
+    client_task_drop(&feed->refresh);
+    client_child_remove(&feed->child);
+    leat_reader_close(feed->reader);
+    leat_topic_reader_close(feed->lanes);
+    leat_group_leave(feed->group);
+    leat_topic_close(feed->topic);
+    free(feed->ends);
+    free(feed->buffer);
+    free(feed);
+}
+
+static uint32_t feed_count(const struct leat_feed *feed)
+{
+    return feed->topic ? feed->topic->count : 1;
+}
+
+static struct leat_reader *feed_reader(const struct leat_feed *feed, uint32_t partition)
+{
+    if (feed->reader)
+        return feed->reader;
+    return feed->group ? leat_group_reader_of(feed->group, partition)
+                       : leat_topic_reader_of(feed->lanes, partition);
+}
+
+unsigned leat_feed_partitions(const struct leat_feed *feed, uint32_t *partitions, unsigned max)
+{
+    unsigned count = 0;
+    for (uint32_t i = 0; i < feed_count(feed); i++) {
+        if (feed_reader(feed, i) && count++ < max)
+            partitions[count - 1] = i;
+    }
+    return count;
+}
+
+/* ---- opening ---- */
+
+struct open_arguments {
+    struct leat_feed_options options;
+    char topic[LEAT_LONG_NAME_BYTES], group[LEAT_LONG_NAME_BYTES], member[LEAT_LONG_NAME_BYTES];
+};
+
+static int open_ends(struct leat_call *call, struct leat_feed *feed,
+                     const struct leat_feed_options *options)
+{
+    int rc = (feed->ends = calloc(feed_count(feed), sizeof(*feed->ends))) ? LEAT_OK : LEAT_ENOMEM;
+    for (uint32_t i = 0; rc == LEAT_OK && i < feed_count(feed); i++) {
+        do
+            rc = leat_tail(feed->client, feed->topic ? feed->topic->logs[i] : options->log,
+                           (enum leat_ack)options->level, NULL, &feed->ends[i]);
+        while (call_retries(call, rc));
+    }
+    return rc;
+}
+
+static int open_source(struct leat_call *call, struct leat_feed *feed,
+                       const struct leat_feed_options *options)
+{
+    const struct leat_group_options member = {.size = sizeof(member),
+                                              .from = options->from,
+                                              .value = options->value,
+                                              .lease_ns = options->lease_ns,
+                                              .member = options->member};
+    enum leat_from from = (enum leat_from)options->from;
+    enum leat_ack level = (enum leat_ack)options->level;
+    if (options->group)
+        return leat_group_join(feed->topic, options->group, &member,
+                               topic_time_left(call->deadline_ns), &feed->group, call->explanation,
+                               sizeof(call->explanation));
+    if (feed->topic)
+        return leat_topic_reader_open(feed->topic, from, options->value, level, &feed->lanes);
+    return leat_reader_open(feed->client, options->log, from, options->value, level, &feed->reader);
+}
+
+static void feed_close(struct client_child *child)
+{
+    leat_feed_close((struct leat_feed *)child);
+}
+
+static int open_run(void *argument)
+{
+    struct leat_call *call = argument;
+    const struct leat_feed_options *options = call_arguments(call);
+    struct leat_feed *feed = calloc(1, sizeof(*feed));
+    if (!feed)
+        return LEAT_ENOMEM;
+    feed->client = call->client;
+    feed->refresh_ns = client_now_ns() + REFRESH_NS;
+    int rc = options->topic ? call_open_topic(call, options->topic, &feed->topic) : LEAT_OK;
+    if (rc == LEAT_OK && !options->group && !(options->flags & LEAT_FEED_FOLLOW))
+        rc = open_ends(call, feed, options);
+    if (rc == LEAT_OK) {
+        do
+            rc = open_source(call, feed, options);
+        while (call_retries(call, rc));
+    }
+    if (rc < 0) {
+        leat_feed_close(feed);
+        return rc;
+    }
+    for (uint32_t i = 0; feed->ends && options->from == LEAT_FROM_END && i < feed_count(feed); i++)
+        feed->ends[i] = 0;
+    call->answer.handle = feed;
+    call->close_handle = feed_close;
+    return LEAT_OK;
+}
+
+int leat_feed_open_start(struct leat_client *client, const struct leat_feed_options *options,
+                         uint64_t timeout_ns, struct leat_call **ret_call)
+{
+    struct leat_call *call;
+    if (options->size < sizeof(*options) || (options->flags & ~(uint32_t)LEAT_FEED_FOLLOW) ||
+        options->reserved_word != 0 ||
+        (options->group && (!options->topic || options->level > LEAT_ACK_DURABLE)))
+        return LEAT_EINVAL;
+    int rc = call_new(client, CALL_LOOKS, sizeof(struct open_arguments), &call);
+    if (rc != LEAT_OK)
+        return rc;
+    struct open_arguments *copy = call_arguments(call);
+    if (!call_copy_name(copy->topic, options->topic) ||
+        !call_copy_name(copy->group, options->group) ||
+        !call_copy_name(copy->member, options->member)) {
+        leat_call_close(call);
+        return LEAT_EINVAL;
+    }
+    copy->options = *options;
+    copy->options.topic = options->topic ? copy->topic : NULL;
+    copy->options.group = options->group ? copy->group : NULL;
+    copy->options.member = copy->member;
+    copy->options.level = options->level != 0 ? options->level : LEAT_ACK_DURABLE;
+    return call_begin(call, open_run, timeout_ns, ret_call);
+}
+
+/* ---- reading ---- */
+
+/* Of the key and the headers, which leat_keyed_parse() has checked. */
+static size_t meta_bytes(const struct leat_reader *reader)
+{
+    const uint8_t *meta = (const uint8_t *)reader->stored.bytes + sizeof(reader->prefix);
+    size_t bytes = reader->prefix.key_bytes;
+    for (unsigned i = 0; i < reader->prefix.header_count; i++) {
+        struct leat_keyed_header header;
+        memcpy(&header, meta + bytes, sizeof(header));
+        bytes += sizeof(header) + (size_t)header.name_bytes + header.value_bytes;
+    }
+    return bytes;
+}
+
+static void meta_put(const struct leat_reader *reader, struct leat_flat *head, size_t bytes)
+{
+    struct leat_envelope envelope = {.size = sizeof(envelope)};
+    const uint8_t *meta = (const uint8_t *)reader->stored.bytes + sizeof(reader->prefix);
+    (void)leat_reader_envelope(reader, &envelope);
+    size_t unnamed = reader->prefix.key_bytes - envelope.key_length; /* without its flag */
+    head->flags |= envelope.flags | (envelope.key ? LEAT_FLAT_KEY : 0);
+    head->key_length = (uint32_t)envelope.key_length;
+    head->header_count = (uint32_t)envelope.header_count;
+    head->create_time_ns = envelope.create_time_ns;
+    if (bytes > 0)
+        memcpy((uint8_t *)(head + 1) + head->value_length, meta + unnamed, bytes - unnamed);
+}
+
+static bool buffer_grow(struct leat_feed *feed, size_t bytes)
+{
+    uint8_t *buffer = realloc(feed->buffer, bytes + READ_BYTES);
+    if (buffer) {
+        feed->buffer = buffer;
+        feed->buffer_bytes = bytes + READ_BYTES;
+    }
+    return buffer != NULL;
+}
+
+static inline int record_put(struct leat_feed *feed, const struct leat_reader *reader,
+                             const struct leat_record *record, uint32_t partition, size_t *used)
+{
+    size_t meta = reader->is_keyed ? meta_bytes(reader) : 0;
+    size_t bytes = (sizeof(struct leat_flat) + record->length + meta + 7) & ~(size_t)7;
+    if (*used + bytes > feed->buffer_bytes && !buffer_grow(feed, *used + bytes))
+        return LEAT_ENOMEM;
+    const struct leat_frame *frame = (const void *)reader->buffer;
+    bool is_txn = !reader->is_in_image && (frame->type_flags & LEAT_FRAME_FLAG_TRANSACTION);
+    struct leat_flat *head = (void *)(feed->buffer + *used);
+    *head = (struct leat_flat){.size = sizeof(*head),
+                               .bytes = (uint32_t)bytes,
+                               .flags = is_txn ? LEAT_FLAT_TXN : 0,
+                               .log = reader->log_id,
+                               .partition = partition,
+                               .value_length = (uint32_t)record->length,
+                               .offset = record->offset,
+                               .time_ns = record->time_ns,
+                               .create_time_ns = (int64_t)record->time_ns};
+    memcpy(head + 1, record->data, record->length);
+    if (reader->is_keyed)
+        meta_put(reader, head, meta);
+    *used += bytes;
+    return LEAT_OK;
+}
+
+static int log_fill(struct leat_feed *feed, unsigned max, unsigned *count, size_t *used)
+{
+    struct leat_reader *reader = feed->reader;
+    struct leat_record record;
+    uint64_t end = feed->ends ? feed->ends[0] : UINT64_MAX;
+    int rc = leat_reader_offset(reader) >= end ? LEAT_EEND : leat_reader_next(reader, &record);
+    while (rc == LEAT_OK) {
+        rc = record.offset >= end ? LEAT_EEND : record_put(feed, reader, &record, 0, used);
+        if (rc != LEAT_OK || ++*count == max || *used >= READ_BYTES || record.offset + 1 == end)
+            break;
+        if (!reader_give(reader, &record))
+            rc = leat_reader_next(reader, &record);
+    }
+    if (rc == LEAT_EROLLBACK && feed->ends) /* the log may never get that far again */
+        feed->ends[0] = 0;
+    return rc == LEAT_EAGAIN && leat_reader_offset(reader) >= end ? LEAT_EEND : rc;
+}
+
+static bool lanes_have_ended(struct leat_feed *feed)
+{
+    bool have_ended = true;
+    for (uint32_t i = 0; i < feed->lanes->count; i++) {
+        struct topic_lane *lane = &feed->lanes->lanes[i];
+        lane->is_paused |= leat_reader_offset(lane->reader) >= feed->ends[i];
+        have_ended &= lane->is_paused;
+    }
+    return have_ended;
+}
+
+static int refresh_run(void *feed)
+{
+    return leat_topic_refresh(((struct leat_feed *)feed)->topic);
+}
+
+/* Its errors are also the readers'. */
+static void lanes_refresh(struct leat_feed *feed)
+{
+    uint64_t now_ns = client_now_ns();
+    if (now_ns >= feed->refresh_ns && !client_is_forked(feed->client) &&
+        client_task_try(feed->client, &feed->refresh, refresh_run, feed) != LEAT_EPENDING)
+        feed->refresh_ns = now_ns + REFRESH_NS;
+    if (!feed->refresh)
+        client_remind(feed->client, feed->refresh_ns);
+}
+
+static int topic_fill(struct leat_feed *feed, unsigned max, unsigned *count, size_t *used)
+{
+    struct leat_record record;
+    uint32_t partition = 0;
+    int rc = LEAT_OK;
+    if (feed->lanes && !feed->ends)
+        lanes_refresh(feed);
+    while (rc == LEAT_OK && *count < max && *used < READ_BYTES) {
+        rc = feed->group ? leat_group_next(feed->group, &record, &partition)
+                         : leat_topic_reader_next(feed->lanes, &record, &partition);
+        if (rc == LEAT_OK && feed->ends && record.offset >= feed->ends[partition])
+            feed->lanes->lanes[partition].is_paused = true;
+        else if (rc == LEAT_OK && (rc = record_put(feed, feed_reader(feed, partition), &record,
+                                                   partition, used)) == LEAT_OK)
+            ++*count;
+    }
+    if (rc == LEAT_EREVOKED) /* these are another member's now */
+        *count = 0;
+    if (rc == LEAT_EROLLBACK && feed->ends)
+        feed->ends[partition] = 0;
+    if (rc == LEAT_ENOLEADER || rc == LEAT_ENONODE)
+        client_remind(feed->client, client_now_ns() + RETRY_NS);
+    return feed->ends && reader_is_for_later(rc) && lanes_have_ended(feed) ? LEAT_EEND : rc;
+}
+
+static bool feed_is_committing(const struct leat_feed *feed)
+{
+    return feed->group && client_tasks_use(feed->client, feed);
+}
+
+int leat_feed_read(struct leat_feed *feed, unsigned max, const void **ret_records,
+                   size_t *ret_bytes)
+{
+    unsigned count = 0;
+    size_t used = 0;
+    int rc = feed->error;
+    if (client_is_forked(feed->client))
+        return LEAT_EFORK;
+    if (max == 0)
+        return LEAT_EINVAL;
+    if (rc == LEAT_OK && !feed_is_committing(feed))
+        rc = (feed->reader ? log_fill : topic_fill)(feed, max, &count, &used);
+    if (reader_is_for_later(rc) || rc == LEAT_ENOLEADER)
+        rc = LEAT_OK;
+    feed->error = count > 0 || rc == LEAT_ENOMEM || rc == LEAT_EEND ? rc : LEAT_OK;
+    if (count == 0 && rc != LEAT_OK)
+        return rc;
+    *ret_records = feed->buffer;
+    *ret_bytes = used;
+    return (int)count;
+}
+
+/* ---- groups ---- */
+
+int feed_check_commit(const struct leat_feed *feed, const struct leat_client *client)
+{
+    if (!feed->group || feed->client != client)
+        return LEAT_EINVAL;
+    if (feed->error == LEAT_ENOMEM)
+        return LEAT_ENOMEM;
+    return feed_is_committing(feed) ? LEAT_EAGAIN : LEAT_OK;
+}
+
+struct leat_group *feed_group(const struct leat_feed *feed)
+{
+    return feed->group;
+}
+
+static int commit_run(void *argument)
+{
+    struct leat_call *call = argument;
+    const struct topic_why why = {call->explanation, sizeof(call->explanation)};
+    int rc = leat_group_commit(feed_group(call->subject), topic_time_left(call->deadline_ns));
+    return rc == LEAT_EINVAL
+               ? topic_explain(&why, rc, "the member was rewound: read before the next commit")
+               : rc;
+}
+
+int leat_feed_commit_start(struct leat_feed *feed, uint64_t timeout_ns, struct leat_call **ret_call)
+{
+    struct leat_call *call;
+    int rc = feed_check_commit(feed, feed->client);
+    if (rc == LEAT_OK)
+        rc = call_new(feed->client, CALL_APPENDS, 0, &call);
+    if (rc != LEAT_OK)
+        return rc;
+    call->subject = feed;
+    return call_begin(call, commit_run, timeout_ns, ret_call);
+}
+
+int leat_feed_rewind(struct leat_feed *feed)
+{
+    int rc = feed_check_commit(feed, feed->client);
+    if (rc == LEAT_OK)
+        leat_group_rewind(feed->group);
+    return rc;
+}

@@ -1,0 +1,50 @@
+leat_admin(3)
+
+; SPDX-License-Identifier: Apache-2.0
+
+# NAME
+
+leat_admin - administer logs and topics by name, with timeouts
+
+# SYNOPSIS
+
+*#include <leat/admin.h>*
+
+```
+const char *leat_version(void);
+void leat_free(void *memory);
+int leat_placements(const char *socket, struct leat_placement *placements, size_t max, size_t
+        *ret_count);
+int leat_admin_start(struct leat_client *client, enum leat_admin_operation operation, const struct
+        leat_resource *resource, uint64_t timeout_ns, struct leat_call **ret_call);
+```
+
+# DESCRIPTION
+
+*leat_admin_start* starts a call (*leat_async*(3)) that opens, lists, creates or deletes logs or
+topics, sets their retention, grows a topic, or lists placements. In _resource_, set _size_ and
+_name_. A field that is 0 takes its default. The answer's items are *struct leat_resource*, or *struct
+leat_placement*.
+
+*leat_placements* writes the replicas and the leader of up to _max_ logs. Set the _size_ of the first
+element.
+
+*leat_version* returns the library's release. *leat_free* frees what the library has allocated for the
+caller, such as the text of *leat_status*.
+
+# ERRORS
+
+LEAT_ENOLOG, LEAT_ENOTFOUND
+	No log, or no topic, has that name.
+
+LEAT_EDEADLINE, LEAT_ECLOSED
+	There was no answer. The change may have been made.
+
+LEAT_EINVAL
+	A size or a setting is wrong. The answer's explanation says which.
+
+*leat_log*(3) and *leat_topic*(3) have the other errors.
+
+# SEE ALSO
+
+*leat_async*(3), *leat_cluster*(3)

@@ -1,0 +1,73 @@
+leat_bulk(3)
+
+; SPDX-License-Identifier: Apache-2.0
+
+# NAME
+
+leat_bulk - append and read many records with one function call
+
+# SYNOPSIS
+
+*#include <leat/bulk.h>*
+
+```
+int leat_bulk_append(struct leat_client *client, const void *records, size_t bytes, enum leat_ack
+        ack, uint64_t timeout_ns, size_t *ret_used);
+int leat_bulk_route(struct leat_topic *topic, void *records, size_t bytes);
+int leat_bulk_commit_start(struct leat_client *client, const void *records, size_t bytes, struct
+        leat_feed *feed, uint32_t flags, uint64_t timeout_ns, struct leat_call **ret_call);
+int leat_feed_open_start(struct leat_client *client, const struct leat_feed_options *options,
+        uint64_t timeout_ns, struct leat_call **ret_call);
+void leat_feed_close(struct leat_feed *feed);
+int leat_feed_read(struct leat_feed *feed, unsigned max, const void **ret_records, size_t
+        *ret_bytes);
+int leat_feed_commit_start(struct leat_feed *feed, uint64_t timeout_ns, struct leat_call
+        **ret_call);
+int leat_feed_rewind(struct leat_feed *feed);
+unsigned leat_feed_partitions(const struct leat_feed *feed, uint32_t *partitions, unsigned max);
+```
+
+# DESCRIPTION
+
+These functions use one buffer of flat records. It is aligned to 8 bytes. A flat record is a *struct
+leat_flat*, the value, the key, the headers, and padding to a multiple of 8 bytes. A header is the
+lengths of its name and its value, as two uint32_t, and then both.
+
+*leat_bulk_append* starts an append for each record until one cannot be started. It returns how many
+it started, or the error of the first. *leat_poll* gives their results. Flags make a record
+conditional, join it with the next one to an atomic batch, or make it a fence. *leat_bulk_route*
+writes the log and partition that each record has in a topic.
+
+*leat_bulk_commit_start* commits records and conditions as one transaction, in a call
+(*leat_async*(3)). With a group's feed, the transaction also stores the member's offsets.
+
+# FEEDS
+
+A feed reads a log, a whole topic, or a group's share of a topic. It needs a non-blocking client.
+*leat_feed_open_start* opens it in a call, and *leat_feed_close* frees it. Without LEAT_FEED_FOLLOW,
+it ends where each log ended when it was opened. A following feed also reads added partitions.
+
+*leat_feed_read* returns up to _max_ records. They are valid until its next call. It returns 0 if there
+is none now, also during an election or a restart of the node.
+
+*leat_feed_commit_start* stores a member's offsets behind every record that the feed has returned.
+*leat_feed_rewind* goes back to the stored offsets. *leat_feed_partitions* lists the partitions that
+the feed reads.
+
+# ERRORS
+
+LEAT_EEND
+	The feed has given all its records.
+
+LEAT_ETRIMMED, LEAT_EROLLBACK, LEAT_EREVOKED
+	As for readers and groups. The next read goes on.
+
+LEAT_EINVAL
+	A flat record is malformed, or the feed has no group.
+
+LEAT_EAGAIN
+	The ring is full, the log is being opened, or the feed is committing.
+
+# SEE ALSO
+
+*leat_append*(3), *leat_txn*(3), *leat_group*(3)

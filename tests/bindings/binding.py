@@ -1,0 +1,172 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Builds a binding against the libleat under test, and talks to its driver (bindings/README.md)."""
+import contextlib
+import fcntl
+import functools
+import os
+import select
+import subprocess
+import sys
+from pathlib import Path
+from typing import NamedTuple
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path[:0] = [str(ROOT / "tests/system"), str(ROOT / "tests")]
+import tap  # noqa: E402, F401
+from cluster import BUILD, CALM, PATIENCE, Cluster, Failure, check, library, wait_for  # noqa: E402, F401
+
+OUT = Path(BUILD).resolve() / "bindings"
+LANGUAGES = sorted(path.parent.name for path in ROOT.glob("bindings/*/dev.sh"))
+
+
+@contextlib.contextmanager
+def locked(name):
+    OUT.mkdir(exist_ok=True)
+    with open(OUT / f"{name}.lock", "w", encoding="utf-8") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        yield
+
+
+@functools.cache
+def library_environment():
+    """As if the build's libleat were installed in a prefix of its own."""
+    libraries, include = Path(BUILD).resolve() / "client", ROOT / "include"
+    text = (f"includedir={include}\nlibdir={libraries}\nName: leat\nDescription: libleat\nVersion: 0.3.0\n"
+            "Cflags: -I${includedir}\nLibs: -L${libdir} -lleat\n")
+    with locked("pkgconfig"):
+        if not (OUT / "leat.pc").exists() or (OUT / "leat.pc").read_text(encoding="utf-8") != text:
+            (OUT / "leat.pc").write_text(text, encoding="utf-8")
+    return {**os.environ, "PKG_CONFIG_PATH": str(OUT), "LD_LIBRARY_PATH": str(libraries), "LEAT_INCLUDE": str(include)}
+
+
+def run(*command, cwd=None, seconds=600, **variables):
+    done = subprocess.run(list(map(str, command)), cwd=cwd, env={**library_environment(), **variables}, text=True,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=seconds * PATIENCE, check=False)
+    check(done.returncode == 0, f"{' '.join(map(str, command))} ended with {done.returncode}:\n{done.stdout[-6000:]}")
+    return done.stdout
+
+
+def dev(language, *step, **variables):
+    folder = ROOT / "bindings" / language
+    (OUT / language).mkdir(parents=True, exist_ok=True)
+    return run(folder / "dev.sh", *step, cwd=folder, LEAT_OUT=str(OUT / language), **variables)
+
+
+@functools.cache
+def built(language):
+    """The folder of its programs."""
+    with locked(language):
+        dev(language, "build")
+    return OUT / language
+
+
+class Record(NamedTuple):
+    value: bytes | None
+    key: bytes | None = None
+    time: int | None = None
+    headers: tuple = ()
+
+    def __str__(self):
+        fields = ["-" if field is None else field.hex() for field in (self.value, self.key)]
+        headers = ",".join(f"{name.encode().hex()}={value.hex()}" for name, value in self.headers)
+        return ":".join([*fields, "-" if self.time is None else str(self.time), headers])
+
+    @staticmethod
+    def parse(word):
+        value, key, time, headers = word.split(":")
+        pairs = [[bytes.fromhex(part) for part in pair.split("=")] for pair in headers.split(",") if pair]
+        return Record(*(None if field == "-" else bytes.fromhex(field) for field in (value, key)),
+                      None if time == "-" else int(time), tuple((name.decode(), data) for name, data in pairs))
+
+
+class Read(NamedTuple):
+    partition: int
+    offset: int
+    in_txn: bool
+    record: Record
+
+
+class Driver:
+    def __init__(self, cluster, program, node=None):
+        self.process = subprocess.Popen([program], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
+                                        env=library_environment())
+        cluster.helpers.append(self.process)
+        self.last = ""
+        if node:
+            self("attach", node.socket)
+            self("timeout", int(30000 * PATIENCE))
+
+    def send(self, *words):
+        self.last = " ".join(map(str, words))
+        print(self.last, file=self.process.stdin, flush=True)
+
+    def receive(self, seconds=120):
+        check(select.select([self.process.stdout], [], [], seconds * PATIENCE)[0], f"no answer to: {self.last[:200]}")
+        words = self.process.stdout.readline().split()
+        check(words, f"the driver ended at: {self.last[:200]}")
+        return words
+
+    def result(self):
+        words = self.receive()
+        check(words[0] == "ok", f"{self.last[:200]}: {' '.join(words)}")
+        return words[1:]
+
+    def __call__(self, *words):
+        self.send(*words)
+        return self.result()
+
+    def number(self, *words):
+        return int(self(*words)[0])
+
+    def fails(self, error, *words, outcome="no", detail=None):
+        self.send(*words)
+        got = self.receive()
+        check(got[:3] == ["error", f"LEAT_{error}", outcome] and detail in (None, int(got[3])),
+              f"{self.last[:200]}: expected {error} {outcome} {detail}, got {' '.join(got)[:200]}")
+
+    def records(self):
+        rows = (word.split("/") for word in self.result())
+        return [Read(int(row[0]), int(row[1]), row[2] == "1", Record.parse(row[3])) for row in rows]
+
+    def read(self, feed, count):
+        self.send("read", feed, count)
+        return self.records()
+
+    def read_all(self, kind, name, start="first"):
+        self("open", "all", kind, name, start, "bounded")
+        records = self.read("all", 10 ** 9)
+        self("close-feed", "all")
+        return records
+
+    @contextlib.contextmanager
+    def timeout(self, milliseconds):
+        self("timeout", milliseconds)
+        yield
+        self("timeout", int(30000 * PATIENCE))
+
+    def finish(self):
+        self.process.stdin.close()
+        check(self.process.wait(30 * PATIENCE) == 0, f"the driver ended with {self.process.returncode}")
+
+
+def same(got, expected, what):
+    check(got == expected, f"{what}: expected {str(expected)[:1000]}, got {str(got)[:1000]}")
+
+
+@contextlib.contextmanager
+def running_cluster(**settings):
+    cluster = Cluster(**settings)
+    try:
+        cluster.start()
+        yield cluster
+        cluster.is_sound()
+    finally:
+        cluster.close()
+
+
+# Every shape that a record can have.
+SAMPLES = [Record(b"plain"), Record(b""), Record(bytes(range(256)) * 300), Record(b"v", b"key"), Record(b"v", b""),
+           Record(None, b"deleted"), Record(b"", b"empty"), Record(b"timed", None, 1_700_000_000_123_456_789),
+           Record(b"early", b"\x00\xff", -5),
+           Record(b"all", b"k", 0, (("a", b"1"), ("a", b""), ("", b"\x00"), ("gr\u00f6\u00dfe", b"x" * 300))),
+           Record(b"headers only", None, None, (("h", b"1234567"),))]

@@ -1,0 +1,36 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the scenarios for one binding (TAP). Usage: test_binding.py LANGUAGE short|slow [WORD...]
+
+With words, only the scenarios whose names contain one of them."""
+import contextlib
+import signal
+import sys
+
+import scenarios
+from binding import CALM, built, dev, running_cluster, tap
+
+
+def main():
+    if len(sys.argv) < 3 or sys.argv[2] not in ("short", "slow"):
+        sys.exit(__doc__)
+    language, is_short, words = sys.argv[1], sys.argv[2] == "short", sys.argv[3:]
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # out of time: the cluster is closed all the same
+    built(language)
+    with running_cluster(**CALM) if is_short else contextlib.nullcontext() as shared:
+        @contextlib.contextmanager
+        def stage():
+            with contextlib.nullcontext(shared) if shared else running_cluster() as cluster:
+                made = scenarios.Stage(language, cluster)
+                yield made
+                made.finish()
+
+        def its_linters_pass(_):
+            dev(language, "lint")
+        tests = [*scenarios.SHORT, its_linters_pass] if is_short else scenarios.SLOW
+        return tap.run_tests([test for test in tests if not words or any(word in test.__name__ for word in words)],
+                             stage)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

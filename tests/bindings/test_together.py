@@ -1,0 +1,40 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""What each binding writes, all the others read equal (TAP). Usage: test_together.py [LANGUAGE...]"""
+import contextlib
+import signal
+import sys
+
+from binding import CALM, LANGUAGES, SAMPLES, Driver, built, running_cluster, same, tap
+
+
+def writes(writer, drivers):
+    def test(_):
+        log, topic = f"{writer}-log", f"{writer}-topic"
+        driver = drivers[writer]
+        driver("create-log", log)
+        driver("create-topic", topic, 2)
+        driver("pipeline", log, "durable", *SAMPLES)
+        driver("batch", log, "-", *SAMPLES)
+        driver("commit", "-", *(f"{target}/{record}" for target in (f"log/{log}", f"topic/{topic}")
+                                for record in SAMPLES))
+        expected = [(0, offset, offset >= 2 * len(SAMPLES), record) for offset, record in enumerate(SAMPLES * 3)]
+        in_topic = sorted(driver.read_all("topic", topic))
+        same(sorted(str(read.record) for read in in_topic if read.in_txn), sorted(map(str, SAMPLES)), "the topic")
+        for reader, other in drivers.items():
+            same(other.read_all("log", log), expected, f"the log in {reader}")
+            same(sorted(other.read_all("topic", topic)), in_topic, f"the topic in {reader}")
+    return f"records written in {writer} are read equal in {', '.join(drivers)}", test
+
+
+def main():
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    programs = {language: built(language) / "driver" for language in sys.argv[1:] or LANGUAGES}
+    with running_cluster(**CALM) as cluster:
+        drivers = {language: Driver(cluster, program, cluster.nodes[number % 3])
+                   for number, (language, program) in enumerate(programs.items())}
+        return tap.run_tests([writes(language, drivers) for language in drivers], contextlib.nullcontext)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
