@@ -47,7 +47,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("languages", nargs="*", metavar="LANGUAGE", help=f"default: {' '.join(binding.LANGUAGES)}")
     parser.add_argument("--rounds", type=int, default=9, help="after one that warms up (default 9)")
-    parser.add_argument("--records", type=int, default=500_000, help="in each round, at most 1,000,000 (default 500,000)")
+    parser.add_argument("--records", type=int, default=500_000, help="in each round, up to a million (default 500,000)")
     parser.add_argument("--idle", default="block", choices=("block", "yield", "spin"), help="the nodes' worker.idle")
     given = parser.parse_args()
     if given.rounds < 1 or not 1 <= given.records <= 1_000_000 or set(given.languages) - set(binding.LANGUAGES):

@@ -291,7 +291,8 @@ def audited_load(stage, fault):
 
     def load():
         while not stop.is_set():
-            answers.extend(writer("pipeline", "default", "durable", *texts("", range(len(answers), len(answers) + 200))))
+            numbers = range(len(answers), len(answers) + 200)
+            answers.extend(writer("pipeline", "default", "durable", *texts("", numbers)))
             time.sleep(0.002)
 
     def progress():
