@@ -21,9 +21,11 @@ const char *store_prepare(struct translator *translator, const struct column *co
         return from == KIND_TIME ? as_temporal(translator, value, kind).sql : value.sql;
     if (kind == KIND_ENUM && kind_is_number(from))
         return format(translator->parser, "leat_bound(%s)", value.sql);
-    if (kind == KIND_BLOB && translator->is_latin1)
-        return as_type(translator, value, column->type);
-    return as_text(translator, value).sql;
+    if (from == KIND_BLOB && kind_has_collation(kind) &&
+        collation_is_latin1(column->type.collation))
+        return as_decoded(translator, value.sql, column->type.collation);
+    value = as_text(translator, value);
+    return kind == KIND_BLOB ? as_encoded(translator, value).sql : value.sql;
 }
 
 const char *store_call(struct translator *translator, const struct table *table,
@@ -52,7 +54,10 @@ const char *translate_default(struct translator *translator, const struct column
         return column->is_required && !column->is_auto ? NULL : "NULL";
     const struct token *saved = parser->token;
     parser_scan(parser, column->fallback, strlen(column->fallback));
+    enum collation collation = translator->collation;
+    translator->collation = COLLATION_GENERAL;
     const char *sql = store_prepare(translator, column, translate_expression(translator));
+    translator->collation = collation;
     parser->token = saved;
     return sql;
 }

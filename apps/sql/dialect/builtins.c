@@ -13,8 +13,9 @@
 #define JSON_TEXT   KIND_ENUM
 
 /* Each letter converts one argument. a: none; n: number; r: double; i: integer; t: text or bytes;
- * u: text, or bytes if another `u` is; s: text; d: datetime; c: time; p: JSON path. In `sql`, $1 to
- * $4 are the arguments, and $C is the collation of the arguments `u`. */
+ * b: the same, for its bytes; u: text, or bytes if another `u` is; s: text; d: datetime; c: time;
+ * p: JSON path. In `sql`, $1 to $4 are the arguments, and $C is the collation of the arguments `u`.
+ * $L is 2 if the first argument is in latin1, and otherwise 0. */
 static const struct function {
     const char *names, *arguments;
     enum kind result;
@@ -23,13 +24,13 @@ static const struct function {
     {"|LIKE|", "uus", KIND_INTEGER, "leat_like($1, $2, $3, $C)"},
     {"|REGEXP_LIKE|", "uu", KIND_INTEGER, "leat_regexp($1, $2, '', $C)"},
     {"|REGEXP_LIKE|", "uus", KIND_INTEGER, "leat_regexp($1, $2, $3, $C)"},
-    {"|LENGTH|OCTET_LENGTH|", "t", KIND_INTEGER, "length(CAST($1 AS BLOB))"},
-    {"|BIT_LENGTH|", "t", KIND_INTEGER, "(8 * length(CAST($1 AS BLOB)))"},
+    {"|LENGTH|OCTET_LENGTH|", "b", KIND_INTEGER, "length(CAST($1 AS BLOB))"},
+    {"|BIT_LENGTH|", "b", KIND_INTEGER, "(8 * length(CAST($1 AS BLOB)))"},
     {"|CHAR_LENGTH|CHARACTER_LENGTH|", "t", KIND_INTEGER, "leat_characters($1)"},
-    {"|ASCII|", "t", KIND_INTEGER, "leat_code($1, 0)"},
-    {"|ORD|", "t", KIND_INTEGER, "leat_code($1, 1)"},
-    {"|LOWER|LCASE|", "t", LIKE_FIRST, "leat_case($1, 0)"},
-    {"|UPPER|UCASE|", "t", LIKE_FIRST, "leat_case($1, 1)"},
+    {"|ASCII|", "b", KIND_INTEGER, "leat_code($1, 0)"},
+    {"|ORD|", "b", KIND_INTEGER, "leat_code($1, 1)"},
+    {"|LOWER|LCASE|", "t", LIKE_FIRST, "leat_case($1, $L)"},
+    {"|UPPER|UCASE|", "t", LIKE_FIRST, "leat_case($1, 1 + $L)"},
     {"|SUBSTRING|", "ti", LIKE_FIRST, "leat_substring($1, $2, 2147483647)"},
     {"|SUBSTRING|", "tii", LIKE_FIRST, "leat_substring($1, $2, $3)"},
     {"|SUBSTRING_INDEX|", "uui", LIKE_MERGED, "leat_substring_index($1, $2, $3)"},
@@ -51,11 +52,11 @@ static const struct function {
     {"|LOCATE|", "uui", KIND_INTEGER, "leat_locate($1, $2, $3, $C)"},
     {"|STRCMP|", "uu", KIND_INTEGER, "leat_compare($1, $2, $C)"},
     {"|FIND_IN_SET|", "uu", KIND_INTEGER, "leat_find_in_set($1, $2, $C)"},
-    {"|HEX|", "t", KIND_TEXT, "leat_hex($1)"},
+    {"|HEX|", "b", KIND_TEXT, "leat_hex($1)"},
     {"|UNHEX|", "t", KIND_BLOB, "leat_unhex($1)"},
-    {"|MD5|", "t", KIND_TEXT, "leat_digest($1, 5)"},
-    {"|SHA1|SHA|", "t", KIND_TEXT, "leat_digest($1, 1)"},
-    {"|SHA2|", "ti", KIND_TEXT, "leat_digest($1, iif($2 = 0, 256, iif($2 < 224, NULL, $2)))"},
+    {"|MD5|", "b", KIND_TEXT, "leat_digest($1, 5)"},
+    {"|SHA1|SHA|", "b", KIND_TEXT, "leat_digest($1, 1)"},
+    {"|SHA2|", "bi", KIND_TEXT, "leat_digest($1, iif($2 = 0, 256, iif($2 < 224, NULL, $2)))"},
     {"|JSON_VALID|", "s", KIND_INTEGER, "iif($1 IS NULL, NULL, json_valid($1))"},
     {"|JSON_EXTRACT|", "sp", JSON_TEXT, "leat_json($1 -> $2)"},
     {"|JSON_UNQUOTE|", "s", LIKE_FIRST, "iif($1 GLOB '\"*\"', $1 ->> '$', $1)"},
@@ -151,6 +152,8 @@ static struct expression convert(struct translator *translator, struct expressio
     if (letter == 'a' || letter == 'u')
         return argument;
     argument = as_text(translator, argument);
+    if (letter == 'b')
+        return as_encoded(translator, argument);
     if (letter != 't' && argument.type.kind == KIND_BLOB)
         parser_refuse(translator->parser, "binary strings in this function");
     if (letter == 'p')
@@ -182,6 +185,9 @@ static struct expression expand(struct translator *translator, const struct func
     for (const char *at = function->sql; *at; at++) {
         if (*at == '$' && at[1] == 'C') {
             string_add(parser, &sql, "%u", merged.collation);
+            at++;
+        } else if (*at == '$' && at[1] == 'L') {
+            string_add(parser, &sql, "%u", 2u * collation_is_latin1(converted[0].type.collation));
             at++;
         } else if (*at == '$' && at[1] != '\'') {
             unsigned index = (unsigned)(*++at - '1');

@@ -86,7 +86,13 @@ static struct arguments argument_list(struct translator *translator, const char 
     return list;
 }
 
-/* leat_concat takes a digit for the collation and a letter for DISTINCT or DESC, for the value and
+static void add_mode(struct parser *parser, struct string *modes, struct type type, bool is_marked)
+{
+    string_add_bytes(parser, modes, (char[]){(char)('0' + type.collation), is_marked ? 'd' : 'a'},
+                     2);
+}
+
+/* leat_concat takes '0' plus the collation, and a letter for DISTINCT or DESC, for the value and
  * for each key to sort by. The separator, the value and the keys follow. */
 static struct expression group_concat(struct translator *translator, const struct arguments *list,
                                       bool is_distinct)
@@ -96,15 +102,14 @@ static struct expression group_concat(struct translator *translator, const struc
     struct string modes = {0}, keys = {0};
     if (is_distinct && list->count > 1)
         parser_refuse(parser, "GROUP_CONCAT with DISTINCT and several values");
-    string_add(parser, &modes, is_distinct ? "%ud" : "%ua", text.type.collation);
+    add_mode(parser, &modes, text.type, is_distinct);
     for (bool more = take(parser, "ORDER BY"); more; more = take(parser, ",")) {
         if (parser->token->kind == TOKEN_NUMBER || modes.length > ARGUMENTS_MAX)
             parser_refuse(parser, "this ORDER BY in GROUP_CONCAT");
         struct expression key = as_shown(translator, translate_expression(translator));
         string_add(parser, &keys, ", %s",
                    key.type.kind == KIND_ENUM ? as_digits(translator, key) : key.sql);
-        string_add(parser, &modes, !take(parser, "ASC") && take(parser, "DESC") ? "%ud" : "%ua",
-                   key.type.collation);
+        add_mode(parser, &modes, key.type, !take(parser, "ASC") && take(parser, "DESC"));
     }
     const char *separator = take(parser, "SEPARATOR") ? expect_label(parser) : ",";
     expect(parser, ")");
@@ -113,10 +118,12 @@ static struct expression group_concat(struct translator *translator, const struc
     struct value most = translator->variable ? translator->variable(translator->context,
                                                                     "group_concat_max_len", true)
                                              : value_text(NULL);
-    if (most.type == VALUE_INTEGER && most.integer < UINT32_MAX)
-        text.sql =
-            format(parser, "leat_cut(%s, %u)", text.sql,
-                   most.integer < CONCAT_BYTES_MIN ? CONCAT_BYTES_MIN : (unsigned)most.integer);
+    if (most.type != VALUE_INTEGER || most.integer >= UINT32_MAX)
+        return text;
+    text.sql = format(parser, "leat_cut(%s, %u)", as_encoded(translator, text).sql,
+                      most.integer < CONCAT_BYTES_MIN ? CONCAT_BYTES_MIN : (unsigned)most.integer);
+    if (text.type.kind == KIND_TEXT && collation_is_latin1(text.type.collation))
+        text.sql = as_decoded(translator, text.sql, text.type.collation);
     return text;
 }
 
@@ -220,35 +227,48 @@ static struct expression cast_to_decimal(struct translator *translator, struct e
                                .type = type};
 }
 
-static struct expression cast_to_string(struct translator *translator, struct expression value,
-                                        bool is_bytes)
+static const char *text_in(struct translator *translator, struct expression value,
+                           enum collation collation)
+{
+    enum charset charset = collations[collation].charset;
+    const char *sql = value.type.kind == KIND_BLOB ? as_decoded(translator, value.sql, collation)
+                                                   : as_text(translator, value).sql;
+    return charset == CHARSET_UTF8MB4
+               ? sql
+               : format(translator->parser, "leat_fit(%s, %u)", sql, charset);
+}
+
+static struct expression cast_to_text(struct translator *translator, struct expression value,
+                                      enum collation collation)
 {
     struct parser *parser = translator->parser;
-    struct type type = {is_bytes ? KIND_BLOB : KIND_TEXT, .collation = translator->collation,
-                        .strength = STRENGTH_COLUMN};
-    bool is_named = false;
-    const char *sql = as_type(translator, value, type);
-    if (!is_bytes && value.type.kind == KIND_BLOB)
-        sql = format(parser, "CAST(%s AS TEXT)", sql);
-    if (!is_bytes && take(parser, "(")) {
-        sql = format(parser, "leat_substring(%s, 1, %u)", sql,
-                     (unsigned)expect_number(parser, INT32_MAX));
+    const char *pattern = "%s";
+    unsigned length = 0;
+    if (take(parser, "(")) {
+        pattern = "leat_substring(%s, 1, %u)";
+        length = (unsigned)expect_number(parser, INT32_MAX);
         expect(parser, ")");
     }
-    while (!is_bytes && collation_parse(parser, &type.collation, &is_named))
+    for (bool is_named = false; collation_parse(parser, &collation, &is_named);)
         continue;
-    return (struct expression){sql, .type = type};
+    return (struct expression){
+        format(parser, pattern, text_in(translator, value, collation), length),
+        .type = {KIND_TEXT, .collation = collation, .strength = STRENGTH_COLUMN}};
+}
+
+static struct expression cast_to_bytes(struct translator *translator, struct expression value)
+{
+    return expression_of(as_type(translator, value, (struct type){.kind = KIND_BLOB}), KIND_BLOB);
 }
 
 static struct expression cast(struct translator *translator)
 {
     struct parser *parser = translator->parser;
     struct expression value = translate_expression(translator);
-    if (take(parser, "USING")) {
-        if (!take_any(parser, "|UTF8|UTF8MB3|UTF8MB4|BINARY|"))
-            parser_refuse(parser, "conversion to this character set");
-        return cast_to_string(translator, value, token_is(parser->token - 1, "BINARY"));
-    }
+    if (take(parser, "USING BINARY") || take(parser, "AS BINARY") || take(parser, ", BINARY"))
+        return cast_to_bytes(translator, value);
+    if (take(parser, "USING"))
+        return cast_to_text(translator, value, charset_find(parser, expect_label(parser)));
     if (!take_any(parser, "|AS|,|"))
         parser_syntax(parser);
     if (take_any(parser, "|SIGNED|UNSIGNED|")) {
@@ -264,8 +284,8 @@ static struct expression cast(struct translator *translator)
         return cast_to_decimal(translator, value);
     if (take(parser, "DOUBLE PRECISION") || take_any(parser, "|DOUBLE|REAL|"))
         return expression_of(as_real(translator, value).sql, KIND_REAL);
-    if (take_any(parser, "|CHAR|NCHAR|BINARY|"))
-        return cast_to_string(translator, value, token_is(parser->token - 1, "BINARY"));
+    if (take_any(parser, "|CHAR|NCHAR|"))
+        return cast_to_text(translator, value, translator->collation);
     if (take(parser, "JSON"))
         return expression_builtin(translator, "JSON_EXTRACT",
                                   (struct expression[]){value, expression_of("'$'", KIND_TEXT)}, 2);

@@ -24,19 +24,49 @@ struct expansion {
 
 #include "dialect/weights.inc"
 
+const struct charset_rule charsets[CHARSET_COUNT] = {
+    {"utf8mb4", "UTF-8 Unicode", 4, COLLATION_GENERAL, COLLATION_BIN},
+    {"utf8mb3", "UTF-8 Unicode", 3, COLLATION_MB3_GENERAL, COLLATION_MB3_BIN},
+    {"latin1", "cp1252 West European", 1, COLLATION_LATIN1_SWEDISH, COLLATION_LATIN1_BIN},
+    {"ascii", "US ASCII", 1, COLLATION_ASCII_GENERAL, COLLATION_ASCII_BIN},
+};
+
 const struct collation_rule collations[COLLATION_COUNT] = {
-    {"utf8mb4_general_ci", "leat_general", 45, FOLD_GENERAL, true},
-    {"utf8mb4_unicode_ci", "leat_unicode", 224, FOLD_UNICODE, true},
-    {"utf8mb4_unicode_520_ci", "leat_unicode", 246, FOLD_UNICODE, true},
-    {"utf8mb4_0900_ai_ci", "leat_unicode_nopad", 255, FOLD_UNICODE, false},
-    {"utf8mb4_bin", "leat_bin", 46, FOLD_NONE, true},
-    {"utf8mb4_0900_bin", "BINARY", 309, FOLD_NONE, false},
-    {"", "leat_ci", 0, FOLD_OLD, false},
+    {"utf8mb4_general_ci", "leat_general", 45, FOLD_GENERAL, true, CHARSET_UTF8MB4},
+    {"utf8mb4_unicode_ci", "leat_unicode", 224, FOLD_UNICODE, true, CHARSET_UTF8MB4},
+    {"utf8mb4_unicode_520_ci", "leat_unicode", 246, FOLD_UNICODE, true, CHARSET_UTF8MB4},
+    {"utf8mb4_0900_ai_ci", "leat_unicode_nopad", 255, FOLD_UNICODE, false, CHARSET_UTF8MB4},
+    {"utf8mb4_bin", "leat_bin", 46, FOLD_NONE, true, CHARSET_UTF8MB4},
+    {"utf8mb4_0900_bin", "BINARY", 309, FOLD_NONE, false, CHARSET_UTF8MB4},
+    {"utf8mb3_general_ci", "leat_general", 33, FOLD_GENERAL, true, CHARSET_UTF8MB3},
+    {"utf8mb3_unicode_ci", "leat_unicode", 192, FOLD_UNICODE, true, CHARSET_UTF8MB3},
+    {"utf8mb3_unicode_520_ci", "leat_unicode", 214, FOLD_UNICODE, true, CHARSET_UTF8MB3},
+    {"utf8mb3_bin", "leat_bin", 83, FOLD_NONE, true, CHARSET_UTF8MB3},
+    {"utf8mb3_nopad_bin", "BINARY", 1107, FOLD_NONE, false, CHARSET_UTF8MB3},
+    {"latin1_swedish_ci", "leat_swedish", 8, FOLD_LATIN1_SWEDISH, true, CHARSET_LATIN1},
+    {"latin1_general_ci", "leat_latin1_general", 48, FOLD_LATIN1_GENERAL, true, CHARSET_LATIN1},
+    {"latin1_bin", "leat_latin1_bin", 47, FOLD_LATIN1_NONE, true, CHARSET_LATIN1},
+    {"latin1_nopad_bin", "leat_latin1_nopad", 1071, FOLD_LATIN1_NONE, false, CHARSET_LATIN1},
+    {"ascii_general_ci", "leat_general", 11, FOLD_GENERAL, true, CHARSET_ASCII},
+    {"ascii_bin", "leat_bin", 65, FOLD_NONE, true, CHARSET_ASCII},
+    {"ascii_nopad_bin", "BINARY", 1089, FOLD_NONE, false, CHARSET_ASCII},
+    {"", "leat_ci", 0, FOLD_OLD, false, CHARSET_UTF8MB4},
 };
 
 bool collation_is_binary(enum collation collation)
 {
-    return collations[collation].folding == FOLD_NONE;
+    return collations[collation].folding == FOLD_NONE ||
+           collations[collation].folding == FOLD_LATIN1_NONE;
+}
+
+bool collation_is_latin1(enum collation collation)
+{
+    return collations[collation].charset == CHARSET_LATIN1;
+}
+
+const struct charset_rule *collation_charset(enum collation collation)
+{
+    return &charsets[collations[collation].charset];
 }
 
 /* ---- weights ---- */
@@ -113,12 +143,49 @@ static unsigned unicode_weights(uint32_t character, uint32_t *weights)
     return 2 + (found->third != 0) + (found->fourth != 0);
 }
 
+static uint32_t latin1_capital(uint32_t byte)
+{
+    return is_within(byte, 'a', 'z') || (is_within(byte, 0xe0, 0xfe) && byte != 0xf7) ? byte - 32
+                                                                                      : byte;
+}
+
+/* Å, Ä and Ö follow Z. A dot: the letter is its own weight. */
+static uint32_t swedish_weight(uint32_t capital)
+{
+    static const char from_0xc0[] = "AAAA\\[\\CEEEEIIIIDNOOOO]..UUUYY..";
+    return is_within(capital, 0xc0, 0xdf) && from_0xc0[capital - 0xc0] != '.'
+               ? (uint32_t)from_0xc0[capital - 0xc0]
+               : capital;
+}
+
+/* A letter from 0xc0 on follows the one that it is based on. A dot: it follows `~`. */
+static uint32_t western_weight(uint32_t capital)
+{
+    static const char from_0xc0[] = "AAAAAAACEEEEIIIIDNOOOOO.OUUUUYZS";
+    if (capital < 0xc0)
+        return capital << 8;
+    int base = capital == 0xff ? 'Y' : capital == 0xf7 ? '.' : from_0xc0[capital - 0xc0];
+    return (uint32_t)(base == '.' ? '~' : base) << 8 | capital;
+}
+
+static uint32_t latin1_weight(enum folding folding, uint32_t character)
+{
+    uint32_t byte = text_latin1_byte(character);
+    if (byte == NO_LATIN1)
+        return UNLISTED_WEIGHT + character;
+    if (folding == FOLD_LATIN1_NONE)
+        return byte;
+    return (folding == FOLD_LATIN1_SWEDISH ? swedish_weight : western_weight)(latin1_capital(byte));
+}
+
 static unsigned weights_of(enum folding folding, uint32_t character, uint32_t *weights)
 {
     if (folding == FOLD_UNICODE)
         return unicode_weights(character, weights);
     if (folding == FOLD_NONE)
         weights[0] = character;
+    else if (folding >= FOLD_LATIN1_SWEDISH)
+        weights[0] = latin1_weight(folding, character);
     else if (folding == FOLD_OLD || character < 0x80)
         weights[0] = old_weight(character);
     else if ((weights[0] = listed_weight(general_runs, COUNT_OF(general_runs), character)) ==

@@ -140,6 +140,8 @@ static struct pair pair_of(struct translator *translator, struct expression left
         if (left.type.strength == STRENGTH_EXPLICIT && right.type.strength == STRENGTH_EXPLICIT &&
             left.type.collation != right.type.collation)
             parser_fail(parser, ER_COLLATIONS, "Illegal mix of collations");
+        check_charset(translator, left, merged);
+        check_charset(translator, right, merged);
         pair.left = collated(translator, (struct expression){pair.left, .type = merged});
     } else if (kind_is_temporal(left.type.kind) != kind_is_temporal(right.type.kind)) {
         pair.left = format(parser, "(%s COLLATE BINARY)", pair.left);

@@ -147,9 +147,34 @@ struct expression as_weaker(struct translator *translator, struct expression exp
     const struct value *bytes = expression.constant;
     size_t count;
     if (expression.type.kind != KIND_BLOB || !bytes || !kind_has_collation(other.kind) ||
-        other.strength == STRENGTH_LITERAL || !text_count(bytes->bytes, bytes->length, &count))
+        other.strength == STRENGTH_LITERAL ||
+        (!collation_is_latin1(other.collation) && !text_count(bytes->bytes, bytes->length, &count)))
         return expression;
-    return expression_of(format(translator->parser, "CAST(%s AS TEXT)", expression.sql), KIND_TEXT);
+    return expression_of(as_decoded(translator, expression.sql, other.collation), KIND_TEXT);
+}
+
+const char *as_decoded(struct translator *translator, const char *bytes, enum collation collation)
+{
+    return format(translator->parser,
+                  collation_is_latin1(collation) ? "leat_from_latin1(%s)" : "CAST(%s AS TEXT)",
+                  bytes);
+}
+
+struct expression as_encoded(struct translator *translator, struct expression text)
+{
+    if (text.type.kind != KIND_TEXT || !collation_is_latin1(text.type.collation))
+        return text;
+    return expression_of(format(translator->parser, "leat_to_latin1(%s)", text.sql), KIND_BLOB);
+}
+
+void check_charset(struct translator *translator, struct expression text, struct type type)
+{
+    const struct value *value = text.constant;
+    if (value && value->type == VALUE_TEXT && type.strength != STRENGTH_LITERAL &&
+        !text_fits(collations[type.collation].charset, value->bytes, value->length))
+        parser_fail(translator->parser, ER_COLLATIONS,
+                    "Illegal mix of collations: a text has characters that %s lacks",
+                    collation_charset(type.collation)->name);
 }
 
 /* The digits of a second that MySQL expects in a value. */
@@ -211,13 +236,21 @@ static void merge_numbers(struct type *merged, const struct type *left, const st
     merged->length = larger(type_whole_digits(left), type_whole_digits(right)) + merged->scale;
 }
 
+/* Of two equally strong collations, the one with more characters applies, and then a binary one. */
+static bool prevails(const struct type *type, const struct type *other)
+{
+    enum charset mine = collations[type->collation].charset,
+                 theirs = collations[other->collation].charset;
+    if (type->strength != other->strength)
+        return type->strength > other->strength;
+    return mine != theirs ? mine < theirs : collation_is_binary(type->collation);
+}
+
 static void merge_collations(struct type *merged, const struct type *left, const struct type *right)
 {
     const struct type *stronger = left;
     if (!kind_has_collation(left->kind) ||
-        (kind_has_collation(right->kind) &&
-         (right->strength > left->strength ||
-          (right->strength == left->strength && collation_is_binary(right->collation)))))
+        (kind_has_collation(right->kind) && prevails(right, left)))
         stronger = right;
     if (!kind_has_collation(stronger->kind))
         return;
@@ -257,6 +290,8 @@ const char *as_type(struct translator *translator, struct expression expression,
 {
     struct parser *parser = translator->parser;
     refuse_row(translator, expression);
+    if (type.kind == KIND_TEXT)
+        check_charset(translator, expression, type);
     if (expression.type.kind == type.kind || expression.type.kind == KIND_NULL)
         return expression.sql;
     if (type.kind == KIND_INTEGER)
@@ -268,11 +303,10 @@ const char *as_type(struct translator *translator, struct expression expression,
         return as_real(translator, expression).sql;
     if (kind_is_temporal(type.kind))
         return as_temporal(translator, expression, type.kind).sql;
-    if (type.kind == KIND_BLOB && translator->is_latin1 && expression.constant &&
-        expression.type.kind == KIND_TEXT)
-        return expression_inline(parser, literal_bytes(translator, *expression.constant)).sql;
-    const char *text = as_text(translator, expression).sql;
-    return type.kind == KIND_BLOB ? format(parser, "CAST(%s AS BLOB)", text) : text;
+    struct expression text = as_text(translator, expression);
+    return type.kind == KIND_BLOB
+               ? format(parser, "CAST(%s AS BLOB)", as_encoded(translator, text).sql)
+               : text.sql;
 }
 
 const char *collated(struct translator *translator, struct expression expression)

@@ -107,7 +107,7 @@ static const struct token *plain_value(struct translator *translator, const stru
             *ret_value = value_text(format(translator->parser, "-%s", token->text));
         return token + 1;
     }
-    if (is_negative || (kind == KIND_BLOB && translator->is_latin1))
+    if (is_negative || (kind == KIND_BLOB && collation_is_latin1(translator->collation)))
         return NULL;
     if (token->kind == TOKEN_STRING || (token->kind == TOKEN_BYTES && kind == KIND_BLOB)) {
         *ret_value = value_bytes(VALUE_TEXT, token->text, token->length);

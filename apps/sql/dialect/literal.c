@@ -101,6 +101,9 @@ static struct expression constant(struct translator *translator, struct value va
         result.type = exact_number(parser, &value);
     else
         result.type = (struct type){kinds[value.type], .collation = translator->collation};
+    if (value.type == VALUE_TEXT &&
+        !text_fits(collations[translator->collation].charset, value.bytes, value.length))
+        result.type.collation = COLLATION_GENERAL;
     for (int64_t rest = value.type == VALUE_INTEGER ? value.integer : 0; rest; rest /= 10)
         result.type.length++;
     result.type.length += value.type == VALUE_INTEGER && value.integer == 0;
@@ -160,7 +163,8 @@ static struct expression number_literal(struct translator *translator, bool is_n
     return expression_value(translator, value);
 }
 
-struct value literal_bytes(struct translator *translator, struct value text)
+/* The bytes that the client sent for a text literal. */
+static struct value literal_bytes(struct translator *translator, struct value text)
 {
     if (translator->is_latin1) {
         struct gateway_buffer bytes = {0};
@@ -206,6 +210,8 @@ bool expression_literal(struct translator *translator, struct expression *ret_li
             value = literal_bytes(translator, value);
         value.type = token_is(token, "_BINARY") ? VALUE_BLOB : VALUE_TEXT;
         *ret_literal = expression_value(translator, value);
+        if (collation_is_latin1(translator->collation))
+            ret_literal->type.collation = COLLATION_GENERAL;
     } else {
         return false;
     }

@@ -41,6 +41,8 @@ static const char *expand_view(struct translator *translator, const struct table
     translator->common_count = 0;
     translator->default_database = translator->database;
     translator->is_latin1 = false;
+    if (collation_is_latin1(translator->collation))
+        translator->collation = COLLATION_GENERAL;
     parser_scan(parser, view->query, strlen(view->query));
     const char *sql = derived_table(translator, result);
     parser->token = saved;
@@ -49,6 +51,7 @@ static const char *expand_view(struct translator *translator, const struct table
     translator->common_count = outer.common_count;
     translator->default_database = outer.default_database;
     translator->is_latin1 = outer.is_latin1;
+    translator->collation = outer.collation;
     translator->star_count = outer.star_count;
     result->name = view->name;
     return sql;

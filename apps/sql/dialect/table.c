@@ -9,9 +9,8 @@
 
 #define KEYS_MAX 128u
 
-#define CHARACTER_SETS "|UTF8|UTF8MB3|UTF8MB4|LATIN1|ASCII|"
-#define NOW_WORDS      "|CURRENT_TIMESTAMP|NOW|LOCALTIME|LOCALTIMESTAMP|"
-#define KEY_WORDS      "|CONSTRAINT|PRIMARY|UNIQUE|KEY|INDEX|FOREIGN|CHECK|FULLTEXT|SPATIAL|"
+#define NOW_WORDS "|CURRENT_TIMESTAMP|NOW|LOCALTIME|LOCALTIMESTAMP|"
+#define KEY_WORDS "|CONSTRAINT|PRIMARY|UNIQUE|KEY|INDEX|FOREIGN|CHECK|FULLTEXT|SPATIAL|"
 
 struct table *schema_find(const struct schema *schema, const char *name)
 {
@@ -74,21 +73,35 @@ struct key *key_find(const struct table *table, const char *name, bool is_index)
 
 /* ---- character sets ---- */
 
+/* CHARSET_COUNT: there is none of that name. */
+static enum charset find_charset(const char *name)
+{
+    enum charset charset = 0;
+    while (charset < CHARSET_COUNT && strcasecmp(name, charsets[charset].name) != 0)
+        charset++;
+    return word_in(name, "|UTF8|") ? CHARSET_UTF8MB3 : charset;
+}
+
+enum collation charset_find(struct parser *parser, const char *name)
+{
+    enum charset charset = find_charset(name);
+    if (charset == CHARSET_COUNT)
+        parser_refuse(parser, format(parser, "the character set %L", name));
+    return charsets[charset].plain;
+}
+
 enum collation collation_find(struct parser *parser, const char *name)
 {
-    static const char *const endings[] = {[COLLATION_GENERAL] = "|GENERAL_CI|SWEDISH_CI|",
-                                          [COLLATION_UNICODE] = "|UNICODE_CI|",
-                                          [COLLATION_UNICODE_520] =
-                                              "|UNICODE_520_CI|UCA1400_AI_CI|",
-                                          [COLLATION_0900] = "|0900_AI_CI|",
-                                          [COLLATION_BIN] = "|BIN|",
-                                          [COLLATION_0900_BIN] = "|0900_BIN|NOPAD_BIN|"};
-    const char *rest = strchr(name, '_');
-    const char *set = rest ? parser_copy(parser, name, (size_t)(rest - name)) : "";
-    if (rest && word_in(set, word_in(rest + 1, "|SWEDISH_CI|") ? "|LATIN1|" : CHARACTER_SETS))
-        for (unsigned i = 0; i < COUNT_OF(endings); i++)
-            if (word_in(rest + 1, endings[i]))
-                return (enum collation)i;
+    const char *ending = strchrnul(name, '_');
+    enum charset charset = find_charset(parser_copy(parser, name, (size_t)(ending - name)));
+    if (word_in(ending, "|_UCA1400_AI_CI|"))
+        ending = "_unicode_520_ci";
+    if (charset == CHARSET_UTF8MB4 && word_in(ending, "|_NOPAD_BIN|"))
+        return COLLATION_0900_BIN;
+    for (enum collation i = 0; i < COLLATION_OLD; i++)
+        if (collations[i].charset == charset &&
+            strcasecmp(ending, strchr(collations[i].name, '_')) == 0)
+            return i;
     parser_refuse(parser, format(parser, "the collation %L", name));
 }
 
@@ -98,11 +111,10 @@ bool collation_parse(struct parser *parser, enum collation *collation, bool *is_
     if (!is_collation && !take(parser, "CHARACTER SET") && !take(parser, "CHARSET"))
         return false;
     take(parser, "=");
-    const char *name = expect_label(parser);
-    if (!is_collation && !word_in(name, CHARACTER_SETS))
-        parser_refuse(parser, format(parser, "the character set %L", name));
+    enum collation found =
+        (is_collation ? collation_find : charset_find)(parser, expect_label(parser));
     if (is_collation || !*is_named)
-        *collation = is_collation ? collation_find(parser, name) : COLLATION_GENERAL;
+        *collation = found;
     *is_named |= is_collation;
     return true;
 }
@@ -275,7 +287,9 @@ static void parse_type(struct parser *parser, const struct table *table, struct 
         parser_refuse(parser, format(parser, "the column type %L", name));
     type->kind = type->declared->kind;
     type->is_json = word_in(name, "|JSON|");
-    type->collation = type->is_json ? COLLATION_BIN : table->collation;
+    type->collation = type->is_json                       ? COLLATION_BIN
+                      : word_in(name, "|NCHAR|NVARCHAR|") ? COLLATION_MB3_GENERAL
+                                                          : table->collation;
     parse_size(parser, type);
     if (word_in(name, "|BOOL|BOOLEAN|"))
         type->length = 1;
@@ -335,7 +349,7 @@ static void add_column_key(struct parser *parser, struct table *table, enum key_
 struct column column_parse(struct parser *parser, struct table *table)
 {
     struct column column = {.name = expect_name(parser)};
-    bool has_collation = false;
+    bool has_collation = false, is_binary = false;
     if (take(parser, "SERIAL")) {
         column.type = (struct type){KIND_INTEGER, type_name_find("bigint"), .is_unsigned = true};
         column.is_auto = true;
@@ -365,8 +379,7 @@ struct column column_parse(struct parser *parser, struct table *table)
             add_column_key(parser, table, KEY_FOREIGN, column.name);
             parse_reference(parser, &table->keys[table->key_count - 1]);
         } else if (take(parser, "BINARY")) {
-            column.type.collation = COLLATION_BIN;
-            has_collation = true;
+            is_binary = true;
         } else if (parser->reads_stored && take(parser, "LEAT_INITIAL")) {
             column.initial = expect_label(parser);
         } else if (parser->reads_stored && take(parser, "LEAT_OLD_KEYS")) {
@@ -375,9 +388,12 @@ struct column column_parse(struct parser *parser, struct table *table)
             parser_refuse(parser, "ZEROFILL, generated and invisible columns");
         } else if (!take(parser, "NULL") &&
                    !collation_parse(parser, &column.type.collation, &has_collation)) {
-            return column;
+            break;
         }
     }
+    if (is_binary && !has_collation)
+        column.type.collation = collation_charset(column.type.collation)->binary;
+    return column;
 }
 
 struct column *column_existing(struct parser *parser, const struct table *table, const char *name)

@@ -94,6 +94,8 @@ void table_finish(struct parser *parser, struct table *table);
 /* Parses a CHARACTER SET or COLLATE option, if one follows. *is_named: a COLLATE has been seen. */
 bool collation_parse(struct parser *parser, enum collation *collation, bool *is_named);
 enum collation collation_find(struct parser *parser, const char *name);
+/* The default collation of a character set. */
+enum collation charset_find(struct parser *parser, const char *name);
 
 /* ---- for the files that parse definitions ---- */
 

@@ -44,10 +44,15 @@ static void print_column(struct parser *parser, struct string *text, const struc
     const char *now =
         format(parser, column->type.scale ? "CURRENT_TIMESTAMP(%u)" : "CURRENT_TIMESTAMP",
                column->type.scale);
+    const struct charset_rule *charset = collation_charset(column->type.collation);
     string_add(parser, text, "%q %s", column->name, type_print(parser, &column->type));
     if (kind_has_collation(column->type.kind) && column->type.collation != table->collation &&
         !column->type.is_json)
-        string_add(parser, text, " COLLATE %s", collations[column->type.collation].name);
+        string_add(parser, text, "%s COLLATE %s",
+                   charset == collation_charset(table->collation)
+                       ? ""
+                       : format(parser, " CHARACTER SET %s", charset->name),
+                   collations[column->type.collation].name);
     if (column->type.declared->field == FIELD_TIMESTAMP && !column->is_required)
         string_add(parser, text, " NULL");
     if (column->is_required)
@@ -121,8 +126,8 @@ const char *table_print(struct parser *parser, const struct table *table, bool i
     if (!is_stored && table->next_auto > 1)
         string_add(parser, &text, " AUTO_INCREMENT=%s",
                    expression_inline(parser, value_integer((int64_t)table->next_auto)).sql);
-    string_add(parser, &text, " DEFAULT CHARSET=utf8mb4 COLLATE=%s",
-               collations[table->collation].name);
+    string_add(parser, &text, " DEFAULT CHARSET=%s COLLATE=%s",
+               collation_charset(table->collation)->name, collations[table->collation].name);
     if (table->comment)
         string_add(parser, &text, " COMMENT=%L", table->comment);
     return text.text;

@@ -66,15 +66,31 @@ void text_from_latin1(struct gateway_buffer *buffer, const char *text, size_t le
     }
 }
 
+uint32_t text_latin1_byte(uint32_t character)
+{
+    if (character < 0x80 || (character >= 0xa0 && character <= 0xff))
+        return character;
+    for (unsigned i = 0; i < COUNT_OF(windows_1252); i++)
+        if (windows_1252[i] == character)
+            return 0x80 + i;
+    return NO_LATIN1;
+}
+
 void text_to_latin1(struct gateway_buffer *buffer, const char *text, size_t length)
 {
     for (size_t at = 0; at < length;) {
-        uint32_t character = text_next(text, length, &at);
-        uint32_t byte =
-            character < 0x80 || (character >= 0xa0 && character <= 0xff) ? character : '?';
-        for (unsigned i = 0; byte != character && i < COUNT_OF(windows_1252); i++)
-            if (windows_1252[i] == character)
-                byte = 0x80 + i;
-        buffer_add_number(buffer, byte, 1);
+        uint32_t byte = text_latin1_byte(text_next(text, length, &at));
+        buffer_add_number(buffer, byte == NO_LATIN1 ? '?' : byte, 1);
     }
+}
+
+bool text_fits(enum charset charset, const char *text, size_t length)
+{
+    for (size_t at = 0; charset != CHARSET_UTF8MB4 && at < length;) {
+        uint32_t character = text_next(text, length, &at);
+        if (charset == CHARSET_LATIN1 ? text_latin1_byte(character) == NO_LATIN1
+                                      : character > (charset == CHARSET_ASCII ? 0x7f : 0xffff))
+            return false;
+    }
+    return true;
 }

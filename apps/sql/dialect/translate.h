@@ -163,8 +163,6 @@ struct expression expression_parameter(struct translator *translator, struct val
 struct expression expression_now(struct translator *translator, enum kind kind, unsigned scale);
 /* Parses a number, string or bytes, or returns false. */
 bool expression_literal(struct translator *translator, struct expression *ret_literal);
-/* The bytes that the client sent for a text literal. */
-struct value literal_bytes(struct translator *translator, struct value text);
 
 /* ---- convert.c: MySQL's implicit conversions ---- */
 
@@ -180,6 +178,12 @@ struct expression as_text(struct translator *translator, struct expression expre
 /* A binary literal that meets a text column is text, because the column's collation is stronger. */
 struct expression as_weaker(struct translator *translator, struct expression expression,
                             struct type other);
+/* Reads bytes as text in the collation's character set. */
+const char *as_decoded(struct translator *translator, const char *bytes, enum collation collation);
+/* Text or bytes whose bytes in SQLite are those that MySQL would have. */
+struct expression as_encoded(struct translator *translator, struct expression text);
+/* Fails if a constant has characters that the type of a column lacks. */
+void check_charset(struct translator *translator, struct expression text, struct type type);
 struct expression as_temporal(struct translator *translator, struct expression expression,
                               enum kind kind);
 const char *as_condition(struct translator *translator, struct expression expression);

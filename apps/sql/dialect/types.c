@@ -274,10 +274,13 @@ static int convert_string(const struct type *type, struct value *value,
     *value = type_format(&(struct type){0}, value, (char *)scratch->bytes);
     value->type = type->kind == KIND_BLOB ? VALUE_BLOB : VALUE_TEXT;
     size_t count = value->length;
-    if (type->kind == KIND_TEXT && !text_count(value->bytes, value->length, &count))
+    if (type->kind == KIND_TEXT &&
+        (!text_count(value->bytes, value->length, &count) ||
+         !text_fits(collations[type->collation].charset, value->bytes, value->length)))
         return ER_WRONG_VALUE;
+    size_t bytes = collation_is_latin1(type->collation) ? count : value->length;
     if (field == FIELD_BLOB)
-        return value->length > type->declared->size ? ER_TOO_LONG : 0;
+        return bytes > type->declared->size ? ER_TOO_LONG : 0;
     while (type->kind == KIND_TEXT && value->length > 0 && value->bytes[value->length - 1] == ' ' &&
            (field == FIELD_STRING || count > type->length)) {
         value->length--;
@@ -313,6 +316,10 @@ int type_convert(const struct type *type, const char *name, struct value *value,
         code = convert_enum(type, value);
     else
         code = convert_string(type, value, scratch);
+    if (code == ER_WRONG_VALUE && type->kind == KIND_TEXT)
+        return fault_set(fault, code,
+                         "Incorrect string value for column '%s', whose character set is %s", name,
+                         collation_charset(type->collation)->name);
     switch (code) {
     case 0:
         return 0;

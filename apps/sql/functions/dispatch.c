@@ -3,6 +3,7 @@
  * Registers the SQL functions and the collations with an engine's SQLite connection.
  */
 #include <sqlite3.h>
+#include <string.h>
 
 #include "functions/function.h"
 
@@ -40,7 +41,7 @@ bool functions_register(struct engine *engine)
     unsigned count = 0;
     int status = SQLITE_OK;
     for (size_t i = 0; i < COLLATION_COUNT; i++)
-        if (i != COLLATION_0900_BIN) /* SQLite's own */
+        if (strcmp(collations[i].sqlite_name, "BINARY") != 0) /* SQLite's own */
             status |= sqlite3_create_collation(engine->sqlite, collations[i].sqlite_name,
                                                SQLITE_UTF8, (void *)&collations[i], collate);
     for (size_t i = 0; i < COUNT_OF(tables); i++) {

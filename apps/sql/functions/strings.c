@@ -154,9 +154,40 @@ static struct value run_case(const struct call *call)
         return *text;
     if (!unicode && !(unicode = newlocale(LC_CTYPE_MASK, "C.UTF-8", NULL)))
         return call_fail(call, ER_OTHER, "The locale C.UTF-8 is not installed");
-    for (size_t at = 0; at < text->length;)
-        text_add(call->scratch, (call->arguments[1].integer ? towupper_l : towlower_l)(
-                                    text_next(text->bytes, text->length, &at), unicode));
+    bool is_upper = call->arguments[1].integer & 1, is_latin1 = call->arguments[1].integer & 2;
+    for (size_t at = 0; at < text->length;) {
+        uint32_t from = text_next(text->bytes, text->length, &at);
+        uint32_t to = (is_upper ? towupper_l : towlower_l)(from, unicode);
+        text_add(call->scratch, is_latin1 && (from | to) > 0xff ? from : to);
+    }
+    return call_result(call, VALUE_TEXT);
+}
+
+static bool fits(const struct call *call, enum charset charset)
+{
+    if (text_fits(charset, call->arguments->bytes, call->arguments->length))
+        return true;
+    fault_set(&call->engine->fault, ER_COLLATIONS, "A text has characters that %s lacks",
+              charsets[charset].name);
+    return false;
+}
+
+static struct value run_fit(const struct call *call)
+{
+    return fits(call, (enum charset)call->arguments[1].integer) ? call->arguments[0] : NULL_VALUE;
+}
+
+static struct value run_to_latin1(const struct call *call)
+{
+    if (!fits(call, CHARSET_LATIN1))
+        return NULL_VALUE;
+    text_to_latin1(call->scratch, call->arguments->bytes, call->arguments->length);
+    return call_result(call, VALUE_BLOB);
+}
+
+static struct value run_from_latin1(const struct call *call)
+{
+    text_from_latin1(call->scratch, call->arguments->bytes, call->arguments->length);
     return call_result(call, VALUE_TEXT);
 }
 
@@ -360,6 +391,9 @@ const struct function string_functions[] = {
     {"leat_characters", 1, PURE, run_characters},
     {"leat_substring", 3, PURE, run_substring},
     {"leat_right", 2, PURE, run_right},
+    {"leat_fit", 2, PURE, run_fit},
+    {"leat_to_latin1", 1, PURE, run_to_latin1},
+    {"leat_from_latin1", 1, PURE, run_from_latin1},
     {"leat_cut", 2, PURE, run_cut},
     {"leat_substring_index", 3, PURE, run_substring_index},
     {"leat_trim", 3, PURE, run_trim},

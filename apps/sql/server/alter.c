@@ -325,6 +325,8 @@ static bool keeps_values(struct parser *parser, const struct column *old,
     const struct type *from = &old->type, *to = &column->type;
     if (!column->origin || strcmp(column->origin, old->name) != 0 ||
         column->is_required > old->is_required || column->is_auto != old->is_auto ||
+        (kind_has_collation(to->kind) &&
+         collations[to->collation].charset > collations[from->collation].charset) ||
         strcmp(column_print_sqlite(parser, old), column_print_sqlite(parser, column)) != 0)
         return false;
     if (from->declared == to->declared && from->kind == KIND_ENUM) {

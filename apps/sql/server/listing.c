@@ -7,9 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define CATALOG       "def"
-#define CHARACTER_SET "utf8mb4"
-#define NO_NUMBER     (-1)
+#define CATALOG   "def"
+#define NO_NUMBER (-1)
 
 /* Each letter of `kinds` takes an argument. s: a string, or NULL; i: an int64_t, or NO_NUMBER. A
  * dash is NULL, and d the database. Columns after the last letter are NULL. */
@@ -73,16 +72,17 @@ static void list_collations(struct listing *listing, const struct table *none)
 {
     (void)none;
     for (enum collation i = 0; i < COLLATION_OLD; i++)
-        add_row(listing, "ssissis", collations[i].name, CHARACTER_SET, (int64_t)collations[i].id,
-                i == COLLATION_GENERAL ? "Yes" : "", "Yes", (int64_t)1,
-                collations[i].pads ? "PAD SPACE" : "NO PAD");
+        add_row(listing, "ssissis", collations[i].name, collation_charset(i)->name,
+                (int64_t)collations[i].id, i == collation_charset(i)->plain ? "Yes" : "", "Yes",
+                (int64_t)1, collations[i].pads ? "PAD SPACE" : "NO PAD");
 }
 
 static void list_character_sets(struct listing *listing, const struct table *none)
 {
     (void)none;
-    add_row(listing, "sssi", CHARACTER_SET, collations[COLLATION_GENERAL].name, "UTF-8 Unicode",
-            (int64_t)4);
+    for (const struct charset_rule *set = charsets; set < charsets + CHARSET_COUNT; set++)
+        add_row(listing, "sssi", set->name, collations[set->plain].name, set->description,
+                (int64_t)set->character_bytes);
 }
 
 static void list_engines(struct listing *listing, const struct table *none)
@@ -103,8 +103,9 @@ static void list_keywords(struct listing *listing, const struct table *none)
 static void list_schema(struct listing *listing, const struct table *none)
 {
     (void)none;
-    add_row(listing, "sdss-s", CATALOG, CHARACTER_SET,
-            collations[listing->session->statement.engine->schema.collation].name, "NO");
+    enum collation collation = listing->session->statement.engine->schema.collation;
+    add_row(listing, "sdss-s", CATALOG, collation_charset(collation)->name,
+            collations[collation].name, "NO");
 }
 
 /* ---- tables and columns ---- */
@@ -125,7 +126,7 @@ static void list_view(struct listing *listing, const struct table *table)
 {
     if (table->query)
         add_row(listing, "sdssssssss", CATALOG, table->name, table->query, "NONE", "NO", "root@%",
-                "INVOKER", CHARACTER_SET, collations[COLLATION_GENERAL].name);
+                "INVOKER", charsets[CHARSET_UTF8MB4].name, collations[COLLATION_GENERAL].name);
 }
 
 static const char *key_mark(const struct table *table, const struct column *column)
@@ -202,23 +203,25 @@ static void list_column(struct listing *listing, const struct table *table,
     bool has_scale =
         type->kind == KIND_DECIMAL || type->is_fixed ||
         (type->kind == KIND_INTEGER && !type_is(type, FIELD_BIT) && !type_is(type, FIELD_YEAR));
+    const struct charset_rule *charset = collation_charset(type->collation);
     size_t length = type->length;
     for (unsigned i = 0; i < type->member_count; i++) {
         size_t count = 0;
         text_count(type->members[i], strlen(type->members[i]), &count);
         length = count > length ? count : length;
     }
-    add_row(
-        listing, "sdssisssiiiiissssssss", CATALOG, table->name, column->name,
-        (int64_t)(column - table->columns + 1), default_text(parser, column),
-        column->is_required ? "NO" : "YES", parser_copy(parser, name, strcspn(name, "( ")),
-        number_if(has_length, (int64_t)length),
-        number_if(has_length, (int64_t)length * (is_text && !type_is(type, FIELD_BLOB) ? 4 : 1)),
-        precision_of(type), number_if(has_scale, type->scale),
-        number_if(type->kind == KIND_DATETIME || type->kind == KIND_TIME, type->scale),
-        is_text ? CHARACTER_SET : NULL, is_text ? collations[type->collation].name : NULL, name,
-        key_mark(table, column), extra_text(parser, column), "select,insert,update,references",
-        column->comment ? column->comment : "", "");
+    add_row(listing, "sdssisssiiiiissssssss", CATALOG, table->name, column->name,
+            (int64_t)(column - table->columns + 1), default_text(parser, column),
+            column->is_required ? "NO" : "YES", parser_copy(parser, name, strcspn(name, "( ")),
+            number_if(has_length, (int64_t)length),
+            number_if(has_length,
+                      (int64_t)length *
+                          (is_text && !type_is(type, FIELD_BLOB) ? charset->character_bytes : 1)),
+            precision_of(type), number_if(has_scale, type->scale),
+            number_if(type->kind == KIND_DATETIME || type->kind == KIND_TIME, type->scale),
+            is_text ? charset->name : NULL, is_text ? collations[type->collation].name : NULL, name,
+            key_mark(table, column), extra_text(parser, column), "select,insert,update,references",
+            column->comment ? column->comment : "", "");
 }
 
 static void describe_view(struct session *session)

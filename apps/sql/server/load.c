@@ -19,7 +19,7 @@ struct load {
     const char *file_name;
     struct value separator, quote, escape, line_start, line_end;
     uint64_t skipped_lines;
-    bool is_latin1;
+    bool is_latin1, is_binary; /* the file */
     struct insert insert;
 
     const char *data;
@@ -84,9 +84,11 @@ static void parse(struct session *session)
     if (load->insert.table->query)
         parser_refuse(parser, "changing rows through a view");
     translate_use_table(translator, load->insert.table, true);
+    load->is_latin1 = collation_is_latin1(translator->schema->collation);
     if (take(parser, "CHARACTER SET") || take(parser, "CHARSET")) {
         const char *name = expect_label(parser);
         load->is_latin1 = word_in(name, "|LATIN1|");
+        load->is_binary = word_in(name, "|BINARY|");
         if (!load->is_latin1 && !word_in(name, "|UTF8|UTF8MB3|UTF8MB4|ASCII|BINARY|"))
             parser_refuse(parser, format(parser, "the character set %L", name));
     }
@@ -175,7 +177,9 @@ static void read_row(struct parser *parser, struct load *load, struct value *row
         bool has_value = read_field(load);
         if (load->fields.length > settings.packet_bytes)
             parser_fail(parser, ER_MEMORY, "Row %u is larger than --max-packet", number);
-        if (load->is_latin1 && load->insert.columns[i]->type.kind != KIND_BLOB)
+        const struct type *type = &load->insert.columns[i]->type;
+        if (kind_has_collation(type->kind) &&
+            (load->is_latin1 || (load->is_binary && collation_is_latin1(type->collation))))
             convert_field(load, begin);
         row[i] = (struct value){has_value ? VALUE_TEXT : VALUE_NULL, (int64_t)begin,
                                 .length = load->fields.length - begin};

@@ -51,7 +51,13 @@ static void set_system(struct session *session, const char *name, struct value v
     if (strcmp(name, "collation_connection") == 0)
         session->collation = collation_find(parser, text);
     variables_store(session, name, true, value);
-    if (strcmp(name, "character_set_client") == 0)
+    if (strcmp(name, "character_set_connection") == 0)
+        set_system(
+            session, "collation_connection",
+            value_text(
+                collations[word_in(text, "|LATIN1|") ? COLLATION_LATIN1_SWEDISH : COLLATION_GENERAL]
+                    .name));
+    else if (strcmp(name, "character_set_client") == 0)
         session->is_latin1 = word_in(text, "|LATIN1|");
     else if (strcmp(name, "character_set_results") == 0)
         session->output.is_latin1 = word_in(text, "|LATIN1|");
@@ -118,13 +124,14 @@ static void set_names(struct session *session)
 {
     struct parser *parser = &session->statement.parser;
     struct value name = value_text(take(parser, "DEFAULT") ? "utf8mb4" : expect_label(parser));
-    const char *collation =
-        take(parser, "COLLATE") ? expect_label(parser) : collations[COLLATION_GENERAL].name;
-    collation_find(parser, collation); /* so that an error changes nothing */
+    const char *collation = take(parser, "COLLATE") ? expect_label(parser) : NULL;
+    if (collation)
+        collation_find(parser, collation); /* so that an error changes nothing */
     set_system(session, "character_set_client", name);
     set_system(session, "character_set_connection", name);
     set_system(session, "character_set_results", name);
-    set_system(session, "collation_connection", value_text(collation));
+    if (collation)
+        set_system(session, "collation_connection", value_text(collation));
 }
 
 void variables_set(struct session *session)

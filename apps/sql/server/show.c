@@ -124,12 +124,12 @@ static void show_create_table(struct session *session)
 static void show_create_database(struct session *session)
 {
     struct statement *statement = &session->statement;
+    enum collation collation = statement->engine->schema.collation;
     result_begin_names(session, "Database,Create Database");
-    const char *text =
-        format(&statement->parser,
-               "CREATE DATABASE %s%q /*!40100 DEFAULT CHARACTER SET utf8mb4 COLLATE %s */",
-               has_words(statement->first, "IF NOT EXISTS") ? "/*!32312 IF NOT EXISTS*/ " : "",
-               statement->database, collations[statement->engine->schema.collation].name);
+    const char *text = format(
+        &statement->parser, "CREATE DATABASE %s%q /*!40100 DEFAULT CHARACTER SET %s COLLATE %s */",
+        has_words(statement->first, "IF NOT EXISTS") ? "/*!32312 IF NOT EXISTS*/ " : "",
+        statement->database, collation_charset(collation)->name, collations[collation].name);
     result_add(session, (struct value[]){value_text(statement->database), value_text(text)});
 }
 

@@ -168,7 +168,8 @@ void variables_use_collation(struct session *session, unsigned id)
 {
     session->is_latin1 = session->output.is_latin1 = id == LATIN1_ID;
     for (enum collation collation = 0; collation < COLLATION_OLD; collation++)
-        if (collations[collation].id == id)
+        if (collations[collation].id == id &&
+            (session->is_latin1 || collations[collation].charset == CHARSET_UTF8MB4))
             session->collation = collation;
 }
 
