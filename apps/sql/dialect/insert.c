@@ -156,6 +156,18 @@ static void parse_row(struct translator *translator, const struct insert *insert
     expect(parser, ")");
 }
 
+static unsigned count_rows(const struct token *token, const struct token *end)
+{
+    unsigned count = 0;
+    for (int depth = 0; token < end; token++) {
+        if (token->kind != TOKEN_SYMBOL)
+            continue;
+        count += depth == 0 && token->text[0] == '(';
+        depth += (token->text[0] == '(') - (token->text[0] == ')');
+    }
+    return count;
+}
+
 static void insert_rows(struct translator *translator, const struct insert *insert,
                         const struct token *end)
 {
@@ -166,6 +178,7 @@ static void insert_rows(struct translator *translator, const struct insert *inse
                  *values = parser_allocate(parser, (kept + insert->count) * sizeof(*values));
     if (kept)
         memcpy(values, shared, kept * sizeof(*values));
+    translator->row_count = count_rows(parser->token, end);
     for (bool is_first = true; is_first || take(parser, ","); is_first = false) {
         struct parser_mark mark = parser_mark(parser);
         const char *sql;
@@ -350,6 +363,7 @@ void translate_insert(struct translator *translator)
     translator->changes_reference = true;
     parser->token = first;
     const char *sql = NULL;
+    translator->row_count = has_assignments;
     if (has_assignments)
         sql = assigned_row(translator, &insert);
     else if (has_rows && !has_query)

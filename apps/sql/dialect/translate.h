@@ -124,6 +124,7 @@ struct translator {
     unsigned value_count;
     const struct table *target; /* of a change */
     bool is_insert, is_delete, ignores, changes_reference;
+    unsigned row_count; /* after VALUES, if each row is a step */
     struct star *stars;
     unsigned star_count;
 

@@ -58,7 +58,7 @@ static int start_allocator(void *unused)
 
 static bool may_continue(struct engine *engine, uint64_t now_ns)
 {
-    if (fiber_is_canceled() || engine->is_killed)
+    if (!engine->is_ending && (fiber_is_canceled() || engine->is_killed))
         fault_set(&engine->fault, ER_INTERRUPTED, "Query execution was interrupted");
     else if (now_ns > engine->deadline_ns)
         fault_set(&engine->fault, ER_TIMEOUT, "The statement ran longer than --statement-ms (%llu)",

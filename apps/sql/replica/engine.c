@@ -174,13 +174,14 @@ static void on_change(void *context, sqlite3 *sqlite, int operation, const char 
     struct effects *effects = &((struct engine *)context)->effects;
     (void)schema;
     (void)table;
-    (void)old_id;
     if (sqlite3_preupdate_depth(sqlite) > 0)
         return;
     if (operation == SQLITE_DELETE) {
         effects->deleted++;
         return;
     }
+    if ((operation == SQLITE_INSERT || new_id != old_id) && new_id >= effects->above_ids)
+        effects->above_ids = new_id + (new_id < INT64_MAX);
     if (operation == SQLITE_INSERT || effects->row_differs)
         effects->last_id = new_id;
     if (operation == SQLITE_UPDATE) {

@@ -21,6 +21,7 @@ struct sqlite3_value;
 struct effects {
     uint64_t inserted, deleted, matched, changed;
     int64_t next_auto;       /* the next AUTO_INCREMENT value */
+    int64_t above_ids;       /* the highest id that a row has got, plus 1; 0: none */
     int64_t first_generated; /* 0: none */
     int64_t generated_id;    /* the first of them that was inserted */
     int64_t last_id;         /* of the last row inserted or changed */
@@ -50,6 +51,7 @@ struct engine {
     bool checks_references;
     bool is_strict; /* what MySQL warns of is an error */
     bool is_preparing, is_killed;
+    bool is_ending; /* its work is short, and goes on after its connection has closed */
 
     struct schema schema;
     struct parser schema_arena;
@@ -123,6 +125,20 @@ int engine_integer(struct engine *engine, const char *sql, int64_t *ret_integer,
 void engine_interrupt(struct engine *engine);
 /* Reads the tables' definitions again. Pointers to the old ones become invalid. */
 int engine_load_schema(struct engine *engine, struct fault *fault);
+
+/* ---- counters.c ---- */
+
+/* A table's next AUTO_INCREMENT value. `noted` is an array of them. */
+struct auto_counter {
+    char table[4 * NAME_LENGTH_MAX + 1];
+    int64_t next;
+};
+
+void counters_note(struct gateway_buffer *noted, const struct table *table, int64_t next);
+/* Raises the counters that are lower, in the writer's transaction. */
+int counters_raise(struct engine *engine, const struct gateway_buffer *noted, struct fault *fault);
+/* As engine_end, but a writer then commits its counters. Returns that version, or 0. */
+uint64_t counters_commit(struct engine *engine, const struct gateway_buffer *noted);
 
 /* ---- for the files of replica/ and functions/ ---- */
 

@@ -31,14 +31,12 @@ static void begin(struct session *session)
 /* Runs statement.work. As in InnoDB, a rollback does not take back AUTO_INCREMENT values. */
 static void undo(struct session *session)
 {
-    const struct gateway_buffer *noted = &session->transaction.counters;
-    const struct auto_counter *all = (const struct auto_counter *)noted->bytes;
+    struct parser *parser = &session->statement.parser;
     statement_execute(session, session->statement.work);
     if (engine_has_aborted(session->statement.engine))
         statement_execute(session, "BEGIN");
-    for (size_t i = 0; i < noted->length / sizeof(*all); i++)
-        if (statement_next_auto(session, all[i].table) < all[i].next)
-            alter_set_last_auto(session, all[i].table->name, all[i].next - 1);
+    if (counters_raise(session->statement.engine, &session->transaction.counters, &parser->fault))
+        parser_throw(parser);
 }
 
 static void run_in_transaction(struct session *session, void (*body)(struct session *session),

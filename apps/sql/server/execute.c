@@ -8,6 +8,11 @@
 
 #define STEPS_PER_PULSE 64u
 
+static int64_t larger(int64_t left, int64_t right)
+{
+    return left > right ? left : right;
+}
+
 static void run_request(struct statement *statement, const struct request *request)
 {
     if (engine_run(statement->engine, request, &statement->parser.fault))
@@ -227,8 +232,15 @@ void execute_step(void *context, const struct step *step)
         rows.context = &work;
         rows.is_outer = true;
     }
+    struct effects before = engine->effects, *effects = &engine->effects;
     int code = step->rows ? engine_run(engine, &rows, &parser->fault)
                           : run_statements(&work, &parser->fault);
+    /* A row that is not inserted leaves its value to the next, but only a key uses it up. */
+    if (translator->row_count && before.next_auto && effects->inserted == before.inserted) {
+        effects->next_auto = larger(before.next_auto, effects->above_ids);
+        if (code && code != ER_DUPLICATE && code != ER_REFERENCED)
+            effects->first_generated = before.first_generated;
+    }
     if (code == ER_REFERENCED && translator->changes_reference)
         parser_fail(parser, ER_NO_PARENT,
                     "Cannot add or update a child row: a foreign key constraint fails");
@@ -255,31 +267,64 @@ static void end_steps(struct statement *statement, bool is_done)
         engine->view.is_lost = true; /* a part of the statement may remain, so nothing may commit */
 }
 
-static void note_counter(struct session *session, struct auto_counter counter)
+/* The next AUTO_INCREMENT value after a change, or 0 if it has used none. As in InnoDB, its first
+ * generated value reserves one for each row after VALUES. */
+static int64_t used_auto(const struct translator *translator, const struct effects *effects)
 {
-    struct gateway_buffer *noted = &session->transaction.counters;
-    struct auto_counter *all = (struct auto_counter *)noted->bytes;
-    for (size_t i = 0; i < noted->length / sizeof(counter); i++) {
-        if (all[i].table == counter.table) {
-            all[i] = counter;
-            return;
-        }
-    }
-    buffer_add(noted, &counter, sizeof(counter));
+    if (!translator->target || !table_auto_column(translator->target))
+        return 0;
+    int64_t first = effects->first_generated;
+    int64_t reserved =
+        first > INT64_MAX - translator->row_count ? INT64_MAX : first + translator->row_count;
+    return larger(larger(effects->next_auto, effects->above_ids), first ? reserved : 0);
+}
+
+/* SQLite's counter follows the ids that INSERT was given, also those of rows that it left out. */
+static void correct_counter(struct session *session)
+{
+    struct statement *statement = &session->statement;
+    const struct translator *translator = &statement->translator;
+    struct effects effects = statement->engine->effects;
+    int64_t next = used_auto(translator, &effects);
+    if (!next || (next == effects.next_auto && effects.inserted >= translator->row_count &&
+                  !effects.matched))
+        return;
+    int64_t stored = statement_next_auto(session, translator->target);
+    if (translator->is_insert ? stored != next : stored <= next)
+        alter_set_last_auto(session, translator->target->name, next - 1);
+    statement->engine->effects = effects;
+}
+
+/* After a failed statement, whose transaction goes on. */
+static void restore_counters(struct session *session)
+{
+    struct engine *engine = session->statement.engine;
+    struct fault ignored;
+    if (is_inside(session) && !engine_has_aborted(engine))
+        counters_raise(engine, &session->transaction.counters, &ignored);
 }
 
 void execute_rows(struct session *session, void (*rows)(struct session *session))
 {
     struct statement *statement = &session->statement;
     const struct translator *translator = &statement->translator;
-    const struct effects *effects = &statement->engine->effects;
+    struct effects *effects = &statement->engine->effects;
     engine_check_references(statement->engine, session->checks_references);
     bool is_done = statement_try(session, rows);
     end_steps(statement, is_done);
+    if (is_done && !statement_try(session, correct_counter)) {
+        statement->engine->view.is_lost = true; /* its rows remain, so nothing may commit */
+        is_done = false;
+    }
     if (!is_done)
+        effects->next_auto = 0; /* it may follow an id that was refused */
+    if ((effects->first_generated || effects->above_ids) && used_auto(translator, effects))
+        counters_note(&session->transaction.counters, translator->target,
+                      used_auto(translator, effects));
+    if (!is_done) {
+        restore_counters(session);
         parser_throw(&statement->parser);
-    if (effects->next_auto && effects->inserted && is_inside(session))
-        note_counter(session, (struct auto_counter){translator->target, effects->next_auto});
+    }
     uint64_t unchanged =
         session->capabilities & CLIENT_FOUND_ROWS ? effects->matched - effects->changed : 0;
     statement->affected = effects->inserted + effects->deleted +

@@ -25,12 +25,6 @@ enum access {
     ACCESS_DEFINITIONS, /* a peek at the schema, which may have the format of release 0.2.0 */
 };
 
-/* A table's next AUTO_INCREMENT value. The schema does not change during a transaction. */
-struct auto_counter {
-    const struct table *table;
-    int64_t next;
-};
-
 struct transaction {
     struct engine *engine; /* NULL until a statement uses a database */
     bool is_open;
@@ -43,7 +37,7 @@ struct transaction {
     unsigned eager_count;             /* transactions that will be the writer from their start */
     struct gateway_buffer savepoints; /* the hashes of their names, oldest first; 0: replaced */
     unsigned opened_savepoints;       /* those that SQLite has; it needs none until a change */
-    struct gateway_buffer counters; /* a struct auto_counter for each table that it inserted into */
+    struct gateway_buffer counters;   /* the AUTO_INCREMENT values that it has used */
 };
 
 /* What transaction.c calls in the files above it. */

@@ -222,18 +222,26 @@ static bool try_write(struct session *session, bool has_barrier)
     struct database *database = engine->database;
     struct fault *fault = &statement->parser.fault;
     uint64_t base = engine->view.base, version = 0;
+    struct gateway_buffer *noted = &session->transaction.counters;
     if (statement_try(session, run_body))
         engine_commit(engine, &version, fault);
-    engine_end(engine); /* it yields only while the view is open */
+    uint64_t counters_version =
+        counters_commit(engine, noted); /* it yields only while a view is open */
+    noted->length = 0;
     bool is_lost = engine->view.is_lost;
     statement->engine = NULL;
     engine_return(engine); /* so that the next writer finds its cache warm */
     if (version)
         return await_commit(session, database, version);
-    /* It wrote nothing, so it is a read, and the log will not tell whether its view was stale. */
+    /* It changed no row, so it is a read. Without a commit, the log will not tell whether its view
+     * was stale. */
     if (statement->met_old_format || fault->code == ER_TIMEOUT || fault->code == ER_MEMORY ||
         fault->code == ER_INTERRUPTED)
         parser_throw(&statement->parser);
+    if (counters_version) {
+        base = counters_version;
+        has_barrier = true;
+    }
     if (is_lost || !has_barrier || await_version(database, base) != WAKE_OK)
         return false;
     if (fault->code)
@@ -531,6 +539,7 @@ void transaction_rollback(struct session *session)
 {
     struct transaction *transaction = &session->transaction;
     if (transaction->engine) {
+        counters_commit(transaction->engine, &transaction->counters);
         engine_return(transaction->engine);
         if (transaction->eager_count > 0)
             transaction->eager_count = transaction->has_written ? transaction->eager_count - 1 : 0;
