@@ -57,6 +57,7 @@
     X(ER_LOCK_WAIT, 1205, "HY000")                                                                 \
     X(ER_ARGUMENTS, 1210, "HY000")                                                                 \
     X(ER_CONFLICT, 1213, "40001")                                                                  \
+    X(ER_FOREIGN_KEY, 1215, "HY000")                                                               \
     X(ER_VARIABLE_VALUE, 1231, "42000")                                                            \
     X(ER_UNSUPPORTED, 1235, "42000")                                                               \
     X(ER_OPERAND_COLUMNS, 1241, "21000")                                                           \

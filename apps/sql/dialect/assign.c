@@ -116,6 +116,42 @@ void store_assignments(struct translator *translator)
     } while (take(parser, ","));
 }
 
+/* Whether the row that is being updated has children by the foreign key. */
+static const char *has_children(struct parser *parser, const struct source *source,
+                                const struct table *child, const struct key *key)
+{
+    struct string sql = {0};
+    string_add(parser, &sql, "EXISTS (SELECT 1 FROM main.%q AS leat_child WHERE 1", child->name);
+    for (unsigned i = 0; i < key->part_count; i++)
+        string_add(parser, &sql, " AND %q.%q = leat_child.%q", source->alias,
+                   key->parent_parts[i].column, key->parts[i].column);
+    return format(parser, "%s)", sql.text);
+}
+
+/* Passes a column's new value through leat_referred for each foreign key that refers to it. */
+static const char *check_children(struct translator *translator,
+                                  const struct assignment *assignment, const char *sql)
+{
+    struct parser *parser = translator->parser;
+    const struct schema *schema = translator->schema;
+    const struct source *source = assignment->source;
+    const char *name = assignment->column->name;
+    for (unsigned t = 0; assignment->column->is_in_unique_key && t < schema->table_count; t++) {
+        const struct table *child = &schema->tables[t];
+        for (const struct key *key = child->keys; key && key < child->keys + child->key_count;
+             key++) {
+            if (!key->parent || strcasecmp(key->parent, source->table->name) != 0)
+                continue;
+            for (unsigned i = 0; i < key->part_count; i++)
+                if (strcasecmp(key->parent_parts[i].column, name) == 0)
+                    sql = format(parser, "leat_referred(%s, %q.%q, %s, %u, %u, %u)", sql,
+                                 source->alias, name, has_children(parser, source, child, key), t,
+                                 (unsigned)(key - child->keys), i);
+        }
+    }
+    return sql;
+}
+
 const char *store_print(struct translator *translator, unsigned first_bound)
 {
     struct parser *parser = translator->parser;
@@ -128,7 +164,8 @@ const char *store_print(struct translator *translator, unsigned first_bound)
         const char *value =
             first_bound ? format(parser, "?%u", first_bound + i) : scope->assignments[i].sql;
         string_separate(parser, &sql);
-        string_add(parser, &sql, "%q = leat_assign(%s, %q.%q)", name, value, source->alias, name);
+        string_add(parser, &sql, "%q = leat_assign(%s, %q.%q)", name,
+                   check_children(translator, &scope->assignments[i], value), source->alias, name);
         string_add(parser, &changes, "%s%q.%q COLLATE BINARY IS NOT %s", i ? " OR " : "",
                    source->alias, name, value);
     }

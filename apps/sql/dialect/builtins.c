@@ -58,13 +58,13 @@ static const struct function {
     {"|SHA1|SHA|", "b", KIND_TEXT, "leat_digest($1, 1)"},
     {"|SHA2|", "bi", KIND_TEXT, "leat_digest($1, iif($2 = 0, 256, iif($2 < 224, NULL, $2)))"},
     {"|JSON_VALID|", "s", KIND_INTEGER, "iif($1 IS NULL, NULL, json_valid($1))"},
-    {"|JSON_EXTRACT|", "sp", JSON_TEXT, "leat_json($1 -> $2)"},
+    {"|JSON_EXTRACT|", "sp", JSON_TEXT, "leat_json(leat_json_find(json($1), $2))"},
     {"|JSON_UNQUOTE|", "s", LIKE_FIRST, "iif($1 GLOB '\"*\"', $1 ->> '$', $1)"},
     {"|JSON_CONTAINS_PATH|", "ssp", KIND_INTEGER,
-     "iif($1 || $2 || $3 IS NULL, NULL, json_type($1, $3) NOT NULL)"},
+     "iif($1 || $2 || $3 IS NULL, NULL, leat_json_find(json($1), $3) NOT NULL)"},
     {"|JSON_TYPE|", "s", KIND_TEXT, "leat_json_type(json_type($1))"},
     {"|JSON_LENGTH|", "s", KIND_INTEGER, "leat_json_length(json($1))"},
-    {"|JSON_LENGTH|", "sp", KIND_INTEGER, "leat_json_length($1 -> $2)"},
+    {"|JSON_LENGTH|", "sp", KIND_INTEGER, "leat_json_length(leat_json_find(json($1), $2))"},
     {"|UUID|", "", KIND_TEXT, "leat_uuid()"},
     {"|RANDOM_BYTES|RANDOMBLOB|", "i", KIND_BLOB, "randomblob($1)"},
     {"|RAND|", "", KIND_REAL, "((random() & 9007199254740991) / 9007199254740992.0)"},
@@ -92,7 +92,6 @@ static const struct function {
     {"|ATAN|ATAN2|", "rr", KIND_REAL, "atan2($1, $2)"},
     {"|DEGREES|", "r", KIND_REAL, "leat_real(degrees($1))"},
     {"|RADIANS|", "r", KIND_REAL, "radians($1)"},
-    {"|PI|", "", KIND_REAL, "pi()"},
     {"|ISNULL|", "a", KIND_INTEGER, "($1 IS NULL)"},
     {"|DATE|", "d", KIND_DATE, "substr($1, 1, 10)"},
     {"|TIME|", "c", LIKE_FIRST, "$1"},
@@ -199,15 +198,15 @@ static struct expression expand(struct translator *translator, const struct func
             string_add_bytes(parser, &sql, at, 1);
         }
     }
-    struct type first = converted[0].type;
+    struct type first = converted[0].type,
+                plain = {function->result, .collation = translator->collation};
     if (kind_is_number(first.kind) && first.kind != KIND_REAL)
         first.length = type_whole_digits(&first) + first.scale;
     first.declared = NULL;
     return (struct expression){sql.text, .type = function->result == LIKE_FIRST    ? first
                                                  : function->result == LIKE_MERGED ? merged
-                                                 : function->result == JSON_TEXT
-                                                     ? json_type
-                                                     : (struct type){.kind = function->result}};
+                                                 : function->result == JSON_TEXT   ? json_type
+                                                                                   : plain};
 }
 
 /* ---- functions with any number of arguments ---- */
@@ -296,9 +295,28 @@ static const char *json_value(struct translator *translator, struct expression v
 {
     if (value.type.kind == KIND_NULL)
         return value.sql;
+    if (value.is_condition && value.type.kind == KIND_INTEGER)
+        return format(translator->parser,
+                      "json(CASE %s WHEN 0 THEN 'false' WHEN 1 THEN 'true' END)", value.sql);
     bool is_json = value.type.is_json || kind_is_number(value.type.kind);
     return format(translator->parser, is_json ? "json(%s)" : "(%s || '')",
                   convert(translator, value, 's', value.type).sql);
+}
+
+/* JSON_SET, JSON_INSERT and JSON_REPLACE. */
+static struct expression json_put(struct translator *translator, const struct arguments *call)
+{
+    struct parser *parser = translator->parser;
+    struct string sql = {0};
+    string_add(parser, &sql, "leat_json(json(leat_json_put(json(%s), %u",
+               convert(translator, call->items[0], 's', json_type).sql,
+               !word_in(call->name, "|JSON_INSERT|") + 2u * !word_in(call->name, "|JSON_REPLACE|"));
+    for (unsigned i = 1; i < call->count; i += 2)
+        string_add(parser, &sql, ", %s, json_quote(%s)",
+                   convert(translator, call->items[i], 'p', json_type).sql,
+                   json_value(translator, call->items[i + 1]));
+    string_add(parser, &sql, ")))");
+    return (struct expression){sql.text, .type = json_type};
 }
 
 /* SQLite's functions of these names take the same arguments. */
@@ -306,10 +324,9 @@ static struct expression json_call(struct translator *translator, const struct a
 {
     bool is_array = word_in(call->name, "|JSON_ARRAY|"),
          is_object = word_in(call->name, "|JSON_OBJECT|");
-    bool removes = word_in(call->name, "|JSON_REMOVE|");
     struct string list = {0};
     for (unsigned i = 0; i < call->count; i++) {
-        bool is_value = is_array || (is_object ? i % 2 == 1 : !removes && i > 0 && i % 2 == 0);
+        bool is_value = is_array || (is_object && i % 2 == 1);
         string_separate(translator->parser, &list);
         string_add(translator->parser, &list, "%s",
                    is_value ? json_value(translator, call->items[i])
@@ -335,8 +352,10 @@ static bool irregular_call(struct translator *translator, const struct arguments
         *ret_expression = variadic(translator, call);
     } else if (count > 1 && word_in(name, "|FIELD|ELT|")) {
         *ret_expression = by_position(translator, call, word_in(name, "|FIELD|"));
-    } else if (word_in(name,
-                       "|JSON_ARRAY|JSON_OBJECT|JSON_SET|JSON_INSERT|JSON_REPLACE|JSON_REMOVE|")) {
+    } else if (count > 1 && count % 2 == 1 &&
+               word_in(name, "|JSON_SET|JSON_INSERT|JSON_REPLACE|")) {
+        *ret_expression = json_put(translator, call);
+    } else if (word_in(name, "|JSON_ARRAY|JSON_OBJECT|JSON_REMOVE|")) {
         *ret_expression = json_call(translator, call);
     } else if ((count == 1 || count == 2) && word_in(name, "|ROUND|TRUNCATE|")) {
         *ret_expression =
@@ -349,12 +368,16 @@ static bool irregular_call(struct translator *translator, const struct arguments
         struct type type = items[0].type;
         type.declared = NULL;
         *ret_expression = expression_step(translator, 'a', type, items[0], NULL);
+    } else if (count == 0 && word_in(name, "|PI|")) {
+        *ret_expression =
+            (struct expression){"pi()", .type = {KIND_REAL, .scale = 6, .is_fixed = true}};
     } else if (count == 2 && word_in(name, "|MOD|")) {
         *ret_expression = expression_arithmetic(translator, "%", items[0], items[1]);
     } else if (count == 1 && kind_is_number(items[0].type.kind) && word_in(name, "|HEX|")) {
         const char *integer = as_type(translator, items[0], (struct type){.kind = KIND_INTEGER});
         *ret_expression = expression_of(
             format(translator->parser, "leat_hex(leat_wrap(%s, 0))", integer), KIND_TEXT);
+        ret_expression->type.collation = translator->collation;
     } else if (count == 3 && word_in(name, "|IF|")) {
         *ret_expression = expression_case(
             translator, NULL, (struct branch[]){{items[0], items[1]}, {.result = items[2]}}, 2);

@@ -11,6 +11,14 @@
 
 /* ---- aggregates and windows ---- */
 
+/* Whether OVER follows the arguments that begin at the token. */
+static bool has_window(const struct token *token)
+{
+    for (int depth = 0; token->kind != TOKEN_END && depth >= 0; token++)
+        depth += token_is(token, "(") - token_is(token, ")");
+    return token_is(token, "OVER");
+}
+
 /* Whether the window's frame is a RANGE with a distance. */
 static bool has_distance(const struct token *token)
 {
@@ -110,6 +118,10 @@ static struct expression group_concat(struct translator *translator, const struc
         string_add(parser, &keys, ", %s",
                    key.type.kind == KIND_ENUM ? as_digits(translator, key) : key.sql);
         add_mode(parser, &modes, key.type, !take(parser, "ASC") && take(parser, "DESC"));
+    }
+    if (is_distinct && !keys.length && kind_is_number(list->items[0].type.kind)) {
+        string_add(parser, &keys, ", %s", list->items[0].sql); /* MySQL's come sorted */
+        add_mode(parser, &modes, list->items[0].type, false);
     }
     const char *separator = take(parser, "SEPARATOR") ? expect_label(parser) : ",";
     expect(parser, ")");
@@ -438,11 +450,11 @@ bool expression_call(struct translator *translator, struct expression *ret_expre
     }
     parser->token += 2;
     if (word_in(call.name, "|COUNT|SUM|AVG|MIN|MAX|GROUP_CONCAT|")) {
-        struct scope *scope = translator->scope;
-        unsigned loose_count = scope ? scope->loose_count : 0;
+        struct scope none = {0}, *scope = translator->scope ? translator->scope : &none;
+        bool was_in_aggregate = scope->is_in_aggregate;
+        scope->is_in_aggregate |= translator->checks_groups && !has_window(parser->token);
         *ret_expression = aggregate(translator, call.name);
-        if (scope)
-            scope->loose_count = loose_count;
+        scope->is_in_aggregate = was_in_aggregate;
         return true;
     }
     if (special_call(translator, call.name, ret_expression)) {

@@ -142,7 +142,12 @@ static struct pair pair_of(struct translator *translator, struct expression left
             parser_fail(parser, ER_COLLATIONS, "Illegal mix of collations");
         check_charset(translator, left, merged);
         check_charset(translator, right, merged);
-        pair.left = collated(translator, (struct expression){pair.left, .type = merged});
+        left.sql = pair.left;
+        right.sql = pair.right;
+        pair.left = collated(
+            translator,
+            (struct expression){in_collation(translator, left, merged.collation), .type = merged});
+        pair.right = in_collation(translator, right, merged.collation);
     } else if (kind_is_temporal(left.type.kind) != kind_is_temporal(right.type.kind)) {
         pair.left = format(parser, "(%s COLLATE BINARY)", pair.left);
     }
@@ -225,7 +230,10 @@ const char *in_list_print(struct translator *translator, const struct in_list *l
     if (list->group_count > 1)
         refuse_volatile(translator, list->subject.sql);
     for (unsigned i = 0; i < list->group_count; i++) {
-        struct expression subject = {list->groups[i].subject, .type = list->subject.type};
+        struct expression subject = list->subject;
+        subject.sql = list->groups[i].subject;
+        if (list->groups[i].is_text)
+            subject.sql = in_collation(translator, subject, subject.type.collation);
         string_add(translator->parser, &sql, "%s%s IN (%s)", i ? " OR " : "",
                    list->groups[i].is_text ? collated(translator, subject) : subject.sql,
                    list->groups[i].items.text);

@@ -136,9 +136,9 @@ struct expression as_text(struct translator *translator, struct expression expre
                     : type_is(&type, FIELD_FLOAT) ? TEXT_FLOAT
                     : type_is(&type, FIELD_YEAR)  ? TEXT_YEAR
                                                   : TEXT_PLAIN;
-    return expression_of(
+    return (struct expression){
         format(parser, "leat_text(%s, %u, %u, %u)", expression.sql, type.kind, type.scale, form),
-        KIND_TEXT);
+        .type = {KIND_TEXT, .collation = translator->collation}};
 }
 
 struct expression as_weaker(struct translator *translator, struct expression expression,
@@ -307,6 +307,16 @@ const char *as_type(struct translator *translator, struct expression expression,
     return type.kind == KIND_BLOB
                ? format(parser, "CAST(%s AS BLOB)", as_encoded(translator, text).sql)
                : text.sql;
+}
+
+const char *in_collation(struct translator *translator, struct expression text,
+                         enum collation collation)
+{
+    /* SQLite joins `a = x OR a = y` into one IN, also if their collations differ. */
+    if (!text.column || strcmp(collations[text.column->type.collation].sqlite_name,
+                               collations[collation].sqlite_name) == 0)
+        return text.sql;
+    return format(translator->parser, "(+%s)", text.sql);
 }
 
 const char *collated(struct translator *translator, struct expression expression)

@@ -12,8 +12,8 @@
 
 static struct expression negated(struct translator *translator, struct expression operand)
 {
-    return expression_of(format(translator->parser, "(NOT %s)", as_condition(translator, operand)),
-                         KIND_INTEGER);
+    return expression_condition(
+        format(translator->parser, "(NOT %s)", as_condition(translator, operand)));
 }
 
 static struct expression unary(struct translator *translator)
@@ -46,7 +46,9 @@ static struct expression unary(struct translator *translator)
     }
     if (take(parser, "COLLATE")) {
         result = as_text(translator, result);
-        result.type.collation = collation_find(parser, expect_label(parser));
+        enum collation collation = collation_find(parser, expect_label(parser));
+        result.sql = in_collation(translator, result, collation);
+        result.type.collation = collation;
         result.type.strength = STRENGTH_EXPLICIT;
         result.column = NULL;
     }
@@ -147,7 +149,7 @@ static struct expression predicate(struct translator *translator)
             expression_builtin(translator, is_like ? "LIKE" : "REGEXP_LIKE", arguments, 2 + is_like)
                 .sql;
     }
-    return expression_of(format(parser, is_negated ? "(NOT (%s))" : "(%s)", sql), KIND_INTEGER);
+    return expression_condition(format(parser, is_negated ? "(NOT (%s))" : "(%s)", sql));
 }
 
 static struct expression truth_test(struct translator *translator, struct expression subject)
@@ -184,10 +186,23 @@ static struct expression comparison(struct translator *translator)
             parser->depth = depth;
             return left;
         }
+        left.is_condition = true;
     }
 }
 
 /* ---- logic ---- */
+
+static unsigned equated_count(const struct translator *translator)
+{
+    return translator->scope ? translator->scope->equated_count : 0;
+}
+
+/* The rows need not satisfy the equalities under OR, XOR or NOT. */
+static void forget_equated(struct translator *translator, unsigned count)
+{
+    if (translator->scope)
+        translator->scope->equated_count = count;
+}
 
 static struct expression negation(struct translator *translator)
 {
@@ -195,7 +210,9 @@ static struct expression negation(struct translator *translator)
     if (!take(parser, "NOT"))
         return comparison(translator);
     parser_descend(parser);
+    unsigned count = equated_count(translator);
     struct expression result = negated(translator, negation(translator));
+    forget_equated(translator, count);
     parser->depth--;
     return result;
 }
@@ -204,6 +221,7 @@ static struct expression chain(struct translator *translator, const char *word, 
                                struct expression (*operand)(struct translator *))
 {
     struct parser *parser = translator->parser;
+    unsigned count = equated_count(translator);
     struct expression first = operand(translator);
     if (!peek(parser, word) && !peek(parser, symbol))
         return first;
@@ -212,18 +230,23 @@ static struct expression chain(struct translator *translator, const char *word, 
     while (take(parser, word) || take(parser, symbol))
         string_add(parser, &sql, " %s %s", word, as_condition(translator, operand(translator)));
     string_add(parser, &sql, ")");
-    return expression_of(sql.text, KIND_INTEGER);
+    if (strcmp(word, "OR") == 0)
+        forget_equated(translator, count);
+    return expression_condition(sql.text);
 }
 
 static struct expression exclusive(struct translator *translator)
 {
     struct parser *parser = translator->parser;
+    unsigned count = equated_count(translator);
     struct expression left = chain(translator, "AND", "&&", negation);
     unsigned depth = parser->depth;
     while (take(parser, "XOR")) {
         parser_descend(parser);
         struct expression right = negated(translator, chain(translator, "AND", "&&", negation));
         left = expression_compare(translator, "<>", negated(translator, left), right);
+        left.is_condition = true;
+        forget_equated(translator, count);
     }
     parser->depth = depth;
     return left;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The SQL mode ONLY_FULL_GROUP_BY: a column in the select list must have one value in each group.
- * MySQL infers that from unique keys and equalities, and MariaDB does not. In doubt, this accepts.
+ * The SQL mode ONLY_FULL_GROUP_BY: a column in the select list, HAVING or ORDER BY must have one
+ * value in each group. MySQL infers that from unique keys and equalities, and MariaDB does not. In
+ * doubt, this accepts.
  */
 #include <string.h>
 
@@ -66,10 +67,11 @@ static void infer(struct parser *parser, struct fixed *fixed)
     }
 }
 
-static bool is_in_group_term(const struct scope *scope, const struct expression *column)
+static bool is_in_group_term(const struct scope *scope, const struct loose *loose)
 {
     for (unsigned i = 0; i < scope->group_count; i++)
-        if (strstr(scope->groups[i].sql, column->sql))
+        if (!scope->groups[i].column && strstr(scope->groups[i].sql, loose->column.sql) &&
+            strstr(loose->whole, scope->groups[i].sql))
             return true;
     return false;
 }
@@ -88,6 +90,8 @@ static void check_column(struct parser *parser, const struct fixed *fixed,
 void select_check_groups(struct parser *parser, const struct select *select)
 {
     const struct scope *scope = &select->scope;
+    if (!scope->notes_columns || !scope->is_grouped)
+        return;
     struct fixed fixed = {scope, parser_allocate(parser, scope->source_count * sizeof(bool *)),
                           true};
     for (unsigned i = 0; i < scope->source_count; i++)
@@ -102,7 +106,7 @@ void select_check_groups(struct parser *parser, const struct select *select)
         check_column(parser, &fixed, &select->items[i]);
     for (unsigned i = 0; i < scope->loose_count; i++) {
         if (!is_in_group_term(scope, &scope->loose[i]))
-            check_column(parser, &fixed, &scope->loose[i]);
+            check_column(parser, &fixed, &scope->loose[i].column);
         parser_pulse(parser);
     }
 }

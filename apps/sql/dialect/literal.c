@@ -15,6 +15,11 @@ struct expression expression_of(const char *sql, enum kind kind)
     return (struct expression){.sql = sql, .type.kind = kind};
 }
 
+struct expression expression_condition(const char *sql)
+{
+    return (struct expression){.sql = sql, .type.kind = KIND_INTEGER, .is_condition = true};
+}
+
 static const char *print_bytes(struct parser *parser, const struct value *value)
 {
     if (value->type == VALUE_TEXT && !(value->length && memchr(value->bytes, 0, value->length))) {

@@ -82,8 +82,11 @@ static struct expression word_operand(struct translator *translator)
     struct expression result;
     if (take(parser, "NULL"))
         return expression_of("NULL", KIND_NULL);
-    if (take(parser, "TRUE") || take(parser, "FALSE"))
-        return expression_inline(parser, value_integer(token_is(parser->token - 1, "TRUE")));
+    if (take(parser, "TRUE") || take(parser, "FALSE")) {
+        result = expression_inline(parser, value_integer(token_is(parser->token - 1, "TRUE")));
+        result.is_condition = true;
+        return result;
+    }
     if (take(parser, "CASE"))
         return case_expression(translator);
     if (take(parser, "ROW ("))
@@ -92,7 +95,7 @@ static struct expression word_operand(struct translator *translator)
         struct table unused;
         const char *query = translate_query(translator, &unused);
         expect(parser, ")");
-        return expression_of(format(parser, "(EXISTS (%s))", query), KIND_INTEGER);
+        return expression_condition(format(parser, "(EXISTS (%s))", query));
     }
     if (parser->token[1].kind == TOKEN_STRING && peek_any(parser, "|DATE|TIME|TIMESTAMP|")) {
         enum kind kind = type_name_find(parser->token++->text)->kind;

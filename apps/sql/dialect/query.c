@@ -181,6 +181,17 @@ const char *translate_where(struct translator *translator)
     return sql;
 }
 
+/* Parses an expression that ONLY_FULL_GROUP_BY may check. */
+static struct expression whole_expression(struct translator *translator)
+{
+    struct scope none = {0}, *scope = translator->scope ? translator->scope : &none;
+    unsigned first = scope->loose_count;
+    struct expression whole = translate_expression(translator);
+    for (unsigned i = first; i < scope->loose_count; i++)
+        scope->loose[i].whole = whole.sql;
+    return whole;
+}
+
 /* Parses a term of GROUP BY or ORDER BY, which may name an item of the select list. */
 static const char *sort_term(struct translator *translator, bool is_order)
 {
@@ -188,7 +199,7 @@ static const char *sort_term(struct translator *translator, bool is_order)
     struct scope *scope = translator->scope;
     const struct column *column = select_reference(translator, is_order);
     unsigned position = column ? (unsigned)(column - scope->result->columns) : 0;
-    struct expression term = column ? scope->items[position] : translate_expression(translator);
+    struct expression term = column ? scope->items[position] : whole_expression(translator);
     if (!is_order)
         *PARSER_APPEND(parser, scope->groups, scope->group_count) = term;
     if (is_order && term.type.kind == KIND_ENUM)
@@ -238,7 +249,7 @@ static void plain_select(struct translator *translator, struct select *select)
     do {
         const struct token *first = parser->token;
         if (!select_star(translator, select))
-            select_add(translator, select, first, translate_expression(translator));
+            select_add(translator, select, first, whole_expression(translator));
     } while (take(parser, ","));
     select->scope.notes_columns = false;
     if (from && parser->token != from)
@@ -255,11 +266,10 @@ static void plain_select(struct translator *translator, struct select *select)
         while (take(parser, ","))
             string_add(parser, &tail, ", %s", sort_term(translator, false));
     }
-    if (translator->checks_groups && select->scope.is_grouped)
-        select_check_groups(parser, select);
+    select->scope.notes_columns = translator->checks_groups;
     if (take(parser, "HAVING")) {
         select->scope.prefers_aliases = true;
-        const char *condition = as_condition(translator, translate_expression(translator));
+        const char *condition = as_condition(translator, whole_expression(translator));
         refuse_volatile(translator, condition);
         string_add(parser, &tail, " %s %s",
                    select->scope.is_grouped ? "HAVING"
@@ -268,6 +278,7 @@ static void plain_select(struct translator *translator, struct select *select)
                    condition);
         select->scope.prefers_aliases = false;
     }
+    select_check_groups(parser, select);
     select->tail = tail.text;
 }
 
@@ -375,6 +386,7 @@ static const char *query(struct translator *translator, struct table *result, co
         select_print(translator, &sql, select, &select->result);
     }
     string_add(parser, &sql, "%s", translate_order(translator));
+    select_check_groups(parser, select);
     string_add(parser, &sql, "%s", translate_limit(translator));
     select_skip_locks(parser);
     *result = select->result;

@@ -203,12 +203,15 @@ struct expression expression_name(struct translator *translator)
         name = expect_label(parser);
     }
     struct expression found;
+    bool is_in_aggregate = false;
     for (struct scope *scope = translator->scope; scope; scope = scope->outer) {
+        is_in_aggregate |= scope->is_in_aggregate;
         if (!qualifier && scope->prefers_aliases && find_preferred(scope, name, &found))
             return found;
         if (find_column(translator, scope, qualifier, name, &found)) {
-            if (scope == translator->scope && scope->notes_columns)
-                *PARSER_APPEND(parser, scope->loose, scope->loose_count) = found;
+            if (scope->notes_columns && !is_in_aggregate)
+                *PARSER_APPEND(parser, scope->loose, scope->loose_count) =
+                    (struct loose){.column = found};
             return latest_value(translator, scope, found);
         }
         if (!qualifier && find_alias(scope, name, &found))

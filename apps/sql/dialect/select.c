@@ -188,17 +188,28 @@ const struct column *select_reference(struct translator *translator, bool is_ord
     struct parser *parser = translator->parser;
     const struct table *result = translator->scope ? translator->scope->result : NULL;
     const struct token *token = parser->token;
-    if (!result || token->kind == TOKEN_END || !ends_term(token + 1))
+    unsigned depth = 0;
+    for (; token_is(token, "("); token++)
+        depth++;
+    if (!result || token->kind == TOKEN_END)
+        return NULL;
+    const struct token *end = token + 1;
+    for (; depth > 0 && token_is(end, ")"); end++)
+        depth--;
+    if (depth > 0 || !ends_term(end))
         return NULL;
     if (token->kind == TOKEN_NUMBER && !token->text[strspn(token->text, "0123456789")]) {
+        parser->token = token;
         uint64_t position = expect_number(parser, UINT32_MAX);
+        parser->token = end;
         if (position < 1 || position > result->column_count)
             parser_fail(parser, ER_UNKNOWN_COLUMN, "Unknown column '%u'", (unsigned)position);
         return &result->columns[position - 1];
     }
     const struct column *column =
         is_order && token_is_name(token) ? table_column(result, token->text) : NULL;
-    parser->token += column != NULL;
+    if (column)
+        parser->token = end;
     return column;
 }
 

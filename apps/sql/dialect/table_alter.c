@@ -139,12 +139,27 @@ static void rename_index(struct parser *parser, struct table *table)
     key->name = new_name;
 }
 
+/* It holds as many characters when each takes more bytes. */
+static const struct type_name *longer_text(const struct type_name *name)
+{
+    return type_name_find(name->size == 0xff     ? "text"
+                          : name->size == 0xffff ? "mediumtext"
+                                                 : "longtext");
+}
+
 static void convert_columns(struct parser *parser, struct table *table)
 {
     for (bool has_collation = false; collation_parse(parser, &table->collation, &has_collation);)
         continue;
     for (struct column *column = table->columns; column < table->columns + table->column_count;
          column++) {
+        if (column->type.kind == KIND_TEXT && type_is(&column->type, FIELD_BLOB) &&
+            !column->type.is_json &&
+            collation_charset(table->collation)->character_bytes >
+                collation_charset(column->type.collation)->character_bytes) {
+            column->type.declared = longer_text(column->type.declared);
+            column->type.length = column->type.declared->size;
+        }
         column->type.collation = column->type.is_json ? COLLATION_BIN : table->collation;
         column->has_old_keys = false;
     }

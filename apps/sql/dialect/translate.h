@@ -33,6 +33,7 @@ struct expression {
     const struct source *source;  /* of that column */
     const struct value *constant; /* if it is just a literal, parameter or variable */
     bool is_hex;                  /* that literal is bytes, but a number among numbers */
+    bool is_condition;            /* in JSON it is true or false */
     const struct flat *flat;
 
     const struct expression *items; /* if it is a row such as (a, b) */
@@ -69,9 +70,13 @@ struct scope {
     unsigned assignment_count;
 
     /* For ONLY_FULL_GROUP_BY. */
-    bool notes_columns;         /* it is parsing the select list */
-    struct expression *loose;   /* the columns that it met there, outside aggregates */
-    struct expression *equated; /* the two sides of each `=` elsewhere */
+    bool notes_columns; /* it is parsing the select list, HAVING or ORDER BY */
+    bool is_in_aggregate;
+    struct loose {
+        struct expression column;
+        const char *whole;      /* the SQLite text of the item or term that has it */
+    } * loose;                  /* the columns that it met there, outside aggregates */
+    struct expression *equated; /* the two sides of each `=` that its rows satisfy */
     unsigned loose_count, equated_count;
 };
 
@@ -157,6 +162,7 @@ bool peek_query(const struct parser *parser);
 /* ---- literal.c ---- */
 
 struct expression expression_of(const char *sql, enum kind kind);
+struct expression expression_condition(const char *sql);
 struct expression expression_value(struct translator *translator, struct value value);
 /* As expression_value, but always in the text. */
 struct expression expression_inline(struct parser *parser, struct value value);
@@ -190,6 +196,9 @@ struct expression as_temporal(struct translator *translator, struct expression e
 const char *as_condition(struct translator *translator, struct expression expression);
 /* Converts an expression to a type, such as one that type_merge gave. */
 const char *as_type(struct translator *translator, struct expression expression, struct type type);
+/* The text of an expression that will be compared in the collation. */
+const char *in_collation(struct translator *translator, struct expression text,
+                         enum collation collation);
 /* The text of an expression for sorting and grouping. */
 const char *collated(struct translator *translator, struct expression expression);
 /* The type that holds the values of both. */

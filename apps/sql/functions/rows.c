@@ -45,6 +45,33 @@ static struct value run_assign(const struct call *call)
     return call->arguments[0];
 }
 
+/* The new value of a column that a foreign key refers to. SQLite overlooks a change that the
+ * collation ignores, and cascades a value without converting it. */
+static struct value run_referred(const struct call *call)
+{
+    const struct value *old = &call->arguments[1];
+    const struct table *child = &call->engine->schema.tables[call->arguments[3].integer];
+    const struct key *key = &child->keys[call->arguments[4].integer];
+    const struct type *type =
+        &table_column(child, key->parts[call->arguments[5].integer].column)->type;
+    struct value value = call->arguments[0];
+    struct fault ignored;
+    if (!call->engine->checks_references || !call->arguments[2].integer ||
+        value.type == VALUE_NULL || value_is_same(&value, old))
+        return value;
+    bool cascades = key->on_update && strcmp(key->on_update, "CASCADE") == 0;
+    bool is_alike =
+        value.type == VALUE_TEXT && old->type == VALUE_TEXT && kind_has_collation(type->kind) &&
+        text_compare(type->collation, value.bytes, value.length, old->bytes, old->length) == 0;
+    if (is_alike && (cascades || (key->on_update && strcmp(key->on_update, "SET NULL") == 0)))
+        return call_fail(call, ER_UNSUPPORTED,
+                         "leat-sql does not cascade a change that the collation ignores; change "
+                         "the key to another value first");
+    if (is_alike || (cascades && type_convert(type, "", &value, call->scratch, &ignored)))
+        return call_fail(call, ER_REFERENCED, "A foreign key constraint fails");
+    return call->arguments[0];
+}
+
 static struct value run_auto(const struct call *call)
 {
     struct effects *effects = &call->engine->effects;
@@ -101,6 +128,7 @@ static struct value run_lock(const struct call *call)
 const struct function row_functions[] = {
     {"leat_store", 3, TAKES_NULL, run_store},
     {"leat_assign", 2, TAKES_NULL, run_assign},
+    {"leat_referred", 6, TAKES_NULL, run_referred},
     {"leat_auto", 2, TAKES_NULL, run_auto},
     {"leat_insert_id", 1, 0, run_insert_id},
     {"leat_sleep", 1, 0, run_sleep},

@@ -294,7 +294,7 @@ static struct value run_compare(const struct call *call)
     return value_integer(compare(call->arguments, call->arguments + 1, call->arguments[2].integer));
 }
 
-/* As in MySQL, a match has as many bytes as the text that is looked for. */
+/* As in MySQL, a match has as many bytes in its character set as the text that is looked for. */
 static struct value run_locate(const struct call *call)
 {
     const struct value *wanted = call->arguments, *text = wanted + 1;
@@ -302,9 +302,13 @@ static struct value run_locate(const struct call *call)
     size_t work = 0;
     if (position < 1 || position - 1 > (int64_t)characters(text))
         return value_integer(0);
-    for (size_t at = skip(text, 0, position - 1); wanted->length <= text->length - at;
+    bool is_latin1 = collation_is_latin1((enum collation)call->arguments[3].integer);
+    int64_t count = (int64_t)characters(wanted), last = (int64_t)characters(text) - count + 1;
+    for (size_t at = skip(text, 0, position - 1);
+         is_latin1 ? position <= last : wanted->length <= text->length - at;
          at = skip(text, at, 1), position++) {
-        struct value part = slice(text, at, at + wanted->length);
+        struct value part =
+            slice(text, at, is_latin1 ? skip(text, at, count) : at + wanted->length);
         if (compare(&part, wanted, call->arguments[3].integer) == 0)
             return value_integer(position);
         if ((work += wanted->length) > STEPS_PER_PULSE && !engine_pulse(call->engine))

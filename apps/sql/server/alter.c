@@ -85,14 +85,42 @@ const struct table *alter_find_child(struct session *session, const char *name, 
     return NULL;
 }
 
-static void check_parents(struct session *session, const struct table *table)
+static void check_foreign_key(struct parser *parser, const struct table *table,
+                              const struct key *key, const struct table *parent)
 {
-    for (unsigned i = 0; i < table->key_count && session->checks_references; i++) {
-        const char *parent = table->keys[i].parent;
-        if (parent && strcasecmp(parent, table->name) != 0 &&
-            !schema_find(session->statement.translator.schema, parent))
+    bool sets_null = word_in(key->on_delete ? key->on_delete : "-", "|SET NULL|") ||
+                     word_in(key->on_update ? key->on_update : "-", "|SET NULL|");
+    for (unsigned i = 0; i < key->part_count; i++) {
+        const struct column *mine = table_column(table, key->parts[i].column),
+                            *theirs = table_column(parent, key->parent_parts[i].column);
+        const char *fault =
+            !theirs                                ? "refers to a column that does not exist"
+            : mine->type.kind != theirs->type.kind ? "refers to a column of another type"
+            : sets_null && mine->is_required       ? "is NOT NULL, but its action is SET NULL"
+                                                   : NULL;
+        if (fault)
+            parser_fail(parser, ER_FOREIGN_KEY,
+                        "Cannot add foreign key constraint '%s': column '%s' %s", key->name,
+                        mine->name, fault);
+    }
+}
+
+/* `old` is NULL if the table is new. */
+static void check_parents(struct session *session, const struct table *old,
+                          const struct table *table)
+{
+    for (const struct key *key = table->keys; key && key < table->keys + table->key_count; key++) {
+        if (!key->parent || !session->checks_references)
+            continue;
+        const struct table *parent =
+            strcasecmp(key->parent, table->name) == 0
+                ? table
+                : schema_find(session->statement.translator.schema, key->parent);
+        if (!parent)
             parser_fail(parser_of(session), ER_NO_PARENT_TABLE,
-                        "Failed to open the referenced table '%s'", parent);
+                        "Failed to open the referenced table '%s'", key->parent);
+        if (!old || !key_find(old, key->name, false))
+            check_foreign_key(parser_of(session), table, key, parent);
     }
 }
 
@@ -218,7 +246,7 @@ static void create_rows(struct session *session, const struct table *table)
 void alter_create(struct session *session, const struct table *table)
 {
     if (!table->query) {
-        check_parents(session, table);
+        check_parents(session, NULL, table);
         check_defaults(session, table);
         create_rows(session, table);
     }
@@ -442,7 +470,7 @@ void alter_replace(struct session *session, const struct table *old, struct tabl
     if (!is_renamed && !is_copied && !table->next_auto &&
         strcmp(table_print(parser, table, true), old->definition) == 0)
         return;
-    check_parents(session, table);
+    check_parents(session, old, table);
     check_defaults(session, table);
     if (is_copied) {
         alter_copy(session, old, table, converted_columns(session, old, table));

@@ -71,7 +71,25 @@ static void set_system(struct session *session, const char *name, struct value v
         use_modes(session, text);
 }
 
-static void set_transaction(struct session *session, bool is_for_session)
+/* MySQL evaluates all values of a statement before it assigns one. */
+struct pending {
+    struct setting {
+        const char *name;
+        bool is_system;
+        struct value value;
+    } * items;
+    unsigned count;
+};
+
+static void add(struct parser *parser, struct pending *list, const char *name, bool is_system,
+                struct value value)
+{
+    if (value.type >= VALUE_TEXT)
+        value.bytes = parser_copy(parser, value.bytes, value.length);
+    *PARSER_APPEND(parser, list->items, list->count) = (struct setting){name, is_system, value};
+}
+
+static void set_transaction(struct session *session, struct pending *list, bool is_for_session)
 {
     struct parser *parser = &session->statement.parser;
     do {
@@ -82,17 +100,17 @@ static void set_transaction(struct session *session, bool is_for_session)
                 level = format(parser, "%s-%s", level, expect_label(parser));
             check_value(parser, variables_find_system(parser, "transaction_isolation"), level);
             if (is_for_session)
-                set_system(session, "transaction_isolation", value_text(level));
+                add(parser, list, "transaction_isolation", true, value_text(level));
         } else if (is_for_session && (take(parser, "READ ONLY") || take(parser, "READ WRITE"))) {
-            set_system(session, "transaction_read_only",
-                       value_integer(token_is(parser->token - 1, "ONLY")));
+            add(parser, list, "transaction_read_only", true,
+                value_integer(token_is(parser->token - 1, "ONLY")));
         } else {
             parser_syntax(parser);
         }
     } while (take(parser, ","));
 }
 
-static void set_variable(struct session *session)
+static void set_variable(struct session *session, struct pending *list)
 {
     struct parser *parser = &session->statement.parser;
     const struct token *name = parser->token;
@@ -111,41 +129,48 @@ static void set_variable(struct session *session)
                    !peek_any(parser, "|TRUE|FALSE|NULL|") &&
                    (next[1].kind == TOKEN_END || token_is(next + 1, ","));
     if (!is_system)
-        variables_store(session, name->text, false, statement_evaluate(session));
+        add(parser, list, name->text, false, statement_evaluate(session));
     else if (take(parser, "DEFAULT"))
-        set_system(session, name->text,
-                   variables_initial_value(variables_find_system(parser, name->text)));
+        add(parser, list, name->text, true,
+            variables_initial_value(variables_find_system(parser, name->text)));
     else
-        set_system(session, name->text,
-                   is_word ? value_text(expect_label(parser)) : statement_evaluate(session));
+        add(parser, list, name->text, true,
+            is_word ? value_text(expect_label(parser)) : statement_evaluate(session));
 }
 
-static void set_names(struct session *session)
+static void set_names(struct session *session, struct pending *list)
 {
     struct parser *parser = &session->statement.parser;
     struct value name = value_text(take(parser, "DEFAULT") ? "utf8mb4" : expect_label(parser));
     const char *collation = take(parser, "COLLATE") ? expect_label(parser) : NULL;
     if (collation)
         collation_find(parser, collation); /* so that an error changes nothing */
-    set_system(session, "character_set_client", name);
-    set_system(session, "character_set_connection", name);
-    set_system(session, "character_set_results", name);
+    add(parser, list, "character_set_client", true, name);
+    add(parser, list, "character_set_connection", true, name);
+    add(parser, list, "character_set_results", true, name);
     if (collation)
-        set_system(session, "collation_connection", value_text(collation));
+        add(parser, list, "collation_connection", true, value_text(collation));
 }
 
 void variables_set(struct session *session)
 {
     struct parser *parser = &session->statement.parser;
+    struct pending list = {0};
     do {
         bool is_for_session = take_any(parser, "|SESSION|LOCAL|") != NULL;
         if (take(parser, "TRANSACTION")) {
-            set_transaction(session, is_for_session);
+            set_transaction(session, &list, is_for_session);
         } else if (take_any(parser, "|NAMES|CHARSET|") || take(parser, "CHARACTER SET")) {
-            set_names(session);
+            set_names(session, &list);
         } else {
-            set_variable(session);
+            set_variable(session, &list);
         }
     } while (take(parser, ","));
     expect_end(parser);
+    for (unsigned i = 0; i < list.count; i++) {
+        if (list.items[i].is_system)
+            set_system(session, list.items[i].name, list.items[i].value);
+        else
+            variables_store(session, list.items[i].name, false, list.items[i].value);
+    }
 }

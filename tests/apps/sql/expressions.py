@@ -13,6 +13,7 @@ EDGES = [0, 1, -1, 127, 128, 255, 32767, 2147483647, -2147483648, 4294967295, 90
 WORDS = ["", " ", "a", "A", "a ", "ab", "aB", "b", "é", "E", "e", "Ștefan", "ștefan", "Nguyễn", "NGUYEN", "Άννα",
          "αννα", "Ґалина", "ґалина", "ё", "Е", "й", "и", "straße", "strasse", "Ärger", "zoë", "a,b", "x y", "it's",
          "12", "1.50", "-3", "日本語", "a\t"]
+LATIN1_WORDS = [word for word in WORDS if max(word, default="") <= "ÿ"] + ["Åsa", "über", "yber", "Öl", "Šÿµ", "5 €"]
 DIVISORS = [2, 3, 4, 7, 8, 12, 100, -3, Decimal("0.3"), Decimal("1.25"), Decimal("365.25")]
 UNITS = ["MICROSECOND", "SECOND", "MINUTE", "HOUR", "DAY", "WEEK", "MONTH", "QUARTER", "YEAR"]
 COMPARISONS = ["=", "<>", "<", "<=", ">", ">=", "<=>"]
@@ -32,6 +33,7 @@ class Expressions:
 
     def __init__(self, random):
         self.random, self.literals, self.columns = random, [], {}
+        self.charset = "utf8mb4"  # of the columns
 
     def pick(self, *choices):
         return self.random.choice(choices)
@@ -62,7 +64,7 @@ class Expressions:
         if kind == "real":
             return self.pick(0.5, 2.5, -1.5, 0.1, 78.8, 1e15, 1e-3, 3.0, 1e300)
         if kind == "text":
-            return self.pick(*WORDS)
+            return self.pick(*(LATIN1_WORDS if self.charset == "latin1" else WORDS))
         if kind == "bytes":
             return self.pick(b"", b"a", b"A", b"a\0", b"a ", b"\xff\xfe")
         return {"date": self.datetime_value()[:10], "time": self.datetime_value()[11:]}.get(
@@ -166,9 +168,10 @@ class Expressions:
                  f"{own} {negation}BETWEEN {own} AND {own}", f"{own} {negation}IN ({own}, {constant}, {own})",
                  f"{own} IS {negation}NULL", f"({own}, {{integer}}) {symbol} ({own}, {{integer}})"]
         if kind == "text":
-            pattern = self.literal(self.pick("a%", "%E%", "_", "%a", "ș%", "a_", "%", "ΑΝ%"))
+            starts = ["å%", "Ü%"] if self.charset == "latin1" else ["ș%", "ΑΝ%"]
+            pattern = self.literal(self.pick("a%", "%E%", "_", "%a", "a_", "%", *starts))
             forms += [f"{own} {negation}LIKE {pattern}", f"{own} {negation}LIKE {pattern}",
-                      f"{own} {symbol} {own} COLLATE utf8mb4_bin", f"{own} REGEXP '^[a-e]+ ?$'"]
+                      f"{own} {symbol} {own} COLLATE {self.charset}_bin", f"{own} REGEXP '^[a-e]+ ?$'"]
         if kind == "integer":
             forms.append(f"{own} {symbol} {self.literal(self.pick('12', '1.50', '-3', '0'))}")
         if kind == "date":

@@ -20,6 +20,8 @@ TYPES = {
     "time": ["TIME"],
 }
 KINDS = ["integer", "exact", "decimal", "decimal", "real", "text", "text", "date", "datetime", "condition"]
+COLLATIONS = [*["utf8mb4_general_ci"] * 5, *["utf8mb4_unicode_520_ci", "utf8mb4_bin"] * 3, "utf8mb3_general_ci",
+              "latin1_swedish_ci", "latin1_swedish_ci", "latin1_general_ci", "latin1_bin"]
 TABLES = "t", "u"
 # Through an index, MariaDB misses rows that it finds without: 'a\t' for LIKE 'a%', and NULL bounds for NOT BETWEEN.
 # leat-sql ignores this hint, and uses its indexes.
@@ -40,7 +42,8 @@ def quoted(value):
 class Case(Expressions):
     def __init__(self, seed):
         super().__init__(random.Random(seed))
-        self.collation = self.pick("general_ci", "general_ci", "unicode_520_ci", "bin")
+        self.collation = self.pick(*COLLATIONS)
+        self.charset = self.collation.partition("_")[0]
         self.tables = {name: self.new_columns() for name in TABLES}
         self.next_id = self.added = 0
 
@@ -82,7 +85,7 @@ class Case(Expressions):
             if self.chance(0.4):
                 keys.append(f"UNIQUE ({self.column_of(table, 'text', 'decimal').name})")
             elements = ["id INT PRIMARY KEY", *(f"{column.name} {column.type}" for column in columns), *keys]
-            yield self.finish(f"CREATE TABLE {table} ({', '.join(elements)}) COLLATE utf8mb4_{self.collation}",
+            yield self.finish(f"CREATE TABLE {table} ({', '.join(elements)}) COLLATE {self.collation}",
                               may_prepare=False)
             for _ in range(4):
                 yield self.insert(table, "INSERT IGNORE")
@@ -218,6 +221,9 @@ class Case(Expressions):
                            f" FROM {table} a")
 
     def statements(self, count):
+        # MariaDB refuses some calculated utf8mb4 texts beside a column of a smaller character set.
+        literals = "utf8mb4_general_ci" if self.charset == "utf8mb4" else self.collation
+        yield self.finish(f"SET collation_connection = {literals}", may_prepare=False)
         yield from self.setup()
         for _ in range(count):
             draw = self.random.random()

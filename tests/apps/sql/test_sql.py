@@ -123,6 +123,26 @@ def transactions(cluster):
     equal(error_of(rows, a, "UPDATE t SET v = 0 WHERE id = 1"), 1213)
 
 
+def auto_increment(cluster):
+    cluster.start()
+    first = Gateway(cluster.nodes[0], "sql", "--idle-write-ms", str(int(300 * PATIENCE))).start()
+    second = Gateway(cluster.nodes[0], "sql").start()
+    other = new_database(second, "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, v INT)")
+
+    def insert(connection):
+        rows(connection, "INSERT INTO t (v) VALUES (1)")
+        return connection.insert_id()
+
+    closed, idle = connect(first, autocommit=False), connect(first, autocommit=False)
+    equal(insert(closed), 1)
+    closed._force_close()
+    equal(insert(other), 2)
+    equal(insert(idle), 3)
+    equal(insert(other), 4)
+    equal(error_of(idle.commit), 1213)
+    equal(rows(other, "SELECT id FROM t"), [(2,), (4,)])
+
+
 def dropped_database(cluster):
     first, second = start_gateways(cluster, "sql")[:2]
     admin = new_database(first, "CREATE TABLE t (a INT)")
@@ -287,6 +307,7 @@ def protocol_details(cluster):
     latin1 = connect(gateway, charset="latin1")
     rows(latin1, "INSERT INTO t (name, data) VALUES ('ü', 'ü')")
     equal(Client(latin1).query("SELECT name, data FROM t ORDER BY name"), [(b"\xe9\x80", None), (b"\xfc", b"\xfc")])
+    equal(rows(latin1, "SELECT LENGTH('ü'), 'ü' = 'y'"), [(1, 1)])
     equal(rows(db, "SELECT data FROM t WHERE name = 'ü'"), [(b"\xfc",)])
 
     statements = gateway.metric("statements_total")
@@ -366,6 +387,7 @@ if __name__ == "__main__":
         ("stock clients write through one node, read through another and load a dump", stock_clients, {}),
         ("MySQL's dialect is translated or refused", dialect, {"count": 1}),
         ("transactions are serializable across gateways", transactions, {}),
+        ("AUTO_INCREMENT values stay used after a disconnect and error 1213", auto_increment, {"count": 1}),
         ("a transaction does not outlive its database", dropped_database, {}),
         ("without a majority nothing is acknowledged or shown", no_majority, {}),
         ("limits of size, memory and time", limits, {"count": 1}),

@@ -19,6 +19,8 @@ CREATE TABLE people (id BIGINT UNSIGNED AUTO_INCREMENT PRIMARY KEY, name VARCHAR
 CREATE TABLE orders (person BIGINT UNSIGNED, token BIGINT UNSIGNED, total DECIMAL(65,30) CHECK (total > 0),
     FOREIGN KEY (person) REFERENCES people (id) ON DELETE CASCADE) COLLATE utf8mb4_unicode_ci;
 CREATE TABLE link (a INT, b INT);
+CREATE TABLE west (letter VARCHAR(1), short CHAR(1) CHARACTER SET utf8mb3) CHARSET latin1;
+INSERT INTO west (letter) SELECT CHAR(seq) FROM seq_0_to_255;
 CREATE VIEW sums AS SELECT name, SUM(total) AS total FROM people JOIN orders ON person = id GROUP BY name;
 INSERT INTO people VALUES (7, 'Zoë \\\\''😀\\n', 'aB', x'00ff275c0d0a1a', 300, 's', '{"a": [1]}', 1999, 0.1, NOW(3));
 INSERT INTO people (name) VALUES ('gone'), ('Bo');
@@ -26,7 +28,7 @@ DELETE FROM people WHERE name <> 'Zoë \\\\''😀\\n';
 INSERT INTO orders VALUES (7, 18446744073709551615, 12345678901234567890123456789012345.000000000000000000000000000001);
 INSERT INTO link SELECT seq, -seq FROM seq_1_to_120000
 """
-DEFINITIONS = ("SHOW FULL COLUMNS FROM people", "SHOW FULL COLUMNS FROM orders",
+DEFINITIONS = ("SHOW FULL COLUMNS FROM people", "SHOW FULL COLUMNS FROM orders", "SHOW FULL COLUMNS FROM west",
                "SELECT table_name, auto_increment, table_collation FROM information_schema.tables"
                " WHERE table_schema = DATABASE() ORDER BY 1")
 
@@ -52,7 +54,7 @@ def tool(name, *words, data=None):
 def contents(connection):
     client = Client(connection)
     return {name: sorted(client.query(f"SELECT * FROM {name}"), key=repr)
-            for name in ("people", "orders", "link", "sums", *TABLES)}
+            for name in ("people", "orders", "link", "west", "sums", *TABLES)}
 
 
 def dumps(cluster):
@@ -67,6 +69,10 @@ def dumps(cluster):
     expected = contents(source.connection)
     tool("mariadb", *at_leat, data=tool("mariadb-dump", *at_mariadb, "--databases", "db"))
     equal(contents(connect(gateway)), expected)
+    for collation in "swedish_ci", "general_ci", "bin", "nopad_bin":
+        sql = (f"SELECT HEX(letter), RANK() OVER (ORDER BY letter COLLATE latin1_{collation}), UPPER(letter),"
+               " LOWER(letter) FROM west ORDER BY 1")
+        equal(rows(connect(gateway), sql), rows(source.connection, sql))
     for options in [], ["--single-transaction", "--routines", "--events", "--hex-blob"]:
         tool("mariadb", *at_mariadb, data=b"DROP DATABASE IF EXISTS back; CREATE DATABASE back")
         tool("mariadb", *at_mariadb, "back", data=tool("mariadb-dump", *at_leat, *options, "db"))
