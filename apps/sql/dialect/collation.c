@@ -153,9 +153,10 @@ static uint32_t latin1_capital(uint32_t byte)
 static uint32_t swedish_weight(uint32_t capital)
 {
     static const char from_0xc0[] = "AAAA\\[\\CEEEEIIIIDNOOOO]..UUUYY..";
-    return is_within(capital, 0xc0, 0xdf) && from_0xc0[capital - 0xc0] != '.'
-               ? (uint32_t)from_0xc0[capital - 0xc0]
-               : capital;
+    uint32_t index = capital - 0xc0;
+    if (index >= sizeof(from_0xc0) - 1)
+        return capital;
+    return from_0xc0[index] == '.' ? capital : (uint32_t)from_0xc0[index];
 }
 
 /* A letter from 0xc0 on follows the one that it is based on. A dot: it follows `~`. */

@@ -70,10 +70,11 @@ class Comparison:
     def difference_in(self, statement):
         mine = outcome(self.leat, statement)
         is_refused = isinstance(mine, Exception)
-        if is_refused and statement.changes:
+        is_undone = is_refused and statement.changes and not statement.sql.startswith("ALTER")  # which commits
+        if is_undone:
             self.mariadb.query("BEGIN" if self.autocommits else "SAVEPOINT refused")
         theirs = outcome(self.mariadb, statement)
-        if is_refused and statement.changes:
+        if is_undone:
             self.mariadb.query("ROLLBACK" if self.autocommits else "ROLLBACK TO refused")
         if is_refused:
             self.counts["errors in both" if isinstance(theirs, Exception) else "refused"] += 1

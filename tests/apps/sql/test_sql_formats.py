@@ -62,7 +62,7 @@ def open_format(cluster, number):
                        ("INSERT INTO sale VALUES (18446744073709551615, 'ΑΡΓΟΣ', 1e20)", None),
                        ("INSERT INTO person (name) VALUES ('Bo')", None)):
         equal((sql, error_of(rows, db, sql)), (sql, error))
-    equal(rows(db, "SELECT id FROM person WHERE name = 'bo'"), [(51,)])
+    equal(rows(db, "SELECT id FROM person WHERE name = 'bo'"), [(52,)])  # the duplicate has used 51
     equal(rows(db, "PRAGMA integrity_check"), [("ok",)])
     return gateway
 
