@@ -137,7 +137,10 @@ static bool frame_length_is_legal(const struct leat_log_shape *shape, uint64_t p
         return payload_bytes == sizeof(struct leat_log_config);
     case LEAT_FRAME_CLUSTER:
         return payload_bytes == sizeof(struct leat_cluster_payload);
+    case LEAT_FRAME_TIER:
+        return payload_bytes == sizeof(struct leat_tier_payload);
     case LEAT_FRAME_FENCE:
+    case LEAT_FRAME_OWNER:
         return payload_bytes == sizeof(struct leat_fence_payload);
     case LEAT_FRAME_REFUSED:
         return payload_bytes == sizeof(struct leat_refused_payload);
@@ -202,6 +205,9 @@ static bool frame_keeps_rules(const struct leat_log_shape *shape, const struct l
         return false;
     if (leat_frame_type(frame) == LEAT_FRAME_RECORD)
         return frame->term == chain->term;
+    if (leat_frame_type(frame) == LEAT_FRAME_TIER &&
+        !leat_tier_is_sane(payload, shape->segment_bytes, chain->position))
+        return false;
     if (leat_frame_type(frame) != LEAT_FRAME_TERM)
         return frame->term == chain->term && frame_payload_is_sane(frame, payload);
     struct leat_term_payload term;
@@ -411,6 +417,8 @@ int leat_base_parse(const void *payload, uint32_t length_bytes, struct leat_base
     *ret_base = leat_base_parts(payload);
     bool is_sane = base_members_are_sane(ret_base) && base_sessions_are_sane(ret_base) &&
                    base_closed_are_sane(ret_base) && base_catalogue_is_sane(ret_base) &&
-                   base_membership_is_sane(ret_base) && base_parts_are_sane(ret_base);
+                   base_membership_is_sane(ret_base) && base_parts_are_sane(ret_base) &&
+                   (!ret_base->extension || leat_tier_is_sane(&ret_base->extension->tier,
+                                                              head->segment_bytes, head->position));
     return is_sane ? LEAT_OK : LEAT_ECORRUPT;
 }

@@ -9,15 +9,15 @@ static uint64_t start_count(uint64_t incarnation)
     return incarnation >> 32;
 }
 
-void leat_lineage_add(struct leat_lineage *lineage, struct leat_stamp stamp)
+void leat_lineage_add(struct leat_lineage *lineage, struct leat_lineage_stamp stamp)
 {
-    struct leat_stamp *stamps = lineage->stamps;
+    struct leat_lineage_stamp *stamps = lineage->stamps;
     if (stamps[0].incarnation != stamp.incarnation)
         memmove(stamps + 1, stamps, (LEAT_LINEAGE_STAMPS - 1) * sizeof(*stamps));
     stamps[0] = stamp;
 }
 
-bool leat_lineage_contains(const struct leat_lineage *lineage, struct leat_stamp stamp)
+bool leat_lineage_contains(const struct leat_lineage *lineage, struct leat_lineage_stamp stamp)
 {
     uint64_t oldest = 0;
     if (stamp.incarnation == 0)

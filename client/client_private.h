@@ -206,11 +206,14 @@ struct leat_client {
     bool claim_is_batch;
     bool batch_is_keyed; /* as its first record */
     uint32_t batch_count;
+    uint16_t batch_provisional; /* of its records, those that are provisional or markers */
+    uint16_t batch_markers;
     uint64_t batch_frames_bytes; /* what it takes in the log */
 
     uint64_t txn_count;          /* that were started */
     struct client_txn *txn;      /* NULL: none was begun yet */
     uint64_t level_attach_count; /* when the node was last known to have feature level 3 */
+    bool has_owners;             /* the cluster has feature level 4 */
 
     struct client_log *logs;
     uint32_t log_count;
@@ -342,6 +345,7 @@ static inline int client_check_wait(const struct leat_client *client)
 #define CLIENT_ATTEMPT_LOG    (1ull << 32)
 #define CLIENT_ATTEMPT_APPEND (2ull << 32)
 #define CLIENT_ATTEMPT_LEVEL  (3ull << 32)
+#define CLIENT_ATTEMPT_OWNERS (16ull << 32)
 #define CLIENT_ATTEMPT_WAKE   (4ull << 32)
 
 /* ---- lineage.c ---- */
@@ -447,9 +451,13 @@ void client_logs_begin(struct leat_client *client);
 struct client_wish {
     enum leat_ring_kind kind;
     bool conditional;
-    bool keyed; /* see client_require_level() */
+    bool keyed;     /* see client_require_level() */
+    uint8_t traits; /* enum leat_ring_trait; see client_require_owners() */
     uint64_t condition;
-    uint64_t offset; /* RESTORED: the one that the record must get */
+    union {
+        uint64_t offset;      /* RESTORED: the one that the record must get */
+        uint64_t owner_epoch; /* LEAT_RING_OWNED */
+    };
     uint32_t record_count;
     uint64_t fence_epoch;
     enum leat_ack ack;
@@ -503,6 +511,8 @@ int client_batch_reserve(struct leat_client *client, size_t length, bool keyed, 
 
 /* Before the first transaction or keyed record of an attach: see leat_txn_begin. */
 int client_require_level(struct leat_client *client);
+/* The same for owner epochs and stamps, which need feature level 4. */
+int client_require_owners(struct leat_client *client);
 /* Adds a record to the open transaction. Its bytes are to be written before the next call. */
 int client_txn_reserve(struct leat_client *client, uint32_t log_id, size_t length, bool keyed,
                        void **ret_bytes);

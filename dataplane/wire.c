@@ -128,6 +128,21 @@ static bool wire_heartbeat_is_valid(const struct leat_wire_heartbeat *heartbeat,
            payload_bytes == (uint64_t)heartbeat->led_count * sizeof(struct leat_wire_led);
 }
 
+/* The flags of traits that this message may have. */
+static uint32_t wire_forward_traits(const struct leat_wire_forward *forward, uint32_t kind)
+{
+    bool holds_records = kind == 0 || kind == LEAT_FORWARD_BATCH;
+    if (leat_forward_records(forward) > 1)
+        return 0;
+    if ((forward->flags & (LEAT_FORWARD_OWNED | LEAT_FORWARD_CONDITION)) == LEAT_FORWARD_OWNED)
+        return holds_records                ? LEAT_FORWARD_OWNED | LEAT_FORWARD_PROVISIONAL
+               : kind == LEAT_FORWARD_FENCE ? LEAT_FORWARD_OWNED
+                                            : 0;
+    return (holds_records || kind == LEAT_FORWARD_RESTORED) && (forward->flags & LEAT_FORWARD_KEYED)
+               ? LEAT_FORWARD_PROVISIONAL
+               : 0;
+}
+
 static bool wire_forward_is_valid(const struct leat_wire_forward *forward, uint32_t payload_bytes)
 {
     const uint32_t restores = LEAT_FORWARD_ORIGIN | LEAT_FORWARD_RESTORED;
@@ -144,14 +159,14 @@ static bool wire_forward_is_valid(const struct leat_wire_forward *forward, uint3
     const uint32_t wide = epoch > UINT32_MAX && (kind & restores) == 0
                               ? LEAT_FORWARD_WIDE | UINT32_MAX << LEAT_FORWARD_WIDE_SHIFT
                               : 0;
-    if ((forward->flags & ~(flags_all | wide)) != 0 ||
+    if ((forward->flags & ~(flags_all | wide | wire_forward_traits(forward, kind))) != 0 ||
         (forward->condition != 0 && (forward->flags & (LEAT_FORWARD_CONDITION | restores)) == 0 &&
          leat_forward_sequence(forward) != 1) ||
         ((kind & restores) != 0 && (forward->flags & LEAT_FORWARD_CONDITION) != 0) ||
         (kind & (kind - 1)) != 0 || /* one of them at most */
         (without_bytes &&
          ((forward->flags & LEAT_FORWARD_CONDITION) != 0 || forward->total_bytes != 0)) ||
-        (kind == LEAT_FORWARD_FENCE && epoch == 0) ||
+        (kind == LEAT_FORWARD_FENCE && epoch == 0 && !(forward->flags & LEAT_FORWARD_OWNED)) ||
         (kind == LEAT_FORWARD_CLOSE && (epoch != 0 || forward->sequence <= 1)))
         return false;
     if (leat_forward_records(forward) > 1) /* plain appends, all in this message */

@@ -40,6 +40,8 @@ man_pages = {
   'leat_admin.3': ['version', 'free', 'placements', 'admin_start'],
   'leat_bulk.3': ['bulk_append', 'bulk_route', 'bulk_commit_start', 'feed_open_start', 'feed_close', 'feed_read',
     'feed_commit_start', 'feed_rewind', 'feed_partitions'],
+  'leat_owner.3': ['own_start', 'batch_commit_owned', 'batch_add_stamped', 'reader_stamp', 'partition_reader_open',
+    'topic_define_for'],
   'leat_watch.3': ['events'],
   'leat-keeper.8': [],
   'leat-kv.8': [],

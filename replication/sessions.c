@@ -115,8 +115,9 @@ static int apply_close(struct leat_sessions *sessions, uint64_t position,
 }
 
 /* RECORD, FENCE, REFUSED (then `refused`): the frame of a session's next sequence, or sequences. */
-static int apply_record(struct leat_sessions *sessions, uint64_t position,
-                        const struct leat_frame *frame, const struct leat_refused_payload *refused)
+__attribute__((always_inline)) static inline int
+apply_record(struct leat_sessions *sessions, uint64_t position, const struct leat_frame *frame,
+             const struct leat_refused_payload *refused)
 {
     bool continues = (frame->type_flags & LEAT_FRAME_FLAG_CONTINUES) != 0;
     if (frame->session == 0)
@@ -157,6 +158,7 @@ int leat_sessions_apply(struct leat_sessions *sessions, uint64_t position,
     switch (leat_frame_type(frame)) {
     case LEAT_FRAME_RECORD:
     case LEAT_FRAME_FENCE:
+    case LEAT_FRAME_OWNER:
     case LEAT_FRAME_ORIGIN:
         return apply_record(sessions, position, frame, NULL);
     case LEAT_FRAME_REFUSED:

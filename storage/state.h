@@ -73,7 +73,7 @@ struct log {
     uint32_t last_term;
     unsigned cuts_flying;
 
-    struct leat_stamp *stamp; /* leat_storage_stamp_at(); NULL: none */
+    struct leat_lineage_stamp *stamp; /* leat_storage_stamp_at(); NULL: none */
 
     struct log_want want;
     struct log_journal journal;

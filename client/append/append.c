@@ -117,9 +117,11 @@ __attribute__((always_inline)) static inline uint64_t append_note(struct leat_cl
     struct client_append *append = client_at(client, client->next);
     uint64_t now_ns = client_now_ns();
     uint64_t epoch = wish->record_count > 0 ? log->writer_epoch : wish->fence_epoch;
+    if (wish->traits & LEAT_RING_OWNED)
+        epoch = wish->owner_epoch;
     struct leat_ring_record record = {
         .payload_bytes = payload_bytes,
-        .kind = (uint8_t)wish->kind,
+        .kind = (uint8_t)(wish->kind | wish->traits),
         .level = (uint8_t)wish->ack,
         .flags = (uint16_t)(wish->conditional * LEAT_RING_FLAG_CONDITION |
                             wish->keyed * LEAT_RING_FLAG_KEYED),

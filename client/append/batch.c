@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "client_private.h"
+#include "leat/owner.h"
 
 _Static_assert(LEAT_BATCH_RECORDS == LEAT_BATCH_RECORDS_MAX, "one limit, two headers");
 
@@ -39,6 +40,7 @@ int leat_batch_begin(struct leat_client *client, uint32_t log, uint32_t records_
     client->claim_bytes = 0;
     client->claim_is_batch = true;
     client->batch_count = 0;
+    client->batch_provisional = client->batch_markers = 0;
     client->batch_frames_bytes = 0;
     return LEAT_OK;
 }
@@ -112,6 +114,8 @@ static int batch_commit(struct leat_client *client, struct client_wish *wish,
     wish->kind = batch_is_plain(client) ? LEAT_RING_APPEND : LEAT_RING_BATCH;
     wish->record_count = client->batch_count;
     wish->keyed = client->batch_is_keyed;
+    if (client->batch_provisional > 0)
+        wish->traits |= LEAT_RING_PROVISIONAL;
     LEAT_ASSERT(client->claim_bytes <= client->claim_room);
     return client_publish(client, wish, ret_sequence);
 }
@@ -132,6 +136,20 @@ int leat_batch_commit_at(struct leat_client *client, uint64_t offset, enum leat_
                                .timeout_ns = timeout_ns,
                                .user = user};
     return batch_commit(client, &wish, ret_sequence);
+}
+
+int leat_batch_commit_owned(struct leat_client *client, uint64_t epoch, uint64_t timeout_ns,
+                            uint64_t user)
+{
+    bool has_only_markers = client->batch_markers == client->batch_count;
+    struct client_wish wish = {.traits =
+                                   LEAT_RING_OWNED | (has_only_markers ? LEAT_RING_MARKERS : 0),
+                               .owner_epoch = epoch,
+                               .ack = LEAT_ACK_DURABLE,
+                               .timeout_ns = timeout_ns,
+                               .user = user};
+    int rc = client_require_owners(client);
+    return rc == LEAT_OK ? batch_commit(client, &wish, NULL) : rc;
 }
 
 void leat_batch_abort(struct leat_client *client)

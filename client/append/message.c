@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/keyed.h"
+#include "include/client/stamp.h"
 #include "read/reader_private.h"
 
 _Static_assert((int)LEAT_KEYED_NULL == LEAT_ENVELOPE_NULL << 1 &&
@@ -68,11 +69,14 @@ static uint8_t *put(uint8_t *to, const void *bytes, size_t length)
     return to + length;
 }
 
-static void message_encode(const struct leat_envelope *message, size_t bytes, uint8_t *to)
+/* `stamp` may be NULL. */
+static void message_encode(const struct leat_envelope *message, const struct leat_stamp *stamp,
+                           size_t bytes, uint8_t *to)
 {
     const struct leat_keyed_prefix prefix = {
         .value_at = (uint32_t)(bytes - message->value_length),
-        .flags = (uint16_t)((message->key ? LEAT_KEYED_HAS_KEY : 0) | message->flags << 1),
+        .flags = (uint16_t)((message->key ? LEAT_KEYED_HAS_KEY : 0) | message->flags << 1 |
+                            (stamp ? stamp->flags << LEAT_KEYED_STAMP_SHIFT : 0)),
         .header_count = (uint16_t)message->header_count,
         .key_bytes = (uint32_t)message->key_length,
     };
@@ -85,6 +89,10 @@ static void message_encode(const struct leat_envelope *message, size_t bytes, ui
         to = put(to, &lengths, sizeof(lengths));
         to = put(to, header->name, header->name_length);
         to = put(to, header->value, header->value_length);
+    }
+    if (stamp) {
+        stamp_encode(stamp, to);
+        to += stamp_bytes(stamp->flags);
     }
     if (message->flags & LEAT_ENVELOPE_TIMED)
         to = put(to, &message->create_time_ns, sizeof(message->create_time_ns));
@@ -108,7 +116,7 @@ static int message_start(struct leat_client *client, uint32_t log, const void *d
         rc = client_claim(client, log, bytes);
     if (rc != LEAT_OK)
         return rc;
-    message_encode(message, bytes, client_claimed(client));
+    message_encode(message, NULL, bytes, client_claimed(client));
     keyed.keyed = true;
     rc = client_publish(client, &keyed, ret_sequence);
     if (rc != LEAT_OK)
@@ -141,8 +149,33 @@ int leat_batch_add_envelope(struct leat_client *client, const struct leat_envelo
     if (rc == LEAT_OK)
         rc = client_batch_reserve(client, bytes, true, &to);
     if (rc == LEAT_OK)
-        message_encode(envelope, bytes, to);
+        message_encode(envelope, NULL, bytes, to);
     return rc;
+}
+
+int leat_batch_add_stamped(struct leat_client *client, const struct leat_envelope *envelope,
+                           const struct leat_stamp *stamp)
+{
+    size_t bytes;
+    void *to;
+    if (envelope->size < sizeof(*envelope) || stamp->size < sizeof(*stamp) ||
+        !stamp_flags_are_legal(stamp->flags))
+        return LEAT_EINVAL;
+    if (stamp->flags == 0)
+        return leat_batch_add_envelope(client, envelope);
+    int rc = client_require_owners(client);
+    if (rc == LEAT_OK)
+        rc = message_admit(client, envelope, &bytes);
+    if (rc != LEAT_OK)
+        return rc;
+    bytes += stamp_bytes(stamp->flags);
+    rc = client_batch_reserve(client, bytes, true, &to);
+    if (rc != LEAT_OK)
+        return rc;
+    message_encode(envelope, stamp, bytes, to);
+    client->batch_provisional += (stamp->flags & STAMP_PROVISIONAL) != 0;
+    client->batch_markers += (stamp->flags & STAMP_MARKER) != 0;
+    return LEAT_OK;
 }
 
 int leat_txn_add_envelope(struct leat_client *client, uint32_t log,
@@ -159,7 +192,7 @@ int leat_txn_add_envelope(struct leat_client *client, uint32_t log,
         return client_txn_fail(client, log, rc);
     rc = client_txn_reserve(client, log, bytes, true, &to);
     if (rc == LEAT_OK)
-        message_encode(envelope, bytes, to);
+        message_encode(envelope, NULL, bytes, to);
     return rc;
 }
 
@@ -261,5 +294,17 @@ int leat_reader_envelope(const struct leat_reader *reader, struct leat_envelope 
     (void)leat_reader_key(reader, &envelope->key, &envelope->key_length);
     if (prefix.flags & LEAT_KEYED_TIMED)
         memcpy(&envelope->create_time_ns, value - sizeof(int64_t), sizeof(int64_t));
+    return LEAT_OK;
+}
+
+int leat_reader_stamp(const struct leat_reader *reader, struct leat_stamp *stamp)
+{
+    uint32_t size = stamp->size;
+    if (!reader->stored.bytes || size < sizeof(*stamp))
+        return LEAT_EINVAL;
+    *stamp = reader->is_keyed && (reader->prefix.flags & LEAT_KEYED_STAMP_MASK)
+                 ? stamp_parse(reader->stored.bytes, reader->stored.length_bytes)
+                 : (struct leat_stamp){0};
+    stamp->size = size;
     return LEAT_OK;
 }

@@ -5,6 +5,7 @@
  */
 #include "base/assert.h"
 #include "client_private.h"
+#include "leat/owner.h"
 
 /* In a task it only takes results: the leat_poll that resumed the task does the rest. */
 static unsigned poll_tasks(struct leat_client *client, struct leat_result *results, unsigned max,
@@ -187,4 +188,17 @@ int leat_fence64(struct leat_client *client, uint32_t log, uint64_t epoch, uint6
     client_result_begin(result, log, &wish);
     result->error = LEAT_EINVAL;
     return LEAT_EINVAL;
+}
+
+int leat_own_start(struct leat_client *client, uint32_t log, uint64_t epoch, uint64_t timeout_ns,
+                   uint64_t user)
+{
+    const struct client_wish wish = {.kind = LEAT_RING_OWN,
+                                     .traits = LEAT_RING_OWNED,
+                                     .owner_epoch = epoch,
+                                     .ack = LEAT_ACK_DURABLE,
+                                     .timeout_ns = timeout_ns,
+                                     .user = user};
+    int rc = client_require_owners(client);
+    return rc == LEAT_OK ? client_start(client, log, NULL, 0, &wish, NULL) : rc;
 }

@@ -4,6 +4,7 @@
  * tests/sim/.
  */
 #include "client_private.h"
+#include "include/client/stamp.h"
 
 int leat_restore_origin(struct leat_client *client, uint32_t log, uint64_t offset,
                         uint64_t timeout_ns, struct leat_result *result)
@@ -30,12 +31,17 @@ int leat_restore_append(struct leat_client *client, uint32_t log, const struct l
 int leat_restore_append_stored(struct leat_client *client, uint32_t log,
                                const struct leat_record *record, int keyed, uint64_t timeout_ns)
 {
-    int rc = keyed ? client_require_level(client) : LEAT_OK;
+    bool is_provisional = keyed && record->data &&
+                          (stamp_parse(record->data, record->length).flags & STAMP_PROVISIONAL);
+    int rc = is_provisional ? client_require_owners(client)
+             : keyed        ? client_require_level(client)
+                            : LEAT_OK;
     if (rc != LEAT_OK)
         return rc;
     struct client_wish wish = wish_of_one(LEAT_ACK_DURABLE, timeout_ns, record->offset);
     wish.kind = LEAT_RING_RESTORED;
     wish.keyed = keyed != 0;
+    wish.traits = is_provisional ? LEAT_RING_PROVISIONAL : 0;
     wish.condition = record->time_ns;
     wish.offset = record->offset;
     return client_start(client, log, record->data, record->length, &wish, NULL);

@@ -24,6 +24,7 @@ enum leat_end leat_outcome(int error)
     case LEAT_ELEVEL:
     case LEAT_ECONDITION: /* said when it is committed: for good */
     case LEAT_EFENCEDOUT:
+    case LEAT_EDISOWNED:
     case LEAT_ECONFLICT:
     case LEAT_EPERM:
     case LEAT_EACCESS:
@@ -185,7 +186,7 @@ static void completion_take(struct leat_client *client, const struct leat_comple
     if (completion->error == LEAT_OK) {
         append->result.position = completion->position;
         append->result.offset = completion->offset;
-    } else if (error == LEAT_ECONDITION || error == LEAT_EFENCEDOUT) {
+    } else if (error == LEAT_ECONDITION || error == LEAT_EFENCEDOUT || error == LEAT_EDISOWNED) {
         append->result.position = completion->position;
         append->result.detail = completion->detail;
     }

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "call/call_private.h"
+#include "include/client/stamp.h"
 #include "read/reader_private.h"
 
 #define READ_BYTES (64u << 10)
@@ -136,6 +137,8 @@ static int open_run(void *argument)
     }
     for (uint32_t i = 0; feed->ends && options->from == LEAT_FROM_END && i < feed_count(feed); i++)
         feed->ends[i] = 0;
+    if (feed->reader)
+        reader_heed_verdicts(feed->reader, 0);
     call->answer.handle = feed;
     call->close_handle = feed_close;
     return LEAT_OK;

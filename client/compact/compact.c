@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "compact/compact_private.h"
+#include "include/client/stamp.h"
 
 #define SECOND_NS      (1000 * CLIENT_MS)
 #define MEMORY_BYTES   (384 * TOPIC_MIB)
@@ -104,6 +105,21 @@ static int survey(struct compaction *compaction, struct place *ret_first, struct
                : LEAT_OK;
 }
 
+/* Then a run could only write the same image again. Any error comes again in the run. */
+static bool lacks_verdict(const struct compaction *compaction, uint64_t offset)
+{
+    struct leat_reader *reader;
+    struct leat_record record;
+    if (leat_reader_open(compaction->client, compaction->log, LEAT_FROM_OFFSET, offset,
+                         LEAT_ACK_DURABLE, &reader) != LEAT_OK)
+        return false;
+    reader_heed_verdicts(reader, 0);
+    bool lacks = leat_reader_next(reader, &record) == LEAT_EAGAIN &&
+                 reader_awaits_verdict(reader) && leat_reader_offset(reader) == offset;
+    leat_reader_close(reader);
+    return lacks;
+}
+
 /* CP2: the first record that is younger than the lag at `now_ns`. */
 static int cut_find(const struct compaction *compaction, uint64_t now_ns, const struct place *first,
                     const struct place *end, struct place *ret_cut)
@@ -113,7 +129,8 @@ static int cut_find(const struct compaction *compaction, uint64_t now_ns, const 
     *ret_cut = lag_ns == 0 ? *end : *first;
     if (lag_ns != 0 && lag_ns < now_ns)
         rc = place_find(compaction, LEAT_FROM_TIME, now_ns - lag_ns + 1, end, ret_cut);
-    if (rc == LEAT_OK && ret_cut->offset < first->offset)
+    if (rc == LEAT_OK &&
+        (ret_cut->offset <= first->offset || lacks_verdict(compaction, first->offset)))
         *ret_cut = *first;
     return rc;
 }
@@ -230,8 +247,10 @@ static int image_make(struct compaction *compaction, const struct place *first,
     if (rc != LEAT_OK)
         return rc;
     run->cut = compaction->cut;
-    run->due_records = cut->offset - compaction->cut;
-    run->young_records -= cut->offset - first->offset;
+    run->due_records = compaction->is_held ? 0 : cut->offset - compaction->cut;
+    run->young_records -= compaction->cut + run->due_records - first->offset;
+    run->dropped_records = compaction->view.manifest.record_count +
+                           (compaction->cut - first->offset) - run->kept_records;
     return trim(compaction, manifest);
 }
 

@@ -83,6 +83,7 @@ struct compaction {
     struct image_view view; /* without a manifest if its image is of no use */
     uint64_t first;         /* the first record that the previous image does not stand for */
     uint64_t cut;
+    bool is_held; /* the record at the cut has no verdict yet */
     struct key_table keys;
     uint64_t *newest; /* a bit for each new record: it is its key's newest */
     struct image_writer writer;
@@ -91,7 +92,8 @@ struct compaction {
     uint64_t hurry_position; /* the run rests until the partition ends there; 0: never */
 };
 
-/* Fills the table from `first` on, and lowers the cut to where it is full. */
+/* Fills the table from `first` on, and lowers the cut to where it is full or a verdict is missing.
+ */
 int merge_survey(struct compaction *compaction);
 /* Adds the next image's entries to the writer. */
 int merge_write(struct compaction *compaction);

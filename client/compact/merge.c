@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "compact/compact_private.h"
+#include "include/client/stamp.h"
 #include "read/reader_private.h"
 
 #define LOOK_BYTES   (256u << 10) /* between two looks at the clock */
@@ -72,26 +73,61 @@ static bool key_of(const struct image_entry *entry, struct leat_keyed_prefix *re
 /* Returns 0 to go on, IMAGE_END to stop before this record, or an error. */
 typedef int entry_visit(struct compaction *compaction, struct image_entry *entry);
 
+/* The next record below the cut that counts. IMAGE_END: there is none. CP2: the survey lowers the
+ * cut to a record without a verdict. */
+static int record_next(struct compaction *compaction, struct leat_reader *reader,
+                       struct leat_record *ret_record)
+{
+    uint64_t deadline_ns = 0;
+    for (;;) {
+        int rc = leat_reader_next(reader, ret_record);
+        if (rc == LEAT_OK)
+            return ret_record->offset < compaction->cut ? LEAT_OK : IMAGE_END;
+        if (!reader_is_for_later(rc))
+            return rc;
+        if (leat_reader_offset(reader) >= compaction->cut)
+            return IMAGE_END;
+        if (reader_awaits_verdict(reader) && !compaction->newest) {
+            compaction->cut = leat_reader_offset(reader);
+            compaction->is_held = true;
+            return IMAGE_END;
+        }
+        if (deadline_ns == 0)
+            deadline_ns = client_deadline(client_now_ns(), compaction->patience_ns);
+        if (!topic_pause(deadline_ns))
+            return rc == LEAT_EAGAIN ? LEAT_EDEADLINE : rc;
+    }
+}
+
+/* Without its stamp. The record lies in the reader's own buffer. */
+static struct image_entry entry_of(const struct leat_reader *reader,
+                                   const struct leat_record *record)
+{
+    uint8_t *bytes = reader->buffer + ((const uint8_t *)reader->stored.bytes - reader->buffer);
+    size_t length = reader->stored.length_bytes;
+    size_t stripped = reader->is_keyed && (reader->prefix.flags & LEAT_KEYED_STAMP_MASK)
+                          ? stamp_strip(bytes, length)
+                          : 0;
+    return (struct image_entry){.offset = record->offset,
+                                .time_ns = record->time_ns,
+                                .flags = reader->is_keyed ? IMAGE_ENTRY_KEYED : 0,
+                                .bytes = bytes + stripped,
+                                .length = length - stripped};
+}
+
 static int records_visit(struct compaction *compaction, entry_visit *visit)
 {
     struct leat_reader *reader = NULL;
     struct leat_record record;
     int rc = leat_reader_open(compaction->client, compaction->log, LEAT_FROM_OFFSET,
                               compaction->first, LEAT_ACK_DURABLE, &reader);
-    for (uint64_t offset = compaction->first; offset < compaction->cut && rc == LEAT_OK; offset++) {
-        rc = leat_reader_next(reader, &record);
-        if (rc == LEAT_EAGAIN || rc == LEAT_ENONODE || rc == LEAT_EVERIFYING)
-            rc = leat_reader_wait(reader, compaction->patience_ns, &record);
-        if (rc != LEAT_OK)
-            break;
-        struct image_entry entry = {.offset = record.offset,
-                                    .time_ns = record.time_ns,
-                                    .flags = reader->is_keyed ? IMAGE_ENTRY_KEYED : 0,
-                                    .bytes = reader->stored.bytes,
-                                    .length = reader->stored.length_bytes};
+    if (rc == LEAT_OK)
+        reader_heed_verdicts(reader, 0);
+    while (rc == LEAT_OK && (rc = record_next(compaction, reader, &record)) == LEAT_OK) {
+        struct image_entry entry = entry_of(reader, &record);
         rc = visit(compaction, &entry);
         if (rc == IMAGE_END)
-            compaction->cut = offset;
+            compaction->cut = record.offset;
         else if (rc == LEAT_OK)
             rc = count_read(compaction, entry.length);
     }

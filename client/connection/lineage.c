@@ -9,7 +9,7 @@
 static bool stamps_are_contained(const struct leat_client *client,
                                  const struct leat_node_lineage *lineage)
 {
-    struct leat_stamp attached = {.incarnation = client->node_incarnation};
+    struct leat_lineage_stamp attached = {.incarnation = client->node_incarnation};
     if (!leat_lineage_contains(&lineage->workers[0], attached))
         return false;
     for (uint32_t i = 0; i < client->log_count; i++) {
@@ -17,7 +17,7 @@ static bool stamps_are_contained(const struct leat_client *client,
         if (!log->header)
             continue;
         /* The running incarnation's own stamp is not in the lineage that it found at its start. */
-        struct leat_stamp stamp = leat_stamp_load(&log->header->stamp);
+        struct leat_lineage_stamp stamp = leat_stamp_load(&log->header->stamp);
         if (stamp.incarnation != lineage->incarnation &&
             !leat_lineage_contains(&lineage->workers[log->log_id % lineage->worker_count], stamp))
             return false;

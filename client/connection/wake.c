@@ -119,7 +119,8 @@ static int wake_attempt(void *task)
 
 static bool reader_has_news(const struct leat_reader *reader)
 {
-    return reader->is_at_end && (reader_commit(reader) > reader->chain.position ||
+    uint64_t seen_pos = reader->searched_pos != 0 ? reader->searched_pos : reader->chain.position;
+    return reader->is_at_end && (reader_commit(reader) > seen_pos ||
                                  client_load(&reader->arena->epoch.value) != reader->epoch ||
                                  client_arena_is_deleted(reader->arena) ||
                                  client_arena_refusal(reader->arena) != LEAT_OK);

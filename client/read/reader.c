@@ -405,6 +405,7 @@ void leat_reader_close(struct leat_reader *reader)
         link = &(*link)->next_open;
     if (*link)
         *link = reader->next_open;
+    scout_close(reader->scout);
     reader_unmap(reader);
     free(reader->piece);
     free(reader->buffer);
@@ -474,6 +475,33 @@ bool reader_give(struct leat_reader *reader, struct leat_record *ret_record)
     return give_record(reader, ret_record);
 }
 
+/* KF14, for the PROVISIONAL frame that was just passed. Returns as scout_judge(). Until it has the
+ * verdict, the reader stands before the frame. Only a durable frame gets one. */
+__attribute__((noinline)) static int judge_frame(struct leat_reader *reader,
+                                                 const struct leat_frame *frame,
+                                                 const struct leat_chain *begin)
+{
+    const struct leat_chain behind = reader->chain;
+    if (reader->heeded == 0 ||
+        (frame->offset < reader->known.end_offset && frame->time_ns <= reader->known.time_ns))
+        return 1;
+    reader->known.end_offset = 0;
+    reader->chain = *begin;
+    if (reader->level == LEAT_ACK_REPLICATED &&
+        (client_load(&reader->arena->commit_d.value) < behind.position ||
+         was_cut_meanwhile(reader)))
+        return LEAT_EAGAIN;
+    int rc = scout_judge(reader, &behind);
+    if (rc >= 0)
+        reader->chain = behind;
+    if (rc == 0) {
+        reader->value = reader->image_offset = behind.next_offset;
+        reader->last_given = (struct reader_given){behind.next_offset, frame->time_ns};
+        note_durable(reader);
+    }
+    return rc;
+}
+
 static int reader_next(struct leat_reader *reader, struct leat_record *ret_record)
 {
     struct leat_frame frame;
@@ -485,6 +513,7 @@ static int reader_next(struct leat_reader *reader, struct leat_record *ret_recor
         if (ret_record ? give_record(reader, ret_record) : reader_is_within_frame(reader))
             return LEAT_OK;
         struct leat_chain begin = reader->chain;
+        reader->searched_pos = 0;
         rc = reader_step(reader, &frame);
         if (rc != LEAT_OK)
             break;
@@ -501,6 +530,13 @@ static int reader_next(struct leat_reader *reader, struct leat_record *ret_recor
                 reader->value = frame.offset;
                 return LEAT_ETRIMMED; /* the log was restored without the wanted record */
             }
+            continue;
+        }
+        int verdict = frame.type_flags & LEAT_FRAME_FLAG_PROVISIONAL
+                          ? judge_frame(reader, &frame, &begin)
+                          : 1;
+        if (verdict != 1) {
+            rc = verdict;
             continue;
         }
         leat_records_begin(&reader->records, &frame, reader->buffer + LEAT_FRAME_HEADER_BYTES);
@@ -547,6 +583,8 @@ uint64_t leat_reader_offset(const struct leat_reader *reader)
 {
     if (reader->is_in_image)
         return reader->image_offset;
+    if (reader->task) /* it may have met a trim, which is not told yet */
+        return reader->task_offset;
     uint64_t offset = next_offset(reader);
     return offset > reader->known.end_offset ? offset : reader->known.end_offset;
 }

@@ -71,6 +71,7 @@ struct leat_reader {
      */
     struct reader_given known;
     struct client_task *task; /* of a non-blocking client: it reads up to the next record */
+    uint64_t task_offset;     /* leat_reader_offset, until the task's result is taken */
     int pending;              /* an error to be told by the next call */
 
     int segment; /* descriptor; -1 */
@@ -89,6 +90,11 @@ struct leat_reader {
     struct leat_keyed_prefix prefix; /* of `stored`, if is_keyed */
     bool is_in_image; /* a topic reader gives compacted records in its place, from this offset: */
     uint64_t image_offset;
+
+    uint32_t heeded; /* the stamps' flags that make it skip a record or wait; 0: a plain reader */
+    struct scout *scout;   /* NULL: it has never looked for a verdict */
+    uint64_t searched_pos; /* the last call found no verdict up to here; else 0 */
+    uint64_t effort_bytes; /* searched or skipped since it last let other work run */
 };
 
 /* It stands at the end of a frame of which some records are still to be given. */
@@ -126,6 +132,14 @@ bool reader_in_arena(const struct leat_reader *reader, uint64_t position);
 
 /* Returns `run`'s result, or LEAT_EPENDING while it runs as the reader's task. */
 int reader_in_task(struct leat_reader *reader, int (*run)(void *reader));
+
+/* ---- scout.c ---- */
+
+/* For the PROVISIONAL frame in `buffer`, which begins at the reader's chain and ends at `behind`.
+ * Returns 1 if its record is to be given, and 0 if not. LEAT_EAGAIN: it has no verdict yet. Other
+ * errors: EPENDING, ENOMEM, and as reader_step(). */
+int scout_judge(struct leat_reader *reader, const struct leat_chain *behind);
+void scout_close(struct scout *scout);
 
 /* ---- reader_memory.c ---- */
 

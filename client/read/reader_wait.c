@@ -28,6 +28,7 @@ static int reader_peek(void *reader)
 
 int reader_in_task(struct leat_reader *reader, int (*run)(void *reader))
 {
+    reader->task_offset = leat_reader_offset(reader);
     int rc = client_task_try(reader->client, &reader->task, run, reader);
     if (rc == LEAT_OK)
         client_remind(reader->client, client_now_ns() + CLIENT_MS);

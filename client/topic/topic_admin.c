@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "leat/owner.h"
 #include "topic/topic_private.h"
 
 #define PARTITION_SEGMENT_BYTES (4 * TOPIC_MIB)
@@ -176,8 +177,8 @@ static int define_at_once(struct change *change, const struct leat_topic_info *i
     return rc == LEAT_OK ? change_await(change, deadline_ns) : rc;
 }
 
-int leat_topic_define(const char *socket, const struct leat_topic_info *info, uint64_t timeout_ns,
-                      char *explanation, size_t explanation_bytes)
+static int define(const char *socket, const struct leat_topic_info *info, bool names_owner,
+                  uint64_t timeout_ns, char *explanation, size_t explanation_bytes)
 {
     struct change change = {.socket = socket, .why = {explanation, explanation_bytes}};
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
@@ -185,7 +186,8 @@ int leat_topic_define(const char *socket, const struct leat_topic_info *info, ui
     if (rc != LEAT_OK)
         return rc;
     const struct leat_log_entry settings = partition_settings(info);
-    bool needs_labels = info->flags != 0 || strcmp(settings.name, info->name) != 0;
+    change.row.access.owner_uid = names_owner ? settings.owner_uid : 0;
+    bool needs_labels = names_owner || info->flags != 0 || strcmp(settings.name, info->name) != 0;
     rc = define_raise(&change, needs_labels);
     if (rc == LEAT_OK)
         rc = change_begin(&change, info->name);
@@ -205,6 +207,18 @@ int leat_topic_define(const char *socket, const struct leat_topic_info *info, ui
         rc = topic_create_by_logs(socket, &settings, info->partitions, info->replicas, deadline_ns,
                                   &change.why);
     return change_end(&change, rc);
+}
+
+int leat_topic_define(const char *socket, const struct leat_topic_info *info, uint64_t timeout_ns,
+                      char *explanation, size_t explanation_bytes)
+{
+    return define(socket, info, false, timeout_ns, explanation, explanation_bytes);
+}
+
+int leat_topic_define_for(const char *socket, const struct leat_topic_info *info,
+                          uint64_t timeout_ns, char *explanation, size_t explanation_bytes)
+{
+    return define(socket, info, true, timeout_ns, explanation, explanation_bytes);
 }
 
 int leat_topic_create(const char *socket, const struct leat_log_entry *settings,

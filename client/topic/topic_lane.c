@@ -5,6 +5,7 @@
  * (CP4). The reader's image_offset is the next offset to give in both states.
  * Tests: tests/system/test_compaction.py, tests/sim/.
  */
+#include "include/client/stamp.h"
 #include "read/reader_private.h"
 #include "topic/image_private.h"
 
@@ -20,6 +21,7 @@ int topic_lane_open(struct topic_lane *lane, const struct leat_topic *topic, uin
     if (rc != LEAT_OK)
         return rc;
     reader->image_offset = from == LEAT_FROM_OFFSET ? value : leat_reader_offset(reader);
+    reader_heed_verdicts(reader, 0);
     topic_lane_close(lane);
     *lane = (struct topic_lane){.reader = reader,
                                 .image_log = topic->images[partition],

@@ -168,6 +168,8 @@ struct leat_topic_reader {
     uint32_t count;      /* of lanes; below the topic's until the added partitions are open */
     uint32_t turn;       /* the partition that is read */
     uint32_t turn_given; /* its records in this turn */
+    bool is_single;      /* from leat_partition_reader_open: the turn stays */
+    uint32_t flags;      /* enum leat_partition_flag */
     struct topic_lane lanes[LEAT_TOPIC_PARTITIONS];
 };
 

@@ -5,6 +5,7 @@
  */
 #include <stdlib.h>
 
+#include "include/client/stamp.h"
 #include "read/reader_private.h"
 #include "topic/topic_private.h"
 
@@ -23,8 +24,10 @@ static int lane_open(struct leat_topic_reader *reader, uint32_t partition, enum 
     if (rc == LEAT_OK)
         rc = topic_lane_open(&reader->lanes[partition], topic, partition, from, value,
                              reader->level);
-    if (rc == LEAT_OK)
+    if (rc == LEAT_OK) {
         reader->follows |= leat_ring_log_bit(topic->logs[partition]);
+        reader_heed_verdicts(reader->lanes[partition].reader, reader->flags);
+    }
     return rc == LEAT_EDEADLINE ? LEAT_EAGAIN : rc;
 }
 
@@ -59,6 +62,25 @@ int leat_topic_reader_open(struct leat_topic *topic, enum leat_from from, uint64
     return LEAT_OK;
 }
 
+int leat_partition_reader_open(struct leat_topic *topic, uint32_t partition, uint64_t offset,
+                               uint32_t flags, struct leat_topic_reader **ret_reader)
+{
+    if (partition >= topic->count || (flags & ~(uint32_t)LEAT_PARTITION_UNCOMMITTED))
+        return LEAT_EINVAL;
+    struct leat_topic_reader *reader = topic_reader_new(topic);
+    if (!reader)
+        return LEAT_ENOMEM;
+    reader->is_single = true;
+    reader->turn = partition;
+    reader->flags = flags;
+    int rc = lane_open(reader, partition, LEAT_FROM_OFFSET, offset);
+    if (rc == LEAT_OK)
+        *ret_reader = reader;
+    else
+        leat_topic_reader_close(reader);
+    return rc;
+}
+
 void leat_topic_reader_close(struct leat_topic_reader *reader)
 {
     for (uint32_t i = 0; reader && i < reader->topic->count; i++)
@@ -73,6 +95,8 @@ struct leat_reader *leat_topic_reader_of(const struct leat_topic_reader *reader,
 
 int leat_topic_reader_seek(struct leat_topic_reader *reader, uint32_t partition, uint64_t offset)
 {
+    if (reader->is_single && partition != reader->turn)
+        return LEAT_EINVAL;
     return partition < reader->topic->count ? lane_open(reader, partition, LEAT_FROM_OFFSET, offset)
                                             : LEAT_EINVAL;
 }
@@ -110,6 +134,8 @@ int leat_topic_reader_next(struct leat_topic_reader *reader, struct leat_record 
     int later = lanes_add(reader, partition);
     if (later != LEAT_EAGAIN && later != LEAT_ENONODE)
         return later;
+    if (reader->is_single)
+        return lane_next(&reader->lanes[reader->turn], ret_record);
     for (uint32_t i = 0; i < reader->count; i++) {
         uint32_t turn = reader->turn;
         int rc = lane_next(&reader->lanes[turn], ret_record);

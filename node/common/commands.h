@@ -33,7 +33,7 @@ struct client_slot {
     uint32_t payload_bytes;
     uint16_t log;  /* index */
     uint8_t level; /* enum leat_level asked for */
-    uint8_t kind;  /* enum leat_ring_kind: APPEND, BATCH, FENCE */
+    uint8_t kind;  /* enum leat_ring_kind, plus enum leat_ring_trait */
     bool conditional;
     bool again; /* a former node had it */
     bool keyed;

@@ -162,6 +162,7 @@ struct replicated_state {
     uint64_t trim_pos;
     uint64_t fence_epoch; /* writers of a lower epoch are shut out */
     struct leat_log_config config;
+    struct leat_base_extension extension;
 };
 
 /* Who replicates the log, and who should. */
@@ -378,6 +379,7 @@ struct node_append {
     bool conditional;
     bool again; /* a former node had it */
     bool keyed;
+    uint8_t traits; /* enum leat_ring_trait */
     uint64_t writer_epoch;
     uint64_t condition; /* conditional: the offset that the log must be at */
     const void *payload;

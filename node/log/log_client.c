@@ -15,7 +15,10 @@ bool log_has_level(const struct node_log *log, uint32_t level)
 
 static uint32_t append_flags(const struct node_append *append)
 {
-    return append->keyed ? LEAT_FRAME_FLAG_KEYED : 0u;
+    if (!append->keyed)
+        return 0;
+    return LEAT_FRAME_FLAG_KEYED |
+           (append->traits & LEAT_RING_PROVISIONAL ? LEAT_FRAME_FLAG_PROVISIONAL : 0u);
 }
 
 /* In one go and in one segment, so that what is published ends at the batch's end (ADR 0030). */
@@ -66,10 +69,26 @@ static int log_append_several(struct node_log *log, uint32_t session,
     return LEAT_OK;
 }
 
+/* KF1. An owned append is a writer without an epoch, so any fence refuses its records. */
+static struct leat_refused_payload owner_judge(const struct node_log *log,
+                                               const struct node_append *append)
+{
+    uint64_t epoch = log->tail.extension.owner_epoch;
+    bool claims = append->kind == LEAT_RING_OWN;
+    if (claims ? append->writer_epoch <= epoch : append->writer_epoch != epoch)
+        return (struct leat_refused_payload){.error = LEAT_EDISOWNED, .detail = epoch};
+    if (log->tail.fence_epoch != 0 && !claims && !(append->traits & LEAT_RING_MARKERS))
+        return (struct leat_refused_payload){.error = LEAT_EFENCEDOUT,
+                                             .detail = log->tail.fence_epoch};
+    return (struct leat_refused_payload){.error = LEAT_OK};
+}
+
 /* Judged against the log's end, so the answer is the log's: it stands when its frame commits. */
 static struct leat_refused_payload log_judge(const struct node_log *log,
                                              const struct node_append *append)
 {
+    if (append->traits & LEAT_RING_OWNED)
+        return owner_judge(log, append);
     bool fenced = append->kind == LEAT_RING_FENCE ? append->writer_epoch <= log->tail.fence_epoch
                                                   : append->writer_epoch < log->tail.fence_epoch;
     if (fenced)
@@ -87,6 +106,8 @@ int log_recorded_error(const struct node_log *log, const struct leat_session_row
     LEAT_ASSERT(append->sequence <= row->last_sequence);
     if (append->sequence == row->last_sequence)
         return row->last_error;
+    if (append->traits & LEAT_RING_OWNED)
+        return LEAT_ECLOSED;
     bool may_be_refused = append->conditional || append->kind == LEAT_RING_FENCE ||
                           append->kind == LEAT_RING_PART || leat_ring_kind_restores(append->kind) ||
                           append->writer_epoch < log->committed.fence_epoch;
@@ -149,6 +170,8 @@ int log_append_client(struct node_log *log, uint32_t session, const struct node_
 {
     if (append->keyed && !log_has_level(log, LEAT_FEATURE_LEVEL_TRANSACTIONS))
         return LEAT_EAGAIN;
+    if (append->traits != 0 && !log_has_level(log, LEAT_FEATURE_LEVEL_TOPICS))
+        return LEAT_EAGAIN;
     if (leat_ring_kind_restores(append->kind))
         return restore_append(log, session, append);
     struct leat_refused_payload refused = log_judge(log, append);
@@ -165,6 +188,10 @@ int log_append_client(struct node_log *log, uint32_t session, const struct node_
     if (append->kind == LEAT_RING_FENCE) {
         struct leat_fence_payload fence = {.epoch = append->writer_epoch};
         return log_append(log, LEAT_FRAME_FENCE, session, append->sequence, &fence, sizeof(fence));
+    }
+    if (append->kind == LEAT_RING_OWN) {
+        struct leat_fence_payload owner = {.epoch = append->writer_epoch};
+        return log_append(log, LEAT_FRAME_OWNER, session, append->sequence, &owner, sizeof(owner));
     }
     return log_append(log, LEAT_FRAME_RECORD | flags, session, append->sequence, append->payload,
                       append->payload_bytes);

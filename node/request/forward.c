@@ -41,10 +41,32 @@ static uint32_t forward_flags(const struct node_append *append, bool oldest)
            (append->conditional ? LEAT_FORWARD_CONDITION : 0u);
 }
 
+/* The flags have no room for a third trait. Markers always have keys, so that flag stands in. */
+static uint32_t forward_add_traits(uint32_t flags, const struct node_append *append)
+{
+    if (append->traits & LEAT_RING_MARKERS)
+        flags &= ~(uint32_t)LEAT_FORWARD_KEYED;
+    return flags | (append->kind == LEAT_RING_OWN ? LEAT_FORWARD_FENCE : 0u) |
+           (append->traits & LEAT_RING_OWNED ? LEAT_FORWARD_OWNED : 0u) |
+           (append->traits & LEAT_RING_PROVISIONAL ? LEAT_FORWARD_PROVISIONAL : 0u);
+}
+
+static void forward_take_traits(uint32_t flags, struct node_append *append)
+{
+    if (flags & LEAT_FORWARD_OWNED)
+        append->traits = LEAT_RING_OWNED;
+    if (flags & LEAT_FORWARD_PROVISIONAL) {
+        append->traits |= LEAT_RING_PROVISIONAL | (append->keyed ? 0 : LEAT_RING_MARKERS);
+        append->keyed = true;
+    }
+    if (append->kind == LEAT_RING_FENCE)
+        append->kind = LEAT_RING_OWN;
+}
+
 static struct node_append forward_wants(const struct leat_wire_forward *forward,
                                         const void *payload)
 {
-    return (struct node_append){
+    struct node_append append = {
         .sequence = leat_forward_sequence(forward),
         .level =
             forward->flags & LEAT_FORWARD_REPLICATED ? LEAT_LEVEL_REPLICATED : LEAT_LEVEL_DURABLE,
@@ -64,6 +86,9 @@ static struct node_append forward_wants(const struct leat_wire_forward *forward,
         .payload_bytes = forward->total_bytes,
         .records = 1,
     };
+    if (forward->flags & (LEAT_FORWARD_OWNED | LEAT_FORWARD_PROVISIONAL))
+        forward_take_traits(forward->flags, &append);
+    return append;
 }
 
 static bool forward_piece(struct node_log *log, const struct leat_uuid *client,
@@ -90,6 +115,8 @@ static bool forward_piece(struct node_log *log, const struct leat_uuid *client,
         .condition = append->condition,
         .applied_pos = log->applied.position,
     };
+    if (append->traits != 0)
+        datagram.body.flags = forward_add_traits(datagram.body.flags, append);
     if (append->writer_epoch > UINT32_MAX) {
         uint32_t top = (uint32_t)(append->writer_epoch >> LEAT_WIDE_TOP_SHIFT);
         datagram.body.sequence = leat_wide_sequence(append->sequence, append->writer_epoch);

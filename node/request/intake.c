@@ -43,18 +43,23 @@ static bool record_keeps_protocol(const struct node_client *client,
     bool conditional = (record->flags & LEAT_RING_FLAG_CONDITION) != 0;
     if (record->kind == LEAT_RING_APPEND && record->condition == 0)
         return true;
-    if (leat_ring_kind_restores(record->kind))
-        return !conditional && (record->kind == LEAT_RING_RESTORED ||
+    unsigned kind = record->kind & LEAT_RING_KIND_MASK;
+    if (!leat_ring_traits_are_legal(kind, record->kind - kind, record->flags))
+        return false;
+    if (leat_ring_kind_restores(kind))
+        return !conditional && (kind == LEAT_RING_RESTORED ||
                                 (record->payload_bytes == 0 && record->writer_epoch == 0));
     if (!conditional && record->condition != 0 && record->sequence != 1)
         return false;
-    if (record->kind == LEAT_RING_CLOSE) /* an append opened what it is to close */
+    if (kind == LEAT_RING_CLOSE) /* an append opened what it is to close */
         return !conditional && record->payload_bytes == 0 && record->writer_epoch == 0 &&
                record->sequence > 1;
-    if (record->kind == LEAT_RING_FENCE)
+    if (kind == LEAT_RING_OWN)
+        return record->payload_bytes == 0;
+    if (kind == LEAT_RING_FENCE)
         return !conditional && record->payload_bytes == 0 && epoch != 0;
-    return record->kind == LEAT_RING_APPEND || record->kind == LEAT_RING_BATCH ||
-           (record->kind == LEAT_RING_PART && record->level == LEAT_LEVEL_DURABLE);
+    return kind == LEAT_RING_APPEND || kind == LEAT_RING_BATCH ||
+           (kind == LEAT_RING_PART && record->level == LEAT_LEVEL_DURABLE);
 }
 
 /* What an honest library never writes is known at once; what comes later is judged when sealed. */
@@ -81,12 +86,13 @@ __attribute__((noinline)) static int part_error(const struct node_client *client
 static int kind_error(const struct node_client *client, const struct node_log *log,
                       const struct client_slot *record)
 {
-    if (leat_ring_kind_restores(record->kind) && !client->rings->user.operates) {
+    unsigned kind = record->kind & LEAT_RING_KIND_MASK;
+    if (leat_ring_kind_restores(kind) && !client->rings->user.operates) {
         rings_note_denied(client->rings, log->id);
         return LEAT_EACCESS;
     }
-    if ((record->kind == LEAT_RING_BATCH && batch_error(client, log, record) != LEAT_OK) ||
-        (record->kind == LEAT_RING_PART && part_error(client, log, record) != LEAT_OK))
+    if ((kind == LEAT_RING_BATCH && batch_error(client, log, record) != LEAT_OK) ||
+        (kind == LEAT_RING_PART && part_error(client, log, record) != LEAT_OK))
         return LEAT_EPROTO;
     return LEAT_OK;
 }
@@ -208,12 +214,10 @@ static void clients_pace(struct client_table *clients, uint32_t taken)
 }
 
 /* Takes what the client published. Returns how many, or -1 when it broke the protocol. */
-static int client_take_all(struct client_table *clients, struct node_client *client)
+__attribute__((noinline)) static int client_take_all(struct client_table *clients,
+                                                     struct node_client *client, uint64_t tail)
 {
     struct node_rings *rings = client->rings;
-    uint64_t tail = shared_word(&rings->shared->tail);
-    if (tail == client->taken || clients_are_paused(clients))
-        return 0;
     uint64_t head = shared_word(&rings->shared->completion_head);
     if (tail - client->released > rings->ring_bytes || tail % LEAT_RING_ALIGN != 0 ||
         client->completion_tail - head > rings->completion_count)
@@ -239,6 +243,14 @@ static int client_take_all(struct client_table *clients, struct node_client *cli
     return taken;
 }
 
+static int client_take_news(struct client_table *clients, struct node_client *client)
+{
+    uint64_t tail = shared_word(&client->rings->shared->tail);
+    if (tail == client->taken || clients_are_paused(clients))
+        return 0;
+    return client_take_all(clients, client, tail);
+}
+
 unsigned clients_poll(struct client_table *clients)
 {
     unsigned work = 0;
@@ -258,7 +270,7 @@ unsigned clients_poll(struct client_table *clients)
         }
         if (client->let_go)
             continue;
-        int taken = client->home == clients->env->number ? client_take_all(clients, client) : 0;
+        int taken = client->home == clients->env->number ? client_take_news(clients, client) : 0;
         if (taken < 0) {
             client_let_go(clients, client, LEAT_EPROTO);
             continue;

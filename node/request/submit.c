@@ -27,7 +27,8 @@ struct node_append client_append(const struct node_client *client, const struct 
     return (struct node_append){
         .sequence = slot->sequence,
         .level = (enum leat_level)slot->level,
-        .kind = (enum leat_ring_kind)slot->kind,
+        .kind = (enum leat_ring_kind)(slot->kind & LEAT_RING_KIND_MASK),
+        .traits = (uint8_t)(slot->kind & ~LEAT_RING_KIND_MASK),
         .conditional = slot->conditional,
         .again = slot->again,
         .keyed = slot->keyed,
@@ -124,8 +125,8 @@ static bool client_needs_access(const struct client_log *of_log, const struct cl
     return slot->sequence > of_log->judged_sequence && slot->kind != LEAT_RING_CLOSE;
 }
 
-/* Which appends may share a frame with others: plain ones. What a former leader may have had is
- * mostly recorded, and looked at one by one. */
+/* Which appends may share a frame with others: plain ones, without traits. What a former leader may
+ * have had is mostly recorded, and looked at one by one. */
 static inline bool client_may_join(const struct node_log *log, const struct client_log *of_log,
                                    const struct client_slot *slot, const struct node_append *first,
                                    uint32_t before)

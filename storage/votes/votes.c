@@ -277,7 +277,7 @@ void votes_written(struct leat_storage *storage)
     storage->votes.pins_written_count = head->peer_count;
     storage->votes.stage = 0;
     storage->votes.sequence_written = head->sequence;
-    storage->witness.stamp = (struct leat_stamp){head->incarnation, head->sequence};
+    storage->witness.stamp = (struct leat_lineage_stamp){head->incarnation, head->sequence};
     for (uint32_t i = 0; i < storage->log_count; i++) {
         struct log *log = &storage->logs[i];
         if (log->stamp && log->state == LOG_LIVE)

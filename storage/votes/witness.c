@@ -60,7 +60,8 @@ const struct leat_lineage *leat_storage_lineage(const struct leat_storage *stora
     return &storage->witness.lineage;
 }
 
-void leat_storage_stamp_at(struct leat_storage *storage, uint32_t index, struct leat_stamp *stamp)
+void leat_storage_stamp_at(struct leat_storage *storage, uint32_t index,
+                           struct leat_lineage_stamp *stamp)
 {
     LEAT_ASSERT(leat_storage_log_exists(storage, index) && storage->serving);
     storage->logs[index].stamp = stamp;
@@ -79,10 +80,10 @@ void witness_adopt(struct leat_storage *storage, const struct vote_state *newest
         max_u64(newest->witness.journal_sequence, other->witness.journal_sequence);
     witness->lineage = has_own ? newest->witness.lineage : other->witness.lineage;
     if (!has_own && other->witness.magic == LEAT_WITNESS_MAGIC)
-        leat_lineage_add(&witness->lineage,
-                         (struct leat_stamp){other->head.incarnation, other->head.sequence});
+        leat_lineage_add(&witness->lineage, (struct leat_lineage_stamp){other->head.incarnation,
+                                                                        other->head.sequence});
     leat_lineage_add(&witness->lineage,
-                     (struct leat_stamp){newest->head.incarnation, newest->head.sequence});
+                     (struct leat_lineage_stamp){newest->head.incarnation, newest->head.sequence});
 }
 
 /* ---- judging the journal ---- */

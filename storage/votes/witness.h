@@ -17,7 +17,7 @@ struct witness {
     uint64_t acknowledged;     /* the newest complete record that an acknowledgement rests on */
     uint64_t pending_since_ns; /* when the slots fell behind it */
     uint64_t paced_ns;         /* when the rounds so far would have ended at the average rate */
-    struct leat_stamp stamp;   /* of the newest complete round */
+    struct leat_lineage_stamp stamp; /* of the newest complete round */
     struct leat_lineage lineage;
 };
 

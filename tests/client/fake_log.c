@@ -166,6 +166,13 @@ uint64_t fake_log_record(struct fake_log *log, const void *data, uint32_t length
     return log_seal(log, LEAT_FRAME_RECORD, data, length);
 }
 
+void fake_log_provisional(struct fake_log *log, const void *data, uint32_t length)
+{
+    log_make_room(log, (LEAT_FRAME_HEADER_BYTES + length + 7u) & ~7u);
+    log_seal(log, LEAT_FRAME_RECORD | LEAT_FRAME_FLAG_KEYED | LEAT_FRAME_FLAG_PROVISIONAL, data,
+             length);
+}
+
 uint64_t fake_log_records(struct fake_log *log, const struct leat_part *records, uint32_t count)
 {
     static _Alignas(8) uint8_t payload[FAKE_ENTRY_BYTES];

@@ -15,6 +15,11 @@ foreach name : ['config', 'control', 'append', 'identity', 'sequencer', 'reader'
     env: client_test_env, protocol: 'tap', timeout: 60)
 endforeach
 
+test('client verdicts',
+  executable('test_verdicts', 'test_verdicts.c', include_directories: inc_client_private,
+    dependencies: [client_fake_dep, cmocka_dep]),
+  env: client_test_env, protocol: 'tap', timeout: 120)
+
 test('client group_state',
   executable('test_group_state', 'test_group_state.c', include_directories: inc_client_private,
     dependencies: [client_dep, base_dep, cmocka_dep]),

@@ -40,9 +40,9 @@ static const struct field leat_fence_payload_fields[] = {
 
 static const struct field leat_refused_payload_fields[] = {
     F(leat_refused_payload, error,
-      "enum leat_error: LEAT_ECONDITION, LEAT_EFENCEDOUT or LEAT_EPERM"),
+      "LEAT_ECONDITION, LEAT_EFENCEDOUT, LEAT_EDISOWNED or LEAT_EPERM"),
     F(leat_refused_payload, reserved, "zero"),
-    F(leat_refused_payload, detail, "the next offset, or the log's fence epoch"),
+    F(leat_refused_payload, detail, "the next offset, or the log's fence or owner epoch"),
 };
 
 static const struct field leat_session_closed_fields[] = {
@@ -101,7 +101,7 @@ static const struct field leat_base_head_fields[] = {
       "of the newest SESSION_CLOSE that is not listed; 0: all are"),
     F(leat_base_head, feature_level, "version 5 of log 0; else zero"),
     F(leat_base_head, last_node_id, "likewise: the highest node id that was ever given"),
-    F(leat_base_head, part_count, "version 6: rows of transactions; else zero"),
+    F(leat_base_head, part_count, "versions 6 and 8: rows of transactions; else zero"),
     F(leat_base_head, bar_count, "likewise: bars"),
     F(leat_base_head, reserved, "zero"),
 };
@@ -318,7 +318,7 @@ static const struct field leat_ring_node_fields[] = {
 
 static const struct field leat_ring_record_fields[] = {
     F(leat_ring_record, payload_bytes, "payload in bytes"),
-    F(leat_ring_record, kind, "enum leat_ring_kind"),
+    F(leat_ring_record, kind, "enum leat_ring_kind, plus enum leat_ring_trait"),
     F(leat_ring_record, level, "enum leat_level"),
     F(leat_ring_record, flags, "enum leat_ring_flag"),
     F(leat_ring_record, log_id, "log id"),

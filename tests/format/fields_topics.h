@@ -50,6 +50,26 @@ static const struct field leat_base_digest_fields[] = {
     F(leat_base_digest, crc, "of the rows, placements, labels and titles, in that order"),
 };
 
+static const struct field leat_tier_payload_fields[] = {
+    F(leat_tier_payload, stored_end_pos, "the segments below it are stored; not above this frame"),
+    F(leat_tier_payload, local_start_pos,
+      "replicas need no files below it; not above the stored end"),
+    F(leat_tier_payload, local_bytes, "that a replica should keep; 0: all"),
+    F(leat_tier_payload, range_count, "at most 16; 0 exactly if the stored end is 0"),
+    F(leat_tier_payload, reserved, "zero"),
+    F(leat_tier_payload, ranges, "ascending; unused ones are zero"),
+};
+
+static const struct field leat_tier_range_fields[] = {
+    F(leat_tier_range, begin_pos, "it ends at the next range, or at the stored end"),
+    F(leat_tier_range, history, "the history id under which its segments are stored; not 0"),
+};
+
+static const struct field leat_base_extension_fields[] = {
+    F(leat_base_extension, owner_epoch, "of the last OWNER frame; 0: none"),
+    F(leat_base_extension, tier, "the payload of the last TIER frame; zeros: none"),
+};
+
 static const struct field image_head_fields[] = {
     F(image_head, magic, "`LIm1`"),
     F(image_head, kind, "1: BEGIN; 2: CHUNK; 3: MANIFEST"),

@@ -129,6 +129,9 @@ static const struct table tables[] = {
     TABLE(leat_title_row),
     TABLE(leat_founding),
     TABLE(leat_base_digest),
+    TABLE(leat_tier_payload),
+    TABLE(leat_tier_range),
+    TABLE(leat_base_extension),
     TABLE(image_head),
     TABLE(image_manifest),
 };

@@ -18,12 +18,13 @@
     N(LEAT_FRAME_PREPARE)                                                                          \
     N(LEAT_FRAME_DECIDE)                                                                           \
     N(LEAT_FRAME_REFUSED)                                                                          \
-    N(LEAT_FRAME_CLUSTER) N(LEAT_FRAME_ORIGIN) N(LEAT_FRAME_TOPIC)
+    N(LEAT_FRAME_CLUSTER)                                                                          \
+    N(LEAT_FRAME_ORIGIN) N(LEAT_FRAME_TOPIC) N(LEAT_FRAME_OWNER) N(LEAT_FRAME_TIER)
 #define FRAME_FLAGS(N)                                                                             \
     N(LEAT_FRAME_FLAG_CONTINUES)                                                                   \
     N(LEAT_FRAME_FLAG_CONDITIONAL)                                                                 \
     N(LEAT_FRAME_FLAG_TRANSACTION)                                                                 \
-    N(LEAT_FRAME_FLAG_ENCRYPTED) N(LEAT_FRAME_FLAG_KEYED)
+    N(LEAT_FRAME_FLAG_ENCRYPTED) N(LEAT_FRAME_FLAG_KEYED) N(LEAT_FRAME_FLAG_PROVISIONAL)
 #define PART_FLAGS(N) N(LEAT_PART_LOCKS) N(LEAT_PART_COMMITTED)
 #define VERDICTS(N)                                                                                \
     N(LEAT_VERDICT_COMMIT)                                                                         \
@@ -93,7 +94,8 @@
     N(LEAT_RING_SKIP)                                                                              \
     N(LEAT_RING_BATCH)                                                                             \
     N(LEAT_RING_FENCE)                                                                             \
-    N(LEAT_RING_CLOSE) N(LEAT_RING_ORIGIN) N(LEAT_RING_RESTORED) N(LEAT_RING_PART)
+    N(LEAT_RING_CLOSE) N(LEAT_RING_ORIGIN) N(LEAT_RING_RESTORED) N(LEAT_RING_PART) N(LEAT_RING_OWN)
+#define RING_TRAITS(N) N(LEAT_RING_OWNED) N(LEAT_RING_PROVISIONAL) N(LEAT_RING_MARKERS)
 #define RING_FLAGS(N)                                                                              \
     N(LEAT_RING_FLAG_CONDITION)                                                                    \
     N(LEAT_RING_FLAG_AGAIN) N(LEAT_RING_FLAG_KEYED) N(LEAT_RING_FLAG_WIDE)
@@ -154,7 +156,9 @@
     N(LEAT_FORWARD_AGAIN)                                                                          \
     N(LEAT_FORWARD_CLOSE)                                                                          \
     N(LEAT_FORWARD_ORIGIN)                                                                         \
-    N(LEAT_FORWARD_RESTORED) N(LEAT_FORWARD_PART) N(LEAT_FORWARD_KEYED) N(LEAT_FORWARD_WIDE)
+    N(LEAT_FORWARD_RESTORED)                                                                       \
+    N(LEAT_FORWARD_PART)                                                                           \
+    N(LEAT_FORWARD_KEYED) N(LEAT_FORWARD_WIDE) N(LEAT_FORWARD_OWNED) N(LEAT_FORWARD_PROVISIONAL)
 #define MESSAGE_KINDS(N)                                                                           \
     N(LEAT_MESSAGE_VOTE_REQUEST)                                                                   \
     N(LEAT_MESSAGE_VOTE_REPLY)                                                                     \
@@ -195,6 +199,7 @@
     LISTED(leat_journal_flag, 0, "LEAT_JOURNAL_", JOURNAL_FLAGS, )                                 \
     LISTED(leat_level, 0, "LEAT_LEVEL_", LEVELS, )                                                 \
     LISTED(leat_ring_kind, 0, "LEAT_RING_", RING_KINDS, )                                          \
+    LISTED(leat_ring_trait, 0, "LEAT_RING_", RING_TRAITS, )                                        \
     LISTED(leat_ring_flag, 0, "LEAT_RING_FLAG_", RING_FLAGS, )                                     \
     LISTED(leat_arena_flag, 0, "LEAT_ARENA_", ARENA_FLAGS, )                                       \
     LISTED(leat_control_kind, 0, "LEAT_CONTROL_", CONTROL_KINDS, )                                 \
@@ -221,6 +226,7 @@
     M("base frame with a configuration", 0, LEAT_BASE_VERSION_MEMBERSHIP)                          \
     M("base frame with transactions", 0, LEAT_BASE_VERSION_PARTS)                                  \
     M("base frame with a digest", 0, LEAT_BASE_VERSION_DIGEST)                                     \
+    M("base frame with an owner epoch and a tier", 0, LEAT_BASE_VERSION_EXTENDED)                  \
     M("arena", LEAT_ARENA_MAGIC, LEAT_ARENA_VERSION)                                               \
     M("trace", LEAT_TRACE_MAGIC, LEAT_TRACE_VERSION)                                               \
     M("control socket and rings", LEAT_CONTROL_MAGIC, LEAT_CONTROL_VERSION)                        \

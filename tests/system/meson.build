@@ -7,6 +7,7 @@ tails = executable('tails', 'tails.c', dependencies: [client_dep, threads_dep])
 event_loop = executable('event_loop', 'event_loop.c', dependencies: [client_dep])
 async_client = executable('async', 'async.c', dependencies: [client_dep],
   link_args: '-Wl,--wrap=poll,--wrap=ppoll,--wrap=nanosleep')
+owner = executable('owner', 'owner.c', dependencies: [client_dep])
 waiter = executable('waiter', 'waiter.c', dependencies: [client_dep])
 transact = executable('transact', 'transact.c', dependencies: [client_dep])
 bank = executable('bank', 'bank.c', dependencies: [client_dep])
@@ -26,9 +27,9 @@ alone = {'short': ['demo', 'namespaces'], 'slow': ['demo', 'hostile', 'failure',
 # Most nodes block when idle. These files cover the strategies that poll.
 idle_of = {'failure': 'yield', 'packets': 'sleep', 'clock': 'sleep'}
 system_depends = [leatd, leat, leat_keeper, logbench, ledger, abuse, hostile, sequencer, tails, event_loop, libleat.get_shared_lib(),
-  transact, waiter, bank, old_reader, topic_programs, async_client]
+  transact, waiter, bank, old_reader, topic_programs, async_client, owner]
 foreach name, bound : {'disk': 600, 'namespaces': 300, 'repair': 400, 'failure': 600, 'storage': 300, 'packets': 300,
-    'topics': 400, 'backup_history': 400, 'consumers': 400, 'json': 120, 'histories': 400,
+    'topics': 400, 'backup_history': 400, 'consumers': 400, 'json': 120, 'histories': 400, 'owners': 400,
     'bad_input': 240, 'typed_input': 240, 'tail': 240, 'append': 240, 'logs': 400, 'cli': 240, 'hostile': 300,
     'demo': 300, 'access': 240, 'audit': 240, 'sessions': 240, 'clock': 240, 'environment': 240, 'limits': 240,
     'lost_files': 300, 'divergence': 300, 'restore': 240, 'cluster': 240, 'udp': 300, 'network': 300, 'block': 240,

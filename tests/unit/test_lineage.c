@@ -8,9 +8,9 @@
 
 #include "base/lineage.h"
 
-static struct leat_stamp stamp(uint64_t starts, uint32_t random, uint64_t round)
+static struct leat_lineage_stamp stamp(uint64_t starts, uint32_t random, uint64_t round)
 {
-    return (struct leat_stamp){starts << 32 | random, round};
+    return (struct leat_lineage_stamp){starts << 32 | random, round};
 }
 
 static void a_lineage_contains_its_past_only(void **state)

@@ -75,7 +75,8 @@ struct leat_arena_header {
     uint64_t segment_bytes;
     uint32_t flags; /* enum leat_arena_flag */
     uint32_t reserved_word;
-    struct leat_stamp stamp; /* the newest of the data directory that the arena belongs to (U3) */
+    struct leat_lineage_stamp
+        stamp; /* the newest of the data directory that the arena belongs to (U3) */
     uint64_t reserved[2];
     struct leat_arena_word published_end;
     struct leat_arena_word horizon;  /* lowest position whose bytes are whole */

@@ -55,6 +55,8 @@ enum leat_frame_type {
     LEAT_FRAME_CLUSTER = 14,      /* log 0's nodes and placements: struct leat_cluster_payload */
     LEAT_FRAME_ORIGIN = 15,       /* no payload: its offset becomes an empty log's next offset */
     LEAT_FRAME_TOPIC = 16,        /* log 0's topics and labels: struct leat_topic_payload */
+    LEAT_FRAME_OWNER = 17,        /* struct leat_fence_payload: the log's new owner epoch */
+    LEAT_FRAME_TIER = 18,         /* struct leat_tier_payload */
 };
 
 #define LEAT_FRAME_TYPES_BUILT                                                                     \
@@ -63,7 +65,7 @@ enum leat_frame_type {
      1u << LEAT_FRAME_TRIM | 1u << LEAT_FRAME_CATALOGUE | 1u << LEAT_FRAME_FENCE |                 \
      1u << LEAT_FRAME_REFUSED | 1u << LEAT_FRAME_CONFIG | 1u << LEAT_FRAME_CLUSTER |               \
      1u << LEAT_FRAME_ORIGIN | 1u << LEAT_FRAME_PREPARE | 1u << LEAT_FRAME_DECIDE |                \
-     1u << LEAT_FRAME_TOPIC)
+     1u << LEAT_FRAME_TOPIC | 1u << LEAT_FRAME_OWNER | 1u << LEAT_FRAME_TIER)
 
 enum leat_frame_flag {
     LEAT_FRAME_FLAG_CONTINUES = 1 << 16, /* RECORD, DECIDE: its batch goes on in the next frame; no
@@ -73,8 +75,10 @@ enum leat_frame_flag {
                                               is its sequence; it has no session */
     LEAT_FRAME_FLAG_ENCRYPTED = 1 << 19,   /* reserved */
     LEAT_FRAME_FLAG_KEYED = 1 << 20,       /* RECORD: each record begins with a key and headers */
+    LEAT_FRAME_FLAG_PROVISIONAL = 1 << 21, /* RECORD: may need a verdict, or be one (KF14) */
     LEAT_FRAME_FLAGS_BUILT = LEAT_FRAME_FLAG_CONTINUES | LEAT_FRAME_FLAG_CONDITIONAL |
-                             LEAT_FRAME_FLAG_TRANSACTION | LEAT_FRAME_FLAG_KEYED, /* RECORD */
+                             LEAT_FRAME_FLAG_TRANSACTION | LEAT_FRAME_FLAG_KEYED |
+                             LEAT_FRAME_FLAG_PROVISIONAL, /* RECORD */
 };
 
 #define LEAT_FRAME_RECORDS_MAX      256u
@@ -138,7 +142,7 @@ _Static_assert(sizeof(struct leat_refused_payload) == 16, "no padding");
 static inline bool leat_refusal_is_known(int32_t error)
 {
     return error == LEAT_ECONDITION || error == LEAT_EFENCEDOUT || error == LEAT_EPERM ||
-           error == LEAT_ECONFLICT || error == LEAT_ENOLOG;
+           error == LEAT_ECONFLICT || error == LEAT_ENOLOG || error == LEAT_EDISOWNED;
 }
 
 /* What a log's frames are checked against, fixed for a generation of the log. */

@@ -19,6 +19,10 @@ enum leat_keyed_flag {
     LEAT_KEYED_FILLER = 8,  /* it only takes an offset, and topic readers skip it (CP4) */
 };
 
+/* The next seven flags are enum leat_stamp_flag. The fields that they name precede the time. */
+#define LEAT_KEYED_STAMP_SHIFT 4u
+#define LEAT_KEYED_STAMP_MASK  (0x7fu << LEAT_KEYED_STAMP_SHIFT)
+
 /* The key follows, then the headers, then the value. Nothing is aligned. */
 struct leat_keyed_prefix {
     uint32_t value_at; /* from the record's first byte */

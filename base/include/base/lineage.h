@@ -16,15 +16,15 @@
 #define LEAT_LINEAGE_STAMPS  8u
 #define LEAT_LINEAGE_WORKERS 16u
 
-struct leat_stamp {
+struct leat_lineage_stamp {
     uint64_t incarnation; /* 0: no stamp */
     uint64_t round;       /* sequence of a vote round that is in both vote slots */
 };
-_Static_assert(sizeof(struct leat_stamp) == 16, "no padding");
+_Static_assert(sizeof(struct leat_lineage_stamp) == 16, "no padding");
 
 /* The last stamp of each recent incarnation, newest first. Unused entries are zero. */
 struct leat_lineage {
-    struct leat_stamp stamps[LEAT_LINEAGE_STAMPS];
+    struct leat_lineage_stamp stamps[LEAT_LINEAGE_STAMPS];
 };
 
 /* What a node found at its start. It shows this to each client that attaches. */
@@ -38,23 +38,23 @@ struct leat_node_lineage {
 _Static_assert(sizeof(struct leat_node_lineage) == 2080, "no padding");
 
 /* Makes `stamp` the newest entry. It replaces an entry of the same incarnation. */
-void leat_lineage_add(struct leat_lineage *lineage, struct leat_stamp stamp);
+void leat_lineage_add(struct leat_lineage *lineage, struct leat_lineage_stamp stamp);
 
 /* False if the directory provably never passed through `stamp`. A stamp that is older than every
  * entry cannot be checked, and counts as contained. */
-bool leat_lineage_contains(const struct leat_lineage *lineage, struct leat_stamp stamp);
+bool leat_lineage_contains(const struct leat_lineage *lineage, struct leat_lineage_stamp stamp);
 
 /* A stamp in shared memory has one writer. A torn read pairs the new incarnation with an older
  * round, which is a valid stamp too. */
-static inline void leat_stamp_store(struct leat_stamp *to, struct leat_stamp stamp)
+static inline void leat_stamp_store(struct leat_lineage_stamp *to, struct leat_lineage_stamp stamp)
 {
     __atomic_store_n(&to->incarnation, stamp.incarnation, __ATOMIC_RELAXED);
     __atomic_store_n(&to->round, stamp.round, __ATOMIC_RELEASE); /* pairs with leat_stamp_load() */
 }
 
-static inline struct leat_stamp leat_stamp_load(const struct leat_stamp *from)
+static inline struct leat_lineage_stamp leat_stamp_load(const struct leat_lineage_stamp *from)
 {
-    struct leat_stamp stamp = {.round = __atomic_load_n(&from->round, __ATOMIC_ACQUIRE)};
+    struct leat_lineage_stamp stamp = {.round = __atomic_load_n(&from->round, __ATOMIC_ACQUIRE)};
     stamp.incarnation = __atomic_load_n(&from->incarnation, __ATOMIC_RELAXED);
     return stamp;
 }

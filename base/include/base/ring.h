@@ -27,6 +27,9 @@
  * is durable. Its completion has the position of the PREPARE frame, and the log's next offset
  * there.
  *
+ * An OWN record is like a FENCE, for the log's owner epoch. The high bits of a record's kind are
+ * its traits. Both need feature level 4.
+ *
  * A client that waits for its descriptor (LEAT_CONTROL_EVENTS) stores `armed`, a value other than
  * `signaled`; the node's control thread looks every millisecond, and when there is something to be
  * seen makes the descriptor readable and then sets `signaled` to it. The worker has no part in it.
@@ -112,6 +115,15 @@ enum leat_ring_kind {
     LEAT_RING_ORIGIN = 6,
     LEAT_RING_RESTORED = 7,
     LEAT_RING_PART = 8,
+    LEAT_RING_OWN = 9,
+};
+
+#define LEAT_RING_KIND_MASK 15u
+
+enum leat_ring_trait {
+    LEAT_RING_OWNED = 16,       /* `writer_epoch` is an owner epoch */
+    LEAT_RING_PROVISIONAL = 32, /* becomes LEAT_FRAME_FLAG_PROVISIONAL; needs the flag KEYED */
+    LEAT_RING_MARKERS = 64,     /* with both others: it passes a fence */
 };
 
 static inline bool leat_ring_kind_restores(unsigned kind)
@@ -126,6 +138,19 @@ enum leat_ring_flag {
     LEAT_RING_FLAG_KEYED = 4, /* APPEND, BATCH, RESTORED: becomes LEAT_FRAME_FLAG_KEYED */
     LEAT_RING_FLAG_WIDE = 8,  /* the epoch has more than 32 bits: see leat_ring_widen() */
 };
+
+static inline bool leat_ring_traits_are_legal(unsigned kind, unsigned traits, unsigned flags)
+{
+    const unsigned both = LEAT_RING_OWNED | LEAT_RING_PROVISIONAL;
+    if (((traits & LEAT_RING_PROVISIONAL) && !(flags & LEAT_RING_FLAG_KEYED)) ||
+        ((traits & LEAT_RING_OWNED) && (flags & LEAT_RING_FLAG_CONDITION)))
+        return false;
+    if (kind == LEAT_RING_APPEND || kind == LEAT_RING_BATCH)
+        return (traits & ~both) == 0 || traits == (both | LEAT_RING_MARKERS);
+    if (kind == LEAT_RING_OWN)
+        return traits == LEAT_RING_OWNED;
+    return traits == 0 || (kind == LEAT_RING_RESTORED && traits == LEAT_RING_PROVISIONAL);
+}
 
 enum leat_level {
     LEAT_LEVEL_DURABLE = 1,    /* on disk on a majority */
@@ -175,7 +200,7 @@ static inline uint64_t leat_ring_narrow(struct leat_ring_record *record)
     uint64_t epoch = leat_wide_epoch(record->writer_epoch, record->sequence,
                                      record->flags >> LEAT_RING_WIDE_SHIFT);
     if (epoch <= UINT32_MAX || record->kind == LEAT_RING_CLOSE ||
-        leat_ring_kind_restores(record->kind))
+        leat_ring_kind_restores(record->kind & LEAT_RING_KIND_MASK))
         return record->writer_epoch;
     record->sequence &= LEAT_WIDE_SEQUENCE_MASK;
     record->flags &= LEAT_RING_FLAG_WIDE - 1;

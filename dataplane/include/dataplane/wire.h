@@ -152,18 +152,20 @@ struct leat_wire_led {
 _Static_assert(sizeof(struct leat_wire_led) == 8, "no padding");
 
 enum leat_wire_forward_flag {
-    LEAT_FORWARD_OLDEST = 1,     /* no unended append of this client to this log comes before it */
-    LEAT_FORWARD_REPLICATED = 2, /* asks for the replicated level; else durable */
-    LEAT_FORWARD_BATCH = 4,      /* the bytes are a batch's as in the client's ring */
-    LEAT_FORWARD_FENCE = 8,      /* asks to fence at writer_epoch; no bytes */
-    LEAT_FORWARD_CONDITION = 16, /* only if the log's next offset is `condition` */
-    LEAT_FORWARD_AGAIN = 32,     /* a former node of the client had it */
-    LEAT_FORWARD_CLOSE = 64,     /* asks for the session's end; no bytes */
-    LEAT_FORWARD_ORIGIN = 128,   /* LEAT_RING_ORIGIN; no bytes */
-    LEAT_FORWARD_RESTORED = 256, /* LEAT_RING_RESTORED */
-    LEAT_FORWARD_PART = 512,     /* LEAT_RING_PART */
-    LEAT_FORWARD_KEYED = 1024,   /* LEAT_RING_FLAG_KEYED */
-    LEAT_FORWARD_WIDE = 2048,    /* LEAT_RING_FLAG_WIDE; the epoch's top is in the highest flags */
+    LEAT_FORWARD_OLDEST = 1,      /* no unended append of this client to this log comes before it */
+    LEAT_FORWARD_REPLICATED = 2,  /* asks for the replicated level; else durable */
+    LEAT_FORWARD_BATCH = 4,       /* the bytes are a batch's as in the client's ring */
+    LEAT_FORWARD_FENCE = 8,       /* asks to fence at writer_epoch; no bytes */
+    LEAT_FORWARD_CONDITION = 16,  /* only if the log's next offset is `condition` */
+    LEAT_FORWARD_AGAIN = 32,      /* a former node of the client had it */
+    LEAT_FORWARD_CLOSE = 64,      /* asks for the session's end; no bytes */
+    LEAT_FORWARD_ORIGIN = 128,    /* LEAT_RING_ORIGIN; no bytes */
+    LEAT_FORWARD_RESTORED = 256,  /* LEAT_RING_RESTORED */
+    LEAT_FORWARD_PART = 512,      /* LEAT_RING_PART */
+    LEAT_FORWARD_KEYED = 1024,    /* LEAT_RING_FLAG_KEYED */
+    LEAT_FORWARD_WIDE = 2048,     /* LEAT_RING_FLAG_WIDE; the epoch's top is in the highest flags */
+    LEAT_FORWARD_OWNED = 1 << 18, /* LEAT_RING_OWNED; with FENCE: LEAT_RING_OWN */
+    LEAT_FORWARD_PROVISIONAL = 1 << 19, /* LEAT_RING_PROVISIONAL; without KEYED: also MARKERS */
 };
 
 /* A client's append on its way from a follower's host to the leader. Without any of its bytes: what

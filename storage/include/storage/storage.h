@@ -119,7 +119,8 @@ const struct leat_lineage *leat_storage_lineage(const struct leat_storage *stora
 
 /* Stores the directory's present stamp at `stamp`, now and after each vote round, until the log is
  * deleted. */
-void leat_storage_stamp_at(struct leat_storage *storage, uint32_t index, struct leat_stamp *stamp);
+void leat_storage_stamp_at(struct leat_storage *storage, uint32_t index,
+                           struct leat_lineage_stamp *stamp);
 
 /* True when the arenas' memory was registered with the ring, up to 1 GiB. If not, the errno. */
 bool leat_storage_buffers_registered(const struct leat_storage *storage);

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "records/verdicts.h"
 #include "topic/leat_topic.h"
 
 static const char help[] =
@@ -226,7 +227,7 @@ static int tail_place(const struct cli_common *common, struct tail_run *run,
     int exit_code = CLI_OK;
     if (run->start.kind == CLI_START_LAST) {
         exit_code = tail_edge(common, run, LEAT_FROM_END, &edge);
-        value = edge > value ? edge - value : 0;
+        value = exit_code == CLI_OK ? cli_last_records(run->client, run->log, edge, value) : 0;
         run->end_offset = run->follow ? UINT64_MAX : edge;
     } else if (run->start.kind == CLI_START_SKIP) {
         exit_code = tail_edge(common, run, LEAT_FROM_START, &edge);
@@ -248,7 +249,10 @@ static int tail_read(const struct cli_common *common, struct tail_run *run)
     int rc = leat_reader_open(run->client, run->log, from, value, run->level, &reader);
     if (rc != LEAT_OK)
         return cli_fail_look(common, rc);
+    reader_heed_verdicts(reader, 0);
     exit_code = tail_all(common, run, reader);
+    if (!run->follow)
+        cli_warn_if_undecided(common, reader, run->log);
     leat_reader_close(reader);
     return exit_code;
 }

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "dataplane/clock.h"
+#include "records/verdicts.h"
 #include "topic/leat_topic.h"
 
 #define TIMEOUT_NS (10 * CLI_SECOND_NS)
@@ -49,7 +50,9 @@ static int seek_by_count(struct tail *tail)
         int rc = leat_topic_offset(tail->topic, i, LEAT_FROM_START, 0, TIMEOUT_NS, &oldest);
         if (rc == LEAT_OK && from_end)
             rc = leat_topic_offset(tail->topic, i, LEAT_FROM_END, 0, TIMEOUT_NS, &end);
-        uint64_t last = end > oldest + start->value ? end - start->value : oldest;
+        uint64_t last =
+            cli_last_records(tail->client, leat_topic_log(tail->topic, i), end, start->value);
+        last = last > oldest ? last : oldest;
         if (rc == LEAT_OK)
             rc = leat_topic_reader_seek(tail->reader, i, from_end ? last : oldest + start->value);
         if (rc != LEAT_OK)
@@ -309,6 +312,8 @@ static int read_all(struct tail *tail)
     }
     uint32_t count = leat_topic_partitions(tail->topic);
     uint32_t others = tail->group ? count - leat_group_assigned(tail->group, NULL) : 0;
+    for (uint32_t i = 0; is_done && i < count; i++)
+        cli_warn_if_undecided(tail->common, reader_of(tail, i), leat_topic_log(tail->topic, i));
     if (is_done && others > 0)
         cli_warn(tail->common, "other members read %" PRIu32 " of the %" PRIu32 " partitions",
                  others, count);

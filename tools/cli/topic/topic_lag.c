@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "records/verdicts.h"
 #include "topic/leat_topic.h"
 
 #define TIMEOUT_NS (5 * CLI_SECOND_NS)
@@ -32,7 +33,8 @@ int cli_add_lag(cJSON *object, struct leat_topic *topic, const uint64_t *offsets
             error = rc;
             continue;
         }
-        uint64_t lag = end > offsets[i] ? end - offsets[i] : 0;
+        uint64_t next = end > offsets[i] ? cli_first_unskipped(topic, i, offsets[i]) : end;
+        uint64_t lag = end > next ? end - next : 0;
         cli_add_number(one, "end", end);
         cli_add_number(one, "lag", lag);
         total += lag;

@@ -1,0 +1,87 @@
+leat_owner(3)
+
+; SPDX-License-Identifier: Apache-2.0
+
+# NAME
+
+leat_owner - append on behalf of remote producers
+
+# SYNOPSIS
+
+*#include <leat/owner.h>*
+
+```
+int leat_own_start(struct leat_client *client, uint32_t log, uint64_t epoch,
+        uint64_t timeout_ns, uint64_t user);
+int leat_batch_commit_owned(struct leat_client *client, uint64_t epoch,
+        uint64_t timeout_ns, uint64_t user);
+int leat_batch_add_stamped(struct leat_client *client, const struct leat_envelope *envelope,
+        const struct leat_stamp *stamp);
+int leat_reader_stamp(const struct leat_reader *reader, struct leat_stamp *stamp);
+int leat_partition_reader_open(struct leat_topic *topic, uint32_t partition, uint64_t offset,
+        uint32_t flags, struct leat_topic_reader **ret_reader);
+int leat_topic_define_for(const char *socket, const struct leat_topic_info *info,
+        uint64_t timeout_ns, char *explanation, size_t explanation_bytes);
+```
+
+# DESCRIPTION
+
+These calls are for gateways. They need feature level 4, and an operator's first use raises it.
+
+## Owner epochs
+
+*leat_own_start* raises the log's owner epoch, and *leat_poll* gives the result. Use an epoch only
+after its claim has succeeded. A restored log begins with epoch 0.
+
+*leat_batch_commit_owned* commits the open batch durably if the log's owner epoch is _epoch_. Other
+appends ignore that epoch. Any fence refuses an owned batch, unless it holds only markers.
+
+## Stamps
+
+*leat_batch_add_stamped* adds a record with a stamp. *leat_reader_stamp* gives the stamp of the record
+that was read last. Its flags are:
+
+LEAT_STAMP_FIRST
+	The record begins a producer's batch.
+
+LEAT_STAMP_TXN
+	The record counts if the next marker of its _producer_ is a commit.
+
+LEAT_STAMP_SPLIT, LEAT_STAMP_LAST
+	A split record counts if it or a later one has both flags, before any LEAT_STAMP_VOID.
+
+LEAT_STAMP_COMMIT, LEAT_STAMP_ABORT, LEAT_STAMP_VOID
+	The record is a marker, and has no other flag.
+
+Topic readers, consumers, groups and feeds give only the records that count. At a record without a
+verdict they behave as at the end of the log. A plain reader gives every record. The library of release
+0.2.0 stops with LEAT_EVERSION at a batch with a marker, a split record or a transaction's record.
+
+*leat_partition_reader_open* opens a durable topic reader of one partition. With
+LEAT_PARTITION_UNCOMMITTED it ignores LEAT_STAMP_TXN.
+
+*leat_topic_define_for* is *leat_topic_define* for the user _info->settings.owner_uid_. A caller other
+than the node's user or root owns the topic itself.
+
+# ERRORS
+
+LEAT_EDISOWNED
+	The log's owner epoch is _detail_. Nothing was appended.
+
+LEAT_ECLOSED
+	As a result: the node no longer knows whether the append was refused.
+
+LEAT_EAGAIN
+	Also: a non-blocking client checks the feature level after each attach. An open batch stays open.
+
+LEAT_EINVAL
+	A stamp's size or flags are wrong, or there is no such partition.
+
+LEAT_EPERM, LEAT_EVERSION
+	The feature level is below 4, and this user cannot raise it, or a node lacks it.
+
+The other errors are those of *leat_batch*(3) and *leat_consumer*(3).
+
+# SEE ALSO
+
+*leat_async*(3), *leat_batch*(3), *leat_fence*(3), *leat_stream*(3)
