@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "call/call_private.h"
 #include "include/client/stamp.h"
 #include "read/reader_private.h"
@@ -199,26 +200,47 @@ static void meta_put(const struct leat_reader *reader, struct leat_flat *head, s
         memcpy((uint8_t *)(head + 1) + head->value_length, meta + unnamed, bytes - unnamed);
 }
 
-static bool buffer_grow(struct leat_feed *feed, size_t bytes)
+/* Where one read puts its records: in the caller's buffer or in the feed's. */
+struct sink {
+    uint8_t *bytes;
+    size_t used, capacity, enough;
+    unsigned count, max;
+};
+
+static bool sink_is_full(const struct sink *sink)
 {
-    uint8_t *buffer = realloc(feed->buffer, bytes + READ_BYTES);
-    if (buffer) {
+    return sink->count == sink->max || sink->used > sink->enough;
+}
+
+/* Moves the sink to the feed's buffer, with room for `bytes` in all. */
+static bool sink_grow(struct leat_feed *feed, struct sink *sink, size_t bytes)
+{
+    bool is_own = sink->bytes == feed->buffer;
+    if (bytes > feed->buffer_bytes) {
+        uint8_t *buffer = realloc(feed->buffer, bytes + READ_BYTES);
+        if (!buffer)
+            return false;
         feed->buffer = buffer;
         feed->buffer_bytes = bytes + READ_BYTES;
     }
-    return buffer != NULL;
+    if (!is_own && sink->used > 0)
+        memcpy(feed->buffer, sink->bytes, sink->used);
+    sink->bytes = feed->buffer;
+    sink->capacity = feed->buffer_bytes;
+    return true;
 }
 
 static inline int record_put(struct leat_feed *feed, const struct leat_reader *reader,
-                             const struct leat_record *record, uint32_t partition, size_t *used)
+                             const struct leat_record *record, uint32_t partition,
+                             struct sink *sink)
 {
     size_t meta = reader->is_keyed ? meta_bytes(reader) : 0;
     size_t bytes = (sizeof(struct leat_flat) + record->length + meta + 7) & ~(size_t)7;
-    if (*used + bytes > feed->buffer_bytes && !buffer_grow(feed, *used + bytes))
+    if (sink->used + bytes > sink->capacity && !sink_grow(feed, sink, sink->used + bytes))
         return LEAT_ENOMEM;
     const struct leat_frame *frame = (const void *)reader->buffer;
     bool is_txn = !reader->is_in_image && (frame->type_flags & LEAT_FRAME_FLAG_TRANSACTION);
-    struct leat_flat *head = (void *)(feed->buffer + *used);
+    struct leat_flat *head = (void *)(sink->bytes + sink->used);
     *head = (struct leat_flat){.size = sizeof(*head),
                                .bytes = (uint32_t)bytes,
                                .flags = is_txn ? LEAT_FLAT_TXN : 0,
@@ -231,20 +253,59 @@ static inline int record_put(struct leat_feed *feed, const struct leat_reader *r
     memcpy(head + 1, record->data, record->length);
     if (reader->is_keyed)
         meta_put(reader, head, meta);
-    *used += bytes;
+    sink->used += bytes;
+    sink->count++;
     return LEAT_OK;
 }
 
-static int log_fill(struct leat_feed *feed, unsigned max, unsigned *count, size_t *used)
+/* A record without a key was put last, at `model`. This puts the next ones of its frame, which
+ * differ only in their offsets and values. It leaves at least one for reader_give(), which must
+ * follow and brings the rest of the reader up to date. */
+static void frame_put(struct leat_reader *reader, const struct leat_flat *model, uint64_t end,
+                      struct sink *sink)
+{
+    struct leat_records *records = &reader->records;
+    uint64_t count = records->count - records->given, offset = reader->next.offset;
+    count = count < sink->max - sink->count ? count : sink->max - sink->count;
+    count = count < end - offset ? count : end - offset;
+    if (count < 2 || count * sizeof(*model) + records->payload_bytes > sink->capacity - sink->used)
+        return;
+    const struct leat_flat head = *model;
+    const uint16_t *lengths = (const uint16_t *)(const void *)records->payload + records->given;
+    const uint8_t *from = records->payload + records->at;
+    uint8_t *to = sink->bytes + sink->used;
+    count--;
+    for (uint64_t i = 0; i < count; i++) {
+        struct leat_flat *flat = (void *)to;
+        uint32_t extent = leat_record_extent(lengths[i]);
+        *flat = head;
+        flat->bytes = (uint32_t)sizeof(head) + extent;
+        flat->value_length = lengths[i];
+        flat->offset = offset + i;
+        memcpy(flat + 1, from, extent);
+        from += extent;
+        to += sizeof(head) + extent;
+    }
+    records->given += (uint32_t)count;
+    records->at = (uint32_t)(from - records->payload);
+    reader->next.offset += count;
+    sink->count += (unsigned)count;
+    sink->used = (size_t)(to - sink->bytes);
+}
+
+static int log_fill(struct leat_feed *feed, struct sink *sink)
 {
     struct leat_reader *reader = feed->reader;
     struct leat_record record;
     uint64_t end = feed->ends ? feed->ends[0] : UINT64_MAX;
     int rc = leat_reader_offset(reader) >= end ? LEAT_EEND : leat_reader_next(reader, &record);
     while (rc == LEAT_OK) {
-        rc = record.offset >= end ? LEAT_EEND : record_put(feed, reader, &record, 0, used);
-        if (rc != LEAT_OK || ++*count == max || *used >= READ_BYTES || record.offset + 1 == end)
+        size_t at = sink->used;
+        rc = record.offset >= end ? LEAT_EEND : record_put(feed, reader, &record, 0, sink);
+        if (rc != LEAT_OK || sink_is_full(sink) || record.offset + 1 == end)
             break;
+        if (!reader->is_keyed)
+            frame_put(reader, (const void *)(sink->bytes + at), end, sink);
         if (!reader_give(reader, &record))
             rc = leat_reader_next(reader, &record);
     }
@@ -280,24 +341,24 @@ static void lanes_refresh(struct leat_feed *feed)
         client_remind(feed->client, feed->refresh_ns);
 }
 
-static int topic_fill(struct leat_feed *feed, unsigned max, unsigned *count, size_t *used)
+static int topic_fill(struct leat_feed *feed, struct sink *sink)
 {
     struct leat_record record;
     uint32_t partition = 0;
     int rc = LEAT_OK;
+    LEAT_ASSERT(feed->lanes || !feed->ends);
     if (feed->lanes && !feed->ends)
         lanes_refresh(feed);
-    while (rc == LEAT_OK && *count < max && *used < READ_BYTES) {
+    while (rc == LEAT_OK && !sink_is_full(sink)) {
         rc = feed->group ? leat_group_next(feed->group, &record, &partition)
                          : leat_topic_reader_next(feed->lanes, &record, &partition);
         if (rc == LEAT_OK && feed->ends && record.offset >= feed->ends[partition])
             feed->lanes->lanes[partition].is_paused = true;
-        else if (rc == LEAT_OK && (rc = record_put(feed, feed_reader(feed, partition), &record,
-                                                   partition, used)) == LEAT_OK)
-            ++*count;
+        else if (rc == LEAT_OK)
+            rc = record_put(feed, feed_reader(feed, partition), &record, partition, sink);
     }
     if (rc == LEAT_EREVOKED) /* these are another member's now */
-        *count = 0;
+        sink->used = sink->count = 0;
     if (rc == LEAT_EROLLBACK && feed->ends)
         feed->ends[partition] = 0;
     if (rc == LEAT_ENOLEADER || rc == LEAT_ENONODE)
@@ -310,26 +371,47 @@ static bool feed_is_committing(const struct leat_feed *feed)
     return feed->group && client_tasks_use(feed->client, feed);
 }
 
-int leat_feed_read(struct leat_feed *feed, unsigned max, const void **ret_records,
-                   size_t *ret_bytes)
+static int feed_fill(struct leat_feed *feed, struct sink *sink)
 {
-    unsigned count = 0;
-    size_t used = 0;
     int rc = feed->error;
     if (client_is_forked(feed->client))
         return LEAT_EFORK;
-    if (max == 0)
+    if (sink->max == 0)
         return LEAT_EINVAL;
     if (rc == LEAT_OK && !feed_is_committing(feed))
-        rc = (feed->reader ? log_fill : topic_fill)(feed, max, &count, &used);
+        rc = (feed->reader ? log_fill : topic_fill)(feed, sink);
     if (reader_is_for_later(rc) || rc == LEAT_ENOLEADER)
         rc = LEAT_OK;
-    feed->error = count > 0 || rc == LEAT_ENOMEM || rc == LEAT_EEND ? rc : LEAT_OK;
-    if (count == 0 && rc != LEAT_OK)
-        return rc;
-    *ret_records = feed->buffer;
-    *ret_bytes = used;
-    return (int)count;
+    feed->error = sink->count > 0 || rc == LEAT_ENOMEM || rc == LEAT_EEND ? rc : LEAT_OK;
+    return sink->count > 0 ? (int)sink->count : rc;
+}
+
+int leat_feed_read(struct leat_feed *feed, unsigned max, const void **ret_records,
+                   size_t *ret_bytes)
+{
+    struct sink sink = {.bytes = feed->buffer,
+                        .capacity = feed->buffer_bytes,
+                        .enough = READ_BYTES - 1,
+                        .max = max};
+    int rc = feed_fill(feed, &sink);
+    if (rc >= 0) {
+        *ret_records = sink.bytes;
+        *ret_bytes = sink.used;
+    }
+    return rc;
+}
+
+int leat_feed_read_into(struct leat_feed *feed, unsigned max, void *buffer, size_t capacity,
+                        const void **ret_overflow, size_t *ret_bytes)
+{
+    struct sink sink = {.bytes = buffer, .capacity = capacity, .enough = capacity / 2, .max = max};
+    int rc = buffer && (uintptr_t)buffer % 8 == 0 && capacity <= INT32_MAX ? feed_fill(feed, &sink)
+                                                                           : LEAT_EINVAL;
+    if (rc >= 0) {
+        *ret_overflow = sink.bytes == buffer ? NULL : sink.bytes;
+        *ret_bytes = sink.used;
+    }
+    return rc;
 }
 
 /* ---- groups ---- */

@@ -21,6 +21,8 @@ int leat_feed_open_start(struct leat_client *client, const struct leat_feed_opti
 void leat_feed_close(struct leat_feed *feed);
 int leat_feed_read(struct leat_feed *feed, unsigned max, const void **ret_records, size_t
         *ret_bytes);
+int leat_feed_read_into(struct leat_feed *feed, unsigned max, void *buffer, size_t capacity,
+        const void **ret_overflow, size_t *ret_bytes);
 int leat_feed_commit_start(struct leat_feed *feed, uint64_t timeout_ns, struct leat_call
         **ret_call);
 int leat_feed_rewind(struct leat_feed *feed);
@@ -49,6 +51,9 @@ it ends where each log ended when it was opened. A following feed also reads add
 
 *leat_feed_read* returns up to _max_ records. They are valid until its next call. It returns 0 if there
 is none now, also during an election or a restart of the node.
+
+*leat_feed_read_into* writes them to the caller's buffer, until half of it is used. If the last record
+does not fit, all are at _ret_overflow_ instead. Otherwise that is NULL.
 
 *leat_feed_commit_start* stores a member's offsets behind every record that the feed has returned.
 *leat_feed_rewind* goes back to the stored offsets. *leat_feed_partitions* lists the partitions that

@@ -121,6 +121,11 @@ LEAT_API void leat_feed_close(struct leat_feed *feed);
 LEAT_API int leat_feed_read(struct leat_feed *feed, unsigned max, const void **ret_records,
                             size_t *ret_bytes);
 
+/* leat_feed_read into the caller's buffer, until half of it is used. *ret_overflow is NULL, unless
+ * the last record did not fit. All the records are then there instead, as after leat_feed_read. */
+LEAT_API int leat_feed_read_into(struct leat_feed *feed, unsigned max, void *buffer,
+                                 size_t capacity, const void **ret_overflow, size_t *ret_bytes);
+
 /* leat_group_commit as a call. It covers every record that leat_feed_read has returned, and the
  * feed gives none until the call has ended. Further errors of the start: EINVAL (the feed has no
  * group), EAGAIN (it is committing). */
