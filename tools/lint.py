@@ -17,6 +17,7 @@ import shlex
 import shutil
 import subprocess
 import sys
+import sysconfig
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -130,6 +131,8 @@ def clang_tidy_commands(files: list[Path], build: Path, unanalyzed: set[Path]) -
     commands = []
     for file in files:
         neighbour = next((flags[path] for path in flags if path.parent == file.parent), ["-std=c11", "-D_GNU_SOURCE"])
+        if file.is_relative_to("bindings/python"):
+            neighbour = [f"-isystem{sysconfig.get_path('include')}"]
         checks = ["--checks=-clang-analyzer-*"] if file in unanalyzed else []
         commands.append(["clang-tidy", str(file), "--quiet", *checks, "--", "-xc", "-w", *ANALYZER_BUDGET,
                          *flags.get(file, neighbour + folders)])

@@ -1,0 +1,45 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck source=bindings/common.sh
+. ../common.sh
+python=$(python3 -c 'import sys; print(sys.executable)')
+
+step_build() {
+  is_current "$LEAT_OUT/driver" && return
+  local flags
+  read -ra flags < <(pkg-config --cflags --libs leat)
+  rm -rf "$LEAT_OUT/leat"
+  cp -r leat "$LEAT_OUT"
+  cc -O2 -Wall -Wextra -Werror -shared -fPIC -fvisibility=hidden native/*.c "${flags[@]}" \
+    -isystem "$("$python" -c 'import sysconfig; print(sysconfig.get_path("include"))')" -o "$LEAT_OUT/leat/_native.abi3.so"
+  launcher "$LEAT_OUT/bank" env "PYTHONPATH=$LEAT_OUT" "$python" "$PWD/examples/bank.py"
+  launcher "$LEAT_OUT/driver" env "PYTHONPATH=$LEAT_OUT" "$python" "$PWD/tests/driver.py"
+}
+
+# tools/lint.py runs flake8, mypy and clang-tidy over the rest of this folder.
+step_lint() { flake8 --config ../../.flake8 --extend-ignore E301,E302,E305,E704 leat/*.pyi; }
+
+step_test() { PYTHONPATH=$LEAT_OUT "$python" -X dev tests/test_leat.py; }
+
+# example DIR FILE REQUIREMENT
+example() {
+  "$1/venv/bin/pip" install --quiet "$3"
+  cp "$2" "$1/example.py"
+  (cd "$1" && mypy --strict --python-executable venv/bin/python example.py)
+  launcher "$1/example" "$1/venv/bin/python" "$1/example.py"
+}
+
+install_package() {
+  "$python" -m venv "$1/venv"
+  cp -r . "$1/source"
+  "$1/venv/bin/pip" wheel --quiet --wheel-dir "$1" "$1/source"
+  rm -r "$1/source"
+  example "$1" "$2" "$1"/leat-*-abi3-*.whl
+}
+
+install_git() {
+  "$python" -m venv "$1/venv"
+  example "$1" "$2" "git+$3#subdirectory=bindings/python"
+}
+
+step "$@"

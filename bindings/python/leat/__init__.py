@@ -1,0 +1,18 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The client of Leat, a replicated log. Start with attach(), or with leat.aio.attach() under asyncio."""
+try:
+    from ._native import VERSION as LIBRARY_VERSION, Record
+except ImportError as error:
+    raise ImportError(f"leat needs libleat 0.3 or later ({error}). Install Leat's Debian package libleat0, or run "
+                      "`sudo meson install -C build` in Leat's source. For another prefix, set LD_LIBRARY_PATH."
+                      ) from error
+
+from ._blocking import Client, Log, Member, Pending, Reader, Topic, Transaction, attach
+from ._types import Batch, Level, Message, Placement, Position, Settings, Start
+from .errors import (AlreadyExists, Closed, ConditionFailed, Conflict, Error, FencedOut, Forked, Incomplete, NotFound,
+                     OutcomeUnknown, Revoked, RolledBack, Timeout, Trimmed)
+
+__all__ = ["LIBRARY_VERSION", "AlreadyExists", "Batch", "Client", "Closed", "ConditionFailed", "Conflict", "Error",
+           "FencedOut", "Forked", "Incomplete", "Level", "Log", "Member", "Message", "NotFound", "OutcomeUnknown",
+           "Pending", "Placement", "Position", "Reader", "Record", "Revoked", "RolledBack", "Settings", "Start",
+           "Timeout", "Topic", "Transaction", "Trimmed", "attach"]

@@ -1,0 +1,198 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The interface for threads. Times are seconds, and a timeout of None is the client's."""
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable
+from functools import partial
+from typing import Generic, Optional, Self, TypeVar, cast
+
+from . import _native
+from ._appends import Flight, finish
+from ._handles import READ_LIMIT, MemberBase, ReaderBase, StreamBase, TransactionBase, keyed
+from ._native import Record
+from ._threads import ThreadConnection
+from ._types import Batch, Bytes, Item, Level, Placement, Position, Settings, Start
+
+R = TypeVar("R")
+
+
+class Pending(Generic[R]):
+    """Appends that were started. They end by their timeout, whether or not anyone waits."""
+
+    def __init__(self, connection: ThreadConnection, flight: Flight) -> None:
+        self._connection, self._flight = connection, flight
+
+    def result(self) -> R:
+        """Waits for the outcome. It may be called again."""
+        return cast(R, self._connection.run(self._flight.result()))
+
+
+class Reader(ReaderBase[ThreadConnection]):
+    """An iterator of records. It can go on after an error."""
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def __iter__(self) -> Self:
+        return self
+
+    def __next__(self) -> Record:
+        record = self._take() or self._connection.run(self._next())
+        if record is None:
+            raise StopIteration
+        return record
+
+    def batch(self, limit: int = READ_LIMIT, *, timeout: float | None = None) -> Batch:
+        """Waits for 1 to `limit` records. An empty batch is the end. A follower has no default timeout."""
+        return self._connection.run(self._batch(limit, timeout))
+
+
+class Member(Reader, MemberBase[ThreadConnection]):
+    """A member of a group. Reading and committing renew its lease, so do one of them twice in each lease."""
+
+    def commit(self, *, timeout: float | None = None) -> None:
+        """Stores the offsets behind all records that the member has given. After an error it is rewound."""
+        Transaction(self._connection, self).commit(timeout=timeout)
+
+
+class _Stream(StreamBase[ThreadConnection], Generic[R]):
+    def append(self, value: Item | None, *, key: Bytes | None = None, at: int | None = None,
+               level: Level = "durable", timeout: float | None = None) -> R:
+        """Appends a record and waits. With `at`, the log's next offset must be that one."""
+        return cast(R, self._connection.run(finish(self._start_atomic((keyed(value, key),), at, level, timeout))))
+
+    def submit(self, value: Item | None, *, key: Bytes | None = None, at: int | None = None,
+               level: Level = "durable", timeout: float | None = None) -> Pending[R]:
+        """Starts an append, and waits only for room. Appends keep the order of their starts."""
+        flight = self._connection.run(self._start_atomic((keyed(value, key),), at, level, timeout))
+        return Pending(self._connection, flight)
+
+    def append_many(self, values: Iterable[Item], *, level: Level = "durable",
+                    timeout: float | None = None) -> list[R]:
+        """Pipelines an append for each value. Raises Incomplete if any fails."""
+        return cast("list[R]", self._connection.run(finish(self._start(tuple(values), level, timeout))))
+
+    def submit_many(self, values: Iterable[Item], *, level: Level = "durable",
+                    timeout: float | None = None) -> Pending[list[R]]:
+        """Starts append_many(), and waits only for room."""
+        return Pending(self._connection, self._connection.run(self._start(tuple(values), level, timeout)))
+
+    def read(self, start: Start = "first", *, follow: bool = False, level: Level = "durable",
+             timeout: float | None = None) -> Reader:
+        """Opens a reader. It ends at the present tail, unless it follows."""
+        return Reader(self._connection, self._connection.run(self._open(start, follow, level, timeout)), follow)
+
+
+class Log(_Stream[Optional[int]]):
+    """An append returns its offset. That is None if the leader changed while several appends were in flight."""
+
+    def append_batch(self, values: Iterable[Item], *, at: int | None = None, level: Level = "durable",
+                     timeout: float | None = None) -> int | None:
+        """Appends up to 1,024 records atomically, and returns the last one's offset."""
+        return cast("int | None", self._connection.run(finish(self._start_atomic(values, at, level, timeout))))
+
+    def fence(self, epoch: int, *, timeout: float | None = None) -> None:
+        """Shuts out all clients with a lower epoch."""
+        self._connection.run(finish(self._start_fence(epoch, timeout)))
+
+    def end(self, *, level: Level = "durable", timeout: float | None = None) -> int:
+        """The next offset. It covers every append that any node acknowledged before the call."""
+        return self._connection.run(self._end(level, timeout))
+
+
+class Topic(_Stream[Position]):
+    """A record's key chooses its partition."""
+
+    def refresh(self, *, timeout: float | None = None) -> int:
+        """Makes appends use added partitions, and returns how many partitions there are."""
+        return self._connection.run(self._refresh(timeout))
+
+    def join(self, group: str, *, start: Start = "first", lease: float = 10,
+             timeout: float | None = None) -> Member:
+        """Joins a group. Only a new group uses `start`."""
+        feed = self._connection.run(self._open(start, True, "durable", timeout, group, lease))
+        return Member(self._connection, feed, True)
+
+
+class Transaction(TransactionBase[ThreadConnection]):
+    """As a context manager it commits at the end of the block, or aborts if the block raises."""
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        if kind is None and self._is_open:
+            self.commit()
+        self.abort()
+
+    def commit(self, *, timeout: float | None = None) -> None:
+        """Appends all records, or none. After an error the member is rewound."""
+        self._connection.run(self._commit(timeout))
+
+
+class Client:
+    """A connection to the node on this host. It survives restarts of that node."""
+
+    def __init__(self, connection: ThreadConnection) -> None:
+        self._connection = connection
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Also closes its readers. The outcome of appends in flight is unknown."""
+        self._connection.close()
+
+    def log(self, name: str, *, timeout: float | None = None) -> Log:
+        rows = self._connection.run(self._connection.admin(_native.ADMIN_LOG_OPEN, timeout, name))
+        return Log(self._connection, name, log=rows[0][1])
+
+    def topic(self, name: str, *, timeout: float | None = None) -> Topic:
+        call = self._connection.call(partial(_native.topic_open, self._connection.handle, name), "topic", timeout)
+        return Topic(self._connection, name, topic=self._connection.run(call))
+
+    def transaction(self, member: Member | None = None) -> Transaction:
+        """With a member, the transaction also commits that member's offsets."""
+        return Transaction(self._connection, member)
+
+    def create_log(self, name: str, settings: Settings = Settings(), *, timeout: float | None = None) -> None:
+        self._connection.run(self._connection.admin(_native.ADMIN_LOG_CREATE, timeout, name, 0, settings))
+
+    def delete_log(self, name: str, *, timeout: float | None = None) -> None:
+        self._connection.run(self._connection.admin(_native.ADMIN_LOG_DELETE, timeout, name))
+
+    def create_topic(self, name: str, partitions: int, settings: Settings = Settings(), *,
+                     timeout: float | None = None) -> None:
+        call = self._connection.admin(_native.ADMIN_TOPIC_CREATE, timeout, name, partitions, settings)
+        self._connection.run(call)
+
+    def grow_topic(self, name: str, partitions: int, *, timeout: float | None = None) -> None:
+        self._connection.run(self._connection.admin(_native.ADMIN_TOPIC_GROW, timeout, name, partitions))
+
+    def delete_topic(self, name: str, *, timeout: float | None = None) -> None:
+        self._connection.run(self._connection.admin(_native.ADMIN_TOPIC_DELETE, timeout, name))
+
+    def logs(self, *, timeout: float | None = None) -> list[str]:
+        """All names, also those of partitions and groups."""
+        return self._connection.run(self._connection.logs(timeout))
+
+    def topics(self, *, timeout: float | None = None) -> dict[str, int]:
+        """The number of partitions of each topic."""
+        return self._connection.run(self._connection.topics(timeout))
+
+    def placements(self, *, timeout: float | None = None) -> dict[str, Placement]:
+        """The nodes of each log."""
+        return self._connection.run(self._connection.placements(timeout))
+
+
+def attach(socket: str | os.PathLike[str] | None = None, *, timeout: float = 30,
+           in_flight_max: int = 4096) -> Client:
+    """Connects to the node at `socket`, else at $LEAT_SOCKET, else at /run/leat/leat.sock."""
+    return Client(ThreadConnection(socket, timeout, in_flight_max))

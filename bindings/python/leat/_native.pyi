@@ -1,0 +1,76 @@
+# SPDX-License-Identifier: Apache-2.0
+from typing import Any, Literal, NamedTuple, NewType
+
+_Handle = NewType("_Handle", object)
+_Form = Literal["number", "resources", "placements", "topic", "feed"]
+
+class Record(NamedTuple):
+    value: bytes | None
+    key: bytes | None
+    headers: tuple[tuple[str, bytes], ...]
+    create_time_ns: int | None
+    offset: int
+    partition: int
+    time_ns: int
+    in_transaction: bool
+
+def describe(error: int, /) -> tuple[str, str]: ...
+def attach(socket: str | None, in_flight_max: int, timeout_ns: int, /) -> tuple[_Handle, int]: ...
+def detach(client: _Handle, /) -> None: ...
+def wake(client: _Handle, /) -> None: ...
+def release(child: _Handle, /) -> None: ...
+
+# `flags` and `offset` are the first record's. FLAT_JOINED makes all of them one batch.
+def pack(items: tuple[object, ...], log: int, flags: int, offset: int, ticket: int, /) -> bytearray: ...
+# Returns how many more appends were started or refused.
+def append(client: _Handle, ticket: int, flight: bytearray, records: bytearray, level: int, timeout_ns: int, /
+           ) -> int: ...
+# Takes results. True: there were none, and the descriptor is armed.
+def pump(client: _Handle, spin_ns: int, /) -> bool: ...
+
+# These start a call. None: try again later.
+def admin(client: _Handle, operation: int, name: str, partitions: int, settings: tuple[int, ...], timeout_ns: int, /
+          ) -> _Handle | None: ...
+def log_end(client: _Handle, log: int, level: int, timeout_ns: int, /) -> _Handle | None: ...
+def commit(client: _Handle, records: bytearray, feed: _Handle | None, timeout_ns: int, /) -> _Handle | None: ...
+def topic_open(client: _Handle, name: str, timeout_ns: int, /) -> _Handle | None: ...
+def topic_refresh(topic: _Handle, timeout_ns: int, /) -> _Handle | None: ...
+def feed_open(client: _Handle, log: int, topic: str | None, start: tuple[int, int], follow: bool, level: int,
+              group: str | None, lease_ns: int, timeout_ns: int, /) -> _Handle | None: ...
+# The error, whether the outcome is unknown, the value or the error's detail, and the explanation.
+def answer(call: _Handle, form: _Form, /) -> tuple[int, bool, Any, str] | None: ...
+
+def topic_route(topic: _Handle, records: bytearray, /) -> None: ...
+# Flat records and their count, which is 0 at the end. None: there is no record now.
+def feed_read(feed: _Handle, limit: int, /) -> tuple[bytes, int] | None: ...
+def feed_rewind(feed: _Handle, /) -> None: ...
+def feed_partitions(feed: _Handle, /) -> tuple[int, ...]: ...
+def records(data: bytes, first: int, count: int, /) -> list[Record]: ...
+def values(data: bytes, first: int, count: int, /) -> list[bytes | None]: ...
+def joined(data: bytes, first: int, count: int, /) -> bytes: ...
+
+VERSION: str
+EINVAL: int
+EAGAIN: int
+EDEADLINE: int
+ECLOSED: int
+EFORK: int
+ACK_DURABLE: int
+ACK_REPLICATED: int
+FROM_OFFSET: int
+FROM_START: int
+FROM_END: int
+FROM_TIME: int
+FLAT_AT: int
+FLAT_JOINED: int
+FLAT_FENCE: int
+FLAT_EXPECT: int
+ADMIN_LOG_OPEN: int
+ADMIN_LOG_LIST: int
+ADMIN_LOG_CREATE: int
+ADMIN_LOG_DELETE: int
+ADMIN_TOPIC_LIST: int
+ADMIN_TOPIC_CREATE: int
+ADMIN_TOPIC_DELETE: int
+ADMIN_TOPIC_GROW: int
+ADMIN_PLACEMENTS: int

@@ -1,0 +1,108 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The values that an application passes and gets, and their conversion to libleat's numbers."""
+import dataclasses
+import operator
+from collections.abc import Iterator, Sequence
+from datetime import datetime, timedelta, timezone
+from typing import Literal, NamedTuple, TypeAlias, Union
+
+from . import _native
+from ._native import Record
+
+Bytes: TypeAlias = Union[bytes, bytearray, memoryview]
+Level: TypeAlias = Literal["durable", "replicated"]
+Start: TypeAlias = Union[int, datetime, Literal["first", "end"], None]
+
+
+class Message(NamedTuple):
+    """A record to append. A value of None is a tombstone."""
+    value: Bytes | None
+    key: Bytes | None = None
+    headers: Sequence[tuple[str, bytes]] | dict[str, bytes] = ()
+    create_time_ns: int | None = None
+
+
+Item: TypeAlias = Union[Bytes, Message, Record]
+
+
+class Position(NamedTuple):
+    partition: int
+    offset: int | None
+
+
+class Placement(NamedTuple):
+    leader: int | None
+    replicas: tuple[int, ...]
+
+
+@dataclasses.dataclass(frozen=True, kw_only=True)
+class Settings:
+    """Of a new log or topic. Times are seconds, and 0 stands for the default."""
+    accepts_replicated: bool = False
+    compacted: bool = False
+    replicas: int = 0
+    entry_bytes_max: int = 0
+    segment_bytes: int = 0
+    arena_bytes: int = 0
+    retention_bytes: int = 0
+    retention: float = 0
+    compact_lag: float = 0
+    tombstone_retention: float = 0
+
+
+class Batch:
+    """The records of one read. They become Python objects only on request."""
+
+    def __init__(self, data: bytes, first: int, count: int) -> None:
+        self._range = data, first, count
+
+    def __len__(self) -> int:
+        return self._range[2]
+
+    def __iter__(self) -> Iterator[Record]:
+        return iter(_native.records(*self._range))
+
+    def values(self) -> list[bytes | None]:
+        return _native.values(*self._range)
+
+    def joined(self) -> bytes:
+        """All values in one piece, for struct.iter_unpack or numpy.frombuffer."""
+        return _native.joined(*self._range)
+
+
+def unsigned(name: str, number: int, bits: int = 64) -> int:
+    number = operator.index(number)
+    if not 0 <= number < 1 << bits:
+        raise ValueError(f"{name} is {number}, expected 0 to {(1 << bits) - 1}")
+    return number
+
+
+def nanoseconds(name: str, seconds: float) -> int:
+    if not seconds >= 0:
+        raise ValueError(f"{name} is {seconds}, expected 0 seconds or more")
+    return int(min(seconds, 4e9) * 1e9)
+
+
+def level_number(level: Level) -> int:
+    if level not in ("durable", "replicated"):
+        raise ValueError(f"level is {level!r}, expected 'durable' or 'replicated'")
+    return _native.ACK_DURABLE if level == "durable" else _native.ACK_REPLICATED
+
+
+def start_numbers(start: Start) -> tuple[int, int]:
+    if start is None or isinstance(start, str):
+        if start not in (None, "first", "end"):
+            raise ValueError(f"start is {start!r}, expected an offset, a datetime, 'first' or 'end'")
+        return _native.FROM_END if start == "end" else _native.FROM_START, 0
+    if isinstance(start, datetime):
+        since = start.astimezone(timezone.utc) - datetime.fromtimestamp(0, timezone.utc)
+        return _native.FROM_TIME, min(max(0, since // timedelta(microseconds=1) * 1000), 1 << 63)
+    return _native.FROM_OFFSET, unsigned("start", start)
+
+
+def settings_numbers(settings: Settings) -> tuple[int, ...]:
+    fields = vars(settings)
+    return (settings.accepts_replicated, settings.compacted,
+            *(unsigned(name, fields[name], 32) for name in ("replicas", "entry_bytes_max")),
+            *(unsigned(name, fields[name]) for name in ("segment_bytes", "arena_bytes", "retention_bytes")),
+            *(nanoseconds(name, fields[name]) for name in ("retention", "compact_lag", "tombstone_retention")))

@@ -1,0 +1,172 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The interface for asyncio. Its classes mirror those of leat, which have the documentation."""
+from __future__ import annotations
+
+import asyncio
+import os
+from collections.abc import Iterable
+from functools import partial
+from typing import Generic, Optional, Self, TypeVar, cast
+
+from . import _native
+from ._appends import Flight, finish
+from ._connection import Operation
+from ._handles import READ_LIMIT, MemberBase, ReaderBase, StreamBase, TransactionBase, keyed
+from ._loop import LoopConnection
+from ._native import Record
+from ._types import Batch, Bytes, Item, Level, Placement, Position, Settings, Start
+
+R = TypeVar("R")
+
+
+class Pending(Generic[R]):
+    def __init__(self, connection: LoopConnection, flight: Flight) -> None:
+        self._connection, self._flight = connection, flight
+
+    async def result(self) -> R:
+        return cast(R, await self._connection.run(self._flight.result()))
+
+
+class Reader(ReaderBase[LoopConnection]):
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        self.close()
+
+    def __aiter__(self) -> Self:
+        return self
+
+    async def __anext__(self) -> Record:
+        record = self._take() or await self._run(self._next())
+        if record is None:
+            raise StopAsyncIteration
+        return record
+
+    async def batch(self, limit: int = READ_LIMIT, *, timeout: float | None = None) -> Batch:
+        return await self._run(self._batch(limit, timeout))
+
+    async def _run(self, read: Operation[R]) -> R:
+        await asyncio.sleep(0)  # a long log must not starve the other tasks
+        return await self._connection.run(read)
+
+
+class Member(Reader, MemberBase[LoopConnection]):
+    async def commit(self, *, timeout: float | None = None) -> None:
+        await Transaction(self._connection, self).commit(timeout=timeout)
+
+
+class _Stream(StreamBase[LoopConnection], Generic[R]):
+    async def append(self, value: Item | None, *, key: Bytes | None = None, at: int | None = None,
+                     level: Level = "durable", timeout: float | None = None) -> R:
+        return cast(R, await self._connection.run(finish(self._start_atomic((keyed(value, key),), at, level, timeout))))
+
+    async def submit(self, value: Item | None, *, key: Bytes | None = None, at: int | None = None,
+                     level: Level = "durable", timeout: float | None = None) -> Pending[R]:
+        flight = await self._connection.run(self._start_atomic((keyed(value, key),), at, level, timeout))
+        return Pending(self._connection, flight)
+
+    async def append_many(self, values: Iterable[Item], *, level: Level = "durable",
+                          timeout: float | None = None) -> list[R]:
+        return cast("list[R]", await self._connection.run(finish(self._start(tuple(values), level, timeout))))
+
+    async def submit_many(self, values: Iterable[Item], *, level: Level = "durable",
+                          timeout: float | None = None) -> Pending[list[R]]:
+        return Pending(self._connection, await self._connection.run(self._start(tuple(values), level, timeout)))
+
+    async def read(self, start: Start = "first", *, follow: bool = False, level: Level = "durable",
+                   timeout: float | None = None) -> Reader:
+        return Reader(self._connection, await self._connection.run(self._open(start, follow, level, timeout)), follow)
+
+
+class Log(_Stream[Optional[int]]):
+    async def append_batch(self, values: Iterable[Item], *, at: int | None = None, level: Level = "durable",
+                           timeout: float | None = None) -> int | None:
+        return cast("int | None", await self._connection.run(finish(self._start_atomic(values, at, level, timeout))))
+
+    async def fence(self, epoch: int, *, timeout: float | None = None) -> None:
+        await self._connection.run(finish(self._start_fence(epoch, timeout)))
+
+    async def end(self, *, level: Level = "durable", timeout: float | None = None) -> int:
+        return await self._connection.run(self._end(level, timeout))
+
+
+class Topic(_Stream[Position]):
+    async def refresh(self, *, timeout: float | None = None) -> int:
+        return await self._connection.run(self._refresh(timeout))
+
+    async def join(self, group: str, *, start: Start = "first", lease: float = 10,
+                   timeout: float | None = None) -> Member:
+        feed = await self._connection.run(self._open(start, True, "durable", timeout, group, lease))
+        return Member(self._connection, feed, True)
+
+
+class Transaction(TransactionBase[LoopConnection]):
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        if kind is None and self._is_open:
+            await self.commit()
+        self.abort()
+
+    async def commit(self, *, timeout: float | None = None) -> None:
+        await self._connection.run(self._commit(timeout))
+
+
+class Client:
+    def __init__(self, connection: LoopConnection) -> None:
+        self._connection = connection
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def close(self) -> None:
+        await self._connection.close()
+
+    async def log(self, name: str, *, timeout: float | None = None) -> Log:
+        rows = await self._connection.run(self._connection.admin(_native.ADMIN_LOG_OPEN, timeout, name))
+        return Log(self._connection, name, log=rows[0][1])
+
+    async def topic(self, name: str, *, timeout: float | None = None) -> Topic:
+        call = self._connection.call(partial(_native.topic_open, self._connection.handle, name), "topic", timeout)
+        return Topic(self._connection, name, topic=await self._connection.run(call))
+
+    def transaction(self, member: Member | None = None) -> Transaction:
+        return Transaction(self._connection, member)
+
+    async def create_log(self, name: str, settings: Settings = Settings(), *, timeout: float | None = None) -> None:
+        await self._connection.run(self._connection.admin(_native.ADMIN_LOG_CREATE, timeout, name, 0, settings))
+
+    async def delete_log(self, name: str, *, timeout: float | None = None) -> None:
+        await self._connection.run(self._connection.admin(_native.ADMIN_LOG_DELETE, timeout, name))
+
+    async def create_topic(self, name: str, partitions: int, settings: Settings = Settings(), *,
+                           timeout: float | None = None) -> None:
+        call = self._connection.admin(_native.ADMIN_TOPIC_CREATE, timeout, name, partitions, settings)
+        await self._connection.run(call)
+
+    async def grow_topic(self, name: str, partitions: int, *, timeout: float | None = None) -> None:
+        await self._connection.run(self._connection.admin(_native.ADMIN_TOPIC_GROW, timeout, name, partitions))
+
+    async def delete_topic(self, name: str, *, timeout: float | None = None) -> None:
+        await self._connection.run(self._connection.admin(_native.ADMIN_TOPIC_DELETE, timeout, name))
+
+    async def logs(self, *, timeout: float | None = None) -> list[str]:
+        return await self._connection.run(self._connection.logs(timeout))
+
+    async def topics(self, *, timeout: float | None = None) -> dict[str, int]:
+        return await self._connection.run(self._connection.topics(timeout))
+
+    async def placements(self, *, timeout: float | None = None) -> dict[str, Placement]:
+        return await self._connection.run(self._connection.placements(timeout))
+
+
+async def attach(socket: str | os.PathLike[str] | None = None, *, timeout: float = 30,
+                 in_flight_max: int = 4096) -> Client:
+    connection = await asyncio.to_thread(LoopConnection, socket, timeout, in_flight_max)
+    connection.watch()
+    return Client(connection)

@@ -1,0 +1,91 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Every error but OutcomeUnknown and Incomplete means that the change was not made."""
+from collections.abc import Sequence
+
+from . import _native
+
+
+class Error(Exception):
+    """`code` and `name` are those of leat/error.h."""
+
+    def __init__(self, code: int, detail: int = 0, explanation: str = "") -> None:
+        super().__init__(code, detail, explanation)
+        self.code, self.detail = code, detail
+        self.name, text = _native.describe(code)
+        self.explanation = explanation or text
+
+    def __str__(self) -> str:
+        return f"{self.explanation} ({self.name})"
+
+
+class OutcomeUnknown(Error):
+    """The change may have been made, or may still be made. Repeating it can duplicate records."""
+
+
+class Incomplete(Error):
+    """Some of many appends failed. `results` has each one's offset, position or error."""
+    results: Sequence[object] = ()
+
+
+class ConditionFailed(Error):
+    """The log's next offset is not the expected one."""
+
+    @property
+    def next_offset(self) -> int:
+        return self.detail
+
+
+class FencedOut(Error):
+    """A writer with a higher epoch has fenced the log."""
+
+    @property
+    def epoch(self) -> int:
+        return self.detail
+
+
+class Conflict(Error):
+    """Another transaction was in the way. Retry after a random pause."""
+
+
+class NotFound(Error):
+    """There is no such log or topic."""
+
+
+class AlreadyExists(Error):
+    """The name is taken."""
+
+
+class Timeout(Error):
+    """The time ran out, and nothing has changed."""
+
+
+class Closed(Error):
+    """The client, reader or transaction is closed."""
+
+
+class Forked(Error):
+    """The client belongs to the parent process. Attach again."""
+
+
+class Trimmed(Error):
+    """The next records were trimmed. The reader goes on at the oldest one."""
+
+
+class RolledBack(Error):
+    """Records that were read at the replicated level are lost. The reader goes on before them."""
+
+
+class Revoked(Error):
+    """The member's lease ran out. Its next read joins the group again."""
+
+
+_CLASSES: dict[str, type[Error]] = {
+    "LEAT_ECONDITION": ConditionFailed, "LEAT_EFENCEDOUT": FencedOut, "LEAT_ECONFLICT": Conflict,
+    "LEAT_ENOLOG": NotFound, "LEAT_ENOTFOUND": NotFound, "LEAT_EEXISTS": AlreadyExists, "LEAT_EAGAIN": Timeout,
+    "LEAT_ECLOSED": Closed, "LEAT_EFORK": Forked, "LEAT_ETRIMMED": Trimmed, "LEAT_EROLLBACK": RolledBack,
+    "LEAT_EREVOKED": Revoked}
+
+
+def error_of(code: int, is_unknown: bool = False, detail: int = 0, explanation: str = "") -> Error:
+    kind: type[Error] = OutcomeUnknown if is_unknown else _CLASSES.get(_native.describe(code)[0], Error)
+    return kind(code, detail, explanation)

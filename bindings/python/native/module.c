@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The module and its errors.
+ */
+#include "native.h"
+
+PyObject *native_fail(int error)
+{
+    PyObject *errors = PyImport_ImportModule("leat.errors");
+    PyObject *raised = errors ? PyObject_CallMethod(errors, "error_of", "i", error) : NULL;
+    if (raised)
+        PyErr_SetObject((PyObject *)Py_TYPE(raised), raised);
+    Py_XDECREF(raised);
+    Py_XDECREF(errors);
+    return NULL;
+}
+
+NATIVE(describe)
+{
+    int error;
+    if (!PyArg_ParseTuple(arguments, "i", &error))
+        return NULL;
+    return Py_BuildValue("ss", leat_error_name(error), leat_error_text(error));
+}
+
+#define CONSTANT(name)                                                                             \
+    {                                                                                              \
+#name, LEAT_##name                                                                         \
+    }
+
+static const struct {
+    const char *name;
+    int value;
+} constants[] = {
+    CONSTANT(EINVAL),
+    CONSTANT(EAGAIN),
+    CONSTANT(EDEADLINE),
+    CONSTANT(ECLOSED),
+    CONSTANT(EFORK),
+    CONSTANT(ACK_DURABLE),
+    CONSTANT(ACK_REPLICATED),
+    CONSTANT(FROM_OFFSET),
+    CONSTANT(FROM_START),
+    CONSTANT(FROM_END),
+    CONSTANT(FROM_TIME),
+    CONSTANT(FLAT_AT),
+    CONSTANT(FLAT_JOINED),
+    CONSTANT(FLAT_FENCE),
+    CONSTANT(FLAT_EXPECT),
+    CONSTANT(ADMIN_LOG_OPEN),
+    CONSTANT(ADMIN_LOG_LIST),
+    CONSTANT(ADMIN_LOG_CREATE),
+    CONSTANT(ADMIN_LOG_DELETE),
+    CONSTANT(ADMIN_TOPIC_LIST),
+    CONSTANT(ADMIN_TOPIC_CREATE),
+    CONSTANT(ADMIN_TOPIC_DELETE),
+    CONSTANT(ADMIN_TOPIC_GROW),
+    CONSTANT(ADMIN_PLACEMENTS),
+};
+
+PyMODINIT_FUNC PyInit__native(void)
+{
+    static PyMethodDef functions[] = {{"describe", describe, METH_VARARGS, NULL}, {0}};
+    static PyModuleDef definition = {PyModuleDef_HEAD_INIT, .m_name = "leat._native", .m_size = -1,
+                                     .m_methods = functions};
+    PyObject *module = PyModule_Create(&definition);
+    bool failed = !module || records_init(module) ||
+                  PyModule_AddFunctions(module, handle_functions) ||
+                  PyModule_AddFunctions(module, call_functions) ||
+                  PyModule_AddFunctions(module, append_functions) ||
+                  PyModule_AddFunctions(module, record_functions) ||
+                  PyModule_AddStringConstant(module, "VERSION", leat_version());
+    for (size_t i = 0; !failed && i < sizeof(constants) / sizeof(constants[0]); i++)
+        failed = PyModule_AddIntConstant(module, constants[i].name, constants[i].value);
+    if (failed)
+        Py_CLEAR(module);
+    return module;
+}

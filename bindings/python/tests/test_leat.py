@@ -1,0 +1,191 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What the shared scenarios cannot ask: misuse, iteration and asyncio. Needs a node at $LEAT_SOCKET."""
+import asyncio
+import gc
+import inspect
+import os
+import pickle
+import signal
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import Any
+
+import leat
+import leat.aio
+
+
+class Threads(unittest.TestCase):
+    def setUp(self) -> None:
+        self.client = self.enterContext(leat.attach())
+        self.log = self.client.log("default")
+
+    def await_sleeper(self) -> None:
+        while not self.client._connection.sleeper:
+            time.sleep(0.001)
+
+    def test_bad_arguments_append_nothing(self) -> None:
+        log: Any = self.log
+        message: Any = leat.Message
+        end = log.end()
+        for value in "text", 5, (b"a",), message(b"", "key"), message(b"", None, [b"x"]), message(b"", None, (), "t"):
+            self.assertRaises(TypeError, log.append_many, [b"good", value])
+        for name, given in ("at", -1), ("at", 1 << 64), ("level", "fast"), ("timeout", -1), ("timeout", float("nan")):
+            self.assertRaises(ValueError, log.append, b"x", **{name: given})
+        self.assertRaises(leat.Timeout, log.append, b"x", timeout=0)
+        self.assertRaises(ValueError, log.append_batch, [])
+        self.assertRaises(ValueError, log.read, "last")
+        self.assertRaises(ValueError, self.client.log, "default\0x")
+        self.assertRaises(leat.Error, self.client.log, "x" * 300)
+        self.assertEqual(log.append_many([]), [])
+        self.assertEqual(log.end(), end)
+
+    def test_iteration_and_batches_share_one_position(self) -> None:
+        reader = self.log.read(self.log.append_many([b"a", bytearray(b"b"), memoryview(b"c"), b"d", b"e"])[0])
+        self.assertEqual(next(reader).value, b"a")
+        batch = reader.batch(2)
+        self.assertEqual([record.value for record in reader], [b"d", b"e"])
+        self.client.close()
+        self.assertEqual((batch.values(), batch.joined()), ([b"b", b"c"], b"bc"))
+
+    def test_a_record_can_be_appended_again_and_an_error_pickled(self) -> None:
+        record = next(self.log.read(self.log.append(leat.Message(None, b"k", {"h": b"1"}, 7))))
+        self.assertEqual(next(self.log.read(self.log.append(record)))[:4], (None, b"k", (("h", b"1"),), 7))
+        with self.assertRaises(leat.ConditionFailed) as caught:
+            self.log.append(b"x", at=0)
+        self.assertEqual(pickle.loads(pickle.dumps(caught.exception)).next_offset, record.offset + 2)
+
+    def test_records_leave_no_objects_behind(self) -> None:
+        def blocks() -> int:
+            offsets = self.log.append_many(leat.Message(bytes(9), bytes(9), {f"h{i}": bytes(9)}) for i in range(2000))
+            self.assertEqual(len(list(self.log.read(offsets[0]))), 2000)
+            self.log.read(offsets[0]).batch().values()
+            gc.collect()
+            return sys.getallocatedblocks()
+        before = blocks()
+        self.assertLess(blocks(), before + 300)
+
+    def test_closing_ends_the_wait_of_another_thread(self) -> None:
+        first, second = (self.log.read("end", follow=True) for _ in range(2))
+        with ThreadPoolExecutor() as pool:
+            for reader, close in (first, first.close), (second, self.client.close):
+                waiting = pool.submit(reader.batch)
+                self.await_sleeper()
+                close()
+                self.assertRaises(leat.Closed, waiting.result)
+
+    def test_an_append_in_flight_at_the_close_is_never_reported_as_refused(self) -> None:
+        pending = self.log.submit(b"x")
+        self.client.close()
+        try:
+            self.assertIsNotNone(pending.result())
+        except leat.OutcomeUnknown as error:
+            self.assertEqual(error.name, "LEAT_ECLOSED")
+
+    def test_a_signal_handler_interrupts_or_closes(self) -> None:
+        def send() -> None:
+            self.await_sleeper()
+            signal.pthread_kill(main, signal.SIGUSR1)
+        reader, main = self.log.read("end", follow=True), threading.get_ident()
+        cases: Any = (signal.default_int_handler, KeyboardInterrupt), (lambda *_: self.client.close(), leat.Closed)
+        for handler, expected in cases:
+            signal.signal(signal.SIGUSR1, handler)
+            threading.Thread(target=send).start()
+            self.assertRaises(expected, next, reader)
+
+    def test_a_child_gets_an_error_although_the_lock_is_held(self) -> None:
+        reader, lock = self.log.read("end", follow=True), self.client._connection.lock
+        with ThreadPoolExecutor(1) as pool:
+            pool.submit(lock.acquire).result()
+            if (child := os.fork()) == 0:
+                try:
+                    self.assertRaises(leat.Forked, self.log.append, b"x")
+                    self.assertRaises(leat.Forked, next, reader)
+                    self.client.close()
+                    del reader
+                    leat.attach().log("default").append(b"child")
+                    os._exit(0)
+                finally:
+                    os._exit(1)
+            pool.submit(lock.release)
+        self.assertEqual(os.waitpid(child, 0)[1], 0)
+        self.log.append(b"parent")
+        self.assertEqual([next(reader).value, next(reader).value], [b"child", b"parent"])
+
+    def test_a_transaction_aborts_on_an_error_and_ends_once(self) -> None:
+        end = self.log.end()
+        with leat.attach() as other, self.assertRaises(leat.Error), self.client.transaction() as transaction:
+            transaction.append(self.log, b"x")
+            transaction.append(other.log("default"), b"y")
+        self.assertRaises(leat.Closed, transaction.commit)
+        self.assertEqual(self.log.end(), end)
+
+    def test_an_unusable_library_says_how_to_install_it(self) -> None:
+        with tempfile.TemporaryDirectory() as folder:
+            Path(folder, "libleat.so.0").touch()
+            done = subprocess.run([sys.executable, "-c", "import leat"], cwd=folder, capture_output=True, text=True,
+                                  env={**os.environ, "LD_LIBRARY_PATH": folder}, check=False)
+        self.assertIn("meson install", done.stderr)
+
+
+class Tasks(unittest.IsolatedAsyncioTestCase):
+    async def asyncSetUp(self) -> None:
+        self.client = await self.enterAsyncContext(await leat.aio.attach(in_flight_max=16))
+        self.log = await self.client.log("default")
+
+    def test_both_interfaces_have_the_same_methods(self) -> None:
+        def methods(kind: type) -> dict[str, str]:
+            return {name: str(inspect.signature(method))
+                    for name, method in inspect.getmembers(kind, inspect.isfunction) if name[0] != "_"}
+        for name in "Client", "Log", "Topic", "Reader", "Member", "Pending", "Transaction":
+            self.assertEqual(methods(getattr(leat, name)), methods(getattr(leat.aio, name)))
+
+    async def test_more_tasks_than_the_window_append_while_one_follows(self) -> None:
+        first = asyncio.create_task((await self.log.read("end", follow=True)).batch(1))
+        values = [b"%d" % i for i in range(100)]
+        offsets = await asyncio.gather(*map(self.log.append, values))
+        read = {record.offset: record.value async for record in await self.log.read(offsets[0])}
+        self.assertEqual(read, dict(zip(offsets, values)))
+        self.assertEqual((await first).values(), [b"0"])
+
+    async def test_a_cancelled_append_has_an_unknown_outcome(self) -> None:
+        with self.assertRaises(TimeoutError):
+            async with asyncio.timeout(0):
+                try:
+                    await self.log.append(b"x")
+                except asyncio.CancelledError as error:
+                    self.assertIsInstance(error.__cause__, leat.OutcomeUnknown)
+                    raise
+        self.assertEqual(await self.log.append(b"y"), await self.log.end() - 1)
+
+    async def test_a_group_commits_only_what_was_iterated(self) -> None:
+        await self.client.create_topic("tasks", 1)
+        topic = await self.client.topic("tasks")
+        self.assertEqual(await topic.append_many([b"a", b"b"]), [(0, 0), (0, 1)])
+        async with await topic.join("crew") as member:
+            async with self.client.transaction(member) as transaction:
+                transaction.append(self.log, await anext(member))
+            self.assertEqual((await anext(member)).value, b"b")
+            self.client.transaction(member).abort()
+            self.assertEqual((await anext(member)).value, b"b")
+
+    async def test_a_timeout_another_loop_and_a_close_give_errors(self) -> None:
+        reader = await self.log.read(1 << 40, follow=True)
+        waiting = asyncio.create_task(reader.batch())
+        with self.assertRaises(leat.Timeout):
+            await reader.batch(timeout=0.01)
+        with self.assertRaisesRegex(leat.Error, "event loop"):
+            await asyncio.to_thread(lambda: asyncio.run(self.log.append(b"x")))
+        async with self.client:
+            pass
+        with self.assertRaises(leat.Closed):
+            await waiting
+
+
+if __name__ == "__main__":
+    unittest.main()
