@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package leat
+
+// #include "libleat.h"
+import "C"
+
+import (
+	"cmp"
+	"context"
+	"errors"
+)
+
+// A Code is a value of leat/error.h. Test for one with [errors.Is].
+type Code int32
+
+// The codes that programs act on. An unknown outcome matches none of them.
+const (
+	ErrInvalid    Code = C.LEAT_EINVAL
+	ErrTimeout    Code = C.LEAT_EAGAIN // the context ended, and nothing has changed
+	ErrClosed     Code = C.LEAT_ECLOSED
+	ErrNoNode     Code = C.LEAT_ENONODE
+	ErrTooBig     Code = C.LEAT_ETOOBIG
+	ErrNoLog      Code = C.LEAT_ENOLOG
+	ErrNoTopic    Code = C.LEAT_ENOTFOUND
+	ErrExists     Code = C.LEAT_EEXISTS
+	ErrCondition  Code = C.LEAT_ECONDITION // Error.Detail is the log's next offset
+	ErrFencedOut  Code = C.LEAT_EFENCEDOUT // Error.Detail is the log's epoch
+	ErrConflict   Code = C.LEAT_ECONFLICT  // retry the transaction after a random pause
+	ErrTrimmed    Code = C.LEAT_ETRIMMED   // the reader goes on at the oldest record
+	ErrRolledBack Code = C.LEAT_EROLLBACK  // the reader goes on before the lost records
+	ErrRevoked    Code = C.LEAT_EREVOKED   // the member's next read joins again
+)
+
+func (c Code) Error() string { return C.GoString(C.leat_error_text(C.int(c))) }
+
+// Name returns the constant's name in C, such as "LEAT_ENOLOG".
+func (c Code) Name() string { return C.GoString(C.leat_error_name(C.int(c))) }
+
+// An Error means that the change was not made.
+type Error struct {
+	Code   Code
+	Detail uint64
+	text   string
+	cause  error // the context's
+}
+
+func (e *Error) Error() string { return "leat: " + cmp.Or(e.text, e.Code.Error()) }
+
+// Is matches the code, and the error of a context that ended.
+func (e *Error) Is(target error) bool { return target == e.Code || target == e.cause }
+
+// ErrUnknownOutcome matches every [UnknownOutcomeError].
+var ErrUnknownOutcome = errors.New("leat: the outcome is unknown")
+
+// An UnknownOutcomeError means that the change may have been made, or may still be made.
+// Repeating it can duplicate records.
+type UnknownOutcomeError struct {
+	Code  Code
+	cause error
+}
+
+func (e *UnknownOutcomeError) Error() string {
+	return ErrUnknownOutcome.Error() + ": " + cmp.Or[error](e.cause, e.Code).Error()
+}
+
+// Is matches [ErrUnknownOutcome], and the error of a context that ended.
+func (e *UnknownOutcomeError) Is(target error) bool {
+	return target == ErrUnknownOutcome || target == e.cause
+}
+
+func errorOf(rc C.int) error {
+	if rc >= 0 {
+		return nil
+	}
+	return &Error{Code: Code(rc)}
+}
+
+func outcomeOf(outcome uint32, failure Error) error {
+	if failure.Code == ErrTimeout || failure.Code == C.LEAT_EDEADLINE {
+		failure.cause = context.DeadlineExceeded
+	}
+	switch outcome {
+	case C.LEAT_END_OK:
+		return nil
+	case C.LEAT_END_NO:
+		return &failure
+	}
+	return &UnknownOutcomeError{failure.Code, failure.cause}
+}
+
+// unknownAfter converts the error that ended the wait for a change.
+func unknownAfter(err error) error {
+	var failure *Error
+	if errors.As(err, &failure) && failure.Code == ErrTimeout {
+		return &UnknownOutcomeError{C.LEAT_EDEADLINE, failure.cause}
+	}
+	return &UnknownOutcomeError{Code: ErrClosed}
+}
+
+func expired(cause error) error {
+	cause = cmp.Or(cause, context.DeadlineExceeded)
+	return &Error{Code: ErrTimeout, text: cause.Error(), cause: cause}
+}
+
+func invalid(text string) error { return &Error{Code: ErrInvalid, text: text} }
+func closed(what string) error  { return &Error{Code: ErrClosed, text: "the " + what + " is closed"} }

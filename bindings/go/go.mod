@@ -1,0 +1,3 @@
+module leat.local/leat
+
+go 1.23

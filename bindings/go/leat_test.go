@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// What the shared scenarios cannot ask. The tests need a node at $LEAT_SOCKET.
+
+package leat
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"testing"
+	"time"
+)
+
+var ctx, x = context.Background(), Message{Value: []byte("x")}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func failure[T any](_ T, err error) error { return err }
+
+func expect(t *testing.T, got, wanted error) {
+	t.Helper()
+	if !errors.Is(got, wanted) {
+		t.Errorf("got %v, expected %v", got, wanted)
+	}
+}
+
+func open(t *testing.T) (*Client, *Log) {
+	client := must(Attach(ctx, Options{MaxInFlight: 16}))
+	t.Cleanup(func() { client.Close() })
+	return client, must(client.Log(ctx, "default"))
+}
+
+func TestMisuseAppendsNothing(t *testing.T) {
+	client, log := open(t)
+	_, foreign := open(t)
+	end := must(log.End(ctx))
+	expect(t, failure(log.AppendBatch(ctx, nil)), ErrInvalid)
+	expect(t, failure(log.AppendBatch(ctx, []Message{x, {Created: time.Unix(1<<40, 0)}})), ErrInvalid)
+	expect(t, failure(client.Log(ctx, "default\x00x")), ErrInvalid)
+	expect(t, failure(new(Client).Logs(ctx)), ErrClosed)
+	cancelled, cancel := context.WithCancel(ctx)
+	cancel()
+	expect(t, failure(log.Append(cancelled, x)), ErrTimeout)
+	txn := client.Begin()
+	txn.Append(log, x)
+	txn.Append(foreign, x)
+	expect(t, txn.Commit(ctx), ErrInvalid)
+	expect(t, txn.Commit(ctx), ErrClosed)
+	for _, pending := range log.StartAll(ctx, []Message{x, x}, At(end)) {
+		expect(t, failure(pending.Wait(ctx)), nil)
+	}
+}
+
+func TestAClosedTopicGivesErrors(t *testing.T) {
+	client, _ := open(t)
+	expect(t, client.CreateTopic(ctx, "misused", 1, Settings{}), nil)
+	topic := must(client.Topic(ctx, "misused"))
+	expect(t, failure(topic.Append(ctx, x, At(0))), ErrInvalid)
+	copied := *topic
+	topic.Close()
+	copied.Close()
+	expect(t, failure(copied.Append(ctx, x)), ErrClosed)
+	expect(t, failure(copied.Refresh(ctx)), ErrClosed)
+}
+
+func TestACancelledWaitHasAnUnknownOutcome(t *testing.T) {
+	client, log := open(t)
+	cancelled, cancel := context.WithCancel(ctx)
+	cancel()
+	pending := log.Start(ctx, x)
+	client.sleeper = make(chan struct{}) // nobody takes the result meanwhile
+	_, err := pending.Wait(cancelled)
+	client.sleeper = nil
+	expect(t, err, ErrUnknownOutcome)
+	expect(t, err, context.Canceled)
+	if errors.Is(err, ErrTimeout) {
+		t.Error("an unknown outcome matches a refusal")
+	}
+	expect(t, failure(pending.Wait(ctx)), nil)
+}
+
+func TestAnotherGoroutineEndsAWaitButCannotRead(t *testing.T) {
+	client, log := open(t)
+	for way, wanted := range []error{context.Canceled, ErrClosed, ErrClosed} {
+		limited, cancel := context.WithCancel(ctx)
+		defer cancel()
+		reader, ended := must(log.NewReader(ctx, ReadOptions{Start: FromOffset(1 << 40), Follow: true})), make(chan error)
+		go func() { ended <- failure(reader.Next(limited)) }()
+		for client.users.Load() == 0 {
+			time.Sleep(time.Millisecond)
+		}
+		expect(t, failure(reader.Next(ctx)), ErrInvalid)
+		[]func(){cancel, func() { reader.Close() }, func() { client.Close() }}[way]()
+		expect(t, <-ended, wanted)
+	}
+}
+
+func TestRecordsOfManyGoroutinesOutliveTheirClient(t *testing.T) {
+	client, log := open(t)
+	first, offsets, records := must(log.End(ctx)), make([]uint64, 200), []Record{}
+	var group sync.WaitGroup
+	for i := range offsets {
+		group.Add(1)
+		go func() {
+			defer group.Done()
+			offsets[i] = must(log.Append(ctx, Message{Value: fmt.Appendf(nil, "%1000d", i)})).Offset
+		}()
+	}
+	group.Wait()
+	reader := must(log.NewReader(ctx, ReadOptions{Start: FromOffset(first)}))
+	for range offsets {
+		records = append(records, must(reader.Next(ctx)))
+	}
+	expect(t, failure(reader.Next(ctx)), io.EOF)
+	client.Close()
+	for i, offset := range offsets {
+		if string(records[offset-first].Value()) != fmt.Sprintf("%1000d", i) {
+			t.Fatalf("offset %d does not have record %d", offset, i)
+		}
+	}
+}

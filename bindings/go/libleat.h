@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * libleat's headers for cgo.
+ */
+#if __has_include(<leat/bulk.h>)
+#include <leat/admin.h>
+#include <leat/bulk.h>
+#else
+#error                                                                                             \
+    "leat needs libleat 0.3 or later. Install Leat's Debian package libleat-dev, or run `sudo meson install -C build` in Leat's source. For another prefix, set CGO_CFLAGS and CGO_LDFLAGS."
+#endif
+
+#include <poll.h>
+#include <stdlib.h>

@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package leat
+
+// #include "libleat.h"
+import "C"
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"iter"
+	"sync/atomic"
+	"time"
+	"unsafe"
+)
+
+// A Start is where a reader begins. The zero value is the oldest record.
+type Start struct {
+	given bool
+	from  C.uint32_t
+	value uint64
+}
+
+// FromOffset begins at that offset.
+func FromOffset(offset uint64) Start { return Start{true, C.LEAT_FROM_OFFSET, offset} }
+
+// FromEnd begins with the next record that is appended.
+func FromEnd() Start { return Start{true, C.LEAT_FROM_END, 0} }
+
+// FromTime begins at the first record whose log time is not before t.
+func FromTime(t time.Time) Start {
+	return Start{true, C.LEAT_FROM_TIME, uint64(max(0, t.Sub(time.Unix(0, 0))))}
+}
+
+// ReadOptions configure a reader. By default it gives all durable records up to the present tail.
+type ReadOptions struct {
+	Start       Start
+	Follow      bool // wait for more records at the tail
+	Replicated  bool // also give records that are not durable yet
+	ReuseMemory bool // allocate nothing: a record is valid only until the next one is read
+}
+
+// A Reader reads a log or a topic. It can go on after an error. One goroutine reads at a time, and
+// a second one gets [ErrInvalid].
+type Reader struct{ *feed }
+
+type feed struct {
+	client        *Client
+	raw           *C.struct_leat_feed
+	options       ReadOptions
+	limit         C.unsigned
+	closed, busy  atomic.Bool
+	buffer, ahead []byte // guarded by busy
+}
+
+func (s *stream) open(ctx context.Context, options ReadOptions, wanted C.struct_leat_feed_options, limit C.unsigned) (*feed, error) {
+	wanted.size, wanted.log, wanted.from = C.sizeof_struct_leat_feed_options, s.log, C.LEAT_FROM_START
+	wanted.level = C.uint32_t(levelOf(options.Replicated))
+	if options.Start.given {
+		wanted.from, wanted.value = options.Start.from, C.uint64_t(options.Start.value)
+	}
+	if options.Follow {
+		wanted.flags = C.LEAT_FEED_FOLLOW
+	}
+	if s.topic != nil {
+		wanted.topic = C.CString(s.name)
+		defer C.free(unsafe.Pointer(wanted.topic))
+	}
+	got, err := s.client.call(ctx, looks, func(timeout C.uint64_t, call **C.struct_leat_call) C.int {
+		return C.leat_feed_open_start(s.client.raw, &wanted, timeout, call)
+	})
+	if err != nil {
+		return nil, err
+	}
+	raw := (*C.struct_leat_feed)(got.handle)
+	return &feed{client: s.client, raw: raw, options: options, limit: limit, buffer: make([]byte, 48<<10)}, nil
+}
+
+// NewReader opens a reader, which must be closed.
+func (s *stream) NewReader(ctx context.Context, options ReadOptions) (*Reader, error) {
+	opened, err := s.open(ctx, options, C.struct_leat_feed_options{}, 1024)
+	if err != nil {
+		return nil, err
+	}
+	return &Reader{opened}, nil
+}
+
+// Read opens a reader for one loop. An error ends the sequence.
+func (s *stream) Read(ctx context.Context, options ReadOptions) iter.Seq2[Record, error] {
+	return func(yield func(Record, error) bool) {
+		reader, err := s.NewReader(ctx, options)
+		if err != nil {
+			yield(Record{}, err)
+			return
+		}
+		defer reader.Close()
+		reader.each(ctx, yield)
+	}
+}
+
+// All yields the next records. An error ends the sequence. A later loop goes on where this one stops.
+func (f *feed) All(ctx context.Context) iter.Seq2[Record, error] {
+	return func(yield func(Record, error) bool) { f.each(ctx, yield) }
+}
+
+// Next waits for the next record. It returns [io.EOF] at the end.
+func (f *feed) Next(ctx context.Context) (Record, error) {
+	for record, err := range f.All(ctx) {
+		return record, err
+	}
+	return Record{}, io.EOF
+}
+
+func (f *feed) each(ctx context.Context, yield func(Record, error) bool) {
+	if f.busy.Swap(true) {
+		yield(Record{}, invalid("the reader is in use by another goroutine or loop"))
+		return
+	}
+	at := 0
+	defer func() {
+		f.ahead = f.ahead[at:]
+		f.busy.Store(false)
+	}()
+	for {
+		if at == len(f.ahead) || f.closed.Load() || f.client.closed.Load() {
+			if err := f.fill(ctx); err != nil {
+				if err != io.EOF {
+					yield(Record{}, err)
+				}
+				return
+			}
+			at = 0
+		}
+		data := f.ahead[at:]
+		at += int(flatAt(data).bytes)
+		if !yield(Record{data}, nil) {
+			return
+		}
+	}
+}
+
+func (f *feed) fill(ctx context.Context) error {
+	c, deadline, waited := f.client, time.Time{}, false
+	if err := ctx.Err(); err != nil {
+		return expired(err)
+	}
+	if !f.options.Follow {
+		deadline = c.deadline(ctx)
+	}
+	return c.wait(ctx, deadline, func() (bool, error) {
+		if f.closed.Load() {
+			return false, closed("reader")
+		}
+		count := C.leat_feed_read_into(f.raw, f.limit, address(f.buffer), C.size_t(len(f.buffer)), &c.out.overflow, &c.out.bytes)
+		switch {
+		case count == C.LEAT_EEND:
+			return false, io.EOF
+		case count <= 0:
+			if !waited {
+				c.disarm()
+			}
+			waited = true
+		case c.out.overflow != nil:
+			f.ahead = C.GoBytes(c.out.overflow, C.int(c.out.bytes))
+		case f.options.ReuseMemory:
+			f.ahead = f.buffer[:c.out.bytes]
+		default:
+			f.ahead = bytes.Clone(f.buffer[:c.out.bytes])
+		}
+		return count > 0, errorOf(count)
+	})
+}
+
+func (f *feed) locked(step func() error) error {
+	return f.client.locked(func() error {
+		if f.closed.Load() {
+			return closed("reader")
+		}
+		return step()
+	})
+}
+
+// Close ends the wait of a goroutine that reads. A member leaves its group without committing.
+func (f *feed) Close() error {
+	_ = f.locked(func() error {
+		f.closed.Store(true)
+		C.leat_feed_close(f.raw)
+		f.client.disarm()
+		return nil
+	})
+	return nil
+}
