@@ -1,0 +1,41 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck source=bindings/common.sh
+. ../common.sh
+export CARGO_TARGET_DIR=$LEAT_OUT/target CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false
+
+step_build() {
+  local name
+  cargo build --release --examples
+  for name in bank driver matching; do launcher "$LEAT_OUT/$name" "$CARGO_TARGET_DIR/release/examples/$name"; done
+}
+
+step_lint() {
+  cargo fmt --check
+  cargo clippy --all-targets -- -D warnings
+}
+
+step_test() { cargo test --tests -- --test-threads 1; }
+
+step_missing() { ! PKG_CONFIG_PATH='' PKG_CONFIG_LIBDIR=/nonexistent cargo check --target-dir "$LEAT_OUT/missing"; }
+
+# example DIR FILE DEPENDENCY
+example() {
+  cd "$1"
+  cargo new --vcs none hello
+  cp "$2" hello/src/main.rs
+  echo "leat = { $3 }" >>hello/Cargo.toml
+  CARGO_HOME=$1/cargo cargo build --manifest-path hello/Cargo.toml --target-dir target
+  cp target/debug/hello example
+}
+
+install_package() {
+  cargo package --offline --allow-dirty --no-verify --target-dir "$1"
+  mkdir "$1/leat"
+  tar -xf "$1"/package/leat-*.crate --strip-components 1 -C "$1/leat"
+  example "$1" "$2" 'path = "../leat"'
+}
+
+install_git() { example "$1" "$2" "git = \"$3\""; }
+
+step "$@"

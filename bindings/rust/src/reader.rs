@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+//! Readers and the members of groups. Records lie in the reader's own buffer, so they survive a closed client.
+use crate::call::{Effect, c_name, call};
+use crate::connection::{Child, State};
+use crate::error::{Result, check};
+use crate::op::{Op, Step, nanoseconds};
+use crate::{Batch, Record, Stream, Transaction, sys};
+use std::ptr::null;
+use std::task::Poll;
+use std::time::{Duration, SystemTime};
+
+const BUFFER_WORDS: usize = 6 << 10;
+
+/// Where a reader begins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Start {
+    /// At the oldest record.
+    First,
+    /// With the next record that is appended.
+    End,
+    /// At this offset, in each partition.
+    Offset(u64),
+    /// At the first record whose log time is not before this one.
+    Time(SystemTime),
+}
+
+impl Stream {
+    pub(crate) fn open<T>(
+        &self,
+        start: Start,
+        follows: bool,
+        group: Option<(&str, Duration)>,
+        wrap: fn(Reader) -> T,
+    ) -> Op<'_, impl Step<T>> {
+        let (from, value) = match start {
+            Start::First => (sys::FROM_START, 0),
+            Start::End => (sys::FROM_END, 0),
+            Start::Offset(offset) => (sys::FROM_OFFSET, offset),
+            Start::Time(time) => (sys::FROM_TIME, time.duration_since(SystemTime::UNIX_EPOCH).map_or(0, nanoseconds)),
+        };
+        let start = move |client, ns, call: &mut _| {
+            let (topic_name, group_name) = (c_name(self.name())?, c_name(group.unwrap_or_default().0)?);
+            let options = sys::leat_feed_options {
+                size: size_of::<sys::leat_feed_options>() as u32,
+                flags: if follows { sys::FEED_FOLLOW } else { 0 },
+                topic: if self.topic.is_some() { topic_name.as_ptr().cast() } else { null() },
+                group: if group.is_some() { group_name.as_ptr().cast() } else { null() },
+                log: self.log,
+                from,
+                value,
+                level: if group.is_some() { sys::ACK_DURABLE } else { self.level as u32 },
+                lease_ns: nanoseconds(group.unwrap_or_default().1),
+                ..Default::default()
+            };
+            // SAFETY: call() has locked the open client, and the names outlive this start.
+            Ok(unsafe { sys::leat_feed_open_start(client, &options, ns, call) })
+        };
+        call(&self.owner, Effect::Looks, start, move |answer| {
+            let feed = Child { owner: self.owner.clone(), handle: answer.handle, close: sys::leat_feed_close };
+            let timeout = if follows { Duration::MAX } else { self.owner.0.timeout };
+            wrap(Reader { feed, buffer: vec![0; BUFFER_WORDS], timeout })
+        })
+    }
+}
+
+/// Reads a log or a topic. It can go on after an error, and a dropped read loses no record.
+/// The reads of a follower have no timeout by default.
+pub struct Reader {
+    pub(crate) feed: Child,
+    buffer: Vec<u64>,
+    timeout: Duration,
+}
+
+impl std::fmt::Debug for Reader {
+    fn fmt(&self, out: &mut std::fmt::Formatter) -> std::fmt::Result {
+        out.debug_tuple("Reader").field(&self.feed.owner).finish()
+    }
+}
+
+/// Returns the result of leat_feed_read_into, and how many words it has used.
+fn fill(state: &State, feed: &Child, buffer: &mut Vec<u64>, limit: u32) -> Result<(i32, usize)> {
+    let (mut overflow, mut bytes) = (null(), 0);
+    state.client()?;
+    // SAFETY: the client is open and locked. An overflow has `bytes` bytes.
+    unsafe {
+        let rc = sys::leat_feed_read_into(
+            feed.handle,
+            limit,
+            buffer.as_mut_ptr(),
+            8 * buffer.len(),
+            &mut overflow,
+            &mut bytes,
+        );
+        if rc > 0 && !overflow.is_null() {
+            *buffer = std::slice::from_raw_parts(overflow, bytes / 8).to_vec();
+        }
+        Ok((rc, bytes / 8))
+    }
+}
+
+impl Reader {
+    /// Waits for 1 to `limit` records. `None` is the end.
+    pub fn batch(&mut self, limit: u32) -> Op<'_, impl Step<Option<Batch<'_>>>> {
+        self.read(limit, Some)
+    }
+
+    /// Waits for one record. `None` is the end.
+    pub fn record(&mut self) -> Op<'_, impl Step<Option<Record<'_>>>> {
+        self.read(1, |mut batch| batch.next())
+    }
+
+    fn read<'a, T>(&'a mut self, limit: u32, give: fn(Batch<'a>) -> Option<T>) -> Op<'a, impl Step<Option<T>>> {
+        let (feed, mut held) = (&self.feed, Some(&mut self.buffer));
+        let op = Op::new(&feed.owner, move |state, progress| {
+            let buffer = held.take().expect("an operation ends once");
+            match fill(state, feed, buffer, limit)? {
+                (sys::EEND, _) => Poll::Ready(Ok(None)),
+                (0, _) => {
+                    if progress.misses > 0 {
+                        progress.left_ns()?; // not at first, so that a timeout of zero drives the client too
+                    }
+                    held = Some(buffer);
+                    Poll::Pending
+                }
+                (rc, used) => Poll::Ready(Ok(give(Batch { count: check(rc)? as usize, words: &buffer[..used] }))),
+            }
+        });
+        op.timeout(self.timeout)
+    }
+}
+
+/// Reads its group's share of a topic. Reading and committing renew its lease, so do one of them twice in each lease.
+/// Dropping it leaves the group without committing.
+#[derive(Debug)]
+pub struct Member(pub(crate) Reader);
+
+impl std::ops::Deref for Member {
+    type Target = Reader;
+
+    fn deref(&self) -> &Reader {
+        &self.0
+    }
+}
+
+impl std::ops::DerefMut for Member {
+    fn deref_mut(&mut self) -> &mut Reader {
+        &mut self.0
+    }
+}
+
+impl Member {
+    /// Stores the offsets behind every batch that the member has given. An error rewinds it.
+    pub fn commit(&mut self) -> Op<'_, impl Step<()>> {
+        Transaction::new(&self.0.feed.owner).finish(Some(&self.0.feed))
+    }
+
+    /// Goes back to the committed offsets.
+    pub fn rewind(&mut self) -> Result<()> {
+        let state = self.feed.owner.0.lock()?;
+        state.client()?;
+        // SAFETY: the client is open and locked.
+        check(unsafe { sys::leat_feed_rewind(self.feed.handle) }).map(drop)
+    }
+
+    /// Those that the member reads now.
+    pub fn partitions(&self) -> Result<Vec<u32>> {
+        let state = self.feed.owner.0.lock()?;
+        state.client()?;
+        // SAFETY: the client is open and locked, and the vector has `count` elements.
+        unsafe {
+            let count = sys::leat_feed_partitions(self.feed.handle, std::ptr::null_mut(), 0);
+            let mut partitions = vec![0; count as usize];
+            sys::leat_feed_partitions(self.feed.handle, partitions.as_mut_ptr(), count);
+            Ok(partitions)
+        }
+    }
+}

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+//! What the shared scenarios cannot ask: misuse and futures. Needs a node at `$LEAT_SOCKET`, and one test at a time.
+use leat::{Client, Code, Error, Log, Options, Start};
+use std::pin::{Pin, pin};
+use std::sync::{Arc, mpsc};
+use std::task::{Context, Poll, Wake, Waker};
+use std::thread;
+use std::time::Duration;
+
+struct Signal(mpsc::Sender<()>);
+
+impl Wake for Signal {
+    fn wake(self: Arc<Self>) {
+        let _ = self.0.send(());
+    }
+}
+
+/// Polls only after a wake-up. `meanwhile` runs when the future first waits.
+fn block_on<T>(future: impl Future<Output = T> + Send, meanwhile: impl FnOnce()) -> T {
+    let (sender, woken) = mpsc::channel();
+    let (mut future, waker, mut meanwhile) = (pin!(future), Waker::from(Arc::new(Signal(sender))), Some(meanwhile));
+    loop {
+        if let Poll::Ready(result) = future.as_mut().poll(&mut Context::from_waker(&waker)) {
+            return result;
+        }
+        if let Some(action) = meanwhile.take() {
+            action();
+        }
+        woken.recv_timeout(Duration::from_secs(60)).expect("a wake-up");
+    }
+}
+
+fn open() -> (Client, Log) {
+    let client = Options { in_flight_max: 16, ..Options::default() }.attach().unwrap();
+    let log = client.log("default").wait().unwrap();
+    (client, log)
+}
+
+#[test]
+fn futures_pipeline_beyond_the_window_while_a_thread_follows() -> leat::Result<()> {
+    let (_, log) = open();
+    let first = log.end().wait()?;
+    let mut follower = log.follow(Start::Offset(first + 99)).wait()?;
+    let following = thread::spawn(move || follower.record().wait().unwrap().unwrap().value().to_vec());
+    let work = async {
+        let mut started = Vec::new();
+        for i in 0..100 {
+            started.push(log.submit(&[i]).await?);
+        }
+        for (pending, offset) in started.into_iter().zip(first..).step_by(2) {
+            assert_eq!(pending.await?.offset, Some(offset));
+        }
+        log.append("last").await
+    };
+    assert_eq!(block_on(work, || ())?.offset, Some(first + 100));
+    assert_eq!(following.join().unwrap(), [99]);
+    Ok(())
+}
+
+#[test]
+fn a_timeout_an_append_and_a_close_wake_a_future() -> leat::Result<()> {
+    let ((client, log), (_, other)) = (open(), open());
+    let mut reader = log.follow(Start::Offset(log.end().wait()?)).wait()?;
+    assert!(block_on(reader.record().timeout(Duration::from_millis(5)), || ()).unwrap_err().is(Code::TIMEOUT));
+    assert_eq!(block_on(reader.record(), || _ = other.append("news").wait())?.unwrap().value(), b"news");
+    assert!(block_on(reader.record(), || client.close()).unwrap_err().is(Code::CLOSED));
+    Ok(())
+}
+
+#[test]
+fn a_dropped_or_finished_future_disturbs_nothing() -> leat::Result<()> {
+    let (_, log) = open();
+    let (end, mut context) = (log.end().wait()?, Context::from_waker(Waker::noop()));
+    assert!(Pin::new(&mut log.append("dropped")).poll(&mut context).is_pending());
+    let _ = Pin::new(&mut log.read(Start::First)).poll(&mut context);
+    let mut append = log.append("once");
+    assert_eq!(block_on(&mut append, || ())?.offset, Some(end + 1));
+    assert!(append.wait().unwrap_err().is(Code::INVALID));
+    assert_eq!(log.end().wait()?, end + 2);
+    Ok(())
+}
+
+#[test]
+fn a_borrowed_record_outlives_a_closed_client() -> leat::Result<()> {
+    let ((client, log), large) = (open(), vec![7; 100_000]);
+    let mut reader = log.read(Start::Offset(log.append(&large).wait()?.offset.unwrap())).wait()?;
+    let (record, pending) = (reader.record().wait()?.unwrap(), log.submit("in flight").wait()?);
+    client.close();
+    assert!(record.value() == large);
+    assert!(matches!(pending.wait(), Ok(_) | Err(Error::OutcomeUnknown(Code::CLOSED))));
+    Ok(())
+}
+
+#[test]
+fn misuse_appends_nothing() -> leat::Result<()> {
+    let ((client, log), (_, foreign)) = (open(), open());
+    let (end, mut transaction) = (log.end().wait()?, client.transaction());
+    transaction.append(&foreign, "x");
+    transaction.append(&log, "x");
+    assert!(transaction.commit().wait().unwrap_err().is(Code::INVALID));
+    assert!(log.append_batch(None, &[]).wait().unwrap_err().is(Code::INVALID));
+    assert!(log.append("x").timeout(Duration::ZERO).wait().unwrap_err().is(Code::TIMEOUT));
+    assert!(client.log("default\0x").wait().unwrap_err().is(Code::INVALID));
+    assert_eq!(log.end().wait()?, end);
+    Ok(())
+}
+
+#[test]
+fn a_child_process_gets_an_error() -> leat::Result<()> {
+    unsafe extern "C" {
+        safe fn fork() -> i32;
+        safe fn _exit(status: i32) -> !;
+        safe fn waitpid(child: i32, status: &mut i32, options: i32) -> i32;
+    }
+    let (_, log) = open();
+    let (end, child, mut status) = (block_on(log.end(), || ())?, fork(), -1);
+    if child == 0 {
+        let is_refused = log.append("x").wait() == Err(Code::FORKED.into());
+        drop(log);
+        _exit(if is_refused && open().1.append("child").wait().is_ok() { 0 } else { 1 });
+    }
+    assert_eq!((waitpid(child, &mut status, 0), status), (child, 0));
+    log.append_at(end + 1, "parent").wait().map(drop)
+}
