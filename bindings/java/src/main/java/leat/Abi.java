@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+package leat;
+
+/** The constants of libleat's headers, and the offsets in its structs. A test has the C compiler check them. */
+final class Abi {
+    static final int RESOURCE_REPLICATED = 1;
+    static final int RESOURCE_COMPACTED = 2;
+    static final int ADMIN_LOG_OPEN = 1;
+    static final int ADMIN_LOG_LIST = 2;
+    static final int ADMIN_LOG_CREATE = 3;
+    static final int ADMIN_LOG_DELETE = 4;
+    static final int ADMIN_TOPIC_LIST = 6;
+    static final int ADMIN_TOPIC_CREATE = 7;
+    static final int ADMIN_TOPIC_DELETE = 8;
+    static final int ADMIN_TOPIC_GROW = 10;
+    static final int ADMIN_PLACEMENTS = 11;
+    static final int FLAT_NULL = 1;
+    static final int FLAT_TIMED = 2;
+    static final int FLAT_KEY = 4;
+    static final int FLAT_AT = 8;
+    static final int FLAT_JOINED = 16;
+    static final int FLAT_FENCE = 32;
+    static final int FLAT_EXPECT = 64;
+    static final int FLAT_TXN = 128;
+    static final int FEED_FOLLOW = 1;
+    static final int EINVAL = -1;
+    static final int EAGAIN = -2;
+    static final int ETOOBIG = -3;
+    static final int ENOLOG = -4;
+    static final int EDEADLINE = -6;
+    static final int EROLLBACK = -10;
+    static final int ETRIMMED = -11;
+    static final int ECLOSED = -13;
+    static final int EEXISTS = -26;
+    static final int ENOTFOUND = -32;
+    static final int ECONDITION = -36;
+    static final int EFENCEDOUT = -37;
+    static final int ECONFLICT = -49;
+    static final int EREVOKED = -51;
+    static final int EEND = -55;
+    static final int ACK_DURABLE = 1;
+    static final int ACK_REPLICATED = 2;
+    static final int END_OK = 0;
+    static final int END_NO = 1;
+    static final int FROM_OFFSET = 0;
+    static final int FROM_START = 1;
+    static final int FROM_END = 2;
+    static final int FROM_TIME = 3;
+    static final int LONG_NAME_BYTES = 256;
+
+    private Abi() { }
+
+    interface Answer {
+        int SIZE = 0;
+        int ERROR = 4;
+        int OUTCOME = 8;
+        int VALUE = 16;
+        int HANDLE = 24;
+        int EXPLANATION = 32;
+        int ITEMS = 40;
+        int ITEM_COUNT = 48;
+        int ITEM_BYTES = 52;
+        int SIZEOF = 56;
+    }
+
+    interface FeedOptions {
+        int SIZE = 0;
+        int FLAGS = 4;
+        int TOPIC = 8;
+        int GROUP = 16;
+        int LOG = 32;
+        int FROM = 36;
+        int VALUE = 40;
+        int LEVEL = 48;
+        int LEASE_NS = 56;
+        int SIZEOF = 64;
+    }
+
+    interface Flat {
+        int SIZE = 0;
+        int BYTES = 4;
+        int FLAGS = 8;
+        int LOG = 12;
+        int PARTITION = 16;
+        int VALUE_LENGTH = 20;
+        int KEY_LENGTH = 24;
+        int HEADER_COUNT = 28;
+        int OFFSET = 32;
+        int USER = 40;
+        int TIME_NS = 48;
+        int CREATE_TIME_NS = 56;
+        int SIZEOF = 64;
+    }
+
+    interface Options {
+        int SOCKET = 0;
+        int IN_FLIGHT_MAX = 16;
+        int SIZEOF = 64;
+    }
+
+    interface Placement {
+        int NAME = 8;
+        int LEADER_NODE = 56;
+        int REPLICA_COUNT = 64;
+        int REPLICAS = 68;
+    }
+
+    interface Resource {
+        int SIZE = 0;
+        int FLAGS = 4;
+        int NAME = 8;
+        int LOG = 264;
+        int PARTITIONS = 268;
+        int REPLICAS = 272;
+        int ENTRY_BYTES_MAX = 276;
+        int SEGMENT_BYTES = 280;
+        int ARENA_BYTES = 288;
+        int RETENTION_BYTES = 296;
+        int RETENTION_NS = 304;
+        int COMPACT_LAG_NS = 312;
+        int TOMBSTONE_NS = 320;
+        int SIZEOF = 336;
+    }
+
+    interface Result {
+        int OFFSET = 16;
+        int USER = 24;
+        int ERROR = 36;
+        int DETAIL = 64;
+        int SIZEOF = 104;
+    }
+}

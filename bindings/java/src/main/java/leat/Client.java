@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+package leat;
+
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/** A connection to the node on this host. It survives restarts of that node. Threads may share it. */
+public final class Client implements AutoCloseable {
+    private final Connection connection;
+
+    private Client(Connection connection) {
+        this.connection = connection;
+    }
+
+    /** Connects to the node at $LEAT_SOCKET, else at /run/leat/leat.sock. It waits up to 5 s for that node. */
+    public static Client attach() {
+        return attach(null);
+    }
+
+    /** Connects to the node at that socket. Null stands for the default. */
+    public static Client attach(Path socket) {
+        return attach(socket, 4096);
+    }
+
+    /** Also limits the appends in flight. */
+    public static Client attach(Path socket, int inFlightMax) {
+        return new Client(new Connection(socket, (int) Native.unsigned("inFlightMax", inFlightMax)));
+    }
+
+    /** The release of libleat. */
+    public static String libraryVersion() {
+        return Native.string(Native.VERSION.pointer());
+    }
+
+    /** Sets the timeout of later operations. It is 30 s at first. */
+    public void setTimeout(Duration timeout) {
+        if (!timeout.isPositive()) {
+            throw new IllegalArgumentException("timeout is " + timeout + ", expected more than 0");
+        }
+        connection.timeoutNs = Native.nanoseconds("timeout", timeout);
+    }
+
+    public Log log(String name) {
+        int log = look(Abi.ADMIN_LOG_OPEN, name).getFirst().get(JAVA_INT, Abi.Resource.LOG);
+        return new Log(connection, name, log, Level.DURABLE);
+    }
+
+    public Topic topic(String name) {
+        try (Arena arena = Arena.ofConfined()) {
+            long text = Native.name(arena, name).address();
+            long topic = Call.run(connection, Call.Effect.LOOKS,
+                (client, ns, call) -> Native.TOPIC_OPEN_START.call(client, text, ns, call)).handle();
+            return new Topic(connection, name, new Child(connection, "topic", topic), Level.DURABLE);
+        }
+    }
+
+    /** An empty transaction. Nothing is sent before its commit. */
+    public Transaction transaction() {
+        return new Transaction(connection, null);
+    }
+
+    public void createLog(String name, Settings settings) {
+        admin(Call.Effect.CHANGES, Abi.ADMIN_LOG_CREATE, name, 0, settings);
+    }
+
+    public void deleteLog(String name) {
+        admin(Call.Effect.CHANGES, Abi.ADMIN_LOG_DELETE, name, 0, new Settings());
+    }
+
+    public void createTopic(String name, int partitions, Settings settings) {
+        admin(Call.Effect.CHANGES, Abi.ADMIN_TOPIC_CREATE, name, partitions, settings);
+    }
+
+    /** Raises the number of partitions. See {@link Topic#refresh}. */
+    public void growTopic(String name, int partitions) {
+        admin(Call.Effect.CHANGES, Abi.ADMIN_TOPIC_GROW, name, partitions, new Settings());
+    }
+
+    public void deleteTopic(String name) {
+        admin(Call.Effect.CHANGES, Abi.ADMIN_TOPIC_DELETE, name, 0, new Settings());
+    }
+
+    /** All names, also those of partitions and groups. */
+    public List<String> logs() {
+        return look(Abi.ADMIN_LOG_LIST, "").stream().map(item -> item.getString(Abi.Resource.NAME)).toList();
+    }
+
+    /** The number of partitions of each topic. */
+    public Map<String, Integer> topics() {
+        var topics = new TreeMap<String, Integer>();
+        for (MemorySegment item : look(Abi.ADMIN_TOPIC_LIST, "")) {
+            topics.put(item.getString(Abi.Resource.NAME), item.get(JAVA_INT, Abi.Resource.PARTITIONS));
+        }
+        return topics;
+    }
+
+    /** The nodes of each log. */
+    public Map<String, Placement> placements() {
+        var placements = new TreeMap<String, Placement>();
+        for (MemorySegment item : look(Abi.ADMIN_PLACEMENTS, "")) {
+            var replicas = item.asSlice(Abi.Placement.REPLICAS, 4L * item.get(JAVA_INT, Abi.Placement.REPLICA_COUNT));
+            placements.put(item.getString(Abi.Placement.NAME), new Placement(
+                item.get(JAVA_INT, Abi.Placement.LEADER_NODE),
+                Arrays.stream(replicas.toArray(JAVA_INT)).boxed().toList()));
+        }
+        return placements;
+    }
+
+    /** Also closes the client's topics and readers. The outcome of appends in flight is unknown. */
+    @Override
+    public void close() {
+        connection.run(connection::close);
+    }
+
+    private List<MemorySegment> look(int operation, String name) {
+        return admin(Call.Effect.LOOKS, operation, name, 0, new Settings());
+    }
+
+    private List<MemorySegment> admin(Call.Effect effect, int operation, String name, int count, Settings settings) {
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment resource = arena.allocate(Abi.Resource.SIZEOF, 8).copyFrom(settings.resource);
+            resource.set(JAVA_INT, Abi.Resource.SIZE, Abi.Resource.SIZEOF);
+            resource.set(JAVA_INT, Abi.Resource.PARTITIONS, (int) Native.unsigned("partitions", count));
+            resource.asSlice(Abi.Resource.NAME).copyFrom(Native.name(arena, name));
+            return Call.run(connection, effect,
+                (client, ns, call) -> Native.ADMIN_START.call(client, operation, resource.address(), ns, call)).items();
+        }
+    }
+}

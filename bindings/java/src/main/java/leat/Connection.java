@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+package leat;
+
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+import static java.lang.foreign.ValueLayout.JAVA_LONG;
+
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Supplier;
+
+/** A client's lock, and waiting under it. One thread sleeps on the descriptor, and the others wait for that one. */
+final class Connection {
+    static final long FOREVER_NS = Long.MAX_VALUE / 2;
+    /** How long a thread keeps the lock while it expects results. */
+    private static final long SPIN_ALONE_NS = 1_000_000;
+    private static final long SPIN_SHARED_NS = 50_000;
+    /** An interrupt does not end poll(2). */
+    private static final long SLEEP_MAX_MS = 100;
+    private static final int RESULTS_MAX = 256;
+
+    /** Guards all fields that are not volatile, and every call into libleat. */
+    final ReentrantLock lock = new ReentrantLock();
+    /** Room for two of libleat's ret_ arguments. */
+    final MemorySegment out = Arena.ofAuto().allocate(JAVA_LONG, 2);
+    final Flats scratch = new Flats();
+    final ArrayDeque<MemorySegment> spareBuffers = new ArrayDeque<>();
+    final Flights flights = new Flights();
+    final Completer completer = new Completer(this);
+    volatile long timeoutNs = 30_000_000_000L;
+
+    private final Condition woken = lock.newCondition();
+    private final MemorySegment results = Arena.ofAuto().allocate(RESULTS_MAX * Abi.Result.SIZEOF, 8);
+    private final MemorySegment pollfd;
+    private final long client;
+    private volatile boolean isClosed;
+    /** Nothing was started since leat_poll found no results. */
+    private boolean isArmed;
+    private boolean hasSleeper;
+
+    Connection(Path socket, int inFlightMax) {
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment options = arena.allocate(Abi.Options.SIZEOF, 8);
+            if (socket != null) {
+                options.set(JAVA_LONG, Abi.Options.SOCKET, Native.name(arena, socket.toString()).address());
+            }
+            options.set(JAVA_INT, Abi.Options.IN_FLIGHT_MAX, inFlightMax);
+            LeatException.check(Native.ATTACH.call(options.address(), out.address()));
+        }
+        client = out.get(JAVA_LONG, 0);
+        int descriptor = Native.NONBLOCKING.call(client);
+        if (descriptor < 0) {
+            Native.DETACH.call(client);
+        }
+        pollfd = Arena.ofAuto().allocateFrom(JAVA_INT, LeatException.check(descriptor), /* POLLIN */ 1);
+    }
+
+    boolean isOpen() {
+        return !isClosed;
+    }
+
+    /** While this succeeds under the lock, the client's calls, topics and feeds are valid too. */
+    long client() {
+        if (isClosed) {
+            throw LeatException.closed("client");
+        }
+        return client;
+    }
+
+    <T> T get(Supplier<T> work) {
+        lock.lock();
+        try {
+            return work.get();
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    void run(Runnable work) {
+        get(() -> {
+            work.run();
+            return null;
+        });
+    }
+
+    /** Asks for a pump before anyone sleeps on. */
+    void disarm() {
+        if (isArmed && hasSleeper) {
+            Native.WAKE.fast(client, 0, 0, 0, 0, 0);
+        }
+        isArmed = false;
+    }
+
+    /** Takes results without waiting. It would consume a sleeper's wake-up, so it leaves them to the sleeper. */
+    void look() {
+        if (!hasSleeper && !isClosed) {
+            pump(0);
+        }
+    }
+
+    private void pump(long spinNs) {
+        int count = 0;
+        if (spinNs > 0 && Native.IN_FLIGHT.fast(client, 0, 0, 0, 0, 0) > 0) {
+            count = Native.WAIT.fast(client, results.address(), RESULTS_MAX, spinNs, 0, 0);
+        }
+        if (count <= 0) {
+            count = Native.POLL.fast(client, results.address(), RESULTS_MAX, 0, 0, 0);
+        }
+        isArmed = count <= 0;
+        flights.finish(results.address(), count);
+    }
+
+    /** One step of a wait. The caller holds the lock once, and checks its condition after each step. */
+    void advance(long leftNs) {
+        client();
+        if (Thread.currentThread().isInterrupted()) {
+            throw new LeatException(Abi.EAGAIN, 0, "the thread was interrupted");
+        }
+        if (hasSleeper) {
+            try {
+                woken.awaitNanos(leftNs);
+            } catch (InterruptedException error) {
+                Thread.currentThread().interrupt();
+            }
+        } else if (isArmed) {
+            sleep(Math.min(Math.ceilDiv(leftNs, 1_000_000), SLEEP_MAX_MS));
+        } else {
+            pump(Math.min(leftNs, lock.hasQueuedThreads() || completer.isRunning() ? SPIN_SHARED_NS : SPIN_ALONE_NS));
+        }
+    }
+
+    /** A step of a wait for something that has not started. Returns the time that is left then. */
+    long advanceWithin(long leftNs) {
+        long deadline = System.nanoTime() + leftNs;
+        advance(leftNs);
+        long rest = deadline - System.nanoTime();
+        if (rest <= 0) {
+            throw LeatException.timeout();
+        }
+        return rest;
+    }
+
+    private void sleep(long milliseconds) {
+        hasSleeper = true;
+        lock.unlock();
+        try {
+            Native.SLEEP.fast(pollfd.address(), 1, milliseconds, 0, 0, 0);
+        } finally {
+            lock.lock();
+            hasSleeper = false;
+            isArmed = false;
+            woken.signalAll();
+        }
+    }
+
+    void close() {
+        if (isClosed) {
+            return;
+        }
+        isClosed = true;
+        disarm();
+        while (hasSleeper) {
+            woken.awaitUninterruptibly();
+        }
+        while (!isArmed) {
+            pump(0);
+        }
+        Native.DETACH.call(client);
+        flights.abandon();
+        completer.wake();
+    }
+}

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+package leat;
+
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+import static java.lang.foreign.ValueLayout.JAVA_LONG;
+
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+
+/** A log or a topic. Threads may share it. */
+public abstract sealed class Destination permits Log, Topic {
+    final Connection connection;
+    final int log;
+    /** Null for a log. */
+    final Child topic;
+    final Level level;
+    private final String name;
+
+    Destination(Connection connection, String name, int log, Child topic, Level level) {
+        this.connection = connection;
+        this.name = name;
+        this.log = log;
+        this.topic = topic;
+        this.level = Objects.requireNonNull(level, "level");
+    }
+
+    public String name() {
+        return name;
+    }
+
+    /** Appends a value, and waits for the outcome. */
+    public Position append(byte[] value) {
+        return append(Message.of(Objects.requireNonNull(value, "value")));
+    }
+
+    /** Appends a record, and waits for the outcome. */
+    public Position append(Message message) {
+        return append(List.of(message), 0, 0);
+    }
+
+    /**
+     * Copies a record and starts its append. It waits only for room. Appends keep the order of their starts.
+     * One thread of the client completes all futures, so a dependent action must not wait for another of them.
+     * Cancelling fails the future with an {@link OutcomeUnknownException}.
+     */
+    public CompletableFuture<Position> appendAsync(Message message) {
+        return appendAsync(List.of(message), 0, 0);
+    }
+
+    /** Opens the path that allocates nothing for each record. It has up to {@code window} appends in flight. */
+    public Appender appender(int window, Appender.Listener listener) {
+        return new Appender(this, window, listener);
+    }
+
+    /** Opens a reader that ends at the present tail. */
+    public Reader read(Start start) {
+        return new Reader(connection, open(start, 0, null, 0), false);
+    }
+
+    /** Opens a reader that waits at the tail. */
+    public Reader follow(Start start) {
+        return new Reader(connection, open(start, Abi.FEED_FOLLOW, null, 0), true);
+    }
+
+    long open(Start start, int flags, String group, long leaseNs) {
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment options = arena.allocate(Abi.FeedOptions.SIZEOF, 8);
+            options.set(JAVA_INT, Abi.FeedOptions.SIZE, Abi.FeedOptions.SIZEOF);
+            options.set(JAVA_INT, Abi.FeedOptions.FLAGS, flags);
+            options.set(JAVA_LONG, Abi.FeedOptions.TOPIC, topic == null ? 0 : Native.name(arena, name).address());
+            options.set(JAVA_LONG, Abi.FeedOptions.GROUP, group == null ? 0 : Native.name(arena, group).address());
+            options.set(JAVA_INT, Abi.FeedOptions.LOG, log);
+            options.set(JAVA_INT, Abi.FeedOptions.FROM, start.from);
+            options.set(JAVA_LONG, Abi.FeedOptions.VALUE, start.value);
+            options.set(JAVA_INT, Abi.FeedOptions.LEVEL, group == null ? level.ack : Abi.ACK_DURABLE);
+            options.set(JAVA_LONG, Abi.FeedOptions.LEASE_NS, leaseNs);
+            return Call.run(connection, Call.Effect.LOOKS,
+                (client, ns, call) -> Native.FEED_OPEN_START.call(client, options.address(), ns, call)).handle();
+        }
+    }
+
+    Position append(List<Message> batch, int flags, long offset) {
+        connection.lock.lock();
+        try {
+            var flight = new Flight();
+            flight.partition = start(flight, batch, flags, offset);
+            return flight.await(connection);
+        } finally {
+            connection.lock.unlock();
+        }
+    }
+
+    CompletableFuture<Position> appendAsync(List<Message> batch, int flags, long offset) {
+        connection.lock.lock();
+        try {
+            Completer.Promise promise = connection.completer.promise();
+            promise.partition = start(promise, batch, flags, offset);
+            connection.completer.started();
+            return promise.future;
+        } catch (LeatException error) {
+            return CompletableFuture.failedFuture(error);
+        } finally {
+            connection.lock.unlock();
+        }
+    }
+
+    private int start(Flight flight, List<Message> batch, int flags, long offset) {
+        if (batch.isEmpty()) {
+            throw new IllegalArgumentException("a batch needs at least one record");
+        }
+        for (long leftNs = connection.timeoutNs;; leftNs = connection.advanceWithin(leftNs)) {
+            connection.scratch.used = 0; // other threads use it during a wait
+            for (int i = 0; i < batch.size(); i++) {
+                int joined = i + 1 < batch.size() ? Abi.FLAT_JOINED : 0;
+                connection.scratch.add(log, (i == 0 ? flags : 0) | joined, offset, batch.get(i));
+            }
+            int partition = send(flight, 0, leftNs);
+            if (partition >= 0) {
+                return partition;
+            }
+        }
+    }
+
+    /** Starts the append in the connection's scratch buffer. Returns its partition, or -1 if there is no room. */
+    int send(Flights.Receiver receiver, int tag, long timeoutNs) {
+        Flats flats = connection.scratch;
+        int partition = route(flats);
+        flats.memory.set(JAVA_LONG, Abi.Flat.USER, connection.flights.user(receiver, tag));
+        int rc = Native.BULK_APPEND.fast(connection.client(), flats.memory.address(), flats.used, level.ack, timeoutNs,
+            connection.out.address());
+        if (rc == Abi.EAGAIN) {
+            return -1;
+        }
+        LeatException.check(rc);
+        connection.flights.started(receiver);
+        connection.disarm();
+        return partition;
+    }
+
+    /** Chooses the partition of the record in the buffer. */
+    int route(Flats flats) {
+        if (topic == null) {
+            return 0;
+        }
+        LeatException.check(Native.BULK_ROUTE.fast(topic.handle(), flats.memory.address(), flats.used, 0, 0, 0));
+        return flats.memory.get(JAVA_INT, Abi.Flat.PARTITION);
+    }
+}

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+package leat;
+
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+import static java.lang.foreign.ValueLayout.JAVA_LONG;
+
+import java.util.Arrays;
+
+/** Who gets the results of a client's appends. An append's `user` is its receiver's index, and below it a tag. */
+final class Flights {
+    /** Its methods run under the client's lock. */
+    abstract static class Receiver {
+        private int index;
+        private int inFlight;
+
+        /** The offset is -1 if it is not known. The error is null for a success. */
+        abstract void end(int tag, long offset, LeatException error);
+
+        /** Ends all its appends that are in flight. */
+        abstract void abandon(LeatException error);
+    }
+
+    private Receiver[] receivers = {};
+    private int[] free = {};
+    private int freeCount;
+
+    /** The `user` for an append that is started before the lock is released. */
+    long user(Receiver receiver, int tag) {
+        if (freeCount == 0) {
+            int old = receivers.length;
+            receivers = Arrays.copyOf(receivers, 2 * old + 16);
+            free = new int[receivers.length];
+            for (int i = old; i < receivers.length; i++) {
+                free[freeCount++] = i;
+            }
+        }
+        return (long) (receiver.inFlight > 0 ? receiver.index : free[freeCount - 1]) << 32 | tag;
+    }
+
+    void started(Receiver receiver) {
+        if (receiver.inFlight++ == 0) {
+            receiver.index = free[--freeCount];
+            receivers[receiver.index] = receiver;
+        }
+    }
+
+    void finish(long results, int count) {
+        for (int i = 0; i < count; i++) {
+            long at = results + (long) i * Abi.Result.SIZEOF;
+            long user = Native.MEMORY.get(JAVA_LONG, at + Abi.Result.USER);
+            int code = Native.MEMORY.get(JAVA_INT, at + Abi.Result.ERROR);
+            Receiver receiver = receivers[(int) (user >>> 32)];
+            if (--receiver.inFlight == 0) {
+                receivers[receiver.index] = null;
+                free[freeCount++] = receiver.index;
+            }
+            LeatException error = code == 0 ? null : LeatException.of(Native.OUTCOME.call(code), code,
+                Native.MEMORY.get(JAVA_LONG, at + Abi.Result.DETAIL), "");
+            receiver.end((int) user, Native.MEMORY.get(JAVA_LONG, at + Abi.Result.OFFSET), error);
+        }
+    }
+
+    void abandon() {
+        for (Receiver receiver : receivers) {
+            if (receiver != null) {
+                receiver.abandon(new OutcomeUnknownException(LeatException.closed("client")));
+            }
+        }
+    }
+}

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+package leat;
+
+/** The change was not made, unless this is an {@link OutcomeUnknownException}. */
+public sealed class LeatException extends RuntimeException permits OutcomeUnknownException {
+    private static final long serialVersionUID = 1;
+
+    /** The errors that programs act on. */
+    public enum Reason {
+        /** The time ran out, or the thread was interrupted. */
+        TIMEOUT(Abi.EAGAIN),
+        CLOSED(Abi.ECLOSED),
+        INVALID(Abi.EINVAL),
+        TOO_BIG(Abi.ETOOBIG),
+        NO_LOG(Abi.ENOLOG),
+        NO_TOPIC(Abi.ENOTFOUND),
+        EXISTS(Abi.EEXISTS),
+        /** The detail is the log's next offset. */
+        CONDITION(Abi.ECONDITION),
+        /** The detail is the log's epoch. */
+        FENCED_OUT(Abi.EFENCEDOUT),
+        /** Retry the transaction after a random pause. */
+        CONFLICT(Abi.ECONFLICT),
+        /** The reader goes on at the oldest record. */
+        TRIMMED(Abi.ETRIMMED),
+        /** The reader goes on before the lost records. */
+        ROLLED_BACK(Abi.EROLLBACK),
+        /** The member's next read joins the group again. */
+        REVOKED(Abi.EREVOKED);
+
+        private final int code;
+
+        Reason(int code) {
+            this.code = code;
+        }
+    }
+
+    final int code;
+    private final long detail;
+
+    LeatException(int code, long detail, String explanation) {
+        super(explanation.isEmpty() ? Native.string(Native.ERROR_TEXT.pointer(code)) : explanation);
+        this.code = code;
+        this.detail = detail;
+    }
+
+    /** Whether the change was certainly not made, for this reason. */
+    public boolean is(Reason reason) {
+        return code == reason.code && !(this instanceof OutcomeUnknownException);
+    }
+
+    /** The error's name in leat/error.h, such as LEAT_ENOLOG. */
+    public String name() {
+        return Native.string(Native.ERROR_NAME.pointer(code));
+    }
+
+    /** See {@link Reason#CONDITION} and {@link Reason#FENCED_OUT}. */
+    public long detail() {
+        return detail;
+    }
+
+    static int check(int rc) {
+        if (rc < 0) {
+            throw new LeatException(rc, 0, "");
+        }
+        return rc;
+    }
+
+    /** Null for a success. */
+    static LeatException of(int outcome, int code, long detail, String explanation) {
+        return switch (outcome) {
+            case Abi.END_OK -> null;
+            case Abi.END_NO -> new LeatException(code, detail, explanation);
+            default -> new OutcomeUnknownException(code, explanation);
+        };
+    }
+
+    static LeatException closed(String what) {
+        return new LeatException(Abi.ECLOSED, 0, "the " + what + " is closed");
+    }
+
+    static LeatException timeout() {
+        return new LeatException(Abi.EAGAIN, 0, "the time ran out, and nothing has changed");
+    }
+}

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+package leat;
+
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.util.Arrays;
+import java.util.List;
+
+/** Reads its group's share of a topic. Reading and committing renew its lease, so do either twice in each lease. */
+public final class Member extends Reader {
+    Member(Connection connection, long feed) {
+        super(connection, feed, true);
+    }
+
+    /** A commit covers all that libleat has returned. */
+    @Override
+    int readAhead() {
+        return 1;
+    }
+
+    /** Stores the offsets behind all records that the member has given. An error rewinds it. */
+    public void commit() {
+        transaction().commit();
+    }
+
+    /** A transaction that also commits the member's offsets. */
+    public Transaction transaction() {
+        return new Transaction(connection, this);
+    }
+
+    /** Goes back to the committed offsets. */
+    public void rewind() {
+        connection.run(() -> LeatException.check(tryRewind()));
+    }
+
+    int tryRewind() {
+        dropAhead();
+        return feed.isOpen() ? Native.FEED_REWIND.call(feed.handle()) : Abi.ECLOSED;
+    }
+
+    /** Those that the member reads now. */
+    public List<Integer> partitions() {
+        return connection.get(() -> {
+            try (Arena arena = Arena.ofConfined()) {
+                int count = Native.FEED_PARTITIONS.call(feed.handle(), 0, 0);
+                MemorySegment partitions = arena.allocate(JAVA_INT, count);
+                Native.FEED_PARTITIONS.call(feed.handle(), partitions.address(), count);
+                return Arrays.stream(partitions.toArray(JAVA_INT)).boxed().toList();
+            }
+        });
+    }
+}

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+package leat;
+
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+import static java.lang.foreign.ValueLayout.JAVA_LONG;
+
+import java.lang.foreign.MemorySegment;
+import java.time.Duration;
+
+/** The settings of a new log or topic. Zero stands for the default. */
+public final class Settings {
+    final MemorySegment resource = MemorySegment.ofArray(new long[Abi.Resource.SIZEOF / 8]);
+
+    /** Begins with the defaults. */
+    public Settings() { }
+
+    /** Allows appends at {@link Level#REPLICATED}. */
+    public Settings acceptReplicated() {
+        return flag(Abi.RESOURCE_REPLICATED);
+    }
+
+    public Settings replicas(int count) {
+        return setInt(Abi.Resource.REPLICAS, "replicas", count);
+    }
+
+    public Settings entryBytesMax(int bytes) {
+        return setInt(Abi.Resource.ENTRY_BYTES_MAX, "entryBytesMax", bytes);
+    }
+
+    public Settings segmentBytes(long bytes) {
+        return setLong(Abi.Resource.SEGMENT_BYTES, Native.unsigned("segmentBytes", bytes));
+    }
+
+    public Settings arenaBytes(long bytes) {
+        return setLong(Abi.Resource.ARENA_BYTES, Native.unsigned("arenaBytes", bytes));
+    }
+
+    public Settings retentionBytes(long bytes) {
+        return setLong(Abi.Resource.RETENTION_BYTES, Native.unsigned("retentionBytes", bytes));
+    }
+
+    public Settings retention(Duration age) {
+        return setLong(Abi.Resource.RETENTION_NS, Native.nanoseconds("retention", age));
+    }
+
+    /** Makes a topic keep only each key's newest record, except among those that are newer than the lag. */
+    public Settings compacted(Duration lag, Duration tombstoneRetention) {
+        setLong(Abi.Resource.COMPACT_LAG_NS, Native.nanoseconds("lag", lag));
+        setLong(Abi.Resource.TOMBSTONE_NS, Native.nanoseconds("tombstoneRetention", tombstoneRetention));
+        return flag(Abi.RESOURCE_COMPACTED);
+    }
+
+    private Settings flag(int flag) {
+        return setInt(Abi.Resource.FLAGS, "flags", resource.get(JAVA_INT, Abi.Resource.FLAGS) | flag);
+    }
+
+    private Settings setInt(int field, String name, int value) {
+        resource.set(JAVA_INT, field, (int) Native.unsigned(name, value));
+        return this;
+    }
+
+    private Settings setLong(int field, long value) {
+        resource.set(JAVA_LONG, field, value);
+        return this;
+    }
+}

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+package leat;
+
+import static java.lang.foreign.ValueLayout.JAVA_LONG;
+import static org.junit.Assert.assertEquals;
+import static org.junit.Assert.assertFalse;
+import static org.junit.Assert.assertThrows;
+import static org.junit.Assert.assertTrue;
+import static org.junit.Assert.fail;
+
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.lang.management.ManagementFactory;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.FutureTask;
+import java.util.function.Consumer;
+import leat.LeatException.Reason;
+import org.junit.After;
+import org.junit.Test;
+
+/** What the shared scenarios cannot ask. Needs a node at $LEAT_SOCKET. */
+public final class ClientIT {
+    private static final Message SAMPLE = Message.keyed(new byte[] {1}, new byte[] {2, 3});
+
+    private final Client client = Client.attach();
+    private final Log log = client.log("default");
+
+    @After
+    public void close() {
+        client.close();
+    }
+
+    private static void fails(Reason reason, Runnable work) {
+        assertTrue(assertThrows(LeatException.class, work::run).is(reason));
+    }
+
+    private static Throwable failure(CompletableFuture<?> future) {
+        return assertThrows(CompletionException.class, future::join).getCause();
+    }
+
+    @Test
+    public void misuseAppendsNothing() {
+        long end = log.end();
+        Appender appender = log.appender(1, (token, partition, offset, error) -> fail());
+        MemorySegment freed;
+        try (Arena arena = Arena.ofConfined(); Client other = Client.attach()) {
+            freed = arena.allocate(8);
+            assertThrows(IllegalArgumentException.class, () -> other.transaction().append(log, SAMPLE));
+        }
+        assertThrows(IllegalStateException.class, () -> appender.append(0, freed, 0, 8));
+        assertThrows(IndexOutOfBoundsException.class, () -> appender.append(0, freed, 0, -1));
+        assertTrue(failure(CompletableFuture.runAsync(appender::flush)) instanceof WrongThreadException);
+        assertThrows(IllegalArgumentException.class, () -> log.appendBatch(List.of()));
+        assertThrows(IllegalArgumentException.class, () -> log.appendAt(-1, SAMPLE));
+        assertThrows(IllegalArgumentException.class, () -> client.log("default\0x"));
+        Transaction transaction = client.transaction().append(log, SAMPLE);
+        transaction.close();
+        fails(Reason.CLOSED, transaction::commit);
+        appender.close();
+        fails(Reason.CLOSED, () -> appender.append(0, SAMPLE));
+        assertEquals(end, log.appendAtAsync(end, SAMPLE).join().offset());
+    }
+
+    @Test
+    public void anInterruptACancellationAndACloseLeaveTheOutcomeUnknown() {
+        long first = log.append(SAMPLE).offset();
+        Thread.currentThread().interrupt();
+        assertFalse(assertThrows(OutcomeUnknownException.class, () -> log.append(SAMPLE)).is(Reason.TIMEOUT));
+        assertTrue(Thread.interrupted());
+        log.connection.run(() -> { // nobody takes the result meanwhile
+            var future = log.appendAsync(SAMPLE);
+            future.cancel(true);
+            assertTrue(failure(future) instanceof OutcomeUnknownException);
+        });
+        assertEquals(first + 4, log.appendAsync(SAMPLE).thenApply(position -> log.append(SAMPLE)).join().offset());
+        var last = log.appendAsync(SAMPLE);
+        client.close();
+        assertTrue(last.handle((position, error) -> error == null || error instanceof OutcomeUnknownException).join());
+    }
+
+    @Test
+    public void anotherThreadEndsAWaitButCannotRead() throws InterruptedException {
+        for (int way = 0; way < 3; way++) {
+            Reader reader = log.follow(Start.offset(1L << 40));
+            var waiting = new FutureTask<>(reader.iterator()::hasNext);
+            Thread thread = Thread.ofPlatform().start(waiting);
+            while (!Arrays.toString(thread.getStackTrace()).contains("Connection.sleep")) {
+                Thread.sleep(1);
+            }
+            assertThrows(IllegalStateException.class, reader.iterator()::hasNext);
+            List.<Runnable>of(thread::interrupt, reader::close, client::close).get(way).run();
+            thread.join();
+            assertTrue(((LeatException) waiting.exceptionNow()).is(way == 0 ? Reason.TIMEOUT : Reason.CLOSED));
+        }
+    }
+
+    @Test
+    public void aMemberCommitsOnlyWhatItHasGiven() {
+        client.createTopic("iterated", 1, new Settings());
+        Topic topic = client.topic("iterated");
+        client.transaction().append(topic, SAMPLE).append(topic, SAMPLE).commit();
+        assertEquals(List.of(SAMPLE, SAMPLE), topic.read(Start.FIRST).stream().map(LogRecord::message).toList());
+        Member member = topic.join("crew");
+        topic.close();
+        fails(Reason.CLOSED, () -> topic.append(SAMPLE));
+        assertTrue(member.iterator().hasNext());
+        assertThrows(IllegalStateException.class, member::commit);
+        assertEquals(0, member.iterator().next().offset());
+        member.commit();
+        assertEquals(1, member.iterator().next().offset());
+        member.transaction().close();
+        assertEquals(1, member.iterator().next().offset());
+    }
+
+    @Test
+    public void anAppenderAndAViewAllocateNothingForARecord() {
+        var threads = (com.sun.management.ThreadMXBean) ManagementFactory.getThreadMXBean();
+        int count = 100_000;
+        long first = log.append(SAMPLE).offset() + 1;
+        long[] reported = {first};
+        MemorySegment value = MemorySegment.ofArray(new long[1]);
+        Appender appender = log.appender(3000, (token, partition, offset, error) ->
+            assertTrue(error == null && offset == token && offset == reported[0]++));
+        Consumer<RecordView> check = view -> assertEquals(view.offset(), view.buffer().get(JAVA_LONG, view.valueAt()));
+        Reader reader = log.follow(Start.offset(first));
+        long allocated = 0;
+        for (int round = 0; round < 3; round++, first += count) { // the first ones link the method handles
+            allocated = -threads.getCurrentThreadAllocatedBytes();
+            for (long offset = first; offset < first + count; offset++) {
+                value.set(JAVA_LONG, 0, offset);
+                appender.append(offset, value, 0, 8);
+            }
+            appender.flush();
+            for (int left = count; left > 0;) {
+                left -= reader.poll(left, Duration.ZERO, check);
+            }
+            allocated += threads.getCurrentThreadAllocatedBytes();
+        }
+        assertEquals(0, appender.poll());
+        assertEquals(first, reported[0]);
+        assertTrue(allocated + " bytes", allocated < count);
+    }
+}
