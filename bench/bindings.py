@@ -4,7 +4,7 @@
 
 Each round runs every language once, in a rotating order: durable appends of 64 bytes with 4,096 in flight, a read
 of those records, and single replicated appends. It prints the medians of the rounds, and of each round's ratio to C.
-Build the targets tools/leatd, tools/leat, client/libleat.so and bench/bindings_c in $LEAT_BUILD first.
+It uses the build in $LEAT_BUILD, which needs the target bench/bindings_c.
 """
 import argparse
 import importlib

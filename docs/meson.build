@@ -39,6 +39,7 @@ man_pages = {
     'log_end_start', 'topic_open_start', 'topic_refresh_start'],
   'leat_admin.3': ['version', 'free', 'placements', 'admin_start'],
   'leat_bulk.3': ['bulk_append', 'bulk_route', 'bulk_commit_start', 'feed_open_start', 'feed_close', 'feed_read',
+    'feed_read_into',
     'feed_commit_start', 'feed_rewind', 'feed_partitions'],
   'leat_owner.3': ['own_start', 'batch_commit_owned', 'batch_add_stamped', 'reader_stamp', 'partition_reader_open',
     'topic_define_for'],
@@ -63,6 +64,8 @@ endforeach
 install_data('leat.example.yaml', 'leat.single.yaml', 'leat.rack.yaml', 'guide.md', 'operations.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
 install_data('backup.md', 'configuration.md', 'monitoring.md', 'troubleshooting.md', 'upgrades.md',
+  install_dir: get_option('datadir') / 'doc' / 'leat')
+install_data('bindings.md', 'go.md', 'java.md', 'python.md', 'rust.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
 install_data('audit.md', 'concepts.md', 'deployment.md', 'hardware.md', 'limits.md', 'topics.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Installs what Leat builds and runs with from Debian's packages, if anything is missing. Root or
 # sudo is needed only then. Usage: tools/deps.sh [--check] [--tests | --all-tests] [--compare] [--package] [--soak]
+# [--also=PACKAGE]
 set -euo pipefail
 
 packages=(gcc g++ meson ninja-build pkg-config libdpdk-dev liburing-dev libisal-dev libxxhash-dev libyaml-dev
@@ -12,6 +13,7 @@ packages=(gcc g++ meson ninja-build pkg-config libdpdk-dev liburing-dev libisal-
 test_packages=(libcmocka-dev ccache git clang-format clang-tidy flake8 mypy shellcheck abigail-tools
   e2fsprogs xfsprogs nftables valgrind prometheus openssl redis-tools python3-redis
   libhiredis-dev mariadb-client mariadb-server-core python3-pymysql)
+test_packages+=(python3-dev python3-venv maven) # for the bindings; toolchain.sh installs their compilers
 all_test_packages=(clang libclang-rt-dev libfuse3-dev fuse3 qemu-system-x86 busybox-static cpio chromium
   sysbench default-jdk-headless maven python3-pip golang-go ansible-core mmdebstrap debian-archive-keyring
   python3-mysqldb nodejs redis-server)
@@ -33,6 +35,7 @@ for argument in "$@"; do
     --compare) packages+=("${compare_packages[@]}") ;;
     --package) packages+=("${package_packages[@]}") ;;
     --soak) packages+=("${soak_packages[@]}") ;;
+    --also=*) packages+=("${argument#*=}") ;;
     *) echo "deps.sh: unknown option $argument" >&2; exit 2 ;;
   esac
 done

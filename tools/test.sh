@@ -209,6 +209,7 @@ trap 'exit 130' INT
 trap 'exit 143' TERM
 
 if [ "${stages[*]}" = short ]; then tools/deps.sh --tests; else tools/deps.sh --all-tests; fi
+for language in go java rust; do tools/toolchain.sh "$language" >/dev/null || [ $? -eq 77 ]; done
 mkdir -p "$results"
 build_all
 expect_gates planted "$planted_gate" planted-core

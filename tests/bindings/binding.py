@@ -46,10 +46,21 @@ def run(*command, cwd=None, seconds=600, **variables):
     return done.stdout
 
 
+@functools.cache
+def toolchain(language):
+    """The variables that select its compiler. None: this system has no way to install one."""
+    if language == "python":
+        return {}
+    found = subprocess.run([ROOT / "tools/toolchain.sh", language], stdout=subprocess.PIPE, text=True, check=False)
+    check(found.returncode in (0, 77), f"tools/toolchain.sh {language} failed")
+    prefix = found.stdout.strip()
+    return {"PATH": f"{prefix}/bin:{os.environ['PATH']}", "LEAT_TOOLCHAIN": prefix} if prefix else None
+
+
 def dev(language, *step, **variables):
     folder = ROOT / "bindings" / language
     (OUT / language).mkdir(parents=True, exist_ok=True)
-    return run(folder / "dev.sh", *step, cwd=folder, LEAT_OUT=str(OUT / language), **variables)
+    return run(folder / "dev.sh", *step, cwd=folder, LEAT_OUT=str(OUT / language), **toolchain(language), **variables)
 
 
 @functools.cache

@@ -12,6 +12,7 @@ from pathlib import Path
 
 from binding import (PATIENCE, ROOT, SAMPLES, Driver, Record, built, check, dev, library, library_environment, run,
                      same, wait_for)
+from matching import the_matching_engine_fails_over
 
 
 class Stage:
@@ -319,9 +320,9 @@ def audited_load(stage, fault):
 def audited_load_survives_a_kill_of_the_leader(stage):
     def fault(own):
         leader = stage.cluster.leader()
-        if leader is own:
-            leader = stage.cluster.follower()
         leader.kill()
+        if leader is own:  # it has won an election meanwhile
+            own.start()
         stage.cluster.leader()
     audited_load(stage, fault)
 
@@ -393,6 +394,16 @@ def the_example_runs_from_a_git_url(stage):
         page_example_runs(stage, "git", f"file://{clone}")
 
 
+def its_own_tests_have_no_data_race(stage):
+    dev(stage.language, "race", LEAT_SOCKET=stage.cluster.nodes[0].socket)
+
+
+def a_build_without_libleat_says_how_to_install_it(stage):
+    """Python and Java load it later, so their own tests check this."""
+    said = dev(stage.language, "missing")
+    check("meson install" in said, f"the build said: {said}")
+
+
 SHORT = [logs_are_created_listed_and_deleted, records_of_every_shape_come_back_equal,
          a_pipeline_longer_than_the_window_keeps_its_order, conditions_and_fences_refuse_with_details,
          readers_start_anywhere_and_end_or_follow, old_records_are_read_from_files_and_a_trim_is_told,
@@ -402,3 +413,6 @@ SHORT = [logs_are_created_listed_and_deleted, records_of_every_shape_come_back_e
          a_silent_node_gives_timeouts_and_unknown_outcomes]
 SLOW = [audited_load_survives_a_kill_of_the_leader, audited_load_survives_a_restart_of_its_own_node,
         ten_million_records_leak_nothing, the_example_runs_from_a_built_package, the_example_runs_from_a_git_url]
+# Slow scenarios of one language.
+OWN = {"go": [its_own_tests_have_no_data_race, a_build_without_libleat_says_how_to_install_it],
+       "rust": [the_matching_engine_fails_over, a_build_without_libleat_says_how_to_install_it]}

@@ -8,7 +8,7 @@ import signal
 import sys
 
 import scenarios
-from binding import CALM, built, dev, running_cluster, tap
+from binding import CALM, built, dev, running_cluster, tap, toolchain
 
 
 def main():
@@ -16,6 +16,9 @@ def main():
         sys.exit(__doc__)
     language, is_short, words = sys.argv[1], sys.argv[2] == "short", sys.argv[3:]
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # out of time: the cluster is closed all the same
+    if toolchain(language) is None:
+        print(f"1..1\nok 1 - {language} # SKIP needs a toolchain: see tools/toolchain.sh")
+        return 0
     built(language)
     with running_cluster(**CALM) if is_short else contextlib.nullcontext() as shared:
         @contextlib.contextmanager
@@ -27,7 +30,7 @@ def main():
 
         def its_linters_pass(_):
             dev(language, "lint")
-        tests = [*scenarios.SHORT, its_linters_pass] if is_short else scenarios.SLOW
+        tests = [*scenarios.SHORT, its_linters_pass] if is_short else scenarios.SLOW + scenarios.OWN.get(language, [])
         return tap.run_tests([test for test in tests if not words or any(word in test.__name__ for word in words)],
                              stage)
 

@@ -5,7 +5,7 @@ import contextlib
 import signal
 import sys
 
-from binding import CALM, LANGUAGES, SAMPLES, Driver, built, running_cluster, same, tap
+from binding import CALM, LANGUAGES, SAMPLES, Driver, built, running_cluster, same, tap, toolchain
 
 
 def writes(writer, drivers):
@@ -29,7 +29,8 @@ def writes(writer, drivers):
 
 def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    programs = {language: built(language) / "driver" for language in sys.argv[1:] or LANGUAGES}
+    programs = {language: built(language) / "driver" for language in sys.argv[1:] or LANGUAGES
+                if toolchain(language) is not None}  # test_binding.py reports the others
     with running_cluster(**CALM) as cluster:
         drivers = {language: Driver(cluster, program, cluster.nodes[number % 3])
                    for number, (language, program) in enumerate(programs.items())}

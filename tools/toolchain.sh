@@ -1,0 +1,54 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Usage: tools/toolchain.sh go|java|rust
+#
+# Prints the prefix of a toolchain that is new enough for that language's binding. If there is none, it installs
+# Debian's, or else conda-forge's in ~/.cache/leat. Exit status 77: Debian has none, and there is no conda client.
+set -euo pipefail
+shopt -s nullglob
+language=${1:-}
+own=${XDG_CACHE_HOME:-$HOME/.cache}/leat/toolchain-$language
+
+# Each element of `debian` is a set of packages, for one release of Debian.
+case $language in
+  go) program=go least=1.23 debian=(golang-1.24-go) conda=(go-nocgo=1.26) ;;
+  java) program=javac least=22 debian=(openjdk-25-jdk-headless) conda=(openjdk=25) ;;
+  rust) program=cargo least=1.85 debian=('cargo-web rust-web-clippy rustfmt-web' 'cargo rust-clippy rustfmt') conda=(rust) ;;
+  *) sed -n '3,/^set /s/^# \?//p' "$0" >&2; exit 2 ;;
+esac
+
+version_at() {
+  case $language in
+    go) "$1/bin/go" version ;;
+    java) grep ^JAVA_VERSION= "$1/release" ;;
+    rust) PATH=$1/bin:$PATH && cargo clippy --version >&2 && cargo fmt --version >&2 && cargo --version ;;
+  esac 2>/dev/null | grep -oE '[0-9][0-9.]*' | head -1
+}
+
+exit_if_found() {
+  local prefix on_path
+  on_path=$(command -v "$program" || true)
+  for prefix in "${JAVA_HOME:-}" "${on_path%/bin/*}" /usr /usr/lib/jvm/* /usr/lib/go-* "$own" "$own/lib/jvm"; do
+    if [[ -n $prefix && -x $prefix/bin/$program ]] && printf '%s\n' "$least" "$(version_at "$prefix")" | sort -CV; then
+      echo "$prefix"
+      exit 0
+    fi
+  done
+}
+
+exit_if_found
+for names in "${debian[@]}"; do
+  read -ra packages <<<"$names"
+  apt-get --simulate install "${packages[@]}" >/dev/null 2>&1 || continue
+  "$(dirname "$0")/deps.sh" "${packages[@]/#/--also=}" >&2
+  exit_if_found
+done
+for client in micromamba mamba conda; do
+  command -v "$client" >/dev/null || continue
+  "$client" create --yes --quiet --prefix "$own" --override-channels --channel conda-forge "${conda[@]}" >&2
+  exit_if_found
+  echo "toolchain.sh: $client has installed no usable $program in $own" >&2
+  exit 1
+done
+echo "needs a toolchain: install $program $least or later, or micromamba" >&2
+exit 77
