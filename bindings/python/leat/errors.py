@@ -87,5 +87,6 @@ _CLASSES: dict[str, type[Error]] = {
 
 
 def error_of(code: int, is_unknown: bool = False, detail: int = 0, explanation: str = "") -> Error:
-    kind: type[Error] = OutcomeUnknown if is_unknown else _CLASSES.get(_native.describe(code)[0], Error)
-    return kind(code, detail, explanation)
+    if is_unknown:
+        return OutcomeUnknown(code, detail, explanation)
+    return _CLASSES.get(_native.describe(code)[0], Error)(code, detail, explanation)
