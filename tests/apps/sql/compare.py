@@ -2,17 +2,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs generated statements in leat-sql and in MariaDB. leat-sql must give the same answer, or an error.
 
-    LEAT_BUILD=$PWD/build-test/plain tests/apps/sql/compare.py --seed 1 --statements 1000000
+    LEAT_BUILD=$PWD/build-test/plain tests/apps/sql/compare.py --statements 1000000 --results FILE
 
 A difference is printed with its seed. `--seed N --statements 1` repeats that case alone.
+FILE gets a line for each seed. A run with the same FILE continues, and repeats the seeds that differed.
 """
 import argparse
 import decimal
+import json
+import os
 import re
 import sys
 from collections import Counter
-
-import pymysql
 
 from clients import connect, new_database, rows
 from gateways import check, run_gateway_tests, start_gateways
@@ -20,6 +21,7 @@ from generator import Case
 from oracle import Client, MariaDB
 
 STATEMENTS_PER_CASE = 300
+STATEMENTS_PER_BATCH = 100
 GATEWAY_OPTIONS = "--idle-write-ms", "3600000"  # a transaction waits while MariaDB answers
 # A server may skip an expression whose value it does not need, and then does not meet these errors.
 EVALUATION_ERRORS = {1690, 1365}
@@ -37,18 +39,22 @@ def as_in_mysql(value):
     return value[1:] if NEGATIVE_ZERO.match(value) else value
 
 
-def outcome(client, statement):
-    try:
-        return client.run(statement.sql, statement.parameters)
-    except pymysql.MySQLError as error:
-        return error
+def batches(statements):
+    """A batch is prepared before any of it runs, so it ends with a change of the schema or the session."""
+    batch = []
+    for statement in statements:
+        batch.append(statement)
+        if len(batch) == STATEMENTS_PER_BATCH or statement.sql.startswith(("SET", "DROP", "CREATE", "ALTER")):
+            yield batch
+            batch = []
+    yield batch
 
 
 def mismatch(mine, theirs, is_ordered):
     """How two replies differ, or None."""
     if isinstance(mine, int):
         return None if mine == theirs else f"leat-sql changes {mine} rows, MariaDB {theirs}"
-    if mine.packets == theirs.packets and (not mine.is_binary or mine.fields == theirs.fields):
+    if mine.packets == theirs.packets and (not mine.is_binary or mine.fields() == theirs.fields()):
         return None
     mine, theirs = mine.values(), theirs.values()
     if mine == theirs:
@@ -67,16 +73,27 @@ class Comparison:
         self.counts, self.refusals, self.differences = Counter(), Counter(), []
         self.autocommits = True
 
-    def difference_in(self, statement):
-        mine = outcome(self.leat, statement)
-        is_refused = isinstance(mine, Exception)
-        is_undone = is_refused and statement.changes and not statement.sql.startswith("ALTER")  # which commits
-        if is_undone:
-            self.mariadb.query("BEGIN" if self.autocommits else "SAVEPOINT refused")
-        theirs = outcome(self.mariadb, statement)
-        if is_undone:
-            self.mariadb.query("ROLLBACK" if self.autocommits else "ROLLBACK TO refused")
-        if is_refused:
+    def answers(self, client, batch, refused=()):
+        """The outcome of each statement, and the table that it changes. The changes in `refused` are undone."""
+        begin, undo = ("BEGIN", "ROLLBACK") if self.autocommits else ("SAVEPOINT refused", "ROLLBACK TO refused")
+        requests = {}
+        for i, statement in enumerate(batch):
+            is_undone = i in refused and statement.changes and not statement.sql.startswith("ALTER")  # which commits
+            if is_undone:
+                requests[i, "begin"] = begin, None
+            requests[i, "outcome"] = statement.sql, statement.parameters
+            if is_undone:
+                requests[i, "undo"] = undo, None
+            if statement.changes:
+                requests[i, "table"] = f"SELECT * FROM {statement.changes} ORDER BY id", None
+        replies = dict(zip(requests, client.run_all(list(requests.values()))))
+        for (_, step), reply in replies.items():
+            if step != "outcome" and isinstance(reply, Exception):
+                raise reply
+        return [(replies[i, "outcome"], replies.get((i, "table"))) for i in range(len(batch))]
+
+    def difference_in(self, statement, mine, theirs):
+        if isinstance(mine, Exception):
             self.counts["errors in both" if isinstance(theirs, Exception) else "refused"] += 1
             if not isinstance(theirs, Exception):
                 self.refusals[mine.args[1][:70]] += 1
@@ -88,30 +105,46 @@ class Comparison:
             return difference
         else:
             self.counts["equal"] += 1
-        if statement.changes:
-            sql = f"SELECT * FROM {statement.changes} ORDER BY id"
-            if difference := mismatch(self.leat.run(sql), self.mariadb.run(sql), True):
-                return "afterwards " + difference
         return None
 
     def run_case(self, seed):
         self.autocommits = seed % 4 == 1  # the other cases are long transactions, which is faster
         for client in self.leat, self.mariadb:
             client.query(f"SET autocommit = {self.autocommits}")
-        for statement in Case(seed).statements(STATEMENTS_PER_CASE):
-            self.counts["statements"] += 1
-            self.counts["prepared"] += statement.parameters is not None
-            if difference := self.difference_in(statement):
-                self.differences.append(f"seed {seed}: {statement.sql} {statement.parameters or ''}: {difference}")
-                print(f"# {self.differences[-1]}", flush=True)
-                if statement.changes:
-                    return
+        for batch in batches(Case(seed).statements(STATEMENTS_PER_CASE)):
+            of_leat = self.answers(self.leat, batch)
+            refused = {i for i, (outcome, _) in enumerate(of_leat) if isinstance(outcome, Exception)}
+            of_mariadb = self.answers(self.mariadb, batch, refused)
+            for statement, (mine, my_table), (theirs, their_table) in zip(batch, of_leat, of_mariadb):
+                self.counts["statements"] += 1
+                self.counts["prepared"] += statement.parameters is not None
+                difference = self.difference_in(statement, mine, theirs)
+                if not difference and statement.changes and (difference := mismatch(my_table, their_table, True)):
+                    difference = "afterwards " + difference
+                if difference:
+                    self.differences.append(f"seed {seed}: {statement.sql} {statement.parameters or ''}: {difference}")
+                    print(f"# {self.differences[-1]}", flush=True)
+                    if statement.changes:
+                        return
         check(self.leat.query("PRAGMA integrity_check") == [(b"ok",)], f"seed {seed}: the database is damaged")
 
-    def run(self, seed, statements, differences_max=1000):
-        while self.counts["statements"] < statements and len(self.differences) < differences_max:
-            self.run_case(seed)
-            seed += 1
+    def record_case(self, seed, file):
+        counts, refusals, known = self.counts.copy(), self.refusals.copy(), len(self.differences)
+        self.run_case(seed)
+        print(json.dumps({"seed": seed, "counts": self.counts - counts, "refusals": self.refusals - refusals,
+                          "differences": self.differences[known:]}), file=file, flush=True)
+
+    def run(self, seed, statements, differences_max=1000, results=os.devnull):
+        with open(results, "a+", encoding="utf-8") as file:
+            file.seek(0)
+            passed = {case["seed"]: case for case in map(json.loads, file) if not case["differences"]}
+            while self.counts["statements"] < statements and len(self.differences) < differences_max:
+                if seed in passed:
+                    self.counts.update(passed[seed]["counts"])
+                    self.refusals.update(passed[seed]["refusals"])
+                else:
+                    self.record_case(seed, file)
+                seed += 1
         print(f"# {dict(self.counts)}\n# refused: {self.refusals.most_common(8)}", flush=True)
         return self
 
@@ -124,8 +157,8 @@ def start(cluster, gateway=None):
     return Comparison(connect(gateway), mariadb.connect())
 
 
-def agree(cluster, seed, statements):
-    comparison = start(cluster).run(seed, statements)
+def agree(cluster, seed, statements, results=os.devnull):
+    comparison = start(cluster).run(seed, statements, results=results)
     check(not comparison.differences,
           "\n".join([f"{len(comparison.differences)} differences", *comparison.differences[:5]]))
     # Errors are always allowed, so a server that refuses much would pass without showing anything.
@@ -137,7 +170,8 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--seed", type=int, default=1, help="of the first case")
     parser.add_argument("--statements", type=int, default=2000)
+    parser.add_argument("--results", default=os.devnull, metavar="FILE", help="use a new one for each build")
     options = parser.parse_args()
     del sys.argv[1:]
     sys.exit(run_gateway_tests([(f"{options.statements} generated statements give MariaDB's answers",
-                                 lambda cluster: agree(cluster, options.seed, options.statements), {"count": 1})]))
+                                 lambda cluster: agree(cluster, **vars(options)), {"count": 1})]))

@@ -36,7 +36,7 @@ class Expressions:
         self.charset = "utf8mb4"  # of the columns
 
     def pick(self, *choices):
-        return self.random.choice(choices)
+        return choices[int(self.random.random() * len(choices))]
 
     def chance(self, probability):
         return self.random.random() < probability
@@ -67,8 +67,9 @@ class Expressions:
             return self.pick(*(LATIN1_WORDS if self.charset == "latin1" else WORDS))
         if kind == "bytes":
             return self.pick(b"", b"a", b"A", b"a\0", b"a ", b"\xff\xfe")
-        return {"date": self.datetime_value()[:10], "time": self.datetime_value()[11:]}.get(
-            kind, self.datetime_value(self.pick(0, 0, 3, 6)))
+        if kind == "datetime":
+            return self.datetime_value(self.pick(0, 0, 3, 6))
+        return self.datetime_value().split()[kind == "time"]
 
     def leaf(self, kind):
         if self.columns.get(kind) and self.chance(0.7):

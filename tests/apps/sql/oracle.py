@@ -133,12 +133,36 @@ def binary_row(fields: list[Field], packet: bytes) -> Row:
 
 class Rows(NamedTuple):
     """A result as it was sent. Most comparisons need no more."""
-    fields: list[Field]
+    definitions: list[bytes]
     packets: list[bytes]
     is_binary: bool
 
+    def fields(self) -> list[Field]:
+        return [Field(*struct.unpack("<BHB", packet[-6:-2])) for packet in self.definitions]
+
     def values(self) -> list[Row]:
-        return [(binary_row if self.is_binary else text_row)(self.fields, packet) for packet in self.packets]
+        fields = self.fields()
+        return [(binary_row if self.is_binary else text_row)(fields, packet) for packet in self.packets]
+
+
+Outcome = int | Rows | pymysql.MySQLError
+Request = tuple[str, list | None]  # without parameters, it uses the text protocol
+
+
+def attempt(action, *arguments):
+    try:
+        return action(*arguments)
+    except pymysql.MySQLError as error:
+        return error
+
+
+def execution(statement: bytes, parameters: list) -> bytes:
+    request = statement + b"\0\1\0\0\0"
+    if parameters:
+        types, values = zip(*map(encode_parameter, parameters))
+        nulls = sum(1 << i for i, value in enumerate(parameters) if value is None)
+        request += nulls.to_bytes((len(parameters) + 7) // 8, "little") + b"\1" + b"".join(types + values)
+    return request
 
 
 class Client:
@@ -157,8 +181,8 @@ class Client:
     def packet(self) -> bytes:
         read = self.connection._rfile.read
         packet = read(int.from_bytes(read(4)[:3], "little"))
-        check(packet, "the server closed the connection")
-        if packet[0] == 255:
+        if not packet or packet[0] == 255:
+            check(packet, "the server closed the connection")
             pymysql.err.raise_mysql_exception(packet)
         return packet
 
@@ -172,28 +196,33 @@ class Client:
         first = self.packet()
         if first[0] == 0:
             return read_number(first, 1)[0]
-        fields = [Field(*struct.unpack("<BHB", packet[-6:-2])) for packet in self.packets_to_end()]
-        return Rows(fields, self.packets_to_end(), is_binary)
+        return Rows(self.packets_to_end(), self.packets_to_end(), is_binary)
 
-    def run(self, sql: str, parameters: list | None = None) -> int | Rows:
-        """Without `parameters`, it uses the text protocol."""
-        if parameters is None:
-            self.send((COMMAND.COM_QUERY, sql.encode()))
-            return self.reply(False)
-        self.send((COMMAND.COM_STMT_PREPARE, sql.encode()))
+    def statement_id(self) -> bytes:
         statement, *counts = struct.unpack_from("<x4sHH", self.packet())
         for _ in filter(None, counts):
             self.packets_to_end()
-        request = statement + b"\0\1\0\0\0"
-        if parameters:
-            types, values = zip(*map(encode_parameter, parameters))
-            nulls = sum(1 << i for i, value in enumerate(parameters) if value is None)
-            request += nulls.to_bytes((len(parameters) + 7) // 8, "little") + b"\1" + b"".join(types + values)
-        self.send((COMMAND.COM_STMT_EXECUTE, request), (COMMAND.COM_STMT_CLOSE, statement))
-        return self.reply(True)
+        return statement
+
+    def run_all(self, requests: list[Request]) -> list[Outcome]:
+        """Prepares in one round trip and executes in another. The requests must fit the socket's buffer."""
+        self.send(*((COMMAND.COM_STMT_PREPARE, sql.encode()) for sql, parameters in requests if parameters is not None))
+        ids = [None if parameters is None else attempt(self.statement_id) for _, parameters in requests]
+        commands = []
+        for (sql, parameters), statement in zip(requests, ids):
+            if statement is None:
+                commands.append((COMMAND.COM_QUERY, sql.encode()))
+            elif isinstance(statement, bytes):
+                commands.append((COMMAND.COM_STMT_EXECUTE, execution(statement, parameters)))
+                commands.append((COMMAND.COM_STMT_CLOSE, statement))
+        self.send(*commands)
+        return [statement if isinstance(statement, Exception) else attempt(self.reply, statement is not None)
+                for statement in ids]
 
     def execute(self, sql: str, parameters: list | None) -> int | list[Row]:
-        reply = self.run(sql, parameters)
+        reply, = self.run_all([(sql, parameters)])
+        if isinstance(reply, Exception):
+            raise reply
         return reply if isinstance(reply, int) else reply.values()
 
     def query(self, sql: str) -> int | list[Row]:

@@ -65,7 +65,7 @@ def dumps(cluster):
          data=f"CREATE DATABASE db; USE db;{SCHEMA}".encode())
     source = Client(mariadb.connect())
     for statement in Case(1).setup():
-        compare.outcome(source, statement)
+        source.run_all([(statement.sql, statement.parameters)])
     expected = contents(source.connection)
     tool("mariadb", *at_leat, data=tool("mariadb-dump", *at_mariadb, "--databases", "db"))
     equal(contents(connect(gateway)), expected)
