@@ -270,8 +270,9 @@ struct type type_merge(struct type left, struct type right)
     }
     struct type merged = {.kind = left.kind > right.kind ? left.kind : right.kind,
                           .scale = larger(left.scale, right.scale)};
-    bool are_dates =
-        left.kind + right.kind == KIND_DATE + KIND_DATETIME && merged.kind == KIND_DATETIME;
+    bool are_dates = kind_is_temporal(left.kind) && kind_is_temporal(right.kind);
+    if (are_dates && left.kind != right.kind)
+        merged.kind = KIND_DATETIME;
     if (left.kind == KIND_BLOB || right.kind == KIND_BLOB)
         merged.kind = KIND_BLOB;
     else if (merged.kind == KIND_ENUM ||

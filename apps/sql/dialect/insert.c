@@ -42,6 +42,45 @@ void insert_columns(struct translator *translator, struct insert *insert)
         insert->columns[insert->count] = &insert->table->columns[insert->count];
 }
 
+/* Whether a foreign key forbids deleting a row that has the same key as `leat_new`. */
+static const char *is_restricted(struct parser *parser, const struct table *table,
+                                 const struct table *child, const struct key *key)
+{
+    struct string sql = {0};
+    string_add(parser, &sql, "EXISTS (SELECT 1 FROM main.%q AS p, main.%q AS c WHERE 1",
+               table->name, child->name);
+    for (unsigned i = 0; i < key->part_count; i++) {
+        const char *name = key->parent_parts[i].column;
+        string_add(parser, &sql, " AND p.%q = leat_new.%q AND p.%q = c.%q", name, name, name,
+                   key->parts[i].column);
+    }
+    return format(parser, "%s)", sql.text);
+}
+
+/* MySQL checks foreign keys when REPLACE deletes a row. In SQLite, the new row repairs them. */
+static const char *check_replaced(struct translator *translator, const struct table *table,
+                                  const char *source)
+{
+    struct parser *parser = translator->parser;
+    struct string tests = {0}, names = {0};
+    for (unsigned t = 0; t < translator->schema->table_count; t++) {
+        const struct table *child = &translator->schema->tables[t];
+        for (const struct key *key = child->keys; key && key < child->keys + child->key_count;
+             key++)
+            if (key->parent && strcasecmp(key->parent, table->name) == 0 &&
+                !(key->on_delete && word_in(key->on_delete, "|CASCADE|SET NULL|")))
+                string_add(parser, &tests, " OR %s", is_restricted(parser, table, child, key));
+    }
+    if (!tests.length)
+        return source;
+    for (unsigned i = 0; i < table->column_count; i++)
+        string_add(parser, &names, i ? ", %q" : "%q", table->columns[i].name);
+    return format(parser,
+                  "WITH leat_new(%s) AS MATERIALIZED (%s) SELECT * FROM leat_new "
+                  "WHERE leat_restrict(0%s)",
+                  names.text, source, tests.text);
+}
+
 /* `given` has a value for each of the insert's columns. They may come from the query `rows`. */
 static const char *print_insert(struct translator *translator, const struct insert *insert,
                                 const char *const *given, const char *rows)
@@ -63,6 +102,8 @@ static const char *print_insert(struct translator *translator, const struct inse
     }
     const char *source = rows ? format(parser, "SELECT %s FROM (%s) WHERE 1", items.text, rows)
                               : format(parser, "VALUES (%s)", items.text);
+    if (insert->replaces && translator->checks_references)
+        source = check_replaced(translator, table, source);
     return format(parser, "%s INTO %q %s%s", insert->replaces ? "REPLACE" : "INSERT", table->name,
                   source, insert->conflict);
 }
@@ -360,7 +401,8 @@ void translate_insert(struct translator *translator)
     parser->token = end;
     insert.conflict = insert.replaces ? NULL : on_duplicate(translator, insert.table);
     expect_end(parser);
-    translator->changes_reference = true;
+    for (unsigned i = 0; i < insert.table->key_count; i++)
+        translator->changes_reference |= insert.table->keys[i].kind == KEY_FOREIGN;
     parser->token = first;
     const char *sql = NULL;
     translator->row_count = has_assignments;

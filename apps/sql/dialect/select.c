@@ -140,6 +140,24 @@ void select_print(struct translator *translator, struct string *sql, const struc
     string_add(parser, sql, "%s", select->tail);
 }
 
+/* Of equal texts such as 'a' and 'A', MySQL's UNION and SQLite's DISTINCT keep the first, but
+ * SQLite's UNION keeps the last. Returns how many of the first terms are to be joined under one
+ * DISTINCT. */
+static unsigned distinct_terms(const struct table *result, const struct term *terms, unsigned count)
+{
+    bool has_text = false;
+    unsigned found = 0;
+    for (unsigned i = 0; i < result->column_count; i++)
+        has_text |= kind_has_collation(result->columns[i].type.kind);
+    for (unsigned i = 0; has_text && i < count; i++) {
+        bool is_union = word_in(terms[i].word, "|UNION|");
+        if (is_union ? !terms[i].is_all
+                     : i > 0 && found == i && word_in(terms[i].word, "|INTERSECT|"))
+            found = i + 1;
+    }
+    return found;
+}
+
 const char *select_combine(struct translator *translator, struct select *first,
                            const struct term *terms, unsigned count, bool keeps_types)
 {
@@ -159,17 +177,24 @@ const char *select_combine(struct translator *translator, struct select *first,
         }
         first->compares_rows = term->select->compares_rows = true;
     }
+    unsigned distinct = keeps_types ? 0 : distinct_terms(&first->result, terms, count);
+    bool is_nested = distinct && distinct < count; /* SQLite ignores a DISTINCT before EXCEPT */
+    string_add(parser, &sql, is_nested ? "SELECT * FROM (" : "");
+    string_add(parser, &sql, distinct ? "SELECT DISTINCT * FROM (" : "");
     select_print(translator, &sql, first, &first->result);
     /* INTERSECT binds more tightly than the others, but not in SQLite. */
     bool is_open = false;
     for (unsigned i = 0; i < count; i++) {
         bool next_intersects = i + 1 < count && word_in(terms[i + 1].word, "|INTERSECT|");
         bool opens = next_intersects && !word_in(terms[i].word, "|INTERSECT|");
-        string_add(parser, &sql, " %s %s%s", terms[i].word, terms[i].is_all ? "ALL " : "",
+        bool is_all = terms[i].is_all || (i < distinct && word_in(terms[i].word, "|UNION|"));
+        string_add(parser, &sql, " %s %s%s", terms[i].word, is_all ? "ALL " : "",
                    opens ? "SELECT * FROM (" : "");
         select_print(translator, &sql, terms[i].select, &first->result);
         if (is_open && !next_intersects)
             string_add(parser, &sql, ")");
+        if (i + 1 == distinct)
+            string_add(parser, &sql, is_nested ? "))" : ")");
         is_open = opens || (is_open && next_intersects);
     }
     return sql.text;

@@ -113,6 +113,7 @@ struct translator {
     int64_t now_micros;
     bool keeps_zero;          /* NO_AUTO_VALUE_ON_ZERO */
     bool checks_groups;       /* ONLY_FULL_GROUP_BY */
+    bool checks_references;   /* foreign_key_checks */
     bool is_latin1;           /* the text was converted from latin1 */
     enum collation collation; /* of literals */
     /* Each returns a result or fails. They get a user or system variable, get a table of

@@ -6,6 +6,8 @@
 
 #include "functions/function.h"
 
+#define STEPS_PER_PULSE 16384u
+
 struct value call_fail(const struct call *call, int code, const char *text)
 {
     fault_set(&call->engine->fault, code, "%s", text);
@@ -25,6 +27,12 @@ struct value call_result(const struct call *call, enum value_type type)
 char *call_room(const struct call *call)
 {
     return (char *)buffer_extend(call->scratch, SCALAR_TEXT_BYTES);
+}
+
+void call_step(const struct call *call)
+{
+    if (++call->engine->steps % STEPS_PER_PULSE == 0)
+        engine_pulse(call->engine);
 }
 
 struct value value_of_sqlite(sqlite3_value *value)

@@ -41,6 +41,8 @@ struct value call_warn(const struct call *call, int code, const char *text);
 struct value call_result(const struct call *call, enum value_type type);
 /* SCALAR_TEXT_BYTES in the scratch buffer. */
 char *call_room(const struct call *call);
+/* Counts a step of a loop over a value, and lets other statements run now and then. */
+void call_step(const struct call *call);
 /* Returns a value, or the engine's fault, to SQLite. */
 void call_return(struct sqlite3_context *context, struct engine *engine, struct value result);
 

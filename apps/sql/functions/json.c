@@ -25,6 +25,7 @@ static struct value run_json(const struct call *call)
 {
     const struct value *json = call->arguments;
     for (size_t at = 0, next; at < json->length; at = next) {
+        call_step(call);
         next = skip_token(json, at);
         buffer_add(call->scratch, json->bytes + at, next - at);
         buffer_add(call->scratch, " ", json->bytes[at] == ',' || json->bytes[at] == ':');

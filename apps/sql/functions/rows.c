@@ -72,6 +72,13 @@ static struct value run_referred(const struct call *call)
     return call->arguments[0];
 }
 
+static struct value run_restrict(const struct call *call)
+{
+    if (call->arguments->integer)
+        return call_fail(call, ER_REFERENCED, "A foreign key constraint fails");
+    return value_integer(1);
+}
+
 static struct value run_auto(const struct call *call)
 {
     struct effects *effects = &call->engine->effects;
@@ -129,6 +136,7 @@ const struct function row_functions[] = {
     {"leat_store", 3, TAKES_NULL, run_store},
     {"leat_assign", 2, TAKES_NULL, run_assign},
     {"leat_referred", 6, TAKES_NULL, run_referred},
+    {"leat_restrict", 1, 0, run_restrict},
     {"leat_auto", 2, TAKES_NULL, run_auto},
     {"leat_insert_id", 1, 0, run_insert_id},
     {"leat_sleep", 1, 0, run_sleep},

@@ -106,15 +106,19 @@ static struct value run_substring_index(const struct call *call)
     const struct value *text = call->arguments, *mark = text + 1;
     int64_t count = call->arguments[2].integer, total = 0;
     size_t at;
-    for (at = 0; (at = find_bytes(text, at, mark)) < text->length; at += mark->length)
+    for (at = 0; (at = find_bytes(text, at, mark)) < text->length; at += mark->length) {
+        call_step(call);
         total++;
+    }
     if (count == 0 || mark->length == 0)
         return slice(text, 0, 0);
     if (count > total || count < -total)
         return *text;
     at = 0;
-    for (int64_t i = count > 0 ? count : total + count + 1; i > 0; i--)
+    for (int64_t i = count > 0 ? count : total + count + 1; i > 0; i--) {
+        call_step(call);
         at = find_bytes(text, at, mark) + mark->length;
+    }
     return count > 0 ? slice(text, 0, at - mark->length) : slice(text, at, text->length);
 }
 
@@ -156,6 +160,7 @@ static struct value run_case(const struct call *call)
         return call_fail(call, ER_OTHER, "The locale C.UTF-8 is not installed");
     bool is_upper = call->arguments[1].integer & 1, is_latin1 = call->arguments[1].integer & 2;
     for (size_t at = 0; at < text->length;) {
+        call_step(call);
         uint32_t from = text_next(text->bytes, text->length, &at);
         uint32_t to = (is_upper ? towupper_l : towlower_l)(from, unicode);
         text_add(call->scratch, is_latin1 && (from | to) > 0xff ? from : to);
@@ -196,6 +201,7 @@ static struct value run_reverse(const struct call *call)
     const struct value *text = call->arguments;
     uint8_t *to = buffer_extend(call->scratch, text->length);
     for (size_t at = 0, next; at < text->length; at = next) {
+        call_step(call);
         next = skip(text, at, 1);
         memcpy(to + text->length - next, text->bytes + at, next - at);
     }
@@ -206,6 +212,7 @@ static struct value run_replace(const struct call *call)
 {
     const struct value *text = call->arguments, *from = text + 1, *to = text + 2;
     for (size_t at = 0, found; at < text->length; at = found + from->length) {
+        call_step(call);
         found = find_bytes(text, at, from);
         buffer_add(call->scratch, text->bytes + at, found - at);
         buffer_add(call->scratch, to->bytes, found < text->length ? to->length : 0);
@@ -221,8 +228,10 @@ static struct value run_repeat(const struct call *call)
     int64_t count = text->length ? call->arguments[1].integer : 0;
     if (count > 0 && (uint64_t)count > settings.packet_bytes / text->length)
         return too_large(call);
-    for (; count > 0; count--)
+    for (; count > 0; count--) {
+        call_step(call);
         buffer_add(call->scratch, text->bytes, text->length);
+    }
     return call_result(call, text->type);
 }
 
@@ -241,9 +250,11 @@ static struct value run_pad(const struct call *call)
     if ((uint64_t)wanted > settings.packet_bytes)
         return too_large(call);
     buffer_add(call->scratch, text->bytes, is_left ? 0 : text->length);
-    for (; missing > 0; missing -= unit)
+    for (; missing > 0; missing -= unit) {
+        call_step(call);
         buffer_add(call->scratch, pad->bytes,
                    missing >= unit ? pad->length : skip(pad, 0, missing));
+    }
     buffer_add(call->scratch, text->bytes, is_left ? text->length : 0);
     return call_result(call, text->type);
 }
@@ -323,6 +334,7 @@ static struct value run_find_in_set(const struct call *call)
     const struct value *wanted = call->arguments, *list = wanted + 1, comma = value_text(",");
     int64_t position = 1;
     for (size_t at = 0, end; at <= list->length && list->length; at = end + 1, position++) {
+        call_step(call);
         end = find_bytes(list, at, &comma);
         struct value item = slice(list, at, end);
         if (compare(&item, wanted, call->arguments[2].integer) == 0)
@@ -357,6 +369,7 @@ static struct value run_unhex(const struct call *call)
     const struct value *text = call->arguments;
     unsigned byte = 0;
     for (size_t i = 0; i < text->length; i++) {
+        call_step(call);
         int c = tolower((uint8_t)text->bytes[i]);
         if (!isxdigit(c))
             return NULL_VALUE;

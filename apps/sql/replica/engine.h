@@ -11,7 +11,7 @@
 #include "replica/database.h"
 
 #define PLANS_MAX      256u
-#define FUNCTIONS_MAX  80u
+#define FUNCTIONS_MAX  96u
 #define ATTEMPTS_MAX   16u
 #define FORMAT_VERSION 2u /* SQLite's user_version; release 0.2.0 left it 0 */
 
@@ -68,7 +68,7 @@ struct engine {
 
     uint64_t deadline_ns;
     int64_t memory_bytes; /* allocated since engine_begin */
-    unsigned page_accesses, allocations;
+    unsigned page_accesses, allocations, steps;
     struct queue sleeper;
     const struct table *attempted;
     struct attempt attempts[ATTEMPTS_MAX]; /* by the column's position */

@@ -207,6 +207,7 @@ static void run_body(struct session *session)
                                                 .variable = variables_get,
                                                 .system_table = statement->hooks->system_table,
                                                 .execute = statement->hooks->execute,
+                                                .checks_references = session->checks_references,
                                                 .use_table = statement->hooks->use_table,
                                                 .context = session};
     statement->body(session);

@@ -137,8 +137,10 @@ class Case(Expressions):
         if form < 2:
             return self.insert(table, "INSERT")
         if form == 2:
-            return self.insert(table, "INSERT", f" ON DUPLICATE KEY UPDATE {number} = {number} + VALUES({number})",
-                               reuses_ids=True)
+            total = f"{number} + VALUES({number})"
+            if number.startswith("a"):  # if it has a default, MariaDB can count 1 for a NULL that stays NULL, not 0
+                total = f"IFNULL({total}, 0)"
+            return self.insert(table, "INSERT", f" ON DUPLICATE KEY UPDATE {number} = {total}", reuses_ids=True)
         if form == 3:
             return self.insert(table, "INSERT IGNORE", reuses_ids=True)
         if form < 7:
