@@ -187,6 +187,14 @@ uint64_t claims_lock_owner(const struct claims *claims, uint64_t name)
     return 0;
 }
 
+uint64_t claims_lock_end(const struct claims *claims, uint64_t name)
+{
+    for (unsigned i = 0; i < claims->lock_count; i++)
+        if (claims->locks[i].name == name)
+            return claims->locks[i].end_ns;
+    return 0;
+}
+
 uint64_t claims_owner_of(const struct claims *claims, uint32_t connection)
 {
     return hash_bytes(claims->me, &connection, sizeof(connection)) | 1;

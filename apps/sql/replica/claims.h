@@ -73,6 +73,8 @@ void claims_restore(struct claims *claims, const struct claim *claim);
 
 /* The owner, or 0. A lock whose time has ended keeps its owner until the next claim of any lock. */
 uint64_t claims_lock_owner(const struct claims *claims, uint64_t name);
+/* In log time; 0: nobody has the lock. */
+uint64_t claims_lock_end(const struct claims *claims, uint64_t name);
 /* The owner that stands for one of this gateway's connections. */
 uint64_t claims_owner_of(const struct claims *claims, uint32_t connection);
 /* Whether another connection has a lock with a name from `first` to `last`. */

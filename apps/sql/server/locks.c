@@ -16,6 +16,8 @@ struct held_lock {
     uint64_t name, owner;
     uint64_t count; /* of GET_LOCK calls; 0: it is being asked for */
     uint64_t renewed_ns;
+    uint64_t end_ns;       /* in log time */
+    uint64_t confirmed_ns; /* renewed_ns when end_ns last changed */
 };
 
 static uint32_t send_claim(const struct held_lock *lock, enum claim_kind kind)
@@ -68,7 +70,7 @@ static struct value acquire(struct session *session, struct held_lock *lock, dou
         (uint64_t)((seconds < 0 || seconds > WAIT_SECONDS_MAX ? WAIT_SECONDS_MAX : seconds) * 1e9);
     struct queue nobody = {0};
     for (;;) {
-        lock->renewed_ns = clock_ns();
+        lock->renewed_ns = lock->confirmed_ns = clock_ns();
         if (!claim(lock, CLAIM_LOCK)) {
             send_claim(lock, CLAIM_UNLOCK);
             return unavailable(fault);
@@ -175,13 +177,30 @@ bool locks_are_held(const struct session *session)
     return true;
 }
 
+bool locks_are_in_doubt(const struct session *session)
+{
+    for (const struct held_lock *lock = session->locks; lock; lock = lock->next) {
+        uint64_t timeout_ns = lock->database->claims.timeout_ns;
+        if (lock->database->error != LEAT_ENOLOG &&
+            clock_ns() - lock->confirmed_ns > timeout_ns - timeout_ns / RENEWALS_PER_TIMEOUT)
+            return true;
+    }
+    return false;
+}
+
 void locks_renew(uint64_t now_ns)
 {
     for (struct session *session = sessions; session; session = session->next) {
         for (struct held_lock *lock = session->locks; lock; lock = lock->next) {
+            int error = lock->database->error;
+            session->has_lost_lock |= lock->count > 0 && error && error != LEAT_ENOLOG;
             if (lock->count == 0 || !lock->database->service || lock->database->is_restoring)
                 continue;
             session->has_lost_lock |= owner_of(lock) != lock->owner;
+            uint64_t end_ns = claims_lock_end(&lock->database->claims, lock->name);
+            if (end_ns != lock->end_ns)
+                lock->confirmed_ns = lock->renewed_ns;
+            lock->end_ns = end_ns;
             if (session->has_lost_lock ||
                 now_ns - lock->renewed_ns <
                     lock->database->claims.timeout_ns / RENEWALS_PER_TIMEOUT)

@@ -193,6 +193,8 @@ bool locks_try(struct session *session, struct database *database, uint64_t name
 /* Releases the session's locks whose names are at most `last`. */
 void locks_release(struct session *session, uint64_t last);
 bool locks_are_held(const struct session *session);
+/* Whether a lock was not renewed for so long that another gateway may have given it away. */
+bool locks_are_in_doubt(const struct session *session);
 void locks_renew(uint64_t now_ns);
 
 /* table_locks.c: LOCK TABLES and UNLOCK TABLES */

@@ -182,10 +182,10 @@ static void scan(struct session *session)
         session->must_close = true;
         parser_fail(parser, ER_LOGIN_DENIED, "Access denied: the user was removed or changed");
     }
-    if (session->has_lost_lock) {
+    if (session->has_lost_lock || locks_are_in_doubt(session)) {
         session->must_close = true;
         parser_fail(parser, ER_UNAVAILABLE,
-                    "The connection has lost a lock, because its node had no majority");
+                    "The connection has lost a lock, because its gateway could not renew it");
     }
     if (statement->length == 0)
         parser_fail(parser, ER_EMPTY_QUERY, "Query was empty");

@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pymysql
 
 from clients import connect, equal, error_of, new_database, rows
-from gateways import Gateway, check, run_gateway_tests, start_gateways, wait_for
+from gateways import PATIENCE, Gateway, check, run_gateway_tests, start_gateways, wait_for
 from cluster import library
 from histories import Refused, Unknown, run_history
 
@@ -157,6 +157,43 @@ def lock_of_dead_gateway(cluster):
     wait_for(lambda: error_of(rows, owner, "SELECT 1") == 1297, "the first owner to learn of its loss")
 
 
+def lock_without_majority(cluster):
+    """The owner's gateway never reads the record that gives its lock to another connection."""
+    first, second = start_gateways(cluster, "sql", "--timeout-ms", str(int(2000 * PATIENCE)))[:2]
+    owner, other = new_database(first), connect(second)
+    equal(rows(owner, "SELECT GET_LOCK('a', 0)"), [(1,)])
+    equal(rows(other, "SELECT GET_LOCK('a', %s)", 2.5 * PATIENCE), [(0,)])
+    equal(rows(owner, "SELECT 1"), [(1,)])
+    first.node.pause()
+    equal(eventually(second, "SELECT GET_LOCK('a', -1)"), [(1,)])
+    equal(error_of(rows, owner, "SELECT GET_LOCK('a', 0)"), 1297)
+    first.node.go_on()
+
+
+def queued_writers(cluster):
+    """DB1 for writers that queue without a barrier, at a gateway that does not know that it has lost its turn."""
+    first, second = start_gateways(cluster, "sql", "--timeout-ms", str(int(2000 * PATIENCE)),
+                                   "--idle-write-ms", "600000", metrics=True)[:2]
+    new_database(first, "CREATE TABLE t (a INT)", "INSERT INTO t VALUES (1)")
+    writer, *early, late = [connect(first, autocommit=False) for _ in range(4)]
+    for connection in early:
+        rows(connection, "SELECT a FROM t")
+    rows(writer, "SELECT a FROM t FOR UPDATE")
+    first.node.pause()
+    eventually(second, "UPDATE t SET a = 2")
+
+    def lock(connection):
+        return error_of(rows, connection, "SELECT a FROM t FOR UPDATE") or connection.rollback()
+    with ThreadPoolExecutor(3) as pool:
+        for connection in *early, late:
+            statements = first.metric("statements_total")
+            result = pool.submit(lock, connection)
+            wait_for(lambda: first.metric("statements_total") > statements, "the statement to start")
+        writer.rollback()
+        equal(result.result(), 1297)
+    first.node.go_on()
+
+
 def rebuild(cluster):
     mebibytes = int(os.environ.get("LEAT_SQL_REBUILD_MIB", "50"))
     cluster.start()
@@ -197,5 +234,7 @@ if __name__ == "__main__":
         ("large transactions are atomic when they compete and when their gateway dies", large_transactions, {}),
         ("writers on three gateways take turns", transfers, {}),
         ("a silent gateway loses its named locks, and their connections are told", lock_of_dead_gateway, {}),
+        ("a gateway without a majority tells the owners of its locks", lock_without_majority, {}),
+        ("queued writers read no old data", queued_writers, {}),
         ("an empty gateway rebuilds a database from the snapshot and the trimmed log", rebuild, {"count": 1}),
     ]))
