@@ -144,7 +144,7 @@ KINDS: list[type[Contender]] = [LeatSql, Galera, LeatKv, Redis, EtcdLock]
 
 # The row, its figure and unit, the two systems, and how many times better Leat is to be.
 TARGETS = [(INSERT, "rate", "transactions/s", LeatSql, Galera, 2),
-           (READ_WRITE, "rate", "transactions/s", LeatSql, Galera, 1),
+           (READ_WRITE, "rate", "transactions/s", LeatSql, Galera, 1.2),
            (SET, "rate", "commands/s", LeatKv, Redis, 2), (STOCK_SET, "rate", "commands/s", LeatKv, Redis, 0),
            (SCRIPTS, "rate", "pairs/s", LeatKv, Redis, 1), (LOCK, "p50", "p50 in us", LeatKv, EtcdLock, 3)]
 

@@ -224,14 +224,33 @@ static uint32_t next_weight(struct reader *reader, enum folding folding)
     return reader->weights[reader->next++];
 }
 
+/* NO_WEIGHT unless the byte is a character with one weight. */
+static inline uint32_t ascii_weight(enum collation collation, uint8_t byte)
+{
+    static uint32_t known[COLLATION_COUNT][0x100];
+    uint32_t *weight = &known[collation][byte], weights[EXPANSION_MAX];
+    if (!*weight)
+        *weight = byte < 0x80 && weights_of(collations[collation].folding, byte, weights) == 1
+                      ? weights[0]
+                      : NO_WEIGHT;
+    return *weight;
+}
+
 int text_compare(enum collation collation, const char *left, size_t left_length, const char *right,
                  size_t right_length)
 {
     const struct collation_rule *rule = &collations[collation];
     size_t same = 0;
-    while (same < left_length && same < right_length && left[same] == right[same] &&
-           (uint8_t)left[same] < 0x80)
-        same++;
+    for (; same < left_length && same < right_length; same++) {
+        if (left[same] == right[same] && (uint8_t)left[same] < 0x80)
+            continue;
+        uint32_t a = ascii_weight(collation, (uint8_t)left[same]),
+                 b = ascii_weight(collation, (uint8_t)right[same]);
+        if (a == NO_WEIGHT || b == NO_WEIGHT)
+            break;
+        if (a != b)
+            return a < b ? -1 : 1;
+    }
     struct reader first = {left, left_length, .at = same},
                   second = {right, right_length, .at = same};
     for (;;) {

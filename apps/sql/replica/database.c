@@ -364,6 +364,7 @@ static int apply(void *context, const struct leat_command *command)
         return 0;
     bool is_own = database->flight_count > 0 && database->flights[0] == header.id;
     if (is_own) {
+        database->last_own_id = header.id;
         memmove(database->flights, database->flights + 1,
                 --database->flight_count * sizeof(uint64_t));
         if (database->is_unsettled)

@@ -58,6 +58,7 @@ struct database {
     uint64_t flights[FLIGHTS_MAX]; /* ids of records appended and not yet applied, oldest first */
     unsigned flight_count;
     uint64_t next_id;
+    uint64_t last_own_id; /* of the last of these records that was applied */
     struct gateway_buffer record;
 
     struct view snapshot;

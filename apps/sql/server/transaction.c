@@ -112,6 +112,11 @@ static void await_place(struct session *session, struct database *database, uint
         if (reason == WAKE_TIMEOUT && !database->writer)
             barrier(session, database); /* the log holds it up; fail if there is no majority */
     } while (reason == WAKE_TIMEOUT && clock_ns() < deadline_ns);
+    if (reason == WAKE_TIMEOUT && database->is_unsettled)
+        parser_fail(&session->statement.parser, ER_UNAVAILABLE,
+                    "The log of database '%s' takes no writes, and nothing was changed: see "
+                    "`leat health`",
+                    database->name);
     if (reason == WAKE_TIMEOUT)
         waited_too_long(session);
     if (reason != WAKE_OK)
@@ -202,12 +207,12 @@ static void run_body(struct session *session)
                                                 .now_micros = statement->now_micros,
                                                 .keeps_zero = session->keeps_zero,
                                                 .checks_groups = session->checks_groups,
+                                                .checks_references = session->checks_references,
                                                 .is_latin1 = session->is_latin1,
                                                 .collation = session->collation,
                                                 .variable = variables_get,
                                                 .system_table = statement->hooks->system_table,
                                                 .execute = statement->hooks->execute,
-                                                .checks_references = session->checks_references,
                                                 .use_table = statement->hooks->use_table,
                                                 .context = session};
     statement->body(session);
@@ -384,6 +389,20 @@ static void become_writer(struct session *session)
         conflict(session);
 }
 
+/* DB1: a writer that queues behind others needs no barrier, if one of their records is appended
+ * and applied meanwhile. */
+static void await_current_turn(struct session *session, struct database *database)
+{
+    uint64_t last_appended = database->next_id;
+    if (database->writers.first != database->writers.last) {
+        await_turn(session, database);
+        if (database->last_own_id > last_appended)
+            return;
+    }
+    barrier(session, database);
+    await_turn(session, database);
+}
+
 static void join_transaction(struct session *session)
 {
     struct transaction *transaction = &session->transaction;
@@ -395,12 +414,13 @@ static void join_transaction(struct session *session)
             become_writer(session);
         return;
     }
-    barrier(session, database);
     writes |= transaction->eager_count > 0 && !transaction->is_read_only && session->connection &&
               !claims_lock_out(&database->claims, session->id, 0, READ_LOCK_LAST) &&
               gateway_may(session->connection, database->log, LEAT_MAY_APPEND);
     if (writes)
-        await_turn(session, database);
+        await_current_turn(session, database);
+    else
+        barrier(session, database);
     transaction->engine = engine_borrow(database);
     transaction->applied_at_start = database->applied->version;
     statement->has_new_snapshot = !writes;
