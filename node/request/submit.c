@@ -352,8 +352,10 @@ static bool client_gathers(const struct node_client *client, const struct client
                LEAT_RECORDS_BYTES_MAX;
 }
 
-static void client_submit(struct client_table *clients, uint32_t owner, struct node_log *log,
-                          struct submit_budget *budget)
+__attribute__((always_inline)) static inline void client_submit(struct client_table *clients,
+                                                                uint32_t owner,
+                                                                struct node_log *log,
+                                                                struct submit_budget *budget)
 {
     struct node_client *client = &clients->all[owner];
     struct client_log *of_log = &client->logs[log->index];
