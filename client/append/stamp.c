@@ -99,3 +99,12 @@ size_t stamp_strip(uint8_t *record, size_t record_bytes)
     memmove(record + bytes, record, at);
     return bytes;
 }
+
+void stamp_abort(uint8_t *record)
+{
+    struct leat_keyed_prefix prefix;
+    memcpy(&prefix, record, sizeof(prefix));
+    prefix.flags &= (uint16_t)~LEAT_KEYED_STAMP_MASK;
+    prefix.flags |= LEAT_STAMP_ABORT << LEAT_KEYED_STAMP_SHIFT;
+    memcpy(record, &prefix, sizeof(prefix));
+}

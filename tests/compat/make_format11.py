@@ -5,6 +5,7 @@ build in $LEAT_BUILD.
 
 A compacted topic with a long name has grown. It has a tombstone, a creation time, a consumer and a
 group, and its first partition is trimmed. Log 0 has a BASE frame with a digest.
+The topic "t" has every kind of stamp, an open transaction, and an owner epoch in a BASE frame.
 """
 import json
 import shutil
@@ -14,6 +15,7 @@ from typing import Any
 
 from fixtures import HERE, leat, pack
 import members
+import test_owners as owners
 from cluster import Cluster, Node, check
 
 TOPIC = "_a.topic-whose-name-is-too-long-for-the-names-of-its-logs"
@@ -38,12 +40,23 @@ def fill(node: Node) -> dict[str, Any]:
     return {"topic": TOPIC, "uuid": leat(node, "topic", "info", TOPIC)[0]["uuid"], "records": rows}
 
 
+def fill_stamps(node: Node) -> None:
+    leat(node, "topic", "create", "t", "--partitions", 1, "--segment", "1MiB")
+    owners.owner(node, "own", 7)
+    owners.fill(node, mib=2)
+    stamped = [(owners.FIRST | owners.TXN, "k:a"), (owners.COMMIT,), (owners.TXN, "k:X"), (owners.ABORT,),
+               (owners.SPLIT, "k:Y"), (owners.VOID,), (owners.SPLIT, "k:b"), (owners.SPLIT | owners.LAST, "k:c"),
+               (owners.TXN, "k:d")]
+    owners.put(node, *(owners.record(*fields) for fields in stamped), epoch=7)
+
+
 def main() -> None:
     folder = HERE / "format11"
     folder.mkdir(exist_ok=True)
     with closing(Cluster(**members.settings(1))) as cluster:
         node, backup = cluster.start(), Path(cluster.dir, "backup")
         manifest = {"cluster": cluster.uuid, **fill(node)}
+        fill_stamps(node)
         leat(node, "backup", backup)
         shutil.make_archive(str(folder / "backup"), "xztar", backup)
         node.stop()

@@ -9,6 +9,7 @@ from functools import partial
 from fixtures import (HERE, RELEASES, digest, leat, messages, read_log, record, records, restorable, run, set_boot_id,
                       unpack)
 import members
+import test_owners as owners
 from cluster import Node, check, run_tests
 from test_backup import records as restored_records
 
@@ -133,7 +134,10 @@ def format10_opens(cluster):
     check([(row["key"], row["data"], len(row["headers"])) for row in rest] == [("ann", "two\n", 1)], f"{rest}")
 
 
-def check_format11(node, manifest):
+def check_format11(node, manifest, owner_epoch=0):
+    owners.same(owners.values(node), "abc")
+    owners.put(node, owners.record(owners.COMMIT), epoch=owner_epoch)
+    owners.same(owners.values(node), "abcd")
     name, expected = manifest["topic"], [{**row, "position": 0} for row in manifest["records"]]
     info = leat(node, "topic", "info", name)[0]
     check((info["uuid"], info["partition_count"], info["compact"]) == (manifest["uuid"], 2, True), f"{info}")
@@ -151,7 +155,7 @@ def format11_opens(cluster):
     cluster.write_config(node)
     node.start()
     members.healthy(node)
-    check_format11(node, manifest)
+    check_format11(node, manifest, owner_epoch=7)
 
 
 def backup4_restores(cluster):

@@ -8,6 +8,7 @@ import sys
 
 from release_build import release_build
 import members
+import test_owners as owners
 from cluster import LEATD, check, run_tests
 from test_topics import numbers_of, produce, records
 
@@ -81,6 +82,24 @@ def partitions_are_logs(cluster):
     check("t.0" in [row["name"] for row in old("log", "ls")[0]["logs"]], "the list of logs")
 
 
+def stamps_are_read_or_refused(cluster):
+    """KF14. The reader begins at a BASE frame with an owner epoch."""
+    node = cluster.start()
+    _, old = tool_of("5ebc2217", node)
+    members.run(node, "topic", "create", "t", "--partitions", 1, "--segment", "1MiB")
+    owners.owner(node, "own", 1)
+    owners.fill(node)
+    owners.owner(node, "own", 2)
+    owners.owner(node, "own", 2)
+    first = owners.put(node, owners.record(owners.FIRST, "k:a"), epoch=2) - 1
+    owners.same([row["data"] for row in old("tail", "--topic", "t", "--from", first)], ["a"])
+    owners.put(node, owners.record(owners.TXN, "k:X"), owners.record(owners.ABORT), epoch=2)
+    for tool in old, tool_of("b7d519a", node)[1]:
+        rows = tool("tail", "--log", "t.0", "--from", first + 1, succeeds=False)
+        check(not any("offset" in row for row in rows), f"{rows}")
+
+
 sys.exit(run_tests([("the topics of 0.2.0 are converted, and it still uses them", topics_are_converted,
                      members.settings(1)),
+                    ("the releases never give a provisional record", stamps_are_read_or_refused, members.settings(1)),
                     ("0.1.0 uses a topic's partition", partitions_are_logs, members.settings(1))]))

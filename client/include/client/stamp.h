@@ -23,6 +23,8 @@ void stamp_encode(const struct leat_stamp *stamp, uint8_t *to);
 struct leat_stamp stamp_parse(const uint8_t *record, size_t record_bytes);
 /* Removes the stamp. The record then begins the returned number of bytes later. */
 size_t stamp_strip(uint8_t *record, size_t record_bytes);
+/* Turns a COMMIT marker into an ABORT marker. */
+void stamp_abort(uint8_t *record);
 
 /* From now on the reader treats stamps as a topic reader does. `flags`: enum leat_partition_flag.
  */

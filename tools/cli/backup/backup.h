@@ -18,6 +18,7 @@
  *   restore_target.c   leat restore: what the cluster has already
  *   restore_until.c    leat restore: the logs and records of a point in time
  *   restore_txn.c      leat restore: whole transactions
+ *   restore_verdicts.c  leat restore: whole transactions of gateways
  *   restore_records.c  leat restore: the records of one log
  *   restore_consumers.c  leat restore: consumers that are older than their source
  *
@@ -27,8 +28,11 @@
 #ifndef LEAT_TOOLS_BACKUP_H
 #define LEAT_TOOLS_BACKUP_H
 
+#include <string.h>
+
 #include "base/uuid.h"
 #include "client/catalogue.h"
+#include "client/stamp.h"
 #include "client/topic_names.h"
 #include "common/leat_cli.h"
 
@@ -106,6 +110,8 @@ struct backup_log {
     bool has_open_end;     /* end_offset may divide transactions, whose rest is below next_offset */
     bool is_service;       /* libleat-service wrote some record */
     uint64_t snapshot_offset;    /* of a complete snapshot below end_offset; 0: none is known */
+    bool has_verdicts;           /* some chunk has a provisional record or a marker */
+    uint64_t settled_offset;     /* its end before the run fixed the end of any log */
     struct backup_chunk *chunks; /* in order of offset */
     size_t chunk_count;
     struct backup_span *earlier; /* in order of offset */
@@ -132,12 +138,14 @@ struct backup_log {
     uint64_t moved_records; /* by this command */
     struct {
         uint64_t began_ns; /* 0: the log is copied alone, to its end */
-        uint64_t end_offset, next_offset;
+        uint64_t settled_offset, end_offset, next_offset;
         bool has_open_end;
         int exit_code;
     } plan;
     struct backup_shift *shifts; /* in order */
     size_t shift_count;
+    uint64_t *aborts; /* stored offsets of COMMIT markers that are read as ABORT, in order */
+    size_t abort_count;
 };
 
 /* A log of the cluster whose last copy failed. The backup has an older copy of it, or none. */
@@ -267,6 +275,11 @@ static inline bool backup_holds_offsets(const struct backup_log *log)
     return log->label.role == LEAT_LABEL_GROUP || consumer_name_in(&log->entry);
 }
 
+static inline bool backup_holds_decisions(const struct backup_log *log)
+{
+    return strcmp(log->entry.name, LEAT_DECISIONS_LOG) == 0;
+}
+
 void backup_label_put(cJSON *object, const struct backup_log *log);
 /* False: it is malformed. */
 bool backup_label_take(struct backup_log *log, const cJSON *object);
@@ -372,6 +385,12 @@ int backup_reader_next(struct leat_reader *reader, struct leat_record *ret_recor
 /* Adjusts the selected logs' ends and shifts, so that each transaction is restored wholly or not at
  * all. `until_ns` is NULL without --until. */
 int restore_keep_whole(struct backup *backup, const uint64_t *until_ns);
+
+/* ---- restore_verdicts.c ---- */
+
+/* KF16: the same for transactions with stamps. Sets `aborts`, and with --until lowers the ends of
+ * the decisions and of images. Call it after restore_keep_whole(). */
+int restore_settle_verdicts(struct backup *backup, const uint64_t *until_ns);
 
 /* ---- backup_copy.c ---- */
 

@@ -256,6 +256,12 @@ static bool reader_holds(const struct chunk_reader *reader, uint64_t offset)
     return offset < chunk->first_offset + chunk->count;
 }
 
+static int by_offset(const void *left, const void *right)
+{
+    uint64_t a = *(const uint64_t *)left, b = *(const uint64_t *)right;
+    return (a > b) - (a < b);
+}
+
 int chunk_read(struct chunk_reader *reader, struct leat_record *ret_record)
 {
     struct record_head head;
@@ -264,11 +270,14 @@ int chunk_read(struct chunk_reader *reader, struct leat_record *ret_record)
     if (exit_code != CLI_OK)
         return exit_code;
     reader->at = reader_skip(reader, reader->at, offset - reader->stored_offset);
-    const uint8_t *bytes = reader->bytes + reader->at;
+    uint8_t *bytes = reader->bytes + reader->at;
     memcpy(&head, bytes, sizeof(head));
     reader->traits = (struct backup_traits){.is_keyed = (head.length & LENGTH_KEYED) != 0};
     if (head.length & LENGTH_PART)
         memcpy(&reader->traits.part, bytes + sizeof(head), sizeof(reader->traits.part));
+    if (reader->log->abort_count > 0 &&
+        bsearch(&offset, reader->log->aborts, reader->log->abort_count, sizeof(offset), by_offset))
+        stamp_abort(bytes + head_bytes(&head));
     *ret_record = (struct leat_record){.data = bytes + head_bytes(&head),
                                        .length = head.length & LENGTH_BYTES,
                                        .offset = reader->offset++,

@@ -100,6 +100,8 @@ static int copy_traits(struct copy *copy, struct leat_record *record)
     if (rc >= 0)
         rc = leat_reader_stored(copy->reader, &record->data, &record->length);
     copy->traits.is_keyed = rc == 1;
+    if (rc == 1 && (stamp_parse(record->data, record->length).flags & STAMP_PROVISIONAL))
+        copy->log->has_verdicts = true;
     if (rc == 0 && backup_is_service_record(record))
         copy->log->is_service = true;
     return rc < 0 ? rc : LEAT_OK;
@@ -233,6 +235,7 @@ static int copy_accept(struct copy *copy, uint64_t began_ns, uint64_t end_offset
     log->first_offset = first;
     log->oldest_offset = oldest;
     log->end_offset = end_offset;
+    log->settled_offset = log->plan.began_ns != 0 ? log->plan.settled_offset : end_offset;
     log->has_open_end = log->plan.has_open_end;
     return CLI_OK;
 }
@@ -260,6 +263,14 @@ static int copy_attempt(struct copy *copy, struct leat_client *client, uint64_t 
     return BACKUP_AGAIN;
 }
 
+/* KF16: a later end could hold a decision whose records the other copies lack. */
+static bool must_keep_to_plan(const struct backup *backup, const struct backup_log *log)
+{
+    const struct backup_log *partition =
+        log->label.role == LEAT_LABEL_IMAGE ? backup_parent(backup, log) : NULL;
+    return log->has_parts || backup_holds_decisions(log) || (partition && partition->has_verdicts);
+}
+
 /* Each log has a client of its own, so that the node can drop a mirror that was read. A log without
  * transactions need not keep to the plan, which may be seconds old by now. */
 int backup_copy(struct backup *backup, struct backup_log *log)
@@ -276,7 +287,7 @@ int backup_copy(struct backup *backup, struct backup_log *log)
     int exit_code = cli_attach(backup->common, &client);
     if (exit_code == CLI_OK)
         exit_code = copy_attempt(&copy, client, began_ns, is_planned);
-    if (exit_code == BACKUP_AGAIN && !log->has_parts)
+    if (exit_code == BACKUP_AGAIN && !must_keep_to_plan(backup, log))
         exit_code = copy_attempt(&copy, client, began_ns, false);
     leat_detach(client);
     return exit_code;

@@ -63,6 +63,8 @@ bool backup_label_take(struct backup_log *log, const cJSON *object)
 bool backup_needs_labels(const struct backup_log *log)
 {
     char stem[LEAT_NAME_BYTES], name[LEAT_NAME_BYTES];
+    if (log->has_verdicts)
+        return true;
     if (!log->has_label || log->label.role != LEAT_LABEL_TOPIC)
         return log->has_label &&
                (log->label.role == LEAT_LABEL_GROUP || log->label.role == LEAT_LABEL_IMAGE ||

@@ -41,6 +41,7 @@
     X("oldest_offset", oldest_offset)                                                              \
     X("end_offset", end_offset)                                                                    \
     X("snapshot_offset", snapshot_offset)                                                          \
+    X("settled_offset", settled_offset)                                                            \
     X("last_time_ns", last_time_ns)                                                                \
     X("last_crc32c", last_crc)
 
@@ -153,6 +154,7 @@ static void log_put(cJSON *object, const struct backup_log *log)
     cJSON_AddBoolToObject(object, "deleted", log->deleted);
     cJSON_AddBoolToObject(object, "accepts_replicated", log->entry.accepts_replicated != 0);
     cJSON_AddBoolToObject(object, "transactions", log->has_parts);
+    cJSON_AddBoolToObject(object, "verdicts", log->has_verdicts);
     cJSON_AddBoolToObject(object, "open_end", log->has_open_end);
     cJSON_AddBoolToObject(object, "service", log->is_service);
 #define PUT(name, field) cli_add_number(object, name, log->field);
@@ -306,6 +308,7 @@ static bool log_take(struct backup_log *log, const cJSON *object)
     log->deleted = cli_json_number(object, "deleted") != 0;
     log->entry.accepts_replicated = cli_json_number(object, "accepts_replicated") != 0;
     log->has_parts = cli_json_number(object, "transactions") != 0;
+    log->has_verdicts = cli_json_number(object, "verdicts") != 0;
     log->has_open_end = cli_json_number(object, "open_end") != 0;
     log->is_service = cli_json_number(object, "service") != 0;
 #define TAKE(name, field) log->field = (__typeof__(log->field))cli_json_number(object, name);
@@ -489,6 +492,7 @@ void backup_close(struct backup *backup)
         free(backup->logs[i].chunks);
         free(backup->logs[i].earlier);
         free(backup->logs[i].shifts);
+        free(backup->logs[i].aborts);
     }
     free(backup->logs);
     free(backup->failures);

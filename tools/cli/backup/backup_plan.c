@@ -118,7 +118,15 @@ static int log_visit(struct plan *plan, size_t index, bool scans)
     return exit_code;
 }
 
-/* Rounds 0 and 1 visit every log. Later ones visit those that a mark names. Newer logs come first,
+/* KF16: an image keeps its end of round 0. The decisions get theirs between rounds 0 and 1. */
+static bool is_visited(const struct plan *plan, size_t index, unsigned round)
+{
+    const struct backup_log *log = &plan->backup->logs[index];
+    bool has_end = log->label.role == LEAT_LABEL_IMAGE || backup_holds_decisions(log);
+    return is_planned(log) && (round == 0 || (round == 1 && !has_end) || plan->is_named[index]);
+}
+
+/* Round 0 visits every log. From round 2 on, only those that a mark names. Newer logs come first,
  * because they may hold offsets into older ones, as a consumer's log does. */
 static void plan_round(struct plan *plan, unsigned round)
 {
@@ -126,7 +134,7 @@ static void plan_round(struct plan *plan, unsigned round)
     int exit_code = CLI_OK;
     memcpy(plan->covered, plan->tails, backup->log_count * sizeof(*plan->tails));
     for (size_t i = backup->log_count; i-- > 0 && !cli_interrupted;) {
-        if (!is_planned(&backup->logs[i]) || (round > 1 && !plan->is_named[i]))
+        if (!is_visited(plan, i, round))
             continue;
         if (exit_code != CLI_UNREACHABLE)
             exit_code = log_visit(plan, i, round > 0);
@@ -153,6 +161,12 @@ static void plan_make(struct plan *plan)
     unsigned round = 0;
     bool is_closed = false;
     plan_round(plan, round++);
+    for (size_t i = 0; i < backup->log_count; i++) {
+        struct backup_log *log = &backup->logs[i];
+        log->plan.settled_offset = plan->tails[i];
+        if (is_planned(log) && backup_holds_decisions(log))
+            log->plan.exit_code = log_visit(plan, i, true);
+    }
     plan_round(plan, round++);
     for (size_t i = 0; i < backup->log_count; i++)
         plan->ends[i] = backup->logs[i].plan.end_offset = plan->tails[i];

@@ -84,7 +84,8 @@ static void warn_of_older_logs(const struct backup *backup, const uint64_t *unti
     const struct backup_log *newest = NULL;
     for (size_t i = 0; i < backup->log_count; i++) {
         const struct backup_log *log = &backup->logs[i];
-        if (log->selected && log->has_parts && (!newest || log->copied_ns > newest->copied_ns))
+        if (log->selected && (log->has_parts || log->has_verdicts || backup_holds_decisions(log)) &&
+            (!newest || log->copied_ns > newest->copied_ns))
             newest = log;
     }
     for (size_t i = 0; newest && i < backup->log_count; i++) {
