@@ -40,7 +40,7 @@ TESTS_BY_PREFIX = {
     "node/secure/": [*NODE_TESTS, "sim encryption", "system encryption"],
     "node/": [*NODE_TESTS, "system logs", "system membership"],
     "client/group/": ["layers", "client group_state", "sim topics", "system groups"],
-    "client/compact/": ["layers", "sim topics", "system compaction"],
+    "client/compact/": ["layers", "sim topics", "system compaction", "system owners"],
     "client/call/": ["layers", "system async", "bindings *"],
     "client/": [*ENGINE_TESTS, "client *", "compat abi", "system async",
                 "system topics", "system txn", "system consumers"],

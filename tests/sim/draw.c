@@ -342,6 +342,8 @@ void draw_make(const struct sim_overrides *overrides)
     draw_scene(overrides);
     draw_reshaping(overrides && profile_reshapes(overrides->profile));
     draw_transactions(overrides && profile_transacts(overrides->profile));
+    if (draw_reshapes() && !scene_is_strict()) /* they need feature level 4 */
+        draw.owner_ppm = maybe_of(STREAM_OWNERS, true, 20000, 500000);
     draw_depth();
     draw_beside();
     if (LEAT_SESSIONS_MAX < SESSIONS_MANY && draw.session_s > 3) /* the dead make room in time */

@@ -93,6 +93,7 @@
     X(condition_ppm, "appends under a condition")                                                  \
     X(restore_ppm, "single appends that restore a record; even logs then get an origin")           \
     X(txn_ppm, "appends that are a transaction over up to four logs")                              \
+    X(owner_ppm, "appends that are owned batches; leaders then also append TIER frames")           \
     X(txn_condition_ppm, "transactions with conditions")                                           \
     X(lost_parts_ms, "forwarded parts of transactions do not reach a log for a while")             \
     X(late_note_ppm, "passes in which a leader gets an old note again; a new leader gets many")    \
@@ -156,6 +157,8 @@
     X(balance_after_ms, "placement.balance_after")                                                 \
     X(mirror_idle_ms, "placement.mirror_idle")                                                     \
     X(rebuild_kib_s, "placement.rebuild_rate")                                                     \
+    X(aimed_install_ppm, "installs whose node is cut off before it gets the new base")             \
+    X(strand_ms, "a node whose disk may lose writes gets to lead, or is cut off as the leader")    \
     X(aimed_config_ppm, "CONFIG frames after which voters lose power, stop or are cut off")        \
     X(encrypt, "1: all nodes encrypt; 2: a node begins to at one of its starts")                   \
     X(rekey_ms, "security.rekey")                                                                  \
@@ -204,7 +207,7 @@ uint64_t draw_journal_bytes(void);
 static inline bool draw_reshapes(void)
 {
     return draw.reshape_ms > 0 || draw.joiners > 0 || draw.idle_logs > 0 || draw.disaster ||
-           draw.txn_ppm > 0 || draw.stream_ms > 0;
+           draw.txn_ppm > 0 || draw.owner_ppm > 0 || draw.stream_ms > 0;
 }
 
 /* How many nodes may be hurt or missing: a minority of every configuration. */

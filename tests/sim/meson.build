@@ -26,9 +26,9 @@ sim_sources = files(
   'checks/configs.c', 'checks/converge.c', 'checks/copies.c', 'checks/digests.c', 'checks/expulsion.c',
   'checks/footprint.c', 'checks/ledger.c', 'checks/overflows.c', 'checks/roster.c', 'checks/sealing.c',
   'checks/spread.c',
-  'actors/answers.c', 'actors/client.c', 'actors/guests.c', 'actors/operator.c', 'actors/passing.c',
+  'actors/answers.c', 'actors/client.c', 'actors/guests.c', 'actors/operator.c', 'actors/owners.c', 'actors/passing.c',
   'actors/reader.c', 'actors/reshape.c', 'actors/restore.c', 'actors/streams.c', 'actors/streams_catalogue.c',
-  'actors/streams_compact.c', 'actors/streams_group.c', 'actors/transact.c')
+  'actors/streams_compact.c', 'actors/streams_group.c', 'actors/tiers.c', 'actors/transact.c')
 sim_includes = [include_directories('.', 'fakes', 'faults', 'checks', 'actors'),
   inc_node, inc_node_private, include_directories('../../client')]
 sim_deps = [crypto_aead_dep, dataplane_pure_dep, replication_dep, client_dep, yaml_dep, cjson_dep, threads_dep, cc.find_library('m')]

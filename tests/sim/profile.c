@@ -80,6 +80,8 @@ static const struct {
     {SIM_aimed_reader_ppm, PROCESS},
     {SIM_destroy_ms, DAMAGE},
     {SIM_aimed_config_ppm, PROCESS},
+    {SIM_strand_ms, NETWORK},
+    {SIM_aimed_install_ppm, NETWORK},
 };
 
 static const struct {

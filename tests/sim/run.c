@@ -153,13 +153,23 @@ static void create_logs(void)
 }
 
 static bool halted;
+static bool has_topic_waited;
+
+/* A node creates a topic's logs when log 0 has a leader. Their raft.recovery_wait then follows that
+ * of log 0, and a run in which one was seen gets that much more time. */
+static bool converged_beside_topics(const char **ret_why)
+{
+    has_topic_waited |= draw.stream_ms > 0 && check_later_log_awaits_absent();
+    return converged(ret_why);
+}
 
 static bool converges(const char *which)
 {
     const char *why = "";
-    /* A node creates a topic's logs when log 0 has a leader. Each may take raft.recovery_wait. */
-    uint64_t topics_ns = draw.stream_ms > 0 ? cluster.nodes[0].config.recovery_wait_ns : 0;
-    bool has_converged = run_until(converged, CONVERGE_NS + topics_ns, &why);
+    has_topic_waited = false;
+    bool has_converged = run_until(converged_beside_topics, CONVERGE_NS, &why);
+    if (!has_converged && !world.failed && has_topic_waited)
+        has_converged = run_until(converged, cluster.nodes[0].config.recovery_wait_ns, &why);
     /* raft.recovery_wait begins again when the operator restarts a node or accepts amnesia. */
     uint64_t helped_ns =
         cluster.refiled_ns > cluster.accepted_ns ? cluster.refiled_ns : cluster.accepted_ns;

@@ -39,6 +39,7 @@ enum sim_stream {
     STREAM_TXN,     /* transactions */
     STREAM_SEALING, /* encryption */
     STREAM_TOPICS,  /* topics, groups and compaction */
+    STREAM_OWNERS,  /* owner epochs and TIER frames */
     STREAM_COUNT,
 };
 

@@ -5,6 +5,7 @@
 #include "client_private.h"
 #include "cluster.h"
 #include "draw.h"
+#include "owners.h"
 #include "sleep.h"
 #include "transact.h"
 
@@ -66,7 +67,7 @@ void answers_take(struct sim_client *self, const struct leat_result *result)
     if (result->error == LEAT_ESESSIONS)
         self->rests_until_ns =
             world.now_ns + world_log_uniform(STREAM_CLIENTS, 5 * SIM_MS, 500 * SIM_MS);
-    if (check_txn_result(result))
+    if (check_txn_result(result) || owners_take(result))
         return;
     if (self->closes)
         close_look(self, result);

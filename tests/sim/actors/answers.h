@@ -21,7 +21,9 @@ struct sim_client {
     uint32_t identity;
     uint64_t left; /* appends to be started */
     uint64_t due_ns;
+    uint64_t burst;          /* appends that its next step starts at once */
     uint64_t rests_until_ns; /* a log's sessions were all taken */
+    uint64_t owner_epoch;    /* of its next owned batch */
     bool switches;
     bool fences;     /* as soon as nothing is in flight */
     bool dishonest;  /* appends what is no append of the ledger's, and breaks every rule */

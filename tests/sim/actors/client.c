@@ -13,6 +13,7 @@
 #include "faults.h"
 #include "ledger.h"
 #include "leat/leat.h"
+#include "owners.h"
 #include "reader.h"
 #include "restore.h"
 #include "transact.h"
@@ -83,6 +84,7 @@ struct wish {
     uint64_t timeout_ns;
     uint64_t condition;
     bool restores; /* at offset `condition` */
+    bool is_owned;
 };
 
 static int start_one(struct sim_client *self, const struct wish *wish, uint64_t number,
@@ -124,7 +126,8 @@ static int start_batch(struct sim_client *self, const struct wish *wish, uint64_
     if (rc != LEAT_OK)
         return rc;
     *count = added;
-    rc = added == 0 ? LEAT_EAGAIN
+    rc = added == 0       ? LEAT_EAGAIN
+         : wish->is_owned ? owners_commit(self, wish->log, wish->timeout_ns, number, ret_sequence)
          : wish->condition != LEDGER_NOWHERE
              ? leat_batch_commit_at(self->client, wish->condition, wish->ack, wish->timeout_ns,
                                     number, ret_sequence)
@@ -143,7 +146,9 @@ static void actor_started(struct sim_client *self, const struct wish *wish, uint
         .sequence = sequence,
         .records = count,
         .condition = wish->condition,
-        .epoch = wish->restores ? 0 : actor_log(self, wish->log)->writer_epoch,
+        .owner_epoch = self->owner_epoch,
+        .is_owned = wish->is_owned,
+        .epoch = wish->restores || wish->is_owned ? 0 : actor_log(self, wish->log)->writer_epoch,
         .replicated = wish->ack == LEAT_ACK_REPLICATED};
     for (append.record = 0; append.record < count; append.record++) {
         append.bytes = bytes[append.record];
@@ -211,6 +216,9 @@ static bool actor_append(struct sim_client *self)
     if (world_chance(STREAM_CLIENTS, draw.batch_ppm))
         count = (unsigned)world_between(STREAM_CLIENTS, 2, BATCH_MAX);
     wish_restore(self, &wish, count);
+    wish.is_owned = wish.condition == LEDGER_NOWHERE && owners_draw(self, wish.log, actor_identity);
+    if (wish.is_owned)
+        wish.ack = LEAT_ACK_DURABLE;
     number = ledger_number();
     for (unsigned i = 0; i < count; i++) {
         bytes[i] = (uint32_t)world_log_uniform(STREAM_CLIENTS,
@@ -218,11 +226,13 @@ static bool actor_append(struct sim_client *self)
         if (i > 0)
             ledger_number();
     }
-    if (world_chance(STREAM_CLIENTS, draw.fill_ppm))
+    bool knows_end = self->burst == 0 || leat_in_flight(self->client) == 0;
+    if (knows_end && world_chance(STREAM_CLIENTS, draw.fill_ppm))
         bytes[0] = aim_fill(self->node, wish.log, bytes[0], most);
     for (unsigned tries = 0; tries < 2; tries++) {
-        int rc = count > 1 ? start_batch(self, &wish, number, bytes, &count, &sequence)
-                           : start_one(self, &wish, number, bytes[0], &sequence);
+        int rc = count > 1 || wish.is_owned
+                     ? start_batch(self, &wish, number, bytes, &count, &sequence)
+                     : start_one(self, &wish, number, bytes[0], &sequence);
         if (rc == LEAT_OK) {
             actor_started(self, &wish, number, bytes, count, sequence);
             return true;
@@ -296,6 +306,8 @@ static void actor_step(struct sim_client *self)
                         (all.rush_until_ns > world.now_ns ? RUSH_TIMES : 1);
         started = true;
     }
+    for (uint64_t left = self->left; self->burst > 0; self->burst--, self->left = left)
+        started |= !all.hurry && actor_append(self);
     if (actor_closes(self) && !rests && leat_in_flight(self->client) == 0)
         started = actor_close(self);
     struct sim_process *node = cluster.nodes[self->node].process;
@@ -345,7 +357,7 @@ static void *actor_main(void *context)
         uint64_t due_ns = self->left > 0 && !waits ? self->due_ns : 0;
         uint64_t until_ns = world.now_ns + POLL_NS + world_draw(STREAM_CLIENTS, POLL_NS);
         if (!waits && (self->left == 0 || due_ns > until_ns))
-            until_ns = self->left == 0 ? world.now_ns + 5 * SIM_MS : due_ns;
+            until_ns = self->left == 0 || draw.strand_ms > 0 ? world.now_ns + 5 * SIM_MS : due_ns;
         if (waits && draw_blocks() && self->number % 2 == 0)
             answers_wait(self, WAIT_POLLS * (until_ns - world.now_ns));
         else
@@ -369,6 +381,8 @@ static void actor_dead(struct sim_process *process)
         self->node = (unsigned)world_draw(STREAM_CLIENTS, cluster.count);
     while (!all.stop &&
            (cluster_is_out(&cluster.nodes[self->node]) || cluster.nodes[self->node].away));
+    if (draw.strand_ms > 0 && faults_are_on()) /* every node needs its client */
+        self->node = self->number % cluster.count;
     if (!all.stop && !(self->dishonest && all.hurry))
         world_at(world.now_ns + world_draw(STREAM_CLIENTS, 20 * SIM_MS), actor_start, self, 0);
 }
@@ -460,6 +474,12 @@ bool clients_rest_one(uint64_t until_ns)
 void clients_rush(uint64_t until_ns)
 {
     all.rush_until_ns = until_ns;
+}
+
+void clients_burst(unsigned node, uint64_t count)
+{
+    for (unsigned i = 0; i < all.count; i++)
+        all.clients[i].burst += all.clients[i].node == node ? count : 0;
 }
 
 void clients_leave(unsigned node)

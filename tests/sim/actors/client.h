@@ -29,6 +29,8 @@ bool clients_stayed(const struct leat_uuid *id, unsigned *ret_node);
 unsigned clients_attached(unsigned node);
 /* All append ten times as often until then. */
 void clients_rush(uint64_t until_ns);
+/* The clients of that node start so many appends at once, beside those of the draw. */
+void clients_burst(unsigned node, uint64_t count);
 /* Its node refuses to start, and will not be replaced. */
 void clients_leave(unsigned node);
 /* A node is about to load that: if it is the dishonest client's, now and then it changes it. */

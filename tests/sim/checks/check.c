@@ -66,6 +66,8 @@ static void truth_advance(unsigned node, struct truth *truth, const struct node_
             ledger.logs[log->id].closed_pos = end;
         if (leat_frame_type(frame) == LEAT_FRAME_FENCE)
             ledger_fenced(log->id, begin, ((const struct leat_fence_payload *)(frame + 1))->epoch);
+        if (leat_frame_type(frame) == LEAT_FRAME_OWNER)
+            ledger_owned(log->id, begin, ((const struct leat_fence_payload *)(frame + 1))->epoch);
         if (leat_frame_type(frame) == LEAT_FRAME_TRIM)
             check_trimmed(log->id, ((const struct leat_trim_payload *)(frame + 1))->trim_pos);
         if (leat_frame_type(frame) == LEAT_FRAME_BASE)
@@ -339,8 +341,10 @@ static void replica_look(unsigned node, struct node_log *log)
     if (core->term != before.term || core->voted_for != before.voted_for)
         faults_ambush(node);
     if (core->counters.cuts + core->counters.resets != replica->cuts) {
-        if (core->counters.resets != before.resets)
+        if (core->counters.resets != before.resets) {
             reset_look(node, &before, log);
+            aim_at_install(node);
+        }
         if (core->counters.resets != before.resets && core->leader != LEAT_CORE_NOBODY)
             faults_install(node, check_host_of(log, core->leader));
         else
@@ -424,4 +428,5 @@ void check_log(unsigned node, struct node_log *log)
     aim_at_rest(node, log);
     aim_at_block(node, log);
     aim_at_ahead(node, log);
+    aim_at_pin(node, log);
 }

@@ -39,6 +39,9 @@
     X(restored)                                                                                    \
     X(origins)                                                                                     \
     X(conditions_met)                                                                              \
+    X(owners)                                                                                      \
+    X(disowned)                                                                                    \
+    X(tiers)                                                                                       \
     X(fenced)                                                                                      \
     X(txn_published)                                                                               \
     X(txn_aborted)                                                                                 \
@@ -170,5 +173,8 @@ void check_stuck_end(unsigned node);
 /* Nothing happens in between, but that one node may have been cut off for a while. */
 void check_quiet_begin(void);
 void check_quiet_end(unsigned cut_off);
+
+/* U1: the election of a log that is not one of the run's own is in its raft.recovery_wait. */
+bool check_later_log_awaits_absent(void);
 
 #endif

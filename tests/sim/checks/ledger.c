@@ -260,7 +260,7 @@ static bool may_be_passed_over(const struct ledger_append *append, uint64_t sequ
     struct sim_map_key key = {append->log, append->identity, sequence};
     if (!map_get(&sequences, key, &number))
         return false;
-    return number == FENCE || ledger.appends[number].of_txn ||
+    return number == FENCE || ledger.appends[number].of_txn || ledger.appends[number].is_owned ||
            ledger.appends[number].condition != LEDGER_NOWHERE ||
            ledger.logs[append->log].fence_epoch > ledger.appends[number].epoch;
 }
@@ -307,6 +307,10 @@ static void check_wishes(const struct ledger_log *log, const struct ledger_appen
                    (unsigned long)number, (unsigned long)append->condition, append->log,
                    (unsigned long)offset);
     reached.conditions_met += append->condition != LEDGER_NOWHERE;
+    if (append->is_owned && append->owner_epoch != log->owner_epoch)
+        world_fail("KF1", "append %lu of owner epoch %lu lies in log %u, which has %lu there",
+                   (unsigned long)number, (unsigned long)append->owner_epoch, append->log,
+                   (unsigned long)log->owner_epoch);
     if (append->epoch < log->fence_epoch)
         world_fail("FENCE", "append %lu of writer epoch %u lies in log %u behind a fence at %lu",
                    (unsigned long)number, append->epoch, append->log,
@@ -322,6 +326,17 @@ void ledger_fenced(uint32_t log_id, uint64_t begin, uint64_t epoch)
                    (unsigned long)begin, log_id, (unsigned long)epoch,
                    (unsigned long)log->fence_epoch);
     log->fence_epoch = epoch;
+}
+
+void ledger_owned(uint32_t log_id, uint64_t begin, uint64_t epoch)
+{
+    struct ledger_log *log = &ledger.logs[log_id];
+    reached.owners++;
+    if (epoch <= log->owner_epoch)
+        world_fail("KF1", "the claim at %lu of log %u has epoch %lu, and an earlier one %lu",
+                   (unsigned long)begin, log_id, (unsigned long)epoch,
+                   (unsigned long)log->owner_epoch);
+    log->owner_epoch = epoch;
 }
 
 static void record_add(struct ledger_log *log, uint64_t number)

@@ -31,8 +31,10 @@ struct ledger_append {
     uint32_t record, records; /* the so-manieth, from 0, of so many of its batch */
     uint64_t condition;       /* the offset that its first record has to get; LEDGER_NOWHERE: any */
     uint32_t epoch;           /* of its writer */
-    bool replicated;          /* asked for; else durable */
-    bool of_txn; /* its frame has no sequence; check_txn.c has what its client was told */
+    uint64_t owner_epoch;     /* if it is_owned */
+    bool is_owned;
+    bool replicated; /* asked for; else durable */
+    bool of_txn;     /* its frame has no sequence; check_txn.c has what its client was told */
     /* what became of it */
     bool told_durable;  /* the level that was acknowledged */
     bool told_position; /* its own */
@@ -52,6 +54,7 @@ struct ledger_log {
     bool closes;              /* a node has a frame that closes one, committed or not */
     uint64_t forgets_pos;  /* of the newest of which a node does not know any more whose it was */
     uint64_t fence_epoch;  /* of the newest fence that is committed */
+    uint64_t owner_epoch;  /* likewise */
     uint64_t batch_next;   /* committed up to within a batch: what follows; else LEDGER_NOWHERE */
     uint64_t origin;       /* the offset of its first record */
     uint64_t record_count; /* committed, and the offsets below the origin */
@@ -108,6 +111,7 @@ void ledger_committed(uint32_t log, uint64_t begin, uint64_t end, uint64_t offse
 /* An ORIGIN frame is committed: the offsets below have no records. */
 void ledger_origin(uint32_t log, uint64_t offset);
 void ledger_fenced(uint32_t log, uint64_t begin, uint64_t epoch);
+void ledger_owned(uint32_t log, uint64_t begin, uint64_t epoch);
 /* Something else than a record follows in the log, or nothing yet. */
 void ledger_boundary(uint32_t log, uint64_t position);
 

@@ -4,9 +4,11 @@
 #include <string.h>
 
 #include "check_private.h"
+#include "client.h"
 #include "draw.h"
 #include "faults.h"
 #include "files.h"
+#include "loss.h"
 #include "rot.h"
 #include "storage/peek.h"
 #include "window.h"
@@ -148,6 +150,99 @@ void aim_at_ahead(unsigned number, const struct node_log *log)
     world_at(world.now_ns + 1, pause_event, node, node->life);
     cluster.nodes[number].absent_until_ns = world.now_ns + 2 * SIM_S;
     at_once(&cluster.nodes[number]);
+}
+
+static void loss_event(void *context, uint64_t life)
+{
+    struct sim_node *node = context;
+    if (faults_are_on() && node->life == life && loss_of_newest_records(node))
+        node->host.hurt = true;
+}
+
+void aim_at_pin(unsigned number, const struct node_log *log)
+{
+    static uint64_t pinned_pos[SIM_HOSTS_MAX];
+    if (draw.rot_ms == 0 || draw.lost_newest_ppm == 0 || log->id != 1 ||
+        log->core.role != LEAT_LEADER)
+        return;
+    for (unsigned i = 0; i < cluster.count; i++) {
+        struct sim_node *node = &cluster.nodes[i];
+        const struct leat_peer_pin *pin = i != number && node->victim && !cluster_is_out(node)
+                                              ? leat_storage_peer_pin(log->env->storage, i + 1)
+                                              : NULL;
+        if (!pin || pin->durable_high[1] <= pinned_pos[i])
+            continue;
+        pinned_pos[i] = pin->durable_high[1];
+        if (world_chance(STREAM_AMBUSH, draw.lost_newest_ppm))
+            world_at(world.now_ns + 1, loss_event, node, node->life);
+    }
+}
+
+#define ISOLATED_ELECTIONS 6u
+
+static void isolate(unsigned node)
+{
+    bool hosts[SIM_HOSTS_MAX] = {false};
+    hosts[node] = true;
+    world_trace("node %u is cut off", node + 1);
+    faults_split(hosts, world.now_ns + ISOLATED_ELECTIONS * draw.election_ms * SIM_MS);
+}
+
+void aim_at_install(unsigned node)
+{
+    if (draw.aimed_install_ppm > 0 && faults_are_on() &&
+        world_chance(STREAM_AMBUSH, draw.aimed_install_ppm))
+        isolate(node);
+}
+
+/* Each happens after so many election timeouts. */
+enum strand_step {
+    STRAND_OPEN,
+    STRAND_CUT,
+    STRAND_REPLACE = ISOLATED_ELECTIONS,
+    STRAND_RECORD = ISOLATED_ELECTIONS + 2,
+    STRAND_END
+};
+
+static void strand_event(void *context, uint64_t step)
+{
+    unsigned victim = ((struct sim_node *)context)->host.number,
+             other = (victim + 1) % cluster.count, leader;
+    if (!faults_are_on())
+        return;
+    if (step == STRAND_OPEN) { /* a session's first frame would shift the others off the blocks */
+        clients_burst(victim, 1);
+        clients_burst(other, 1);
+    } else if (step == STRAND_CUT) {
+        isolate(victim);
+        clients_burst(victim, draw.in_flight);
+    } else if (step ==
+               STRAND_REPLACE) { /* without its clients, the new frames end within the old */
+        if (world_draw(STREAM_AMBUSH, 2))
+            clients_host_down(victim);
+        clients_burst(other, 1 + draw.in_flight / 4);
+    } else if (step == STRAND_RECORD &&
+               check_leader(0, &leader)) { /* closes the window (window.h) */
+        operator_wish(OPERATOR_TRANSFER, leader, 0, (leader + 1) % cluster.count + 1);
+    }
+}
+
+void aim_at_leading_victim(void)
+{
+    static uint64_t ends_ns;
+    const uint64_t election_ns = draw.election_ms * SIM_MS;
+    unsigned leader, victim = 0;
+    while (victim < cluster.count && !cluster.nodes[victim].victim)
+        victim++;
+    if (victim == cluster.count || world.now_ns < ends_ns || !check_leader(1, &leader))
+        return;
+    if (leader != victim) {
+        operator_wish(OPERATOR_TRANSFER, leader, 1, victim + 1);
+        return;
+    }
+    ends_ns = world.now_ns + STRAND_END * election_ns;
+    for (uint64_t step = 0; step < STRAND_END; step++)
+        world_at(world.now_ns + 1 + step * election_ns, strand_event, &cluster.nodes[victim], step);
 }
 
 static void config_event(void *context, uint64_t leader)

@@ -42,4 +42,15 @@ bool aim_at_reader(unsigned node, uint32_t log, uint64_t position);
  */
 uint32_t aim_fill(unsigned node, uint32_t log, uint32_t drawn, uint64_t most);
 
+/* A node loses its newest journal records just after a leader has pinned how far they reach (U1).
+ */
+void aim_at_pin(unsigned node, const struct node_log *log);
+
+/* Only a leader that is cut off writes frames that are truncated later. Only large rounds put them
+ * into a segment (ADR 0118), so its clients then fill their windows. */
+void aim_at_leading_victim(void);
+
+/* Its election timer then runs out while it installs. */
+void aim_at_install(unsigned node);
+
 #endif

@@ -473,6 +473,7 @@ static const struct fault {
     {reshape_once, SIM_reshape_ms},
     {hurt_by_destruction, SIM_destroy_ms},
     {streams_disturb, SIM_stream_ms},
+    {aim_at_leading_victim, SIM_strand_ms},
 };
 
 static void fault_event(void *context, uint64_t argument);
