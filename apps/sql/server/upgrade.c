@@ -9,7 +9,7 @@
 static bool needs_copy(const struct table *table)
 {
     for (const struct column *column = table->columns;
-         column < table->columns + table->column_count; column++)
+         column && column < table->columns + table->column_count; column++)
         if (kind_has_collation(column->type.kind) || column->type.kind == KIND_DECIMAL ||
             (column->is_key && !column->is_auto && type_is_wide(&column->type)))
             return true;

@@ -12,7 +12,9 @@ endforeach
 test('apps sql_compare', sql_python, args: files('compare.py'), depends: [apps_depends, leat_sql],
   env: apps_env, protocol: 'tap', timeout: 900, priority: 5, suite: ['apps', 'unsanitized'])
 if get_option('b_sanitize') != 'none'
-  test('sanitized gateways, sql', sql_python, args: files('test_sql.py'), depends: leat_sql,
-    env: {'LEAT_GATEWAYS': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}, protocol: 'tap', timeout: 900,
-    suite: ['nodes', 'unsanitized'])
+  foreach name : ['sql', 'sql_formats']
+    test('sanitized gateways, ' + name, sql_python, args: files('test_' + name + '.py'), depends: leat_sql,
+      env: {'LEAT_GATEWAYS': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}, protocol: 'tap', timeout: 900,
+      suite: ['nodes', 'unsanitized'])
+  endforeach
 endif
