@@ -33,6 +33,7 @@ measure streams bench/compare.sh --set streams "${rounds[@]}" \
   --systems leat-durable,leat-paced,leat-udp,leat-encrypted,aeron-durable,kafka,leat-replicated,leat-memory-paced,aeron-memory
 measure others bench/compare.sh "${rounds[@]}" --systems leat-durable,etcd
 measure services bench/compare.sh --set services "${rounds[@]}"
+measure sql-load bench/sql_load.py --build "$build"
 measure failover "$build/bench/logbench" failover --fault kill --inflight 64 --runs 5
 measure failover-rack "$build/bench/logbench" failover --profile rack --fault kill --inflight 64 --runs 5
 measure transactions "$build/bench/logbench" txn
