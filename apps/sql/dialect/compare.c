@@ -163,6 +163,20 @@ static struct expression compare_exactly(struct translator *translator, const ch
         .type = {KIND_INTEGER, .length = 1}};
 }
 
+/* MariaDB compares two exact numbers as they are shown, but not in a list, BETWEEN or CASE. */
+struct expression as_compared(struct translator *translator, struct expression mine,
+                              struct expression other)
+{
+    if (!mine.items || mine.item_count != other.item_count)
+        return other.type.kind > KIND_DECIMAL ? mine : as_shown(translator, mine);
+    struct expression *items =
+        parser_allocate(translator->parser, mine.item_count * sizeof(*items));
+    for (unsigned i = 0; i < mine.item_count; i++)
+        items[i] = as_compared(translator, mine.items[i], other.items[i]);
+    mine.items = items;
+    return mine;
+}
+
 struct expression expression_compare(struct translator *translator, const char *symbol,
                                      struct expression left, struct expression right)
 {
@@ -171,12 +185,8 @@ struct expression expression_compare(struct translator *translator, const char *
         *PARSER_APPEND(translator->parser, scope->equated, scope->equated_count) = left;
         *PARSER_APPEND(translator->parser, scope->equated, scope->equated_count) = right;
     }
-    /* MariaDB compares two exact numbers as they are shown, but not in IN, BETWEEN or CASE. */
-    if (left.type.kind != KIND_REAL && right.type.kind != KIND_REAL) {
-        left = as_shown(translator, left);
-        right = as_shown(translator, right);
-    }
-    return compare_exactly(translator, symbol, left, right);
+    return compare_exactly(translator, symbol, as_compared(translator, left, right),
+                           as_compared(translator, right, left));
 }
 
 const char *compare_between(struct translator *translator, struct expression subject,
@@ -253,7 +263,9 @@ const char *compare_query(struct translator *translator, struct expression left,
     for (unsigned i = 0; i < count; i++) {
         struct expression item = {format(parser, "leat_%u_%u", number, i),
                                   .type = result->columns[i].type};
-        struct pair pair = pair_of(translator, left.items ? left.items[i] : left, item);
+        struct expression subject = left.items ? left.items[i] : left;
+        struct pair pair = pair_of(translator, as_compared(translator, subject, item),
+                                   as_compared(translator, item, subject));
         is_converted |= pair.right != item.sql;
         string_add(parser, &names, i ? ", %s" : "%s", item.sql);
         string_add(parser, &mine, i ? ", %s" : "%s", pair.left);

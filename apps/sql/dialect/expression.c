@@ -117,9 +117,14 @@ static const char *in(struct translator *translator, struct expression left)
     expect(parser, "(");
     if (peek_any(parser, "|SELECT|WITH|"))
         return with_query(translator, left, NULL, false);
-    do
+    struct expression first = translate_expression(translator);
+    if (peek(parser, ")")) { /* one item is compared as by `=` */
+        list.subject = as_compared(translator, left, first);
+        first = as_compared(translator, first, left);
+    }
+    in_list_add(translator, &list, first);
+    while (take(parser, ","))
         in_list_add(translator, &list, translate_expression(translator));
-    while (take(parser, ","));
     expect(parser, ")");
     return in_list_print(translator, &list);
 }

@@ -229,6 +229,9 @@ struct branch {
     struct expression test, result; /* without a test: ELSE */
 };
 
+/* One side of a comparison of two values or rows. */
+struct expression as_compared(struct translator *translator, struct expression mine,
+                              struct expression other);
 struct expression expression_compare(struct translator *translator, const char *symbol,
                                      struct expression left, struct expression right);
 const char *compare_between(struct translator *translator, struct expression subject,
