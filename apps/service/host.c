@@ -8,6 +8,7 @@
 #include <sys/random.h>
 #include <time.h>
 
+#include "leat/async.h"
 #include "service_private.h"
 
 #define HOST_WAIT_MS   20
@@ -63,65 +64,24 @@ static bool options_are_legal(const struct leat_service_options *options)
             (machine->snapshot_begin && machine->snapshot_read && machine->snapshot_end));
 }
 
-static int host_find_log(const struct leat_host *host, uint32_t log,
-                         struct leat_log_entry *ret_entry)
+int leat_service_prepare(struct leat_host *host, uint32_t log)
 {
-    size_t count = 0, max = leat_limits()->logs_max;
-    struct leat_log_entry *entries = calloc(max, sizeof(*entries));
-    int rc = entries ? leat_logs(host->socket, entries, max, &count) : LEAT_ENOMEM;
-    size_t at = 0;
-    while (rc == LEAT_OK && at < count && at < max && entries[at].log != log)
-        at++;
-    if (rc == LEAT_OK && (at == count || at == max))
-        rc = LEAT_ENOLOG;
-    if (rc == LEAT_OK)
-        *ret_entry = entries[at];
-    free(entries);
-    return rc;
-}
-
-bool host_lists_log(const struct leat_host *host, uint32_t log)
-{
-    struct leat_log_entry entry;
-    return host_find_log(host, log, &entry) != LEAT_ENOLOG;
-}
-
-int host_log_is_restoring(const struct leat_host *host, uint32_t log)
-{
-    struct leat_log_entry entry;
-    int rc = host_find_log(host, log, &entry);
-    return rc == LEAT_OK ? entry.retention_ns == LEAT_RETENTION_RESTORING : rc;
-}
-
-/* A node lists a new log a moment before it has created its replica. */
-static int log_await(const struct leat_host *host, uint32_t log, struct leat_log_info *ret_info)
-{
-    uint64_t deadline_ns = service_now_ns() + TIMEOUT_NS;
-    int rc;
-    while ((rc = leat_log_info(host->client, log, ret_info)) == LEAT_ENOLOG &&
-           service_now_ns() < deadline_ns && host_lists_log(host, log))
-        nanosleep(&(struct timespec){.tv_nsec = 2 * SERVICE_MS}, NULL);
-    return rc;
+    int rc = host_ask(host, log, QUESTION_ADMIT, ASK_PEEK);
+    return rc < 0 ? rc : LEAT_OK;
 }
 
 int leat_service_open(struct leat_host *host, const struct leat_service_options *options,
                       struct leat_service **ret_service)
 {
-    struct leat_log_info log;
     uint64_t writer;
     if (!options_are_legal(options))
         return LEAT_EINVAL;
     if (service_find(host, options->log))
         return LEAT_EEXISTS;
-    int rc = log_await(host, options->log, &log);
-    if (rc != LEAT_OK)
-        return rc;
-    if (host_log_is_restoring(host, options->log) == 1) {
-        (void)leat_logs_sync(host->socket); /* the restore may have ended on another node */
-        if (host_log_is_restoring(host, options->log) == 1)
-            return LEAT_EAGAIN;
-    }
-    if (log.entry_bytes_max < 2 * sizeof(struct manifest))
+    int entry_bytes_max = host_ask(host, options->log, QUESTION_ADMIT, ASK_WAIT);
+    if (entry_bytes_max < 0)
+        return entry_bytes_max;
+    if ((size_t)entry_bytes_max < 2 * sizeof(struct manifest))
         return LEAT_ETOOBIG;
     if (getrandom(&writer, sizeof(writer), 0) != sizeof(writer))
         return LEAT_ESYSTEM;
@@ -136,7 +96,7 @@ int leat_service_open(struct leat_host *host, const struct leat_service_options 
     if (options->snapshot_bytes == 0)
         service->options.snapshot_bytes = SNAPSHOT_BYTES;
     service->writer = writer;
-    service->info.command_bytes = log.entry_bytes_max - sizeof(struct record_head);
+    service->info.command_bytes = (size_t)entry_bytes_max - sizeof(struct record_head);
     if (options->resume)
         memcpy(&service->state, options->resume, sizeof(service->state));
     service->phase = service->state.offset > 0 ? REPLAY_VERIFY : REPLAY_FOLLOW;
@@ -190,6 +150,7 @@ static void host_free_closed(struct leat_host *host)
         append_release(service);
         witnesses_release(service);
         leat_reader_close(service->reader);
+        snapshot_forget_place(service);
         EVP_MD_CTX_free(service->load_hash);
         EVP_MD_CTX_free(service->snapshot.hash);
         free(service->snapshot.chunk);
@@ -243,7 +204,7 @@ int leat_host_open(const char *socket, struct leat_host **ret_host)
                  ? LEAT_ENOMEM
                  : leat_attach(&(struct leat_options){.socket = socket}, &host->client);
     if (rc == LEAT_OK)
-        rc = host->descriptor = leat_poll_fd(host->client);
+        rc = host->descriptor = leat_nonblocking(host->client);
     if (rc < 0) {
         leat_host_close(host);
         return rc;
@@ -261,6 +222,7 @@ void leat_host_close(struct leat_host *host)
         service->is_closed = true;
     }
     host_free_closed(host);
+    inquiries_expire(host, UINT64_MAX);
     leat_detach(host->client);
     free(host->socket);
     free(host);
@@ -311,11 +273,10 @@ int leat_host_step(struct leat_host *host)
     host->now_ns = service_now_ns();
     host->wait_ms = HOST_WAIT_MS;
     host->is_stepping = true;
-    /* Arming while results or records are unread costs a timer, so both are taken before it. */
-    bool has_results = host_take_results(host);
+    while (host_take_results(host)) /* the readers look after the arming, and so miss nothing */
+        ;
+    inquiries_expire(host, host->now_ns);
     services_step(host, replay_step);
-    while (has_results)
-        has_results = host_take_results(host);
     services_step(host, barrier_step);
     services_step(host, append_step);
     services_step(host, snapshot_step);

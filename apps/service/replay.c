@@ -44,7 +44,7 @@ void replay_rebuild(struct leat_service *service)
     service->found.head.magic = 0;
     service->tail_floor = 0;
     service->may_give_up = false;
-    service->snapshot.located_offset = service->snapshot.located_position = 0;
+    snapshot_forget_place(service);
     service->info.is_ready = service->needs_seal = service->seal_is_sent = false;
     snapshot_abandon(service);
     append_fail_sent(service, LEAT_EDEADLINE); /* they may be inside the snapshot */
@@ -192,7 +192,10 @@ static int seek_without_snapshot(struct leat_service *service)
 {
     if (service->host->now_ns < service->seek_rest_ns)
         return LEAT_OK;
-    bool is_settled = host_log_is_restoring(service->host, service->options.log) == 0;
+    int restoring = host_ask(service->host, service->options.log, QUESTION_RESTORING, ASK_TAKE);
+    if (restoring == LEAT_EPENDING)
+        return LEAT_OK;
+    bool is_settled = restoring == 0;
     if (is_settled && service->may_give_up)
         return service->rejected_error != LEAT_OK ? service->rejected_error : LEAT_ETRIMMED;
     service->may_give_up = is_settled && !service->tail_is_out;
@@ -283,6 +286,19 @@ static int replay_record(struct leat_service *service, const struct leat_record 
     }
 }
 
+static int replica_is_gone(struct leat_service *service)
+{
+    int rc = host_ask(service->host, service->options.log, QUESTION_RESTORING, ASK_TAKE);
+    if (rc == LEAT_ENOLOG || rc == LEAT_EPENDING)
+        return rc == LEAT_ENOLOG ? rc : LEAT_OK;
+    /* Only this node's replica is gone, because it was moved. A new reader gets a mirror. */
+    leat_reader_close(service->reader);
+    service->reader = NULL;
+    if (service->phase == REPLAY_LOAD)
+        replay_rebuild(service);
+    return LEAT_OK;
+}
+
 /* Returns the error that stops the service, if the reader's error is one. */
 static int reader_failed(struct leat_service *service, int error)
 {
@@ -293,13 +309,9 @@ static int reader_failed(struct leat_service *service, int error)
         replay_rebuild(service);
         return LEAT_OK;
     case LEAT_ENOLOG:
-        if (!host_lists_log(service->host, service->options.log))
-            return error;
-        /* Only this node's replica is gone, because it was moved. A new reader gets a mirror. */
-        leat_reader_close(service->reader);
-        service->reader = NULL;
-        if (service->phase == REPLAY_LOAD)
-            replay_rebuild(service);
+        return replica_is_gone(service);
+    case LEAT_EPENDING: /* an idle host's descriptor may be ignored */
+        service->host->busy_ns = service_now_ns();
         return LEAT_OK;
     case LEAT_ENONODE:
     case LEAT_ECLOSED:

@@ -3,6 +3,7 @@
  * The parts of libleat-service, and its records (docs/internals/services.md).
  *
  *   host.c      the connection, the step, opening and closing
+ *   inquiry.c   asking the node about a log
  *   append.c    commands from the call to their outcome
  *   barrier.c   linearizable reads
  *   replay.c    applying the log, and restoring from a snapshot
@@ -93,6 +94,8 @@ struct snapshot {
     uint64_t looked_ns;
     /* Where the newest snapshot begins. A manifest's own position is wrong in a restored log. */
     uint64_t located_offset, located_position;
+    struct leat_reader *locator; /* while it waits for the record at `locator_offset` */
+    uint64_t locator_offset;
 };
 
 /* The chunks of one snapshot, as far as they were read. */
@@ -159,6 +162,7 @@ struct leat_host {
     char *socket;
     int descriptor;
     struct leat_service *services;
+    struct inquiry *inquiries;
     uint64_t serial;
     uint64_t now_ns, busy_ns;
     int wait_ms; /* what this step will return */
@@ -190,11 +194,17 @@ static inline void *queue_at(const struct queue *queue, uint64_t number, size_t 
 /* host.c */
 uint64_t service_now_ns(void);
 int queue_reserve(struct queue *queue, size_t item_bytes);
-/* Blocks. Also true if the node cannot say. */
-bool host_lists_log(const struct leat_host *host, uint32_t log);
-/* Blocks. Returns 1 if leat restore has not finished the log, 0, or an error of leat_logs. */
-int host_log_is_restoring(const struct leat_host *host, uint32_t log);
 void service_stop(struct leat_service *service, int error);
+
+/* inquiry.c */
+enum question {
+    QUESTION_RESTORING, /* 1 if leat restore has not finished the log, 0, or ENOLOG */
+    QUESTION_ADMIT,     /* the log's largest entry, or an error of leat_service_open */
+};
+enum asking { ASK_TAKE, ASK_PEEK /* a success stays to be taken */, ASK_WAIT };
+/* Returns the answer, an error of leat_logs, or LEAT_EPENDING: ask again after the next step. */
+int host_ask(struct leat_host *host, uint32_t log, enum question question, enum asking how);
+void inquiries_expire(struct leat_host *host, uint64_t now_ns);
 
 /* append.c */
 void append_step(struct leat_service *service);
@@ -224,6 +234,7 @@ void witnesses_release(struct leat_service *service);
 void snapshot_step(struct leat_service *service);
 void snapshot_take_result(struct leat_service *service, const struct leat_result *result);
 void snapshot_abandon(struct leat_service *service);
+void snapshot_forget_place(struct leat_service *service);
 void trim_join(struct leat_service *service);
 
 #endif

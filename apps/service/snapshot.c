@@ -130,20 +130,37 @@ static void snapshot_write(struct leat_service *service)
         service->host->busy_ns = service->host->now_ns;
 }
 
+static void locator_close(struct snapshot *snapshot)
+{
+    leat_reader_close(snapshot->locator);
+    snapshot->locator = NULL;
+}
+
+void snapshot_forget_place(struct leat_service *service)
+{
+    locator_close(&service->snapshot);
+    service->snapshot.located_offset = service->snapshot.located_position = 0;
+}
+
 /* False: the place of the newest snapshot is not known yet. A later step tries again. */
 static bool snapshot_locate(struct leat_service *service, const struct leat_log_info *log)
 {
     struct snapshot *snapshot = &service->snapshot;
-    struct leat_reader *reader = NULL;
     struct leat_record record = {0};
     uint64_t offset = service->state.snapshot_offset;
     if (snapshot->located_offset == offset)
         return true;
-    int rc = leat_reader_open(service->host->client, service->options.log, LEAT_FROM_OFFSET, offset,
-                              LEAT_ACK_DURABLE, &reader);
+    if (snapshot->locator_offset != offset)
+        locator_close(snapshot);
+    snapshot->locator_offset = offset;
+    int rc = snapshot->locator
+                 ? LEAT_OK
+                 : leat_reader_open(service->host->client, service->options.log, LEAT_FROM_OFFSET,
+                                    offset, LEAT_ACK_DURABLE, &snapshot->locator);
     if (rc == LEAT_OK)
-        rc = leat_reader_next(reader, &record);
-    leat_reader_close(reader);
+        rc = leat_reader_next(snapshot->locator, &record);
+    if (rc != LEAT_EPENDING)
+        locator_close(snapshot);
     if (rc != LEAT_OK && rc != LEAT_ETRIMMED)
         return false;
     snapshot->located_offset = offset;

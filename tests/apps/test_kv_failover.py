@@ -4,6 +4,7 @@ import os
 import socket
 import subprocess
 import sys
+from pathlib import Path
 
 from gateways import PATIENCE, Gateway, check, run_gateway_tests, start_gateways, wait_for
 from resp import Client, agreed_master, code_of, expect
@@ -14,6 +15,8 @@ from links import enter_namespace
 from test_recover import lose, recover_all
 
 QUICK = "--unhealthy-ms", str(int(1500 * PATIENCE))
+# System calls of x86-64. The others are poll, clock_nanosleep and ppoll, whose third argument is the timeout.
+EPOLL_WAITS, OTHER_WAITS = {"232", "281"}, {"7", "230", "271"}
 
 
 def test_health(cluster):
@@ -118,6 +121,32 @@ def test_lock_command_skips_stalled_servers(cluster):
     expect(subprocess.run(command, timeout=14).returncode, 0)  # it would wait 15 s for a held request
 
 
+def test_silent_node(cluster):
+    """The gateway needs a segment's file from its paused node. Its thread may sleep only in its event loop."""
+    behind, writer, _ = start_gateways(cluster, "kv", *QUICK, metrics=True)
+    client, filler = Client(behind.port), Client(writer.port)
+    expect(client("SET", "k", "old"), "OK")
+    behind.pause()
+    for value in ["x" * 500_000] * 100 + ["new"]:  # more than the arena holds
+        expect(filler("SET", "k", value), "OK")
+    beside = Gateway(behind.node, "kv").start()
+    expect(Client(beside.port)("GET", "k"), "new")
+    behind.node.pause()
+    behind.go_on()
+    sleeps = []
+
+    def has_slept():
+        call = Path(f"/proc/{behind.process.pid}/syscall").read_text(encoding="utf-8").split()
+        if call[0] in EPOLL_WAITS or call[0] in OTHER_WAITS and int(call[3], 16) != 0:
+            sleeps.append(call[0])
+        return len(sleeps) == 50
+    wait_for(has_slept, "the gateway to sleep")
+    expect([set(sleeps) - EPOLL_WAITS, client("ECHO", "here")], [set(), "here"])
+    behind.node.go_on()
+    wait_for(lambda: behind.metric("healthy") == 1, "the gateway to catch up")
+    expect(client("GET", "k"), "new")
+
+
 def test_wildcard(cluster):
     if os.environ.get("LEAT_TEST_NAMESPACE") != str(os.getpid()):
         raise Skip("listening at every address needs a network namespace")
@@ -166,6 +195,7 @@ if __name__ == "__main__":
     enter_namespace()
     sys.exit(run_gateway_tests([
         ("without its node or a majority, a gateway fails PING, /health and waiting calls", test_health, {}),
+        ("a silent node does not stall the event loop", test_silent_node, {}),
         ("the gateways agree on a master, and replace it", test_master, {}),
         ("announced addresses and the master's name", test_announce, {}),
         ("leat lock keeps its lease through the loss of a gateway and of a node", test_lock_command, {}),

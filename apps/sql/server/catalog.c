@@ -24,6 +24,7 @@ struct job {
 };
 
 static struct database *databases, *empty;
+static struct queue openers; /* statements that wait for leat_service_prepare */
 static bool is_stopping;
 
 int catalog_start(void)
@@ -43,9 +44,10 @@ static struct database *open_database(const struct leat_log_entry *log, int *ret
         return NULL;
     }
     struct leat_service_options options = gateway_service_options(log->log);
-    *ret_error = is_stopping ? LEAT_ECLOSED
-                             : database_open(log->name + strlen(LOG_PREFIX), gateway_dir(),
-                                             gateway_host(), &options, &database);
+    *ret_error = is_stopping ? LEAT_ECLOSED : leat_service_prepare(gateway_host(), log->log);
+    if (!*ret_error)
+        *ret_error = database_open(log->name + strlen(LOG_PREFIX), gateway_dir(), gateway_host(),
+                                   &options, &database);
     if (!database)
         return NULL;
     database->next = databases;
@@ -252,7 +254,7 @@ struct database *catalog_find(struct session *session, const char *name, enum le
     struct parser *parser = &session->statement.parser;
     if (!name)
         return empty;
-    for (bool is_fresh = false;; is_fresh = true) {
+    for (bool is_fresh = false;;) {
         const struct leat_log_entry *log = find_log(name);
         int error = LEAT_ENOLOG;
         struct database *database = log ? open_database(log, &error) : NULL;
@@ -262,8 +264,13 @@ struct database *catalog_find(struct session *session, const char *name, enum le
             log && session->connection && gateway_may(session->connection, log->log, may);
         if (database && !error && is_allowed)
             return database;
+        if (error == LEAT_EPENDING && is_allowed && !fiber_is_canceled()) {
+            queue_wait(&openers, 0, clock_ns() + NS_PER_MS);
+            continue;
+        }
         if (!is_fresh) {
             catalog_refresh(session);
+            is_fresh = true;
             continue;
         }
         if (!log || error == LEAT_ENOLOG)

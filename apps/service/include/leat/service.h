@@ -109,6 +109,9 @@ LEAT_API bool leat_host_is_idle(const struct leat_host *host);
  * (leat restore has not finished the log). */
 LEAT_API int leat_service_open(struct leat_host *host, const struct leat_service_options *options,
                                struct leat_service **ret_service);
+/* Does the waiting of leat_service_open in the host's steps. Repeat it while it gives EPENDING.
+ * Right after it has returned 0, the open does not wait. Other errors: as leat_service_open. */
+LEAT_API int leat_service_prepare(struct leat_host *host, uint32_t log);
 /* Before leat_service_close, for a caller that frees memory in its callbacks: stops the service and
  * ends its appends and reads now, with LEAT_ECLOSED or as unknown. `stopped` is not called. */
 LEAT_API void leat_service_cancel(struct leat_service *service);
