@@ -477,6 +477,11 @@ static inline struct client_wish wish_of_one(enum leat_ack ack, uint64_t timeout
 /* Copies a record into the ring and hands it over. */
 int client_start(struct leat_client *client, uint32_t log_id, const void *data, size_t length,
                  const struct client_wish *wish, uint64_t *ret_sequence);
+/* client_start() for a client that is neither forked nor claimed. The node gets the record by
+ * client_staged_publish() at the latest. */
+int client_stage(struct leat_client *client, uint32_t log, const void *data, uint32_t length,
+                 const struct client_wish *wish, uint64_t now_ns);
+void client_staged_publish(struct leat_client *client, enum leat_ack ack);
 int client_claim(struct leat_client *client, uint32_t log_id, size_t length);
 /* Where the open claim's bytes are. */
 uint8_t *client_claimed(const struct leat_client *client);

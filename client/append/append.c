@@ -108,14 +108,12 @@ static void log_hold(struct client_log *log, uint64_t count)
 }
 
 /* Writes the header of the record at `position`, and gives it a place in the table. */
-__attribute__((always_inline)) static inline uint64_t append_note(struct leat_client *client,
-                                                                  uint32_t place, uint64_t position,
-                                                                  uint32_t payload_bytes,
-                                                                  const struct client_wish *wish)
+__attribute__((always_inline)) static inline uint64_t
+append_note(struct leat_client *client, uint32_t place, uint64_t position, uint32_t payload_bytes,
+            const struct client_wish *wish, uint64_t now_ns)
 {
     struct client_log *log = &client->logs[place];
     struct client_append *append = client_at(client, client->next);
-    uint64_t now_ns = client_now_ns();
     uint64_t epoch = wish->record_count > 0 ? log->writer_epoch : wish->fence_epoch;
     if (wish->traits & LEAT_RING_OWNED)
         epoch = wish->owner_epoch;
@@ -162,7 +160,7 @@ __attribute__((always_inline)) static inline uint64_t append_note(struct leat_cl
 static uint64_t append_enter(struct leat_client *client, uint32_t place, uint64_t position,
                              uint32_t payload_bytes, const struct client_wish *wish)
 {
-    uint64_t sequence = append_note(client, place, position, payload_bytes, wish);
+    uint64_t sequence = append_note(client, place, position, payload_bytes, wish, client_now_ns());
     ring_publish(&client->rings, position + leat_ring_extent(payload_bytes),
                  wish->ack == LEAT_ACK_DURABLE);
     return sequence;
@@ -189,6 +187,28 @@ int client_start(struct leat_client *client, uint32_t log, const void *data, siz
     if (ret_sequence)
         *ret_sequence = sequence;
     return LEAT_OK;
+}
+
+int client_stage(struct leat_client *client, uint32_t log, const void *data, uint32_t length,
+                 const struct client_wish *wish, uint64_t now_ns)
+{
+    uint32_t place;
+    uint64_t position;
+    int rc = append_room(client, log, length, &place, &position);
+    if (rc == LEAT_OK)
+        rc = check_level(&client->logs[place], wish->ack);
+    if (rc != LEAT_OK)
+        return rc;
+    memcpy(ring_at(client, &client->rings, position) + sizeof(struct leat_ring_record), data,
+           length);
+    append_note(client, place, position, length, wish, now_ns);
+    client->rings.tail = position + leat_ring_extent(length);
+    return LEAT_OK;
+}
+
+void client_staged_publish(struct leat_client *client, enum leat_ack ack)
+{
+    ring_publish(&client->rings, client->rings.tail, ack == LEAT_ACK_DURABLE);
 }
 
 int leat_append_start(struct leat_client *client, uint32_t log, const void *data, size_t length,
@@ -325,7 +345,7 @@ uint8_t *client_part_enter(struct leat_client *client, uint32_t place, uint32_t 
 {
     uint64_t position = client->rings.tail, first = client->next - index;
     struct client_append *append = client_at(client, client->next);
-    append_note(client, place, position, payload_bytes, wish);
+    append_note(client, place, position, payload_bytes, wish, client_now_ns());
     client->rings.tail += leat_ring_extent(payload_bytes);
     append->part = (uint8_t)(index + 1);
     client_at(client, first)->votes_left++;

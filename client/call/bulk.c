@@ -159,7 +159,8 @@ static int batch_start(struct leat_client *client, const uint8_t *at, size_t byt
 }
 
 static inline int flat_start(struct leat_client *client, const uint8_t *at, size_t bytes,
-                             enum leat_ack ack, uint64_t timeout_ns, size_t *ret_bytes)
+                             enum leat_ack ack, uint64_t timeout_ns, uint64_t now_ns,
+                             size_t *ret_bytes)
 {
     struct flat flat;
     if (!flat_parse(at, bytes, FLAGS_APPEND, &flat))
@@ -177,17 +178,20 @@ static inline int flat_start(struct leat_client *client, const uint8_t *at, size
                                                    head->user, NULL);
     return flat.is_keyed
                ? keyed_start(client, &flat, &wish)
-               : client_start(client, head->log, flat.value, head->value_length, &wish, NULL);
+               : client_stage(client, head->log, flat.value, head->value_length, &wish, now_ns);
 }
 
 int leat_bulk_append(struct leat_client *client, const void *records, size_t bytes,
                      enum leat_ack ack, uint64_t timeout_ns, size_t *ret_used)
 {
     size_t used = 0, taken;
-    int count = 0, rc = buffer_is_legal(records, bytes) ? LEAT_OK : LEAT_EINVAL;
+    if (client_is_forked(client))
+        return LEAT_EFORK;
+    uint64_t now_ns = client_now_ns();
+    int count = 0, rc = buffer_is_legal(records, bytes) && !client->claimed ? LEAT_OK : LEAT_EINVAL;
     while (rc == LEAT_OK && used < bytes) {
         rc = flat_start(client, (const uint8_t *)records + used, bytes - used, ack, timeout_ns,
-                        &taken);
+                        now_ns, &taken);
         if (rc == LEAT_OK) {
             used += taken;
             count++;
@@ -195,6 +199,8 @@ int leat_bulk_append(struct leat_client *client, const void *records, size_t byt
     }
     if (count == 0 && rc != LEAT_OK)
         return rc;
+    if (count > 0)
+        client_staged_publish(client, ack);
     *ret_used = used;
     return count;
 }
@@ -208,7 +214,8 @@ int leat_bulk_route(struct leat_topic *topic, void *records, size_t bytes)
         return LEAT_EINVAL;
     for (size_t used = 0; used < bytes; used += flat.head->bytes) {
         struct leat_flat *head = (void *)((uint8_t *)records + used);
-        if (!flat_parse((const uint8_t *)head, bytes - used, FLAGS_APPEND | FLAGS_COMMIT, &flat))
+        if (!flat_parse((const uint8_t *)head, bytes - used, FLAGS_APPEND | LEAT_FLAT_EXPECT,
+                        &flat))
             return LEAT_EINVAL;
         if (head->flags & LEAT_FLAT_KEY) {
             head->partition =
