@@ -17,6 +17,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests/bindings"))
 binding: Any = importlib.import_module("binding")
 
 VALUE_BYTES, WINDOW, SINGLES = 64, 4096, 2000
+WARM_ROUNDS, WARM_SINGLES = 3, 50_000  # for the compiler of the Java runtime
 
 
 class Round(NamedTuple):
@@ -46,7 +47,7 @@ def report(rounds: dict[str, list[Round]]) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("languages", nargs="*", metavar="LANGUAGE", help=f"default: {' '.join(binding.LANGUAGES)}")
-    parser.add_argument("--rounds", type=int, default=9, help="after one that warms up (default 9)")
+    parser.add_argument("--rounds", type=int, default=9, help="after three that warm up (default 9)")
     parser.add_argument("--records", type=int, default=500_000, help="in each round, up to a million (default 500,000)")
     parser.add_argument("--idle", default="block", choices=("block", "yield", "spin"), help="the nodes' worker.idle")
     given = parser.parse_args()
@@ -61,12 +62,14 @@ def main() -> None:
                                                None), "a leader")
         drivers = [(name, binding.Driver(cluster, program, leader)) for name, program in programs.items()]
         rounds: dict[str, list[Round]] = {name: [] for name in programs}
-        start = 0
-        for turn in range(given.rounds + 1):
+        for _, driver in drivers:
+            driver("bench-latency", "bench", WARM_SINGLES)
+        start = WARM_SINGLES * len(drivers)
+        for turn in range(WARM_ROUNDS + given.rounds):
             for name, driver in drivers[turn % len(drivers):] + drivers[:turn % len(drivers)]:
                 rounds[name].append(measure(driver, start, given.records))
                 start += given.records + SINGLES
-    report({name: own[1:] for name, own in rounds.items()})
+    report({name: own[WARM_ROUNDS:] for name, own in rounds.items()})
 
 
 if __name__ == "__main__":

@@ -52,40 +52,69 @@ func levelOf(replicated bool) uint32 {
 	return C.LEAT_ACK_DURABLE
 }
 
-// A Pending is an append that was started. It ends by its deadline, whether or not anyone waits.
-type Pending struct {
-	client    *Client
-	err       error
+// A flight is the appends of one call. An append's user is the flight's index, and below it its row.
+type flight struct {
+	client   *Client
+	index    uint32 // in the client's flights, while some are in flight
+	inFlight int
+	left     int // appends that have not ended
+	rows     []row
+	errs     map[int]error
+	ended    atomic.Bool // nothing changes any more, so reading needs no lock
+}
+
+type row struct {
 	offset    uint64
 	partition uint32
-	ended     atomic.Bool
+	ended     bool
+}
+
+// A Pending is an append that was started. It ends by its deadline, whether or not anyone waits.
+type Pending struct {
+	flight *flight
+	row    int
 }
 
 // Wait returns the outcome. If ctx ends first, that is unknown, and Wait may be called again.
-func (p *Pending) Wait(ctx context.Context) (Position, error) {
-	if !p.ended.Load() {
-		err := p.client.wait(ctx, time.Time{}, func() (bool, error) { return p.ended.Load(), nil })
-		if !p.ended.Load() {
-			return Position{}, unknownAfter(err)
-		}
+func (p Pending) Wait(ctx context.Context) (Position, error) {
+	f, own := p.flight, &p.flight.rows[p.row]
+	if f.ended.Load() && f.errs == nil {
+		return Position{own.partition, own.offset}, nil
 	}
-	return Position{p.partition, p.offset}, p.err
+	err := f.client.wait(ctx, time.Time{}, func() (bool, error) { return own.ended, nil })
+	if !f.ended.Load() {
+		f.client.mu.Lock()
+		defer f.client.mu.Unlock()
+	}
+	if !own.ended {
+		return Position{}, unknownAfter(err)
+	}
+	return Position{own.partition, own.offset}, f.errs[p.row]
 }
 
-func (p *Pending) end(err error) {
-	p.err = err
-	p.ended.Store(true)
+func (f *flight) end(row int, offset uint64, err error) {
+	if err != nil {
+		if f.errs == nil {
+			f.errs = map[int]error{}
+		}
+		f.errs[row] = err
+	}
+	f.rows[row].offset, f.rows[row].ended = offset, true
+	if f.left--; f.left == 0 {
+		f.ended.Store(true)
+	}
 }
 
 func (c *Client) finish(result *C.struct_leat_result) {
-	pending := c.flights[result.user]
-	c.flights[result.user], c.free = nil, append(c.free, uint32(result.user))
-	pending.offset = uint64(result.offset)
-	if result.error == C.LEAT_OK {
-		pending.end(nil)
-		return
+	f := c.flights[result.user>>32]
+	if f.inFlight--; f.inFlight == 0 {
+		c.flights[f.index], c.free = nil, append(c.free, f.index)
 	}
-	pending.end(outcomeOf(C.leat_outcome(C.int(result.error)), Error{Code: Code(result.error), Detail: uint64(result.detail)}))
+	var err error
+	if result.error != C.LEAT_OK {
+		err = outcomeOf(C.leat_outcome(C.int(result.error)), Error{Code: Code(result.error), Detail: uint64(result.detail)})
+	}
+	f.end(int(uint32(result.user)), uint64(result.offset), err)
 }
 
 // Append appends a record and waits for the outcome.
@@ -95,63 +124,70 @@ func (s *stream) Append(ctx context.Context, message Message, options ...AppendO
 
 // Start copies a record and starts its append, which gets the deadline of ctx. It waits only for
 // room. Appends keep the order of their starts. [Pending.Wait] reports every error.
-func (s *stream) Start(ctx context.Context, message Message, options ...AppendOption) *Pending {
-	return &s.start(ctx, []Message{message}, 1, AppendOption{}.with(options))[0]
+func (s *stream) Start(ctx context.Context, message Message, options ...AppendOption) Pending {
+	return Pending{flight: s.start(ctx, []Message{message}, 1, AppendOption{}.with(options))}
 }
 
 // StartAll is Start for each message, with fewer calls into C. With [At], the conditions count up.
-func (s *stream) StartAll(ctx context.Context, messages []Message, options ...AppendOption) []*Pending {
-	all, pointers := s.start(ctx, messages, 1, AppendOption{}.with(options)), make([]*Pending, len(messages))
+func (s *stream) StartAll(ctx context.Context, messages []Message, options ...AppendOption) []Pending {
+	started, all := s.start(ctx, messages, 1, AppendOption{}.with(options)), make([]Pending, len(messages))
 	for i := range all {
-		pointers[i] = &all[i]
+		all[i] = Pending{started, i}
 	}
-	return pointers
+	return all
 }
 
 // start makes one append of each `width` messages.
-func (s *stream) start(ctx context.Context, messages []Message, width int, how AppendOption) []Pending {
-	all, next, deadline := make([]Pending, len(messages)/width), 0, s.client.deadline(ctx)
+func (s *stream) start(ctx context.Context, messages []Message, width int, how AppendOption) *flight {
+	total, next, deadline := len(messages)/width, 0, s.client.deadline(ctx)
+	f := &flight{client: s.client, left: total, rows: make([]row, total)}
 	err := s.client.wait(ctx, deadline, func() (bool, error) {
-		for next < len(all) {
+		for next < total {
 			left, err := timeLeft(ctx, deadline)
 			if err != nil {
 				return false, err
 			}
-			count, err := s.startSome(all[next:], messages[next*width:], width, how, left)
+			count, err := s.startSome(f, next, messages, width, how, left)
 			if err != nil {
-				all[next].end(err)
+				f.end(next, UnknownOffset, err)
 				count = 1
 			} else if count == 0 {
 				return false, nil
 			}
 			next += count
-			how.offset += uint64(count)
 		}
 		return true, nil
 	})
-	for ; next < len(all); next++ {
-		all[next].end(err)
+	if err != nil {
+		s.client.mu.Lock()
+		defer s.client.mu.Unlock()
 	}
-	return all
+	for ; next < total; next++ {
+		f.end(next, UnknownOffset, err)
+	}
+	return f
 }
 
 const chunkBytes = 16 << 10 // encoded for one call into C
 
 // startSome returns how many appends it has started, or the error of the first.
-func (s *stream) startSome(all []Pending, messages []Message, width int, how AppendOption, left C.uint64_t) (int, error) {
+func (s *stream) startSome(f *flight, first int, messages []Message, width int, how AppendOption, left C.uint64_t) (int, error) {
 	c := s.client
-	for len(c.free) < chunkBytes/flatBytes {
+	if len(c.free) == 0 {
 		c.free, c.flights = append(c.free, uint32(len(c.flights))), append(c.flights, nil)
 	}
-	buffer, top := c.scratch[:0], len(c.free)-1
-	for i := 0; i < len(all) && len(buffer) < chunkBytes; i++ {
+	if f.inFlight == 0 {
+		f.index = c.free[len(c.free)-1]
+	}
+	buffer := c.scratch[:0]
+	for i := first; i < len(f.rows) && len(buffer) < chunkBytes; i++ {
 		longer, err := s.encode(buffer, messages[i*width:][:width], how.flags, how.offset+uint64(i))
-		if err != nil && i == 0 {
+		if err != nil && i == first {
 			return 0, err
 		} else if err != nil {
 			break
 		}
-		flatAt(longer[len(buffer):]).user = C.uint64_t(c.free[top-i])
+		flatAt(longer[len(buffer):]).user = C.uint64_t(f.index)<<32 | C.uint64_t(i)
 		buffer = longer
 	}
 	c.scratch = buffer
@@ -164,12 +200,13 @@ func (s *stream) startSome(all []Pending, messages []Message, width int, how App
 	} else if rc < 0 {
 		return 0, errorOf(rc)
 	}
-	for i := range int(rc) {
-		head := flatAt(buffer)
-		all[i].client, all[i].partition, c.flights[head.user] = c, uint32(head.partition), &all[i]
-		buffer = buffer[head.bytes:]
+	for i := 0; s.topic != nil && i < int(rc); i, buffer = i+1, buffer[flatAt(buffer).bytes:] {
+		f.rows[first+i].partition = uint32(flatAt(buffer).partition)
 	}
-	c.free = c.free[:len(c.free)-int(rc)]
+	if f.inFlight == 0 {
+		c.flights[f.index], c.free = f, c.free[:len(c.free)-1]
+	}
+	f.inFlight += int(rc)
 	c.disarm()
 	return int(rc), nil
 }

@@ -40,8 +40,8 @@ type Client struct {
 	armed   bool          // nothing was started since leat_poll found no results
 	sleeper chan struct{} // while a goroutine sleeps on the descriptor; closed when it wakes
 	results []C.struct_leat_result
-	flights []*Pending // by the append's user
-	free    []uint32   // indexes of flights
+	flights []*flight
+	free    []uint32 // indexes of flights
 	scratch []byte
 	out     *outputs
 }

@@ -19,7 +19,9 @@ step_test() { go test -vet=off -count=1 .; }
 
 step_race() { go test -race -vet=off -count=1 .; }
 
-step_missing() { ! CPATH='' go tool cgo -objdir "$LEAT_OUT/missing" -- -nostdinc client.go; }
+step_missing() {
+  ! CPATH=$(gcc -print-file-name=include) go tool cgo -objdir "$LEAT_OUT/missing" -- -nostdinc client.go
+}
 
 # example DIR FILE COMMAND...: the command adds the requirement
 example() {
@@ -51,8 +53,10 @@ get_from_git() {
 
 # Go needs a host name. git maps it to the URL, and may use nothing but files.
 install_git() {
-  export GOPRIVATE=git.invalid GIT_ALLOW_PROTOCOL=file GIT_CONFIG_COUNT=1 \
-    GIT_CONFIG_KEY_0=url.$3.insteadOf GIT_CONFIG_VALUE_0=https://git.invalid/leat
+  export GOPRIVATE=git.invalid GIT_CONFIG_GLOBAL=$1/gitconfig
+  git config --file "$GIT_CONFIG_GLOBAL" protocol.allow never
+  git config --file "$GIT_CONFIG_GLOBAL" protocol.file.allow always
+  git config --file "$GIT_CONFIG_GLOBAL" "url.$3.insteadOf" https://git.invalid/leat
   example "$1" "$2" get_from_git
 }
 

@@ -25,7 +25,7 @@ type topicHandle struct{ raw *C.struct_leat_topic }
 type Stream interface {
 	Name() string
 	Append(context.Context, Message, ...AppendOption) (Position, error)
-	Start(context.Context, Message, ...AppendOption) *Pending
+	Start(context.Context, Message, ...AppendOption) Pending
 	NewReader(context.Context, ReadOptions) (*Reader, error)
 	base() *stream
 }
@@ -62,7 +62,7 @@ func (l *Log) AppendBatch(ctx context.Context, messages []Message, options ...Ap
 	if len(messages) == 0 {
 		return Position{}, invalid("a batch needs at least one record")
 	}
-	return l.start(ctx, messages, len(messages), AppendOption{}.with(options))[0].Wait(ctx)
+	return Pending{flight: l.start(ctx, messages, len(messages), AppendOption{}.with(options))}.Wait(ctx)
 }
 
 // Fence shuts out all clients with a lower epoch.

@@ -12,7 +12,7 @@ import (
 )
 
 // How long a goroutine keeps the lock while it expects results.
-const spinAlone, spinShared = time.Millisecond, 50 * time.Microsecond
+const spinAlone, spinShared = 10 * time.Millisecond, 50 * time.Microsecond
 
 func (c *Client) deadline(ctx context.Context) time.Time {
 	if deadline, ok := ctx.Deadline(); ok {

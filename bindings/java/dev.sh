@@ -12,7 +12,7 @@ maven() { mvn --batch-mode --quiet "$@"; }
 
 step_build() {
   if [ ! -d "$tools" ]; then
-    maven dependency:copy-dependencies -DoutputDirectory="$tools.$$"
+    maven -Pdev dependency:copy-dependencies -DoutputDirectory="$tools.$$"
     mv "$tools.$$" "$tools"
   fi
   is_current "$LEAT_OUT/driver" && return

@@ -10,8 +10,8 @@ import threading
 import time
 from pathlib import Path
 
-from binding import (PATIENCE, ROOT, SAMPLES, Driver, Record, built, check, dev, library, library_environment, run,
-                     same, wait_for)
+from binding import (CALM, PATIENCE, ROOT, SAMPLES, Driver, Record, built, check, dev, library, library_environment,
+                     run, same, wait_for)
 from matching import the_matching_engine_fails_over
 
 
@@ -336,6 +336,13 @@ def audited_load_survives_a_restart_of_its_own_node(stage):
     audited_load(stage, fault)
 
 
+def nodes_that_poll_wake_it_too(stage):
+    """They have no doorbells, and signal the descriptor in another way."""
+    readers_start_anywhere_and_end_or_follow(stage)
+    a_group_resumes_at_its_commits_and_shares_partitions(stage)
+    threads_share_a_client(stage)
+
+
 def usage(pid):
     anonymous = re.search(r"RssAnon:\s+(\d+)", Path(f"/proc/{pid}/status").read_text(encoding="utf-8"))
     return int(anonymous[1]) << 10, len(os.listdir(f"/proc/{pid}/fd"))
@@ -389,7 +396,7 @@ def the_example_runs_from_a_git_url(stage):
         clone = Path(folder, "leat.git")
         clone.mkdir()
         run("sh", "-c", 'git ls-files -z | tar --null -T - --ignore-failed-read -c | tar -x -C "$0"', clone, cwd=ROOT)
-        for words in ("init", "-b", "main"), ("add", "."), ("commit", "-m", "test"):
+        for words in ("init", "-b", "main"), ("config", "core.compression", "0"), ("add", "."), ("commit", "-m", "x"):
             run("git", "-c", "user.name=test", "-c", "user.email=test@localhost", *words, cwd=clone)
         page_example_runs(stage, "git", f"file://{clone}")
 
@@ -412,7 +419,9 @@ SHORT = [logs_are_created_listed_and_deleted, records_of_every_shape_come_back_e
          threads_share_a_client, closed_handles_give_errors, the_bank_keeps_its_total, its_own_tests_pass,
          a_silent_node_gives_timeouts_and_unknown_outcomes]
 SLOW = [audited_load_survives_a_kill_of_the_leader, audited_load_survives_a_restart_of_its_own_node,
-        ten_million_records_leak_nothing, the_example_runs_from_a_built_package, the_example_runs_from_a_git_url]
+        ten_million_records_leak_nothing, the_example_runs_from_a_built_package, the_example_runs_from_a_git_url,
+        nodes_that_poll_wake_it_too]
+SETTINGS = {nodes_that_poll_wake_it_too: {"idle": "yield", **CALM}}
 # Slow scenarios of one language.
 OWN = {"go": [its_own_tests_have_no_data_race, a_build_without_libleat_says_how_to_install_it],
        "rust": [the_matching_engine_fails_over, a_build_without_libleat_says_how_to_install_it]}

@@ -21,18 +21,20 @@ def main():
         return 0
     built(language)
     with running_cluster(**CALM) if is_short else contextlib.nullcontext() as shared:
-        @contextlib.contextmanager
-        def stage():
-            with contextlib.nullcontext(shared) if shared else running_cluster() as cluster:
-                made = scenarios.Stage(language, cluster)
-                yield made
-                made.finish()
+        def staged(test):
+            def run(_):
+                settings = scenarios.SETTINGS.get(test, {})
+                with contextlib.nullcontext(shared) if shared else running_cluster(**settings) as cluster:
+                    stage = scenarios.Stage(language, cluster)
+                    test(stage)
+                    stage.finish()
+            return test.__name__.replace("_", " "), run
 
         def its_linters_pass(_):
             dev(language, "lint")
         tests = [*scenarios.SHORT, its_linters_pass] if is_short else scenarios.SLOW + scenarios.OWN.get(language, [])
-        return tap.run_tests([test for test in tests if not words or any(word in test.__name__ for word in words)],
-                             stage)
+        chosen = [test for test in tests if not words or any(word in test.__name__ for word in words)]
+        return tap.run_tests(list(map(staged, chosen)), contextlib.nullcontext)
 
 
 if __name__ == "__main__":

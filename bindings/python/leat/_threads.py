@@ -9,7 +9,7 @@ from . import _native
 from ._connection import Connection, Operation, T
 from .errors import Error
 
-SPIN_ALONE_NS, SPIN_SHARED_NS = 1_000_000, 50_000
+SPIN_ALONE_NS, SPIN_SHARED_NS = 10_000_000, 50_000
 
 
 class ThreadConnection(Connection):
@@ -56,7 +56,7 @@ class ThreadConnection(Connection):
             self.woken.wait(seconds)
         elif not self.is_armed:
             spin_ns = SPIN_ALONE_NS if len(self.users) == 1 else SPIN_SHARED_NS
-            self.is_armed = _native.pump(self.handle, spin_ns if seconds else 0)
+            self.is_armed = _native.pump(self.handle, min(spin_ns, int(seconds * 1e9)))
         else:
             self.sleep(thread, seconds)
 

@@ -39,13 +39,20 @@ pub struct Slots {
 }
 
 impl Slots {
+    /// The slot that is occupied after `skipped` others.
     #[inline]
-    fn vacant(&mut self) -> usize {
-        if self.free.is_empty() {
-            self.free.push(self.all.len());
-            self.all.push(Slot::Abandoned);
+    pub fn vacant(&self, skipped: usize) -> usize {
+        self.free.iter().nth_back(skipped).copied().unwrap_or_else(|| self.all.len() + skipped - self.free.len())
+    }
+
+    #[inline]
+    pub fn occupy(&mut self, partition: u32) -> usize {
+        let slot = self.vacant(0);
+        match self.free.pop() {
+            Some(_) => self.all[slot] = Slot::InFlight { partition },
+            None => self.all.push(Slot::InFlight { partition }),
         }
-        self.free[self.free.len() - 1]
+        slot
     }
 
     pub fn finish(&mut self, result: &sys::leat_result) {
@@ -66,7 +73,7 @@ impl Slots {
 }
 
 #[inline]
-fn take(state: &mut State, held: &mut Option<usize>) -> Poll<Result<Position>> {
+pub fn take(state: &mut State, held: &mut Option<usize>) -> Poll<Result<Position>> {
     let slot = held.ok_or_else(|| Error::invalid("the append has already given its result"))?;
     let Slot::Ended { partition, error, value } = state.slots.all[slot] else {
         state.client().map_err(|_| Error::OutcomeUnknown(Code::CLOSED))?;
@@ -170,7 +177,7 @@ impl Stream {
 
     #[inline]
     fn start(&self, state: &mut State, progress: &Progress, batch: &[Message], mark: Mark) -> Poll<Result<usize>> {
-        let (client, ns, slot, ack) = (state.client()?, progress.left_ns()?, state.slots.vacant(), self.level as u32);
+        let (client, ns, slot, ack) = (state.client()?, progress.left_ns()?, state.slots.vacant(0), self.level as u32);
         let mut partition = 0;
         let rc = if let ([Message { value: Some(value), key: None, headers: [], create_time_ns: None }], 0, None) =
             (batch, mark.0, &self.topic)
@@ -191,10 +198,16 @@ impl Stream {
             return Poll::Pending;
         }
         check(rc)?;
-        state.slots.free.pop();
-        state.slots.all[slot] = Slot::InFlight { partition };
         state.disarm();
-        Poll::Ready(Ok(slot))
+        Poll::Ready(Ok(state.slots.occupy(partition)))
+    }
+
+    /// `state` is this stream's.
+    pub(crate) fn route(&self, state: &State, words: &mut [u64]) -> Result<()> {
+        let Some(topic) = &self.topic else { return Ok(()) };
+        state.client()?;
+        // SAFETY: the client is open and locked.
+        check(unsafe { sys::leat_bulk_route(topic.handle, words.as_mut_ptr(), 8 * words.len()) }).map(drop)
     }
 
     /// Adds the records of one append, and returns their partition. `state` is this stream's.
@@ -212,11 +225,7 @@ impl Stream {
             message.encode(words, leat_flat { log: self.log, flags, offset: mark.1, user, ..Default::default() })?;
         }
         let words = &mut words[first..];
-        if let Some(topic) = &self.topic {
-            state.client()?;
-            // SAFETY: the client is open and locked.
-            check(unsafe { sys::leat_bulk_route(topic.handle, words.as_mut_ptr(), 8 * words.len()) })?;
-        }
+        self.route(state, words)?;
         let record = Batch { words, count: batch.len() }.next();
         Ok(record.ok_or_else(|| Error::invalid("a batch needs at least one record"))?.partition())
     }

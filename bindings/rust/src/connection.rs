@@ -2,6 +2,7 @@
 //! A client's lock, and waiting under it. One thread sleeps on the descriptor, and the others wait for that one.
 use crate::append::Slots;
 use crate::error::{Code, Result, check};
+use crate::op::nanoseconds;
 use crate::reactor::Reactor;
 use crate::sys::{self, Handle};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
@@ -9,7 +10,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, Once, PoisonError};
 use std::time::{Duration, Instant};
 
 /// How long a thread keeps the lock while it expects results.
-const SPIN_ALONE_NS: u64 = 1_000_000;
+const SPIN_ALONE_NS: u64 = 10_000_000;
 const SPIN_SHARED_NS: u64 = 50_000;
 
 static FORKS: AtomicU64 = AtomicU64::new(0);
@@ -119,13 +120,13 @@ impl Connection {
     /// One step of a wait. The caller checks its condition after each.
     pub fn advance<'a>(&'a self, mut state: Guard<'a>, until: Option<Instant>) -> Result<Guard<'a>> {
         let client = state.client()?;
-        if !state.has_sleeper && !state.is_armed {
-            let is_shared = self.was_contended.swap(false, Relaxed) || state.reactor.is_running();
-            state.pump(client, if is_shared { SPIN_SHARED_NS } else { SPIN_ALONE_NS });
-            return Ok(state);
-        }
         let longest = Duration::from_secs(3600);
         let left = until.map_or(longest, |until| until.saturating_duration_since(Instant::now()).min(longest));
+        if !state.has_sleeper && !state.is_armed {
+            let is_shared = self.was_contended.swap(false, Relaxed) || state.reactor.is_running();
+            state.pump(client, nanoseconds(left).min(if is_shared { SPIN_SHARED_NS } else { SPIN_ALONE_NS }));
+            return Ok(state);
+        }
         if state.has_sleeper {
             self.was_contended.store(true, Relaxed);
             return Ok(self.woken.wait_timeout(state, left).unwrap_or_else(PoisonError::into_inner).0);

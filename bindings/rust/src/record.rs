@@ -32,6 +32,7 @@ impl<'a> Message<'a> {
     }
 
     /// Adds a flat record. `head` has its log, offset, user and further flags.
+    #[inline]
     pub(crate) fn encode(&self, words: &mut Vec<u64>, mut head: leat_flat) -> Result<()> {
         let (value, key) = (self.value.unwrap_or_default(), self.key.unwrap_or_default());
         let headers: usize = self.headers.iter().map(|(name, value)| 8 + name.len() + value.len()).sum();
@@ -56,7 +57,7 @@ impl<'a> Message<'a> {
             at += part.len();
         };
         put(value);
-        put(key);
+        self.key.map(&mut put);
         for (name, value) in self.headers {
             put(&(name.len() as u32).to_ne_bytes());
             put(&(value.len() as u32).to_ne_bytes());

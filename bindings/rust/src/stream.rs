@@ -2,7 +2,7 @@
 //! Logs and topics.
 use crate::call::{Effect, call};
 use crate::connection::{Child, Owner};
-use crate::{Member, Message, Op, Pending, Position, Reader, Start, Step, sys};
+use crate::{Member, Message, Op, Pending, Pipeline, Position, Reader, Start, Step, sys};
 use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
@@ -45,6 +45,11 @@ impl Stream {
     /// Starts an append, and waits only for room. Appends keep the order of their starts.
     pub fn submit<'m>(&self, message: impl Into<Message<'m>>) -> Op<'_, impl Step<Pending>> {
         self.submit_all([message.into()], (0, 0))
+    }
+
+    /// The fastest way to append many records.
+    pub fn pipeline(&self) -> Pipeline {
+        Pipeline { stream: self.clone(), slots: Default::default() }
     }
 
     /// Opens a reader that ends at the present tail.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //! What the shared scenarios cannot ask: misuse and futures. Needs a node at `$LEAT_SOCKET`, and one test at a time.
-use leat::{Client, Code, Error, Log, Options, Start};
+use leat::{Client, Code, Error, Log, Message, Options, Start};
 use std::pin::{Pin, pin};
 use std::sync::{Arc, mpsc};
 use std::task::{Context, Poll, Wake, Waker};
@@ -88,6 +88,29 @@ fn a_borrowed_record_outlives_a_closed_client() -> leat::Result<()> {
     client.close();
     assert!(record.value() == large);
     assert!(matches!(pending.wait(), Ok(_) | Err(Error::OutcomeUnknown(Code::CLOSED))));
+    Ok(())
+}
+
+#[test]
+fn a_pipeline_gives_each_position_in_order_and_stops_at_a_refusal() -> leat::Result<()> {
+    let ((client, _), keys, large) = (open(), Vec::from_iter(0..100), vec![0; 2 << 20]);
+    client.create_topic("piped", 3, Default::default()).wait()?;
+    let (topic, mut results) = (client.topic("piped").wait()?, Vec::new());
+    let messages: Vec<_> = keys.chunks(1).map(|key| Message::keyed(key, "v")).chain([Message::from(&large)]).collect();
+    let mut pipeline = topic.pipeline();
+    while pipeline.in_flight() < 100 {
+        pipeline.send(&messages[pipeline.in_flight()..]).wait()?;
+    }
+    assert!(pipeline.send(&messages[100..]).wait().unwrap_err().is(Code::TOO_BIG));
+    while pipeline.in_flight() > 0 {
+        block_on(pipeline.receive(&mut results), || ())?;
+    }
+    let mut reader = topic.read(Start::First).wait()?;
+    for _ in &keys {
+        let record = reader.record().wait()?.unwrap();
+        let position = leat::Position { partition: record.partition(), offset: Some(record.offset()) };
+        assert_eq!(results[record.key().unwrap()[0] as usize], Ok(position));
+    }
     Ok(())
 }
 

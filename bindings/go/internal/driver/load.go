@@ -45,7 +45,7 @@ func threads(w []string) {
 func benchAppend(w []string) {
 	const chunk = 128
 	target, messages := log(w[0]), slices.Repeat([]leat.Message{{Value: make([]byte, number(w[2]))}}, chunk)
-	window, began := make([][]*leat.Pending, number(w[3])/chunk), time.Now()
+	window, began := make([][]leat.Pending, number(w[3])/chunk), time.Now()
 	for i, left := 0, int(number(w[1])); left > -chunk*len(window); i, left = (i+1)%len(window), left-chunk {
 		for _, pending := range window[i] {
 			must(pending.Wait(ctx))

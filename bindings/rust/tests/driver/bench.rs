@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //! The driver's measurements.
-use leat::{Log, Pending, Result, Start};
-use std::collections::VecDeque;
+use leat::{Log, Message, Result, Start};
 use std::time::Instant;
 
 pub fn append(log: &Log, count: u64, bytes: u64, window: u64) -> Result<String> {
-    let (value, mut pending, began) = (vec![0; bytes as usize], VecDeque::<Pending>::new(), Instant::now());
-    for started in 0..count + window {
-        if started >= window {
-            pending.pop_front().unwrap().wait()?;
+    let (value, mut left, mut results) = (vec![0; bytes as usize], count as usize, Vec::new());
+    let (messages, mut pipeline, began) =
+        (vec![Message::from(&value); window as usize], log.pipeline(), Instant::now());
+    while left + pipeline.in_flight() > 0 {
+        match left.min(messages.len() - pipeline.in_flight()) {
+            0 => pipeline.receive(&mut results).wait()?,
+            room => left -= pipeline.send(&messages[..room]).wait()?,
         }
-        if started < count {
-            pending.push_back(log.submit(&value).wait()?);
-        }
+        results.drain(..).try_for_each(|result| result.map(drop))?;
     }
     Ok(began.elapsed().as_nanos().to_string())
 }

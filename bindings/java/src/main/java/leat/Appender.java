@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package leat;
 
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+import static java.lang.foreign.ValueLayout.JAVA_LONG;
+
 import java.lang.foreign.MemorySegment;
 import java.util.Objects;
 
@@ -16,8 +19,10 @@ public final class Appender implements AutoCloseable {
     }
 
     private static final long IN_FLIGHT = -2;
+    private static final int QUEUE_BYTES = 16 << 10;
 
     private final Thread owner = Thread.currentThread();
+    private final Flats flats = new Flats();
     private final Destination to;
     private final Connection connection;
     private final Listener listener;
@@ -27,10 +32,12 @@ public final class Appender implements AutoCloseable {
     private final int[] partitions;
     private final long[] offsets;
     private final LeatException[] errors;
-    /** Counts of appends: reported <= ended <= started. The lock guards the elements from `ended` on. */
+    /** Counts of appends: reported <= ended <= started <= queued. The lock guards the elements from `ended` on. */
     private long reported;
     private long ended;
     private long started;
+    private long queued;
+    private long queuedBytes;
     private boolean isClosed;
 
     private final Flights.Receiver receiver = new Flights.Receiver() {
@@ -69,13 +76,25 @@ public final class Appender implements AutoCloseable {
 
     /** Copies a value and starts its append. It waits only for room. If it throws, this record is not appended. */
     public void append(long token, MemorySegment buffer, long at, int length) {
-        Objects.checkFromIndexSize(at, length, buffer.byteSize());
-        start(token, null, buffer, at, length);
+        queue(token, buffer, at, length);
+        send();
     }
 
     /** The same for a message, whose arrays may be reused afterwards. */
     public void append(long token, Message message) {
-        start(token, Objects.requireNonNull(message, "message"), null, 0, 0);
+        makeRoom();
+        flats.add(to.log, 0, 0, message);
+        enter(token);
+        send();
+    }
+
+    /** A cheaper append for bursts. The record is sent by the next append, poll or flush, or when 16 KiB wait. */
+    public void queue(long token, MemorySegment buffer, long at, int length) {
+        Objects.checkFromIndexSize(at, length, buffer.byteSize());
+        makeRoom();
+        long head = flats.add(to.log, 0, 0, length, 0);
+        MemorySegment.copy(buffer, at, flats.memory, head + Abi.Flat.SIZEOF, length);
+        enter(token);
     }
 
     /** Reports the appends that have ended, without waiting. Returns how many are left. */
@@ -83,13 +102,13 @@ public final class Appender implements AutoCloseable {
         checkThread();
         collect(false);
         report();
-        return (int) (started - reported);
+        return (int) (queued - reported);
     }
 
     /** Waits until all appends are reported. */
     public void flush() {
         checkThread();
-        while (reported < started) {
+        while (reported < queued) {
             try {
                 collect(true);
             } catch (LeatException interruption) {
@@ -112,41 +131,74 @@ public final class Appender implements AutoCloseable {
         }
     }
 
-    private void start(long token, Message message, MemorySegment buffer, long at, int length) {
+    private void makeRoom() {
         checkThread();
-        if (isClosed) {
-            throw LeatException.closed("appender");
+        if (isClosed || !connection.isOpen()) {
+            throw LeatException.closed(isClosed ? "appender" : "client");
         }
-        while (started - reported == window) {
+        while (queued - reported == window) {
             collect(true);
             report();
         }
-        int tag = (int) started & mask;
-        Flats flats = connection.scratch;
+        flats.used = queuedBytes; // without a record whose copy has failed
+    }
+
+    private void enter(long token) {
+        tokens[(int) queued++ & mask] = token;
+        queuedBytes = flats.used;
+        if (queuedBytes >= QUEUE_BYTES) {
+            send();
+        }
+    }
+
+    /** Starts or fails each queued record. */
+    private void send() {
+        if (started == queued) {
+            return;
+        }
         connection.lock.lock();
         try {
-            for (long leftNs = connection.timeoutNs;; leftNs = connection.advanceWithin(leftNs)) {
-                flats.used = 0;
-                if (message == null) {
-                    flats.add(to.log, 0, 0, length, 0);
-                    MemorySegment.copy(buffer, at, flats.memory, Abi.Flat.SIZEOF, length);
-                } else {
-                    flats.add(to.log, 0, 0, message);
-                }
-                partitions[tag] = to.send(receiver, tag, leftNs);
-                if (partitions[tag] >= 0) {
-                    break;
-                }
+            flats.used = queuedBytes;
+            to.route(flats);
+            long leftNs = connection.timeoutNs;
+            for (long at = sendFrom(0, leftNs); started < queued; at = sendFrom(at, leftNs)) {
+                leftNs = connection.advanceWithin(leftNs);
             }
-            tokens[tag] = token;
-            offsets[tag] = IN_FLIGHT;
-            started++;
+        } catch (LeatException error) {
+            while (started < queued) {
+                receiver.end((int) started++ & mask, Position.UNKNOWN_OFFSET, error);
+            }
         } finally {
+            queuedBytes = 0;
             connection.lock.unlock();
         }
     }
 
+    /** Returns where the first record without room is. */
+    private long sendFrom(long first, long timeoutNs) {
+        MemorySegment memory = flats.memory;
+        long user = connection.flights.user(receiver, 0);
+        for (long i = started, at = first; i < queued; i++, at += memory.get(JAVA_INT, at + Abi.Flat.BYTES)) {
+            memory.set(JAVA_LONG, at + Abi.Flat.USER, user | i & mask);
+            partitions[(int) i & mask] = to.topic == null ? 0 : memory.get(JAVA_INT, at + Abi.Flat.PARTITION);
+            offsets[(int) i & mask] = IN_FLIGHT;
+        }
+        long at = first;
+        for (int rc = 0; started < queued && rc != Abi.EAGAIN;) {
+            rc = to.send(receiver, flats, at, timeoutNs);
+            if (rc > 0) {
+                started += rc;
+                at += connection.out.get(JAVA_LONG, 0);
+            } else if (rc != Abi.EAGAIN) {
+                receiver.end((int) started++ & mask, Position.UNKNOWN_OFFSET, new LeatException(rc, 0, ""));
+                at += memory.get(JAVA_INT, at + Abi.Flat.BYTES);
+            }
+        }
+        return at;
+    }
+
     private void collect(boolean waits) {
+        send();
         connection.lock.lock();
         try {
             if (!waits) {

@@ -16,7 +16,7 @@ import java.util.function.Supplier;
 final class Connection {
     static final long FOREVER_NS = Long.MAX_VALUE / 2;
     /** How long a thread keeps the lock while it expects results. */
-    private static final long SPIN_ALONE_NS = 1_000_000;
+    private static final long SPIN_ALONE_NS = 10_000_000;
     private static final long SPIN_SHARED_NS = 50_000;
     /** An interrupt does not end poll(2). */
     private static final long SLEEP_MAX_MS = 100;

@@ -117,30 +117,28 @@ public abstract sealed class Destination permits Log, Topic {
                 int joined = i + 1 < batch.size() ? Abi.FLAT_JOINED : 0;
                 connection.scratch.add(log, (i == 0 ? flags : 0) | joined, offset, batch.get(i));
             }
-            int partition = send(flight, 0, leftNs);
-            if (partition >= 0) {
+            int partition = route(connection.scratch);
+            connection.scratch.memory.set(JAVA_LONG, Abi.Flat.USER, connection.flights.user(flight, 0));
+            int rc = send(flight, connection.scratch, 0, leftNs);
+            if (rc != Abi.EAGAIN) {
+                LeatException.check(rc);
                 return partition;
             }
         }
     }
 
-    /** Starts the append in the connection's scratch buffer. Returns its partition, or -1 if there is no room. */
-    int send(Flights.Receiver receiver, int tag, long timeoutNs) {
-        Flats flats = connection.scratch;
-        int partition = route(flats);
-        flats.memory.set(JAVA_LONG, Abi.Flat.USER, connection.flights.user(receiver, tag));
-        int rc = Native.BULK_APPEND.fast(connection.client(), flats.memory.address(), flats.used, level.ack, timeoutNs,
-            connection.out.address());
-        if (rc == Abi.EAGAIN) {
-            return -1;
+    /** leat_bulk_append of the records from `at` on. The connection's `out` gets their bytes. */
+    int send(Flights.Receiver receiver, Flats flats, long at, long timeoutNs) {
+        int rc = Native.BULK_APPEND.fast(connection.client(), flats.memory.address() + at, flats.used - at, level.ack,
+            timeoutNs, connection.out.address());
+        if (rc > 0) {
+            connection.flights.started(receiver, rc);
+            connection.disarm();
         }
-        LeatException.check(rc);
-        connection.flights.started(receiver);
-        connection.disarm();
-        return partition;
+        return rc;
     }
 
-    /** Chooses the partition of the record in the buffer. */
+    /** Chooses the partition of each record, and returns that of the first. */
     int route(Flats flats) {
         if (topic == null) {
             return 0;

@@ -13,7 +13,7 @@ import java.lang.foreign.MemorySegment;
 import java.time.Instant;
 import java.util.List;
 
-/** A growing buffer of flat records (leat/bulk.h). The client's lock guards it. */
+/** A growing buffer of flat records (leat/bulk.h). */
 final class Flats {
     MemorySegment memory = Arena.ofAuto().allocate(1024, 8);
     long used;

@@ -37,8 +37,9 @@ final class Flights {
         return (long) (receiver.inFlight > 0 ? receiver.index : free[freeCount - 1]) << 32 | tag;
     }
 
-    void started(Receiver receiver) {
-        if (receiver.inFlight++ == 0) {
+    void started(Receiver receiver, int count) {
+        receiver.inFlight += count;
+        if (receiver.inFlight == count) {
             receiver.index = free[--freeCount];
             receivers[receiver.index] = receiver;
         }

@@ -12,6 +12,7 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.management.ManagementFactory;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -117,6 +118,19 @@ public final class ClientIT {
     }
 
     @Test
+    public void anAppenderWaitsForRoomAndReportsARefusalInItsPlace() {
+        var outcomes = new ArrayList<Long>();
+        long first = log.end();
+        try (Client narrow = Client.attach(null, 2); Appender appender = narrow.log("default").appender(100,
+            (token, partition, offset, error) -> outcomes.add(error == null ? offset - first : -token))) {
+            for (int i = 0; i < 7; i++) {
+                appender.queue(i, MemorySegment.ofArray(new byte[2 << 20]), 0, i == 5 ? 2 << 20 : i);
+            }
+        }
+        assertEquals(List.of(0L, 1L, 2L, 3L, 4L, -5L, 5L), outcomes);
+    }
+
+    @Test
     public void anAppenderAndAViewAllocateNothingForARecord() {
         var threads = (com.sun.management.ThreadMXBean) ManagementFactory.getThreadMXBean();
         int count = 100_000;
@@ -132,7 +146,11 @@ public final class ClientIT {
             allocated = -threads.getCurrentThreadAllocatedBytes();
             for (long offset = first; offset < first + count; offset++) {
                 value.set(JAVA_LONG, 0, offset);
-                appender.append(offset, value, 0, 8);
+                if (offset % 500 < 250) {
+                    appender.queue(offset, value, 0, 8);
+                } else {
+                    appender.append(offset, value, 0, 8);
+                }
             }
             appender.flush();
             for (int left = count; left > 0;) {

@@ -27,7 +27,7 @@ final class Bench {
         long began = System.nanoTime();
         try (Appender appender = log.appender(window, CHECK)) {
             for (int i = 0; i < count; i++) {
-                appender.append(i, value, 0, bytes);
+                appender.queue(i, value, 0, bytes);
             }
         }
         return System.nanoTime() - began;
