@@ -4,6 +4,8 @@
 
 Each round runs every language once, in a rotating order: durable appends of 64 bytes with 4,096 in flight, a read
 of those records, and single replicated appends. It prints the medians of the rounds, and of each round's ratio to C.
+C makes one call for each record. Each binding uses its fastest public calls: Pipeline and batch in Rust,
+Appender.queue and Reader.poll in Java, StartAll and ReuseMemory in Go, and submit_many and Batch.joined in Python.
 It uses the build in $LEAT_BUILD, which needs the target bench/bindings_c.
 """
 import argparse
