@@ -144,6 +144,8 @@ struct value type_format(const struct type *type, const struct value *value, cha
     } else {
         int scale = type->kind == KIND_DECIMAL ? (int)type->scale : 0;
         digits_of(value, &digits);
+        if (digits.point <= WORKING_DIGITS && scale > digits_room(&digits))
+            scale = digits_room(&digits);
         digits_round(&digits, scale, ROUND_NEAREST);
         shown.length = digits_format(&digits, scale, text);
     }
