@@ -4,7 +4,8 @@ import re
 import subprocess
 from pathlib import Path
 
-FLAGS = ["-std=c11", "-g", "-O0", "-fPIC", "-fvisibility=hidden", "-D_GNU_SOURCE", "-D_FILE_OFFSET_BITS=64"]
+FLAGS = ["-std=c11", "-g", "-O0", "-fPIC", "-fvisibility=hidden", "-D_GNU_SOURCE", "-D_FILE_OFFSET_BITS=64",
+         '-DLEAT_VERSION="0"']
 
 
 def compile_sources(root, sources, folder, include=None):
