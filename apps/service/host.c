@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
-#include <time.h>
 
 #include "leat/async.h"
 #include "service_private.h"
@@ -17,13 +16,6 @@
 #define SNAPSHOT_BYTES (64u << 20)
 #define RESULTS_MAX    64
 #define SEQUENCE_BITS  40 /* each opened service numbers its commands in a range of its own */
-
-uint64_t service_now_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
-}
 
 int queue_reserve(struct queue *queue, size_t item_bytes)
 {

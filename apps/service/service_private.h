@@ -16,6 +16,7 @@
 #include <openssl/evp.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <time.h>
 
 #include "leat/service.h"
 
@@ -169,6 +170,13 @@ struct leat_host {
     bool is_stepping, is_due;
 };
 
+static inline uint64_t service_now_ns(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+}
+
 static inline bool service_runs(const struct leat_service *service)
 {
     return service->error == LEAT_OK && !service->is_closed;
@@ -192,7 +200,6 @@ static inline void *queue_at(const struct queue *queue, uint64_t number, size_t 
 }
 
 /* host.c */
-uint64_t service_now_ns(void);
 int queue_reserve(struct queue *queue, size_t item_bytes);
 void service_stop(struct leat_service *service, int error);
 
