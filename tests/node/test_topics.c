@@ -176,6 +176,12 @@ static void ct4_a_restored_log_has_its_uuid_and_a_new_history(void **state)
     assert_int_equal(change(LEAT_TOPIC_NEW_HISTORY, rig.frame.head.result, 0), LEAT_OK);
     assert_int_not_equal(label_of("back")->history, before.history);
     assert_int_equal(label_of("default")->history, other.history);
+    const struct leat_catalogue_payload marking = {
+        .operation = LEAT_CATALOGUE_CONFIGURE,
+        .request = {{3}},
+        .row = {.log_id = 1, .retention_ns = LEAT_ROW_RESTORING}};
+    assert_int_equal(catalogue_apply(&rig.catalogue, &marking), LEAT_OK);
+    assert_int_not_equal(label_of("default")->history, other.history);
     strcpy(row.name, "twin");
     assert_int_equal(rig_ask(&rig, &row, &restored), LEAT_EEXISTS);
 }
