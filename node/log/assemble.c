@@ -27,7 +27,9 @@ void log_assembler_clear(struct node_log *log)
     memset(&log->assembler, 0, sizeof(log->assembler));
 }
 
-/* Adds [begin, end), merging what it touches. False: no room for another interval. */
+/* Adds [begin, end), merging what it touches. A full table forgets its highest interval, which may
+ * lie behind a PAD's body and never merge with the bytes that are needed. False: that is this one.
+ */
 static bool assembler_add(struct node_assembler *assembler, uint64_t begin, uint64_t end)
 {
     struct node_interval *intervals = assembler->intervals;
@@ -38,8 +40,9 @@ static bool assembler_add(struct node_assembler *assembler, uint64_t begin, uint
     while (last < assembler->count && intervals[last].begin <= end)
         last++;
     if (last == first) {
-        if (assembler->count == NODE_INTERVALS_MAX)
+        if (first == NODE_INTERVALS_MAX)
             return false;
+        assembler->count -= assembler->count == NODE_INTERVALS_MAX;
         memmove(&intervals[first + 1], &intervals[first],
                 (assembler->count - first) * sizeof(*intervals));
         intervals[first] = (struct node_interval){begin, end};

@@ -96,6 +96,19 @@ static void what_is_verified_is_not_written_again(void **state)
     assert_int_equal(the_log->counters.datagrams_duplicate, 1);
 }
 
+static void a_full_table_takes_the_bytes_that_are_needed_next(void **state)
+{
+    (void)state;
+    const struct node_assembler *assembler = &the_log->assembler;
+    for (uint64_t i = 1; i <= NODE_INTERVALS_MAX + 1; i++)
+        receive(BASE + 2 * i * PAYLOAD, PAYLOAD);
+    assert_int_equal(the_log->counters.datagrams_window, 1);
+    receive(BASE, PAYLOAD);
+    assert_int_equal(assembler->count, NODE_INTERVALS_MAX);
+    for (uint64_t i = 0; i < NODE_INTERVALS_MAX; i++)
+        assert_int_equal(assembler->intervals[i].begin, BASE + 2 * i * PAYLOAD);
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -104,6 +117,7 @@ int main(void)
         CASE(what_storage_keeps_is_not_written),
         CASE(nor_by_what_ends_within_it),
         CASE(what_is_verified_is_not_written_again),
+        CASE(a_full_table_takes_the_bytes_that_are_needed_next),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
