@@ -140,7 +140,6 @@ static bool frame_length_is_legal(const struct leat_log_shape *shape, uint64_t p
     case LEAT_FRAME_TIER:
         return payload_bytes == sizeof(struct leat_tier_payload);
     case LEAT_FRAME_FENCE:
-    case LEAT_FRAME_OWNER:
         return payload_bytes == sizeof(struct leat_fence_payload);
     case LEAT_FRAME_REFUSED:
         return payload_bytes == sizeof(struct leat_refused_payload);
@@ -415,10 +414,10 @@ int leat_base_parse(const void *payload, uint32_t length_bytes, struct leat_base
     if (!base_head_is_sane(head) || leat_base_payload_bytes(head) != length_bytes)
         return LEAT_ECORRUPT;
     *ret_base = leat_base_parts(payload);
-    bool is_sane = base_members_are_sane(ret_base) && base_sessions_are_sane(ret_base) &&
-                   base_closed_are_sane(ret_base) && base_catalogue_is_sane(ret_base) &&
-                   base_membership_is_sane(ret_base) && base_parts_are_sane(ret_base) &&
-                   (!ret_base->extension || leat_tier_is_sane(&ret_base->extension->tier,
-                                                              head->segment_bytes, head->position));
+    bool is_sane =
+        base_members_are_sane(ret_base) && base_sessions_are_sane(ret_base) &&
+        base_closed_are_sane(ret_base) && base_catalogue_is_sane(ret_base) &&
+        base_membership_is_sane(ret_base) && base_parts_are_sane(ret_base) &&
+        (!ret_base->tier || leat_tier_is_sane(ret_base->tier, head->segment_bytes, head->position));
     return is_sane ? LEAT_OK : LEAT_ECORRUPT;
 }

@@ -158,12 +158,15 @@ int leat_sessions_apply(struct leat_sessions *sessions, uint64_t position,
     switch (leat_frame_type(frame)) {
     case LEAT_FRAME_RECORD:
     case LEAT_FRAME_FENCE:
-    case LEAT_FRAME_OWNER:
     case LEAT_FRAME_ORIGIN:
         return apply_record(sessions, position, frame, NULL);
     case LEAT_FRAME_REFUSED:
         memcpy(&refused, payload, sizeof(refused));
-        return apply_record(sessions, position, frame, &refused);
+        if (refused.error ==
+            LEAT_EDISOWNED) /* a released reader takes it for damage in a BASE frame */
+            refused.error = LEAT_ECONDITION;
+        return apply_record(sessions, position, frame,
+                            leat_frame_claim(frame, &refused) != 0 ? NULL : &refused);
     case LEAT_FRAME_PREPARE:
         return apply_vote(sessions, position, frame, payload);
     case LEAT_FRAME_SESSION_OPEN:

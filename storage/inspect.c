@@ -162,7 +162,6 @@ static void inspect_frame(void *context, uint64_t position, const struct leat_fr
         [LEAT_FRAME_PREPARE] = "prepare",
         [LEAT_FRAME_DECIDE] = "decide",
         [LEAT_FRAME_TOPIC] = "topic",
-        [LEAT_FRAME_OWNER] = "owner",
         [LEAT_FRAME_TIER] = "tier",
     };
     const struct inspection *inspection = context;

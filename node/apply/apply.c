@@ -35,11 +35,13 @@ static bool log_apply_fence(struct node_log *log, const void *payload)
     return true;
 }
 
-static bool log_apply_owner(struct node_log *log, const struct leat_fence_payload *owner)
+static bool log_apply_claim(struct node_log *log, uint64_t epoch)
 {
-    if (log->id == 0 || owner->epoch <= log->committed.extension.owner_epoch)
-        return false; /* a leader refuses it */
-    log->committed.extension.owner_epoch = owner->epoch;
+    if (epoch == 0)
+        return true; /* it is a refusal */
+    if (log->id == 0 || epoch <= log->committed.owner_epoch)
+        return false;
+    log->committed.owner_epoch = epoch;
     return true;
 }
 
@@ -133,10 +135,10 @@ bool log_apply_frame(struct node_worker *worker, struct node_log *log, uint64_t 
         return true;
     case LEAT_FRAME_FENCE:
         return log_apply_fence(log, payload);
-    case LEAT_FRAME_OWNER:
-        return log_apply_owner(log, payload);
+    case LEAT_FRAME_REFUSED:
+        return log_apply_claim(log, leat_frame_claim(frame, payload));
     case LEAT_FRAME_TIER:
-        return log->id != 0 && leat_tier_apply(&log->committed.extension.tier, payload);
+        return log->id != 0 && leat_tier_apply(&log->committed.tier, payload);
     default:
         return true;
     }
@@ -170,7 +172,7 @@ static void log_complete(struct node_worker *worker, struct node_log *log, uint6
         log_apply_session(worker, log, frame, frame + 1);
     bool ends = type == LEAT_FRAME_RECORD || type == LEAT_FRAME_FENCE ||
                 type == LEAT_FRAME_REFUSED || type == LEAT_FRAME_ORIGIN ||
-                type == LEAT_FRAME_PREPARE || type == LEAT_FRAME_OWNER;
+                type == LEAT_FRAME_PREPARE;
     if (frame->session == 0 || !ends || (frame->type_flags & LEAT_FRAME_FLAG_CONTINUES))
         return;
     uint32_t owner = clients_owner(&worker->clients, log, frame->session, behind);

@@ -21,7 +21,7 @@
     (1u << LEAT_FRAME_BASE | 1u << LEAT_FRAME_PAD | 1u << LEAT_FRAME_TERM |                        \
      1u << LEAT_FRAME_TRIM | 1u << LEAT_FRAME_SESSION_CLOSE | 1u << LEAT_FRAME_SESSION_OPEN |      \
      1u << LEAT_FRAME_CONFIG | 1u << LEAT_FRAME_ORIGIN | 1u << LEAT_FRAME_PREPARE |                \
-     1u << LEAT_FRAME_OWNER | 1u << LEAT_FRAME_TIER)
+     1u << LEAT_FRAME_TIER)
 
 /* A write may wait for disk space for ever, and readers get no file of a segment that is not
  * sealed. So the arena keeps that segment while a write waits. Only the disk ends that wait, never
@@ -52,18 +52,6 @@ uint64_t log_needed_from(struct node_log *log)
 
 /* ---- base frames ---- */
 
-/* In a version that it knows, a released reader takes a row with LEAT_EDISOWNED for damage. */
-static bool base_is_extended(const struct replicated_state *state)
-{
-    const struct leat_sessions *sessions = state->sessions;
-    for (uint32_t i = 0, seen = 0; seen < sessions->count; i++) {
-        if (sessions->rows[i].last_error == LEAT_EDISOWNED)
-            return true;
-        seen += sessions->rows[i].session != 0;
-    }
-    return state->extension.owner_epoch != 0 || leat_tier_is_used(&state->extension.tier);
-}
-
 /* How much a base frame holds beside the members, and so its version. */
 static void base_count(const struct node_log *log, const struct replicated_state *state,
                        const struct node_catalogue *catalogue, struct leat_base_head *head)
@@ -78,8 +66,8 @@ static void base_count(const struct node_log *log, const struct replicated_state
                     : state->config.epoch > 1 || head->last_node_id != 0
                         ? LEAT_BASE_VERSION_MEMBERSHIP
                         : LEAT_BASE_VERSION;
-    if (base_is_extended(state))
-        head->version = LEAT_BASE_VERSION_EXTENDED;
+    if (leat_tier_is_used(&state->tier))
+        head->version = LEAT_BASE_VERSION_TIER;
     head->session_count = (uint16_t)sessions->count;
     head->closed_count = (uint16_t)leat_sessions_closed_known(sessions);
     head->catalogue_count = log->id == 0 ? (uint16_t)catalogue->count : 0;
@@ -124,6 +112,8 @@ static uint32_t base_payload(struct node_log *log, const struct leat_chain *chai
     head->fence_epoch = state->fence_epoch;
     head->closed_unknown_pos = sessions->closed_unknown_pos;
     base_count(log, state, catalogue, head);
+    head->owner_epoch_low = (uint32_t)state->owner_epoch;
+    head->last_node_id |= (uint32_t)(state->owner_epoch >> 32);
     uint8_t *rest = to + sizeof(*head);
     memcpy(rest, log->genesis.members, head->member_count * sizeof(log->genesis.members[0]));
     rest += head->member_count * sizeof(log->genesis.members[0]);
@@ -138,9 +128,9 @@ static uint32_t base_payload(struct node_log *log, const struct leat_chain *chai
                         rest + head->catalogue_count * sizeof(catalogue->rows[0]));
     if (leat_base_has_parts(head))
         leat_parts_store(state->parts, rest + sizeof(state->config));
-    if (head->version == LEAT_BASE_VERSION_EXTENDED)
-        memcpy(rest + sizeof(state->config) + leat_base_txn_bytes(head), &state->extension,
-               sizeof(state->extension));
+    if (head->version == LEAT_BASE_VERSION_TIER)
+        memcpy(rest + sizeof(state->config) + leat_base_txn_bytes(head), &state->tier,
+               sizeof(state->tier));
     return leat_base_payload_bytes(head);
 }
 
@@ -162,7 +152,8 @@ void log_load_base(struct node_log *log, const struct leat_chain *chain, const v
     log_use_config(log, &log->committed.config, chain->position);
     log->committed.trim_pos = base.head->trim_pos;
     log->committed.fence_epoch = base.head->fence_epoch;
-    log->committed.extension = base.extension ? *base.extension : (struct leat_base_extension){0};
+    log->committed.owner_epoch = leat_base_owner_epoch(base.head);
+    log->committed.tier = base.tier ? *base.tier : (struct leat_tier_payload){0};
     log->chain = *chain;
     log->applied = *chain;
     log->completed = *chain;
@@ -193,10 +184,10 @@ static void log_note_tail(struct node_log *log, uint64_t position, const struct 
         memcpy(&log->tail.trim_pos, payload, sizeof(log->tail.trim_pos));
     else if (leat_frame_type(frame) == LEAT_FRAME_FENCE)
         memcpy(&log->tail.fence_epoch, payload, sizeof(log->tail.fence_epoch));
-    else if (leat_frame_type(frame) == LEAT_FRAME_OWNER)
-        memcpy(&log->tail.extension.owner_epoch, payload, sizeof(log->tail.extension.owner_epoch));
+    else if (leat_frame_claim(frame, payload) != 0)
+        log->tail.owner_epoch = leat_frame_claim(frame, payload);
     else if (leat_frame_type(frame) == LEAT_FRAME_TIER)
-        memcpy(&log->tail.extension.tier, payload, sizeof(log->tail.extension.tier));
+        memcpy(&log->tail.tier, payload, sizeof(log->tail.tier));
     else if (leat_frame_type(frame) == LEAT_FRAME_CONFIG)
         memcpy(&log->tail.config, payload, sizeof(log->tail.config));
     else if (leat_frame_type(frame) == LEAT_FRAME_CLUSTER) {
@@ -411,7 +402,8 @@ void log_rebuild_tail(struct node_log *log)
     log->tail.trim_pos = log->committed.trim_pos;
     log->tail.fence_epoch = log->committed.fence_epoch;
     log->tail.config = log->committed.config;
-    log->tail.extension = log->committed.extension;
+    log->tail.owner_epoch = log->committed.owner_epoch;
+    log->tail.tier = log->committed.tier;
     if (log->id == 0)
         catalogue_copy(log->table->catalogue->tail, log->table->catalogue->committed);
     while (chain.position < log->chain.position) {

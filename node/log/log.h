@@ -162,7 +162,8 @@ struct replicated_state {
     uint64_t trim_pos;
     uint64_t fence_epoch; /* writers of a lower epoch are shut out */
     struct leat_log_config config;
-    struct leat_base_extension extension;
+    uint64_t owner_epoch;
+    struct leat_tier_payload tier;
 };
 
 /* Who replicates the log, and who should. */

@@ -73,7 +73,7 @@ static int log_append_several(struct node_log *log, uint32_t session,
 static struct leat_refused_payload owner_judge(const struct node_log *log,
                                                const struct node_append *append)
 {
-    uint64_t epoch = log->tail.extension.owner_epoch;
+    uint64_t epoch = log->tail.owner_epoch;
     bool claims = append->kind == LEAT_RING_OWN;
     if (claims ? append->writer_epoch <= epoch : append->writer_epoch != epoch)
         return (struct leat_refused_payload){.error = LEAT_EDISOWNED, .detail = epoch};
@@ -104,9 +104,12 @@ int log_recorded_error(const struct node_log *log, const struct leat_session_row
                        const struct node_append *append)
 {
     LEAT_ASSERT(append->sequence <= row->last_sequence);
+    bool is_owned = (append->traits & LEAT_RING_OWNED) != 0;
+    if (append->sequence == row->last_sequence && is_owned && row->last_error == LEAT_ECONDITION)
+        return LEAT_EDISOWNED; /* see leat_sessions_apply(); it cannot have a condition */
     if (append->sequence == row->last_sequence)
         return row->last_error;
-    if (append->traits & LEAT_RING_OWNED)
+    if (is_owned)
         return LEAT_ECLOSED;
     bool may_be_refused = append->conditional || append->kind == LEAT_RING_FENCE ||
                           append->kind == LEAT_RING_PART || leat_ring_kind_restores(append->kind) ||
@@ -190,8 +193,9 @@ int log_append_client(struct node_log *log, uint32_t session, const struct node_
         return log_append(log, LEAT_FRAME_FENCE, session, append->sequence, &fence, sizeof(fence));
     }
     if (append->kind == LEAT_RING_OWN) {
-        struct leat_fence_payload owner = {.epoch = append->writer_epoch};
-        return log_append(log, LEAT_FRAME_OWNER, session, append->sequence, &owner, sizeof(owner));
+        struct leat_refused_payload claim = {.detail = append->writer_epoch};
+        return log_append(log, LEAT_FRAME_REFUSED, session, append->sequence, &claim,
+                          sizeof(claim));
     }
     return log_append(log, LEAT_FRAME_RECORD | flags, session, append->sequence, append->payload,
                       append->payload_bytes);

@@ -140,7 +140,7 @@ void clients_end(struct client_table *clients, uint32_t owner, uint32_t log_inde
 static void completion_note_refusal(const struct leat_frame *frame,
                                     struct leat_completion *completion)
 {
-    if (leat_frame_type(frame) == LEAT_FRAME_REFUSED) {
+    if (leat_frame_type(frame) == LEAT_FRAME_REFUSED && leat_frame_claim(frame, frame + 1) == 0) {
         struct leat_refused_payload refused; /* sealed or verified here */
         memcpy(&refused, frame + 1, sizeof(refused));
         completion->error = refused.error;

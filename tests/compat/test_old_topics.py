@@ -83,18 +83,19 @@ def partitions_are_logs(cluster):
 
 
 def stamps_are_read_or_refused(cluster):
-    """KF14. The reader begins at a BASE frame with an owner epoch."""
-    node = cluster.start()
-    _, old = tool_of("5ebc2217", node)
+    """KF14. The readers pass claims, and begin at a BASE frame with an owner epoch and a refused claim."""
+    node, epoch = cluster.start(), (5 << 32) + 1
+    (_, old), (_, oldest) = tool_of("5ebc2217", node), tool_of("b7d519a", node)
     members.run(node, "topic", "create", "t", "--partitions", 1, "--segment", "1MiB")
-    owners.owner(node, "own", 1)
-    owners.fill(node)
-    owners.owner(node, "own", 2)
-    owners.owner(node, "own", 2)
-    first = owners.put(node, owners.record(owners.FIRST, "k:a"), epoch=2) - 1
+    owners.owner(node, "own", epoch)
+    owners.same(owners.owner(node, "own", epoch, "die"), [f"LEAT_EDISOWNED -1 {epoch}"])
+    members.run(node, "append", "--topic", "t", data=(b"x" * 26000 + b"\n") * 60)
+    for tool in old, oldest:
+        owners.same([len(tool("tail", "--log", "t.0", "--from", start)) for start in (0, 59)], [60, 1])
+    first = owners.put(node, owners.record(owners.FIRST, "k:a"), epoch=epoch) - 1
     owners.same([row["data"] for row in old("tail", "--topic", "t", "--from", first)], ["a"])
-    owners.put(node, owners.record(owners.TXN, "k:X"), owners.record(owners.ABORT), epoch=2)
-    for tool in old, tool_of("b7d519a", node)[1]:
+    owners.put(node, owners.record(owners.TXN, "k:X"), owners.record(owners.ABORT), epoch=epoch)
+    for tool in old, oldest:
         rows = tool("tail", "--log", "t.0", "--from", first + 1, succeeds=False)
         check(not any("offset" in row for row in rows), f"{rows}")
 

@@ -40,7 +40,7 @@ static const struct field leat_fence_payload_fields[] = {
 
 static const struct field leat_refused_payload_fields[] = {
     F(leat_refused_payload, error,
-      "LEAT_ECONDITION, LEAT_EFENCEDOUT, LEAT_EDISOWNED or LEAT_EPERM"),
+      "LEAT_ECONDITION, LEAT_EFENCEDOUT, LEAT_EDISOWNED or LEAT_EPERM; 0: a claim"),
     F(leat_refused_payload, reserved, "zero"),
     F(leat_refused_payload, detail, "the next offset, or the log's fence or owner epoch"),
 };
@@ -100,10 +100,11 @@ static const struct field leat_base_head_fields[] = {
     F(leat_base_head, closed_unknown_pos,
       "of the newest SESSION_CLOSE that is not listed; 0: all are"),
     F(leat_base_head, feature_level, "version 5 of log 0; else zero"),
-    F(leat_base_head, last_node_id, "likewise: the highest node id that was ever given"),
+    F(leat_base_head, last_node_id,
+      "likewise: the highest node id so far. Other logs: the owner epoch's high half"),
     F(leat_base_head, part_count, "versions 6 and 8: rows of transactions; else zero"),
     F(leat_base_head, bar_count, "likewise: bars"),
-    F(leat_base_head, reserved, "zero"),
+    F(leat_base_head, owner_epoch_low, "the owner epoch's low half"),
 };
 
 static const struct field leat_base_member_fields[] = {

@@ -65,11 +65,6 @@ static const struct field leat_tier_range_fields[] = {
     F(leat_tier_range, history, "the history id under which its segments are stored; not 0"),
 };
 
-static const struct field leat_base_extension_fields[] = {
-    F(leat_base_extension, owner_epoch, "of the last OWNER frame; 0: none"),
-    F(leat_base_extension, tier, "the payload of the last TIER frame; zeros: none"),
-};
-
 static const struct field image_head_fields[] = {
     F(image_head, magic, "`LIm1`"),
     F(image_head, kind, "1: BEGIN; 2: CHUNK; 3: MANIFEST"),

@@ -131,7 +131,6 @@ static const struct table tables[] = {
     TABLE(leat_base_digest),
     TABLE(leat_tier_payload),
     TABLE(leat_tier_range),
-    TABLE(leat_base_extension),
     TABLE(image_head),
     TABLE(image_manifest),
 };

@@ -19,7 +19,7 @@
     N(LEAT_FRAME_DECIDE)                                                                           \
     N(LEAT_FRAME_REFUSED)                                                                          \
     N(LEAT_FRAME_CLUSTER)                                                                          \
-    N(LEAT_FRAME_ORIGIN) N(LEAT_FRAME_TOPIC) N(LEAT_FRAME_OWNER) N(LEAT_FRAME_TIER)
+    N(LEAT_FRAME_ORIGIN) N(LEAT_FRAME_TOPIC) N(LEAT_FRAME_TIER)
 #define FRAME_FLAGS(N)                                                                             \
     N(LEAT_FRAME_FLAG_CONTINUES)                                                                   \
     N(LEAT_FRAME_FLAG_CONDITIONAL)                                                                 \
@@ -226,7 +226,7 @@
     M("base frame with a configuration", 0, LEAT_BASE_VERSION_MEMBERSHIP)                          \
     M("base frame with transactions", 0, LEAT_BASE_VERSION_PARTS)                                  \
     M("base frame with a digest", 0, LEAT_BASE_VERSION_DIGEST)                                     \
-    M("base frame with an owner epoch and a tier", 0, LEAT_BASE_VERSION_EXTENDED)                  \
+    M("base frame with a tier", 0, LEAT_BASE_VERSION_TIER)                                         \
     M("arena", LEAT_ARENA_MAGIC, LEAT_ARENA_VERSION)                                               \
     M("trace", LEAT_TRACE_MAGIC, LEAT_TRACE_VERSION)                                               \
     M("control socket and rings", LEAT_CONTROL_MAGIC, LEAT_CONTROL_VERSION)                        \

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What libleat reads from the logs of groups and images. What is accepted must lie within its
- * bytes, and a member must be able to write the next state.
+ * What libleat reads from the logs of groups and images, and from stamps. What is accepted must lie
+ * within its bytes, and a member must be able to write the next state.
  */
 #include "fuzz.h"
 #include "group/group_private.h"
+#include "include/client/stamp.h"
 #include "topic/image_private.h"
 
 static void group_try(const struct leat_record *record)
@@ -38,6 +39,14 @@ static void image_try(const struct leat_record *record)
     }
 }
 
+static void stamp_try(uint8_t *bytes, size_t length)
+{
+    const struct leat_stamp stamp = stamp_parse(bytes, length);
+    size_t stripped = stamp_strip(bytes, length);
+    LEAT_ASSERT(stripped == stamp_bytes(stamp.flags));
+    LEAT_ASSERT(stamp_parse(bytes + stripped, length - stripped).flags == 0);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *input_bytes, size_t input_length)
 {
     struct fuzz_input input = {input_bytes, input_length};
@@ -46,6 +55,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *input_bytes, size_t input_length)
     const struct leat_record record = {.data = bytes, .length = length, .offset = 9, .time_ns = 9};
     group_try(&record);
     image_try(&record);
+    stamp_try(bytes, length);
     free(bytes);
     return 0;
 }

@@ -142,7 +142,9 @@ static void a_refusal_is_remembered_like_a_record(void **state)
     (void)state;
     assert_int_equal(apply(LEAT_FRAME_SESSION_OPEN, 1, 70, 0, 8), 0);
     assert_int_equal(apply_refused(2, LEAT_ECONDITION, 16), LEAT_ECORRUPT);
-    assert_int_equal(apply_refused(1, LEAT_OK, 16), LEAT_ECORRUPT);
+    const struct leat_frame empty = {.type_flags = LEAT_FRAME_REFUSED, .session = 1, .sequence = 1};
+    assert_int_equal(leat_sessions_apply(&sessions, 16, &empty, &(struct leat_refused_payload){0}),
+                     LEAT_ECORRUPT);
     assert_int_equal(apply_refused(1, LEAT_EIO, 16), LEAT_ECORRUPT);
     assert_int_equal(apply_refused(1, LEAT_ECONDITION, 16), 0);
     assert_int_equal(leat_sessions_judge(&sessions, 1, 1), LEAT_SESSION_LAST);
@@ -154,6 +156,11 @@ static void a_refusal_is_remembered_like_a_record(void **state)
     assert_int_equal(leat_sessions_judge(&sessions, 1, 3), LEAT_SESSION_LAST);
     assert_int_equal(leat_sessions_row(&sessions, 1)->last_error, LEAT_OK);
     assert_int_equal(leat_sessions_row(&sessions, 1)->last_offset, 320);
+    assert_int_equal(apply_refused(4, LEAT_EDISOWNED, 40), 0);
+    assert_int_equal(leat_sessions_row(&sessions, 1)->last_error, LEAT_ECONDITION);
+    assert_int_equal(apply_refused(5, LEAT_OK, 48), 0); /* a claim */
+    assert_int_equal(leat_sessions_row(&sessions, 1)->last_error, LEAT_OK);
+    assert_int_equal(leat_sessions_row(&sessions, 1)->last_offset, 5);
 }
 
 static void a_full_table_refuses_and_evicts_nobody(void **state)

@@ -4,7 +4,7 @@
  * so a lost wake-up fails. Usage: owner SOCKET TOPIC PARTITION, and one of:
  *
  *   define UID               creates the topic, with PARTITION + 1 partitions
- *   own EPOCH                prints the result: its error, offset and detail
+ *   own EPOCH [die]          prints the result: its error, offset and detail
  *   batch EPOCH RECORD...    likewise; a RECORD is FLAGS,PRODUCER,DECISION,PADDING,KEY:VALUE
  *   read FLAGS OFFSET END    prints each record's offset and stamp, and where it first waits
  *   plain OFFSET END         the same with a plain reader
@@ -142,6 +142,8 @@ static void command_run(const char *name, const char *command, char **words)
     if (strcmp(command, "own") == 0) {
         REPEAT(leat_own_start(client, log, number(words[0]), LONG_NS, 1));
         result_print();
+        if (words[1])
+            _Exit(0); /* its session stays open */
     } else if (strcmp(command, "batch") == 0) {
         REPEAT(leat_batch_begin(client, log, 0, 0));
         for (char **word = words + 1; *word; word++)

@@ -175,7 +175,7 @@ static void an_unknown_type_is_named(void **state)
 {
     (void)state;
     struct leat_chain sealed = chain_at(4096), chain = sealed;
-    uint64_t ret_extent, extent = seal(&sealed, LEAT_FRAME_TOPIC + 1, 100, place);
+    uint64_t ret_extent, extent = seal(&sealed, LEAT_FRAME_TIER + 1, 100, place);
     assert_int_equal(leat_frame_check(&shape, &chain, place, extent, &ret_extent), LEAT_EVERSION);
     sealed = chain;
     extent = seal(&sealed, LEAT_FRAME_RECORD | LEAT_FRAME_FLAG_ENCRYPTED, 100, place);
@@ -256,7 +256,7 @@ static void a_base_that_lies_is_refused(void **state)
     assert_int_equal(base_parse(sizeof(base)), 0);
     for (uint32_t bytes = 0; bytes < sizeof(base); bytes++)
         assert_int_not_equal(base_parse(bytes), 0);
-    base.head.version = LEAT_BASE_VERSION_EXTENDED + 1;
+    base.head.version = LEAT_BASE_VERSION_TIER + 1;
     assert_int_equal(base_parse(sizeof(base)), LEAT_EVERSION);
     base_fill(SEGMENT);
     base.closed[LEAT_SESSIONS_CLOSED - 1].position = SEGMENT;

@@ -37,8 +37,8 @@ static int base_check(const struct leat_tier_payload *tier)
         struct leat_base_member member;
         struct leat_log_config config;
         struct leat_base_txn txn;
-        struct leat_base_extension extension;
-    } base = {.head = {.version = LEAT_BASE_VERSION_EXTENDED,
+        struct leat_tier_payload tier;
+    } base = {.head = {.version = LEAT_BASE_VERSION_TIER,
                        .log_id = 1,
                        .position = POSITION,
                        .segment_bytes = MIB,
@@ -47,9 +47,9 @@ static int base_check(const struct leat_tier_payload *tier)
                        .member_count = 1},
               .member.node_id = 1,
               .config = {.epoch = 1, .voters = 1, .count = 1, .replicas = {{.node_id = 1}}},
-              .extension.tier = *tier};
+              .tier = *tier};
     int rc = leat_base_parse(&base, sizeof(base), &parsed);
-    assert_true(rc != LEAT_OK || parsed.extension == &base.extension);
+    assert_true(rc != LEAT_OK || parsed.tier == &base.tier);
     return rc;
 }
 

@@ -9,8 +9,8 @@
  * for each catalogue entry. A log uses it from its first CONFIG or CLUSTER frame on. Version 6
  * continues with the log's transaction parts (base/txn.h). A log uses it while it has any.
  * Log 0 uses version 7 from feature level 4 on. That is version 5 without catalogue entries and
- * placements, and ends with their digest (LG1). Version 8 is version 6 and a struct
- * leat_base_extension. A log uses it once it has an owner epoch or a tier.
+ * placements, and ends with their digest (LG1). Version 8 is version 6 and the payload of the last
+ * TIER frame. Only a tiered log uses it.
  */
 #ifndef LEAT_BASE_BASE_FRAME_H
 #define LEAT_BASE_BASE_FRAME_H
@@ -29,7 +29,7 @@
 #define LEAT_BASE_VERSION_MEMBERSHIP 5u
 #define LEAT_BASE_VERSION_PARTS      6u
 #define LEAT_BASE_VERSION_DIGEST     7u
-#define LEAT_BASE_VERSION_EXTENDED   8u
+#define LEAT_BASE_VERSION_TIER       8u
 #define LEAT_LOGS_MAX                1024u
 
 enum leat_base_flag {
@@ -64,9 +64,15 @@ struct leat_base_head {
     uint32_t last_node_id;       /* likewise: the highest that was ever given */
     uint16_t part_count;         /* versions 6 and 8; else 0 */
     uint16_t bar_count;          /* likewise */
-    uint32_t reserved;
+    uint32_t owner_epoch_low;    /* its high half is `last_node_id`; log 0 has none */
 };
 _Static_assert(sizeof(struct leat_base_head) == 160, "no padding");
+
+/* The owner epoch lies in two words that the readers of both releases ignore. */
+static inline uint64_t leat_base_owner_epoch(const struct leat_base_head *head)
+{
+    return head->log_id != 0 ? (uint64_t)head->last_node_id << 32 | head->owner_epoch_low : 0;
+}
 
 /* A founder of the log (MB11). */
 struct leat_base_member {
@@ -169,12 +175,6 @@ struct leat_base_digest {
 };
 _Static_assert(sizeof(struct leat_base_digest) == 8, "no padding");
 
-struct leat_base_extension {
-    uint64_t owner_epoch; /* 0: none was ever set */
-    struct leat_tier_payload tier;
-};
-_Static_assert(sizeof(struct leat_base_extension) == 296, "no padding");
-
 /* A log's window keeps this much for a BASE frame beside the largest entry. */
 #define LEAT_BASE_WINDOW_BYTES                                                                     \
     (sizeof(struct leat_base_head) + LEAT_MEMBERS_MAX * sizeof(struct leat_base_member) +          \
@@ -194,13 +194,13 @@ _Static_assert(LEAT_BASE_PAYLOAD_BYTES_MAX + LEAT_FRAME_HEADER_BYTES < LEAT_SEGM
 
 _Static_assert(sizeof(struct leat_base_txn) + LEAT_PARTS_BARRED * sizeof(struct leat_part_bar) +
                        LEAT_PARTS_MAX * sizeof(struct leat_part_row) +
-                       sizeof(struct leat_log_config) + sizeof(struct leat_base_extension) <=
+                       sizeof(struct leat_log_config) + sizeof(struct leat_tier_payload) <=
                    LEAT_LOGS_MAX * LEAT_CATALOGUE_ROW_BYTES,
                "parts fit where log 0 has its catalogue");
 
 static inline bool leat_base_has_parts(const struct leat_base_head *head)
 {
-    return head->version == LEAT_BASE_VERSION_PARTS || head->version == LEAT_BASE_VERSION_EXTENDED;
+    return head->version == LEAT_BASE_VERSION_PARTS || head->version == LEAT_BASE_VERSION_TIER;
 }
 
 static inline bool leat_base_has_config(const struct leat_base_head *head)
@@ -227,10 +227,9 @@ static inline uint32_t leat_base_payload_bytes(const struct leat_base_head *head
                            head->catalogue_count * sizeof(struct leat_placement_row);
     if (head->version == LEAT_BASE_VERSION_DIGEST)
         membership_bytes += sizeof(struct leat_base_digest);
-    size_t extension_bytes =
-        head->version == LEAT_BASE_VERSION_EXTENDED ? sizeof(struct leat_base_extension) : 0;
-    return (uint32_t)(sizeof(*head) + membership_bytes + extension_bytes +
-                      leat_base_txn_bytes(head) +
+    size_t tier_bytes =
+        head->version == LEAT_BASE_VERSION_TIER ? sizeof(struct leat_tier_payload) : 0;
+    return (uint32_t)(sizeof(*head) + membership_bytes + tier_bytes + leat_base_txn_bytes(head) +
                       head->member_count * sizeof(struct leat_base_member) +
                       head->session_count * sizeof(struct leat_session_row) +
                       head->closed_count * sizeof(struct leat_session_closed) +
@@ -251,7 +250,7 @@ struct leat_base {
     const struct leat_base_txn *txn;             /* NULL but in versions 6 and 8 */
     const struct leat_part_bar *bars;
     const struct leat_part_row *part_rows;
-    const struct leat_base_extension *extension; /* NULL but in version 8 */
+    const struct leat_tier_payload *tier; /* NULL but in version 8 */
 };
 
 /* Of a payload that leat_base_parse accepted. */
@@ -274,8 +273,8 @@ static inline struct leat_base leat_base_parts(const void *payload)
         base.txn = (const void *)(base.config + 1);
         base.bars = (const void *)(base.txn + 1);
         base.part_rows = (const void *)(base.bars + base.head->bar_count);
-        if (base.head->version == LEAT_BASE_VERSION_EXTENDED)
-            base.extension = (const void *)(base.part_rows + base.head->part_count);
+        if (base.head->version == LEAT_BASE_VERSION_TIER)
+            base.tier = (const void *)(base.part_rows + base.head->part_count);
     }
     return base;
 }

@@ -55,8 +55,7 @@ enum leat_frame_type {
     LEAT_FRAME_CLUSTER = 14,      /* log 0's nodes and placements: struct leat_cluster_payload */
     LEAT_FRAME_ORIGIN = 15,       /* no payload: its offset becomes an empty log's next offset */
     LEAT_FRAME_TOPIC = 16,        /* log 0's topics and labels: struct leat_topic_payload */
-    LEAT_FRAME_OWNER = 17,        /* struct leat_fence_payload: the log's new owner epoch */
-    LEAT_FRAME_TIER = 18,         /* struct leat_tier_payload */
+    LEAT_FRAME_TIER = 17,         /* struct leat_tier_payload */
 };
 
 #define LEAT_FRAME_TYPES_BUILT                                                                     \
@@ -65,7 +64,7 @@ enum leat_frame_type {
      1u << LEAT_FRAME_TRIM | 1u << LEAT_FRAME_CATALOGUE | 1u << LEAT_FRAME_FENCE |                 \
      1u << LEAT_FRAME_REFUSED | 1u << LEAT_FRAME_CONFIG | 1u << LEAT_FRAME_CLUSTER |               \
      1u << LEAT_FRAME_ORIGIN | 1u << LEAT_FRAME_PREPARE | 1u << LEAT_FRAME_DECIDE |                \
-     1u << LEAT_FRAME_TOPIC | 1u << LEAT_FRAME_OWNER | 1u << LEAT_FRAME_TIER)
+     1u << LEAT_FRAME_TOPIC | 1u << LEAT_FRAME_TIER)
 
 enum leat_frame_flag {
     LEAT_FRAME_FLAG_CONTINUES = 1 << 16, /* RECORD, DECIDE: its batch goes on in the next frame; no
@@ -182,6 +181,15 @@ static inline unsigned leat_frame_type(const struct leat_frame *frame)
 static inline uint32_t leat_frame_more(const struct leat_frame *frame)
 {
     return frame->type_flags >> 8 & 0xffu;
+}
+
+/* A granted claim of an owner epoch is a REFUSED frame without an error, whose detail is the epoch.
+ * The readers of both releases would stop at a new type. Returns 0 for any other frame. */
+static inline uint64_t leat_frame_claim(const struct leat_frame *frame, const void *payload)
+{
+    const struct leat_refused_payload *answer = payload;
+    return leat_frame_type(frame) == LEAT_FRAME_REFUSED && answer->error == LEAT_OK ? answer->detail
+                                                                                    : 0;
 }
 
 static inline uint32_t leat_frame_records(const struct leat_frame *frame)

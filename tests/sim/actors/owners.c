@@ -57,6 +57,8 @@ bool owners_take(const struct leat_result *result)
                              : ledger.appends[result->user].is_owned && epoch != result->detail);
     else if (is_claim)
         is_right = result->error == LEAT_OK ? epoch <= committed : result->error != LEAT_EFENCEDOUT;
+    if (result->error == LEAT_ECONDITION && (is_claim || ledger.appends[result->user].is_owned))
+        is_right = false;
     reached.disowned += result->error == LEAT_EDISOWNED;
     if (!is_right && !ledger.is_closed)
         world_fail("KF1", "%s of owner epoch %lu ends with %s and detail %lu, and log %u has %lu",

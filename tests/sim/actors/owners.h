@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Clients that claim logs and append owned batches (KF1).
- * The ledger checks each committed batch against the OWNER frame before it.
+ * The ledger checks each committed batch against the claim before it.
  */
 #ifndef LEAT_SIM_OWNERS_H
 #define LEAT_SIM_OWNERS_H

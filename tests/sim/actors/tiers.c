@@ -14,7 +14,7 @@ void __wrap_session_expire(struct client_table *clients, struct node_log *log)
     if (draw.owner_ppm == 0 || !faults_are_on() || !ledger_follows(log->id) ||
         !log_has_level(log, LEAT_FEATURE_LEVEL_TOPICS) || world_draw(STREAM_OWNERS, 2) != 0)
         return;
-    struct leat_tier_payload tier = log->tail.extension.tier;
+    struct leat_tier_payload tier = log->tail.tier;
     tier.local_start_pos = tier.stored_end_pos;
     tier.stored_end_pos = leat_segment_base(&log->shape, log->chain.position);
     tier.local_bytes = world_draw(STREAM_OWNERS, 3);

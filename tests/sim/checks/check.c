@@ -66,8 +66,8 @@ static void truth_advance(unsigned node, struct truth *truth, const struct node_
             ledger.logs[log->id].closed_pos = end;
         if (leat_frame_type(frame) == LEAT_FRAME_FENCE)
             ledger_fenced(log->id, begin, ((const struct leat_fence_payload *)(frame + 1))->epoch);
-        if (leat_frame_type(frame) == LEAT_FRAME_OWNER)
-            ledger_owned(log->id, begin, ((const struct leat_fence_payload *)(frame + 1))->epoch);
+        if (leat_frame_claim(frame, frame + 1) != 0)
+            ledger_owned(log->id, begin, leat_frame_claim(frame, frame + 1));
         if (leat_frame_type(frame) == LEAT_FRAME_TRIM)
             check_trimmed(log->id, ((const struct leat_trim_payload *)(frame + 1))->trim_pos);
         if (leat_frame_type(frame) == LEAT_FRAME_BASE)

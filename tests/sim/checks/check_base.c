@@ -11,7 +11,8 @@ static struct prefix {
     struct leat_sessions sessions; /* never loaded, so all of it was seen */
     struct leat_parts parts;       /* likewise */
     uint64_t trim_pos, fence_epoch;
-    struct leat_base_extension extension;
+    uint64_t owner_epoch;
+    struct leat_tier_payload tier;
 } prefixes[LEDGER_LOGS_MAX];
 
 void check_base_begin(void)
@@ -20,7 +21,8 @@ void check_base_begin(void)
         leat_sessions_init(&prefixes[i].sessions);
         leat_parts_load(&prefixes[i].parts, &(struct leat_base){0});
         prefixes[i].trim_pos = prefixes[i].fence_epoch = 0;
-        prefixes[i].extension = (struct leat_base_extension){0};
+        prefixes[i].owner_epoch = 0;
+        prefixes[i].tier = (struct leat_tier_payload){0};
     }
 }
 
@@ -38,14 +40,14 @@ static bool base_is_of(const struct leat_base *base, const struct prefix *prefix
 {
     static struct leat_session_row rows[LEAT_SESSIONS_MAX];
     static struct leat_session_closed closed[LEAT_SESSIONS_CLOSED];
-    static const struct leat_base_extension none;
+    static const struct leat_tier_payload none;
     const struct leat_base_head *head = base->head;
     leat_sessions_list(&prefix->sessions, rows);
     leat_sessions_list_closed(&prefix->sessions, closed);
     return base_parts_are_of(base, &prefix->parts) && head->trim_pos == prefix->trim_pos &&
            head->fence_epoch == prefix->fence_epoch &&
-           memcmp(base->extension ? base->extension : &none, &prefix->extension, sizeof(none)) ==
-               0 &&
+           leat_base_owner_epoch(head) == prefix->owner_epoch &&
+           memcmp(base->tier ? base->tier : &none, &prefix->tier, sizeof(none)) == 0 &&
            head->closed_unknown_pos == prefix->sessions.closed_unknown_pos &&
            head->session_count == prefix->sessions.count &&
            head->closed_count == leat_sessions_closed_known(&prefix->sessions) &&
@@ -62,10 +64,10 @@ void check_base(unsigned node, uint32_t log, uint64_t position, const struct lea
         prefix->trim_pos = ((const struct leat_trim_payload *)payload)->trim_pos;
     else if (type == LEAT_FRAME_FENCE)
         prefix->fence_epoch = ((const struct leat_fence_payload *)payload)->epoch;
-    else if (type == LEAT_FRAME_OWNER)
-        prefix->extension.owner_epoch = ((const struct leat_fence_payload *)payload)->epoch;
+    else if (leat_frame_claim(frame, payload) != 0)
+        prefix->owner_epoch = leat_frame_claim(frame, payload);
     else if (type == LEAT_FRAME_TIER)
-        prefix->extension.tier = *(const struct leat_tier_payload *)payload;
+        prefix->tier = *(const struct leat_tier_payload *)payload;
     if (leat_sessions_apply(&prefix->sessions, position, frame, payload) != LEAT_OK)
         world_fail("T2", "node %u committed at %lu of log %u what does not fit the sessions",
                    node + 1, (unsigned long)position, log);
