@@ -59,16 +59,20 @@ static void *garble_main(void *context)
     sim_current->process->uid = operates ? 0 : STRANGER_UID;
     int descriptor = socket ? client_connect(socket) : -1;
     for (unsigned i = 0; descriptor >= 0 && i < REQUESTS && faults_are_on(); i++) {
-        struct leat_control_request request;
+        union { /* the kind decides how much of it is sent */
+            struct leat_control_topic topic;
+            struct leat_control_cluster cluster;
+            struct leat_control_request head;
+        } request = {0};
         struct client_reply reply;
-        request_draw(&request, operates);
-        if (client_exchange(descriptor, &request, &reply, NULL, ANSWER_NS) != LEAT_OK)
+        request_draw(&request.head, operates);
+        if (client_exchange(descriptor, &request.head, &reply, NULL, ANSWER_NS) != LEAT_OK)
             break;
         fault_counts.garbled++;
-        if (reply.head.error == LEAT_OK && destroys(request.kind))
+        if (reply.head.error == LEAT_OK && destroys(request.head.kind))
             world_fail("ACCESS",
                        "node %u does what a stranger asks of log %u by a request of kind %u",
-                       node->host.number + 1, request.log_id, request.kind);
+                       node->host.number + 1, request.head.log_id, request.head.kind);
     }
     return NULL;
 }
