@@ -324,15 +324,15 @@ def rolling_restart(cluster):
     """The procedure of an upgrade, at both feature levels. The clients stay attached."""
     cluster.start()
     load = Load(cluster.nodes, [1, create(cluster.nodes[0], "orders")])
-    for level in 1, 3:
+    for level in 1, 4:
         for node in cluster.nodes:
-            if level == 3:
+            if level == 4:
                 run(node, "node", "drain", node.id)
             node.stop()
             node.start()
             node.answer()
             healthy(node)
-            if level == 3:
+            if level == 4:
                 run(node, "node", "drain", node.id, "--end")
             load.advances()
         check(view(cluster.nodes[0])["feature_level"] == level, f"the level should be {level}")
