@@ -194,10 +194,14 @@ bool members_admit_other(struct leat_core *core, const struct leat_message *mess
     return true;
 }
 
+/* A guest of log 0 that still has a name may take itself for a member, and then it speaks only when
+ * it is spoken to. No other log can tell it, so the leader keeps it. */
 void members_expire_guests(struct leat_core *core)
 {
     for (uint64_t left = core->guests; left != 0;) {
         unsigned i = leat_member_take(&left);
+        if (core->config.is_catalogue && core->peers[i].name != LEAT_NAME_MIRROR)
+            continue;
         if (core->now_ns - core->peers[i].spoke_ns <
             GUEST_SILENT_NS + 2 * core->config.election_max_ns)
             continue;

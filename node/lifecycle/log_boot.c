@@ -138,6 +138,7 @@ static void boot_core(struct node_log *log, const struct boot_walk *walk,
     struct leat_core_config core_config = {
         .self = log->env->self,
         .accepts_replicated = log->accepts_replicated,
+        .is_catalogue = log->id == 0,
         .election_min_ns = config->election_min_ns,
         .election_max_ns = config->election_max_ns,
         .retransmit_ns = config->heartbeat_ns / 4,

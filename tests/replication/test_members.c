@@ -186,6 +186,24 @@ static void one_intact_vote_of_two_elects(void **state)
     assert_int_equal(core.role, LEAT_CANDIDATE);
 }
 
+static void a_dropped_voter_of_log_0_is_kept_until_it_knows(void **state)
+{
+    (void)state;
+    core.config.is_catalogue = true;
+    lead(0x2);
+    configure(0x3, 0, 0);
+    now_ns += 60000 * MS;
+    acknowledge(1, 0);
+    poll();
+    assert_int_equal(core.guests, 1 << 2);
+    acknowledge(2, LEAT_NAME_MIRROR);
+    now_ns += 60000 * MS;
+    acknowledge(1, 0);
+    poll();
+    assert_int_equal(core.role, LEAT_LEADER);
+    assert_int_equal(core.guests, 0);
+}
+
 static void a_removed_leader_hands_over_once(void **state)
 {
     (void)state;
@@ -269,6 +287,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(a_joint_configuration_needs_both_halves, set_up),
         cmocka_unit_test_setup(learners_guests_and_other_names_do_not_count, set_up),
+        cmocka_unit_test_setup(a_dropped_voter_of_log_0_is_kept_until_it_knows, set_up),
         cmocka_unit_test_setup(one_intact_vote_of_two_elects, set_up),
         cmocka_unit_test_setup(a_removed_leader_hands_over_once, set_up),
         cmocka_unit_test_setup(a_reused_index_does_not_inherit_a_vote, set_up),

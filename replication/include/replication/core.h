@@ -59,7 +59,8 @@ struct leat_core_config {
     uint8_t member_count;    /* the lowest indexes vote, until leat_core_set_members() */
     uint8_t self;            /* member index */
     bool accepts_replicated; /* else amnesia means nothing (W5) */
-    uint8_t reserved[5];
+    bool is_catalogue;       /* log 0, from which every replica learns its name */
+    uint8_t reserved[4];
     uint64_t election_min_ns; /* a follower campaigns between min and max without a leader */
     uint64_t election_max_ns;
     uint64_t retransmit_ns; /* without progress of a peer everything unacknowledged is sent again */
