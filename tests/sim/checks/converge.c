@@ -207,6 +207,17 @@ static bool runs_are_full(uint32_t id)
     return full;
 }
 
+/* A topic's logs are not in check_replicas. NULL: the node runs no replica. */
+static const struct node_log *replica_log(unsigned node, uint32_t id)
+{
+    if (id <= draw.logs)
+        return check_replicas[node][id].log;
+    const struct node_log *log = NULL;
+    for (unsigned i = 0; i < draw.workers && !log; i++)
+        log = check_workers[node][i] ? worker_log(&check_workers[node][i]->logs, id) : NULL;
+    return log;
+}
+
 /* The voters whose logs are no newer than the candidate's. One that does not run counts too. */
 static unsigned votes_for(const struct node_log *candidate)
 {
@@ -215,7 +226,7 @@ static unsigned votes_for(const struct node_log *candidate)
     uint32_t own_term = own->runs[own->run_count - 1].term;
     unsigned votes = 0;
     for (unsigned i = 0; i < config->count; i++) {
-        const struct node_log *voter = check_replicas[configs_host(config, i)][candidate->id].log;
+        const struct node_log *voter = replica_log(configs_host(config, i), candidate->id);
         uint32_t term = voter ? voter->core.runs[voter->core.run_count - 1].term : 0;
         votes |= (unsigned)(!voter || term < own_term ||
                             (term == own_term && voter->core.memory_pos <= own->memory_pos))
@@ -224,18 +235,30 @@ static unsigned votes_for(const struct node_log *candidate)
     return votes;
 }
 
+static bool anyone_can_lead(uint32_t id)
+{
+    for (unsigned i = 0; i < cluster.count; i++) {
+        const struct node_log *log = replica_log(i, id);
+        if (log && log->core.role == LEAT_LEADER)
+            return true;
+        if (log && !has_full_runs(log) && configs_votes(&log->group.config, i) &&
+            configs_is_quorum(&log->group.config, votes_for(log)))
+            return true;
+    }
+    return false;
+}
+
 bool check_runs_block_a_log(void)
 {
-    for (uint32_t id = 0; id <= draw.logs; id++) {
-        unsigned leader;
-        bool is_blocked = runs_are_full(id) && !check_leader(id, &leader);
-        for (unsigned i = 0; i < cluster.count && is_blocked; i++) {
-            const struct node_log *log = check_replicas[i][id].log;
-            is_blocked = !log || has_full_runs(log) || !configs_votes(&log->group.config, i) ||
-                         !configs_is_quorum(&log->group.config, votes_for(log));
+    for (unsigned i = 0; i < cluster.count * draw.workers; i++) {
+        const struct node_worker *worker = check_workers[i / draw.workers][i % draw.workers];
+        if (!worker || cluster.nodes[i / draw.workers].away)
+            continue;
+        for (uint32_t j = 0; j < worker->logs.count; j++) {
+            const struct node_log *log = worker->logs.all[j];
+            if (log && has_full_runs(log) && !anyone_can_lead(log->id))
+                return true;
         }
-        if (is_blocked)
-            return true;
     }
     return false;
 }
