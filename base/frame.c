@@ -294,7 +294,7 @@ static bool base_head_is_sane(const struct leat_base_head *head)
 {
     return head->member_count >= 1 && head->member_count <= LEAT_MEMBERS_MAX &&
            head->session_count <= LEAT_SESSIONS_MAX && head->closed_count <= LEAT_SESSIONS_CLOSED &&
-           head->catalogue_count <= LEAT_LOGS_MAX &&
+           head->catalogue_count <= LEAT_LOGS_FEW &&
            (head->version == LEAT_BASE_VERSION_DIGEST
                 ? head->log_id == 0 && head->catalogue_count == 0
                 : head->feature_level < LEAT_FEATURE_LEVEL_TOPICS) &&

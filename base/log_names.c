@@ -12,7 +12,11 @@
 #include "base/assert.h"
 #include "base/label.h"
 
-#define MARKER       ".topic-"
+#define MARKER ".topic-"
+/* These two leave room for a fourth digit. Release 0.2.0 knows neither. */
+#define WIDE        ".wide-"
+#define IMAGE_SHORT ".img-"
+
 #define HIDDEN       ".parts-"
 #define IMAGE        ".image-"
 #define SOURCE_BYTES 16u /* of a topic's or log's name within a consumer's */
@@ -88,7 +92,11 @@ static void name_numbered(const char *stem, const char *infix, uint32_t number,
 void leat_name_marker(const char *stem, uint32_t partitions, bool is_hidden,
                       char ret_name[LEAT_NAME_BYTES])
 {
-    name_numbered(stem, is_hidden ? HIDDEN : MARKER, partitions, ret_name);
+    name_numbered(stem,
+                  partitions > LEAT_PARTITIONS_FEW ? WIDE
+                  : is_hidden                      ? HIDDEN
+                                                   : MARKER,
+                  partitions, ret_name);
 }
 
 void leat_name_partition(const char *stem, uint32_t partition, char ret_name[LEAT_NAME_BYTES])
@@ -98,7 +106,7 @@ void leat_name_partition(const char *stem, uint32_t partition, char ret_name[LEA
 
 void leat_name_image(const char *stem, uint32_t partition, char ret_name[LEAT_NAME_BYTES])
 {
-    name_numbered(stem, IMAGE, partition, ret_name);
+    name_numbered(stem, partition < 1000 ? IMAGE : IMAGE_SHORT, partition, ret_name);
 }
 
 /* A long source name is replaced by its beginning and its hash. No name that is kept is as long. */
@@ -151,7 +159,10 @@ uint32_t leat_marker_parse(const char *name, char ret_stem[LEAT_NAME_BYTES])
     uint32_t count = name_number(dot, "", MARKER);
     if (count == UINT32_MAX)
         count = name_number(dot, "", HIDDEN);
-    return count <= LEAT_PARTITIONS_MAX ? count : 0;
+    if (count <= LEAT_PARTITIONS_FEW)
+        return count;
+    count = name_number(dot, "", WIDE);
+    return count > LEAT_PARTITIONS_FEW && count <= LEAT_PARTITIONS_MAX ? count : 0;
 }
 
 uint32_t leat_partition_parse(const char *name, const char *stem)
@@ -163,7 +174,9 @@ const char *leat_consumer_parse(const char *name, uint64_t segment_bytes, uint32
 {
     const char *dot = strrchr(name, '.');
     if (segment_bytes != LEAT_CONSUMER_SEGMENT_BYTES ||
-        entry_bytes_max != LEAT_CONSUMER_ENTRY_BYTES || !dot || dot - name < 4 ||
+        (entry_bytes_max != LEAT_CONSUMER_ENTRY_BYTES &&
+         entry_bytes_max != LEAT_CONSUMER_WIDE_BYTES) ||
+        !dot || dot - name < 4 ||
         (strncmp(dot - 3, ".tc", 3) != 0 && strncmp(dot - 3, ".lc", 3) != 0))
         return NULL;
     return leat_name_is_legal(dot + 1, LEAT_NAME_CONSUMER_BYTES, "-_") ? dot + 1 : NULL;

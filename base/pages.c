@@ -40,3 +40,13 @@ size_t leat_pages_make_huge(int descriptor, size_t bytes)
     munmap(map, bytes);
     return done;
 }
+
+void leat_pages_make_range_huge(int descriptor, void *map, size_t offset, size_t bytes)
+{
+    size_t at = offset + -offset % LEAT_HUGE_PAGE_BYTES;
+    while ((uintptr_t)map % LEAT_HUGE_PAGE_BYTES == 0 &&
+           at + LEAT_HUGE_PAGE_BYTES <= offset + bytes &&
+           posix_fallocate(descriptor, (off_t)at, SMALL_PAGE_BYTES) == 0 &&
+           madvise((uint8_t *)map + at, LEAT_HUGE_PAGE_BYTES, MADV_COLLAPSE) == 0)
+        at += LEAT_HUGE_PAGE_BYTES;
+}

@@ -29,7 +29,7 @@ static void make_marker(const struct leat_topic_payload *payload, struct leat_ne
 {
     leat_name_marker(payload->row.name, payload->change.partitions,
                      log->label.flags & LEAT_LABEL_COMPACTED, log->row.name);
-    log->row.flags = 0;
+    log->row.flags &= LEAT_BASE_SPARSE;
     log->row.entry_bytes_max = LEAT_ENTRY_BYTES_MIN;
     log->row.segment_bytes = LEAT_SEGMENT_BYTES_MIN;
     log->row.arena_bytes = log->row.retention_bytes = LEAT_ARENA_BYTES_MIN;
@@ -41,7 +41,7 @@ static void make_marker(const struct leat_topic_payload *payload, struct leat_ne
 static void make_image(const char *stem, struct leat_new_log *log)
 {
     leat_name_image(stem, log->label.index, log->row.name);
-    log->row.flags = 0;
+    log->row.flags &= LEAT_BASE_SPARSE;
     log->row.arena_bytes = 2 * log->row.segment_bytes;
     if (log->row.entry_bytes_max > IMAGE_ENTRY_BYTES)
         log->row.entry_bytes_max = IMAGE_ENTRY_BYTES;

@@ -52,10 +52,12 @@ static void boot_peers(struct node_worker *worker)
     logs_follow_peers(&worker->logs);
 }
 
-static int boot_logs(struct node_worker *worker, char *error, unsigned error_bytes)
+/* `logs` is zeroed, with room for all of the storage's. */
+static int boot_logs_into(struct node_worker *worker, struct node_log **logs, char *error,
+                          unsigned error_bytes)
 {
     struct leat_uuid boot;
-    struct node_log *logs[NODE_LOGS_MAX] = {NULL};
+
     int rc = node_boot_id(&boot);
     if (rc != LEAT_OK)
         snprintf(error, error_bytes, "/proc/sys/kernel/random/boot_id cannot be read");
@@ -86,6 +88,14 @@ static int boot_logs(struct node_worker *worker, char *error, unsigned error_byt
     return rc;
 }
 
+static int boot_logs(struct node_worker *worker, char *error, unsigned error_bytes)
+{
+    struct node_log **logs = calloc(leat_storage_log_count(worker->env.storage) + 1, sizeof(*logs));
+    int rc = logs ? boot_logs_into(worker, logs, error, error_bytes) : LEAT_ENOMEM;
+    free(logs);
+    return rc;
+}
+
 /* Zeroed, and costing nothing until it is touched, whatever the allocator does to what it gives. */
 static void *boot_map(size_t bytes)
 {
@@ -111,9 +121,10 @@ static int boot_memory(struct node_worker *worker)
     worker->logs.catchup = aligned_alloc(LEAT_BLOCK_BYTES, NODE_CATCHUPS_MAX * NODE_CATCHUP_BYTES);
     worker->logs.retention.block = aligned_alloc(LEAT_BLOCK_BYTES, NODE_BASE_BLOCKS_BYTES);
     worker->clients.all = boot_map(NODE_CLIENTS_MAX * sizeof(worker->clients.all[0]));
+    worker->peers.sets = boot_map(LEAT_PORT_PEERS_MAX * sizeof(worker->peers.sets[0]));
     worker->txns.fetch.buffer = boot_map(TXN_FETCH_BYTES);
-    if (!worker->txns.fetch.buffer || !worker->logs.base_scratch || !worker->logs.catchup ||
-        !worker->logs.retention.block || !worker->clients.all)
+    if (!worker->peers.sets || !worker->txns.fetch.buffer || !worker->logs.base_scratch ||
+        !worker->logs.catchup || !worker->logs.retention.block || !worker->clients.all)
         return LEAT_ENOMEM;
     for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++) {
         worker->clients.reassembly[i].bytes = boot_map(NODE_ENTRY_BYTES_MAX);
@@ -256,6 +267,7 @@ void worker_shut(struct node_worker *worker)
         boot_unmap(worker->clients.reassembly[i].bytes, NODE_ENTRY_BYTES_MAX);
     boot_unmap(worker->txns.fetch.buffer, TXN_FETCH_BYTES);
     boot_unmap(worker->peers.sealer, sizeof(struct sealer));
+    boot_unmap(worker->peers.sets, LEAT_PORT_PEERS_MAX * sizeof(worker->peers.sets[0]));
     trace_close(worker);
     free(worker->logs.base_scratch);
     free(worker->logs.catchup);

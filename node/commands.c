@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "status.h"
+#include "storage/sparse.h"
 #include "topics.h"
 #include "worker.h"
 
@@ -22,6 +23,9 @@ static int command_log_fd(struct node_command *command, struct node_log *log)
     if (command->descriptor < 0)
         return LEAT_ESYSTEM;
     unsigned verbs;
+    if (command->rings && command->position != LEAT_CONTROL_READS_ACTIVE) /* LG3 */
+        log->pages.older_users[command->rings->connection / 64] |=
+            1ull << command->rings->connection % 64;
     int rc = log_user_verbs(log, command->user, &verbs);
     command->ret_offset = verbs;
     return rc;
@@ -34,6 +38,9 @@ static int command_segment_fd(struct node_worker *worker, struct node_command *c
     if (command->node_id == LEAT_CONTROL_DOUBT)
         return leat_storage_doubt(worker->env.storage, log->index, base);
     int fd = leat_storage_segment_fd(worker->env.storage, log->index, base);
+    if (fd == LEAT_EAGAIN)
+        fd = leat_storage_active_fd(worker->env.storage, log->index, command->position,
+                                    &command->ret_offset);
     if (fd < 0)
         return fd;
     command->descriptor = fd;

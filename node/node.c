@@ -26,6 +26,7 @@
 #include "handshaker.h"
 #include "lifecycle.h"
 #include "open_files.h"
+#include "pager.h"
 #include "pause.h"
 #include "port_config.h"
 #include "recover.h"
@@ -79,6 +80,7 @@ struct node {
     atomic_bool helper_stop;
     pthread_t supervisor, helper;
     struct node_pause background[NODE_BACKGROUND_THREADS];
+    struct node_pager pager;
 };
 
 static void node_wake_workers(const struct node *node)
@@ -421,7 +423,9 @@ static int node_serve(struct node *node)
 {
     for (unsigned i = 0; i < NODE_BACKGROUND_THREADS && node->config->idle == LEAT_IDLE_BLOCK; i++)
         (void)node_pause_open_doorbell(&node->background[i]); /* without one the thread polls */
-    int rc = node_start_front(node);
+    int rc = pager_start(&node->pager);
+    if (rc == LEAT_OK)
+        rc = node_start_front(node);
     if (rc == LEAT_OK)
         rc = node_start_threads(node);
     if (rc != LEAT_OK)
@@ -481,6 +485,8 @@ static int node_make_lane(struct node *node, uint32_t number)
     worker->env.number = number;
     worker->env.config = node->config;
     worker->env.out = &node->out;
+    worker->env.pager = &node->pager;
+    node->pager.queues[number].bell = &lane->sleep.bell;
     worker->env.keyring = handshaker_keyring(node->handshaker);
     if (worker->env.keyring)
         worker->env.keyring->workers[number].bell = &lane->sleep.bell;
@@ -590,6 +596,7 @@ int leat_node_run(const struct leat_config *config)
         rc = node_serve(node);
     if (atomic_load(&node->fatal)) /* nothing is taken down: the caller ends the process at once */
         return LEAT_EFENCED;
+    pager_stop(&node->pager);
     handshaker_close(node->handshaker);
     for (uint32_t i = node->lane_count; i-- > 0;) {
         sleep_close(&node->lanes[i].sleep);

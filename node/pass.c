@@ -55,7 +55,7 @@ static void pass_take_life(struct node_worker *worker, const struct leat_storage
 {
     switch (event->kind) {
     case LEAT_STORAGE_CREATED:
-        life_created(worker, event->sequence, event->result);
+        life_created(worker, event);
         break;
     case LEAT_STORAGE_DELETED:
         life_deleted(worker, event->log_index);
@@ -150,6 +150,7 @@ static void pass_role_changed(struct node_log *log, const struct leat_core_effec
 {
     const struct leat_core *core = &log->core;
     log->role_epoch++;
+    log->pages.owes_term &= core->role == LEAT_LEADER;
     log->admission.leases.scanned_ns = 0;
     log->retention.roll_to_pos = 0;
     if (!effects->cut)
@@ -246,7 +247,7 @@ static void pass_effects(struct node_worker *worker, struct node_log *log,
     pass_write(log, effects);
     for (uint32_t i = 0; i < effects->message_count; i++)
         log_send_message(log, &effects->messages[i]);
-    if (effects->append_term)
+    if (effects->append_term || log->pages.owes_term)
         log_append_term(log);
 }
 
@@ -408,6 +409,8 @@ static void pass_timers(struct node_worker *worker)
     repair_tick(&worker->logs);
     if (worker->env.now_ns >= worker->logs.history_due_ns)
         history_tick(&worker->logs);
+    if (worker->env.now_ns >= worker->logs.pages.due_ns)
+        pages_tick(&worker->logs);
     worker_wake_due(&worker->logs);
 }
 

@@ -42,6 +42,14 @@ __attribute__((format(printf, 3, 4))) static int refuse(struct refusal refusal, 
 
 /* ---- files ---- */
 
+/* An order has room for 1,024 logs at least, as in release 0.2.0. */
+static size_t order_bytes(const struct recovery_order *order)
+{
+    bool is_long = order->log_count > LEAT_LOGS_FEW && order->log_count <= LEAT_LOGS_MAX;
+    return offsetof(struct recovery_order, logs) +
+           (is_long ? order->log_count : LEAT_LOGS_FEW) * sizeof(order->logs[0]);
+}
+
 static uint32_t file_crc(const struct recovery_file *file, size_t bytes)
 {
     return leat_crc32c(0, &file->reserved, bytes - offsetof(struct recovery_file, reserved));
@@ -79,7 +87,9 @@ static int file_read(const char *path, struct recovery_file *file, size_t count,
     for (ssize_t more = 1; done < count && more > 0; done += more > 0 ? (size_t)more : 0)
         more = pread(fd, (char *)file + done, count - done, (off_t)done);
     close(fd);
-    if (done != count || file->magic != magic || file->version != RECOVERY_VERSION ||
+    if (magic == RECOVERY_ORDER_MAGIC && done >= offsetof(struct recovery_order, logs))
+        count = order_bytes((const void *)file);
+    if (done < count || file->magic != magic || file->version != RECOVERY_VERSION ||
         file->crc != file_crc(file, count))
         return refuse(refusal, LEAT_ECORRUPT,
                       "%s is damaged, or is not a recovery %s of this release", path,
@@ -349,14 +359,14 @@ static int order_make(const struct leat_config *config, const struct leat_recove
         recovery_plan((const struct recovery_report *const *)reports->all, reports->count,
                       recovery->lost, recovery->lost_count, order, refusal.text, refusal.bytes);
     if (rc == LEAT_OK)
-        file_seal(&order->file, sizeof(*order), RECOVERY_ORDER_MAGIC, &config->cluster);
+        file_seal(&order->file, order_bytes(order), RECOVERY_ORDER_MAGIC, &config->cluster);
     if (rc == LEAT_OK && !order_is_confirmed(order, recovery))
         rc = refuse(refusal, LEAT_EAGAIN, "not confirmed: nothing was changed");
     if (rc == LEAT_OK && leat_storage_is_locked(config->data_dir))
         rc = refuse(refusal, LEAT_EINUSE,
                     "node %" PRIu32 " was started meanwhile: nothing was changed", config->node_id);
     if (rc == LEAT_OK)
-        rc = file_write(order_path(config, ".tmp", path), order, sizeof(*order), refusal);
+        rc = file_write(order_path(config, ".tmp", path), order, order_bytes(order), refusal);
     free(order);
     return rc == LEAT_OK ? order_rename(config, ".tmp", ".new", refusal) : rc;
 }

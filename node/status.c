@@ -5,6 +5,7 @@
 
 #include "conflict.h"
 #include "seal.h"
+#include "pager.h"
 #include "worker.h"
 
 static void status_fill_log(const struct node_log *log, struct node_status_log *out)
@@ -160,7 +161,7 @@ static bool status_fill_sessions(const struct node_log *log, uint32_t first,
         const struct leat_session_row *row = leat_sessions_row(log->committed.sessions, i + 1);
         if (row && status->session_count < LEAT_SESSIONS_MAX)
             status->sessions[status->session_count++] = (struct node_status_session){
-                .row = *row, .attached = log->owners[i] != NODE_NO_CLIENT};
+                .row = *row, .attached = log_owner(log, i + 1) != NODE_NO_CLIENT};
     }
     return end == LEAT_SESSIONS_MAX;
 }
@@ -222,6 +223,15 @@ static void status_fill_all(const struct node_worker *worker, struct node_status
     status->cursor = i < worker->logs.count ? i : STATUS_CURSOR_END;
 }
 
+static void status_fill_memory(const struct node_env *env, struct node_status *status)
+{
+    status->memory.budget_bytes = env->arena_budget_bytes;
+    status->memory.whole_bytes = env->pager->whole_bytes;
+    status->memory.sparse_bytes = env->pager->sparse_bytes;
+    status->memory.sparse_count = env->pager->sparse_count;
+    status->memory.refusals = env->pager->refusals;
+}
+
 void node_status_fill(struct node_worker *worker, struct node_status *status)
 {
     if (status->cursor == 0 && worker->env.number == 0)
@@ -230,6 +240,8 @@ void node_status_fill(struct node_worker *worker, struct node_status *status)
         node_view_fill(worker, status);
         return;
     }
+    if (status->cursor == 0 && worker->env.pager)
+        status_fill_memory(&worker->env, status);
     if (status->cursor == 0)
         status_fill_worker(worker, &status->workers[worker->env.number]);
     if (status->one)

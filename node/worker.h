@@ -30,7 +30,8 @@ struct node_trace {
     uint64_t written;
 };
 
-#define NODE_PARKED_MAX LEAT_TABLE_SIZE(64u, 2u)
+#define NODE_LIFE_COMMANDS LEAT_TABLE_SIZE(32u, 2u) /* of the lifecycle thread, at one worker */
+#define NODE_PARKED_MAX    LEAT_TABLE_SIZE(64u, 2u)
 
 /* A command that waits for a copy of its log (mirrors.c). */
 struct node_parked {
@@ -56,11 +57,11 @@ struct node_worker {
     uint64_t full_seen; /* the port's tx_full at the last pass */
     uint32_t send_turn; /* moves on when the port was full: another log is the first to send */
     uint64_t segment_waits_seen, segment_waited_ns, segment_wait_began_ns;
-    uint64_t full_changed_ns;      /* since when full_told is no longer so; 0: it is so */
-    bool full_told;                /* that the disk is full, in the node's log */
-    bool deletion_asked;           /* of storage */
-    struct node_command *creation; /* a log that storage makes; NULL: none */
-    struct node_command *deletion; /* a log that ends */
+    uint64_t full_changed_ns; /* since when full_told is no longer so; 0: it is so */
+    bool full_told;           /* that the disk is full, in the node's log */
+    bool deletion_asked;      /* of storage */
+    struct node_command *creations[NODE_LIFE_COMMANDS]; /* logs that storage makes; NULL: free */
+    struct node_command *deletion;                      /* a log that ends */
     struct node_trace trace;
     struct leat_core_effects effects; /* of the log that is being gone over */
     struct node_commands commands[NODE_COMMAND_QUEUES];
@@ -153,7 +154,7 @@ void mirrors_mark_copying(struct node_log *log);
 /* log_life.c: logs that come and go while the node serves */
 int life_create(struct node_worker *worker, struct node_command *command);
 int life_delete(struct node_worker *worker, struct node_command *command);
-void life_created(struct node_worker *worker, uint64_t genesis_end, int64_t result);
+void life_created(struct node_worker *worker, const struct leat_storage_event *event);
 void life_read_done(struct node_worker *worker, const struct leat_storage_event *event);
 void life_deleted(struct node_worker *worker, uint32_t index);
 void life_tick(struct node_worker *worker);

@@ -2,6 +2,7 @@
  *
  * The one way in and the one way out. Tests: tests/replication/, golden traces in tests/traces/.
  */
+#include "base/untouched.h"
 #include "core_private.h"
 
 #include <string.h>
@@ -87,7 +88,7 @@ void leat_core_init(struct leat_core *core, const struct leat_core_config *confi
     LEAT_ASSERT(config->member_count <= LEAT_MEMBERS_MAX && config->self < LEAT_NODES_MAX);
     LEAT_ASSERT(boot->run_count >= 1 && boot->run_count <= LEAT_RUNS_MAX);
     LEAT_ASSERT(boot->commit_d <= boot->durable_pos && boot->durable_pos <= boot->memory_pos);
-    memset(core, 0, sizeof(*core));
+    leat_clear_changes(core, sizeof(*core));
     core->config = *config;
     core->incarnation = boot->incarnation;
     core->now_ns = boot->now_ns;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/untouched.h"
 
 static uint32_t slot_of(const struct leat_uuid *client)
 {
@@ -27,13 +28,19 @@ static uint32_t slot_find(const struct leat_sessions *sessions, const struct lea
     return slot;
 }
 
-static void slots_rebuild(struct leat_sessions *sessions)
+/* The table up to its last row in use. All rows behind are zeros. */
+static size_t used_bytes(const struct leat_sessions *sessions)
 {
-    memset(sessions->slots, 0, sizeof(sessions->slots));
-    for (uint32_t i = 0; i < LEAT_SESSIONS_MAX; i++) {
-        if (sessions->rows[i].session != 0)
-            sessions->slots[slot_find(sessions, &sessions->rows[i].client)] = (uint16_t)(i + 1);
-    }
+    uint32_t end = 0;
+    for (uint32_t found = 0; found < sessions->count; end++)
+        found += sessions->rows[end].session != 0;
+    return offsetof(struct leat_sessions, rows) + end * sizeof(sessions->rows[0]);
+}
+
+void leat_sessions_copy(struct leat_sessions *to, const struct leat_sessions *from)
+{
+    size_t to_bytes = used_bytes(to), from_bytes = used_bytes(from);
+    leat_copy_changes(to, from, to_bytes > from_bytes ? to_bytes : from_bytes);
 }
 
 void leat_sessions_init(struct leat_sessions *sessions)
@@ -46,16 +53,16 @@ void leat_sessions_load(struct leat_sessions *sessions, const struct leat_base *
     const struct leat_session_row *rows = base->sessions;
     LEAT_ASSERT(base->head->session_count <= LEAT_SESSIONS_MAX);
     LEAT_ASSERT(base->head->closed_count <= LEAT_SESSIONS_CLOSED);
-    leat_sessions_init(sessions);
+    leat_clear_changes(sessions, used_bytes(sessions));
     for (uint32_t i = 0; i < base->head->session_count; i++) {
         LEAT_ASSERT(rows[i].session >= 1 && rows[i].session <= LEAT_SESSIONS_MAX);
         sessions->rows[rows[i].session - 1] = rows[i];
+        sessions->slots[slot_find(sessions, &rows[i].client)] = (uint16_t)rows[i].session;
     }
     sessions->count = base->head->session_count;
     memcpy(sessions->closed, base->closed, base->head->closed_count * sizeof(base->closed[0]));
     sessions->closed_next = base->head->closed_count % LEAT_SESSIONS_CLOSED;
     sessions->closed_unknown_pos = base->head->closed_unknown_pos;
-    slots_rebuild(sessions);
 }
 
 static int apply_open(struct leat_sessions *sessions, const struct leat_frame *frame,

@@ -46,7 +46,8 @@ static struct leat_catalogue_row genesis_row(const struct leat_format_log *log)
     struct leat_catalogue_row row = {
         .log_id = log->log_id,
         .generation = format_generation(log),
-        .flags = log->accepts_replicated ? LEAT_BASE_ACCEPTS_REPLICATED : 0,
+        .flags = (log->accepts_replicated ? LEAT_BASE_ACCEPTS_REPLICATED : 0u) |
+                 (log->is_sparse ? LEAT_BASE_SPARSE : 0u),
         .entry_bytes_max = log->entry_bytes_max,
         .segment_bytes = log->segment_bytes,
         .arena_bytes = log->arena_bytes,
@@ -73,7 +74,8 @@ uint64_t leat_genesis_frame(const struct leat_format_config *config,
                      2 * sizeof(struct leat_catalogue_row)];
     } payload = {.head = {
                      .version = LEAT_BASE_VERSION,
-                     .flags = log->accepts_replicated ? LEAT_BASE_ACCEPTS_REPLICATED : 0,
+                     .flags = (log->accepts_replicated ? LEAT_BASE_ACCEPTS_REPLICATED : 0u) |
+                              (log->is_sparse ? LEAT_BASE_SPARSE : 0u),
                      .cluster = config->cluster,
                      .log = uuid,
                      .log_id = log->log_id,
@@ -324,8 +326,9 @@ static int format_log_files(struct format *format, const char *worker_path,
 
 static int format_votes(struct format *format, const char *path, uint32_t worker)
 {
+    uint32_t slot_bytes = LEAT_VOTE_SLOT_BYTES << format->identity.journal_doublings;
     struct vote_state *state = calloc(1, sizeof(*state));
-    uint8_t *slots = leat_block_alloc(2 * LEAT_VOTE_SLOT_BYTES);
+    uint8_t *slots = leat_block_alloc(2 * slot_bytes);
     int rc = LEAT_ENOMEM;
     if (state && slots) {
         state->head.node = format->identity.node;
@@ -337,9 +340,8 @@ static int format_votes(struct format *format, const char *path, uint32_t worker
             state->replicas[0].name = LEAT_NAME_MIRROR;
         }
         votes_encode(slots, state, 0);
-        votes_encode(slots + LEAT_VOTE_SLOT_BYTES, state, 1);
-        rc =
-            format_file(format, path, 2 * LEAT_VOTE_SLOT_BYTES, slots, 2 * LEAT_VOTE_SLOT_BYTES, 0);
+        votes_encode(slots + slot_bytes, state, 1);
+        rc = format_file(format, path, 2 * slot_bytes, slots, 2 * slot_bytes, 0);
     }
     free(state);
     leat_block_free(slots);

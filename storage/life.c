@@ -93,7 +93,7 @@ void life_publish_sealed(struct leat_storage *storage, uint32_t index)
 static uint32_t life_free_index(const struct leat_storage *storage)
 {
     uint32_t index = 0;
-    while (index < LEAT_LOGS_MAX && storage->logs[index].state != LOG_FREE)
+    while (index < storage->logs_max && storage->logs[index].state != LOG_FREE)
         index++;
     return index;
 }
@@ -137,6 +137,7 @@ static void life_init(struct leat_storage *storage, struct log *log,
                                          format->entry_bytes_max, format->segment_bytes};
     log->arena_bytes = format->arena_bytes;
     log->accepts_replicated = format->accepts_replicated;
+    log->is_sparse = format->is_sparse;
     log_directory_name(log->log_id, log->generation, log->directory);
     log->arena = create->arena_bytes;
     log->arena_buffer = LEAT_DISK_NO_BUFFER;
@@ -157,7 +158,7 @@ int leat_storage_log_create(struct leat_storage *storage, const struct leat_stor
     if (rc != LEAT_OK)
         return rc;
     uint32_t index = life_free_index(storage);
-    if (index == LEAT_LOGS_MAX)
+    if (index == storage->logs_max)
         return LEAT_EBUDGET;
     struct log *log = &storage->logs[index];
     struct leat_format_config config = {.cluster = storage->identity.cluster,
@@ -177,8 +178,8 @@ int leat_storage_log_create(struct leat_storage *storage, const struct leat_stor
     }
     uint64_t end_pos = leat_genesis_frame(&config, &create->log, create->arena_bytes);
     positions_create(log, end_pos, genesis_crc(create->arena_bytes));
-    log->segments.ready_end = log->segments.want_ready =
-        log->shape.segment_bytes; /* the first is made with it */
+    if (!log->is_sparse) /* the first is made with it */
+        log->segments.ready_end = log->segments.want_ready = log->shape.segment_bytes;
     atomic_store_explicit(&log->helper.want_begin, log->segments.ready_end, memory_order_relaxed);
     atomic_store_explicit(&log->helper.want_end, log->segments.ready_end, memory_order_relaxed);
     storage->log_count = index >= storage->log_count ? index + 1 : storage->log_count;

@@ -12,7 +12,8 @@ storage_sources = files(
   'recovery/recover.c', 'recovery/tidy.c',
   'votes/votes.c', 'votes/witness.c',
   'background/check.c', 'background/making.c', 'background/prepare.c', 'background/prove.c',
-  'background/index.c', 'background/repair.c', 'background/scrub.c', 'background/spares.c', 'background/thread.c')
+  'background/index.c', 'background/repair.c', 'background/scrub.c', 'background/spares.c', 'background/thread.c',
+  'background/rest.c', 'segments/rest.c')
 storage_lib = static_library('leat_storage', storage_sources, c_args: whole_objects,
   include_directories: inc_storage, dependencies: base_dep, pic: true)
 storage_disk_lib = static_library('leat_storage_disk', 'disk/disk_uring.c', c_args: whole_objects,

@@ -24,6 +24,11 @@ uint32_t leat_storage_log_count(const struct leat_storage *storage)
     return storage->log_count;
 }
 
+uint32_t leat_storage_logs_max(const struct leat_storage *storage)
+{
+    return storage->logs_max;
+}
+
 int leat_storage_log_info(const struct leat_storage *storage, uint32_t index,
                           struct leat_storage_log_info *ret_info)
 {
@@ -38,6 +43,7 @@ int leat_storage_log_info(const struct leat_storage *storage, uint32_t index,
         .shape = log->shape,
         .arena_bytes = log->arena_bytes,
         .accepts_replicated = log->accepts_replicated,
+        .is_sparse = log->is_sparse,
         .entry = log->recovery.found,
         .vote_term = log->vote.term,
         .voted_for = log->vote.voted_for,
@@ -87,6 +93,9 @@ int leat_storage_begin(struct leat_storage *storage, uint32_t index,
     atomic_store_explicit(&log->helper.was_cut, log->cut_epoch != 0, memory_order_relaxed);
     drafts_begin(log);
     log_note_base(log, recovered->start_pos, recovered->start_crc);
+    if (log->recovery.freed_base_pos != 0) /* the arena no longer has that frame */
+        log_note_base(log, log->recovery.freed_base_pos, log->recovery.freed_base_crc);
+    log->rest.rested_pos = recovered->durable_pos;
     log->want.whole = true;
     log->installed_flag = log->recovery.found.cut_epoch == recovered->cut_epoch &&
                           (log->recovery.found.flags & LEAT_JOURNAL_INSTALLED);
@@ -151,7 +160,7 @@ static void register_buffers(struct leat_storage *storage)
     uint64_t left_bytes = REGISTERED_BYTES_MAX;
     for (uint32_t i = 0; i < storage->log_count; i++) {
         struct log *log = &storage->logs[i];
-        if (!log->begun || log->arena_bytes > left_bytes)
+        if (!log->begun || log->arena_bytes > left_bytes || log->is_sparse) /* LG2 */
             continue;
         left_bytes -= log->arena_bytes;
         log->arena_buffer = (int)count;

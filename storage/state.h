@@ -28,6 +28,7 @@
 #include "votes/witness.h"
 #include "write/behind.h"
 #include "segments/drafts.h"
+#include "segments/rest.h"
 #include "write/write_state.h"
 
 #define HELPER_WRITE_BYTES (1u << 20)
@@ -43,6 +44,7 @@ struct log {
     struct leat_log_shape shape;
     uint64_t arena_bytes;
     bool accepts_replicated;
+    bool is_sparse;
     char directory[64]; /* relative to the worker's */
 
     uint8_t *arena;
@@ -83,6 +85,7 @@ struct log {
     struct log_vote vote;
     struct log_recovery recovery;
     struct frozen_entry frozen;
+    struct log_rest rest;
 
     struct log_helper helper;         /* shared with the background thread */
     struct log_background background; /* that thread's own */
@@ -105,7 +108,8 @@ struct leat_storage {
     bool fenced;
     char fence_reason[REASON_BYTES];
 
-    struct log *logs;   /* LEAT_LOGS_MAX */
+    struct log *logs;   /* logs_max */
+    uint32_t logs_max;  /* that the journal and the vote slots hold */
     uint32_t log_count; /* the high-water mark */
     uint64_t *deleted;  /* until open is done: keys of logs that the journal says are deleted */
     uint32_t deleted_count;

@@ -41,7 +41,7 @@
 #define BENCH_LOOK_NS       200000000u /* who waits longer looks whether a signal came */
 #define BENCH_LOG           1u
 #define BENCH_LIST_MAX      16u
-#define BENCH_LOGS_MAX      (LEAT_LOGS_MAX - 2u) /* beside the catalogue and the default log */
+#define BENCH_LOGS_MAX      (LEAT_LOGS_FEW - 2u) /* beside the catalogue and the default log */
 
 enum bench_over { BENCH_OVER_LOGS, BENCH_OVER_NODES, BENCH_OVER_CLIENTS, BENCH_OVER_LENGTH };
 enum bench_fault { BENCH_KILL, BENCH_PAUSE, BENCH_TRANSFER };

@@ -41,6 +41,7 @@ static int map_arena(struct leat_client *client, uint32_t log_id, uint32_t purpo
     struct stat status;
     struct leat_control_request request = client_request(LEAT_CONTROL_LOG, log_id);
     request.node_id = purpose;
+    request.position = LEAT_CONTROL_READS_ACTIVE;
     int rc = client_ask(client, &request, &reply);
     if (rc != LEAT_OK)
         return rc;

@@ -2,7 +2,7 @@
  *
  * A reader's two sources (rule H3). The arena is written while we look: copy out, fence, and trust
  * the copy only if the horizon has not passed it and no cut was made. What is behind the horizon
- * lies in segment files, which are passed only when sealed and are never written again.
+ * lies in segment files, whose passed part is never written again.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -140,7 +140,7 @@ static int segment_open(struct leat_reader *reader, uint64_t position)
 {
     struct client_reply reply;
     uint64_t base = leat_segment_base(&reader->shape, position);
-    if (reader->segment_base == base)
+    if (reader->segment_base == base && position < reader->segment_end)
         return LEAT_OK;
     reader_forget_segment(reader);
     struct leat_control_request request = client_request(LEAT_CONTROL_SEGMENT, reader->log_id);
@@ -157,6 +157,9 @@ static int segment_open(struct leat_reader *reader, uint64_t position)
     }
     reader->segment = reply.descriptors[0];
     reader->segment_base = base;
+    reader->segment_end = base + reader->shape.segment_bytes;
+    if (reply.head.offset > position && reply.head.offset < reader->segment_end)
+        reader->segment_end = reply.head.offset; /* LG3: a frame's end in the active segment */
     return LEAT_OK;
 }
 
@@ -182,10 +185,10 @@ static int segment_copy(struct leat_reader *reader, uint64_t position, uint64_t 
     int rc = segment_open(reader, position);
     if (rc != LEAT_OK)
         return rc;
-    if (length > READER_PIECE_BYTES)
+    if (length > READER_PIECE_BYTES || position + length > reader->segment_end)
         return segment_read(reader, position, length, to);
     if (position < reader->piece_begin || position + length > reader->piece_end) {
-        uint64_t bytes = leat_segment_room(&reader->shape, position);
+        uint64_t bytes = reader->segment_end - position;
         bytes = bytes < READER_PIECE_BYTES ? bytes : READER_PIECE_BYTES;
         reader->piece_begin = reader->piece_end = 0;
         rc = segment_read(reader, position, bytes, reader->piece);

@@ -76,7 +76,8 @@ struct leat_reader {
 
     int segment; /* descriptor; -1 */
     uint64_t segment_base;
-    uint64_t file_pos; /* of the last read, if it was from a segment's file; READER_NO_SEGMENT */
+    uint64_t segment_end; /* its file holds the log up to here */
+    uint64_t file_pos;    /* of the last read, if it was from a segment's file; READER_NO_SEGMENT */
     uint64_t piece_begin, piece_end; /* positions that `piece` holds */
     uint8_t *piece;
 

@@ -288,7 +288,10 @@ static int seek_run(struct leat_reader *reader, const struct seek *seek, uint64_
     uint64_t end = reader->chain.position + reader->shape.segment_bytes;
     if (end > commit)
         end = commit;
-    if (reader->pending == LEAT_OK && reader_in_arena(reader, reader->chain.position))
+    /* A sparse arena keeps the hints of the pages that it has freed. */
+    bool has_hints = reader_in_arena(reader, reader->chain.position) ||
+                     ((reader->arena->flags & LEAT_ARENA_SPARSE) && reader->chain.position == last);
+    if (reader->pending == LEAT_OK && has_hints)
         seek_in_arena(reader, seek, end, &reader->chain);
     else if (reader->pending == LEAT_OK)
         seek_in_file(reader, seek, end, &reader->chain);

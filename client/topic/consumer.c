@@ -57,7 +57,9 @@ static int consumer_create(const struct leat_topic *topic, const char *name, uin
                            uint32_t *ret_log, const struct topic_why *why)
 {
     struct leat_log_entry log = {.segment_bytes = LEAT_CONSUMER_SEGMENT_BYTES,
-                                 .entry_bytes_max = LEAT_CONSUMER_ENTRY_BYTES,
+                                 .entry_bytes_max = topic->count > LEAT_PARTITIONS_FEW
+                                                        ? LEAT_CONSUMER_WIDE_BYTES
+                                                        : LEAT_CONSUMER_ENTRY_BYTES,
                                  .retention_bytes = RETENTION_BYTES};
     leat_name_consumer(topic->name, topic->is_log, name, log.name);
     if (topic->owner_uid != 0 && topic->owner_uid != geteuid())

@@ -32,7 +32,7 @@ struct commit {
     size_t first_bytes, line_bytes;
 };
 _Static_assert(sizeof(struct commit) + (56 * COMMIT_RECORDS + 48 + 16 * LEAT_TXN_LOGS) <=
-                   LEAT_CONSUMER_ENTRY_BYTES,
+                   LEAT_CONSUMER_WIDE_BYTES,
                "a commit fits a transaction's part");
 
 /* ---- reading ---- */

@@ -31,7 +31,7 @@ int topic_outputs_settle(struct topic_outputs *outputs, struct leat_client *clie
         int rc = topic_log_end(client, log, deadline_ns, NULL, NULL);
         if (rc != LEAT_OK) /* nothing was sent, so the outcome is "no" */
             return rc == LEAT_EDEADLINE || rc == LEAT_ECLOSED ? LEAT_EAGAIN : rc;
-        outputs->count %= LEAT_LOGS_MAX;
+        outputs->count %= LEAT_LOGS_FEW;
         outputs->logs[outputs->count++] = log;
     }
     return LEAT_OK;

@@ -152,9 +152,10 @@ static struct leat_log_entry partition_settings(const struct leat_topic_info *in
 static int define_raise(const struct change *change, bool needs_labels)
 {
     if (needs_labels)
-        return topic_require_labels(change->socket,
-                                    "compaction, and names that are no log's of at most 37 bytes,",
-                                    &change->why);
+        return topic_require_labels(
+            change->socket,
+            "compaction, over 512 partitions, and names that are no log's of at most 37 bytes,",
+            &change->why);
     int rc = leat_cluster_upgrade(change->socket, NULL, change->why.text, change->why.bytes);
     if (rc == LEAT_EPERM)
         topic_explain(&change->why, rc,
@@ -187,7 +188,8 @@ static int define(const char *socket, const struct leat_topic_info *info, bool n
         return rc;
     const struct leat_log_entry settings = partition_settings(info);
     change.row.access.owner_uid = names_owner ? settings.owner_uid : 0;
-    bool needs_labels = names_owner || info->flags != 0 || strcmp(settings.name, info->name) != 0;
+    bool needs_labels = names_owner || info->flags != 0 || info->partitions > LEAT_PARTITIONS_FEW ||
+                        strcmp(settings.name, info->name) != 0;
     rc = define_raise(&change, needs_labels);
     if (rc == LEAT_OK)
         rc = change_begin(&change, info->name);

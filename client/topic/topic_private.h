@@ -183,7 +183,7 @@ void topic_reader_await(struct leat_topic_reader *reader, struct client_pace *pa
 
 /* The logs that have published all output of those who read the same partitions before. */
 struct topic_outputs {
-    uint32_t logs[LEAT_LOGS_MAX];
+    uint32_t logs[LEAT_LOGS_FEW];
     uint32_t count;
     struct leat_uuid identity; /* the client's then */
 };

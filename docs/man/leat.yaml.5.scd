@@ -73,7 +73,7 @@ tokens.
 
 *storage*
 	*data_dir* (required): the data directory.++
-*journal*: the size of each worker's journal, 32MiB to 512MiB, fixed at format. Allow half a MiB for each busy log.++
+*journal*: the size of each worker's journal, 32MiB to 512MiB, fixed at format. A worker holds 1,024 logs for each 32MiB. Allow half a MiB for each busy log.++
 *writes_in_flight*: concurrent journal writes, 1 to 4.++
 *segments_ahead*: segment files to prepare in advance, 1 to 8.++
 *zero_segments*: fill new segments with zeros. Use it only on a disk with spare bandwidth.++
@@ -81,7 +81,8 @@ tokens.
 
 *memory*
 	*arena_dir*: a directory on tmpfs for the logs' arenas.++
-*budget*: the total size of all arenas.
+*budget*: the total memory of all arenas.++
+*idle_after*: how long a log with a sparse arena takes no append before it frees its memory and spare segments.
 
 *log*
 	*file*, *level*: the node's own log. A failure to start is also printed on stderr.++

@@ -61,7 +61,10 @@ static bool log_apply_cluster(struct node_worker *worker, const struct node_log 
 {
     if (log->id != 0 || catalogue_apply_cluster(worker->catalogue.committed, payload) != LEAT_OK)
         return false;
-    catalogue_changed(&worker->catalogue);
+    if (payload->effect == LEAT_EFFECT_PLACE)
+        worker->catalogue.version++; /* no grant and no node has changed */
+    else
+        catalogue_changed(&worker->catalogue);
     if (payload->effect == LEAT_EFFECT_NODE || payload->effect == LEAT_EFFECT_LEVEL)
         worker->peers.probe_due_ns = 0; /* the peers follow the table then */
     if (leat_uuid_is_zero(&payload->request))
@@ -153,7 +156,7 @@ static void log_apply_session(struct node_worker *worker, struct node_log *log,
     memcpy(&session, payload, sizeof(session));
     uint32_t owner = clients_find(&worker->clients, &session.client);
     bool opened = leat_frame_type(frame) == LEAT_FRAME_SESSION_OPEN;
-    log->owners[session.session - 1] = opened ? owner : NODE_NO_CLIENT;
+    log_set_owner(log, session.session, opened ? owner : NODE_NO_CLIENT);
     if (opened || owner == NODE_NO_CLIENT)
         return;
     /* An idle client gets no completion. Release: pairs with client_check_expiry(). */

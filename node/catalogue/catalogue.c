@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "base/parse.h"
+#include "tally.h"
 
 #define ENTRY_BYTES_UNASKED (1u << 20) /* at most, of a log whose creator does not say */
 
@@ -87,29 +88,34 @@ void catalogue_copy(struct node_catalogue *to, const struct node_catalogue *from
 
 /* ---- applying ---- */
 
-static void row_remove(struct node_catalogue *catalogue, uint32_t place)
+void catalogue_sweep(struct node_catalogue *catalogue)
 {
-    memmove(&catalogue->rows[place], &catalogue->rows[place + 1],
-            (catalogue->count - place - 1) * sizeof(catalogue->rows[0]));
-    memmove(&catalogue->placements[place], &catalogue->placements[place + 1],
-            (catalogue->count - place - 1) * sizeof(catalogue->placements[0]));
-    memmove(&catalogue->labels[place], &catalogue->labels[place + 1],
-            (catalogue->count - place - 1) * sizeof(catalogue->labels[0]));
-    catalogue->count--;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < catalogue->count; i++) {
+        if (!row_exists(&catalogue->rows[i])) {
+            catalogue->placements[i] = (struct leat_placement_row){0};
+            if (i + 1 < catalogue->count)
+                continue;
+        }
+        if (kept++ == i)
+            continue;
+        catalogue->rows[kept - 1] = catalogue->rows[i];
+        catalogue->placements[kept - 1] = catalogue->placements[i];
+        catalogue->labels[kept - 1] = catalogue->labels[i];
+    }
+    catalogue->count = kept;
+    kept = 0;
+    for (uint32_t i = 0; i < catalogue->title_count; i++) {
+        if (catalogue_find(catalogue, catalogue->titles[i].log_id) && kept++ != i)
+            catalogue->titles[kept - 1] = catalogue->titles[i];
+    }
+    catalogue->title_count = kept;
 }
 
 void catalogue_delete(struct node_catalogue *catalogue, uint32_t index)
 {
-    for (uint64_t i = catalogue->title_count; i-- > 0;) {
-        if (catalogue->titles[i].log_id == catalogue->rows[index].log_id)
-            memmove(&catalogue->titles[i], &catalogue->titles[i + 1],
-                    (--catalogue->title_count - i) * sizeof(catalogue->titles[0]));
-    }
-    catalogue->placements[index] = (struct leat_placement_row){0};
-    if (index == catalogue->count - 1)
-        catalogue->rows[index].flags |= LEAT_CATALOGUE_DELETED;
-    else
-        row_remove(catalogue, index);
+    catalogue->rows[index].flags |= LEAT_CATALOGUE_DELETED;
+    catalogue_sweep(catalogue);
 }
 
 /* CT4: a restore marks a log before it appends records that the log had lost. */
@@ -129,14 +135,20 @@ void catalogue_configure(struct node_catalogue *catalogue, uint32_t index,
 int catalogue_add(struct node_catalogue *catalogue, const struct leat_catalogue_row *row,
                   const struct leat_placement_row *placement)
 {
+    return catalogue_find_name(catalogue, row->name) ? LEAT_ECORRUPT
+                                                     : catalogue_append(catalogue, row, placement);
+}
+
+int catalogue_append(struct node_catalogue *catalogue, const struct leat_catalogue_row *row,
+                     const struct leat_placement_row *placement)
+{
     uint32_t last = catalogue->count;
     if (catalogue->count > 0 && row->log_id <= catalogue_last_id(catalogue))
         return LEAT_ECORRUPT;
-    if (catalogue_find_name(catalogue, row->name))
-        return LEAT_ECORRUPT;
+
     if (last > 0 && !row_exists(&catalogue->rows[last - 1]))
         last--; /* the mark has done its duty */
-    if (last == LEAT_LOGS_MAX)
+    if (last >= catalogue_logs_max(catalogue))
         return LEAT_ECORRUPT;
     catalogue->rows[last] = *row;
     catalogue->placements[last] = *placement;
@@ -291,20 +303,12 @@ static int judge_budget(const struct node_catalogue *catalogue,
                         const struct leat_catalogue_row *row,
                         const struct node_catalogue_limits *limits, char *why, unsigned why_bytes)
 {
-    uint64_t bytes = 0, own_bytes = row->arena_bytes;
-    uint32_t count = 0, own = 0;
-    for (uint32_t i = 0; i < catalogue->count; i++) {
-        if (!row_exists(&catalogue->rows[i]))
-            continue;
-        bytes += catalogue->rows[i].arena_bytes;
-        if (catalogue->rows[i].access.owner_uid == limits->uid) {
-            own_bytes += catalogue->rows[i].arena_bytes;
-            own++;
-        }
-        count++;
-    }
-    if (count >= LEAT_LOGS_MAX) {
-        snprintf(why, why_bytes, "the cluster already has the maximum of %u logs", count);
+    const struct catalogue_sums sums = catalogue_sums(catalogue, limits);
+    uint64_t bytes = sums.memory_bytes, own_bytes = sums.own_arena_bytes + row->arena_bytes;
+    uint32_t own = sums.own_count;
+    if (sums.count >= catalogue_logs_max(catalogue)) {
+        snprintf(why, why_bytes, "the cluster already has the maximum of %u logs%s", sums.count,
+                 catalogue_has_labels(catalogue) ? "" : ": 'leat node upgrade' raises it");
         return LEAT_EBUDGET;
     }
     if (bytes + row->arena_bytes > limits->arena_budget_bytes) {
@@ -408,7 +412,7 @@ static int judge_create(const struct node_catalogue *catalogue,
                  LEAT_CATALOGUE_NAME_BYTES - 1);
         return LEAT_EINVAL;
     }
-    if (catalogue_find_name(catalogue, row->name)) {
+    if (filter_find_name(limits->filter, catalogue, row->name)) {
         snprintf(why, why_bytes, "there is a log of that name");
         return LEAT_EEXISTS;
     }
@@ -428,7 +432,8 @@ static int judge_create(const struct node_catalogue *catalogue,
     row->created_ns = log_time_ns;
     if (!limits->unlimited) /* an operator restores the logs of other users */
         row->access.owner_uid = limits->uid;
-    row->flags &= LEAT_BASE_ACCEPTS_REPLICATED;
+    row->flags &=
+        LEAT_BASE_ACCEPTS_REPLICATED | (catalogue_has_labels(catalogue) ? LEAT_BASE_SPARSE : 0u);
     return LEAT_OK;
 }
 

@@ -33,6 +33,12 @@ static inline bool catalogue_has_labels(const struct node_catalogue *catalogue)
     return catalogue->feature_level >= LEAT_FEATURE_LEVEL_TOPICS;
 }
 
+/* Until level 4, log 0's BASE frames hold the catalogue (LG1). */
+static inline uint32_t catalogue_logs_max(const struct node_catalogue *catalogue)
+{
+    return catalogue_has_labels(catalogue) ? LEAT_LOGS_MAX : LEAT_LOGS_FEW;
+}
+
 /* What a leader holds against a change beyond the catalogue itself. */
 struct node_catalogue_limits {
     uint64_t arena_budget_bytes;  /* of all logs together: of the node that has least, */
@@ -43,6 +49,10 @@ struct node_catalogue_limits {
     uint64_t disk_per_user_bytes; /* that a user's logs may keep together; 0: no limit */
     bool unlimited;               /* asked by the node's user or root */
     uint32_t uid;
+    /* Of the catalogue, kept up to date by who judges many logs (tally.h); else NULL. */
+    const struct catalogue_sums *sums;
+    const struct catalogue_filter *filter;
+    const struct node_loads *loads;
 };
 
 void catalogue_load(struct node_catalogue *catalogue, const struct leat_catalogue_row *rows,
@@ -55,6 +65,12 @@ void catalogue_copy(struct node_catalogue *to, const struct node_catalogue *from
 /* A new log. Returns 0 or LEAT_ECORRUPT. */
 int catalogue_add(struct node_catalogue *catalogue, const struct leat_catalogue_row *row,
                   const struct leat_placement_row *placement);
+
+/* The same for a name that is known to be free. */
+int catalogue_append(struct node_catalogue *catalogue, const struct leat_catalogue_row *row,
+                     const struct leat_placement_row *placement);
+/* Deletes all logs whose rows were marked LEAT_CATALOGUE_DELETED. */
+void catalogue_sweep(struct node_catalogue *catalogue);
 
 /* These two change the log of rows[index]. `random` is the request's id. */
 void catalogue_delete(struct node_catalogue *catalogue, uint32_t index);

@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "guards.h"
+#include "tally.h"
 
 #define DEFAULT_FACTOR_LARGE 3u /* in a cluster with more nodes than a log can have voters */
 #define NODE_ID_MAX          (UINT32_MAX - 2) /* vote records reserve the two above */
@@ -227,6 +228,7 @@ static int judge_describe(const struct change *change)
     row->disk = said->disk;
     row->worker_count = said->worker_count;
     row->budget_mib = said->budget_mib;
+    row->worker_logs = said->worker_logs;
     row->address = said->address;
     memcpy(row->rack, said->rack, LEAT_RACK_BYTES);
     return leat_node_row_is_sane(row) ? LEAT_OK
@@ -418,8 +420,10 @@ static uint64_t choose_founders(const struct change *change, const struct node_l
     uint64_t active = catalogue_nodes_in(catalogue, LEAT_NODE_ACTIVE), live = change->health->live;
     uint64_t usable = health_usable(change->health);
     for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
-        fitting |=
-            planner_room(catalogue, loads, i) >= log->arena_bytes ? node_bit(i) & staying : 0;
+        fitting |= planner_room(catalogue, loads, i) >= log->arena_bytes &&
+                           planner_has_place(catalogue, loads, i, catalogue_last_id(catalogue) + 1)
+                       ? node_bit(i) & staying
+                       : 0;
         usable &= loads->disk_room[i] / 2 >= log->segment_bytes ? UINT64_MAX : ~node_bit(i);
     }
     const uint64_t choices[] = {fitting & usable & active, fitting & usable, fitting & live,
@@ -466,21 +470,27 @@ int changes_judge_create(const struct node_catalogue *catalogue, const struct no
                              factor, size, size == 1 ? "" : "s");
     if (factor == 0)
         factor = size > LEAT_MEMBERS_MAX ? DEFAULT_FACTOR_LARGE : LEAT_MEMBERS_MAX;
-    planner_loads(catalogue, health, &loads);
+    if (limits->loads)
+        loads = *limits->loads;
+    else
+        planner_loads(catalogue, health, &loads);
     uint64_t arena_bytes = create->row.arena_bytes;
     uint64_t founders = choose_founders(&change, &loads, &create->row, factor, &fullest);
     uint64_t room = planner_room(catalogue, &loads, fullest);
     placed.disk_room_bytes = founders_disk_room(&loads, founders);
     /* The catalogue sums all arenas. Only the fullest founder's room limits this one. */
     placed.arena_budget_bytes = room >= arena_bytes ? room : UINT64_MAX / 2;
-    for (uint32_t i = 0; i < catalogue->count; i++)
-        placed.arena_budget_bytes +=
-            catalogue->placements[i].holder_count ? catalogue->rows[i].arena_bytes : 0;
+    const struct catalogue_sums sums = catalogue_sums(catalogue, limits);
+    placed.sums = &sums;
+    placed.arena_budget_bytes += sums.memory_bytes;
     int rc = catalogue_judge(catalogue, &placed, log_time_ns, create, why, why_bytes);
     if (rc != LEAT_OK)
         return rc;
     if (room < arena_bytes)
         return guard_refuse_memory(&change, &loads, fullest, arena_bytes);
+    rc = guard_places(&change, &loads, founders, create->row.log_id);
+    if (rc != LEAT_OK)
+        return rc;
     *ret_payload = (struct leat_cluster_payload){
         .effect = LEAT_EFFECT_CREATE,
         .result = create->row.log_id,

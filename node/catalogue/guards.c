@@ -124,13 +124,32 @@ int guard_refuse_memory(const struct change *change, const struct node_loads *lo
                          planner_room(change->catalogue, loads, node) >> 20, arena_bytes >> 20);
 }
 
+int guard_places(const struct change *change, const struct node_loads *loads, uint64_t nodes,
+                 uint32_t log_id)
+{
+    while (nodes != 0) {
+        unsigned node = node_take(&nodes);
+        const struct leat_node_row *row = &change->catalogue->nodes[node];
+        if (!planner_has_place(change->catalogue, loads, node, log_id))
+            return change_refuse(change, LEAT_EBUDGET,
+                                 "a worker of node %" PRIu32 " would exceed the maximum of %" PRIu32
+                                 " logs: add nodes, or replace it by one with a larger "
+                                 "storage.journal or worker.count",
+                                 row->node_id, node_worker_logs(row));
+    }
+    return LEAT_OK;
+}
+
 int guard_arrival(const struct change *change, const struct node_loads *loads, uint32_t index,
                   unsigned node)
 {
     const struct node_catalogue *catalogue = change->catalogue;
-    uint64_t arena_bytes = catalogue->rows[index].arena_bytes;
+    uint64_t arena_bytes = leat_row_memory_bytes(&catalogue->rows[index]);
     if (planner_fitting(catalogue, loads, index, node_bit(node), 0) != 0)
         return LEAT_OK;
+    if (index != 0 &&
+        guard_places(change, loads, node_bit(node), catalogue->rows[index].log_id) != LEAT_OK)
+        return LEAT_EBUDGET;
     if (loads->full & node_bit(node))
         return change_refuse(change, LEAT_ENOSPACE,
                              "the disk of node %" PRIu32 " is full: free some space, or choose "
@@ -153,7 +172,9 @@ static int refuse_departure_room(const struct change *change, const struct node_
     const struct leat_catalogue_row *log = &catalogue->rows[index];
     while (candidates != 0) {
         unsigned node = node_take(&candidates);
-        if (planner_room(catalogue, loads, node) >= log->arena_bytes)
+        if (guard_places(change, loads, node_bit(node), log->log_id) != LEAT_OK)
+            return LEAT_EBUDGET;
+        if (planner_room(catalogue, loads, node) >= leat_row_memory_bytes(log))
             return change_refuse(change, LEAT_ENOSPACE,
                                  "no other node has %" PRIu64 " MiB of disk space left for log %s: "
                                  "add a node, replace this one, or trim the log",

@@ -37,4 +37,8 @@ int guard_arrival(const struct change *change, const struct node_loads *loads, u
 int guard_refuse_memory(const struct change *change, const struct node_loads *loads, unsigned node,
                         uint64_t arena_bytes);
 
+/* Each of the nodes can hold this log beside its others. */
+int guard_places(const struct change *change, const struct node_loads *loads, uint64_t nodes,
+                 uint32_t log_id);
+
 #endif

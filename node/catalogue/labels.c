@@ -43,15 +43,29 @@ void catalogue_put_title(struct node_catalogue *catalogue, const struct leat_tit
         *title;
 }
 
+/* It mostly lies shortly before. */
+static uint32_t partition_of_image(const struct node_catalogue *catalogue, uint32_t index)
+{
+    const struct leat_labelled_rows table = catalogue_labelled(catalogue);
+    const struct leat_uuid *parent = &catalogue->labels[index].parent;
+    for (uint32_t i = index; i-- > 0;) {
+        if (memcmp(&catalogue->labels[i].uuid, parent, sizeof(*parent)) == 0)
+            return i;
+    }
+    return leat_labels_find(&table, parent);
+}
+
 bool catalogue_is_of_topic(const struct node_catalogue *catalogue,
                            const struct leat_label_row *topic, uint32_t index)
 {
-    const struct leat_labelled_rows table = catalogue_labelled(catalogue);
     const struct leat_label_row *label = &catalogue->labels[index];
     if (catalogue->rows[index].flags & LEAT_CATALOGUE_DELETED)
         return false;
     if (label->role == LEAT_LABEL_IMAGE) {
-        uint32_t partition = leat_labels_find(&table, &label->parent);
+        uint32_t partition = index - topic->index; /* if all were created at once */
+        if (partition >= index ||
+            !leat_uuid_equal(&catalogue->labels[partition].uuid, &label->parent))
+            partition = partition_of_image(catalogue, index);
         return partition != LEAT_NO_ROW &&
                leat_uuid_equal(&catalogue->labels[partition].parent, &topic->uuid);
     }

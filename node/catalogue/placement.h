@@ -31,6 +31,7 @@ struct node_space {
     uint64_t free_bytes[LEAT_NODES_MAX]; /* including what has arrived of incoming replicas */
     uint64_t total_bytes[LEAT_NODES_MAX];
     uint64_t mirror_bytes[LEAT_NODES_MAX];
+    uint32_t log_count;                     /* the rest of the next three is zeros */
     uint64_t log_bytes[LEAT_LOGS_MAX];      /* of the largest copy; 0: one segment, or not known */
     uint64_t mirrors[LEAT_LOGS_MAX];        /* the nodes that have a mirror, */
     uint64_t mirrored_bytes[LEAT_LOGS_MAX]; /* and the smallest of those */
@@ -146,8 +147,10 @@ struct node_loads {
     uint64_t disk_reserve[LEAT_NODES_MAX]; /* with less room than this, the disk is low */
     uint32_t replicas[LEAT_NODES_MAX];
     uint32_t incoming[LEAT_NODES_MAX];
+    uint32_t incoming_small[LEAT_NODES_MAX]; /* those of them that are sparse, with one segment */
     uint32_t leaders[LEAT_NODES_MAX];
     uint16_t worker_leaders[LEAT_NODES_MAX][16];
+    uint16_t worker_replicas[LEAT_NODES_MAX][16];
 };
 
 void planner_loads(const struct node_catalogue *catalogue, const struct node_health *health,
@@ -196,5 +199,17 @@ int changes_judge_create(const struct node_catalogue *catalogue, const struct no
                          const struct node_catalogue_limits *limits, uint64_t log_time_ns,
                          struct leat_catalogue_payload *change, uint32_t factor,
                          struct leat_cluster_payload *ret_payload, char *why, unsigned why_bytes);
+
+/* Adds the log of rows[index], which is new since planner_loads(). */
+void planner_add_load(const struct node_catalogue *catalogue, const struct node_health *health,
+                      uint32_t index, struct node_loads *loads);
+/* Can the node's worker for this log hold one more? */
+bool planner_has_place(const struct node_catalogue *catalogue, const struct node_loads *loads,
+                       unsigned row, uint32_t log_id);
+
+static inline uint32_t node_worker_logs(const struct leat_node_row *node)
+{
+    return node->worker_logs != 0 ? node->worker_logs : LEAT_LOGS_FEW;
+}
 
 #endif

@@ -8,7 +8,8 @@
 
 #include "plan.h"
 
-#define PLANNER_INCOMING_MAX 2u /* replicas that one node receives at a time */
+#define PLANNER_INCOMING_MAX 2u /* replicas that one node receives at a time, */
+#define PLANNER_SMALL_AS_ONE LEAT_TABLE_SIZE(128u, 2u) /* where so many small ones count as one */
 #define PLANNER_WORKERS      16u
 #define PLANNER_SIZE_STEP    (256ull << 20) /* smaller changes of a log's size move nothing */
 #define PLANNER_RESERVE_MAX  (64ull << 30)  /* of a disk; it is a tenth of a smaller one */
@@ -38,7 +39,7 @@ uint64_t planner_disk_need(const struct node_catalogue *catalogue, const struct 
     const struct node_space *space = loads->space;
     uint64_t segment_bytes = catalogue->rows[index].segment_bytes;
     if (!space || space->log_bytes[index] == 0)
-        return 2 * segment_bytes;
+        return catalogue->rows[index].flags & LEAT_BASE_SPARSE ? segment_bytes : 2 * segment_bytes;
     return segment_bytes + space->log_bytes[index] -
            (space->mirrors[index] & node_bit(row) ? space->mirrored_bytes[index] : 0);
 }
@@ -54,7 +55,8 @@ static void loads_charge_disk(const struct node_catalogue *catalogue, struct nod
 void planner_charge(const struct node_catalogue *catalogue, struct node_loads *loads,
                     uint32_t index, unsigned row)
 {
-    loads->arena_bytes[row] += catalogue->rows[index].arena_bytes;
+    loads->arena_bytes[row] += leat_row_memory_bytes(&catalogue->rows[index]);
+    loads->worker_replicas[row][worker_of(catalogue, row, catalogue->rows[index].log_id)]++;
     loads->weight[row] += planner_weight(catalogue, loads->space, index);
     loads_charge_disk(catalogue, loads, index, row);
 }
@@ -75,32 +77,50 @@ static void loads_begin(const struct node_catalogue *catalogue, const struct nod
     }
 }
 
+void planner_add_load(const struct node_catalogue *catalogue, const struct node_health *health,
+                      uint32_t index, struct node_loads *loads)
+{
+    const struct leat_placement_row *row = &catalogue->placements[index];
+    /* a move that cannot advance holds up no other */
+    bool advances =
+        row->moving && node_set_has_majority(placement_nodes(row, row->settled), health->live) &&
+        (placement_nodes(row, row->target & ~row->settled) & ~health_usable(health)) == 0;
+    bool is_small = (catalogue->rows[index].flags & LEAT_BASE_SPARSE) && health->space &&
+                    health->space->log_bytes[index] == 0;
+    uint64_t weight = planner_weight(catalogue, health->space, index);
+    for (unsigned h = 0; h < row->holder_count; h++) {
+        unsigned node = row->rows[h], worker = worker_of(catalogue, node, row->log_id);
+        loads->arena_bytes[node] += leat_row_memory_bytes(&catalogue->rows[index]);
+        loads->weight[node] += weight;
+        if ((row->target & ~row->settled) >> h & 1) {
+            loads_charge_disk(catalogue, loads, index, node);
+            loads->incoming[node] += advances;
+            loads->incoming_small[node] += advances && is_small;
+        }
+        loads->replicas[node]++;
+        loads->worker_replicas[node][worker] += index != 0;
+        if (catalogue->nodes[node].node_id != row->leader_id)
+            continue;
+        loads->leaders[node]++;
+        loads->worker_leaders[node][worker]++;
+    }
+}
+
 void planner_loads(const struct node_catalogue *catalogue, const struct node_health *health,
                    struct node_loads *ret_loads)
 {
     loads_begin(catalogue, health, ret_loads);
-    for (uint32_t i = 0; i < catalogue->count; i++) {
-        const struct leat_placement_row *row = &catalogue->placements[i];
-        /* a move that cannot advance holds up no other */
-        bool advances =
-            row->moving &&
-            node_set_has_majority(placement_nodes(row, row->settled), health->live) &&
-            (placement_nodes(row, row->target & ~row->settled) & ~health_usable(health)) == 0;
-        uint64_t weight = planner_weight(catalogue, health->space, i);
-        for (unsigned h = 0; h < row->holder_count; h++) {
-            unsigned node = row->rows[h];
-            ret_loads->arena_bytes[node] += catalogue->rows[i].arena_bytes;
-            ret_loads->weight[node] += weight;
-            if ((row->target & ~row->settled) >> h & 1)
-                loads_charge_disk(catalogue, ret_loads, i, node);
-            ret_loads->replicas[node]++;
-            ret_loads->incoming[node] += advances && ((row->target & ~row->settled) >> h & 1);
-            if (catalogue->nodes[node].node_id != row->leader_id)
-                continue;
-            ret_loads->leaders[node]++;
-            ret_loads->worker_leaders[node][worker_of(catalogue, node, row->log_id)]++;
-        }
-    }
+    for (uint32_t i = 0; i < catalogue->count; i++)
+        planner_add_load(catalogue, health, i, ret_loads);
+}
+
+/* Every node has a copy of log 0. */
+bool planner_has_place(const struct node_catalogue *catalogue, const struct node_loads *loads,
+                       unsigned row, uint32_t log_id)
+{
+    unsigned worker = worker_of(catalogue, row, log_id);
+    return loads->worker_replicas[row][worker] + (worker == 0 ? 1u : 0u) <
+           node_worker_logs(&catalogue->nodes[row]);
 }
 
 uint64_t planner_staying(const struct node_catalogue *catalogue)
@@ -132,7 +152,9 @@ uint64_t planner_fitting(const struct node_catalogue *catalogue, const struct no
         return nodes & ~loads->full;
     for (uint64_t left = nodes & ~loads->full; left != 0;) {
         unsigned node = node_take(&left);
-        if (planner_room(catalogue, loads, node) >= catalogue->rows[index].arena_bytes &&
+        if (planner_room(catalogue, loads, node) >=
+                leat_row_memory_bytes(&catalogue->rows[index]) &&
+            planner_has_place(catalogue, loads, node, catalogue->rows[index].log_id) &&
             loads->disk_room[node] >= planner_disk_need(catalogue, loads, index, node) +
                                           reserves * loads->disk_reserve[node])
             fitting |= node_bit(node);
@@ -280,7 +302,9 @@ static bool plan_may_begin(const struct plan *plan, const struct leat_placement_
         return false;
     for (uint64_t left = target & ~placement_nodes(row, UINT16_MAX);
          left != 0 && row->log_id != 0;) {
-        if (plan->loads.incoming[node_take(&left)] >= PLANNER_INCOMING_MAX)
+        unsigned node = node_take(&left), small = plan->loads.incoming_small[node];
+        if (plan->loads.incoming[node] - small + small / PLANNER_SMALL_AS_ONE >=
+            PLANNER_INCOMING_MAX)
             return false;
     }
     return true;

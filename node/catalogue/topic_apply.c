@@ -5,7 +5,10 @@
 #include <string.h>
 
 #include "base/log_names.h"
+#include "tally.h"
 #include "topics.h"
+
+#define FILTER_FROM_LOGS 4u /* for fewer new logs, searches are faster */
 
 /* ---- new logs ---- */
 
@@ -51,24 +54,28 @@ bool topic_new_log(const struct node_catalogue *catalogue, const struct leat_top
     return partition != LEAT_NO_ROW;
 }
 
-int topic_add_log(struct node_catalogue *catalogue, const struct leat_new_log *log,
-                  const struct leat_founding *founding)
+int topic_add_log(struct node_catalogue *catalogue, struct catalogue_filter *filter,
+                  const struct leat_new_log *log, const struct leat_founding *founding)
 {
     const struct leat_catalogue_row *row = &log->row;
     const struct leat_labelled_rows table = catalogue_labelled(catalogue);
     if (founding->nodes == 0 || node_set_count(founding->nodes) > LEAT_MEMBERS_MAX ||
         founding->factor > LEAT_MEMBERS_MAX || !leat_access_is_legal(&row->access) ||
         !leat_log_sizes_are_legal(row->segment_bytes, row->arena_bytes, row->entry_bytes_max) ||
-        leat_labels_find(&table, &log->label.uuid) != LEAT_NO_ROW)
+        filter_find_name(filter, catalogue, row->name) ||
+        (filter_may_have(filter, &log->label.uuid) &&
+         leat_labels_find(&table, &log->label.uuid) != LEAT_NO_ROW))
         return LEAT_ECORRUPT;
     struct leat_placement_row placement =
         placement_found(catalogue, row->log_id, founding->nodes, founding->factor);
     placement.leader_id = founding->leader_id;
     if (!leat_placement_is_sane(&placement, catalogue->nodes))
         return LEAT_ECORRUPT;
-    int rc = catalogue_add(catalogue, row, &placement);
+    int rc = catalogue_append(catalogue, row, &placement);
     if (rc == LEAT_OK)
         catalogue->labels[catalogue->count - 1] = log->label;
+    if (rc == LEAT_OK && filter)
+        filter_add(filter, catalogue, catalogue->count - 1);
     return rc;
 }
 
@@ -80,10 +87,13 @@ static int apply_new_logs(struct node_catalogue *catalogue,
     if (count == 0 || count != topic_new_log_count(catalogue, payload) ||
         (payload->change.operation != LEAT_TOPIC_GROW && payload->result != payload->row.log_id))
         return LEAT_ECORRUPT;
+    struct catalogue_filter bits, *filter = count >= FILTER_FROM_LOGS ? &bits : NULL;
+    if (filter)
+        filter_fill(filter, catalogue);
     for (uint32_t step = 0; step < count; step++) {
         struct leat_new_log log;
         if (!topic_new_log(catalogue, payload, step, &log) ||
-            topic_add_log(catalogue, &log, &foundings[step]) != LEAT_OK)
+            topic_add_log(catalogue, filter, &log, &foundings[step]) != LEAT_OK)
             return LEAT_ECORRUPT;
     }
     return LEAT_OK;
@@ -124,9 +134,10 @@ static void apply_delete(struct node_catalogue *catalogue, const struct leat_lab
         for (uint32_t i = catalogue->count; i-- > 0;) {
             if ((pass > 0 || catalogue->labels[i].role == LEAT_LABEL_IMAGE) &&
                 catalogue_is_of_topic(catalogue, &topic, i))
-                catalogue_delete(catalogue, i);
+                catalogue->rows[i].flags |= LEAT_CATALOGUE_DELETED;
         }
     }
+    catalogue_sweep(catalogue);
 }
 
 static int apply_settings(struct node_catalogue *catalogue,

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/log_names.h"
+#include "tally.h"
 #include "topics.h"
 
 #define DEFAULT_REPLICAS 3u /* in a large cluster. A group has more if its topic has */
@@ -135,26 +136,57 @@ static int judge_model(const struct trial *trial, const struct node_catalogue_li
     return LEAT_OK;
 }
 
+/* Of the scratch catalogue, while a request's logs are added to it. */
+struct tally {
+    struct catalogue_sums sums;
+    struct catalogue_filter filter;
+    struct node_loads loads;
+    struct node_catalogue_limits limits; /* that point to the three */
+};
+
+static void tally_begin(struct tally *tally, const struct topic_judgement *given,
+                        const struct node_catalogue_limits *limits)
+{
+    tally->sums = catalogue_sums(given->scratch, limits);
+    filter_fill(&tally->filter, given->scratch);
+    planner_loads(given->scratch, given->health, &tally->loads);
+    tally->limits = *limits;
+    tally->limits.sums = &tally->sums;
+    tally->limits.filter = &tally->filter;
+    tally->limits.loads = &tally->loads;
+}
+
 static int judge_new_logs(const struct trial *trial, const struct node_catalogue_limits *limits)
 {
     struct node_catalogue *scratch = trial->given->scratch;
     struct leat_topic_payload *head = trial->head;
-    int rc = judge_model(trial, limits);
+    struct tally tally;
+    tally_begin(&tally, trial->given, limits);
+    if (trial->request->operation != LEAT_TOPIC_CREATE_LOG ||
+        (trial->request->label.role != LEAT_LABEL_PLAIN &&
+         trial->request->label.role != LEAT_LABEL_SERVICE))
+        head->row.flags |= LEAT_BASE_SPARSE;
+    int rc = judge_model(trial, &tally.limits);
     head->founding_count = topic_new_log_count(trial->catalogue, head);
     for (uint32_t step = 0; step < head->founding_count && rc == LEAT_OK; step++) {
         struct leat_new_log log;
         if (!topic_new_log(scratch, head, step, &log))
             return refuse(trial, LEAT_EINVAL, "malformed request");
         struct leat_catalogue_row judged = log.row;
-        if (trial->request->operation != LEAT_TOPIC_CREATE_LOG)
+        if (trial->request->operation != LEAT_TOPIC_CREATE_LOG &&
+            filter_find_name(&tally.filter, scratch, log.row.name))
             rc = check_name_is_free(trial, log.row.name,
                                     log.label.role == LEAT_LABEL_PARTITION ? "a partition"
                                                                            : "a log of the topic");
         if (rc == LEAT_OK)
-            rc = judge_one_log(trial, limits, &judged, &trial->frame->foundings[step]);
-        if (rc == LEAT_OK && topic_add_log(scratch, &log, &trial->frame->foundings[step]) != 0)
+            rc = judge_one_log(trial, &tally.limits, &judged, &trial->frame->foundings[step]);
+        if (rc != LEAT_OK)
+            return rc;
+        if (topic_add_log(scratch, &tally.filter, &log, &trial->frame->foundings[step]) != 0)
             return refuse(trial, LEAT_EEXISTS, "another log has the UUID of log '%s'",
                           log.row.name);
+        catalogue_sums_add(&tally.sums, &log.row);
+        planner_add_load(scratch, trial->given->health, scratch->count - 1, &tally.loads);
     }
     return rc;
 }

@@ -43,9 +43,9 @@ uint32_t topic_new_log_count(const struct node_catalogue *catalogue,
  * not fit the catalogue. */
 bool topic_new_log(const struct node_catalogue *catalogue, const struct leat_topic_payload *payload,
                    uint32_t step, struct leat_new_log *ret_log);
-/* Returns 0 or LEAT_ECORRUPT. */
-int topic_add_log(struct node_catalogue *catalogue, const struct leat_new_log *log,
-                  const struct leat_founding *founding);
+/* `filter` is the catalogue's, or NULL. Returns 0 or LEAT_ECORRUPT. */
+int topic_add_log(struct node_catalogue *catalogue, struct catalogue_filter *filter,
+                  const struct leat_new_log *log, const struct leat_founding *founding);
 /* Goes over one TOPIC frame. Returns 0, or LEAT_ECORRUPT when no correct leader wrote it. */
 int catalogue_apply_topic(struct node_catalogue *catalogue,
                           const struct leat_topic_payload *payload);

@@ -24,6 +24,7 @@
 #define NODE_MEMORY_NS   1000000u /* who waited for memory may again */
 
 struct keyring;
+struct node_pager;
 struct recovery_order;
 
 struct node_env {
@@ -49,6 +50,7 @@ struct node_env {
     uint64_t moved_logs;   /* leat_ring_log_bit() of logs whose readers have news */
     struct leat_waitset *waitset; /* NULL: the worker does not block */
 
+    struct node_pager *pager;
     struct leat_uuid instance;
     struct leat_uuid cluster;
     struct leat_uuid node;

@@ -41,7 +41,7 @@ void held_keep(struct node_held *held, const char *path, uint32_t uid, uint64_t 
         return;
     }
     arena.file_bytes = (uint64_t)status.st_size;
-    if (held->count < LEAT_LOGS_MAX) {
+    if (held->count < LEAT_LOGS_FEW) {
         held->arenas[held->count++] = arena;
         return;
     }

@@ -23,7 +23,7 @@ struct node_held {
         uint32_t uid;
         uint64_t file_bytes;
         uint64_t empty_ns; /* when its bytes go; 0: they went */
-    } arenas[LEAT_LOGS_MAX];
+    } arenas[LEAT_LOGS_FEW];
 };
 
 /* Has nobody else the file open, or mapped? Only then a lease for writing is given (fcntl(2)). */

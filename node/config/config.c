@@ -83,6 +83,8 @@ static const struct config_key config_keys[] = {
     {"memory", "arena_dir", CONFIG_PATH, false, FIELD(arena_dir)},
     {"memory", "budget", CONFIG_SIZE, false, FIELD(arena_budget_bytes), BOUNDS(4 * MIB, 1024 * GIB),
      DEFAULTS(4 * GIB, 64 * GIB)},
+    {"memory", "idle_after", CONFIG_TIME, false, FIELD(idle_after_ns), BOUNDS(MS, 365 * DAY),
+     DEFAULTS(10 * S, 10 * S)},
 
     {"log", "file", CONFIG_PATH, false, FIELD(log_file)},
     {"log", "audit", CONFIG_PATH, false, FIELD(audit_file)},
@@ -141,7 +143,8 @@ static const struct config_key config_keys[] = {
      DEFAULTS(16, 16)},
     {"quotas", "memory", CONFIG_SIZE, false, FIELD(quota.memory_bytes), BOUNDS(1 * MIB, 1 * GIB),
      DEFAULTS(256 * MIB, 256 * MIB)},
-    {"quotas", "logs", CONFIG_UNSIGNED, false, FIELD(quota.logs), BOUNDS(0, 1024), DEFAULTS(16, 16)},
+    {"quotas", "logs", CONFIG_UNSIGNED, false, FIELD(quota.logs), BOUNDS(0, LEAT_LOGS_MAX),
+     DEFAULTS(16, 16)},
     {"quotas", "disk", CONFIG_SIZE, false, FIELD(quota.disk_bytes), BOUNDS(0, 1 * PIB),
      DEFAULTS(16 * GIB, 16 * GIB), .bare_low = 1 * MIB},
 

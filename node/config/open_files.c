@@ -15,7 +15,8 @@
 #define CATCHUPS_OF_WORKER  16u /* segments that are read for peers: NODE_CATCHUPS_MAX */
 
 #define SEGMENTS_OF_WORKER 320u /* open for writing, of all its logs: SEGMENT_FDS_MAX */
-#define LOG_SHARE_PERCENT  60u  /* a limit of 4,096 then holds LEAT_LOGS_MAX logs of one worker */
+#define PREPARED_OF_WORKER (LEAT_LOGS_FEW + 1) /* storage/background/prepare.c */
+#define LOG_SHARE_PERCENT  60u /* a limit of 4,096 then holds LEAT_LOGS_FEW logs of one worker */
 
 #define GROWTH_SHARE 64u /* one in so many descriptors at most: growth_descriptors() */
 
@@ -63,16 +64,21 @@ void open_files_measure(const struct leat_config *config, uint32_t log_count)
                      config->worker_count * of_worker;
 }
 
-/* A log has its arena, a segment that is being prepared and two segments open for writing. */
+/* A log has its arena. A bounded number of them have a segment that is being prepared, and two
+ * segments open for writing. */
 static uint32_t log_descriptors(const struct leat_config *config, uint32_t log_count)
 {
-    return 2 * log_count + least(2 * log_count, config->worker_count * SEGMENTS_OF_WORKER);
+    return log_count + least(log_count, config->worker_count * PREPARED_OF_WORKER) +
+           least(2 * log_count, config->worker_count * SEGMENTS_OF_WORKER);
 }
 
 /* The inverse of log_descriptors(). */
 static uint32_t logs_within(const struct leat_config *config, uint32_t descriptors)
 {
     uint32_t segments = config->worker_count * SEGMENTS_OF_WORKER;
+    uint32_t prepared = config->worker_count * PREPARED_OF_WORKER;
+    if (descriptors >= 2 * prepared + segments)
+        return descriptors - prepared - segments;
     return descriptors < 2 * segments ? descriptors / 4 : (descriptors - segments) / 2;
 }
 

@@ -120,6 +120,9 @@ struct node_status {
         uint32_t mark;   /* the newest of this node's that is known to be on its disk (marks.c) */
         struct node_disk disk;
     } peers[LEAT_NODES_MAX];
+    struct {
+        uint64_t budget_bytes, whole_bytes, sparse_bytes, sparse_count, refusals;
+    } memory; /* of arenas */
     uint32_t worker_count;
     struct node_status_worker workers[LEAT_WORKERS_MAX];
     uint32_t log_count;

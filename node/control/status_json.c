@@ -57,6 +57,7 @@ static void status_row_json(cJSON *object, const struct leat_catalogue_row *row)
 {
     add(object, "segment", row->segment_bytes);
     add(object, "arena", row->arena_bytes);
+    cJSON_AddBoolToObject(object, "sparse", (row->flags & LEAT_BASE_SPARSE) != 0);
     add(object, "largest_entry", row->entry_bytes_max);
     add(object, "retention_bytes", row->retention_bytes);
     add(object, "retention_ns", row->retention_ns);
@@ -348,6 +349,16 @@ static void status_encryption_json(cJSON *root, const struct node_status *status
     add(object, "unsent_without_key", unsent);
 }
 
+static void status_memory_json(cJSON *root, const struct node_status *status)
+{
+    cJSON *object = cJSON_AddObjectToObject(root, "memory");
+    add(object, "budget_bytes", status->memory.budget_bytes);
+    add(object, "whole_bytes", status->memory.whole_bytes);
+    add(object, "sparse_bytes", status->memory.sparse_bytes);
+    add(object, "sparse_arenas", status->memory.sparse_count);
+    add(object, "waits", status->memory.refusals);
+}
+
 static int status_by_id(const void *a, const void *b)
 {
     const struct node_status_log *x = a, *y = b;
@@ -377,6 +388,7 @@ char *node_status_json(struct node_status *status)
     for (uint32_t i = 0; i < status->log_count; i++)
         cJSON_AddItemToArray(logs, status_log_json(status, &status->logs[i]));
     status_peers_json(root, status);
+    status_memory_json(root, status);
     status_sum(status, &sum);
     status_encryption_json(root, status, sum.unsent_without_key);
     status_counters_json(root, &sum);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * See lifecycle.h. A round: take the catalogue when its version has moved (or something is left to
- * be done), then one creation or deletion at a time per worker: first what may make room. What
+ * be done), then start what the workers have slots for: first what may make room. What
  * fails is tried again after a pause and said once.
  *
  * It begins when the catalogue is known not to be older than this start. Even so, a log that runs
@@ -27,6 +27,7 @@
 #include "removed.h"
 
 #define LIFE_PAUSE_NS   2000000
+#define LIFE_ROW_NS     1000u /* between two rounds, for each row that they look at */
 #define LIFE_RETRY_NS   1000000000u
 #define LIFE_CHECK_NS   1000000000u
 #define LIFE_HELD_SHARE 4u /* of memory.budget, that a user may hold of deleted logs */
@@ -79,33 +80,47 @@ static void life_check_environment(struct node_lifecycle *life)
 
 /* ---- the logs that run here ---- */
 
-uint32_t running_find(const struct node_lifecycle *life, uint32_t log_id)
+/* The place of the first whose id is not below. */
+static uint32_t running_place(const struct node_lifecycle *life, uint32_t log_id)
 {
-    for (uint32_t i = 0; i < life->running_count; i++) {
-        if (life->running[i].log_id == log_id)
-            return i;
+    uint32_t low = 0, high = life->running_count;
+    while (low < high) {
+        uint32_t middle = (low + high) / 2;
+        if (life->running[middle].log_id < log_id)
+            low = middle + 1;
+        else
+            high = middle;
     }
-    return UINT32_MAX;
+    return low;
 }
 
-static void running_add(struct node_lifecycle *life, const struct node_log *log, uint32_t log_id,
-                        uint32_t worker)
+uint32_t running_find(const struct node_lifecycle *life, uint32_t log_id)
+{
+    uint32_t at = running_place(life, log_id);
+    return at < life->running_count && life->running[at].log_id == log_id ? at : UINT32_MAX;
+}
+
+static uint32_t running_add(struct node_lifecycle *life, const struct node_log *log,
+                            uint32_t log_id, uint32_t worker)
 {
     LEAT_ASSERT(life->running_count < 2 * NODE_LOGS_MAX);
-    uint32_t at = life->running_count++;
+    uint32_t at = running_place(life, log_id);
+    memmove(&life->running[at + 1], &life->running[at],
+            (life->running_count++ - at) * sizeof(life->running[0]));
     memset(&life->running[at], 0, sizeof(life->running[at]));
     life->running[at].log_id = log_id;
     life->running[at].worker = worker;
     life->running[at].log = log;
-    life->running[at].arena_bytes = log->arena.arena_bytes;
+    life->running[at].arena_bytes =
+        log->pages.is_sparse ? LEAT_SPARSE_CHARGE_BYTES : log->arena.arena_bytes;
+    return at;
 }
 
 static void running_told(struct node_lifecycle *life, uint32_t at,
-                         const struct leat_catalogue_row *row)
+                         const struct leat_catalogue_row *row, struct life_slot *slot)
 {
     life->running[at].owner_uid = row->access.owner_uid;
     life->running[at].retention_bytes = row->retention_bytes;
-    struct life_slot *slot = &life->slots[life->running[at].worker];
     life->running[at].retention_ns = row->retention_ns;
     life->running[at].placement = life_placement(life, (uint32_t)(row - life->catalogue.rows));
     slot->placement = life->running[at].placement;
@@ -116,7 +131,8 @@ static void running_remove(struct node_lifecycle *life, uint32_t log_id)
 {
     uint32_t at = running_find(life, log_id);
     LEAT_ASSERT(at != UINT32_MAX);
-    life->running[at] = life->running[--life->running_count];
+    memmove(&life->running[at], &life->running[at + 1],
+            (--life->running_count - at) * sizeof(life->running[0]));
 }
 
 /* Hands life->command to worker 0 and waits for it; false: the node stops. */
@@ -192,9 +208,23 @@ static bool life_waits(struct node_lifecycle *life, const struct life_retries *r
     return true;
 }
 
-static void slot_start(struct node_lifecycle *life, uint32_t worker)
+/* NULL: all of the worker's are busy. */
+static struct life_slot *slot_free(struct node_lifecycle *life, uint32_t worker)
 {
-    struct life_slot *slot = &life->slots[worker];
+    struct life_slot *slot = life->slots[worker];
+    if (life->busy_slots[worker] == NODE_LIFE_COMMANDS)
+        return NULL;
+    while (slot->busy)
+        slot++;
+    return slot;
+}
+
+static void slot_start(struct node_lifecycle *life, struct life_slot *slot)
+{
+    struct life_running *running = &life->running[running_find(life, slot->command.log_id)];
+    uint32_t worker = running->worker;
+    running->has_command = true;
+    life->busy_slots[worker]++;
     slot->busy = true;
     while (
         !node_commands_push(&life->workers[worker]->commands[NODE_QUEUE_LIFECYCLE], &slot->command))
@@ -220,7 +250,7 @@ static int life_prepare(struct node_lifecycle *life, struct node_log *log,
 static void life_create_log(struct node_lifecycle *life, const struct leat_catalogue_row *row)
 {
     uint32_t worker = row->log_id % life->config->worker_count;
-    struct life_slot *slot = &life->slots[worker];
+    struct life_slot *slot = slot_free(life, worker);
     char error[512];
     struct node_log *log = log_new();
     int rc = log ? life_prepare(life, log, row, error, sizeof(error)) : LEAT_ENOMEM;
@@ -230,7 +260,7 @@ static void life_create_log(struct node_lifecycle *life, const struct leat_catal
                        "log %u (%s) cannot be created on this node: %s; will retry", row->log_id,
                        row->name, log ? error : "out of memory");
         log_free(log);
-        life->wanted_bytes = row->arena_bytes;
+        life->wanted_bytes = leat_row_memory_bytes(row);
         retry_later(&life->creating, row->log_id);
         return;
     }
@@ -242,9 +272,8 @@ static void life_create_log(struct node_lifecycle *life, const struct leat_catal
     removed_watch_arena(life->removed, log->arena.path, log->arena.descriptor);
     slot->founding = life->catalogue.placements[row - life->catalogue.rows];
     slot->command.founding = catalogue_has_nodes(&life->catalogue) ? &slot->founding : NULL;
-    running_add(life, log, row->log_id, worker);
-    running_told(life, life->running_count - 1, row);
-    slot_start(life, worker);
+    running_told(life, running_add(life, log, row->log_id, worker), row, slot);
+    slot_start(life, slot);
 }
 
 /* Tells the worker of a running log what retention and placement it has now. False: it has it
@@ -252,34 +281,36 @@ static void life_create_log(struct node_lifecycle *life, const struct leat_catal
 static bool life_configure_log(struct node_lifecycle *life, uint32_t at,
                                const struct leat_catalogue_row *row)
 {
-    struct life_slot *slot = &life->slots[life->running[at].worker];
+    struct life_slot *slot = slot_free(life, life->running[at].worker);
     const struct log_placement placement =
         life_placement(life, (uint32_t)(row - life->catalogue.rows));
+    life->has_moves |= placement.moving;
     life->running[at].owner_uid = row->access.owner_uid;
     if (life->running[at].retention_bytes == row->retention_bytes &&
         memcmp(&life->running[at].placement, &placement, sizeof(placement)) == 0 &&
         life->running[at].retention_ns == row->retention_ns)
         return false;
-    if (slot->busy)
+    if (!slot || life->running[at].has_command)
         return true;
     memset(&slot->command, 0, sizeof(slot->command));
     slot->command.kind = NODE_COMMAND_LOG_CONFIGURE;
     slot->command.log_id = row->log_id;
     slot->command.change.row = *row;
-    running_told(life, at, row);
-    slot_start(life, life->running[at].worker);
+    running_told(life, at, row, slot);
+    slot_start(life, slot);
     return true;
 }
 
 static void life_delete_log(struct node_lifecycle *life, uint32_t log_id, uint32_t worker,
                             enum node_command_kind kind, bool evicts)
 {
-    struct life_slot *slot = &life->slots[worker];
+    struct life_slot *slot = slot_free(life, worker);
     memset(&slot->command, 0, sizeof(slot->command));
     slot->command.kind = kind;
     slot->command.evicts = evicts;
+    life->deletes[worker] = true;
     slot->command.log_id = log_id;
-    slot_start(life, worker);
+    slot_start(life, slot);
 }
 
 static void life_finish(struct node_lifecycle *life, struct life_slot *slot)
@@ -287,6 +318,10 @@ static void life_finish(struct node_lifecycle *life, struct life_slot *slot)
     struct node_command *command = &slot->command;
     bool deletes =
         command->kind == NODE_COMMAND_LOG_DELETE || command->kind == NODE_COMMAND_MIRROR_DELETE;
+    struct life_running *running = &life->running[running_find(life, command->log_id)];
+    running->has_command = false;
+    life->busy_slots[running->worker]--;
+    life->deletes[running->worker] &= !deletes;
     slot->busy = false;
     life->left = true;
     if (command->kind == NODE_COMMAND_LOG_CREATE && command->error != LEAT_OK) {
@@ -300,8 +335,7 @@ static void life_finish(struct node_lifecycle *life, struct life_slot *slot)
         log_free(command->log);
         running_remove(life, command->log_id);
     } else if (deletes && command->log) {
-        held_keep(&life->held, command->log->arena.path,
-                  life->running[running_find(life, command->log_id)].owner_uid,
+        held_keep(&life->held, command->log->arena.path, running->owner_uid,
                   leat_clock_monotonic_ns());
         removed_forget_arena(life->removed, command->log->arena.path);
         unlink(command->log->arena.path);
@@ -319,9 +353,11 @@ static void life_finish(struct node_lifecycle *life, struct life_slot *slot)
 static void life_settle(struct node_lifecycle *life)
 {
     for (uint32_t w = 0; w < life->config->worker_count; w++) {
-        struct life_slot *slot = &life->slots[w];
-        if (slot->busy && atomic_load_explicit(&slot->command.done, memory_order_acquire))
-            life_finish(life, slot);
+        for (unsigned i = 0; i < NODE_LIFE_COMMANDS && life->busy_slots[w] > 0; i++) {
+            struct life_slot *slot = &life->slots[w][i];
+            if (slot->busy && atomic_load_explicit(&slot->command.done, memory_order_acquire))
+                life_finish(life, slot);
+        }
     }
 }
 
@@ -340,7 +376,7 @@ static bool life_delete_some(struct node_lifecycle *life)
         if ((!is_gone && !evicts && !life_is_idle_mirror(life, &life->running[i], now_ns)) ||
             life_waits(life, &life->deleting, id))
             continue;
-        if (!life->slots[worker].busy)
+        if (!life->deletes[worker] && !life->running[i].has_command && slot_free(life, worker))
             life_delete_log(life, id, worker,
                             is_gone ? NODE_COMMAND_LOG_DELETE : NODE_COMMAND_MIRROR_DELETE, evicts);
         left = true;
@@ -351,6 +387,7 @@ static bool life_delete_some(struct node_lifecycle *life)
 static bool life_configure_some(struct node_lifecycle *life)
 {
     bool left = false;
+    life->has_moves = false;
     for (uint32_t i = 0; i < life->catalogue.count; i++) {
         const struct leat_catalogue_row *row = &life->catalogue.rows[i];
         uint32_t at = running_find(life, row->log_id);
@@ -367,12 +404,15 @@ static bool life_create_some(struct node_lifecycle *life)
     for (uint32_t i = 0; i < count; i++) {
         uint32_t at = (from + i) % count;
         const struct leat_catalogue_row *row = &life->catalogue.rows[at];
-        if (row->log_id == 0 || (row->flags & LEAT_CATALOGUE_DELETED) || !life_wants(life, at) ||
-            running_find(life, row->log_id) != UINT32_MAX ||
+        if (row->log_id == 0 || (row->flags & LEAT_CATALOGUE_DELETED) ||
+            running_find(life, row->log_id) != UINT32_MAX || !life_wants(life, at) ||
             life_waits(life, &life->creating, row->log_id))
             continue;
         left = true;
-        if (life->slots[row->log_id % life->config->worker_count].busy)
+        uint32_t worker = row->log_id % life->config->worker_count;
+        bool is_retry = life->creating.failed[row->log_id % NODE_LOGS_MAX];
+        if (life->deletes[worker] || !slot_free(life, worker) ||
+            (is_retry && life->busy_slots[worker] > 0))
             continue;
         life->create_from = at + 1;
         life_create_log(life, row);
@@ -384,6 +424,8 @@ static bool life_create_some(struct node_lifecycle *life)
 static bool life_start_some(struct node_lifecycle *life)
 {
     life->next_ns = UINT64_MAX;
+    if (life->catalogue.count > LEAT_LOGS_FEW)
+        life->round_ns = leat_clock_monotonic_ns() + (uint64_t)life->catalogue.count * LIFE_ROW_NS;
     bool left = life_delete_some(life);
     if (!life_is_member(life))
         return left;
@@ -397,7 +439,7 @@ static bool life_start_some(struct node_lifecycle *life)
 static bool life_is_busy(const struct node_lifecycle *life)
 {
     for (uint32_t w = 0; w < life->config->worker_count; w++) {
-        if (life->slots[w].busy)
+        if (life->busy_slots[w] > 0)
             return true;
     }
     return false;
@@ -415,6 +457,10 @@ static void *lifecycle_thread(void *context)
         life_check_environment(life);
         life_store_expulsion(life);
         held_look(&life->held, leat_clock_monotonic_ns());
+        if (leat_clock_monotonic_ns() < life->round_ns) {
+            life_pause();
+            continue;
+        }
         if (atomic_load(&life->workers[0]->catalogue.version) != life->version) {
             if (!life_take_catalogue(life))
                 break;

@@ -83,9 +83,10 @@ bool life_wants(struct node_lifecycle *life, uint32_t index)
             row->log_id)
             continue;
         uint64_t unused_ns;
-        if (life_has_room(life, row->arena_bytes) || running_find(life, row->log_id) != UINT32_MAX)
+        if (life_has_room(life, leat_row_memory_bytes(row)) ||
+            running_find(life, row->log_id) != UINT32_MAX)
             return true;
-        life->wanted_bytes = row->arena_bytes;
+        life->wanted_bytes = leat_row_memory_bytes(row);
         if (!life_spare_mirror(life, &unused_ns))
             atomic_store_explicit(&parking->places[i].refused_log, row->log_id,
                                   memory_order_relaxed);
@@ -139,18 +140,21 @@ static bool report_description(struct node_lifecycle *life,
     ret_request->operation = LEAT_CLUSTER_DESCRIBE;
     peers_describe(life->config, env->self, own);
     own->disk = env->node;
+    if (catalogue_has_labels(&life->catalogue) &&
+        leat_storage_logs_max(env->storage) > LEAT_LOGS_FEW)
+        own->worker_logs = leat_storage_logs_max(env->storage);
     own->budget_mib = (uint32_t)(env->arena_budget_bytes >> 20);
     if (own->rack[0] == 0) /* it keeps the one that it was added with */
         memcpy(own->rack, row->rack, sizeof(own->rack));
     return !life_is_member(life) || row->budget_mib != own->budget_mib ||
-           row->worker_count != own->worker_count ||
+           row->worker_count != own->worker_count || row->worker_logs != own->worker_logs ||
            memcmp(&row->address, &own->address, sizeof(own->address)) != 0 ||
            memcmp(row->rack, own->rack, sizeof(own->rack)) != 0;
 }
 
 static bool report_move(struct node_lifecycle *life, struct leat_cluster_request *ret_request)
 {
-    for (uint32_t i = 0; i < life->running_count; i++) {
+    for (uint32_t i = 0; i < life->running_count && life->has_moves; i++) {
         uint32_t at = (life->report_from + i) % life->running_count;
         const struct life_running *running = &life->running[at];
         uint32_t version = running->placement.version;
@@ -178,30 +182,51 @@ static bool owes_histories(const struct node_lifecycle *life)
     return was_restored && !life->renewed_histories && catalogue_has_labels(&life->catalogue);
 }
 
-void life_tell_leader(struct node_lifecycle *life)
+/* A request without an operation asks for new history ids. */
+static bool report_start(struct node_lifecycle *life, const struct leat_cluster_request *request)
 {
-    struct node_command *command = &life->report;
-    struct leat_cluster_request request = {0};
-    if (life->reports) {
+    struct node_command *command = &life->report[life->reports];
+    *command = (struct node_command){
+        .kind = NODE_COMMAND_CHANGE, .uid = NODE_ADMIN_OPERATOR, .cluster = *request};
+    if (request->operation == 0)
+        command->topic.operation = LEAT_TOPIC_NEW_HISTORY;
+    if (leat_uuid_random(&command->change.request) != LEAT_OK ||
+        !node_commands_push(&life->workers[0]->commands[NODE_QUEUE_LIFECYCLE], command))
+        return false;
+    life->reports++;
+    return true;
+}
+
+static void reports_settle(struct node_lifecycle *life)
+{
+    for (; life->reports > 0; life->reports--) {
+        const struct node_command *command = &life->report[life->reports - 1];
         if (!atomic_load_explicit(&command->done, memory_order_acquire))
             return;
-        life->reports = false;
         life->renewed_histories |= command->topic.operation != 0 && command->error == LEAT_OK;
-        life->report_ns =
-            command->error == LEAT_OK ? 0 : leat_clock_monotonic_ns() + REPORT_RETRY_NS;
+        if (command->error != LEAT_OK)
+            life->report_ns = leat_clock_monotonic_ns() + REPORT_RETRY_NS;
+    }
+}
+
+void life_tell_leader(struct node_lifecycle *life)
+{
+    struct leat_cluster_request request = {0};
+    if (life->reports > 0) {
+        reports_settle(life);
         return; /* the catalogue is taken again first */
     }
     if (!catalogue_has_nodes(&life->catalogue) || leat_clock_monotonic_ns() < life->report_ns)
         return;
-    if (!report_description(life, &request) && !report_move(life, &request)) {
-        if (!owes_histories(life))
-            return;
-        request = (struct leat_cluster_request){0};
+    if (report_description(life, &request)) {
+        report_start(life, &request);
+        return;
     }
-    *command = (struct node_command){
-        .kind = NODE_COMMAND_CHANGE, .uid = NODE_ADMIN_OPERATOR, .cluster = request};
-    if (request.operation == 0)
-        command->topic.operation = LEAT_TOPIC_NEW_HISTORY;
-    life->reports = leat_uuid_random(&command->change.request) == LEAT_OK &&
-                    node_commands_push(&life->workers[0]->commands[NODE_QUEUE_LIFECYCLE], command);
+    while (life->reports < LIFE_REPORTS && report_move(life, &request)) {
+        bool is_first_again = life->reports > 0 && life->report[0].cluster.log_id == request.log_id;
+        if (is_first_again || !report_start(life, &request))
+            return;
+    }
+    if (life->reports == 0 && owes_histories(life))
+        report_start(life, &(struct leat_cluster_request){0});
 }

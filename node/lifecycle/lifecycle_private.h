@@ -13,6 +13,8 @@
 #include "held.h"
 #include "lifecycle.h"
 
+#define LIFE_REPORTS (NODE_ADMIN_REQUESTS / 2)
+
 struct life_slot {
     struct node_command command;
     struct log_placement placement; /* the command points to these */
@@ -24,6 +26,7 @@ struct life_running {
     uint32_t log_id;
     uint32_t worker;
     uint32_t owner_uid;
+    bool has_command; /* in one of the slots */
     uint64_t arena_bytes;
     uint64_t retention_bytes, retention_ns; /* as the worker was told, */
     struct log_placement placement;         /* and so is this */
@@ -49,7 +52,7 @@ struct node_lifecycle {
     uint64_t version; /* of it */
     uint32_t running_count;
     struct life_running
-        running[2 * NODE_LOGS_MAX]; /* created, being created or being deleted here */
+        running[2 * NODE_LOGS_MAX]; /* by id: created, being created or being deleted here */
     struct life_retries creating, deleting;
     struct node_held held;
     struct node_removed *removed;
@@ -59,17 +62,21 @@ struct node_lifecycle {
     uint64_t next_ns;       /* when there is something to try again */
     bool left;              /* something may be left to be done */
     struct node_command
-        command;                /* of this thread: a worker may hold it still when the node stops */
-    struct node_command report; /* to the leader of log 0; likewise */
-    bool reports;               /* that one is in flight */
-    uint64_t report_ns;         /* none is begun before, after one has failed */
-    uint32_t report_from;       /* the place in `running` after the last one that was reported */
-    uint64_t wanted_bytes;      /* an arena that the last round could not create */
-    bool has_waiters;           /* as of this round: a client waits for a mirror */
+        command; /* of this thread: a worker may hold it still when the node stops */
+    struct node_command report[LIFE_REPORTS]; /* to the leader of log 0; likewise */
+    uint32_t reports;                         /* how many of them are in flight */
+    uint64_t report_ns;                       /* none is begun before, after one has failed */
+    uint32_t report_from;  /* the place in `running` after the last one that was reported */
+    bool has_moves;        /* as of the last round: a log here is moving */
+    uint64_t wanted_bytes; /* an arena that the last round could not create */
+    bool has_waiters;      /* as of this round: a client waits for a mirror */
     bool stored_expulsion;
     bool renewed_histories;
     bool refused_disk; /* the node table pins another disk for this node, as logged */
-    struct life_slot slots[LEAT_WORKERS_MAX];
+    struct life_slot slots[LEAT_WORKERS_MAX][NODE_LIFE_COMMANDS];
+    uint32_t busy_slots[LEAT_WORKERS_MAX];
+    bool deletes[LEAT_WORKERS_MAX]; /* a worker deletes one log at a time */
+    uint64_t round_ns;              /* no round begins before */
 };
 
 /* Where the catalogue puts the log of rows[index]; all zeros below feature level 2. */
@@ -84,7 +91,7 @@ uint32_t running_find(const struct node_lifecycle *life, uint32_t log_id);
 bool life_has_waiters(const struct node_lifecycle *life);
 bool life_is_idle_mirror(const struct node_lifecycle *life, const struct life_running *running,
                          uint64_t now_ns);
-/* Tells log 0 of this node, and of moves that are complete. One report is in flight at a time. */
+/* Tells log 0 of this node, and of moves that are complete.  */
 void life_tell_leader(struct node_lifecycle *life);
 
 #endif

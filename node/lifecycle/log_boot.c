@@ -14,6 +14,7 @@
 
 #include "base/assert.h"
 #include "base/crc.h"
+#include "pager.h"
 #include "worker.h"
 
 int node_boot_id(struct leat_uuid *ret_boot)
@@ -280,35 +281,53 @@ static int boot_recover(struct node_worker *worker, struct node_log *log,
     return LEAT_ECORRUPT;
 }
 
+/* A log and its tables. They take pages only as they fill (base/untouched.h). */
+struct log_memory {
+    struct node_log log;
+    struct leat_sessions committed, tail;
+    struct log_parts_memory parts;
+};
+
+#define LOG_MAP_BYTES (sizeof(struct log_memory) + LEAT_BLOCK_BYTES)
+
 struct node_log *log_new(void)
 {
-    struct node_log *log = aligned_alloc(64, (sizeof(*log) + 63) & ~63ul);
-    if (!log)
+    static _Atomic uint32_t made;
+    uint8_t *map = mmap(NULL, LOG_MAP_BYTES, PROT_READ | PROT_WRITE,
+                        MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    if (map == MAP_FAILED)
         return NULL;
-    memset(log, 0, sizeof(*log));
-    log->committed.sessions = calloc(1, sizeof(*log->committed.sessions));
-    log->tail.sessions = calloc(1, sizeof(*log->tail.sessions));
-    struct log_parts_memory *memory = mmap(NULL, sizeof(*memory), PROT_READ | PROT_WRITE,
-                                           MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    if (memory != MAP_FAILED)
-        log_give_parts(log, memory);
-    if (log->committed.sessions && log->tail.sessions && log->committed.parts)
-        return log;
-    log_free(log);
-    return NULL;
+    madvise(map, LOG_MAP_BYTES, MADV_NOHUGEPAGE);
+    /* At one offset in their pages, all logs would compete for the same cache sets. */
+    struct log_memory *memory = (void *)(map + made++ * 320 % LEAT_BLOCK_BYTES);
+    memory->log.map = map;
+    memory->log.committed.sessions = &memory->committed;
+    memory->log.tail.sessions = &memory->tail;
+    log_give_parts(&memory->log, &memory->parts);
+    return &memory->log;
 }
 
 void log_free(struct node_log *log)
 {
     if (!log)
         return;
+    pages_close(log);
     node_arena_close(&log->arena);
     free(log->boot);
-    free(log->committed.sessions);
-    free(log->tail.sessions);
-    if (log->committed.parts)
-        munmap(log->committed.parts, sizeof(struct log_parts_memory));
-    free(log);
+    munmap(log->map, LOG_MAP_BYTES);
+}
+
+static bool boot_reserve(void *arena, uint64_t begin_pos, uint64_t end_pos)
+{
+    return pager_reserve(arena, begin_pos, end_pos);
+}
+
+static int boot_without_pages(const struct node_log *log, char *error, unsigned error_bytes)
+{
+    snprintf(error, error_bytes,
+             "%s: no space left (free space there, or set memory.arena_dir to a larger tmpfs)",
+             log->arena.path);
+    return LEAT_ESYSTEM;
 }
 
 /* Opens the log's arena file. One that holds another history is replaced by a new file, so that
@@ -318,6 +337,7 @@ static int boot_open_arena(struct node_log *log, const struct leat_storage_log_i
                            char *error, unsigned error_bytes)
 {
     const char *directory = log->env->config->arena_dir;
+    log->pages.is_sparse = info->is_sparse;
     int rc = node_arena_open(&log->arena, directory, &log->env->node, info, boot, ret_valid, error,
                              error_bytes);
     if (rc != LEAT_OK)
@@ -369,6 +389,8 @@ static int boot_log(struct node_worker *worker, struct node_log *log, const stru
         .published_end = &log->arena.header->published_end.value,
         .commit_d = valid ? log->arena.header->commit_d.value : 0,
         .horizon_pos = valid ? log->arena.header->horizon.value : 0,
+        .reserve = info->is_sparse ? boot_reserve : NULL,
+        .owner = &log->arena,
     };
     rc = boot_recover(worker, log, &arena, state, error, error_bytes);
     if (rc != LEAT_OK)
@@ -386,8 +408,11 @@ static int boot_log(struct node_worker *worker, struct node_log *log, const stru
                       (was_amnesiac || (lost && !first_boot && !state->recovered.clean));
     if (lost)
         node_arena_reset(&log->arena, info, boot);
-    return leat_storage_begin(worker->env.storage, log->index, &state->recovered,
-                              &log->arena.header->arena, boot, state->amnesiac);
+    rc = leat_storage_begin(worker->env.storage, log->index, &state->recovered,
+                            &log->arena.header->arena, boot, state->amnesiac);
+    if (rc == LEAT_OK && !pages_open_recovered(log, &state->recovered))
+        return boot_without_pages(log, error, error_bytes);
+    return rc;
 }
 
 int log_boot(struct node_worker *worker, uint32_t index, const struct leat_uuid *boot,
@@ -434,6 +459,8 @@ void log_boot_serve(struct node_log *log)
         history_withdraw(log);
     free(state);
     log->boot = NULL;
+    if (log->pages.is_sparse)
+        pages_watch(log);
     worker_add_log(log->table, log);
 }
 
@@ -473,6 +500,7 @@ int log_prepare(struct node_log *log, struct node_worker *worker, const struct l
         .log = leat_uuid_of_log(&worker->env.cluster, row->log_id),
         .arena_bytes = row->arena_bytes,
         .accepts_replicated = (row->flags & LEAT_BASE_ACCEPTS_REPLICATED) != 0,
+        .is_sparse = (row->flags & LEAT_BASE_SPARSE) != 0,
     };
     bool valid, restored;
     info.shape = (struct leat_log_shape){leat_frame_salt(&info.log, row->generation),
@@ -486,5 +514,7 @@ int log_prepare(struct node_log *log, struct node_worker *worker, const struct l
     int rc = boot_open_arena(log, &info, boot, &valid, &restored, error, error_bytes);
     if (rc == LEAT_OK)
         node_arena_reset(&log->arena, &info, boot); /* what lies there is of a failed creation */
+    if (rc == LEAT_OK && !pages_open(log, 0, 0))
+        return boot_without_pages(log, error, error_bytes);
     return rc;
 }

@@ -27,6 +27,7 @@ int life_create(struct node_worker *worker, struct node_command *command)
                 .entry_bytes_max = row->entry_bytes_max,
                 .segment_bytes = row->segment_bytes,
                 .arena_bytes = row->arena_bytes,
+                .is_sparse = log->pages.is_sparse,
                 .accepts_replicated = log->accepts_replicated},
         .arena_bytes = log->arena.bytes,
         .arena = log->arena.header->arena,
@@ -38,26 +39,33 @@ int life_create(struct node_worker *worker, struct node_command *command)
         create.founder_count = command->founding->founder_count;
         memcpy(create.founders, command->founding->founders, sizeof(create.founders));
     }
-    if (worker->creation)
+    unsigned place = 0;
+    while (place < NODE_LIFE_COMMANDS && worker->creations[place])
+        place++;
+    if (place == NODE_LIFE_COMMANDS)
         return LEAT_EAGAIN;
     int rc = leat_storage_log_create(worker->env.storage, &create, &log->index);
     if (rc != LEAT_OK)
         return rc;
-    worker->creation = command;
+    worker->creations[place] = command;
     return NODE_COMMAND_LATER;
 }
 
-void life_created(struct node_worker *worker, uint64_t genesis_end, int64_t result)
+void life_created(struct node_worker *worker, const struct leat_storage_event *event)
 {
-    struct node_command *command = worker->creation;
-    LEAT_ASSERT(command);
-    worker->creation = NULL;
-    command->error = (int32_t)result;
-    if (result == LEAT_OK) {
+    unsigned place = 0;
+    while (place < NODE_LIFE_COMMANDS &&
+           !(worker->creations[place] && worker->creations[place]->log->index == event->log_index))
+        place++;
+    LEAT_ASSERT(place < NODE_LIFE_COMMANDS);
+    struct node_command *command = worker->creations[place];
+    worker->creations[place] = NULL;
+    command->error = (int32_t)event->result;
+    if (event->result == LEAT_OK) {
         const struct leat_catalogue_row *row = &command->change.row;
         command->log->retention.bytes = row->retention_bytes;
         command->log->retention.ns = row->retention_ns;
-        log_begin_created(worker, command->log, genesis_end, command->placement);
+        log_begin_created(worker, command->log, event->sequence, command->placement);
         logger_line(worker->env.out, LEAT_LOG_INFO, "log %u (%s): created on worker %u%s",
                     row->log_id, row->name, worker->env.number,
                     command->log->core.name == LEAT_NAME_MIRROR ? ", as a mirror" : "");
@@ -123,7 +131,7 @@ void life_tick(struct node_worker *worker)
     if (!command || worker->deletion_asked)
         return;
     struct node_log *log = command->log;
-    if (log_send_pending(log) || worker->logs.retention.log == log ||
+    if (log_send_pending(log) || log->pages.has_job || worker->logs.retention.log == log ||
         worker->txns.fetch.reading == log ||
         leat_port_lowest_referenced(worker->env.port, log->index) != UINT64_MAX)
         return;

@@ -17,10 +17,11 @@
 #include "base/frame.h"
 #include "dataplane/port.h"
 
-#define PATH_BYTES (LEAT_CONFIG_TEXT_BYTES + 64u)
-#define LINE_BYTES 900u
-#define FILES_MAX  (LEAT_WORKERS_MAX + LEAT_MEMBERS_MAX + 1) /* locks, memif sockets, identity */
-#define ARENAS_MAX (2 * LEAT_LOGS_MAX) /* logs that are being deleted and their successors */
+#define PATH_BYTES       (LEAT_CONFIG_TEXT_BYTES + 64u)
+#define ARENAS_PER_CHECK 512u
+#define LINE_BYTES       900u
+#define FILES_MAX        (LEAT_WORKERS_MAX + LEAT_MEMBERS_MAX + 1) /* locks, memif sockets, identity */
+#define ARENAS_MAX       (2 * LEAT_LOGS_MAX) /* logs that are being deleted and their successors */
 
 enum file_kind { FILE_ARENA, FILE_MEMIF, FILE_LOCK, FILE_IDENTITY };
 
@@ -43,6 +44,8 @@ struct node_removed {
     void *context;
     uint8_t identity[LEAT_BLOCK_BYTES]; /* the file's content */
     uint32_t file_count, arena_count;
+    uint32_t turn;   /* which share of many arenas is checked, */
+    bool has_missed; /* unless the last check missed one */
     struct watched_file files[FILES_MAX];
     struct watched_file *arenas[ARENAS_MAX];
 };
@@ -108,8 +111,13 @@ static void arenas_check(struct node_removed *removed)
     const struct watched_file *first = NULL;
     uint32_t count = 0;
     bool confirmed = false;
+    uint32_t turns = 1 + removed->arena_count / ARENAS_PER_CHECK;
+    removed->turn++;
     for (uint32_t i = 0; i < removed->arena_count; i++) {
         struct watched_file *file = removed->arenas[i];
+        if (file->state != FILE_MISSED && !removed->has_missed &&
+            i % turns != removed->turn % turns)
+            continue;
         if (!file_is_gone(file)) {
             file->state = FILE_PRESENT;
         } else if (file->state != FILE_REPORTED) {
@@ -119,6 +127,7 @@ static void arenas_check(struct node_removed *removed)
             count++;
         }
     }
+    removed->has_missed = count > 0;
     if (!confirmed)
         return;
     for (uint32_t i = 0; i < removed->arena_count; i++) {

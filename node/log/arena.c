@@ -21,6 +21,8 @@
 #include "log.h"
 #include "open_files.h"
 
+#define SPARSE_HUGE_BYTES (8 << 20) /* a smaller sparse arena gets no huge pages */
+
 /* False: errno says why. */
 static bool arena_directory(const char *directory, const struct leat_uuid *node, char *path,
                             size_t path_bytes)
@@ -107,12 +109,24 @@ void node_arena_reset(struct node_arena *arena, const struct leat_storage_log_in
     header->segment_bytes = info->shape.segment_bytes;
     header->entry_bytes_max = info->shape.entry_bytes_max;
     header->flags = info->accepts_replicated ? LEAT_ARENA_ACCEPTS_REPLICATED : 0;
+    header->flags |= info->is_sparse ? LEAT_ARENA_SPARSE : 0;
     header->boot = *boot;
     header->log = info->log;
     int rc = leat_uuid_random(&header->arena);
     LEAT_ASSERT(rc == LEAT_OK);
     atomic_thread_fence(memory_order_release);
     header->magic = LEAT_ARENA_MAGIC;
+}
+
+/* A full tmpfs shall say so now, not as SIGBUS. Returns 0 or an errno. */
+static int arena_reserve(int fd, const struct leat_storage_log_info *info)
+{
+    off_t bytes = (off_t)leat_arena_file_bytes(info->arena_bytes);
+    off_t hints_at = (off_t)(LEAT_ARENA_HEADER_BYTES + info->arena_bytes);
+    if (!info->is_sparse)
+        return posix_fallocate(fd, 0, bytes);
+    int rc = posix_fallocate(fd, 0, LEAT_ARENA_HEADER_BYTES); /* pages.c reserves the ring's */
+    return rc != 0 ? rc : posix_fallocate(fd, hints_at, bytes - hints_at);
 }
 
 int node_arena_open(struct node_arena *arena, const char *directory, const struct leat_uuid *node,
@@ -132,16 +146,18 @@ int node_arena_open(struct node_arena *arena, const char *directory, const struc
     bool was_whole = status.st_size == bytes;
     if (!was_whole && (ftruncate(fd, 0) != 0 || ftruncate(fd, bytes) != 0))
         goto failed;
-    if (!was_whole)
+    if (!was_whole && !info->is_sparse)
         leat_pages_make_huge(fd, (size_t)bytes);
-    rc = posix_fallocate(fd, 0, bytes); /* a full tmpfs shall say so now, not as SIGBUS */
+    rc = arena_reserve(fd, info);
     if (rc != 0) {
         errno = rc;
         goto failed;
     }
     /* all of it now: a page that is first touched under load costs the worker a fault */
-    void *map = mmap(leat_pages_hint((size_t)bytes), (size_t)bytes, PROT_READ | PROT_WRITE,
-                     MAP_SHARED | MAP_POPULATE, fd, 0);
+    void *map =
+        mmap(info->is_sparse && bytes < SPARSE_HUGE_BYTES ? NULL : leat_pages_hint((size_t)bytes),
+             (size_t)bytes, PROT_READ | PROT_WRITE,
+             MAP_SHARED | (info->is_sparse ? 0 : MAP_POPULATE), fd, 0);
     if (map == MAP_FAILED)
         goto failed;
     arena->header = map;

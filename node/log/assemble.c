@@ -102,7 +102,7 @@ void log_receive(struct node_log *log, const struct leat_message *message, const
     log->counters.datagrams_duplicate += assembler_has(&log->assembler, begin, end);
     if (end > limit || begin % LEAT_FRAME_ALIGN != 0 || end % LEAT_FRAME_ALIGN != 0 ||
         (begin & (log->arena.arena_bytes - 1)) + (end - begin) > log->arena.arena_bytes ||
-        !assembler_add(&log->assembler, begin, end)) {
+        !log_has_pages(log, end) || !assembler_add(&log->assembler, begin, end)) {
         log->counters.datagrams_window++;
         return;
     }
@@ -143,7 +143,8 @@ static void assembler_fill_pad(struct node_log *log, const struct leat_chain *ch
         return;
     uint64_t begin = position + sizeof(frame);
     uint64_t end = position + leat_frame_extent(&log->shape, position, frame.length_bytes);
-    if (end > log_arena_limit(log) || !assembler_add(&log->assembler, begin, end))
+    if (end > log_arena_limit(log) || !log_has_pages(log, end) ||
+        !assembler_add(&log->assembler, begin, end))
         return;
     node_arena_horizon(&log->arena, end);
     memset(log_at(log, begin), 0, end - begin);
@@ -239,6 +240,25 @@ int log_verify(struct node_log *log)
     return rc == LEAT_EVERSION ? LEAT_EVERSION : LEAT_OK;
 }
 
+static void nak_send(struct node_log *log, uint64_t begin, uint64_t end)
+{
+    struct leat_message nak = {
+        .kind = LEAT_MESSAGE_NAK,
+        .from = log->core.config.self,
+        .to = log->core.leader,
+        .term = log->core.term,
+        .from_name = log->core.name,
+        .from_incarnation = log->core.incarnation,
+        .to_incarnation = log->core.leader_incarnation,
+        .begin_pos = begin,
+        .end_pos = end,
+        .memory_pos = log->core.memory_pos,
+        .durable_pos = log->core.durable_pos,
+    };
+    log->counters.naks_sent++;
+    log_send_message(log, &nak);
+}
+
 /* Asks for the first gap once it has stood for a round trip; for the same one again after twice as
  * long each time, since what is answered in full each time may be what does not arrive. */
 void log_nak(struct node_log *log, uint64_t now_ns)
@@ -269,19 +289,12 @@ void log_nak(struct node_log *log, uint64_t now_ns)
         assembler->nak_wait_ns *= 2;
     assembler->nak_begin = begin;
     assembler->nak_sent_ns = now_ns;
-    struct leat_message nak = {
-        .kind = LEAT_MESSAGE_NAK,
-        .from = log->core.config.self,
-        .to = log->core.leader,
-        .term = log->core.term,
-        .from_name = log->core.name,
-        .from_incarnation = log->core.incarnation,
-        .to_incarnation = log->core.leader_incarnation,
-        .begin_pos = begin,
-        .end_pos = end - begin > NAK_BYTES_MAX ? begin + NAK_BYTES_MAX : end,
-        .memory_pos = log->core.memory_pos,
-        .durable_pos = log->core.durable_pos,
-    };
-    log->counters.naks_sent++;
-    log_send_message(log, &nak);
+    nak_send(log, begin, end - begin > NAK_BYTES_MAX ? begin + NAK_BYTES_MAX : end);
+}
+
+void log_ask_again(struct node_log *log, uint64_t end_pos)
+{
+    uint64_t begin = assembler_verified(log)->position;
+    if (log->core.role == LEAT_FOLLOWER && log->core.reconciled && begin < end_pos)
+        nak_send(log, begin, end_pos);
 }

@@ -6,6 +6,7 @@
 #include "logs.h"
 
 #define BALANCE_INTERVAL_NS 1000000000u
+#define BALANCE_SHARE       128u /* one log in so many may change its leader in an interval */
 
 static bool node_is_drained(const struct peer_table *peers, uint32_t node_id)
 {
@@ -39,7 +40,7 @@ static void balance_transfer(struct node_log *log, int member)
     log_transfer(log, member);
 }
 
-static void balance_log(struct node_log *log, bool drained)
+static void balance_log(struct node_log *log, bool drained, uint32_t *transfers_left)
 {
     struct log_table *logs = log->table;
     uint64_t now_ns = log->env->now_ns, after_ns = log->env->config->placement.balance_after_ns;
@@ -52,9 +53,9 @@ static void balance_log(struct node_log *log, bool drained)
     }
     if (!is_ready || log->leading.preferred_ns == 0)
         log->leading.preferred_ns = is_ready ? now_ns : 0;
-    if (!is_ready || now_ns - log->leading.preferred_ns < after_ns ||
-        now_ns - logs->balanced_ns < BALANCE_INTERVAL_NS)
+    if (!is_ready || now_ns - log->leading.preferred_ns < after_ns || *transfers_left == 0)
         return;
+    (*transfers_left)--;
     logs->balanced_ns = now_ns;
     balance_transfer(log, preferred);
 }
@@ -66,12 +67,15 @@ void balance_tick(struct log_table *logs)
     if (logs->peers->directory.feature_level == 0 || logs->env->draining ||
         (!drained && logs->env->config->placement.balance_after_ns == 0))
         return;
+    uint32_t transfers_left = logs->env->now_ns - logs->balanced_ns < BALANCE_INTERVAL_NS
+                                  ? 0
+                                  : 1 + logs->count / BALANCE_SHARE;
     for (uint32_t i = 0; i < logs->led_count; i++) {
         struct node_log *log = worker_log(logs, logs->led[i].log_id);
         if (!log || !leat_core_may_append(&log->core))
             continue;
         if (drained || (log->group.placement.leader_id != node_id && !log->group.changes))
-            balance_log(log, drained);
+            balance_log(log, drained, &transfers_left);
         else
             log->leading.preferred_ns = 0;
     }

@@ -51,6 +51,7 @@ enum log_cut_result log_cut(struct node_log *log, const struct leat_core_effects
         log->applied = log->chain; /* nothing of what was is needed any more */
         log->completed = log->chain;
         log->needed_from = position;
+        pages_reset(log, position);
         leat_storage_reset(log->env->storage, log->index, position, effects->cut_epoch);
         return LOG_CUT_RESET;
     }

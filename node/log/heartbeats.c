@@ -97,8 +97,9 @@ static void led_insert(struct leat_wire_led *led, uint32_t count, const struct n
 void heartbeat_update_led(struct log_table *logs)
 {
     uint32_t count = 0;
-    if (!logs->led_changed)
+    if (!logs->led_changed || logs->env->now_ns < logs->led_due_ns)
         return;
+    logs->led_due_ns = logs->env->now_ns + logs_pace_ns(logs);
     heartbeat_catch_up_all(
         logs); /* some log changed its role: who follows whom is to be seen anew */
     for (unsigned i = 0; i < logs->peers->count; i++) {
@@ -285,6 +286,7 @@ void heartbeat_take(struct log_table *logs, unsigned index, const struct leat_wi
     }
     if (logs->env->config->idle == LEAT_IDLE_BLOCK)
         logs->prompted_ns = logs->env->now_ns;
+    link->set = logs->peers->sets[index][other];
     bool held = heartbeat_take_set(logs, link, view);
     if (held)
         heartbeat_spread(logs, index, other);

@@ -140,18 +140,26 @@ static void peers_raise_pins(struct log_table *logs, struct node_peer *peer, str
         leat_storage_pin_peer(logs->env->storage, &pin);
 }
 
+/* A long set is not sent more often than heartbeats are. */
+static bool link_lacks_set(const struct log_table *logs, const struct node_link *link)
+{
+    return logs->led_count > 0 && logs->led_count <= NODE_LOGS_MANY &&
+           link->told_counter != logs->led_counter;
+}
+
 /* When the next hello or heartbeat is due. A peer that lacks the set of led logs gets it sooner. */
 static uint64_t link_deadline_ns(const struct log_table *logs, const struct node_link *link)
 {
     if (!link->known)
         return link->hello_sent_ns + HELLO_INTERVAL_NS;
-    bool changed = logs->led_count > 0 && link->told_counter != logs->led_counter;
+    bool changed = link_lacks_set(logs, link);
     return link->heartbeat_sent_ns + logs->env->config->heartbeat_ns / (changed ? 8 : 1);
 }
 
 uint64_t links_deadline_ns(const struct log_table *logs)
 {
-    return logs->led_changed ? 0 : logs->links_due_ns;
+    return logs->led_changed && logs->led_due_ns < logs->links_due_ns ? logs->led_due_ns
+                                                                      : logs->links_due_ns;
 }
 
 static uint64_t links_next_ns(const struct log_table *logs)
@@ -178,8 +186,7 @@ static void peers_tick_link(struct log_table *logs, unsigned index, unsigned oth
     }
     peers_raise_pins(logs, &logs->peers->all[index], link);
     uint64_t since_ns = logs->env->now_ns - link->heartbeat_sent_ns;
-    bool changed = logs->led_count > 0 && link->told_counter != logs->led_counter &&
-                   since_ns >= logs->env->config->heartbeat_ns / 8;
+    bool changed = link_lacks_set(logs, link) && since_ns >= logs->env->config->heartbeat_ns / 8;
     /* Nodes that sleep send their heartbeats in step, so that one wake-up serves several. */
     bool joins =
         logs->prompted_ns == logs->env->now_ns && since_ns >= logs->env->config->heartbeat_ns / 2;

@@ -140,8 +140,7 @@ void log_load_base(struct node_log *log, const struct leat_chain *chain, const v
     leat_sessions_load(log->committed.sessions, &base);
     leat_parts_load(log->committed.parts, &base);
     log_note_parts(log);
-    for (uint32_t i = 0; i < LEAT_SESSIONS_MAX; i++)
-        log->owners[i] = NODE_NO_CLIENT;
+    log_clear_owners(log);
     if (log->id == 0) {
         catalogue_load(log->table->catalogue->committed, base.catalogue,
                        base.head->catalogue_count);
@@ -296,7 +295,7 @@ int log_make_room(struct node_log *log, unsigned type, uint64_t exact, uint64_t 
     uint64_t end = log->chain.position + log_append_span(log, frame_bytes);
     if (type != LEAT_FRAME_TERM && ((end > log->leading.append_limit && type != LEAT_FRAME_TRIM &&
                                      type != LEAT_FRAME_CONFIG) ||
-                                    end > log_arena_limit(log)))
+                                    end > log_arena_limit(log) || !log_has_pages(log, end)))
         return LEAT_EAGAIN;
     LEAT_ASSERT(end <= log_arena_limit(log) + NODE_ARENA_RESERVE_BYTES);
     uint64_t room = leat_segment_room(&log->shape, log->chain.position);
@@ -372,6 +371,10 @@ void log_append_term(struct node_log *log)
 {
     LEAT_ASSERT(log->core.role == LEAT_LEADER && log->chain.position == log->core.memory_pos);
     log_rebuild_tail(log);
+    log->pages.owes_term =
+        !log_has_pages(log, log->chain.position + log_append_span(log, 3 * LEAT_TERM_FRAME_BYTES));
+    if (log->pages.owes_term)
+        return;
     log->leading.timed_pos = 0;
     log->needed_from = log_needed_from(log);
     struct leat_term_payload payload = {
@@ -395,7 +398,7 @@ void log_append_term(struct node_log *log)
 void log_rebuild_tail(struct node_log *log)
 {
     struct leat_chain chain = log->applied;
-    *log->tail.sessions = *log->committed.sessions;
+    leat_sessions_copy(log->tail.sessions, log->committed.sessions);
     leat_parts_copy(log->tail.parts, log->committed.parts);
     log->parts = (struct log_parts){.votes = log->parts.votes};
     log_note_parts(log);

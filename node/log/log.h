@@ -33,6 +33,7 @@
 #include "history.h"
 #include "forced.h"
 #include "log_parts.h"
+#include "pages.h"
 #include "replication/core.h"
 #include "replication/leases.h"
 #include "replication/sessions.h"
@@ -266,6 +267,7 @@ struct node_log {
     struct leat_chain chain;     /* at the log's end: sealed or verified; a batch's end */
     struct leat_chain applied;   /* at commitD: sessions, base frames, completions */
     struct leat_chain completed; /* at commitR, or behind: completions of that level */
+    struct log_pages pages;
     struct log_parts parts;
     struct log_group group;
     struct log_leading leading;
@@ -278,8 +280,10 @@ struct node_log {
     uint64_t traced[LEAT_TRACE_POINTS]; /* how far trace.c saw it */
     struct node_log_counters counters;
     uint64_t pads[NODE_PADS]; /* by segment modulo: where its closing PAD frame lies, 0 none */
-    uint32_t owners[LEAT_SESSIONS_MAX]; /* by session - 1: attached client slot, or none */
+    uint32_t owner_count;     /* later sessions have none */
+    uint16_t owners[LEAT_SESSIONS_MAX]; /* by session - 1: attached client slot + 1; 0: none */
 
+    void *map;             /* the mapping that it lies in */
     struct boot_log *boot; /* what recovery found, until the log serves */
     struct {
         struct leat_uuid uuid;
@@ -302,6 +306,30 @@ static inline bool log_is_unused(uint64_t unused_ns, uint64_t now_ns,
 static inline uint8_t *log_at(const struct node_log *log, uint64_t position)
 {
     return log->arena.bytes + (position & (log->arena.arena_bytes - 1));
+}
+
+/* LG4: may the arena be written up to end_pos? Asks for more pages in time. */
+static inline bool log_has_pages(struct node_log *log, uint64_t end_pos)
+{
+    return !log->pages.has_holes || end_pos <= log->pages.ask_pos || pages_admit(log, end_pos);
+}
+
+/* The slot of the attached client that has the session, or NODE_NO_CLIENT. */
+static inline uint32_t log_owner(const struct node_log *log, uint32_t session)
+{
+    return (uint32_t)log->owners[session - 1] - 1;
+}
+
+static inline void log_set_owner(struct node_log *log, uint32_t session, uint32_t owner)
+{
+    log->owners[session - 1] = (uint16_t)(owner + 1);
+    log->owner_count = session > log->owner_count ? session : log->owner_count;
+}
+
+static inline void log_clear_owners(struct node_log *log)
+{
+    while (log->owner_count > 0)
+        log->owners[--log->owner_count] = 0;
 }
 
 /* log_access.c. LEAT_EAGAIN: not known just now, as for a moment after a start. */
@@ -521,6 +549,8 @@ void log_receive(struct node_log *log, const struct leat_message *message, const
 int log_verify(struct node_log *log);
 void log_assembler_clear(struct node_log *log);
 void log_nak(struct node_log *log, uint64_t now_ns);
+/* A follower asks for the bytes up to end_pos that it had to drop. */
+void log_ask_again(struct node_log *log, uint64_t end_pos);
 
 /* send.c */
 void log_send_append(struct node_log *log, const struct leat_message *message);

@@ -27,7 +27,9 @@
 #define NODE_CATCHUP_BYTES (1u << 20)           /* two reads */
 #define NODE_CATCHUPS_MAX                                                                          \
     LEAT_TABLE_SIZE(16u, 1u) /* peers that are sent bytes from disk at one time, over all logs */
-#define NODE_SEND_BURST 256u /* datagrams per peer and pass */
+#define NODE_LOGS_MANY  LEAT_TABLE_SIZE(512u, 4u) /* with more, work on all logs is paced */
+#define NODE_DUE_GROUP  LEAT_TABLE_SIZE(64u, 2u)  /* logs whose deadlines are read together */
+#define NODE_SEND_BURST 256u                      /* datagrams per peer and pass */
 #define NODE_LOOK_NS    1000000000u /* a log that leads looks after its sessions as often */
 
 /* A BASE frame that is read to know how old a segment is (retention.c). */
@@ -77,6 +79,7 @@ struct node_sleeper {
     uint32_t log_id;
     uint64_t followers;
     uint64_t wait_ns;
+    uint64_t look_ns; /* a leader wakes then, whatever it hears */
 };
 
 /* Passes that came late (absence.c). */
@@ -96,6 +99,7 @@ struct log_table {
     struct usage_table *usage; /* worker 0's */
     uint32_t count;            /* the highest index ever used, plus one */
     uint32_t active_count;
+    uint32_t due_group;      /* that was read last */
     uint64_t awaited_bytes;  /* of all logs that are not active: wanted durable, and not yet */
     uint64_t due_next_ns;    /* not above the lowest of due_ns */
     uint64_t history_due_ns; /* for history_tick(); UINT64_MAX: it has no work */
@@ -107,6 +111,7 @@ struct log_table {
     bool disk_stuck;         /* a write is in flight for longer than a disk may take */
     bool disk_full;          /* as of the last usage_tick() */
     bool led_changed;
+    uint64_t led_due_ns;  /* the set is not built again before */
     uint64_t led_counter; /* of the own set of led logs */
     uint32_t led_hash;
     uint32_t led_count;
@@ -119,12 +124,14 @@ struct log_table {
     struct node_retention retention;
     struct node_repair_serve repair_serve;
     struct node_repair repair;
+    struct pages_table pages;
 
     /* by index in storage; NULL: none. Found by id through `places`, a hash (worker_logs.c). */
     struct node_log *all[NODE_LOGS_MAX];
     uint16_t places[NODE_PLACES];
     /* what the pass goes over: logs with something to do; the others when their time comes */
     struct node_log *active[NODE_LOGS_MAX];
+    uint64_t group_due_ns[NODE_LOGS_MAX / NODE_DUE_GROUP]; /* not above the lowest of its logs */
     uint64_t due_ns[NODE_LOGS_MAX];
     struct node_sleeper sleepers[NODE_LOGS_MAX];
     struct leat_wire_led led[NODE_LOGS_MAX];
@@ -137,6 +144,13 @@ static inline void log_bind(struct node_log *log, struct log_table *logs)
     log->env = logs->env;
     log->peers = logs->peers;
     log->table = logs;
+}
+
+/* The least time between two rounds over all logs. */
+static inline uint64_t logs_pace_ns(const struct log_table *logs)
+{
+    uint64_t pace_ns = logs->count > NODE_LOGS_MANY ? (uint64_t)logs->count * 4000 : 0;
+    return pace_ns < logs->env->config->heartbeat_ns ? pace_ns : logs->env->config->heartbeat_ns;
 }
 
 /* worker_logs.c */

@@ -14,7 +14,7 @@
 #include "log.h"
 
 #define REPORTS_EXPIRY_NS 2000000000u
-#define NODE_REPORTS_MAX  (2u * NODE_LOGS_MAX) /* sent, and kept; the rest is left out */
+#define NODE_REPORTS_MAX  (2u * LEAT_LOGS_FEW) /* sent, and kept; the rest is left out */
 
 struct node_report {
     struct leat_wire_replica replica;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/crc.h"
+
 #include "logs.h"
 
 #define USAGE_LOGS_PER_TICK 256u
@@ -244,7 +245,12 @@ static void space_add_node(struct node_space *space, const struct node_catalogue
 void usage_space(const struct log_table *logs, const struct node_catalogue *catalogue,
                  struct node_space *ret_space)
 {
-    memset(ret_space, 0, sizeof(*ret_space));
+    /* The logs of a topic that is being judged come behind the catalogue's, and find zeros. */
+    size_t used_bytes = ret_space->log_count * sizeof(uint64_t);
+    memset(ret_space, 0, offsetof(struct node_space, log_bytes) + used_bytes);
+    memset(ret_space->mirrors, 0, used_bytes);
+    memset(ret_space->mirrored_bytes, 0, used_bytes);
+    ret_space->log_count = catalogue->count;
     space_add_node(ret_space, catalogue, &logs->usage->own);
     for (unsigned i = 0; i < logs->peers->count; i++)
         space_add_node(ret_space, catalogue, usage_node(logs, logs->peers->all[i].node_id));

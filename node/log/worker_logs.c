@@ -4,13 +4,15 @@
  * it (a packet, a completion, a client, a command) and stays active while it has something to do;
  * then it sleeps until its core's deadline. So a pass costs what is busy, not what exists.
  *
- * Deadlines lie in one array that is read through when the lowest may have come: a thousand words,
- * a few times per election timeout and log. Worker's thread. Tests: tests/system/.
+ * Deadlines lie in one array, in groups. A group is read when its lowest may have come, about once
+ * per election timeout. Worker's thread. Tests: tests/system/.
  */
 #include <string.h>
 
 #include "base/assert.h"
 #include "logs.h"
+
+#define WAKES_MAX LEAT_TABLE_SIZE(256u, 2u) /* by deadlines, in one pass */
 
 #define REST_BYTES_MIN   16384u /* on their way to disks; for less a worker keeps looking */
 #define REST_NS_PER_BYTE 4u
@@ -33,6 +35,18 @@ static uint32_t place_find(const struct log_table *logs, uint32_t log_id)
     return place;
 }
 
+/* The entries behind it are entered again, so that no search ends at the hole. */
+static void place_free(struct log_table *logs, uint32_t place)
+{
+    logs->places[place] = 0;
+    for (place = (place + 1) % NODE_PLACES; logs->places[place] != 0;
+         place = (place + 1) % NODE_PLACES) {
+        uint16_t entry = logs->places[place];
+        logs->places[place] = 0;
+        logs->places[place_find(logs, logs->all[entry - 1]->id)] = entry;
+    }
+}
+
 struct node_log *worker_log(const struct log_table *logs, uint32_t log_id)
 {
     uint16_t index = logs->places[place_find(logs, log_id)];
@@ -48,6 +62,7 @@ void worker_add_log(struct log_table *logs, struct node_log *log)
     if (log->index >= logs->count)
         logs->count = log->index + 1;
     logs->due_ns[log->index] = UINT64_MAX;
+    logs->group_due_ns[log->index / NODE_DUE_GROUP] = logs->due_next_ns = 0;
     logs->led_changed = true; /* peers may have named it in their sets already */
     worker_wake(log);
 }
@@ -55,12 +70,8 @@ void worker_add_log(struct log_table *logs, struct node_log *log)
 void worker_remove_log(struct log_table *logs, struct node_log *log)
 {
     LEAT_ASSERT(logs->all[log->index] == log);
-    memset(logs->places, 0, sizeof(logs->places));
+    place_free(logs, place_find(logs, log->id));
     logs->all[log->index] = NULL;
-    for (uint32_t i = 0; i < logs->count; i++) {
-        if (logs->all[i])
-            logs->places[place_find(logs, logs->all[i]->id)] = (uint16_t)(i + 1);
-    }
     logs->due_ns[log->index] = UINT64_MAX;
     for (uint32_t i = 0; i < logs->active_count; i++) {
         if (logs->active[i] == log)
@@ -118,6 +129,9 @@ void worker_put_to_sleep(struct node_log *log, uint64_t due_ns)
         due_ns = log->env->now_ns + NODE_LOOK_NS;
     log->table->due_ns[log->index] = due_ns;
     log->table->sleepers[log->index].known = false;
+    if (due_ns >= log->table->group_due_ns[log->index / NODE_DUE_GROUP])
+        return;
+    log->table->group_due_ns[log->index / NODE_DUE_GROUP] = due_ns;
     if (due_ns < log->table->due_next_ns)
         log->table->due_next_ns = due_ns;
 }
@@ -143,14 +157,27 @@ void worker_wake(struct node_log *log)
     log->leading.append_limit = log_share(log, true);
 }
 
+/* The more logs a worker has, the less often an idle one looks at its sessions and retention. */
+static uint64_t log_next_look_ns(const struct node_log *log)
+{
+    if (!log_looks_after_itself(log))
+        return UINT64_MAX;
+    if (log->table->count <= NODE_LOGS_MANY || log->group.changes || log->parts.are_present ||
+        log->retention.roll_to_pos != 0)
+        return 0;
+    return log->env->now_ns + (uint64_t)NODE_LOOK_NS * (log->table->count / (2 * NODE_LOGS_MANY));
+}
+
 static struct node_sleeper log_sleeper(const struct node_log *log)
 {
     const struct leat_core *core = &log->core;
-    if (!leat_core_rests(core) || log_looks_after_itself(log))
+    uint64_t look_ns = log_next_look_ns(log);
+    if (!leat_core_rests(core) || look_ns == 0)
         return (struct node_sleeper){.known = true};
     if (core->role == LEAT_LEADER)
         return (struct node_sleeper){.known = true,
                                      .leads = true,
+                                     .look_ns = look_ns,
                                      .log_id = log->id,
                                      .followers = core->followers,
                                      .wait_ns = log->env->config->election_max_ns};
@@ -182,25 +209,49 @@ static uint64_t sleeps_until_ns(struct log_table *logs, uint32_t index)
         uint64_t answered_ns = peers_link(logs->peers, i, sleeper->log_id)->answered_ns;
         heard_ns = answered_ns < heard_ns ? answered_ns : heard_ns;
     }
-    return heard_ns + sleeper->wait_ns;
+    return heard_ns + sleeper->wait_ns < sleeper->look_ns ? heard_ns + sleeper->wait_ns
+                                                          : sleeper->look_ns;
 }
 
-void worker_wake_due(struct log_table *logs)
+/* Logs that only listen are put off together, so that the group is seldom due. */
+static uint64_t group_wake_due(struct log_table *logs, uint32_t first)
 {
-    uint64_t next_ns = UINT64_MAX;
-    if (logs->env->now_ns < logs->due_next_ns)
-        return;
-    for (uint32_t i = 0; i < logs->count; i++) {
-        if (logs->due_ns[i] <= logs->env->now_ns) {
+    uint64_t next_ns = UINT64_MAX, now_ns = logs->env->now_ns;
+    uint64_t soon_ns = now_ns + logs->env->config->election_min_ns / 2;
+    for (uint32_t i = first; i < first + NODE_DUE_GROUP && i < logs->count; i++) {
+        if (logs->due_ns[i] <= now_ns || (logs->due_ns[i] <= soon_ns && logs->sleepers[i].known)) {
             uint64_t due_ns = sleeps_until_ns(logs, i);
-            logs->due_ns[i] = due_ns > logs->env->now_ns ? due_ns : UINT64_MAX;
-            if (due_ns <= logs->env->now_ns)
+            if (due_ns > logs->due_ns[i])
+                logs->due_ns[i] = due_ns;
+            if (logs->due_ns[i] <= now_ns)
                 worker_wake(logs->all[i]);
         }
         if (logs->due_ns[i] < next_ns)
             next_ns = logs->due_ns[i];
     }
-    logs->due_next_ns = next_ns;
+    return next_ns;
+}
+
+__attribute__((noinline)) static void groups_wake_due(struct log_table *logs)
+{
+    uint32_t count = (logs->count + NODE_DUE_GROUP - 1) / NODE_DUE_GROUP;
+    uint32_t active_max = logs->active_count + WAKES_MAX, group = logs->due_group;
+    logs->due_next_ns = UINT64_MAX;
+    for (uint32_t i = 0; i < count; i++) {
+        group = group + 1 < count ? group + 1 : 0;
+        if (logs->group_due_ns[group] <= logs->env->now_ns && logs->active_count < active_max) {
+            logs->group_due_ns[group] = group_wake_due(logs, group * NODE_DUE_GROUP);
+            logs->due_group = group;
+        }
+        if (logs->group_due_ns[group] < logs->due_next_ns)
+            logs->due_next_ns = logs->group_due_ns[group];
+    }
+}
+
+void worker_wake_due(struct log_table *logs)
+{
+    if (logs->env->now_ns >= logs->due_next_ns)
+        groups_wake_due(logs);
 }
 
 /* ---- catch-up buffers ---- */

@@ -51,10 +51,10 @@ struct node_link {
     uint64_t set_counter;
     uint32_t set_hash;
     uint32_t set_count;
-    uint32_t set_filled; /* of a set that comes in parts; == set_count: whole */
-    struct leat_wire_led set[NODE_LOGS_MAX];
-    bool agreed;          /* each log here follows it as the set says, and no other does */
-    uint64_t agreed_ns;   /* when it was last heard of since, for all of them (heartbeats.c) */
+    uint32_t set_filled;       /* of a set that comes in parts; == set_count: whole */
+    struct leat_wire_led *set; /* in the table's `sets`, once one has come */
+    bool agreed;               /* each log here follows it as the set says, and no other does */
+    uint64_t agreed_ns;        /* when it was last heard of since, for all of them (heartbeats.c) */
     uint64_t answered_ns; /* when it last answered a heartbeat in time: to all that lead here */
     /* our own set, as it holds it */
     uint64_t told_counter;
@@ -154,6 +154,8 @@ struct peer_table {
     uint64_t directory_version;
     struct node_directory directory;
     struct node_peer all[LEAT_PORT_PEERS_MAX]; /* by the port's index */
+    /* Of the links. Only what they have received takes memory. */
+    struct leat_wire_led (*sets)[LEAT_WORKERS_MAX][NODE_LOGS_MAX];
 };
 
 /* What a hello says of logs 0 and 1, by id. */

@@ -60,7 +60,8 @@ struct node_client {
     uint64_t slot_first; /* count of the oldest slot not given back */
     uint64_t slot_next;
     uint64_t slot_mask;
-    struct client_slot *slots;         /* completion_count many */
+    struct client_slot *slots; /* completion_count many */
+    uint32_t busy_count;
     uint64_t busy[NODE_LOGS_MAX / 64]; /* logs with unended slots */
     struct client_log logs[NODE_LOGS_MAX];
 };

@@ -6,6 +6,8 @@
 
 #include <string.h>
 
+#include "base/untouched.h"
+
 uint32_t clients_find(const struct client_table *clients, const struct leat_uuid *client)
 {
     for (uint32_t i = 0; i < clients->high; i++) {
@@ -17,22 +19,21 @@ uint32_t clients_find(const struct client_table *clients, const struct leat_uuid
 
 void clients_adopt(struct client_table *clients, struct node_log *log)
 {
-    for (uint32_t i = 0; i < LEAT_SESSIONS_MAX; i++)
-        log->owners[i] = NODE_NO_CLIENT;
+    log_clear_owners(log);
     for (uint32_t i = 0; i < clients->high; i++) {
         if (!clients->all[i].rings)
             continue;
         uint32_t session =
             leat_sessions_find(log->committed.sessions, &clients->all[i].rings->client);
         if (session != 0)
-            log->owners[session - 1] = i;
+            log_set_owner(log, session, i);
     }
 }
 
 uint32_t clients_owner(const struct client_table *clients, const struct node_log *log,
                        uint32_t session, bool behind)
 {
-    uint32_t owner = log->owners[session - 1];
+    uint32_t owner = log_owner(log, session);
     if (!behind)
         return owner;
     const struct leat_session_row *row = leat_sessions_row(log->committed.sessions, session);
@@ -70,7 +71,7 @@ static void clients_own(struct client_table *clients, uint32_t place)
             continue;
         uint32_t session = clients_session(log, &clients->all[place].rings->client);
         if (session != 0)
-            log->owners[session - 1] = place;
+            log_set_owner(log, session, place);
     }
 }
 
@@ -78,9 +79,9 @@ static void clients_disown(struct client_table *clients, uint32_t place)
 {
     for (uint32_t l = 0; l < clients->logs->count; l++) {
         struct node_log *log = clients->logs->all[l];
-        for (uint32_t s = 0; log && s < LEAT_SESSIONS_MAX; s++) {
-            if (log->owners[s] == place)
-                log->owners[s] = NODE_NO_CLIENT;
+        for (uint32_t s = 1; log && s <= log->owner_count; s++) {
+            if (log_owner(log, s) == place)
+                log_set_owner(log, s, NODE_NO_CLIENT);
         }
     }
 }
@@ -173,6 +174,7 @@ static void clients_leave_logs(struct client_table *clients, const struct node_r
         if (!log || !(log->group.users[rings->connection / 64] & bit))
             continue;
         log->group.users[rings->connection / 64] &= ~bit;
+        log->pages.older_users[rings->connection / 64] &= ~bit;
         clients_use_log(log, NULL);
     }
 }
@@ -185,9 +187,8 @@ void clients_forget(struct client_table *clients, const struct node_rings *rings
             continue;
         clients_disown(clients, i);
         clients->env->await_memory -= client_awaits_memory(&clients->all[i]);
-        memset(&clients->all[i], 0,
-               offsetof(struct node_client, logs) +
-                   clients->logs->count * sizeof(struct client_log));
+        leat_clear_changes(&clients->all[i], offsetof(struct node_client, logs) +
+                                                 clients->logs->count * sizeof(struct client_log));
     }
 }
 

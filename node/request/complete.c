@@ -90,8 +90,10 @@ void client_end_slot(struct client_table *clients, struct node_client *client, u
             of_log->submit = client_slot_at(client, of_log->first)->next_of_log;
         of_log->first = client_slot_at(client, of_log->first)->next_of_log;
     }
-    if (of_log->unended == 0)
+    if (of_log->unended == 0) {
         client->busy[slot->log / 64] &= ~(1ull << slot->log % 64);
+        client->busy_count--;
+    }
     if (client->home != clients->env->number)
         handover_ended(clients, client, slot->home_slot, completion);
     else

@@ -124,6 +124,7 @@ static int client_admit(struct client_table *clients, struct node_client *client
     slot->next_of_log = CLIENT_NO_SLOT;
     clients->env->await_memory += slot->level == LEAT_LEVEL_REPLICATED;
     if (of_log->unended++ == 0) {
+        client->busy_count++;
         client->busy[log->index / 64] |= 1ull << log->index % 64;
         of_log->first = of_log->submit = number;
         of_log->submitted = 0;

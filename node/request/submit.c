@@ -464,24 +464,10 @@ void clients_resume(struct client_table *clients, struct node_log *log)
     }
 }
 
-static bool client_is_idle(const struct node_client *client, uint32_t words)
-{
-    uint64_t any = 0;
-    for (uint32_t i = 0; i < words; i++)
-        any |= client->busy[i];
-    return any == 0;
-}
-
 /* Then the work per log and pass is what costs, and all wait for one journal's records anyway. */
-static bool client_spreads(const struct client_table *clients, const struct node_client *client,
-                           uint32_t words)
+static bool client_spreads(const struct client_table *clients, const struct node_client *client)
 {
-    uint32_t busy = 0;
-    if (clients->logs->count <= LEAT_BUSY_LOGS_FEW || clients->env->await_memory > 0)
-        return false;
-    for (uint32_t i = 0; i < words; i++)
-        busy += (uint32_t)__builtin_popcountll(client->busy[i]);
-    return busy > LEAT_BUSY_LOGS_FEW;
+    return client->busy_count > LEAT_BUSY_LOGS_FEW && clients->env->await_memory == 0;
 }
 
 /* It has not taken all completions yet. One that does not look for them is waited for once, and not
@@ -504,18 +490,20 @@ unsigned client_submit_all(struct client_table *clients, uint32_t owner)
 {
     struct node_client *client = &clients->all[owner];
     uint32_t words = (clients->logs->count + 63) / 64, first = client->submit_turn / 64;
-    if (client_is_idle(client, words))
+    uint32_t left = client->busy_count;
+    if (left == 0)
         return 0;
     struct submit_budget budget = {.records = clients->records,
-                                   .gathers = client_spreads(clients, client, words)};
+                                   .gathers = client_spreads(clients, client)};
     budget.answers = budget.gathers && client_is_about_to_answer(clients, client);
     uint64_t behind = ~0ull << client->submit_turn % 64; /* of the first word, which is looked at */
-    for (uint32_t i = 0; i <= words; i++) {              /* at the end once more, for the rest */
+    for (uint32_t i = 0; i <= words && left > 0; i++) {  /* at the end once more, for the rest */
         uint32_t word = first + i < words ? first + i : first + i - words;
         uint64_t bits = client->busy[word] & (i == 0 ? behind : i == words ? ~behind : ~0ull);
         while (bits != 0) {
             uint32_t index = word * 64 + (uint32_t)__builtin_ctzll(bits);
             bits &= bits - 1;
+            left--;
             LEAT_DASSERT(clients->logs->all[index]);
             client_submit(clients, owner, clients->logs->all[index], &budget);
             if (budget.records > 0 && budget.bytes < NODE_SEAL_BYTES)

@@ -7,6 +7,7 @@
  *   scrub.c    sealed segments, read through and indexed
  *   index.c    their index files
  *   spares.c   trimmed segments, which are used again or removed
+ *   rest.c     what a sparse log needs before it gives up memory and files
  *   prove.c    what a sealed segment must end in
  *   repair.c   a damaged segment replaced by a peer's bytes
  *   thread.c   what all of them use; thread.h has the thread's state
@@ -69,6 +70,10 @@ void scrub_leave(struct leat_storage *storage, uint32_t index, uint64_t base_pos
 bool index_write(struct leat_storage *storage, const struct log *log, struct leat_index_head *head);
 /* Writes the index of one sealed segment from its draft. False: there is none. */
 bool index_write_draft(struct leat_storage *storage, struct log *log, uint64_t *ret_base_pos);
+
+/* rest.c: each takes one step of what the worker has asked for. False: there was none. */
+bool rest_compare(struct leat_storage *storage, struct log *log);
+bool rest_retract(struct leat_storage *storage, struct log *log);
 
 /* spares.c */
 /* The log needs a file for the segment at `to`. True: a trimmed segment's file has become that. */

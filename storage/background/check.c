@@ -80,7 +80,7 @@ void helper_check(struct leat_storage *storage)
     storage->background.checked_ns = now_ns;
     check_file(storage, storage->journal_fd, "journal", storage->journal.ring_bytes,
                "checking the journal (truncated, deleted or replaced)");
-    check_file(storage, storage->votes_fd, "votes", 2 * LEAT_VOTE_SLOT_BYTES,
+    check_file(storage, storage->votes_fd, "votes", 2 * storage->votes.slot_bytes,
                "checking the votes (truncated, deleted or replaced)");
     if (statvfs(storage->worker_path, &fs) == 0) {
         atomic_store_explicit(&storage->shared.disk_bytes, (uint64_t)fs.f_blocks * fs.f_frsize,

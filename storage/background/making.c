@@ -22,6 +22,8 @@ static int making_begin(const struct leat_storage *storage, struct log *log, con
     LEAT_ASSERT(log->background.preparing_fd < 0);
     if (making_remove(directory) != LEAT_OK || mkdir(directory, 0700) != 0)
         return -errno;
+    if (log->is_sparse) /* the journal holds its first block */
+        return 0;
     log->background.preparing_fd = segment_create_first(directory);
     if (log->background.preparing_fd < 0)
         return -errno;
@@ -31,8 +33,11 @@ static int making_begin(const struct leat_storage *storage, struct log *log, con
 static int making_end(struct leat_storage *storage, struct log *log, const char *directory)
 {
     const struct leat_frame *genesis = (const void *)log->arena; /* sealed by life.c */
-    int rc = fsync(log->background.preparing_fd) == 0 ? 0 : -errno;
-    close(log->background.preparing_fd);
+    int rc = 0;
+    if (log->background.preparing_fd >= 0) {
+        rc = fsync(log->background.preparing_fd) == 0 ? 0 : -errno;
+        close(log->background.preparing_fd);
+    }
     log->background.preparing_fd = -1;
     if (rc == 0 &&
         genesis_write(directory, genesis,
@@ -49,8 +54,10 @@ static int making_files(struct leat_storage *storage, struct log *log)
 {
     char directory[LEAT_PATH_BYTES];
     making_path(storage, log, "new", directory);
-    if (log->background.preparing_fd < 0)
-        return making_begin(storage, log, directory);
+    if (log->background.preparing_fd < 0) {
+        int rc = making_begin(storage, log, directory);
+        return rc != 0 ? rc : making_end(storage, log, directory);
+    }
     if (log->background.preparing_done == log->shape.segment_bytes)
         return making_end(storage, log, directory);
     if (leat_file_write(log->background.preparing_fd, helper_zeros, HELPER_WRITE_BYTES,

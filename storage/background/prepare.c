@@ -82,8 +82,23 @@ static enum prepared prepare_failed(struct leat_storage *storage, struct log *lo
     return PREPARED_WAITS;
 }
 
+/* The logs beyond the first 1,024 share one descriptor (node/config/open_files.c). */
+static bool prepare_takes_turn(struct leat_storage *storage, uint32_t index)
+{
+    uint32_t last = storage->background.preparing_log;
+    if (index < LEAT_LOGS_FEW)
+        return true;
+    if (last != 0 && storage->logs[last].background.known &&
+        storage->logs[last].background.preparing_fd >= 0)
+        return false;
+    storage->background.preparing_log = index;
+    return true;
+}
+
 static enum prepared prepare_open(struct leat_storage *storage, uint32_t index, uint64_t base_pos)
 {
+    if (!prepare_takes_turn(storage, index))
+        return PREPARED_WAITS;
     struct log *log = &storage->logs[index];
     int64_t segment_bytes = (int64_t)log->shape.segment_bytes;
     int64_t bytes = segment_size(storage, log, base_pos);
@@ -108,6 +123,8 @@ static enum prepared prepare_segment(struct leat_storage *storage, uint32_t inde
 {
     struct log *log = &storage->logs[index];
     uint64_t base_pos;
+    if (rest_retract(storage, log))
+        return PREPARED_MORE;
     if (log->background.preparing_fd < 0)
         return prepare_find(log, &base_pos) ? prepare_open(storage, index, base_pos)
                                             : PREPARED_NOTHING;
@@ -146,6 +163,8 @@ static enum prepared prepare_log(struct leat_storage *storage, uint32_t index)
     enum prepared segment = prepare_segment(storage, index);
     if (segment == PREPARED_MORE)
         return prepare_is_ahead(storage, log) ? PREPARED_AHEAD : PREPARED_MORE;
+    if (rest_compare(storage, log))
+        return PREPARED_MORE;
     if (scrub_wants_index(storage, index))
         return PREPARED_WAITS;
     return segment;

@@ -23,7 +23,8 @@ static uint64_t spares_wanted_bytes(const struct leat_storage *storage, const st
 {
     uint64_t used = max_u64(log->background.prepared_now, log->background.prepared_before);
     uint64_t most = storage->config.spares_max != 0 ? storage->config.spares_max : SPARES_MAX;
-    if (leat_storage_is_full(storage) || storage->background.space_is_short)
+    if (leat_storage_is_full(storage) || storage->background.space_is_short ||
+        atomic_load_explicit(&log->rest.is_resting, memory_order_relaxed))
         return 0;
     return max_u64(min_u64(used, most), storage->config.segments_ahead) * log->shape.segment_bytes;
 }

@@ -38,6 +38,8 @@ struct log_background {
 /* Of all the worker's logs. */
 struct storage_background {
     struct scrub *scrub;
+    uint8_t *compared;      /* rest.c's buffer, from its first use on */
+    uint32_t preparing_log; /* the last beyond LEAT_LOGS_FEW that began a segment; 0: none */
     uint64_t full_since_ns;
     uint64_t checked_ns;
     bool space_is_short; /* no log keeps spares */

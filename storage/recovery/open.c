@@ -25,10 +25,6 @@
 #include "base/crc.h"
 #include "base/pages.h"
 
-#define BASE_READ_BYTES (256u << 10)
-_Static_assert(LEAT_BASE_PAYLOAD_BYTES_MAX + LEAT_FRAME_HEADER_BYTES <= BASE_READ_BYTES,
-               "a BASE frame is read at once");
-
 struct refusal {
     char *error;
     unsigned bytes;
@@ -121,13 +117,25 @@ static int open_check_identity(const struct leat_storage *storage, struct refusa
     return LEAT_OK;
 }
 
+/* The releases formatted the smallest vote slots beside every journal. */
+static void open_capacity(struct leat_storage *storage)
+{
+    char path[LEAT_PATH_BYTES + 8];
+    snprintf(path, sizeof(path), "%s/votes", storage->worker_path);
+    uint32_t doublings =
+        leat_path_size(path) == 2 * LEAT_VOTE_SLOT_BYTES ? 0 : storage->identity.journal_doublings;
+    storage->journal.ring_bytes = leat_journal_bytes(&storage->identity);
+    storage->votes.slot_bytes = LEAT_VOTE_SLOT_BYTES << doublings;
+    storage->logs_max = LEAT_LOGS_FEW << doublings;
+}
+
 static int open_files(struct leat_storage *storage, struct refusal refusal)
 {
     char path[LEAT_PATH_BYTES];
     const char *const names[] = {"journal", "votes"};
     int *const fds[] = {&storage->journal_fd, &storage->votes_fd};
-    storage->journal.ring_bytes = leat_journal_bytes(&storage->identity);
-    const int64_t sizes[] = {storage->journal.ring_bytes, 2 * LEAT_VOTE_SLOT_BYTES};
+    open_capacity(storage);
+    const int64_t sizes[] = {storage->journal.ring_bytes, 2 * storage->votes.slot_bytes};
 
     for (unsigned i = 0; i < 2; i++) {
         int length = snprintf(path, sizeof(path), "%s/%s", storage->worker_path, names[i]);
@@ -245,7 +253,8 @@ static size_t open_count_entries(const struct journal_image *image)
 static int logs_by_id(const void *a, const void *b)
 {
     const struct log *x = a, *y = b;
-    return x->log_id < y->log_id ? -1 : x->log_id > y->log_id;
+    uint64_t first = log_key(x->log_id, x->generation), second = log_key(y->log_id, y->generation);
+    return first < second ? -1 : first > second;
 }
 
 /* The newest entry that names a log counts; what older ones say of its bytes is chained to it. */
@@ -271,7 +280,7 @@ static int open_entry(struct leat_storage *storage, struct seen *seen,
         storage->deleted[storage->deleted_count++] = key;
         return LEAT_OK;
     }
-    if (storage->log_count == LEAT_LOGS_MAX)
+    if (storage->log_count == storage->logs_max)
         return leat_refuse(refusal.error, refusal.bytes, LEAT_ECORRUPT,
                            "the journal names too many logs: replace the node");
     seen->slots[slot].link = image->link_count;
@@ -288,7 +297,7 @@ static int open_entries(struct leat_storage *storage, struct refusal refusal)
         room *= 2;
     struct seen seen = {calloc(room, sizeof(*seen.slots)), room - 1};
     storage->image.links = calloc(entries + 1, sizeof(*storage->image.links));
-    storage->logs = calloc(LEAT_LOGS_MAX, sizeof(*storage->logs));
+    storage->logs = calloc(storage->logs_max, sizeof(*storage->logs));
     storage->deleted = calloc(entries + 1, sizeof(*storage->deleted));
     int rc = LEAT_OK;
     if (!storage->logs || !storage->deleted || !storage->image.links || !seen.slots)
@@ -316,19 +325,8 @@ static int open_logs(struct leat_storage *storage, struct refusal refusal)
     storage->queues.queue_head = storage->queues.queue_tail = NO_LOG;
     storage->queues.floor_head = storage->queues.floor_tail = NO_LOG;
     storage->queues.oldest = storage->queues.youngest = storage->queues.ageing = NO_LOG;
-    for (uint32_t inserted = 0; inserted < storage->log_count; inserted++) {
-        uint32_t next = NO_LOG; /* by age, stable */
-        for (uint32_t i = 0; i < storage->log_count; i++) {
-            if (!storage->logs[i].journal.queued &&
-                (next == NO_LOG ||
-                 storage->logs[i].journal.live_at < storage->logs[next].journal.live_at))
-                next = i;
-        }
-        storage->logs[next].journal.queued = true;
-        log_age_insert(storage, next);
-    }
-    for (uint32_t i = 0; i < storage->log_count; i++)
-        storage->logs[i].journal.queued = false;
+    if (!log_age_sort(storage))
+        return leat_refuse(refusal.error, refusal.bytes, LEAT_ENOMEM, "out of memory");
     return LEAT_OK; /* a worker may have no log */
 }
 
@@ -351,6 +349,7 @@ void log_take_shape(struct log *log, const uint8_t *base_frame)
     log->shape.entry_bytes_max = head->entry_bytes_max;
     log->arena_bytes = head->arena_bytes;
     log->accepts_replicated = head->flags & LEAT_BASE_ACCEPTS_REPLICATED;
+    log->is_sparse = head->flags & LEAT_BASE_SPARSE;
 }
 
 static int log_read_shape(struct leat_storage *storage, struct log *log, uint8_t *buffer)
@@ -359,9 +358,9 @@ static int log_read_shape(struct leat_storage *storage, struct log *log, uint8_t
     struct leat_chain chain;
     for (uint64_t base = log->base_pos; base <= log->recovery.found.end_pos;
          base = log_next_base(storage, log, base)) {
-        if (overlay_read(storage, log, buffer, base, base + BASE_READ_BYTES, &missing_pos) !=
-                LEAT_OK ||
-            leat_chain_at_base(&log->shape, base, buffer, BASE_READ_BYTES, &chain) != LEAT_OK)
+        uint64_t bytes = overlay_base_bytes(log, base);
+        if (overlay_read(storage, log, buffer, base, base + bytes, &missing_pos) != LEAT_OK ||
+            leat_chain_at_base(&log->shape, base, buffer, bytes, &chain) != LEAT_OK)
             continue;
         log_take_shape(log, buffer);
         return LEAT_OK;
@@ -444,7 +443,7 @@ static int open_segments(struct leat_storage *storage, struct refusal refusal)
 static int open_memory(struct leat_storage *storage, struct refusal refusal)
 {
     uint64_t records_bytes = (uint64_t)storage->journal.batch_max * LEAT_JOURNAL_RECORD_BYTES_MAX;
-    storage->votes.slot = leat_block_alloc(LEAT_VOTE_SLOT_BYTES);
+    storage->votes.slot = leat_block_alloc(storage->votes.slot_bytes);
     uint8_t *records = leat_block_alloc(max_u64(records_bytes, LEAT_HUGE_PAGE_BYTES));
     storage->journal.batches[0].record = records; /* owned by the first */
     if (!storage->votes.slot || !records)
@@ -452,7 +451,7 @@ static int open_memory(struct leat_storage *storage, struct refusal refusal)
     for (unsigned i = 0; i < storage->journal.batch_max; i++) {
         struct batch *batch = &storage->journal.batches[i];
         batch->record = records + (uint64_t)i * LEAT_JOURNAL_RECORD_BYTES_MAX;
-        batch->items = calloc(LEAT_LOGS_MAX, sizeof(*batch->items));
+        batch->items = calloc(storage->logs_max, sizeof(*batch->items));
         if (!batch->items)
             return leat_refuse(refusal.error, refusal.bytes, LEAT_ENOMEM, "out of memory");
     }
@@ -555,6 +554,7 @@ void storage_free(struct leat_storage *storage)
         lock_release(storage->lock_fd);
     segment_close_all(storage);
     scrub_free(storage);
+    leat_block_free(storage->background.compared);
     leat_block_free(storage->shared.repair.bytes);
     free(storage->deleted);
     for (uint32_t i = 0; i < storage->log_count; i++) {

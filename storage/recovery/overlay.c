@@ -123,3 +123,12 @@ int overlay_read(const struct leat_storage *storage, struct log *log, uint8_t *b
     overlay_finish(storage, log, bytes, begin_pos, end_pos, ret_missing_pos);
     return LEAT_OK;
 }
+
+uint64_t overlay_base_bytes(const struct log *log, uint64_t base_pos)
+{
+    uint64_t end_pos = log->recovery.found.end_pos;
+    if (base_pos == 0)
+        return LEAT_BLOCK_BYTES;
+    return end_pos > base_pos ? min_u64(block_end(end_pos - base_pos), BASE_READ_BYTES)
+                              : BASE_READ_BYTES;
+}

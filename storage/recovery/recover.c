@@ -33,8 +33,9 @@ struct walk {
     uint64_t arena_low_pos;   /* compare from here on; UINT64_MAX: do not */
     uint64_t agree_begin_pos; /* the last run of frames on which disk and arena agree */
     uint64_t agree_end_pos;
-    bool is_other;    /* at a place that the journal notes the chain is not what it says (V8) */
-    bool base_is_met; /* at its base it is: all below is the log's */
+    uint64_t freed_pos; /* a sparse arena that is kept lacks the bytes below */
+    bool is_other;      /* at a place that the journal notes the chain is not what it says (V8) */
+    bool base_is_met;   /* at its base it is: all below is the log's */
 };
 
 static void walk_copy_to_arena(struct walk *walk, uint64_t position, const uint8_t *bytes,
@@ -95,6 +96,11 @@ static void walk_look(struct walk *walk, uint64_t from_pos)
     const struct leat_chain *chain = &walk->chain;
     if (found->floor_crc != 0 && walk_passed(walk, from_pos, found->floor_pos))
         walk->is_other |= chain->position != found->floor_pos || chain->crc != found->floor_crc;
+    if (chain->position < walk->freed_pos &&
+        chain->position % walk->log->shape.segment_bytes == 0) {
+        walk->log->recovery.freed_base_pos = chain->position;
+        walk->log->recovery.freed_base_crc = chain->crc;
+    }
     if (!base_is_noted(walk->log) || !walk_passed(walk, from_pos, found->base_pos))
         return;
     walk->base_is_met = chain->position == found->base_pos && chain->crc == found->base_crc;
@@ -215,7 +221,7 @@ static bool start_holds(struct leat_storage *storage, struct log *log, uint64_t 
                         struct leat_chain *ret_chain)
 {
     uint64_t missing_pos;
-    uint64_t bytes = min_u64(log->shape.segment_bytes, 256u << 10);
+    uint64_t bytes = overlay_base_bytes(log, base_pos);
     return overlay_read(storage, log, storage->segment_buffer, base_pos, base_pos + bytes,
                         &missing_pos) == LEAT_OK &&
            leat_chain_at_base(&log->shape, base_pos, storage->segment_buffer, bytes, ret_chain) ==
@@ -309,6 +315,8 @@ static int arena_choose(struct leat_storage *storage, struct log *log,
     /* whole blocks: a cut in one has to find all of it in memory */
     uint64_t low =
         published_end > log->arena_bytes ? block_end(published_end - log->arena_bytes) : 0;
+    if (log->is_sparse) /* it has no pages below */
+        low = max_u64(low, arena->horizon_pos);
     struct walk walk = {
         .storage = storage,
         .log = log,
@@ -325,6 +333,8 @@ static int arena_choose(struct leat_storage *storage, struct log *log,
         return LEAT_OK; /* A4: not a frame of the disk's is in it */
     if (walk.agree_end_pos < arena->horizon_pos)
         return LEAT_OK; /* A6: neither has what lies between */
+    if (log->is_sparse && walk.missing_pos < block_of(arena->horizon_pos))
+        return LEAT_OK; /* A7: a block must go in place again, and the arena has freed it */
     struct walk again = walk;
     again.chain = *start;
     again.arena_low_pos = UINT64_MAX;
@@ -462,6 +472,8 @@ static int recover_from_disk(struct walk *walk, const struct leat_storage_arena 
     int rc = recovered_limit(walk, &walk->limit_pos, &looked_end);
     if (rc != LEAT_OK)
         return rc;
+    if (arena->reserve && !arena->reserve(arena->owner, start_pos, walk->limit_pos))
+        return LEAT_ENOMEM;
     if (arena->valid) /* in this order: the memory outlives a start that dies in between */
         __atomic_store_n(arena->published_end, 0, __ATOMIC_SEQ_CST);
     rc = walk_disk(walk);
@@ -518,6 +530,7 @@ int leat_storage_recover(struct leat_storage *storage, uint32_t index,
     bool use_arena = false;
 
     LEAT_ASSERT((uintptr_t)arena->bytes % LEAT_BLOCK_BYTES == 0);
+    log->recovery.freed_base_pos = 0;
     if (!start_choose(storage, log, &start))
         return leat_refuse(error, error_bytes, LEAT_ECORRUPT,
                            "log %u holds no intact BASE frame: replace the node", log->log_id);
@@ -531,11 +544,15 @@ int leat_storage_recover(struct leat_storage *storage, uint32_t index,
         .context = context,
         .arena = arena->bytes,
         .arena_low_pos = UINT64_MAX,
+        .freed_pos = use_arena && log->is_sparse ? arena->horizon_pos : 0,
         .base_is_met = base_is_noted(log) && start.position == log->recovery.found.base_pos,
     };
     if (rc == LEAT_OK)
         rc = use_arena ? recover_from_arena(&walk, &compared, arena, &recovered)
                        : recover_from_disk(&walk, arena, &recovered);
+    if (rc == LEAT_ENOMEM)
+        return leat_refuse(error, error_bytes, rc,
+                           "log %u: memory.arena_dir is full: free space there", log->log_id);
     if (rc == LEAT_ESYSTEM)
         return leat_refuse(error, error_bytes, rc,
                            "log %u returned different data when read twice: the disk is failing; "

@@ -62,4 +62,11 @@ void genesis_lay(const struct leat_storage *storage, struct log *log, uint8_t *b
 /* And in place. */
 int genesis_mend(struct leat_storage *storage, char *error, unsigned error_bytes);
 
+#define BASE_READ_BYTES (256u << 10)
+_Static_assert(LEAT_BASE_PAYLOAD_BYTES_MAX + LEAT_FRAME_HEADER_BYTES <= BASE_READ_BYTES,
+               "a BASE frame is read at once");
+
+/* overlay.c: how much to read for the BASE frame at base_pos. */
+uint64_t overlay_base_bytes(const struct log *log, uint64_t base_pos);
+
 #endif

@@ -14,6 +14,8 @@ struct log_recovery {
     bool lost_record;         /* a record that may have named this log is damaged */
     bool lost_newest;         /* the journal's newest records are gone (witness.c) */
     bool newest_is_uncertain; /* they may be gone */
+    uint64_t freed_base_pos;  /* the highest base below a sparse arena's horizon; 0: none */
+    uint32_t freed_base_crc;  /* of the last frame below it */
     bool lacks_files;         /* open did not find a file for each segment from the start on */
     bool rebuilds;            /* this start rebuilds the replica (rebuild.c) */
     struct leat_journal_entry found; /* as open found it */

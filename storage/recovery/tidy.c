@@ -36,15 +36,6 @@ static bool tidy_parse(const char *name, bool *ret_is_new, uint64_t *ret_key)
     return true;
 }
 
-static struct log *tidy_log(const struct leat_storage *storage, uint64_t key)
-{
-    for (uint32_t i = 0; i < storage->log_count; i++) {
-        if (log_key(storage->logs[i].log_id, storage->logs[i].generation) == key)
-            return &storage->logs[i];
-    }
-    return NULL;
-}
-
 static bool tidy_is_deleted(const struct leat_storage *storage, uint64_t key)
 {
     LEAT_ASSERT(storage->deleted);
@@ -61,7 +52,7 @@ static bool tidy_check_one(void *context, const char *name)
     struct tidying *tidying = context;
     bool is_new;
     uint64_t key;
-    if (!tidy_parse(name, &is_new, &key) || is_new || tidy_log(tidying->storage, key) ||
+    if (!tidy_parse(name, &is_new, &key) || is_new || log_find_opened(tidying->storage, key) ||
         tidy_is_deleted(tidying->storage, key))
         return true;
     snprintf(tidying->found, sizeof(tidying->found), "%.63s", name);
@@ -85,7 +76,7 @@ static bool tidy_find_one(void *context, const char *name)
 {
     struct tidying *tidying = context;
     if (!tidy_parse(name, &tidying->is_new, &tidying->key) ||
-        (!tidying->is_new && tidy_log(tidying->storage, tidying->key)))
+        (!tidying->is_new && log_find_opened(tidying->storage, tidying->key)))
         return true;
     snprintf(tidying->found, sizeof(tidying->found), "%.63s", name);
     return false;
@@ -93,7 +84,7 @@ static bool tidy_find_one(void *context, const char *name)
 
 static int tidy_one(struct leat_storage *storage, const struct tidying *tidying)
 {
-    struct log *log = tidy_log(storage, tidying->key);
+    struct log *log = log_find_opened(storage, tidying->key);
     char path[LEAT_PATH_BYTES + 80], name[64], to[LEAT_PATH_BYTES + 80];
     snprintf(path, sizeof(path), "%s/%s", storage->worker_path, tidying->found);
     if (!log || strcmp(log->directory, tidying->found) != 0)

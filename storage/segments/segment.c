@@ -167,6 +167,9 @@ bool segment_ready_below(struct log *log, uint64_t end_pos)
     LEAT_ASSERT(log->segments.ready_end % segment_bytes == 0);
     if (log->segments.ready_end >= end_pos)
         return true;
+    /* acquire: pairs with rest_retract() */
+    if (atomic_load_explicit(&log->rest.retract_pos, memory_order_acquire) != 0)
+        return false;
     uint64_t before = log->segments.ready_end;
     for (;;) {
         unsigned slot = (unsigned)(log->segments.ready_end / segment_bytes % READY_SLOTS);
@@ -193,6 +196,14 @@ void segment_want(struct leat_storage *storage, uint32_t index, uint64_t end_pos
     LEAT_ASSERT(storage->config.segments_ahead <= AHEAD_MAX);
     if (want <= log->segments.want_ready)
         return;
+    if (log->is_sparse &&
+        end_pos < log->rest.rested_pos + REST_BUSY_BYTES) { /* elections take none */
+        want = end_pos < LEAT_BLOCK_BYTES / 2 ? 0 : base_pos + segment_bytes;
+        if (want <= log->segments.want_ready)
+            return;
+    } else {
+        atomic_store_explicit(&log->rest.is_resting, false, memory_order_relaxed);
+    }
     log->segments.want_ready = want;
     atomic_store_explicit(&log->helper.want_end, want, memory_order_release);
     helper_look_at(storage, index);

@@ -143,6 +143,15 @@ int segment_open_for_client(const struct leat_storage *storage, const struct log
     return open(path, O_RDONLY | O_CLOEXEC);
 }
 
+int segment_open_active_for_client(const struct leat_storage *storage, const struct log *log,
+                                   uint64_t base_pos)
+{
+    int fd = segment_open_for_client(storage, log, base_pos);
+    if (fd >= 0)
+        (void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
+    return fd;
+}
+
 /* ---- creating and removing ---- */
 
 int segment_create(const struct leat_storage *storage, const struct log *log, uint64_t base_pos)

@@ -58,6 +58,10 @@ int segment_open_for_write(const struct leat_storage *storage, const struct log 
 int segment_open_for_client(const struct leat_storage *storage, const struct log *log,
                             uint64_t base_pos);
 
+/* The same without read-ahead, which would cache blocks that are still to be written. */
+int segment_open_active_for_client(const struct leat_storage *storage, const struct log *log,
+                                   uint64_t base_pos);
+
 /* ---- creating and removing ---- */
 
 /* Opens an existing file too. */

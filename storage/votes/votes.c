@@ -9,6 +9,7 @@
  */
 #include "../state.h"
 #include "../disk/files.h"
+#include "../write/write.h"
 #include "votes.h"
 
 #include <stdlib.h>
@@ -49,15 +50,15 @@ uint32_t votes_encode(uint8_t *slot_bytes, const struct vote_state *state, uint3
     return bytes;
 }
 
-bool votes_decode(const uint8_t *slot_bytes, uint32_t slot, const struct leat_uuid *node,
-                  struct vote_state *ret_state)
+static bool votes_decode_of(const uint8_t *slot_bytes, uint32_t logs_max, uint32_t slot,
+                            const struct leat_uuid *node, struct vote_state *ret_state)
 {
     struct leat_vote_slot head;
     memcpy(&head, slot_bytes, sizeof(head));
     bool has_replicas = head.version == LEAT_VOTES_VERSION_MEMBERSHIP;
     if (head.magic != LEAT_VOTES_MAGIC || (head.version != LEAT_STORAGE_VERSION && !has_replicas) ||
         head.slot != slot || head.peer_count > (has_replicas ? LEAT_NODES_MAX : LEAT_MEMBERS_MAX) ||
-        head.vote_count > LEAT_LOGS_MAX || !leat_uuid_equal(&head.node, node))
+        head.vote_count > logs_max || !leat_uuid_equal(&head.node, node))
         return false;
     size_t pins_bytes = head.peer_count * sizeof(ret_state->pins[0]);
     size_t votes_bytes = head.vote_count * sizeof(ret_state->votes[0]);
@@ -80,6 +81,12 @@ bool votes_decode(const uint8_t *slot_bytes, uint32_t slot, const struct leat_uu
         witness->journal_sequence > INT64_MAX / 2)
         memset(witness, 0, sizeof(*witness));
     return true;
+}
+
+bool votes_decode(const uint8_t *slot_bytes, uint32_t slot, const struct leat_uuid *node,
+                  struct vote_state *ret_state)
+{
+    return votes_decode_of(slot_bytes, LEAT_LOGS_FEW, slot, node, ret_state);
 }
 
 static bool votes_is_member(const struct leat_identity *identity, uint32_t node_id)
@@ -126,17 +133,16 @@ static void votes_adopt(struct leat_storage *storage, const struct vote_state *s
     storage->votes.sequence = state->head.sequence;
     storage->incarnation = max_u64(storage->incarnation, state->head.incarnation);
     votes_adopt_pins(storage, state);
-    for (uint32_t i = 0; i < storage->log_count; i++) {
-        struct log *log = &storage->logs[i];
-        log->vote.voted_for = LEAT_VOTED_NONE;
-        for (uint32_t j = 0; j < state->head.vote_count; j++) {
-            const struct leat_vote *vote = &state->votes[j];
-            if (vote->log_id != log->log_id || vote->generation != log->generation)
-                continue;
-            log->vote.term = vote->term;
-            log->vote.voted_for = vote->voted_for;
-            log->vote.replica = state->replicas[j];
-        }
+    for (uint32_t i = 0; i < storage->log_count; i++)
+        storage->logs[i].vote.voted_for = LEAT_VOTED_NONE;
+    for (uint32_t j = 0; j < state->head.vote_count; j++) {
+        const struct leat_vote *vote = &state->votes[j];
+        struct log *log = log_find_opened(storage, (uint64_t)vote->log_id << 32 | vote->generation);
+        if (!log)
+            continue;
+        log->vote.term = vote->term;
+        log->vote.voted_for = vote->voted_for;
+        log->vote.replica = state->replicas[j];
     }
 }
 
@@ -149,11 +155,12 @@ int votes_read(struct leat_storage *storage, char *error, unsigned error_bytes)
     if (!states)
         return leat_refuse(error, error_bytes, LEAT_ENOMEM, "out of memory");
     for (uint32_t slot = 0; slot < 2; slot++) {
-        memset(storage->votes.slot, 0, LEAT_VOTE_SLOT_BYTES);
+        memset(storage->votes.slot, 0, storage->votes.slot_bytes);
         good[slot] =
-            leat_file_read(storage->votes_fd, storage->votes.slot, LEAT_VOTE_SLOT_BYTES,
-                           (uint64_t)slot * LEAT_VOTE_SLOT_BYTES) == LEAT_OK &&
-            votes_decode(storage->votes.slot, slot, &storage->identity.node, &states[slot]) &&
+            leat_file_read(storage->votes_fd, storage->votes.slot, storage->votes.slot_bytes,
+                           (uint64_t)slot * storage->votes.slot_bytes) == LEAT_OK &&
+            votes_decode_of(storage->votes.slot, storage->logs_max, slot, &storage->identity.node,
+                            &states[slot]) &&
             votes_name_members(&storage->identity, &states[slot]);
     }
     /* K1: the newer; K2, K3: the good one; K4: neither */
@@ -211,7 +218,7 @@ static void votes_capture(struct leat_storage *storage, uint64_t now_ns)
         (uint32_t)((uint8_t *)(replicas + (has_replicas ? vote_count : 0)) - storage->votes.slot);
     used += sizeof(struct leat_vote_witness);
 
-    LEAT_ASSERT(storage->votes.stage == 0 && used <= LEAT_VOTE_SLOT_BYTES);
+    LEAT_ASSERT(storage->votes.stage == 0 && used <= storage->votes.slot_bytes);
     storage->votes.bytes = (uint32_t)block_end(used);
     memset(storage->votes.slot, 0, storage->votes.bytes);
     *head = (struct leat_vote_slot){
@@ -257,7 +264,7 @@ static void votes_write_slot(struct leat_storage *storage, uint32_t slot)
     operation->file = (struct leat_disk_file){storage->votes_fd, SLOT_VOTES};
     operation->bytes = storage->votes.slot;
     operation->left_bytes = storage->votes.bytes;
-    operation->offset = (uint64_t)slot * LEAT_VOTE_SLOT_BYTES;
+    operation->offset = (uint64_t)slot * storage->votes.slot_bytes;
     storage->votes.stage++;
     storage->counters.vote_writes++;
     operation_issue(storage, operation);

@@ -16,6 +16,7 @@ struct vote_state {
     struct leat_vote_witness witness;                 /* as decoded; zero: the slot has none */
 };
 uint32_t votes_encode(uint8_t *slot_bytes, const struct vote_state *state, uint32_t slot);
+/* Of a slot of the smallest size. */
 bool votes_decode(const uint8_t *slot_bytes, uint32_t slot, const struct leat_uuid *node,
                   struct vote_state *ret_state);
 int votes_read(struct leat_storage *storage, char *error, unsigned error_bytes);

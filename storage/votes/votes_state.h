@@ -28,6 +28,7 @@ struct storage_votes {
     unsigned stage; /* 0: none in flight, 1: a round's first slot, 2: its second one */
     uint32_t first; /* the slot that rounds begin with: not the one that was read at open */
     uint32_t bytes;
+    uint32_t slot_bytes; /* in the file */
     uint64_t sequence;
     uint64_t sequence_written;
     unsigned wanted; /* logs that wait for a round */

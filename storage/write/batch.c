@@ -195,7 +195,7 @@ void log_look_for_base(struct log *log, uint64_t reach)
         whole_pos > log->start_pos ? leat_segment_base(&log->shape, whole_pos - 1) : log->start_pos;
     bool none = log->segments.noted_base == UINT64_MAX;
     if ((!none && base_pos <= log->segments.noted_base) || base_pos >= reach ||
-        reach - base_pos > log->arena_bytes)
+        reach - base_pos > log->arena_bytes || base_pos < log->rest.freed_pos)
         return;
     if (leat_chain_at_base(&log->shape, base_pos, log->arena + base_pos % log->arena_bytes,
                            log->shape.segment_bytes, &chain) != LEAT_OK)
@@ -283,7 +283,8 @@ static enum add_result batch_add(struct leat_storage *storage, struct batch *bat
  * start, and one skipped at the ring's end each time. */
 static uint64_t reemit_bytes(const struct leat_storage *storage)
 {
-    return storage->journal.ring_bytes - 2 * JOURNAL_STATE_BYTES -
+    return storage->journal.ring_bytes -
+           2 * JOURNAL_STATE_BYTES * (storage->logs_max / LEAT_LOGS_FEW) -
            (IN_FLIGHT_MAX + 3) * LEAT_JOURNAL_RECORD_BYTES_MAX;
 }
 

@@ -6,6 +6,8 @@
 #include "../state.h"
 #include "write.h"
 
+#include <stdlib.h>
+
 void log_queue(struct leat_storage *storage, uint32_t index)
 {
     storage->queues.urgent = true;
@@ -87,6 +89,28 @@ void log_age_insert(struct leat_storage *storage, uint32_t index)
         storage->queues.ageing = index;
 }
 
+static int logs_by_age(const void *a, const void *b)
+{
+    const struct log *x = *(const struct log *const *)a, *y = *(const struct log *const *)b;
+    if (x->journal.live_at != y->journal.live_at)
+        return x->journal.live_at < y->journal.live_at ? -1 : 1;
+    return x < y ? -1 : x > y;
+}
+
+bool log_age_sort(struct leat_storage *storage)
+{
+    struct log **order = calloc(storage->log_count + 1, sizeof(*order));
+    if (!order)
+        return false;
+    for (uint32_t i = 0; i < storage->log_count; i++)
+        order[i] = &storage->logs[i];
+    qsort(order, storage->log_count, sizeof(*order), logs_by_age);
+    for (uint32_t i = 0; i < storage->log_count; i++)
+        log_age_insert(storage, (uint32_t)(order[i] - storage->logs));
+    free(order);
+    return true;
+}
+
 void log_age_remove(struct leat_storage *storage, uint32_t index)
 {
     struct log *log = &storage->logs[index];
@@ -113,6 +137,21 @@ uint64_t log_key(uint32_t log_id, uint32_t generation)
 {
     LEAT_ASSERT(generation > 0);
     return (uint64_t)log_id << 32 | generation;
+}
+
+struct log *log_find_opened(const struct leat_storage *storage, uint64_t key)
+{
+    for (uint32_t low = 0, high = storage->log_count; low < high;) {
+        uint32_t middle = (low + high) / 2;
+        uint64_t found = log_key(storage->logs[middle].log_id, storage->logs[middle].generation);
+        if (found == key)
+            return &storage->logs[middle];
+        if (found < key)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return NULL;
 }
 
 uint32_t log_find(const struct leat_storage *storage, uint32_t log_id)

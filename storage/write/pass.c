@@ -288,6 +288,7 @@ void leat_storage_reset(struct leat_storage *storage, uint32_t index, uint64_t p
     log->installed_flag = true;
     log->want.cut = true;
     positions_reset(log, position);
+    log->rest.freed_pos = 0;
     log->segments.noted_base = UINT64_MAX;
     log->segments.noted_crc = 0;
     log->want.whole = true;

@@ -18,11 +18,15 @@ void log_say(struct leat_storage *storage, uint32_t index);
 uint32_t log_unqueue(struct leat_storage *storage);
 void log_floor_queue(struct leat_storage *storage, uint32_t index);
 uint32_t log_floor_unqueue(struct leat_storage *storage);
+/* Builds the list of an opened storage. False: no memory. */
+bool log_age_sort(struct leat_storage *storage);
 void log_age_insert(struct leat_storage *storage, uint32_t index);
 void log_age_remove(struct leat_storage *storage, uint32_t index);
 void log_age_touch(struct leat_storage *storage, uint32_t index);
 uint32_t log_find(const struct leat_storage *storage, uint32_t log_id);
 uint64_t log_key(uint32_t log_id, uint32_t generation);
+/* By log_key(), until the storage serves: open sorts the logs. NULL: there is none. */
+struct log *log_find_opened(const struct leat_storage *storage, uint64_t key);
 
 /* journal.c */
 void journal_entry_fill(const struct log *log, uint64_t end_pos, uint64_t floor_pos,

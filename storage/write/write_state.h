@@ -33,7 +33,7 @@
 #define NO_LOG            UINT32_MAX
 #define BATCH_HEAD_BYTES  sizeof(struct leat_journal_record)
 
-/* All logs' whole entries at their longest, and what may be in flight or lost at the ring's end. */
+/* The whole entries of the smallest journal's logs, at their longest. */
 #define JOURNAL_STATE_BYTES                                                                        \
     (LEAT_JOURNAL_LOGS *                                                                           \
      (sizeof(struct leat_journal_entry) + sizeof(struct leat_journal_claim) + LEAT_BLOCK_BYTES))

@@ -43,7 +43,7 @@ static const struct field leat_node_row_fields[] = {
     F(leat_node_row, serial_min, "the lowest valid certificate serial"),
     F(leat_node_row, budget_mib, "its memory.budget in MiB; 0: not known yet"),
     F(leat_node_row, replaces, "the node that it takes over from; 0: none"),
-    F(leat_node_row, reserved, "zero"),
+    F(leat_node_row, worker_logs, "logs that each worker can hold; 0: 1,024"),
     F(leat_node_row, address, "see below"),
     F(leat_node_row, rack, "zero-padded text; empty: none"),
 };

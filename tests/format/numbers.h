@@ -33,7 +33,7 @@
     N(LEAT_NOTE_VOTES)                                                                             \
     N(LEAT_NOTE_ABSENT) N(LEAT_NOTE_CLOSE) N(LEAT_NOTE_DRAINED) N(LEAT_NOTE_RESUME)
 #define NOTE_FLAGS(N) N(LEAT_NOTE_ABORTED) N(LEAT_NOTE_ASKS) N(LEAT_NOTE_INSISTS)
-#define BASE_FLAGS(N) N(LEAT_BASE_ACCEPTS_REPLICATED)
+#define BASE_FLAGS(N) N(LEAT_BASE_ACCEPTS_REPLICATED) N(LEAT_BASE_SPARSE)
 #define CATALOGUE_OPERATIONS(N)                                                                    \
     N(LEAT_CATALOGUE_CREATE)                                                                       \
     N(LEAT_CATALOGUE_DELETE) N(LEAT_CATALOGUE_CONFIGURE) N(LEAT_CATALOGUE_ALLOW)
@@ -102,7 +102,8 @@
 #define ARENA_FLAGS(N)                                                                             \
     N(LEAT_ARENA_ACCEPTS_REPLICATED)                                                               \
     N(LEAT_ARENA_DELETED)                                                                          \
-    N(LEAT_ARENA_DIVERGED) N(LEAT_ARENA_RESTORED) N(LEAT_ARENA_COPYING) N(LEAT_ARENA_EXPELLED)
+    N(LEAT_ARENA_DIVERGED)                                                                         \
+    N(LEAT_ARENA_RESTORED) N(LEAT_ARENA_COPYING) N(LEAT_ARENA_EXPELLED) N(LEAT_ARENA_SPARSE)
 #define CONTROL_KINDS(N)                                                                           \
     N(LEAT_CONTROL_ATTACH)                                                                         \
     N(LEAT_CONTROL_LOG)                                                                            \

@@ -8,7 +8,7 @@ fuzz_storage = {
 fuzz_recovery = fuzz_storage + {
   'sources': [fuzz_storage['sources'], files('../storage/support.c', 'recovery_scene.c')],
   'args': ['-DRIG_LOGS=3']}
-fuzz_placement = files('../../node/catalogue/catalogue.c', '../../node/catalogue/placement.c',
+fuzz_placement = files('../../node/catalogue/catalogue.c', '../../node/catalogue/tally.c', '../../node/catalogue/placement.c',
   '../../node/catalogue/planner.c', '../../node/catalogue/changes.c', '../../node/catalogue/guards.c',
   '../../node/catalogue/racks.c', '../../node/catalogue/rebalance.c')
 fuzz_targets = {
@@ -28,7 +28,7 @@ fuzz_targets = {
   'mysql': {'deps': [base_dep, sql_core_dep]},
   'dialect': {'deps': [base_dep, sql_core_dep]},
   'config': {'deps': node_front_dep},
-  'catalogue': {'sources': files('../../node/catalogue/catalogue.c'), 'deps': base_dep,
+  'catalogue': {'sources': files('../../node/catalogue/catalogue.c', '../../node/catalogue/tally.c'), 'deps': base_dep,
                 'includes': fuzz_node_private},
 }
 fuzz_targets += {

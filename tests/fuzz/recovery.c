@@ -155,8 +155,8 @@ static void serve(void)
 
 static void start(uint8_t flags)
 {
-    uint8_t *arenas[LEAT_LOGS_MAX] = {NULL};
-    uint64_t arena_bytes[LEAT_LOGS_MAX] = {0};
+    uint8_t *arenas[LEAT_LOGS_FEW] = {NULL};
+    uint64_t arena_bytes[LEAT_LOGS_FEW] = {0};
     char error[256] = "";
     int rc = leat_storage_open(&scene.rig.config, &storage, error, sizeof(error));
     if (rc != LEAT_OK) {
@@ -170,7 +170,7 @@ static void start(uint8_t flags)
     if (taken)
         serve();
     leat_storage_close(storage);
-    for (uint32_t i = 0; i < LEAT_LOGS_MAX; i++) {
+    for (uint32_t i = 0; i < LEAT_LOGS_FEW; i++) {
         if (arenas[i])
             munmap(arenas[i], arena_bytes[i]);
     }

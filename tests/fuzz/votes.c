@@ -47,13 +47,13 @@ static void slot_check(struct fuzz_input *input, uint32_t slot, bool fit)
         slot_fit(bytes, slot);
     if (votes_decode(bytes, slot, &node, &state)) {
         LEAT_ASSERT(state.head.peer_count <= peers_max(&state.head));
-        LEAT_ASSERT(state.head.vote_count <= LEAT_LOGS_MAX);
+        LEAT_ASSERT(state.head.vote_count <= LEAT_LOGS_FEW);
         votes_encode(again, &state, slot);
         LEAT_ASSERT(memcmp(again, bytes, used_bytes(&state.head)) == 0);
     } else {
         struct leat_vote_slot head;
         memcpy(&head, bytes, sizeof(head));
-        LEAT_ASSERT(!fit || head.peer_count > peers_max(&head) || head.vote_count > LEAT_LOGS_MAX);
+        LEAT_ASSERT(!fit || head.peer_count > peers_max(&head) || head.vote_count > LEAT_LOGS_FEW);
     }
     free(bytes);
     free(again);

@@ -62,6 +62,7 @@ static void unended(uint32_t owner, uint32_t log, uint64_t first, uint32_t count
 {
     struct node_client *client = &worker->clients.all[owner];
     struct client_log *of_log = &client->logs[log];
+    client->busy_count += !(client->busy[log / 64] >> log % 64 & 1);
     client->busy[log / 64] |= 1ull << log % 64;
     *of_log = (struct client_log){.first = first, .unended = count, .sent_sequence = sent};
     for (uint32_t i = 0; i < count; i++) {

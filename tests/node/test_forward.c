@@ -215,7 +215,7 @@ static void one_waits(struct leat_config *config, struct node_rings *rings)
     worker->clients.high = 1;
     worker->clients.all = &client;
     client = (struct node_client){.rings = rings, .slots = slots, .slot_mask = SLOTS - 1};
-    client.slot_next = client.busy[0] = 1;
+    client.slot_next = client.busy[0] = client.busy_count = 1;
     client.logs[0] = none;
     client.logs[0].unended = 1;
     the_log->core.role = LEAT_FOLLOWER;

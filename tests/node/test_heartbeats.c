@@ -155,11 +155,13 @@ static void hear(uint32_t flags, uint32_t led_count)
 static int setup(void **state)
 {
     static const struct leat_run run = {.first_pos = 0, .term = 1};
+    static struct leat_wire_led sets[2][LEAT_WORKERS_MAX][NODE_LOGS_MAX];
     static struct leat_sessions none;
     (void)state;
     worker = calloc(1, sizeof(*worker));
     assert_non_null(worker);
     worker_join_parts(worker);
+    worker->peers.sets = sets;
     worker->env.config = &config;
     worker->env.now_ns = 1000 * MS;
     worker->logs.due_next_ns = UINT64_MAX;

@@ -93,12 +93,12 @@ static void what_nobody_maps_is_forgotten(void **state)
 static void there_is_a_most(void **state)
 {
     (void)state;
-    static const struct leat_arena_header *maps[LEAT_LOGS_MAX + 1];
-    for (unsigned i = 0; i <= LEAT_LOGS_MAX; i++)
+    static const struct leat_arena_header *maps[LEAT_LOGS_FEW + 1];
+    for (unsigned i = 0; i <= LEAT_LOGS_FEW; i++)
         maps[i] = map_of_a_deleted(USER);
-    assert_int_equal(held.count, LEAT_LOGS_MAX);
-    assert_int_equal(*((const uint8_t *)maps[LEAT_LOGS_MAX] + BYTES - 1), 0);
-    for (unsigned i = 0; i <= LEAT_LOGS_MAX; i++)
+    assert_int_equal(held.count, LEAT_LOGS_FEW);
+    assert_int_equal(*((const uint8_t *)maps[LEAT_LOGS_FEW] + BYTES - 1), 0);
+    for (unsigned i = 0; i <= LEAT_LOGS_FEW; i++)
         forget(maps[i]);
     look(HELD_GRACE_NS);
     assert_int_equal(held.count, 0);

@@ -21,7 +21,7 @@
 #define FIRST_MADE 2u        /* the lowest id that the catalogue makes */
 
 static _Atomic uint64_t clock_ns = 1;
-static atomic_uint attempts, tried[LOGS + 1026]; /* by log id */
+static atomic_uint attempts, tried[LOGS + NODE_LOGS_MAX + 2]; /* by log id */
 static atomic_bool cured;
 static uint32_t good_id; /* the only log that can be made before that */
 static struct node_worker *worker;
@@ -159,7 +159,7 @@ static void one_with_the_place_of_one_that_fails(void **state)
 {
     (void)state;
     static struct node_catalogue catalogue;
-    start(&catalogue, FIRST_MADE + 1024);
+    start(&catalogue, FIRST_MADE + NODE_LOGS_MAX);
     make(&catalogue, 1, ROUNDS, STEP_NS);
     stop();
 }

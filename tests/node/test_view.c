@@ -160,9 +160,9 @@ static int set_up(void **state)
     catalogue.nodes[1] = (struct leat_node_row){
         .node_id = 1, .state = LEAT_NODE_LEAVING, .address = {.host = "db1", .port = 7500}};
     catalogue.nodes[2] = (struct leat_node_row){.node_id = 9, .state = LEAT_NODE_ACTIVE};
-    logs = calloc(LEAT_LOGS_MAX, sizeof(*logs));
+    logs = calloc(LEAT_LOGS_FEW, sizeof(*logs));
     assert_non_null(logs);
-    for (uint32_t id = 0; id < LEAT_LOGS_MAX; id++) {
+    for (uint32_t id = 0; id < LEAT_LOGS_FEW; id++) {
         catalogue.rows[catalogue.count].log_id = logs[id].id = logs[id].index = id;
         catalogue.placements[catalogue.count++] = placement_found(&catalogue, id, node_bit(1), 1);
         log_bind(&logs[id], &sender->logs);
@@ -247,10 +247,10 @@ static void damage_is_seen_until_it_ends(void **state)
     tick(TICKS);
     for (unsigned own = 0; own < 2; own++) {
         look(own ? &sender : viewers);
-        for (int id = 0; id < (int)LEAT_LOGS_MAX; id++)
+        for (int id = 0; id < (int)LEAT_LOGS_FEW; id++)
             expect("logs", id, "damaged", id == 2 || id == 700 || id == 1023 ? "[1]" : "[]");
     }
-    assert_true(passes >= LEAT_LOGS_MAX / STATUS_LOGS_PER_PASS);
+    assert_true(passes >= LEAT_LOGS_FEW / STATUS_LOGS_PER_PASS);
     logs[2].core.damaged = logs[1023].core.diverged = false;
     log_with_damaged_segment = UINT32_MAX;
     tick(1);
@@ -265,12 +265,12 @@ static void damage_is_seen_until_it_ends(void **state)
 static void a_long_report_arrives_whole_and_expires(void **state)
 {
     (void)state;
-    for (uint32_t id = 0; id < LEAT_LOGS_MAX; id++)
+    for (uint32_t id = 0; id < LEAT_LOGS_FEW; id++)
         logs[id].core.damaged = true;
     tick(2 * TICKS);
     pass_time(REPORTS_EXPIRY_NS - 1);
     look(viewers);
-    for (int id = 0; id < (int)LEAT_LOGS_MAX; id++)
+    for (int id = 0; id < (int)LEAT_LOGS_FEW; id++)
         expect("logs", id, "damaged", "[1]");
     pass_time(1);
     look(viewers);
@@ -330,7 +330,7 @@ static void sizes_arrive_in_parts(void **state)
     sender->logs.usage = &tables[0];
     viewers[0]->logs.usage = &tables[1];
     free_bytes = 5u << 20;
-    for (uint32_t id = 0; id < LEAT_LOGS_MAX; id++)
+    for (uint32_t id = 0; id < LEAT_LOGS_FEW; id++)
         logs[id].shape.segment_bytes = 1u << 20;
     sender->peers.all[0].wire_version = LEAT_WIRE_VERSION_NAMES;
     for (unsigned i = 0; i < TICKS; i++)
@@ -343,7 +343,7 @@ static void sizes_arrive_in_parts(void **state)
     usage_space(&viewers[0]->logs, &catalogue, &space);
     assert_int_equal(space.known, node_bit(1));
     assert_int_equal(space.free_bytes[1], 5u << 20);
-    for (uint32_t id = 0; id < LEAT_LOGS_MAX; id++)
+    for (uint32_t id = 0; id < LEAT_LOGS_FEW; id++)
         assert_int_equal(space.log_bytes[id], id > 1 ? (uint64_t)id << 20 : 0);
     assert_int_equal(usage_disk(&viewers[0]->logs, 1).flags, 0);
     free_bytes = 1;
@@ -357,6 +357,8 @@ static void claim(unsigned peer, uint32_t log_id, uint32_t term)
 {
     struct node_worker *viewer = viewers[log_id % WORKERS];
     struct node_link *link = &viewer->peers.all[peer].links[0];
+    static struct leat_wire_led sets[WORKERS][LEAT_PORT_PEERS_MAX][LEAT_LOGS_FEW];
+    link->set = sets[log_id % WORKERS][peer];
     link->set[link->set_count++] = (struct leat_wire_led){log_id, term};
     link->set_is_held = true;
     link->heard_ns = viewer->env.now_ns;
@@ -365,7 +367,7 @@ static void claim(unsigned peer, uint32_t log_id, uint32_t term)
 static void leaders_come_from_recent_heartbeats(void **state)
 {
     (void)state;
-    for (uint32_t id = 0; id < LEAT_LOGS_MAX - 1; id++)
+    for (uint32_t id = 0; id < LEAT_LOGS_FEW - 1; id++)
         claim(0, id, 5);
     claim(1, 10, 4);
     claim(1, 11, 6);
@@ -389,11 +391,11 @@ static void level_1_puts_every_log_on_the_founders(void **state)
     expect("nodes", 0, "address", "\"db1\"");
     expect("nodes", 0, "state", "\"leaving\"");
     catalogue.feature_level = 0;
-    catalogue.rows[LEAT_LOGS_MAX - 1].flags = LEAT_CATALOGUE_DELETED;
+    catalogue.rows[LEAT_LOGS_FEW - 1].flags = LEAT_CATALOGUE_DELETED;
     look(viewers);
     assert_int_equal(cJSON_GetObjectItem(view, "feature_level")->valueint, 1);
     assert_int_equal(cJSON_GetArraySize(cJSON_GetObjectItem(view, "nodes")), 2);
-    assert_int_equal(cJSON_GetArraySize(cJSON_GetObjectItem(view, "logs")), LEAT_LOGS_MAX - 1);
+    assert_int_equal(cJSON_GetArraySize(cJSON_GetObjectItem(view, "logs")), LEAT_LOGS_FEW - 1);
     expect("logs", 500, "replicas", "[1,9]");
     expect("nodes", 0, "up", "false");
     expect("nodes", 1, "up", "true");

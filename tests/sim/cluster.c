@@ -67,6 +67,7 @@ static void node_configure(struct sim_node *node, unsigned number)
     config->pace_ns = draw_blocks() ? draw.pace_us * SIM_US : 0;
     config->lcore = -1;
     config->writes_in_flight_max = (uint32_t)draw.writes_in_flight;
+    config->idle_after_ns = (draw.idle_after_ms ? draw.idle_after_ms : 10000) * SIM_MS;
     config->journal_bytes = draw_journal_bytes();
     config->zero_segments = draw.zero_segments != 0;
     config->election_min_ns = draw.election_ms * SIM_MS;
@@ -409,7 +410,8 @@ static struct leat_peer_pin pin_on_disk(const struct sim_node *node, unsigned wo
     char path[LEAT_CONFIG_TEXT_BYTES + 32];
     snprintf(path, sizeof(path), "%s/w%u/votes", node->config.data_dir, worker);
     struct sim_inode *file = path_find(path);
-    if (!file || inode_read(file, &slot, sizeof(slot), (uint64_t)which * LEAT_VOTE_SLOT_BYTES) <
+    if (!file || inode_read(file, &slot, sizeof(slot),
+                            (uint64_t)which * (LEAT_VOTE_SLOT_BYTES << draw.journal_doublings)) <
                      sizeof(slot))
         slot.head.peer_count = 0;
     for (uint32_t i = 0; i < slot.head.peer_count && i < LEAT_NODES_MAX; i++) {

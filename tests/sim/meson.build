@@ -15,7 +15,7 @@ sim_commit = vcs_tag(command: ['git', 'describe', '--always', '--dirty', '--abbr
 sim_sources = files(
   'bounds.c', 'cluster.c', 'draw.c', 'main.c', 'map.c', 'options.c', 'profile.c', 'run.c', 'scenes.c',
   'scenes_membership.c', 'shrink.c', 'world.c',
-  'fakes/calls.c', 'fakes/clock.c', 'fakes/datagram.c', 'fakes/disk.c', 'fakes/files.c', 'fakes/image.c',
+  'fakes/calls.c', 'fakes/clock.c', 'fakes/datagram.c', 'fakes/disk.c', 'fakes/files.c', 'fakes/holes.c', 'fakes/image.c',
   'fakes/memory.c', 'fakes/network.c', 'fakes/port.c', 'fakes/sleep.c', 'fakes/sleep_client.c', 'fakes/sockets.c',
   'fakes/thread.c', 'fakes/tls.c',
   'faults/aim.c', 'faults/detours.c', 'faults/disaster.c', 'faults/dishonest.c', 'faults/faults.c', 'faults/former.c',

@@ -115,8 +115,9 @@ void rig_recover(struct rig *rig, uint32_t index)
 void rig_recover_again(struct rig *rig, uint32_t index)
 {
     struct rig_log *log = &rig->logs[index];
-    struct leat_storage_arena arena = {log->arena, log->arena_valid, &log->published_end,
-                                       log->known_commit, log->horizon};
+    struct leat_storage_arena arena = {
+        log->arena, log->arena_valid, &log->published_end, log->known_commit, log->horizon, NULL,
+        NULL};
     log->visited = 0;
     int rc = leat_storage_recover(rig->storage, index, &arena, rig_visit, log, &log->recovered,
                                   rig->error, sizeof(rig->error));

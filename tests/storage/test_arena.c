@@ -205,7 +205,8 @@ static void a_frame_of_an_unknown_type_halts(void **state)
     rig_append_durably(rig, 1, 100);
     for (int memory_is_kept = 1; memory_is_kept >= 0; memory_is_kept--) {
         uint64_t published_end = log->chain.position;
-        struct leat_storage_arena arena = {log->arena, memory_is_kept, &published_end, 0, 0};
+        struct leat_storage_arena arena = {log->arena, memory_is_kept, &published_end, 0, 0, NULL,
+                                           NULL};
         rig_stop(rig);
         assert_int_equal(rig_open(rig), LEAT_OK);
         assert_int_equal(leat_storage_recover(rig->storage, 1, &arena, NULL, NULL, &log->recovered,

@@ -441,9 +441,9 @@ static unsigned open_descriptors(void)
 static void a_node_full_of_logs(void **state)
 {
     (void)state;
-    static struct made all[LEAT_LOGS_MAX];
+    static struct made all[LEAT_LOGS_FEW];
     struct made more;
-    uint32_t count = LEAT_LOGS_MAX - RIG_LOGS, index;
+    uint32_t count = LEAT_LOGS_FEW - RIG_LOGS, index;
     unsigned descriptors = open_descriptors();
     make_many(all, count);
     made_init(&more, 5000);

@@ -37,6 +37,7 @@ enum leat_arena_flag {
     /* Until the next start: the node has left the cluster (MB15). It comes with DIVERGED, which
      * stops a reader of release 0.2.0 too. */
     LEAT_ARENA_EXPELLED = 32,
+    LEAT_ARENA_SPARSE = 64, /* the horizon may lie in a segment that is not sealed (LG3) */
 };
 
 /* One writer, many readers: a cache line for itself. */

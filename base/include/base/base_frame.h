@@ -30,10 +30,14 @@
 #define LEAT_BASE_VERSION_PARTS      6u
 #define LEAT_BASE_VERSION_DIGEST     7u
 #define LEAT_BASE_VERSION_TIER       8u
-#define LEAT_LOGS_MAX                1024u
+
+#define LEAT_LOGS_MAX 16384u
+/* Of a cluster below feature level 4, and of a worker with the smallest journal. */
+#define LEAT_LOGS_FEW 1024u
 
 enum leat_base_flag {
     LEAT_BASE_ACCEPTS_REPLICATED = 1, /* the log accepts appends at the replicated level (W5) */
+    LEAT_BASE_SPARSE = 2, /* its arena has pages only where it is in use; from feature level 4 on */
 };
 
 struct leat_base_head {
@@ -125,6 +129,14 @@ struct leat_catalogue_row {
 };
 _Static_assert(sizeof(struct leat_catalogue_row) == LEAT_CATALOGUE_ROW_BYTES, "no padding");
 
+#define LEAT_SPARSE_CHARGE_BYTES (64u << 10)
+
+/* What a replica takes of memory.budget for as long as it exists. */
+static inline uint64_t leat_row_memory_bytes(const struct leat_catalogue_row *row)
+{
+    return row->flags & LEAT_BASE_SPARSE ? LEAT_SPARSE_CHARGE_BYTES : row->arena_bytes;
+}
+
 enum leat_catalogue_operation {
     LEAT_CATALOGUE_CREATE = 1,
     LEAT_CATALOGUE_DELETE = 2,    /* row.log_id */
@@ -180,12 +192,12 @@ _Static_assert(sizeof(struct leat_base_digest) == 8, "no padding");
     (sizeof(struct leat_base_head) + LEAT_MEMBERS_MAX * sizeof(struct leat_base_member) +          \
      LEAT_SESSIONS_MAX * sizeof(struct leat_session_row) +                                         \
      LEAT_SESSIONS_CLOSED * sizeof(struct leat_session_closed) +                                   \
-     LEAT_LOGS_MAX * LEAT_CATALOGUE_ROW_BYTES)
+     LEAT_LOGS_FEW * LEAT_CATALOGUE_ROW_BYTES)
 /* Log 0's is the largest, although it has no sessions. */
 #define LEAT_BASE_PAYLOAD_BYTES_MAX                                                                \
     (sizeof(struct leat_base_head) + LEAT_MEMBERS_MAX * sizeof(struct leat_base_member) +          \
      sizeof(struct leat_log_config) + LEAT_NODES_MAX * sizeof(struct leat_node_row) +              \
-     LEAT_LOGS_MAX * (LEAT_CATALOGUE_ROW_BYTES + sizeof(struct leat_placement_row)))
+     LEAT_LOGS_FEW * (LEAT_CATALOGUE_ROW_BYTES + sizeof(struct leat_placement_row)))
 _Static_assert(LEAT_BASE_WINDOW_BYTES + sizeof(struct leat_log_config) <=
                    LEAT_BASE_PAYLOAD_BYTES_MAX,
                "no other log's is larger");
@@ -195,7 +207,7 @@ _Static_assert(LEAT_BASE_PAYLOAD_BYTES_MAX + LEAT_FRAME_HEADER_BYTES < LEAT_SEGM
 _Static_assert(sizeof(struct leat_base_txn) + LEAT_PARTS_BARRED * sizeof(struct leat_part_bar) +
                        LEAT_PARTS_MAX * sizeof(struct leat_part_row) +
                        sizeof(struct leat_log_config) + sizeof(struct leat_tier_payload) <=
-                   LEAT_LOGS_MAX * LEAT_CATALOGUE_ROW_BYTES,
+                   LEAT_LOGS_FEW * LEAT_CATALOGUE_ROW_BYTES,
                "parts fit where log 0 has its catalogue");
 
 static inline bool leat_base_has_parts(const struct leat_base_head *head)

@@ -68,6 +68,9 @@ enum leat_control_kind {
 #define LEAT_CONTROL_DOORBELLS 1u
 /* As LOG's node_id: the client is about to refuse an append, unless the grants have changed. */
 #define LEAT_CONTROL_TO_APPEND 1u
+/* As LOG's position: the client reads a segment's file no further than the `offset` of SEGMENT's
+ * reply. That is 0 for a sealed segment (LG3). */
+#define LEAT_CONTROL_READS_ACTIVE 1u
 
 struct leat_control_request {
     uint32_t magic;

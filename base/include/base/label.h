@@ -10,7 +10,8 @@
 
 #include "base/base_frame.h"
 
-#define LEAT_PARTITIONS_MAX   512u
+#define LEAT_PARTITIONS_MAX   1024u
+#define LEAT_PARTITIONS_FEW   512u /* below feature level 4 */
 #define LEAT_TITLE_BYTES      256u
 #define LEAT_TITLE_LENGTH_MAX 249u
 #define LEAT_TITLE_SETTINGS   14u

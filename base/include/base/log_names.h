@@ -22,6 +22,7 @@
 /* Release 0.2.0 tells a consumer's log from an ordinary one with a similar name by these sizes. */
 #define LEAT_CONSUMER_SEGMENT_BYTES (1u << 20)
 #define LEAT_CONSUMER_ENTRY_BYTES   (16u << 10)
+#define LEAT_CONSUMER_WIDE_BYTES    (31u << 10) /* the same, for over 512 partitions */
 
 /* MurmurHash2 with Kafka's seed. */
 uint32_t leat_murmur2(const void *bytes, size_t length);

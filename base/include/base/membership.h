@@ -85,7 +85,7 @@ struct leat_node_row {
     uint64_t serial_min;   /* the lowest valid certificate serial */
     uint32_t budget_mib;   /* for arenas; 0: not known yet */
     uint32_t replaces;     /* the node that it takes over from; 0: none */
-    uint32_t reserved;
+    uint32_t worker_logs;  /* that each worker can hold; 0: LEAT_LOGS_FEW */
     struct leat_node_address address;
     char rack[LEAT_RACK_BYTES]; /* zero-padded; empty: none */
 };

@@ -20,4 +20,7 @@ void *leat_pages_hint(size_t bytes);
  * how many bytes lie in huge pages. */
 size_t leat_pages_make_huge(int descriptor, size_t bytes);
 
+/* The same for the huge pages that lie wholly in a range of holes. `map` maps the whole file. */
+void leat_pages_make_range_huge(int descriptor, void *map, size_t offset, size_t bytes);
+
 #endif

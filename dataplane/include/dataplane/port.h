@@ -238,7 +238,7 @@ void leat_port_release(struct leat_port *port, const struct leat_packet *packets
  * multiple of LEAT_PORT_BUNDLE_ALIGN bytes, in the order in which they were sent, with zeros
  * between; they say themselves how long they are. */
 #define LEAT_PORT_BUNDLE_ALIGN 8u
-#define LEAT_PORT_ARENAS_MAX   1024u
+#define LEAT_PORT_ARENAS_MAX   16384u
 #define LEAT_PORT_NO_ARENA     UINT32_MAX
 int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const void *header,
                    uint32_t header_bytes, const void *payload, uint32_t payload_bytes,

@@ -93,6 +93,7 @@ struct leat_config {
         uint64_t mirror_idle_ns;      /* a mirror without clients is deleted */
     } placement;
 
+    uint64_t idle_after_ns;      /* without appends, until a sparse arena gives its pages back */
     uint64_t arena_budget_bytes; /* of all logs' arenas together */
 
     struct {

@@ -20,12 +20,12 @@
 #define LEAT_SESSION_SLOTS (2u * LEAT_SESSIONS_MAX) /* of the hash by client */
 
 struct leat_sessions {
+    uint16_t slots[LEAT_SESSION_SLOTS]; /* open addressing; session or 0 */
     uint32_t count;
     uint32_t closed_next;        /* of the ring `closed` */
     uint64_t closed_unknown_pos; /* of the newest that is not among `closed`; 0: all are */
     struct leat_session_closed closed[LEAT_SESSIONS_CLOSED]; /* a ring; position 0: not used yet */
     struct leat_session_row rows[LEAT_SESSIONS_MAX];         /* [session - 1]; session 0: free */
-    uint16_t slots[LEAT_SESSION_SLOTS];                      /* open addressing; session or 0 */
 };
 
 enum leat_session_verdict {
@@ -37,6 +37,9 @@ enum leat_session_verdict {
 };
 
 void leat_sessions_init(struct leat_sessions *sessions);
+
+/* This and the next replace a valid table, and touch only the memory that is in use. */
+void leat_sessions_copy(struct leat_sessions *to, const struct leat_sessions *from);
 
 /* From a base frame's payload (checked by leat_base_parse). */
 void leat_sessions_load(struct leat_sessions *sessions, const struct leat_base *base);

@@ -6,7 +6,7 @@
  *   DIR/identity                      struct leat_identity, one block, written once by format
  *   DIR/lock                          flocked before anything else is touched (V3); a worker
  *                                     above 0 has its own, DIR/w<worker>/lock
- *   DIR/w<worker>/votes               two slots of LEAT_VOTE_SLOT_BYTES
+ *   DIR/w<worker>/votes               two slots: LEAT_VOTE_SLOT_BYTES for each 1,024 logs
  *   DIR/w<worker>/journal             a ring of records, leat_journal_bytes()
  *   DIR/w<worker>/log-<id>.<generation>/<base, 16 hex digits>.segment
  *                                       <base, 16 hex digits>.index (base/segment_index.h)
@@ -196,7 +196,7 @@ struct leat_vote_witness {
 _Static_assert(sizeof(struct leat_vote_witness) == 144, "no padding");
 
 _Static_assert(sizeof(struct leat_vote_slot) + LEAT_NODES_MAX * sizeof(struct leat_peer_pin) +
-                       LEAT_LOGS_MAX *
+                       LEAT_LOGS_FEW *
                            (sizeof(struct leat_vote) + sizeof(struct leat_vote_replica)) +
                        sizeof(struct leat_vote_witness) <=
                    LEAT_VOTE_SLOT_BYTES,

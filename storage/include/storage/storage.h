@@ -37,6 +37,7 @@ struct leat_format_log {
     uint64_t segment_bytes;
     uint64_t arena_bytes;
     bool accepts_replicated;
+    bool is_sparse;
     uint32_t generation; /* 0: the first */
     uint32_t owner_uid;
     uint64_t retention_bytes;             /* 0: none */
@@ -136,6 +137,7 @@ struct leat_storage_log_info {
     struct leat_log_shape shape;
     uint64_t arena_bytes;
     bool accepts_replicated;
+    bool is_sparse;
     struct leat_journal_entry entry; /* of the newest valid record */
     uint32_t vote_term;
     uint32_t voted_for; /* node id, or LEAT_VOTED_NONE */
@@ -144,6 +146,8 @@ struct leat_storage_log_info {
 
 /* The high-water mark of indices: those of deleted logs are used again. */
 uint32_t leat_storage_log_count(const struct leat_storage *storage);
+/* How many logs it was formatted for. Any thread. */
+uint32_t leat_storage_logs_max(const struct leat_storage *storage);
 
 /* True from open, or from its CREATED event, until leat_storage_log_delete(). */
 bool leat_storage_log_exists(const struct leat_storage *storage, uint32_t index);
@@ -158,6 +162,9 @@ struct leat_storage_arena {
     uint64_t *published_end; /* of a valid one: 0 from when its bytes are taken from the disk */
     uint64_t commit_d;       /* of a valid one: what its process knew to be committed */
     uint64_t horizon_pos;    /* of a valid one: below it its process had given the bytes up */
+    /* Of a sparse one: gives it pages for a range, before that is filled from the disk (LG4). */
+    bool (*reserve)(void *owner, uint64_t begin_pos, uint64_t end_pos);
+    void *owner;
 };
 
 enum leat_recovery_kind {
@@ -234,7 +241,7 @@ struct leat_storage_create {
  * genesis frame's extent (event.sequence), or LEAT_ENOSPACE / LEAT_ESYSTEM, and there is no such
  * log. Until then nothing else may be asked of the index. Returns LEAT_OK and the index,
  * LEAT_EINVAL (sizes), LEAT_EEXISTS (id and generation are in use, also by one being deleted),
- * LEAT_EBUDGET (LEAT_LOGS_MAX logs: the journal's ring holds no more), LEAT_EFENCED. */
+ * LEAT_EBUDGET (it has leat_storage_logs_max() logs), LEAT_EFENCED. */
 int leat_storage_log_create(struct leat_storage *storage, const struct leat_storage_create *create,
                             uint32_t *ret_index);
 

@@ -59,14 +59,16 @@ static bool slot_is_of(struct sim_inode *votes, uint32_t slot, const struct leat
 {
     static uint8_t bytes[LEAT_VOTE_SLOT_BYTES];
     memset(bytes, 0, sizeof(bytes));
-    inode_read(votes, bytes, sizeof(bytes), (uint64_t)slot * LEAT_VOTE_SLOT_BYTES);
+    inode_read(votes, bytes, sizeof(bytes),
+               (uint64_t)slot * (LEAT_VOTE_SLOT_BYTES << draw.journal_doublings));
     return leat_peek_slot_is_valid(bytes, slot, node);
 }
 
 bool check_vote_slot(struct sim_inode *votes, uint32_t slot)
 {
     struct leat_vote_slot head;
-    inode_read(votes, &head, sizeof(head), (uint64_t)slot * LEAT_VOTE_SLOT_BYTES);
+    inode_read(votes, &head, sizeof(head),
+               (uint64_t)slot * (LEAT_VOTE_SLOT_BYTES << draw.journal_doublings));
     return slot_is_of(votes, slot, &head.node);
 }
 
@@ -77,7 +79,7 @@ void check_vote_write(unsigned node, struct sim_inode *inode, const void *bytes,
     memcpy(&head, bytes, sizeof(head));
     if (!slot_is_of(inode, offset == 0, &head.node))
         world_fail("K2", "node %u writes vote slot %lu, and the other one is damaged", node + 1,
-                   (unsigned long)(offset / LEAT_VOTE_SLOT_BYTES));
+                   (unsigned long)(offset / (LEAT_VOTE_SLOT_BYTES << draw.journal_doublings)));
 }
 
 /* ---- what is found ---- */

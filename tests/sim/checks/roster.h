@@ -8,7 +8,7 @@
 
 #include "base/base_frame.h"
 
-#define ROSTER_LOGS_MAX (2 * LEAT_LOGS_MAX) /* ids, those of deleted logs included */
+#define ROSTER_LOGS_MAX (2 * LEAT_LOGS_FEW) /* ids, those of deleted logs included */
 
 struct sim_roster {
     bool is_on; /* the feature level was raised */

@@ -20,6 +20,7 @@
 #include "base/uuid.h"
 #include "faults.h"
 #include "files.h"
+#include "holes.h"
 
 static int refuse(int error_number)
 {
@@ -284,7 +285,7 @@ int __wrap_fallocate64(int fd, int mode, off_t offset, off_t bytes)
     if (mode & FALLOC_FL_PUNCH_HOLE) {
         if (!inode || inode->kind != INODE_MEMORY)
             return refuse(EOPNOTSUPP);
-        memset(inode->memory + offset, 0, (size_t)bytes);
+        holes_punch(inode, (uint64_t)offset, (uint64_t)bytes);
         return 0;
     }
     int rc = reserve(fd);
@@ -297,8 +298,17 @@ int __wrap_fallocate64(int fd, int mode, off_t offset, off_t bytes)
 int __wrap_posix_fallocate64(int fd, off_t offset, off_t bytes);
 int __wrap_posix_fallocate64(int fd, off_t offset, off_t bytes)
 {
-    (void)offset, (void)bytes;
-    return reserve(fd);
+    struct sim_inode *inode = inode_of(fd);
+    return inode && inode->kind == INODE_MEMORY
+               ? holes_fill(inode, (uint64_t)offset, (uint64_t)bytes)
+               : reserve(fd);
+}
+
+int __wrap_posix_fadvise64(int fd, off_t offset, off_t bytes, int advice);
+int __wrap_posix_fadvise64(int fd, off_t offset, off_t bytes, int advice)
+{
+    (void)offset, (void)bytes, (void)advice;
+    return inode_of(fd) ? 0 : EBADF;
 }
 
 /* What a failed flush lost is lost for the process that was told so, however often it flushes

@@ -29,6 +29,8 @@ struct sim_entry {
     struct sim_inode *inode;
 };
 
+#define SIM_HOLE_WORDS 33u /* for an arena of 8 MiB */
+
 struct sim_inode {
     enum inode_kind kind;
     uint64_t number;
@@ -49,6 +51,7 @@ struct sim_inode {
     /* MEMORY */
     uint8_t *memory;
     uint64_t memory_bytes;
+    uint64_t holes[SIM_HOLE_WORDS]; /* a bit for each of its first pages that was freed */
     /* DIRECTORY */
     struct sim_entry *entries;
     uint32_t entry_count, entry_room;

@@ -84,7 +84,8 @@ static bool rot_journal(struct sim_node *node)
 static uint64_t vote_round(struct sim_inode *votes, uint32_t slot)
 {
     struct leat_vote_slot head;
-    inode_read(votes, &head, sizeof(head), (uint64_t)slot * LEAT_VOTE_SLOT_BYTES);
+    inode_read(votes, &head, sizeof(head),
+               (uint64_t)slot * (LEAT_VOTE_SLOT_BYTES << draw.journal_doublings));
     return head.sequence;
 }
 
@@ -97,7 +98,7 @@ static bool rot_votes(struct sim_node *node)
              (unsigned)world_draw(STREAM_FAULTS, draw.workers));
     struct sim_inode *votes = path_find(path);
     uint32_t slot = (uint32_t)world_draw(STREAM_FAULTS, 2);
-    uint64_t offset = (uint64_t)slot * LEAT_VOTE_SLOT_BYTES;
+    uint64_t offset = (uint64_t)slot * (LEAT_VOTE_SLOT_BYTES << draw.journal_doublings);
     if (!votes || !check_vote_slot(votes, 0) || !check_vote_slot(votes, 1) ||
         vote_round(votes, 1 - slot) < vote_round(votes, slot))
         return false;

@@ -10,8 +10,8 @@
 
 #include "topic/leat_topic.h"
 
-#define LOGS_MAX   1024u /* as leat_limits() has it */
-#define TRIM_LOOKS 5u    /* of two seconds, while the node reads the segment through */
+#define LOGS_MAX   16384u /* as leat_limits() has it */
+#define TRIM_LOOKS 5u     /* of two seconds, while the node reads the segment through */
 
 static const char create_help[] =
     "usage: leat log create NAME [OPTION...]\n"

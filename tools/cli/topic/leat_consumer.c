@@ -8,7 +8,7 @@
 
 #include "topic/leat_topic.h"
 
-#define CONSUMERS_MAX 1024u /* each takes a log */
+#define CONSUMERS_MAX 16384u /* each takes a log */
 #define TIMEOUT_NS    (5 * CLI_SECOND_NS)
 
 static const char ls_help[] =

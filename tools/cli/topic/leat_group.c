@@ -9,7 +9,7 @@
 
 #include "topic/leat_topic.h"
 
-#define GROUPS_MAX 1024u /* each takes a log */
+#define GROUPS_MAX 16384u /* each takes a log */
 #define TIMEOUT_NS (5 * CLI_SECOND_NS)
 
 static const char ls_help[] =

@@ -19,7 +19,7 @@
 
 #include "common/leat_view.h"
 
-#define TOPICS_MAX 1024u /* each takes a log at least */
+#define TOPICS_MAX 16384u /* each takes a log at least */
 
 int cli_topic_create(int count, char **arguments);
 int cli_topic_ls(int count, char **arguments);

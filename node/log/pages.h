@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Which pages a sparse arena has (docs/internals/scale.md). They form one range of positions.
+ * pages.c extends it ahead of the log's end (LG4), and pages_free.c shortens it when the log is
+ * idle or memory is short (LG3). The pager thread makes the system calls. Worker's thread.
+ */
+#ifndef LEAT_NODE_PAGES_H
+#define LEAT_NODE_PAGES_H
+
+#include "env.h"
+
+#define PAGES_SPARE_BYTES                                                                          \
+    LEAT_TABLE_SIZE(LEAT_BLOCK_BYTES, 0u) /* behind an idle log's last block */
+
+struct log_table;
+struct node_log;
+
+struct log_pages {
+    bool is_sparse;
+    bool has_holes; /* only [begin_pos, end_pos) may be written */
+    bool has_job;   /* in the pager's queue */
+    bool owes_term; /* a new leader's TERM frame waits for pages */
+    uint64_t begin_pos, end_pos;
+    uint64_t ask_pos;           /* a write beyond it asks for more */
+    uint64_t refused_pos;       /* the end of the furthest write that waits; 0: none does */
+    uint64_t admitted_pos;      /* of the last one that waited */
+    uint64_t padded_pos;        /* the end of the sweep's last PAD frame */
+    uint64_t retry_ns;          /* after a reservation has failed */
+    uint64_t charged_bytes;     /* to the node's account */
+    uint64_t charged_before;    /* the reservation in flight */
+    uint64_t rested_pos;        /* the log's end when it was last idle */
+    uint64_t seen_pos, seen_ns; /* its end, and since when the sweep has seen that */
+    uint64_t older_users[NODE_CLIENTS_MAX / 64]; /* connections of older libraries (LG3) */
+};
+
+struct pages_table {
+    uint64_t due_ns; /* for pages_tick() */
+    uint64_t sweep_ns;
+    uint32_t next_index; /* where the sweep goes on */
+    uint32_t watched_count;
+    uint64_t watched[NODE_LOGS_MAX / 64]; /* by index: logs that may have pages to give back */
+};
+
+/* ---- pages.c ---- */
+
+/* Before the log serves, on any thread: reserves a range, frees the rest, and charges the node for
+ * the arena. Blocks. False: memory.arena_dir is full. */
+bool pages_open(struct node_log *log, uint64_t begin_pos, uint64_t end_pos);
+void pages_close(struct node_log *log);
+/* The rare part of log_has_pages(). */
+bool pages_admit(struct node_log *log, uint64_t end_pos);
+/* The log begins anew at `position`. */
+void pages_reset(struct node_log *log, uint64_t position);
+/* The sweep looks at the log until it rests. */
+void pages_watch(struct node_log *log);
+/* False: the pager cannot take a job of this log now. */
+bool pages_can_ask(const struct node_log *log);
+/* Gives up all pages outside a part of the present range. */
+void pages_keep_only(struct node_log *log, uint64_t begin_pos, uint64_t end_pos);
+/* The next log whose job is done; NULL: none. */
+struct node_log *pages_take_done(struct log_table *logs);
+
+/* ---- pages_free.c ---- */
+
+/* pages_open() after recovery. A log that was read from the disk keeps only its last frames. */
+bool pages_open_recovered(struct node_log *log, struct leat_recovered *recovered);
+void pages_tick(struct log_table *logs);
+
+#endif

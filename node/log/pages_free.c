@@ -1,0 +1,233 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The sweep that takes pages back from sparse arenas (pages.h, rule LG3).
+ * Tests: tests/system/test_sparse.py, tests/sim/.
+ */
+#include "logs.h"
+#include "pager.h"
+#include "storage/blocks.h"
+#include "storage/sparse.h"
+
+#define SWEEP_NS          20000000u
+#define SWEEP_SHORT_NS    2000000u /* while memory is short */
+#define SWEEP_LOGS        LEAT_TABLE_SIZE(128u, 2u)
+#define BUSY_AHEAD_BYTES  (64u << 10) /* that a busy log keeps while memory is short */
+#define LAST_FRAMES_BYTES (8u << 10)  /* an idle log frees longer ones behind a PAD frame */
+
+/* ---- the new horizon ---- */
+
+/* A hint may be left from frames that were dropped. */
+static bool frame_begins_at(const struct node_log *log, uint64_t position)
+{
+    const struct leat_frame *frame = (const void *)log_at(log, position);
+    uint64_t room =
+        min_u64(log->applied.position - position, leat_segment_room(&log->shape, position));
+    return room >= sizeof(*frame) && frame->length_bytes >= sizeof(*frame) &&
+           frame->length_bytes <= room &&
+           leat_frame_crc(&log->shape, position, frame, frame + 1) == frame->crc;
+}
+
+/* The last end of a batch or frame in (position, limit_pos]; 0: there is none. */
+static uint64_t walk_to_boundary(const struct node_log *log, uint64_t position, uint64_t limit_pos)
+{
+    uint64_t found_pos = 0;
+    for (;;) {
+        const struct leat_frame *frame = (const void *)log_at(log, position);
+        if (frame->length_bytes < sizeof(*frame) ||
+            frame->length_bytes > leat_segment_room(&log->shape, position))
+            return 0;
+        position += leat_frame_extent(&log->shape, position, frame->length_bytes);
+        if (position > limit_pos)
+            return found_pos;
+        if (!(frame->type_flags & LEAT_FRAME_FLAG_CONTINUES))
+            found_pos = position;
+    }
+}
+
+/* Every frame below the result lies wholly below stored_pos, so a reader finds it in one place.
+ * The last committed frame stays, by which recovery knows the arena (row A4). */
+static uint64_t next_horizon(const struct node_log *log, uint64_t horizon_pos, uint64_t stored_pos,
+                             uint64_t durable_pos)
+{
+    const uint64_t step = LEAT_ARENA_HINT_STEP_BYTES;
+    uint64_t safe_pos = min_u64(log->applied.position, durable_pos);
+    if (min_u64(stored_pos, safe_pos) <= horizon_pos)
+        return horizon_pos;
+    uint64_t limit_pos = min_u64(stored_pos, safe_pos - 1);
+    for (uint64_t piece = limit_pos / step + 1; piece-- > horizon_pos / step;) {
+        uint64_t hint = log->arena.hints[piece % leat_arena_hint_count(log->arena.arena_bytes)];
+        uint64_t from_pos = max_u64(hint / step == piece ? hint : 0, horizon_pos);
+        if (from_pos / step != piece || from_pos > limit_pos || !frame_begins_at(log, from_pos))
+            continue;
+        uint64_t found_pos = walk_to_boundary(log, from_pos, limit_pos);
+        if (found_pos != 0)
+            return found_pos;
+    }
+    return horizon_pos;
+}
+
+bool pages_open_recovered(struct node_log *log, struct leat_recovered *recovered)
+{
+    uint64_t horizon_pos = node_arena_low(&log->arena);
+    uint64_t placed_pos = leat_storage_placed_pos(log->env->storage, log->index);
+    if (log->pages.is_sparse && recovered->kind == LEAT_RECOVERED_DISK)
+        horizon_pos = recovered->horizon_pos =
+            next_horizon(log, recovered->horizon_pos, placed_pos, recovered->durable_pos);
+    if (log->pages.is_sparse)
+        leat_storage_free_below(log->env->storage, log->index, min_u64(horizon_pos, placed_pos));
+    return pages_open(log, horizon_pos, recovered->chain.position);
+}
+
+/* ---- one log ---- */
+
+static bool has_older_users(const struct node_log *log)
+{
+    uint64_t any = 0;
+    for (unsigned i = 0; i < NODE_CLIENTS_MAX / 64; i++)
+        any |= log->pages.older_users[i];
+    return any != 0;
+}
+
+/* True: the horizon will rise no further, unless the log grows. */
+static bool horizon_raise(struct node_log *log)
+{
+    bool is_final;
+    uint64_t horizon_pos = node_arena_low(&log->arena);
+    uint64_t sent_pos = leat_port_lowest_referenced(log->env->port, log->index);
+    if (has_older_users(log))
+        return false;
+    uint64_t stored_pos =
+        leat_storage_read_back(log->env->storage, log->index, horizon_pos, &is_final);
+    uint64_t next_pos =
+        next_horizon(log, horizon_pos, min_u64(stored_pos, sent_pos), log->core.durable_pos);
+    if (next_pos > horizon_pos) {
+        leat_storage_free_below(log->env->storage, log->index, next_pos);
+        store_release(&log->arena.header->horizon, next_pos);
+    }
+    return is_final && sent_pos == UINT64_MAX;
+}
+
+/* The end of all bytes that lie in the arena, verified or not. */
+static uint64_t written_end(const struct node_log *log)
+{
+    const struct node_assembler *assembler = &log->assembler;
+    uint64_t end_pos =
+        max_u64(max_u64(log->chain.position, log->kept_end), assembler->ahead.position);
+    return assembler->count > 0 ? max_u64(end_pos, assembler->intervals[assembler->count - 1].end)
+                                : end_pos;
+}
+
+static void shrink(struct node_log *log, bool is_idle)
+{
+    const struct log_pages *pages = &log->pages;
+    uint64_t begin_pos = block_of(node_arena_low(&log->arena));
+    uint64_t end_pos = block_end(written_end(log) + 1) + PAGES_SPARE_BYTES;
+    if (!is_idle)
+        end_pos = max_u64(end_pos, block_end(pages->admitted_pos)) + BUSY_AHEAD_BYTES;
+    if (pages->has_holes)
+        end_pos = min_u64(end_pos, pages->end_pos);
+    if (begin_pos < end_pos && end_pos - begin_pos < pages->charged_bytes)
+        pages_keep_only(log, begin_pos, end_pos);
+}
+
+/* A PAD frame fills the last block, so that the frames before it go to their file whole. */
+static bool pad_last_block(struct node_log *log)
+{
+    uint64_t position = log->chain.position;
+    uint64_t end_pos = block_end(position + LEAT_FRAME_HEADER_BYTES);
+    if (!log_rules(log) || position == log->pages.padded_pos ||
+        position - node_arena_low(&log->arena) <= LAST_FRAMES_BYTES)
+        return false;
+    worker_wake(log);
+    if (log_append(log, LEAT_FRAME_PAD, 0, 0, NULL,
+                   (uint32_t)(end_pos - position - LEAT_FRAME_HEADER_BYTES)) == LEAT_OK)
+        log->pages.seen_pos = log->pages.padded_pos = log->chain.position;
+    return true;
+}
+
+/* True: the log rests, and needs no further look until it asks for pages. */
+static bool sweep_log(struct node_log *log, bool is_short)
+{
+    struct log_pages *pages = &log->pages;
+    if (pages->seen_pos != log->chain.position) {
+        pages->seen_pos = log->chain.position;
+        pages->seen_ns = log->env->now_ns;
+    }
+    bool is_idle = log->env->now_ns - pages->seen_ns >= log->env->config->idle_after_ns;
+    if ((!is_idle && !is_short) || !pages_can_ask(log) || log->installing ||
+        log->core.cut_settling || log->env->draining)
+        return false;
+    bool is_final = horizon_raise(log) && log->applied.position == log->chain.position &&
+                    log->core.durable_pos == log->chain.position;
+    if (is_final && pad_last_block(log))
+        return false;
+    shrink(log, is_idle);
+    if (!is_idle || !is_final || !leat_storage_rest(log->env->storage, log->index))
+        return false;
+    pages->rested_pos = log->chain.position;
+    pages->refused_pos = 0;
+    if (log->chain.position - node_arena_low(&log->arena) > LAST_FRAMES_BYTES)
+        pages->ask_pos = 0; /* its leader's PAD frame brings another look */
+    return pages->has_holes;
+}
+
+/* ---- all logs ---- */
+
+static uint32_t sweep_next(struct pages_table *table)
+{
+    uint32_t word = table->next_index / 64;
+    uint64_t bits = table->watched[word] & ~UINT64_C(0) << table->next_index % 64;
+    while (bits == 0) {
+        word = (word + 1) % (NODE_LOGS_MAX / 64);
+        bits = table->watched[word];
+    }
+    uint32_t index = word * 64 + (uint32_t)__builtin_ctzll(bits);
+    table->next_index = (index + 1) % NODE_LOGS_MAX;
+    return index;
+}
+
+static void sweep(struct log_table *logs)
+{
+    struct pages_table *table = &logs->pages;
+    bool is_short = logs->env->now_ns < atomic_load(&logs->env->pager->short_until_ns);
+    table->sweep_ns = logs->env->now_ns + (is_short ? SWEEP_SHORT_NS : SWEEP_NS);
+    for (uint64_t left = min_u64(table->watched_count, SWEEP_LOGS); left > 0; left--) {
+        uint32_t index = sweep_next(table);
+        struct node_log *log = logs->all[index];
+        if (log && log->pages.is_sparse && !sweep_log(log, is_short))
+            continue;
+        table->watched[index / 64] &= ~(UINT64_C(1) << index % 64);
+        table->watched_count--;
+    }
+}
+
+/* A follower has dropped what it had no pages for. */
+static void resume(struct node_log *log)
+{
+    uint64_t refused_pos = log->pages.refused_pos;
+    if (refused_pos == 0 || !log_has_pages(log, refused_pos))
+        return;
+    log->pages.admitted_pos = refused_pos;
+    log->pages.refused_pos = 0;
+    worker_wake(log);
+    log_ask_again(log, refused_pos);
+}
+
+void pages_tick(struct log_table *logs)
+{
+    struct pages_table *table = &logs->pages;
+    table->due_ns = UINT64_MAX;
+    if (!logs->env->pager)
+        return;
+    for (struct node_log *log; (log = pages_take_done(logs)) != NULL;) {
+        if (logs->all[log->index] == log) /* else it is being deleted */
+            resume(log);
+    }
+    if (logs->env->now_ns >= table->sweep_ns)
+        sweep(logs);
+    const struct pager_queue *queue = &logs->env->pager->queues[logs->env->number];
+    if (queue->taken != atomic_load_explicit(&queue->asked, memory_order_relaxed))
+        table->due_ns = 0;
+    else if (table->watched_count > 0)
+        table->due_ns = table->sweep_ns;
+}
