@@ -353,6 +353,7 @@ void client_tasks_free(struct leat_client *client)
     for (struct client_task *task; (task = tasks->first);) {
         task_stop(task);
         task_unlink(task);
+        LEAT_ASSERT(tasks->first != task);
         if (task->key != 0 || task->is_detached)
             free(task);
     }
