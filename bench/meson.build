@@ -21,4 +21,5 @@ if get_option('compare')
 endif
 
 # Linked as a binding is.
-bindings_c = executable('bindings_c', 'bindings_c.c', include_directories: inc_leat, link_with: libleat.get_shared_lib())
+bindings_c = executable('bindings_c', 'bindings_c.c', include_directories: inc_leat,
+  link_with: libleat.get_shared_lib(), build_by_default: with_tests)
