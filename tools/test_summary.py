@@ -9,21 +9,19 @@ A test without TAP output counts as one. A test that printed no result, printed 
 ended by a signal or a timeout, or exited with an error counts as failed even if every line it did print
 is good. --must NAME: that build or gate must have run, and at least as much as EXPECTED_COUNTS says.
 Whoever is not root lacks what says "needs root". A system other than Debian 12 lacks what says
-"needs Debian 12". One without a conda client lacks what says "needs a toolchain". Nothing else is excused.
+"needs Debian 12". Nothing else is excused.
 """
 import argparse
 import json
 import os
 import platform
 import re
-import shutil
 import sys
 
 RESULT = re.compile(r"^(not )?ok\b\s*\d*\s*-?\s*(.*?)\s*(?:#\s*(skip|todo)\b\s*(.*))?$", re.I)
 PLAN = re.compile(r"^1\.\.(\d+)")
 SLOWEST_SHOWN = 10
 NEEDS_ROOT = "needs root"
-NEEDS_TOOLCHAIN = "needs a toolchain"
 NEEDS_DEBIAN_12 = "needs Debian 12"
 
 
@@ -137,8 +135,6 @@ def compare_skips(total, expected, is_root):
         if not is_root and (reason.startswith(NEEDS_ROOT) or expected.get(name)):
             lacking[where] = lacking.get(where, 0) + 1
         elif reason.startswith(NEEDS_DEBIAN_12) and not is_debian_12():
-            continue
-        elif reason.startswith(NEEDS_TOOLCHAIN) and not any(map(shutil.which, ("micromamba", "mamba", "conda"))):
             continue
         elif expected.get(name, True):
             total.failed.append(f"skipped without being expected: {name}")

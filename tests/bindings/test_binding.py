@@ -17,7 +17,7 @@ def main():
     language, is_short, words = sys.argv[1], sys.argv[2] == "short", sys.argv[3:]
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # out of time: the cluster is closed all the same
     if toolchain(language) is None:
-        print(f"1..1\nok 1 - {language} # SKIP needs a toolchain: see tools/toolchain.sh")
+        print(f"1..1\nok 1 - the {language} binding # SKIP needs a toolchain: run tools/toolchain.sh {language}")
         return 0
     built(language)
     with running_cluster(**CALM) if is_short else contextlib.nullcontext() as shared:
