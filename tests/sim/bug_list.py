@@ -20,7 +20,7 @@ LISTS = Path(__file__).resolve().parent / "bugs"
 DEFAULT_SEEDS = 3000
 EDIT_KEYS: dict[str, type] = {"function": str, "old": str, "new": str}
 BUG_KEYS = {"about": str, "sim": str, "simulator": str, "seeds": int, "core": bool, "equivalent": str,
-            "also": list, **EDIT_KEYS}
+            "test": str, "also": list, **EDIT_KEYS}
 TOKEN = re.compile(r"""
     (?P<comment>/\*.*?\*/|//[^\n]*)
     | ^[ \t]*\#(?:\\\n|[^\n])*                    # a preprocessor line is one token
@@ -50,6 +50,7 @@ class Bug:
     seeds: int = DEFAULT_SEEDS
     core: bool = False
     equivalent: str = ""
+    test: str = ""
 
 
 def check_keys(where: str, table: dict[str, Any], allowed: dict[str, type], required: list[str]) -> None:
@@ -70,7 +71,7 @@ def parse_bug(where: str, name: str, table: dict[str, Any]) -> Bug:
     for further in table.get("also", []):
         check_keys(f"{where}.also", further, EDIT_KEYS, list(EDIT_KEYS))
     edits = tuple(Edit(edit["function"], edit["old"], edit["new"]) for edit in [table, *table.get("also", [])])
-    optional = {key: table[key] for key in ("simulator", "seeds", "core", "equivalent") if key in table}
+    optional = {key: table[key] for key in ("simulator", "seeds", "core", "equivalent", "test") if key in table}
     return Bug(name, table["about"], edits, tuple(shlex.split(table.get("sim", ""))), **optional)
 
 

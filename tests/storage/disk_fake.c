@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -61,11 +62,16 @@ int statfs(const char *path, struct statfs *buf)
     return (int)rc;
 }
 
+static bool is_file(int fd, const char *path)
+{
+    struct stat opened, named;
+    return fstat(fd, &opened) == 0 && stat(path, &named) == 0 && opened.st_ino == named.st_ino;
+}
+
 int fsync(int fd)
 {
-    (void)fd;
     fake.flushes++;
-    if (fake.flush_errno == 0)
+    if (fake.flush_errno == 0 || (fake.flush_path && !is_file(fd, fake.flush_path)))
         return 0;
     errno = fake.flush_errno;
     return -1;

@@ -34,11 +34,12 @@ struct fake {
     int again_after; /* then one completes with EAGAIN; -1: none */
     uint64_t writes;
     uint64_t submits;
-    uint64_t flushes;   /* of files and directories, which cost nothing here */
-    int flush_errno;    /* 0: they succeed */
-    bool no_space;      /* no room for a file any more */
-    bool no_reserve;    /* the file system cannot reserve any */
-    uint64_t bad_block; /* offset of a block that no file gives; 0: none */
+    uint64_t flushes;       /* of files and directories, which cost nothing here */
+    int flush_errno;        /* 0: they succeed */
+    const char *flush_path; /* only this file fails with flush_errno; NULL: all */
+    bool no_space;          /* no room for a file any more */
+    bool no_reserve;        /* the file system cannot reserve any */
+    uint64_t bad_block;     /* offset of a block that no file gives; 0: none */
     bool keep;
     void (*note)(struct fake_write *write);
     uint64_t clock;

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "disk_fake.h"
+#include "state.h"
 
 static int setup(void **state)
 {
@@ -299,6 +300,45 @@ static void a_cut_waits_for_every_write_above_it(void **state)
     assert_false(log->recovered.damaged);
 }
 
+/* The old write ends after the cut. Its range is not durable once other frames lie there. */
+static void a_write_from_before_a_cut_proves_nothing_above_it(void **state)
+{
+    struct rig *rig = *state;
+    struct leat_chain kept = rig->logs[1].chain;
+    fake.held = true;
+    rig_append(rig, 1, 60000);
+    rig_write(rig, 1);
+    rig_turn(rig);
+    fake.held = false;
+    leat_storage_cut(rig->storage, 1, &kept, ++rig->logs[1].recovered.cut_epoch);
+    while (rig->logs[1].cut_done < rig->logs[1].recovered.cut_epoch) {
+        assert_true(rig_turn(rig) >= 0);
+        assert_int_equal(rig->storage->logs[1].durable_pos, kept.position);
+    }
+    rig->logs[1].chain = kept;
+    rig_append_durably(rig, 1, 100);
+    uint64_t end = rig->logs[1].chain.position;
+    reopen(rig);
+    assert_int_equal(rig->logs[1].recovered.durable_pos, end);
+    assert_false(rig->logs[1].recovered.damaged);
+}
+
+/* CE18: what a killed process wrote may lie in the device's cache. */
+static void a_start_needs_a_flush_of_the_last_segment(void **state)
+{
+    struct rig *rig = *state;
+    static char path[600];
+    rig_append_durably(rig, 1, 60000);
+    rig_segment_path(rig, 1, 0, path);
+    rig_crash(rig);
+    fake.flush_path = path;
+    fake.flush_errno = EIO;
+    assert_int_equal(rig_open(rig), LEAT_ESYSTEM);
+    assert_non_null(strstr(rig->error, "cannot flush"));
+    fake.flush_errno = 0;
+    rig_start(rig);
+}
+
 static void two_cuts_before_one_record(void **state)
 {
     struct rig *rig = *state;
@@ -385,6 +425,8 @@ int main(void)
         CASE(a_cut_range_does_not_come_back),
         CASE(cut_write_cut_write),
         CASE(a_cut_waits_for_every_write_above_it),
+        CASE(a_write_from_before_a_cut_proves_nothing_above_it),
+        CASE(a_start_needs_a_flush_of_the_last_segment),
         CASE(two_cuts_before_one_record),
         CASE(a_failed_write_fences),
         CASE(a_failed_write_in_place_fences),
