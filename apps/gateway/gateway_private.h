@@ -154,6 +154,8 @@ bool logs_is_operator(uint32_t uid);
 /* health.c */
 void health_start(void);
 void health_tick(void);
+/* Why /health fails, or NULL. */
+const char *health_problem(void);
 
 /* metrics.c */
 bool metrics_start(void);

@@ -15,6 +15,13 @@ bool gateway_is_healthy(void)
     return is_healthy;
 }
 
+const char *health_problem(void)
+{
+    if (!is_healthy)
+        return GATEWAY_UNHEALTHY;
+    return gateway_program->defect ? gateway_program->defect() : NULL;
+}
+
 uint64_t gateway_unhealthy_ms(void)
 {
     return gateway_settings.unhealthy_ms;

@@ -33,7 +33,7 @@ static void metrics_write(FILE *out)
                    counters->refused);
     gateway_metric(out, "connections_overflowed_total", "Connections closed at a memory limit.",
                    counters->overflows);
-    gateway_metric(out, "healthy", "1 if the node and a majority answer.", gateway_is_healthy());
+    gateway_metric(out, "healthy", "1 if /health succeeds.", !health_problem());
     gateway_metric(out, "logins_failed_total", "Refused logins.", counters->failed_logins);
     gateway_metric(out, "tls_errors_total", "Connections ended by TLS errors.",
                    counters->tls_errors);
@@ -54,8 +54,9 @@ static unsigned body_write(FILE *out, const char *method, const char *path)
         return MHD_HTTP_OK;
     }
     if (reads && strcmp(path, "/health") == 0) {
-        (void)fputs(gateway_is_healthy() ? "healthy\n" : GATEWAY_UNHEALTHY "\n", out);
-        return gateway_is_healthy() ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE;
+        const char *problem = health_problem();
+        (void)fprintf(out, "%s\n", problem ? problem : "healthy");
+        return problem ? MHD_HTTP_SERVICE_UNAVAILABLE : MHD_HTTP_OK;
     }
     (void)fputs("this gateway serves GET /metrics and GET /health\n", out);
     return MHD_HTTP_NOT_FOUND;

@@ -250,16 +250,19 @@ Any node accepts these commands.
 	the node's user and root, and waits as described in the next section. A move pins the log, so
 	that the cluster does not rebalance it. *--unpin* ends that.
 
-*log configure* _LOG_ [*--retention-bytes* _SIZE_] [*--retention-age* _TIME_]
+*log configure* _LOG_ [*--retention-bytes* _SIZE_] [*--retention-age* _TIME_] [*--force*]
 	Sets the retention and prints it. 0 removes a limit. Aliases: *log set*, *log config*.
+	A new or lower limit needs *--force* where *log trim* does.
 
 *log allow* _LOG_ _GRANT_...
 	Sets who may use a log besides its owner, the nodes' user and root: *user:ann:append*,
 	*group:ops:read+trim*, *everyone:read*, or *nobody*. The grants replace all earlier ones. The
 	field _allowed_ of *log info --json* and *log ls --json* has the same form.
 
-*log trim* _LOG_ *--position* _P_|*--offset* _N_|*--keep-bytes* _SIZE_
+*log trim* _LOG_ *--position* _P_|*--offset* _N_|*--keep-bytes* _SIZE_ [*--force*]
 	Deletes the whole segments before that point. It succeeds if they are deleted already.
+	Without *--force* it refuses the log of a service, a group, a consumer or a compacted topic, which
+	could lose its state. A node without a copy of the log knows only the gateways' default names.
 
 *log new-history* _LOG_|*--all*
 	Gives logs new history ids, which tell programs that offsets may have been reused. Run it after

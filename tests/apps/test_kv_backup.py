@@ -124,7 +124,7 @@ def a_log_without_a_snapshot(cluster):
     command = struct.pack("<4sIQQQ", b"LSv1", 1, 7, 0, 0).ljust(50000, b"x")
     run(node, "append", "--log", "kv", "--raw", "--size", len(command), data=command * 50)
     end = ask(node, "tail-position", "kv")["position"] // MIB * MIB
-    run(node, "log", "trim", "kv", "--position", end)
+    run(node, "log", "trim", "kv", "--position", end, "--force")
     until(lambda: ask(node, "log", "info", "kv")["base"] == end, "the trim")
     refused(node, "backup", os.path.join(cluster.dir, "other"), saying=["'kv'", "lacks a complete snapshot"])
 

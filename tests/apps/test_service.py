@@ -48,7 +48,7 @@ def test_counter(cluster):
         leat(first, "append", "--log", "counter", "--raw", "--size", 50000, data=b"x" * 2500000)
         end = json.loads(leat(first, "tail-position", "counter", "--json"))
         expect(counter(first, *then).returncode, 0)
-        leat(first, "log", "trim", "counter", "--offset", end["next_offset"] - 1)
+        leat(first, "log", "trim", "counter", "--offset", end["next_offset"] - 1, "--force")
         wait_for(lambda: all(node.now(log)["base"] > end["position"] - (1200 << 10) for node in cluster.nodes),
                  "the trim")
     expect(counter(first, 5, 7).stdout, "12\n")

@@ -86,7 +86,8 @@ def write_counter(node, counter):
     leat(node, "append", "--log", "counter", "--raw", "--size", 50000, data=b"x" * 1200000)
     end = leat(node, "tail-position", "counter")[0]["next_offset"]
     count(counter, node, "snapshot", 30)
-    leat(node, "log", "trim", "counter", "--offset", end - 1)
+    force = ["--force"] if b"--force" in members.run(node, "log", "trim", "--help").stdout else []  # since 0.3.0
+    leat(node, "log", "trim", "counter", "--offset", end - 1, *force)
     wait_for(lambda: is_trimmed(node, "counter"), "the trim of log counter")
 
 

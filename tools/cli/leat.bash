@@ -65,9 +65,9 @@ _leat() {
     'log create' | 'log add' | 'log new') options='--replicas --segment --arena --largest-entry --replicated --retention-bytes --retention-age --allow --timeout' ;;
     'log ls' | 'log list' | logs | ls) options=--names ;;
     'log info' | 'log show' | 'log describe') logs=true ;;
-    'log configure' | 'log set' | 'log config') options='--retention-bytes --retention-age' logs=true ;;
+    'log configure' | 'log set' | 'log config') options='--retention-bytes --retention-age --force' logs=true ;;
     'log allow') logs=true ;;
-    'log trim') options='--position --offset --keep-bytes' logs=true ;;
+    'log trim') options='--position --offset --keep-bytes --force' logs=true ;;
     'log rm' | 'log delete' | 'log remove') options='--yes --force' logs=true ;;
     'topic create') options='--partitions --replicas --segment --arena --largest-entry --replicated --retention-bytes
       --retention-age --allow --timeout --compact --compact-lag --tombstone-age' ;;

@@ -64,6 +64,8 @@ struct gateway_program {
     void (*metrics)(FILE *out);
     /* Optional. gateway_is_healthy has changed. */
     void (*health_changed)(bool is_healthy);
+    /* Optional. Names state that the program cannot load, or returns NULL. /health then fails. */
+    const char *(*defect)(void);
 
     /* Returns the program's state for a new connection, or NULL to close it. */
     void *(*opened)(struct gateway_connection *connection);

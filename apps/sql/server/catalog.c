@@ -26,6 +26,11 @@ struct job {
 static struct database *databases, *empty;
 static struct queue openers; /* statements that wait for leat_service_prepare */
 static bool is_stopping;
+/* One database that cannot be loaded. It stays here while it is tried again. */
+static struct {
+    uint32_t log; /* 0: none */
+    char text[256];
+} defect;
 
 int catalog_start(void)
 {
@@ -76,6 +81,29 @@ static void free_stopped(uint64_t now_ns)
     }
 }
 
+/* Whether the log is the defect's. `database` is NULL if `error` kept it from opening. */
+static bool defect_note(const struct leat_log_entry *log, const struct database *database,
+                        int error)
+{
+    struct leat_service_info info = {.is_ready = false};
+    if (database && database->service)
+        leat_service_info(database->service, &info);
+    error = database ? database->error : error;
+    if (info.is_ready || error == LEAT_ENOLOG || error == LEAT_EACCESS)
+        return false;
+    if (database && error && !defect.log) {
+        defect.log = log->log;
+        (void)snprintf(defect.text, sizeof(defect.text), "cannot load the log %s: %s", log->name,
+                       leat_error_text(error));
+    }
+    return defect.log == log->log;
+}
+
+const char *catalog_defect(void)
+{
+    return defect.log ? defect.text : NULL;
+}
+
 void catalog_flush(bool scans)
 {
     uint64_t now_ns = clock_ns();
@@ -92,10 +120,16 @@ void catalog_flush(bool scans)
     free_stopped(now_ns);
     size_t count;
     const struct leat_log_entry *logs = gateway_logs(&count);
-    int ignored;
-    for (size_t i = 0; i < count; i++)
-        if (strncmp(logs[i].name, LOG_PREFIX, strlen(LOG_PREFIX)) == 0)
-            open_database(&logs[i], &ignored);
+    bool has_defect = false;
+    for (size_t i = 0; i < count; i++) {
+        if (strncmp(logs[i].name, LOG_PREFIX, strlen(LOG_PREFIX)) != 0)
+            continue;
+        int error = LEAT_OK;
+        const struct database *database = open_database(&logs[i], &error);
+        has_defect |= defect_note(&logs[i], database, error);
+    }
+    if (!has_defect)
+        defect.log = 0;
 }
 
 void catalog_stop(void)

@@ -127,6 +127,7 @@ int main(int argc, char **argv)
         .stop = stop,
         .flush = flush,
         .metrics = metrics,
+        .defect = catalog_defect,
         .opened = session_opened,
         .input = session_input,
         .drained = session_drained,

@@ -236,6 +236,7 @@ void catalog_free(void);
 /* With `scans`, also opens new databases and frees dropped ones. */
 void catalog_flush(bool scans);
 void catalog_metrics(FILE *out);
+const char *catalog_defect(void);
 /* NULL gives the empty database. The result is valid until the fiber next waits. */
 struct database *catalog_find(struct session *session, const char *name, enum leat_may may);
 void catalog_check(struct session *session, const struct database *database, enum leat_may may);

@@ -4,9 +4,7 @@
  */
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 
-#include "client/catalogue.h"
 #include "topic/leat_topic.h"
 
 static const char help[] =
@@ -55,26 +53,6 @@ void cli_add_label(cJSON *object, const struct leat_log_label *label)
         cJSON_AddStringToObject(one, "parent", label->parent);
     if (label->parent_log != 0)
         cli_add_number(one, "parent_log", label->parent_log);
-}
-
-int cli_refuse_compacted(const struct cli_common *common, uint32_t log)
-{
-    struct client_catalogue *catalogue = malloc(sizeof(*catalogue));
-    int rc = catalogue ? client_catalogue_read(common->socket, catalogue) : LEAT_ENOMEM;
-    bool is_compacted = false;
-    for (uint32_t i = 0; rc == LEAT_OK && i < catalogue->count; i++) {
-        const struct leat_label_row *label = &catalogue->labels[i];
-        is_compacted |= catalogue->entries[i].log == log &&
-                        (label->role == LEAT_LABEL_IMAGE || (label->flags & LEAT_LABEL_COMPACTED));
-    }
-    free(catalogue);
-    if (rc != LEAT_OK)
-        return cli_fail_look(common, rc);
-    return !is_compacted ? CLI_OK
-                         : cli_fail(CLI_FAILED, LEAT_EINVAL,
-                                    "%s: log %" PRIu32 " belongs to a compacted topic, and a trim "
-                                    "would delete keys: see leat topic compact",
-                                    common->name, log);
 }
 
 int cli_log_new_history(int count, char **arguments)

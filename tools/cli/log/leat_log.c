@@ -62,10 +62,12 @@ static const char info_help[] =
 
 static const char configure_help[] =
     "usage: leat log configure LOG [--retention-bytes SIZE] [--retention-age TIME] [--json]\n"
-    "                          [--socket PATH | --config FILE]\n"
+    "                          [--force] [--socket PATH | --config FILE]\n"
     "\n"
     "Sets a log's retention. A limit that is not given keeps its value. 0 removes a limit.\n"
     "SIZE is like 16M or 1.5GB, in powers of 1024. TIME is like 30m, 1h30m or 7d.\n"
+    "\n"
+    "  --force  also limit the log of a service, a group or a consumer, which can lose its state\n"
     "\n"
     "examples:\n"
     "  leat log configure orders --retention-bytes 10GiB --retention-age 7d\n"
@@ -87,7 +89,7 @@ static const char rm_help[] =
 
 static const char trim_help[] =
     "usage: leat log trim LOG (--position P | --offset N | --keep-bytes SIZE) [--json]\n"
-    "                     [--socket PATH | --config FILE]\n"
+    "                     [--force] [--socket PATH | --config FILE]\n"
     "\n"
     "Deletes the oldest records of LOG on all nodes, in whole segments. Any node accepts the\n"
     "request.\n"
@@ -95,6 +97,8 @@ static const char trim_help[] =
     "  --position P       the segments before the one with position P (see leat tail --json)\n"
     "  --offset N         the segments before the one with record N\n"
     "  --keep-bytes SIZE  the segments before the newest SIZE bytes\n"
+    "  --force            also trim the log of a service, a group, a consumer or a compacted\n"
+    "                     topic, which can lose its state\n"
     "\n"
     "examples:\n"
     "  leat log trim orders --offset 1000000\n"
@@ -435,15 +439,16 @@ int cli_log_configure(int count, char **arguments)
     const char *option = NULL;
     char explanation[512] = "";
     uint64_t bytes = 0, age_ns = 0;
-    bool has_bytes = false, has_age = false;
+    bool has_bytes = false, has_age = false, force = false;
     struct leat_log_entry entry;
     uint32_t log;
     const struct cli_option options[] = {
         {"log", CLI_TEXT, &option, NULL},
         {"retention-bytes", CLI_SIZE, &bytes, &has_bytes},
         {"retention-age", CLI_TIME, &age_ns, &has_age},
+        {"force", CLI_FLAG, &force, NULL},
     };
-    int exit_code = cli_read(&common, options, 3, count, arguments);
+    int exit_code = cli_read(&common, options, 4, count, arguments);
     if (common.done)
         return exit_code;
     if (!has_bytes && !has_age)
@@ -451,6 +456,8 @@ int cli_log_configure(int count, char **arguments)
     exit_code = cli_only_log(&common, option, false, &log);
     if (exit_code == CLI_OK)
         exit_code = log_entry(&common, log, &entry);
+    if (exit_code == CLI_OK && !force)
+        exit_code = cli_guard_retention(&common, &entry, bytes, age_ns);
     if (exit_code != CLI_OK)
         return exit_code;
     entry.retention_bytes = has_bytes ? bytes : entry.retention_bytes;
@@ -575,22 +582,23 @@ int cli_trim(int count, char **arguments)
     const char *option = NULL;
     char explanation[512] = "";
     uint64_t position = 0, offset = 0, keep_bytes = 0;
-    bool by_position = false, by_offset = false, by_size = false;
+    bool by_position = false, by_offset = false, by_size = false, force = false;
     uint32_t log;
     const struct cli_option options[] = {
         {"log", CLI_TEXT, &option, NULL},
         {"position", CLI_NUMBER, &position, &by_position},
         {"offset", CLI_NUMBER, &offset, &by_offset},
         {"keep-bytes", CLI_SIZE, &keep_bytes, &by_size},
+        {"force", CLI_FLAG, &force, NULL},
     };
-    int exit_code = cli_read(&common, options, 4, count, arguments);
+    int exit_code = cli_read(&common, options, 5, count, arguments);
     if (common.done)
         return exit_code;
     if (by_position + by_offset + by_size != 1)
         return cli_usage(&common, "expected exactly one of --position, --offset and --keep-bytes");
     exit_code = cli_only_log(&common, option, false, &log);
-    if (exit_code == CLI_OK)
-        exit_code = cli_refuse_compacted(&common, log);
+    if (exit_code == CLI_OK && !force)
+        exit_code = cli_guard_trim(&common, log);
     if (exit_code == CLI_OK && by_offset)
         exit_code = trim_by_offset(&common, log, offset, &position);
     if (exit_code == CLI_OK && by_size)

@@ -71,10 +71,16 @@ void cli_lag_print(const cJSON *object);
 /* "?" if the object lacks the number. */
 const char *cli_number_text(const cJSON *object, const char *name, char text[24]);
 
+/* ---- log_state.c ---- */
+
+/* Fails if the log holds state that a trim would destroy. */
+int cli_guard_trim(const struct cli_common *common, uint32_t log);
+/* The same for a retention limit that is new, or lower than the one in `entry`. */
+int cli_guard_retention(const struct cli_common *common, const struct leat_log_entry *entry,
+                        uint64_t bytes, uint64_t age_ns);
+
 /* ---- leat_label.c ---- */
 
-/* CP1: fails for a compacted partition and its image, which only a compaction may trim. */
-int cli_refuse_compacted(const struct cli_common *common, uint32_t log);
 void cli_label_print(const struct leat_log_label *label);
 void cli_add_label(cJSON *object, const struct leat_log_label *label);
 

@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Recognizes the logs whose old records are someone's state, and which only their owners may trim.
+ * Tests: tests/apps/sql/test_sql_trim.py.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/backup.h"
+#include "client/catalogue.h"
+#include "topic/leat_topic.h"
+
+#define LOOKED_RECORDS 64u
+
+enum content { CONTENT_UNKNOWN, CONTENT_PLAIN, CONTENT_SERVICE };
+
+/* Reads only a local copy, because a mirror needs the disk space that a trim is to free. */
+static enum content content_of(const struct cli_common *common, uint32_t log)
+{
+    const struct leat_options options = {
+        .socket = common->socket, .ring_bytes = 64u << 10, .in_flight_max = 64};
+    struct leat_client *client;
+    struct leat_reader *reader = NULL;
+    struct leat_record record;
+    enum content content = CONTENT_UNKNOWN;
+    cJSON *copy = NULL;
+    bool has_copy = cli_copy_state(common, log, &copy) == CLI_OK && copy;
+    cJSON_Delete(copy);
+    if (!has_copy || leat_attach(&options, &client) != LEAT_OK)
+        return content;
+    int rc = leat_reader_open(client, log, LEAT_FROM_START, 0, LEAT_ACK_DURABLE, &reader);
+    for (unsigned i = 0; rc == LEAT_OK && i < LOOKED_RECORDS && content != CONTENT_SERVICE; i++) {
+        rc = leat_reader_next(reader, &record);
+        if (rc == LEAT_OK)
+            content = backup_is_service_record(&record) ? CONTENT_SERVICE : CONTENT_PLAIN;
+    }
+    leat_reader_close(reader);
+    leat_detach(client);
+    return content;
+}
+
+static bool is_service(const struct cli_common *common, const struct leat_log_entry *entry)
+{
+    enum content content = content_of(common, entry->log);
+    if (content != CONTENT_UNKNOWN)
+        return content == CONTENT_SERVICE;
+    return strcmp(entry->name, "kv") == 0 || strcmp(entry->name, "gateway-users") == 0 ||
+           strcmp(entry->name, LEAT_DECISIONS_LOG) == 0 ||
+           strstr(entry->name, BACKUP_DATABASE_PREFIX) == entry->name;
+}
+
+static bool is_compacted(const struct leat_label_row *label)
+{
+    return label->role == LEAT_LABEL_IMAGE || (label->flags & LEAT_LABEL_COMPACTED);
+}
+
+/* What a trim would do to the log's state. NULL: it holds none. */
+static const char *harm_of(const struct cli_common *common, const struct leat_log_entry *entry,
+                           const struct leat_label_row *label)
+{
+    if (is_compacted(label)) /* CP1 */
+        return "belongs to a compacted topic, and a trim would delete keys: see leat topic compact";
+    if (label->role == LEAT_LABEL_GROUP || label->role == LEAT_LABEL_CONSUMER)
+        return "holds the offsets of a group or a consumer, and a trim can lose them: the log "
+               "limits its own size";
+    if (label->role == LEAT_LABEL_SERVICE ||
+        (label->role == LEAT_LABEL_PLAIN && entry->log != 0 && is_service(common, entry)))
+        return "holds the state of a service, and a trim can make all of it unreadable: the "
+               "service trims the log after each snapshot";
+    return NULL;
+}
+
+static int guard(const struct cli_common *common, uint32_t log, bool is_retention)
+{
+    struct client_catalogue *catalogue = malloc(sizeof(*catalogue));
+    int rc = catalogue ? client_catalogue_read(common->socket, catalogue) : LEAT_ENOMEM;
+    int exit_code = rc == LEAT_OK ? CLI_OK : cli_fail_look(common, rc);
+    uint32_t row = rc == LEAT_OK ? client_catalogue_row(catalogue, log) : LEAT_NO_ROW;
+    if (row != LEAT_NO_ROW) {
+        const struct leat_label_row *label = &catalogue->labels[row];
+        /* The node refuses that itself, with or without --force. */
+        bool is_refused = is_retention && is_compacted(label);
+        const char *harm = is_refused ? NULL : harm_of(common, &catalogue->entries[row], label);
+        if (harm)
+            exit_code = cli_fail(CLI_FAILED, LEAT_EINVAL, "%s: log '%s' %s; --force overrides this",
+                                 common->name, catalogue->entries[row].name, harm);
+    }
+    free(catalogue);
+    return exit_code;
+}
+
+int cli_guard_trim(const struct cli_common *common, uint32_t log)
+{
+    return guard(common, log, false);
+}
+
+static bool is_lower(uint64_t limit, uint64_t before)
+{
+    return limit != 0 && (before == 0 || limit < before);
+}
+
+int cli_guard_retention(const struct cli_common *common, const struct leat_log_entry *entry,
+                        uint64_t bytes, uint64_t age_ns)
+{
+    bool keeps_less =
+        is_lower(bytes, entry->retention_bytes) || is_lower(age_ns, entry->retention_ns);
+    return keeps_less ? guard(common, entry->log, true) : CLI_OK;
+}
