@@ -14,6 +14,7 @@ import "C"
 import (
 	"cmp"
 	"context"
+	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -69,8 +70,11 @@ func Attach(ctx context.Context, options Options) (*Client, error) {
 		defer C.free(unsafe.Pointer(given.socket))
 	}
 	var raw *C.struct_leat_client
-	if err := errorOf(C.leat_attach(&given, &raw)); err != nil {
-		return nil, err
+	if rc := C.leat_attach(&given, &raw); rc == C.LEAT_ENONODE {
+		path := cmp.Or(options.Socket, os.Getenv("LEAT_SOCKET"), "/run/leat/leat.sock")
+		return nil, &Error{Code: ErrNoNode, text: "no node answers at " + path + ": start leatd, or set LEAT_SOCKET to its socket"}
+	} else if rc < 0 {
+		return nil, errorOf(rc)
 	}
 	c.raw, c.descriptor = raw, C.leat_nonblocking(raw)
 	if c.descriptor < 0 {

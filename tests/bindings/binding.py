@@ -104,8 +104,11 @@ class Driver:
         cluster.helpers.append(self.process)
         self.last = ""
         if node:
-            self("attach", node.socket)
-            self("timeout", int(30000 * PATIENCE))
+            self.attach(node)
+
+    def attach(self, node):
+        self("attach", node.socket)
+        self("timeout", int(30000 * PATIENCE))
 
     def send(self, *words):
         self.last = " ".join(map(str, words))
@@ -158,6 +161,14 @@ class Driver:
     def finish(self):
         self.process.stdin.close()
         check(self.process.wait(30 * PATIENCE) == 0, f"the driver ended with {self.process.returncode}")
+
+
+def texts(prefix, numbers):
+    return [Record(f"{prefix}{number}".encode()) for number in numbers]
+
+
+def contents(reads):
+    return [read.record for read in reads]
 
 
 def same(got, expected, what):

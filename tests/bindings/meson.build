@@ -3,8 +3,10 @@ binding_depends = [leatd, leat, libleat.get_shared_lib()]
 foreach language : ['go', 'java', 'python', 'rust']
   test('bindings ' + language, python, args: [files('test_binding.py'), language, 'short'], depends: binding_depends,
     env: system_env, protocol: 'tap', timeout: 400, priority: 6, suite: ['system', 'unsanitized'])
-  test('bindings ' + language + ', slow', python, args: [files('test_binding.py'), language, 'slow'],
-    depends: binding_depends, env: system_env, protocol: 'tap', timeout: 900, suite: ['system', 'unsanitized', 'slow'])
+  foreach part : ['slow', 'crossed']
+    test('bindings ' + language + ', ' + part, python, args: [files('test_binding.py'), language, part],
+      depends: binding_depends, env: system_env, protocol: 'tap', timeout: 900, suite: ['system', 'unsanitized', 'slow'])
+  endforeach
 endforeach
 test('bindings together', python, args: files('test_together.py'), depends: binding_depends,
   env: system_env, protocol: 'tap', timeout: 400, suite: ['system', 'unsanitized'])

@@ -10,30 +10,31 @@ import threading
 import time
 from pathlib import Path
 
-from binding import (CALM, PATIENCE, ROOT, SAMPLES, Driver, Record, built, check, dev, library, library_environment,
-                     run, same, wait_for)
+from binding import (CALM, PATIENCE, ROOT, SAMPLES, Driver, Record, built, check, contents, dev, library,
+                     library_environment, run, same, texts, wait_for)
+from crossings import CROSSINGS
 from matching import the_matching_engine_fails_over
 
 
 class Stage:
-    def __init__(self, language, cluster):
-        self.language, self.cluster, self.drivers = language, cluster, []
+    """`spares` are drivers with closed clients. A Java runtime takes longer to start than most scenarios run."""
+
+    def __init__(self, language, cluster, spares):
+        self.language, self.cluster, self.spares, self.drivers = language, cluster, spares, []
 
     def driver(self, node=0):
-        self.drivers.append(Driver(self.cluster, built(self.language) / "driver", self.cluster.nodes[node]))
+        self.drivers.append(self.spares.pop() if self.spares else Driver(self.cluster, built(self.language) / "driver"))
+        self.drivers[-1].attach(self.cluster.nodes[node])
         return self.drivers[-1]
 
-    def finish(self):
+    def pass_on(self):
         for driver in self.drivers:
+            driver("close")
+        self.spares += self.drivers
+
+    def finish(self):
+        for driver in self.drivers + self.spares:
             driver.finish()
-
-
-def texts(prefix, numbers):
-    return [Record(f"{prefix}{number}".encode()) for number in numbers]
-
-
-def contents(reads):
-    return [read.record for read in reads]
 
 
 def logs_are_created_listed_and_deleted(stage):
@@ -277,6 +278,13 @@ def the_bank_keeps_its_total(stage):
     check(refused.returncode == 1 and "insufficient funds" in refused.stderr, f"an overdraft: {refused.stderr}")
 
 
+def a_wrong_socket_is_named(stage):
+    socket = os.path.join(stage.cluster.dir, "none.sock")
+    done = subprocess.run([built(stage.language) / "bank", "ann", "bob", "1"], capture_output=True, text=True,
+                          env={**library_environment(), "LEAT_SOCKET": socket}, timeout=60 * PATIENCE, check=False)
+    check(done.returncode != 0 and f"{socket}: start leatd, or set LEAT_SOCKET" in done.stderr, done.stderr)
+
+
 def its_own_tests_pass(stage):
     built(stage.language)
     dev(stage.language, "test", LEAT_SOCKET=stage.cluster.nodes[0].socket)
@@ -420,8 +428,9 @@ SHORT = [logs_are_created_listed_and_deleted, records_of_every_shape_come_back_e
          a_silent_node_gives_timeouts_and_unknown_outcomes]
 SLOW = [audited_load_survives_a_kill_of_the_leader, audited_load_survives_a_restart_of_its_own_node,
         ten_million_records_leak_nothing, the_example_runs_from_a_built_package, the_example_runs_from_a_git_url,
-        nodes_that_poll_wake_it_too]
-SETTINGS = {nodes_that_poll_wake_it_too: {"idle": "yield", **CALM}}
+        nodes_that_poll_wake_it_too, a_wrong_socket_is_named]
+SETTINGS = {a_wrong_socket_is_named: {"count": 1}, nodes_that_poll_wake_it_too: {"idle": "yield", **CALM},
+            **CROSSINGS}
 # Slow scenarios of one language.
 OWN = {"go": [its_own_tests_have_no_data_race, a_build_without_libleat_says_how_to_install_it],
        "rust": [the_matching_engine_fails_over, a_build_without_libleat_says_how_to_install_it]}

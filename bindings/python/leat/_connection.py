@@ -12,6 +12,7 @@ import os
 import threading
 import time
 import weakref
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Generator
 from functools import partial
 from typing import Any, TypeAlias, TypeVar
@@ -51,11 +52,17 @@ def unknown_after(interruption: BaseException) -> BaseException:
     return interruption
 
 
-class Connection:
+class Connection(ABC):
     def __init__(self, socket: str | os.PathLike[str] | None, timeout: float, in_flight_max: int) -> None:
-        self.handle, self.descriptor = _native.attach(
-            None if socket is None else os.fspath(socket), unsigned("in_flight_max", in_flight_max, 32),
-            min(nanoseconds("timeout", timeout), 5_000_000_000))
+        try:
+            self.handle, self.descriptor = _native.attach(
+                None if socket is None else os.fspath(socket), unsigned("in_flight_max", in_flight_max, 32),
+                min(nanoseconds("timeout", timeout), 5_000_000_000))
+        except Error as error:
+            if error.name == "LEAT_ENONODE":
+                path = socket or os.environ.get("LEAT_SOCKET") or "/run/leat/leat.sock"
+                error.explanation = f"no node answers at {path}: start leatd, or set LEAT_SOCKET to its socket"
+            raise
         self.timeout = timeout
         self.lock = threading.RLock()
         self.tickets = itertools.count()
@@ -71,6 +78,26 @@ class Connection:
 
     def disarm(self) -> None:
         self.is_armed = False
+
+    @abstractmethod
+    async def advance(self, deadline: float) -> None:
+        """Waits for the next pump, or until the deadline."""
+
+    async def drive(self, operation: Operation[T]) -> T:
+        try:
+            deadline = next(operation)
+            while True:
+                try:
+                    self.check()
+                    await self.advance(deadline)
+                    self.check()
+                except BaseException as interruption:
+                    deadline = operation.throw(interruption)
+                else:
+                    deadline = next(operation)
+        except StopIteration as end:
+            result: T = end.value
+            return result
 
     def deadline(self, timeout: float | None) -> float:
         return time.monotonic() + nanoseconds("timeout", self.timeout if timeout is None else timeout) / 1e9

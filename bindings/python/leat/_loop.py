@@ -41,20 +41,7 @@ class LoopConnection(Connection):
 
     async def run(self, operation: Operation[T]) -> T:
         self.check_loop()
-        try:
-            deadline = next(operation)
-            while True:
-                try:
-                    self.check()
-                    await self.advance(deadline)
-                    self.check()
-                except BaseException as interruption:
-                    deadline = operation.throw(interruption)
-                else:
-                    deadline = next(operation)
-        except StopIteration as end:
-            result: T = end.value
-            return result
+        return await self.drive(operation)
 
     async def advance(self, deadline: float) -> None:
         waiter = self.loop.create_future()

@@ -34,23 +34,15 @@ class ThreadConnection(Connection):
         try:
             self.users.add(thread)
             with self.lock:
-                deadline = next(operation)
-                while True:
-                    try:
-                        self.check()
-                        self.advance(thread, deadline)
-                        self.check()
-                    except BaseException as interruption:
-                        deadline = operation.throw(interruption)
-                    else:
-                        deadline = next(operation)
+                self.drive(operation).send(None)
+            raise AssertionError("advance() blocks, and never suspends")
         except StopIteration as end:
             result: T = end.value
             return result
         finally:
             self.users.discard(thread)
 
-    def advance(self, thread: int, deadline: float) -> None:
+    async def advance(self, deadline: float) -> None:
         seconds = min(max(0, deadline - time.monotonic()), 3600)
         if self.sleeper:
             self.woken.wait(seconds)
@@ -58,10 +50,10 @@ class ThreadConnection(Connection):
             spin_ns = SPIN_ALONE_NS if len(self.users) == 1 else SPIN_SHARED_NS
             self.is_armed = _native.pump(self.handle, min(spin_ns, int(seconds * 1e9)))
         else:
-            self.sleep(thread, seconds)
+            self.sleep(seconds)
 
-    def sleep(self, thread: int, seconds: float) -> None:
-        self.sleeper = thread
+    def sleep(self, seconds: float) -> None:
+        self.sleeper = threading.get_ident()
         try:
             self.lock.release()
             self.poller.poll(seconds * 1000)

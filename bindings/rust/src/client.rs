@@ -4,7 +4,7 @@ use crate::call::{Effect, c_name, call};
 use crate::connection::{Child, Connection, Owner};
 use crate::op::{Op, Step, nanoseconds};
 use crate::sys::{self, leat_placement, leat_resource};
-use crate::{Error, Log, Result, Stream, Topic, Transaction};
+use crate::{Code, Error, Log, Result, Stream, Topic, Transaction};
 use std::collections::BTreeMap;
 use std::ffi::{CStr, CString};
 use std::path::PathBuf;
@@ -39,8 +39,18 @@ impl Options {
             ..Default::default()
         };
         // SAFETY: `socket` outlives the call.
-        let connection = unsafe { Connection::attach(&options, self.timeout) }?;
+        let connection = unsafe { Connection::attach(&options, self.timeout) }.map_err(|error| self.explain(error))?;
         Ok(Client(Arc::new(Owner(Arc::new(connection)))))
+    }
+
+    fn explain(&self, error: Error) -> Error {
+        if !error.is(Code::NO_NODE) {
+            return error;
+        }
+        let variable = std::env::var_os("LEAT_SOCKET").filter(|path| !path.is_empty()).map(PathBuf::from);
+        let path = self.socket.clone().or(variable).unwrap_or("/run/leat/leat.sock".into());
+        let text = format!("no node answers at {}: start leatd, or set LEAT_SOCKET to its socket", path.display());
+        Error::Failed { code: Code::NO_NODE, detail: 0, explanation: text.into() }
     }
 }
 

@@ -18,6 +18,8 @@ impl Code {
     pub const TIMEOUT: Code = Code(sys::EAGAIN);
     /// The client is closed.
     pub const CLOSED: Code = Code(sys::ECLOSED);
+    /// No node answers at the socket.
+    pub const NO_NODE: Code = Code(sys::ENONODE);
     /// The client belongs to the parent process. Attach again.
     pub const FORKED: Code = Code(sys::EFORK);
     /// The record, batch or transaction is too large.

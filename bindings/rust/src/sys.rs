@@ -64,6 +64,7 @@ declare! {
     const EROLLBACK: i32 = -10;
     const ETRIMMED: i32 = -11;
     const ECLOSED: i32 = -13;
+    const ENONODE: i32 = -44;
     const EEXISTS: i32 = -26;
     const ENOTFOUND: i32 = -32;
     const ESYSTEM: i32 = -33;

@@ -31,6 +31,7 @@ final class Abi {
     static final int EROLLBACK = -10;
     static final int ETRIMMED = -11;
     static final int ECLOSED = -13;
+    static final int ENONODE = -44;
     static final int EEXISTS = -26;
     static final int ENOTFOUND = -32;
     static final int ECONDITION = -36;

@@ -4,6 +4,7 @@ package leat;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.locks.Condition;
 
 /** The thread that drives a client while futures wait, and completes them outside the lock. */
@@ -12,10 +13,37 @@ final class Completer {
     private final Condition wanted;
     private List<Promise> ended = new ArrayList<>();
     private int inFlight;
-    private Thread thread;
+    private volatile Thread thread;
+
+    /** A future, or a stage that depends on one, for which the completing thread cannot wait. */
+    private class Guarded<T> extends CompletableFuture<T> {
+        private void refuseDeadlock() {
+            if (Thread.currentThread() == thread && !isDone()) {
+                throw new IllegalStateException("a dependent action cannot wait for a future of its own client; "
+                        + "use thenCompose, or an Async method");
+            }
+        }
+
+        @Override
+        public T join() {
+            refuseDeadlock();
+            return super.join();
+        }
+
+        @Override
+        public T get() throws InterruptedException, ExecutionException {
+            refuseDeadlock();
+            return super.get();
+        }
+
+        @Override
+        public <U> CompletableFuture<U> newIncompleteFuture() {
+            return new Guarded<>();
+        }
+    }
 
     final class Promise extends Flight {
-        final CompletableFuture<Position> future = new CompletableFuture<>() {
+        final CompletableFuture<Position> future = new Guarded<>() {
             @Override
             public boolean cancel(boolean mayInterrupt) {
                 completeExceptionally(new OutcomeUnknownException(Abi.EDEADLINE, "the wait was cancelled"));

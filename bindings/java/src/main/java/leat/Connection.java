@@ -48,7 +48,11 @@ final class Connection {
                 options.set(JAVA_LONG, Abi.Options.SOCKET, Native.name(arena, socket.toString()).address());
             }
             options.set(JAVA_INT, Abi.Options.IN_FLIGHT_MAX, inFlightMax);
-            LeatException.check(Native.ATTACH.call(options.address(), out.address()));
+            int code = Native.ATTACH.call(options.address(), out.address());
+            if (code == Abi.ENONODE) {
+                throw LeatException.noNode(socket);
+            }
+            LeatException.check(code);
         }
         client = out.get(JAVA_LONG, 0);
         int descriptor = Native.NONBLOCKING.call(client);

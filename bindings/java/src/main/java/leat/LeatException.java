@@ -10,6 +10,7 @@ public sealed class LeatException extends RuntimeException permits OutcomeUnknow
         /** The time ran out, or the thread was interrupted. */
         TIMEOUT(Abi.EAGAIN),
         CLOSED(Abi.ECLOSED),
+        NO_NODE(Abi.ENONODE),
         INVALID(Abi.EINVAL),
         TOO_BIG(Abi.ETOOBIG),
         NO_LOG(Abi.ENOLOG),
@@ -77,6 +78,12 @@ public sealed class LeatException extends RuntimeException permits OutcomeUnknow
 
     static LeatException closed(String what) {
         return new LeatException(Abi.ECLOSED, 0, "the " + what + " is closed");
+    }
+
+    static LeatException noNode(Object socket) {
+        String path = socket != null ? socket.toString() : System.getenv().getOrDefault("LEAT_SOCKET", "");
+        return new LeatException(Abi.ENONODE, 0, "no node answers at " + (path.isEmpty() ? "/run/leat/leat.sock" : path)
+                + ": start leatd, or set LEAT_SOCKET to its socket");
     }
 
     static LeatException timeout() {

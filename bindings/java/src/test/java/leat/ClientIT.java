@@ -66,6 +66,17 @@ public final class ClientIT {
         assertEquals(end, log.appendAtAsync(end, SAMPLE).join().offset());
     }
 
+    @Test(timeout = 120_000)
+    public void aDependentActionThatWaitsForAFutureFailsInsteadOfHanging() {
+        CompletableFuture<Long> outcome = new CompletableFuture<>(); // a thread in join() would help to run the action
+        log.connection.run(() -> log.appendAsync(SAMPLE)
+                .thenApply(first -> log.appendAsync(SAMPLE).thenApply(Position::offset).join())
+                .whenComplete((offset, error) -> outcome.completeExceptionally(error)));
+        assertTrue(failure(outcome) instanceof IllegalStateException);
+        long last = log.appendAsync(SAMPLE).thenApply(first -> log.append(SAMPLE)).join().offset();
+        assertEquals(last + 1, log.end());
+    }
+
     @Test
     public void anInterruptACancellationAndACloseLeaveTheOutcomeUnknown() {
         long first = log.append(SAMPLE).offset();
