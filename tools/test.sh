@@ -147,7 +147,7 @@ run_tests() {
     rm -f "${reports[-1]}" "$folder/meson-logs/$stage-$kind.json" # the summary reports a missing log
     # More processes than cores, because system tests mostly wait.
     LEAT_BUILD=$build_root/plain meson test -C "$folder" --no-rebuild --print-errorlogs --logbase "$stage-$kind" \
-      --timeout-multiplier "$LEAT_TEST_PATIENCE" --num-processes $(($(nproc) + 3)) "${tests[@]}" ||
+      --timeout-multiplier "$LEAT_TEST_PATIENCE" --num-processes $(($(nproc) + 4)) "${tests[@]}" ||
       failures+=("$stage")
     cp "$folder/meson-logs/$stage-$kind.json" "${reports[-1]}" || true
   done

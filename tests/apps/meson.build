@@ -7,9 +7,12 @@ example_counter = executable('example_counter', '../../examples/counter.c', incl
 foreach name, suite : {'service': [], 'gateway': [], 'kv': [], 'kv_backup': [], 'kv_features': [],
     'kv_clock': ['slow'], 'kv_failover': ['slow'], 'kv_history': ['slow'], 'kv_libraries': ['slow'],
     'kv_limits': ['slow'], 'kv_oracle': ['slow']}
-  test('apps ' + name, python, args: files('test_' + name + '.py'),
-    depends: [apps_depends, leat_kv, example_counter] + (name == 'kv_failover' ? [leat_sql] : []),
-    env: apps_env, protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'] + suite)
+  foreach stage : slow_tests.contains('test_' + name + '.py: ') ? ['short', 'slow'] : ['short']
+    test('apps ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),
+      depends: [apps_depends, leat_kv, example_counter] + (name == 'kv_failover' ? [leat_sql] : []),
+      env: apps_env + {'LEAT_TEST_STAGE': stage}, protocol: 'tap', timeout: 600, priority: 5,
+      suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : suite))
+  endforeach
 endforeach
 # Sanitized gateways beside the nodes of $LEAT_BUILD, as in tests/system.
 if get_option('b_sanitize') != 'none'

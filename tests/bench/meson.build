@@ -3,7 +3,7 @@ test('bench logbench', import('python').find_installation('python3'),
   args: [files('test_logbench.py'), logbench], depends: [leatd, leat, libleat.get_shared_lib()],
   env: system_env, protocol: 'tap', timeout: 600, priority: 10, suite: ['system', 'unsanitized', 'slow'])
 test('bench logbench, basics', import('python').find_installation('python3'),
-  args: [files('test_logbench.py'), logbench, 'appends', 'refused'], depends: [leatd, leat, libleat.get_shared_lib()],
+  args: [files('test_logbench.py'), logbench, 'refused'], depends: [leatd, leat, libleat.get_shared_lib()],
   env: system_env, protocol: 'tap', timeout: 120, suite: ['system', 'unsanitized'])
 test('bench members', import('python').find_installation('python3'),
   args: [files('test_members.py'), logbench], depends: [leatd, leat, libleat.get_shared_lib()],
@@ -26,5 +26,8 @@ test('bench verdicts', import('python').find_installation('python3'), args: file
 if get_option('optimization') == '2' and get_option('b_sanitize') == 'none' and meson.get_compiler('c').get_id() == 'gcc'
   test('bench budget', import('python').find_installation('python3'),
     args: [files('test_micro.py'), meson.project_build_root(), meson.get_compiler('c').version()], depends: micro_ops,
-    protocol: 'tap', timeout: 400, priority: 4, suite: 'unsanitized')
+    protocol: 'tap', timeout: 400, priority: 7, suite: 'unsanitized')
+  test('bench one core', import('python').find_installation('python3'),
+    args: [files('test_micro.py'), meson.project_build_root(), 'one-core'], depends: micro_ops,
+    protocol: 'tap', timeout: 400, suite: ['unsanitized', 'slow'])
 endif

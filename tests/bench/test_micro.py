@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Instructions an operation hold their budget, and bench/micro would say if they did not (TAP).
-Usage: test_micro.py BUILD GCC_VERSION"""
+Usage: test_micro.py BUILD GCC_VERSION|one-core"""
 import json
 import os
 import runpy
@@ -77,10 +77,12 @@ def one_core(_folder):
 
 
 TESTS = [held, growth_is_told, a_gain_that_could_be_lost_again_is_told, an_operation_without_budget_is_told, a_budget_without_operation_is_told,
-         a_broken_budget_is_told, one_core]
+         a_broken_budget_is_told]
 
 
 if __name__ == "__main__":
+    if sys.argv[2] == "one-core":
+        sys.exit(tap.run_tests([one_core]))
     if not sys.argv[2].startswith("12."):
         print(f"1..1\nok 1 - held # SKIP needs Debian 12: the budget counts the instructions of gcc 12, not {sys.argv[2]}")
         sys.exit(0)

@@ -27,4 +27,4 @@ test('client group_state',
 
 fake_leatd = executable('fake_leatd', 'fake_leatd.c', dependencies: client_fake_dep)
 test('client cli', find_program('test_cli.sh'), args: [leat, fake_leatd], env: client_test_env,
-  timeout: 60)
+  timeout: 60, priority: 4)

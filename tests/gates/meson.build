@@ -1,4 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-test('gates', python, args: files('test_gates.py'), protocol: 'tap', timeout: 60, suite: 'unsanitized')
+test('gates', python, args: files('test_gates.py'), protocol: 'tap', timeout: 60, priority: 3, suite: 'unsanitized')
 test('test selection', find_program('test_selection.py'), args: meson.project_build_root(), protocol: 'tap',
   suite: 'unsanitized')

@@ -73,14 +73,15 @@ test('planted bugs match the source', python, args: files('test_bug_list.py'), p
 
 # The short run has fixed seeds. tools/test.sh --all adds fresh ones, through tools/gates.py.
 sim_args = ['--jobs', '2']
-# The short stage runs the first half of each range, and the slow stage the second.
-foreach name, run : {'seeds': [32, []], 'beyond the atlas': [5, ['--profile', 'beyond']],
-    'transactions': [6, ['--profile', 'transactions']], 'encryption': [5, ['--profile', 'encryption']],
-    'topics': [2, ['--scene', 'topics']]}
-  args = sim_args + run[1] + ['--seeds', run[0].to_string(), '--seed']
-  test('sim ' + name, leat_sim, args: args + ['1'], timeout: 600, priority: 3, suite: ['sim', 'unsanitized'])
-  test('sim ' + name + ', second half', leat_sim, args: args + [(run[0] + 1).to_string()], timeout: 600,
-    suite: ['sim', 'unsanitized', 'slow'])
+# The short stage runs the first seeds of each range, and the slow stage the others.
+foreach name, run : {'seeds': [16, 48, []], 'beyond the atlas': [2, 8, ['--profile', 'beyond']],
+    'transactions': [3, 9, ['--profile', 'transactions']], 'encryption': [2, 8, ['--profile', 'encryption']],
+    'topics': [2, 2, ['--scene', 'topics']]}
+  args = sim_args + run[2] + ['--seeds']
+  test('sim ' + name, leat_sim, args: args + [run[0].to_string(), '--seed', '1'], timeout: 600, priority: 3,
+    suite: ['sim', 'unsanitized'])
+  test('sim ' + name + ', further seeds', leat_sim, args: args + [run[1].to_string(), '--seed', (run[0] + 1).to_string()],
+    timeout: 600, suite: ['sim', 'unsanitized', 'slow'])
 endforeach
 test('sim restores', leat_sim,
   args: sim_args + ['--seed', '1', '--seeds', '4', '--scene', 'moves', '--set', 'restore_ppm=700000',

@@ -23,7 +23,8 @@ system_env = environment({'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERT
 # A file's tests are in the short run unless slow.txt lists them. Nodes sleep when idle (cluster.py), so most files
 # run side by side. Alone: what polls (af_xdp's queues do in the kernel). Quiet: what measures.
 slow_tests = fs.read('slow.txt')
-alone = {'short': ['demo', 'namespaces'], 'slow': ['demo', 'hostile', 'failure', 'namespaces']}
+alone = {'short': ['demo', 'namespaces'], 'slow': ['demo', 'hostile', 'failure', 'namespaces', 'write_path']}
+more_suites = {'write_path': ['quiet']} # a client that lacks CPU does not saturate its log
 # Most nodes block when idle. These files cover the strategies that poll.
 idle_of = {'failure': 'yield', 'packets': 'sleep', 'clock': 'sleep'}
 system_depends = [leatd, leat, leat_keeper, logbench, ledger, abuse, hostile, sequencer, tails, event_loop, libleat.get_shared_lib(),
@@ -41,7 +42,7 @@ foreach name, bound : {'disk': 600, 'namespaces': 300, 'repair': 400, 'failure':
       depends: system_depends, protocol: 'tap', timeout: bound, is_parallel: name not in alone[stage], priority: 5,
       env: {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0', 'LEAT_TEST_STAGE': stage,
             'LEAT_TEST_IDLE': idle_of.get(name, 'block')},
-      suite: ['system', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
+      suite: ['system', 'unsanitized'] + (stage == 'slow' ? ['slow'] + more_suites.get(name, []) : []))
   endforeach
 endforeach
 test('system cost', python, args: files('test_cost.py'), depends: system_depends, protocol: 'tap', timeout: 200,

@@ -95,6 +95,10 @@ ODD = b"\nfirst\n\n\n" + (b"long" * 500 + b"\n") * 200 + b"".join(b"line %d \xff
 
 
 def memif(cluster):
+    Demo(cluster, ODD).succeeds(len(ODD))
+
+
+def measured(cluster):
     """With all that it measures; the others show that it is measured."""
     Demo(cluster, ODD, bench="").succeeds(len(ODD))
 
@@ -192,6 +196,7 @@ def not_installable(cluster):
 
 TESTS = [
     ("demo.sh over memif", memif, {}),
+    ("demo.sh with all measurements", measured, {}),
     ("demo.sh over memif, unprivileged, replicated", memif_unprivileged, {}),
     ("demo.sh over af_packet", af_packet, {}),
     ("demo.sh over af_packet, unprivileged", af_packet_unprivileged, {}),

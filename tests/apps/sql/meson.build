@@ -4,11 +4,14 @@ sql_python = find_program('/usr/bin/python3') # it has Debian's PyMySQL
 sql_planted = executable('leat-sql-planted', 'planted_rounding.c', objects: leat_sql.extract_all_objects(recursive: false),
   dependencies: leat_sql_deps, link_args: '-Wl,--wrap=digits_round')
 foreach name, suite : {'sql': [], 'sql_formats': [], 'sql_restore': ['slow'], 'sql_drivers': ['slow'],
-                       'sql_faults': ['slow'], 'sql_tools': ['slow'], 'sql_mariadb': ['slow']}
+                       'sql_faults': ['slow'], 'sql_tools': ['slow'], 'sql_mariadb': ['slow'], 'sql_trim': ['slow']}
   test('apps ' + name, sql_python, args: files('test_' + name + '.py'),
     depends: [apps_depends, leat_sql] + (name == 'sql_mariadb' ? [sql_planted] : []),
-    env: apps_env, protocol: 'tap', timeout: 900, priority: 5, suite: ['apps', 'unsanitized'] + suite)
+    env: apps_env + {'LEAT_TEST_STAGE': 'short'}, protocol: 'tap', timeout: 900, priority: 5,
+    suite: ['apps', 'unsanitized'] + suite)
 endforeach
+test('apps sql, slow', sql_python, args: files('test_sql.py'), depends: [apps_depends, leat_sql],
+  env: apps_env + {'LEAT_TEST_STAGE': 'slow'}, protocol: 'tap', timeout: 900, suite: ['apps', 'unsanitized', 'slow'])
 test('apps sql_compare', sql_python, args: files('compare.py'), depends: [apps_depends, leat_sql],
   env: apps_env, protocol: 'tap', timeout: 900, priority: 5, suite: ['apps', 'unsanitized'])
 if get_option('b_sanitize') != 'none'
