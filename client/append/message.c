@@ -13,6 +13,8 @@ _Static_assert((int)LEAT_KEYED_NULL == LEAT_ENVELOPE_NULL << 1 &&
                    (int)LEAT_KEYED_TIMED == LEAT_ENVELOPE_TIMED << 1,
                "one order of flags");
 
+#define SHARED_FLAGS (LEAT_ENVELOPE_NULL | LEAT_ENVELOPE_TIMED)
+
 /* ---- writing ---- */
 
 static bool message_is_plain(const struct leat_envelope *message)
@@ -36,7 +38,7 @@ static int measure_field(const void *bytes, size_t length, uint64_t *total_bytes
 static int message_admit(struct leat_client *client, const struct leat_envelope *message,
                          size_t *ret_bytes)
 {
-    if ((message->flags & ~(uint32_t)(LEAT_ENVELOPE_NULL | LEAT_ENVELOPE_TIMED)) ||
+    if ((message->flags & ~(uint32_t)(SHARED_FLAGS | LEAT_ENVELOPE_NULL_HEADERS)) ||
         ((message->flags & LEAT_ENVELOPE_NULL) && message->value_length > 0))
         return LEAT_EINVAL;
     if (message->header_count > LEAT_MESSAGE_HEADERS)
@@ -46,6 +48,7 @@ static int message_admit(struct leat_client *client, const struct leat_envelope 
     uint64_t bytes =
         sizeof(struct leat_keyed_prefix) + message->header_count * sizeof(struct leat_keyed_header);
     bytes += message->flags & LEAT_ENVELOPE_TIMED ? sizeof(message->create_time_ns) : 0;
+    bytes += message->flags & LEAT_ENVELOPE_NULL_HEADERS ? (message->header_count + 7) / 8 : 0;
     int rc = measure_field(message->key, message->key_length, &bytes);
     if (rc == LEAT_OK)
         rc = measure_field(message->value, message->value_length, &bytes);
@@ -75,8 +78,11 @@ static void message_encode(const struct leat_envelope *message, const struct lea
 {
     const struct leat_keyed_prefix prefix = {
         .value_at = (uint32_t)(bytes - message->value_length),
-        .flags = (uint16_t)((message->key ? LEAT_KEYED_HAS_KEY : 0) | message->flags << 1 |
-                            (stamp ? stamp->flags << LEAT_KEYED_STAMP_SHIFT : 0)),
+        .flags =
+            (uint16_t)((message->key ? LEAT_KEYED_HAS_KEY : 0) |
+                       (message->flags & SHARED_FLAGS) << 1 |
+                       (message->flags & LEAT_ENVELOPE_NULL_HEADERS ? LEAT_KEYED_NULL_HEADERS : 0) |
+                       (stamp ? stamp->flags << LEAT_KEYED_STAMP_SHIFT : 0)),
         .header_count = (uint16_t)message->header_count,
         .key_bytes = (uint32_t)message->key_length,
     };
@@ -89,6 +95,12 @@ static void message_encode(const struct leat_envelope *message, const struct lea
         to = put(to, &lengths, sizeof(lengths));
         to = put(to, header->name, header->name_length);
         to = put(to, header->value, header->value_length);
+    }
+    if (prefix.flags & LEAT_KEYED_NULL_HEADERS) {
+        memset(to, 0, leat_keyed_null_bytes(&prefix));
+        for (size_t i = 0; i < message->header_count; i++)
+            to[i / 8] |= (uint8_t)(!message->headers[i].value << i % 8);
+        to += leat_keyed_null_bytes(&prefix);
     }
     if (stamp) {
         stamp_encode(stamp, to);
@@ -277,6 +289,21 @@ int leat_reader_headers(const struct leat_reader *reader, struct leat_header *he
     return reader->prefix.header_count;
 }
 
+int leat_reader_nullable_headers(const struct leat_reader *reader, struct leat_header *headers,
+                                 unsigned max)
+{
+    int count = leat_reader_headers(reader, headers, max);
+    if (count <= 0 || !(reader->prefix.flags & LEAT_KEYED_NULL_HEADERS))
+        return count;
+    const uint8_t *record = reader->stored.bytes;
+    const uint8_t *nulls = record + leat_keyed_headers_end(record, &reader->prefix);
+    for (unsigned i = 0; i < (unsigned)count && i < max; i++) {
+        if (headers[i].value_length == 0 && (nulls[i / 8] >> i % 8 & 1))
+            headers[i].value = NULL;
+    }
+    return count;
+}
+
 int leat_reader_envelope(const struct leat_reader *reader, struct leat_envelope *envelope)
 {
     if (!reader->stored.bytes || envelope->size < sizeof(*envelope))
@@ -284,13 +311,13 @@ int leat_reader_envelope(const struct leat_reader *reader, struct leat_envelope 
     const struct leat_keyed_prefix prefix =
         reader->is_keyed ? reader->prefix : (struct leat_keyed_prefix){0};
     const uint8_t *value = (const uint8_t *)reader->stored.bytes + prefix.value_at;
-    *envelope = (struct leat_envelope){
-        .size = envelope->size,
-        .flags = prefix.flags >> 1 & (LEAT_ENVELOPE_NULL | LEAT_ENVELOPE_TIMED),
-        .value = value,
-        .value_length = reader->stored.length_bytes - prefix.value_at,
-        .header_count = prefix.header_count,
-        .create_time_ns = (int64_t)reader->last_given.time_ns};
+    *envelope =
+        (struct leat_envelope){.size = envelope->size,
+                               .flags = prefix.flags >> 1 & SHARED_FLAGS,
+                               .value = value,
+                               .value_length = reader->stored.length_bytes - prefix.value_at,
+                               .header_count = prefix.header_count,
+                               .create_time_ns = (int64_t)reader->last_given.time_ns};
     (void)leat_reader_key(reader, &envelope->key, &envelope->key_length);
     if (prefix.flags & LEAT_KEYED_TIMED)
         memcpy(&envelope->create_time_ns, value - sizeof(int64_t), sizeof(int64_t));

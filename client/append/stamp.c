@@ -57,14 +57,9 @@ static uint32_t stamp_find(const uint8_t *record, const struct leat_keyed_prefix
     uint32_t flags = (prefix->flags & LEAT_KEYED_STAMP_MASK) >> LEAT_KEYED_STAMP_SHIFT;
     if (flags == 0 || !stamp_flags_are_legal(flags))
         return 0;
-    size_t headers_end = sizeof(*prefix) + prefix->key_bytes;
-    for (unsigned i = 0; i < prefix->header_count; i++) {
-        struct leat_keyed_header header;
-        memcpy(&header, record + headers_end, sizeof(header));
-        headers_end += sizeof(header) + (size_t)header.name_bytes + header.value_bytes;
-    }
+    size_t headers_end = leat_keyed_headers_end(record, prefix);
     size_t bytes = stamp_bytes(flags) + (prefix->flags & LEAT_KEYED_TIMED ? sizeof(int64_t) : 0);
-    if (headers_end + bytes > prefix->value_at)
+    if (headers_end + leat_keyed_null_bytes(prefix) + bytes > prefix->value_at)
         return 0;
     *ret_at = prefix->value_at - bytes;
     return flags;

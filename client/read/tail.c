@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * leat_tail without waiting. The node answers one request at a time on a connection, so each log's
- * queries use a connection of their own. It is kept until the node closes it for being idle.
+ * leat_tail without waiting. The node answers one request at a time on a connection, so each query
+ * that is out has a connection of its own. A later query of any log uses that again.
  * Tests: tests/apps/test_service.py.
  */
 #include <sys/epoll.h>
@@ -18,10 +18,30 @@ void client_tail_close(struct leat_client *client, struct client_log *log)
     log->tail = (struct client_tail){0};
 }
 
+void leat_tail_cancel(struct leat_client *client, uint32_t log_id)
+{
+    struct client_log *log = client_log_find(client, log_id);
+    if (log)
+        client_tail_close(client, log);
+}
+
+/* A node takes few connections, and a client may ask about thousands of logs. */
+static void tail_adopt_idle(struct leat_client *client, struct client_log *log)
+{
+    for (uint32_t i = 0; i < client->log_count && !log->tail.is_connected; i++) {
+        struct client_tail *idle = &client->logs[i].tail;
+        if (idle->is_connected && idle->deadline_ns == 0) {
+            log->tail = *idle;
+            *idle = (struct client_tail){0};
+        }
+    }
+}
+
 static int tail_send(struct leat_client *client, struct client_log *log, enum leat_ack level)
 {
     struct leat_control_request request = client_request(LEAT_CONTROL_TAIL, log->log_id);
     request.node_id = (uint32_t)level;
+    tail_adopt_idle(client, log);
     if (log->tail.is_connected && client_send(log->tail.socket, &request) == LEAT_OK)
         return LEAT_OK;
     client_tail_close(client, log);

@@ -18,6 +18,8 @@ int leat_batch_commit_owned(struct leat_client *client, uint64_t epoch,
 int leat_batch_add_stamped(struct leat_client *client, const struct leat_envelope *envelope,
         const struct leat_stamp *stamp);
 int leat_reader_stamp(const struct leat_reader *reader, struct leat_stamp *stamp);
+int leat_reader_nullable_headers(const struct leat_reader *reader, struct leat_header *headers,
+        unsigned max);
 int leat_partition_reader_open(struct leat_topic *topic, uint32_t partition, uint64_t offset,
         uint32_t flags, struct leat_topic_reader **ret_reader);
 int leat_topic_define_for(const char *socket, const struct leat_topic_info *info,
@@ -35,6 +37,11 @@ after its claim has succeeded. A restored log begins with epoch 0.
 
 *leat_batch_commit_owned* commits the open batch durably if the log's owner epoch is _epoch_. Other
 appends ignore that epoch. Any fence refuses an owned batch, unless it holds only markers.
+
+## Null header values
+
+In an envelope with LEAT_ENVELOPE_NULL_HEADERS, a header whose _value_ is NULL has a null value.
+*leat_reader_nullable_headers* gives it as NULL again. *leat_reader_headers* gives it as empty.
 
 ## Stamps
 

@@ -26,6 +26,7 @@ int leat_tail_start(struct leat_client *client, uint32_t log,
         enum leat_ack level);
 int leat_tail_poll(struct leat_client *client, uint32_t log,
         uint64_t *ret_position, uint64_t *ret_offset);
+void leat_tail_cancel(struct leat_client *client, uint32_t log);
 ```
 
 # DESCRIPTION
@@ -48,7 +49,7 @@ every append that was acknowledged before the call. It waits for up to 5 s.
 *leat_tail_start* starts the same query without waiting. A client has one query for each log, and a
 new one replaces it. *leat_tail_poll* returns 1 with the answer, 0 while there is none, or the
 query's error. After LEAT_ECLOSED, start the query again. The answer makes *leat_poll_fd*(3)
-readable, if that function was called before.
+readable, if that function was called before. *leat_tail_cancel* ends a query without its answer.
 
 # ERRORS
 

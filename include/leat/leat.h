@@ -320,6 +320,9 @@ LEAT_API int leat_tail_start(struct leat_client *client, uint32_t log, enum leat
 LEAT_API int leat_tail_poll(struct leat_client *client, uint32_t log, uint64_t *ret_position,
                             uint64_t *ret_offset);
 
+/* Ends the log's query, if one is out, and frees its connection to the node. */
+LEAT_API void leat_tail_cancel(struct leat_client *client, uint32_t log);
+
 /* ---- logs ---- */
 
 #define LEAT_LOG_NAME_BYTES 48u /* with the zero */

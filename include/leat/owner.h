@@ -73,6 +73,10 @@ LEAT_API int leat_batch_add_stamped(struct leat_client *client,
 /* The stamp of the record that the reader gave last (EINVAL: it gave none). */
 LEAT_API int leat_reader_stamp(const struct leat_reader *reader, struct leat_stamp *stamp);
 
+/* leat_reader_headers, but a header with a null value has the `value` NULL. */
+LEAT_API int leat_reader_nullable_headers(const struct leat_reader *reader,
+                                          struct leat_header *headers, unsigned max);
+
 /* ---- reading one partition ---- */
 
 enum leat_partition_flag {

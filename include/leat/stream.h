@@ -26,6 +26,8 @@ struct leat_topic;
 enum leat_envelope_flag {
     LEAT_ENVELOPE_NULL = 1,  /* no value: in a compacted topic it deletes its key */
     LEAT_ENVELOPE_TIMED = 2, /* create_time_ns is the producer's; it takes 8 bytes */
+    /* For appends: a header whose `value` is NULL has a null value, not an empty one. */
+    LEAT_ENVELOPE_NULL_HEADERS = 256,
 };
 
 struct leat_envelope {
