@@ -9,6 +9,7 @@
 #include <grp.h>
 #include <openssl/crypto.h>
 #include <openssl/hmac.h>
+#include <openssl/sha.h>
 #include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,8 +28,9 @@ struct login {
     char name[GATEWAY_NAME_BYTES];
     uint8_t password[GATEWAY_PASSWORD_BYTES];
     size_t password_bytes;
-    bool is_anonymous, is_accepted;
-    struct user user; /* a copy, for the other thread */
+    bool is_anonymous, is_accepted, is_scram;
+    uint64_t proven_version; /* of the user whose SCRAM proof was right; 0: none */
+    struct user user;        /* a copy, for the other thread */
     struct identity identity;
 };
 
@@ -87,14 +89,17 @@ static void login_check(uv_work_t *work)
     struct login *login = work->data;
     struct user *user = &login->user;
     uint8_t digest[USER_HASH_BYTES], hash[USER_HASH_BYTES];
-    if (login->is_anonymous || !HMAC(EVP_sha256(), user->record.salt, sizeof(user->record.salt),
-                                     login->password, login->password_bytes, digest, NULL))
-        return;
-    login->is_accepted =
-        (user->has_digest && CRYPTO_memcmp(digest, user->digest, sizeof(digest)) == 0) ||
-        (user_hash(&user->record, login->password, login->password_bytes, hash) &&
-         CRYPTO_memcmp(hash, user->record.hash, sizeof(hash)) == 0 && user->version != 0);
-    memcpy(user->digest, digest, sizeof(digest));
+    if (login->is_scram) {
+        login->is_accepted = user->version != 0 && user->version == login->proven_version;
+    } else if (!login->is_anonymous &&
+               HMAC(EVP_sha256(), user->record.salt, sizeof(user->record.salt), login->password,
+                    login->password_bytes, digest, NULL)) {
+        login->is_accepted =
+            (user->has_digest && CRYPTO_memcmp(digest, user->digest, sizeof(digest)) == 0) ||
+            (user_hash(&user->record, login->password, login->password_bytes, hash) &&
+             CRYPTO_memcmp(hash, user->record.hash, sizeof(hash)) == 0 && user->version != 0);
+        memcpy(user->digest, digest, sizeof(digest));
+    }
     if (login->is_accepted)
         groups_find(&login->identity);
 }
@@ -107,7 +112,7 @@ static void login_checked(uv_work_t *work, int status)
     struct gateway_connection *connection = login->connection;
     struct user *user = users_at(login->identity.slot);
     bool is_accepted = status == 0 && login->is_accepted && user->version == login->user.version;
-    if (is_accepted) {
+    if (is_accepted && !login->is_scram) {
         user->has_digest = true;
         memcpy(user->digest, login->user.digest, sizeof(user->digest));
     }
@@ -141,7 +146,7 @@ static void logins_start(void)
         }
         const struct user *user = users_find(login->name, &login->identity.slot);
         login->user = user ? *user : (struct user){.record.iterations = USER_ITERATIONS};
-        login->is_anonymous = !gateway_needs_login();
+        login->is_anonymous = !gateway_needs_login() && !login->is_scram;
         login->identity.is_user = !login->is_anonymous;
         login->identity.version = login->user.version;
         login->identity.uid = login->user.record.uid;
@@ -161,24 +166,76 @@ static void login_enqueue(void *user, int error)
     logins_start();
 }
 
-void gateway_login(struct gateway_connection *connection, const char *name, const void *password,
-                   size_t password_bytes, void (*done)(void *session, bool accepted))
+/* `given` has the callback, and the password or the proof. */
+static void login_begin(struct gateway_connection *connection, const char *name,
+                        const struct login *given)
 {
-    struct login *login = connection->login ? NULL : calloc(1, sizeof(*login));
+    struct login *login = connection->login ? NULL : malloc(sizeof(*login));
     if (!login) {
         gateway_close(connection);
         return;
     }
+    *login = *given;
     login->connection = connection;
-    login->done = done;
     /* Otherwise the name stays empty, which no user has. */
-    if (strlen(name) < sizeof(login->name) && password_bytes <= sizeof(login->password) &&
-        password_bytes > 0 && (connection->tls || !gateway_requires_tls())) {
+    if (strlen(name) < sizeof(login->name) && (connection->tls || !gateway_requires_tls()))
         memcpy(login->name, name, strlen(name) + 1);
-        memcpy(login->password, password, password_bytes);
-        login->password_bytes = password_bytes;
-    }
     connection->login = login;
     if (gateway_users_read(login_enqueue, login) != LEAT_OK)
         login_enqueue(login, LEAT_OK);
+}
+
+void gateway_login(struct gateway_connection *connection, const char *name, const void *password,
+                   size_t password_bytes, void (*done)(void *session, bool accepted))
+{
+    struct login login = {.done = done};
+    if (password_bytes > 0 && password_bytes <= sizeof(login.password)) {
+        memcpy(login.password, password, password_bytes);
+        login.password_bytes = password_bytes;
+    }
+    login_begin(connection, login.password_bytes > 0 ? name : "", &login);
+    explicit_bzero(&login, sizeof(login));
+}
+
+/* ---- SCRAM: a user's stored hash is its SaltedPassword ---- */
+
+struct gateway_salt gateway_scram_salt(const char *name)
+{
+    uint32_t slot;
+    const struct user *user = users_find(name, &slot);
+    struct gateway_salt salt = {.iterations = user ? user->record.iterations : USER_ITERATIONS};
+    uint8_t signature[GATEWAY_SIGNATURE_BYTES] = {0}, made_up[SHA256_DIGEST_LENGTH];
+    (void)gateway_sign(name, strlen(name), signature);
+    (void)SHA256(signature, sizeof(signature), made_up); /* a peer must not learn signatures */
+    memcpy(salt.bytes, user ? user->record.salt : made_up, sizeof(salt.bytes));
+    return salt;
+}
+
+static bool text_sign(const uint8_t *key, const char *text, uint8_t *ret_signature)
+{
+    return HMAC(EVP_sha256(), key, USER_HASH_BYTES, (const uint8_t *)text, strlen(text),
+                ret_signature, NULL);
+}
+
+void gateway_scram_login(struct gateway_connection *connection, const char *name,
+                         const char *transcript, const uint8_t *proof, uint8_t *ret_signature,
+                         void (*done)(void *session, bool accepted))
+{
+    static const struct user nobody;
+    uint8_t client_key[USER_HASH_BYTES], key[USER_HASH_BYTES], expected[USER_HASH_BYTES];
+    uint32_t slot;
+    const struct user *user = users_find(name, &slot);
+    user = user ? user : &nobody;
+    bool is_right = text_sign(user->record.hash, "Client Key", client_key) &&
+                    SHA256(client_key, sizeof(client_key), key) &&
+                    text_sign(key, transcript, expected) &&
+                    text_sign(user->record.hash, "Server Key", key) &&
+                    text_sign(key, transcript, ret_signature);
+    for (size_t i = 0; is_right && i < sizeof(expected); i++)
+        expected[i] ^= client_key[i];
+    is_right = is_right && CRYPTO_memcmp(expected, proof, sizeof(expected)) == 0;
+    login_begin(connection, name,
+                &(struct login){.done = done,
+                                .is_scram = true,
+                                .proven_version = is_right ? user->version : 0});
 }

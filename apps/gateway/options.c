@@ -147,6 +147,21 @@ static bool address_parse(const char *option, const char *text, struct sockaddr_
     return false;
 }
 
+bool gateway_address_parse(const char *text, struct gateway_address *ret_address)
+{
+    const char *colon = strrchr(text, ':');
+    uint64_t port;
+    if (!colon || colon == text || !number_parse(colon + 1, &port) || port < 1 || port > UINT16_MAX)
+        return false;
+    size_t brackets = text[0] == '[' && colon[-1] == ']';
+    size_t host_bytes = (size_t)(colon - text) - 2 * brackets;
+    if (host_bytes == 0 || host_bytes >= sizeof(ret_address->host) || strpbrk(text, ", /"))
+        return false;
+    *ret_address = (struct gateway_address){.port = (uint16_t)port};
+    memcpy(ret_address->host, text + brackets, host_bytes);
+    return true;
+}
+
 static bool is_loopback(const struct sockaddr_storage *address)
 {
     if (address->ss_family == AF_INET)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What leat-kv and leat-sql share: options, the event loop, connections with TLS, users, grants and
+ * What the gateways share: options, the event loop, connections with TLS, users, grants and
  * metrics. A process has one gateway. Every function and callback runs on the loop's thread, unless
  * its comment says otherwise. No callback runs inside a call from the program.
  */
@@ -123,6 +123,8 @@ struct gateway_address {
     uint16_t port;
 };
 
+/* Reads HOST:PORT, where the host is a name or an address. */
+bool gateway_address_parse(const char *text, struct gateway_address *ret_address);
 /* The gateway's end of a connection. With NULL, where it listens. */
 struct gateway_address gateway_local_address(const struct gateway_connection *connection);
 
@@ -159,6 +161,21 @@ bool gateway_needs_login(void);
  * closes first. A connection that needs a login and has none after --timeout-ms is closed. */
 void gateway_login(struct gateway_connection *connection, const char *name, const void *password,
                    size_t password_bytes, void (*done)(void *session, bool accepted));
+
+struct gateway_salt {
+    uint8_t bytes[16];
+    uint32_t iterations;
+};
+
+/* For SCRAM-SHA-256 (RFC 7677). An unknown name gets a made-up salt. */
+struct gateway_salt gateway_scram_salt(const char *name);
+/* As gateway_login, with the client's proof for the AuthMessage `transcript`. It needs a user. The
+ * server's signature is written at once, and must be sent only if the login is accepted. Both have
+ * GATEWAY_SIGNATURE_BYTES. */
+void gateway_scram_login(struct gateway_connection *connection, const char *name,
+                         const char *transcript, const uint8_t *proof, uint8_t *ret_signature,
+                         void (*done)(void *session, bool accepted));
+
 void gateway_logout(struct gateway_connection *connection);
 /* False before a needed login, and after the user was removed or changed. */
 bool gateway_is_logged_in(const struct gateway_connection *connection);

@@ -15,25 +15,9 @@ struct sentinel_options sentinel_options;
 
 static struct gateway_address announced; /* port 0: there is no --announce */
 
-static bool address_parse(const char *text, struct gateway_address *address)
-{
-    const char *colon = strrchr(text, ':');
-    int64_t port;
-    if (!colon || colon == text || !text_to_integer(text_of(colon + 1), &port) || port < 1 ||
-        port > UINT16_MAX)
-        return false;
-    size_t brackets = text[0] == '[' && colon[-1] == ']';
-    size_t host_bytes = (size_t)(colon - text) - 2 * brackets;
-    if (host_bytes == 0 || host_bytes >= sizeof(address->host) || strpbrk(text, ", "))
-        return false;
-    memcpy(address->host, text + brackets, host_bytes);
-    address->port = (uint16_t)port;
-    return true;
-}
-
 bool sentinel_options_check(void)
 {
-    if (!sentinel_options.announce || address_parse(sentinel_options.announce, &announced))
+    if (!sentinel_options.announce || gateway_address_parse(sentinel_options.announce, &announced))
         return true;
     gateway_say("--announce is '%s', expected HOST:PORT", sentinel_options.announce);
     return false;
