@@ -35,7 +35,7 @@ gateway_dep = declare_dependency(include_directories: inc_gateway, compile_args:
     c_args: version_args, include_directories: inc_gateway, dependencies: gateway_deps),
   dependencies: gateway_deps)
 
-foreach folder : ['kv', 'sql']
+foreach folder : ['kafka', 'kv', 'sql']
   if fs.is_file(folder / 'meson.build')
     subdir(folder)
   endif

@@ -18,7 +18,7 @@
 
 static const char up_help[] =
     "usage: leat cluster up [--nodes N] [--dir DIR] [--net memif|udp] [--replicated] [--no-start]\n"
-    "                       [--encrypt] [--sql] [--kv] [--timeout TIME] [--json]\n"
+    "                       [--encrypt] [--sql] [--kv] [--kafka] [--timeout TIME] [--json]\n"
     "\n"
     "Creates a cluster on this host, starts its nodes in the background and waits for a leader.\n"
     "Needs no root. If DIR already holds a cluster, starts those of its nodes that are stopped.\n"
@@ -30,7 +30,9 @@ static const char up_help[] =
     "  --replicated    let the default log accept appends with --ack replicated\n"
     "  --encrypt       encrypt the links, with a CA and certificates in DIR\n"
     "  --sql, --kv     run leat-sql (MySQL protocol) or leat-kv (Redis protocol) beside each node\n"
-    "  --sql-port N, --kv-port N   of node 1; each next node takes the next; 0: any [3306, 6379]\n"
+    "  --kafka         run leat-kafka (Kafka protocol) beside each node\n"
+    "  --sql-port N, --kv-port N, --kafka-port N\n"
+    "                  of node 1; each next node takes the next; 0: any [3306, 6379, 9092]\n"
     "  --no-start      only write and format the nodes, so that you can edit DIR/nodeN.yaml;\n"
     "                  worker.count, storage.journal and default_log are fixed by "
     "then\n" TIMEOUT_HELP "\n"
@@ -346,6 +348,9 @@ int cli_cluster_up(int count, char **arguments)
         {"kv", CLI_FLAG, &gateways[CLUSTER_KV].is_on, NULL},
         {"sql-port", CLI_NUMBER, &gateways[CLUSTER_SQL].port, &gateways[CLUSTER_SQL].has_port},
         {"kv-port", CLI_NUMBER, &gateways[CLUSTER_KV].port, &gateways[CLUSTER_KV].has_port},
+        {"kafka", CLI_FLAG, &gateways[CLUSTER_KAFKA].is_on, NULL},
+        {"kafka-port", CLI_NUMBER, &gateways[CLUSTER_KAFKA].port,
+         &gateways[CLUSTER_KAFKA].has_port},
         {"no-start", CLI_FLAG, &no_start, NULL},
         {"timeout", CLI_SECONDS, &request.timeout_ns, NULL},
     };

@@ -7,7 +7,7 @@
  *   cluster_config.c   writing the nodes' configurations
  *   cluster_dir.c      the directory: cluster.json, the lock, finding the default cluster
  *   cluster_files.c    creating and deleting the nodes' files
- *   cluster_gateways.c leat-sql, leat-kv and leat-keeper beside the nodes
+ *   cluster_gateways.c the gateways and leat-keeper beside the nodes
  *   cluster_process.c  starting, finding and stopping the nodes' processes
  *   cluster_status.c   asking the nodes; waiting until they serve
  *
@@ -56,6 +56,7 @@ struct cluster_change {
 enum cluster_gateway_kind {
     CLUSTER_SQL,
     CLUSTER_KV,
+    CLUSTER_KAFKA,
     CLUSTER_GATEWAY_KINDS,
     CLUSTER_KEEPER = CLUSTER_GATEWAY_KINDS,
     CLUSTER_PROGRAM_KINDS,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * leat-sql, leat-kv and leat-keeper beside the nodes of a local cluster. Each stops with its node.
+ * The gateways and leat-keeper beside the nodes of a local cluster. Each stops with its node.
  * A gateway starts when its node runs and the cluster has a quorum. See cluster.h.
  */
 #include <errno.h>
@@ -25,6 +25,7 @@ static const struct {
 } kinds[CLUSTER_PROGRAM_KINDS] = {
     [CLUSTER_SQL] = {"sql", 3306, "mariadb -h 127.0.0.1 -P "},
     [CLUSTER_KV] = {"kv", 6379, "redis-cli -p "},
+    [CLUSTER_KAFKA] = {"kafka", 9092, "kcat -L -b 127.0.0.1:"},
     [CLUSTER_KEEPER] = {"keeper", 0, NULL},
 };
 

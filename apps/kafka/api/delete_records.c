@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * DeleteRecords stores the exact start offset, and then trims the whole segments below it (KF8).
+ */
+#include "api/request.h"
+
+#define HIGH_WATERMARK (-1)
+
+struct trim {
+    uint32_t log;
+    uint64_t offset; /* of the last record to delete */
+};
+
+static int segments_trim(void *context)
+{
+    const struct trim *trim = context;
+    struct leat_reader *reader = NULL;
+    struct leat_record record;
+    struct leat_log_info info;
+    int rc = leat_reader_open(kafka.client, trim->log, LEAT_FROM_OFFSET, trim->offset,
+                              LEAT_ACK_DURABLE, &reader);
+    if (rc == LEAT_OK)
+        rc = leat_reader_wait(reader, kafka_timeout_ns(), &record);
+    leat_reader_close(reader);
+    if (rc == LEAT_OK)
+        rc = leat_log_info(kafka.client, trim->log, &info);
+    if (rc == LEAT_OK && record.position >= info.begin_position + info.segment_bytes)
+        rc = leat_trim(gateway_socket(), trim->log, record.position, NULL, 0);
+    return rc == LEAT_ETRIMMED ? LEAT_OK : rc;
+}
+
+static enum kafka_error records_delete(struct request *request, const char *topic,
+                                       const struct trim_partition *asked, int64_t *ret_start)
+{
+    struct partition *partition;
+    enum kafka_error error = request_owned(request, topic, asked->index, LEAT_MAY_TRIM, &partition);
+    if (error)
+        return error;
+    bool is_compacted = partition->topic->info.flags & LEAT_TOPIC_COMPACTED;
+    if (is_compacted && partition->topic->info.settings.retention_ns == 0)
+        return KAFKA_POLICY_VIOLATION;
+    struct owner *owner = request_tail(request, partition, tail_ask(partition->owner));
+    if (!owner)
+        return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    int64_t end = ledger_limit(owner->ledger, false),
+            offset = asked->offset == HIGH_WATERMARK ? end : asked->offset;
+    if (offset < 0 || offset > end)
+        return KAFKA_OFFSET_OUT_OF_RANGE;
+    offset = MAX(offset, owner_start(owner));
+    owner_checkpoint(owner); /* the producers' sequences outlive their records */
+    const struct partition_command command = {partition->key, owner->history, .offset = offset};
+    if (request_command(request, COMMAND_START, &command).error)
+        return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    /* Only a compaction may trim a compacted partition (CP1). */
+    if (offset > 0 && !is_compacted &&
+        wait_for_call(segments_trim, &(struct trim){partition->log, (uint64_t)offset - 1}) !=
+            LEAT_OK)
+        return KAFKA_REQUEST_TIMED_OUT;
+    *ret_start = offset;
+    return KAFKA_OK;
+}
+
+void handle_delete_records(struct request *request, const struct delete_records_request *asked,
+                           struct delete_records_response *answer)
+{
+    POOL_ARRAY(&request->pool, answer->topics, asked->topics_count);
+    for (size_t i = 0; i < asked->topics_count; i++) {
+        struct trimmed_topic *topic = &answer->topics[i];
+        topic->name = asked->topics[i].name;
+        POOL_ARRAY(&request->pool, topic->partitions, asked->topics[i].partitions_count);
+        for (size_t k = 0; k < topic->partitions_count; k++) {
+            struct trimmed_partition *trimmed = &topic->partitions[k];
+            *trimmed = (struct trimmed_partition){asked->topics[i].partitions[k].index,
+                                                  .start = NO_OFFSET};
+            trimmed->error = records_delete(request, topic->name, &asked->topics[i].partitions[k],
+                                            &trimmed->start);
+        }
+    }
+}

@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Fetch. The condition that it waits for collects the records as they arrive.
+ */
+#include "api/request.h"
+
+#define FIRST_VERSION   4
+#define FETCH_BYTES_MAX (8 << 20)
+#define LOADING_MS      2000 /* beyond its own limit, for records that the node is reading (KF6) */
+
+struct part {
+    struct fetch *fetch;
+    struct partition *partition; /* NULL: it has an error */
+    const struct fetch_partition *asked;
+    struct fetched_partition *answer;
+    struct batch_writer writer;
+    int64_t offset;
+    uint64_t ticket; /* of a tail, if the offset is beyond the end */
+    enum scan_end end;
+};
+
+struct fetch {
+    const struct fetch_request *asked;
+    struct part *parts;
+    size_t count, first;
+    size_t bytes, bytes_max;
+    bool is_urgent; /* a partition has an error, or more than fits */
+    bool is_loading;
+};
+
+static void part_fail(struct part *part, enum kafka_error error)
+{
+    part->answer->error = error;
+    part->partition = NULL;
+    part->fetch->is_urgent = true;
+}
+
+/* KF6: the reply's first record is taken whatever its size. */
+static bool part_take(void *context, int64_t offset, const struct leat_envelope *envelope)
+{
+    struct part *part = context;
+    struct fetch *fetch = part->fetch;
+    size_t before = part->writer.out.length;
+    size_t bytes_max = MIN((size_t)MAX(0, part->asked->max_bytes),
+                           before + fetch->bytes_max - MIN(fetch->bytes, fetch->bytes_max));
+    if (!batch_add(&part->writer, offset, envelope, fetch->bytes == 0 ? SIZE_MAX : bytes_max))
+        return false;
+    fetch->bytes += part->writer.out.length - before;
+    kafka.counters.fetched_records++;
+    return true;
+}
+
+static void part_collect(struct part *part)
+{
+    struct fetch *fetch = part->fetch;
+    struct owner *owner = owner_of(part->partition);
+    if (!owner) {
+        part_fail(part, KAFKA_NOT_LEADER_OR_FOLLOWER);
+        return;
+    }
+    if (part->end != SCAN_AT_LIMIT && part->end != SCAN_LATER)
+        return;
+    part->end = owner_scan(owner, fetch->asked->is_committed, &part->offset, part_take, part);
+    fetch->is_loading |= part->end == SCAN_LATER;
+    fetch->is_urgent |= part->end != SCAN_AT_LIMIT && part->end != SCAN_LATER;
+    /* A reply that only moves the consumer past markers counts as a byte. */
+    fetch->is_urgent |= part->offset > part->asked->offset && fetch->asked->min_bytes <= 1;
+    if (part->writer.out.length == 0 && (part->end == SCAN_TRIMMED || part->end == SCAN_FAILED))
+        part_fail(part,
+                  part->end == SCAN_TRIMMED ? KAFKA_OFFSET_OUT_OF_RANGE : KAFKA_STORAGE_ERROR);
+}
+
+static bool fetch_has_enough(void *argument)
+{
+    struct fetch *fetch = argument;
+    fetch->is_loading = false;
+    for (size_t i = 0; i < fetch->count; i++) {
+        struct part *part = &fetch->parts[(fetch->first + i) % fetch->count];
+        if (part->partition)
+            part_collect(part);
+    }
+    return fetch->is_urgent || fetch->count == 0 ||
+           (int64_t)fetch->bytes >= fetch->asked->min_bytes;
+}
+
+static bool fetch_has_loaded(void *argument)
+{
+    struct fetch *fetch = argument;
+    (void)fetch_has_enough(fetch);
+    return fetch->bytes > 0 || !fetch->is_loading;
+}
+
+static void part_open(struct request *request, const char *topic, struct part *part)
+{
+    *part->answer = (struct fetched_partition){part->asked->index, .high_watermark = NO_OFFSET,
+                                               .stable = NO_OFFSET, .start = NO_OFFSET};
+    part->offset = part->writer.end_offset = part->asked->offset;
+    enum kafka_error error =
+        request->head.version < FIRST_VERSION
+            ? KAFKA_UNSUPPORTED_VERSION
+            : request_owned(request, topic, part->asked->index, LEAT_MAY_READ, &part->partition);
+    if (error)
+        part_fail(part, error);
+    else if (part->offset < owner_start(part->partition->owner))
+        part_fail(part, KAFKA_OFFSET_OUT_OF_RANGE);
+    else if (part->offset > part->partition->owner->ledger->end)
+        part->ticket = tail_ask(part->partition->owner);
+}
+
+/* KF5 */
+static void part_check_end(struct request *request, struct part *part)
+{
+    const struct owner *owner = request_tail(request, part->partition, part->ticket);
+    if (!owner || part->offset > owner->ledger->end)
+        part_fail(part, owner ? KAFKA_OFFSET_OUT_OF_RANGE : KAFKA_NOT_LEADER_OR_FOLLOWER);
+}
+
+static void part_close(struct request *request, struct part *part)
+{
+    struct gateway_buffer *out = &part->writer.out;
+    if (part->partition) {
+        const struct owner *owner = part->partition->owner;
+        if (part->offset > part->writer.end_offset)
+            batch_add_gap(&part->writer, part->offset - 1); /* KF6 */
+        batch_end(&part->writer);
+        part->answer->high_watermark = ledger_limit(owner->ledger, false);
+        part->answer->start = owner_start(owner);
+        part->answer->stable = MAX(part->answer->start, ledger_limit(owner->ledger, true));
+        part->answer->records =
+            (struct blob){pool_copy(&request->pool, out->bytes, out->length), out->length};
+        kafka.counters.fetched_bytes += out->length;
+    }
+    gateway_buffer_release(out);
+}
+
+static void fetch_open(struct request *request, struct fetch *fetch, struct fetch_response *answer)
+{
+    const struct fetch_request *asked = fetch->asked;
+    for (size_t i = 0; i < asked->topics_count; i++)
+        fetch->count += asked->topics[i].partitions_count;
+    struct part *part = POOL_ROOM(&request->pool, fetch->parts, fetch->count);
+    POOL_ARRAY(&request->pool, answer->topics, asked->topics_count);
+    for (size_t i = 0; i < asked->topics_count; i++) {
+        struct fetched_topic *topic = &answer->topics[i];
+        topic->name = asked->topics[i].name;
+        POOL_ARRAY(&request->pool, topic->partitions, asked->topics[i].partitions_count);
+        for (size_t k = 0; k < topic->partitions_count; k++, part++) {
+            *part = (struct part){fetch, .asked = &asked->topics[i].partitions[k],
+                                  .answer = &topic->partitions[k]};
+            part_open(request, topic->name, part);
+        }
+    }
+    for (size_t i = 0; i < fetch->count; i++) {
+        if (fetch->parts[i].ticket != 0)
+            part_check_end(request, &fetch->parts[i]);
+    }
+}
+
+void handle_fetch(struct request *request, const struct fetch_request *asked,
+                  struct fetch_response *answer)
+{
+    /* The first partition is scattered, because a steady step could cancel a client's own rotation.
+     */
+    struct fetch fetch = {asked, .first = (request->session->fetch_count++ * 2654435761u) >> 8,
+                          .bytes_max = (size_t)MAX(0, MIN(asked->max_bytes, FETCH_BYTES_MAX))};
+    const bool *canceled = &request->session->is_at_end;
+    int64_t deadline_ms = kafka.now_ms + asked->wait_ms;
+    if (asked->session != 0 && asked->session_epoch > 0) {
+        answer->error = KAFKA_FETCH_SESSION_ID_NOT_FOUND;
+        return;
+    }
+    fetch_open(request, &fetch, answer);
+    (void)wait_for(fetch_has_enough, &fetch, deadline_ms, canceled);
+    if (fetch.bytes == 0 && fetch.is_loading)
+        (void)wait_for(fetch_has_loaded, &fetch, kafka.now_ms + LOADING_MS, canceled);
+    for (size_t i = 0; i < fetch.count; i++)
+        part_close(request, &fetch.parts[i]);
+}

@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * ListOffsets: a partition's start, its end, or the first record of a time (KF8).
+ */
+#include "api/request.h"
+
+#define TIME_LATEST   (-1)
+#define TIME_EARLIEST (-2)
+#define SLICE_BYTES   (1u << 20) /* that a search reads in one pass */
+
+struct search {
+    struct partition *partition;
+    uint64_t ticket;
+    bool is_committed, has_ended;
+    int64_t time_ms, offset;
+    size_t slice_bytes;
+    struct sought_partition *answer;
+};
+
+static bool search_passes(void *context, int64_t offset, const struct leat_envelope *envelope)
+{
+    struct search *search = context;
+    if (milliseconds_of(envelope->create_time_ns) >= search->time_ms) {
+        search->answer->offset = offset;
+        search->answer->time_ms = milliseconds_of(envelope->create_time_ns);
+        search->has_ended = true;
+    }
+    if (search->has_ended || search->slice_bytes >= SLICE_BYTES)
+        return false;
+    search->slice_bytes += envelope_bytes(envelope);
+    return true;
+}
+
+static bool search_has_ended(void *argument)
+{
+    struct search *search = argument;
+    struct owner *owner = owner_of(search->partition);
+    if (search->has_ended || !owner)
+        return true;
+    search->slice_bytes = 0;
+    search->offset =
+        ledger_seek(owner->ledger, MAX(search->offset, owner_start(owner)), search->time_ms);
+    enum scan_end end =
+        owner_scan(owner, search->is_committed, &search->offset, search_passes, search);
+    if (end == SCAN_FAILED)
+        search->answer->error = KAFKA_STORAGE_ERROR;
+    search->has_ended |= end == SCAN_AT_LIMIT || end == SCAN_FAILED;
+    kafka.has_worked |= end != SCAN_LATER;
+    return search->has_ended;
+}
+
+static bool search_run(struct request *request, struct search *search)
+{
+    struct sought_partition *answer = search->answer;
+    if (!request_wait(request, partition_knows_start, search->partition, request->deadline_ms))
+        return false;
+    const struct owner *owner = request_tail(request, search->partition, search->ticket);
+    if (!owner)
+        return false;
+    if (search->time_ms == TIME_EARLIEST)
+        answer->offset = owner_start(owner);
+    else if (search->time_ms == TIME_LATEST)
+        answer->offset = MAX(owner_start(owner), ledger_limit(owner->ledger, search->is_committed));
+    else if (search->time_ms < 0)
+        answer->error = KAFKA_UNSUPPORTED_VERSION;
+    else if (!wait_for(search_has_ended, search, NEVER, &request->session->is_at_end) ||
+             !search->has_ended)
+        return false;
+    answer->offsets = &answer->offset;
+    answer->offsets_count = answer->offset != NO_OFFSET;
+    return true;
+}
+
+/* All tails are asked for before one is waited for. */
+void handle_list_offsets(struct request *request, const struct list_offsets_request *asked,
+                         struct list_offsets_response *answer)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < asked->topics_count; i++)
+        count += asked->topics[i].partitions_count;
+    struct search *all = POOL_NEW(&request->pool, struct search, count), *search = all;
+    POOL_ARRAY(&request->pool, answer->topics, asked->topics_count);
+    for (size_t i = 0; i < asked->topics_count; i++) {
+        struct sought_topic *topic = &answer->topics[i];
+        topic->name = asked->topics[i].name;
+        POOL_ARRAY(&request->pool, topic->partitions, asked->topics[i].partitions_count);
+        for (size_t k = 0; k < topic->partitions_count; k++, search++) {
+            const struct seek_partition *given = &asked->topics[i].partitions[k];
+            *search = (struct search){.is_committed = asked->is_committed,
+                                      .time_ms = given->time_ms,
+                                      .answer = &topic->partitions[k]};
+            *search->answer =
+                (struct sought_partition){given->index, .time_ms = -1, .offset = NO_OFFSET};
+            search->answer->error = request_owned(request, topic->name, given->index, LEAT_MAY_READ,
+                                                  &search->partition);
+            if (search->partition)
+                search->ticket = tail_ask(search->partition->owner);
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (all[i].partition && !search_run(request, &all[i]))
+            all[i].answer->error = KAFKA_NOT_LEADER_OR_FOLLOWER;
+    }
+}

@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Metadata and FindCoordinator. A broker's id is its node's, and a partition's leader is its owner.
+ */
+#include "api/topic_admin.h"
+
+#define KEY_TYPES 2 /* groups and transactions */
+
+static void partition_describe(struct pool *pool, const struct partition *partition,
+                               struct partition_metadata *described)
+{
+    const struct placement *placement = &partition->placement;
+    const struct gateway_row *gateway =
+        placement->is_restoring ? NULL : partition_gateway(partition);
+    described->error = gateway ? KAFKA_OK : KAFKA_LEADER_NOT_AVAILABLE;
+    described->leader = gateway ? gateway->node : -1;
+    POOL_ARRAY(pool, described->replicas, placement->replica_count);
+    POOL_ROOM(pool, described->in_sync, placement->replica_count);
+    POOL_ROOM(pool, described->offline, placement->replica_count);
+    for (size_t i = 0; i < placement->replica_count; i++) {
+        described->replicas[i] = placement->replicas[i];
+        if (placement->is_down[i])
+            described->offline[described->offline_count++] = placement->replicas[i];
+        else if (!placement->is_behind[i])
+            described->in_sync[described->in_sync_count++] = placement->replicas[i];
+    }
+}
+
+/* It always has all partitions, or a client would map keys to the wrong ones. */
+static void topic_describe(struct pool *pool, const struct topic *topic,
+                           struct topic_metadata *described)
+{
+    described->name = pool_string(pool, topic->info.name);
+    POOL_ARRAY(pool, described->partitions, topic->info.partitions);
+    for (uint32_t i = 0; i < topic->info.partitions; i++) {
+        described->partitions[i] =
+            (struct partition_metadata){KAFKA_LEADER_NOT_AVAILABLE, (int32_t)i, .leader = -1};
+        if (i < topic->count)
+            partition_describe(pool, topic->partitions[i], &described->partitions[i]);
+    }
+}
+
+static enum kafka_error topic_obtain(struct request *request, const char *name, bool may_create,
+                                     struct topic **ret_topic)
+{
+    enum kafka_error error = topic_name_is_legal(name)
+                                 ? request_topic(request, name, LEAT_MAY_READ, ret_topic)
+                                 : KAFKA_INVALID_TOPIC;
+    if (error != KAFKA_UNKNOWN_TOPIC_OR_PARTITION || !may_create ||
+        !is_same(kafka.options.auto_create, "yes"))
+        return error;
+    error = kafka.now_ms < request->deadline_ms ? topic_create_default(request, name)
+                                                : KAFKA_REQUEST_TIMED_OUT;
+    if (error == KAFKA_TOPIC_ALREADY_EXISTS || error == KAFKA_REQUEST_TIMED_OUT)
+        return KAFKA_LEADER_NOT_AVAILABLE;
+    return error ? error : request_topic(request, name, LEAT_MAY_READ, ret_topic);
+}
+
+static void topics_describe_named(struct request *request, const struct metadata_request *asked,
+                                  struct metadata_response *answer)
+{
+    struct found {
+        struct topic *topic;
+    } *found = POOL_NEW(&request->pool, struct found, asked->topics_count);
+    POOL_ARRAY(&request->pool, answer->topics, asked->topics_count);
+    for (size_t i = 0; i < asked->topics_count; i++) {
+        answer->topics[i].name = asked->topics[i];
+        answer->topics[i].error =
+            topic_obtain(request, asked->topics[i], asked->may_create, &found[i].topic);
+    }
+    /* After the last wait, so that every leader is among the brokers. */
+    for (size_t i = 0; i < asked->topics_count && request_has_room(request); i++) {
+        if (found[i].topic)
+            topic_describe(&request->pool, found[i].topic, &answer->topics[i]);
+    }
+}
+
+static void topics_describe_all(struct request *request, struct metadata_response *answer)
+{
+    (void)request_sync(request);
+    POOL_ROOM(&request->pool, answer->topics, HASH_COUNT(cluster.topics));
+    HASH_EACH (cluster.topics, topic) {
+        if (request_may(request, topic->info.settings.log, LEAT_MAY_READ))
+            topic_describe(&request->pool, topic, &answer->topics[answer->topics_count++]);
+    }
+}
+
+static int broker_compare(const void *left, const void *right)
+{
+    return ((const struct broker *)left)->node - ((const struct broker *)right)->node;
+}
+
+void handle_metadata(struct request *request, const struct metadata_request *asked,
+                     struct metadata_response *answer)
+{
+    (void)request_barrier(request);
+    if (!asked->topics || (request->head.version == 0 && asked->topics_count == 0))
+        topics_describe_all(request, answer);
+    else
+        topics_describe_named(request, asked, answer);
+    const struct gateway_row *controller = state_coordinator(&kafka.state, "");
+    answer->controller = controller ? controller->node : -1;
+    answer->cluster = cluster.uuid;
+    POOL_ROOM(&request->pool, answer->brokers, table_count(&kafka.state, TABLE_GATEWAYS));
+    TABLE_EACH (&kafka.state, TABLE_GATEWAYS, gateway_row, gateway)
+        answer->brokers[answer->brokers_count++] = (struct broker){
+            gateway->node, pool_string(&request->pool, gateway->host), gateway->port};
+    qsort(answer->brokers, answer->brokers_count, sizeof(*answer->brokers), broker_compare);
+}
+
+void handle_find_coordinator(struct request *request, const struct find_coordinator_request *asked,
+                             struct find_coordinator_response *answer)
+{
+    const struct gateway_row *gateway =
+        request_barrier(request) ? state_coordinator(&kafka.state, asked->key) : NULL;
+    if (!gateway || (uint8_t)asked->type >= KEY_TYPES)
+        *answer = (struct find_coordinator_response){
+            gateway ? KAFKA_INVALID_REQUEST : KAFKA_COORDINATOR_NOT_AVAILABLE, -1, "", -1};
+    else
+        *answer = (struct find_coordinator_response){
+            KAFKA_OK, gateway->node, pool_string(&request->pool, gateway->host), gateway->port};
+}

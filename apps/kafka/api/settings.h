@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Kafka's topic settings. Retention and compaction map to the topic in the catalogue, which
+ * decides. The state keeps the values as they were given.
+ */
+#ifndef LEAT_KAFKA_SETTINGS_H
+#define LEAT_KAFKA_SETTINGS_H
+
+#include "server/topics.h"
+
+#define SETTINGS_MAX 32u
+
+enum setting_source { SOURCE_TOPIC = 1, SOURCE_OPTION = 4, SOURCE_DEFAULT = 5 };
+
+/* All zeros is Kafka's defaults. */
+struct settings {
+    const char *values[SETTINGS_MAX];
+};
+
+struct produce_settings {
+    int64_t batch_bytes, before_ms, after_ms;
+    bool uses_log_time;
+};
+
+struct produce_settings settings_for_produce(const struct leat_topic_info *topic);
+/* What holds for the topic now, also after a change with Leat's own tools. */
+struct settings settings_of(const struct leat_topic_info *topic, struct pool *pool);
+const char *settings_get(const struct settings *settings,
+                         const char *name); /* NULL: there is no such setting */
+
+/* The next two return why they refuse, or NULL. A NULL `value` restores the default. */
+const char *settings_set(struct settings *settings, const char *name, const char *value,
+                         struct pool *pool);
+/* Writes the flags, the retention and the times of `topic`. */
+const char *settings_apply(const struct settings *settings, size_t replicas,
+                           struct leat_topic_info *topic);
+
+struct topic_row settings_row(const struct settings *settings, const char *uuid, struct pool *pool);
+struct described_setting *settings_describe(const struct settings *settings, struct pool *pool,
+                                            size_t *ret_count);
+
+#endif

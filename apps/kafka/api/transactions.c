@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * InitProducerId, AddPartitionsToTxn, AddOffsetsToTxn and EndTxn. Each is one command.
+ */
+#include "api/request.h"
+
+#define TXN_TIMEOUT_MS_MAX 900000
+#define MARKERS_MS         1000 /* that a request waits for a transaction's markers */
+
+static bool txn_has_markers(void *name)
+{
+    const struct txn_row *txn = table_find(&kafka.state, TABLE_ACTIVE_TXNS, name);
+    return !txn || txn->status == TXN_OPEN;
+}
+
+static bool markers_await(struct request *request, const char *name)
+{
+    return request_wait(request, txn_has_markers, (void *)name, kafka.now_ms + MARKERS_MS);
+}
+
+/* Clients know PRODUCER_FENCED from `fenced_version` on. Waiting here spares them their back-off.
+ */
+static struct outcome txn_run(struct request *request, enum command_kind kind,
+                              const struct txn_command *command, int16_t fenced_version)
+{
+    struct outcome outcome = request_command(request, kind, command);
+    if (outcome.error == KAFKA_CONCURRENT_TRANSACTIONS &&
+        markers_await(request, command->transaction))
+        outcome = request_command(request, kind, command);
+    if (outcome.error == KAFKA_PRODUCER_FENCED && request->head.version < fenced_version)
+        outcome.error = KAFKA_INVALID_PRODUCER_EPOCH;
+    return outcome;
+}
+
+void handle_init_producer_id(struct request *request, const struct init_producer_id_request *asked,
+                             struct init_producer_id_response *answer)
+{
+    const struct txn_command command = {asked->transaction, asked->producer, asked->epoch,
+                                        .timeout_ms = asked->timeout_ms};
+    struct outcome outcome = {KAFKA_INVALID_REQUEST, -1, -1};
+    if (asked->transaction && (asked->timeout_ms <= 0 || asked->timeout_ms > TXN_TIMEOUT_MS_MAX))
+        outcome.error = KAFKA_INVALID_TRANSACTION_TIMEOUT;
+    else if (!is_same(asked->transaction, "") && (asked->producer < 0) == (asked->epoch < 0))
+        outcome = txn_run(request, COMMAND_TXN_INIT, &command, 4);
+    if (!asked->transaction && (outcome.error == KAFKA_NOT_COORDINATOR ||
+                                outcome.error == KAFKA_COORDINATOR_NOT_AVAILABLE))
+        outcome.error =
+            KAFKA_COORDINATOR_LOAD_IN_PROGRESS; /* such a producer has no coordinator to find */
+    *answer = (struct init_producer_id_response){outcome.error, outcome.producer, outcome.epoch};
+}
+
+void handle_add_partitions_to_txn(struct request *request,
+                                  const struct add_partitions_to_txn_request *asked,
+                                  struct add_partitions_to_txn_response *answer)
+{
+    struct txn_command command = {asked->transaction, asked->producer, .epoch = asked->epoch};
+    const struct listing listing =
+        request_list(request, asked->topics, asked->topics_count, LEAT_MAY_APPEND,
+                     POOL_ARRAY(&request->pool, answer->topics, asked->topics_count));
+    if (listing.has_errors) {
+        listing_end(&listing, KAFKA_OPERATION_NOT_ATTEMPTED);
+        return;
+    }
+    POOL_ARRAY(&request->pool, command.partitions, listing.count);
+    for (size_t i = 0; i < listing.count; i++)
+        command.partitions[i] = listing.items[i].partition->key;
+    listing_end(&listing, txn_run(request, COMMAND_TXN_ADD, &command, 2).error);
+}
+
+void handle_add_offsets_to_txn(struct request *request,
+                               const struct add_offsets_to_txn_request *asked,
+                               struct add_offsets_to_txn_response *answer)
+{
+    const struct txn_command command = {asked->transaction, asked->producer, asked->epoch,
+                                        .group = asked->group};
+    answer->error = txn_run(request, COMMAND_TXN_ADD, &command, 2).error;
+}
+
+/* The decision is final without the markers. With them, consumers see it as soon as the reply. */
+void handle_end_txn(struct request *request, const struct end_txn_request *asked,
+                    struct end_txn_response *answer)
+{
+    const struct txn_command command = {asked->transaction, asked->producer, asked->epoch,
+                                        .commits = asked->commits};
+    answer->error = txn_run(request, COMMAND_TXN_END, &command, 2).error;
+    if (!answer->error)
+        (void)markers_await(request, asked->transaction);
+}

@@ -1,0 +1,23 @@
+# SPDX-License-Identifier: Apache-2.0
+inc_kafka = include_directories('.')
+kafka_messages = custom_target('kafka_messages', input: ['protocol/messages.txt', 'state/records.txt'],
+  output: ['kafka_messages.h', 'kafka_messages.c'], command: [find_program('protocol/generate.py'), '@OUTPUT@', '@INPUT@'])
+# The codecs, the state and the ledger do no I/O. The fuzz targets link them alone.
+kafka_core_deps = [gateway_core_dep, isal_dep, dependency('zlib'), dependency('liblz4'), dependency('libzstd'),
+  cc.find_library('snappy')]
+kafka_core_dep = declare_dependency(include_directories: [inc_kafka, inc_leat], dependencies: kafka_core_deps,
+  sources: kafka_messages[0],
+  link_with: static_library('kafka_core', kafka_messages, 'partition/ledger.c',
+    'protocol/batch_read.c', 'protocol/batch_write.c', 'protocol/codec.c', 'protocol/decompress.c', 'protocol/pool.c',
+    'state/apply.c', 'state/groups.c', 'state/leases.c', 'state/queries.c', 'state/tables.c', 'state/topics.c',
+    'state/transactions.c',
+    include_directories: inc_leat, pic: false, dependencies: kafka_core_deps))
+leat_kafka = executable('leat-kafka', 'main.c',
+  'api/configs.c', 'api/delete_records.c', 'api/dispatch.c', 'api/fetch.c', 'api/group_admin.c', 'api/list_offsets.c',
+  'api/membership.c', 'api/metadata.c', 'api/offsets.c', 'api/produce.c', 'api/request.c', 'api/sasl.c',
+  'api/settings.c', 'api/topic_admin.c', 'api/transactions.c',
+  'group/groups.c', 'group/members.c', 'group/rebalance.c',
+  'partition/assign.c', 'partition/markers.c', 'partition/owner.c', 'partition/reading.c', 'partition/tail.c',
+  'partition/writer.c',
+  'server/lease.c', 'server/refresh.c', 'server/replica.c', 'server/session.c', 'server/topics.c', 'server/waits.c',
+  dependencies: [kafka_core_dep, gateway_dep, libcjson_dep], install: true)

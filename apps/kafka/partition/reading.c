@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Readers for Fetch and ListOffsets. A consumer asks for the offset at which its last answer ended,
+ * so an owner keeps its readers, and finds one again by its offset. libleat leaves out markers and
+ * aborted and voided records (KF14), and reads a compacted partition's image.
+ */
+#include "partition/owner.h"
+
+#define READINGS_MAX 256u /* of a partition */
+
+struct reading {
+    struct reading *prev, *next;
+    struct leat_topic_reader *reader;
+    bool is_committed;
+    int64_t offset;
+    int64_t held_offset; /* of a record that the reader gave and nobody took, or NO_OFFSET */
+    int64_t used_ms;
+};
+
+static void reading_close(struct owner *owner, struct reading *reading)
+{
+    DL_DELETE(owner->readings, reading);
+    leat_topic_reader_close(reading->reader);
+    free(reading);
+}
+
+void readings_close(struct owner *owner, int64_t unused_since_ms)
+{
+    struct reading *reading, *next;
+    DL_FOREACH_SAFE (owner->readings, reading, next) {
+        if (reading->used_ms < unused_since_ms)
+            reading_close(owner, reading);
+    }
+}
+
+/* Makes it the first one. */
+static int reading_select(struct owner *owner, bool is_committed, int64_t offset)
+{
+    struct reading *reading = owner->readings;
+    unsigned count = 0;
+    for (; reading && (reading->offset != offset || reading->is_committed != is_committed); count++)
+        reading = reading->next;
+    if (reading) {
+        DL_DELETE(owner->readings, reading);
+    } else {
+        const struct partition *partition = owner->partition;
+        struct leat_topic_reader *reader;
+        int rc =
+            leat_partition_reader_open(partition->topic->handle, partition->index, (uint64_t)offset,
+                                       is_committed ? 0 : LEAT_PARTITION_UNCOMMITTED, &reader);
+        if (rc != LEAT_OK)
+            return rc;
+        if (count >= READINGS_MAX)
+            reading_close(owner, owner->readings->prev);
+        reading = memory_take(sizeof(*reading));
+        *reading = (struct reading){.reader = reader,
+                                    .is_committed = is_committed,
+                                    .offset = offset,
+                                    .held_offset = NO_OFFSET};
+    }
+    reading->used_ms = kafka.now_ms;
+    DL_PREPEND(owner->readings, reading);
+    return LEAT_OK;
+}
+
+/* LEAT_OK: it has reached the limit, or a record was refused. */
+static int reading_run(struct reading *reading, uint32_t partition, int64_t limit,
+                       record_taker *take, void *context)
+{
+    static struct leat_header headers[LEAT_MESSAGE_HEADERS];
+    while (reading->offset < limit) {
+        struct leat_envelope envelope = {.size = sizeof(envelope)};
+        struct leat_record record = {.offset = (uint64_t)reading->held_offset};
+        int rc = reading->held_offset == NO_OFFSET
+                     ? leat_topic_reader_next(reading->reader, &record, NULL)
+                     : LEAT_OK;
+        const struct leat_reader *reader = leat_topic_reader_of(reading->reader, partition);
+        if (rc == LEAT_EAGAIN || rc == LEAT_ETRIMMED)
+            reading->offset = MAX(reading->offset, MIN(limit, (int64_t)leat_reader_offset(reader)));
+        if (rc != LEAT_OK)
+            return rc;
+        reading->held_offset = (int64_t)record.offset;
+        reading->offset = MIN(limit, reading->held_offset);
+        if (reading->offset == limit || (rc = leat_reader_envelope(reader, &envelope)) != LEAT_OK)
+            return rc;
+        envelope.headers = headers;
+        envelope.header_count =
+            (size_t)leat_reader_nullable_headers(reader, headers, LEAT_MESSAGE_HEADERS);
+        if (!take(context, reading->offset, &envelope))
+            break;
+        reading->held_offset = NO_OFFSET;
+        reading->offset++;
+    }
+    return LEAT_OK;
+}
+
+bool read_is_for_later(int error)
+{
+    return error == LEAT_EAGAIN || error == LEAT_EPENDING || error == LEAT_ENONODE ||
+           error == LEAT_EVERIFYING;
+}
+
+enum scan_end owner_scan(struct owner *owner, bool is_committed, int64_t *offset,
+                         record_taker *take, void *context)
+{
+    int64_t limit = ledger_limit(owner->ledger, is_committed);
+    if (*offset >= limit)
+        return SCAN_AT_LIMIT;
+    int rc = reading_select(owner, is_committed, *offset);
+    if (rc != LEAT_OK)
+        return read_is_for_later(rc) ? SCAN_LATER : SCAN_FAILED;
+    struct reading *reading = owner->readings;
+    rc = reading_run(reading, owner->partition->index, limit, take, context);
+    if (rc == LEAT_ETRIMMED) {
+        owner->trimmed = MAX(owner->trimmed, reading->offset);
+        return SCAN_TRIMMED;
+    }
+    if (rc != LEAT_OK && !read_is_for_later(rc)) {
+        reading_close(owner, reading);
+        return SCAN_FAILED;
+    }
+    *offset = reading->offset;
+    return *offset == limit ? SCAN_AT_LIMIT : rc == LEAT_OK ? SCAN_REFUSED : SCAN_LATER;
+}
