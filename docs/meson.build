@@ -44,6 +44,7 @@ man_pages = {
   'leat_owner.3': ['own_start', 'batch_commit_owned', 'batch_add_stamped', 'reader_stamp', 'partition_reader_open',
     'topic_define_for'],
   'leat_watch.3': ['events'],
+  'leat-kafka.8': [],
   'leat-keeper.8': [],
   'leat-kv.8': [],
   'leat-sql.8': [],

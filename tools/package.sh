@@ -54,9 +54,9 @@ echo "building leat $version"
   exit 1
 }
 packages=()
-for name in leat-server leat-tools leat-sql leat-kv libleat0 libleat-dev; do packages+=("$work/${name}_"*.deb); done
+for name in leat-server leat-tools leat-sql leat-kv leat-kafka libleat0 libleat-dev; do packages+=("$work/${name}_"*.deb); done
 lintian --allow-root --fail-on error "${packages[@]}"
 # The Ansible role installs what it finds, and needs exactly one version.
-for name in leat-server leat-tools leat-sql leat-kv libleat0 libleat-dev; do rm -f "$out/$name"{,-dbgsym}_*.deb; done
+for name in leat-server leat-tools leat-sql leat-kv leat-kafka libleat0 libleat-dev; do rm -f "$out/$name"{,-dbgsym}_*.deb; done
 cp "$work"/*.deb "$out"
 for package in "${packages[@]}"; do echo "$out/${package##*/}"; done

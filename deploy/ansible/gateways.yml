@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Runs leat-sql and leat-kv on the hosts that have leat_sql or leat_kv. It restarts them one at a time.
+# Runs the gateways on the hosts that have leat_sql, leat_kv or leat_kafka. It restarts them one at a time.
 - name: Run the gateways
   hosts: leat
   become: true

@@ -20,7 +20,7 @@ from hosts import Host, Rack, make_image, own_cgroup, run  # noqa: E402
 from members import Load, audit  # noqa: E402
 
 NEXT = "+next"
-PACKAGES = "leat-server", "leat-tools", "leat-sql", "leat-kv", "libleat0"
+PACKAGES = "leat-server", "leat-tools", "leat-sql", "leat-kafka", "leat-kv", "libleat0"
 ASK_KV = """python3 -c '
 import socket, sys
 with socket.create_connection(("127.0.0.1", 6379)) as link, link.makefile("rw", newline="") as file:
@@ -52,7 +52,7 @@ class Playbooks:
             "leat_cluster": cluster.uuid, "leat_packages": packages, "leat_metrics": "127.0.0.1:9400",
             "leat_net": {"kind": "af_packet", "interface": "eth0"}, "leat_health_seconds": 240,
             "leat_settings": {"storage": {"scrub": "1MiB"}}, "ansible_become": False,
-            "leat_sql": True, "leat_kv": True, "leat_kv_metrics": "127.0.0.1:9402",
+            "leat_kafka": True, "leat_sql": True, "leat_kv": True, "leat_kv_metrics": "127.0.0.1:9402",
             "leat_gateway_users": [{"name": "app", "password": "secret"}],
             "ansible_ssh_executable": os.path.join(HERE, "shell.sh"), "ansible_ssh_transfer_method": "piped"}
 
@@ -86,7 +86,7 @@ def count_visits(hosts, before):
     for number, host in enumerate(hosts, before + 1):
         answer = host.shell(ASK_KV + "'INCR visits'").stdout
         check(answer == f"+OK :{number}\n", f"leat-kv on {host.name}: {answer}")
-        host.shell("systemctl is-active leat-sql && systemctl is-active leat-keeper")
+        host.shell("systemctl is-active leat-sql && systemctl is-active leat-keeper && systemctl is-active leat-kafka")
 
 
 def form(books, hosts):

@@ -28,6 +28,10 @@ leat_kv: false
 leat_kv_listen: 127.0.0.1:6379
 leat_kv_metrics: ""
 leat_kv_options: ""
+leat_kafka: false
+leat_kafka_listen: 127.0.0.1:9092
+leat_kafka_metrics: ""
+leat_kafka_options: ""
 # An address beyond loopback needs the next three. The files are on the controller.
 leat_gateway_tls_cert: ""
 leat_gateway_tls_key: ""

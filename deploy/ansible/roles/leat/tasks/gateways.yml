@@ -2,7 +2,9 @@
 # Configures and starts the host's gateways. One that runs an older program or configuration restarts.
 - name: Choose the gateways
   ansible.builtin.set_fact:
-    leat_gateways: "{{ (['sql'] if leat_sql | bool else []) + (['kv'] if leat_kv | bool else []) }}"
+    leat_gateways: >-
+      {{ (['sql'] if leat_sql | bool else []) + (['kv'] if leat_kv | bool else []) +
+         (['kafka'] if leat_kafka | bool else []) }}
 
 - name: Run the gateways
   when: leat_gateways | length > 0
