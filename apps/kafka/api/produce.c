@@ -44,7 +44,7 @@ static void production_end(struct production *production, enum kafka_error error
     if (error == KAFKA_STORAGE_ERROR)
         answer->message = "the disk of the partition's leader is full";
     /* KF4: a later batch must not overtake this one. Without acks, closing is the only sign. */
-    if (production->asked->acks == 0 ||
+    if (production->asked->acks == 0 || error == KAFKA_CORRUPT_MESSAGE ||
         (production->write.batch.producer >= 0 && is_retriable(error)))
         production->request->session->is_closing = true;
 }

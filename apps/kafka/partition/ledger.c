@@ -230,6 +230,7 @@ void ledger_save(struct ledger *ledger, struct gateway_buffer *out)
     codec_write(&checkpoint_layout, STATE_DIALECT, &saved, out);
     pool_release(&pool);
     ledger->unsaved_bytes = 0;
+    ledger->saved_end = ledger->end;
 }
 
 static int open_compare(const struct producer *left, const struct producer *right)
@@ -260,7 +261,7 @@ struct ledger *ledger_load(struct blob checkpoint)
     ledger->split_offset = NO_OFFSET;
     ledger->highest_ms = INT64_MIN;
     if (saved && saved->end >= 0 && saved->marks_count <= LEDGER_MARKS) {
-        ledger->end = saved->end;
+        ledger->end = ledger->saved_end = saved->end;
         ledger->indexed_from = saved->indexed_from;
         ledger->highest_ms = saved->highest_ms;
         ledger->mark_count = saved->marks_count;

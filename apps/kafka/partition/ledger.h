@@ -39,6 +39,7 @@ struct ledger {
     struct time_mark marks[LEDGER_MARKS];
     size_t mark_count;
     uint64_t unmarked_bytes, unsaved_bytes;
+    int64_t saved_end; /* of the last checkpoint */
 };
 
 struct ledger_record {

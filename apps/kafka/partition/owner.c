@@ -29,6 +29,14 @@ void owner_checkpoint(struct owner *owner)
     kafka.counters.checkpoints++;
 }
 
+/* A successor needs every record from the checkpoint on, so that must stay ahead of the retention.
+ */
+static uint64_t checkpoint_bytes(const struct owner *owner)
+{
+    uint64_t retention_bytes = owner->partition->topic->info.settings.retention_bytes;
+    return retention_bytes > 0 ? MIN(CHECKPOINT_BYTES, retention_bytes / 4) : CHECKPOINT_BYTES;
+}
+
 static size_t record_follow(struct owner *owner, const struct leat_record *record)
 {
     struct leat_envelope envelope = {.size = sizeof(envelope)};
@@ -42,7 +50,7 @@ static size_t record_follow(struct owner *owner, const struct leat_record *recor
     (void)leat_reader_stamp(owner->reader, &entry.stamp);
     if (ledger_add(owner->ledger, &entry) && owner->is_claimed)
         writer_read_back(owner);
-    if (owner->ledger->unsaved_bytes >= CHECKPOINT_BYTES)
+    if (owner->ledger->unsaved_bytes >= checkpoint_bytes(owner))
         owner_checkpoint(owner);
     return entry.bytes;
 }
@@ -153,6 +161,8 @@ static int start_find(void *context)
     owner->was_trimmed = false;
     owner->trimmed = MAX(owner->trimmed, (int64_t)offset);
     ledger_drop_marks(owner->ledger, owner->trimmed);
+    if (owner->is_open && owner->trimmed > owner->ledger->saved_end)
+        owner_checkpoint(owner);
     return LEAT_OK;
 }
 
