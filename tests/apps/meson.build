@@ -27,5 +27,7 @@ if fs.is_file('sql' / 'meson.build')
   subdir('sql')
 endif
 
-test('apps in a local cluster', python, args: files('test_local.py'), depends: [apps_depends, leat_kv, leat_sql],
+subdir('kafka')
+
+test('apps in a local cluster', python, args: files('test_local.py'), depends: [apps_depends, leat_kv, leat_kafka, leat_sql],
   env: apps_env, protocol: 'tap', timeout: 300, priority: 5, suite: ['apps', 'unsanitized'])

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""leat cluster up --sql --kv, and the README's SQL commands."""
+"""leat cluster up --sql --kv --kafka, and the README's commands for them."""
 import contextlib
 import json
 import os
@@ -63,21 +63,30 @@ def lifecycle(cluster):
         check("expected 0 to" in command("up", "--kv-port", 70000, code=2), "a port out of range")
 
 
-def readme(cluster):
-    """In a network namespace, where the default ports are free."""
+def readme(cluster, name, ending=""):
+    """In a network namespace, where the default ports are free. Returns the output."""
     if os.geteuid() != 0:
         raise Skip("needs root")
     with open(README, encoding="utf-8") as file:
-        commands = re.search(r"```sh sql\n(.*?)```", file.read(), re.S)[1]
-    script = f"ip link set lo up\ntrap 'leat cluster down --purge >/dev/null' EXIT\n{commands}trap - EXIT\n"
+        commands = re.search(rf"```sh {name}\n(.*?)```", file.read(), re.S)[1]
+    script = f"ip link set lo up\ntrap 'leat cluster down --purge >/dev/null' EXIT\n{commands}{ending}\ntrap - EXIT\n"
     out = call("unshare", "--net", "sh", "-ec", script,
                env={"PATH": f"{os.path.dirname(LEAT)}:/usr/sbin:/usr/bin", "HOME": cluster.dir})
-    check("\nname\ntea\n" in out, out)
     check(not os.path.exists(os.path.join(cluster.dir, ".local/state/leat/cluster")), "the cluster is left behind")
+    return out
+
+
+def readme_sql(cluster):
+    check("\nname\ntea\n" in (out := readme(cluster, "sql")), out)
+
+
+def readme_kafka(cluster):
+    check("\nhello\n" in (out := readme(cluster, "kafka", "leat cluster down --purge")), out)
 
 
 TESTS = [("gateways start and stop with their nodes", lifecycle, {"count": 1}),
-         ("the README's SQL commands work", readme, {"count": 1})]
+         ("the README's SQL commands work", readme_sql, {"count": 1}),
+         ("the README's Kafka commands work", readme_kafka, {"count": 1})]
 
 if __name__ == "__main__":
     sys.exit(run_tests(TESTS))

@@ -1,0 +1,58 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Fetches Kafka and its stock clients into the user's cache. clients/ names their versions."""
+import glob
+import os
+
+from wire import HERE, ROOT
+from kv_programs import fetched, run
+
+CLIENTS = os.path.join(HERE, "clients")
+FRANZ_GO = "github.com/twmb/franz-go@v1.22.3"
+PYTHON = "/usr/bin/python3"
+PIP = PYTHON, "-m", "pip"
+
+
+def java(project="tools"):
+    jars = fetched([f"{CLIENTS}/{project}/pom.xml"], "mvn", "-B", "-q", "-DoutputDirectory=lib",
+                   "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies")
+    return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx768m", "-cp", f"{jars}/lib/*"]
+
+
+def python_libraries():
+    return fetched([f"{CLIENTS}/requirements.txt"], *PIP, "install", "--quiet", "--target", "lib",
+                   "--requirement", "requirements.txt") + "/lib"
+
+
+def node_modules():
+    return fetched([f"{CLIENTS}/package.json"], "npm", "install", "--ignore-scripts") + "/node_modules"
+
+
+def kafka_python_source():
+    folder = os.path.dirname(python_libraries())
+    if not glob.glob(f"{folder}/kafka_python-*/"):
+        with open(f"{CLIENTS}/requirements.txt", encoding="ascii") as file:
+            wanted, = (line.strip() for line in file if line.startswith("kafka-python"))
+        run(*PIP, "download", "--quiet", "--no-deps", "--no-binary", "kafka-python", wanted, cwd=folder)
+        run("tar", "xf", *glob.glob(f"{folder}/kafka_python-*.tar.gz"), cwd=folder)
+    return glob.glob(f"{folder}/kafka_python-*/")[0]
+
+
+def franz_go_tests():
+    program = os.path.join(os.path.dirname(node_modules()), FRANZ_GO.split("/")[-1] + ".test")
+    if not os.path.exists(program):
+        go = "env", "-u", "GOROOT", "GOTOOLCHAIN=auto", run(f"{ROOT}/tools/toolchain.sh", "go").strip() + "/bin/go"
+        run(*go, "mod", "download", FRANZ_GO, cwd="/")
+        run(*go, "test", "-c", "-vet=off", "-o", program, "./pkg/kgo",
+            cwd=os.path.join(run(*go, "env", "GOMODCACHE").strip(), FRANZ_GO))
+    return program
+
+
+def librdkafka_tests():
+    """Returns the folder of `test-runner`."""
+    folder = node_modules() + "/@confluentinc/kafka-javascript/deps/librdkafka"
+    if not os.path.exists(folder + "/tests/test-runner"):
+        run("bash", "./configure", "--disable-optimization", "--disable-debug-symbols", "--disable-curl",
+            "--no-download", cwd=folder)
+        for part, goal in ("src", "lib"), ("src-cpp", "lib"), ("tests", "build"):
+            run("make", "-C", part, goal, cwd=folder)
+    return folder + "/tests"

@@ -1,0 +1,67 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Selections of the test suites of franz-go, librdkafka and kafka-python. With --kafka, a real broker takes them."""
+import os
+import re
+import subprocess
+import sys
+
+from brokers import PATIENCE, check, run_cases, write_properties
+from programs import PYTHON, franz_go_tests, kafka_python_source, librdkafka_tests, python_libraries
+
+# Those that use a broker. The tests of share groups and of the new group protocol skip themselves.
+FRANZ_GO = ("^Test(MaxVersions|UnknownGroupOffsetFetchPinned|Ping|Issue|Consume|DirectPartitionPurge|"
+            "AddRemovePartitions|Pause|Pooling|Group(Simple|ETL)|HookPollStart|PollWaitState|Lookback|Client_Produce|"
+            "TxnEtl)")
+# Left out: tests without a broker, and those that need Kafka's scripts, ACLs, newer requests or a quiet machine.
+LIBRDKAFKA = (1, 2, 3, 5, 7, 8, 11, 12, 13, 14, 15, 17, 18, 19, 20, 21, 22, 26, 29, 30, 31, 33, 34, 35, 36, 39, 40, 41,
+              42, 44, 45, 48, 50, 51, 54, 56, 57, 59, 61, 63, 64, 65, 67, 69, 70, 73, 82, 83, 84, 85, 89, 90, 91, 93,
+              94, 99, 102, 103, 112, 113, 114, 118, 122, 125, 129, 130, 132, 137, 140)
+KAFKA_PYTHON_EXCLUDED = ()
+
+
+def passed(brokers, words, pattern, cwd=None, **environment):
+    """Returns how often the output has the pattern. The suite's topics are deleted afterwards."""
+    done = subprocess.run(words, cwd=cwd, env={**os.environ, **environment}, text=True, errors="replace", check=False,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=900 * PATIENCE)
+    for topic in brokers("metadata").topics:
+        if not topic.is_internal:
+            brokers("delete_topics", topics=[topic.name], timeout_ms=60000)
+    failures = re.findall(r"^.*(?:FAIL|Error\b).*\n.*\n", done.stdout, re.M)
+    check(done.returncode == 0, f"{environment}: {''.join(failures)[:4000]} {done.stdout[-1500:]}")
+    count = len(re.findall(pattern, done.stdout, re.M))
+    print(f"# {count} passed", flush=True)
+    return count
+
+
+def franz_go(brokers):
+    check(passed(brokers, [franz_go_tests(), "-test.v", "-test.run", FRANZ_GO], "^--- PASS",
+                 KGO_SEEDS=brokers.address, KGO_TEST_RF=str(len(brokers.ports)), KGO_TEST_RECORDS="50000",
+                 KGO_LOG_LEVEL="none") >= 30, "too few tests ran")
+
+
+def librdkafka(brokers):
+    folder = librdkafka_tests()
+    settings = write_properties(os.path.join(brokers.cluster.dir, "test.conf"),
+                                {"bootstrap.servers": brokers.address, "test.timeout.multiplier": 2 * PATIENCE})
+    chosen = [f"{number:04}" for number in LIBRDKAFKA if number != 103 or len(brokers.ports) >= 3]
+    check(passed(brokers, [folder + "/test-runner", "-p5", "-Q", "-L", "-V", "2.4.0"], r"\| +PASSED \|", folder,
+                 TESTS=",".join(chosen), RDKAFKA_TEST_CONF=settings, CI="true",
+                 LD_LIBRARY_PATH=f"{folder}/../src:{folder}/../src-cpp") >= len(chosen), "too few tests ran")
+
+
+def kafka_python(brokers):
+    """Its source archive lacks the module that starts brokers."""
+    folder = kafka_python_source()
+    with open(folder + "test/service.py", "w", encoding="ascii") as file:
+        file.write("from unittest.mock import Mock\nExternalService = SpawnedService = Mock()\n")
+    open(folder + "test/__init__.py", "ab").close()
+    words = [PYTHON, "-m", "pytest", "-v", "--tb=line", "--show-capture=no",
+             *(f"test/integration/test_{part}_integration.py" for part in ("admin", "consumer", "producer")),
+             "-k", " and ".join(f"not {test}" for test in KAFKA_PYTHON_EXCLUDED)]
+    check(passed(brokers, words, " PASSED ", folder, PYTHONPATH=python_libraries(), KAFKA_VERSION="2.4.0",
+                 KAFKA_ROOT=folder,
+                 KAFKA_URI=f"kafka://127.0.0.1:{brokers.ports[0]}") >= 30, "too few tests ran")
+
+
+if __name__ == "__main__":
+    sys.exit(run_cases([franz_go, kafka_python, librdkafka], partitions=4))
