@@ -61,8 +61,8 @@ static void commit(struct request *request, const struct offset_commit_request *
             if (item->partition && given->metadata.length > METADATA_BYTES_MAX)
                 *item->error = KAFKA_OFFSET_METADATA_TOO_LARGE;
             else if (item->partition)
-                command.offsets[command.offsets_count++] =
-                    (struct stored_offset){item->partition->key, given->offset, given->metadata};
+                command.offsets[command.offsets_count++] = (struct stored_offset){
+                    item->partition->key, given->offset, given->metadata, given->leader_epoch};
         }
     }
     enum kafka_error error = committer_check(request, asked, command.transaction != NULL);
@@ -132,6 +132,7 @@ static enum kafka_error committed_find(struct request *request,
         offsets_find(table_find(&kafka.state, TABLE_OFFSETS, asked->group), partition->key);
     if (stored && request_has_room(request)) {
         found->offset = stored->offset;
+        found->leader_epoch = stored->leader_epoch;
         found->metadata = (struct blob){
             pool_copy(&request->pool, stored->metadata.bytes, stored->metadata.length),
             stored->metadata.length};
@@ -155,8 +156,8 @@ void handle_offset_fetch(struct request *request, const struct offset_fetch_requ
         POOL_ARRAY(&request->pool, topic->partitions, asked.topics[i].partitions_count);
         for (size_t k = 0; k < topic->partitions_count; k++) {
             struct committed_partition *found = &topic->partitions[k];
-            *found = (struct committed_partition){.index = asked.topics[i].partitions[k],
-                                                  .offset = NO_OFFSET};
+            *found = (struct committed_partition){
+                .index = asked.topics[i].partitions[k], .offset = NO_OFFSET, .leader_epoch = -1};
             found->error =
                 answer->error ? answer->error : committed_find(request, &asked, topic->name, found);
             if (found->error == KAFKA_LEADER_NOT_AVAILABLE)

@@ -6,8 +6,11 @@
 
 #include <inttypes.h>
 
-#define DEFAULT_REPLICAS 3
-#define NO_ASSIGNMENTS   "Leat places the replicas itself; move them with leat log move"
+#define DEFAULT_REPLICAS    3
+#define LARGE_ENTRY_BYTES   (7u << 20) /* it fits the client's ring */
+#define LARGE_SEGMENT_BYTES (32u << 20)
+#define USUAL_BATCH_BYTES   (1100u << 10)
+#define NO_ASSIGNMENTS      "Leat places the replicas itself; move them with leat log move"
 
 static bool is_idle = true;
 
@@ -120,11 +123,29 @@ static enum kafka_error partitions_check(struct topic_change *change, int64_t wa
 
 /* ---- creating ---- */
 
+static int topic_define(struct topic_change *change, const struct leat_topic_info *info)
+{
+    return leat_topic_define_for(gateway_socket(), info, 2 * kafka_timeout_ns(),
+                                 change->explanation, sizeof(change->explanation));
+}
+
+/* A topic for large messages gets the largest entries that it needs and raft.window allows. */
 static int define_call(void *context)
 {
     struct topic_change *change = context;
-    return leat_topic_define_for(gateway_socket(), &change->info, 2 * kafka_timeout_ns(),
-                                 change->explanation, sizeof(change->explanation));
+    int64_t wanted = strtoll(settings_get(&change->settings, "max.message.bytes"), NULL, 10);
+    for (unsigned shift = 0;
+         wanted > USUAL_BATCH_BYTES && LARGE_ENTRY_BYTES >> shift > USUAL_BATCH_BYTES; shift++) {
+        struct leat_topic_info large = change->info;
+        large.settings.entry_bytes_max = LARGE_ENTRY_BYTES >> shift;
+        large.settings.segment_bytes = LARGE_SEGMENT_BYTES >> shift;
+        (void)settings_apply(&change->settings, large.replicas, &large);
+        int rc = wanted > large.settings.entry_bytes_max / 2 ? topic_define(change, &large)
+                                                             : LEAT_EINVAL;
+        if (rc != LEAT_EINVAL)
+            return rc;
+    }
+    return topic_define(change, &change->info);
 }
 
 /* An even number rounds up. */

@@ -241,7 +241,7 @@ static int open_compare(const struct producer *left, const struct producer *righ
 
 static void producer_load(struct ledger *ledger, const struct producer_row *row)
 {
-    if (producer_find(ledger, row->id))
+    if (row->seen_ms < 0 || producer_find(ledger, row->id))
         return;
     struct producer *producer = producer_touch(ledger, row->id, 0);
     producer->row = *row;

@@ -179,8 +179,9 @@ void offsets_rewind(struct change *change, const char *partition, int64_t end)
     TABLE_EACH (change->state, TABLE_OFFSETS, offsets_row, row) {
         const struct stored_offset *stored = offsets_find(row, partition);
         if (stored && stored->offset > end)
-            (void)offsets_store(change, row->key,
-                                &(struct stored_offset){partition, end, stored->metadata}, 1);
+            (void)offsets_store(
+                change, row->key,
+                &(struct stored_offset){partition, end, stored->metadata, stored->leader_epoch}, 1);
     }
 }
 
