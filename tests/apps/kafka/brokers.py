@@ -235,7 +235,7 @@ def run_cases(cases, partitions=1, **arguments):
     words, failed = [word for word in sys.argv[1:] if word != "--kafka"], False
     cases = [case for case in cases if not words or any(word in case.__name__ for word in words)]
     print(f"1..{len(cases)}", flush=True)
-    with contextlib.closing(Cluster(**nodes(), **CALM, **arguments)) as cluster:
+    with contextlib.closing(Cluster(**nodes() | CALM | arguments)) as cluster:
         brokers = kafka(cluster, partitions) if "--kafka" in sys.argv else leat(cluster, f"--partitions={partitions}")
         for number, case in enumerate(cases, 1):
             began, verdict = time.monotonic(), "ok"

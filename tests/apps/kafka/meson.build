@@ -14,3 +14,5 @@ foreach name, suite : {'protocol': [], 'rules': [], 'faults': ['slow'], 'clients
       suite: ['nodes', 'unsanitized'])
   endif
 endforeach
+test('apps kafka planted', python, args: files('planted.py'), depends: kafka_depends, env: apps_env, protocol: 'tap',
+  timeout: 900, suite: ['apps', 'unsanitized', 'slow'])

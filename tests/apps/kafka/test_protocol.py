@@ -28,6 +28,12 @@ def records_keep_keys_headers_times_and_nulls(brokers):
 
 
 @case
+def a_topic_can_take_larger_records(brokers):
+    partition, value = brokers.topic(max_message_bytes=20 << 20), random.randbytes(1500000)
+    equal((partition.append(value), partition.values()), (0, [value]))
+
+
+@case
 def kcat_uses_four_codecs_and_a_group(brokers):
     topic, lines = brokers.topic().topic, "".join(f"{i:0100}\n" for i in range(3000))
     for codec in "gzip", "snappy", "lz4", "zstd":

@@ -12,11 +12,15 @@ from programs import PYTHON, franz_go_tests, kafka_python_source, librdkafka_tes
 FRANZ_GO = ("^Test(MaxVersions|UnknownGroupOffsetFetchPinned|Ping|Issue|Consume|DirectPartitionPurge|"
             "AddRemovePartitions|Pause|Pooling|Group(Simple|ETL)|HookPollStart|PollWaitState|Lookback|Client_Produce|"
             "TxnEtl)")
+# These expect the topic __consumer_offsets, or that a consumer gets the producer's compression.
+FRANZ_GO_EXCLUDED = "^Test(ConsumeRegex|ConsumeMaxDecompressBatchBytes|Pooling)$"
 # Left out: tests without a broker, and those that need Kafka's scripts, ACLs, newer requests or a quiet machine.
 LIBRDKAFKA = (1, 2, 3, 5, 7, 8, 11, 12, 13, 14, 15, 17, 18, 19, 20, 21, 22, 26, 29, 30, 31, 33, 34, 35, 36, 39, 40, 41,
               42, 44, 45, 48, 50, 51, 54, 56, 57, 59, 61, 63, 64, 65, 67, 69, 70, 73, 82, 83, 84, 85, 89, 90, 91, 93,
               94, 99, 102, 103, 112, 113, 114, 118, 122, 125, 129, 130, 132, 137, 140)
-KAFKA_PYTHON_EXCLUDED = ()
+# The first expects the producer's compression too. The others need unsupported requests, or their own broker.
+KAFKA_PYTHON_EXCLUDED = ("unsupported_encoding", "acls", "broker_resource", "create_partitions", "elect_leaders",
+                         "log_dirs", "reassignments")
 
 
 def passed(brokers, words, pattern, cwd=None, **environment):
@@ -34,7 +38,8 @@ def passed(brokers, words, pattern, cwd=None, **environment):
 
 
 def franz_go(brokers):
-    check(passed(brokers, [franz_go_tests(), "-test.v", "-test.run", FRANZ_GO], "^--- PASS",
+    words = [franz_go_tests(), "-test.v", "-test.run", FRANZ_GO, "-test.skip", FRANZ_GO_EXCLUDED]
+    check(passed(brokers, words, "^--- PASS",
                  KGO_SEEDS=brokers.address, KGO_TEST_RF=str(len(brokers.ports)), KGO_TEST_RECORDS="50000",
                  KGO_LOG_LEVEL="none") >= 30, "too few tests ran")
 
@@ -50,7 +55,9 @@ def librdkafka(brokers):
 
 
 def kafka_python(brokers):
-    """Its source archive lacks the module that starts brokers."""
+    """It expects one broker. Its source archive lacks the module that starts one."""
+    while len(brokers.gateways) > 1:
+        brokers.gateways.pop().stop()
     folder = kafka_python_source()
     with open(folder + "test/service.py", "w", encoding="ascii") as file:
         file.write("from unittest.mock import Mock\nExternalService = SpawnedService = Mock()\n")
@@ -64,4 +71,4 @@ def kafka_python(brokers):
 
 
 if __name__ == "__main__":
-    sys.exit(run_cases([franz_go, kafka_python, librdkafka], partitions=4))
+    sys.exit(run_cases([franz_go, librdkafka, kafka_python], partitions=4, window="16MiB", arena="64MiB"))
