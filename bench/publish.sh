@@ -32,6 +32,7 @@ git rev-parse --short=8 HEAD >"$out/commit"
 measure streams bench/compare.sh --set streams "${rounds[@]}" \
   --systems leat-durable,leat-paced,leat-udp,leat-encrypted,aeron-durable,kafka,leat-replicated,leat-memory-paced,aeron-memory
 measure others bench/compare.sh "${rounds[@]}" --systems leat-durable,etcd
+measure brokers bench/compare.sh --set brokers "${rounds[@]}"
 measure services bench/compare.sh --set services "${rounds[@]}"
 measure sql-load bench/sql_load.py --build "$build"
 measure failover "$build/bench/logbench" failover --fault kill --inflight 64 --runs 5

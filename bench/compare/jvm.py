@@ -32,7 +32,7 @@ def prepare(build: str) -> str:
         shutil.copy(os.path.join(SOURCES, "pom.xml"), folder)
         call("mvn", "--batch-mode", "--quiet", "--strict-checksums", COPY_GOAL, f"-DoutputDirectory={libraries}",
              cwd=folder)
-        call("javac", "-Xlint:all,-path", "-Werror", "-cp", class_path, "-d", folder,
+        call("javac", "-Xlint:all,-path", "-proc:none", "-Werror", "-cp", class_path, "-d", folder,
              *(source for source in sources if source.endswith(".java")))
         with open(stamp, "w", encoding="utf-8"):
             pass
@@ -181,7 +181,8 @@ class Kafka(Jvm):
             file.writelines(f"{name}={value}\n" for name, value in settings.items())
         return path
 
-    def start(self) -> None:
+    def start_brokers(self) -> str:
+        """Returns their addresses."""
         ports = free_ports(6)
         cluster = base64.urlsafe_b64encode(uuid.uuid4().bytes).decode().rstrip("=")
         paths = [self.configure(number, ports) for number in (1, 2, 3)]
@@ -191,7 +192,10 @@ class Kafka(Jvm):
         for number, path in enumerate(paths, 1):
             self.spawn(number, *self.java("kafka.Kafka", path))
         self.wait(lambda: all(map(listens, ports[:3])), "the brokers to listen")
-        self.start_driver("KafkaLoad", ",".join(f"127.0.0.1:{port}" for port in ports[:3]))
+        return ",".join(f"127.0.0.1:{port}" for port in ports[:3])
+
+    def start(self) -> None:
+        self.start_driver("KafkaLoad", self.start_brokers())
 
     def retain(self) -> None:
         self.ask(f"retain:{RETENTION_BYTES}")

@@ -5,13 +5,14 @@ import json
 import sys
 from typing import Any
 
+import brokers
 import jvm
 import services
 import streams
 from systems import Failed, NotUp
 from workload import Results, run_rounds
 
-SETS: dict[str, Any] = {"streams": streams, "services": services}
+SETS: dict[str, Any] = {"streams": streams, "services": services, "brokers": brokers}
 
 
 def names(chosen: str) -> list[str]:
