@@ -6,8 +6,6 @@
 #include "api/request.h"
 #include "protocol/numbers.h"
 
-#define COMPLAINT_MS 1000
-
 enum api_key {
 #define X(name, key, highest, flexible) API_##name = (key),
     KAFKA_APIS(X)
@@ -50,12 +48,9 @@ static struct dialect dialect_of(const struct request *request)
 
 static void request_refuse(struct request *request, const char *reason)
 {
-    static int64_t complained_ms;
-    if (kafka.now_ms - complained_ms >= COMPLAINT_MS) {
-        complained_ms = kafka.now_ms;
+    if (kafka_may_complain())
         gateway_say("closed the connection from %s: request %d, version %d, %s",
                     request->session->host + 1, request->head.key, request->head.version, reason);
-    }
     kafka.counters.malformed++;
     request->session->is_closing = true;
 }

@@ -7,6 +7,7 @@
 #define FIRST_VERSION   4
 #define FETCH_BYTES_MAX (8 << 20)
 #define LOADING_MS      2000 /* beyond its own limit, for records that the node is reading (KF6) */
+#define LAGGARDS_MS     100  /* for those, when other partitions have records already */
 
 struct part {
     struct fetch *fetch;
@@ -88,6 +89,13 @@ static bool fetch_has_loaded(void *argument)
     struct fetch *fetch = argument;
     (void)fetch_has_enough(fetch);
     return fetch->bytes > 0 || !fetch->is_loading;
+}
+
+static bool fetch_is_complete(void *argument)
+{
+    struct fetch *fetch = argument;
+    (void)fetch_has_enough(fetch);
+    return !fetch->is_loading;
 }
 
 static void part_open(struct request *request, const char *topic, struct part *part)
@@ -173,6 +181,9 @@ void handle_fetch(struct request *request, const struct fetch_request *asked,
     (void)wait_for(fetch_has_enough, &fetch, deadline_ms, canceled);
     if (fetch.bytes == 0 && fetch.is_loading)
         (void)wait_for(fetch_has_loaded, &fetch, kafka.now_ms + LOADING_MS, canceled);
+    if (fetch.is_loading)
+        (void)wait_for(fetch_is_complete, &fetch, MIN(deadline_ms, kafka.now_ms + LAGGARDS_MS),
+                       canceled);
     for (size_t i = 0; i < fetch.count; i++)
         part_close(request, &fetch.parts[i]);
 }

@@ -200,7 +200,12 @@ static enum kafka_error topic_create(struct topic_change *change, const void *ar
 enum kafka_error topic_create_default(struct request *request, const char *name)
 {
     struct topic_change change = {.request = request};
-    return topic_change_run(&change, topic_create, &(struct new_topic){name, -1, .replicas = -1});
+    enum kafka_error error =
+        topic_change_run(&change, topic_create, &(struct new_topic){name, -1, .replicas = -1});
+    /* Metadata cannot tell the client the reason. */
+    if (change.message && error != KAFKA_TOPIC_ALREADY_EXISTS && kafka_may_complain())
+        gateway_say("cannot create the topic %s: %s", name, change.message);
+    return error;
 }
 
 void handle_create_topics(struct request *request, const struct create_topics_request *asked,

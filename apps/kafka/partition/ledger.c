@@ -4,6 +4,7 @@
  */
 #include "partition/ledger.h"
 
+#include <assert.h>
 #include <utlist.h>
 
 #include "state/state.h"
@@ -35,6 +36,7 @@ static void producer_forget_oldest(struct ledger *ledger, int64_t now_ms)
                     oldest->row.seen_ms > now_ms - PRODUCER_IDLE_MS))
         return;
     HASH_DEL(ledger->producers, oldest);
+    assert(ledger->producers != oldest);
     free(oldest);
 }
 

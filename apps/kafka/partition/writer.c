@@ -121,12 +121,12 @@ void writer_fail(struct owner *owner, int error)
         owner->partition->stale_connection = kafka.newest_connection;
     owner->is_claimed = false;
     owner->tag = 0;
-    owner->unsent = NULL;
-    for (struct write *write; (write = owner->writes);) {
+    struct write *writes = owner->writes, *write, *next;
+    owner->writes = owner->unsent = NULL;
+    DL_FOREACH_SAFE (writes, write, next) {
         /* Some clients take NOT_LEADER_OR_FOLLOWER to mean that nothing was appended. */
         bool may_be_in_log =
             write->is_sent && leat_outcome(error) != LEAT_END_NO && error != LEAT_ENOSPACE;
-        DL_DELETE(owner->writes, write);
         write->done(write, may_be_in_log ? KAFKA_REQUEST_TIMED_OUT : append_error(error), NULL);
         kafka.has_worked = true;
     }

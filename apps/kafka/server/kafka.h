@@ -45,7 +45,7 @@ struct kafka {
     int32_t node;
     int64_t incarnation; /* of this gateway's lease; 0: it has none */
     int64_t now_ms;      /* monotonic; of this turn */
-    int64_t timeout_ms;
+    int64_t timeout_ms, complained_ms;
     uint64_t newest_connection;
     bool is_stopping;
     bool has_worked; /* this pass changed something, so another follows */
@@ -61,6 +61,15 @@ static inline int64_t kafka_deadline(void)
 static inline uint64_t kafka_timeout_ns(void)
 {
     return (uint64_t)kafka.timeout_ms * NS_PER_MS;
+}
+
+/* What clients can cause is logged once a second at most. */
+static inline bool kafka_may_complain(void)
+{
+    if (kafka.now_ms - kafka.complained_ms < 1000)
+        return false;
+    kafka.complained_ms = kafka.now_ms;
+    return true;
 }
 
 /* ---- waits.c ---- */
