@@ -98,7 +98,7 @@ def mirror_maker_copies_a_topic_and_a_group(brokers):
     old.leader("orders").append(*records)
     equal(old.commit("billing", "orders", 1000), "OK")
     manual = Path(CLIENTS, "../../../../docs/kafka.md").read_text(encoding="utf-8")
-    given = dict(line.split(" = ") for line in re.search(r"^clusters = .*?(?=```)", manual, re.S | re.M)[0].splitlines())
+    given = dict(re.findall(r"(.+) = (.+)", re.search(r"```properties(.*?)```", manual, re.S)[1]))
     given |= {"old.bootstrap.servers": old.address, "leat.bootstrap.servers": brokers.address,
               "plugin.discovery": "service_load", "emit.checkpoints.interval.seconds": 1,
               "sync.group.offsets.interval.seconds": 1, "offset.flush.interval.ms": 1000}

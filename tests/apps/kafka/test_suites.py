@@ -15,7 +15,8 @@ FRANZ_GO = ("^Test(MaxVersions|UnknownGroupOffsetFetchPinned|Ping|Issue|Consume|
 # These expect the topic __consumer_offsets, or that a consumer gets the producer's compression.
 FRANZ_GO_EXCLUDED = "^Test(ConsumeRegex|ConsumeMaxDecompressBatchBytes|Pooling)$"
 # Left out: tests without a broker, and those that need Kafka's scripts, ACLs, newer requests or a quiet machine.
-LIBRDKAFKA = (1, 2, 3, 5, 7, 8, 11, 12, 13, 14, 15, 17, 18, 19, 20, 21, 22, 26, 29, 30, 31, 33, 34, 35, 36, 39, 40, 41,
+# Test 11 turns compaction on for an existing topic.
+LIBRDKAFKA = (1, 2, 3, 5, 7, 8, 12, 13, 14, 15, 17, 18, 19, 20, 21, 22, 26, 29, 30, 31, 33, 34, 35, 36, 39, 40, 41,
               42, 44, 45, 48, 50, 51, 54, 56, 57, 59, 61, 63, 64, 65, 67, 69, 70, 73, 82, 83, 84, 85, 89, 90, 91, 93,
               94, 99, 102, 103, 112, 113, 114, 118, 122, 125, 129, 130, 132, 137, 140)
 # The first expects the producer's compression too. The others need unsupported requests, or their own broker.
@@ -30,7 +31,7 @@ def passed(brokers, words, pattern, cwd=None, **environment):
     for topic in brokers("metadata").topics:
         if not topic.is_internal:
             brokers("delete_topics", topics=[topic.name], timeout_ms=60000)
-    failures = re.findall(r"^.*(?:FAIL|Error\b).*\n.*\n", done.stdout, re.M)
+    failures = re.findall(r"^.*(?:\bFAIL|### Test|Error:).*\n.*\n", done.stdout, re.M)
     check(done.returncode == 0, f"{environment}: {''.join(failures)[:4000]} {done.stdout[-1500:]}")
     count = len(re.findall(pattern, done.stdout, re.M))
     print(f"# {count} passed", flush=True)
@@ -49,9 +50,10 @@ def librdkafka(brokers):
     settings = write_properties(os.path.join(brokers.cluster.dir, "test.conf"),
                                 {"bootstrap.servers": brokers.address, "test.timeout.multiplier": 2 * PATIENCE})
     chosen = [f"{number:04}" for number in LIBRDKAFKA if number != 103 or len(brokers.ports) >= 3]
-    check(passed(brokers, [folder + "/test-runner", "-p5", "-Q", "-L", "-V", "2.4.0"], r"\| +PASSED \|", folder,
-                 TESTS=",".join(chosen), RDKAFKA_TEST_CONF=settings, CI="true",
-                 LD_LIBRARY_PATH=f"{folder}/../src:{folder}/../src-cpp") >= len(chosen), "too few tests ran")
+    for part in (chosen[i:i + 12] for i in range(0, len(chosen), 12)):  # the tests leave their topics behind
+        check(passed(brokers, [folder + "/test-runner", "-p12", "-Q", "-L"], r"\d{4}_\w+ +\| +PASSED",
+                     folder, TESTS=",".join(part), RDKAFKA_TEST_CONF=settings, CI="true", TEST_KAFKA_VERSION="2.4.0",
+                     LD_LIBRARY_PATH="../src:../src-cpp") >= len(part), f"too few of {part} ran")
 
 
 def kafka_python(brokers):
