@@ -43,6 +43,9 @@ class LeatKafka(Gateway):
 
     def rows(self) -> Iterable[tuple[str, Figures]]:
         began = time.monotonic()
+        self.leat("cluster", "up", "--dir", self.place(1), "--no-start")
+        for path in Path(self.place(1)).glob("node*.yaml"):  # as in the set streams
+            path.write_text(path.read_text(encoding="utf-8") + "worker: {idle: block}\n", encoding="utf-8")
         nodes = self.start()
         seconds = time.monotonic() - began
         yield from tool_rows(self, ",".join(node["kafka"] for node in nodes), 1)

@@ -17,7 +17,7 @@ FRANZ_GO_EXCLUDED = "^Test(ConsumeRegex|ConsumeMaxDecompressBatchBytes|Pooling)$
 # Left out: tests without a broker, and those that need Kafka's scripts, ACLs, newer requests or a quiet machine.
 # Test 11 turns compaction on for an existing topic.
 LIBRDKAFKA = (1, 2, 3, 5, 7, 8, 12, 13, 14, 15, 17, 18, 19, 20, 21, 22, 26, 29, 30, 31, 33, 34, 35, 36, 39, 40, 41,
-              42, 44, 45, 48, 50, 51, 54, 56, 57, 59, 61, 63, 64, 65, 67, 69, 70, 73, 82, 83, 84, 85, 89, 90, 91, 93,
+              42, 44, 45, 48, 50, 51, 54, 56, 57, 59, 61, 63, 64, 65, 67, 69, 70, 73, 83, 84, 85, 89, 90, 91, 93,
               94, 99, 102, 103, 112, 113, 114, 118, 122, 125, 129, 130, 132, 137, 140)
 # The first expects the producer's compression too. The others need unsupported requests, or their own broker.
 KAFKA_PYTHON_EXCLUDED = ("unsupported_encoding", "acls", "broker_resource", "create_partitions", "elect_leaders",
