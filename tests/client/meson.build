@@ -12,7 +12,7 @@ foreach name : ['config', 'control', 'append', 'identity', 'sequencer', 'reader'
   test('client ' + name,
     executable('test_' + name, 'test_' + name + '.c',
       dependencies: [client_fake_dep, cmocka_dep]),
-    env: client_test_env, protocol: 'tap', timeout: 60)
+    env: client_test_env, protocol: 'tap', timeout: 60, priority: name == 'reader' ? 4 : 0)
 endforeach
 
 test('client verdicts',

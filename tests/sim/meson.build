@@ -106,7 +106,7 @@ test('sim seeds, thousands', leat_sim, args: sim_args + ['--seeds', '3000'],
 
 if sim_variants
   test('sim program', python, args: [files('test_program.py'), leat_sim], protocol: 'tap', timeout: 120, priority: 3,
-    suite: ['sim', 'unsanitized'])
+    suite: ['sim', 'unsanitized', 'slow'])
   test('sim program, with a variant', python, args: [files('test_program.py'), leat_sim, leat_sim_small_ring], protocol: 'tap',
     timeout: 120, suite: ['sim', 'unsanitized', 'slow'])
   test('sim small ring', leat_sim_small_ring, args: sim_args + ['--seed', '1', '--seeds', '16'],

@@ -28,7 +28,7 @@ foreach name : ['format', 'write', 'segments', 'votes', 'journal', 'life', 'spac
     protocol: 'tap', env: storage_test_env, timeout: 400,
     # these are thousands of recoveries: once a run is enough
     suite: ['storage'] + (name in ['images', 'again'] ? ['unsanitized'] : []) +
-      (name in ['images', 'random_ring', 'again'] ? ['slow'] : []))
+      (name in ['images', 'life', 'random_ring', 'again'] ? ['slow'] : []))
 endforeach
 
 test('storage_uring',
