@@ -75,7 +75,7 @@ def kf2_a_refused_batch_has_no_offset_and_leaves_nothing(brokers):
             (batch(Record(b"v", b"k"), b"keyless"), {}, "INVALID_RECORD"), (good, {"acks": 2}, "INVALID_REQUIRED_ACKS"),
             (batch(Record(b"v", b"k"), attributes=CONTROL), {}, "INVALID_RECORD"),
             (batch(Record(bytes(3000), b"k")), {}, "MESSAGE_TOO_LARGE")):
-        reply = partition.produce(records, **fields)
+        reply = brokers.leader(partition.topic).produce(records, **fields)  # KF4 may close the connection
         equal((reply.error, reply.offset), (error, -1))
     equal(partition.append(Record(bytes(3000), b"k"), attributes=1, pack=gzip.compress), 0)
     equal(only(brokers("produce", acks=1, topics=one(name(), records=good))).error, "UNKNOWN_TOPIC_OR_PARTITION")
