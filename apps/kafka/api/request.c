@@ -171,6 +171,8 @@ enum kafka_error request_owned(struct request *request, const char *name, int32_
     enum kafka_error error = request_partition(request, name, index, may, &partition);
     if (error)
         return error == KAFKA_LEADER_NOT_AVAILABLE ? KAFKA_NOT_LEADER_OR_FOLLOWER : error;
+    if (partition->owner)
+        owner_rouse(partition->owner);
     if (!owner_of(partition) && request_barrier(request))
         (void)request_wait(request, partition_is_settled, partition,
                            request->deadline_ms - kafka.timeout_ms * 3 / 4);

@@ -12,6 +12,8 @@
 static void marker_ensure(struct owner *owner, struct leat_stamp stamp)
 {
     const struct write *last = writer_last_of(owner, stamp.producer);
+    owner_wake(owner);
+    kafka.has_worked |= !owner->is_claimed && !owner->wants_claim;
     if (!owner->is_claimed)
         owner->wants_claim = true;
     else if (!last || (last->stamp.flags & LEAT_STAMP_FIRST))

@@ -9,9 +9,11 @@
 #define FOLLOW_BYTES     (2u << 20) /* of one partition in one pass */
 #define RECORD_BYTES     64u        /* what a record costs beside its key and value */
 #define READING_IDLE_MS  10000
+#define AWAKE_MS         1000
 #define RESULTS_MAX      256u
 
 struct owner *owners;
+static struct owner *awake;
 static uint64_t last_tag;
 
 /* ---- following ---- */
@@ -76,6 +78,8 @@ static void owner_follow(struct owner *owner)
         if (owner->is_claimed)
             writer_fail(owner, LEAT_EDEADLINE);
     }
+    if (rc != LEAT_EAGAIN)
+        owner_wake(owner);
     if (rc == LEAT_OK || rc == LEAT_ETRIMMED)
         kafka.has_worked = true;
     else if (!read_is_for_later(rc))
@@ -99,26 +103,63 @@ static void result_take(const struct leat_result *result)
         owner->epoch = result->detail;
 }
 
+void owner_wake(struct owner *owner)
+{
+    if (owner->awake_until_ms == 0)
+        DL_APPEND2(awake, owner, awake_prev, awake_next);
+    owner->awake_until_ms = kafka.now_ms + AWAKE_MS;
+}
+
+void owner_rouse(struct owner *owner)
+{
+    if (owner->awake_until_ms == 0 && owner->reader)
+        owner_follow(owner);
+    owner_wake(owner);
+}
+
+static void owner_rest(struct owner *owner)
+{
+    if (owner->awake_until_ms != 0)
+        DL_DELETE2(awake, owner, awake_prev, awake_next);
+    owner->awake_until_ms = 0;
+}
+
+static void owner_turn(struct owner *owner)
+{
+    if (owner->partition->topic->is_gone || owner->incarnation != kafka.incarnation)
+        owner_break(owner, LEAT_ENOLOG);
+    tail_turn(owner);
+    if (owner->reader)
+        owner_follow(owner);
+    writer_turn(owner);
+    if (owner->is_ending || owner->wants_claim || owner->was_trimmed)
+        (void)queue_wake_first(&owner->idle);
+}
+
+static void owner_tick(struct owner *owner)
+{
+    readings_close(owner, kafka.now_ms - READING_IDLE_MS);
+    (void)partition_knows_start(owner->partition);
+    owner_turn(owner);
+    if (kafka.now_ms > owner->awake_until_ms && !owner->writes &&
+        owner->tail.wanted <= owner->tail.answered)
+        owner_rest(owner);
+}
+
 void owners_turn(bool is_tick)
 {
+    static int64_t seen_incarnation;
     static struct leat_result results[RESULTS_MAX];
     struct owner *owner;
     for (int count; (count = leat_poll(kafka.client, results, RESULTS_MAX)) > 0;) {
         for (int i = 0; i < count; i++)
             result_take(&results[i]);
     }
-    DL_FOREACH (owners, owner) {
-        if (owner->partition->topic->is_gone || owner->incarnation != kafka.incarnation)
-            owner_break(owner, LEAT_ENOLOG);
-        tail_turn(owner);
-        if (owner->reader)
-            owner_follow(owner);
-        writer_turn(owner);
-        if (is_tick) {
-            readings_close(owner, kafka.now_ms - READING_IDLE_MS);
-            (void)partition_knows_start(owner->partition);
-        }
-    }
+    DL_FOREACH (is_tick || seen_incarnation != kafka.incarnation ? owners : NULL, owner)
+        owner_tick(owner);
+    seen_incarnation = kafka.incarnation;
+    for (owner = awake; owner; owner = owner->awake_next)
+        owner_turn(owner);
 }
 
 /* ---- opening ---- */
@@ -250,12 +291,6 @@ static bool owner_claim(struct owner *owner)
 
 /* ---- the fiber ---- */
 
-static bool owner_has_work(void *argument)
-{
-    const struct owner *owner = argument;
-    return !owner->is_ending && (owner->wants_claim || owner->was_trimmed);
-}
-
 static bool owner_is_drained(void *argument)
 {
     return !((const struct owner *)argument)->writes;
@@ -265,15 +300,18 @@ static void owner_main(void *argument)
 {
     struct owner *owner = argument;
     owner->is_open = owner_open(owner);
-    while (owner->is_open && !kafka.is_stopping &&
-           wait_for(owner_has_work, owner, NEVER, &owner->is_ending)) {
-        if (owner->wants_claim ? !owner_claim(owner) : wait_for_call(start_find, owner) != LEAT_OK)
+    while (owner->is_open && !kafka.is_stopping && !owner->is_ending) {
+        if (!owner->wants_claim && !owner->was_trimmed)
+            (void)queue_wait(&owner->idle, 0, FIBER_FOREVER);
+        else if (owner->wants_claim ? !owner_claim(owner)
+                                    : wait_for_call(start_find, owner) != LEAT_OK)
             wait_ms(TICK_MS, &owner->is_ending);
     }
     owner->is_ending = true;
     (void)wait_for(owner_is_drained, owner, NEVER, NULL);
     writer_fail(owner, LEAT_EDEADLINE);
     DL_DELETE(owners, owner);
+    owner_rest(owner);
     tail_cancel(owner);
     readings_close(owner, NEVER);
     leat_reader_close(owner->reader);

@@ -41,6 +41,9 @@ struct owner {
     int64_t incarnation, history;
     bool is_open; /* the ledger has reached the log's end once */
     bool is_ending;
+    struct queue idle; /* its fiber, while that has no work */
+    struct owner *awake_prev, *awake_next;
+    int64_t awake_until_ms; /* 0: it rests, and only ticks look at it */
     struct leat_reader *reader;
     struct ledger *ledger;
     struct tail tail;
@@ -118,6 +121,10 @@ void readings_close(struct owner *owner, int64_t unused_since_ms);
 /* ---- owner.c ---- */
 
 void owner_begin(struct partition *partition);
+/* Whoever gives it work or waits for its records calls this. */
+void owner_wake(struct owner *owner);
+/* Also reads what native clients have appended during its rest. */
+void owner_rouse(struct owner *owner);
 void owners_turn(bool is_tick);
 void owner_checkpoint(struct owner *owner);
 /* A condition: `trimmed` is up to date, or the partition has no owner. */

@@ -104,6 +104,7 @@ enum scan_end owner_scan(struct owner *owner, bool is_committed, int64_t *offset
                          record_taker *take, void *context)
 {
     int64_t limit = ledger_limit(owner->ledger, is_committed);
+    owner_wake(owner);
     if (*offset >= limit)
         return SCAN_AT_LIMIT;
     int rc = reading_select(owner, is_committed, *offset);

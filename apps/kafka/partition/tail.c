@@ -14,6 +14,7 @@ static unsigned out_count;
 uint64_t tail_ask(struct owner *owner)
 {
     kafka.has_worked = true;
+    owner_wake(owner);
     return owner->tail.wanted = ++last_ticket;
 }
 

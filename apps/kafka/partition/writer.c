@@ -18,6 +18,7 @@ void writer_add(struct owner *owner, struct write *write)
         write->stamp.flags |= LEAT_STAMP_SPLIT; /* KF3 */
     write->stamp.size = sizeof(write->stamp);
     write->deadline_ms = kafka_deadline();
+    owner_wake(owner);
     DL_APPEND(owner->writes, write);
     owner->unsent = owner->unsent ? owner->unsent : write;
     kafka.has_worked = true;
