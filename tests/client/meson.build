@@ -12,7 +12,7 @@ foreach name : ['config', 'control', 'append', 'identity', 'sequencer', 'reader'
   test('client ' + name,
     executable('test_' + name, 'test_' + name + '.c',
       dependencies: [client_fake_dep, cmocka_dep]),
-    env: client_test_env, protocol: 'tap', timeout: 60)
+    env: client_test_env, protocol: 'tap', timeout: 60, priority: name == 'reader' ? 4 : 0)
 endforeach
 
 test('client verdicts',
@@ -27,4 +27,4 @@ test('client group_state',
 
 fake_leatd = executable('fake_leatd', 'fake_leatd.c', dependencies: client_fake_dep)
 test('client cli', find_program('test_cli.sh'), args: [leat, fake_leatd], env: client_test_env,
-  timeout: 60)
+  timeout: 60, priority: 4)

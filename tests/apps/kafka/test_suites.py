@@ -1,0 +1,76 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Selections of the test suites of franz-go, librdkafka and kafka-python. With --kafka, a real broker takes them."""
+import os
+import re
+import subprocess
+import sys
+
+from brokers import PATIENCE, check, run_cases, write_properties
+from programs import PYTHON, franz_go_tests, kafka_python_source, librdkafka_tests, python_libraries
+
+# Those that use a broker. The tests of share groups and of the new group protocol skip themselves.
+FRANZ_GO = ("^Test(MaxVersions|UnknownGroupOffsetFetchPinned|Ping|Issue|Consume|DirectPartitionPurge|"
+            "AddRemovePartitions|Pause|Pooling|Group(Simple|ETL)|HookPollStart|PollWaitState|Lookback|Client_Produce|"
+            "TxnEtl)")
+# These expect the topic __consumer_offsets, or that a consumer gets the producer's compression.
+FRANZ_GO_EXCLUDED = "^Test(ConsumeRegex|ConsumeMaxDecompressBatchBytes|Pooling)$"
+# Left out: tests without a broker, and those that need Kafka's scripts, ACLs, newer requests or a quiet machine.
+# Test 11 turns compaction on for an existing topic.
+LIBRDKAFKA = (1, 2, 3, 5, 7, 8, 12, 13, 14, 15, 17, 18, 19, 20, 21, 22, 26, 29, 30, 31, 33, 34, 35, 36, 39, 40, 41,
+              42, 44, 45, 48, 50, 51, 54, 56, 57, 59, 61, 63, 64, 65, 67, 69, 70, 73, 83, 84, 85, 89, 90, 91, 93,
+              94, 99, 102, 103, 112, 113, 114, 118, 122, 125, 129, 130, 132, 137, 140)
+# The first expects the producer's compression too. The others need unsupported requests, or their own broker.
+KAFKA_PYTHON_EXCLUDED = ("unsupported_encoding", "acls", "broker_resource", "create_partitions", "elect_leaders",
+                         "log_dirs", "reassignments")
+
+
+def passed(brokers, words, pattern, cwd=None, **environment):
+    """Returns how often the output has the pattern. The suite's topics are deleted afterwards."""
+    done = subprocess.run(words, cwd=cwd, env={**os.environ, **environment}, text=True, errors="replace", check=False,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=900 * PATIENCE)
+    for topic in brokers("metadata").topics:
+        if not topic.is_internal:
+            brokers("delete_topics", topics=[topic.name], timeout_ms=60000)
+    failures = re.findall(r"^.*(?:\bFAIL|### Test|Error:).*\n.*\n", done.stdout, re.M)
+    check(done.returncode == 0, f"{environment}: {''.join(failures)[:4000]} {done.stdout[-1500:]}")
+    count = len(re.findall(pattern, done.stdout, re.M))
+    print(f"# {count} passed", flush=True)
+    return count
+
+
+def franz_go(brokers):
+    words = [franz_go_tests(), "-test.v", "-test.run", FRANZ_GO, "-test.skip", FRANZ_GO_EXCLUDED]
+    check(passed(brokers, words, "^--- PASS",
+                 KGO_SEEDS=brokers.address, KGO_TEST_RF=str(len(brokers.ports)), KGO_TEST_RECORDS="50000",
+                 KGO_LOG_LEVEL="none") >= 30, "too few tests ran")
+
+
+def librdkafka(brokers):
+    folder = librdkafka_tests()
+    settings = write_properties(os.path.join(brokers.cluster.dir, "test.conf"),
+                                {"bootstrap.servers": brokers.address, "test.timeout.multiplier": 2 * PATIENCE})
+    chosen = [f"{number:04}" for number in LIBRDKAFKA if number != 103 or len(brokers.ports) >= 3]
+    for part in (chosen[i:i + 12] for i in range(0, len(chosen), 12)):  # the tests leave their topics behind
+        check(passed(brokers, [folder + "/test-runner", "-p12", "-Q", "-L"], r"\d{4}_\w+ +\| +PASSED",
+                     folder, TESTS=",".join(part), RDKAFKA_TEST_CONF=settings, CI="true", TEST_KAFKA_VERSION="2.4.0",
+                     LD_LIBRARY_PATH="../src:../src-cpp") >= len(part), f"too few of {part} ran")
+
+
+def kafka_python(brokers):
+    """It expects one broker. Its source archive lacks the module that starts one."""
+    while len(brokers.gateways) > 1:
+        brokers.gateways.pop().stop()
+    folder = kafka_python_source()
+    with open(folder + "test/service.py", "w", encoding="ascii") as file:
+        file.write("from unittest.mock import Mock\nExternalService = SpawnedService = Mock()\n")
+    open(folder + "test/__init__.py", "ab").close()
+    words = [PYTHON, "-m", "pytest", "-v", "--tb=line", "--show-capture=no",
+             *(f"test/integration/test_{part}_integration.py" for part in ("admin", "consumer", "producer")),
+             "-k", " and ".join(f"not {test}" for test in KAFKA_PYTHON_EXCLUDED)]
+    check(passed(brokers, words, " PASSED ", folder, PYTHONPATH=python_libraries(), KAFKA_VERSION="2.4.0",
+                 KAFKA_ROOT=folder,
+                 KAFKA_URI=f"kafka://127.0.0.1:{brokers.ports[0]}") >= 30, "too few tests ran")
+
+
+if __name__ == "__main__":
+    sys.exit(run_cases([franz_go, librdkafka, kafka_python], partitions=4, window="16MiB", arena="64MiB"))
