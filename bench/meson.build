@@ -10,11 +10,13 @@ logbench = executable('logbench', page, 'cpu.c', 'logbench/breakdown.c', 'logben
   'logbench/topics.c', 'logbench/topics_compact.c', 'logbench/topics_group.c', 'logbench/usage.c',
   dependencies: [client_dep, base_dep, dataplane_dep, storage_dep, cjson_dep, threads_dep],
   c_args: whole_objects, link_args: whole_program, install: true)
-micro_ops = executable('micro_ops', 'microbench/micro_ops.c', 'microbench/micro_core.c', 'microbench/micro_node.c',
-  'microbench/micro_port.c', 'microbench/micro_disk.c',
-  build_by_default: with_tests, link_with: node_libs, c_args: whole_objects, link_args: whole_program,
-  include_directories: [inc_node, inc_node_private],
-  dependencies: [crypto_dep, dataplane_pure_dep, replication_dep, storage_without_disk_dep, yaml_dep, cjson_dep, threads_dep])
+micro_model = files('microbench/micro_node.c', 'microbench/micro_port.c', 'microbench/micro_disk.c')
+micro_common = {'link_with': node_libs, 'include_directories': [inc_node, inc_node_private],
+  'dependencies': [crypto_dep, dataplane_pure_dep, replication_dep, storage_without_disk_dep, yaml_dep, cjson_dep, threads_dep]}
+micro_ops = executable('micro_ops', 'microbench/micro_ops.c', 'microbench/micro_core.c', micro_model,
+  build_by_default: with_tests, c_args: whole_objects, link_args: whole_program, kwargs: micro_common)
+micro_rack = executable('micro_rack', 'microbench/micro_rack.c', micro_model, build_by_default: false,
+  c_args: whole_objects + ['-DMICRO_RACK'], link_args: whole_program + ['-Wl,--wrap=memcpy'], kwargs: micro_common)
 executable('cipher', 'cipher.c', dependencies: [crypto_aead_dep, libcrypto_dep], build_by_default: with_tests)
 if get_option('compare')
   subdir('compare')

@@ -11,7 +11,15 @@
 #include <x86intrin.h>
 
 extern uint64_t micro_begin_ticks, micro_ticks;
-extern bool micro_disk_keeps_segments; /* micro_disk.c */
+extern volatile uint64_t micro_copied_bytes, micro_measured_bytes; /* micro_rack.c */
+extern bool micro_disk_keeps_segments;                    /* micro_disk.c */
+
+/* Set before the first micro_node_ call. */
+extern uint32_t micro_payload_bytes;
+extern const char *micro_certificates; /* a folder of leat cert; NULL: cleartext */
+
+/* micro_rack.c: copies what a card would move, outside the measurement. */
+void micro_wire_copy(void *to, const void *from, size_t bytes);
 
 #define MICRO_BEGIN()                                                                              \
     do {                                                                                           \

@@ -10,9 +10,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "handshaker.h"
 #include "micro.h"
 #include "node/node.h"
 #include "rings.h"
@@ -26,8 +28,9 @@
 #define ROUNDS_USUAL  64u
 #define RING_BYTES    (1u << 20)
 #define COMPLETIONS   4096u
-#define PAYLOAD_BYTES 64u
-#define MANY_LOGS     64u /* beside logs 0 and 1 */
+#define PAYLOAD_BYTES micro_payload_bytes
+#define GREET_ROUNDS  3000u /* until the probes have found the paths' datagram size */
+#define MANY_LOGS     64u   /* beside logs 0 and 1 */
 #define MOST_LOGS     256u
 #define EVERYBODY     ((int)NODES)
 
@@ -46,11 +49,16 @@ static struct {
     struct leat_config configs[NODES];
     struct node_logger out[NODES];
     struct node_worker *workers[NODES];
+    struct handshaker *handshakers[NODES];
     struct client local, remote; /* on the leader's host, and on a follower's */
     uint32_t created;
     uint64_t now_ns;
     int measured; /* whose passes are measured, or EVERYBODY's; -1: nobody's */
 } node;
+
+uint32_t micro_payload_bytes = 64;
+const char *micro_certificates;
+static uint64_t epoch_ns = 1700000000000000000u;
 
 uint64_t leat_clock_monotonic_ns(void)
 {
@@ -59,7 +67,7 @@ uint64_t leat_clock_monotonic_ns(void)
 
 uint64_t leat_clock_realtime_ns(void)
 {
-    return 1700000000000000000u + node.now_ns;
+    return epoch_ns + node.now_ns;
 }
 
 /* ---- three nodes ---- */
@@ -99,6 +107,9 @@ static void configure(unsigned index)
             "storage: {data_dir: data%u, scrub: 0}\nmemory: {arena_dir: %s/arena%u}\n"
             "log: {file: %u.log}\ndefault_log: {replicated: true}\n",
             index + 1, index + 1, index + 1, node.memory, index + 1, index + 1);
+    if (micro_certificates)
+        fprintf(file, "security: {ca: %s/ca.crt, certificate: %s/node%u.crt, key: %s/node%u.key}\n",
+                micro_certificates, micro_certificates, index + 1, micro_certificates, index + 1);
     LEAT_ASSERT(fclose(file) == 0);
     int rc = leat_config_read(path, &node.configs[index], error, sizeof(error));
     must(rc, error);
@@ -114,6 +125,8 @@ static void boot(unsigned index)
     worker->env.out = &node.out[index];
     must(leat_uuid_random(&worker->env.instance), "instance");
     must(logger_open(worker->env.out, worker->env.config), "log");
+    must(handshaker_open(worker->env.config, worker->env.out, &node.handshakers[index]), "keys");
+    worker->env.keyring = handshaker_keyring(node.handshakers[index]);
     must(worker_boot(worker, error, sizeof(error)), error);
     node.workers[index] = worker;
 }
@@ -121,11 +134,17 @@ static void boot(unsigned index)
 static void pass(unsigned index)
 {
     bool measured = node.measured == (int)index || node.measured == EVERYBODY;
+#ifdef MICRO_RACK
+    uint64_t copied_bytes = micro_copied_bytes;
+#endif
     if (measured)
         MICRO_BEGIN();
     node_pass(node.workers[index]);
     if (measured)
         MICRO_END();
+#ifdef MICRO_RACK
+    micro_measured_bytes += measured ? micro_copied_bytes - copied_bytes : 0;
+#endif
     LEAT_ASSERT(!node.workers[index]->fatal);
 }
 
@@ -140,6 +159,8 @@ static void round_of_passes(uint64_t step_ns)
 static void help(void)
 {
     for (unsigned i = 0; i < NODES; i++) {
+        if (node.handshakers[i])
+            (void)handshaker_step(node.handshakers[i], node.now_ns);
         while (leat_storage_prepare_step(node.workers[i]->env.storage))
             ;
     }
@@ -246,12 +267,20 @@ static void start(void)
     snprintf(node.memory, sizeof(node.memory), "/dev/shm/%s", strrchr(node.directory, '/') + 1);
     atexit(directory_remove);
     node.now_ns = 1000000000;
+    if (micro_certificates)
+        epoch_ns = (uint64_t)time(NULL) * 1000000000u;
     node.measured = -1;
     for (unsigned i = 0; i < NODES; i++)
         configure(i);
     for (unsigned i = 0; i < NODES; i++)
         boot(i);
     elect();
+#ifdef MICRO_RACK
+    for (unsigned round = 0; round < GREET_ROUNDS; round++) {
+        round_of_passes(SETTLE_NS);
+        help();
+    }
+#endif
     attach(&node.local, node.workers[0]);
     node.up = true;
 }

@@ -9,10 +9,17 @@
 #include "base/assert.h"
 #include "dataplane/port.h"
 #include "leat/error.h"
+#include "micro.h"
 
-#define QUEUE_MAX      1024u /* datagrams; a power of two */
-#define DATAGRAM_BYTES 1472u
-#define NODES_MAX      3u
+#ifdef MICRO_RACK
+#define DATAGRAM_BYTES 8972u
+#else
+#define DATAGRAM_BYTES  1472u
+#define micro_wire_copy memcpy
+#endif
+
+#define QUEUE_MAX 1024u /* datagrams; a power of two */
+#define NODES_MAX 3u
 
 struct datagram {
     uint32_t from; /* node id */
@@ -165,7 +172,7 @@ static void pending_send(struct leat_port *port, unsigned peer)
         struct datagram *datagram = &to->queue[to->tail++ & (QUEUE_MAX - 1)];
         datagram->from = port->config.node_id;
         datagram->length_bytes = pending->length_bytes;
-        memcpy(datagram->bytes, pending->bytes, pending->length_bytes);
+        micro_wire_copy(datagram->bytes, pending->bytes, pending->length_bytes);
     }
     pending->length_bytes = 0;
     port->counters.tx_packets++;

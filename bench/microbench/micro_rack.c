@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What a durable append costs one worker, with a modelled disk and jumbo frames. bench/rack.py runs
+ * it. Usage: micro_rack RECORD_BYTES [CERTIFICATES]. Prints a line for the leader and for a
+ * follower: the median nanoseconds, and the bytes that went through memcpy.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "micro.h"
+
+#define ROUNDS           41u
+#define APPENDS          1024u /* of a round */
+#define RECORD_BYTES_MAX 512u  /* all rounds fit one segment */
+
+uint64_t micro_begin_ticks, micro_ticks;
+volatile uint64_t micro_copied_bytes, micro_measured_bytes;
+
+void *__real_memcpy(void *to, const void *from, size_t bytes);
+void *__wrap_memcpy(void *to, const void *from, size_t bytes);
+
+__attribute__((used)) void *__wrap_memcpy(void *to, const void *from, size_t bytes)
+{
+    micro_copied_bytes += bytes;
+    return __real_memcpy(to, from, bytes);
+}
+
+void micro_wire_copy(void *to, const void *from, size_t bytes)
+{
+    _mm_mfence(); /* the node's own stores stay inside the measurement */
+    uint64_t begin_ticks = __rdtsc();
+    __real_memcpy(to, from, bytes);
+    _mm_mfence();
+    micro_begin_ticks += __rdtsc() - begin_ticks;
+}
+
+static double now_ns(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (double)now.tv_sec * 1e9 + (double)now.tv_nsec;
+}
+
+static int ticks_compare(const void *left, const void *right)
+{
+    return (*(const double *)left > *(const double *)right) -
+           (*(const double *)left < *(const double *)right);
+}
+
+static void measure(const char *role, void (*run)(uint32_t appends))
+{
+    double ticks[ROUNDS], begin_ns = now_ns();
+    uint64_t begin_ticks = __rdtsc();
+    run(APPENDS);
+    micro_measured_bytes = 0;
+    for (unsigned i = 0; i < ROUNDS; i++) {
+        micro_ticks = 0;
+        run(APPENDS);
+        ticks[i] = (double)micro_ticks;
+    }
+    double tick_ns = (now_ns() - begin_ns) / (double)(__rdtsc() - begin_ticks);
+    qsort(ticks, ROUNDS, sizeof(*ticks), ticks_compare);
+    printf("%s %.1f %.1f\n", role, ticks[ROUNDS / 2] * tick_ns / APPENDS,
+           (double)micro_measured_bytes / ROUNDS / APPENDS);
+}
+
+int main(int argc, char **argv)
+{
+    unsigned long bytes = argc > 1 ? strtoul(argv[1], NULL, 10) : 0;
+    if (bytes == 0 || bytes > RECORD_BYTES_MAX) {
+        (void)fprintf(stderr, "usage: micro_rack RECORD_BYTES [CERTIFICATES], with 1 to %u bytes\n",
+                      RECORD_BYTES_MAX);
+        return 2;
+    }
+    micro_payload_bytes = (uint32_t)bytes;
+    micro_certificates = argv[2];
+    measure("leader", micro_node_leader);
+    measure("follower", micro_node_follower);
+    return 0;
+}
