@@ -127,6 +127,9 @@ static void boot(unsigned index)
     must(logger_open(worker->env.out, worker->env.config), "log");
     must(handshaker_open(worker->env.config, worker->env.out, &node.handshakers[index]), "keys");
     worker->env.keyring = handshaker_keyring(node.handshakers[index]);
+    if (worker->env.keyring)
+        worker->env.keyring->workers[0].bell =
+            &worker->env.keyring->thread_bell; /* nobody sleeps */
     must(worker_boot(worker, error, sizeof(error)), error);
     node.workers[index] = worker;
 }

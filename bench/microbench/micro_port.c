@@ -187,7 +187,8 @@ int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const
     (void)worker, (void)arena, (void)payload_pos;
     LEAT_ASSERT(bytes <= DATAGRAM_BYTES);
     uint32_t at = (pending->length_bytes + align - 1) & ~(align - 1);
-    if (at + bytes > DATAGRAM_BYTES) {
+    if (at + bytes > DATAGRAM_BYTES ||
+        (micro_certificates && at > 0)) { /* a sealer bundles itself */
         pending_send(port, peer);
         at = 0;
     }

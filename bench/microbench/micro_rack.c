@@ -11,9 +11,9 @@
 
 #include "micro.h"
 
-#define ROUNDS           41u
+#define ROUNDS           21u
 #define APPENDS          1024u /* of a round */
-#define RECORD_BYTES_MAX 512u  /* all rounds fit one segment */
+#define RECORD_BYTES_MAX 320u  /* all rounds fit one segment */
 
 uint64_t micro_begin_ticks, micro_ticks;
 volatile uint64_t micro_copied_bytes, micro_measured_bytes;
