@@ -179,8 +179,8 @@ static void log_complete(struct node_worker *worker, struct node_log *log, uint6
     if (frame->session == 0 || !ends || (frame->type_flags & LEAT_FRAME_FLAG_CONTINUES))
         return;
     uint32_t owner = clients_owner(&worker->clients, log, frame->session, behind);
-    for (uint32_t more = 0; owner != NODE_NO_CLIENT && more <= leat_frame_more(frame); more++)
-        clients_complete(&worker->clients, owner, log, frame, more, position, level);
+    if (owner != NODE_NO_CLIENT)
+        clients_complete_frame(&worker->clients, owner, log, frame, position, level);
 }
 
 /* ---- the walks ---- */

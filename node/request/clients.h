@@ -111,11 +111,10 @@ void client_end_slot(struct client_table *clients, struct node_client *client, u
                      const struct leat_completion *completion);
 /* Tells clients what ended since, and gives back their rings' room. */
 void clients_tell(struct client_table *clients);
-/* Ends the append whose frame is committed at `level`: of several in it, the one that is `more`
- * behind the first. */
-void clients_complete(struct client_table *clients, uint32_t owner, struct node_log *log,
-                      const struct leat_frame *frame, uint32_t more, uint64_t position,
-                      enum leat_level level);
+/* Ends the appends of a frame that is committed at `level`. */
+void clients_complete_frame(struct client_table *clients, uint32_t owner, struct node_log *log,
+                            const struct leat_frame *frame, uint64_t position,
+                            enum leat_level level);
 /* Ends the append (log, sequence) of a client, if it has not ended. */
 void clients_end(struct client_table *clients, uint32_t owner, uint32_t log_index,
                  const struct leat_completion *completion);

@@ -155,9 +155,10 @@ static void completion_note_refusal(const struct leat_frame *frame,
     }
 }
 
-void clients_complete(struct client_table *clients, uint32_t owner, struct node_log *log,
-                      const struct leat_frame *frame, uint32_t more, uint64_t position,
-                      enum leat_level level)
+/* Ends the append that is `more` behind the frame's first. */
+static void clients_complete(struct client_table *clients, uint32_t owner, struct node_log *log,
+                             const struct leat_frame *frame, uint32_t more, uint64_t position,
+                             enum leat_level level)
 {
     struct node_client *client = &clients->all[owner];
     uint64_t number = client_find_slot(client, log->index, frame->sequence + more);
@@ -174,6 +175,66 @@ void clients_complete(struct client_table *clients, uint32_t owner, struct node_
     if (leat_frame_type(frame) != LEAT_FRAME_RECORD)
         completion_note_refusal(frame, &completion);
     client_end_slot(clients, client, number, &completion);
+}
+
+/* As client_end_slot() for a frame's appends, while each is the client's oldest and another one
+ * stays unended behind it. Returns how many it has ended. */
+static uint32_t client_complete_run(struct client_table *clients, struct node_client *client,
+                                    const struct node_log *log, const struct leat_frame *frame,
+                                    uint64_t position, enum leat_level level)
+{
+    struct client_log *of_log = &client->logs[log->index];
+    if (of_log->unended == 0 || client->home != clients->env->number ||
+        leat_frame_type(frame) != LEAT_FRAME_RECORD)
+        return 0;
+    struct client_slot *slots = client->slots, *slot = client_slot_at(client, of_log->first);
+    if (level == LEAT_LEVEL_REPLICATED && slot->level != level)
+        return 0;
+    struct leat_completion *completions = client->rings->completions;
+    const uint64_t slot_mask = client->slot_mask, mask = client->rings->completion_count - 1,
+                   tail = client->completion_tail, submit = of_log->submit;
+    const struct leat_completion first = {.log_id = log->id,
+                                          .sequence = frame->sequence,
+                                          .position = position,
+                                          .offset = frame->offset,
+                                          .level = (uint8_t)level};
+    const uint8_t asked = slot->level;
+    uint64_t number = of_log->first;
+    uint32_t count = 0;
+    for (uint32_t most = leat_frame_more(frame); count < most; count++) {
+        struct client_slot *next = &slots[slot->next_of_log & slot_mask];
+        if (slot->sequence != first.sequence + count || slot->level != asked || number == submit ||
+            slot->next_of_log == CLIENT_NO_SLOT || next->ended)
+            break;
+        struct leat_completion *completion = &completions[(tail + count) & mask];
+        *completion = first;
+        completion->sequence = first.sequence + count;
+        completion->offset = first.offset + count;
+        slot->ended = true;
+        number = slot->next_of_log;
+        slot = next;
+    }
+    if (count == 0)
+        return 0;
+    of_log->first = number;
+    of_log->unended -= count;
+    of_log->submitted -= count < of_log->submitted ? count : of_log->submitted;
+    of_log->forwarded_ns = clients->env->now_ns;
+    of_log->forwards = 0;
+    client->completion_tail += count;
+    clients->env->await_memory -= asked == LEAT_LEVEL_REPLICATED ? count : 0;
+    return count;
+}
+
+void clients_complete_frame(struct client_table *clients, uint32_t owner, struct node_log *log,
+                            const struct leat_frame *frame, uint64_t position,
+                            enum leat_level level)
+{
+    uint32_t more = leat_frame_more(frame) == 0 ? 0
+                                                : client_complete_run(clients, &clients->all[owner],
+                                                                      log, frame, position, level);
+    for (; more <= leat_frame_more(frame); more++)
+        clients_complete(clients, owner, log, frame, more, position, level);
 }
 
 void clients_end_session(struct client_table *clients, uint32_t owner, struct node_log *log,

@@ -8,8 +8,14 @@
  * makes that exactly-once. Everything read from the ring is hostile (rule H1): each shared word is
  * loaded once (shared.h), bounded, then used; a client that breaks the protocol is let go.
  */
+#include <string.h>
+
 #include "clients.h"
 #include "shared.h"
+
+/* Of a ring record: its kind, level, flags, log and epoch. */
+#define RECORD_WISH_BYTES                                                                          \
+    (offsetof(struct leat_ring_record, sequence) - offsetof(struct leat_ring_record, kind))
 
 static int record_error(const struct node_log *log, const struct client_slot *record)
 {
@@ -214,6 +220,53 @@ static void clients_pace(struct client_table *clients, uint32_t taken)
     clients->paced_from_ns = now_ns;
 }
 
+/* Most records continue the one before: a plain append of the next sequence, to the same log and
+ * with the same wishes. Only their length needs a new judgement. `first` has got the newest slot.
+ * Takes up to `most` of them, and returns how many. */
+static uint32_t client_take_run(struct client_table *clients, struct node_client *client,
+                                const struct leat_ring_record *first, uint64_t tail, uint32_t most)
+{
+    struct client_slot *slots = client->slots,
+                       *last = client_slot_at(client, client->slot_next - 1);
+    if (last->log == CLIENT_FOREIGN_LOG || first->kind != LEAT_RING_APPEND ||
+        (first->flags & ~(unsigned)LEAT_RING_FLAG_KEYED) || first->condition != 0 ||
+        last->writer_epoch != first->writer_epoch || first->sequence > UINT64_MAX - most)
+        return 0;
+    const struct client_slot like = *last;
+    const uint64_t ring_bytes = client->rings->ring_bytes, mask = client->slot_mask;
+    const uint32_t bytes_max = clients->logs->all[like.log]->shape.entry_bytes_max;
+    const uint8_t *records = client->rings->records;
+    uint64_t position = client->taken, number = client->slot_next, sequence = like.sequence + 1;
+    uint64_t left = ring_bytes - (position & (ring_bytes - 1));
+    left = left < tail - position ? left : tail - position;
+    for (uint64_t end = number + most; number != end && left > 0; number++, sequence++) {
+        struct leat_ring_record record;
+        shared_record(records + (position & (ring_bytes - 1)), &record);
+        uint64_t extent = leat_ring_extent(record.payload_bytes);
+        if (memcmp(&record.kind, &first->kind, RECORD_WISH_BYTES) != 0 ||
+            record.sequence != sequence || record.condition != 0 ||
+            record.payload_bytes > bytes_max || extent > left)
+            break;
+        last->next_of_log = number;
+        last = &slots[number & mask];
+        *last = like;
+        last->sequence = sequence;
+        last->payload_bytes = record.payload_bytes;
+        last->ring_pos = position;
+        last->ring_end = position += extent;
+        left -= extent;
+    }
+    uint32_t count = (uint32_t)(number - client->slot_next);
+    struct client_log *of_log = &client->logs[like.log];
+    of_log->next_sequence = sequence;
+    of_log->unended += count;
+    of_log->last = number - 1;
+    client->slot_next = number;
+    client->taken = position;
+    clients->env->await_memory += like.level == LEAT_LEVEL_REPLICATED ? count : 0;
+    return count;
+}
+
 /* Takes what the client published. Returns how many, or -1 when it broke the protocol. */
 __attribute__((noinline)) static int client_take_all(struct client_table *clients,
                                                      struct node_client *client, uint64_t tail)
@@ -224,6 +277,7 @@ __attribute__((noinline)) static int client_take_all(struct client_table *client
         client->completion_tail - head > rings->completion_count)
         return -1;
     int taken = 0;
+    uint32_t previous_log = 0;
     while (client->taken != tail && taken < (int)clients->records &&
            client->slot_next - client->slot_first + (client->completion_tail - head) <
                rings->completion_count) {
@@ -231,13 +285,22 @@ __attribute__((noinline)) static int client_take_all(struct client_table *client
         shared_record(rings->records + (client->taken & (rings->ring_bytes - 1)), &record);
         uint64_t epoch =
             record.flags & LEAT_RING_FLAG_WIDE ? leat_ring_narrow(&record) : record.writer_epoch;
-        uint64_t extent = leat_ring_extent(record.payload_bytes);
+        uint64_t extent = leat_ring_extent(record.payload_bytes), number = client->slot_next;
         if (record.kind != LEAT_RING_SKIP && !handover_has_room(clients, client, record.log_id))
             break; /* enough of it is on its way to that worker */
         if (!record_keeps_protocol(client, &record, epoch, extent, tail - client->taken) ||
             !client_take(clients, client, &record, epoch, extent))
             return -1;
         taken++;
+        if (client->slot_next != number && record.log_id == previous_log) {
+            uint32_t room =
+                (uint32_t)(rings->completion_count - (client->slot_next - client->slot_first) -
+                           (client->completion_tail - head));
+            uint32_t share = clients->records - (uint32_t)taken;
+            taken +=
+                (int)client_take_run(clients, client, &record, tail, room < share ? room : share);
+        }
+        previous_log = record.log_id;
     }
     if (taken > 0 && clients->env->config->pace_ns != 0)
         clients_pace(clients, (uint32_t)taken);

@@ -383,9 +383,10 @@ static void step_commit(struct fuzz_input *input)
     uint32_t owner = clients_find(clients_of(log), &world->rings.client);
     if (how & 2)
         sealed.frame.type_flags = LEAT_FRAME_REFUSED;
+    sealed.frame.type_flags |= LEAT_FRAME_MORE(how >> 2 & 3u);
     if (owner != NODE_NO_CLIENT)
-        clients_complete(clients_of(log), owner, log, &sealed.frame, how >> 2 & 3, 64,
-                         how & 1 ? LEAT_LEVEL_DURABLE : LEAT_LEVEL_REPLICATED);
+        clients_complete_frame(clients_of(log), owner, log, &sealed.frame, 64,
+                               how & 1 ? LEAT_LEVEL_DURABLE : LEAT_LEVEL_REPLICATED);
 }
 
 static void step_session(struct fuzz_input *input)
