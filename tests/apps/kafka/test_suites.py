@@ -51,7 +51,7 @@ def librdkafka(brokers):
                                 {"bootstrap.servers": brokers.address, "test.timeout.multiplier": 2 * PATIENCE})
     chosen = [f"{number:04}" for number in LIBRDKAFKA if number != 103 or len(brokers.ports) >= 3]
     for part in (chosen[i:i + 12] for i in range(0, len(chosen), 12)):  # the tests leave their topics behind
-        check(passed(brokers, [folder + "/test-runner", "-p12", "-Q", "-L"], r"\d{4}_\w+ +\| +PASSED",
+        check(passed(brokers, [folder + "/test-runner", "-p6", "-Q", "-L"], r"\d{4}_\w+ +\| +PASSED",
                      folder, TESTS=",".join(part), RDKAFKA_TEST_CONF=settings, CI="true", TEST_KAFKA_VERSION="2.4.0",
                      LD_LIBRARY_PATH="../src:../src-cpp") >= len(part), f"too few of {part} ran")
 
