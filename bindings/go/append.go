@@ -172,6 +172,9 @@ const chunkBytes = 16 << 10 // encoded for one call into C
 
 // startSome returns how many appends it has started, or the error of the first.
 func (s *stream) startSome(f *flight, first int, messages []Message, width int, how AppendOption, left C.uint64_t) (int, error) {
+	if how.flags != 0 && s.topic != nil {
+		return 0, invalid("a condition needs a log, and this is a topic")
+	}
 	c := s.client
 	if len(c.free) == 0 {
 		c.free, c.flights = append(c.free, uint32(len(c.flights))), append(c.flights, nil)
@@ -181,7 +184,13 @@ func (s *stream) startSome(f *flight, first int, messages []Message, width int, 
 	}
 	buffer := c.scratch[:0]
 	for i := first; i < len(f.rows) && len(buffer) < chunkBytes; i++ {
-		longer, err := s.encode(buffer, messages[i*width:][:width], how.flags, how.offset+uint64(i))
+		var longer []byte
+		var err error
+		if width == 1 {
+			longer, err = messages[i].encode(buffer, s.log, how.flags, how.offset+uint64(i))
+		} else {
+			longer, err = s.encode(buffer, messages[i*width:][:width], how.flags, how.offset+uint64(i))
+		}
 		if err != nil && i == first {
 			return 0, err
 		} else if err != nil {
@@ -213,9 +222,6 @@ func (s *stream) startSome(f *flight, first int, messages []Message, width int, 
 
 // encode adds the records of one append to buffer.
 func (s *stream) encode(buffer []byte, batch []Message, flags C.uint32_t, offset uint64) (_ []byte, err error) {
-	if flags != 0 && s.topic != nil {
-		return buffer, invalid("a condition needs a log, and this is a topic")
-	}
 	for i := 0; i < len(batch) && err == nil; i, flags = i+1, 0 {
 		if i < len(batch)-1 {
 			flags |= C.LEAT_FLAT_JOINED

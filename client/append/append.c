@@ -57,6 +57,17 @@ static int ring_reserve(struct leat_client *client, uint64_t extent, uint64_t *r
     return LEAT_OK;
 }
 
+static inline int log_room(struct leat_client *client, const struct client_log *log, size_t length,
+                           uint64_t *ret_position)
+{
+    if (length > log->entry_bytes_max || leat_ring_extent((uint32_t)length) > client->ring_bytes)
+        return LEAT_ETOOBIG;
+    if (client->in_flight >= client->in_flight_max ||
+        client->next - client->first >= client->table_count || client->identity != CLIENT_ID_GOOD)
+        return LEAT_EAGAIN;
+    return ring_reserve(client, leat_ring_extent((uint32_t)length), ret_position);
+}
+
 static int append_room(struct leat_client *client, uint32_t log_id, size_t length,
                        uint32_t *ret_place, uint64_t *ret_position)
 {
@@ -64,15 +75,8 @@ static int append_room(struct leat_client *client, uint32_t log_id, size_t lengt
     if (client->first == client->next)
         client_check_expiry(client, client_now_ns());
     int rc = client_log_to_append(client, log_id, &place);
-    if (rc != LEAT_OK)
-        return rc;
-    struct client_log *log = &client->logs[place];
-    if (length > log->entry_bytes_max || leat_ring_extent((uint32_t)length) > client->ring_bytes)
-        return LEAT_ETOOBIG;
-    if (client->in_flight >= client->in_flight_max ||
-        client->next - client->first >= client->table_count || client->identity != CLIENT_ID_GOOD)
-        return LEAT_EAGAIN;
-    rc = ring_reserve(client, leat_ring_extent((uint32_t)length), ret_position);
+    if (rc == LEAT_OK)
+        rc = log_room(client, &client->logs[place], length, ret_position);
     if (rc == LEAT_OK)
         *ret_place = place;
     return rc;
@@ -189,12 +193,24 @@ int client_start(struct leat_client *client, uint32_t log, const void *data, siz
     return LEAT_OK;
 }
 
+/* Whether the last append is staged, and for this log. Its lookup of the log then still holds. */
+static bool stage_continues(struct leat_client *client, uint32_t log, uint32_t *ret_place)
+{
+    if (client->state != CLIENT_UP || client->first == client->next ||
+        client->rings.tail == client->rings.shared->tail.value)
+        return false;
+    *ret_place = client_at(client, client->next - 1)->log_place;
+    return client->logs[*ret_place].log_id == log;
+}
+
 int client_stage(struct leat_client *client, uint32_t log, const void *data, uint32_t length,
                  const struct client_wish *wish, uint64_t now_ns)
 {
     uint32_t place;
     uint64_t position;
-    int rc = append_room(client, log, length, &place, &position);
+    int rc = stage_continues(client, log, &place)
+                 ? log_room(client, &client->logs[place], length, &position)
+                 : append_room(client, log, length, &place, &position);
     if (rc == LEAT_OK)
         rc = check_level(&client->logs[place], wish->ack);
     if (rc != LEAT_OK)

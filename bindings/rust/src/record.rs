@@ -44,16 +44,15 @@ impl<'a> Message<'a> {
             | self.key.map_or(0, |_| sys::FLAT_KEY)
             | self.create_time_ns.map_or(0, |_| sys::FLAT_TIMED);
         let first = words.len();
-        words.resize(first + bytes / 8, 0);
-        let to = words[first..].as_mut_ptr().cast::<leat_flat>();
-        // SAFETY: `to` has `bytes` bytes, and the head has no padding.
-        let body = unsafe {
-            to.write(head);
-            slice::from_raw_parts_mut(to.add(1).cast::<u8>(), bytes - HEAD_BYTES)
-        };
-        let mut at = 0;
+        words.reserve(bytes / 8);
+        let room = &mut words.spare_capacity_mut()[..bytes / 8];
+        room[bytes / 8 - 1].write(0); // the padding
+        let (to, mut at) = (room.as_mut_ptr().cast::<u8>(), HEAD_BYTES);
+        // SAFETY: `to` is aligned and has `bytes` bytes.
+        unsafe { to.cast::<leat_flat>().write(head) };
         let mut put = |part: &[u8]| {
-            body[at..][..part.len()].copy_from_slice(part);
+            // SAFETY: `bytes` counts every part.
+            unsafe { to.add(at).copy_from_nonoverlapping(part.as_ptr(), part.len()) };
             at += part.len();
         };
         put(value);
@@ -64,6 +63,8 @@ impl<'a> Message<'a> {
             put(name);
             put(value);
         }
+        // SAFETY: the head has no padding, so it, the parts and the last word have set every byte.
+        unsafe { words.set_len(first + bytes / 8) };
         Ok(())
     }
 }
