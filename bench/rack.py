@@ -35,7 +35,7 @@ def built(source: Path, *targets: str) -> Path:
 
 
 def release_with_model() -> Path:
-    source = ROOT / "build-test" / f"rack-{RELEASE}"
+    source = ROOT / "build-test/plain" / f"rack-{RELEASE}"
     if not source.exists():
         call("git", "-C", ROOT, "archive", "--output", f"{source}.tar", RELEASE)
         shutil.unpack_archive(f"{source}.tar", source)
