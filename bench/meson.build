@@ -3,12 +3,12 @@
 page = custom_target('page', input: 'logbench/page.html', output: 'page.c', capture: true,
   command: [find_program('logbench/embed.py'), 'html_page', '@INPUT@'])
 logbench = executable('logbench', page, 'cpu.c', 'logbench/breakdown.c', 'logbench/cluster.c', 'logbench/failover.c',
-  'logbench/grow.c', 'logbench/members.c', 'logbench/move.c', 'logbench/rebuild.c',
+  'logbench/grow.c', 'logbench/members.c', 'logbench/move.c', 'logbench/rebuild.c', 'logbench/cache.c', 'logbench/tier.c',
   'logbench/html.c', 'logbench/length.c', 'logbench/limits.c', 'logbench/load.c', 'logbench/logbench.c',
   'logbench/logs.c', 'logbench/network.c', 'logbench/option_values.c', 'logbench/options.c', 'logbench/parts.c', 'logbench/place.c', 'logbench/report.c',
   'logbench/scratch.c', 'logbench/standard.c', 'logbench/sustain.c', 'logbench/sweep.c', 'logbench/tail.c', 'logbench/txn.c',
   'logbench/topics.c', 'logbench/topics_compact.c', 'logbench/topics_group.c', 'logbench/usage.c',
-  dependencies: [client_dep, base_dep, dataplane_dep, storage_dep, cjson_dep, threads_dep],
+  dependencies: [client_dep, base_dep, dataplane_dep, storage_dep, cjson_dep, s3_dep, threads_dep],
   c_args: whole_objects, link_args: whole_program, install: true)
 micro_ops = executable('micro_ops', 'microbench/micro_ops.c', 'microbench/micro_core.c', 'microbench/micro_node.c',
   'microbench/micro_port.c', 'microbench/micro_disk.c',

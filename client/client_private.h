@@ -182,6 +182,8 @@ struct leat_client {
     uint64_t attach_count;
     struct leat_uuid node;     /* of the last attach */
     uint64_t node_incarnation; /* likewise; 0: not known */
+    uint32_t node_recovery;    /* likewise */
+    bool has_used_cache;       /* a tail cache, whose records no forced recovery keeps (TC2) */
     uint32_t reopens;          /* MAPPED: place + 1 of the log that is asked for; 0: READY is */
     uint64_t looked_ns;
     uint64_t asked_ns;

@@ -15,7 +15,8 @@ client_sources = files(
   'topic/topic.c', 'topic/topic_admin.c', 'topic/topic_by_logs.c', 'topic/topic_lane.c', 'topic/topic_list.c',
   'topic/topic_names.c', 'topic/topic_offset.c', 'topic/topic_reader.c',
   'group/group.c', 'group/group_admin.c', 'group/group_log.c', 'group/group_state.c',
-  'compact/compact.c', 'compact/image_write.c', 'compact/key_table.c', 'compact/merge.c', 'compact/refill.c')
+  'compact/compact.c', 'compact/image_write.c', 'compact/key_table.c', 'compact/merge.c', 'compact/refill.c',
+  'tier/local_bytes.c', 'tier/supply.c', 'tier/sweep.c', 'tier/tier.c', 'tier/upload.c')
 # The simulator does not need these.
 call_sources = files('admin/placements.c', 'admin/version.c', 'call/call.c', 'call/admin.c', 'call/bulk.c',
   'call/feed.c', 'call/open.c')
@@ -28,7 +29,7 @@ libleat = both_libraries('leat', client_sources, call_sources,
 install_headers('../include/leat/leat.h', '../include/leat/error.h', '../include/leat/txn.h',
   '../include/leat/cluster.h', '../include/leat/topic.h', '../include/leat/stream.h', '../include/leat/group.h',
   '../include/leat/async.h', '../include/leat/admin.h', '../include/leat/bulk.h', '../include/leat/names.h',
-  '../include/leat/owner.h', subdir: 'leat')
+  '../include/leat/owner.h', '../include/leat/tier.h', subdir: 'leat')
 # Our own programs and tests link the archive as it is built, with all its names.
 meson.add_install_script(files('../tools/localize.sh'), get_option('libdir'), client_map, find_program('objcopy'),
   find_program('ar'), cc.cmd_array())

@@ -27,6 +27,7 @@ static const uint16_t wire_body_bytes[LEAT_WIRE_KIND_LAST + 1] = {
     [LEAT_WIRE_ADMINISTERED] = sizeof(struct leat_wire_administered),
     [LEAT_WIRE_TAIL] = sizeof(struct leat_wire_tail),
     [LEAT_WIRE_TAIL_REPLY] = sizeof(struct leat_wire_tail_reply),
+    [LEAT_WIRE_FETCH] = sizeof(struct leat_wire_repair),
     [LEAT_WIRE_REPAIR] = sizeof(struct leat_wire_repair),
     [LEAT_WIRE_REPAIR_DATA] = sizeof(struct leat_wire_repair_data),
     [LEAT_WIRE_OPERATE] = sizeof(struct leat_wire_operate),
@@ -299,6 +300,7 @@ static bool wire_body_is_valid(const struct leat_wire_header *header, const void
         return ((const struct leat_wire_tail *)body)->reserved == 0 && header->payload_bytes == 0;
     case LEAT_WIRE_TAIL_REPLY:
         return wire_tail_reply_is_valid(body, header->payload_bytes);
+    case LEAT_WIRE_FETCH:
     case LEAT_WIRE_REPAIR:
         return wire_repair_is_valid(body, header->payload_bytes);
     case LEAT_WIRE_REPAIR_DATA:

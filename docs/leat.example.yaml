@@ -81,6 +81,8 @@ memory:
   arena_dir: /dev/shm/leat-node1
   # The total size of all arenas. A log that exceeds any node's budget is not created. [64GiB]
   budget: 4GiB
+  # For segments that readers get from other nodes or the object store, beside the budget. [2GiB]
+  segment_cache: 256MiB
 
 log:
   # The default is stderr. A failure to start is always printed there too.
@@ -148,8 +150,10 @@ placement:
   # long. Replicas are rebalanced onto a node that has been up for this long. 0 turns both off, except
   # for the spread over racks.
   balance_after: 30s
-  # A node mirrors a log that it does not hold while its clients use that log. The mirror is deleted
-  # after this long without a client.
+  # What a node keeps of a log that its clients use and that it has no replica of: cache (the log's
+  # end, in memory) or full (all of it, on disk).
+  mirrors: cache
+  # That copy is deleted after this long without a client.
   mirror_idle: 10min
 
 # The settings of log 1, `default`. They are the same on every node, and fixed at format.

@@ -43,6 +43,7 @@ man_pages = {
     'feed_commit_start', 'feed_rewind', 'feed_partitions'],
   'leat_owner.3': ['own_start', 'batch_commit_owned', 'batch_add_stamped', 'reader_stamp', 'partition_reader_open',
     'topic_define_for'],
+  'leat_tier.3': ['local_bytes_set', 'local_bytes', 'tier_open', 'tier_close', 'tier_upload', 'tier_supply', 'tier_sweep'],
   'leat_watch.3': ['events'],
   'leat-keeper.8': [],
   'leat-kv.8': [],
@@ -67,7 +68,7 @@ install_data('backup.md', 'configuration.md', 'monitoring.md', 'troubleshooting.
   install_dir: get_option('datadir') / 'doc' / 'leat')
 install_data('bindings.md', 'go.md', 'java.md', 'python.md', 'rust.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
-install_data('audit.md', 'concepts.md', 'deployment.md', 'hardware.md', 'limits.md', 'topics.md',
+install_data('audit.md', 'concepts.md', 'deployment.md', 'hardware.md', 'limits.md', 'tiering.md', 'topics.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
 install_data('gateways.md', 'kv.md', 'services.md', 'sql.md', install_dir: get_option('datadir') / 'doc' / 'leat')
 install_data('../examples/counter.c', '../examples/hello.c', '../examples/bank.c', '../examples/exactly_once.c',

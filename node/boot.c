@@ -225,6 +225,7 @@ static void boot_lineage(struct node_worker *worker)
 {
     struct leat_node_lineage *lineage = worker->env.lineage;
     lineage->node = worker->env.node;
+    lineage->recovery = worker->env.recovery ? recovery_id(worker->env.recovery) : 0;
     lineage->incarnation = worker->env.incarnation;
     lineage->worker_count = worker->env.config->worker_count;
     lineage->workers[worker->env.number] = *leat_storage_lineage(worker->env.storage);

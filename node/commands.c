@@ -135,6 +135,48 @@ static int command_partitions(const struct node_worker *worker, struct node_comm
     return LEAT_OK;
 }
 
+static int command_of_log(struct node_worker *worker, struct node_log *log,
+                          struct node_command *command)
+{
+    if (!log || (log->group.leaves && command->user))
+        return mirrors_park(worker, command);
+    if (log->core.diverged && command->kind != NODE_COMMAND_LOG_CONFIGURE)
+        return LEAT_EDIVERGED;
+    int rc = command_judge_access(log, command);
+    if (rc != LEAT_OK)
+        return rc;
+    worker_wake(log);
+    if (command->user)
+        mirrors_mark_copying(log);
+    if (command->user &&
+        !(command->kind == NODE_COMMAND_TAIL && command->position == LEAT_CONTROL_TAIL_ANY))
+        clients_use_log(log, command->rings);
+    switch (command->kind) {
+    case NODE_COMMAND_LOG:
+        return command_log_fd(command, log);
+    case NODE_COMMAND_SEGMENT:
+        return log_answer_remote(log, command, &rc) ? rc : command_segment_fd(worker, command, log);
+    case NODE_COMMAND_INDEX:
+        return log_answer_remote(log, command, &rc) ? rc : command_index_fd(worker, command, log);
+    case NODE_COMMAND_TRANSFER:
+    case NODE_COMMAND_TRIM:
+    case NODE_COMMAND_SESSION_CLOSE:
+        return operate_begin(&worker->requests, log, command);
+    case NODE_COMMAND_AMNESIA_ACCEPT:
+        return command_amnesia(worker, command, log);
+    case NODE_COMMAND_DAMAGE_ACCEPT:
+        return command_damage(worker, command, log);
+    case NODE_COMMAND_TAIL:
+        return tail_begin(&worker->requests, log, command);
+    case NODE_COMMAND_LOG_CONFIGURE:
+        log_configure(log, &command->change.row);
+        log_place(log, command->placement);
+        return LEAT_OK;
+    default:
+        return LEAT_EINVAL;
+    }
+}
+
 static int command_run(struct node_worker *worker, struct node_command *command)
 {
     struct node_log *log = worker_log(&worker->logs, command->log_id);
@@ -158,6 +200,10 @@ static int command_run(struct node_worker *worker, struct node_command *command)
         return command_partitions(worker, command);
     case NODE_COMMAND_CHANGE:
         return worker->env.is_expelled ? LEAT_EREMOVED : admin_begin(&worker->requests, command);
+    case NODE_COMMAND_FETCH:
+        return fetch_begin(&worker->logs, command);
+    case NODE_COMMAND_TIER:
+        return tiering_command(log, command);
     case NODE_COMMAND_LOG_CREATE:
         return life_create(worker, command);
     case NODE_COMMAND_LOG_DELETE:
@@ -168,44 +214,7 @@ static int command_run(struct node_worker *worker, struct node_command *command)
     }
     if (command->user && worker->env.is_expelled) /* its copies no longer follow their logs */
         return LEAT_EREMOVED;
-    if (!log)
-        return mirrors_park(worker, command);
-    if (log->core.diverged && command->kind != NODE_COMMAND_LOG_CONFIGURE)
-        return LEAT_EDIVERGED;
-    int rc = command_judge_access(log, command);
-    if (rc != LEAT_OK)
-        return rc;
-    worker_wake(log);
-    if (command->user)
-        mirrors_mark_copying(log);
-    if (command->user &&
-        !(command->kind == NODE_COMMAND_TAIL && command->position == LEAT_CONTROL_TAIL_ANY))
-        clients_use_log(log, command->rings);
-    switch (command->kind) {
-    case NODE_COMMAND_LOG:
-        return command_log_fd(command, log);
-    case NODE_COMMAND_SEGMENT:
-        return command_segment_fd(worker, command, log);
-    case NODE_COMMAND_INDEX:
-        return command_index_fd(worker, command, log);
-    case NODE_COMMAND_TRANSFER:
-    case NODE_COMMAND_TRIM:
-    case NODE_COMMAND_SESSION_CLOSE:
-        return operate_begin(&worker->requests, log, command);
-    case NODE_COMMAND_AMNESIA_ACCEPT:
-        return command_amnesia(worker, command, log);
-    case NODE_COMMAND_DAMAGE_ACCEPT:
-        return command_damage(worker, command, log);
-    case NODE_COMMAND_TAIL:
-        return tail_begin(&worker->requests, log, command);
-    case NODE_COMMAND_LOG_CONFIGURE:
-        log->retention.bytes = command->change.row.retention_bytes;
-        log->retention.ns = command->change.row.retention_ns;
-        log_place(log, command->placement);
-        return LEAT_OK;
-    default:
-        return LEAT_EINVAL;
-    }
+    return command_of_log(worker, log, command);
 }
 
 static void command_end(struct node_command *command, int rc)

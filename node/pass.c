@@ -85,6 +85,8 @@ static unsigned pass_storage(struct node_worker *worker)
     }
     for (int i = 0; i < count; i++) {
         struct node_log *log = worker->logs.all[events[i].log_index];
+        if (events[i].kind == LEAT_STORAGE_READ && fetch_read_done(&worker->logs, &events[i]))
+            continue;
         if (!log) {
             pass_take_life(worker, &events[i]);
             continue;
@@ -279,6 +281,8 @@ static void pass_watch_space(struct node_worker *worker)
     static _Thread_local struct logger_rate rate;
     pass_tell_space(worker);
     uint64_t waits = leat_storage_counters(worker->env.storage)->segment_waits;
+    if (waits == worker->segment_waits_seen && worker->segment_wait_began_ns == 0)
+        return;
     if (waits != worker->segment_waits_seen) {
         worker->segment_waits_seen = waits;
         worker->segment_waited_ns = worker->env.now_ns;
@@ -405,13 +409,20 @@ static void pass_timers(struct node_worker *worker)
     admin_tick(&worker->requests);
     tail_tick(&worker->requests);
     operate_tick(&worker->requests);
-    life_tick(worker);
+    if (worker->deletion)
+        life_tick(worker);
     repair_tick(&worker->logs);
     if (worker->env.now_ns >= worker->logs.history_due_ns)
         history_tick(&worker->logs);
     if (worker->env.now_ns >= worker->logs.pages.due_ns)
         pages_tick(&worker->logs);
     worker_wake_due(&worker->logs);
+}
+
+__attribute__((noinline)) static unsigned pass_fetch(struct node_worker *worker)
+{
+    fetch_ask_tick(&worker->logs);
+    return fetch_serve_tick(&worker->logs);
 }
 
 static void pass_logs(struct node_worker *worker, unsigned *work)
@@ -464,6 +475,8 @@ unsigned node_pass(struct node_worker *worker)
     work += clients_poll(&worker->clients);
     trace_point(worker, LEAT_TRACE_SEALED);
     pass_timers(worker);
+    if (worker->logs.fetch.count > 0)
+        work += pass_fetch(worker);
     pass_logs(worker, &work);
     trace_point(worker, LEAT_TRACE_SENT);
     if (worker->peers.sealer)

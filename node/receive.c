@@ -185,6 +185,8 @@ static bool pass_take_message(struct node_worker *worker, const struct leat_pack
         operate_take(log, index, view);
     else if (view->header->kind == LEAT_WIRE_OPERATED)
         operate_take_reply(&worker->requests, log, view);
+    else if (view->header->kind == LEAT_WIRE_FETCH)
+        fetch_take(log, index, view);
     else if (view->header->kind == LEAT_WIRE_REPAIR)
         repair_take(&worker->logs, log, index, view);
     else if (view->header->kind == LEAT_WIRE_REPAIR_DATA)
@@ -277,8 +279,10 @@ static void pass_verify(struct node_worker *worker, struct node_log *log)
     if (log_verify(log) != LEAT_OK)
         node_fatal(worker, LEAT_EVERSION, "log %u has a frame of an unknown type at %lu", log->id,
                    (unsigned long)log->chain.position);
-    if (was_installing && !log->installing)
-        clients_adopt(&worker->clients, log); /* the BASE frame brought the sessions */
+    if (!was_installing || log->installing)
+        return;
+    clients_adopt(&worker->clients, log); /* the BASE frame brought the sessions */
+    log_publish_first(log);
 }
 
 unsigned pass_receive(struct node_worker *worker)

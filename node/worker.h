@@ -151,6 +151,9 @@ struct node_command *mirrors_release(struct node_worker *worker, int *ret_error)
 /* Before a client's command: tells readers whether this copy's end is far from the log's. */
 void mirrors_mark_copying(struct node_log *log);
 
+/* caches.c: sends the copy's clients away. True: it can be deleted now. */
+bool caches_vacate(struct node_worker *worker, struct node_log *log);
+
 /* log_life.c: logs that come and go while the node serves */
 int life_create(struct node_worker *worker, struct node_command *command);
 int life_delete(struct node_worker *worker, struct node_command *command);

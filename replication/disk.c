@@ -9,11 +9,32 @@
 
 #include <string.h>
 
+/* What nobody waits for rides with the next word, like a commit (leat_core_hold). */
+static void disk_owe_word(struct leat_core *core, uint64_t durable_before)
+{
+    if (durable_before < core->durable_wanted)
+        core->ack_due = true;
+    else if (core->ack_since_ns == 0)
+        core->ack_since_ns = core->now_ns;
+}
+
+/* A tail cache has no disk. Its D only paces its leader. */
+static void disk_skip(struct leat_core *core)
+{
+    disk_owe_word(core, core->durable_pos);
+    core->durable_pos = core->write_issued_end = core->memory_pos;
+    core->installing = false;
+}
+
 void disk_issue(struct leat_core *core, struct leat_core_effects *effects)
 {
     LEAT_ASSERT(core->write_issued_end <= core->memory_pos);
     if (core->write_issued_end == core->memory_pos || core->write_count == LEAT_CORE_WRITES_MAX)
         return;
+    if (core->config.cache_segment_bytes != 0) {
+        disk_skip(core);
+        return;
+    }
     struct leat_core_write *write = &core->writes[core->write_count++];
     write->sequence = core->write_next_seq++;
     write->end_pos = core->memory_pos;
@@ -22,15 +43,6 @@ void disk_issue(struct leat_core *core, struct leat_core_effects *effects)
     effects->write_seq = write->sequence;
     effects->write_end = write->end_pos;
     effects->write_last_term = runs_last(core).term;
-}
-
-/* What nobody waits for rides with the next word, like a commit (leat_core_hold). */
-static void disk_owe_word(struct leat_core *core, uint64_t durable_before)
-{
-    if (durable_before < core->durable_wanted)
-        core->ack_due = true;
-    else if (core->ack_since_ns == 0)
-        core->ack_since_ns = core->now_ns;
 }
 
 void disk_persisted(struct leat_core *core, uint64_t sequence)
@@ -60,6 +72,8 @@ void disk_cut(struct leat_core *core, uint64_t end_pos)
 /* Asks for the vote record (term, voted_for); returns the number that will prove it. */
 uint64_t disk_vote(struct leat_core *core)
 {
+    if (core->config.cache_segment_bytes != 0)
+        return core->vote_done_seq; /* TC2: it has no vote, so its term and floor bind nobody */
     core->vote_due = true;
     return ++core->vote_next_seq;
 }

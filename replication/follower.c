@@ -7,7 +7,8 @@
 
 #include <string.h>
 
-#define GUEST_ACK_NS 1000000000u
+#define GUEST_ACK_NS          1000000000u
+#define CACHE_BEHIND_SEGMENTS 8u
 
 /* True when `peer` is the leader of this term, taking it on as that if none was known. */
 static bool follower_takes_leader(struct leat_core *core, uint8_t peer, uint32_t term,
@@ -104,9 +105,8 @@ static void follower_cut(struct leat_core *core, uint64_t position)
 
 /* Install: the leader no longer has what this replica lacks. Everything below its base is
  * committed, and committed by a quorum without this replica. */
-static void follower_reset(struct leat_core *core, const struct leat_message *message)
+static void follower_reset(struct leat_core *core, uint64_t base)
 {
-    uint64_t base = message->begin_pos;
     LEAT_ASSERT(base > core->commit_d);
     core->run_count = 0;
     for (uint32_t i = 0; i < core->leader_run_count; i++) {
@@ -141,6 +141,22 @@ void follower_diverge(struct leat_core *core)
     core->notices |= LEAT_NOTICE_DIVERGED;
 }
 
+/* A follower that agrees only below this is installed here. A tail cache takes the newest committed
+ * BASE frame, unless it is only a little behind: its clients' appends end when it sees their
+ * frames. */
+static uint64_t follower_start(const struct leat_core *core, const struct leat_message *reply,
+                               uint64_t agreed)
+{
+    uint64_t segment_bytes = core->config.cache_segment_bytes;
+    if (segment_bytes == 0 || reply->commit_d <= reply->begin_pos ||
+        reply->commit_d > reply->end_pos)
+        return reply->begin_pos;
+    uint64_t newest = (reply->commit_d - 1) & ~(segment_bytes - 1);
+    bool is_near = runs_last(core).term != 0 && agreed >= reply->begin_pos &&
+                   agreed + CACHE_BEHIND_SEGMENTS * segment_bytes >= newest;
+    return is_near ? reply->begin_pos : newest;
+}
+
 void follower_reconcile_reply(struct leat_core *core, const struct leat_message *message,
                               const struct leat_run *runs)
 {
@@ -156,13 +172,13 @@ void follower_reconcile_reply(struct leat_core *core, const struct leat_message 
         return;
     }
     uint64_t agreed = runs_agreement(core, runs, message->run_count, message->end_pos);
-    if (agreed < max_u64(message->begin_pos, core->memory_pos) &&
-        !members_may_truncate(core, message, runs))
+    uint64_t start = follower_start(core, message, agreed);
+    if (agreed < max_u64(start, core->memory_pos) && !members_may_truncate(core, message, runs))
         return; /* it asks again */
     core->leader_run_count = message->run_count;
     memcpy(core->leader_runs, runs, message->run_count * sizeof(runs[0]));
-    if (agreed < message->begin_pos)
-        follower_reset(core, message);
+    if (agreed < start)
+        follower_reset(core, start);
     else if (agreed < core->memory_pos)
         follower_cut(core, agreed);
     runs_adopt(core, runs, message->run_count);

@@ -147,8 +147,9 @@ static void life_init(struct leat_storage *storage, struct log *log,
     log->background.preparing_fd = -1;
 }
 
-int leat_storage_log_create(struct leat_storage *storage, const struct leat_storage_create *create,
-                            uint32_t *ret_index)
+/* Takes a free index. Returns the extent of the genesis frame, or an error. */
+static int life_begin(struct leat_storage *storage, const struct leat_storage_create *create,
+                      uint32_t *ret_index)
 {
     uint32_t generation = create->log.generation ? create->log.generation : 1;
     LEAT_ASSERT(storage->serving && (uintptr_t)create->arena_bytes % LEAT_BLOCK_BYTES == 0);
@@ -169,6 +170,36 @@ int leat_storage_log_create(struct leat_storage *storage, const struct leat_stor
         memcpy(config.member_ids, create->founders, sizeof(config.member_ids));
     }
     life_init(storage, log, create, generation);
+    storage->log_count = index >= storage->log_count ? index + 1 : storage->log_count;
+    *ret_index = index;
+    return (int)leat_genesis_frame(&config, &create->log, create->arena_bytes);
+}
+
+int leat_storage_lend(struct leat_storage *storage, const struct leat_storage_create *create,
+                      uint32_t *ret_index)
+{
+    int extent = life_begin(storage, create, ret_index);
+    if (extent < 0)
+        return extent;
+    storage->logs[*ret_index].state = LOG_LENT;
+    positions_lend(&storage->logs[*ret_index]);
+    return extent;
+}
+
+void leat_storage_take_back(struct leat_storage *storage, uint32_t index)
+{
+    LEAT_ASSERT(storage->logs[index].state == LOG_LENT);
+    storage->logs[index].state = LOG_FREE;
+}
+
+int leat_storage_log_create(struct leat_storage *storage, const struct leat_storage_create *create,
+                            uint32_t *ret_index)
+{
+    uint32_t index;
+    int extent = life_begin(storage, create, &index);
+    if (extent < 0)
+        return extent;
+    struct log *log = &storage->logs[index];
     if (create->name !=
         LEAT_NAME_FOUNDER) { /* without its name it would return as a founder (MB7) */
         log->vote.replica.name = create->name;
@@ -176,13 +207,11 @@ int leat_storage_log_create(struct leat_storage *storage, const struct leat_stor
         storage->votes.pins_changed = true;
         storage->votes.pins_changed_ns = storage->seen_ns - min_u64(storage->seen_ns, PIN_WRITE_NS);
     }
-    uint64_t end_pos = leat_genesis_frame(&config, &create->log, create->arena_bytes);
-    positions_create(log, end_pos, genesis_crc(create->arena_bytes));
+    positions_create(log, (uint64_t)extent, genesis_crc(create->arena_bytes));
     if (!log->is_sparse) /* the first is made with it */
         log->segments.ready_end = log->segments.want_ready = log->shape.segment_bytes;
     atomic_store_explicit(&log->helper.want_begin, log->segments.ready_end, memory_order_relaxed);
     atomic_store_explicit(&log->helper.want_end, log->segments.ready_end, memory_order_relaxed);
-    storage->log_count = index >= storage->log_count ? index + 1 : storage->log_count;
     life_ask(storage, index, TASK_MAKE);
     *ret_index = index;
     return LEAT_OK;

@@ -24,13 +24,14 @@ enum log_state {
     LOG_UNNAMING,
     LOG_REMOVING,
     LOG_REMOVED, /* its last records are still in flight */
+    LOG_LENT,    /* to a tail cache: leat_storage_lend() */
 };
 
 /* life.c: logs at run time */
 /* A record that names the log is complete; a read of it is. */
 static inline bool life_has_record(enum log_state state)
 {
-    return state != LOG_FREE && state != LOG_MAKING && state != LOG_REMOVED;
+    return state != LOG_FREE && state != LOG_MAKING && state != LOG_REMOVED && state != LOG_LENT;
 }
 void life_settle(struct leat_storage *storage, uint32_t index);
 /* Once for each segment until it is repaired. */

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Usage: tools/toolchain.sh go|java|rust
+# Usage: tools/toolchain.sh go|java|rust|s3
 #
 # Prints the prefix of a toolchain that is new enough for that language's binding. If there is none, it installs
 # Debian's, or else conda-forge's in ~/.cache/leat. Exit status 77: Debian has none, and there is no conda client.
+# s3 is SeaweedFS, the object store that the tests of tiered storage start.
 set -euo pipefail
 shopt -s nullglob
 language=${1:-}
@@ -14,12 +15,14 @@ case $language in
   go) program=go least=1.23 debian=(golang-1.24-go) conda=(go-nocgo=1.26) ;;
   java) program=javac least=22 debian=(openjdk-25-jdk-headless) conda=(openjdk=25) ;;
   rust) program=cargo least=1.85 debian=('cargo-web rust-web-clippy rustfmt-web' 'cargo rust-clippy rustfmt') conda=(rust) ;;
+  s3) program=weed least=3.97 debian=(seaweedfs) conda=(seaweedfs) ;;
   *) sed -n '3,/^set /s/^# \?//p' "$0" >&2; exit 2 ;;
 esac
 
 version_at() {
   case $language in
     go) "$1/bin/go" version ;;
+    s3) "$1/bin/weed" version | cut -d' ' -f3 ;;
     java) grep ^JAVA_VERSION= "$1/release" ;;
     rust) PATH=$1/bin:$PATH && cargo clippy --version >&2 && cargo fmt --version >&2 && cargo --version ;;
   esac 2>/dev/null | grep -oE '[0-9][0-9.]*' | head -1

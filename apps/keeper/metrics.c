@@ -12,7 +12,7 @@
 
 #include "keeper.h"
 
-#define BODY_BYTES 4096u
+#define BODY_BYTES 8192u
 
 static struct MHD_Daemon *server;
 
@@ -32,6 +32,20 @@ static void metrics_format(const struct keeper_counters *counters, char body[BOD
         {"read_bytes_total", "Bytes that compactions read", counters->read_bytes},
         {"kept_bytes_total", "Bytes of records that they wrote", counters->kept_bytes},
         {"dropped_records_total", "Records that they dropped", counters->dropped_records},
+        {"tiered_logs", "Tiered logs that the node leads", counters->tiered_logs},
+        {"backlog_bytes", "Their segments that are not stored yet", counters->backlog_bytes},
+        {"lost_segments", "Their segments that the last sweep missed", counters->lost_segments},
+        {"store_failing", "1 while uploads, downloads or sweeps fail",
+         counters->store_failing != 0},
+        {"uploaded_bytes_total", "Segments that were stored", counters->uploaded_bytes},
+        {"downloaded_bytes_total", "Bytes supplied to the node", counters->downloaded_bytes},
+        {"deleted_bytes_total", "Objects that were deleted", counters->deleted_bytes},
+        {"sweeps_total", "Completed sweeps of the store", counters->sweeps},
+        {"store_requests_total", "Requests to the store", counters->store_requests},
+        {"store_retries_total", "Those that were repeated", counters->store_retries},
+        {"store_throttles_total", "Those repeated because the store throttled them",
+         counters->store_throttles},
+        {"store_failures_total", "Those that were given up", counters->store_failures},
     };
     size_t used = 0;
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
@@ -47,6 +61,8 @@ static unsigned body_format(const struct keeper_counters *counters, const char *
 {
     const char *problem = !counters->has_node            ? "the node does not answer"
                           : counters->failing_partitions ? "a partition cannot be compacted"
+                          : counters->lost_segments      ? "the object store has lost segments"
+                          : counters->store_failing      ? "the object store cannot be used"
                                                          : NULL;
     if (strcmp(path, "/metrics") == 0) {
         metrics_format(counters, body);

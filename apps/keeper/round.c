@@ -24,16 +24,6 @@ struct round {
     uint64_t partitions, lost, failing;
 };
 
-void keeper_say(const char *format, ...)
-{
-    char line[512];
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(line, sizeof(line), format, arguments);
-    va_end(arguments);
-    (void)fprintf(stderr, "leat-keeper: %s\n", line);
-}
-
 static uint64_t now_ns(void)
 {
     struct timespec now;

@@ -296,6 +296,8 @@ int cluster_look(struct bench_options *options);
 /* Nonzero, and a line that says so: nothing is durable in --directory. */
 int refuse_tmpfs(const struct bench_options *options);
 int cluster_start(const struct bench_options *options, struct bench_cluster *cluster);
+/* Of a program that was built or installed with this one. */
+void cluster_program_path(const char *name, char *path, size_t path_bytes);
 /* With udp. */
 void cluster_udp_address(const struct bench_cluster *cluster, unsigned node_id,
                          char address[BENCH_ADDRESS_BYTES]);

@@ -34,12 +34,12 @@ static void pause_ms(unsigned ms)
 }
 
 /* Beside this program, in the build's tools folder, or on the PATH. */
-static void program_path(const char *name, char *path, size_t path_bytes)
+void cluster_program_path(const char *name, char *path, size_t path_bytes)
 {
-    static const char *const places[] = {"%s/%s", "%s/../tools/%s"};
+    static const char *const places[] = {"%s/%s", "%s/../tools/%s", "%s/../apps/keeper/%s"};
     char self[BENCH_PATH_BYTES] = "";
     ssize_t length = readlink("/proc/self/exe", self, sizeof(self) - 1);
-    for (unsigned i = 0; length > 0 && i < 2; i++) {
+    for (unsigned i = 0; length > 0 && i < sizeof(places) / sizeof(places[0]); i++) {
         char copy[BENCH_PATH_BYTES];
         memcpy(copy, self, sizeof(copy));
         snprintf(path, path_bytes, places[i], dirname(copy), name);
@@ -171,7 +171,7 @@ static int write_config(const struct bench_options *options, const struct bench_
 static int format_node(const struct bench_cluster *cluster, unsigned index, const char *token)
 {
     char program[BENCH_PATH_BYTES], config[BENCH_PATH_BYTES + 32], log[BENCH_PATH_BYTES + 32];
-    program_path("leat", program, sizeof(program));
+    cluster_program_path("leat", program, sizeof(program));
     snprintf(config, sizeof(config), "%s/node%u.yaml", cluster->directory, index + 1);
     snprintf(log, sizeof(log), "%s/node%u.log", cluster->directory, index + 1);
     const char *arguments[] = {program, "format", "--config", config, token ? "--join" : NULL,
@@ -183,7 +183,7 @@ static int format_node(const struct bench_cluster *cluster, unsigned index, cons
 static int issue_certificate(const struct bench_cluster *cluster, unsigned index)
 {
     char program[BENCH_PATH_BYTES], log[BENCH_PATH_BYTES + 32], id[16];
-    program_path("leat", program, sizeof(program));
+    cluster_program_path("leat", program, sizeof(program));
     snprintf(log, sizeof(log), "%s/node%u.log", cluster->directory, index + 1);
     snprintf(id, sizeof(id), "%u", index + 1);
     const char *init[] = {program,     "cert",        "init", "--dir", cluster->directory,
@@ -196,7 +196,7 @@ static int issue_certificate(const struct bench_cluster *cluster, unsigned index
 int cluster_start_node(struct bench_cluster *cluster, unsigned index)
 {
     char program[BENCH_PATH_BYTES], config[BENCH_PATH_BYTES + 32], log[BENCH_PATH_BYTES + 32];
-    program_path("leatd", program, sizeof(program));
+    cluster_program_path("leatd", program, sizeof(program));
     snprintf(config, sizeof(config), "%s/node%u.yaml", cluster->directory, index + 1);
     snprintf(log, sizeof(log), "%s/node%u.log", cluster->directory, index + 1);
     const char *arguments[] = {program, "--config", config, NULL};
@@ -481,7 +481,7 @@ void cluster_stop_nodes(struct bench_cluster *cluster)
 double cluster_verify(struct bench_cluster *cluster, unsigned index, uint64_t log_bytes)
 {
     char program[BENCH_PATH_BYTES], data[BENCH_PATH_BYTES + 32], log[BENCH_PATH_BYTES + 32];
-    program_path("leat", program, sizeof(program));
+    cluster_program_path("leat", program, sizeof(program));
     snprintf(data, sizeof(data), "%s/data%u", cluster->directory, index + 1);
     snprintf(log, sizeof(log), "%s/verify.log", cluster->directory);
     const char *arguments[] = {program, "verify", data, NULL};

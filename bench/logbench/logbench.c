@@ -241,6 +241,24 @@ static int run_rebuild(struct arguments *arguments)
     return rebuild_run(&arguments->options, arguments->lists.lengths.values[0], &running);
 }
 
+static int run_cache(struct arguments *arguments)
+{
+    or_else(&arguments->lists.lengths, (struct bench_list){1, {10}});
+    if (arguments->lists.lengths.count > 1)
+        return usage_error("cache takes one --length", NULL);
+    return cache_run(&arguments->options, arguments->lists.lengths.values[0], &running);
+}
+
+static int run_tier(struct arguments *arguments)
+{
+    or_else(&arguments->lists.lengths, (struct bench_list){1, {2}});
+    if (arguments->lists.lengths.count > 1)
+        return usage_error("tier takes one --length", NULL);
+    arguments->options.nodes = MEMBERS_FOUNDERS;
+    arguments->options.no_pin = true; /* the keeper needs cores too */
+    return tier_run(&arguments->options, arguments->lists.lengths.values[0], &running);
+}
+
 static int run_move(struct arguments *arguments)
 {
     arguments->options.no_pin = true; /* each node leads in its turn */
@@ -262,6 +280,8 @@ static int run(int argc, char **argv)
         [COMMAND_IDLE] = run_idle,
         [COMMAND_REBUILD] = run_rebuild,
         [COMMAND_MOVE] = run_move,
+        [COMMAND_CACHE] = run_cache,
+        [COMMAND_TIER] = run_tier,
         [COMMAND_TXN] = run_txn,
         [COMMAND_TOPICS] = run_topics,
         [COMMAND_REPORT] = run_report,

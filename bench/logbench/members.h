@@ -6,6 +6,8 @@
  *   grow.c     what further nodes cost a busy log, and what an idle node costs
  *   rebuild.c  how fast a new replica is filled, and what that costs its log's clients
  *   move.c     how long a client waits while its log moves
+ *   cache.c    a client on a node without a replica
+ *   tier.c     tiered storage
  *
  * Node ids are indexes plus 1. Unless it says otherwise, a function returns 0, or 1 after a line on
  * stderr. Tests: tests/bench/test_members.py.
@@ -44,6 +46,9 @@ int members_move(const struct bench_cluster *cluster, const uint32_t node_ids[ME
 int members_await(const struct bench_cluster *cluster, unsigned index,
                   const uint32_t node_ids[MEMBERS_REPLICAS], unsigned look_us);
 
+/* Reads the log on a node, from its start to `end_pos`. */
+int cache_read(const struct bench_cluster *cluster, unsigned index, uint64_t end_pos,
+               double *ret_bytes_s);
 /* Sorts the values. */
 double members_median(double *values, unsigned count);
 
@@ -52,6 +57,10 @@ int grow_run(const struct bench_options *options, struct bench_cluster *cluster)
 int idle_run(const struct bench_options *options, struct bench_cluster *cluster);
 int rebuild_run(const struct bench_options *options, uint32_t length_gib,
                 struct bench_cluster *cluster);
+int cache_run(const struct bench_options *options, uint32_t length_gib,
+              struct bench_cluster *cluster);
+int tier_run(const struct bench_options *options, uint32_t length_gib,
+             struct bench_cluster *cluster);
 int move_run(const struct bench_options *options, struct bench_cluster *cluster);
 
 #endif

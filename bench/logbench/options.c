@@ -334,6 +334,9 @@ static const struct command commands[] = {
     [COMMAND_REBUILD] = {"rebuild", false,
                          USES_MEMBERS | USES_LOAD | BIT(OPTION_LENGTH) | BIT(OPTION_THROTTLE) |
                              BIT(OPTION_MTU) | BIT(OPTION_RUNS)},
+    [COMMAND_CACHE] = {"cache", false, USES_MEMBERS | BIT(OPTION_LENGTH) | BIT(OPTION_MTU)},
+    [COMMAND_TIER] = {"tier", false,
+                      USES_MEMBERS | USES_LOAD | BIT(OPTION_LENGTH) | BIT(OPTION_RUNS)},
     [COMMAND_MOVE] = {"move", false, USES_MEMBERS | USES_APPEND | BIT(OPTION_RUNS)},
 };
 
@@ -381,7 +384,7 @@ static void settle_members(struct arguments *arguments)
     options->founders = MEMBERS_FOUNDERS;
     if (options->nodes == 0)
         options->nodes = command == COMMAND_GROW || command == COMMAND_IDLE ? 9 : 4;
-    if (command != COMMAND_GROW && command != COMMAND_REBUILD)
+    if (command != COMMAND_GROW && command != COMMAND_REBUILD && command != COMMAND_TIER)
         return;
     if (!(arguments->given & BIT(OPTION_RUNS)))
         options->runs = 5;

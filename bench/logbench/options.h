@@ -20,6 +20,8 @@ enum command_name {
     COMMAND_IDLE,
     COMMAND_REBUILD,
     COMMAND_MOVE,
+    COMMAND_CACHE,
+    COMMAND_TIER,
 };
 
 #define ARGUMENTS_HELP (-1)

@@ -35,6 +35,9 @@ int client_check_lineage(struct leat_client *client, const struct leat_node_line
     if (restarted &&
         (!leat_uuid_equal(&client->node, &lineage->node) || !stamps_are_contained(client, lineage)))
         return LEAT_ERESTORED;
+    if (client->has_used_cache && client->node_recovery != lineage->recovery)
+        return LEAT_ERESTORED;
+    client->node_recovery = lineage->recovery;
     client->node = lineage->node;
     client->node_incarnation = lineage->incarnation;
     return LEAT_OK;

@@ -64,6 +64,7 @@ static int map_arena(struct leat_client *client, uint32_t log_id, uint32_t purpo
         return rc;
     }
     *ret_header = map;
+    client->has_used_cache |= ((*ret_header)->flags & LEAT_ARENA_CACHE) != 0;
     *ret_bytes = bytes;
     *ret_verbs = (unsigned)reply.head.offset;
     return LEAT_OK;

@@ -145,6 +145,7 @@ static int segment_open(struct leat_reader *reader, uint64_t position)
     reader_forget_segment(reader);
     struct leat_control_request request = client_request(LEAT_CONTROL_SEGMENT, reader->log_id);
     request.position = position;
+    request.node_id = reader->wants_head ? LEAT_CONTROL_HEAD : 0;
     int rc = segment_ask(reader, &request, &reply);
     if (rc != LEAT_OK)
         return rc;
@@ -201,6 +202,14 @@ static int segment_copy(struct leat_reader *reader, uint64_t position, uint64_t 
     return LEAT_OK;
 }
 
+/* A node empties the file of a segment that leaves its disk or its segment cache. */
+static bool segment_is_emptied(const struct leat_reader *reader)
+{
+    struct stat status;
+    return reader->segment >= 0 && fstat(reader->segment, &status) == 0 && status.st_size == 0 &&
+           status.st_nlink == 0;
+}
+
 bool reader_tell_damage(struct leat_reader *reader)
 {
     struct client_reply reply;
@@ -230,6 +239,12 @@ int reader_copy(struct leat_reader *reader, uint64_t position, uint64_t length, 
         return LEAT_EAGAIN; /* a cut: look again */
     reader->file_pos = position;
     int rc = segment_copy(reader, position, length, to);
+    if (rc == LEAT_EIO &&
+        segment_is_emptied(reader)) { /* the node has it elsewhere now, or trimmed */
+        reader_forget_segment(reader);
+        rc = segment_copy(reader, position, length, to);
+        rc = rc == LEAT_EIO && segment_is_emptied(reader) ? LEAT_EVERIFYING : rc;
+    }
     if (rc == LEAT_EIO && position < client_load(&reader->arena->base_pos.value))
         return LEAT_ETRIMMED; /* while it was read: the file is empty now */
     return rc;

@@ -74,7 +74,8 @@ struct leat_reader {
     uint64_t task_offset;     /* leat_reader_offset, until the task's result is taken */
     int pending;              /* an error to be told by the next call */
 
-    int segment; /* descriptor; -1 */
+    int segment;     /* descriptor; -1 */
+    bool wants_head; /* only a segment's BASE frame is read */
     uint64_t segment_base;
     uint64_t segment_end; /* its file holds the log up to here */
     uint64_t file_pos;    /* of the last read, if it was from a segment's file; READER_NO_SEGMENT */

@@ -55,7 +55,9 @@ static int header_chain(struct leat_reader *reader, uint64_t position, uint64_t 
 static int base_chain(struct leat_reader *reader, uint64_t base, struct leat_chain *ret_chain)
 {
     struct leat_frame frame;
+    reader->wants_head = true;
     int rc = reader_copy(reader, base, sizeof(frame), &frame);
+    reader->wants_head = false;
     if (rc != LEAT_OK)
         return rc;
     if (leat_frame_type(&frame) != LEAT_FRAME_BASE || frame.length_bytes < sizeof(frame) ||
@@ -79,33 +81,49 @@ static int base_chain(struct leat_reader *reader, uint64_t base, struct leat_cha
 
 /* ---- the segment ---- */
 
-/* The last segment behind whose beginning all lies that is sought; the first held, if none is. */
+/* Where to look next in (first, last]. The arena and the replicas come before the object store, so
+ * that a seek to a recent record does not need what lies further away. */
+static uint64_t seek_middle(const struct leat_reader *reader, uint64_t first, uint64_t last)
+{
+    uint64_t step = reader->shape.segment_bytes;
+    uint64_t in_arena =
+        leat_segment_base(&reader->shape, client_load(&reader->arena->horizon.value) + step - 1);
+    uint64_t on_replicas =
+        leat_segment_base(&reader->shape, client_load(&reader->arena->local_pos.value));
+    if (in_arena > first && in_arena <= last)
+        return in_arena;
+    if (on_replicas > first && on_replicas <= last)
+        return on_replicas;
+    return first + ((last - first) / step + 1) / 2 * step;
+}
+
+/* The last segment behind whose beginning all lies that is sought; the first held, if none is. A
+ * lost object is passed by only if a later segment begins before what is sought. Otherwise the
+ * reader comes to it. */
 static int seek_segment(struct leat_reader *reader, uint64_t first, uint64_t last,
                         const struct seek *seek, struct leat_chain *ret_chain)
 {
-    struct leat_chain best, chain;
-    int rc = base_chain(reader, first, &best);
-    if (rc != LEAT_OK)
-        return rc;
-    if (!seek_is_behind(seek, best.next_offset, best.last_time_ns)) {
-        if (!seek->by_time)
-            reader->pending = LEAT_ETRIMMED;
-        *ret_chain = best;
-        return LEAT_OK;
-    }
+    uint64_t step = reader->shape.segment_bytes, oldest = first;
+    struct leat_chain best = {0}, chain;
+    int rc = LEAT_OK;
     while (first < last) {
-        uint64_t count = (last - first) / reader->shape.segment_bytes;
-        uint64_t middle = first + (count + 1) / 2 * reader->shape.segment_bytes;
-        rc = base_chain(reader, middle, &chain);
-        if (rc != LEAT_OK)
+        uint64_t middle = seek_middle(reader, first, last), probe = middle;
+        while (probe <= last && (rc = base_chain(reader, probe, &chain)) == LEAT_ECORRUPT &&
+               probe < client_load(&reader->arena->local_pos.value))
+            probe += step;
+        if (probe <= last && rc != LEAT_OK)
             return rc;
-        if (seek_is_behind(seek, chain.next_offset, chain.last_time_ns)) {
-            first = middle;
+        if (probe <= last && seek_is_behind(seek, chain.next_offset, chain.last_time_ns)) {
+            first = probe;
             best = chain;
         } else {
-            last = middle - reader->shape.segment_bytes;
+            last = middle - step;
         }
     }
+    if (first == oldest && (rc = base_chain(reader, first, &best)) != LEAT_OK)
+        return rc;
+    if (!seek->by_time && !seek_is_behind(seek, best.next_offset, best.last_time_ns))
+        reader->pending = LEAT_ETRIMMED;
     *ret_chain = best;
     return LEAT_OK;
 }

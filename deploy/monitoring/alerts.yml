@@ -126,3 +126,18 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is full."
           action: "Trim or move logs, or add space."
+
+      - alert: LeatUploadsLate
+        expr: leat_log_backlog == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Log {{ $labels.log }} exceeds its local bytes, because uploads are late."
+          action: "Check leat-keeper on {{ $labels.instance }}, and the object store."
+
+      - alert: LeatObjectsLost
+        expr: leat_log_objects_lost == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The object store lacks segments of log {{ $labels.log }}."
+          action: "Put back the objects that leat-keeper names, or trim the log past them."

@@ -35,7 +35,7 @@ Programs that use *libleat*(3) need a socket's path, which *leat cluster status*
 	If a node fails to start, prints its error and stops the nodes that this command started.
 
 *status*
-	Lists each node's state, process, role in the default log and socket. The role is *mirror* or
+	Lists each node's state, process, role in the default log and socket. The role is *cache*, *mirror* or
 	*-* on a node without a replica of that log.
 
 *start* _NODE_

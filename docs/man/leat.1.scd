@@ -169,7 +169,7 @@ lease ends. The exit code is that of _COMMAND_, or 75 if the lock was not acquir
 
 Prints the records that the local node knows to be committed. Without *-n* or *--from* it starts at
 the oldest record, also with *-f*. A node that has just started may not know of any record yet. On a
-node without a replica, *tail* first waits until the node's mirror has copied the log.
+node without a replica, *tail* reads older segments from a replica.
 
 *-n* _N_, *--last* _N_
 	Prints the last _N_ records, or all if the log holds fewer. *-n +*_N_ starts at record _N_,
@@ -233,7 +233,7 @@ Any node accepts these commands.
 	ls*. *--replicas* _N_ places it on 1, 3, 5 or 7 nodes, spread over racks and by load. The
 	default is every node, or three in a cluster of more than seven. The other options are
 	*--segment*, *--arena*, *--largest-entry*, *--replicated*, *--retention-bytes*,
-	*--retention-age*, *--allow* (may be repeated) and *--timeout*. Users with a disk quota
+	*--retention-age*, *--local-bytes*, *--allow* (may be repeated) and *--timeout*. Users with a disk quota
 	(*quotas.disk*) must give *--retention-bytes*. Aliases: *log add*, *log new*.
 
 *log ls* [*--names*]
@@ -250,8 +250,9 @@ Any node accepts these commands.
 	the node's user and root, and waits as described in the next section. A move pins the log, so
 	that the cluster does not rebalance it. *--unpin* ends that.
 
-*log configure* _LOG_ [*--retention-bytes* _SIZE_] [*--retention-age* _TIME_]
-	Sets the retention and prints it. 0 removes a limit. Aliases: *log set*, *log config*.
+*log configure* _LOG_ [*--retention-bytes* _SIZE_] [*--retention-age* _TIME_] [*--local-bytes* _SIZE_]
+	Sets the retention and prints it. 0 removes a limit. What exceeds *--local-bytes* lies only in the
+	object store: see *leat-keeper*(8). Aliases: *log set*, *log config*.
 
 *log allow* _LOG_ _GRANT_...
 	Sets who may use a log besides its owner, the nodes' user and root: *user:ann:append*,
@@ -357,7 +358,8 @@ resumes the wait.
 	Exits with 0 if every log takes appends and would survive the losses that its replicas and the
 	racks allow. Otherwise it lists the problems and exits with 1. *--json* prints _healthy_, the
 	arrays of node ids _down_, _disk_full_, _disk_stuck_ and _unreported_, and the arrays of logs
-	_leaderless_, _stalled_, _blocked_, _restoring_, _under_replicated_, _behind_, _damaged_ and
+	_leaderless_, _stalled_, _blocked_, _restoring_, _under_replicated_, _behind_, _damaged_,
+	_backlog_, _objects_lost_ and
 	_crowded_.
 	The array _conflicts_ lists nodes of another history, each with _node_, _address_, _found_,
 	_said_, _stopped_ and _text_.

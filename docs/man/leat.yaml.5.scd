@@ -82,6 +82,7 @@ tokens.
 *memory*
 	*arena_dir*: a directory on tmpfs for the logs' arenas.++
 *budget*: the total memory of all arenas.++
+*segment_cache*: the memory for segments that are fetched from replicas or the object store.++
 *idle_after*: how long a log with a sparse arena takes no append before it frees its memory and spare segments.
 
 *log*
@@ -113,7 +114,8 @@ tokens.
 	*dead_after*: how long a node may be silent before its replicas are rebuilt on other nodes; 0 means never.++
 *rebuild_rate*: bytes per second at which each new replica catches up; 0 means no limit.++
 *balance_after*: how long a log's preferred leader must be intact before it takes over, and a node up before replicas are rebalanced onto it; 0 turns both off, except for the spread over racks.++
-*mirror_idle*: how long a node keeps its mirror of a log that none of its clients uses.
+*mirrors*: what a node keeps of a log that it has no replica of: *cache*, its end in memory, or *full*.++
+*mirror_idle*: how long a node keeps that copy of a log that none of its clients uses.
 
 *metrics*
 	*listen*: _ADDRESS_:_PORT_ at which the node serves /metrics and /health over HTTP. Off by default.

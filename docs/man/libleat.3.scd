@@ -72,6 +72,9 @@ pages group the functions:
 *leat_bulk*(3)
 	Append and read many records with one function call.
 
+*leat_tier*(3)
+	Tiered storage.
+
 *leat_owner*(3)
 	Append on behalf of remote producers, as a gateway does.
 

@@ -12,7 +12,7 @@ logbench - measure a Leat cluster and the limits of its host
 *logbench* *append* | *tail* *--local* _NODES_ | *--attach* _SOCKET_ [_options_]++
 *logbench* *report* *--attach* _SOCKET_ [*--html* _FILE_] [*--directory* _DIR_]++
 *logbench* *breakdown* | *failover* | *sustain* | *txn* | *topics* | *sweep* | *scale* [_options_]++
-*logbench* *grow* | *idle* | *rebuild* | *move* [_options_]++
+*logbench* *grow* | *idle* | *rebuild* | *move* | *cache* | *tier* [_options_]++
 *logbench* *--help*
 
 # DESCRIPTION
@@ -94,6 +94,15 @@ veth pairs and a bridge in a private network namespace. *af_xdp* needs root, and
 	Moves one replica of a log of *--length* to a new node. Compares the rate of an unthrottled
 	rebuild with the disk's sequential writes, over a small file and into a new one. Compares appends
 	during a rebuild at *--throttle* with appends just before it. *--mtu* sets the nodes' *net.mtu*.
+
+*cache*
+	Fills a log of *--length* (10GiB) and adds a node. Measures the first append there, the growth of
+	its disk, and a reader of the log's first GiB.
+
+*tier*
+	Compares appends during uploads with appends while the keeper is stopped, and a reader of *--length*
+	(2GiB) of stored segments with a plain download over one connection. It takes the store and the
+	credentials from the environment, as *leat-keeper*(8) does, and deletes its objects.
 
 *move*
 	Repeatedly moves the leader's replica to another node while a client appends. Compares the longest

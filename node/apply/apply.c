@@ -23,6 +23,16 @@ static void log_apply_trim(struct node_log *log, const void *payload)
         !at_segment_base(log, trim.trim_pos))
         return;
     log->committed.trim_pos = trim.trim_pos;
+    if (!log->boot)
+        log_publish_first(log);
+}
+
+static bool log_apply_tier(struct node_log *log, const void *payload)
+{
+    bool fits = log->id != 0 && leat_tier_apply(&log->committed.tier, payload);
+    if (!log->boot)
+        log_publish_first(log);
+    return fits;
 }
 
 static bool log_apply_fence(struct node_log *log, const void *payload)
@@ -141,7 +151,7 @@ bool log_apply_frame(struct node_worker *worker, struct node_log *log, uint64_t 
     case LEAT_FRAME_REFUSED:
         return log_apply_claim(log, leat_frame_claim(frame, payload));
     case LEAT_FRAME_TIER:
-        return log->id != 0 && leat_tier_apply(&log->committed.tier, payload);
+        return log_apply_tier(log, payload);
     default:
         return true;
     }

@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "base/parse.h"
+#include "base/tier_control.h"
 #include "tally.h"
 
 #define ENTRY_BYTES_UNASKED (1u << 20) /* at most, of a log whose creator does not say */
@@ -127,6 +128,7 @@ void catalogue_configure(struct node_catalogue *catalogue, uint32_t index,
     catalogue->rows[index].retention_ns = retention->retention_ns;
     if (!catalogue_has_labels(catalogue))
         return;
+    leat_row_take_tier(&catalogue->rows[index], retention->flags);
     label->flags &= (uint16_t)~LEAT_LABEL_SHORTENED;
     if (retention->retention_ns == LEAT_ROW_RESTORING)
         label->history = leat_history_next(random, label->history);
@@ -263,11 +265,14 @@ static void explain_window(const struct leat_catalogue_row *row, uint64_t window
 static int judge_retention(const struct leat_catalogue_row *row, char *why, unsigned why_bytes)
 {
     char given[LEAT_AMOUNT_BYTES], low[LEAT_AMOUNT_BYTES];
-    if (row->retention_bytes == 0 || row->retention_bytes >= 2 * row->segment_bytes)
+    uint64_t local_bytes = leat_row_local_bytes(row);
+    bool is_local = local_bytes != 0 && local_bytes < 2 * row->segment_bytes;
+    uint64_t bytes = is_local ? local_bytes : row->retention_bytes;
+    if (bytes == 0 || bytes >= 2 * row->segment_bytes)
         return LEAT_OK;
     snprintf(why, why_bytes,
-             "--retention-bytes %s is below the minimum of %s (two segments); 0 means no limit",
-             leat_size_text(row->retention_bytes, given),
+             "--%s-bytes %s is below the minimum of %s (two segments); 0 means no limit",
+             is_local ? "local" : "retention", leat_size_text(bytes, given),
              leat_size_text(2 * row->segment_bytes, low));
     return LEAT_EINVAL;
 }
@@ -381,12 +386,12 @@ static int judge_compacted(const struct node_catalogue *catalogue,
     bool is_compacted = label->role == LEAT_LABEL_IMAGE || (label->role == LEAT_LABEL_PARTITION &&
                                                             (label->flags & LEAT_LABEL_COMPACTED));
     if (!catalogue_has_labels(catalogue) || !is_compacted ||
-        (row->retention_bytes == 0 &&
+        (!(row->flags & LEAT_ROW_TIERED) && row->retention_bytes == 0 &&
          (row->retention_ns == 0 || row->retention_ns == LEAT_ROW_RESTORING)))
         return LEAT_OK;
     (void)snprintf(why, why_bytes,
-                   "log %u belongs to a compacted topic and cannot have retention: see leat topic "
-                   "configure",
+                   "log %u belongs to a compacted topic and cannot have retention or local bytes: "
+                   "see leat topic configure",
                    known->log_id);
     return LEAT_EINVAL;
 }
@@ -432,8 +437,11 @@ static int judge_create(const struct node_catalogue *catalogue,
     row->created_ns = log_time_ns;
     if (!limits->unlimited) /* an operator restores the logs of other users */
         row->access.owner_uid = limits->uid;
+    uint32_t asked_flags = row->flags;
     row->flags &=
         LEAT_BASE_ACCEPTS_REPLICATED | (catalogue_has_labels(catalogue) ? LEAT_BASE_SPARSE : 0u);
+    leat_row_take_tier(row, catalogue_has_labels(catalogue) ? asked_flags
+                                                            : 0); /* of an added partition */
     return LEAT_OK;
 }
 
@@ -460,6 +468,7 @@ int catalogue_judge(const struct node_catalogue *catalogue,
     if (payload->operation == LEAT_CATALOGUE_CONFIGURE) {
         row.retention_bytes = payload->row.retention_bytes;
         row.retention_ns = payload->row.retention_ns;
+        leat_row_take_tier(&row, catalogue_has_labels(catalogue) ? payload->row.flags : 0);
     } else if (payload->operation == LEAT_CATALOGUE_ALLOW) {
         row.access = payload->row.access;
         row.access.owner_uid = known->access.owner_uid;

@@ -16,6 +16,7 @@
 #include "base/control.h"
 #include "base/ring.h"
 #include "dataplane/doorbell.h"
+#include "remote.h"
 
 #define NODE_COMMANDS_MAX 64u /* power of two; of a queue */
 /* A worker's queues, by who fills them. */
@@ -120,6 +121,8 @@ enum node_command_kind {
     NODE_COMMAND_SESSION_CLOSE, /* log_id, client */
     NODE_COMMAND_PARTITIONS,    /* worker 0: log_id of a marker -> ret_position */
     NODE_COMMAND_MIRROR_DELETE, /* as LOG_DELETE, but refused if the log is no idle mirror */
+    NODE_COMMAND_FETCH,         /* log_id, fetch */
+    NODE_COMMAND_TIER,          /* log_id, tier -> text: a struct leat_tier_state */
 };
 
 /* A command's result that is not one: it is done later. */
@@ -138,7 +141,8 @@ static inline bool node_may_take_place(uint32_t uid, uint32_t own, uint32_t left
 struct node_command {
     enum node_command_kind kind;
     uint32_t log_id;
-    bool evicts; /* MIRROR_DELETE: placement.mirror_idle need not have passed */
+    bool evicts;   /* MIRROR_DELETE: placement.mirror_idle need not have passed */
+    bool converts; /* MIRROR_DELETE: its clients move to another kind of copy */
     uint32_t node_id;
     uint64_t position;
     uint32_t uid;                 /* NODE_ADMIN_OPERATOR: who operates */
@@ -150,6 +154,9 @@ struct node_command {
     struct leat_topic_request topic;           /* likewise */
     const struct log_placement *placement;     /* LOG_CREATE, LOG_CONFIGURE */
     const struct leat_placement_row *founding; /* LOG_CREATE; NULL below feature level 2 */
+    struct node_remote remote;                 /* SEGMENT */
+    struct node_fetch fetch;
+    struct leat_tier_request tier;
     struct node_log *log;
     struct node_status *status;
     struct node_catalogue *catalogue;
@@ -177,7 +184,8 @@ struct node_commands {
     _Alignas(64) _Atomic uint32_t tail;
     _Alignas(64) _Atomic uint32_t head;
     struct node_command *slots[NODE_COMMANDS_MAX];
-    struct leat_doorbell bell; /* the worker's */
+    struct leat_doorbell bell;     /* the worker's */
+    _Atomic uint64_t dismissed[4]; /* the worker wants these control connections ended */
 };
 
 /* Control thread. False: full. */

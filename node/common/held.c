@@ -31,7 +31,7 @@ static void held_empty(struct held_arena *arena)
 void held_keep(struct node_held *held, const char *path, uint32_t uid, uint64_t now_ns)
 {
     struct stat status;
-    struct held_arena arena = {.descriptor = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW),
+    struct held_arena arena = {.descriptor = open(path, O_RDWR | O_CLOEXEC),
                                .uid = uid,
                                .empty_ns = now_ns + HELD_GRACE_NS};
     if (arena.descriptor < 0 || fstat(arena.descriptor, &status) != 0 ||

@@ -35,6 +35,7 @@
 static const char *const profile_choices[] = {"development", "rack", NULL};
 static const char *const net_choices[] = {"memif", "af_packet", "af_xdp", "pci", "udp", NULL};
 static const char *const idle_choices[] = {"spin", "yield", "sleep", "block", NULL};
+static const char *const mirrors_choices[] = {"cache", "full", NULL};
 static const char *const level_choices[] = {"error", "warning", "info", "debug", NULL};
 
 #define FIELD(name)                                                                                \
@@ -86,6 +87,8 @@ static const struct config_key config_keys[] = {
     {"memory", "idle_after", CONFIG_TIME, false, FIELD(idle_after_ns), BOUNDS(MS, 365 * DAY),
      DEFAULTS(10 * S, 10 * S)},
 
+    {"memory", "segment_cache", CONFIG_SIZE, false, FIELD(segment_cache_bytes), BOUNDS(1 * MIB, 1024 * GIB),
+     DEFAULTS(256 * MIB, 2 * GIB)},
     {"log", "file", CONFIG_PATH, false, FIELD(log_file)},
     {"log", "audit", CONFIG_PATH, false, FIELD(audit_file)},
     {"log", "level", CONFIG_CHOICE, false, FIELD(log_severity), .choices = level_choices,
@@ -131,6 +134,7 @@ static const struct config_key config_keys[] = {
     {"placement", "mirror_idle", CONFIG_TIME, false, FIELD(placement.mirror_idle_ns),
      BOUNDS(100 * MS, 365 * DAY), DEFAULTS(600 * S, 600 * S)},
 
+    {"placement", "mirrors", CONFIG_CHOICE, false, FIELD(placement.mirrors), .choices = mirrors_choices},
     {"default_log", "segment", CONFIG_SIZE, false, FIELD(default_log.segment_bytes),
      BOUNDS(LEAT_SEGMENT_BYTES_MIN, 1 * GIB), DEFAULTS(16 * MIB, 64 * MIB)},
     {"default_log", "arena", CONFIG_SIZE, false, FIELD(default_log.arena_bytes),

@@ -18,7 +18,9 @@
 #define PREPARED_OF_WORKER (LEAT_LOGS_FEW + 1) /* storage/background/prepare.c */
 #define LOG_SHARE_PERCENT  60u /* a limit of 4,096 then holds LEAT_LOGS_FEW logs of one worker */
 
-#define GROWTH_SHARE 64u /* one in so many descriptors at most: growth_descriptors() */
+#define CACHED_SEGMENTS 256u /* SEGMENTS_MAX */
+#define CACHE_SHARE     128u /* one in so many descriptors at most */
+#define GROWTH_SHARE    64u  /* one in so many descriptors at most: growth_descriptors() */
 
 /* One attached client and two other connections are admitted under any limit. */
 #define CLIENT_DESCRIPTORS_MIN (3 * OPEN_FILES_CONNECTION + OPEN_FILES_RINGS)
@@ -53,6 +55,13 @@ static uint32_t growth_descriptors(const struct leat_config *config)
     return least(config->worker_count * of_worker, leat_descriptors_limit() / GROWTH_SHARE);
 }
 
+uint32_t open_files_cached_segments(void)
+{
+    return leat_descriptors_limit() == 0
+               ? UINT32_MAX
+               : least(1 + leat_descriptors_limit() / CACHE_SHARE, CACHED_SEGMENTS);
+}
+
 void open_files_measure(const struct leat_config *config, uint32_t log_count)
 {
     if (leat_descriptors_limit() == 0)
@@ -60,7 +69,7 @@ void open_files_measure(const struct leat_config *config, uint32_t log_count)
     uint32_t open_count = leat_descriptors_count();
     uint32_t of_worker = TRANSIENT_OF_WORKER + (config->node_count > 1 ? CATCHUPS_OF_WORKER : 0);
     reserved_count = open_count - least(open_count, log_count) + link_descriptors(config) +
-                     growth_descriptors(config) + TRANSIENT_OF_NODE +
+                     growth_descriptors(config) + open_files_cached_segments() + TRANSIENT_OF_NODE +
                      config->worker_count * of_worker;
 }
 

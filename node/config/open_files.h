@@ -41,4 +41,7 @@ struct open_files_budget open_files_budget(const struct leat_config *config);
 bool open_files_hold_logs(const struct leat_config *config, uint32_t log_count, char *why,
                           unsigned why_bytes);
 
+/* How many entries of the segment cache may have a descriptor. */
+uint32_t open_files_cached_segments(void);
+
 #endif

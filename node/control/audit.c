@@ -208,6 +208,8 @@ static const char *action_of(const union leat_control_packet *request)
         [LEAT_CONTROL_EVENTS] = "log read",
         [LEAT_CONTROL_DAMAGE_ACCEPT] = "damage accept",
         [LEAT_CONTROL_SESSION_CLOSE] = "session close",
+        [LEAT_CONTROL_TIER] = "store upload",
+        [LEAT_CONTROL_SUPPLY] = "store download",
     };
     static const char *const of_change[] = {
         [LEAT_CATALOGUE_CREATE] = "log create",
@@ -291,6 +293,8 @@ static void add_change(cJSON *line, const struct leat_catalogue_payload *change,
         leat_json_add_integer(line, "retention_bytes", change->row.retention_bytes);
         leat_json_add_integer(line, "retention_ns", change->row.retention_ns);
     }
+    if (change->row.flags & LEAT_ROW_TIERED)
+        leat_json_add_integer(line, "local_bytes", leat_row_local_bytes(&change->row));
     if (change->operation == LEAT_CATALOGUE_ALLOW)
         add_grants(line, &change->row.access);
     if (change->reserved & LEAT_CATALOGUE_FORCED)

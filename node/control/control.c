@@ -52,7 +52,7 @@ static bool all_have_left(struct node_control *control)
         if (connection_at(control, i)->state != CONTROL_FREE)
             return false;
     }
-    return true;
+    return control->segments.high == 0;
 }
 
 static uint64_t clock_now_ns(void)
@@ -213,6 +213,7 @@ static void connection_free(struct node_control *control, struct control_connect
     struct left_rings left = {.uid = connection->user.uid, .bytes = connection->ring_memory_bytes};
     LEAT_ASSERT(!connection->queued && !connection->attached);
     audit_appends(control, connection);
+    segments_supplied(control, connection, LEAT_ECLOSED);
     events_free(connection->events);
     if (connection->rings)
         rings_free(connection->rings);
@@ -260,6 +261,10 @@ static void connection_look(struct node_control *control, struct control_connect
     if (!connection->queued ||
         !atomic_load_explicit(&connection->command.done, memory_order_acquire))
         return;
+    connection->is_held =
+        connection->command.remote.committed_pos != 0 && !segments_answer(control, connection);
+    if (connection->is_held)
+        return;
     connection->queued = false;
     if (connection->state == CONTROL_LEAVING) {
         connection->attached = false;
@@ -282,7 +287,7 @@ struct loop_wait {
     struct pollfd polls[RESERVE_MAX + CONTROL_CONNECTIONS_MAX + 2];
     uint32_t connection[RESERVE_MAX + CONTROL_CONNECTIONS_MAX + 2];
     nfds_t count;
-    bool commands_out;
+    bool commands_out, holds;
     bool events; /* somebody may have to be woken */
 };
 
@@ -293,12 +298,14 @@ static void loop_fill(struct node_control *control, struct loop_wait *wait)
     bool accepts = !control->stopping && control->now_ns >= control->accept_again_ns;
     wait->polls[1] = (struct pollfd){.fd = accepts ? control->listener : -1, .events = POLLIN};
     wait->count = 2;
-    wait->commands_out = false;
+    wait->commands_out = wait->holds = false;
     wait->events = false;
     for (uint32_t i = 0; i < connection_count(control); i++) {
         const struct control_connection *connection = connection_at(control, i);
-        wait->commands_out |=
-            connection->state == CONTROL_BUSY || connection->state == CONTROL_LEAVING;
+        /* segments_tick() says when a reply that waits for a segment needs a look */
+        wait->holds |= connection->is_held;
+        wait->commands_out |= (connection->state == CONTROL_BUSY && !connection->is_held) ||
+                              connection->state == CONTROL_LEAVING;
         wait->events |= connection->events != NULL;
         if (connection->state == CONTROL_FREE || connection->hung_up)
             continue;
@@ -344,13 +351,53 @@ static void loop_look(struct node_control *control)
         audit_appends(control, connection);
         connection_look(control, connection);
         if (connection->state == CONTROL_IDLE &&
-            (control->stopping ||
-             (!connection->attached && control->now_ns - connection->heard_ns > CONTROL_IDLE_NS)))
+            (control->stopping || (!connection->attached && !connection->is_keeper &&
+                                   control->now_ns - connection->heard_ns > CONTROL_IDLE_NS)))
             connection_leave(control, connection);
     }
     while (control->connections_high > 0 &&
            control->connections[control->connections_high - 1].state == CONTROL_FREE)
         control->connections_high--;
+}
+
+/* The clients of a copy that makes way attach again (lifecycle/caches.c). */
+static void loop_dismiss(struct node_control *control)
+{
+    const unsigned words = CONTROL_CONNECTIONS_MAX / 64;
+    _Static_assert(sizeof(control->queues[0]->dismissed) * 8 == CONTROL_CONNECTIONS_MAX,
+                   "a bit each");
+    for (unsigned i = 0; i < control->config->worker_count * words; i++) {
+        _Atomic uint64_t *word = &control->queues[i / words]->dismissed[i % words];
+        for (uint64_t bits = *word ? atomic_exchange(word, 0) : 0; bits != 0; bits &= bits - 1) {
+            struct control_connection *connection =
+                &control->connections[i % words * 64 + (unsigned)__builtin_ctzll(bits)];
+            if (connection->attached)
+                connection_leave(control, connection);
+        }
+    }
+}
+
+static void loop_segments(struct node_control *control)
+{
+    segments_tick(control);
+    for (uint32_t i = 0; i < control->connections_high && control->segments.high > 0; i++) {
+        struct control_connection *connection = &control->connections[i];
+        if (connection->awaits_order && connection->state == CONTROL_IDLE &&
+            !serve_order(control, connection))
+            connection_leave(control, connection);
+    }
+}
+
+static struct timespec loop_timeout(const struct node_control *control,
+                                    const struct loop_wait *wait)
+{
+    uint64_t timeout_ns = wait->commands_out ? LOOK_NS
+                          : wait->events     ? CONTROL_EVENTS_NS
+                          : wait->holds      ? SEGMENTS_HOLD_NS
+                                             : 1000000000;
+    if (control->segments.wait_ns < timeout_ns)
+        timeout_ns = control->segments.wait_ns;
+    return (struct timespec){(time_t)(timeout_ns / 1000000000), (long)(timeout_ns % 1000000000)};
 }
 
 static void *control_thread(void *context)
@@ -360,11 +407,7 @@ static void *control_thread(void *context)
     uint64_t stop_ns = 0;
     for (;;) {
         loop_fill(control, &wait);
-        bool looks = wait.commands_out || wait.events;
-        struct timespec timeout = {.tv_sec = looks ? 0 : 1,
-                                   .tv_nsec = wait.commands_out ? LOOK_NS
-                                              : wait.events     ? (long)CONTROL_EVENTS_NS
-                                                                : 0};
+        const struct timespec timeout = loop_timeout(control, &wait);
         int ready = ppoll(wait.polls, wait.count, &timeout, NULL);
         control->now_ns = clock_now_ns();
         if (ready > 0 && wait.polls[0].revents && !control->stopping) {
@@ -375,7 +418,9 @@ static void *control_thread(void *context)
             loop_serve(control, &wait);
         if (ready > 0 && !control->stopping && (wait.polls[1].revents & POLLIN))
             connection_accept(control);
+        loop_dismiss(control);
         loop_look(control);
+        loop_segments(control);
         left_look(&control->left, control->now_ns);
         socket_check(control);
         audit_tick(control, control->stopping);
@@ -409,6 +454,7 @@ int node_control_start(const struct leat_config *config, const struct leat_uuid 
     }
     struct node_control *control = &whole->control;
     control->config = config;
+    control->segments.bytes_max = config->segment_cache_bytes;
     control->instance = *instance;
     LEAT_ASSERT(config->worker_count >= 1 && config->worker_count <= LEAT_WORKERS_MAX);
     for (uint32_t i = 0; i < config->worker_count; i++)

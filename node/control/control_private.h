@@ -28,6 +28,7 @@
 #include "left.h"
 #include "logger.h"
 #include "rings.h"
+#include "segments.h"
 
 #define CONTROL_CONNECTIONS_MAX         256u
 #define CONTROL_LINE_BYTES              1024u
@@ -63,6 +64,9 @@ struct control_connection {
     struct node_status *status;       /* STATUS: being filled, worker by worker */
     bool status_is_view;              /* it is the cluster view */
     struct control_events *events;    /* EVENTS: what wakes the client; else NULL */
+    bool is_held;                     /* its command is done, and the reply waits for a segment */
+    bool is_keeper, awaits_order;     /* SUPPLY */
+    struct cached_segment *supplies;  /* its order; NULL: none */
     struct node_command command;
     char line[CONTROL_LINE_BYTES]; /* what the command says of its end */
 };
@@ -114,6 +118,7 @@ struct node_control {
 
     struct control_audit audit;
     struct node_left left;
+    struct segment_cache segments;
     uint32_t connections_high; /* those from here on are free */
     struct control_connection connections[CONTROL_CONNECTIONS_MAX];
 };
@@ -159,6 +164,8 @@ int control_memfd(const struct iovec *parts, unsigned count);
 /* control_serve.c: reads one request and answers it or hands it to the worker. False: hang up. */
 bool serve_request(struct node_control *control, struct control_connection *connection);
 
+/* control_serve.c: gives a keeper its next order, if there is one. False: hang up. */
+bool serve_order(struct node_control *control, struct control_connection *connection);
 /* control_serve.c: the worker is done with a BUSY connection's command. False: hang up. */
 bool serve_done(struct node_control *control, struct control_connection *connection);
 

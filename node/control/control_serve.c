@@ -204,6 +204,7 @@ static bool push_command(struct node_control *control, struct control_connection
         command->cluster = connection->request.of_cluster.cluster;
     if (request->kind == LEAT_CONTROL_TOPIC)
         command->topic = connection->request.of_topic.topic;
+    command->tier = connection->request.of_tier.tier;
     command->client = request->client;
     command->uid = connection->user.operates ? NODE_ADMIN_OPERATOR : connection->user.uid;
     command->user = &connection->user;
@@ -325,6 +326,16 @@ static bool serve_topic(struct node_control *control, struct control_connection 
     return push_command(control, connection, NODE_COMMAND_CHANGE, &request->head);
 }
 
+bool serve_order(struct node_control *control, struct control_connection *connection)
+{
+    struct leat_tier_order order;
+    struct reply reply = {
+        .text = (const char *)&order, .text_bytes = sizeof(order), .descriptor_count = 1};
+    reply.descriptors[0] = segments_order(control, connection, &order);
+    connection->awaits_order = reply.descriptors[0] < 0;
+    return connection->awaits_order || reply_send(control, connection, &reply);
+}
+
 static bool serve_checked(struct node_control *control, struct control_connection *connection,
                           const struct leat_control_request *request)
 {
@@ -370,6 +381,13 @@ static bool serve_checked(struct node_control *control, struct control_connectio
         return push_command(control, connection, NODE_COMMAND_TRIM, request);
     if (!connection->user.operates)
         return refuse(control, connection, LEAT_EPERM, "only the node's user or root may do this");
+    if (request->kind == LEAT_CONTROL_TIER)
+        return push_command(control, connection, NODE_COMMAND_TIER, request);
+    if (request->kind == LEAT_CONTROL_SUPPLY) {
+        connection->is_keeper = connection->awaits_order = true;
+        segments_supplied(control, connection, (int)request->node_id);
+        return true;
+    }
     if (request->kind == LEAT_CONTROL_TRANSFER)
         return push_command(control, connection, NODE_COMMAND_TRANSFER, request);
     if (request->kind == LEAT_CONTROL_AMNESIA_ACCEPT)
@@ -393,6 +411,7 @@ bool serve_request(struct node_control *control, struct control_connection *conn
     if (length == 0)
         return false;
     connection->heard_ns = control->now_ns;
+    connection->awaits_order = false;
     const struct leat_control_request *request = &packet.request.head;
     bool whole = length == (ssize_t)leat_control_bytes(request->kind) &&
                  request->magic == LEAT_CONTROL_MAGIC;
@@ -435,15 +454,17 @@ static char *add_counters(const struct node_control *control, char *text)
         open_count += control->connections[i].state != CONTROL_FREE;
         attached += control->connections[i].attached;
     }
-    char more[448];
-    int bytes = snprintf(more, sizeof(more),
-                         ",\"control\":{\"connections\":%u,\"attached\":%u,\"accepted\":%" PRIu64
-                         ",\"refused_full\":%" PRIu64 ",\"refused_user\":%" PRIu64
-                         ",\"refused_requests\":%" PRIu64 ",\"dropped_slow\":%" PRIu64
-                         ",\"refused_open_files\":%" PRIu64 ",\"open_files_limit\":%" PRIu32 "}}",
-                         open_count, attached, control->accepted, control->refused_full,
-                         control->refused_user, control->refused_requests, control->dropped_slow,
-                         control->refused_open_files, open_files_budget(control->config).limit);
+    char more[768], cache[256];
+    segments_describe(control, cache, sizeof(cache));
+    int bytes = snprintf(
+        more, sizeof(more),
+        ",\"control\":{\"connections\":%u,\"attached\":%u,\"accepted\":%" PRIu64
+        ",\"refused_full\":%" PRIu64 ",\"refused_user\":%" PRIu64 ",\"refused_requests\":%" PRIu64
+        ",\"dropped_slow\":%" PRIu64 ",\"refused_open_files\":%" PRIu64
+        ",\"open_files_limit\":%" PRIu32 "},\"segment_cache\":%s}",
+        open_count, attached, control->accepted, control->refused_full, control->refused_user,
+        control->refused_requests, control->dropped_slow, control->refused_open_files,
+        open_files_budget(control->config).limit, cache);
     char *longer = length > 2 ? realloc(text, length + (size_t)bytes + 1) : NULL;
     if (!longer) {
         free(text);
@@ -564,6 +585,8 @@ bool serve_done(struct node_control *control, struct control_connection *connect
     }
     reply.text = connection->line;
     reply.text_bytes = (uint32_t)strnlen(connection->line, sizeof(connection->line));
+    if (command->kind == NODE_COMMAND_TIER && command->error == LEAT_OK)
+        reply.text_bytes = sizeof(struct leat_tier_state);
     bool sent = !connection->hung_up && reply_send(control, connection, &reply);
     if (reply.descriptor_count > 0)
         close(reply.descriptors[0]);

@@ -32,6 +32,8 @@ struct node_status_log {
     bool amnesiac, damaged, uncertain, diverged, reconciled, accepts_replicated, mirror;
     uint64_t memory_pos, durable_pos, commit_r, commit_d, base_pos, next_offset, epoch,
         writer_epoch, time_ns;
+    bool cache;
+    uint64_t local_start_pos, stored_end_pos, unstored_bytes;
     struct leat_core_counters core;
     struct node_log_counters log;
     uint32_t peer_count;

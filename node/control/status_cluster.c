@@ -9,6 +9,7 @@
 
 #include "conflicts.h"
 #include "base/json.h"
+#include "base/tier_control.h"
 #include "placement.h"
 #include "status.h"
 #include "storage/join.h"
@@ -165,6 +166,12 @@ static cJSON *view_log_json(const struct node_status *status, uint32_t index,
                           (view_flagged(status, log, LEAT_REPLICA_STALLED) & leads) != 0);
     cJSON_AddBoolToObject(object, "blocked",
                           (view_flagged(status, log, LEAT_REPLICA_LOCKED) & leads) != 0);
+    cJSON_AddBoolToObject(object, "tiered", (catalogue->rows[index].flags & LEAT_ROW_TIERED) != 0);
+    add(object, "local_bytes", leat_row_local_bytes(&catalogue->rows[index]));
+    cJSON_AddBoolToObject(object, "backlog",
+                          (view_flagged(status, log, LEAT_REPLICA_UNSTORED) & leads) != 0);
+    cJSON_AddBoolToObject(object, "objects_lost",
+                          (view_flagged(status, log, LEAT_REPLICA_OBJECTS_LOST) & leads) != 0);
     cJSON_AddBoolToObject(object, "crowded",
                           racks_are_crowded(&counts->racks, settled, counts->staying));
     cJSON_AddBoolToObject(object, "pinned", placement_chooser(placement) == LEAT_CHOOSER_OPERATOR);

@@ -64,6 +64,16 @@ static void status_row_json(cJSON *object, const struct leat_catalogue_row *row)
     add(object, "owner", row->access.owner_uid);
 }
 
+static void status_tier_json(cJSON *object, const struct node_status_log *log)
+{
+    cJSON_AddBoolToObject(object, "cache", log->cache);
+    add(object, "local_start", log->local_start_pos);
+    add(object, "stored_end", log->stored_end_pos);
+    add(object, "unstored_bytes", log->unstored_bytes);
+    cJSON_AddBoolToObject(object, "backlog", (log->flags & LEAT_REPLICA_UNSTORED) != 0);
+    cJSON_AddBoolToObject(object, "objects_lost", (log->flags & LEAT_REPLICA_OBJECTS_LOST) != 0);
+}
+
 static void status_sessions_json(cJSON *object, const struct node_status *status)
 {
     cJSON *rows = cJSON_AddArrayToObject(object, "session_rows");
@@ -138,6 +148,7 @@ static cJSON *status_log_json(const struct node_status *status, const struct nod
         status_row_json(object, row);
     cJSON_AddBoolToObject(object, "accepts_replicated", log->accepts_replicated);
     cJSON_AddBoolToObject(object, "mirror", log->mirror);
+    status_tier_json(object, log);
     cJSON_AddBoolToObject(object, "amnesiac", log->amnesiac);
     cJSON_AddBoolToObject(object, "damaged", log->damaged);
     cJSON_AddBoolToObject(object, "uncertain", log->uncertain);

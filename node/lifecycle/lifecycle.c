@@ -29,6 +29,7 @@
 #define LIFE_PAUSE_NS   2000000
 #define LIFE_ROW_NS     1000u /* between two rounds, for each row that they look at */
 #define LIFE_RETRY_NS   1000000000u
+#define LIFE_CONVERT_NS 20000000u
 #define LIFE_CHECK_NS   1000000000u
 #define LIFE_HELD_SHARE 4u /* of memory.budget, that a user may hold of deleted logs */
 
@@ -122,6 +123,7 @@ static void running_told(struct node_lifecycle *life, uint32_t at,
     life->running[at].owner_uid = row->access.owner_uid;
     life->running[at].retention_bytes = row->retention_bytes;
     life->running[at].retention_ns = row->retention_ns;
+    life->running[at].row_flags = row->flags;
     life->running[at].placement = life_placement(life, (uint32_t)(row - life->catalogue.rows));
     slot->placement = life->running[at].placement;
     slot->command.placement = &slot->placement;
@@ -269,10 +271,12 @@ static void life_create_log(struct node_lifecycle *life, const struct leat_catal
     slot->command.log_id = row->log_id;
     slot->command.change.row = *row;
     slot->command.log = log;
-    removed_watch_arena(life->removed, log->arena.path, log->arena.descriptor);
     slot->founding = life->catalogue.placements[row - life->catalogue.rows];
     slot->command.founding = catalogue_has_nodes(&life->catalogue) ? &slot->founding : NULL;
     running_told(life, running_add(life, log, row->log_id, worker), row, slot);
+    life_choose_kind(life, log, &slot->placement);
+    if (!log_is_cache(log))
+        removed_watch_arena(life->removed, log->arena.path, log->arena.descriptor);
     slot_start(life, slot);
 }
 
@@ -288,7 +292,8 @@ static bool life_configure_log(struct node_lifecycle *life, uint32_t at,
     life->running[at].owner_uid = row->access.owner_uid;
     if (life->running[at].retention_bytes == row->retention_bytes &&
         memcmp(&life->running[at].placement, &placement, sizeof(placement)) == 0 &&
-        life->running[at].retention_ns == row->retention_ns)
+        life->running[at].retention_ns == row->retention_ns &&
+        life->running[at].row_flags == row->flags)
         return false;
     if (!slot || life->running[at].has_command)
         return true;
@@ -308,9 +313,21 @@ static void life_delete_log(struct node_lifecycle *life, uint32_t log_id, uint32
     memset(&slot->command, 0, sizeof(slot->command));
     slot->command.kind = kind;
     slot->command.evicts = evicts;
+    slot->command.converts = kind == NODE_COMMAND_MIRROR_DELETE &&
+                             life_is_misfit(life, &life->running[running_find(life, log_id)]);
     life->deletes[worker] = true;
     slot->command.log_id = log_id;
     slot_start(life, slot);
+}
+
+static void life_forget(struct node_lifecycle *life, const struct node_command *command)
+{
+    if (!log_is_cache(command->log)) {
+        removed_forget_arena(life->removed, command->log->arena.path);
+        unlink(command->log->arena.path);
+    }
+    log_free(command->log);
+    running_remove(life, command->log_id);
 }
 
 static void life_finish(struct node_lifecycle *life, struct life_slot *slot)
@@ -330,17 +347,13 @@ static void life_finish(struct node_lifecycle *life, struct life_slot *slot)
                        "log %u (%s) cannot be created on this node: %s; will retry",
                        command->log_id, command->change.row.name, leat_error_text(command->error));
         retry_later(&life->creating, command->log_id);
-        removed_forget_arena(life->removed, command->log->arena.path);
-        unlink(command->log->arena.path);
-        log_free(command->log);
-        running_remove(life, command->log_id);
+        life_forget(life, command);
     } else if (deletes && command->log) {
         held_keep(&life->held, command->log->arena.path, running->owner_uid,
                   leat_clock_monotonic_ns());
-        removed_forget_arena(life->removed, command->log->arena.path);
-        unlink(command->log->arena.path);
-        log_free(command->log);
-        running_remove(life, command->log_id);
+        life_forget(life, command);
+    } else if (command->converts) {
+        running->convert_ns = leat_clock_monotonic_ns() + LIFE_CONVERT_NS;
     } else if (deletes) {
         retry_later(&life->deleting, command->log_id);
     } else if (command->kind == NODE_COMMAND_LOG_CREATE) {
@@ -373,7 +386,13 @@ static bool life_delete_some(struct node_lifecycle *life)
         uint32_t id = life->running[i].log_id, worker = life->running[i].worker;
         bool is_gone = id >= 2 && id <= catalogue_last_id(&life->catalogue) &&
                        !catalogue_find(&life->catalogue, id);
-        if ((!is_gone && !evicts && !life_is_idle_mirror(life, &life->running[i], now_ns)) ||
+        bool converts = !is_gone && life_is_misfit(life, &life->running[i]);
+        if (converts && now_ns < life->running[i].convert_ns) {
+            life->next_ns = earlier(life->next_ns, life->running[i].convert_ns);
+            continue;
+        }
+        if ((!is_gone && !evicts && !converts &&
+             !life_is_idle_mirror(life, &life->running[i], now_ns)) ||
             life_waits(life, &life->deleting, id))
             continue;
         if (!life->deletes[worker] && !life->running[i].has_command && slot_free(life, worker))

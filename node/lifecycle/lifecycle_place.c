@@ -3,7 +3,9 @@
  * The lifecycle thread's part in placement. Its catalogue is never older than the node's start
  * (MB7). Tests: tests/sim/, tests/system/test_placement.py.
  */
+#include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "lifecycle_private.h"
 
@@ -113,6 +115,31 @@ bool life_is_idle_mirror(const struct node_lifecycle *life, const struct life_ru
     return life_is_mirror(life, running) &&
            log_is_unused(atomic_load_explicit(&running->log->group.unused_ns, memory_order_relaxed),
                          now_ns, life->config);
+}
+
+void life_choose_kind(const struct node_lifecycle *life, struct node_log *log,
+                      const struct log_placement *placement)
+{
+    if (life->config->placement.mirrors != LEAT_MIRRORS_CACHE || placement->leader_id == 0 ||
+        placement_name(placement, life->config->node_id) != LEAT_NAME_MIRROR)
+        return;
+    log->group.is_cache = true;
+    log->arena.header->flags |= LEAT_ARENA_CACHE;
+    unlink(log->arena.path); /* it ends with this process */
+    snprintf(log->arena.path, sizeof(log->arena.path), "/proc/self/fd/%d", log->arena.descriptor);
+}
+
+bool life_is_misfit(const struct node_lifecycle *life, const struct life_running *running)
+{
+    const struct node_log *log = running->log;
+    if (running->placement.leader_id == 0)
+        return false;
+    bool wants_cache =
+        life->config->placement.mirrors == LEAT_MIRRORS_CACHE && life_is_mirror(life, running);
+    if (log_is_cache(log) != wants_cache)
+        return true;
+    return wants_cache && atomic_load_explicit(&log->group.unused_ns, memory_order_relaxed) != 0 &&
+           (__atomic_load_n(&log->arena.header->flags, __ATOMIC_RELAXED) & LEAT_ARENA_DIVERGED);
 }
 
 /* ---- reports ---- */

@@ -27,6 +27,8 @@ struct life_running {
     uint32_t worker;
     uint32_t owner_uid;
     bool has_command; /* in one of the slots */
+    uint32_t row_flags;
+    uint64_t convert_ns; /* its conversion is not tried again before */
     uint64_t arena_bytes;
     uint64_t retention_bytes, retention_ns; /* as the worker was told, */
     struct log_placement placement;         /* and so is this */
@@ -91,6 +93,11 @@ uint32_t running_find(const struct node_lifecycle *life, uint32_t log_id);
 bool life_has_waiters(const struct node_lifecycle *life);
 bool life_is_idle_mirror(const struct node_lifecycle *life, const struct life_running *running,
                          uint64_t now_ns);
+/* Makes a new log a tail cache, if that is the copy that this node should have. */
+void life_choose_kind(const struct node_lifecycle *life, struct node_log *log,
+                      const struct log_placement *placement);
+/* The copy is of the wrong kind for its placement (caches.c). */
+bool life_is_misfit(const struct node_lifecycle *life, const struct life_running *running);
 /* Tells log 0 of this node, and of moves that are complete.  */
 void life_tell_leader(struct node_lifecycle *life);
 

@@ -90,7 +90,9 @@ static void boot_visit(void *context, uint64_t position, const struct leat_frame
         walk->misfit_pos = position;
         return;
     }
-    log->index_due_pos = leat_storage_index_frame(log->env->storage, log->index, position, frame);
+    log->index_due_pos = log_is_cache(log) ? UINT64_MAX
+                                           : leat_storage_index_frame(log->env->storage, log->index,
+                                                                      position, frame);
     leat_chain_advance(&log->applied, frame,
                        leat_frame_extent(&log->shape, position, frame->length_bytes));
 }
@@ -148,6 +150,7 @@ static void boot_core(struct node_log *log, const struct boot_walk *walk,
                             : log->arena.arena_bytes / 4,
         .seed = ((uint64_t)config->node_id << 32 | log->id) * 0x9e3779b97f4a7c15ULL,
         .recovery_wait_ns = config->recovery_wait_ns,
+        .cache_segment_bytes = log_is_cache(log) ? log->shape.segment_bytes : 0,
         .rebuild_bytes_per_s = config->placement.rebuild_bytes_per_s,
     };
     int voted = peers_member_of(log->peers, info->voted_for);
@@ -196,7 +199,9 @@ static void boot_publish(struct node_log *log, const struct leat_recovered *reco
     header->published_end.value = recovered->chain.position;
     header->commit_d.value = log->applied.position;
     header->commit_r.value = log->applied.position;
-    header->base_pos.value = recovered->base_pos;
+    if (header->base_pos.value > recovered->base_pos) /* a trim or an install was not durable */
+        header->base_pos.value = recovered->base_pos;
+    log_publish_first(log);
     leat_storage_stamp_at(log->env->storage, log->index, &header->stamp);
     log_tell_leadership(log);
     __atomic_store_n(&header->instance.value, header->instance.value + 1, __ATOMIC_RELEASE);

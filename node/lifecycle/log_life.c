@@ -17,6 +17,20 @@
 
 /* ---- creating ---- */
 
+static void life_serve(struct node_worker *worker, struct node_command *command,
+                       uint64_t genesis_end)
+{
+    const struct leat_catalogue_row *row = &command->change.row;
+    struct node_log *log = command->log;
+    log_configure(log, row);
+    log_begin_created(worker, log, genesis_end, command->placement);
+    logger_line(worker->env.out, LEAT_LOG_INFO, "log %u (%s): created on worker %u%s", row->log_id,
+                row->name, worker->env.number,
+                log_is_cache(log)                    ? ", as a tail cache"
+                : log->core.name == LEAT_NAME_MIRROR ? ", as a mirror"
+                                                     : "");
+}
+
 int life_create(struct node_worker *worker, struct node_command *command)
 {
     const struct leat_catalogue_row *row = &command->change.row;
@@ -38,6 +52,12 @@ int life_create(struct node_worker *worker, struct node_command *command)
         create.name = placement_name(command->placement, worker->env.config->node_id);
         create.founder_count = command->founding->founder_count;
         memcpy(create.founders, command->founding->founders, sizeof(create.founders));
+    }
+    if (log_is_cache(log)) {
+        int extent = leat_storage_lend(worker->env.storage, &create, &log->index);
+        if (extent > 0)
+            life_serve(worker, command, (uint64_t)extent);
+        return extent > 0 ? LEAT_OK : extent;
     }
     unsigned place = 0;
     while (place < NODE_LIFE_COMMANDS && worker->creations[place])
@@ -61,15 +81,8 @@ void life_created(struct node_worker *worker, const struct leat_storage_event *e
     struct node_command *command = worker->creations[place];
     worker->creations[place] = NULL;
     command->error = (int32_t)event->result;
-    if (event->result == LEAT_OK) {
-        const struct leat_catalogue_row *row = &command->change.row;
-        command->log->retention.bytes = row->retention_bytes;
-        command->log->retention.ns = row->retention_ns;
-        log_begin_created(worker, command->log, event->sequence, command->placement);
-        logger_line(worker->env.out, LEAT_LOG_INFO, "log %u (%s): created on worker %u%s",
-                    row->log_id, row->name, worker->env.number,
-                    command->log->core.name == LEAT_NAME_MIRROR ? ", as a mirror" : "");
-    }
+    if (event->result == LEAT_OK)
+        life_serve(worker, command, event->sequence);
     atomic_store_explicit(&command->done, true, memory_order_release);
 }
 
@@ -77,17 +90,20 @@ void life_created(struct node_worker *worker, const struct leat_storage_event *e
 
 #define LIFE_RETURN_NS 10000000000u /* for the clients of the node's last incarnation */
 
-static bool life_is_idle_mirror(const struct node_worker *worker, const struct node_log *log,
-                                bool evicts)
+static bool life_may_drop(struct node_worker *worker, struct node_log *log,
+                          const struct node_command *command)
 {
     uint64_t unused_ns = atomic_load_explicit(&log->group.unused_ns, memory_order_relaxed);
     uint64_t age_ns = worker->env.now_ns - worker->started_ns;
-    if (age_ns < LIFE_RETURN_NS && age_ns < worker->env.config->placement.mirror_idle_ns)
+    if (!log_is_cache(log) && age_ns < LIFE_RETURN_NS &&
+        age_ns < worker->env.config->placement.mirror_idle_ns)
         return false;
+    if (command->converts)
+        return caches_vacate(worker, log);
     return log->core.name == LEAT_NAME_MIRROR && log->core.name_wanted == LEAT_NAME_MIRROR &&
            log->core.role != LEAT_LEADER &&
-           (evicts ? unused_ns != 0
-                   : log_is_unused(unused_ns, worker->env.now_ns, worker->env.config)) &&
+           (command->evicts ? unused_ns != 0
+                            : log_is_unused(unused_ns, worker->env.now_ns, worker->env.config)) &&
            !clients_have_appended(&worker->clients, log);
 }
 
@@ -96,11 +112,12 @@ int life_delete(struct node_worker *worker, struct node_command *command)
     struct node_log *log = worker_log(&worker->logs, command->log_id);
     if (!log)
         return LEAT_ENOLOG;
-    if (worker->deletion || (command->kind == NODE_COMMAND_MIRROR_DELETE &&
-                             !life_is_idle_mirror(worker, log, command->evicts)))
+    if (worker->deletion ||
+        (command->kind == NODE_COMMAND_MIRROR_DELETE && !life_may_drop(worker, log, command)))
         return LEAT_EAGAIN;
     clients_drop_log(&worker->clients, log);
-    __atomic_fetch_or(&log->arena.header->flags, LEAT_ARENA_DELETED, __ATOMIC_RELEASE);
+    if (!command->converts)
+        __atomic_fetch_or(&log->arena.header->flags, LEAT_ARENA_DELETED, __ATOMIC_RELEASE);
     /* whoever watches is woken: nobody leads it */
     node_arena_leadership(&log->arena, log->core.term, 0, LEAT_ARENA_FOLLOWER);
     log_wake_readers(log);
@@ -135,6 +152,11 @@ void life_tick(struct node_worker *worker)
         worker->txns.fetch.reading == log ||
         leat_port_lowest_referenced(worker->env.port, log->index) != UINT64_MAX)
         return;
+    if (log_is_cache(log)) {
+        leat_storage_take_back(worker->env.storage, log->index);
+        life_deleted(worker, log->index);
+        return;
+    }
     leat_storage_log_delete(worker->env.storage, log->index);
     worker->deletion_asked = true;
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A client's command for a log that this node has no copy of. The command is parked while the
- * lifecycle thread creates a mirror, or the replica that was about to be created anyway.
- * Worker's thread. Tests: tests/system/test_placement.py, tests/sim/.
+ * lifecycle thread creates a tail cache or a mirror, or the replica that was about to be created
+ * anyway. Worker's thread. Tests: tests/system/test_placement.py, tests/sim/.
  */
 #include <stdio.h>
 
@@ -104,7 +104,10 @@ static int parked_verdict(struct node_worker *worker, struct node_parked *parked
     bool is_late = worker->env.now_ns - parked->since_ns > PARKED_NS || worker->env.draining;
     if (worker->env.is_expelled)
         return LEAT_EREMOVED;
-    if (log)
+    if (log && log->group.leaves && command->rings &&
+        (log->group.users[command->rings->connection / 64] >> command->rings->connection % 64 & 1))
+        return LEAT_EAGAIN; /* its connection ends only after this answer */
+    if (log && !log->group.leaves)
         return is_late || mirror_is_ready(log) ? LEAT_OK : NODE_COMMAND_LATER;
     if (atomic_load_explicit(&parked->refused_log, memory_order_relaxed) == command->log_id) {
         snprintf(command->text, command->text_bytes,
@@ -115,7 +118,8 @@ static int parked_verdict(struct node_worker *worker, struct node_parked *parked
     }
     if (mirrors_judge(worker, command) == LEAT_ENOLOG)
         return LEAT_ENOLOG;
-    if (is_late && worker->logs.disk_full) {
+    if (is_late && worker->logs.disk_full &&
+        worker->env.config->placement.mirrors == LEAT_MIRRORS_FULL) {
         snprintf(command->text, command->text_bytes,
                  "node %u has no replica of log %u, and its disk is too full for a mirror: use a "
                  "node that has a replica",

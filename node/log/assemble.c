@@ -30,7 +30,7 @@ void log_assembler_clear(struct node_log *log)
 /* Adds [begin, end), merging what it touches. A full table forgets its highest interval, which may
  * lie behind a PAD's body and never merge with the bytes that are needed. False: that is this one.
  */
-static bool assembler_add(struct node_assembler *assembler, uint64_t begin, uint64_t end)
+bool assembler_add(struct node_assembler *assembler, uint64_t begin, uint64_t end)
 {
     struct node_interval *intervals = assembler->intervals;
     uint32_t first = 0;
@@ -71,7 +71,7 @@ static bool assembler_has(const struct node_assembler *assembler, uint64_t begin
 }
 
 /* Forgets everything below `position`. */
-static void assembler_drop_below(struct node_assembler *assembler, uint64_t position)
+void assembler_drop_below(struct node_assembler *assembler, uint64_t position)
 {
     uint32_t gone = 0;
     while (gone < assembler->count && assembler->intervals[gone].end <= position)

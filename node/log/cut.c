@@ -36,6 +36,10 @@ enum log_cut_result log_cut(struct node_log *log, const struct leat_core_effects
     log->write_asked = position;
     if (log->retention.trim_seen.frame_pos >= position || effects->reset)
         log->retention.trim_seen = (struct node_trim){0};
+    if (log->retention.tier_seen.frame_pos >= position || effects->reset)
+        log->retention.tier_seen = (struct node_trim){0};
+    if (log_is_cache(log))
+        log->cut_settled = effects->cut_epoch;
     for (unsigned i = 0; i < NODE_PADS; i++) { /* what lay there is not the log's any more */
         if (log->pads[i] >= position || effects->reset)
             log->pads[i] = 0;
@@ -44,7 +48,6 @@ enum log_cut_result log_cut(struct node_log *log, const struct leat_core_effects
         /* what it held beyond what was durable may have been another branch of the leader's log */
         log_cut_published(log, position, log->applied.position);
         store_release(&log->arena.header->horizon, position);
-        store_release(&log->arena.header->base_pos, position);
         log->installing = true;
         log->kept_end = position;
         log->chain = (struct leat_chain){.position = position};
@@ -52,7 +55,8 @@ enum log_cut_result log_cut(struct node_log *log, const struct leat_core_effects
         log->completed = log->chain;
         log->needed_from = position;
         pages_reset(log, position);
-        leat_storage_reset(log->env->storage, log->index, position, effects->cut_epoch);
+        if (!log_is_cache(log))
+            leat_storage_reset(log->env->storage, log->index, position, effects->cut_epoch);
         return LOG_CUT_RESET;
     }
     struct leat_chain chain = log->applied;
@@ -73,6 +77,7 @@ enum log_cut_result log_cut(struct node_log *log, const struct leat_core_effects
     if (position == leat_segment_base(&log->shape, position))
         chain_step(log, &chain, (const void *)log_at(log, position));
     log->kept_end = chain.position;
-    leat_storage_cut(log->env->storage, log->index, &chain, effects->cut_epoch);
+    if (!log_is_cache(log))
+        leat_storage_cut(log->env->storage, log->index, &chain, effects->cut_epoch);
     return was_completed ? LOG_CUT_COMPLETED : LOG_CUT_PLAIN;
 }

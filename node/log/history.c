@@ -24,11 +24,18 @@ void history_withdraw(struct node_log *log)
     /* release: pairs with client_arena_refusal() */
     __atomic_fetch_or(&log->arena.header->flags, LEAT_ARENA_DIVERGED, __ATOMIC_RELEASE);
     log_wake_readers(log);
-    logger_line(log->env->out, LEAT_LOG_ERROR,
-                "log %u: this replica has diverged: its leader lacks data that is committed here, "
-                "below offset %" PRIu64 ". The node keeps the files and does not serve this log. "
-                "See 'leat replica --help'",
-                log->id, log->applied.next_offset);
+    if (log_is_cache(log))
+        logger_line(log->env->out, LEAT_LOG_ERROR,
+                    "log %u: its leader lacks records that this node's tail cache has shown: "
+                    "dropping the cache",
+                    log->id);
+    else
+        logger_line(
+            log->env->out, LEAT_LOG_ERROR,
+            "log %u: this replica has diverged: its leader lacks data that is committed here, "
+            "below offset %" PRIu64 ". The node keeps the files and does not serve this log. "
+            "See 'leat replica --help'",
+            log->id, log->applied.next_offset);
 }
 
 void history_take_notices(struct node_log *log, unsigned notices)
@@ -48,7 +55,8 @@ void history_take_notices(struct node_log *log, unsigned notices)
     if (notices & LEAT_NOTICE_CERTAIN)
         leat_storage_drop_uncertainty(log->env->storage, log->index);
     if (notices & LEAT_NOTICE_DIVERGED) {
-        leat_storage_set_diverged(log->env->storage, log->index);
+        if (!log_is_cache(log))
+            leat_storage_set_diverged(log->env->storage, log->index);
         history_withdraw(log);
     }
 }

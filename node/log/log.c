@@ -262,6 +262,9 @@ void log_note_frame(struct node_log *log, uint64_t position, const struct leat_f
         memcpy(&log->retention.trim_seen.trim_pos, payload,
                sizeof(log->retention.trim_seen.trim_pos));
     }
+    if (leat_frame_type(frame) == LEAT_FRAME_TIER)
+        log->retention.tier_seen = (struct node_trim){
+            position, ((const struct leat_tier_payload *)payload)->local_start_pos};
     if (leat_frame_type(frame) == LEAT_FRAME_PAD &&
         frame->length_bytes == leat_segment_room(&log->shape, position))
         log->pads[position / log->shape.segment_bytes % NODE_PADS] = position;
@@ -294,7 +297,7 @@ int log_make_room(struct node_log *log, unsigned type, uint64_t exact, uint64_t 
     uint64_t frame_bytes = exact + LEAT_FRAME_ALIGN + LEAT_TERM_FRAME_BYTES;
     uint64_t end = log->chain.position + log_append_span(log, frame_bytes);
     if (type != LEAT_FRAME_TERM && ((end > log->leading.append_limit && type != LEAT_FRAME_TRIM &&
-                                     type != LEAT_FRAME_CONFIG) ||
+                                     type != LEAT_FRAME_TIER && type != LEAT_FRAME_CONFIG) ||
                                     end > log_arena_limit(log) || !log_has_pages(log, end)))
         return LEAT_EAGAIN;
     LEAT_ASSERT(end <= log_arena_limit(log) + NODE_ARENA_RESERVE_BYTES);

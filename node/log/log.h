@@ -170,6 +170,8 @@ struct replicated_state {
 /* Who replicates the log, and who should. */
 struct log_group {
     bool changes;   /* a leader has something to do in reconfigure.c */
+    bool is_cache;  /* a tail cache: it has no files, and never a name */
+    bool leaves;    /* it makes way for another kind of copy, and takes no new client */
     bool is_forced; /* the core uses a recovery's configuration, which is not in the log yet */
     uint64_t
         config_end; /* of the frame that `config` is from, or a position above that is committed */
@@ -220,12 +222,23 @@ struct log_retention {
     uint64_t roll_to_pos; /* retention pads the log up to this segment base; 0: it does not */
     uint64_t rolled_ns;   /* when retention last began to close a segment */
     struct node_trim trim_seen;
+    struct node_trim tier_seen; /* the same for the local start of TIER frames */
+    uint32_t tier_flags;        /* of its catalogue row */
     uint32_t mark_count;
     struct node_mark marks[NODE_MARKS];
     struct leat_chain oldest_end; /* before the BASE behind the oldest segment, once it was read */
     uint64_t later_pos; /* if that has a doubtful time: the base at which to look for a better, */
     struct leat_chain later_end;   /* and the chain before it, once it was read */
     struct leat_chain newest_base; /* before the newest BASE frame in memory; a cut may pass it */
+};
+
+/* What a leader knows of its uploads (tiering.c). */
+struct log_tiering {
+    uint32_t term;
+    uint64_t sample_pos, sample_ns; /* what had to be stored then, for the local budget */
+    uint64_t due_pos;               /* the sample before */
+    uint64_t doubtful_pos;          /* the BASE frames up to here tell no age */
+    uint64_t lost_count;            /* of stored segments, by the keeper's last sweep */
 };
 
 /* How a leader decides who gets a session and who loses one (session.c). */
@@ -291,6 +304,7 @@ struct node_log {
         struct leat_base_member members[LEAT_MEMBERS_MAX];
     } genesis; /* what does not change, from the genesis frame */
     struct log_samples samples;
+    struct log_tiering tiering;
     struct node_term_search search;
     struct log_admission admission;
 };
@@ -547,6 +561,8 @@ void log_receive(struct node_log *log, const struct leat_message *message, const
                  uint32_t payload_bytes);
 /* Verifies what became contiguous. Returns LEAT_OK, or LEAT_EVERSION: an unknown frame, halt. */
 int log_verify(struct node_log *log);
+bool assembler_add(struct node_assembler *assembler, uint64_t begin, uint64_t end);
+void assembler_drop_below(struct node_assembler *assembler, uint64_t position);
 void log_assembler_clear(struct node_log *log);
 void log_nak(struct node_log *log, uint64_t now_ns);
 /* A follower asks for the bytes up to end_pos that it had to drop. */

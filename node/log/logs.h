@@ -18,9 +18,11 @@
 
 #include "base/histogram.h"
 #include "catalogue_state.h"
+#include "fetch.h"
 #include "log.h"
 #include "peers.h"
 #include "reports.h"
+#include "tiering.h"
 #include "usage.h"
 
 #define NODE_PLACES        (2u * NODE_LOGS_MAX) /* power of two */
@@ -124,6 +126,7 @@ struct log_table {
     struct node_retention retention;
     struct node_repair_serve repair_serve;
     struct node_repair repair;
+    struct fetch_table fetch;
     struct pages_table pages;
 
     /* by index in storage; NULL: none. Found by id through `places`, a hash (worker_logs.c). */
@@ -231,6 +234,8 @@ void retention_tick(struct node_log *log);
  * the BASE frame behind it: no log is without one. Others may have committed it long before, and
  * what becomes durable later makes the log busy again. */
 void retention_let_go(struct node_log *log);
+/* Trims the log below `end` if the records there have expired. */
+void retention_judge_age(struct node_log *log, const struct leat_chain *end);
 void retention_read_done(struct log_table *logs, int64_t result);
 
 /* repair.c */

@@ -85,6 +85,7 @@ void log_place(struct node_log *log, const struct log_placement *placement)
 {
     log->group.placement = *placement;
     log_note_changes(log);
-    if (placement->leader_id != 0)
+    log->group.leaves = false;
+    if (placement->leader_id != 0 && !log_is_cache(log)) /* TC1 */
         leat_core_rename(&log->core, placement_name(placement, log->env->config->node_id));
 }

@@ -91,17 +91,20 @@ static bool has_older_users(const struct node_log *log)
 /* True: the horizon will rise no further, unless the log grows. */
 static bool horizon_raise(struct node_log *log)
 {
-    bool is_final;
+    bool is_final = true;
     uint64_t horizon_pos = node_arena_low(&log->arena);
     uint64_t sent_pos = leat_port_lowest_referenced(log->env->port, log->index);
     if (has_older_users(log))
         return false;
-    uint64_t stored_pos =
-        leat_storage_read_back(log->env->storage, log->index, horizon_pos, &is_final);
+    /* A tail cache's readers fetch from a replica. */
+    uint64_t stored_pos = log_is_cache(log) ? log->applied.position
+                                            : leat_storage_read_back(log->env->storage, log->index,
+                                                                     horizon_pos, &is_final);
     uint64_t next_pos =
         next_horizon(log, horizon_pos, min_u64(stored_pos, sent_pos), log->core.durable_pos);
     if (next_pos > horizon_pos) {
-        leat_storage_free_below(log->env->storage, log->index, next_pos);
+        if (!log_is_cache(log))
+            leat_storage_free_below(log->env->storage, log->index, next_pos);
         store_release(&log->arena.header->horizon, next_pos);
     }
     return is_final && sent_pos == UINT64_MAX;
@@ -162,7 +165,8 @@ static bool sweep_log(struct node_log *log, bool is_short)
     if (is_final && pad_last_block(log))
         return false;
     shrink(log, is_idle);
-    if (!is_idle || !is_final || !leat_storage_rest(log->env->storage, log->index))
+    if (!is_idle || !is_final ||
+        !(log_is_cache(log) || leat_storage_rest(log->env->storage, log->index)))
         return false;
     pages->rested_pos = log->chain.position;
     pages->refused_pos = 0;

@@ -147,6 +147,7 @@ void repair_take_data(struct log_table *logs, struct node_log *log, unsigned pee
     const struct leat_wire_repair_data *data = view->body;
     struct node_repair *repair = &logs->repair;
     history_take_data(log, view);
+    fetch_take_data(log, peer, view);
     if (!repair->asking || peer != repair->peer || log->id != repair->queue[0].log_id)
         return;
     if (data->error != LEAT_OK) {
@@ -208,7 +209,7 @@ void repair_take(struct log_table *logs, struct node_log *log, unsigned peer,
         (asked->end_pos + LEAT_BLOCK_BYTES - 1) & ~(uint64_t)(LEAT_BLOCK_BYTES - 1);
     if (serve->buffer || asked->end_pos - asked->begin_pos > REPAIR_WINDOW_BYTES)
         return; /* it asks again */
-    if (log->core.diverged || asked->end_pos > log->core.commit_d ||
+    if (log_is_cache(log) || log->core.diverged || asked->end_pos > log->core.commit_d ||
         asked->end_pos > log->core.durable_pos ||
         leat_segment_base(&log->shape, asked->begin_pos) + log->shape.segment_bytes < block_end) {
         repair_refuse(log, peer, asked->begin_pos, LEAT_ENOTFOUND);
@@ -223,7 +224,10 @@ void repair_take(struct log_table *logs, struct node_log *log, unsigned peer,
         worker_catchup_give(logs, serve->buffer);
         serve->buffer = NULL;
         if (rc != LEAT_EAGAIN)
-            repair_refuse(log, peer, asked->begin_pos, rc);
+            repair_refuse(log, peer, asked->begin_pos,
+                          rc == LEAT_ETRIMMED && asked->begin_pos >= log_first_pos(log)
+                              ? LEAT_ENOTFOUND
+                              : rc);
         return;
     }
     serve->log_id = log->id;

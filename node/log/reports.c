@@ -48,7 +48,7 @@ static uint64_t report_due_pos(const struct node_log *log)
 static uint32_t report_leader_flags(const struct node_log *log)
 {
     const struct leat_parts *parts = log->committed.parts;
-    uint32_t flags = 0;
+    uint32_t flags = tiering_flags(log);
     if (log->env->clock_is_pending || log_has_no_space(log) ||
         (log->core.commit_d < log->chain.position &&
          log->env->now_ns - log->leading.commit_moved_ns > REPORTS_LATE_NS))

@@ -15,24 +15,30 @@
 
 #include "base/assert.h"
 #include "logs.h"
+#include "storage/blocks.h"
 
 #define RETENTION_LOOK_NS 100000000u
 #define RETENTION_ROLL_NS 5000000000u /* between early closes: each writes up to a segment */
 
 /* ---- letting go ---- */
 
-/* What may go is what committed TRIM frames say. While this log waits for room on a full disk none
- * of its frames commits: there one counts that a majority has in memory, and so does the leader's
- * base (ADR 0079). */
+/* What may go is what committed TRIM and TIER frames say. While this log waits for room on a full
+ * disk none of its frames commits: there one counts that a majority has in memory, and so does the
+ * leader's base (ADR 0079). */
 static uint64_t retention_trimmed_to(const struct node_log *log)
 {
     const struct node_trim *seen = &log->retention.trim_seen;
     uint64_t early_pos = log->core.leader_base_pos;
     if (seen->trim_pos > early_pos && seen->frame_pos < log->core.commit_r)
         early_pos = seen->trim_pos;
-    bool counts = early_pos > log->committed.trim_pos &&
-                  leat_storage_lacks_space(log->env->storage, log->index);
-    return counts ? early_pos : log->committed.trim_pos;
+    const struct node_trim *stored = &log->retention.tier_seen;
+    if (stored->trim_pos > early_pos && stored->frame_pos < log->core.commit_r &&
+        leat_tier_is_used(&log->committed.tier))
+        early_pos = stored->trim_pos;
+    uint64_t committed_pos = max_u64(log->committed.trim_pos, log->committed.tier.local_start_pos);
+    bool counts =
+        early_pos > committed_pos && leat_storage_lacks_space(log->env->storage, log->index);
+    return counts ? early_pos : committed_pos;
 }
 
 void retention_let_go(struct node_log *log)
@@ -52,10 +58,11 @@ void retention_let_go(struct node_log *log)
     struct leat_core_input input = {
         .kind = LEAT_INPUT_BASE, .now_ns = log->env->now_ns, .position = trim_pos};
     leat_core_step(&log->core, &input);
-    /* release: pairs with readers' acquire, who find an empty file where it was trimmed */
-    __atomic_store_n(&log->arena.header->base_pos.value, core->base_pos, __ATOMIC_RELEASE);
+    log_publish_first(log); /* readers find an empty file where it was trimmed */
+    if (log_is_cache(log))
+        return;
     leat_storage_trim(log->env->storage, log->index, trim_pos);
-    if (core->role != LEAT_LEADER)
+    if (core->role != LEAT_LEADER && trim_pos > log->committed.tier.local_start_pos)
         logger_line(log->env->out, LEAT_LOG_INFO,
                     "log %u: dropping data below position %lu: its leader committed a trim",
                     log->id, (unsigned long)trim_pos);
@@ -84,12 +91,12 @@ static uint64_t retention_limit(const struct node_log *log)
 /* The segment base below which bytes exceed the budget. */
 static uint64_t retention_by_bytes(const struct node_log *log)
 {
-    uint64_t held = log->core.commit_d - log->core.base_pos;
+    uint64_t held = log->core.commit_d - log_first_pos(log);
     if (log->retention.bytes == 0 || held <= log->retention.bytes)
         return 0;
     uint64_t excess = held - log->retention.bytes;
     return leat_segment_base(&log->shape,
-                             log->core.base_pos + excess + log->shape.segment_bytes - 1);
+                             log_first_pos(log) + excess + log->shape.segment_bytes - 1);
 }
 
 static uint64_t retention_oldest_end_pos(const struct node_log *log)
@@ -244,7 +251,7 @@ static void retention_trim(struct node_log *log, uint64_t trim_pos, const char *
     if (trim_pos > log_trim_limit(log))
         trim_pos = log_trim_limit(log);
     struct leat_trim_payload trim = {.trim_pos = trim_pos};
-    if (trim_pos <= log->tail.trim_pos || trim_pos <= log->core.base_pos ||
+    if (trim_pos <= log->tail.trim_pos || trim_pos <= log_first_pos(log) ||
         log_append(log, LEAT_FRAME_TRIM, 0, 0, &trim, sizeof(trim)) != LEAT_OK)
         return;
     logger_line(log->env->out, LEAT_LOG_INFO,
@@ -253,9 +260,16 @@ static void retention_trim(struct node_log *log, uint64_t trim_pos, const char *
                 log->id, (unsigned long)trim_pos, key, (unsigned long)limit, unit);
 }
 
+void retention_judge_age(struct node_log *log, const struct leat_chain *end)
+{
+    if (!log->env->clock_is_pending &&
+        retention_has_expired(log, end->next_offset, end->last_time_ns))
+        retention_trim(log, end->position, "age", log->retention.ns / 1000000u, "ms");
+}
+
 void retention_tick(struct node_log *log)
 {
-    if ((log->retention.bytes == 0 && log->retention.ns == 0) ||
+    if ((log->retention.bytes | log->retention.ns | log->retention.tier_flags) == 0 ||
         !leat_core_may_append(&log->core) || !log->tail_is_valid)
         return;
     if (log->retention.roll_to_pos != 0)
@@ -263,6 +277,8 @@ void retention_tick(struct node_log *log)
     if (log->env->now_ns - log->retention.looked_ns < RETENTION_LOOK_NS)
         return;
     log->retention.looked_ns = log->env->now_ns;
+    if (log->retention.tier_flags != 0)
+        tiering_tick(log);
     uint64_t by_bytes = retention_by_bytes(log), limit = retention_limit(log);
     by_bytes = by_bytes < limit ? by_bytes : limit;
     log->parts.wanted_trim_pos = by_bytes > log_trim_limit(log) ? by_bytes : 0;

@@ -12,11 +12,9 @@
 /* Longer than any election takes, and than a slow disk's slowest writes. */
 void slow_disk_look(struct log_table *logs)
 {
-    uint64_t limit_ns = 4 * logs->env->config->election_max_ns;
-    if (limit_ns < STUCK_NS_MIN)
-        limit_ns = STUCK_NS_MIN;
+    uint64_t oldest_ns = leat_storage_oldest_write_ns(logs->env->storage, logs->env->now_ns);
     logs->disk_stuck =
-        leat_storage_oldest_write_ns(logs->env->storage, logs->env->now_ns) > limit_ns;
+        oldest_ns > STUCK_NS_MIN && oldest_ns > 4 * logs->env->config->election_max_ns;
 }
 
 /* The others committed all that the log had when its write was found stuck, a while ago. */

@@ -17,7 +17,7 @@
 
 static uint64_t usage_of_log(const struct node_log *log)
 {
-    uint64_t bytes = leat_storage_bytes_held(log->env->storage, log->index);
+    uint64_t bytes = log_is_cache(log) ? 0 : leat_storage_bytes_held(log->env->storage, log->index);
     return bytes > log->shape.segment_bytes ? (uint64_t)log->id << 32 | bytes >> MIB_BITS : 0;
 }
 

@@ -59,8 +59,8 @@ void worker_add_log(struct log_table *logs, struct node_log *log)
     LEAT_ASSERT(!worker_log(logs, log->id));
     logs->all[log->index] = log;
     logs->places[place_find(logs, log->id)] = (uint16_t)(log->index + 1);
-    if (log->index >= logs->count)
-        logs->count = log->index + 1;
+    while (log->index >= logs->count) /* a log with a lower index may still be in creation */
+        logs->due_ns[logs->count++] = UINT64_MAX;
     logs->due_ns[log->index] = UINT64_MAX;
     logs->group_due_ns[log->index / NODE_DUE_GROUP] = logs->due_next_ns = 0;
     logs->led_changed = true; /* peers may have named it in their sets already */
@@ -116,7 +116,7 @@ static bool log_looks_after_itself(const struct node_log *log)
 {
     return log->core.role == LEAT_LEADER &&
            (log->tail.sessions->count > 0 || log->retention.bytes > 0 || log->retention.ns > 0 ||
-            log->group.changes || log->parts.are_present);
+            log->retention.tier_flags != 0 || log->group.changes || log->parts.are_present);
 }
 
 void worker_put_to_sleep(struct node_log *log, uint64_t due_ns)

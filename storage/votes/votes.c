@@ -287,7 +287,7 @@ void votes_written(struct leat_storage *storage)
     storage->witness.stamp = (struct leat_lineage_stamp){head->incarnation, head->sequence};
     for (uint32_t i = 0; i < storage->log_count; i++) {
         struct log *log = &storage->logs[i];
-        if (log->stamp && log->state == LOG_LIVE)
+        if (log->stamp && (log->state == LOG_LIVE || log->state == LOG_LENT))
             leat_stamp_store(log->stamp, storage->witness.stamp);
         if (log->state == LOG_MAKING) /* it may wait for this round (life.c) */
             atomic_store_explicit(&storage->shared.attention, 1, memory_order_relaxed);

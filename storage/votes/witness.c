@@ -63,7 +63,9 @@ const struct leat_lineage *leat_storage_lineage(const struct leat_storage *stora
 void leat_storage_stamp_at(struct leat_storage *storage, uint32_t index,
                            struct leat_lineage_stamp *stamp)
 {
-    LEAT_ASSERT(leat_storage_log_exists(storage, index) && storage->serving);
+    LEAT_ASSERT(
+        (leat_storage_log_exists(storage, index) || storage->logs[index].state == LOG_LENT) &&
+        storage->serving);
     storage->logs[index].stamp = stamp;
     leat_stamp_store(stamp, storage->witness.stamp);
 }

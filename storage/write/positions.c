@@ -35,6 +35,11 @@ void positions_create(struct log *log, uint64_t end_pos, uint32_t crc)
     log->commit_d = end_pos;
 }
 
+void positions_lend(struct log *log)
+{
+    log->placed_pos = log->placed_done = log->commit_d = UINT64_MAX;
+}
+
 void positions_abandon(struct log *log)
 {
     log->want.end = log->issued_end;

@@ -39,6 +39,8 @@ void positions_begin(struct log *log, const struct leat_recovered *recovered, ui
 void positions_create(struct log *log, uint64_t end_pos, uint32_t crc);
 /* The log is being deleted: what is in no batch will not be written. */
 void positions_abandon(struct log *log);
+/* A copy without files needs nothing kept in its arena, and no commit is news. */
+void positions_lend(struct log *log);
 
 /* ---- an append, in order ---- */
 

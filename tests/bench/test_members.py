@@ -40,6 +40,11 @@ def move(folder):
         check(seen[name]["count"] == 2 and seen[name]["p50"] > 0, f"{name}: {seen}")
 
 
+def cache(folder):
+    seen = measured(folder, "cache", "--length", "1", "--idle", "block")
+    check(seen["first_append_s"] > 0 and seen["read_bytes_per_s"] > 0 and seen["disk_bytes"] < 64 << 20, f"{seen}")
+
+
 def refused(folder):
     for words, says in ((("grow", "--nodes", "65"), "3 to 64"), (("grow", "--net", "memif"), "--net is not for grow"),
                         (("append", "--nodes", "9"), "--nodes is not for append"),
@@ -50,5 +55,5 @@ def refused(folder):
 
 
 if __name__ == "__main__":
-    sys.exit(tap.run_tests([refused, grow, idle, move, rebuild],
+    sys.exit(tap.run_tests([refused, grow, idle, move, rebuild, cache],
                            lambda: tempfile.TemporaryDirectory(prefix="leat-test-bench-", dir="/var/tmp")))

@@ -12,6 +12,7 @@ import members
 import test_encryption as encryption
 from cluster import LEAT, LEATD, LEDGER, PATIENCE, check, run_tests
 from release_build import release_build
+from replicas import segment_files
 from test_txn import streamed
 from transactions import PROGRAMS, Client, forgotten
 
@@ -24,12 +25,15 @@ class Load(members.Load):
     def __init__(self, logs, parts):
         self.ledgers, self.streams, self.logs, self.parts = [], {}, logs, parts
 
-    def add(self, node, name, ledger, programs):
+    def add_ledgers(self, node, ledger):
         for log in self.logs:
             self.ledgers.append(node.cluster.ledger())
             self.ledgers[-1].program = ledger
             self.ledgers[-1].start(node, log=log, threads=1, inflight=16, size=200, rate=300,
                                    timeout_ms=int(120000 * PATIENCE))
+
+    def add(self, node, name, ledger, programs):
+        self.add_ledgers(node, ledger)
         self.streams[f"{name}{node.id}"] = client = Client(node, programs=programs)
         client.send("stream", f"{name}{node.id}", 0, 1, *self.parts)
 
@@ -63,6 +67,37 @@ def mix_leaders(load, changed, unchanged):
             for log in logs:
                 members.lead(node, log)
         load.advances_at(changed)
+
+
+def mirrors_become_caches(cluster):
+    """The first cache follows a leader of the release, and serves the release's clients."""
+    old = release_build(RELEASE)
+    old_leat = old / "tools/leat"
+    for node in cluster.nodes:
+        subprocess.run([old_leat, "format", "--config", node.config], capture_output=True, check=True)
+        node.program = old / "tools/leatd"
+        node.start()
+    members.healthy(node)
+    log = members.create(node, "orders", 1)
+    holder = members.by_id(cluster, members.placement(node, log)["replicas"][0])
+    others = [node for node in cluster.nodes if node is not holder]
+    members.fill(holder, log, 6)
+    load = Load([log], [])
+    for node in others:
+        load.add_ledgers(node, old / "tests/system/ledger")
+    load.advances()
+    for node in others:
+        check(segment_files(node, log), f"node {node.id} has no mirror")
+        restart(node, LEATD, old_leat)
+        members.until(lambda: (node.state(log) or {}).get("cache") and not segment_files(node, log), "a tail cache")
+        load.advances()
+        read = subprocess.run([old_leat, "tail", "orders", "--socket", node.socket], capture_output=True,
+                              check=True).stdout
+        check(len(read) > 5 << 20 and members.run(holder, "tail", log).stdout.startswith(read), "the release's reader")
+    restart(holder, LEATD, old_leat)
+    load.stop()
+    members.audit(others[0], log)
+    members.conclude(cluster)
 
 
 def upgrades(cluster, secure=False):
@@ -101,5 +136,6 @@ def upgrades(cluster, secure=False):
 
 
 sys.exit(run_tests([
+    (f"the mirrors of {RELEASE} become tail caches", mirrors_become_caches, members.settings()),
     (f"{RELEASE} upgrades under load", upgrades, members.settings(workers=2)),
     (f"{RELEASE} upgrades under load, encrypted", lambda cluster: upgrades(cluster, True), members.settings())]))

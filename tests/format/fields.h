@@ -257,9 +257,10 @@ static const struct field leat_arena_header_fields[] = {
     F(leat_arena_header, commit_d, "readers at the durable level stop here"),
     F(leat_arena_header, commit_r, "readers at the replicated level stop here"),
     F(leat_arena_header, epoch, "counts truncations below a published commit_r (W6)"),
-    F(leat_arena_header, base_pos, "lowest segment held; below: trimmed"),
+    F(leat_arena_header, base_pos, "below: trimmed (TC3)"),
     F(leat_arena_header, instance, "counts starts of the node; 0: it never served"),
     F(leat_arena_header, leadership, "struct leat_arena_leadership"),
+    F(leat_arena_header, local_pos, "a hint: below, only the object store has the log"),
 };
 
 static const struct field leat_arena_leadership_fields[] = {
@@ -310,7 +311,7 @@ static const struct field leat_ring_node_fields[] = {
     F(leat_ring_node, lineage.node, "uuid of the node's data directory"),
     F(leat_ring_node, lineage.incarnation, "the running one; 0: the node publishes no lineage"),
     F(leat_ring_node, lineage.worker_count, "worker count"),
-    F(leat_ring_node, lineage.reserved, "zero"),
+    F(leat_ring_node, lineage.recovery, "the id of its newest forced recovery; 0: none"),
     F(leat_ring_node, lineage.workers, "each worker's lineage, as in its vote witness"),
     F(leat_ring_node, padding, "zero"),
     F(leat_ring_node, worker_sleeps, "doorbells: the worker's ticket; 0: it is awake"),

@@ -103,7 +103,8 @@
     N(LEAT_ARENA_ACCEPTS_REPLICATED)                                                               \
     N(LEAT_ARENA_DELETED)                                                                          \
     N(LEAT_ARENA_DIVERGED)                                                                         \
-    N(LEAT_ARENA_RESTORED) N(LEAT_ARENA_COPYING) N(LEAT_ARENA_EXPELLED) N(LEAT_ARENA_SPARSE)
+    N(LEAT_ARENA_RESTORED)                                                                         \
+    N(LEAT_ARENA_COPYING) N(LEAT_ARENA_EXPELLED) N(LEAT_ARENA_CACHE) N(LEAT_ARENA_SPARSE)
 #define CONTROL_KINDS(N)                                                                           \
     N(LEAT_CONTROL_ATTACH)                                                                         \
     N(LEAT_CONTROL_LOG)                                                                            \
@@ -120,7 +121,8 @@
     N(LEAT_CONTROL_EVENTS)                                                                         \
     N(LEAT_CONTROL_DAMAGE_ACCEPT)                                                                  \
     N(LEAT_CONTROL_SESSION_CLOSE)                                                                  \
-    N(LEAT_CONTROL_CLUSTER) N(LEAT_CONTROL_TOPIC) N(LEAT_CONTROL_PARTITIONS)
+    N(LEAT_CONTROL_CLUSTER)                                                                        \
+    N(LEAT_CONTROL_TOPIC) N(LEAT_CONTROL_PARTITIONS) N(LEAT_CONTROL_TIER) N(LEAT_CONTROL_SUPPLY)
 #define WIRE_KINDS(N)                                                                              \
     N(LEAT_WIRE_LOG)                                                                               \
     N(LEAT_WIRE_HELLO)                                                                             \
@@ -136,7 +138,8 @@
     N(LEAT_WIRE_OPERATE)                                                                           \
     N(LEAT_WIRE_OPERATED)                                                                          \
     N(LEAT_WIRE_PROBE)                                                                             \
-    N(LEAT_WIRE_REPORT) N(LEAT_WIRE_NOTE) N(LEAT_WIRE_CONFLICT) N(LEAT_WIRE_USAGE) N(LEAT_WIRE_LOGS)
+    N(LEAT_WIRE_REPORT)                                                                            \
+    N(LEAT_WIRE_NOTE) N(LEAT_WIRE_CONFLICT) N(LEAT_WIRE_USAGE) N(LEAT_WIRE_LOGS) N(LEAT_WIRE_FETCH)
 #define CONFLICTS(N)                                                                               \
     N(LEAT_CONFLICT_NONE)                                                                          \
     N(LEAT_CONFLICT_REMOVED)                                                                       \
@@ -145,7 +148,10 @@
     N(LEAT_CONFLICT_FOREIGN) N(LEAT_CONFLICT_OTHER_DISK) N(LEAT_CONFLICT_OTHER_PLAN)
 #define REPLICA_FLAGS(N)                                                                           \
     N(LEAT_REPLICA_DAMAGED)                                                                        \
-    N(LEAT_REPLICA_PROGRESS) N(LEAT_REPLICA_BEHIND) N(LEAT_REPLICA_STALLED) N(LEAT_REPLICA_LOCKED)
+    N(LEAT_REPLICA_PROGRESS)                                                                       \
+    N(LEAT_REPLICA_BEHIND)                                                                         \
+    N(LEAT_REPLICA_STALLED)                                                                        \
+    N(LEAT_REPLICA_LOCKED) N(LEAT_REPLICA_UNSTORED) N(LEAT_REPLICA_OBJECTS_LOST)
 #define CHOOSERS(N)   N(LEAT_CHOOSER_UNKNOWN) N(LEAT_CHOOSER_PLANNER) N(LEAT_CHOOSER_OPERATOR)
 #define DISK_FLAGS(N) N(LEAT_DISK_FULL) N(LEAT_DISK_STUCK) N(LEAT_DISK_DAMAGED)
 #define FORWARD_FLAGS(N)                                                                           \

@@ -204,6 +204,7 @@ static void put_kind(unsigned kind)
     case LEAT_WIRE_TAIL_REPLY:
         PUT(leat_wire_tail_reply, NULL, 0, .request = 1);
         break;
+    case LEAT_WIRE_FETCH:
     case LEAT_WIRE_REPAIR:
         PUT(leat_wire_repair, NULL, 0, .end_pos = 4096);
         break;

@@ -17,6 +17,7 @@
 #include "roster.h"
 #include "starts.h"
 #include "streams.h"
+#include "tiers.h"
 #include "storage/format.h"
 #include "storage/join.h"
 
@@ -87,6 +88,8 @@ static void node_configure(struct sim_node *node, unsigned number)
     config->default_log.accepts_replicated = draw.replicated_ppm > 0;
     config->placement.dead_after_ns = draw.dead_after_ms * SIM_MS;
     config->placement.balance_after_ns = draw.balance_after_ms * SIM_MS;
+    config->placement.mirrors = draw.full_mirrors ? LEAT_MIRRORS_FULL : LEAT_MIRRORS_CACHE;
+    config->segment_cache_bytes = draw.segment_cache_kib << 10;
     config->placement.mirror_idle_ns = draw.mirror_idle_ms * SIM_MS;
     config->placement.rebuild_bytes_per_s = draw.rebuild_kib_s << 10;
     config->arena_budget_bytes = (draw_reshapes() ? 128 + 2 * draw.idle_logs : 64) << 20;
@@ -383,6 +386,7 @@ bool cluster_power_cut(struct sim_node *node)
     cluster_kill(node);
     clients_host_down(node->host.number);
     streams_power_cut(&node->host);
+    tiers_power_cut(&node->host);
     disk_power_cut(&node->host);
     files_power_cut(&node->host);
     host_new_boot(&node->host);

@@ -279,6 +279,9 @@ static void draw_membership(void)
     draw.nodes_most = world_between(STREAM_RESHAPE, 5, 9);
     draw.racks = world_draw(STREAM_RESHAPE, 4);
     draw.mirror_idle_ms = world_log_uniform(STREAM_RESHAPE, 50, 10000);
+    draw.full_mirrors = world_draw(STREAM_TIERS, 3) == 0;
+    draw.segment_cache_kib = world_log_uniform(STREAM_TIERS, 1024, 16384);
+    draw.store_fault_ppm = world_log_uniform(STREAM_TIERS, 10000, 300000);
     draw.rebuild_kib_s = reshape_maybe(2048, 65536);
 }
 

@@ -96,7 +96,7 @@
     X(condition_ppm, "appends under a condition")                                                  \
     X(restore_ppm, "single appends that restore a record; even logs then get an origin")           \
     X(txn_ppm, "appends that are a transaction over up to four logs")                              \
-    X(owner_ppm, "appends that are owned batches; leaders then also append TIER frames")           \
+    X(owner_ppm, "appends that are owned batches")                                                 \
     X(txn_condition_ppm, "transactions with conditions")                                           \
     X(lost_parts_ms, "forwarded parts of transactions do not reach a log for a while")             \
     X(late_note_ppm, "passes in which a leader gets an old note again; a new leader gets many")    \
@@ -168,6 +168,10 @@
     X(epoch_bits, "a key seals 2 to the power of so many datagrams")                               \
     X(reissue_ms, "a node's certificate is replaced")                                              \
     X(stream_ms, "a program that uses topics is killed or paused; 0: there are none")              \
+    X(full_mirrors, "1: placement.mirrors is full")                                                \
+    X(segment_cache_kib, "memory.segment_cache")                                                   \
+    X(tier_ms, "a keeper is killed or paused, or the store is down; 0: no log is tiered")          \
+    X(store_fault_ppm, "requests to the store that are slow, corrupt or without effect")           \
     X(loose, "1: about a fourth of the scene's numbers are drawn instead")
 
 struct sim_draw {
@@ -210,7 +214,7 @@ uint64_t draw_journal_bytes(void);
 static inline bool draw_reshapes(void)
 {
     return draw.reshape_ms > 0 || draw.joiners > 0 || draw.idle_logs > 0 || draw.disaster ||
-           draw.txn_ppm > 0 || draw.owner_ppm > 0 || draw.stream_ms > 0;
+           draw.txn_ppm > 0 || draw.owner_ppm > 0 || draw.stream_ms > 0 || draw.tier_ms > 0;
 }
 
 /* How many nodes may be hurt or missing: a minority of every configuration. */

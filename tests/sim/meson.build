@@ -17,7 +17,7 @@ sim_sources = files(
   'scenes_membership.c', 'shrink.c', 'world.c',
   'fakes/calls.c', 'fakes/clock.c', 'fakes/datagram.c', 'fakes/disk.c', 'fakes/files.c', 'fakes/holes.c', 'fakes/image.c',
   'fakes/memory.c', 'fakes/network.c', 'fakes/port.c', 'fakes/sleep.c', 'fakes/sleep_client.c', 'fakes/sockets.c',
-  'fakes/thread.c', 'fakes/tls.c',
+  'fakes/store.c', 'fakes/thread.c', 'fakes/tls.c',
   'faults/aim.c', 'faults/detours.c', 'faults/disaster.c', 'faults/dishonest.c', 'faults/faults.c', 'faults/former.c',
   'faults/garble.c', 'faults/hurt.c', 'faults/loss.c', 'faults/notes.c', 'faults/rot.c', 'faults/scribble.c',
   'faults/starts.c', 'faults/window.c',
@@ -25,7 +25,7 @@ sim_sources = files(
   'checks/check_names.c', 'checks/check_rules.c', 'checks/check_said.c', 'checks/check_txn.c', 'checks/check_words.c',
   'checks/configs.c', 'checks/converge.c', 'checks/copies.c', 'checks/digests.c', 'checks/expulsion.c',
   'checks/footprint.c', 'checks/ledger.c', 'checks/overflows.c', 'checks/roster.c', 'checks/sealing.c',
-  'checks/spread.c',
+  'checks/spread.c', 'checks/check_tier.c',
   'actors/answers.c', 'actors/client.c', 'actors/guests.c', 'actors/operator.c', 'actors/owners.c', 'actors/passing.c',
   'actors/reader.c', 'actors/reshape.c', 'actors/restore.c', 'actors/streams.c', 'actors/streams_catalogue.c',
   'actors/streams_compact.c', 'actors/streams_group.c', 'actors/tiers.c', 'actors/transact.c')
@@ -76,7 +76,8 @@ sim_args = ['--jobs', '2']
 # The short stage runs the first half of each range, and the slow stage the second.
 foreach name, run : {'seeds': [32, []], 'beyond the atlas': [5, ['--profile', 'beyond']],
     'transactions': [6, ['--profile', 'transactions']], 'encryption': [5, ['--profile', 'encryption']],
-    'topics': [2, ['--scene', 'topics']]}
+    'tiering': [2, ['--profile', 'tiering', '--scene', 'moves-install']],
+                     'topics': [2, ['--scene', 'topics']]}
   args = sim_args + run[1] + ['--seeds', run[0].to_string(), '--seed']
   test('sim ' + name, leat_sim, args: args + ['1'], timeout: 600, priority: 3, suite: ['sim', 'unsanitized'])
   test('sim ' + name + ', second half', leat_sim, args: args + [(run[0] + 1).to_string()], timeout: 600,
@@ -93,6 +94,11 @@ test('sim encryption, fresh seeds', leat_sim, args: sim_args + ['--seeds', '50',
   suite: ['sim', 'unsanitized', 'slow'], timeout: 900)
 test('sim topics, fresh seeds', leat_sim, args: sim_args + ['--seeds', '20', '--profile', 'topics', '--twice'],
   suite: ['sim', 'unsanitized', 'slow'], timeout: 900)
+foreach name, args : {'fresh seeds': ['--twice'], 'forced recoveries': ['--scene', 'disaster'],
+                      'restores': ['--set', 'restore_ppm=500000', '--set', 'fence_ms=0']}
+  test('sim tiering, ' + name, leat_sim, args: sim_args + ['--seeds', '10', '--profile', 'tiering'] + args,
+    suite: ['sim', 'unsanitized', 'slow'], timeout: 900)
+endforeach
 test('sim is deterministic', leat_sim, args: sim_args + ['--seed', '101', '--seeds', '5', '--twice'],
   timeout: 300, suite: ['sim', 'unsanitized'])
 test('sim is deterministic, fresh seeds', leat_sim, args: sim_args + ['--seeds', '5', '--twice'],

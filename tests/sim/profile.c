@@ -6,6 +6,7 @@
 #include "draw.h"
 #include "sealing.h"
 #include "streams.h"
+#include "tiers.h"
 
 enum subject { NETWORK = 1, DISK = 2, PROCESS = 4, CLOCK = 8, USERS = 16, DAMAGE = 32 };
 
@@ -98,6 +99,7 @@ static const struct {
     {"transactions", "membership, and clients commit transactions in every run", ~0u},
     {"encryption", "swarm, and links are encrypted or become so", ~0u},
     {"topics", "membership, and programs use groups and compacted topics in every run", ~0u},
+    {"tiering", "membership, and logs of large records are tiered in every run", ~0u},
     {"beyond", "swarm, and any disk may rot: right or halted is owed, not that it goes on", ~0u},
 };
 #define PROFILES (sizeof(profiles) / sizeof(profiles[0]))
@@ -121,7 +123,7 @@ const char *profile_name(unsigned profile)
 bool profile_reshapes(unsigned profile)
 {
     return !strcmp(profiles[profile].name, "membership") || profile_transacts(profile) ||
-           !strcmp(profiles[profile].name, "topics");
+           !strcmp(profiles[profile].name, "tiering") || !strcmp(profiles[profile].name, "topics");
 }
 
 bool profile_transacts(unsigned profile)
@@ -155,6 +157,8 @@ void profile_apply(unsigned profile)
         sealing_draw();
     if (!strcmp(profiles[profile].name, "topics"))
         streams_draw();
+    if (!strcmp(profiles[profile].name, "tiering"))
+        tiers_draw();
 }
 
 void profiles_list(FILE *to)

@@ -18,6 +18,7 @@
 #include "reshape.h"
 #include "roster.h"
 #include "streams.h"
+#include "tiers.h"
 #include "transact.h"
 
 #define START_NS    (20 * SIM_S) /* for all nodes to be formatted and up, before any fault */
@@ -46,7 +47,8 @@ static bool converged(const char **ret_why)
     if (is_mended)
         *ret_why = "appends have not ended";
     return is_mended && clients_are_done() && passing_is_over() && streams_are_over(ret_why) &&
-           check_converged(ret_why) && check_txn_rows_are_gone(ret_why);
+           check_converged(ret_why) && check_tiers_are_stored(ret_why) &&
+           check_txn_rows_are_gone(ret_why);
 }
 
 static bool all_listen(const char **ret_why)
@@ -245,6 +247,7 @@ static void run_disaster(void)
         run_until(disaster_has_stopped, CONVERGE_NS, &why) &&
         run_until(disaster_is_planned, CONVERGE_NS, &why) &&
         run_until(disaster_is_over, CONVERGE_NS, &why) &&
+        run_until(tiers_are_recovered, 2 * CONVERGE_NS, &why) &&
         run_until(expulsion_is_complete, CONVERGE_NS, &why))
         return;
     check_trace();
@@ -264,6 +267,7 @@ static void run_phases(void)
     run_founding();
     clients_begin();
     followers_begin();
+    tiers_begin();
     faults_begin();
     world_run(world.now_ns + draw.safety_ms * SIM_MS);
     if (draw.disaster && !world.failed)

@@ -39,7 +39,8 @@ enum sim_stream {
     STREAM_TXN,     /* transactions */
     STREAM_SEALING, /* encryption */
     STREAM_TOPICS,  /* topics, groups and compaction */
-    STREAM_OWNERS,  /* owner epochs and TIER frames */
+    STREAM_OWNERS,  /* owner epochs */
+    STREAM_TIERS,   /* tail caches and tiered storage */
     STREAM_COUNT,
 };
 

@@ -371,6 +371,8 @@ TESTS = [
     ("clients append and read on nodes without a replica", clients_on_every_node, settings(5)),
     ("mirrors do not count for a majority", mirrors_do_not_count, settings(5)),
     ("clients stay attached while their node gains and loses a replica", clients_stay_attached, settings(5)),
+    ("the same with full mirrors", clients_stay_attached, settings(5, mirrors="full")),
+    ("commands work through a full mirror", commands_without_a_copy, settings(mirror_idle="200ms", mirrors="full")),
     ("logs move", logs_move, settings(5, mirror_idle="200ms")),
     ("a move is cancelled", move_is_cancelled, settings(5, rebuild_rate=SLOWLY, mirror_idle="200ms")),
     ("a move survives restarts", move_survives_restarts, settings(5, rebuild_rate=SLOWLY)),

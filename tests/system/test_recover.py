@@ -168,7 +168,7 @@ def survivors_need_one_plan(cluster):
 
 TESTS = [
     ("one of three nodes survives, and the cluster grows again", one_of_three_survives, settings()),
-    ("two of five nodes survive", two_of_five_survive, settings(5, mirror_idle="3s")),
+    ("two of five nodes survive", two_of_five_survive, settings(5, mirror_idle="3s", mirrors="full")),
     ("lost nodes that return stay out", lost_nodes_stay_out, settings()),
     ("survivors refuse each other until they have one plan", survivors_need_one_plan, settings(5, workers=2)),
 ]

@@ -62,14 +62,14 @@ _leat() {
     tail-position) options=--level logs=true ;;
     lock) options='--server --lease --wait --user --tls --tls-ca' ;;
     fence) options=--timeout logs=true ;;
-    'log create' | 'log add' | 'log new') options='--replicas --segment --arena --largest-entry --replicated --retention-bytes --retention-age --allow --timeout' ;;
+    'log create' | 'log add' | 'log new') options='--replicas --segment --arena --largest-entry --replicated --retention-bytes --retention-age --local-bytes --allow --timeout' ;;
     'log ls' | 'log list' | logs | ls) options=--names ;;
     'log info' | 'log show' | 'log describe') logs=true ;;
-    'log configure' | 'log set' | 'log config') options='--retention-bytes --retention-age' logs=true ;;
+    'log configure' | 'log set' | 'log config') options='--retention-bytes --retention-age --local-bytes' logs=true ;;
     'log allow') logs=true ;;
     'log trim') options='--position --offset --keep-bytes' logs=true ;;
     'log rm' | 'log delete' | 'log remove') options='--yes --force' logs=true ;;
-    'topic create') options='--partitions --replicas --segment --arena --largest-entry --replicated --retention-bytes
+    'topic create') options='--partitions --replicas --local-bytes --segment --arena --largest-entry --replicated --retention-bytes
       --retention-age --allow --timeout --compact --compact-lag --tombstone-age' ;;
     'topic grow') options='--partitions --timeout' topics=true ;;
     'topic compact') options='--accept-loss --memory --rate --timeout --quiet' topics=true ;;
@@ -79,7 +79,7 @@ _leat() {
     'log new-history') options=--all logs=true ;;
     'topic ls' | topics) options=--names ;;
     'topic info' | 'topic allow') topics=true ;;
-    'topic configure') options='--retention-bytes --retention-age --compact-lag --tombstone-age' topics=true ;;
+    'topic configure') options='--retention-bytes --retention-age --compact-lag --local-bytes --tombstone-age' topics=true ;;
     'topic rm') options=--yes topics=true ;;
     'consumer ls' | consumers) options='--topic --log --partitions' ;;
     'consumer rm') options='--topic --log' ;;

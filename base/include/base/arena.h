@@ -38,6 +38,7 @@ enum leat_arena_flag {
      * stops a reader of release 0.2.0 too. */
     LEAT_ARENA_EXPELLED = 32,
     LEAT_ARENA_SPARSE = 64, /* the horizon may lie in a segment that is not sealed (LG3) */
+    LEAT_ARENA_CACHE = 128, /* a tail cache: the node has no files of the log */
 };
 
 /* One writer, many readers: a cache line for itself. */
@@ -84,9 +85,10 @@ struct leat_arena_header {
     struct leat_arena_word commit_d; /* readers at the durable level stop here */
     struct leat_arena_word commit_r; /* readers at the replicated level stop here */
     struct leat_arena_word epoch;    /* counts cuts below a published commit_r (W6) */
-    struct leat_arena_word base_pos; /* lowest segment held; below: trimmed */
+    struct leat_arena_word base_pos; /* below: trimmed (TC3) */
     struct leat_arena_word instance; /* counts starts of the node; 0: it never served */
     struct leat_arena_leadership leadership;
+    struct leat_arena_word local_pos; /* a hint: below, only the object store has the log */
 };
 _Static_assert(offsetof(struct leat_arena_header, published_end) == 128, "own cache lines");
 _Static_assert(sizeof(struct leat_arena_header) <= LEAT_ARENA_HEADER_BYTES, "one page");

@@ -12,6 +12,7 @@
 
 #include "base/base_frame.h"
 #include "base/label.h"
+#include "base/tier_control.h"
 #include "base/uuid.h"
 
 #define LEAT_CONTROL_MAGIC          0x4c544354u
@@ -55,7 +56,10 @@ enum leat_control_kind {
                                         position: the result. Done when this node has applied it */
     LEAT_CONTROL_TOPIC = 17,         /* a struct leat_control_topic; otherwise as CLUSTER */
     LEAT_CONTROL_PARTITIONS = 18,    /* log_id of a topic's marker -> position: their number */
-    LEAT_CONTROL_KIND_LAST = LEAT_CONTROL_PARTITIONS,
+    LEAT_CONTROL_TIER = 19,          /* a struct leat_control_tier -> a struct leat_tier_state */
+    LEAT_CONTROL_SUPPLY = 20, /* node_id: the result of the last order -> once a reader waits, a
+                                 struct leat_tier_order and a descriptor to write to */
+    LEAT_CONTROL_KIND_LAST = LEAT_CONTROL_SUPPLY,
 };
 
 #define LEAT_CONTROL_STATUS_ONE 1u
@@ -66,6 +70,8 @@ enum leat_control_kind {
 #define LEAT_CONTROL_TAIL_ANY  1u
 #define LEAT_CONTROL_DOUBT     1u
 #define LEAT_CONTROL_DOORBELLS 1u
+/* As SEGMENT's node_id: the BASE frame is enough. */
+#define LEAT_CONTROL_HEAD 2u
 /* As LOG's node_id: the client is about to refuse an append, unless the grants have changed. */
 #define LEAT_CONTROL_TO_APPEND 1u
 /* As LOG's position: the client reads a segment's file no further than the `offset` of SEGMENT's
@@ -86,7 +92,7 @@ struct leat_control_request {
 };
 _Static_assert(sizeof(struct leat_control_request) == 208, "no padding");
 
-/* The two requests that are longer. */
+/* The requests that are longer. */
 struct leat_control_cluster {
     struct leat_control_request head;
     struct leat_cluster_request cluster;
@@ -99,16 +105,23 @@ struct leat_control_topic {
 };
 _Static_assert(sizeof(struct leat_control_topic) == 672, "no padding");
 
+struct leat_control_tier {
+    struct leat_control_request head;
+    struct leat_tier_request tier;
+};
+
 union leat_control_packet {
     struct leat_control_request head;
     struct leat_control_cluster of_cluster;
     struct leat_control_topic of_topic;
+    struct leat_control_tier of_tier;
 };
 
 static inline size_t leat_control_bytes(unsigned kind)
 {
     return kind == LEAT_CONTROL_CLUSTER ? sizeof(struct leat_control_cluster)
            : kind == LEAT_CONTROL_TOPIC ? sizeof(struct leat_control_topic)
+           : kind == LEAT_CONTROL_TIER  ? sizeof(struct leat_control_tier)
                                         : sizeof(struct leat_control_request);
 }
 

@@ -32,7 +32,7 @@ struct leat_node_lineage {
     struct leat_uuid node;
     uint64_t incarnation; /* the running one; 0: the node does not publish its lineage */
     uint32_t worker_count;
-    uint32_t reserved;
+    uint32_t recovery; /* the id of its newest forced recovery; 0: none */
     struct leat_lineage workers[LEAT_LINEAGE_WORKERS];
 };
 _Static_assert(sizeof(struct leat_node_lineage) == 2080, "no padding");

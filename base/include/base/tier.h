@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The payload of a TIER frame: which segments of a log lie in an object store
- * (docs/internals/format.md). Nodes check it and repeat it in BASE frames. Nothing appends one.
+ * (docs/internals/format.md). Nodes check it and repeat it in BASE frames.
  * Tests: tests/unit/test_tier.c.
  */
 #ifndef LEAT_BASE_TIER_H
@@ -36,6 +36,18 @@ bool leat_tier_is_sane(const struct leat_tier_payload *tier, uint64_t segment_by
 
 /* False: a position would go back, and `tier` is unchanged. */
 bool leat_tier_apply(struct leat_tier_payload *tier, const struct leat_tier_payload *next);
+
+/* The history id under which a segment is stored; 0: it is not. */
+uint64_t leat_tier_history(const struct leat_tier_payload *tier, uint64_t base_pos);
+/* Adds stored segments at the end. A full table drops its first range if that is trimmed. False: it
+ * is not. */
+bool leat_tier_extend(struct leat_tier_payload *tier, uint64_t begin_pos, uint64_t end_pos,
+                      uint64_t history, uint64_t trim_pos);
+
+static inline uint64_t leat_tier_range_end(const struct leat_tier_payload *tier, uint32_t index)
+{
+    return index + 1 < tier->range_count ? tier->ranges[index + 1].begin_pos : tier->stored_end_pos;
+}
 
 static inline bool leat_tier_is_used(const struct leat_tier_payload *tier)
 {

@@ -26,6 +26,7 @@
  *   CONFLICT    struct leat_wire_conflict  -; version 15
  *   USAGE       struct leat_wire_usage     struct leat_wire_copy each; version 15
  *   LOGS        struct leat_wire_logs      items (wire_items.h); version 15
+ *   FETCH       struct leat_wire_repair    -; to a node that reads version 15
  *
  * The header's CRC covers header and body. The payload of an APPEND is proved by the chain of
  * frames in it (ADR 0003), every other (RECONCILE_REPLY's runs too) by payload_crc.
@@ -75,7 +76,8 @@ enum leat_wire_kind {
     LEAT_WIRE_CONFLICT = 17,
     LEAT_WIRE_USAGE = 18,
     LEAT_WIRE_LOGS = 19,
-    LEAT_WIRE_KIND_LAST = LEAT_WIRE_LOGS,
+    LEAT_WIRE_FETCH = 20,
+    LEAT_WIRE_KIND_LAST = LEAT_WIRE_FETCH,
 };
 
 struct leat_wire_header {
@@ -333,6 +335,8 @@ enum leat_wire_replica_flag {
     LEAT_REPLICA_BEHIND = 4,  /* that voter lacks what was committed seconds ago, or is not heard */
     LEAT_REPLICA_STALLED = 8, /* the sender leads the log, and its appends do not commit */
     LEAT_REPLICA_LOCKED = 16, /* the sender leads the log, and its appends wait for a transaction */
+    LEAT_REPLICA_UNSTORED = 32,     /* the sender leads the log, and its uploads are late */
+    LEAT_REPLICA_OBJECTS_LOST = 64, /* likewise, and the object store lacks segments of it */
 };
 
 struct leat_wire_replica {

@@ -26,6 +26,8 @@ enum leat_config_net {
 };
 enum leat_config_severity { LEAT_LOG_ERROR, LEAT_LOG_WARNING, LEAT_LOG_INFO, LEAT_LOG_DEBUG };
 
+enum leat_config_mirrors { LEAT_MIRRORS_CACHE, LEAT_MIRRORS_FULL };
+
 struct leat_config_node {
     uint32_t id;                       /* from 1 */
     uint32_t ipv4;                     /* host byte order */
@@ -91,9 +93,11 @@ struct leat_config {
         uint64_t rebuild_bytes_per_s; /* of each new replica's catch-up; 0: no limit */
         uint64_t balance_after_ns;    /* the receiver of a leader or replica is intact so long */
         uint64_t mirror_idle_ns;      /* a mirror without clients is deleted */
+        enum leat_config_mirrors mirrors;
     } placement;
 
-    uint64_t idle_after_ns;      /* without appends, until a sparse arena gives its pages back */
+    uint64_t idle_after_ns; /* without appends, until a sparse arena gives its pages back */
+    uint64_t segment_cache_bytes;
     uint64_t arena_budget_bytes; /* of all logs' arenas together */
 
     struct {

@@ -68,6 +68,7 @@ struct leat_core_config {
     uint64_t seed;          /* of the jitter; differs per node and log */
     uint64_t recovery_wait_ns;    /* for all members, in an election that needs an uncertain one */
     uint64_t rebuild_bytes_per_s; /* of a learner's catch-up; 0: no limit */
+    uint64_t cache_segment_bytes; /* not 0: a tail cache, which has no disk */
 };
 
 /* A log's configuration by member index. A replica without an index is in no mask, but is counted.

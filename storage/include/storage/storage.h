@@ -251,6 +251,13 @@ int leat_storage_log_create(struct leat_storage *storage, const struct leat_stor
  * memory go; only then is the index used again. After a crash in between, open ends it. */
 void leat_storage_log_delete(struct leat_storage *storage, uint32_t index);
 
+/* Lends an index to a copy that has no files, and lays the genesis frame into its arena. Nothing
+ * may be written or read under it. Returns the frame's extent, or an error as
+ * leat_storage_log_create(). */
+int leat_storage_lend(struct leat_storage *storage, const struct leat_storage_create *create,
+                      uint32_t *ret_index);
+void leat_storage_take_back(struct leat_storage *storage, uint32_t index);
+
 /* Bytes of the log's segment files. */
 uint64_t leat_storage_bytes_held(const struct leat_storage *storage, uint32_t index);
 

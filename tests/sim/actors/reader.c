@@ -17,6 +17,7 @@
 #include "read/reader_private.h"
 #include "roster.h"
 #include "sleep.h"
+#include "tiers.h"
 
 #define FOLLOWERS_MAX 4u
 #define ATTACH_NS     (300 * SIM_MS)
@@ -165,7 +166,7 @@ static bool follow_once(struct follower *self, struct leat_reader *reader)
         rolled_back(self, reader);
     else if (rc == LEAT_ETRIMMED)
         self->expected = LEDGER_NOWHERE;
-    else if (rc == LEAT_ECORRUPT && !cluster.nodes[self->node].host.hurt)
+    else if (rc == LEAT_ECORRUPT && !check_may_meet_damage(self->node, self->log))
         world_fail("J5", "a reader of log %u on node %u meets damage, and nobody hurt its disk",
                    self->log, self->node + 1);
     else if (rc != LEAT_EAGAIN && rc != LEAT_EVERIFYING && rc != LEAT_ENONODE)

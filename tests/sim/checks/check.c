@@ -10,6 +10,7 @@
 #include "loss.h"
 #include "map.h"
 #include "restore.h"
+#include "tiers.h"
 #include "transact.h"
 
 struct replica check_replicas[SIM_HOSTS_MAX][LEDGER_LOGS_MAX];
@@ -73,6 +74,7 @@ static void truth_advance(unsigned node, struct truth *truth, const struct node_
         if (leat_frame_type(frame) == LEAT_FRAME_BASE)
             check_base_time(log->id, begin, frame->time_ns);
         check_txn_frame(log->id, begin, frame);
+        check_tier_frame(log, begin, frame);
         restore_commit(log->id, &truth->end, frame);
         check_base(node, log->id, begin, frame);
         configs_commit(node, log, begin, frame);
@@ -107,7 +109,7 @@ void check_commit(unsigned node, const struct node_log *log)
 uint64_t check_first_offset(unsigned node, uint32_t log)
 {
     const struct node_log *serves = check_replicas[node][log].log;
-    struct sim_map_key key = {.log = log, .position = serves ? serves->core.base_pos : 0};
+    struct sim_map_key key = {.log = log, .position = serves ? log_first_pos(serves) : 0};
     uint64_t value = 0;
     if (key.position > 0 && !map_get(&committed, key, &value))
         world_fail("T1", "node %u has log %u from %lu on, which is no boundary of it", node + 1,
@@ -367,6 +369,7 @@ static void replica_look(unsigned node, struct node_log *log)
     leader_look(node, replica, log);
     replica->log = log;
     replica->known = true;
+    replica->is_cache = log_is_cache(log);
     replica->resets = core->counters.resets;
     replica->plain_cuts = core->counters.cuts;
     replica->cut_settling = core->cut_settling;
@@ -424,6 +427,8 @@ void check_log(unsigned node, struct node_log *log)
         log->retention.ns = faults_are_on() ? draw.retention_ms * SIM_MS : 0;
     restore_mark(log);
     check_hearing(node, log);
+    if (log_is_cache(log))
+        return;
     loss_check(node, log);
     aim_at_rest(node, log);
     aim_at_block(node, log);

@@ -42,6 +42,9 @@
     X(owners)                                                                                      \
     X(disowned)                                                                                    \
     X(tiers)                                                                                       \
+    X(caches)                                                                                      \
+    X(objects_supplied)                                                                            \
+    X(objects_deleted)                                                                             \
     X(fenced)                                                                                      \
     X(txn_published)                                                                               \
     X(txn_aborted)                                                                                 \

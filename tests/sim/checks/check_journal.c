@@ -206,7 +206,7 @@ int __wrap_leat_storage_recover(struct leat_storage *storage, uint32_t index,
 /* CE20: what follows a cut is acknowledged when the cut is on record. */
 void check_cut_recorded(unsigned node, const struct node_log *log)
 {
-    if (log->core.counters.cuts > 0 && !log->core.installing &&
+    if (log->core.counters.cuts > 0 && !log_is_cache(log) && !log->core.installing &&
         log->core.cut_epoch > copies_cut_epoch(node, log->id))
         world_fail("CE20",
                    "node %u acknowledges what follows cut %lu of log %u, of which its journal has "

@@ -14,6 +14,7 @@
 
 /* A node's replica of a log, as it was after its last pass. */
 struct replica {
+    bool is_cache;
     struct node_log *log; /* NULL: not running */
     bool known;           /* it ran once */
     bool deleted;         /* its node has let go of it since */

@@ -9,6 +9,7 @@
 #include "draw.h"
 #include "files.h"
 #include "storage/peek.h"
+#include "tiers.h"
 
 #define DEAF_PASSES 50u
 
@@ -114,10 +115,14 @@ static void trim_look(unsigned node, const struct node_log *log)
     if (core->base_pos > rules[log->id].trim_pos && seen->trim_pos >= core->base_pos &&
         seen->frame_pos < core->commit_r && leat_storage_lacks_space(log->env->storage, log->index))
         check_trimmed(log->id, core->base_pos);
-    if (core->base_pos > rules[log->id].trim_pos)
-        world_fail("T1", "node %u let go of log %u below %lu, and the log was trimmed to %lu",
-                   node + 1, log->id, (unsigned long)core->base_pos,
+    if (log_first_pos(log) > rules[log->id].trim_pos)
+        world_fail("TC3", "node %u tells readers that log %u is trimmed to %lu, and it is to %lu",
+                   node + 1, log->id, (unsigned long)log_first_pos(log),
                    (unsigned long)rules[log->id].trim_pos);
+    if (core->base_pos > max_u64(rules[log->id].trim_pos, check_tier_start(node, log)))
+        world_fail(draw.tier_ms ? "TS2" : "T1",
+                   "node %u let go of log %u below %lu, and the log was trimmed to %lu", node + 1,
+                   log->id, (unsigned long)core->base_pos, (unsigned long)rules[log->id].trim_pos);
     if (core->base_pos > core->durable_pos)
         world_fail("T1", "node %u let go of log %u below %lu, and its disk has it to %lu", node + 1,
                    log->id, (unsigned long)core->base_pos, (unsigned long)core->durable_pos);
@@ -150,7 +155,7 @@ static void base_look(unsigned node, const struct replica *before, const struct 
     const struct log *stored = leat_peek_log_at(log->env->storage, log->index);
     bool cut = before->log == log && core->counters.cuts != before->plain_cuts &&
                core->counters.resets == before->resets;
-    if (cut &&
+    if (cut && !log_is_cache(log) &&
         leat_peek_log(stored).cut_epoch ==
             core->cut_epoch && /* or the storage takes nothing any more */
         leat_peek_log(stored).cut_pos ==
@@ -182,7 +187,7 @@ static void shared_look(unsigned node, const struct replica *before, const struc
 static void begun_look(unsigned node, const struct replica *before, const struct node_log *log)
 {
     uint64_t stored_pos = leat_peek_log(leat_peek_log_at(log->env->storage, log->index)).commit_d;
-    if (before->log != log && stored_pos > log->core.commit_d)
+    if (before->log != log && !log_is_cache(log) && stored_pos > log->core.commit_d)
         world_fail("W6",
                    "node %u comes back with log %u committed to %lu, and its storage says %lu",
                    node + 1, log->id, (unsigned long)log->core.commit_d, (unsigned long)stored_pos);

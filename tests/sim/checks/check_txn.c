@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/tier.h"
 #include "check.h"
 #include "leat/leat.h"
 #include "map.h"
@@ -240,6 +241,8 @@ void check_txn_frame(uint32_t log, uint64_t position, const struct leat_frame *f
         decide_look(log, frame);
     else if (leat_frame_type(frame) == LEAT_FRAME_TRIM)
         trim_look(log, ((const struct leat_trim_payload *)payload)->trim_pos);
+    else if (leat_frame_type(frame) == LEAT_FRAME_TIER)
+        trim_look(log, ((const struct leat_tier_payload *)payload)->local_start_pos);
 }
 
 void check_txn_tail(uint32_t log, uint64_t asked_ns, uint64_t offset)

@@ -25,6 +25,7 @@ void digests_begin(void)
         for (unsigned node = 0; node < cluster.count; node++) {
             const struct node_log *log = check_replicas[node][id].log;
             if (cluster_is_out(&cluster.nodes[node]) || !log || log->installing ||
+                log_is_cache(log) ||
                 (log->core.name == LEAT_NAME_MIRROR &&
                  log->core.durable_pos < check_committed_end(id)))
                 continue;

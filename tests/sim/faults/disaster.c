@@ -95,7 +95,8 @@ bool disaster_has_struck(const char **ret_why)
 
 static void remains_note(struct remains *log, const struct replica *replica)
 {
-    if (!replica->known || replica->deleted || replica->installing || !replica->config)
+    if (!replica->known || replica->is_cache || replica->deleted || replica->installing ||
+        !replica->config)
         return;
     log->is_held = true;
     log->term = (uint32_t)max_u64(log->term, replica->last_run.term);
@@ -147,6 +148,11 @@ bool disaster_has_stopped(const char **ret_why)
 bool disaster_has_lost(unsigned node)
 {
     return all.lost_count > 0 && !all.survives[node];
+}
+
+bool disaster_has_kept(unsigned log_id)
+{
+    return all.logs[log_id].is_planned;
 }
 
 /* ---- the operator ---- */

@@ -19,6 +19,8 @@ bool disaster_is_over(const char **ret_why);
 /* The node is in the list of lost nodes, from the moment at which that list is complete. */
 bool disaster_has_lost(unsigned node);
 
+bool disaster_has_kept(unsigned log_id);
+
 /* After each pass. */
 void disaster_check(unsigned node, const struct node_worker *worker);
 

@@ -21,6 +21,7 @@
 #include "passing.h"
 #include "reshape.h"
 #include "streams.h"
+#include "tiers.h"
 #include "starts.h"
 
 /* A write that takes longer counts as stuck, and its leader goes: no disk that healed does that. */
@@ -473,6 +474,7 @@ static const struct fault {
     {reshape_once, SIM_reshape_ms},
     {hurt_by_destruction, SIM_destroy_ms},
     {streams_disturb, SIM_stream_ms},
+    {tiers_disturb, SIM_tier_ms},
     {aim_at_leading_victim, SIM_strand_ms},
 };
 

@@ -84,6 +84,7 @@ static void catalogue_take_log(struct backup *backup, const struct client_catalo
     log->title = title ? *title : (struct leat_title_row){0};
     log->deleted = false;
     log->deleted_ns = 0;
+    log->local_bytes = cli_json_number(cli_view_log(view, entry->log), "local_bytes");
     log->replication_factor =
         (uint32_t)cli_json_number(cli_view_log(view, entry->log), "replication_factor");
 }

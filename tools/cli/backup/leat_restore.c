@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "log/leat_tier.h"
 #include "backup/backup.h"
 #include "common/leat_view.h"
 
@@ -194,13 +195,21 @@ static struct leat_topic_request log_request(const struct restore *restore,
     return request;
 }
 
+/* Before the records, which may not fit on the nodes. */
+static int log_tier(const struct restore *restore, const struct backup_log *log)
+{
+    return log->local_bytes == 0 || log->keeps_settings
+               ? CLI_OK
+               : cli_tier_set(restore->backup.common, log->restored_id, NULL, log->local_bytes);
+}
+
 static int log_create(struct restore *restore, struct backup_log *log)
 {
     const struct cli_common *common = restore->backup.common;
     struct leat_log_entry settings = log->entry;
     char why[512] = "";
     if (log->restored_id != 0)
-        return CLI_OK;
+        return log_tier(restore, log);
     settings.retention_bytes = 0;
     settings.retention_ns = LEAT_RETENTION_RESTORING;
     memset(settings.grants, 0, sizeof(settings.grants));
@@ -216,7 +225,7 @@ static int log_create(struct restore *restore, struct backup_log *log)
     if (log->restored_id != log->entry.log)
         cli_warn(common, "log '%s' was number %" PRIu32 " and is now number %" PRIu32,
                  log->entry.name, log->entry.log, log->restored_id);
-    return CLI_OK;
+    return log_tier(restore, log);
 }
 
 /* The epoch is the backup's, also with --until: a higher one only shuts out more old writers. */

@@ -154,8 +154,9 @@ bool cli_view_is_outdated(const cJSON *view)
 
 void cli_placement_put(cJSON *object, const cJSON *log)
 {
-    static const char *const fields[] = {"replication_factor", "replicas",   "target", "moving",
-                                         "preferred_leader",   "rebuilding", "pinned"};
+    static const char *const fields[] = {
+        "replication_factor", "replicas",   "target", "moving",
+        "preferred_leader",   "rebuilding", "pinned", "local_bytes"};
     for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]) && log; i++) {
         const cJSON *field = cJSON_GetObjectItemCaseSensitive(log, fields[i]);
         cJSON_DeleteItemFromObjectCaseSensitive(object, fields[i]);
@@ -191,7 +192,9 @@ void cli_placement_print(const cJSON *log)
 
 const char *cli_role(const cJSON *state)
 {
-    return cli_json_number(state, "mirror") ? "mirror" : cli_json_string(state, "role");
+    return cli_json_number(state, "cache")    ? "cache"
+           : cli_json_number(state, "mirror") ? "mirror"
+                                              : cli_json_string(state, "role");
 }
 
 /* ---- arguments and errors ---- */

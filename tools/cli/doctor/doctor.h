@@ -61,6 +61,7 @@ void doctor_host(struct doctor *doctor);
 void doctor_pace(struct doctor *doctor);
 void doctor_disk(struct doctor *doctor);
 void doctor_at_rest(struct doctor *doctor, const char *data_path);
+void doctor_store(struct doctor *doctor);
 void doctor_links(struct doctor *doctor);
 void doctor_peers(struct doctor *doctor);
 

@@ -94,6 +94,7 @@ static void check_all(struct doctor *doctor, const char *path)
         doctor_disk(doctor);
         doctor_peers(doctor);
         doctor_links(doctor);
+        doctor_store(doctor);
     }
 }
 

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "log/leat_tier.h"
 #include "topic/leat_topic.h"
 
 #define LOGS_MAX   16384u /* as leat_limits() has it */
@@ -27,6 +28,7 @@ static const char create_help[] =
     "  --replicated            also accept appends with --ack replicated\n"
     "  --retention-bytes SIZE  trim the oldest records above this size; 0: no limit [0]\n"
     "  --retention-age TIME    trim records older than this; 0: no limit [0]\n"
+    "  --local-bytes SIZE      keep only so much on the nodes, and the rest in the object store\n"
     "  --allow GRANT,...       who else may use it: see leat log allow [nobody]\n"
     "  --timeout TIME          [10s]\n"
     "  --json                  print the log's settings as a JSON object\n"
@@ -62,9 +64,10 @@ static const char info_help[] =
 
 static const char configure_help[] =
     "usage: leat log configure LOG [--retention-bytes SIZE] [--retention-age TIME] [--json]\n"
-    "                          [--socket PATH | --config FILE]\n"
+    "                          [--local-bytes SIZE] [--socket PATH | --config FILE]\n"
     "\n"
     "Sets a log's retention. A limit that is not given keeps its value. 0 removes a limit.\n"
+    "What exceeds --local-bytes lies only in the object store: see leat-keeper(8).\n"
     "SIZE is like 16M or 1.5GB, in powers of 1024. TIME is like 30m, 1h30m or 7d.\n"
     "\n"
     "examples:\n"
@@ -170,7 +173,7 @@ static int log_entry(const struct cli_common *common, uint32_t log,
 /* ---- create ---- */
 
 static int create_run(const struct cli_common *common, const struct leat_log_entry *settings,
-                      uint32_t replicas, uint64_t timeout_ns)
+                      uint32_t replicas, uint64_t local_bytes, uint64_t timeout_ns)
 {
     char explanation[512] = "";
     struct leat_log_entry made;
@@ -184,6 +187,8 @@ static int create_run(const struct cli_common *common, const struct leat_log_ent
         return cli_usage(common, "NAME is '%s',%s", settings->name, explanation + 13);
     if (rc != LEAT_OK)
         return cli_settled(common, rc, explanation);
+    if (local_bytes != 0 && (rc = cli_tier_set(common, log, NULL, local_bytes)) != CLI_OK)
+        return cli_say(rc, "the log exists without --local-bytes: see leat log configure");
     if (!common->json) {
         printf("log %" PRIu32 ", %s, takes appends\n", log, settings->name);
         return CLI_OK;
@@ -221,7 +226,7 @@ int cli_log_create(int count, char **arguments)
         .name = "log create", .help = create_help, .changes_catalogue = true};
     struct leat_log_entry settings = {0};
     uint64_t entry_bytes = 0, timeout_ns = 10000000000;
-    uint64_t replicas = 0;
+    uint64_t replicas = 0, local_bytes = 0;
     bool replicated = false;
     bool has_replicas = false;
     struct cli_list allow = {0};
@@ -235,6 +240,7 @@ int cli_log_create(int count, char **arguments)
         {"replicated", CLI_FLAG, &replicated, NULL},
         {"retention-bytes", CLI_SIZE, &settings.retention_bytes, NULL},
         {"retention-age", CLI_TIME, &settings.retention_ns, NULL},
+        {"local-bytes", CLI_SIZE, &local_bytes, NULL},
         {"timeout", CLI_SECONDS, &timeout_ns, NULL},
     };
     int exit_code =
@@ -246,12 +252,15 @@ int cli_log_create(int count, char **arguments)
     exit_code = create_check(&common, entry_bytes);
     for (unsigned i = 0; i < allow.count && exit_code == CLI_OK; i++)
         exit_code = cli_grants(&common, allow.items[i], settings.grants, &grant_count);
+    if (exit_code == CLI_OK)
+        exit_code = cli_tier_check(&common, local_bytes,
+                                   settings.segment_bytes ? settings.segment_bytes : 16u << 20);
     if (exit_code != CLI_OK)
         return exit_code;
     strcpy(settings.name, common.operands[0]); /* its length was looked at */
     settings.entry_bytes_max = (uint32_t)entry_bytes;
     settings.accepts_replicated = replicated;
-    return create_run(&common, &settings, (uint32_t)replicas, timeout_ns);
+    return create_run(&common, &settings, (uint32_t)replicas, local_bytes, timeout_ns);
 }
 
 /* ---- ls, info ---- */
@@ -354,6 +363,7 @@ static void info_print(const struct leat_log_entry *entry, const struct leat_log
     uint64_t commit_d = cli_json_number(state, "commit_durable");
     printf("log            %" PRIu32 ", %s\n", entry->log, entry->name);
     cli_settings_print(entry);
+    cli_tier_print(placement, state);
     cli_label_print(label);
     cli_placement_print(placement);
     if (state)
@@ -434,23 +444,26 @@ int cli_log_configure(int count, char **arguments)
         .name = "log configure", .help = configure_help, .changes_catalogue = true};
     const char *option = NULL;
     char explanation[512] = "";
-    uint64_t bytes = 0, age_ns = 0;
-    bool has_bytes = false, has_age = false;
+    uint64_t bytes = 0, age_ns = 0, local_bytes = 0;
+    bool has_local = false, has_bytes = false, has_age = false;
     struct leat_log_entry entry;
     uint32_t log;
     const struct cli_option options[] = {
         {"log", CLI_TEXT, &option, NULL},
         {"retention-bytes", CLI_SIZE, &bytes, &has_bytes},
         {"retention-age", CLI_TIME, &age_ns, &has_age},
+        {"local-bytes", CLI_SIZE, &local_bytes, &has_local},
     };
-    int exit_code = cli_read(&common, options, 3, count, arguments);
+    int exit_code = cli_read(&common, options, 4, count, arguments);
     if (common.done)
         return exit_code;
-    if (!has_bytes && !has_age)
-        return cli_usage(&common, "--retention-bytes or --retention-age is missing");
+    if (!has_bytes && !has_age && !has_local)
+        return cli_usage(&common, "--local-bytes, --retention-bytes or --retention-age is missing");
     exit_code = cli_only_log(&common, option, false, &log);
     if (exit_code == CLI_OK)
         exit_code = log_entry(&common, log, &entry);
+    if (exit_code == CLI_OK && has_local)
+        exit_code = cli_tier_set(&common, log, NULL, local_bytes);
     if (exit_code != CLI_OK)
         return exit_code;
     entry.retention_bytes = has_bytes ? bytes : entry.retention_bytes;
@@ -459,8 +472,8 @@ int cli_log_configure(int count, char **arguments)
                                 explanation, sizeof(explanation));
     char retention[80];
     if (rc == LEAT_OK)
-        snprintf(explanation, sizeof(explanation), "log %s: retention %s", entry.name,
-                 cli_retention_text(&entry, retention));
+        snprintf(explanation, sizeof(explanation), "log %s: retention %s%s", entry.name,
+                 cli_retention_text(&entry, retention), has_local ? "; local bytes are set" : "");
     return cli_settled(&common, rc, explanation);
 }
 

@@ -31,6 +31,8 @@ static const char help[] =
     "  under-replicated  a log has fewer replicas on running nodes than it should have\n"
     "  behind            a replica is missing, catches up, or is not heard by the log's leader\n"
     "  damaged           a replica is corrupt, has diverged, or has segments to repair\n"
+    "  backlog           a log exceeds its --local-bytes, because its uploads fail or are slow\n"
+    "  objects-lost      the object store lacks segments of a log\n"
     "  crowded           a log's replicas share a rack, although other racks have nodes\n"
     "\n"
     "examples:\n"
@@ -74,6 +76,11 @@ static void put_blocked(const cJSON *finding)
     printf(": see leat txn ls");
 }
 
+static void put_keeper(const cJSON *finding)
+{
+    printf(": see leat-keeper on node %" PRIu64, cli_json_number(finding, "leader"));
+}
+
 static void put_under_replicated(const cJSON *finding)
 {
     printf(": %u of %" PRIu64 " replicas", cli_ids_of(finding, "live").count,
@@ -106,6 +113,8 @@ static const struct problem problems[] = {
     {"under_replicated", "under-replicated", put_under_replicated, false},
     {"behind", "behind", put_nodes, true},
     {"damaged", "damaged", put_nodes, false},
+    {"backlog", "backlog", put_keeper, true},
+    {"objects_lost", "objects-lost", put_keeper, false},
     {"crowded", "crowded", put_crowded, false},
 };
 
@@ -178,6 +187,10 @@ static void log_check_appends(cJSON *report, const cJSON *log, const struct node
         finding_add(report, "blocked", log);
     if (cli_json_number(log, "restoring"))
         finding_add(report, "restoring", log);
+    if (cli_json_number(log, "backlog"))
+        cli_add_number(finding_add(report, "backlog", log), "leader", leader);
+    if (cli_json_number(log, "objects_lost"))
+        cli_add_number(finding_add(report, "objects_lost", log), "leader", leader);
 }
 
 /* A leaving node still counts for the logs that it holds. */

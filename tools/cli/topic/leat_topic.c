@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "log/leat_tier.h"
+
 #define NAME_LENGTH_MAX 249u
 
 static const char create_help[] =
@@ -29,6 +31,7 @@ static const char create_help[] =
     "  --replicated            also accept appends with --ack replicated\n"
     "  --retention-bytes SIZE  trim each partition above this size; 0: no limit [0]\n"
     "  --retention-age TIME    trim records older than this; 0: no limit [0]\n"
+    "  --local-bytes SIZE      of each partition on the nodes; the rest is in the object store\n"
     "  --allow GRANT,...       who else may use it: see leat log allow [nobody]\n"
     "  --timeout TIME          [2m]\n"
     "  --json                  print the topic as leat topic info does\n"
@@ -51,7 +54,7 @@ static const char grow_help[] =
 static const char configure_help[] =
     "usage: leat topic configure NAME [--retention-bytes SIZE] [--retention-age TIME]\n"
     "                            [--compact-lag TIME] [--tombstone-age TIME] [--json]\n"
-    "                            [--socket PATH | --config FILE]\n"
+    "                            [--local-bytes SIZE] [--socket PATH | --config FILE]\n"
     "\n"
     "Sets the retention of every partition, and the times of a compacted topic. SIZE is per\n"
     "partition. A limit that is not given takes its value from partition 0. 0 removes a limit.\n"
@@ -141,7 +144,7 @@ static int partitions_show(const struct cli_common *common, uint64_t partitions)
 
 struct create_options {
     struct leat_topic_info info;
-    uint64_t partitions, replicas, entry_bytes, timeout_ns;
+    uint64_t partitions, replicas, entry_bytes, local_bytes, timeout_ns;
     bool has_partitions, has_replicas, replicated, compact, has_lag, has_tombstone_age;
     struct cli_list allow;
 };
@@ -161,6 +164,8 @@ static int create_check(const struct cli_common *common, struct create_options *
         return exit_code;
     if (!create->compact && (create->has_lag || create->has_tombstone_age))
         return cli_usage(common, "--compact-lag and --tombstone-age need --compact");
+    if (create->compact && create->local_bytes != 0)
+        return cli_usage(common, "--local-bytes does not apply to a compacted topic");
     if (create->has_replicas && (create->replicas % 2 == 0 || create->replicas > LEAT_REPLICAS_MAX))
         return cli_usage(common, "--replicas is %" PRIu64 ", expected 1, 3, 5 or 7",
                          create->replicas);
@@ -177,7 +182,10 @@ static int create_check(const struct cli_common *common, struct create_options *
     create->info.replicas = (uint32_t)create->replicas;
     create->info.settings.entry_bytes_max = (uint32_t)create->entry_bytes;
     create->info.settings.accepts_replicated = create->replicated;
-    return exit_code;
+    uint64_t segment_bytes = create->info.settings.segment_bytes;
+    return exit_code != CLI_OK ? exit_code
+                               : cli_tier_check(common, create->local_bytes,
+                                                segment_bytes ? segment_bytes : 4u << 20);
 }
 
 int cli_topic_create(int count, char **arguments)
@@ -195,6 +203,7 @@ int cli_topic_create(int count, char **arguments)
         {"replicated", CLI_FLAG, &create.replicated, NULL},
         {"retention-bytes", CLI_SIZE, &create.info.settings.retention_bytes, NULL},
         {"retention-age", CLI_TIME, &create.info.settings.retention_ns, NULL},
+        {"local-bytes", CLI_SIZE, &create.local_bytes, NULL},
         {"allow", CLI_LIST, &create.allow, NULL},
         {"timeout", CLI_SECONDS, &create.timeout_ns, NULL},
         {"compact", CLI_FLAG, &create.compact, NULL},
@@ -214,6 +223,12 @@ int cli_topic_create(int count, char **arguments)
                                sizeof(explanation));
     if (rc == LEAT_EEXISTS)
         return cli_fail(CLI_FAILED, rc, "topic create: %s", explanation);
+    if (rc == LEAT_OK && create.local_bytes != 0)
+        exit_code = cli_tier_set(&common, 0, create.info.name, create.local_bytes);
+    if (exit_code != CLI_OK || (rc == LEAT_EDEADLINE && create.local_bytes != 0))
+        cli_warn(&common, "--local-bytes is not set: see leat topic configure");
+    if (exit_code != CLI_OK)
+        return exit_code;
     return rc == LEAT_OK ? partitions_show(&common, create.partitions)
                          : topic_changed(&common, rc, explanation);
 }
@@ -255,8 +270,8 @@ int cli_topic_configure(int count, char **arguments)
     struct cli_common common = {
         .name = "topic configure", .help = configure_help, .changes_catalogue = true};
     char explanation[512] = "", retention[80];
-    uint64_t values[4] = {0}, partitions = 0;
-    bool given[4] = {false}, has_partitions = false;
+    uint64_t values[4] = {0}, partitions = 0, local_bytes = 0;
+    bool given[4] = {false}, has_local = false, has_partitions = false;
     struct leat_topic_info topic;
     uint64_t *const settings[4] = {&topic.settings.retention_bytes, &topic.settings.retention_ns,
                                    &topic.compact_lag_ns, &topic.tombstone_ns};
@@ -265,21 +280,24 @@ int cli_topic_configure(int count, char **arguments)
         {"retention-age", CLI_TIME, &values[1], &given[1]},
         {"compact-lag", CLI_TIME, &values[2], &given[2]},
         {"tombstone-age", CLI_TIME, &values[3], &given[3]},
+        {"local-bytes", CLI_SIZE, &local_bytes, &has_local},
         {"partitions", CLI_NUMBER, &partitions, &has_partitions}, /* only to explain the refusal */
     };
-    int exit_code = cli_read(&common, options, 5, count, arguments);
+    int exit_code = cli_read(&common, options, 6, count, arguments);
     if (common.done)
         return exit_code;
     if (has_partitions)
         return cli_usage(&common, "--partitions cannot be changed here: see leat topic grow");
-    if (!given[0] && !given[1] && !given[2] && !given[3])
-        return cli_usage(&common, "--retention-bytes or --retention-age is missing");
+    if (!given[0] && !given[1] && !given[2] && !given[3] && !has_local)
+        return cli_usage(&common, "--local-bytes, --retention-bytes or --retention-age is missing");
     exit_code = cli_topic_operand(&common, &topic);
     if (exit_code != CLI_OK)
         return exit_code;
     if ((given[2] || given[3]) && !(topic.flags & LEAT_TOPIC_COMPACTED))
         return cli_usage(&common, "--compact-lag and --tombstone-age apply to a topic that was "
                                   "created with --compact");
+    if (has_local && (exit_code = cli_tier_set(&common, 0, topic.name, local_bytes)) != CLI_OK)
+        return exit_code;
     for (unsigned i = 0; i < 4; i++)
         *settings[i] = given[i] ? values[i] : *settings[i];
     int rc = leat_topic_alter(common.socket, &topic, explanation, sizeof(explanation));

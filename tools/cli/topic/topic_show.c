@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "log/leat_tier.h"
 #include "topic/leat_topic.h"
 
 static const char ls_help[] =
@@ -138,6 +139,7 @@ static void info_print(const struct leat_topic_info *topic, const cJSON *partiti
         printf(", of which %" PRIu32 " are missing", topic->missing);
     putchar('\n');
     cli_settings_print(&topic->settings);
+    cli_tier_print(cJSON_GetArrayItem(partitions, 0), NULL);
     if (is_compacted(topic))
         printf("compacted      after %s; tombstones stay for %s\n",
                leat_duration_text(topic->compact_lag_ns, lag),

@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See tier_private.h.
+ */
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "tier/tier_private.h"
+
+int leat_tier_open(const char *socket, const struct leat_store *store, struct leat_tier **ret_tier)
+{
+    const char *path = client_socket_path(socket);
+    struct leat_tier *tier = NULL;
+    if (store->size < sizeof(*store) || !store->get || !store->put || !store->list ||
+        !store->remove || !store->warn || strlen(path) >= sizeof(tier->socket))
+        return LEAT_EINVAL;
+    tier = calloc(1, sizeof(*tier));
+    if (!tier)
+        return LEAT_ENOMEM;
+    (void)snprintf(tier->socket, sizeof(tier->socket), "%s", path);
+    tier->store = *store;
+    tier->supply_socket = -1;
+    *ret_tier = tier;
+    return LEAT_OK;
+}
+
+void leat_tier_close(struct leat_tier *tier)
+{
+    if (!tier)
+        return;
+    if (tier->supply_socket >= 0)
+        close(tier->supply_socket);
+    free(tier->buffer);
+    free(tier);
+}
+
+int tier_end(struct leat_tier *tier, struct leat_tier_report *report, int rc)
+{
+    tier->report.size = report->size;
+    memcpy(report, &tier->report, report->size < sizeof(*report) ? report->size : sizeof(*report));
+    tier->report = (struct leat_tier_report){0};
+    return rc;
+}
+
+void tier_warn(const struct leat_tier *tier, const char *format, ...)
+{
+    char line[384];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(line, sizeof(line), format, arguments);
+    va_end(arguments);
+    tier->store.warn(tier->store.context, line);
+}
+
+/* ---- the node ---- */
+
+int tier_ask(struct tier_log *log, struct leat_tier_request request)
+{
+    struct leat_control_tier packet = {client_request(LEAT_CONTROL_TIER, log->id), request};
+    struct client_reply reply;
+    packet.tier.incarnation = log->state.incarnation;
+    int rc =
+        client_logs_ask(log->tier->socket, &packet.head, log->tier->text, CLIENT_ATTACH_NS, &reply);
+    if (rc != LEAT_OK)
+        return rc;
+    client_reply_close(&reply);
+    if (reply.head.text_bytes < sizeof(log->state))
+        return LEAT_EPROTO;
+    memcpy(&log->state, log->tier->text, sizeof(log->state));
+    log->tier->cluster = log->state.cluster;
+    return log->state.leads ? LEAT_OK : LEAT_ENOTLEADER;
+}
+
+int tier_log_open(struct leat_tier *tier, uint32_t row, struct tier_log *log)
+{
+    *log = (struct tier_log){
+        .tier = tier, .id = tier->catalogue.rows[row].log_id, .label = tier->catalogue.labels[row]};
+    int rc = tier_ask(log, (struct leat_tier_request){.operation = LEAT_TIER_STATE});
+    /* After a rollback, the id may be another log's than the catalogue says. */
+    return rc == LEAT_OK && log->state.incarnation != tier->incarnation ? LEAT_ECLOSED : rc;
+}
+
+int tier_begin(struct leat_tier *tier, struct tier_log *ret_catalogue)
+{
+    *ret_catalogue = (struct tier_log){.tier = tier};
+    int rc = tier_ask(ret_catalogue, (struct leat_tier_request){.operation = LEAT_TIER_STATE});
+    tier->incarnation = ret_catalogue->state.incarnation;
+    return rc == LEAT_ENOTLEADER ? (tier->incarnation != 0 ? LEAT_OK : LEAT_EREMOVED) : rc;
+}
+
+/* ---- names ---- */
+
+size_t tier_object_name(const struct leat_tier *tier, const struct leat_uuid *log, uint64_t history,
+                        uint64_t base_pos, char name[TIER_NAME_BYTES])
+{
+    char cluster[LEAT_UUID_TEXT_BYTES], uuid[LEAT_UUID_TEXT_BYTES];
+    leat_uuid_format(&tier->cluster, cluster);
+    leat_uuid_format(log, uuid);
+    (void)snprintf(name, TIER_NAME_BYTES, "%s/%s/%016" PRIx64 "/%020" PRIu64, cluster, uuid,
+                   history, base_pos);
+    return (size_t)(strrchr(name, '/') + 1 - name);
+}
+
+size_t tier_note_name(const struct leat_tier *tier, const struct tier_note *note,
+                      char name[TIER_NAME_BYTES])
+{
+    char cluster[LEAT_UUID_TEXT_BYTES], uuid[LEAT_UUID_TEXT_BYTES];
+    leat_uuid_format(&tier->cluster, cluster);
+    leat_uuid_format(&note->uuid, uuid);
+    (void)snprintf(name, TIER_NAME_BYTES,
+                   "%s/notes/%s.%" PRIx32 ".%016" PRIx64 ".%" PRIx64 ".%" PRIx64, cluster, uuid,
+                   note->log_id, note->history, note->end_pos, note->stamp);
+    return (size_t)(strrchr(name, '/') + 1 - name);
+}
+
+int tier_note_put(const struct leat_tier *tier, const struct tier_note *note)
+{
+    char name[TIER_NAME_BYTES];
+    (void)tier_note_name(tier, note, name);
+    return tier->store.put(tier->store.context, name, "", 0, 1);
+}
+
+/* TS3: what lies in an earlier history beyond its range was abandoned, and is the operator's. */
+unsigned tier_claims(const struct tier_log *log, struct tier_note ret_notes[LEAT_TIER_RANGES + 1])
+{
+    const struct leat_tier_payload *stored = &log->state.tier;
+    unsigned count = 1;
+    ret_notes[0] = (struct tier_note){log->label.uuid, log->id, log->label.history, TIER_NO_END,
+                                      tier_epoch(log->tier)};
+    for (uint32_t i = 0; i < stored->range_count; i++) {
+        ret_notes[count] = ret_notes[0];
+        ret_notes[count].history = stored->ranges[i].history;
+        ret_notes[count].end_pos = leat_tier_range_end(stored, i);
+        count += stored->ranges[i].history != log->label.history;
+    }
+    return count;
+}

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A copy of the wrong kind makes way: a tail cache for a replica (TC1), or a mirror for a tail
+ * cache. Its clients are disconnected, as by a restart. They attach again, wait in mirrors.c for
+ * the new copy, and submit their appends again. Worker's thread. Tests:
+ * tests/system/test_caches.py, tests/sim/.
+ */
+#include "worker.h"
+
+static bool log_has_requests(const struct request_table *requests, uint32_t log_id)
+{
+    bool has_any = false;
+    for (unsigned i = 0; i < NODE_TAILS_MAX; i++)
+        has_any |= requests->tails[i].command && requests->tails[i].log_id == log_id;
+    for (unsigned i = 0; i < NODE_OPERATIONS_MAX; i++)
+        has_any |= requests->operations[i].command && requests->operations[i].log_id == log_id;
+    return has_any;
+}
+
+bool caches_vacate(struct node_worker *worker, struct node_log *log)
+{
+    const struct leat_core *core = &log->core;
+    uint64_t any = 0;
+    if (core->name != LEAT_NAME_MIRROR || core->name_wanted != LEAT_NAME_MIRROR ||
+        core->role == LEAT_LEADER)
+        return false;
+    log->group.leaves = true;
+    for (uint32_t i = 0; i < worker->clients.high; i++) {
+        const struct node_client *client = &worker->clients.all[i];
+        if (client->rings && client->logs[log->index].next_sequence != 0)
+            clients_use_log(log, client->rings);
+    }
+    for (unsigned i = 0; i < NODE_CLIENTS_MAX / 64; i++) {
+        any |= log->group.users[i];
+        atomic_fetch_or(&worker->commands[NODE_QUEUE_CONTROL].dismissed[i], log->group.users[i]);
+    }
+    return any == 0 && !log_has_requests(&worker->requests, log->id);
+}

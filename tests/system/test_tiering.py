@@ -1,0 +1,305 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Tiered storage, with leat-keeper and SeaweedFS behind a proxy that injects faults (objects.py)."""
+import json
+import os
+import pathlib
+import shutil
+import socket
+import subprocess
+import sys
+
+from cluster import LEAT, PATIENCE, check, run_tests
+from members import MIB, add, ask, by_id, healthy, lead, placement, refused, replace, run, settings, until
+from objects import CREDENTIALS, HOST, KEEPER, KEY_ID, SECRET, Keeper, Store, exchange, flipped
+from replicas import segment_files
+from test_caches import LINE, append, check_partition_reader, check_seeks, create_topic, first_partition
+from test_recover import lose, records, recover_all
+
+SPARE_FILES = 4
+SOON = "--delete-after-s", 1
+
+
+def tiered(node, *options, name="orders"):
+    return ask(node, "log", "create", name, "--segment", "1MiB", "--local-bytes", "2MiB", *options)["log"]
+
+
+def dropped(node, log, segment=MIB):
+    """Waits until all is stored, and the node has only the files of its local bytes."""
+    active = (ask(node, "tail-position", log)["position"] - 1) // segment * segment
+    until(lambda: node.now(log)["stored_end"] == active == node.now(log)["local_start"] + segment,
+          f"log {log} to be stored")
+    until(lambda: len(segment_files(node, log)) <= 2 + SPARE_FILES, f"node {node.id} to drop files")
+
+
+def doctor(node):
+    done = subprocess.run([LEAT, "doctor", "--config", node.config], capture_output=True, text=True, check=False)
+    return next(line for line in done.stdout.splitlines() if " store " in line)
+
+
+def outage(node, log, store, keepers):
+    """Appends go on, nothing is dropped, and every tool shows the backlog."""
+    store.always, start = "down", node.now(log)["local_start"]
+    data = append(node, log, 8, "outage")
+    finding, = until(lambda: ask(node, "health", code=None)["backlog"], "health to show the backlog")
+    keeper, leader = keepers[finding["leader"]], by_id(node.cluster, finding["leader"])
+    check(finding["log"] == log and "uploads are behind" in doctor(leader), doctor(leader))
+    until(lambda: keeper.metric("backlog_bytes") == leader.now(log)["unstored_bytes"] >= 7 * MIB, "the metric")
+    check(exchange(keeper.port, "GET", "/health")[0] == 503 and node.now(log)["local_start"] <= start + MIB,
+          "the keeper")
+    store.always = None
+    return data
+
+
+def lost_object(nodes, log, store, data):
+    """TS3: a reader stops there, and one that begins later is not hindered."""
+    name = store.segments()[5]
+    kept = store.request("GET", name)
+    store.request("DELETE", name)
+    for node in nodes:
+        done = run(node, "tail", log, code=5)
+        check(data.startswith(done.stdout) and 4 * MIB < len(done.stdout) < 5 * MIB,
+              f"{len(done.stdout)}: {done.stderr}")
+        check(node.says("is missing in the object store"), "the node's warning")
+    check(run(nodes[0], "tail", log, "--from", 700).stdout == data[700 * LINE:], "the records behind the loss")
+    until(lambda: ask(nodes[0], "health", code=None)["objects_lost"], "health to show the loss")
+    store.request("PUT", name, flipped(kept))
+    rejected = nodes[0].answer()["segment_cache"]["rejected"]
+    until(lambda: run(nodes[0], "tail", log, code=5) and nodes[0].answer()["segment_cache"]["rejected"] > rejected,
+          "a rejection")
+    store.request("PUT", name, kept)
+    for node in nodes:
+        until(lambda: run(node, "tail", log, code=None).returncode == 0, "the object that was put back")
+
+
+def whole_life(cluster):
+    store, one = Store(), cluster.start()
+    keepers = {node.id: Keeper(node, store, "--delete-after-s", 48) for node in cluster.nodes}
+    log = tiered(one, "--replicas", 3)
+    store.planned.update(PUT=["corrupt", "swallow", "500", "no reply", "throttle", "error in 200"],
+                         GET=[None, "cut", "corrupt", "bare 404", "error in 200"], NOTE=["500"],
+                         LIST=["cut", "error in 200"])
+    data = append(one, log, 12)
+    dropped(one, log)
+    data += outage(one, log, store, keepers)
+    for old in list(cluster.nodes):
+        at = next(node for node in cluster.nodes if node is not old)
+        dropped(at, log)
+        new = replace(at, old)
+        check(min(segment_files(new, log)) >= len(data) - 3 * MIB, "a rebuild copies only the local part")
+        keepers.pop(old.id).stop()
+        keepers[new.id] = Keeper(new, store, "--delete-after-s", 48)
+        data += append(new, log, 1, f"node{new.id}")
+    Keeper(add(new), store)
+    check(placement(new, log)["replicas"] == [4, 5, 6] and len(data) > 20 * MIB, "every replica is new")
+    lost_object(cluster.nodes, log, store, data)
+    for node in cluster.nodes:
+        store.planned["GET"] += ["corrupt", "cut", "down", "500", "bare 404", "error in 200", "corrupt"]
+        check(records(node, log) == data, f"the records on node {node.id}")
+        check_seeks(node, log, data, (3, 1000, 2300))
+    check(not any(store.planned.values()), f"faults that did not happen: {store.planned}")
+    healthy(new)
+
+
+def topics_and_backups(cluster):
+    store, one = Store(), cluster.start()
+    Keeper(one, store)
+    log = create_topic(one, "t", "--local-bytes", "2MiB")
+    data = append(one, log, 10)
+    dropped(one, log)
+    check_partition_reader(one, "t", 150, len(data) // LINE)
+    check(run(one, "tail", "--topic", "t", "--consumer", "c").stdout == data, "a consumer")
+    backup = pathlib.Path(cluster.dir, "backup")
+    run(one, "backup", backup)
+    run(one, "topic", "rm", "t", "--yes")
+    for name in store.names():
+        store.request("DELETE", name)
+    run(one, "restore", backup, "--topic", "t")
+    log = first_partition(one, "t")["log"]
+    dropped(one, log)
+    check(records(one, log) == data, "a backup holds the stored records too")
+    run(one, "topic", "configure", "t", "--local-bytes", 0)
+    until(lambda: first_partition(one, "t")["local_bytes"] == 0, "the end of the uploads")
+    data += append(one, log, 3, "local")
+    one.power_cut()
+    one.start()
+    healthy(one)
+    check(records(one, log) == data, "what was stored stays readable")
+    for path in pathlib.Path(cluster.dir).rglob("*"):
+        check(not path.is_file() or SECRET.encode() not in path.read_bytes(), f"{path} holds the secret")
+
+
+def deletion(cluster):
+    """TS3, TS4. Foreign objects push the notes onto a second page of the listing."""
+    store, one = Store(), cluster.start()
+    keeper, log = Keeper(one, store), tiered(one)
+    data = append(one, log, 12)
+    dropped(one, log)
+    stored = store.segments()
+    run(one, "log", "trim", log, "--position", 3 * MIB)
+    keeper.stop()
+    keeper = Keeper(one, store, "--delete-after-s", 3600)
+    until(lambda: keeper.metric("sweeps_total"), "a sweep")
+    keeper.stop()
+    store.requests.clear()
+    keeper = Keeper(one, store, "--read-only", *SOON)
+    data += append(one, log, 2, "later")
+    check(data.endswith(run(one, "tail", log).stdout), "a read-only keeper serves readers")
+    until(lambda: one.now(log)["backlog"], "a backlog")
+    keeper.stop()
+    check({method for method, _ in store.requests} == {"GET"} and store.segments() == stored, "the store has changed")
+    foreign = [f"{cluster.uuid}/notes/0-{i:04}" for i in range(1010)]
+    for name in foreign:
+        store.request("PUT", name, b"")
+    Keeper(one, store, *SOON)
+    until(lambda: store.segments()[0] == stored[3], "the trimmed objects to go")
+    run(one, "log", "configure", log, "--retention-bytes", "8MiB")
+    until(lambda: store.segments()[0] in stored[6:8], "retention by size")
+    check(len(run(one, "tail", log).stdout) > 6 * MIB, "retention counts stored segments")
+    run(one, "log", "rm", log, "--yes")
+    until(lambda: store.names() == foreign, "the deleted log's objects to go")
+    check(any("continuation-token" in path for _, path in store.requests), "no listing had a second page")
+
+
+def age(cluster):
+    store, one = Store(), cluster.start()
+    Keeper(one, store, *SOON)
+    log = tiered(one)
+    append(one, log, 4, "old")
+    began = ask(one, "tail", log, "-n", 1)["time_ns"]
+
+    def seconds():
+        run(one, "append", data=b"tick\n")
+        return (ask(one, "tail", "-n", 1)["time_ns"] - began) // 10**9
+    until(lambda: seconds() >= 4 * PATIENCE, "time to pass")
+    young = append(one, log, 6, "young")
+    dropped(one, log)
+    run(one, "log", "configure", log, "--retention-age", f"{seconds()}s")
+    until(lambda: one.now(log)["base"] >= 3 * MIB, "the old stored segments to expire")
+    run(one, "log", "configure", log, "--retention-age", 0)
+    check(run(one, "tail", log).stdout.endswith(young), "young stored segments have expired")
+
+
+def check_two_histories(node, log, store, keeper, data):
+    """The abandoned objects are neither read, overwritten nor deleted."""
+    abandoned = {name: store.request("GET", name) for name in store.segments()[6:]}
+    data += append(node, log, 8, "second")
+    dropped(node, log)
+    check(records(node, log) == data, "the records of the second history")
+    run(node, "log", "trim", log, "--position", 11 * MIB)
+    until(lambda: store.segments()[0] in abandoned, "the trimmed objects to go")
+    keeper.sweeps(2)
+    check(abandoned and all(store.request("GET", name) == kept for name, kept in abandoned.items()),
+          "abandoned objects")
+
+
+def forced_recovery(cluster):
+    store = Store()
+    cluster.start()
+    one, two, _ = cluster.nodes
+    keepers = [Keeper(node, store, *SOON) for node in cluster.nodes]
+    log = tiered(one, "--replicas", 3)
+    data = append(one, log, 6)
+    dropped(one, log)
+    lead(two, log)
+    one.stop()
+    append(two, log, 5, "lost")
+    dropped(two, log)
+    lose(cluster, 2, 3)
+    recover_all([one], "2,3")
+    check_two_histories(one, log, store, keepers[0], data)
+
+
+def restored_directory(cluster):
+    store, one = Store(), cluster.start()
+    keeper, log = Keeper(one, store, *SOON), tiered(one)
+    data = append(one, log, 6)
+    dropped(one, log)
+    one.stop()
+    shutil.copytree(one.data, one.data + ".copy")
+    one.start()
+    healthy(one)
+    append(one, log, 5, "lost")
+    dropped(one, log)
+    one.power_cut()
+    shutil.rmtree(one.data)
+    os.rename(one.data + ".copy", one.data)
+    one.start()
+    healthy(one)
+    check_two_histories(one, log, store, keeper, data)
+
+
+def large_objects(cluster):
+    store, one = Store(), cluster.start()
+    store.planned.update(POST=["500", None, None, "error in 200", "cut"], PUT=[None, "denied", "throttle", "stall"])
+    keeper = Keeper(one, store, "--part-mib", 5, "--store-timeout-s", int(PATIENCE))
+    log = ask(one, "log", "create", "large", "--segment", "8MiB", "--local-bytes", "16MiB")["log"]
+    data = append(one, log, 33)
+    dropped(one, log, 8 * MIB)
+    check(records(one, log) == data and not any(store.planned.values()), f"{store.planned}")
+    check(any(method == "DELETE" and "uploadId" in path for method, path in store.requests), "no upload was aborted")
+    check(keeper.metric("store_throttles_total") == 1, "the throttled request")
+
+
+def credentials_and_endpoint(cluster):
+    """A file's credentials are read again. Neither a redirect nor a proxy of the environment is followed."""
+    store, other, one = Store(), Store(), cluster.start()
+    path = pathlib.Path(cluster.dir, "credentials")
+    path.touch(0o600)
+    path.write_text(f"AWS_ACCESS_KEY_ID={KEY_ID}\nAWS_SECRET_ACCESS_KEY=wrong\n")
+    keeper = Keeper(one, store, "--credentials", path, env={"http_proxy": other.url, "ALL_PROXY": other.url})
+    log = tiered(one)
+    append(one, log, 3)
+    until(lambda: keeper.says("SignatureDoesNotMatch"), "the refusal")
+    store.always = "redirect"
+    path.write_text(f"[default]\naws_access_key_id = {KEY_ID}\naws_secret_access_key = {SECRET}\n")
+    until(lambda: keeper.says("redirects are not followed"), "the redirect")
+    store.always = None
+    dropped(one, log)
+    check(not other.requests and not any("elsewhere" in path for _, path in store.requests), "another endpoint")
+    shown = keeper.log.read_text() + json.dumps(one.answer()) + exchange(keeper.port, "GET", "/metrics")[2].decode()
+    check(SECRET not in shown and KEY_ID not in shown, "a credential is shown")
+
+
+def settings_without_a_store(cluster):
+    one = cluster.start()
+    refused(one, "log", "create", "small", "--local-bytes", "20MiB", code=2, saying=["20MiB", "32MiB"])
+    log = tiered(one)
+    refused(one, "log", "configure", log, "--local-bytes", "1MiB", code=None, saying=["two segments"])
+    run(one, "topic", "create", "table", "--partitions", 1, "--compact")
+    refused(one, "topic", "configure", "table", "--local-bytes", "1GiB", code=None, saying=["compacted"])
+    check(b"no leat-keeper" in run(one, "log", "configure", log, "--local-bytes", "3MiB").stderr, "the warning")
+    run(one, "log", "configure", log, "--retention-age", "1d")
+    data = append(one, log, 5)
+    check(ask(one, "log", "info", log)["local_bytes"] == 3 * MIB and records(one, log) == data, "nothing is dropped")
+    check("no leat-keeper" in doctor(one), doctor(one))
+    create_topic(one, "t", "--local-bytes", "2MiB")
+    run(one, "topic", "grow", "t", "--partitions", 2)
+    check(run(one, "topic", "info", "t", "--json").stdout.count(b'"local_bytes":2097152') == 2, "an added partition")
+    with socket.create_server((HOST, 0)) as unused:
+        host = f"{HOST}:{unused.getsockname()[1]}"
+        for words, env, saying in [(["--read-only"], {}, "need --store"),
+                                   (["--store", f"http://{host}/b"], {}, "is missing"),
+                                   (["--store", f"http://{host}"], CREDENTIALS, "BUCKET"),
+                                   (["--store", f"http://id:{SECRET}@{host}/b"], CREDENTIALS, "without credentials")]:
+            done = subprocess.run([KEEPER, "--socket", one.socket, *words], env=env, capture_output=True, text=True,
+                                  timeout=30 * PATIENCE, check=False)
+            check(done.returncode == 2 and saying in done.stderr and SECRET not in done.stderr,
+                  f"{words}: {done.stderr}")
+
+
+TESTS = [
+    ("settings are checked, and nothing is dropped without a store", settings_without_a_store, settings(1)),
+    ("a log of ten times its local bytes outlasts its replicas and the store's faults", whole_life,
+     {**settings(), "memory": ", segment_cache: 4MiB"}),
+    ("topic readers and backups reach stored segments", topics_and_backups, settings(1)),
+    ("objects are deleted late, and never by a read-only keeper", deletion, settings(1)),
+    ("stored segments expire by age", age, settings(1)),
+    ("a forced recovery begins a new history", forced_recovery, settings()),
+    ("a restored data directory begins a new history", restored_directory, settings(1)),
+    ("large segments are uploaded in parts", large_objects, settings(1)),
+    ("credentials stay secret, and only the endpoint is contacted", credentials_and_endpoint, settings(1)),
+]
+
+if __name__ == "__main__":
+    sys.exit(run_tests(TESTS))

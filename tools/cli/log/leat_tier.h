@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * --local-bytes, for the commands about logs and topics. Tests: tests/system/test_tiering.py.
+ */
+#ifndef LEAT_TOOLS_TIER_H
+#define LEAT_TOOLS_TIER_H
+
+#include "common/leat_cli.h"
+
+/* These two return CLI_OK, or an exit code after its message. */
+
+/* Before a creation, so that it is not left half done. */
+int cli_tier_check(const struct cli_common *common, uint64_t local_bytes, uint64_t segment_bytes);
+/* `topic` is NULL for a log. */
+int cli_tier_set(const struct cli_common *common, uint32_t log, const char *topic,
+                 uint64_t local_bytes);
+
+/* Lines of leat log info. `placement` is from the cluster view. Either may be NULL. */
+void cli_tier_print(const cJSON *placement, const cJSON *state);
+
+#endif
