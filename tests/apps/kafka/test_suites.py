@@ -64,9 +64,10 @@ def kafka_python(brokers):
     with open(folder + "test/service.py", "w", encoding="ascii") as file:
         file.write("from unittest.mock import Mock\nExternalService = SpawnedService = Mock()\n")
     open(folder + "test/__init__.py", "ab").close()
+    excluded = *KAFKA_PYTHON_EXCLUDED, *["version_infer"] * (not brokers.gateways)  # a real broker is newer than 2.4
     words = [PYTHON, "-m", "pytest", "-v", "--tb=line", "--show-capture=no",
              *(f"test/integration/test_{part}_integration.py" for part in ("admin", "consumer", "producer")),
-             "-k", " and ".join(f"not {test}" for test in KAFKA_PYTHON_EXCLUDED)]
+             "-k", " and ".join(f"not {test}" for test in excluded)]
     check(passed(brokers, words, " PASSED ", folder, PYTHONPATH=python_libraries(), KAFKA_VERSION="2.4.0",
                  KAFKA_ROOT=folder,
                  KAFKA_URI=f"kafka://127.0.0.1:{brokers.ports[0]}") >= 30, "too few tests ran")
