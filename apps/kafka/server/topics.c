@@ -40,7 +40,14 @@ struct topic *topic_add(const struct leat_topic_info *info)
 
 void topic_extend(struct topic *topic)
 {
-    for (; topic->handle && topic->count < leat_topic_partitions(topic->handle); topic->count++) {
+    uint32_t count = topic->handle ? leat_topic_partitions(topic->handle) : 0;
+    if (count <= topic->count)
+        return;
+    struct partition **all = memory_take(count * sizeof(void *));
+    for (uint32_t i = 0; i < topic->count; i++)
+        all[i] = topic->partitions[i];
+    free(topic->partitions);
+    for (topic->partitions = all; topic->count < count; topic->count++) {
         struct partition *partition = memory_take(sizeof(*partition));
         (void)snprintf(partition->key, sizeof(partition->key), "%s/%u", topic->info.uuid,
                        topic->count);
@@ -72,6 +79,7 @@ void topic_release(struct topic *topic)
         return;
     for (uint32_t i = 0; i < topic->count; i++)
         free(topic->partitions[i]);
+    free(topic->partitions);
     leat_topic_close(topic->handle);
     free(topic);
 }

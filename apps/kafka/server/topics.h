@@ -34,7 +34,7 @@ struct partition {
 struct topic {
     struct leat_topic_info info;
     struct leat_topic *handle; /* NULL: it is incomplete */
-    struct partition *partitions[LEAT_TOPIC_PARTITIONS];
+    struct partition **partitions;
     uint32_t count;
     unsigned references;
     bool is_listed, is_gone;
