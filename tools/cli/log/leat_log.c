@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * leat log create, ls, info, configure, trim, rm.
+ * leat log create, ls, info, configure, rm.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -11,8 +11,7 @@
 #include "log/leat_tier.h"
 #include "topic/leat_topic.h"
 
-#define LOGS_MAX   16384u /* as leat_limits() has it */
-#define TRIM_LOOKS 5u     /* of two seconds, while the node reads the segment through */
+#define LOGS_MAX 16384u /* as leat_limits() has it */
 
 static const char create_help[] =
     "usage: leat log create NAME [OPTION...]\n"
@@ -89,23 +88,6 @@ static const char rm_help[] =
     "\n"
     "example:\n"
     "  leat log rm orders --yes\n";
-
-static const char trim_help[] =
-    "usage: leat log trim LOG (--position P | --offset N | --keep-bytes SIZE) [--json]\n"
-    "                     [--force] [--socket PATH | --config FILE]\n"
-    "\n"
-    "Deletes the oldest records of LOG on all nodes, in whole segments. Any node accepts the\n"
-    "request.\n"
-    "\n"
-    "  --position P       the segments before the one with position P (see leat tail --json)\n"
-    "  --offset N         the segments before the one with record N\n"
-    "  --keep-bytes SIZE  the segments before the newest SIZE bytes\n"
-    "  --force            also trim the log of a service, a group, a consumer or a compacted\n"
-    "                     topic, which can lose its state\n"
-    "\n"
-    "examples:\n"
-    "  leat log trim orders --offset 1000000\n"
-    "  leat log trim orders --keep-bytes 1GiB\n";
 
 static void log_allowed_json(cJSON *object, const struct leat_log_entry *entry)
 {
@@ -528,96 +510,4 @@ int cli_log_rm(int count, char **arguments)
                  "--force if the log has no quorum or no disk space",
                  entry.name);
     return exit_code;
-}
-
-/* ---- trim ---- */
-
-/* A script that is run again has what it asked for. */
-static int trim_is_done(struct cli_common *common, uint64_t offset)
-{
-    char text[80];
-    snprintf(text, sizeof(text), "record %" PRIu64 " is trimmed already: nothing to do", offset);
-    common->done = true;
-    return common->json ? cli_operated(common, LEAT_OK, text)
-                        : cli_say(CLI_OK, "log trim: %s", text);
-}
-
-/* The record's position; or `done`. */
-static int trim_by_offset(struct cli_common *common, uint32_t log, uint64_t offset,
-                          uint64_t *ret_position)
-{
-    struct leat_client *client;
-    struct leat_reader *reader;
-    struct leat_record record;
-    int exit_code = cli_attach(common, &client);
-    if (exit_code != CLI_OK)
-        return exit_code;
-    int rc = leat_reader_open(client, log, LEAT_FROM_OFFSET, offset, LEAT_ACK_DURABLE, &reader);
-    if (rc == LEAT_OK) {
-        for (unsigned i = 0; i < TRIM_LOOKS && !cli_interrupted; i++) {
-            rc = leat_reader_next(reader, &record);
-            if (rc != LEAT_EVERIFYING)
-                break;
-        }
-        leat_reader_close(reader);
-    }
-    leat_detach(client);
-    if (rc == LEAT_ETRIMMED)
-        return trim_is_done(common, offset);
-    if (rc == LEAT_EAGAIN)
-        return cli_fail(CLI_FAILED, LEAT_ENOTFOUND,
-                        "log trim: --offset %" PRIu64
-                        " is beyond the last committed record: see leat log info",
-                        offset);
-    if (rc != LEAT_OK)
-        return cli_fail_look(common, rc);
-    *ret_position = record.position;
-    return CLI_OK;
-}
-
-static int trim_by_size(const struct cli_common *common, uint32_t log, uint64_t keep_bytes,
-                        uint64_t *ret_position)
-{
-    cJSON *state = NULL;
-    int exit_code = cli_copy_state(common, log, &state);
-    uint64_t commit_d = cli_json_number(state, "commit_durable");
-    if (exit_code == CLI_OK && !state)
-        exit_code = cli_log_end(common, log, &commit_d);
-    cJSON_Delete(state);
-    if (exit_code == CLI_OK)
-        *ret_position = commit_d > keep_bytes ? commit_d - keep_bytes : 0;
-    return exit_code;
-}
-
-int cli_trim(int count, char **arguments)
-{
-    struct cli_common common = {.name = "log trim", .help = trim_help};
-    const char *option = NULL;
-    char explanation[512] = "";
-    uint64_t position = 0, offset = 0, keep_bytes = 0;
-    bool by_position = false, by_offset = false, by_size = false, force = false;
-    uint32_t log;
-    const struct cli_option options[] = {
-        {"log", CLI_TEXT, &option, NULL},
-        {"position", CLI_NUMBER, &position, &by_position},
-        {"offset", CLI_NUMBER, &offset, &by_offset},
-        {"keep-bytes", CLI_SIZE, &keep_bytes, &by_size},
-        {"force", CLI_FLAG, &force, NULL},
-    };
-    int exit_code = cli_read(&common, options, 5, count, arguments);
-    if (common.done)
-        return exit_code;
-    if (by_position + by_offset + by_size != 1)
-        return cli_usage(&common, "expected exactly one of --position, --offset and --keep-bytes");
-    exit_code = cli_only_log(&common, option, false, &log);
-    if (exit_code == CLI_OK && !force)
-        exit_code = cli_guard_trim(&common, log);
-    if (exit_code == CLI_OK && by_offset)
-        exit_code = trim_by_offset(&common, log, offset, &position);
-    if (exit_code == CLI_OK && by_size)
-        exit_code = trim_by_size(&common, log, keep_bytes, &position);
-    if (exit_code != CLI_OK || common.done)
-        return exit_code;
-    int rc = leat_trim(common.socket, log, position, explanation, sizeof(explanation));
-    return cli_operated(&common, rc, explanation);
 }
