@@ -42,7 +42,7 @@ static int trim_by_offset(struct cli_common *common, uint32_t log, uint64_t offs
 {
     struct leat_client *client;
     struct leat_reader *reader;
-    struct leat_record record;
+    struct leat_record record = {0};
     int exit_code = cli_attach(common, &client);
     if (exit_code != CLI_OK)
         return exit_code;
