@@ -210,9 +210,10 @@ int logs_ensure(const struct leat_log_entry *settings, struct leat_log_entry *re
     return rc;
 }
 
-int gateway_log_ensure(const char *name, uint32_t *ret_log)
+int gateway_log_ensure(const char *name, uint64_t segment_bytes, uint32_t *ret_log)
 {
-    struct leat_log_entry entry = {0};
+    struct leat_log_entry entry = {.segment_bytes = segment_bytes,
+                                   .arena_bytes = 2 * segment_bytes};
     if (strlen(name) >= sizeof(entry.name)) {
         gateway_say("the log name %s has more than %zu bytes", name, sizeof(entry.name) - 1);
         return LEAT_EINVAL;

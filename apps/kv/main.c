@@ -161,7 +161,7 @@ static const struct leat_machine machine = {
 static int kv_start(void)
 {
     struct leat_service_info info;
-    int rc = gateway_log_ensure(kv.log_name, &kv.log);
+    int rc = gateway_log_ensure(kv.log_name, 0, &kv.log);
     if (rc != LEAT_OK)
         return rc;
     const struct leat_log_entry *entry = gateway_log_find(kv.log_name);

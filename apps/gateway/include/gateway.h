@@ -198,8 +198,8 @@ const struct leat_log_entry *gateway_log_find(const char *name); /* NULL: none *
 /* Calls `done` when the copy has every change that ended before this call, or with an error. A
  * gateway that is not the node's user or root gets only its node's view. Errors: ENOMEM. */
 int gateway_logs_refresh(void (*done)(void *user, int error), void *user);
-/* For `start`, because it blocks: finds the log, or creates it with default settings. Prints the
- * reason for an error. */
-int gateway_log_ensure(const char *name, uint32_t *ret_log);
+/* For `start`, because it blocks: finds the log, or creates it with an arena of two segments. A
+ * size of 0 is the default. Prints the reason for an error. */
+int gateway_log_ensure(const char *name, uint64_t segment_bytes, uint32_t *ret_log);
 
 #endif

@@ -5,6 +5,7 @@
 #include "leat/owner.h"
 #include "server/kafka.h"
 
+#define SEGMENT_BYTES  (4u << 20)  /* its largest entry holds a group or a checkpoint */
 #define SNAPSHOT_BYTES (16u << 20) /* a starting gateway replays this much at most */
 
 static struct gateway_buffer saving, loading;
@@ -106,7 +107,7 @@ int replica_open(void)
         .restore_end = machine_restore_end,
         .stopped = machine_stopped,
     };
-    int rc = gateway_log_ensure(LEAT_DECISIONS_LOG, &kafka.log);
+    int rc = gateway_log_ensure(LEAT_DECISIONS_LOG, SEGMENT_BYTES, &kafka.log);
     if (rc != LEAT_OK)
         return rc;
     const struct leat_log_entry *entry = gateway_log_find(LEAT_DECISIONS_LOG);
