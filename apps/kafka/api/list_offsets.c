@@ -52,7 +52,8 @@ static bool search_has_ended(void *argument)
 static bool search_run(struct request *request, struct search *search)
 {
     struct sought_partition *answer = search->answer;
-    if (!request_wait(request, partition_knows_start, search->partition, request->deadline_ms))
+    if (search->time_ms == TIME_EARLIEST &&
+        !request_wait(request, partition_knows_start, search->partition, request->deadline_ms))
         return false;
     const struct owner *owner = request_tail(request, search->partition, search->ticket);
     if (!owner)

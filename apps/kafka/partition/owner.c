@@ -132,7 +132,8 @@ static void owner_turn(struct owner *owner)
     if (owner->reader)
         owner_follow(owner);
     writer_turn(owner);
-    if (owner->is_ending || owner->wants_claim || owner->was_trimmed)
+    start_turn(owner);
+    if (owner->is_ending || owner->wants_claim)
         (void)queue_wake_first(&owner->idle);
 }
 
@@ -176,37 +177,6 @@ static bool owner_reach_tail(struct owner *owner)
     return true;
 }
 
-bool partition_knows_start(void *argument)
-{
-    const struct partition *partition = argument;
-    struct owner *owner = owner_of(partition);
-    struct leat_log_info info;
-    if (owner && leat_log_info(kafka.client, partition->log, &info) == LEAT_OK)
-        owner->was_trimmed = info.begin_position != owner->begin_position;
-    return !owner || !owner->was_trimmed;
-}
-
-static int start_find(void *context)
-{
-    struct owner *owner = context;
-    const struct partition *partition = owner->partition;
-    struct leat_log_info info;
-    uint64_t offset;
-    int rc = leat_log_info(kafka.client, partition->log, &info);
-    if (rc == LEAT_OK)
-        rc = leat_topic_offset(partition->topic->handle, partition->index, LEAT_FROM_START, 0,
-                               kafka_timeout_ns(), &offset);
-    if (rc != LEAT_OK)
-        return rc;
-    owner->begin_position = info.begin_position;
-    owner->was_trimmed = false;
-    owner->trimmed = MAX(owner->trimmed, (int64_t)offset);
-    ledger_drop_marks(owner->ledger, owner->trimmed);
-    if (owner->is_open && owner->trimmed > owner->ledger->saved_end)
-        owner_checkpoint(owner);
-    return LEAT_OK;
-}
-
 static int history_find(void *context)
 {
     struct owner *owner = context;
@@ -219,11 +189,8 @@ static int history_find(void *context)
 static int reader_open(void *context)
 {
     struct owner *owner = context;
-    int rc = start_find(owner);
-    return rc != LEAT_OK
-               ? rc
-               : leat_reader_open(kafka.client, owner->partition->log, LEAT_FROM_OFFSET,
-                                  (uint64_t)owner->ledger->end, LEAT_ACK_DURABLE, &owner->reader);
+    return leat_reader_open(kafka.client, owner->partition->log, LEAT_FROM_OFFSET,
+                            (uint64_t)owner->ledger->end, LEAT_ACK_DURABLE, &owner->reader);
 }
 
 static bool owner_open(struct owner *owner)
@@ -301,10 +268,9 @@ static void owner_main(void *argument)
     struct owner *owner = argument;
     owner->is_open = owner_open(owner);
     while (owner->is_open && !kafka.is_stopping && !owner->is_ending) {
-        if (!owner->wants_claim && !owner->was_trimmed)
+        if (!owner->wants_claim)
             (void)queue_wait(&owner->idle, 0, FIBER_FOREVER);
-        else if (owner->wants_claim ? !owner_claim(owner)
-                                    : wait_for_call(start_find, owner) != LEAT_OK)
+        else if (!owner_claim(owner))
             wait_ms(TICK_MS, &owner->is_ending);
     }
     owner->is_ending = true;
@@ -313,6 +279,8 @@ static void owner_main(void *argument)
     DL_DELETE(owners, owner);
     owner_rest(owner);
     tail_cancel(owner);
+    if (owner->start_call)
+        leat_call_close(owner->start_call);
     readings_close(owner, NEVER);
     leat_reader_close(owner->reader);
     if (owner->ledger)
@@ -326,6 +294,7 @@ void owner_begin(struct partition *partition)
 {
     struct owner *owner = memory_take(sizeof(*owner));
     owner->partition = partition;
+    owner->was_trimmed = true;
     owner->claim_error = KAFKA_NOT_LEADER_OR_FOLLOWER;
     partition->reached_ms = kafka.now_ms;
     owner->incarnation = kafka.incarnation;

@@ -50,6 +50,8 @@ struct owner {
     uint64_t begin_position; /* of the log, when `trimmed` was found */
     int64_t trimmed;         /* the log lacks the offsets below */
     bool was_trimmed;        /* since then */
+    struct leat_call *start_call;
+    int64_t start_retry_ms;
 
     bool wants_claim, is_claimed;
     uint64_t epoch;               /* the log's owner epoch, as far as it is known */
@@ -127,6 +129,10 @@ void owner_wake(struct owner *owner);
 void owner_rouse(struct owner *owner);
 void owners_turn(bool is_tick);
 void owner_checkpoint(struct owner *owner);
+
+/* ---- start.c ---- */
+
+void start_turn(struct owner *owner);
 /* A condition: `trimmed` is up to date, or the partition has no owner. */
 bool partition_knows_start(void *partition);
 
