@@ -23,14 +23,15 @@ static bool mirrors_hear_leader(struct node_worker *worker, uint32_t log_id)
     return false;
 }
 
-/* Only a user who may use the log makes this node copy it. */
+/* Only a user who may use the log makes this node copy it. Without a node table there are no
+ * mirrors, but a client must still wait for a replica that is being created. */
 static int mirrors_judge(struct node_worker *worker, struct node_command *command)
 {
     const struct node_user *user = command->user;
     struct leat_access access;
     uint64_t version = 0;
     bool is_known;
-    if (!user || worker->peers.directory.feature_level == 0)
+    if (!user)
         return LEAT_ENOLOG;
     if (access_read(worker->catalogue.access, command->log_id, &version, &access, &is_known) !=
         ACCESS_NEW)
