@@ -9,8 +9,7 @@
 #include "server/session.h"
 
 #define FEATURE_LEVEL    4u
-#define PASSES_MAX       4 /* before the loop looks at the network again */
-#define START_MS         60000
+#define PASSES_MAX       4          /* before the loop looks at the network again */
 #define HEAP_BLOCK_BYTES (16 << 20) /* smaller buffers are reused, not mapped each time */
 
 static uv_poll_t client_watcher;
@@ -199,6 +198,7 @@ int main(int argc, char **argv)
         .stop = kafka_stop,
         .flush = kafka_turn,
         .metrics = kafka_metrics,
+        .defect = lease_defect,
         .opened = session_open,
         .input = session_input,
         .is_working = session_is_working,

@@ -3,6 +3,7 @@
  * DeleteRecords stores the exact start offset, and then trims the whole segments below it (KF8).
  */
 #include "api/request.h"
+#include "api/settings.h"
 
 #define HIGH_WATERMARK (-1)
 
@@ -29,6 +30,15 @@ static int segments_trim(void *context)
     return rc == LEAT_ETRIMMED ? LEAT_OK : rc;
 }
 
+static bool topic_deletes(const struct leat_topic_info *topic)
+{
+    struct pool pool = {0};
+    const struct settings settings = settings_of(topic, &pool);
+    bool deletes = strstr(settings_get(&settings, "cleanup.policy"), "delete");
+    pool_release(&pool);
+    return deletes;
+}
+
 static enum kafka_error records_delete(struct request *request, const char *topic,
                                        const struct trim_partition *asked, int64_t *ret_start)
 {
@@ -37,7 +47,7 @@ static enum kafka_error records_delete(struct request *request, const char *topi
     if (error)
         return error;
     bool is_compacted = partition->topic->info.flags & LEAT_TOPIC_COMPACTED;
-    if (is_compacted && partition->topic->info.settings.retention_ns == 0)
+    if (is_compacted && !topic_deletes(&partition->topic->info))
         return KAFKA_POLICY_VIOLATION;
     struct owner *owner = request_tail(request, partition, tail_ask(partition->owner));
     if (!owner)

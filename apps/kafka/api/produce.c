@@ -72,9 +72,8 @@ static bool times_are_allowed(const struct batch *batch, const struct produce_se
     struct timespec now;
     clock_gettime(CLOCK_REALTIME, &now);
     int64_t now_ms = now.tv_sec * 1000 + now.tv_nsec / MILLISECOND_NS;
-    return settings->uses_log_time ||
-           (batch->highest_ms - now_ms <= settings->after_ms &&
-            (batch->lowest_ms == -1 || now_ms - batch->lowest_ms <= settings->before_ms));
+    return settings->uses_log_time || (batch->highest_ms - now_ms <= settings->after_ms &&
+                                       now_ms - batch->lowest_ms <= settings->before_ms);
 }
 
 static enum kafka_error topic_admits(struct production *production)

@@ -90,7 +90,8 @@ static enum kafka_error records_check(struct batch *batch)
         batch->stored_bytes += bytes;
         batch->largest_bytes = MAX(batch->largest_bytes, bytes);
         batch->lacks_key |= !envelope.key;
-        batch->lowest_ms = MIN(batch->lowest_ms, time_ms);
+        if (time_ms != -1) /* it has no timestamp */
+            batch->lowest_ms = MIN(batch->lowest_ms, time_ms);
         batch->highest_ms = MAX(batch->highest_ms, time_ms);
     }
     return rest.records.left > 0 ? KAFKA_INVALID_RECORD : KAFKA_OK;

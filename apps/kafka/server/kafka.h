@@ -17,8 +17,9 @@
 #include "leat/async.h"
 #include "state/state.h"
 
-#define NEVER   INT64_MAX
-#define TICK_MS 100
+#define NEVER    INT64_MAX
+#define TICK_MS  100
+#define START_MS 60000 /* that a step of the start waits for the node */
 
 /* The body may remove `item`, and must not wait. */
 #define HASH_EACH(head, item)                                                                      \
@@ -47,6 +48,7 @@ struct kafka {
     int64_t now_ms;      /* monotonic; of this turn */
     int64_t timeout_ms, complained_ms;
     uint64_t newest_connection;
+    bool lacks_catalogue; /* the last attempt to synchronize it failed */
     bool is_stopping;
     bool has_worked; /* this pass changed something, so another follows */
 };
@@ -117,5 +119,6 @@ bool lease_options_check(void);
 void lease_start(void);
 void lease_turn(void); /* sets kafka.incarnation */
 void lease_end(void);
+const char *lease_defect(void); /* for /health; NULL: none */
 
 #endif

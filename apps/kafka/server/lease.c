@@ -12,6 +12,7 @@
 
 static struct gateway_address advertised;
 static struct lease_command lease;
+static int last_failure; /* of a renewal */
 
 bool lease_options_check(void)
 {
@@ -67,7 +68,6 @@ static bool lease_may_begin(bool has_served)
 
 static bool lease_renew(bool is_first)
 {
-    static int last_failure;
     struct submission renewal;
     lease.is_first = is_first;
     lease.history = cluster.history;
@@ -78,6 +78,23 @@ static bool lease_renew(bool is_first)
                     leat_error_text(renewal.failure));
     last_failure = renewal.failure;
     return renewal.outcome.error == KAFKA_OK;
+}
+
+/* KF18. Only renewals that succeed count, because they show that the cluster has a majority. */
+static void lease_keep(void)
+{
+    int blind_renewals = 0;
+    while (!wait_for(lease_is_lost, NULL, kafka.now_ms + lease.lease_ms / RENEWALS, NULL) &&
+           !kafka.is_stopping) {
+        bool is_blind = lease_renew(false) && kafka.lacks_catalogue &&
+                        table_count(&kafka.state, TABLE_GATEWAYS) > 1;
+        blind_renewals = is_blind ? blind_renewals + 1 : 0;
+        if (blind_renewals == RENEWALS) {
+            gateway_say(
+                "its node cannot reach the catalogue's leader: the other gateways take over");
+            lease_end();
+        }
+    }
 }
 
 static void lease_main(void *argument)
@@ -94,10 +111,15 @@ static void lease_main(void *argument)
         kafka.incarnation = row->incarnation;
         has_served = true;
         gateway_ready();
-        while (!wait_for(lease_is_lost, NULL, kafka.now_ms + lease.lease_ms / RENEWALS, NULL) &&
-               !kafka.is_stopping)
-            (void)lease_renew(false);
+        lease_keep();
     }
+}
+
+const char *lease_defect(void)
+{
+    if (last_failure != LEAT_OK)
+        return "the gateway cannot append to the log " LEAT_DECISIONS_LOG;
+    return kafka.incarnation == 0 ? "the gateway has no lease" : NULL;
 }
 
 void lease_start(void)
@@ -117,9 +139,10 @@ void lease_start(void)
 /* The others then take over at once. */
 void lease_end(void)
 {
-    lease.lease_ms = 0;
-    lease.is_first = false;
+    struct lease_command last = lease;
+    last.lease_ms = 0;
+    last.is_first = false;
     if (kafka.incarnation != 0)
-        command_start(command_head(COMMAND_LEASE), &lease, NULL);
+        command_start(command_head(COMMAND_LEASE), &last, NULL);
     kafka.incarnation = 0;
 }

@@ -164,8 +164,10 @@ static bool node_sync(void)
 {
     static struct submission sync; /* the callback can come after the shutdown */
     sync.has_ended = false;
-    return gateway_logs_refresh(submission_end, &sync) == LEAT_OK &&
-           wait_for(flag_is_set, &sync.has_ended, NEVER, NULL) && sync.failure == LEAT_OK;
+    kafka.lacks_catalogue = gateway_logs_refresh(submission_end, &sync) != LEAT_OK ||
+                            !wait_for(flag_is_set, &sync.has_ended, NEVER, NULL) ||
+                            sync.failure != LEAT_OK;
+    return !kafka.lacks_catalogue;
 }
 
 static bool refresh(void)
@@ -215,7 +217,7 @@ bool topics_are_current(void)
 static bool sync_is_wanted(void *argument)
 {
     (void)argument;
-    return syncs_wanted > syncs_done || !topics_are_current();
+    return syncs_wanted > syncs_done || !topics_are_current() || kafka.lacks_catalogue;
 }
 
 static int64_t pause_ms(void)

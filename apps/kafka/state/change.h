@@ -41,8 +41,12 @@ bool offsets_merge(struct change *change, struct offsets_row *row,
                    const struct stored_offset *offsets, size_t count);
 bool offsets_store(struct change *change, const char *group, const struct stored_offset *offsets,
                    size_t count);
+/* False: the command names too many, and `row` is unchanged. */
+bool offsets_drop(struct change *change, struct offsets_row *row,
+                  const struct offsets_command *command);
 void offsets_rewind(struct change *change, const char *partition, int64_t end);
 void offsets_drop_topic(struct change *change, struct offsets_row *row, const char *topic);
+void group_dismiss(struct change *change, const char *name);
 void groups_sweep(struct change *change);
 
 /* transactions.c */
@@ -50,6 +54,7 @@ void txns_expire(struct change *change);
 void txns_sweep(struct change *change);
 void txns_abort_in(struct change *change, const char *partition);
 void txns_retire_producers(struct change *change);
+void txns_drop_offsets(struct change *change, const struct offsets_command *command);
 void txns_forget_topic(struct change *change, const char *topic);
 
 #endif

@@ -7,6 +7,7 @@
 #include "state/change.h"
 
 #define UNUSED_GROUP_MS 600000 /* without members and offsets */
+#define DISMISSAL_STEP  1000   /* of the generation; a coordinator can be ahead of the stored one */
 
 static enum kafka_error group_find(struct change *change, const char *name,
                                    const struct group_row **group)
@@ -77,6 +78,19 @@ void groups_sweep(struct change *change)
         if (change->time_ms > until_ms)
             (void)group_remove(change->state, group);
     }
+}
+
+/* KF17. The members must join again, and then continue at the stored offsets. */
+void group_dismiss(struct change *change, const char *name)
+{
+    const struct group_row *present = table_find(change->state, TABLE_GROUPS, name);
+    if (!present || present->members_count == 0)
+        return;
+    struct group_row row = *present;
+    row.members_count = 0;
+    row.generation = MIN(row.generation, INT32_MAX - DISMISSAL_STEP) + DISMISSAL_STEP;
+    row.changed_ms = change->time_ms;
+    table_put(change->state, TABLE_GROUPS, &row);
 }
 
 /* ---- offsets ---- */
@@ -151,26 +165,40 @@ enum kafka_error apply_commit(struct change *change, const struct offsets_comman
     enum kafka_error error = commit_admit(change, command);
     if (!error && !offsets_store(change, command->group, command->offsets, command->offsets_count))
         return KAFKA_INVALID_COMMIT_OFFSET_SIZE;
+    if (!error)
+        txns_drop_offsets(change, command);
     return error;
+}
+
+bool offsets_drop(struct change *change, struct offsets_row *row,
+                  const struct offsets_command *command)
+{
+    const struct offsets_row before = *row;
+    struct offsets_row named = {0};
+    if (!offsets_merge(change, &named, command->offsets, command->offsets_count))
+        return false;
+    POOL_ROOM(&change->pool, row->offsets, before.offsets_count);
+    row->offsets_count = 0;
+    for (size_t i = 0; i < before.offsets_count; i++) {
+        if (!offsets_find(&named, before.offsets[i].partition))
+            row->offsets[row->offsets_count++] = before.offsets[i];
+    }
+    return true;
 }
 
 enum kafka_error apply_delete_offsets(struct change *change, const struct offsets_command *command)
 {
     const struct group_row *group;
     const struct offsets_row *present = table_find(change->state, TABLE_OFFSETS, command->group);
-    struct offsets_row named = {0};
+    struct offsets_row row = present ? *present : (struct offsets_row){0};
     enum kafka_error error = group_find(change, command->group, &group);
-    if (error || !present)
+    if (error)
         return error;
-    if (!offsets_merge(change, &named, command->offsets, command->offsets_count))
+    if (!offsets_drop(change, &row, command))
         return KAFKA_INVALID_REQUEST;
-    struct offsets_row row = {.key = present->key, .changed_ms = present->changed_ms};
-    POOL_ROOM(&change->pool, row.offsets, present->offsets_count);
-    for (size_t i = 0; i < present->offsets_count; i++) {
-        if (!offsets_find(&named, present->offsets[i].partition))
-            row.offsets[row.offsets_count++] = present->offsets[i];
-    }
-    table_put(change->state, TABLE_OFFSETS, &row);
+    if (present)
+        table_put(change->state, TABLE_OFFSETS, &row);
+    txns_drop_offsets(change, command);
     return KAFKA_OK;
 }
 
@@ -178,6 +206,8 @@ void offsets_rewind(struct change *change, const char *partition, int64_t end)
 {
     TABLE_EACH (change->state, TABLE_OFFSETS, offsets_row, row) {
         const struct stored_offset *stored = offsets_find(row, partition);
+        if (stored)
+            group_dismiss(change, row->key);
         if (stored && stored->offset > end)
             (void)offsets_store(
                 change, row->key,

@@ -25,6 +25,8 @@ static void time_pass(struct change *change, const struct lease_command *command
     if (cluster.history != command->history) {
         TABLE_EACH (change->state, TABLE_GATEWAYS, gateway_row, gateway)
             table_remove(change->state, TABLE_GATEWAYS, gateway->key);
+        TABLE_EACH (change->state, TABLE_GROUPS, group_row, group)
+            group_dismiss(change, group->key);
         txns_retire_producers(change);
     }
     leases_expire(change, MAX(0, change->time_ms - cluster.leased_ms - command->lease_ms / 3));

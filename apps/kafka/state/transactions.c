@@ -283,6 +283,18 @@ void txns_retire_producers(struct change *change)
     }
 }
 
+/* A later commit or deletion wins over the offsets of an open transaction. */
+void txns_drop_offsets(struct change *change, const struct offsets_command *command)
+{
+    TABLE_EACH (change->state, TABLE_ACTIVE_TXNS, txn_row, present) {
+        struct txn_row txn = *present;
+        struct offsets_row *group =
+            txn.groups_count > 0 ? txn_edit_groups(change, &txn, command->group) : NULL;
+        if (group && offsets_drop(change, group, command))
+            txn_put(change, &txn);
+    }
+}
+
 void txns_forget_topic(struct change *change, const char *topic)
 {
     TABLE_EACH (change->state, TABLE_ACTIVE_TXNS, txn_row, present) {

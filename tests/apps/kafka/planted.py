@@ -30,6 +30,8 @@ BUGS = [
     ("kf12", "rules", "apps/kafka/partition/tail.c", "out_count == TAILS_MAX", "false"),
     ("kf13", "rules", "apps/kafka/api/topic_admin.c", "total <= kafka.options.user_partitions", "true"),
     ("kf15", "rules", "apps/kafka/server/session.c", "if (gateway_serves())", "if (true)"),
+    ("kf17", "operations", "apps/kafka/state/groups.c", "present->members_count == 0", "true"),
+    ("kf18", "operations", "apps/kafka/server/lease.c", "blind_renewals == RENEWALS", "false"),
 ]
 
 

@@ -50,7 +50,8 @@ def opens(cluster):
         partition = brokers.leader(name).await_stable()
         equal((partition.seek(EARLIEST).offset, partition.read(1)[0], partition.values(2)), (1, KEPT, [b"committed"]))
         equal((brokers.committed(name, name).offset, setting(brokers, name, "max.message.bytes").value), (1, "5000"))
-        equal([each.assignment for each in brokers("describe_groups", groups=[name]).groups[0].members], [b"0"])
+        equal(brokers("describe_groups", groups=[name]).groups[0].members, [])
+        equal(Member(brokers, name).join().joined().generation, 1002)  # KF17 adds 1,000 only if it finds members
         equal(partition.append(b"deleted", KEPT, **WHO), 0)
 
 
