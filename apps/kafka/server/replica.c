@@ -93,20 +93,6 @@ static void machine_stopped(void *context, int error)
     gateway_fail("cannot follow the log " LEAT_DECISIONS_LOG ": %s", leat_error_text(error));
 }
 
-/* A node with a slow disk lists a new log before it has opened it. */
-static int service_open(const struct leat_service_options *options)
-{
-    uint64_t end_ns = clock_ns() + (uint64_t)START_MS * NS_PER_MS;
-    for (bool has_told = false;; has_told = true) {
-        int rc = leat_service_open(gateway_host(), options, &kafka.service);
-        if (rc != LEAT_EAGAIN || clock_ns() > end_ns)
-            return rc;
-        if (!has_told)
-            gateway_say("waiting for the node to open the log " LEAT_DECISIONS_LOG);
-        uv_sleep(TICK_MS);
-    }
-}
-
 int replica_open(void)
 {
     static const struct leat_machine machine = {
@@ -135,7 +121,7 @@ int replica_open(void)
     options.snapshot_bytes =
         options.snapshot_bytes ? MIN(options.snapshot_bytes, SNAPSHOT_BYTES) : SNAPSHOT_BYTES;
     kafka.timeout_ms = (int64_t)(options.timeout_ns / NS_PER_MS);
-    rc = service_open(&options);
+    rc = gateway_service_open(LEAT_DECISIONS_LOG, &options, &kafka.service);
     if (rc != LEAT_OK) {
         gateway_say("cannot open the log " LEAT_DECISIONS_LOG ": %s", leat_error_text(rc));
         return rc;
