@@ -38,6 +38,7 @@ static const char help[] =
     "  --uploads N             logs that are uploaded at a time [2]\n"
     "  --downloads N           segments that are downloaded at a time [4]\n"
     "  --upload-mib N          upload at most this much in a second; 0: no limit [0]\n"
+    "  --catch-up-mib N        the same for each upload beyond its logs' growth [25]\n"
     "  --part-mib N            upload larger segments in parts of this size [64]\n"
     "  --store-timeout-s N     repeat a request that stalls for so long [30]\n"
     "  --delete-after-s N      keep the objects of a trim or a deletion for so long [86400]\n";
@@ -99,6 +100,8 @@ static int store_option_take(int letter, struct tiering_settings *tiering)
         return number_read("downloads", 1, TIERING_TRANSFERS_MAX, &tiering->downloads);
     case 'M':
         return number_read("upload-mib", 0, 1u << 20, &tiering->upload_mib);
+    case 'B':
+        return number_read("catch-up-mib", 0, 1u << 20, &tiering->catch_up_mib);
     case 'P':
         return number_read("part-mib", 5, 1024, &tiering->store.part_mib);
     case 'T':
@@ -168,6 +171,7 @@ static int options_read(int count, char **arguments, struct keeper *keeper,
         {"uploads", required_argument, NULL, 'U'},
         {"downloads", required_argument, NULL, 'D'},
         {"upload-mib", required_argument, NULL, 'M'},
+        {"catch-up-mib", required_argument, NULL, 'B'},
         {"part-mib", required_argument, NULL, 'P'},
         {"store-timeout-s", required_argument, NULL, 'T'},
         {"delete-after-s", required_argument, NULL, 'X'},
@@ -202,6 +206,7 @@ int main(int count, char **arguments)
                                        .memory_mib = 384,
                                        .tiering = {.store = {.part_mib = 64, .timeout_s = 30},
                                                    .uploads = 2,
+                                                   .catch_up_mib = 25,
                                                    .downloads = 4,
                                                    .delete_after_s = 86400}};
     sigset_t signals;

@@ -47,6 +47,20 @@ static void lane_note(struct lane *lane, int rc, bool has_failed)
               has_failed || rc == LEAT_EIO || rc == LEAT_EPERM);
 }
 
+/* How long a round should last. The pace of catching up never makes a backlog grow. */
+static uint64_t round_ms(const struct lane *lane, const struct leat_tier_report *report)
+{
+    const struct tiering_settings *settings = lane->settings;
+    uint64_t gained_bytes = least(
+        report->bytes, lane->backlog_bytes - least(lane->backlog_bytes, report->backlog_bytes));
+    uint64_t paced_ms =
+        settings->catch_up_mib ? (gained_bytes >> 20) * 1000 / settings->catch_up_mib : 0;
+    uint64_t limited_ms = settings->upload_mib ? (report->bytes >> 20) * 1000 * settings->uploads /
+                                                     settings->upload_mib
+                                               : 0;
+    return paced_ms > limited_ms ? paced_ms : limited_ms;
+}
+
 static void *upload_main(void *context)
 {
     struct lane *lane = context;
@@ -58,14 +72,12 @@ static void *upload_main(void *context)
         struct leat_tier_report report = {.size = sizeof(report)};
         uint64_t began_ms = keeper_now_ms();
         int rc = leat_tier_upload(lane->tier, lane->share, (uint32_t)settings->uploads, &report);
+        uint64_t due_ms = round_ms(lane, &report);
         lane_note(lane, rc, report.failed_logs > 0);
         gauge_set(&counters->tiered_logs, &lane->logs, report.logs);
         gauge_set(&counters->backlog_bytes, &lane->backlog_bytes, report.backlog_bytes);
         counters->uploaded_bytes += report.bytes;
         uint64_t took_ms = keeper_now_ms() - began_ms;
-        uint64_t due_ms = settings->upload_mib != 0 ? (report.bytes >> 20) * 1000 *
-                                                          settings->uploads / settings->upload_mib
-                                                    : 0;
         keeper_rest(lane->keeper, report.segments == 0 ? least(idle_ms, settings->interval_ms)
                                                        : due_ms - least(due_ms, took_ms));
         idle_ms =

@@ -14,7 +14,7 @@ struct tiering_settings {
     struct s3_settings store;
     bool is_read_only;           /* TS4 */
     uint64_t uploads, downloads; /* threads */
-    uint64_t upload_mib, interval_ms, delete_after_s;
+    uint64_t upload_mib, catch_up_mib, interval_ms, delete_after_s;
 };
 
 /* False: it has said why not. */

@@ -251,7 +251,7 @@ static int run_cache(struct arguments *arguments)
 
 static int run_tier(struct arguments *arguments)
 {
-    or_else(&arguments->lists.lengths, (struct bench_list){1, {2}});
+    or_else(&arguments->lists.lengths, (struct bench_list){1, {1}});
     if (arguments->lists.lengths.count > 1)
         return usage_error("tier takes one --length", NULL);
     arguments->options.nodes = MEMBERS_FOUNDERS;

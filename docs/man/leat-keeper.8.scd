@@ -77,6 +77,10 @@ leat.service, and takes *OPTIONS* from /etc/leat/leat-keeper.env.
 *--upload-mib* _N_
 	Uploads at most _N_ MiB in a second. The default, 0, is no limit.
 
+*--catch-up-mib* _N_
+	Each of the uploads reduces a backlog by at most _N_ MiB in a second, which leaves the disk to the
+	appends. The default is 25, and 0 is no limit.
+
 *--part-mib* _N_
 	Larger segments are uploaded in parts of this size. The default is 64.
 

@@ -101,7 +101,7 @@ veth pairs and a bridge in a private network namespace. *af_xdp* needs root, and
 
 *tier*
 	Compares appends during uploads with appends while the keeper is stopped, and a reader of *--length*
-	(2GiB) of stored segments with a plain download over one connection. It takes the store and the
+	(1GiB) of stored segments with a plain download over one connection. It takes the store and the
 	credentials from the environment, as *leat-keeper*(8) does, and deletes its objects.
 
 *move*

@@ -13,7 +13,7 @@
  * Waiting: what is said not to wait still asks the node one question about each log when the log is
  * used first after an attach (also after one that the library made because the node was started
  * anew). That takes microseconds, and up to 2 s with a node that is alive and silent. A node
- * without a replica of the log first creates a mirror, a full copy. It answers within 2 s even if
+ * without a replica of the log first creates a tail cache of its end. It answers within 2 s even if
  * that is incomplete: readers then see a node that lags, and appends wait for the copy.
  * leat/async.h has a mode in which no call waits. libleat(3) lists what waits, and for how long.
  *
@@ -289,7 +289,7 @@ LEAT_API void leat_reader_close(struct leat_reader *reader);
  * trimmed; the reader moves to the oldest held), EROLLBACK (records read at the replicated level
  * were rolled back; the reader moves to where it can go on; see leat_reader_offset), ENOLOG (the
  * log was deleted; what was not read ten seconds after that may be gone), ECLOSED, ECORRUPT, EIO.
- * Behind what lies in memory it asks the node for each segment, which may read it through first:
+ * Behind what lies in memory it asks the node for each segment, which may fetch or verify it:
  * that is waited for, two seconds at most, then EVERIFYING (there is more; call again). So is the
  * repair of damage that is met there, then ECORRUPT or EIO; a later call goes on when it is
  * repaired. */

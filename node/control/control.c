@@ -74,13 +74,6 @@ void node_control_audit_to(struct node_control *control, struct node_logger *out
     control->audit.out = out;
 }
 
-void control_warn(struct node_control *control, const char *line)
-{
-    void (*warn)(void *, const char *) = atomic_load(&control->warn);
-    if (warn)
-        warn(control->warn_context, line);
-}
-
 /* ---- who may come in ---- */
 
 static bool uid_is_configured(const struct leat_config *config, uid_t uid)

@@ -123,8 +123,12 @@ struct node_control {
     struct control_connection connections[CONTROL_CONNECTIONS_MAX];
 };
 
-/* control.c */
-void control_warn(struct node_control *control, const char *line);
+static inline void control_warn(struct node_control *control, const char *line)
+{
+    void (*warn)(void *, const char *) = atomic_load(&control->warn);
+    if (warn)
+        warn(control->warn_context, line);
+}
 
 /* audit.c */
 int audit_open(struct node_control *control, char *error, unsigned error_bytes);

@@ -146,7 +146,8 @@ bool cached_allocate(struct segment_cache *cache, struct cached_segment *entry, 
     if (descriptor < 0)
         return false;
     void *map =
-        fchmod(descriptor, 0400) == 0 && ftruncate(descriptor, (off_t)cached_bytes(entry)) == 0
+        fchmod(descriptor, 0400) == 0 &&
+                ftruncate(descriptor, (off_t)entry->check.shape.segment_bytes) == 0
             ? mmap(NULL, cached_bytes(entry), PROT_READ | PROT_WRITE, MAP_SHARED, descriptor, 0)
             : MAP_FAILED;
     if (map == MAP_FAILED) {

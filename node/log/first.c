@@ -32,6 +32,18 @@ void log_publish_first(struct node_log *log)
     store_release(&log->arena.header->local_pos, log->committed.tier.local_start_pos);
 }
 
+/* LG3: a reader of an earlier release asks once for all of a segment that the arena lacks. */
+static void widen_for_older_reader(const struct node_log *log, struct node_command *command)
+{
+    const struct node_rings *rings = command->rings;
+    uint64_t end_pos =
+        min_u64(command->position + leat_segment_room(&log->shape, command->position),
+                node_arena_low(&log->arena));
+    if (log->pages.is_sparse && rings && end_pos > command->position &&
+        (log->pages.older_users[rings->connection / 64] >> rings->connection % 64 & 1))
+        command->position = end_pos - 1;
+}
+
 bool log_answer_remote(struct node_log *log, struct node_command *command, int *ret_error)
 {
     uint64_t position = command->position;
@@ -43,12 +55,14 @@ bool log_answer_remote(struct node_log *log, struct node_command *command, int *
     *ret_error = position < log_first_pos(log) ? LEAT_ETRIMMED
                  : is_wanted                   ? LEAT_EVERIFYING
                                                : LEAT_EAGAIN;
-    if (*ret_error == LEAT_EVERIFYING)
-        command->remote = (struct node_remote){
-            .committed_pos = log->applied.position,
-            .local_pos = log_is_cache(log) ? node_arena_low(&log->arena) : log->core.base_pos,
-            .copy = log->arena.header->arena,
-            .shape = log->shape,
-            .tier = log->committed.tier};
+    if (*ret_error != LEAT_EVERIFYING)
+        return true;
+    widen_for_older_reader(log, command);
+    command->remote = (struct node_remote){
+        .committed_pos = log->applied.position,
+        .local_pos = log_is_cache(log) ? node_arena_low(&log->arena) : log->core.base_pos,
+        .copy = log->arena.header->arena,
+        .shape = log->shape,
+        .tier = log->committed.tier};
     return true;
 }

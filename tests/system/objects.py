@@ -18,6 +18,7 @@ import re
 import secrets
 import shutil
 import socket
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -145,13 +146,17 @@ class Proxy(http.server.BaseHTTPRequestHandler):
 class Store:
     """A prefix of the bucket. `always` is the fault of every request, and `planned` has faults by kind of request."""
 
-    def __init__(self):
+    def __init__(self, certificate=None):
         self.port, self.prefix, self.always, self.requests = seaweed(), secrets.token_hex(6), None, []
         self.planned, self.lock = collections.defaultdict(list), threading.Lock()
         proxy = http.server.ThreadingHTTPServer((HOST, 0), Proxy)
         proxy.store = self
+        if certificate:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.load_cert_chain(certificate)
+            proxy.socket = context.wrap_socket(proxy.socket, server_side=True)
         threading.Thread(target=proxy.serve_forever, daemon=True).start()
-        self.url = f"http://{HOST}:{proxy.server_port}/{BUCKET}/{self.prefix}"
+        self.url = f"{'https' if certificate else 'http'}://{HOST}:{proxy.server_port}/{BUCKET}/{self.prefix}"
 
     def fault_of(self, method, path):
         kind = "LIST" if "list-type" in path else "NOTE" if "/notes/" in path else method

@@ -90,7 +90,7 @@ def failed_fetch_is_no_trim(cluster):
     with open(segment_files(two, log)[2 * MIB], "r+b") as file:
         os.pwrite(file.fileno(), b"damage", MIB // 2)
     done = run(one, "tail", log, code=5)
-    check(data.startswith(done.stdout) and len(done.stdout) < 3 * MIB and one.says("damaged on every replica"),
+    check(data.startswith(done.stdout) and len(done.stdout) < 3 * MIB and one.answer()["segment_cache"]["lost"],
           f"{done.stderr}")
 
 

@@ -340,6 +340,12 @@ static void read_log(struct leat_client *client, unsigned node, uint32_t log)
     if (expected < ledger.logs[log].origin)
         expected = ledger.logs[log].origin;
     int rc = read_on(client, node, log, LEAT_FROM_START, &expected);
+    if (rc == LEAT_ENONODE && keeper && !draw.full_mirrors) { /* a tail cache replaces the mirror */
+        leat_reader_close(keeper);
+        thread_sleep(SIM_S);
+        keeper = mirror_await(client, node, log);
+        rc = read_on(client, node, log, LEAT_FROM_OFFSET, &expected);
+    }
     while (rc == LEAT_ECORRUPT && cluster.nodes[node].host.hurt && !world.failed) {
         if (draw.beyond)
             return; /* there may be nobody who has it */

@@ -36,7 +36,7 @@ void tiers_draw(void)
     draw.logs = min_u64(draw.logs, 2);
     draw.appends = min_u64(max_u64(draw.appends, 1000), 2000);
     draw.readers = 4;
-    draw.trim_ms *= 10;
+    draw.trim_ms = any(2) * world_log_uniform(STREAM_TIERS, 300, 3000);
 }
 
 /* A forced recovery may lose a trim, which is what the delay is for. */

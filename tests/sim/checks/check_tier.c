@@ -120,12 +120,14 @@ uint64_t check_segment_bytes(uint32_t log_id)
     return truths[log_id].segment_bytes;
 }
 
+/* The last full segment may not be sealed before the next one has a whole block. */
 bool check_tiers_are_stored(const char **ret_why)
 {
     for (uint32_t id = 1; id <= draw.logs; id++) {
         const struct tier_truth *truth = &truths[id];
         if (truth->tier.local_bytes != 0 &&
-            max_u64(truth->tier.stored_end_pos, truth->trim_pos) < truth->active_pos) {
+            max_u64(truth->tier.stored_end_pos, truth->trim_pos) + truth->segment_bytes <
+                truth->active_pos) {
             *ret_why = "a tiered log's segments are not stored";
             return false;
         }

@@ -93,7 +93,9 @@ static void tail_moved(struct tail_run *run, const struct leat_reader *reader, i
 {
     char text[256];
     fflush(stdout);
-    snprintf(text, sizeof(text), "%s; going on at offset %" PRIu64, leat_error_text(rc),
+    snprintf(text, sizeof(text), "%s; going on at offset %" PRIu64,
+             rc == LEAT_EVERIFYING ? "waiting for the node to fetch or verify a segment"
+                                   : leat_error_text(rc),
              leat_reader_offset(reader));
     /* --from start and -n accept whichever record is the oldest */
     bool counts = run->start.kind == CLI_START_LAST || run->start.kind == CLI_START_SKIP;
