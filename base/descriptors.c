@@ -6,7 +6,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#define DESCRIPTORS_WANTED 16384u /* more than the most logs, clients and workers need together */
+#define DESCRIPTORS_WANTED 65536u /* more than the most logs, clients and workers need together */
 
 static _Atomic uint32_t descriptors_limit;
 

@@ -4,6 +4,7 @@ page = custom_target('page', input: 'logbench/page.html', output: 'page.c', capt
   command: [find_program('logbench/embed.py'), 'html_page', '@INPUT@'])
 logbench = executable('logbench', page, 'cpu.c', 'logbench/breakdown.c', 'logbench/cluster.c', 'logbench/failover.c',
   'logbench/grow.c', 'logbench/members.c', 'logbench/move.c', 'logbench/rebuild.c', 'logbench/cache.c', 'logbench/tier.c',
+  'logbench/many.c',
   'logbench/html.c', 'logbench/length.c', 'logbench/limits.c', 'logbench/load.c', 'logbench/logbench.c',
   'logbench/logs.c', 'logbench/network.c', 'logbench/option_values.c', 'logbench/options.c', 'logbench/parts.c', 'logbench/place.c', 'logbench/report.c',
   'logbench/scratch.c', 'logbench/standard.c', 'logbench/sustain.c', 'logbench/sweep.c', 'logbench/tail.c', 'logbench/txn.c',

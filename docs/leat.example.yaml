@@ -81,6 +81,8 @@ memory:
   arena_dir: /dev/shm/leat-node1
   # The total size of all arenas. A log that exceeds any node's budget is not created. [64GiB]
   budget: 4GiB
+  # How long a sparse log takes no append before it frees its memory and spare segments.
+  idle_after: 10s
   # For segments that readers get from other nodes or the object store, beside the budget. [2GiB]
   segment_cache: 256MiB
 

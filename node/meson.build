@@ -12,7 +12,7 @@ node_folders = {
   'peer': ['conflict.c', 'gate.c', 'hello.c', 'items.c', 'marks.c', 'outsiders.c', 'path.c', 'peers.c', 'probe.c',
            'replay.c', 'roster.c', 'seal.c'],
   'secure': ['attempt.c', 'handshaker.c', 'requirement.c', 'sessions.c'],
-  'log': ['pager.c', 'pages.c', 'pages_free.c',
+  'log': ['campaigns.c', 'pager.c', 'pages.c', 'pages_free.c',
           'absence.c', 'arena.c', 'assemble.c', 'balance.c', 'cut.c', 'heartbeats.c', 'history.c', 'links.c', 'log.c',
           'log_access.c', 'log_batch.c', 'log_client.c', 'members.c', 'peer_changes.c', 'reconfigure.c', 'repair.c', 'retention.c', 'send.c', 'slow_disk.c',
           'reports.c', 'usage.c', 'fetch_ask.c', 'fetch_serve.c', 'first.c', 'tiering.c', 'worker_logs.c'],

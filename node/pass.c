@@ -163,6 +163,7 @@ static void pass_role_changed(struct node_log *log, const struct leat_core_effec
         log_send_clear(log);
     }
     log->table->led_changed = true;
+    logs_note_reign(log, core->role == LEAT_LEADER ? core->term : 0);
     log_tell_leadership(log);
     log->leading.preferred_ns = 0;
     uint32_t leader = peers_node_id(log->peers, core->leader);

@@ -114,6 +114,8 @@ static uint64_t sleep_deadline_ns(const struct node_sleep *sleep)
     until_ns = earlier(until_ns, earlier(worker->logs.history_due_ns, worker->peers.probe_due_ns));
     if (worker->requests.admin && (worker->peers.directory.feature_level != 0 || env->recovery))
         until_ns = earlier(until_ns, worker->requests.admin->plan_due_ns);
+    if (worker->logs.pages.watched_count > 0)
+        until_ns = earlier(until_ns, worker->logs.pages.sweep_ns);
     until_ns = earlier(until_ns, links_deadline_ns(&worker->logs));
     return earlier(until_ns, leat_storage_deadline_ns(env->storage));
 }

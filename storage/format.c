@@ -220,16 +220,18 @@ static int format_file(struct format *format, const char *path, uint64_t bytes, 
                        uint64_t head_bytes, uint8_t filler)
 {
     int rc = LEAT_OK;
-    LEAT_ASSERT(head_bytes <= HELPER_WRITE_BYTES && bytes % LEAT_BLOCK_BYTES == 0);
+    LEAT_ASSERT(head_bytes <= bytes && bytes % LEAT_BLOCK_BYTES == 0);
     int fd = leat_file_create(path);
     if (fd < 0)
         return format_failed(format, path);
     memset(format->buffer, filler, HELPER_WRITE_BYTES);
-    if (head)
-        memcpy(format->buffer, head, head_bytes);
+
     for (uint64_t at = 0; at < bytes && rc == LEAT_OK; at += HELPER_WRITE_BYTES) {
+        uint64_t part_bytes = at < head_bytes ? min_u64(head_bytes - at, HELPER_WRITE_BYTES) : 0;
+        if (part_bytes > 0)
+            memcpy(format->buffer, (const uint8_t *)head + at, part_bytes);
         rc = leat_file_write(fd, format->buffer, min_u64(HELPER_WRITE_BYTES, bytes - at), at);
-        memset(format->buffer, filler, head_bytes);
+        memset(format->buffer, filler, part_bytes);
     }
     int saved = errno;
     close(fd);

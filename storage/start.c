@@ -178,7 +178,7 @@ static int commit_votes(struct leat_storage *storage)
 {
     LEAT_ASSERT(storage->votes.stage == 0);
     storage->votes.pins_changed = true; /* a round without a vote */
-    storage->votes.pins_changed_ns = 0;
+    storage->votes.pins_changed_ns = storage->votes.issued_ns = 0;
     votes_issue(storage, PIN_WRITE_NS);
     return pass_drain(storage);
 }

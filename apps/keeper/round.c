@@ -98,10 +98,10 @@ static void topic_keep(struct round *round, struct leat_topic_info *info)
 {
     struct keeper *keeper = round->keeper;
     struct leat_topic *topic = NULL;
-    uint32_t logs[LEAT_TOPIC_PARTITIONS];
+    uint32_t logs[LEAT_TOPIC_PARTITIONS_MAX];
     char name[sizeof(info->name)];
     memcpy(name, info->name, sizeof(name));
-    if (leat_topic_describe(keeper->socket, name, info, logs, LEAT_TOPIC_PARTITIONS) != LEAT_OK)
+    if (leat_topic_describe(keeper->socket, name, info, logs, LEAT_TOPIC_PARTITIONS_MAX) != LEAT_OK)
         return;
     for (uint32_t i = 0; i < info->partitions && !*keeper->stops; i++) {
         int rc = LEAT_OK;

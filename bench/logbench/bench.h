@@ -62,6 +62,7 @@ struct bench_options {
     int over;            /* what a scale goes over: enum bench_over; -1: all */
     unsigned runs;       /* so many faults */
     unsigned keys;       /* of a compacted topic */
+    unsigned idle_logs;  /* of logbench many; else 0 */
     unsigned readers;    /* that follow */
     unsigned share;      /* per cent of the top rate that is offered; 0: all that the window lets */
     unsigned retain_mib; /* of the log */

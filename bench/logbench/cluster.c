@@ -99,6 +99,8 @@ static unsigned journal_mib(const struct bench_options *options)
     unsigned mib = LEAT_JOURNAL_BYTES >> 20;
     while (2 * mib * options->workers < options->logs && options->founders == 0) /* else idle */
         mib *= 2;
+    while (mib / 32 * LEAT_LOGS_FEW < options->idle_logs + 3)
+        mib *= 2;
     return mib;
 }
 

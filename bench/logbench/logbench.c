@@ -259,6 +259,16 @@ static int run_tier(struct arguments *arguments)
     return tier_run(&arguments->options, arguments->lists.lengths.values[0], &running);
 }
 
+static int run_many(struct arguments *arguments)
+{
+    struct bench_options *options = &arguments->options;
+    options->nodes = MEMBERS_FOUNDERS;
+    options->no_pin = true; /* all nodes lead, and their other threads create logs */
+    options->idle = options->idle ? options->idle : "block";
+    options->idle_logs = options->idle_logs ? options->idle_logs : 10000;
+    return many_run(options, &running);
+}
+
 static int run_move(struct arguments *arguments)
 {
     arguments->options.no_pin = true; /* each node leads in its turn */
@@ -268,23 +278,15 @@ static int run_move(struct arguments *arguments)
 static int run(int argc, char **argv)
 {
     static int (*const runs[])(struct arguments * arguments) = {
-        [COMMAND_LIMITS] = run_limits,
-        [COMMAND_APPEND] = run_append,
-        [COMMAND_TAIL] = run_tail,
-        [COMMAND_FAILOVER] = run_failover,
-        [COMMAND_BREAKDOWN] = run_breakdown,
-        [COMMAND_SWEEP] = run_sweep,
-        [COMMAND_SCALE] = run_scale,
-        [COMMAND_SUSTAIN] = run_sustain,
-        [COMMAND_GROW] = run_grow,
-        [COMMAND_IDLE] = run_idle,
-        [COMMAND_REBUILD] = run_rebuild,
-        [COMMAND_MOVE] = run_move,
-        [COMMAND_CACHE] = run_cache,
-        [COMMAND_TIER] = run_tier,
-        [COMMAND_TXN] = run_txn,
-        [COMMAND_TOPICS] = run_topics,
-        [COMMAND_REPORT] = run_report,
+        [COMMAND_LIMITS] = run_limits,       [COMMAND_APPEND] = run_append,
+        [COMMAND_TAIL] = run_tail,           [COMMAND_FAILOVER] = run_failover,
+        [COMMAND_BREAKDOWN] = run_breakdown, [COMMAND_SWEEP] = run_sweep,
+        [COMMAND_SCALE] = run_scale,         [COMMAND_SUSTAIN] = run_sustain,
+        [COMMAND_GROW] = run_grow,           [COMMAND_IDLE] = run_idle,
+        [COMMAND_REBUILD] = run_rebuild,     [COMMAND_MOVE] = run_move,
+        [COMMAND_CACHE] = run_cache,         [COMMAND_TIER] = run_tier,
+        [COMMAND_MANY] = run_many,           [COMMAND_TXN] = run_txn,
+        [COMMAND_TOPICS] = run_topics,       [COMMAND_REPORT] = run_report,
     };
     struct arguments arguments;
     int rc = arguments_read(argc, argv, &arguments);

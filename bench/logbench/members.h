@@ -6,6 +6,7 @@
  *   grow.c     what further nodes cost a busy log, and what an idle node costs
  *   rebuild.c  how fast a new replica is filled, and what that costs its log's clients
  *   move.c     how long a client waits while its log moves
+ *   many.c     what thousands of idle logs cost
  *   cache.c    a client on a node without a replica
  *   tier.c     tiered storage
  *
@@ -61,6 +62,7 @@ int cache_run(const struct bench_options *options, uint32_t length_gib,
               struct bench_cluster *cluster);
 int tier_run(const struct bench_options *options, uint32_t length_gib,
              struct bench_cluster *cluster);
+int many_run(const struct bench_options *options, struct bench_cluster *cluster);
 int move_run(const struct bench_options *options, struct bench_cluster *cluster);
 
 #endif

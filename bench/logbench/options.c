@@ -29,6 +29,7 @@ enum option_code {
     OPTION_PACE,
     OPTION_FAULT,
     OPTION_RUNS,
+    OPTION_IDLE_LOGS,
     OPTION_KEYS,
     OPTION_READERS,
     OPTION_ACK,
@@ -67,6 +68,7 @@ static const struct option long_options[] = {
     {"pace", required_argument, NULL, OPTION_PACE},
     {"fault", required_argument, NULL, OPTION_FAULT},
     {"runs", required_argument, NULL, OPTION_RUNS},
+    {"idle-logs", required_argument, NULL, OPTION_IDLE_LOGS},
     {"keys", required_argument, NULL, OPTION_KEYS},
     {"readers", required_argument, NULL, OPTION_READERS},
     {"ack", required_argument, NULL, OPTION_ACK},
@@ -196,6 +198,9 @@ static int take_option(struct arguments *arguments, int code, const char *value)
         break;
     case OPTION_RUNS:
         good = parse_whole(value, 1, 100000, &options->runs);
+        break;
+    case OPTION_IDLE_LOGS:
+        good = parse_whole(value, 100, LEAT_LOGS_MAX - 3, &options->idle_logs);
         break;
     case OPTION_KEYS:
         good = parse_whole(value, 1, 1000000000, &options->keys);
@@ -337,6 +342,8 @@ static const struct command commands[] = {
     [COMMAND_CACHE] = {"cache", false, USES_MEMBERS | BIT(OPTION_LENGTH) | BIT(OPTION_MTU)},
     [COMMAND_TIER] = {"tier", false,
                       USES_MEMBERS | USES_LOAD | BIT(OPTION_LENGTH) | BIT(OPTION_RUNS)},
+    [COMMAND_MANY] = {"many", false,
+                      USES_MEMBERS | USES_LOAD | BIT(OPTION_IDLE_LOGS) | BIT(OPTION_RUNS)},
     [COMMAND_MOVE] = {"move", false, USES_MEMBERS | USES_APPEND | BIT(OPTION_RUNS)},
 };
 
@@ -384,7 +391,8 @@ static void settle_members(struct arguments *arguments)
     options->founders = MEMBERS_FOUNDERS;
     if (options->nodes == 0)
         options->nodes = command == COMMAND_GROW || command == COMMAND_IDLE ? 9 : 4;
-    if (command != COMMAND_GROW && command != COMMAND_REBUILD && command != COMMAND_TIER)
+    if (command != COMMAND_GROW && command != COMMAND_REBUILD && command != COMMAND_TIER &&
+        command != COMMAND_MANY)
         return;
     if (!(arguments->given & BIT(OPTION_RUNS)))
         options->runs = 5;

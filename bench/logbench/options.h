@@ -22,6 +22,7 @@ enum command_name {
     COMMAND_MOVE,
     COMMAND_CACHE,
     COMMAND_TIER,
+    COMMAND_MANY,
 };
 
 #define ARGUMENTS_HELP (-1)

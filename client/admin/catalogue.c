@@ -15,7 +15,7 @@
 _Static_assert((int)LEAT_LOG_TOPIC == (int)LEAT_LABEL_TOPIC &&
                    (int)LEAT_LOG_SERVICE == (int)LEAT_LABEL_SERVICE &&
                    (uint64_t)LEAT_RETENTION_RESTORING == LEAT_ROW_RESTORING &&
-                   LEAT_TOPIC_PARTITIONS == LEAT_PARTITIONS_MAX &&
+                   LEAT_TOPIC_PARTITIONS_MAX == LEAT_PARTITIONS_MAX &&
                    LEAT_LONG_NAME_BYTES == LEAT_TITLE_BYTES,
                "one numbering");
 
@@ -141,8 +141,9 @@ int client_topic_ask(const char *socket, const struct leat_catalogue_row *row,
 }
 
 int client_log_create_labelled(const char *socket, const struct leat_log_entry *settings,
-                               const struct leat_topic_request *request, uint64_t timeout_ns,
-                               uint32_t *ret_log, char *explanation, size_t explanation_bytes)
+                               bool is_sparse, const struct leat_topic_request *request,
+                               uint64_t timeout_ns, uint32_t *ret_log, char *explanation,
+                               size_t explanation_bytes)
 {
     struct leat_catalogue_row row = {.access.owner_uid = settings->owner_uid};
     struct leat_topic_request create = *request;
@@ -151,6 +152,7 @@ int client_log_create_labelled(const char *socket, const struct leat_log_entry *
     create.operation = LEAT_TOPIC_CREATE_LOG;
     memcpy(row.name, settings->name, strnlen(settings->name, sizeof(row.name) - 1));
     client_row_fill(settings, &row);
+    row.flags |= is_sparse ? LEAT_BASE_SPARSE : 0;
     int rc = client_access_fill(settings->grants, LEAT_LOG_GRANTS, &row.access);
     if (rc == LEAT_OK)
         rc = client_topic_ask(socket, &row, &create, timeout_ns, &log, explanation,

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "admin/logs_private.h"
+#include "include/client/catalogue.h"
 
 #define LOGS_CHANGE_NS (12000 * CLIENT_MS) /* the node gives up after ten seconds */
 #define LOGS_SEGMENT   (16u << 20)
@@ -84,7 +85,7 @@ void client_row_fill(const struct leat_log_entry *settings, struct leat_catalogu
  * whatever is in the way, it may come to be. */
 int client_log_await(const char *socket, uint32_t log, uint64_t deadline_ns)
 {
-    for (;;) {
+    for (uint64_t looks = 0;; looks++) {
         struct client_reply reply;
         struct leat_control_request request = client_request(LEAT_CONTROL_TAIL, log);
         request.node_id = LEAT_ACK_DURABLE;
@@ -98,9 +99,9 @@ int client_log_await(const char *socket, uint32_t log, uint64_t deadline_ns)
             return LEAT_OK;
         }
         if (rc != LEAT_ENOLOG && rc != LEAT_ENOLEADER && rc != LEAT_EAGAIN && rc != LEAT_ENONODE &&
-            rc != LEAT_ECLOSED)
+            rc != LEAT_ECLOSED && rc != LEAT_EDEADLINE)
             return LEAT_EDEADLINE;
-        client_sleep(CLIENT_MS); /* each look is a connection */
+        client_sleep((looks < 80 ? 1 + looks / 4 : 20) * CLIENT_MS); /* each look is a connection */
     }
 }
 
@@ -129,8 +130,8 @@ int leat_log_create(const char *socket, const struct leat_log_entry *settings, u
 }
 
 static int log_create(const char *socket, const struct leat_log_entry *settings, uint32_t owner_uid,
-                      uint32_t replicas, uint64_t timeout_ns, uint32_t *ret_log, char *explanation,
-                      size_t explanation_bytes)
+                      uint32_t flags, uint32_t replicas, uint64_t timeout_ns, uint32_t *ret_log,
+                      char *explanation, size_t explanation_bytes)
 {
     struct leat_catalogue_payload change = {.operation = LEAT_CATALOGUE_CREATE,
                                             .row.access.owner_uid = owner_uid};
@@ -140,6 +141,7 @@ static int log_create(const char *socket, const struct leat_log_entry *settings,
         return LEAT_EINVAL;
     memcpy(change.row.name, settings->name, strlen(settings->name));
     client_row_fill(settings, &change.row);
+    change.row.flags |= flags;
     int rc = client_access_fill(settings->grants, LEAT_LOG_GRANTS, &change.row.access);
     if (rc == LEAT_OK)
         rc = logs_create(socket, &change, replicas, timeout_ns, &log, explanation,
@@ -155,15 +157,31 @@ int leat_log_create_replicas(const char *socket, const struct leat_log_entry *se
                              uint32_t replicas, uint64_t timeout_ns, uint32_t *ret_log,
                              char *explanation, size_t explanation_bytes)
 {
-    return log_create(socket, settings, 0, replicas, timeout_ns, ret_log, explanation,
+    return log_create(socket, settings, 0, 0, replicas, timeout_ns, ret_log, explanation,
                       explanation_bytes);
+}
+
+int leat_log_create_sparse(const char *socket, const struct leat_log_entry *settings,
+                           uint32_t replicas, uint64_t timeout_ns, uint32_t *ret_log,
+                           char *explanation, size_t explanation_bytes)
+{
+    int rc =
+        client_raise_level(socket, LEAT_FEATURE_LEVEL_TOPICS, NULL, explanation, explanation_bytes);
+    if (rc == LEAT_EPERM)
+        (void)client_invalid(
+            explanation, explanation_bytes,
+            "a sparse log needs feature level 4: an operator must run 'leat node upgrade'");
+    if (rc != LEAT_OK)
+        return rc == LEAT_EINVAL || rc == LEAT_EPROTO ? LEAT_EVERSION : rc;
+    return log_create(socket, settings, 0, LEAT_BASE_SPARSE, replicas, timeout_ns, ret_log,
+                      explanation, explanation_bytes);
 }
 
 int leat_restore_create(const char *socket, const struct leat_log_entry *settings,
                         uint32_t replicas, uint64_t timeout_ns, uint32_t *ret_log,
                         char *explanation, size_t explanation_bytes)
 {
-    return log_create(socket, settings, settings->owner_uid, replicas, timeout_ns, ret_log,
+    return log_create(socket, settings, settings->owner_uid, 0, replicas, timeout_ns, ret_log,
                       explanation, explanation_bytes);
 }
 

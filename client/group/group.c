@@ -37,7 +37,7 @@ struct leat_group {
     uint64_t synced_version;
     uint64_t renewed_ns; /* when its last successful write began */
     uint64_t look_ns, refresh_ns;
-    bool is_held[LEAT_TOPIC_PARTITIONS]; /* it has given records there since its last commit */
+    bool is_held[LEAT_TOPIC_PARTITIONS_MAX]; /* it has given records there since its last commit */
     struct topic_outputs outputs;
     struct group_log log;
     struct group_state next;
@@ -79,7 +79,7 @@ static int lane_take(struct leat_group *group, uint32_t partition)
 static int lanes_sync(struct leat_group *group)
 {
     const struct group_state *state = &group->log.state;
-    bool surplus[LEAT_TOPIC_PARTITIONS], is_whole = true;
+    bool surplus[LEAT_TOPIC_PARTITIONS_MAX], is_whole = true;
     unsigned member = group_find(state, group->own.id);
     if (member == GROUP_NOBODY && group->was_member) {
         group->was_member = false;
@@ -118,7 +118,7 @@ static int group_look(struct leat_group *group, uint64_t deadline_ns)
 /* Makes `next` of the state. False: the group is full. */
 static bool next_make(struct leat_group *group, bool commits)
 {
-    static const bool none[LEAT_TOPIC_PARTITIONS];
+    static const bool none[LEAT_TOPIC_PARTITIONS_MAX];
     const struct group_state *state = &group->log.state;
     struct group_state *next = &group->next;
     *next = *state;

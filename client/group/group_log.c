@@ -78,7 +78,7 @@ static int log_create(struct group_log *log, const struct leat_topic *topic, con
     if (topic->owner_uid != 0 && topic->owner_uid != geteuid())
         settings.grants[0] =
             (struct leat_grant){LEAT_GRANT_USER, topic->owner_uid, LEAT_MAY_READ | LEAT_MAY_ADMIN};
-    return client_log_create_labelled(topic->client->path, &settings, &request,
+    return client_log_create_labelled(topic->client->path, &settings, true, &request,
                                       topic_time_left(deadline_ns), &log->id, why->text,
                                       why->bytes);
 }

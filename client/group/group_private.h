@@ -35,13 +35,13 @@ _Static_assert(sizeof(struct group_member) == 64, "no padding");
 
 #define GROUP_RECORD_BYTES_MAX                                                                     \
     (sizeof(struct group_head) + LEAT_GROUP_MEMBERS * sizeof(struct group_member) +                \
-     LEAT_TOPIC_PARTITIONS * (2 * sizeof(uint64_t) + 1))
+     LEAT_TOPIC_PARTITIONS_MAX * (2 * sizeof(uint64_t) + 1))
 
 struct group_state {
     struct consumer_stored stored; /* version, time_ns, count and places */
     uint32_t member_count;
     struct group_member members[LEAT_GROUP_MEMBERS];
-    uint8_t owners[LEAT_TOPIC_PARTITIONS];
+    uint8_t owners[LEAT_TOPIC_PARTITIONS_MAX];
 };
 
 /* ---- group_state.c ---- */
@@ -58,7 +58,7 @@ uint64_t group_first_expiry(const struct group_state *state, uint64_t id);
 uint32_t group_share(const struct group_state *state, unsigned member);
 /* Marks the partitions that a member holds above its share. Returns how many it may still take. */
 uint32_t group_surplus(const struct group_state *state, unsigned member,
-                       bool ret_surplus[LEAT_TOPIC_PARTITIONS]);
+                       bool ret_surplus[LEAT_TOPIC_PARTITIONS_MAX]);
 
 /* These make the next record of a state. */
 void group_remove(struct group_state *state, unsigned member);
@@ -69,7 +69,7 @@ void group_widen(struct group_state *state, uint32_t partitions);
 /* Renews the lease or joins, releases the surplus that is not `is_held`, and takes free partitions.
  * False: the group is full. */
 bool group_renew(struct group_state *state, const struct group_member *own,
-                 const bool is_held[LEAT_TOPIC_PARTITIONS]);
+                 const bool is_held[LEAT_TOPIC_PARTITIONS_MAX]);
 
 /* ---- group_log.c ---- */
 

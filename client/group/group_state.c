@@ -22,7 +22,7 @@ static bool record_is_sane(const struct leat_record *record, struct group_head *
     memcpy(ret_head, record->data, sizeof(*ret_head));
     size_t bytes = record_bytes(ret_head->member_count, ret_head->partition_count);
     if (ret_head->magic != GROUP_MAGIC || ret_head->member_count > LEAT_GROUP_MEMBERS ||
-        ret_head->partition_count > LEAT_TOPIC_PARTITIONS || record->length < bytes)
+        ret_head->partition_count > LEAT_TOPIC_PARTITIONS_MAX || record->length < bytes)
         return false;
     const uint8_t *owners = (const uint8_t *)record->data + bytes - ret_head->partition_count;
     for (uint32_t i = 0; i < ret_head->partition_count; i++) {
@@ -153,7 +153,7 @@ uint32_t group_share(const struct group_state *state, unsigned member)
 }
 
 uint32_t group_surplus(const struct group_state *state, unsigned member,
-                       bool ret_surplus[LEAT_TOPIC_PARTITIONS])
+                       bool ret_surplus[LEAT_TOPIC_PARTITIONS_MAX])
 {
     uint32_t left = group_share(state, member), unowned = 0;
     for (uint32_t i = 0; i < state->stored.count; i++) {
@@ -165,9 +165,9 @@ uint32_t group_surplus(const struct group_state *state, unsigned member,
 }
 
 bool group_renew(struct group_state *state, const struct group_member *own,
-                 const bool is_held[LEAT_TOPIC_PARTITIONS])
+                 const bool is_held[LEAT_TOPIC_PARTITIONS_MAX])
 {
-    bool surplus[LEAT_TOPIC_PARTITIONS];
+    bool surplus[LEAT_TOPIC_PARTITIONS_MAX];
     unsigned member = group_find(state, own->id);
     if (member == GROUP_NOBODY && state->member_count >= GROUP_MEMBERS_MAX)
         return false;

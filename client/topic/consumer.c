@@ -21,7 +21,7 @@ struct leat_consumer {
     uint32_t log;
     bool needs_rewind; /* `stored` may not be what the log has */
     struct consumer_stored stored;
-    struct consumer_resume resumes[LEAT_TOPIC_PARTITIONS]; /* while its readers are placed */
+    struct consumer_resume resumes[LEAT_TOPIC_PARTITIONS_MAX]; /* while its readers are placed */
     struct topic_outputs outputs;
 };
 
@@ -70,7 +70,7 @@ static int consumer_create(const struct leat_topic *topic, const char *name, uin
                                why->text, why->bytes);
     const struct leat_topic_request request = {
         .label = {.role = LEAT_LABEL_CONSUMER, .parent = topic->label.uuid}};
-    return client_log_create_labelled(topic->client->path, &log, &request,
+    return client_log_create_labelled(topic->client->path, &log, true, &request,
                                       topic_time_left(deadline_ns), ret_log, why->text, why->bytes);
 }
 

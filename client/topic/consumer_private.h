@@ -17,8 +17,8 @@
 #define STAMP_AHEAD   UINT64_MAX /* that record had not been appended yet */
 
 struct consumer_places {
-    uint64_t offsets[LEAT_TOPIC_PARTITIONS];
-    uint64_t stamps[LEAT_TOPIC_PARTITIONS];
+    uint64_t offsets[LEAT_TOPIC_PARTITIONS_MAX];
+    uint64_t stamps[LEAT_TOPIC_PARTITIONS_MAX];
 };
 
 struct consumer_stored {

@@ -14,7 +14,7 @@
 
 #define STAMPS_MAGIC   0x3173434cu /* "LCs1" */
 #define COMMIT_RECORDS 2u
-#define LINE_BYTES     (LEAT_TOPIC_PARTITIONS * sizeof("18446744073709551615") + 1)
+#define LINE_BYTES     (LEAT_TOPIC_PARTITIONS_MAX * sizeof("18446744073709551615") + 1)
 
 struct stamps_head {
     uint32_t magic;
@@ -26,7 +26,7 @@ _Static_assert(sizeof(struct stamps_head) == 16, "no padding");
 struct commit {
     struct {
         struct stamps_head head;
-        uint64_t stamps[LEAT_TOPIC_PARTITIONS];
+        uint64_t stamps[LEAT_TOPIC_PARTITIONS_MAX];
     } first;
     char line[LINE_BYTES];
     size_t first_bytes, line_bytes;
@@ -47,7 +47,7 @@ static int line_parse(const struct leat_record *record, struct consumer_stored *
     memset(stored->places.offsets, 0, sizeof(stored->places.offsets));
     stored->count = 0;
     do {
-        if (*at < '0' || *at > '9' || stored->count == LEAT_TOPIC_PARTITIONS)
+        if (*at < '0' || *at > '9' || stored->count == LEAT_TOPIC_PARTITIONS_MAX)
             return LEAT_ECORRUPT;
         errno = 0;
         stored->places.offsets[stored->count++] = strtoull(at, &at, 10);
@@ -63,7 +63,7 @@ static bool is_stamps(const struct leat_record *record)
     if (record->length < sizeof(head))
         return false;
     memcpy(&head, record->data, sizeof(head));
-    return head.magic == STAMPS_MAGIC && head.count <= LEAT_TOPIC_PARTITIONS &&
+    return head.magic == STAMPS_MAGIC && head.count <= LEAT_TOPIC_PARTITIONS_MAX &&
            record->length == sizeof(head) + head.count * sizeof(uint64_t);
 }
 

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "include/client/progress.h"
 #include "leat/owner.h"
 #include "topic/topic_private.h"
 
@@ -22,6 +23,13 @@ struct change {
     struct leat_catalogue_row row;
     struct leat_topic_request request;
 };
+
+static _Thread_local void (*tell_progress)(uint32_t ready, uint32_t partitions);
+
+void client_topic_watch(void (*tell)(uint32_t ready, uint32_t partitions))
+{
+    tell_progress = tell;
+}
 
 int topic_require_labels(const char *socket, const char *what, const struct topic_why *why)
 {
@@ -75,6 +83,8 @@ static int change_await(struct change *change, uint64_t deadline_ns)
             rc = client_log_await(change->socket, catalogue->parts[i]->log, deadline_ns);
         if (catalogue->images[i] && rc == LEAT_OK)
             rc = client_log_await(change->socket, catalogue->images[i]->log, deadline_ns);
+        if (tell_progress && rc == LEAT_OK)
+            tell_progress(i + 1, catalogue->partitions);
     }
     if (rc != LEAT_OK)
         topic_explain(&change->why, rc,
@@ -112,11 +122,11 @@ static int check_times(const struct leat_topic_info *info, const struct topic_wh
 
 static int check_partitions(uint32_t partitions, const struct topic_why *why)
 {
-    if (partitions >= 1 && partitions <= LEAT_TOPIC_PARTITIONS)
+    if (partitions >= 1 && partitions <= LEAT_TOPIC_PARTITIONS_MAX)
         return LEAT_OK;
     return topic_explain(why, LEAT_EINVAL,
                          "the number of partitions is %" PRIu32 ", expected 1 to %u", partitions,
-                         LEAT_TOPIC_PARTITIONS);
+                         LEAT_TOPIC_PARTITIONS_MAX);
 }
 
 static int define_check(const struct leat_topic_info *info, const struct topic_why *why)

@@ -41,9 +41,9 @@ struct leat_topic {
     uint32_t sticky;       /* the partition for messages without a key */
     uint64_t sticky_bytes; /* that it may still take */
     uint32_t count;
-    uint32_t logs[LEAT_TOPIC_PARTITIONS];
-    uint32_t images[LEAT_TOPIC_PARTITIONS]; /* 0: the topic is not compacted */
-    struct leat_uuid uuids[LEAT_TOPIC_PARTITIONS];
+    uint32_t logs[LEAT_TOPIC_PARTITIONS_MAX];
+    uint32_t images[LEAT_TOPIC_PARTITIONS_MAX]; /* 0: the topic is not compacted */
+    struct leat_uuid uuids[LEAT_TOPIC_PARTITIONS_MAX];
 };
 
 /* ---- topic_names.c ---- */
@@ -52,9 +52,9 @@ struct topic_catalogue {
     struct client_catalogue all;
 
     /* Set by topic_select(). They point into `all`. */
-    const struct leat_log_entry *marker;                       /* NULL: there is no such topic */
-    const struct leat_log_entry *parts[LEAT_TOPIC_PARTITIONS]; /* NULL: missing */
-    const struct leat_log_entry *images[LEAT_TOPIC_PARTITIONS];
+    const struct leat_log_entry *marker; /* NULL: there is no such topic */
+    const struct leat_log_entry *parts[LEAT_TOPIC_PARTITIONS_MAX]; /* NULL: missing */
+    const struct leat_log_entry *images[LEAT_TOPIC_PARTITIONS_MAX];
     uint32_t partitions, missing;
     char stem[LEAT_LOG_NAME_BYTES];
 };
@@ -170,7 +170,7 @@ struct leat_topic_reader {
     uint32_t turn_given; /* its records in this turn */
     bool is_single;      /* from leat_partition_reader_open: the turn stays */
     uint32_t flags;      /* enum leat_partition_flag */
-    struct topic_lane lanes[LEAT_TOPIC_PARTITIONS];
+    struct topic_lane lanes[LEAT_TOPIC_PARTITIONS_MAX];
 };
 
 /* A durable reader without open lanes. NULL: no memory. */

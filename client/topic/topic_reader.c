@@ -45,7 +45,7 @@ struct leat_topic_reader *topic_reader_new(struct leat_topic *topic)
 int leat_topic_reader_open(struct leat_topic *topic, enum leat_from from, uint64_t value,
                            enum leat_ack level, struct leat_topic_reader **ret_reader)
 {
-    static const uint64_t beginnings[LEAT_TOPIC_PARTITIONS];
+    static const uint64_t beginnings[LEAT_TOPIC_PARTITIONS_MAX];
     struct leat_topic_reader *reader = topic_reader_new(topic);
     if (!reader)
         return LEAT_ENOMEM;

@@ -232,6 +232,7 @@ Any node accepts these commands.
 	Creates a log, and returns when it accepts appends on this node. After exit code 4, check *log
 	ls*. *--replicas* _N_ places it on 1, 3, 5 or 7 nodes, spread over racks and by load. The
 	default is every node, or three in a cluster of more than seven. The other options are
+	*--sparse* (the arena holds memory only while the log is in use),
 	*--segment*, *--arena*, *--largest-entry*, *--replicated*, *--retention-bytes*,
 	*--retention-age*, *--local-bytes*, *--allow* (may be repeated) and *--timeout*. Users with a disk quota
 	(*quotas.disk*) must give *--retention-bytes*. Aliases: *log add*, *log new*.
@@ -279,7 +280,7 @@ digits, dots, underscores or hyphens. Below feature level 4, an interrupted comm
 a topic: run it again.
 
 *topic create* _NAME_ *--partitions* _N_
-	Creates a topic of 1 to 512 partitions, or completes it. It takes the options of *log create*,
+	Creates a topic of 1 to 1024 partitions, or completes it. It takes the options of *log create*,
 	which apply to each partition. The defaults are *--segment 4MiB* and *--arena 16MiB*.
 
 *topic create* _NAME_ *--compact* [*--compact-lag* _TIME_] [*--tombstone-age* _TIME_]

@@ -21,6 +21,9 @@ int leat_txn_add_envelope(struct leat_client *client, uint32_t log, const struct
         *envelope);
 int leat_reader_envelope(const struct leat_reader *reader, struct leat_envelope *envelope);
 int leat_log_label(const char *socket, uint32_t log, struct leat_log_label *label);
+int leat_log_create_sparse(const char *socket, const struct leat_log_entry *settings, uint32_t
+        replicas, uint64_t timeout_ns, uint32_t *ret_log, char *explanation, size_t
+        explanation_bytes);
 int leat_log_new_history(const char *socket, uint32_t log, char *explanation, size_t
         explanation_bytes);
 void leat_topic_info_init(struct leat_topic_info *info, size_t size);
@@ -51,6 +54,9 @@ last. Programs that do not ask for an envelope see an empty value and the log ti
 *leat_log_label* gives a log's UUID, role, parent and history id. The history id changes whenever the
 log's offsets may be given to other records, so include it in the key of a cache or a checkpoint.
 *leat_log_new_history* changes it for one log, or with 0 for all.
+
+*leat_log_create_sparse* is *leat_log_create_replicas*(3) for a log whose arena holds memory only
+while the log is in use. It raises the feature level to 4.
 
 *leat_topic_info_init* sets a topic's defaults. *leat_topic_define* creates a topic with all
 settings, and with a name of up to 249 bytes. *leat_topic_describe* and *leat_topic_list* read those

@@ -12,7 +12,7 @@ logbench - measure a Leat cluster and the limits of its host
 *logbench* *append* | *tail* *--local* _NODES_ | *--attach* _SOCKET_ [_options_]++
 *logbench* *report* *--attach* _SOCKET_ [*--html* _FILE_] [*--directory* _DIR_]++
 *logbench* *breakdown* | *failover* | *sustain* | *txn* | *topics* | *sweep* | *scale* [_options_]++
-*logbench* *grow* | *idle* | *rebuild* | *move* | *cache* | *tier* [_options_]++
+*logbench* *grow* | *idle* | *rebuild* | *move* | *many* | *cache* | *tier* [_options_]++
 *logbench* *--help*
 
 # DESCRIPTION
@@ -94,6 +94,11 @@ veth pairs and a bridge in a private network namespace. *af_xdp* needs root, and
 	Moves one replica of a log of *--length* to a new node. Compares the rate of an unthrottled
 	rebuild with the disk's sequential writes, over a small file and into a new one. Compares appends
 	during a rebuild at *--throttle* with appends just before it. *--mtu* sets the nodes' *net.mtu*.
+
+*many*
+	Creates *--idle-logs* logs (10000) on three nodes, and appends once to each. Measures the resident
+	memory of a replica, and the appends to one more log with and without them. With a tenth of the
+	logs and with all, it kills a node, and times the failover of its leaders and its restart.
 
 *cache*
 	Fills a log of *--length* (10GiB) and adds a node. Measures the first append there, the growth of

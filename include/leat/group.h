@@ -9,7 +9,7 @@
  * there, or when its lease has run out. Groups need feature level 4.
  *
  * A member belongs to its client's thread. Close it before its topic. It calls leat_topic_refresh
- * on that topic, so size any table of partitions for LEAT_TOPIC_PARTITIONS.
+ * on that topic, so size any table of partitions for LEAT_TOPIC_PARTITIONS_MAX.
  */
 #ifndef LEAT_GROUP_H
 #define LEAT_GROUP_H

@@ -87,6 +87,12 @@ struct leat_log_label {
 /* Errors: ENOLOG, and those of leat_logs. */
 LEAT_API int leat_log_label(const char *socket, uint32_t log, struct leat_log_label *label);
 
+/* leat_log_create_replicas for a log with a sparse arena, which holds memory only while the log is
+ * in use. Raises the feature level to 4. Errors: also EVERSION. */
+LEAT_API int leat_log_create_sparse(const char *socket, const struct leat_log_entry *settings,
+                                    uint32_t replicas, uint64_t timeout_ns, uint32_t *ret_log,
+                                    char *explanation, size_t explanation_bytes);
+
 /* Gives a log, or with 0 every log, a new history id. For the node's user and root (EPERM). Other
  * errors: as leat_log_delete, and EVERSION (the feature level is below 4). */
 LEAT_API int leat_log_new_history(const char *socket, uint32_t log, char *explanation,

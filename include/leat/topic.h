@@ -81,8 +81,9 @@ LEAT_API int leat_restore_append_stored(struct leat_client *client, uint32_t log
  * lacks a partition cannot be opened. leat/stream.h has long names, growing and compaction.
  * `explanation` may be NULL. */
 
-#define LEAT_TOPIC_PARTITIONS 1024u
-#define LEAT_TOPIC_NAME_BYTES 38u /* with the zero; the logs of a longer name get a short form */
+#define LEAT_TOPIC_PARTITIONS     512u /* the most below feature level 4 */
+#define LEAT_TOPIC_PARTITIONS_MAX 1024u
+#define LEAT_TOPIC_NAME_BYTES     38u /* with the zero; the logs of a longer name get a short form */
 
 struct leat_topic_entry {
     char name[LEAT_LOG_NAME_BYTES]; /* the short form, which every call accepts too */

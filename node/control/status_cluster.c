@@ -166,6 +166,7 @@ static cJSON *view_log_json(const struct node_status *status, uint32_t index,
                           (view_flagged(status, log, LEAT_REPLICA_STALLED) & leads) != 0);
     cJSON_AddBoolToObject(object, "blocked",
                           (view_flagged(status, log, LEAT_REPLICA_LOCKED) & leads) != 0);
+    cJSON_AddBoolToObject(object, "sparse", (catalogue->rows[index].flags & LEAT_BASE_SPARSE) != 0);
     cJSON_AddBoolToObject(object, "tiered", (catalogue->rows[index].flags & LEAT_ROW_TIERED) != 0);
     add(object, "local_bytes", leat_row_local_bytes(&catalogue->rows[index]));
     cJSON_AddBoolToObject(object, "backlog",

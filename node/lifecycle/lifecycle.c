@@ -27,7 +27,7 @@
 #include "removed.h"
 
 #define LIFE_PAUSE_NS   2000000
-#define LIFE_ROW_NS     1000u /* between two rounds, for each row that they look at */
+#define LIFE_ROW_NS     2000u /* between two rounds, for each row that they look at */
 #define LIFE_RETRY_NS   1000000000u
 #define LIFE_CONVERT_NS 20000000u
 #define LIFE_CHECK_NS   1000000000u

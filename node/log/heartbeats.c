@@ -13,7 +13,8 @@
 #include "base/crc.h"
 #include "logs.h"
 
-#define ASKS_MOST 4u /* for a set that was sent in full as often */
+#define TOLD_MOST LEAT_TABLE_SIZE(16u, 2u) /* logs of one heartbeat, where they look up sets */
+#define ASKS_MOST 4u                       /* for a set that was sent in full as often */
 
 /* ---- what a log hears ---- */
 
@@ -31,13 +32,40 @@ static void log_hears(struct node_log *log, enum leat_input_kind kind, unsigned 
     leat_core_step(&log->core, &input);
 }
 
+/* While a new set arrives in parts, an entry may be missed. Each one that is found is true. */
+bool heartbeat_names(const struct node_link *link, struct leat_wire_led reign, uint32_t *io_at)
+{
+    uint32_t low = *io_at;
+    if (low >= link->set_count || link->set[low].log_id != reign.log_id) {
+        low = 0;
+        for (uint32_t high = link->set_count; low < high;) {
+            uint32_t middle = (low + high) / 2;
+            if (link->set[middle].log_id < reign.log_id)
+                low = middle + 1;
+            else
+                high = middle;
+        }
+    }
+    *io_at = low;
+    return low < link->set_count && link->set[low].log_id == reign.log_id &&
+           link->set[low].term == reign.term;
+}
+
+static bool log_is_named(const struct node_log *log, const struct node_link *link)
+{
+    uint32_t at = 0;
+    return logs_look_up_sets(log->table)
+               ? heartbeat_names(link, (struct leat_wire_led){log->id, log->core.term}, &at)
+               : link->agreed;
+}
+
 void heartbeat_catch_up(struct node_log *log)
 {
     const struct leat_core *core = &log->core;
     if (core->role == LEAT_FOLLOWER && core->leader != LEAT_CORE_NOBODY) {
         unsigned leader = log->peers->of_member[core->leader];
         const struct node_link *link = peers_link(log->peers, leader, log->id);
-        if (link->agreed && link->agreed_ns > core->leader_heard_ns)
+        if (link->agreed_ns > core->leader_heard_ns && log_is_named(log, link))
             log_hears(log, LEAT_INPUT_HEARTBEAT, leader, core->term, link->agreed_ns);
     }
     if (core->role != LEAT_LEADER)
@@ -72,6 +100,7 @@ void heartbeat_new_life(struct log_table *logs, unsigned index, unsigned other,
     heartbeat_catch_up_all(logs);
     link->incarnation = incarnation;
     link->set_is_held = false;
+    link->set_count = 0;
     link->told_counter = 0;
     link->agreed = false;
     link->answered_ns = 0;
@@ -87,21 +116,18 @@ void heartbeat_new_life(struct log_table *logs, unsigned index, unsigned other,
 /* ---- the own set ---- */
 
 /* In order of id, for node/txn/route.c. The table of logs has nearly that order. */
-static void led_insert(struct leat_wire_led *led, uint32_t count, const struct node_log *log)
+static void led_insert(struct leat_wire_led *led, uint32_t count, struct leat_wire_led reign)
 {
-    for (; count > 0 && led[count - 1].log_id > log->id; count--)
+    for (; count > 0 && led[count - 1].log_id > reign.log_id; count--)
         led[count] = led[count - 1];
-    led[count] = (struct leat_wire_led){log->id, log->core.term};
+    led[count] = reign;
 }
 
-void heartbeat_update_led(struct log_table *logs)
+static uint32_t led_from_logs(struct log_table *logs)
 {
     uint32_t count = 0;
-    if (!logs->led_changed || logs->env->now_ns < logs->led_due_ns)
-        return;
-    logs->led_due_ns = logs->env->now_ns + logs_pace_ns(logs);
-    heartbeat_catch_up_all(
-        logs); /* some log changed its role: who follows whom is to be seen anew */
+    /* some log changed its role: who follows whom is to be seen anew */
+    heartbeat_catch_up_all(logs);
     for (unsigned i = 0; i < logs->peers->count; i++) {
         for (unsigned other = 0; other < logs->peers->all[i].worker_count; other++)
             logs->peers->all[i].links[other].agreed = false;
@@ -109,9 +135,31 @@ void heartbeat_update_led(struct log_table *logs)
     for (uint32_t i = 0; i < logs->count; i++) {
         const struct node_log *log = logs->all[i];
         if (log && log->core.role == LEAT_LEADER)
-            led_insert(logs->led, count++, log);
+            led_insert(logs->led, count++, (struct leat_wire_led){log->id, log->core.term});
     }
+    return count;
+}
+
+static uint32_t led_from_reigns(struct log_table *logs)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < logs->count; i++) {
+        if (logs->reigns[i].term != 0)
+            led_insert(logs->led, count++, logs->reigns[i]);
+    }
+    return count;
+}
+
+void heartbeat_update_led(struct log_table *logs)
+{
+    if (!logs->led_changed || logs->env->now_ns < logs->led_due_ns)
+        return;
     logs->led_changed = false;
+    if (logs_look_up_sets(logs) && !logs->reigns_changed && logs->led_counter != 0)
+        return;
+    uint32_t count = logs_look_up_sets(logs) ? led_from_reigns(logs) : led_from_logs(logs);
+    logs->reigns_changed = false;
+    logs->led_due_ns = logs->env->now_ns + logs_pace_ns(logs);
     logs->links_due_ns = 0;
     logs->led_counter++;
     logs->led_count = count;
@@ -123,7 +171,9 @@ void heartbeat_send(struct log_table *logs, unsigned index, unsigned other, uint
 {
     struct node_link *link = &logs->peers->all[index].links[other];
     struct leat_wire_header header;
-    bool full = link->asked || link->told_counter != logs->led_counter;
+    /* The receiver ignores a reply's set, so a long one is left out. */
+    bool is_brief = (flags & LEAT_HEARTBEAT_REPLY) && logs->count > NODE_LOGS_MANY;
+    bool full = !is_brief && (link->asked || link->told_counter != logs->led_counter);
     struct leat_wire_heartbeat heartbeat = {
         .incarnation = logs->env->incarnation,
         .to_incarnation = link->incarnation,
@@ -150,7 +200,7 @@ void heartbeat_send(struct log_table *logs, unsigned index, unsigned other, uint
                         heartbeat.led_count * (uint32_t)sizeof(logs->led[0]));
         heartbeat.led_first += heartbeat.led_count;
     } while (full && heartbeat.led_first < logs->led_count);
-    link->asked = false;
+    link->asked &= is_brief;
 }
 
 /* ---- a peer's set ---- */
@@ -179,11 +229,13 @@ static void heartbeat_spread(struct log_table *logs, unsigned index, unsigned ot
     struct node_link *link = &logs->peers->all[index].links[other];
     uint32_t told = 0, follow = 0;
     link->agreed_ns = logs->spoken_ns = logs->env->now_ns;
-    if (link->agreed) {
+    bool is_partial = logs_look_up_sets(logs);
+    if (link->agreed || is_partial)
         active_catch_up(logs);
+    if (link->agreed && !is_partial)
         return;
-    }
-    for (uint32_t i = 0; i < link->set_count; i++) {
+    for (uint32_t step = 0; step < link->set_count && (!is_partial || step < TOLD_MOST); step++) {
+        uint32_t i = is_partial ? link->set_turn++ % link->set_count : step;
         struct node_log *log = worker_log(logs, link->set[i].log_id);
         if (!log || link->set[i].term >= LEAT_TERM_MAX || peers_worker_of(peer, log->id) != other)
             continue;
@@ -197,7 +249,7 @@ static void heartbeat_spread(struct log_table *logs, unsigned index, unsigned ot
         follow += log_follows(log, peer) && log->core.term == link->set[i].term &&
                   log->core.leader_incarnation == link->incarnation;
     }
-    link->agreed = follow == told && heartbeat_agrees(logs, peer, other, told);
+    link->agreed = !is_partial && follow == told && heartbeat_agrees(logs, peer, other, told);
 }
 
 /* One part of the peer's set, or all of it. False: the set is not whole (yet). */
@@ -239,7 +291,7 @@ static void heartbeat_take_asking(struct log_table *logs, unsigned index, unsign
     else if (!link->asked)
         link->asks++;
     link->asked |= asks;
-    if (link->asks >= ASKS_MOST)
+    if (link->asks >= ASKS_MOST && logs->env->now_ns >= logs->congested_ns)
         path_stalls(logs->peers, index, other);
 }
 
@@ -277,8 +329,11 @@ void heartbeat_take(struct log_table *logs, unsigned index, const struct leat_wi
     marks_hear(logs->peers, index, other, heartbeat);
     heartbeat_take_asking(logs, index, other, (heartbeat->flags & LEAT_HEARTBEAT_ASK) != 0);
     if (heartbeat->flags & LEAT_HEARTBEAT_REPLY) {
+        if (logs->count > NODE_LOGS_MANY)
+            campaigns_note_round_trip(logs, logs->env->now_ns - heartbeat->sent_ns);
         /* it heard this node within that time: both directions work, however long they are */
-        if (logs->env->now_ns - heartbeat->sent_ns < logs->env->config->election_min_ns) {
+        if (logs->env->now_ns - heartbeat->sent_ns <
+            logs->env->config->election_min_ns + 2 * logs->round_trip_ns) {
             link->answered_ns = logs->spoken_ns = logs->env->now_ns;
             active_catch_up(logs);
         }

@@ -17,6 +17,7 @@
 #define LEAT_NODE_LOGS_H
 
 #include "base/histogram.h"
+#include "campaigns.h"
 #include "catalogue_state.h"
 #include "fetch.h"
 #include "log.h"
@@ -81,7 +82,8 @@ struct node_sleeper {
     uint32_t log_id;
     uint64_t followers;
     uint64_t wait_ns;
-    uint64_t look_ns; /* a leader wakes then, whatever it hears */
+    uint32_t term, set_at; /* a follower's, and where its leader's set had it */
+    uint64_t look_ns;      /* a leader wakes then, whatever it hears */
 };
 
 /* Passes that came late (absence.c). */
@@ -113,8 +115,12 @@ struct log_table {
     bool disk_stuck;         /* a write is in flight for longer than a disk may take */
     bool disk_full;          /* as of the last usage_tick() */
     bool led_changed;
-    uint64_t led_due_ns;  /* the set is not built again before */
-    uint64_t led_counter; /* of the own set of led logs */
+    bool reigns_changed;
+    uint64_t round_trip_ns; /* with many logs: the recent peak of the heartbeats'; else 0 */
+    uint64_t congested_ns;  /* with many logs: until then their deadlines are served slowly */
+    uint64_t wakes_due_ns;  /* meanwhile none wakes before */
+    uint64_t led_due_ns;    /* the set is not built again before */
+    uint64_t led_counter;   /* of the own set of led logs */
     uint32_t led_hash;
     uint32_t led_count;
     struct node_absence absence;
@@ -128,6 +134,7 @@ struct log_table {
     struct node_repair repair;
     struct fetch_table fetch;
     struct pages_table pages;
+    struct campaign campaigns[CAMPAIGNS_MAX];
 
     /* by index in storage; NULL: none. Found by id through `places`, a hash (worker_logs.c). */
     struct node_log *all[NODE_LOGS_MAX];
@@ -138,6 +145,7 @@ struct log_table {
     uint64_t due_ns[NODE_LOGS_MAX];
     struct node_sleeper sleepers[NODE_LOGS_MAX];
     struct leat_wire_led led[NODE_LOGS_MAX];
+    struct leat_wire_led reigns[NODE_LOGS_MAX]; /* by index; term 0: the log does not lead */
     struct report_table reports;
 };
 
@@ -147,6 +155,20 @@ static inline void log_bind(struct node_log *log, struct log_table *logs)
     log->env = logs->env;
     log->peers = logs->peers;
     log->table = logs;
+}
+
+/* With so many logs, a heartbeat is never told to each. A follower looks itself up in its leader's
+ * set instead. All nodes of such a cluster send their sets in order of id. */
+static inline bool logs_look_up_sets(const struct log_table *logs)
+{
+    return logs->count > LEAT_TABLE_SIZE(LEAT_LOGS_FEW, 4u);
+}
+
+/* `term` is 0 if the log does not lead. */
+static inline void logs_note_reign(const struct node_log *log, uint32_t term)
+{
+    log->table->reigns_changed |= log->table->reigns[log->index].term != term;
+    log->table->reigns[log->index] = (struct leat_wire_led){log->id, term};
 }
 
 /* The least time between two rounds over all logs. */
@@ -215,6 +237,8 @@ void links_probe(struct log_table *logs, uint64_t wall_ns);
 /* heartbeats.c */
 /* The set of logs that lead here, if some role changed. */
 void heartbeat_update_led(struct log_table *logs);
+/* Did the peer claim this reign at link->agreed_ns or later? *io_at: where to look first. */
+bool heartbeat_names(const struct node_link *link, struct leat_wire_led reign, uint32_t *io_at);
 void heartbeat_send(struct log_table *logs, unsigned peer, unsigned other, uint32_t flags,
                     uint64_t sent_ns);
 void heartbeat_take(struct log_table *logs, unsigned peer, const struct leat_wire_view *view);

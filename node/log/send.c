@@ -53,6 +53,8 @@ void log_send_message(struct node_log *log, const struct leat_message *message)
         log_send_append(log, message);
         return;
     }
+    if (message->kind == LEAT_MESSAGE_VOTE_REQUEST && !campaign_may_ask(log))
+        return;
     const void *runs = NULL;
     uint32_t bytes = 0;
     if (message->kind == LEAT_MESSAGE_RECONCILE_REPLY) {
@@ -278,7 +280,7 @@ static void send_head(struct node_log *log, unsigned member)
         return;
     send->head_pos = peer->memory_pos;
     send->head_ns = log->env->now_ns;
-    if (++send->head_count > SEND_STALLS)
+    if (++send->head_count > SEND_STALLS && log->env->now_ns >= log->table->congested_ns)
         path_stalls(log->peers, index, peers_worker_of(&log->peers->all[index], log->id));
 }
 

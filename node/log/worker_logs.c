@@ -12,7 +12,8 @@
 #include "base/assert.h"
 #include "logs.h"
 
-#define WAKES_MAX LEAT_TABLE_SIZE(256u, 2u) /* by deadlines, in one pass */
+#define WAKES_MAX                                                                                  \
+    LEAT_TABLE_SIZE(16u, 2u) /* by deadlines in a pass, which must receive their answers */
 
 #define REST_BYTES_MIN   16384u /* on their way to disks; for less a worker keeps looking */
 #define REST_NS_PER_BYTE 4u
@@ -72,6 +73,7 @@ void worker_remove_log(struct log_table *logs, struct node_log *log)
     LEAT_ASSERT(logs->all[log->index] == log);
     place_free(logs, place_find(logs, log->id));
     logs->all[log->index] = NULL;
+    logs_note_reign(log, 0);
     logs->due_ns[log->index] = UINT64_MAX;
     for (uint32_t i = 0; i < logs->active_count; i++) {
         if (logs->active[i] == log)
@@ -149,6 +151,8 @@ void worker_wake(struct node_log *log)
     LEAT_ASSERT(log->table->active_count < NODE_LOGS_MAX);
     LEAT_DASSERT(log->table->awaited_bytes >= log->awaited_bytes);
     worker_catch_up(log);
+    if (log->table->round_trip_ns != 0)
+        campaign_adapt(log);
     log->active = true;
     log->table->awaited_bytes -= log->awaited_bytes;
     log->table->active[log->table->active_count++] = log;
@@ -189,6 +193,8 @@ static struct node_sleeper log_sleeper(const struct node_log *log)
     return (struct node_sleeper){
         .known = true,
         .leader = peers_link(log->peers, log->peers->of_member[core->leader], log->id),
+        .log_id = log->id,
+        .term = core->term,
         .wait_ns = wait_ns};
 }
 
@@ -199,8 +205,13 @@ static uint64_t sleeps_until_ns(struct log_table *logs, uint32_t index)
     struct node_sleeper *sleeper = &logs->sleepers[index];
     if (!sleeper->known)
         *sleeper = log_sleeper(logs->all[index]);
-    if (sleeper->leader)
-        return sleeper->leader->agreed ? sleeper->leader->agreed_ns + sleeper->wait_ns : 0;
+    if (sleeper->leader) {
+        const struct leat_wire_led reign = {sleeper->log_id, sleeper->term};
+        bool hears = logs_look_up_sets(logs)
+                         ? heartbeat_names(sleeper->leader, reign, &sleeper->set_at)
+                         : sleeper->leader->agreed;
+        return hears ? sleeper->leader->agreed_ns + sleeper->wait_ns : 0;
+    }
     if (!sleeper->leads)
         return 0;
     uint64_t heard_ns = logs->env->now_ns;
@@ -214,15 +225,29 @@ static uint64_t sleeps_until_ns(struct log_table *logs, uint32_t index)
 }
 
 /* Logs that only listen are put off together, so that the group is seldom due. */
-static uint64_t group_wake_due(struct log_table *logs, uint32_t first)
+static uint64_t group_wake_due(struct log_table *logs, uint32_t first, uint32_t active_max)
 {
     uint64_t next_ns = UINT64_MAX, now_ns = logs->env->now_ns;
     uint64_t soon_ns = now_ns + logs->env->config->election_min_ns / 2;
-    for (uint32_t i = first; i < first + NODE_DUE_GROUP && i < logs->count; i++) {
+    /* A pass may stop within the group, so each begins elsewhere. */
+    uint32_t turn =
+        logs->count > NODE_LOGS_MANY ? (uint32_t)(now_ns * UINT64_C(0x9e3779b97f4a7c15) >> 40) : 0;
+    for (uint32_t step = 0; step < NODE_DUE_GROUP; step++) {
+        uint32_t i = first + (turn + step) % NODE_DUE_GROUP;
+        if (i >= logs->count && turn == 0)
+            break;
+        if (i >= logs->count)
+            continue;
+        if (logs->active_count >= active_max)
+            return now_ns;
         if (logs->due_ns[i] <= now_ns || (logs->due_ns[i] <= soon_ns && logs->sleepers[i].known)) {
             uint64_t due_ns = sleeps_until_ns(logs, i);
             if (due_ns > logs->due_ns[i])
                 logs->due_ns[i] = due_ns;
+            if (logs->due_ns[i] <= now_ns && logs->count > NODE_LOGS_MANY) {
+                worker_catch_up(logs->all[i]);
+                logs->due_ns[i] = campaign_delay_ns(logs->all[i]);
+            }
             if (logs->due_ns[i] <= now_ns)
                 worker_wake(logs->all[i]);
         }
@@ -235,12 +260,22 @@ static uint64_t group_wake_due(struct log_table *logs, uint32_t first)
 __attribute__((noinline)) static void groups_wake_due(struct log_table *logs)
 {
     uint32_t count = (logs->count + NODE_DUE_GROUP - 1) / NODE_DUE_GROUP;
-    uint32_t active_max = logs->active_count + WAKES_MAX, group = logs->due_group;
+    uint32_t active_max =
+        logs->count > NODE_LOGS_MANY ? logs->active_count + WAKES_MAX : UINT32_MAX;
+    uint32_t group = logs->due_group;
+    /* Heartbeats come back late: retransmissions and campaigns would only lengthen the queues. */
+    if (logs->env->now_ns < logs->congested_ns) {
+        if (logs->env->now_ns < logs->wakes_due_ns) {
+            logs->due_next_ns = logs->wakes_due_ns;
+            return;
+        }
+        logs->wakes_due_ns = logs->env->now_ns + logs->env->config->heartbeat_ns / 3;
+    }
     logs->due_next_ns = UINT64_MAX;
     for (uint32_t i = 0; i < count; i++) {
         group = group + 1 < count ? group + 1 : 0;
         if (logs->group_due_ns[group] <= logs->env->now_ns && logs->active_count < active_max) {
-            logs->group_due_ns[group] = group_wake_due(logs, group * NODE_DUE_GROUP);
+            logs->group_due_ns[group] = group_wake_due(logs, group * NODE_DUE_GROUP, active_max);
             logs->due_group = group;
         }
         if (logs->group_due_ns[group] < logs->due_next_ns)

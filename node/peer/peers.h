@@ -51,6 +51,7 @@ struct node_link {
     uint64_t set_counter;
     uint32_t set_hash;
     uint32_t set_count;
+    uint32_t set_turn;         /* the next entry to be told to its log, where not all are */
     uint32_t set_filled;       /* of a set that comes in parts; == set_count: whole */
     struct leat_wire_led *set; /* in the table's `sets`, once one has come */
     bool agreed;               /* each log here follows it as the set says, and no other does */

@@ -300,11 +300,17 @@ void votes_written(struct leat_storage *storage)
     }
 }
 
+uint64_t votes_pace_ns(const struct leat_storage *storage)
+{
+    return storage->log_count > LEAT_LOGS_FEW ? (uint64_t)storage->log_count * 1000 : 0;
+}
+
 void votes_issue(struct leat_storage *storage, uint64_t now_ns)
 {
     bool pins_due =
         storage->votes.pins_changed && now_ns - storage->votes.pins_changed_ns >= PIN_WRITE_NS;
     if (storage->votes.stage != 0 || storage->votes.to_report > 0 ||
+        now_ns - storage->votes.issued_ns < votes_pace_ns(storage) ||
         storage->io.operations_free == 0 ||
         (storage->votes.wanted == 0 && !pins_due && now_ns < storage->witness.due_ns))
         return;

@@ -20,6 +20,8 @@ uint32_t votes_encode(uint8_t *slot_bytes, const struct vote_state *state, uint3
 bool votes_decode(const uint8_t *slot_bytes, uint32_t slot, const struct leat_uuid *node,
                   struct vote_state *ret_state);
 int votes_read(struct leat_storage *storage, char *error, unsigned error_bytes);
+/* The least time between two rounds, each of which goes over all logs. */
+uint64_t votes_pace_ns(const struct leat_storage *storage);
 void votes_issue(struct leat_storage *storage, uint64_t now_ns);
 void votes_written(struct leat_storage *storage);
 unsigned votes_report(struct leat_storage *storage, struct leat_storage_event *events,

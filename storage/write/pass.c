@@ -581,7 +581,9 @@ uint64_t leat_storage_deadline_ns(const struct leat_storage *storage)
 {
     uint64_t due_ns = journal_deadline_ns(storage);
     if (storage->votes.stage == 0)
-        due_ns = min_u64(due_ns, storage->votes.wanted > 0 ? 0 : storage->witness.due_ns);
+        due_ns = min_u64(due_ns, storage->votes.wanted > 0
+                                     ? storage->votes.issued_ns + votes_pace_ns(storage)
+                                     : storage->witness.due_ns);
     if (storage->votes.stage == 0 && storage->votes.pins_changed)
         due_ns = min_u64(due_ns, storage->votes.pins_changed_ns + PIN_WRITE_NS);
     if (storage->votes.to_report > 0 || storage->damage_count > 0 ||

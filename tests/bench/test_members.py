@@ -45,6 +45,12 @@ def cache(folder):
     check(seen["first_append_s"] > 0 and seen["read_bytes_per_s"] > 0 and seen["disk_bytes"] < 64 << 20, f"{seen}")
 
 
+def many(folder):
+    seen = measured(folder, "many", "--idle-logs", "100", "--runs", "1", *SHORT)
+    check(seen["idle_logs"] == 100 and seen["replica_bytes"] > 0 and seen["all"]["leaders"] > 0, f"{seen}")
+    check(math.isclose(seen["restart_ratio"], seen["all"]["restart_s"] / seen["tenth"]["restart_s"]), f"{seen}")
+
+
 def refused(folder):
     for words, says in ((("grow", "--nodes", "65"), "3 to 64"), (("grow", "--net", "memif"), "--net is not for grow"),
                         (("append", "--nodes", "9"), "--nodes is not for append"),
@@ -55,5 +61,5 @@ def refused(folder):
 
 
 if __name__ == "__main__":
-    sys.exit(tap.run_tests([refused, grow, idle, move, rebuild, cache],
+    sys.exit(tap.run_tests([refused, grow, idle, move, rebuild, cache, many],
                            lambda: tempfile.TemporaryDirectory(prefix="leat-test-bench-", dir="/var/tmp")))

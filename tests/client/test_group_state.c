@@ -16,7 +16,7 @@
 #define LEASE_NS 1000u
 
 static struct group_state group;
-static const bool none[LEAT_TOPIC_PARTITIONS];
+static const bool none[LEAT_TOPIC_PARTITIONS_MAX];
 
 /* Through a record, as another member would see it. */
 static void store(uint64_t time_ns)
@@ -60,7 +60,7 @@ static uint32_t held_by(uint64_t id)
 /* Each member writes twice. Returns how many partitions have left a member. */
 static uint32_t settle(void)
 {
-    uint64_t before[LEAT_TOPIC_PARTITIONS];
+    uint64_t before[LEAT_TOPIC_PARTITIONS_MAX];
     uint32_t moved = 0, count = group.stored.count, members = group.member_count;
     for (uint32_t i = 0; i < count; i++)
         before[i] = owner_of(i);
@@ -96,7 +96,7 @@ static void shares_even_out_and_few_partitions_move(void **state)
 
 static void cg2_a_partition_with_uncommitted_records_stays(void **state)
 {
-    const bool is_held[LEAT_TOPIC_PARTITIONS] = {true, true};
+    const bool is_held[LEAT_TOPIC_PARTITIONS_MAX] = {true, true};
     (void)state;
     begin(2);
     renew(1, none, 1);
@@ -134,7 +134,7 @@ static void cg3_added_partitions_begin_at_0(void **state)
 static void a_full_group_refuses_a_member(void **state)
 {
     (void)state;
-    begin(LEAT_TOPIC_PARTITIONS);
+    begin(LEAT_TOPIC_PARTITIONS_MAX);
     for (uint64_t id = 1; id <= LEAT_GROUP_MEMBERS; id++)
         renew(id, none, 1);
     assert_false(group_renew(&group, &(struct group_member){.id = UINT64_MAX}, none));

@@ -53,7 +53,7 @@ def fill_stamps(node: Node) -> None:
 def main() -> None:
     folder = HERE / "format11"
     folder.mkdir(exist_ok=True)
-    with closing(Cluster(**members.settings(1))) as cluster:
+    with closing(Cluster(**members.settings(1), journal="64MiB")) as cluster:
         node, backup = cluster.start(), Path(cluster.dir, "backup")
         manifest = {"cluster": cluster.uuid, **fill(node)}
         fill_stamps(node)

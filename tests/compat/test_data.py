@@ -155,6 +155,7 @@ def format11_opens(cluster):
     cluster.write_config(node)
     node.start()
     members.healthy(node)
+    check(any(row["sparse"] for row in members.view(node)["logs"]), "the fixture has no sparse log")
     check_format11(node, manifest, owner_epoch=7)
 
 

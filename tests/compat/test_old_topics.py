@@ -9,6 +9,7 @@ import sys
 from release_build import release_build
 import members
 import test_owners as owners
+import test_sparse as sparse
 from cluster import LEATD, check, run_tests
 from test_topics import numbers_of, produce, records
 
@@ -100,7 +101,29 @@ def stamps_are_read_or_refused(cluster):
         check(not any("offset" in row for row in rows), f"{rows}")
 
 
-sys.exit(run_tests([("the topics of 0.2.0 are converted, and it still uses them", topics_are_converted,
+def sparse_logs_are_read(cluster):
+    """LG3: they read what was freed before they came, and nothing more is freed while they stay."""
+    node = cluster.start()
+    for commit in ("b7d519a", "5ebc2217"):
+        log, other, data = sparse.create(node, f"s{commit}"), sparse.create(node, f"o{commit}"), sparse.lines(300)
+        members.run(node, "append", "--log", log, data=data)
+        sparse.rests(node, log)
+        command = [tool_of(commit, node)[0], "tail", "--log", str(log), "--from", "0", "--follow", "--socket", node.socket]
+        reader = subprocess.Popen(command, stdout=subprocess.PIPE)
+        cluster.helpers.append(reader)
+        check(reader.stdout.read(len(data)) == data, f"{commit} read other records from the active segment")
+        for one in (log, other, other):
+            members.run(node, "append", "--log", one, data=data)
+            if one == other:
+                sparse.rests(node, other)
+        check(sparse.arena_bytes(node, log) > len(data), f"pages were freed under {commit}")
+        check(reader.stdout.read(len(data)) == data, f"{commit} read other records from the arena")
+        reader.kill()
+        sparse.rests(node, log)
+
+
+sys.exit(run_tests([("the releases read a sparse log", sparse_logs_are_read, sparse.idle_after("100ms")),
+                    ("the topics of 0.2.0 are converted, and it still uses them", topics_are_converted,
                      members.settings(1)),
                     ("the releases never give a provisional record", stamps_are_read_or_refused, members.settings(1)),
                     ("0.1.0 uses a topic's partition", partitions_are_logs, members.settings(1))]))

@@ -10,7 +10,7 @@
 
 static void group_try(const struct leat_record *record)
 {
-    static const bool none[LEAT_TOPIC_PARTITIONS];
+    static const bool none[LEAT_TOPIC_PARTITIONS_MAX];
     static struct group_state state;
     static uint8_t bytes[GROUP_RECORD_BYTES_MAX];
     if (!group_parse(record, &state))

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Alone with the sources that they test; the others with all of a node.
 alone = {'catalogue': ['catalogue/catalogue', 'catalogue/tally'], 'replay': ['peer/replay'], 'held': ['common/held'],
-  'lifecycle': ['lifecycle/lifecycle', 'catalogue/catalogue', 'catalogue/tally', 'common/held'], 'heartbeats': ['log/heartbeats', 'log/worker_logs'],
+  'lifecycle': ['lifecycle/lifecycle', 'catalogue/catalogue', 'catalogue/tally', 'common/held'], 'heartbeats': ['log/heartbeats', 'log/worker_logs', 'log/campaigns'],
   'absence': ['log/absence'], 'slow_disk': ['log/slow_disk'], 'pages': [], 'probe': ['peer/probe'],
   'items': ['peer/items']}
 # What leaves the node, the test takes.

@@ -97,6 +97,30 @@ static void ct3_a_refusal_changes_nothing(void **state)
     assert_int_equal(logs_there(), 3);
 }
 
+static void create_until_refused(uint32_t worker_logs, const char *refusal)
+{
+    char name[16];
+    for (unsigned i = 0; i < 3; i++)
+        rig.catalogue.nodes[i].worker_logs = worker_logs;
+    for (uint32_t partitions = LEAT_PARTITIONS_MAX; partitions > 0;) {
+        (void)snprintf(name, sizeof(name), "t%u", rig.catalogue.count);
+        int rc = create(name, partitions, 0);
+        assert_true(rc == LEAT_OK || (rc == LEAT_EBUDGET && strstr(rig.why, refusal)));
+        partitions /= rc == LEAT_OK ? 1 : 2;
+    }
+}
+
+/* The smallest topic takes two logs. */
+static void workers_and_the_cluster_have_limits(void **state)
+{
+    (void)state;
+    rig_found(&rig, LEAT_FEATURE_LEVEL_TOPICS);
+    create_until_refused(0, "storage.journal");
+    assert_in_range(logs_there(), LEAT_LOGS_FEW - 1, LEAT_LOGS_FEW);
+    create_until_refused(LEAT_LOGS_MAX, "maximum of 16384 logs");
+    assert_in_range(logs_there(), LEAT_LOGS_MAX - 1, LEAT_LOGS_MAX);
+}
+
 static void names_follow_kafka(void **state)
 {
     char name[LEAT_TITLE_BYTES] = {0};
@@ -245,6 +269,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(ct3_one_frame_changes_a_topic),
         cmocka_unit_test(ct3_a_refusal_changes_nothing),
+        cmocka_unit_test(workers_and_the_cluster_have_limits),
         cmocka_unit_test(names_follow_kafka),
         cmocka_unit_test(ct1_the_conversion_stores_what_names_meant),
         cmocka_unit_test(ct1_a_new_topic_is_another_one),

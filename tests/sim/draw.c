@@ -347,6 +347,10 @@ void draw_make(const struct sim_overrides *overrides)
     draw_transactions(overrides && profile_transacts(overrides->profile));
     if (draw_reshapes() && !scene_is_strict()) /* they need feature level 4 */
         draw.owner_ppm = maybe_of(STREAM_OWNERS, true, 20000, 500000);
+    if (draw_reshapes() && !scene_is_strict()) {
+        draw.idle_after_ms = maybe_of(STREAM_PAGES, true, 5, 500);
+        draw.no_pages_ppm = maybe_of(STREAM_PAGES, draw.idle_after_ms > 0, 10000, 500000);
+    }
     draw_depth();
     draw_beside();
     if (LEAT_SESSIONS_MAX < SESSIONS_MANY && draw.session_s > 3) /* the dead make room in time */

@@ -29,8 +29,7 @@
     X(window_kib, "window")                                                                        \
     X(entry_kib, "largest entry")                                                                  \
     X(journal_doublings, "of the ring, and of what waits in it")                                   \
-    X(sparse, "the operator's logs have sparse arenas")                                            \
-    X(idle_after_ms, "until a sparse arena gives its pages back")                                  \
+    X(idle_after_ms, "memory.idle_after; 0: the operator's logs have no sparse arenas")            \
     X(no_pages_ppm, "reservations of a serving arena's pages that fail")                           \
     X(writes_in_flight, "journal records at one time")                                             \
     X(zero_segments, "segments are written with zeros ahead of need")                              \

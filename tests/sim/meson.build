@@ -83,6 +83,10 @@ foreach name, run : {'seeds': [32, []], 'beyond the atlas': [5, ['--profile', 'b
   test('sim ' + name + ', second half', leat_sim, args: args + [(run[0] + 1).to_string()], timeout: 600,
     suite: ['sim', 'unsanitized', 'slow'])
 endforeach
+test('sim sparse arenas, fresh seeds', leat_sim,
+  args: sim_args + ['--seeds', '40', '--profile', 'membership', '--set', 'idle_after_ms=30', '--set', 'logs=3',
+    '--set', 'no_pages_ppm=100000'],
+  suite: ['sim', 'unsanitized', 'slow'], timeout: 900)
 test('sim restores', leat_sim,
   args: sim_args + ['--seed', '1', '--seeds', '4', '--scene', 'moves', '--set', 'restore_ppm=700000',
     '--set', 'fence_ms=0'],

@@ -41,6 +41,7 @@ enum sim_stream {
     STREAM_TOPICS,  /* topics, groups and compaction */
     STREAM_OWNERS,  /* owner epochs */
     STREAM_TIERS,   /* tail caches and tiered storage */
+    STREAM_PAGES,   /* sparse arenas */
     STREAM_COUNT,
 };
 

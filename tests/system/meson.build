@@ -28,7 +28,8 @@ alone = {'short': ['demo', 'namespaces'], 'slow': ['demo', 'hostile', 'failure',
 idle_of = {'failure': 'yield', 'packets': 'sleep', 'clock': 'sleep'}
 system_depends = [leatd, leat, leat_keeper, logbench, ledger, abuse, hostile, sequencer, tails, event_loop, libleat.get_shared_lib(),
   transact, waiter, bank, old_reader, topic_programs, async_client, owner]
-foreach name, bound : {'disk': 600, 'namespaces': 300, 'repair': 400, 'failure': 600, 'storage': 300, 'packets': 300,
+foreach name, bound : {'caches': 400, 'tiering': 900, 'sparse': 400,
+    'disk': 600, 'namespaces': 300, 'repair': 400, 'failure': 600, 'storage': 300, 'packets': 300,
     'topics': 400, 'backup_history': 400, 'consumers': 400, 'json': 120, 'histories': 400, 'owners': 400, 'backup_verdicts': 400,
     'bad_input': 240, 'typed_input': 240, 'tail': 240, 'append': 240, 'logs': 400, 'cli': 240, 'hostile': 300,
     'demo': 300, 'access': 240, 'audit': 240, 'sessions': 240, 'clock': 240, 'environment': 240, 'limits': 240,
@@ -56,3 +57,6 @@ if get_option('b_sanitize') != 'none'
 endif
 test('system 1,024 logs', python, args: files('test_thousand.py'), depends: [leatd, leat, libleat.get_shared_lib()],
   env: system_env, protocol: 'tap', timeout: 600, is_parallel: false, suite: ['slow', 'unsanitized'])
+each_log = executable('each_log', 'each_log.c', dependencies: [client_dep])
+test('system 10,000 logs', python, args: files('test_many_logs.py'), depends: [system_depends, each_log],
+  env: system_env, protocol: 'tap', timeout: 1800, is_parallel: false, suite: ['slow', 'unsanitized'])

@@ -110,7 +110,7 @@ def keys_and_headers(cluster):
 
 def administration(cluster):
     node = cluster.start()
-    for words, saying in ((["t"], "--partitions is missing"), (["t", "--partitions", 513], "1 to 512"),
+    for words, saying in ((["t"], "--partitions is missing"), (["t", "--partitions", 1025], "1 to 1024"),
                           (["a/b", "--partitions", 1], "expected 1 to 249 letters"),
                           (["t" * 250, "--partitions", 1], "at most 249"),
                           (["t", "--partitions", 2, "--replicas", 3], "1 node"),

@@ -62,7 +62,7 @@ _leat() {
     tail-position) options=--level logs=true ;;
     lock) options='--server --lease --wait --user --tls --tls-ca' ;;
     fence) options=--timeout logs=true ;;
-    'log create' | 'log add' | 'log new') options='--replicas --segment --arena --largest-entry --replicated --retention-bytes --retention-age --local-bytes --allow --timeout' ;;
+    'log create' | 'log add' | 'log new') options='--replicas --sparse --segment --arena --largest-entry --replicated --retention-bytes --retention-age --local-bytes --allow --timeout' ;;
     'log ls' | 'log list' | logs | ls) options=--names ;;
     'log info' | 'log show' | 'log describe') logs=true ;;
     'log configure' | 'log set' | 'log config') options='--retention-bytes --retention-age --local-bytes' logs=true ;;

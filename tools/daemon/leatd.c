@@ -177,5 +177,9 @@ int main(int argc, char **argv)
     /* glibc reserves 64 MiB of addresses at each thread's first allocation. Under RLIMIT_AS that
      * would fail after the start, when the node can no longer refuse to run. */
     mallopt(M_ARENA_MAX, 1);
+    /* Tables for LEAT_LOGS_MAX logs cost only the pages in use if each is a fresh mapping. By
+     * default, glibc moves them to the heap after the first free(), and calloc() clears them. */
+    mallopt(M_MMAP_THRESHOLD, 512 << 10);
+    mallopt(M_TRIM_THRESHOLD, 2 << 20);
     return run(&config);
 }

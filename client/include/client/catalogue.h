@@ -44,7 +44,8 @@ int client_topic_ask(const char *socket, const struct leat_catalogue_row *row,
 
 /* leat_restore_create with the replicas, label and title of `request`. */
 int client_log_create_labelled(const char *socket, const struct leat_log_entry *settings,
-                               const struct leat_topic_request *request, uint64_t timeout_ns,
-                               uint32_t *ret_log, char *explanation, size_t explanation_bytes);
+                               bool is_sparse, const struct leat_topic_request *request,
+                               uint64_t timeout_ns, uint32_t *ret_log, char *explanation,
+                               size_t explanation_bytes);
 
 #endif

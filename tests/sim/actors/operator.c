@@ -5,6 +5,7 @@
 #include "client.h"
 
 #include "check.h"
+#include "client/catalogue.h"
 #include "cluster.h"
 #include "draw.h"
 #include "faults.h"
@@ -34,7 +35,11 @@ static void create_logs(const char *socket)
                                        .accepts_replicated = draw.replicated_ppm > 0};
         entry.name[0] = (char)('a' + id);
         uint32_t made;
-        if (draw_reshapes() && (world_draw(STREAM_RESHAPE, 3) != 0 || cluster.count > 7) &&
+        if (draw.idle_after_ms > 0 &&
+            draw_reshapes()) /* below that level the log gets a whole arena */
+            (void)client_raise_level(socket, LEAT_FEATURE_LEVEL_TOPICS, NULL, NULL, 0);
+        if (draw_reshapes() &&
+            (draw.idle_after_ms > 0 || world_draw(STREAM_RESHAPE, 3) != 0 || cluster.count > 7) &&
             reshape_create(socket, &entry))
             continue;
         if (draw.voters_least <= 3 || cluster.count <= 7) /* else the default may be too few */

@@ -226,6 +226,7 @@ static int create(const char *socket, const struct leat_log_entry *settings, uin
                                 .flags = settings->accepts_replicated ? LEAT_BASE_ACCEPTS_REPLICATED
                                                                       : 0}},
         .cluster = {.operation = LEAT_CLUSTER_CREATE, .count = replicas}};
+    request.head.change.row.flags |= draw.idle_after_ms > 0 ? LEAT_BASE_SPARSE : 0;
     memcpy(request.head.change.row.name, settings->name, strlen(settings->name));
     return exchange(socket, &request);
 }

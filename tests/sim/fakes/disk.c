@@ -15,6 +15,7 @@
 #include "check.h"
 #include "copies.h"
 #include "faults.h"
+#include "base/arena.h"
 #include "files.h"
 #include "former.h"
 #include "leat/error.h"
@@ -112,7 +113,13 @@ int leat_disk_register_files(struct leat_disk *disk, const int *fds, unsigned co
 
 int leat_disk_register_buffers(struct leat_disk *disk, const struct iovec *buffers, unsigned count)
 {
-    (void)disk, (void)buffers, (void)count;
+    (void)disk;
+    for (unsigned i = 1; i < count; i++) { /* the first holds the journal's records */
+        const struct leat_arena_header *header =
+            (const void *)((const uint8_t *)buffers[i].iov_base - LEAT_ARENA_HEADER_BYTES);
+        if (header->flags & LEAT_ARENA_SPARSE)
+            world_fail("LG2", "the sparse arena of log %u is registered", header->log_id);
+    }
     return LEAT_OK;
 }
 

@@ -97,6 +97,7 @@ struct backup_log {
     struct leat_title_row title; /* its name is empty: it has none */
     uint32_t replication_factor;
     uint64_t local_bytes;
+    uint32_t is_sparse;
     uint64_t fence_epoch;
     bool deleted;           /* the cluster no longer has it */
     uint64_t deleted_ns;    /* when a run first found it deleted; 0: not known */

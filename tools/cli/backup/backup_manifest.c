@@ -32,6 +32,7 @@
     X("retention_bytes", entry.retention_bytes)                                                    \
     X("retention_ns", entry.retention_ns)                                                          \
     X("created_ns", entry.created_ns)                                                              \
+    X("sparse", is_sparse)                                                                         \
     X("local_bytes", local_bytes)                                                                  \
     X("owner", entry.owner_uid)                                                                    \
     X("replication_factor", replication_factor)                                                    \

@@ -147,7 +147,7 @@ static int topic_choose(const struct choice *choice, const char *full_name)
         for (size_t i = 0; i < choice->backup->log_count; i++) {
             struct backup_log *log = &choice->backup->logs[i];
             if (topic_marker_count(&log->entry, topic) > 0 ||
-                leat_partition_parse(log->entry.name, topic) < LEAT_TOPIC_PARTITIONS)
+                leat_partition_parse(log->entry.name, topic) < LEAT_TOPIC_PARTITIONS_MAX)
                 imply(log);
         }
         consumers_select(choice, topic_gone_ns, topic, false);

@@ -69,7 +69,7 @@ static int history_check(struct backup *backup, const struct leat_log_entry *ent
 }
 
 static void catalogue_take_log(struct backup *backup, const struct client_catalogue *catalogue,
-                               uint32_t row, const cJSON *view)
+                               uint32_t row, const cJSON *placement)
 {
     const struct leat_log_entry *entry = &catalogue->entries[row];
     const struct leat_title_row *title = client_catalogue_title(catalogue, entry->log);
@@ -80,13 +80,13 @@ static void catalogue_take_log(struct backup *backup, const struct client_catalo
     }
     log->entry = *entry;
     log->has_label = catalogue->has_labels;
+    log->is_sparse = (catalogue->rows[row].flags & LEAT_BASE_SPARSE) != 0;
     log->label = catalogue->labels[row];
     log->title = title ? *title : (struct leat_title_row){0};
     log->deleted = false;
     log->deleted_ns = 0;
-    log->local_bytes = cli_json_number(cli_view_log(view, entry->log), "local_bytes");
-    log->replication_factor =
-        (uint32_t)cli_json_number(cli_view_log(view, entry->log), "replication_factor");
+    log->local_bytes = cli_json_number(placement, "local_bytes");
+    log->replication_factor = (uint32_t)cli_json_number(placement, "replication_factor");
 }
 
 /* A log that was deleted can never be copied, and a restore would leave it out. */
@@ -112,12 +112,14 @@ static void failures_prune(struct backup *backup, const struct leat_log_entry *e
 static void catalogue_take_logs(struct backup *backup, const struct client_catalogue *catalogue,
                                 const cJSON *view)
 {
+    const cJSON *at = NULL;
     uint64_t now_ns = backup_now_ns();
     for (size_t i = 0; i < backup->log_count; i++)
         backup->logs[i].deleted = true;
     for (uint32_t i = 0; i < catalogue->count; i++) {
         if (catalogue->entries[i].log != 0)
-            catalogue_take_log(backup, catalogue, i, view);
+            catalogue_take_log(backup, catalogue, i,
+                               cli_view_seek(view, catalogue->entries[i].log, &at));
     }
     for (size_t i = 0; i < backup->log_count; i++) {
         if (backup->logs[i].deleted && backup->logs[i].deleted_ns == 0)

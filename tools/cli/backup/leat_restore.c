@@ -216,8 +216,8 @@ static int log_create(struct restore *restore, struct backup_log *log)
     const struct leat_topic_request labelled = log_request(restore, log);
     int rc =
         restore->feature_level >= LEAT_FEATURE_LEVEL_TOPICS
-            ? client_log_create_labelled(common->socket, &settings, &labelled, BACKUP_PATIENCE_NS,
-                                         &log->restored_id, why, sizeof(why))
+            ? client_log_create_labelled(common->socket, &settings, log->is_sparse != 0, &labelled,
+                                         BACKUP_PATIENCE_NS, &log->restored_id, why, sizeof(why))
             : leat_restore_create(common->socket, &settings, labelled.replicas, BACKUP_PATIENCE_NS,
                                   &log->restored_id, why, sizeof(why));
     if (rc != LEAT_OK)

@@ -122,6 +122,15 @@ const cJSON *cli_view_log(const cJSON *view, uint64_t id)
     return find_id(cli_view_logs(view), id);
 }
 
+const cJSON *cli_view_seek(const cJSON *view, uint64_t id, const cJSON **cursor)
+{
+    const cJSON *item = *cursor ? *cursor : cJSON_GetArrayItem(cli_view_logs(view), 0);
+    while (item && cli_json_number(item, "id") < id)
+        item = item->next;
+    *cursor = item;
+    return item && cli_json_number(item, "id") == id ? item : NULL;
+}
+
 bool cli_node_is(const cJSON *node, const char *state)
 {
     return strcmp(cli_json_string(node, "state"), state) == 0;

@@ -48,6 +48,8 @@ const cJSON *cli_view_logs(const cJSON *view);
 /* NULL if there is none with this id. */
 const cJSON *cli_view_node(const cJSON *view, uint64_t id);
 const cJSON *cli_view_log(const cJSON *view, uint64_t id);
+/* The same for rising ids, in one walk. *cursor begins as NULL. */
+const cJSON *cli_view_seek(const cJSON *view, uint64_t id, const cJSON **cursor);
 bool cli_node_is(const cJSON *node, const char *state);
 /* The ids of the nodes in this state, or of all nodes if `state` is NULL. */
 struct cli_ids cli_view_ids(const cJSON *view, const char *state);

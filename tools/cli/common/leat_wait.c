@@ -14,10 +14,11 @@
 #include "dataplane/clock.h"
 #include "common/leat_view.h"
 
-#define POLL_FIRST_NS 10000000u
-#define POLL_LAST_NS  200000000u
-#define SHOW_EVERY_NS 1000000000u
-#define LINE_BYTES    256u
+#define POLL_FIRST_NS   10000000u
+#define POLL_LAST_NS    200000000u
+#define POLL_LOGS_PER_S 4000 /* a view of many logs is costly for the node */
+#define SHOW_EVERY_NS   1000000000u
+#define LINE_BYTES      256u
 
 enum verdict { REACHED, PENDING, ABANDONED };
 
@@ -269,6 +270,7 @@ int cli_wait(const struct cli_common *common, const struct cli_goal *goal)
     while (!cli_interrupted) {
         cJSON *view = cli_view_try(common->socket);
         answered = view != NULL;
+        pause.tv_sec = cJSON_GetArraySize(cli_view_logs(view)) / POLL_LOGS_PER_S;
         if (view)
             verdict = judge(view, goal, &progress);
         cJSON_Delete(view);

@@ -23,6 +23,7 @@ static const char create_help[] =
     "                          3 in a cluster of more than 7 nodes]\n"
     "  --segment SIZE          size of its files: a power of two, 1MiB to 1GiB [16MiB]\n"
     "  --arena SIZE            memory of each replica: a power of two [two segments]\n"
+    "  --sparse                hold that memory only while the log is in use\n"
     "  --largest-entry SIZE    largest record or batch: at most a quarter of a segment, and\n"
     "                          limited by --arena and raft.window [what fits, up to 1MiB]\n"
     "  --replicated            also accept appends with --ack replicated\n"
@@ -127,12 +128,12 @@ void cli_add_settings(cJSON *object, const struct leat_log_entry *entry)
     log_allowed_json(object, entry);
 }
 
-static void log_json(cJSON *object, const struct leat_log_entry *entry, const cJSON *view)
+static void log_json(cJSON *object, const struct leat_log_entry *entry, const cJSON *placement)
 {
     cli_add_number(object, "log", entry->log);
     cJSON_AddStringToObject(object, "name", entry->name);
     cli_add_settings(object, entry);
-    cli_placement_put(object, cli_view_log(view, entry->log));
+    cli_placement_put(object, placement);
 }
 
 /* CLI_OK, or an exit code after its line. */
@@ -173,13 +174,13 @@ static int log_entry(const struct cli_common *common, uint32_t log,
 /* ---- create ---- */
 
 static int create_run(const struct cli_common *common, const struct leat_log_entry *settings,
-                      uint32_t replicas, uint64_t local_bytes, uint64_t timeout_ns)
+                      uint32_t replicas, bool sparse, uint64_t local_bytes, uint64_t timeout_ns)
 {
     char explanation[512] = "";
     struct leat_log_entry made;
     uint32_t log;
-    int rc = leat_log_create_replicas(common->socket, settings, replicas, timeout_ns, &log,
-                                      explanation, sizeof(explanation));
+    int rc = (sparse ? leat_log_create_sparse : leat_log_create_replicas)(
+        common->socket, settings, replicas, timeout_ns, &log, explanation, sizeof(explanation));
     if (rc == LEAT_EEXISTS)
         return cli_fail(CLI_FAILED, rc, "log create: a log named '%s' exists already",
                         settings->name);
@@ -198,7 +199,7 @@ static int create_run(const struct cli_common *common, const struct leat_log_ent
         return exit_code;
     cJSON *object = cJSON_CreateObject();
     cJSON *view = cli_view_try(common->socket);
-    log_json(object, &made, view);
+    log_json(object, &made, cli_view_log(view, log));
     cJSON_Delete(view);
     cli_put_json(object);
     return CLI_OK;
@@ -227,7 +228,7 @@ int cli_log_create(int count, char **arguments)
     struct leat_log_entry settings = {0};
     uint64_t entry_bytes = 0, timeout_ns = 10000000000;
     uint64_t replicas = 0, local_bytes = 0;
-    bool replicated = false;
+    bool replicated = false, sparse = false;
     bool has_replicas = false;
     struct cli_list allow = {0};
     unsigned grant_count = 0;
@@ -237,6 +238,7 @@ int cli_log_create(int count, char **arguments)
         {"arena", CLI_SIZE, &settings.arena_bytes, NULL},
         {"largest-entry", CLI_SIZE, &entry_bytes, NULL},
         {"replicas", CLI_NUMBER, &replicas, &has_replicas},
+        {"sparse", CLI_FLAG, &sparse, NULL},
         {"replicated", CLI_FLAG, &replicated, NULL},
         {"retention-bytes", CLI_SIZE, &settings.retention_bytes, NULL},
         {"retention-age", CLI_TIME, &settings.retention_ns, NULL},
@@ -260,7 +262,7 @@ int cli_log_create(int count, char **arguments)
     strcpy(settings.name, common.operands[0]); /* its length was looked at */
     settings.entry_bytes_max = (uint32_t)entry_bytes;
     settings.accepts_replicated = replicated;
-    return create_run(&common, &settings, (uint32_t)replicas, local_bytes, timeout_ns);
+    return create_run(&common, &settings, (uint32_t)replicas, sparse, local_bytes, timeout_ns);
 }
 
 /* ---- ls, info ---- */
@@ -279,8 +281,8 @@ const char *cli_retention_text(const struct leat_log_entry *entry, char buffer[8
 
 static void ls_table(const struct leat_log_entry *entries, size_t count, const cJSON *view)
 {
-    char nodes[CLI_IDS_TEXT_BYTES];
-    char segment[32], arena[32], largest[32], retention[80];
+    const cJSON *at = NULL;
+    char nodes[CLI_IDS_TEXT_BYTES], segment[32], arena[32], largest[32], retention[80];
     int width = 4;
     for (size_t i = 0; i < count; i++)
         width = (int)strlen(entries[i].name) > width ? (int)strlen(entries[i].name) : width;
@@ -288,7 +290,7 @@ static void ls_table(const struct leat_log_entry *entries, size_t count, const c
            "ARENA", "LARGEST ENTRY", "REPLICATED", "OWNER", "RETENTION", "REPLICAS");
     for (size_t i = 0; i < count; i++) {
         const struct leat_log_entry *entry = &entries[i];
-        struct cli_ids replicas = cli_ids_of(cli_view_log(view, entry->log), "replicas");
+        struct cli_ids replicas = cli_ids_of(cli_view_seek(view, entry->log, &at), "replicas");
         printf("%5" PRIu32 "  %-*s  %8s  %8s  %13s  %-10s  %5" PRIu32 "  %-13s  %s\n", entry->log,
                width, entry->name, leat_size_text(entry->segment_bytes, segment),
                leat_size_text(entry->arena_bytes, arena),
@@ -318,10 +320,11 @@ int cli_log_ls(int count, char **arguments)
     cJSON *view = names && !common.json ? NULL : cli_view_try(common.socket);
     if (common.json) {
         cJSON *object = cJSON_CreateObject();
+        const cJSON *at = NULL;
         cJSON *logs = cJSON_AddArrayToObject(object, "logs");
         for (size_t i = 0; i < log_count; i++) {
             cJSON *one = cJSON_CreateObject();
-            log_json(one, &entries[i], view);
+            log_json(one, &entries[i], cli_view_seek(view, entries[i].log, &at));
             cJSON_AddItemToArray(logs, one);
         }
         cli_put_json(object);
@@ -363,6 +366,8 @@ static void info_print(const struct leat_log_entry *entry, const struct leat_log
     uint64_t commit_d = cli_json_number(state, "commit_durable");
     printf("log            %" PRIu32 ", %s\n", entry->log, entry->name);
     cli_settings_print(entry);
+    if (cli_json_number(placement, "sparse"))
+        printf("sparse         yes\n");
     cli_tier_print(placement, state);
     cli_label_print(label);
     cli_placement_print(placement);
@@ -397,7 +402,7 @@ static void info_json(const struct leat_log_entry *entry, const struct leat_log_
         log_allowed_json(object, entry);
         cli_placement_put(object, placement);
     } else {
-        log_json(object, entry, view);
+        log_json(object, entry, placement);
         cJSON_AddStringToObject(object, "role", "none");
         cli_add_number(object, "leader", cli_json_number(placement, "leader"));
     }

@@ -409,7 +409,7 @@ static int append_check(struct append_run *run, const struct cli_common *common,
 static int append_target(struct append_run *run, const struct cli_common *common, const char *log)
 {
     struct leat_topic_entry topic;
-    uint32_t logs[LEAT_TOPIC_PARTITIONS] = {0};
+    uint32_t logs[LEAT_TOPIC_PARTITIONS_MAX] = {0};
     if (run->topic_name && log)
         return cli_usage(common, "expected at most one of --log and --topic");
     if (run->topic_name) {

@@ -44,7 +44,7 @@ struct append_run {
 
     const char *topic_name; /* NULL: the records go to `log` */
     struct leat_topic *topic;
-    struct append_partition partitions[LEAT_TOPIC_PARTITIONS];
+    struct append_partition partitions[LEAT_TOPIC_PARTITIONS_MAX];
     const char *key, *key_separator;
     struct leat_header headers[CLI_LIST_MAX];
     const char *null_mark, *create_time;

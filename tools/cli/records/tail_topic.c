@@ -25,7 +25,7 @@ struct tail {
     struct leat_group *group;
     struct leat_topic_reader *reader; /* NULL with a group */
     bool has_ends;                    /* -n stops at them, unless it follows */
-    uint64_t ends[LEAT_TOPIC_PARTITIONS];
+    uint64_t ends[LEAT_TOPIC_PARTITIONS_MAX];
     uint64_t printed;
     uint64_t committed_ns, refreshed_ns;
     uint64_t away_ns; /* since when the node has not given what there is; 0: it does */
@@ -255,7 +255,7 @@ static void note_move(struct tail *tail, uint32_t partition, int error)
 
 static void warn_of_missing(const struct tail *tail)
 {
-    uint32_t logs[LEAT_TOPIC_PARTITIONS];
+    uint32_t logs[LEAT_TOPIC_PARTITIONS_MAX];
     char text[CLI_QUORUM_BYTES];
     for (uint32_t i = 0; i < leat_topic_partitions(tail->topic); i++) {
         struct leat_log_info info;

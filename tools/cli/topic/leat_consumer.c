@@ -73,7 +73,7 @@ static cJSON *consumer_json(struct leat_client *client, const struct leat_consum
                             const cJSON *view)
 {
     struct leat_topic *topic = NULL;
-    uint64_t offsets[LEAT_TOPIC_PARTITIONS];
+    uint64_t offsets[LEAT_TOPIC_PARTITIONS_MAX];
     cJSON *object = cJSON_CreateObject();
     int rc = LEAT_ENOLOG;
     cJSON_AddStringToObject(object, "name", consumer->name);

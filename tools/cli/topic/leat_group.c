@@ -54,7 +54,7 @@ struct sight {
     struct leat_topic *topic;
     int member_count; /* or an error */
     struct leat_group_member members[LEAT_GROUP_MEMBERS];
-    struct leat_group_partition partitions[LEAT_TOPIC_PARTITIONS];
+    struct leat_group_partition partitions[LEAT_TOPIC_PARTITIONS_MAX];
 };
 
 /* Reads the groups that --topic and the operand select into `groups`. */
@@ -150,7 +150,7 @@ static cJSON *group_json(struct leat_client *client, const struct leat_group_ent
                          const cJSON *view)
 {
     static struct sight sight;
-    uint64_t offsets[LEAT_TOPIC_PARTITIONS];
+    uint64_t offsets[LEAT_TOPIC_PARTITIONS_MAX];
     cJSON *object = cJSON_CreateObject();
     cJSON_AddStringToObject(object, "name", group->name);
     if (group->topic[0])

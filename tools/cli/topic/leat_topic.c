@@ -8,9 +8,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/progress.h"
 #include "log/leat_tier.h"
 
-#define NAME_LENGTH_MAX 249u
+#define NAME_LENGTH_MAX     249u
+#define PROGRESS_PARTITIONS 100u
 
 static const char create_help[] =
     "usage: leat topic create NAME --partitions N [OPTION...]\n"
@@ -19,7 +21,7 @@ static const char create_help[] =
     "to\n"
     "249 letters, digits, '.', '_' or '-'. It raises the feature level (see leat node upgrade).\n"
     "\n"
-    "  --partitions N          1 to 512; leat topic grow adds more\n"
+    "  --partitions N          1 to 1024; leat topic grow adds more\n"
     "  --compact               keep only the newest record of each key, in time\n"
     "  --compact-lag TIME      records younger than this are not compacted [15m]\n"
     "  --tombstone-age TIME    how long a compacted topic keeps a null value [1d]\n"
@@ -124,10 +126,10 @@ static int partitions_check(const struct cli_common *common, bool is_given, uint
 {
     if (!is_given)
         return cli_usage(common, "--partitions is missing, expected 1 to %u",
-                         LEAT_TOPIC_PARTITIONS);
-    if (partitions == 0 || partitions > LEAT_TOPIC_PARTITIONS)
+                         LEAT_TOPIC_PARTITIONS_MAX);
+    if (partitions == 0 || partitions > LEAT_TOPIC_PARTITIONS_MAX)
         return cli_usage(common, "--partitions is %" PRIu64 ", expected 1 to %u", partitions,
-                         LEAT_TOPIC_PARTITIONS);
+                         LEAT_TOPIC_PARTITIONS_MAX);
     return CLI_OK;
 }
 
@@ -141,6 +143,13 @@ static int partitions_show(const struct cli_common *common, uint64_t partitions)
 }
 
 /* ---- create and grow ---- */
+
+static void progress_tell(uint32_t ready, uint32_t partitions)
+{
+    if (ready % PROGRESS_PARTITIONS == 0 && ready < partitions)
+        (void)fprintf(stderr, "%" PRIu32 " of %" PRIu32 " partitions take appends\n", ready,
+                      partitions);
+}
 
 struct create_options {
     struct leat_topic_info info;
@@ -219,6 +228,7 @@ int cli_topic_create(int count, char **arguments)
     if (exit_code != CLI_OK)
         return exit_code;
     end_on_signal();
+    client_topic_watch(common.json ? NULL : progress_tell);
     int rc = leat_topic_define(common.socket, &create.info, create.timeout_ns, explanation,
                                sizeof(explanation));
     if (rc == LEAT_EEXISTS)
@@ -251,6 +261,7 @@ int cli_topic_grow(int count, char **arguments)
     if (exit_code != CLI_OK)
         return exit_code;
     end_on_signal();
+    client_topic_watch(common.json ? NULL : progress_tell);
     int rc = leat_topic_grow(common.socket, topic.name, (uint32_t)partitions, timeout_ns,
                              explanation, sizeof(explanation));
     if (rc == LEAT_EEXISTS)

@@ -42,7 +42,7 @@ int cli_txn_ls(int count, char **arguments);
 
 int cli_topic_open(const struct cli_common *common, struct leat_client *client, const char *name,
                    struct leat_topic **ret_topic);
-/* `logs` has room for LEAT_TOPIC_PARTITIONS, or is NULL. */
+/* `logs` has room for LEAT_TOPIC_PARTITIONS_MAX, or is NULL. */
 int cli_topic_find(const struct cli_common *common, const char *name,
                    struct leat_topic_entry *ret_entry, uint32_t *logs);
 int cli_topic_describe(const struct cli_common *common, const char *name,

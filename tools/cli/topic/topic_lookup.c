@@ -55,8 +55,8 @@ int cli_topic_open(const struct cli_common *common, struct leat_client *client, 
 int cli_topic_find(const struct cli_common *common, const char *name,
                    struct leat_topic_entry *ret_entry, uint32_t *logs)
 {
-    int rc =
-        leat_topic_find(common->socket, name, ret_entry, logs, logs ? LEAT_TOPIC_PARTITIONS : 0);
+    int rc = leat_topic_find(common->socket, name, ret_entry, logs,
+                             logs ? LEAT_TOPIC_PARTITIONS_MAX : 0);
     return rc == LEAT_OK ? CLI_OK : fail_lookup(common, name, rc);
 }
 
@@ -64,8 +64,8 @@ int cli_topic_describe(const struct cli_common *common, const char *name,
                        struct leat_topic_info *ret_info, uint32_t *logs)
 {
     ret_info->size = sizeof(*ret_info);
-    int rc =
-        leat_topic_describe(common->socket, name, ret_info, logs, logs ? LEAT_TOPIC_PARTITIONS : 0);
+    int rc = leat_topic_describe(common->socket, name, ret_info, logs,
+                                 logs ? LEAT_TOPIC_PARTITIONS_MAX : 0);
     return rc == LEAT_OK ? CLI_OK : fail_lookup(common, name, rc);
 }
 

@@ -160,7 +160,7 @@ static void info_print(const struct leat_topic_info *topic, const cJSON *partiti
 int cli_topic_show(const struct cli_common *common)
 {
     struct leat_topic_info topic;
-    uint32_t logs[LEAT_TOPIC_PARTITIONS];
+    uint32_t logs[LEAT_TOPIC_PARTITIONS_MAX];
     cJSON *status = NULL;
     int exit_code = cli_topic_describe(common, common->operands[0], &topic, logs);
     if (exit_code == CLI_OK)
