@@ -144,7 +144,7 @@ static uint32_t name_number(const char *name, const char *stem, const char *infi
         return UINT32_MAX;
     name += strlen(infix);
     size_t digits = strspn(name, "0123456789");
-    if (digits == 0 || digits > 3 || name[digits] != 0 || (digits > 1 && name[0] == '0'))
+    if (digits == 0 || digits > 4 || name[digits] != 0 || (digits > 1 && name[0] == '0'))
         return UINT32_MAX;
     return (uint32_t)strtoul(name, NULL, 10);
 }

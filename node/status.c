@@ -216,7 +216,9 @@ static void status_fill_one(const struct node_worker *worker, struct node_status
 static void status_fill_all(const struct node_worker *worker, struct node_status *status)
 {
     uint32_t filled = 0, i = status->cursor;
-    for (; i < worker->logs.count && filled < STATUS_LOGS_PER_PASS; i++) {
+    /* Each slice waits for a pass, so more logs make slices longer and not more numerous. */
+    uint32_t most = STATUS_LOGS_PER_PASS * (1 + worker->logs.count / (LEAT_LOGS_FEW + 1));
+    for (; i < worker->logs.count && filled < most; i++) {
         const struct node_log *log = worker->logs.all[i];
         if (!log || status->log_count == NODE_LOGS_MAX)
             continue;

@@ -144,7 +144,6 @@ static void pages_grow(struct node_log *log)
         pages_wish(log, block_end(max_u64(pages->refused_pos, pages->end_pos + 1)), left_bytes);
     uint64_t charge =
         min_u64(pages->charged_bytes + end_pos - pages->end_pos, log->arena.arena_bytes);
-    pages_watch(log);
     if (left_bytes < allowance / 4)
         atomic_store(&pager->short_until_ns, log->env->now_ns + SHORT_NS);
     if (charge - pages->charged_bytes > left_bytes) {
@@ -161,6 +160,7 @@ bool pages_admit(struct node_log *log, uint64_t end_pos)
     struct log_pages *pages = &log->pages;
     if (end_pos > pages->end_pos)
         pages->refused_pos = max_u64(pages->refused_pos, end_pos);
+    pages_watch(log); /* also while a job is in flight: no further frame may follow */
     if (pages_can_ask(log) && log->env->now_ns >= pages->retry_ns)
         pages_grow(log);
     return end_pos <= pages->end_pos;

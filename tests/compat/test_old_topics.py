@@ -108,7 +108,8 @@ def sparse_logs_are_read(cluster):
         log, other, data = sparse.create(node, f"s{commit}"), sparse.create(node, f"o{commit}"), sparse.lines(300)
         members.run(node, "append", "--log", log, data=data)
         sparse.rests(node, log)
-        command = [tool_of(commit, node)[0], "tail", "--log", str(log), "--from", "0", "--follow", "--socket", node.socket]
+        command = [tool_of(commit, node)[0], "tail", "--log", str(log), "--from", "0", "--follow",
+                   "--socket", node.socket]
         reader = subprocess.Popen(command, stdout=subprocess.PIPE)
         cluster.helpers.append(reader)
         check(reader.stdout.read(len(data)) == data, f"{commit} read other records from the active segment")

@@ -62,7 +62,7 @@ def ten_thousand(cluster):
         new = prepare(cluster, ask(first, "node", "replace", third.id))
         new.start()
         subprocess.run([LEAT, "node", "wait", str(new.id), "--socket", first.socket], timeout=600 * PATIENCE,
-                       capture_output=True, check=True)
+                       stdout=subprocess.DEVNULL, check=True)
         forget(third)
     check(all(row["replicas"] == [1, 2, new.id] for row in view(first)["logs"]), "a log lacks a replica")
     print(f"# processor: {', '.join(f'{cpu_seconds(node.process.pid):.0f} s' for node in cluster.nodes)}", flush=True)
@@ -77,7 +77,7 @@ def ten_thousand(cluster):
     with step("tools"):
         check(len(ask(new, "status")["logs"]) == LOGS + 2, "the status lacks logs")
         check(len(run(new, "log", "ls").stdout.splitlines()) >= LOGS, "the list lacks logs")
-        check(b"t9" in run(new, "topic", "ls").stdout, "the list lacks a topic")
+        check(b"t1" in run(new, "topic", "ls").stdout, "the list lacks a topic")
     with step("backup"):
         run(new, "backup", os.path.join(cluster.dir, "backup"))
 
