@@ -9,12 +9,13 @@ import socket
 import subprocess
 import sys
 
-from cluster import LEAT, PATIENCE, check, run_tests
+from cluster import BUILD, LEAT, PATIENCE, check, run_tests
 from members import MIB, add, ask, by_id, healthy, lead, placement, refused, replace, run, settings, until
-from objects import CREDENTIALS, HOST, KEEPER, KEY_ID, SECRET, Keeper, Store, exchange, flipped
+from objects import BUCKET, CREDENTIALS, HOST, KEEPER, KEY_ID, SECRET, Keeper, Store, exchange, flipped
 from replicas import segment_files
 from test_caches import LINE, append, check_partition_reader, check_seeks, create_topic, first_partition
 from test_recover import lose, records, recover_all
+from test_space import disks
 
 SPARE_FILES = 4
 SOON = "--delete-after-s", 1
@@ -261,6 +262,51 @@ def credentials_and_endpoint(cluster):
     check(SECRET not in shown and KEY_ID not in shown, "a credential is shown")
 
 
+def https(cluster):
+    path = os.path.join(cluster.dir, "store.pem")
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-keyout", path, "-out", path,
+                    "-subj", "/CN=store", "-addext", f"subjectAltName=IP:{HOST}"], capture_output=True, check=True)
+    store, one = Store(path), cluster.start()
+    keeper, log = Keeper(one, store), tiered(one)
+    data = append(one, log, 6)
+    until(lambda: keeper.says("certificate"), "the refusal of an unknown certificate")
+    keeper.stop()
+    check(not store.requests, "a request went to an unknown server")
+    Keeper(one, store, "--store-ca", path)
+    dropped(one, log)
+    check(records(one, log) == data, "the records")
+
+
+def full_disks(cluster):
+    """TS2: no TIER frame can become durable until files are dropped."""
+    store = Store()
+    with disks(cluster, cluster.nodes, 100) as disk_of:
+        one, store.always = cluster.start(), "down"
+        for node in cluster.nodes:
+            Keeper(node, store)
+        log = tiered(one, "--replicas", 3)
+        data = append(one, log, 16)
+        for disk in disk_of.values():
+            disk.fill()
+        run(one, "append", "--log", log, "--timeout", "1s", data=data, code=None)
+        until(lambda: len(ask(one, "health", code=None)["disk_full"]) >= 2, "full disks")
+        store.always = None
+        until(lambda: all(len(segment_files(node, log)) <= 8 for node in cluster.nodes), "the nodes to drop files")
+        healthy(one)
+        later = append(one, log, 4, "later")
+        for node in cluster.nodes:
+            read = records(node, log)
+            check(read.startswith(data) and read.endswith(later), f"the records on node {node.id}")
+
+
+def benchmark(cluster):
+    store = Store()
+    env = {**os.environ, **CREDENTIALS, "LEAT_STORE": f"http://{HOST}:{store.port}/{BUCKET}/{store.prefix}"}
+    done = subprocess.run([os.path.join(BUILD, "bench", "logbench"), "tier", "--runs", "1", "--seconds", "1", "--json",
+                           "--idle", "block", "--directory", cluster.dir], env=env, capture_output=True, check=False)
+    check(done.returncode == 0 and json.loads(done.stdout)["read_ratio"] > 0 and not store.names(), f"{done}")
+
+
 def settings_without_a_store(cluster):
     one = cluster.start()
     refused(one, "log", "create", "small", "--local-bytes", "20MiB", code=2, saying=["20MiB", "32MiB"])
@@ -294,9 +340,12 @@ TESTS = [
      {**settings(), "memory": ", segment_cache: 4MiB"}),
     ("topic readers and backups reach stored segments", topics_and_backups, settings(1)),
     ("objects are deleted late, and never by a read-only keeper", deletion, settings(1)),
+    ("disks that an outage has filled get room when the store returns", full_disks, settings()),
+    ("the store's certificate is verified", https, settings(1)),
     ("stored segments expire by age", age, settings(1)),
     ("a forced recovery begins a new history", forced_recovery, settings()),
     ("a restored data directory begins a new history", restored_directory, settings(1)),
+    ("logbench tier reports, and deletes its objects", benchmark, settings(0)),
     ("large segments are uploaded in parts", large_objects, settings(1)),
     ("credentials stay secret, and only the endpoint is contacted", credentials_and_endpoint, settings(1)),
 ]
