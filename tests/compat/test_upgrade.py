@@ -12,7 +12,7 @@ import members
 import test_encryption as encryption
 from cluster import LEAT, LEATD, LEDGER, PATIENCE, check, run_tests
 from release_build import release_build
-from replicas import segment_files
+from replicas import lines, segment_files
 from test_txn import streamed
 from transactions import PROGRAMS, Client, forgotten
 
@@ -69,6 +69,26 @@ def mix_leaders(load, changed, unchanged):
         load.advances_at(changed)
 
 
+def check_sparse_cache(node, old_leat):
+    """The release's reader takes the part of a segment that a cache has fetched for the whole one."""
+    log = members.ask(node, "log", "create", "sparse", "--sparse", "--replicas", 1, "--segment", "1MiB")["log"]
+    other, data = members.outsider(node.cluster, log), b""
+    other.stop()
+    node.cluster.write_config(other, memory=", idle_after: 100ms")
+    other.start()
+    members.healthy(other)
+    for tag in "first", "second":
+        data += lines(tag, 1000)
+        members.run(other, "append", "--log", log, data=lines(tag, 1000))
+        fetches = other.answer()["segment_cache"]["from_replicas"]
+
+        def has_fetched():
+            done = subprocess.run([old_leat, "tail", "sparse", "--socket", other.socket], capture_output=True)
+            check(done.stdout == data, f"{len(done.stdout)} of {len(data)} bytes: {done.stderr}")
+            return other.answer()["segment_cache"]["from_replicas"] > fetches
+        members.until(has_fetched, "the cache to free its pages")
+
+
 def mirrors_become_caches(cluster):
     """The first cache follows a leader of the release, and serves the release's clients."""
     old = release_build(RELEASE)
@@ -97,6 +117,7 @@ def mirrors_become_caches(cluster):
     restart(holder, LEATD, old_leat)
     load.stop()
     members.audit(others[0], log)
+    check_sparse_cache(holder, old_leat)
     members.conclude(cluster)
 
 
