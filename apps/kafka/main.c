@@ -173,7 +173,7 @@ int main(int argc, char **argv)
         {"auto-create", "yes|no  create a topic when a client first uses it (yes)",
          .text = &kafka.options.auto_create},
         {"partitions", "COUNT  of a new topic that names none (1)", NULL, &kafka.options.partitions,
-         1, LEAT_TOPIC_PARTITIONS},
+         1, LEAT_TOPIC_PARTITIONS_MAX},
         {"user-partitions", "COUNT  that one user may create (256)", NULL,
          &kafka.options.user_partitions, 0, 1u << 20},
         {"lease-ms", "MILLISECONDS  until others take over from a silent gateway (3000)", NULL,

@@ -100,11 +100,11 @@ static enum kafka_error partitions_check(struct topic_change *change, int64_t wa
                                          uint32_t present)
 {
     struct pool *pool = &change->request->pool;
-    if (wanted <= present || wanted > LEAT_TOPIC_PARTITIONS)
+    if (wanted <= present || wanted > LEAT_TOPIC_PARTITIONS_MAX)
         return topic_change_refuse(
             change, KAFKA_INVALID_PARTITIONS,
             pool_print(pool, "the number of partitions is %" PRId64 ", expected %u to %u", wanted,
-                       present + 1, LEAT_TOPIC_PARTITIONS));
+                       present + 1, LEAT_TOPIC_PARTITIONS_MAX));
     uint64_t total = (uint64_t)wanted - present;
     change->info.partitions = (uint32_t)wanted;
     HASH_EACH (cluster.topics, topic)
