@@ -116,7 +116,7 @@ def administration(cluster):
                           (["t", "--partitions", 2, "--replicas", 3], "1 node"),
                           (["t", "--partitions", 2, "--segment", "3MiB"], "a power of two")):
         refused(node, "topic", "create", *words, code=2, saying=[saying])
-    refused(node, "topic", "create", "t", "--partitions", 9, saying=["memory.budget"])
+    refused(node, "topic", "create", "t", "--partitions", 1000, saying=["memory.budget"])
     check(not log_names(node), f"a refused topic left {log_names(node)}")
     create(node, "t.1")
     refused(node, "topic", "create", "t", "--partitions", 2, saying=["'t.1'", "name of a partition"])
