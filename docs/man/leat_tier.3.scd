@@ -36,8 +36,8 @@ if that is not NULL. 0 ends the uploads. *leat_local_bytes*() returns the settin
 tiered log need no other calls than those of any log.
 
 The other functions are those of *leat-keeper*(8), for a program that brings its own store. They
-block, and need the node's user or root. Each thread opens its own _tier_, and calls one of these in
-a loop:
+block, and need the node's user or root. Each thread gets its own _tier_ from *leat_tier_open*(), and
+frees it with *leat_tier_close*(). In between it calls one of these in a loop:
 
 *leat_tier_upload*()
 	Stores the next segment of each tiered log that the node leads, and whose id is _share_ modulo
