@@ -12,7 +12,7 @@
 
 extern uint64_t micro_begin_ticks, micro_ticks;
 extern volatile uint64_t micro_copied_bytes, micro_measured_bytes; /* micro_rack.c */
-extern bool micro_disk_keeps_segments;                    /* micro_disk.c */
+extern bool micro_disk_keeps_segments;                             /* micro_disk.c */
 
 /* Set before the first micro_node_ call. */
 extern uint32_t micro_payload_bytes;
