@@ -145,9 +145,6 @@ int user_command(struct leat_host *host);
 void login_forget(struct gateway_connection *connection);
 
 /* logs.c */
-int logs_open_service(struct leat_host *host, const char *name,
-                      const struct leat_service_options *options,
-                      struct leat_service **ret_service);
 int logs_load(void); /* blocks */
 void logs_tick(void);
 void logs_release(void);

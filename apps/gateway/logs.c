@@ -225,8 +225,9 @@ int gateway_log_ensure(const char *name, uint64_t segment_bytes, uint32_t *ret_l
     return rc;
 }
 
-int logs_open_service(struct leat_host *host, const char *name,
-                      const struct leat_service_options *options, struct leat_service **ret_service)
+int gateway_service_open(struct leat_host *host, const char *name,
+                         const struct leat_service_options *options,
+                         struct leat_service **ret_service)
 {
     uint64_t deadline_ns = uv_hrtime() + ENSURE_NS;
     for (bool has_told = false;; has_told = true) {
@@ -237,10 +238,4 @@ int logs_open_service(struct leat_host *host, const char *name,
             gateway_say("waiting for the node to open the log %s", name);
         uv_sleep(ENSURE_PAUSE_MS);
     }
-}
-
-int gateway_service_open(const char *name, const struct leat_service_options *options,
-                         struct leat_service **ret_service)
-{
-    return logs_open_service(gateway_host(), name, options, ret_service);
 }

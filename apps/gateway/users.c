@@ -179,9 +179,9 @@ int users_open(struct leat_host *host)
                     log.owner_uid);
         return LEAT_EPERM;
     }
-    rc = logs_open_service(host, log.name,
-                           &(struct leat_service_options){.log = log.log, .machine = &machine},
-                           &service);
+    rc = gateway_service_open(host, log.name,
+                              &(struct leat_service_options){.log = log.log, .machine = &machine},
+                              &service);
     for (int i = 0; rc == LEAT_OK || (rc == LEAT_EDEADLINE && i < USERS_OPEN_TRIES); i++) {
         outcome = WAITING;
         rc = gateway_users_read(outcome_set, &outcome);

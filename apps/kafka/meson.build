@@ -18,6 +18,6 @@ leat_kafka = executable('leat-kafka', 'main.c',
   'api/settings.c', 'api/topic_admin.c', 'api/transactions.c',
   'group/groups.c', 'group/members.c', 'group/rebalance.c',
   'partition/assign.c', 'partition/markers.c', 'partition/owner.c', 'partition/reading.c', 'partition/tail.c',
-  'partition/start.c', 'partition/writer.c',
+  'partition/awake.c', 'partition/start.c', 'partition/writer.c',
   'server/lease.c', 'server/refresh.c', 'server/replica.c', 'server/session.c', 'server/topics.c', 'server/waits.c',
   dependencies: [kafka_core_dep, gateway_dep, libcjson_dep], install: true)

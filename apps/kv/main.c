@@ -177,7 +177,7 @@ static int kv_start(void)
     if (store)
         store_adopt(store);
     rc = store && history_open(history_bytes) && executor_start()
-             ? gateway_service_open(kv.log_name, &options, &kv.service)
+             ? gateway_service_open(gateway_host(), kv.log_name, &options, &kv.service)
              : LEAT_ENOMEM;
     if (rc == LEAT_OK)
         rc = leat_service_read(kv.service, on_caught_up, NULL);

@@ -203,7 +203,8 @@ int gateway_logs_refresh(void (*done)(void *user, int error), void *user);
 int gateway_log_ensure(const char *name, uint64_t segment_bytes, uint32_t *ret_log);
 
 /* For `start`: leat_service_open, which waits while a slow node is still creating the log. */
-int gateway_service_open(const char *name, const struct leat_service_options *options,
+int gateway_service_open(struct leat_host *host, const char *name,
+                         const struct leat_service_options *options,
                          struct leat_service **ret_service);
 
 #endif

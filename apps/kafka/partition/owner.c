@@ -9,11 +9,9 @@
 #define FOLLOW_BYTES     (2u << 20) /* of one partition in one pass */
 #define RECORD_BYTES     64u        /* what a record costs beside its key and value */
 #define READING_IDLE_MS  10000
-#define AWAKE_MS         1000
 #define RESULTS_MAX      256u
 
 struct owner *owners;
-static struct owner *awake;
 static uint64_t last_tag;
 
 /* ---- following ---- */
@@ -103,25 +101,11 @@ static void result_take(const struct leat_result *result)
         owner->epoch = result->detail;
 }
 
-void owner_wake(struct owner *owner)
-{
-    if (owner->awake_until_ms == 0)
-        DL_APPEND2(awake, owner, awake_prev, awake_next);
-    owner->awake_until_ms = kafka.now_ms + AWAKE_MS;
-}
-
 void owner_rouse(struct owner *owner)
 {
     if (owner->awake_until_ms == 0 && owner->reader)
         owner_follow(owner);
     owner_wake(owner);
-}
-
-static void owner_rest(struct owner *owner)
-{
-    if (owner->awake_until_ms != 0)
-        DL_DELETE2(awake, owner, awake_prev, awake_next);
-    owner->awake_until_ms = 0;
 }
 
 static void owner_turn(struct owner *owner)
@@ -159,7 +143,7 @@ void owners_turn(bool is_tick)
     DL_FOREACH (is_tick || seen_incarnation != kafka.incarnation ? owners : NULL, owner)
         owner_tick(owner);
     seen_incarnation = kafka.incarnation;
-    for (owner = awake; owner; owner = owner->awake_next)
+    for (owner = awake_owners; owner; owner = owner->awake_next)
         owner_turn(owner);
 }
 

@@ -77,6 +77,14 @@ static inline int64_t owner_start(const struct owner *owner)
     return MAX(owner->trimmed, state_partition(&kafka.state, owner->partition->key).start);
 }
 
+/* ---- awake.c ---- */
+
+extern struct owner *awake_owners;
+
+/* Whoever gives it work or waits for its records calls this. */
+void owner_wake(struct owner *owner);
+void owner_rest(struct owner *owner);
+
 /* ---- tail.c ---- */
 
 /* Asks for the log's end, and returns a ticket. */
@@ -123,9 +131,7 @@ void readings_close(struct owner *owner, int64_t unused_since_ms);
 /* ---- owner.c ---- */
 
 void owner_begin(struct partition *partition);
-/* Whoever gives it work or waits for its records calls this. */
-void owner_wake(struct owner *owner);
-/* Also reads what native clients have appended during its rest. */
+/* Wakes it, and reads what native clients have appended during its rest. */
 void owner_rouse(struct owner *owner);
 void owners_turn(bool is_tick);
 void owner_checkpoint(struct owner *owner);

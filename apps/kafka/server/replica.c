@@ -121,7 +121,7 @@ int replica_open(void)
     options.snapshot_bytes =
         options.snapshot_bytes ? MIN(options.snapshot_bytes, SNAPSHOT_BYTES) : SNAPSHOT_BYTES;
     kafka.timeout_ms = (int64_t)(options.timeout_ns / NS_PER_MS);
-    rc = gateway_service_open(LEAT_DECISIONS_LOG, &options, &kafka.service);
+    rc = gateway_service_open(gateway_host(), LEAT_DECISIONS_LOG, &options, &kafka.service);
     if (rc != LEAT_OK) {
         gateway_say("cannot open the log " LEAT_DECISIONS_LOG ": %s", leat_error_text(rc));
         return rc;
