@@ -8,6 +8,8 @@
 #include "dataplane/port.h"
 
 #define BUFFERS_RING 1024u /* descriptors of a device's queue */
+/* A worker's mbufs for payloads in arenas: a ring, the queue and a cache. They have no buffer. */
+#define BUFFERS_TAILS (BUFFERS_RING + 255u)
 
 unsigned buffers_slot_bytes(unsigned mtu_bytes);
 

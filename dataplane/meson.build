@@ -18,9 +18,9 @@ dpdk_dep = dependency('libdpdk', version: '>=22.11')
 dpdk_shared = get_option('dpdk') == 'shared'
 dpdk_compile_dep = dpdk_dep.partial_dependency(compile_args: true, includes: true).as_system('system')
 dataplane_port_lib = static_library('leat_dataplane_port',
-  'port_bell.c', 'port_device.c', 'port_eal.c', 'port_handover.c', 'port_memif.c', 'port_open.c',
-  'port_peers.c', 'port_plugins.c', 'port_receive.c', 'port_reset.c', 'port_send.c', 'port_sockets.c', 'port_steer.c',
-  'port_watch.c', 'port_xdp.c',
+  'port_bell.c', 'port_device.c', 'port_dma.c', 'port_eal.c', 'port_handover.c', 'port_memif.c', 'port_open.c',
+  'port_peers.c', 'port_plugins.c', 'port_receive.c', 'port_references.c', 'port_reset.c', 'port_send.c',
+  'port_sockets.c', 'port_steer.c', 'port_watch.c', 'port_xdp.c',
   c_args: whole_objects + ['-DLEAT_DPDK_SHARED=@0@'.format(dpdk_shared.to_int())],
   include_directories: inc_dataplane,
   dependencies: [base_dep, dpdk_compile_dep],

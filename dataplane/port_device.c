@@ -31,8 +31,7 @@
 
 #define DEVICE_ARGUMENT_BYTES 640u
 #define DEVICE_POOL_CACHE     64u
-/* Frames of copying drivers are placed so that the UDP payload (at 42) is 8-byte aligned. */
-#define DEVICE_FRAME_SHIFT    6u
+/* Received frames are shifted by less than this, so that the UDP payload is aligned to it. */
 #define DEVICE_SHIFT_ROOM     8u
 #define DEVICE_SLOTS_IN_BLOCK 16u
 
@@ -100,22 +99,27 @@ const char *port_device_fault(const struct leat_port_config *config)
 
 /* --- pools */
 
-static void device_shift_buffer(struct rte_mempool *pool, void *unused, void *object,
+static void device_shift_buffer(struct rte_mempool *pool, void *context, void *object,
                                 unsigned index)
 {
     struct rte_mbuf *mbuf = object;
-    (void)pool, (void)unused, (void)index;
-    mbuf->buf_addr = (char *)mbuf->buf_addr + DEVICE_FRAME_SHIFT;
-    mbuf->buf_iova += DEVICE_FRAME_SHIFT;
+    const struct port_host *host = context;
+    /* The kernel removes a tag before af_packet's driver copies the frame. */
+    bool is_tagged = host->vlan != 0 && host->kind == LEAT_PORT_PCI;
+    unsigned headers_bytes = LEAT_NET_HEADERS_BYTES + (is_tagged ? LEAT_NET_TAG_BYTES : 0);
+    unsigned shift_bytes = -headers_bytes % DEVICE_SHIFT_ROOM;
+    (void)pool, (void)index;
+    mbuf->buf_addr = (char *)mbuf->buf_addr + shift_bytes;
+    mbuf->buf_iova += shift_bytes;
     mbuf->buf_len = (uint16_t)(mbuf->buf_len - DEVICE_SHIFT_ROOM);
 }
 
 /* The pool's stated room shrinks with the buffers': drivers trust it. */
-static void device_shift_pool(struct rte_mempool *pool)
+static void device_shift_pool(struct port_host *host, struct rte_mempool *pool)
 {
     struct rte_pktmbuf_pool_private *private = rte_mempool_get_priv(pool);
     private->mbuf_data_room_size = (uint16_t)(private->mbuf_data_room_size - DEVICE_SHIFT_ROOM);
-    rte_mempool_obj_iter(pool, device_shift_buffer, NULL);
+    rte_mempool_obj_iter(pool, device_shift_buffer, host);
 }
 
 /* Buffers of a card lie within pages; those of virtual ports lie one after another, across pages
@@ -144,13 +148,28 @@ static struct rte_mempool *device_pool_make(const char *name, unsigned count, un
     return pool;
 }
 
+static struct rte_mempool *device_pool(const struct port_host *host, const char *name,
+                                       unsigned queue, unsigned count, unsigned room_bytes)
+{
+    char full[RTE_MEMPOOL_NAMESIZE];
+    snprintf(full, sizeof(full), "leat-%s-%u-%u", name, host->slot, queue);
+    return device_pool_make(full, count, room_bytes, host->kind != LEAT_PORT_PCI);
+}
+
+static unsigned device_room_bytes(const struct port_host *host)
+{
+    return RTE_PKTMBUF_HEADROOM + buffers_slot_bytes(host->mtu_bytes);
+}
+
 struct rte_mempool *port_device_pool(const struct port_host *host, const char *name, unsigned queue,
                                      unsigned count)
 {
-    char full[RTE_MEMPOOL_NAMESIZE];
-    unsigned room = RTE_PKTMBUF_HEADROOM + buffers_slot_bytes(host->mtu_bytes);
-    snprintf(full, sizeof(full), "leat-%s-%u-%u", name, host->slot, queue);
-    return device_pool_make(full, count, room, host->kind != LEAT_PORT_PCI);
+    return device_pool(host, name, queue, count, device_room_bytes(host));
+}
+
+struct rte_mempool *port_device_tail_pool(const struct port_host *host, unsigned worker)
+{
+    return device_pool(host, "tail", worker, BUFFERS_TAILS, 0);
 }
 
 /* One per worker, but af_xdp makes a queue's memory of its pool. */
@@ -164,10 +183,13 @@ static struct rte_mempool *device_rx_pool(struct port_host *host, unsigned queue
     struct rte_mempool **pool = &host->rx_pools[device_pool_of(host, queue)];
     if (*pool != NULL)
         return *pool;
-    *pool = port_device_pool(host, "rx", device_pool_of(host, queue),
-                             buffers_rx_count(host->kind, host->worker_count, host->has_backup));
-    if (*pool != NULL && (host->kind == LEAT_PORT_MEMIF || host->kind == LEAT_PORT_AF_PACKET))
-        device_shift_pool(*pool); /* af_xdp computes addresses from the object's */
+    /* Cards round a buffer's size down to whole KiB, so the shift must not take from it. */
+    *pool = device_pool(host, "rx", device_pool_of(host, queue),
+                        buffers_rx_count(host->kind, host->worker_count, host->has_backup),
+                        device_room_bytes(host) +
+                            (host->kind == LEAT_PORT_PCI ? DEVICE_SHIFT_ROOM : 0));
+    if (*pool != NULL && host->kind != LEAT_PORT_AF_XDP)
+        device_shift_pool(host, *pool); /* af_xdp computes addresses from the object's */
     return *pool;
 }
 
@@ -318,11 +340,11 @@ static int device_attach(const struct port_host *host, struct port_device *devic
 }
 
 /* Virtual drivers copy inside themselves: gathering is faster there. af_packet's must not get
- * chains at all: port_send.c holds one reference per frame. A NIC reads through the IOMMU, which
- * knows DPDK's own memory and no arena (ADR 0011). */
-static bool device_wants_references(const struct leat_port_config *config)
+ * chains at all: port_send.c holds one reference per frame. */
+static bool device_wants_chains(const struct leat_port_config *config)
 {
-    return config->kind == LEAT_PORT_MEMIF && config->reference_payloads;
+    return (config->kind == LEAT_PORT_PCI || config->kind == LEAT_PORT_MEMIF) &&
+           config->reference_payloads;
 }
 
 /* What a PCI device does by itself, each where it is advertised. */
@@ -375,9 +397,11 @@ static int device_configure(struct port_host *host, struct port_device *device)
             conf.rxmode.offloads |= RTE_ETH_RX_OFFLOAD_VLAN_FILTER;
         port_steer_configure(device, &info, host->worker_count, &conf);
     }
-    if (device->references && (info.tx_offload_capa & RTE_ETH_TX_OFFLOAD_MULTI_SEGS) == 0)
-        device->references = false;
-    if (device->references)
+    if (device->handle == NULL) { /* not after a reset, when other threads read both */
+        device->handle = info.device;
+        device->chains &= (info.tx_offload_capa & RTE_ETH_TX_OFFLOAD_MULTI_SEGS) != 0;
+    }
+    if (device->chains)
         conf.txmode.offloads |= RTE_ETH_TX_OFFLOAD_MULTI_SEGS;
     if ((host->kind == LEAT_PORT_AF_XDP || host->kind == LEAT_PORT_PCI) &&
         info.max_mtu < host->mtu_bytes)
@@ -456,8 +480,8 @@ static int device_device(struct port_host *host, const struct leat_port_config *
     char arguments[DEVICE_ARGUMENT_BYTES];
     struct port_device *device = &host->devices[host->device_count];
     int program_fd = -1;
-    *device = (struct port_device){
-        .host = host, .peer = index, .references = device_wants_references(config)};
+    *device =
+        (struct port_device){.host = host, .peer = index, .chains = device_wants_chains(config)};
     if (host->kind != LEAT_PORT_MEMIF)
         snprintf(device->interface, sizeof(device->interface), "%s",
                  index == 0 ? config->interface : config->backup);
@@ -497,10 +521,15 @@ int port_device_open_all(struct port_host *host, const struct leat_port_config *
 void port_device_close_all(struct port_host *host)
 {
     struct port_log_capture capture;
+    unsigned count = host->kind != LEAT_PORT_MEMIF ? host->device_count : 0;
     port_log_capture_begin(&capture);
-    for (unsigned i = 0; host->kind != LEAT_PORT_MEMIF && i < host->device_count; i++) {
+    for (unsigned i = 0; i < count; i++)
+        rte_eth_dev_stop(host->devices[i].ethdev);
+    port_log_capture_end();
+    port_dma_close(host);
+    port_log_capture_begin(&capture);
+    for (unsigned i = 0; i < count; i++) {
         struct port_device *device = &host->devices[i];
-        rte_eth_dev_stop(device->ethdev);
         if (host->kind == LEAT_PORT_PCI)
             rte_eal_hotplug_remove("pci", device->name);
         else

@@ -10,7 +10,9 @@
  *   port_steer.c   a PCI device's queues: flow rules, RSS, or one queue
  *   port_peers.c   changes the peers of an open port
  *   port_receive.c the receiving side of a pass
- *   port_send.c    the sending side, and what datagrams still reference
+ *   port_send.c    the sending side
+ *   port_references.c payloads that a device reads from an arena
+ *   port_dma.c     maps arenas for a card
  *   port_handover.c what one worker's port gives to another's
  *   port_memif.c   memif's links: exclusion of control path and bursts, reconnection (rule X2)
  *   port_bell.c    doorbells between sleeping nodes of memif links
@@ -40,31 +42,19 @@
 #include "net.h"
 #include "udp.h"
 
-#define PORT_COUNT_MAX            64u /* ports of one process: its workers */
-#define PORT_NAME_BYTES           64u
-#define PORT_PATH_BYTES           108u /* sockaddr_un's */
-#define PORT_DESCRIBE_BYTES       256u
-#define PORT_QUEUES_MAX           LEAT_WORKERS_MAX /* of one device, in each direction */
-#define PORT_LOOK_NS              100000000u /* between looks at what is not looked at per pass */
-#define PORT_ERROR_BYTES          160u
-#define PORT_CAPTURE_BYTES        320u
-#define PORT_CHUNK_SHIFT          20u /* references are counted per 1 MiB of arena */
-#define PORT_CHUNKS_MAX           64u
-#define PORT_CHUNK_REFERENCES_MAX 60000u /* rte_mbuf_ext_shared_info counts in 16 bits */
-#define PORT_REFERENCE_BYTES_MIN  512u   /* below, a copy is cheaper than a second segment */
-
-/* One chunk of an arena that queued or in-flight datagrams reference. */
-struct port_chunk {
-    struct rte_mbuf_ext_shared_info info; /* one reference is ours while `used` */
-    uint64_t lowest_pos;
-    uint64_t chunk; /* position >> PORT_CHUNK_SHIFT */
-    uint32_t arena;
-    bool used;
-};
+#define PORT_COUNT_MAX      64u /* ports of one process: its workers */
+#define PORT_NAME_BYTES     64u
+#define PORT_PATH_BYTES     108u /* sockaddr_un's */
+#define PORT_DESCRIBE_BYTES 256u
+#define PORT_QUEUES_MAX     LEAT_WORKERS_MAX /* of one device, in each direction */
+#define PORT_LOOK_NS        100000000u       /* between looks at what is not looked at per pass */
+#define PORT_ERROR_BYTES    160u
+#define PORT_CAPTURE_BYTES  320u
 
 /* A card's recovery: see port_reset.c. */
 struct port_reset {
     atomic_bool wanted;                 /* by the driver's event, or by port_watch.c */
+    atomic_bool holds_buffers;          /* that is why it is wanted */
     atomic_uint round;                  /* raised once `running` and `up` are false */
     atomic_uint seen[LEAT_WORKERS_MAX]; /* each worker's copy of `round`, made outside any burst */
     atomic_bool done;                   /* by the thread */
@@ -85,8 +75,9 @@ struct port_device {
     uint16_t rx_queue_count; /* queue q is polled by worker q % workers */
     uint16_t tx_queue_count; /* worker w sends on queue w, or through worker w % queues */
     unsigned peer;           /* memif: whom the link leads to */
-    bool references;         /* sends payloads from where they lie */
-    bool sums_ip, sums_udp;  /* computes checksums of what is sent */
+    struct rte_device *handle;
+    bool chains;            /* is set up to send a frame from several buffers */
+    bool sums_ip, sums_udp; /* computes checksums of what is sent */
     bool filters_vlans;
     /* memif: written by the control thread, see port_memif.c */
     bool client;
@@ -100,6 +91,12 @@ struct port_device {
     struct port_reset reset;
 };
 
+/* A wait for a card to free buffers: see port_references.c. */
+struct port_recall {
+    uint64_t taken_first, taken_last; /* the lane's `taken` at the recall, and at the last look */
+    uint64_t moved_ns;
+};
+
 /* One worker's end of a device. */
 struct port_lane {
     struct port_device *device;
@@ -108,7 +105,9 @@ struct port_lane {
     unsigned queued;
     struct rte_mbuf *queue[LEAT_PORT_BURST_MAX];
     uint32_t queued_bytes[LEAT_PORT_BURST_MAX]; /* behind UDP; 0: a frame of ours, not a datagram */
-    uint64_t flushes;             /* what was queued before the last one is the device's */
+    uint64_t flushes; /* what was queued before the last one is the device's */
+    uint64_t taken;   /* frames, by the device */
+    struct port_recall recall;
     struct port_bell_page *bells; /* the peer's; NULL: it has none */
     struct leat_doorbell bell;    /* of the peer's worker that receives from this one */
     unsigned bells_of;            /* the device's `connections` when they were opened */
@@ -154,6 +153,12 @@ struct port_sockets {
     int fds[PORT_SOCKETS_MAX];
 };
 
+/* Written under port_dma.c's lock. */
+struct port_dma {
+    _Atomic uint64_t maps, unmaps, refusals;
+    char last_why[LEAT_PORT_WHY_BYTES];
+};
+
 /* What the ports of one node's workers share. */
 struct port_host {
     struct port_host *next; /* of the process */
@@ -178,6 +183,8 @@ struct port_host {
     struct leat_port *ports[LEAT_WORKERS_MAX];
     struct port_sockets sockets;  /* af_packet and af_xdp with one sleeping worker; else none */
     struct port_bell_page *bells; /* memif */
+    struct port_references *references[LEAT_WORKERS_MAX]; /* outlive a worker's port too */
+    struct port_dma dma;
 };
 
 struct leat_port {
@@ -199,11 +206,11 @@ struct leat_port {
     struct port_lane lanes[LEAT_PORT_MEMIF_PEERS_MAX];
     struct port_bundle bundles[LEAT_PORT_PEERS_MAX];
     uint32_t bundle_max[LEAT_PORT_PEERS_MAX];
-    unsigned chunk_count; /* in use */
-    unsigned chunk_last;  /* found last: the next datagram is mostly of the same chunk */
-    struct port_chunk chunks[PORT_CHUNKS_MAX];
-    bool may_hold_more;  /* the last receive may have left datagrams in a queue */
-    unsigned bell_rings; /* that are still to be read from the FIFO */
+    struct port_references *references; /* NULL: all payloads are copied */
+    const char *obstacle;               /* why, if references were asked for */
+    unsigned recalling;                 /* a bit for each lane */
+    bool may_hold_more;                 /* the last receive may have left datagrams in a queue */
+    unsigned bell_rings;                /* that are still to be read from the FIFO */
     unsigned bell_sleeps;
     struct leat_doorbell bell;
     char describe[PORT_DESCRIBE_BYTES];
@@ -266,6 +273,9 @@ const char *port_plugins_remedy(void);
 void port_reset_open(struct port_device *device);
 void port_reset_close(struct port_device *device);
 
+/* On a worker: only a reset makes the card free its send buffers. */
+void port_reset_for_buffers(struct port_device *device);
+
 /* On the control thread, at each look. True: the card is out of service and must not be touched. */
 bool port_reset_step(struct port_device *device);
 
@@ -293,6 +303,8 @@ int port_device_restart(struct port_device *device);
 
 struct rte_mempool *port_device_pool(const struct port_host *host, const char *name, unsigned queue,
                                      unsigned count);
+/* Of mbufs without a buffer. */
+struct rte_mempool *port_device_tail_pool(const struct port_host *host, unsigned worker);
 
 extern const char *const port_device_drivers[]; /* by kind */
 
@@ -375,6 +387,28 @@ static inline void port_bell_follow_link(struct leat_port *port, struct port_lan
     if (lane->bells_of != atomic_load_explicit(&lane->device->connections, memory_order_relaxed))
         port_bell_connect(port, lane);
 }
+
+/* --- port_dma.c */
+
+/* Why the port cannot send by reference; NULL: it can. */
+const char *port_dma_obstacle(const struct leat_port *port);
+
+/* The closing port's mappings stay until port_dma_close(), when the cards are stopped. */
+void port_dma_leave(const struct leat_port *port);
+void port_dma_close(const struct port_host *host);
+
+/* --- port_references.c */
+
+int port_references_open(struct leat_port *port);
+void port_references_free(struct port_references *references);
+
+/* Chains the payload to `head` where it lies. False: it must be copied. */
+bool port_references_chain(struct leat_port *port, const struct port_lane *lane,
+                           struct rte_mbuf *head, const void *payload, uint32_t payload_bytes,
+                           uint32_t arena, uint64_t payload_pos);
+
+/* After a flush, while `recalling` is not 0. */
+void port_references_recall(struct leat_port *port);
 
 /* --- port_send.c */
 

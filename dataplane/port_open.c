@@ -72,8 +72,10 @@ static void close_host(struct port_host *host)
         port_memif_remove(host);
     port_bell_remove(host);
     port_device_close_all(host);
-    for (unsigned i = 0; i < host->worker_count; i++)
+    for (unsigned i = 0; i < host->worker_count; i++) {
         rte_mempool_free(host->tx_pools[i]); /* the devices held buffers of all */
+        port_references_free(host->references[i]);
+    }
     free(host);
 }
 
@@ -157,6 +159,14 @@ static void open_lanes(struct leat_port *port)
     port->via = port->worker % queues;
 }
 
+static int open_references(struct leat_port *port)
+{
+    if (!port->config.reference_payloads)
+        return 0;
+    port->obstacle = port_dma_obstacle(port);
+    return port->obstacle == NULL ? port_references_open(port) : 0;
+}
+
 static void open_net(struct leat_port *port)
 {
     struct rte_ether_addr mac;
@@ -174,7 +184,7 @@ static void open_net(struct leat_port *port)
 static void open_describe(struct leat_port *port)
 {
     const struct port_device *device = port->device_count > 0 ? port->lanes[0].device : NULL;
-    bool references = device != NULL && device->references;
+    bool references = port->references != NULL;
     int used = snprintf(port->describe, sizeof(port->describe), "%s, payloads %s, %u bytes%s",
                         port_device_drivers[port->config.kind],
                         references ? "sent from where they lie" : "gathered",
@@ -199,6 +209,7 @@ static void close_port(struct leat_port *port)
     struct port_host *host = port->host;
     port_send_drop_all(port);
     port_bell_close(port);
+    port_dma_leave(port);
     if (host != NULL && port->worker == 0) {
         for (unsigned i = 1; i < host->worker_count; i++)
             LEAT_ASSERT(host->ports[i] == NULL); /* closed in the reverse order */
@@ -276,7 +287,10 @@ int leat_port_open(const struct leat_port_config *config, struct leat_port **ret
     if (rc == 0) {
         struct port_log_capture capture;
         port_log_capture_begin(&capture);
+        open_lanes(port);
         rc = open_tx_pool(port);
+        if (rc == 0)
+            rc = open_references(port);
         port_log_capture_end();
         if (rc != 0)
             port_error(error, error_bytes, "packet buffers", &capture,
@@ -288,7 +302,6 @@ int leat_port_open(const struct leat_port_config *config, struct leat_port **ret
         close_port(port);
         return rc;
     }
-    open_lanes(port);
     open_net(port);
     open_describe(port);
     open_finish(port);

@@ -15,12 +15,15 @@
 
 #include "base/assert.h"
 
-/* The payload at an address that is a multiple of 8. Drivers that copy put it there already. */
-static uint8_t *receive_align(uint8_t *payload, uint32_t length_bytes)
+/* The payload at an address that is a multiple of 8. All but af_xdp put it there already, unless
+ * a card has removed the VLAN tag. */
+static uint8_t *receive_align(struct leat_port *port, uint8_t *payload, uint32_t length_bytes)
 {
     uint8_t *aligned = (uint8_t *)((uintptr_t)payload & ~(uintptr_t)7);
-    if (aligned != payload) /* into the headers in front of it: 42 bytes */
+    if (aligned != payload) { /* into the headers in front of it: 42 bytes */
         memmove(aligned, payload, length_bytes);
+        port->counters.rx_moved_bytes += length_bytes;
+    }
     return aligned;
 }
 
@@ -37,7 +40,7 @@ static bool receive_hand_over(struct leat_port *port, const struct leat_net_data
 {
     uint8_t *payload = rte_pktmbuf_mtod_offset(mbuf, uint8_t *, datagram->payload_offset);
     struct port_item item = {.mbuf = mbuf,
-                             .data = receive_align(payload, datagram->length_bytes),
+                             .data = receive_align(port, payload, datagram->length_bytes),
                              .length_bytes = datagram->length_bytes,
                              .kind = PORT_ITEM_DATAGRAM};
     if (port_handover_push(port, datagram->worker, &item)) {
@@ -105,7 +108,7 @@ static enum receive_fate receive_one(struct leat_port *port, struct port_lane *l
     if (datagram.worker != port->worker)
         return receive_hand_over(port, &datagram, mbuf) ? RECEIVE_HANDED_OVER : RECEIVE_DONE;
     *packet = (struct leat_packet){
-        .data = receive_align(frame + datagram.payload_offset, datagram.length_bytes),
+        .data = receive_align(port, frame + datagram.payload_offset, datagram.length_bytes),
         .length_bytes = datagram.length_bytes,
         .peer = (uint16_t)datagram.peer,
         .cookie = mbuf,
@@ -205,6 +208,9 @@ static void receive_look(struct leat_port *port, uint64_t now_ns)
         port->counters.rx_no_buffer = no_buffer;
         port->counters.rx_missed = missed;
         port->counters.device_resets = resets;
+        port->counters.dma_maps = atomic_load(&port->host->dma.maps);
+        port->counters.dma_unmaps = atomic_load(&port->host->dma.unmaps);
+        port->counters.dma_refusals = atomic_load(&port->host->dma.refusals);
     }
     if (!port_is_memif(port))
         receive_follow_active(port);

@@ -46,6 +46,12 @@ void port_reset_close(struct port_device *device)
         continue;
 }
 
+void port_reset_for_buffers(struct port_device *device)
+{
+    atomic_store(&device->reset.holds_buffers, true);
+    atomic_store(&device->reset.wanted, true);
+}
+
 static void *reset_run(void *argument)
 {
     static const struct timespec look = {.tv_nsec = PORT_LOOK_NS};
@@ -53,6 +59,7 @@ static void *reset_run(void *argument)
     for (unsigned looks = 0; !atomic_load(&device->reset.cancelled); looks++) {
         if (looks % RESET_RETRY_LOOKS == 0) {
             atomic_store(&device->reset.wanted, false);
+            atomic_store(&device->reset.holds_buffers, false);
             if (port_device_restart(device) == 0)
                 break;
             RTE_LOG(ERR, USER1, "card %s does not start after a reset; retrying\n", device->name);
@@ -77,8 +84,9 @@ bool port_reset_step(struct port_device *device)
 {
     struct port_reset *reset = &device->reset;
     if (reset->state == PORT_RESET_IDLE && atomic_load(&reset->wanted)) {
-        RTE_LOG(ERR, USER1, "card %s was reset or does not answer; starting it again\n",
-                device->name);
+        RTE_LOG(ERR, USER1, "card %s %s; starting it again\n", device->name,
+                atomic_load(&reset->holds_buffers) ? "sends nothing and holds bytes of an arena"
+                                                   : "was reset or does not answer");
         atomic_store(&device->running, false);
         atomic_store(&device->up, false);
         atomic_fetch_add(&reset->round, 1);

@@ -2,14 +2,10 @@
  *
  * The sending side of a port: datagrams become mbufs on their device's queue, a flush hands the
  * queue to the device. What it does not take stays queued, so that a full device holds its senders
- * up (leat_port_is_full) instead of losing what they sent. What a device takes later than the flush
- * is referenced, not copied, and remembered per chunk of arena until the device is done.
+ * up (leat_port_is_full) instead of losing what they sent.
  *
- *   mbuf of the TX pool: headers, our header, and the payload when it is gathered
- *   chained to it otherwise: an mbuf whose external buffer is the payload in the arena
- *
- * A chunk's count of references starts at 1, ours; each datagram adds 1, taken off when the
- * device frees its mbuf. Threads: the worker. Tests: tests/dataplane/test_memif.c.
+ * An mbuf of the TX pool holds all headers. The payload is copied behind them, or chained to it
+ * (port_references.c). Threads: the worker. Tests: tests/dataplane/test_memif.c.
  */
 #include "port_dpdk.h"
 
@@ -26,88 +22,10 @@
 
 void port_send_init(struct leat_port *port)
 {
-    port->chunk_count = 0;
-    port->chunk_last = 0;
     for (unsigned i = 0; i < LEAT_PORT_PEERS_MAX; i++) {
         port->bundles[i].flushes = UINT64_MAX;
         port->bundle_max[i] = UINT32_MAX;
     }
-}
-
-/* --- what is referenced */
-
-static void chunk_freed(void *address, void *opaque)
-{
-    (void)address, (void)opaque; /* our own reference keeps a chunk alive: never called for real */
-}
-
-static bool chunk_is_of(const struct port_chunk *chunk, uint32_t arena, uint64_t number)
-{
-    return chunk->used && chunk->arena == arena && chunk->chunk == number;
-}
-
-/* The chunk's entry, a new one if need be; NULL: the table is full, so copy. */
-static struct port_chunk *chunk_of(struct leat_port *port, uint32_t arena, uint64_t pos)
-{
-    uint64_t number = pos >> PORT_CHUNK_SHIFT;
-    struct port_chunk *unused = NULL;
-    if (chunk_is_of(&port->chunks[port->chunk_last], arena, number))
-        return &port->chunks[port->chunk_last];
-    for (unsigned i = 0; i < PORT_CHUNKS_MAX; i++) {
-        struct port_chunk *chunk = &port->chunks[i];
-        if (chunk_is_of(chunk, arena, number)) {
-            port->chunk_last = i;
-            return chunk;
-        }
-        if (!chunk->used && unused == NULL)
-            unused = chunk;
-    }
-    if (unused == NULL)
-        return NULL;
-    *unused = (struct port_chunk){
-        .lowest_pos = UINT64_MAX, .chunk = number, .arena = arena, .used = true};
-    unused->info.free_cb = chunk_freed;
-    rte_mbuf_ext_refcnt_set(&unused->info, 1);
-    port->chunk_count++;
-    port->chunk_last = (unsigned)(unused - port->chunks);
-    return unused;
-}
-
-static void chunks_sweep(struct leat_port *port)
-{
-    for (unsigned i = 0; i < PORT_CHUNKS_MAX; i++) {
-        struct port_chunk *chunk = &port->chunks[i];
-        if (chunk->used && rte_mbuf_ext_refcnt_read(&chunk->info) == 1) {
-            chunk->used = false;
-            port->chunk_count--;
-        }
-    }
-}
-
-static void send_reclaim(struct leat_port *port)
-{
-    for (unsigned i = 0; i < port->device_count; i++) {
-        const struct port_device *device = port->lanes[i].device;
-        if (device->references && port->via == port->worker)
-            rte_eth_tx_done_cleanup(device->ethdev, port->worker, 0);
-    }
-    if (port->chunk_count > 0)
-        chunks_sweep(port);
-}
-
-uint64_t leat_port_lowest_referenced(struct leat_port *port, uint32_t arena)
-{
-    uint64_t lowest = UINT64_MAX;
-    LEAT_ASSERT(arena < LEAT_PORT_ARENAS_MAX);
-    if (port->chunk_count == 0)
-        return lowest;
-    send_reclaim(port);
-    for (unsigned i = 0; i < PORT_CHUNKS_MAX && port->chunk_count > 0; i++) {
-        const struct port_chunk *chunk = &port->chunks[i];
-        if (chunk->used && chunk->arena == arena && chunk->lowest_pos < lowest)
-            lowest = chunk->lowest_pos;
-    }
-    return lowest;
 }
 
 /* --- flush */
@@ -134,6 +52,7 @@ static void send_sent(struct leat_port *port, struct port_lane *lane, unsigned c
     memmove(lane->queue, lane->queue + count, left * sizeof(lane->queue[0]));
     memmove(lane->queued_bytes, lane->queued_bytes + count, left * sizeof(lane->queued_bytes[0]));
     lane->queued = left;
+    lane->taken += count;
 }
 
 /* af_packet frees what it took and then, when the interface is down, says that it took nothing:
@@ -219,14 +138,23 @@ static bool send_try_flush(struct leat_port *port, struct port_lane *lane)
     return true;
 }
 
-void leat_port_flush(struct leat_port *port)
+static void send_flush_all(struct leat_port *port)
 {
-    if (port->udp)
-        udp_flush(port->udp);
     for (unsigned i = 0; i < port->device_count; i++) {
         if (port->lanes[i].queued > 0)
             send_try_flush(port, &port->lanes[i]);
     }
+}
+
+void leat_port_flush(struct leat_port *port)
+{
+    if (port->udp)
+        udp_flush(port->udp);
+    send_flush_all(port);
+    if (port->recalling == 0)
+        return;
+    port_references_recall(port);
+    send_flush_all(port);
 }
 
 void port_send_drop_all(struct leat_port *port)
@@ -256,16 +184,6 @@ void port_send_drop_peer(struct leat_port *port, unsigned peer)
 }
 
 /* --- queue */
-
-static struct rte_mbuf *send_buffer(struct leat_port *port)
-{
-    struct rte_mbuf *mbuf = rte_pktmbuf_alloc(port->tx_pool);
-    if (mbuf == NULL) {
-        send_reclaim(port);
-        mbuf = rte_pktmbuf_alloc(port->tx_pool);
-    }
-    return mbuf;
-}
 
 /* Who cannot wait has places that nobody else takes. When a full device leaves those taken too, the
  * newer words replace the older ones there, and what waits before them (the log's bytes, from
@@ -329,44 +247,10 @@ void port_send_for_other(struct leat_port *port, const struct port_item *item)
     rte_pktmbuf_free(item->mbuf);
 }
 
-/* Chains the payload to `head` where it lies. False: gather it instead. */
-static bool send_reference(struct leat_port *port, struct rte_mbuf *head, const void *payload,
-                           uint32_t payload_bytes, uint32_t arena, uint64_t payload_pos)
+static void send_count_copy(struct leat_port *port, uint32_t payload_bytes)
 {
-    struct port_chunk *chunk = chunk_of(port, arena, payload_pos);
-    if (chunk == NULL || rte_mbuf_ext_refcnt_read(&chunk->info) >= PORT_CHUNK_REFERENCES_MAX)
-        return false;
-    struct rte_mbuf *tail = send_buffer(port);
-    if (tail == NULL)
-        return false;
-    if (!chunk->used) /* swept by send_buffer: nothing referenced it yet */
-        chunk = chunk_of(port, arena, payload_pos);
-    LEAT_ASSERT(chunk != NULL);
-    rte_mbuf_ext_refcnt_update(&chunk->info, 1);
-    if (payload_pos < chunk->lowest_pos)
-        chunk->lowest_pos = payload_pos;
-    void *bytes = (void *)(uintptr_t)payload; /* read only */
-    rte_pktmbuf_attach_extbuf(tail, bytes, rte_mem_virt2iova(bytes), (uint16_t)payload_bytes,
-                              &chunk->info);
-    tail->data_off = 0;
-    tail->data_len = (uint16_t)payload_bytes;
-    tail->pkt_len = payload_bytes;
-    head->next = tail;
-    head->nb_segs = 2;
-    head->pkt_len += payload_bytes;
-    return true;
-}
-
-static void send_payload(struct leat_port *port, bool refers, struct rte_mbuf *mbuf,
-                         const void *payload, uint32_t payload_bytes, uint32_t arena,
-                         uint64_t payload_pos)
-{
-    if (refers && send_reference(port, mbuf, payload, payload_bytes, arena, payload_pos)) {
-        port->counters.tx_referenced++;
-        return;
-    }
-    memcpy(rte_pktmbuf_append(mbuf, (uint16_t)payload_bytes), payload, payload_bytes);
-    port->counters.tx_gathered++;
+    port->counters.tx_gathered += payload_bytes > 0;
+    port->counters.tx_gathered_bytes += payload_bytes;
 }
 
 /* The device fills in the IP header's checksum, and the UDP checksum from that of the pseudo header
@@ -427,7 +311,7 @@ static bool send_bundled(struct leat_port *port, struct port_lane *lane, unsigne
         memcpy(at + (begin - held) + header_bytes, payload, payload_bytes);
     send_headers(port, lane->device, peer, worker, whole, mbuf);
     lane->queued_bytes[bundle->place] = whole;
-    port->counters.tx_gathered += payload_bytes > 0;
+    send_count_copy(port, payload_bytes);
     port->counters.tx_bundled++;
     return true;
 }
@@ -440,10 +324,10 @@ void leat_port_bundle_limit(struct leat_port *port, unsigned peer, uint32_t byte
         port->udp->peers[peer].bundle_max = bytes_max;
 }
 
-static bool send_refers(const struct port_device *device, uint32_t payload_bytes, uint32_t arena)
+static bool send_refers(const struct leat_port *port, uint32_t payload_bytes, uint32_t arena)
 {
-    return device->references && arena != LEAT_PORT_NO_ARENA &&
-           payload_bytes >= PORT_REFERENCE_BYTES_MIN;
+    return arena != LEAT_PORT_NO_ARENA && payload_bytes >= LEAT_PORT_REFERENCE_BYTES_MIN &&
+           port->references != NULL;
 }
 
 int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const void *header,
@@ -466,14 +350,14 @@ int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const
         return send_refuse(&port->counters.tx_drop_no_link);
     if (!leat_net_peer_is_known(&port->net, peer))
         return send_refuse(&port->counters.tx_drop_no_mac);
-    bool refers = send_refers(device, payload_bytes, arena);
+    bool refers = send_refers(port, payload_bytes, arena);
     if (port->config.bundles && !refers &&
         send_bundled(port, lane, peer, worker, header, header_bytes, payload, payload_bytes,
                      bytes_max))
         return 0;
     if (!send_make_room(port, lane))
         return send_refuse(&port->counters.tx_drop_full);
-    struct rte_mbuf *mbuf = send_buffer(port);
+    struct rte_mbuf *mbuf = rte_pktmbuf_alloc(port->tx_pool);
     if (mbuf == NULL)
         return send_refuse(&port->counters.tx_drop_no_buffer);
     send_headers(port, device, peer, worker, (uint32_t)bytes, mbuf);
@@ -481,8 +365,14 @@ int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const
     memcpy(rte_pktmbuf_mtod_offset(mbuf, uint8_t *, net_bytes), header, header_bytes);
     mbuf->data_len = (uint16_t)(net_bytes + header_bytes);
     mbuf->pkt_len = mbuf->data_len;
-    if (payload_bytes > 0)
-        send_payload(port, refers, mbuf, payload, payload_bytes, arena, payload_pos);
+    if (refers &&
+        port_references_chain(port, lane, mbuf, payload, payload_bytes, arena, payload_pos)) {
+        port->counters.tx_referenced++;
+        port->counters.tx_referenced_bytes += payload_bytes;
+    } else if (payload_bytes > 0) {
+        memcpy(rte_pktmbuf_append(mbuf, (uint16_t)payload_bytes), payload, payload_bytes);
+        send_count_copy(port, payload_bytes);
+    }
     port->bundles[peer] = (struct port_bundle){lane->queued, worker, lane->flushes};
     send_queue(lane, mbuf, (uint32_t)bytes);
     return 0;

@@ -279,6 +279,7 @@ int udp_send(struct udp_port *port, unsigned index, unsigned worker, const void 
         memcpy(at + header_bytes, payload, payload_bytes);
     datagram->length_bytes = (uint16_t)(datagram->length_bytes + bytes);
     counters->tx_gathered += payload_bytes > 0;
+    counters->tx_gathered_bytes += payload_bytes;
     if (worker >= peer->worker_end)
         peer->worker_end = worker + 1;
     queue_mark_if_due(port, peer, worker);

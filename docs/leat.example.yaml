@@ -58,6 +58,8 @@ net:
   socket_buffer: 8MiB
   # Packet memory in huge pages. [true]
   huge_pages: false
+  # pci: the card sends cleartext from the arenas, without a copy. [true]
+  # zero_copy: true
 
 storage:
   # Required. Its file system must support O_DIRECT (ext4, xfs).

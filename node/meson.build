@@ -13,7 +13,7 @@ node_folders = {
            'replay.c', 'roster.c', 'seal.c'],
   'secure': ['attempt.c', 'handshaker.c', 'requirement.c', 'sessions.c'],
   'log': ['campaigns.c', 'pager.c', 'pages.c', 'pages_free.c',
-          'absence.c', 'arena.c', 'assemble.c', 'balance.c', 'cut.c', 'heartbeats.c', 'history.c', 'links.c', 'log.c',
+          'absence.c', 'arena.c', 'assemble.c', 'balance.c', 'cut.c', 'dma.c', 'heartbeats.c', 'history.c', 'links.c', 'log.c',
           'log_access.c', 'log_batch.c', 'log_client.c', 'members.c', 'peer_changes.c', 'reconfigure.c', 'repair.c', 'retention.c', 'send.c', 'slow_disk.c',
           'reports.c', 'usage.c', 'fetch_ask.c', 'fetch_serve.c', 'first.c', 'tiering.c', 'worker_logs.c'],
   'txn': ['decide.c', 'drain.c', 'fetch.c', 'prepare.c', 'route.c', 'votes.c'],

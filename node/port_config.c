@@ -26,6 +26,8 @@ void port_config_own(const struct leat_config *config, struct leat_port_config *
         .socket_buffer_bytes = config->socket_buffer_bytes,
         .bundles = !leat_config_is_secure(config), /* the sealer bundles (peer/seal.c) */
         .sleeps = config->idle == LEAT_IDLE_BLOCK,
+        .reference_payloads =
+            config->net == LEAT_NET_PCI && config->zero_copy && !leat_config_is_secure(config),
         .interface = config->interface,
         .backup = config->backup[0] ? config->backup : NULL,
         .arguments = config->arguments[0] ? config->arguments : NULL,

@@ -69,7 +69,8 @@ tokens.
 *gateway* and *netmask*: peers outside the node's subnet are reached through the gateway. The netmask may be a prefix length.++
 *vlan*: the 802.1Q id of every frame, 1 to 4094.++
 *backup*: a second interface, which takes over when the link is down. Not with af_xdp.++
-*arguments*: device arguments for DPDK's driver, as KEY=VALUE,KEY=VALUE.
+*arguments*: device arguments for DPDK's driver, as KEY=VALUE,KEY=VALUE.++
+*zero_copy*: the card sends cleartext from the arenas, without a copy. Only with pci. The default is true.
 
 *storage*
 	*data_dir* (required): the data directory.++

@@ -24,6 +24,7 @@ static int check_kinds(struct config_reader *reader)
         {"vlan", KINDS_ON_WIRE, "af_packet, af_xdp or pci"},
         {"arguments", KINDS_ON_WIRE, "af_packet, af_xdp or pci"},
         {"backup", KIND(AF_PACKET) | KIND(PCI), "af_packet or pci"},
+        {"zero_copy", KIND(PCI), "pci"},
     };
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
         size_t line = config_line(reader, "net", keys[i].name, 0);

@@ -124,6 +124,7 @@ void life_choose_kind(const struct node_lifecycle *life, struct node_log *log,
         placement_name(placement, life->config->node_id) != LEAT_NAME_MIRROR)
         return;
     log->group.is_cache = true;
+    log_dma_close(log); /* a cache never leads */
     log->arena.header->flags |= LEAT_ARENA_CACHE;
     unlink(log->arena.path); /* it ends with this process */
     snprintf(log->arena.path, sizeof(log->arena.path), "/proc/self/fd/%d", log->arena.descriptor);

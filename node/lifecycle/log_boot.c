@@ -316,6 +316,7 @@ void log_free(struct node_log *log)
 {
     if (!log)
         return;
+    log_dma_close(log);
     pages_close(log);
     node_arena_close(&log->arena);
     free(log->boot);
@@ -466,6 +467,7 @@ void log_boot_serve(struct node_log *log)
     log->boot = NULL;
     if (log->pages.is_sparse)
         pages_watch(log);
+    log_dma_open(log);
     worker_add_log(log->table, log);
 }
 
@@ -521,5 +523,7 @@ int log_prepare(struct node_log *log, struct node_worker *worker, const struct l
         node_arena_reset(&log->arena, &info, boot); /* what lies there is of a failed creation */
     if (rc == LEAT_OK && !pages_open(log, 0, 0))
         return boot_without_pages(log, error, error_bytes);
+    if (rc == LEAT_OK)
+        log_dma_open(log);
     return rc;
 }

@@ -123,6 +123,7 @@ int life_delete(struct node_worker *worker, struct node_command *command)
     log_wake_readers(log);
     log_assembler_clear(log);
     log_send_clear(log);
+    leat_port_recall(worker->env.port, log->index, UINT64_MAX);
     worker_remove_log(&worker->logs, log);
     worker->logs.led_changed = true;
     worker->deletion = command;

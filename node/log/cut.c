@@ -31,6 +31,7 @@ enum log_cut_result log_cut(struct node_log *log, const struct leat_core_effects
     uint64_t position = effects->cut_pos;
     log_assembler_clear(log);
     log_send_clear(log);
+    leat_port_recall(log->env->port, log->index, UINT64_MAX); /* V1: the cut waits for the card */
     log->tail_is_valid = false;
     log->durable_wanted = position;
     log->write_asked = position;

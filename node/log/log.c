@@ -47,7 +47,7 @@ uint64_t log_needed_from(struct node_log *log)
     uint64_t port = leat_port_lowest_referenced(log->env->port, log->index);
     if (log->applied.position < low && !log->installing) /* then it is of the old log */
         low = log->applied.position;
-    return port < low ? port : low;
+    return port < low ? log_dma_hold(log, port) : low;
 }
 
 /* ---- base frames ---- */

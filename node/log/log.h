@@ -58,7 +58,8 @@ struct node_arena {
     uint64_t *hints;
     uint64_t hinted_pos; /* its piece has a hint at or below it; UINT64_MAX: not known of any */
     uint64_t arena_bytes;
-    int descriptor; /* read-write, the worker's */
+    uint64_t referable_bytes; /* the card may read so many before the log's end (dma.c) */
+    int descriptor;           /* read-write, the worker's */
     char path[320];
 };
 
@@ -530,6 +531,12 @@ bool log_has_no_space(const struct node_log *log);
 /* A frame was sealed, verified or found at `position`. */
 void log_note_frame(struct node_log *log, uint64_t position, const struct leat_frame *frame,
                     const void *payload);
+
+/* dma.c. Opening and closing block, so they run at the start or on the lifecycle thread. */
+void log_dma_open(struct node_log *log);
+void log_dma_close(struct node_log *log);
+/* The card holds older bytes than anything else needs. Returns `held_pos`. */
+uint64_t log_dma_hold(struct node_log *log, uint64_t held_pos);
 
 /* members.c */
 struct leat_log_config log_config_of_base(const struct leat_base *base);

@@ -31,9 +31,12 @@ static void send_datagram(struct node_log *log, const struct leat_message *messa
                           uint64_t payload_pos)
 {
     unsigned peer = log->peers->of_member[message->to];
-    if (log->peers->collects_items &&
-        items_add(log->peers, peer, log->id, log->generation, message, payload))
-        return;
+    if (log->peers->collects_items) {
+        if (payload_bytes >= LEAT_PORT_REFERENCE_BYTES_MIN && arena != LEAT_PORT_NO_ARENA)
+            items_make_way(log->peers, peer, log->id); /* an item would be a copy */
+        else if (items_add(log->peers, peer, log->id, log->generation, message, payload))
+            return;
+    }
     unsigned to_worker = peers_worker_of(&log->peers->all[peer], log->id);
     struct datagram datagram;
     peers_header(log->peers, peer, LEAT_WIRE_LOG, &datagram.header);
@@ -297,13 +300,14 @@ static unsigned send_range(struct node_log *log, unsigned member, struct node_in
         struct leat_message message = send->header;
         const uint8_t *bytes = log_at(log, range->begin);
         uint64_t end = range->end;
-        uint32_t arena = log->index;
+        uint32_t arena = LEAT_PORT_NO_ARENA;
         uint64_t next;
         if (range->begin < node_arena_low(&log->arena)) {
             bytes = send_from_disk(log, member, range->begin, &end);
             if (!bytes)
                 break;
-            arena = LEAT_PORT_NO_ARENA;
+        } else if (log->chain.position - range->begin <= log->arena.referable_bytes) {
+            arena = log->index;
         }
         uint64_t piece_end = send_piece_end(log, room, range->begin, end, &next);
         message.begin_pos = range->begin;

@@ -56,6 +56,13 @@ __attribute__((noinline)) static bool items_begin(struct peer_table *peers, unsi
     return true;
 }
 
+void items_make_way(struct peer_table *peers, unsigned index, uint32_t log_id)
+{
+    const struct node_items *items = &peers->all[index].items;
+    if (items->used_bytes > 0 && items->last_log_id == log_id)
+        items_send(peers, index);
+}
+
 bool items_add(struct peer_table *peers, unsigned index, uint32_t log_id, uint32_t log_generation,
                const struct leat_message *message, const void *payload)
 {
@@ -64,8 +71,7 @@ bool items_add(struct peer_table *peers, unsigned index, uint32_t log_id, uint32
     uint64_t payload_bytes = message->end_pos - message->begin_pos;
     if (!leat_wire_item_can_hold(message) || payload_bytes > ITEM_PAYLOAD_BYTES_MAX ||
         peer->wire_version < LEAT_WIRE_VERSION_RELAY) {
-        if (items->used_bytes > 0 && items->last_log_id == log_id)
-            items_send(peers, index); /* a log's messages stay in order */
+        items_make_way(peers, index, log_id);
         return false;
     }
     unsigned worker = peers_worker_of(peer, log_id);

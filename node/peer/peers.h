@@ -271,6 +271,8 @@ struct node_link *peers_link(struct peer_table *peers, unsigned peer, uint32_t l
  * holds the message's whole range. */
 bool items_add(struct peer_table *peers, unsigned index, uint32_t log_id, uint32_t log_generation,
                const struct leat_message *message, const void *payload);
+/* Before a message that is no item, so that a log's messages stay in order. */
+void items_make_way(struct peer_table *peers, unsigned index, uint32_t log_id);
 void items_flush(struct peer_table *peers);
 
 /* hello.c */

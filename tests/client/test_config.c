@@ -373,6 +373,7 @@ static const struct mistake mistakes[] = {
     {7, "net: {kind: carrier_pigeon}", 0, "expected memif, af_packet, af_xdp, pci or udp"},
     {7, "net: {kind: udp, gateway: 10.0.0.9}", 0, "net.gateway is set with kind udp"},
     {7, "net: {kind: af_xdp, interface: a, backup: b}", 0, "expected kind af_packet or pci"},
+    {7, "net: {kind: af_xdp, interface: a, zero_copy: true}", 0, "expected kind pci"},
     {7, "net: {kind: af_xdp, interface: a, gateway: 10.0.0.9}", 0, "no net.netmask"},
     {7, "net: {kind: af_xdp, interface: a, netmask: 24}", 0, "no net.gateway"},
     {7, "net: {kind: af_xdp, interface: a, gateway: router}", 0, "expected an IPv4 address"},

@@ -13,7 +13,7 @@
  *   --idle spin|yield|sleep (default yield)         --seconds N    end by itself (default 60)
  *   --window N    datagrams sent per pass (8)       --mtu N (1500)
  *   --run N       number of this run, carried in each datagram
- *   --reference   memif: payloads are sent from the arena, not gathered
+ *   --reference   memif, pci: payloads are sent from the arena, which a lost link recalls
  *   --verbose     print counters at the end, and the link's when it changes or 100 datagrams came
  *   --workers N   threads, each with a port; each sends to every worker of every peer
  *   --peer-workers N,N   how many the peers have, in their order (default: as many)
@@ -76,6 +76,7 @@ struct echo {
     struct leat_packet held[ECHO_HELD_MAX];
     uint8_t *arena, *want;
     uint64_t arena_pos;
+    uint32_t arena_name; /* for the port */
 };
 
 static struct echo echoes[LEAT_WORKERS_MAX];
@@ -152,7 +153,7 @@ static bool echo_send(struct echo *echo, unsigned peer, unsigned worker)
     if (!echo->flood)
         echo_fill(echo->arena + place, &header);
     int rc = leat_port_send(echo->port, peer, worker, &header, sizeof(header), echo->arena + place,
-                            header.bytes, 0, echo->arena_pos);
+                            header.bytes, echo->arena_name, echo->arena_pos);
     echo->arena_pos += header.bytes;
     if (rc == 0)
         atomic_fetch_add(&echo->page->sent, 1);
@@ -221,6 +222,8 @@ static unsigned echo_pass(struct echo *echo)
         if (atomic_load(&echo->page->words) && leat_port_peer_is_up(echo->port, peer))
             echo_send_word(echo, peer);
     }
+    if (!leat_port_peer_is_up(echo->port, 0))
+        leat_port_recall(echo->port, 0, UINT64_MAX);
     leat_port_flush(echo->port);
     return work;
 }
@@ -463,9 +466,16 @@ static int echo_open(unsigned worker, char *error, unsigned error_bytes)
                                                   : LEAT_IDLE_SLEEP,
                    50000, 2000000);
     echo->config.worker = (uint16_t)worker;
-    echo->arena = calloc(1, ECHO_ARENA_BYTES);
+    echo->arena =
+        mmap(NULL, ECHO_ARENA_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     echo->want = calloc(1, ECHO_BYTES_MAX);
-    return leat_port_open(&echo->config, &echo->port, error, error_bytes);
+    char why[LEAT_PORT_WHY_BYTES] = "";
+    int rc = leat_port_open(&echo->config, &echo->port, error, error_bytes);
+    bool is_mapped = rc == 0 && leat_port_map(echo->port, echo->arena, ECHO_ARENA_BYTES, why);
+    echo->arena_name = is_mapped ? 0 : LEAT_PORT_NO_ARENA;
+    if (why[0] != 0)
+        printf("copying: %s\n", why);
+    return rc;
 }
 
 static int echo_open_all(const struct leat_dataplane_config *dataplane)

@@ -114,6 +114,7 @@ static void payloads_may_be_sent_from_where_they_lie(void **state)
 {
     (void)state;
     node_setting.reference = true;
+    node_setting.bytes = LEAT_PORT_REFERENCE_BYTES_MIN;
     node_start(1, "2");
     node_start(2, "1");
     WAIT_UNTIL(nodes[1].page->good > 10 * NODE_DATAGRAMS &&

@@ -8,7 +8,7 @@
 # Usage: bare.sh CARD CARD CARD   their PCI addresses
 set -eu
 
-echo_port() { exec /port_echo pci "$@" --seconds 300 --workers 2 --idle sleep --window 2 --verbose --bytes 1400; }
+echo_port() { exec /port_echo pci "$@" --seconds 300 --workers 2 --idle sleep --window 2 --verbose --bytes 1400 --reference; }
 
 until_true() { # fails when a port has ended
   until "$@"; do

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # A whole cluster in the guest that tests/pci/guest.sh starts: three nodes, each with a network card of its
 # own by vfio-pci and a data directory on the guest's disk. What is appended at one node is read from all
-# three. Then the leader is killed, the others go on, and it catches up when it is back.
+# three. Then the leader is killed, the others go on, and it catches up when it is back. VFIO then refuses to map
+# its arena. Last, another node sends large records from the arena of a new log, which is deleted.
 # Each step waits for what it needs, and the console says when it is done. Who calls this bounds the time.
 #
 # Usage: cluster.sh CARD CARD CARD   their PCI addresses
@@ -18,16 +19,18 @@ nodes: [{id: 1, ip: 10.77.0.1}, {id: 2, ip: 10.77.0.2}, {id: 3, ip: 10.77.0.3}]
 socket: /tmp/node$1.sock
 net: {kind: pci, interface: "$2", huge_pages: true}
 storage: {data_dir: /data/node$1, segments_ahead: 1, scrub: 0}
-memory: {arena_dir: /dev/shm/node$1, budget: 8MiB}
+memory: {arena_dir: /dev/shm/node$1, budget: 64MiB}
 worker: {idle: sleep}
 raft: {election_timeout: [2s, 4s], heartbeat: 600ms, window: 512KiB}
-default_log: {segment: 1MiB, arena: 2MiB, largest_entry: 64KiB}
+default_log: {segment: 1MiB, arena: 4MiB, largest_entry: 64KiB}
 END
 }
 
-start() { # start NODE
-  /leatd --config "/tmp/node$1.yaml" >> "/tmp/node$1.log" 2>&1 &
-  eval "process$1=$!"
+start() { # start NODE [COMMAND...]: the command runs leatd
+  node=$1
+  shift
+  "$@" /leatd --config "/tmp/node$node.yaml" >> "/tmp/node$node.log" 2>&1 &
+  eval "process$node=$!"
 }
 
 reach() { # reach NODE COMMAND...: leat's output is /tmp/read. Exit code 3: not reached, to be tried again
@@ -67,6 +70,42 @@ compare() { # compare FILE NODE...: the log holds the file, at each node
   done
 }
 
+counter() { # counter NODE NAME
+  reach "$1" counters --all
+  sed -n "s/^$2  *//p" /tmp/read
+}
+
+until_counted() { # until_counted NODE NAME
+  until [ "$(counter "$1" "$2")" -gt 0 ]; do sleep 0.1; done
+}
+
+sent() { # sent NODE: payload bytes by reference, payload bytes copied, payloads copied
+  echo "$(counter "$1" port.tx_referenced_bytes) $(counter "$1" port.tx_gathered_bytes) $(counter "$1" port.tx_gathered)"
+}
+
+# No follower can fall behind by a quarter of this arena. A stalled guest may make the leader use short datagrams.
+by_reference() { # by_reference NODE: it leads a log of large records, and copies at most a twentieth
+  reach "$1" log create large --segment 1MiB --arena 16MiB --timeout 600
+  until /leat status --log 2 --json --config "/tmp/node$1.yaml" | grep -q '"role":"leader"'; do
+    /leat transfer large --to "$1" --config "/tmp/node$1.yaml" || sleep 0.1
+  done
+  base64 -w 30000 /bin/busybox > /tmp/large
+  before=$(sent "$1")
+  reach "$1" append --log large --quiet --in-flight 4 --timeout 600 /tmp/large
+  for node in 1 2 3; do
+    until /leat status --log 2 --config "/tmp/node$node.yaml" > /dev/null; do sleep 0.1; done
+    reach $node tail large --follow --count "$(wc -l < /tmp/large)"
+    cmp /tmp/large /tmp/read
+    [ "$(counter $node port.rx_moved_bytes)" -eq 0 ]
+    [ "$(counter $node logs.2.frames_refused)" -eq 0 ]
+  done
+  set -- "$1" $before $(sent "$1") "$(counter "$1" short_paths)"
+  referenced=$(($5 - $2)) copied=$(($6 - $3))
+  step "node $1 sent $referenced bytes by reference, and copied $copied; short paths: $8"
+  [ $((referenced + copied)) -ge $((2 * $(wc -c < /tmp/large))) ]
+  [ $((20 * copied)) -le $((referenced + copied)) ] || { [ "$8" -gt 0 ] && [ $copied -lt $((1024 * ($7 - $4))) ]; }
+}
+
 mkdir -p /data /dev/shm
 mount -t ext4 /dev/vda /data
 mount -t tmpfs tmpfs /dev/shm
@@ -94,8 +133,21 @@ step "node $first led and is killed"
 second=$((first % 3 + 1)) third=$(((first + 1) % 3 + 1))
 append $second /tmp/rest
 compare /tmp/all $second $third
-start "$first"
+# It may lock the huge pages that each running node has, and 1 MiB more. A user namespace takes root's exemption.
+pages=/sys/kernel/mm/hugepages/hugepages-2048kB
+ulimit -l $((($(cat $pages/nr_hugepages) - $(cat $pages/free_hugepages)) / 2 * 2048 + 1024))
+start "$first" unshare -r
 compare /tmp/all "$first"
+step "$(grep 'not registered for DMA' "/tmp/node$first.log")"
+[ "$(counter "$first" port.dma_refusals)" -eq 1 ]
+by_reference $second
+[ "$(counter "$first" port.dma_refusals)" -eq 2 ]
+[ "$(grep -c 'not registered for DMA.*LimitMEMLOCK' "/tmp/node$first.log")" -eq 1 ]
+reach $second log rm large --yes
+until_counted $second port.dma_unmaps
+until_counted $third port.dma_unmaps
+[ "$(counter $second port.device_resets)" -eq 0 ]
+step "the arena is unregistered, after $(counter $second port.tx_fillers) filler frames"
 kill -s TERM "$process1" "$process2" "$process3"
 for process in "$process1" "$process2" "$process3"; do
   wait "$process" # fails unless the node stopped clean

@@ -3,8 +3,8 @@
 # A real PCI driver: a small guest under software emulation with three e1000e cards on one wire, an
 # emulated IOMMU, vfio-pci and a disk. First two port_echo processes in it, of two workers each, among whom
 # their cards spread by RSS, exchange datagrams that they check byte for byte; one card loses its link
-# meanwhile. Then three nodes, a card each, are a cluster (cluster.sh). The kernel is unpacked from its
-# package, not installed.
+# meanwhile, and is reset because it holds payloads. Then three nodes, a card each, are a cluster (cluster.sh).
+# The kernel is unpacked from its package, not installed.
 #
 # With --bare, the guest has no IOMMU and two NUMA nodes, and tests reset and failover instead (bare.sh).
 #
@@ -123,8 +123,11 @@ ports() (
     grep -q "^$who pci, .*received by RSS" "$work/lines" || fail 1 "$who: two queues, and no RSS"
     [ "$(number $who rx_handed_over)" -ge 10 ] || fail 1 "$who: RSS takes half to the wrong worker, and nothing was handed over"
     grep -q "^$who pci, .*checksums by the device" "$work/lines" || fail 1 "$who: no checksum offload"
+    [ "$(number $who tx_referenced)" -ge 100 ] || fail 1 "$who sent next to nothing by reference"
+    [ -z "$(number $who tx_gathered_bytes)$(number $who rx_moved_bytes)" ] || fail 1 "$who copied payloads"
     echo "# $who: $good datagrams; $(grep "^$who pci" "$work/lines")"
   done
+  [ "$(number ONE device_resets)" -eq 1 ] || fail 1 "ONE's card held payloads without a link, and was not reset once"
   before=$(sed -n 's/^ONE link up 2, down 1, good //p' "$work/lines" | head -n 1)
   [ -n "$before" ] || fail 1 "ONE did not count that its link went and came back"
   [ "$(number ONE good)" -ge $((before + 100)) ] || fail 1 "ONE received next to nothing when its link was back"
@@ -136,6 +139,7 @@ cluster() (
   [ $status -eq 0 ] || fail 2 "qemu ended with $status"
   sed -n 's/^CLUSTER/#/p' "$work/lines"
   grep -q '^CLUSTER .* all is well$' "$work/lines" || fail 2 "the cluster's last step is missing"
+  ! grep -q '^GUEST .*DMAR' "$work/lines" || fail 2 "a card read memory that was not mapped"
   echo "ok 2 - three nodes on e1000e cards are a cluster, also when its leader was killed"
 )
 
@@ -145,6 +149,9 @@ without_iommu() (
     grep -q "^$who pci, .*memory on NUMA node 1" "$work/lines" || fail 1 "$who: no memory on the card's node"
     [ "$(number $who good)" -ge 100 ] || fail 1 "$who received next to nothing"
     [ "$(number $who bad)" -eq 0 ] || fail 1 "$who received damaged datagrams"
+    [ "$(grep -c "^$who copying: the card has no IOMMU" "$work/lines")" -eq 1 ] || fail 1 "$who did not say once why it copies"
+    [ "$(number $who dma_refusals)" -eq 2 ] || fail 1 "$who did not count two refused arenas"
+    [ -z "$(number $who tx_referenced)$(number $who rx_moved_bytes)" ] || fail 1 "$who referred to an arena, or moved bytes"
   done
   echo "ok 1 - cards work without an IOMMU, with huge pages of their NUMA node"
 )

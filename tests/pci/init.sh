@@ -29,7 +29,7 @@ if [ -n "$BARE" ]; then
   poweroff -f
 fi
 run() { # run WHO CARD SELF PEER: what it prints is on the console at once
-  { /port_echo pci "$2" "$3" "$4" --seconds 300 --workers 2 --idle sleep --window 2 --verbose --bytes 1400
+  { /port_echo pci "$2" "$3" "$4" --seconds 300 --workers 2 --idle sleep --window 2 --verbose --bytes 1400 --reference
     echo "ended with $?"; } 2>&1 | while read -r line; do
     echo "$1 $line"
     case $line in "link up 2, down 1"*) [ -z "$back" ] && back=yes || killall -q port_echo ;; esac # said again: many came
@@ -45,4 +45,5 @@ timeout 1300 /cluster.sh "$@" || { # why: what the nodes say
     tail -n 40 /tmp/node$node.log
   done
 } 2>&1
+dmesg | grep 'DMAR.*fault' | grep -vi default | sed 's/^/GUEST /'
 poweroff -f

@@ -89,7 +89,7 @@ struct leat_port_config {
     uint16_t tx_buffer_count; /* packet buffers for sending; 0: the default (tests) */
     bool bundles; /* what goes to one worker in one burst shares datagrams: leat_port_send() */
     bool sleeps;  /* the worker sleeps until the port wakes it: leat_port_sleep_begin() */
-    bool reference_payloads;      /* MEMIF: send from the arena though a copy is faster (tests) */
+    bool reference_payloads;      /* PCI, and MEMIF in tests: send from arenas, leat_port_map() */
     const char *interface;        /* AF_PACKET, AF_XDP: kernel interface; PCI: device address */
     const char *backup;           /* AF_PACKET, PCI: takes over when the link is down; NULL: none */
     const char *arguments;        /* for DPDK's driver, as KEY=VALUE,...; NULL: none */
@@ -151,7 +151,14 @@ struct leat_packet {
     X(link_down, "times a link went down")                                                         \
     X(rx_drop_vlan, "not in the configured VLAN")                                                  \
     X(failovers, "times sending moved to the other interface")                                     \
-    X(device_resets, "times a card was reset and started again (worker 0 counts)")
+    X(device_resets, "times a card was reset and started again (worker 0 counts)")                 \
+    X(tx_gathered_bytes, "bytes of the payloads that were copied")                                 \
+    X(tx_referenced_bytes, "bytes of the payloads that were sent by reference")                    \
+    X(tx_fillers, "empty frames sent so that the card frees its buffers")                          \
+    X(rx_moved_bytes, "received bytes that were moved to an aligned address")                      \
+    X(dma_maps, "arenas registered for DMA (worker 0 counts)")                                     \
+    X(dma_unmaps, "arenas unregistered (worker 0 counts)")                                         \
+    X(dma_refusals, "arenas that could not be registered (worker 0 counts)")
 
 struct leat_port_counters {
 #define LEAT_PORT_COUNTER_FIELD(name, text) uint64_t name;
@@ -231,15 +238,17 @@ void leat_port_release(struct leat_port *port, const struct leat_packet *packets
 /* Queues one message to worker `worker` of peer `peer` (index): the destination, by UDP port:
  * `header` (copied now), then `payload`, which lies at position `payload_pos` of arena `arena` (a
  * small number of the caller's, under LEAT_PORT_ARENAS_MAX; UINT32_MAX: no arena, copied now).
+ * Only an arena for which leat_port_map() returned true may be named.
  * Returns 0, or LEAT_EAGAIN when it was dropped (counted): the caller's timers make up for it. What
  * is larger than the path's MTU is dropped and counted too, never fragmented.
  *
  * A message is a datagram of its own, or with `bundles` one of several in it: each begins at a
  * multiple of LEAT_PORT_BUNDLE_ALIGN bytes, in the order in which they were sent, with zeros
  * between; they say themselves how long they are. */
-#define LEAT_PORT_BUNDLE_ALIGN 8u
-#define LEAT_PORT_ARENAS_MAX   16384u
-#define LEAT_PORT_NO_ARENA     UINT32_MAX
+#define LEAT_PORT_BUNDLE_ALIGN        8u
+#define LEAT_PORT_ARENAS_MAX          16384u
+#define LEAT_PORT_NO_ARENA            UINT32_MAX
+#define LEAT_PORT_REFERENCE_BYTES_MIN 1024u /* a shorter payload is cheaper to copy */
 int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const void *header,
                    uint32_t header_bytes, const void *payload, uint32_t payload_bytes,
                    uint32_t arena, uint64_t payload_pos);
@@ -261,6 +270,20 @@ void leat_port_flush(struct leat_port *port);
 /* The lowest arena position that a queued or in-flight datagram still references; UINT64_MAX:
  * none. Reclaims what the device is done with. */
 uint64_t leat_port_lowest_referenced(struct leat_port *port, uint32_t arena);
+
+/* The caller waits for the references below `below_pos` to end. A card keeps them indefinitely
+ * otherwise. The following flushes see to it. */
+void leat_port_recall(struct leat_port *port, uint32_t arena, uint64_t below_pos);
+
+/* Lets the device read an arena: whole pages, which must keep their memory until
+ * leat_port_unmap(). False: the arena's payloads must be copied. `ret_why` then has the cause of a
+ * failure, unless the previous failure had the same. Blocks; any thread. */
+#define LEAT_PORT_WHY_BYTES 256u
+bool leat_port_map(struct leat_port *port, void *bytes, uint64_t length_bytes,
+                   char ret_why[LEAT_PORT_WHY_BYTES]);
+
+/* Once nothing references the arena, or its port is closed. Blocks; any thread. */
+void leat_port_unmap(const void *bytes);
 
 /* True when a datagram can reach the peer's host now (link up, hardware address known). */
 bool leat_port_peer_is_up(const struct leat_port *port, unsigned peer);

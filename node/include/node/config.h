@@ -65,6 +65,7 @@ struct leat_config {
     uint16_t mtu_bytes;
     uint32_t socket_buffer_bytes; /* udp */
     bool huge_pages;
+    bool zero_copy; /* pci */
 
     uint32_t worker_count; /* fixed at format */
     enum leat_idle_strategy idle;

@@ -15,6 +15,7 @@
 #include "datagram.h"
 #include "dataplane/sealed.h"
 #include "dataplane/wire.h"
+#include "draw.h"
 #include "faults.h"
 #include "leat/error.h"
 #include "network.h"
@@ -519,6 +520,24 @@ uint64_t leat_port_lowest_referenced(struct leat_port *port, uint32_t arena)
         lowest = waits < lowest ? waits : lowest;
     }
     return lowest;
+}
+
+void leat_port_recall(struct leat_port *port, uint32_t arena, uint64_t below_pos)
+{
+    (void)port, (void)arena, (void)below_pos;
+}
+
+bool leat_port_map(struct leat_port *port, void *bytes, uint64_t length_bytes,
+                   char ret_why[LEAT_PORT_WHY_BYTES])
+{
+    (void)port, (void)bytes, (void)length_bytes;
+    ret_why[0] = 0;
+    return draw.card_us != 0; /* network.card_ns is set only after the first start */
+}
+
+void leat_port_unmap(const void *bytes)
+{
+    (void)bytes;
 }
 
 bool leat_port_peer_is_up(const struct leat_port *port, unsigned peer)
