@@ -111,6 +111,7 @@ static uint32_t running_add(struct node_lifecycle *life, const struct node_log *
     memset(&life->running[at], 0, sizeof(life->running[at]));
     life->running[at].log_id = log_id;
     life->running[at].worker = worker;
+    life->worker_logs[worker]++;
     life->running[at].log = log;
     life->running[at].arena_bytes =
         log->pages.is_sparse ? LEAT_SPARSE_CHARGE_BYTES : log->arena.arena_bytes;
@@ -133,6 +134,7 @@ static void running_remove(struct node_lifecycle *life, uint32_t log_id)
 {
     uint32_t at = running_find(life, log_id);
     LEAT_ASSERT(at != UINT32_MAX);
+    life->worker_logs[life->running[at].worker]--;
     memmove(&life->running[at], &life->running[at + 1],
             (--life->running_count - at) * sizeof(life->running[0]));
 }
@@ -381,6 +383,7 @@ static bool life_delete_some(struct node_lifecycle *life)
     uint64_t now_ns = leat_clock_monotonic_ns();
     const struct life_running *victim = life_victim(life, now_ns);
     life->wanted_bytes = 0;
+    life->wanted_workers = 0;
     for (uint32_t i = 0; i < life->running_count; i++) {
         bool evicts = victim == &life->running[i];
         uint32_t id = life->running[i].log_id, worker = life->running[i].worker;
@@ -431,7 +434,7 @@ static bool life_create_some(struct node_lifecycle *life)
         uint32_t worker = row->log_id % life->config->worker_count;
         bool is_retry = life->creating.failed[row->log_id % NODE_LOGS_MAX];
         if (life->deletes[worker] || !slot_free(life, worker) ||
-            (is_retry && life->busy_slots[worker] > 0))
+            (is_retry && life->busy_slots[worker] > 0) || life_makes_place(life, worker))
             continue;
         life->create_from = at + 1;
         life_create_log(life, row);

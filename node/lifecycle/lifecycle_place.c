@@ -43,9 +43,10 @@ static bool life_is_mirror(const struct node_lifecycle *life, const struct life_
            placement_name(&running->placement, life->config->node_id) == LEAT_NAME_MIRROR;
 }
 
-/* The mirror that has been without clients for longest; NULL: every mirror has some. */
+/* Of the workers in this mask, the mirror that has been without clients for longest; NULL: every
+ * mirror has some. */
 static const struct life_running *life_spare_mirror(const struct node_lifecycle *life,
-                                                    uint64_t *ret_unused_ns)
+                                                    uint32_t workers, uint64_t *ret_unused_ns)
 {
     const struct life_running *oldest = NULL;
     *ret_unused_ns = UINT64_MAX;
@@ -53,7 +54,8 @@ static const struct life_running *life_spare_mirror(const struct node_lifecycle 
         const struct life_running *running = &life->running[i];
         uint64_t unused_ns =
             atomic_load_explicit(&running->log->group.unused_ns, memory_order_relaxed);
-        if (life_is_mirror(life, running) && unused_ns != 0 && unused_ns < *ret_unused_ns) {
+        if ((workers >> running->worker & 1) && life_is_mirror(life, running) && unused_ns != 0 &&
+            unused_ns < *ret_unused_ns) {
             oldest = running;
             *ret_unused_ns = unused_ns;
         }
@@ -61,12 +63,30 @@ static const struct life_running *life_spare_mirror(const struct node_lifecycle 
     return oldest;
 }
 
+static bool life_has_place(const struct node_lifecycle *life, uint32_t worker)
+{
+    return life->worker_logs[worker] < leat_storage_logs_max(life->workers[worker]->env.storage);
+}
+
+bool life_makes_place(struct node_lifecycle *life, uint32_t worker)
+{
+    uint64_t unused_ns;
+    uint32_t bit = 1u << worker;
+    if (!catalogue_has_nodes(&life->catalogue) || life_has_place(life, worker))
+        return false;
+    if (!(life->wanted_workers & bit) && life_spare_mirror(life, bit, &unused_ns))
+        life->wanted_workers |= bit;
+    return life->wanted_workers & bit;
+}
+
 const struct life_running *life_victim(const struct node_lifecycle *life, uint64_t now_ns)
 {
     uint64_t unused_ns;
-    if (!catalogue_has_nodes(&life->catalogue) || life_has_room(life, life->wanted_bytes))
+    if (!catalogue_has_nodes(&life->catalogue))
         return NULL;
-    const struct life_running *spare = life_spare_mirror(life, &unused_ns);
+    uint32_t workers = life_has_room(life, life->wanted_bytes) ? life->wanted_workers : UINT32_MAX;
+    const struct life_running *spare =
+        workers != 0 ? life_spare_mirror(life, workers, &unused_ns) : NULL;
     return spare && now_ns >= unused_ns + EVICT_AFTER_NS ? spare : NULL;
 }
 
@@ -78,18 +98,19 @@ bool life_wants(struct node_lifecycle *life, uint32_t index)
     const struct log_placement placement = life_placement(life, index);
     if (placement_name(&placement, life->config->node_id) != LEAT_NAME_MIRROR)
         return true;
-    struct node_parking *parking =
-        &life->workers[row->log_id % life->config->worker_count]->parking;
+    uint32_t worker = row->log_id % life->config->worker_count;
+    struct node_parking *parking = &life->workers[worker]->parking;
     for (unsigned i = 0; i < NODE_PARKED_MAX && life->has_waiters; i++) {
         if (atomic_load_explicit(&parking->places[i].wanted_log, memory_order_relaxed) !=
             row->log_id)
             continue;
         uint64_t unused_ns;
-        if (life_has_room(life, leat_row_memory_bytes(row)) ||
+        bool gets_place = life_has_place(life, worker) || life_makes_place(life, worker);
+        if ((gets_place && life_has_room(life, leat_row_memory_bytes(row))) ||
             running_find(life, row->log_id) != UINT32_MAX)
             return true;
         life->wanted_bytes = leat_row_memory_bytes(row);
-        if (!life_spare_mirror(life, &unused_ns))
+        if (!gets_place || !life_spare_mirror(life, UINT32_MAX, &unused_ns))
             atomic_store_explicit(&parking->places[i].refused_log, row->log_id,
                                   memory_order_relaxed);
     }

@@ -68,17 +68,19 @@ struct node_lifecycle {
     struct node_command report[LIFE_REPORTS]; /* to the leader of log 0; likewise */
     uint32_t reports;                         /* how many of them are in flight */
     uint64_t report_ns;                       /* none is begun before, after one has failed */
-    uint32_t report_from;  /* the place in `running` after the last one that was reported */
-    bool has_moves;        /* as of the last round: a log here is moving */
-    uint64_t wanted_bytes; /* an arena that the last round could not create */
-    bool has_waiters;      /* as of this round: a client waits for a mirror */
+    uint32_t report_from;    /* the place in `running` after the last one that was reported */
+    bool has_moves;          /* as of the last round: a log here is moving */
+    uint64_t wanted_bytes;   /* an arena that the last round could not create */
+    uint32_t wanted_workers; /* a bit for each worker on which it found no place */
+    bool has_waiters;        /* as of this round: a client waits for a mirror */
     bool stored_expulsion;
     bool renewed_histories;
     bool refused_disk; /* the node table pins another disk for this node, as logged */
     struct life_slot slots[LEAT_WORKERS_MAX][NODE_LIFE_COMMANDS];
     uint32_t busy_slots[LEAT_WORKERS_MAX];
-    bool deletes[LEAT_WORKERS_MAX]; /* a worker deletes one log at a time */
-    uint64_t round_ns;              /* no round begins before */
+    uint32_t worker_logs[LEAT_WORKERS_MAX]; /* of `running` */
+    bool deletes[LEAT_WORKERS_MAX];         /* a worker deletes one log at a time */
+    uint64_t round_ns;                      /* no round begins before */
 };
 
 /* Where the catalogue puts the log of rows[index]; all zeros below feature level 2. */
@@ -87,7 +89,9 @@ struct log_placement life_placement(const struct node_lifecycle *life, uint32_t 
 bool life_is_member(const struct node_lifecycle *life);
 /* This node holds the log of rows[index], or a client waits for a mirror that fits. */
 bool life_wants(struct node_lifecycle *life, uint32_t index);
-/* An unused mirror that must go before its time, for memory.budget; NULL: none. */
+/* The worker has as many logs as it can, and the next round evicts an unused mirror from it. */
+bool life_makes_place(struct node_lifecycle *life, uint32_t worker);
+/* An unused mirror that must go before its time, for its memory or its place; NULL: none. */
 const struct life_running *life_victim(const struct node_lifecycle *life, uint64_t now_ns);
 uint32_t running_find(const struct node_lifecycle *life, uint32_t log_id);
 bool life_has_waiters(const struct node_lifecycle *life);

@@ -111,10 +111,11 @@ static int parked_verdict(struct node_worker *worker, struct node_parked *parked
     if (log && !log->group.leaves)
         return is_late || mirror_is_ready(log) ? LEAT_OK : NODE_COMMAND_LATER;
     if (atomic_load_explicit(&parked->refused_log, memory_order_relaxed) == command->log_id) {
-        snprintf(command->text, command->text_bytes,
-                 "node %u has no replica of log %u, and no room in memory.budget for a mirror: use "
-                 "a node that has a replica",
-                 worker->env.config->node_id, command->log_id);
+        snprintf(
+            command->text, command->text_bytes,
+            "node %u has no replica of log %u, and no room in memory.budget or among a worker's "
+            "logs for a mirror: use a node that has a replica",
+            worker->env.config->node_id, command->log_id);
         return LEAT_EBUDGET;
     }
     if (mirrors_judge(worker, command) == LEAT_ENOLOG)

@@ -6,8 +6,8 @@ import os
 import subprocess
 import sys
 
-from cluster import BUILD, PATIENCE, check, run_tests
-from members import MIB, ask, by_id, healthy, outsider, placement, run, settings, spawn, until
+from cluster import BUILD, CALM, PATIENCE, check, run_tests
+from members import MIB, ask, by_id, healthy, outsider, placement, run, settings, spawn, until, view
 from replicas import lines, segment_files
 from test_placement import has_files
 from test_recover import lose, records, recover_all
@@ -121,12 +121,31 @@ def mirror_becomes_cache(cluster):
     check((begun + reader.stdout.read(len(data) - LINE)).encode() == data and one.now(log)["cache"], "the reader")
 
 
+def caches_give_way(cluster):
+    """A worker holds 1,024 logs. Unused caches make way for replicas and for other caches."""
+    one = cluster.start()
+    sizes = "--segment", "1MiB", "--timeout", f"{int(60 * PATIENCE)}s"
+    run(one, "topic", "create", "wide", "--partitions", 1015, "--replicas", 1, *sizes)
+    lacking = [row["id"] for row in view(one)["logs"] if one.id not in row["replicas"]]
+    with concurrent.futures.ThreadPoolExecutor(16) as pool:
+        list(pool.map(lambda log: run(one, "tail-position", log), lacking))
+    run(one, "topic", "create", "more", "--partitions", 20, "--replicas", 3, *sizes)
+    healthy(one)
+    held = {row["log"] for row in one.answer()["logs"]}
+    evicted = [log for log in lacking if log not in held]
+    check(len(held) == 1024 and evicted, f"node {one.id} has {len(held)} logs")
+    for log in evicted:
+        run(one, "append", "--log", log, data=b"again\n")
+        check(records(one, log) == b"again\n", f"log {log}")
+
+
 SMALL = {**settings(), "memory": ", segment_cache: 2MiB"}
 TESTS = [
     ("a node without a replica reads a whole log within its cache", cache_is_bounded, SMALL),
     ("a fetch that fails is waited for or reported, and never skipped", failed_fetch_is_no_trim, SMALL),
     ("a forced recovery ignores tail caches", cache_is_no_survivor, settings()),
     ("a mirror becomes a tail cache under its reader", mirror_becomes_cache, settings(mirrors="full")),
+    ("unused caches give way on a worker that is full", caches_give_way, {**settings(), **CALM}),
 ]
 
 if __name__ == "__main__":
