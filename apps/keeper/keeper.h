@@ -36,6 +36,7 @@ struct keeper {
     uint64_t memory_bytes, bytes_per_s;
     const atomic_int *stops;
     atomic_bool wants_sweep;
+    atomic_bool leads_others;   /* other tiered logs than at the last sweep */
     struct leat_client *client; /* NULL while it leads no compacted partition */
     int said_error;             /* of its node */
     uint64_t said_ns;           /* when it last reported a partition's failure */

@@ -147,8 +147,10 @@ static void options_of_store(const struct s3 *s3, const struct s3_credentials *c
     curl_easy_setopt(curl, CURLOPT_AWS_SIGV4, signature);
     curl_easy_setopt(curl, CURLOPT_USERNAME, credentials->key_id);
     curl_easy_setopt(curl, CURLOPT_PASSWORD, credentials->secret);
-    if (settings->ca_path)
+    if (settings->ca_path) {
         curl_easy_setopt(curl, CURLOPT_CAINFO, settings->ca_path);
+        curl_easy_setopt(curl, CURLOPT_CAPATH, NULL); /* the system's directory */
+    }
     curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, (long)settings->timeout_s);
     curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long)settings->timeout_s);
     curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, SLOWEST_BYTES_PER_S);
@@ -276,23 +278,37 @@ static void back_off(const struct s3 *s3, unsigned failures, bool is_throttled)
     keeper_rest(s3->keeper, wait_ms);
 }
 
+/* A request that stalls is given up only after minutes, so the store counts as failing before. */
 int s3_perform(struct s3 *s3, struct s3_request *request)
 {
+    struct keeper_counters *counters = &s3->keeper->counters;
+    uint64_t late_ms = keeper_now_ms() + s3->settings->timeout_s * 1000;
+    bool is_late = false;
+    int result = LEAT_EIO;
     if (!s3->curl)
         s3->curl = curl_easy_init();
     for (unsigned failures = 0; s3->curl && !*s3->keeper->stops; failures++) {
         struct attempt attempt = {.s3 = s3, .request = request, .first_byte = request->done_bytes};
         int rc = attempt_run(&attempt);
-        if (rc <= 0 && rc != LEAT_EIO)
-            return rc;
-        if (rc == LEAT_EIO || failures + 1 == S3_ATTEMPTS) {
-            s3->keeper->counters.store_failures++;
+        if (rc <= 0 && rc != LEAT_EIO) {
+            result = rc;
+            break;
+        }
+        bool gives_up = rc == LEAT_EIO || failures + 1 == S3_ATTEMPTS;
+        if (!is_late && !*s3->keeper->stops && keeper_now_ms() >= late_ms) {
+            is_late = true;
+            counters->store_failing++;
+        }
+        if (gives_up || is_late)
             keeper_warn("%s %s: %s", request->method, s3->settings->bucket_url, attempt.why);
+        if (gives_up) {
+            counters->store_failures++;
             break;
         }
         back_off(s3, failures, rc == ATTEMPT_THROTTLED);
     }
-    return LEAT_EIO;
+    counters->store_failing -= is_late;
+    return result;
 }
 
 void s3_close(struct s3 *s3)

@@ -12,6 +12,7 @@
 #define BUSY_INTERVAL_MS 250u /* after an upload; it doubles up to --interval-ms */
 #define SWEEPS_PER_DELAY 24u
 #define SWEEP_MS_MAX     3600000u
+#define SWEEP_SHARE      10u    /* changes of leader cause sweeps for a tenth of the time at most */
 #define FAILING_MS       30000u /* for which a failed download counts */
 
 struct lane {
@@ -67,6 +68,7 @@ static void *upload_main(void *context)
     const struct tiering_settings *settings = lane->settings;
     struct keeper_counters *counters = &lane->keeper->counters;
     uint64_t idle_ms = BUSY_INTERVAL_MS;
+    uint32_t logs_digest = 0;
     (void)setpriority(PRIO_PROCESS, 0, KEEPER_NICENESS);
     while (!*lane->keeper->stops) {
         struct leat_tier_report report = {.size = sizeof(report)};
@@ -77,6 +79,9 @@ static void *upload_main(void *context)
         gauge_set(&counters->tiered_logs, &lane->logs, report.logs);
         gauge_set(&counters->backlog_bytes, &lane->backlog_bytes, report.backlog_bytes);
         counters->uploaded_bytes += report.bytes;
+        if (report.logs_digest != logs_digest)
+            lane->keeper->leads_others = true;
+        logs_digest = report.logs_digest;
         uint64_t took_ms = keeper_now_ms() - began_ms;
         keeper_rest(lane->keeper, report.segments == 0 ? least(idle_ms, settings->interval_ms)
                                                        : due_ms - least(due_ms, took_ms));
@@ -107,19 +112,24 @@ static void *supply_main(void *context)
     return NULL;
 }
 
+/* A new leader knows of no lost objects until a sweep tells it. */
 static void *sweep_main(void *context)
 {
     struct lane *lane = context;
     const struct tiering_settings *settings = lane->settings;
     uint64_t period_ms = least(settings->delete_after_s * 1000 / SWEEPS_PER_DELAY, SWEEP_MS_MAX),
-             due_ms = 0;
+             due_ms = 0, rested_ms = 0;
     (void)setpriority(PRIO_PROCESS, 0, KEEPER_NICENESS);
     for (; !*lane->keeper->stops; keeper_rest(lane->keeper, settings->interval_ms)) {
         struct leat_tier_report report = {.size = sizeof(report)};
-        if (!atomic_exchange(&lane->keeper->wants_sweep, false) && keeper_now_ms() < due_ms)
+        uint64_t began_ms = keeper_now_ms();
+        if (began_ms >= rested_ms && atomic_exchange(&lane->keeper->leads_others, false))
+            due_ms = 0;
+        if (!atomic_exchange(&lane->keeper->wants_sweep, false) && began_ms < due_ms)
             continue;
         int rc = leat_tier_sweep(lane->tier, settings->delete_after_s * 1000000000, &report);
         lane_note(lane, rc, false);
+        rested_ms = began_ms + SWEEP_SHARE * (keeper_now_ms() - began_ms);
         lane->keeper->counters.deleted_bytes += report.bytes;
         due_ms = rc != LEAT_OK
                      ? 0

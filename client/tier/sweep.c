@@ -118,6 +118,7 @@ struct walk {
     uint64_t begin_pos, end_pos;
     uint64_t segment_bytes; /* 0: the objects in the range are deleted, else counted */
     uint64_t count;
+    uint64_t run_begin_pos, run_end_pos; /* of the last objects without a gap */
     size_t prefix_length;
 };
 
@@ -131,7 +132,12 @@ static int object_visit(void *target, const char *name, uint64_t bytes)
     if (base_pos >= walk->end_pos)
         return LISTED_ENOUGH;
     if (walk->segment_bytes != 0) {
-        walk->count += bytes == walk->segment_bytes && base_pos % bytes == 0;
+        if (bytes != walk->segment_bytes || base_pos % bytes != 0)
+            return LEAT_OK;
+        walk->count++;
+        if (base_pos != walk->run_end_pos)
+            walk->run_begin_pos = base_pos;
+        walk->run_end_pos = base_pos + bytes;
         return LEAT_OK;
     }
     int rc = walk->tier->store.remove(walk->tier->store.context, name);
@@ -229,7 +235,7 @@ static int log_claim(const struct tier_log *log, const struct group *group)
 static int log_audit(struct tier_log *log)
 {
     const struct leat_tier_state *state = &log->state;
-    uint64_t lost = 0;
+    uint64_t lost = 0, lost_end_pos = 0;
     for (uint32_t i = 0; i < state->tier.range_count; i++) {
         const struct leat_tier_range *range = &state->tier.ranges[i];
         struct walk walk = {.tier = log->tier,
@@ -240,17 +246,32 @@ static int log_audit(struct tier_log *log)
         int rc = objects_walk(&walk, &log->label.uuid, range->history);
         if (rc != LEAT_OK)
             return rc;
-        if (walk.begin_pos < walk.end_pos)
-            lost += (walk.end_pos - walk.begin_pos) / walk.segment_bytes - walk.count;
+        if (walk.begin_pos + walk.count * walk.segment_bytes >= walk.end_pos)
+            continue;
+        lost += (walk.end_pos - walk.begin_pos) / walk.segment_bytes - walk.count;
+        lost_end_pos = walk.run_end_pos == walk.end_pos ? walk.run_begin_pos : walk.end_pos;
     }
     int rc =
         tier_ask(log, (struct leat_tier_request){.operation = LEAT_TIER_AUDITED, .value = lost});
     if (rc == LEAT_OK && lost != 0) {
         log->tier->report.lost_segments += lost;
-        tier_warn(log->tier, "log %" PRIu32 ": the store has lost %" PRIu64 " of its segments",
-                  log->id, lost);
+        tier_warn(log->tier,
+                  "log %" PRIu32 ": the store has lost %" PRIu64
+                  " of its segments; the last of them ends at position %" PRIu64,
+                  log->id, lost, lost_end_pos);
     }
     return rc;
+}
+
+/* A claim would make another store pass for the log's own. */
+static int log_sweep(struct tier_log *log, const struct group *group)
+{
+    int rc = group->begin == group->end ? tier_store_check(log) : LEAT_OK;
+    if (rc == LEAT_ENOTFOUND)
+        return log_audit(log);
+    if (rc == LEAT_OK && (rc = log_claim(log, group)) == 0) /* else its notes are outdated */
+        rc = group_sweep(group, log->state.trim_pos);
+    return rc >= 0 ? log_audit(log) : rc;
 }
 
 /* ---- all logs ---- */
@@ -266,10 +287,8 @@ static int sweep_led(const struct sweep *sweep)
         int rc = tier_log_open(sweep->tier, row, &log);
         sweep->tier->report.logs += rc == LEAT_OK;
         group = group_of(sweep, group.end, &log.label.uuid, log.id);
-        if (rc == LEAT_OK && (rc = log_claim(&log, &group)) == 0) /* else its notes are outdated */
-            rc = group_sweep(&group, log.state.trim_pos);
-        if (rc >= 0)
-            rc = log_audit(&log);
+        if (rc == LEAT_OK)
+            rc = log_sweep(&log, &group);
         if (rc != LEAT_OK && rc != LEAT_ENOTLEADER)
             return rc;
     }

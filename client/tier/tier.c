@@ -138,3 +138,46 @@ unsigned tier_claims(const struct tier_log *log, struct tier_note ret_notes[LEAT
     }
     return count;
 }
+
+/* ---- the store ---- */
+
+static int sink_discard(void *target, uint64_t offset, const void *bytes, size_t length)
+{
+    (void)target, (void)offset, (void)bytes, (void)length;
+    return LEAT_OK;
+}
+
+static int visit_first(void *target, const char *name, uint64_t bytes)
+{
+    (void)target, (void)name, (void)bytes;
+    return LEAT_EEXISTS;
+}
+
+/* TS1: a log's segments lie in one store. One that has lost the newest still has the log's notes.
+ */
+int tier_store_check(const struct tier_log *log)
+{
+    const struct leat_store *store = &log->tier->store;
+    const struct leat_tier_state *state = &log->state;
+    char name[TIER_NAME_BYTES];
+    if (state->tier.stored_end_pos <= state->trim_pos)
+        return LEAT_OK;
+    uint64_t base_pos = state->tier.stored_end_pos - state->shape.segment_bytes;
+    (void)tier_object_name(log->tier, &log->label.uuid, leat_tier_history(&state->tier, base_pos),
+                           base_pos, name);
+    int rc = store->get(store->context, name, LEAT_FRAME_HEADER_BYTES, sink_discard, NULL);
+    if (rc != LEAT_ENOTFOUND)
+        return rc == LEAT_ECORRUPT ? LEAT_OK : rc;
+    size_t length = tier_note_name(log->tier, &(struct tier_note){.uuid = log->label.uuid}, name);
+    name[length + LEAT_UUID_TEXT_BYTES] = 0; /* behind the dot */
+    rc = store->list(store->context, name, visit_first, NULL);
+    if (rc != LEAT_OK)
+        return rc == LEAT_EEXISTS ? LEAT_OK : rc;
+    tier_warn(log->tier,
+              "log %" PRIu32
+              " has its segments in another store, so none is uploaded here: give all "
+              "keepers the same --store. If that store is lost, run leat log trim %" PRIu32
+              " --position %" PRIu64,
+              log->id, log->id, state->tier.stored_end_pos);
+    return LEAT_ENOTFOUND;
+}

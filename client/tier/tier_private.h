@@ -34,6 +34,7 @@ struct tier_memo {
     uint32_t log_id;
     uint64_t history, epoch;
     bool is_noted;
+    uint64_t stored_pos; /* the end of this keeper's last upload */
     struct leat_chain aged;
 };
 
@@ -85,5 +86,8 @@ size_t tier_note_name(const struct leat_tier *tier, const struct tier_note *note
 int tier_note_put(const struct leat_tier *tier, const struct tier_note *note);
 /* The notes that say which objects the log owns. Returns how many there are. */
 unsigned tier_claims(const struct tier_log *log, struct tier_note ret_notes[LEAT_TIER_RANGES + 1]);
+
+/* LEAT_ENOTFOUND, with a warning: the log has stored segments, and this store is not theirs. */
+int tier_store_check(const struct tier_log *log);
 
 #endif

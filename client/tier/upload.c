@@ -7,12 +7,15 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/crc.h"
 #include "base/segment_check.h"
 #include "tier/tier_private.h"
 
 #define PUTS_MAX 3u  /* of one segment in one call */
 #define AGES_MAX 64u /* segments that one call trims by age */
 #define HEAD_NS  (2000 * CLIENT_MS)
+
+#define OTHER_STORE 1 /* beside the errors */
 
 static struct tier_memo *memo_of(const struct tier_log *log)
 {
@@ -188,12 +191,17 @@ static int log_upload(struct tier_log *log)
                                        .value = log->label.history};
     if (stored.position >= log->state.active_pos)
         return LEAT_OK;
-    int rc = stored.position < log->state.files_pos ? segment_adopt(log, &stored.value)
+    int rc = memo_of(log)->stored_pos == stored.position ? LEAT_OK : tier_store_check(log);
+    if (rc == LEAT_ENOTFOUND)
+        return OTHER_STORE;
+    if (rc == LEAT_OK)
+        rc = stored.position < log->state.files_pos ? segment_adopt(log, &stored.value)
                                                     : segment_store(log);
     if (rc == LEAT_OK)
         rc = tier_ask(log, stored);
     if (rc != LEAT_OK)
         return rc;
+    memo_of(log)->stored_pos = stored.position + log->state.shape.segment_bytes;
     log->tier->report.segments++;
     log->tier->report.bytes += log->state.shape.segment_bytes;
     return LEAT_OK;
@@ -248,12 +256,13 @@ static void log_count(const struct tier_log *log, int rc)
     uint64_t backlog_bytes =
         state->upload_pos < state->active_pos ? state->active_pos - state->upload_pos : 0;
     report->logs++;
+    report->logs_digest += leat_crc32c((uint32_t)log->tier->incarnation, &log->id, sizeof(log->id));
     report->backlog_bytes += backlog_bytes;
 
     if (rc == LEAT_OK || rc == LEAT_EAGAIN || rc == LEAT_ENOTLEADER || rc == LEAT_ENOLOG)
         return;
     report->failed_logs++;
-    if (rc != LEAT_EIO)
+    if (rc != LEAT_EIO && rc != OTHER_STORE)
         tier_warn(log->tier, "log %" PRIu32 ": cannot store the segment at %" PRIu64 ": %s",
                   log->id, state->upload_pos,
                   rc == LEAT_EBUDGET

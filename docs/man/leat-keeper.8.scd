@@ -75,7 +75,8 @@ leat.service, and takes *OPTIONS* from /etc/leat/leat-keeper.env.
 	and 4. An upload holds its segment in memory.
 
 *--upload-mib* _N_
-	Uploads at most _N_ MiB in a second. The default, 0, is no limit.
+	Uploads at most _N_ MiB in a second on average: it rests after a segment of each log. The
+	default, 0, is no limit.
 
 *--catch-up-mib* _N_
 	Each of the uploads reduces a backlog by at most _N_ MiB in a second, which leaves the disk to the

@@ -47,7 +47,7 @@ struct leat_store {
 struct leat_tier_report {
     uint32_t size;
     uint32_t logs, failed_logs; /* tiered logs that the node leads */
-    uint32_t reserved;
+    uint32_t logs_digest; /* of an upload: it changes with those logs, and when the node restarts */
     uint64_t segments, bytes; /* that the call has stored, supplied or deleted */
     uint64_t backlog_bytes;
     uint64_t lost_segments;
