@@ -131,7 +131,7 @@ static int segment_ask(struct leat_reader *reader, const struct leat_control_req
     uint64_t deadline_ns = client_now_ns() + READER_PATIENCE_NS; /* mostly it is done */
     int rc;
     while ((rc = client_ask(reader->client, request, ret_reply)) == LEAT_EVERIFYING &&
-           !client_is_late(deadline_ns))
+           !reader->is_hurried && !client_is_late(deadline_ns))
         client_pause(&pace);
     return rc == LEAT_EAGAIN ? LEAT_ENONODE : rc;
 }

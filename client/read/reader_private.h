@@ -75,6 +75,7 @@ struct leat_reader {
     int pending;              /* an error to be told by the next call */
 
     int segment;     /* descriptor; -1 */
+    bool is_hurried; /* it asks for a segment only once */
     bool wants_head; /* only a segment's BASE frame is read */
     uint64_t segment_base;
     uint64_t segment_end; /* its file holds the log up to here */

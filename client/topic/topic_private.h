@@ -165,11 +165,12 @@ struct leat_topic_reader {
     enum leat_ack level;
     const uint64_t *added_offsets; /* where it opens added partitions; NULL: a group does that */
     uint64_t follows;              /* leat_ring_log_bit() of the partitions that were ever open */
-    uint32_t count;      /* of lanes; below the topic's until the added partitions are open */
-    uint32_t turn;       /* the partition that is read */
-    uint32_t turn_given; /* its records in this turn */
-    bool is_single;      /* from leat_partition_reader_open: the turn stays */
-    uint32_t flags;      /* enum leat_partition_flag */
+    uint32_t count;            /* of lanes; below the topic's until the added partitions are open */
+    uint32_t turn;             /* the partition that is read */
+    uint32_t turn_given;       /* its records in this turn */
+    uint64_t hurried_until_ns; /* a partition waits for a segment; 0: none does */
+    bool is_single;            /* from leat_partition_reader_open: the turn stays */
+    uint32_t flags;            /* enum leat_partition_flag */
     struct topic_lane lanes[LEAT_TOPIC_PARTITIONS_MAX];
 };
 

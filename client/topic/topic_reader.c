@@ -125,6 +125,23 @@ static int lane_next(struct topic_lane *lane, struct leat_record *ret_record)
                                 : leat_reader_next(lane->reader, ret_record);
 }
 
+/* While a partition waits for a segment, which an object store may not send for hours, none keeps
+ * the others waiting for its own. */
+static int lane_take_turn(struct leat_topic_reader *reader, struct topic_lane *lane,
+                          struct leat_record *ret_record)
+{
+    if (reader->hurried_until_ns != 0 && client_is_late(reader->hurried_until_ns))
+        reader->hurried_until_ns = 0;
+    if (lane->reader)
+        lane->reader->is_hurried = reader->hurried_until_ns != 0;
+    int rc = lane_next(lane, ret_record);
+    if (lane->reader)
+        lane->reader->is_hurried = false;
+    if (rc == LEAT_EVERIFYING)
+        reader->hurried_until_ns = client_now_ns() + READER_PATIENCE_NS;
+    return rc;
+}
+
 int leat_topic_reader_next(struct leat_topic_reader *reader, struct leat_record *ret_record,
                            uint32_t *partition)
 {
@@ -138,7 +155,7 @@ int leat_topic_reader_next(struct leat_topic_reader *reader, struct leat_record 
         return lane_next(&reader->lanes[reader->turn], ret_record);
     for (uint32_t i = 0; i < reader->count; i++) {
         uint32_t turn = reader->turn;
-        int rc = lane_next(&reader->lanes[turn], ret_record);
+        int rc = lane_take_turn(reader, &reader->lanes[turn], ret_record);
         if (rc != LEAT_OK || ++reader->turn_given == TURN_RECORDS) {
             reader->turn = (turn + 1) % reader->count;
             reader->turn_given = 0;
