@@ -15,31 +15,46 @@
 #define PROGRESS_RECORDS 1024u
 #define COPY_TRIMMED     (-2) /* beside the exit codes: a trim has overtaken the reader */
 
-int backup_log_range(const struct cli_common *common, struct leat_client *client, uint32_t log,
-                     uint64_t *ret_oldest, uint64_t *ret_end)
+static int log_end(const struct cli_common *common, struct leat_client *client, uint32_t log,
+                   uint64_t *ret_end)
 {
-    struct leat_reader *reader = NULL;
-    struct leat_record record;
     uint64_t end_pos = 0;
     cli_about_log = log;
     int exit_code = cli_mirror_await(common, client, log);
     if (exit_code != CLI_OK)
         return exit_code;
     int rc = leat_tail(client, log, LEAT_ACK_DURABLE, &end_pos, ret_end);
-    if (rc == LEAT_OK)
-        rc = leat_reader_open(client, log, LEAT_FROM_START, 0, LEAT_ACK_DURABLE, &reader);
+    return rc == LEAT_OK ? CLI_OK : cli_fail_error(common, rc);
+}
+
+static int log_oldest(struct leat_client *client, uint32_t log, bool awaits_segment,
+                      uint64_t *ret_oldest, uint64_t *io_end)
+{
+    struct leat_reader *reader = NULL;
+    struct leat_record record;
+    int rc = leat_reader_open(client, log, LEAT_FROM_START, 0, LEAT_ACK_DURABLE, &reader);
     if (rc != LEAT_OK)
-        return cli_fail_error(common, rc);
+        return rc;
     do { /* a restored log begins above the offset that its first segment names */
         rc = leat_reader_next(reader, &record);
-        if (rc == LEAT_EVERIFYING || rc == LEAT_ENONODE)
+        if (rc == LEAT_ENONODE || (rc == LEAT_EVERIFYING && awaits_segment))
             rc = leat_reader_wait(reader, BACKUP_PATIENCE_NS, &record);
     } while (rc == LEAT_ETRIMMED);
-    *ret_oldest = rc == LEAT_OK ? record.offset : *ret_end;
-    if (*ret_oldest > *ret_end) /* retention has passed the end meanwhile */
-        *ret_end = *ret_oldest;
     leat_reader_close(reader);
-    return rc == LEAT_OK || rc == LEAT_EAGAIN ? CLI_OK : cli_fail_error(common, rc);
+    if (rc != LEAT_OK && rc != LEAT_EAGAIN)
+        return rc;
+    *ret_oldest = rc == LEAT_OK ? record.offset : *io_end;
+    if (*ret_oldest > *io_end) /* retention has passed the end meanwhile */
+        *io_end = *ret_oldest;
+    return LEAT_OK;
+}
+
+int backup_log_range(const struct cli_common *common, struct leat_client *client, uint32_t log,
+                     uint64_t *ret_oldest, uint64_t *ret_end)
+{
+    int exit_code = log_end(common, client, log, ret_end);
+    int rc = exit_code == CLI_OK ? log_oldest(client, log, true, ret_oldest, ret_end) : LEAT_OK;
+    return rc == LEAT_OK ? exit_code : cli_fail_error(common, rc);
 }
 
 struct copy {
@@ -240,14 +255,40 @@ static int copy_accept(struct copy *copy, uint64_t began_ns, uint64_t end_offset
     return CLI_OK;
 }
 
+/* New records are copied although the object store does not give the oldest segment. The backup
+ * then keeps the beginning that it has. */
+static int copy_range(struct copy *copy, struct leat_client *client)
+{
+    const struct cli_common *common = copy->backup->common;
+    const struct backup_log *log = copy->log;
+    cJSON *state = NULL;
+    int exit_code = log_end(common, client, log->entry.log, &copy->end_offset);
+    if (exit_code == CLI_OK && log->copied_ns != 0)
+        exit_code = cli_copy_state(common, log->entry.log, &state);
+    uint64_t begin_pos = cli_json_number(state, "base");
+    bool is_stored = begin_pos < cli_json_number(state, "local_start");
+    cJSON_Delete(state);
+    copy->oldest_offset = log->oldest_offset;
+    if (exit_code != CLI_OK || (is_stored && begin_pos == 0))
+        return exit_code;
+    int rc =
+        log_oldest(client, log->entry.log, !is_stored, &copy->oldest_offset, &copy->end_offset);
+    if (!is_stored || (rc != LEAT_EVERIFYING && rc != LEAT_ECORRUPT))
+        return rc == LEAT_OK ? CLI_OK : cli_fail_error(common, rc);
+    cli_warn(common,
+             "log '%s': the object store does not give its oldest segment, so a restore may bring "
+             "back records that were trimmed since the last backup",
+             log->entry.name);
+    return CLI_OK;
+}
+
 /* Copies up to the planned end, or with `is_planned` false up to the log's present end. */
 static int copy_attempt(struct copy *copy, struct leat_client *client, uint64_t began_ns,
                         bool is_planned)
 {
     struct backup_log *log = copy->log;
     log->lack = NULL;
-    int exit_code = backup_log_range(copy->backup->common, client, log->entry.log,
-                                     &copy->oldest_offset, &copy->end_offset);
+    int exit_code = copy_range(copy, client);
     if (exit_code == CLI_OK)
         exit_code = copy_fence(copy);
     if (exit_code == CLI_OK)
