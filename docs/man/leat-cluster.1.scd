@@ -151,6 +151,9 @@ _/dev/shm/leat-cluster-UUID_
 	The program that runs a node. The default is the *leatd*(8) beside *leat*, or else on *$PATH*.
 	A wrapper script must *exec* leatd with its arguments.
 
+*LEAT_STORE*, *AWS_REGION*, *AWS_ACCESS_KEY_ID*, *AWS_SECRET_ACCESS_KEY*
+	The object store of the keepers that a command starts; see *leat-keeper*(8).
+
 # EXIT STATUS
 
 0 success; 1 failure; 2 wrong usage; 3 there is no cluster in _DIR_, or *status* found no leader; 4

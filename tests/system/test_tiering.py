@@ -4,15 +4,16 @@
 import json
 import os
 import pathlib
+import select
 import shutil
 import socket
 import subprocess
 import sys
 
 from cluster import BUILD, LEAT, PATIENCE, check, run_tests
-from members import MIB, add, ask, by_id, healthy, lead, placement, refused, replace, run, settings, until
+from members import MIB, add, ask, by_id, healthy, lead, placement, refused, replace, run, settings, spawn, until
 from objects import BUCKET, CREDENTIALS, HOST, KEEPER, KEY_ID, SECRET, Keeper, Store, exchange, flipped
-from replicas import segment_files
+from replicas import lines, segment_files
 from test_caches import LINE, append, check_partition_reader, check_seeks, create_topic, first_partition
 from test_recover import lose, records, recover_all
 from test_space import disks
@@ -230,6 +231,99 @@ def restored_directory(cluster):
     check_two_histories(one, log, store, keeper, data)
 
 
+def another_store(cluster):
+    """TS1: a keeper with a mistyped prefix does not divide a log between two stores."""
+    store, other = Store(), Store()
+    cluster.start()
+    one, two, _ = cluster.nodes
+    Keeper(one, store)
+    wrong, log = Keeper(two, other), tiered(one)
+    lead(one, log)
+    data = append(one, log, 4)
+    dropped(one, log)
+    stored_end = one.now(log)["stored_end"]
+    lead(two, log)
+    until(lambda: ask(two, "health", code=None)["objects_lost"], "a sweep of the other store")
+    data += append(two, log, 4, "later")
+    until(lambda: wrong.metric("backlog_bytes") >= 3 * MIB, "a backlog")
+    check(wrong.says("the same --store") and not other.names() and two.now(log)["stored_end"] == stored_end,
+          f"the other store has {other.names()}")
+    wrong.stop()
+    store.request("DELETE", newest := store.segments()[-1])
+    right = Keeper(two, store)
+    dropped(two, log)
+    until(lambda: right.says(f"ends at position {stored_end}"), f"the report of {newest}")
+    lead(one, log)
+    until(lambda: [row["leader"] for row in ask(one, "health", code=None)["objects_lost"]] == [one.id],
+          "the next leader to know of the loss")
+    run(one, "log", "trim", log, "--position", stored_end)
+    check(data.endswith(rest := run(one, "tail", log).stdout) and len(rest) > 4 * MIB, "the records behind the loss")
+
+
+def restart(node):
+    """Empties its segment cache."""
+    node.stop()
+    node.start()
+    node.answer()
+    run(node, "tail-position", 1)
+
+
+def backup_without_old_objects(cluster):
+    """The manual's repair of a lost object keeps the records that are newer than the backup."""
+    store, one, backup = Store(), cluster.start(), os.path.join(cluster.dir, "backup")
+    Keeper(one, store)
+    log = tiered(one)
+    data = append(one, log, 6)
+    dropped(one, log)
+    run(one, "backup", backup)
+    store.always = "down"
+    restart(one)
+    data += append(one, log, 1, "outage")
+    check(b"object store" not in run(one, "backup", backup).stderr, "an untrimmed log needs no old object")
+    run(one, "log", "trim", log, "--position", MIB)
+    data += append(one, log, 1, "trimmed")
+    check(b"oldest segment" in run(one, "backup", backup).stderr, "the warning")
+    store.request("DELETE", store.segments()[1])
+    store.always = None
+    check(f"log {log} cannot be read".encode() in run(one, "tail", log, code=5).stderr, "the reader's error")
+    data += append(one, log, 1, "lost")
+    run(one, "backup", backup)
+    run(one, "log", "rm", log, "--yes")
+    run(one, "restore", backup, "--log", "orders")
+    check(records(one, "orders") == data, "the restored records")
+
+
+def stalled_partition(cluster):
+    """With a wait of two seconds for each turn, the local partition would take ten minutes."""
+    store, one = Store(), cluster.start()
+    Keeper(one, store)
+    log, local = create_topic(one, "t", "--local-bytes", "2MiB"), lines("local", 20000, 20)
+    run(one, "topic", "grow", "t", "--partitions", 2)
+    data = append(one, log, 6)
+    run(one, "append", "--log", "t.1", data=local)
+    dropped(one, log)
+    store.always = "down"
+    check(len(run(one, "tail", "--topic", "t", "-n", 1).stdout.splitlines()) == 2, "the last records are local")
+    output = pathlib.Path(cluster.dir, "output")
+    with open(output, "wb") as out:
+        reader = spawn(one, "tail", "--topic", "t", out=out)
+    until(lambda: output.read_bytes() == local, "the local partition")
+    until(lambda: select.select([reader.stderr], [], [], 0)[0], "a word of the wait")
+    check("waiting for" in reader.stderr.readline() and reader.poll() is None, "the reader waits")
+    store.always = None
+    check(reader.wait(60 * PATIENCE) == 0 and output.read_bytes() == local + data, "the stored partition")
+
+
+def stalled_store(cluster):
+    store, one = Store(), cluster.start()
+    store.always = "stall"
+    keeper = Keeper(one, store, "--store-timeout-s", 2)
+    until(lambda: keeper.metric("store_failing"), "the keeper to notice")
+    check(keeper.metric("store_failures_total") == 0, "it has noticed only when it gave up")
+    store.always = None
+    until(lambda: exchange(keeper.port, "GET", "/health")[0] == 200, "the keeper to recover")
+
+
 def large_objects(cluster):
     store, one = Store(), cluster.start()
     store.planned.update(POST=["500", None, None, "error in 200", "cut"], PUT=[None, "denied", "throttle", "stall"])
@@ -299,6 +393,27 @@ def full_disks(cluster):
             check(read.startswith(data) and read.endswith(later), f"the records on node {node.id}")
 
 
+def local_cluster(cluster):
+    """leat cluster up gives the credentials only to the keeper, and fails if that does not start."""
+    folder = pathlib.Path(cluster.dir, "local")
+
+    def command(*words, **env):
+        return subprocess.run([LEAT, "cluster", *words, "--dir", folder], env={**os.environ, **CREDENTIALS, **env},
+                              capture_output=True, text=True, timeout=90 * PATIENCE, check=False)
+
+    def has_secret(name):
+        pid = (folder / f"{name}.pid").read_text().split()[0]
+        return SECRET.encode() in pathlib.Path(f"/proc/{pid}/environ").read_bytes()
+    with socket.create_server((HOST, 0)) as unused:
+        try:
+            done = command("up", "--nodes", "1", "--net", "udp", LEAT_STORE="s3://bucket")
+            check(done.returncode == 1 and "--store is not valid" in done.stderr, f"{done}")
+            done = command("up", LEAT_STORE=f"http://{HOST}:{unused.getsockname()[1]}/b")
+            check(done.returncode == 0 and has_secret("node1.keeper") and not has_secret("node1"), f"{done}")
+        finally:
+            command("down", "--purge")
+
+
 def benchmark(cluster):
     store = Store()
     env = {**os.environ, **CREDENTIALS, "LEAT_STORE": f"http://{HOST}:{store.port}/{BUCKET}/{store.prefix}"}
@@ -316,10 +431,12 @@ def settings_without_a_store(cluster):
     refused(one, "topic", "configure", "table", "--local-bytes", "1GiB", code=None, saying=["compacted"])
     check(b"no leat-keeper" in run(one, "log", "configure", log, "--local-bytes", "3MiB").stderr, "the warning")
     run(one, "log", "configure", log, "--retention-age", "1d")
+    refused(one, "log", "configure", log, "--local-bytes", "4MiB", "--retention-bytes", 9, code=2, saying=["2MiB"])
     data = append(one, log, 5)
     check(ask(one, "log", "info", log)["local_bytes"] == 3 * MIB and records(one, log) == data, "nothing is dropped")
     check("no leat-keeper" in doctor(one), doctor(one))
     create_topic(one, "t", "--local-bytes", "2MiB")
+    refused(one, "topic", "configure", "t", "--local-bytes", "4MiB", "--retention-bytes", 9, code=2, saying=["2MiB"])
     run(one, "topic", "grow", "t", "--partitions", 2)
     check(run(one, "topic", "info", "t", "--json").stdout.count(b'"local_bytes":2097152') == 2, "an added partition")
     with socket.create_server((HOST, 0)) as unused:
@@ -345,7 +462,13 @@ TESTS = [
     ("stored segments expire by age", age, settings(1)),
     ("a forced recovery begins a new history", forced_recovery, settings()),
     ("a restored data directory begins a new history", restored_directory, settings(1)),
+    ("a local cluster checks its keepers' store", local_cluster, settings(0)),
     ("logbench tier reports, and deletes its objects", benchmark, settings(0)),
+    ("a keeper with another store uploads nothing, and a new leader knows of lost objects", another_store,
+     settings()),
+    ("a backup continues without the oldest objects", backup_without_old_objects, settings(1)),
+    ("a partition that waits for the store holds no other back", stalled_partition, settings(1)),
+    ("a store that stalls counts as failing after one timeout", stalled_store, settings(1)),
     ("large segments are uploaded in parts", large_objects, settings(1)),
     ("credentials stay secret, and only the endpoint is contacted", credentials_and_endpoint, settings(1)),
 ]

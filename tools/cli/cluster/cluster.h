@@ -191,6 +191,7 @@ struct cluster_process {
     char name[40]; /* for messages */
     char pid_path[CLUSTER_PATH_BYTES];
     char log_path[CLUSTER_PATH_BYTES];
+    bool is_keeper; /* no other process inherits the object store's credentials */
 };
 
 /* 0 if it does not run, or -1 if it runs in another PID namespace. */

@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -15,8 +16,9 @@
 #include "cluster/cluster.h"
 #include "dataplane/clock.h"
 
-#define ADDRESS_BYTES 64u
-#define READY_WORDS   ": ready at "
+#define ADDRESS_BYTES  64u
+#define LOG_HEAD_BYTES 16384
+#define READY_WORDS    ": ready at "
 
 static const struct {
     const char *name;
@@ -44,6 +46,7 @@ void cluster_gateway_process(const struct cluster *cluster, unsigned index, unsi
                    kinds[kind].name, cluster->node_ids[index]);
     gateway_path(cluster, index, kind, ".pid", ret_process->pid_path);
     gateway_path(cluster, index, kind, ".log", ret_process->log_path);
+    ret_process->is_keeper = kind == CLUSTER_KEEPER;
 }
 
 /* ---- options and cluster.json ---- */
@@ -146,22 +149,45 @@ static int keeper_spawn(const struct cluster *cluster, unsigned index)
     return cluster_process_spawn(cluster, &process, words, "install it beside leat");
 }
 
+/* Where a process that runs has logged these words, in a whole line; else NULL. */
+static const char *process_said(const struct cluster_process *process, const char *words,
+                                char text[LOG_HEAD_BYTES])
+{
+    int log =
+        cluster_process_pid(process) != 0 ? open(process->log_path, O_RDONLY | O_CLOEXEC) : -1;
+    if (log < 0)
+        return NULL;
+    ssize_t bytes = read(log, text, LOG_HEAD_BYTES - 1);
+    close(log);
+    text[bytes > 0 ? bytes : 0] = 0;
+    const char *found = strstr(text, words);
+    return found && strchr(found, '\n') ? found : NULL;
+}
+
+/* A keeper ends at once if $LEAT_STORE or its credentials are not valid. */
+static int keeper_await(const struct cluster *cluster, unsigned index, uint64_t deadline_ns)
+{
+    struct cluster_process process;
+    char text[LOG_HEAD_BYTES];
+    const char *store = getenv("LEAT_STORE");
+    int exit_code = CLI_OK;
+    cluster_gateway_process(cluster, index, CLUSTER_KEEPER, &process);
+    while (exit_code == CLI_OK && store && store[0] && !process_said(&process, ": started", text))
+        exit_code = cluster_process_pid(&process) == 0 || leat_clock_monotonic_ns() > deadline_ns
+                        ? cluster_process_fail_start(cluster, &process)
+                        : cluster_wait_step(cluster);
+    return exit_code;
+}
+
 /* False: the gateway does not run, or is not ready yet. */
 static bool gateway_address(const struct cluster *cluster, unsigned index, unsigned kind,
                             char ret_address[ADDRESS_BYTES])
 {
     struct cluster_process process;
-    char text[16384];
+    char text[LOG_HEAD_BYTES];
     cluster_gateway_process(cluster, index, kind, &process);
-    int log =
-        cluster_process_pid(&process) != 0 ? open(process.log_path, O_RDONLY | O_CLOEXEC) : -1;
-    if (log < 0)
-        return false;
-    ssize_t bytes = read(log, text, sizeof(text) - 1);
-    close(log);
-    text[bytes > 0 ? bytes : 0] = 0;
-    const char *ready = strstr(text, READY_WORDS);
-    if (!ready || !strchr(ready, '\n'))
+    const char *ready = process_said(&process, READY_WORDS, text);
+    if (!ready)
         return false;
     ready += strlen(READY_WORDS);
     (void)snprintf(ret_address, ADDRESS_BYTES, "%.*s", (int)strcspn(ready, "\n"), ready);
@@ -197,6 +223,8 @@ int cluster_gateways_start(const struct cluster *cluster, uint64_t timeout_ns)
     int exit_code = CLI_OK;
     for (unsigned i = 0; i < cluster->node_count && exit_code == CLI_OK; i++)
         exit_code = cluster_pid(cluster, i) > 0 ? keeper_spawn(cluster, i) : CLI_OK;
+    for (unsigned i = 0; i < cluster->node_count && exit_code == CLI_OK; i++)
+        exit_code = cluster_pid(cluster, i) > 0 ? keeper_await(cluster, i, deadline_ns) : CLI_OK;
     for (unsigned kind = 0; kind < CLUSTER_GATEWAY_KINDS && exit_code == CLI_OK; kind++) {
         uint64_t nodes = cluster->gateways[kind].is_on ? cluster_serving(cluster) : 0;
         for (unsigned i = 0; i < cluster->node_count && exit_code == CLI_OK; i++)

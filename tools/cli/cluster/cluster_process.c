@@ -28,7 +28,7 @@
 
 static struct cluster_process node_process(const struct cluster *cluster, unsigned index)
 {
-    struct cluster_process process;
+    struct cluster_process process = {0};
     (void)snprintf(process.name, sizeof(process.name), "node %" PRIu32, cluster->node_ids[index]);
     cluster_node_path(cluster, index, ".pid", process.pid_path);
     cluster_node_path(cluster, index, ".log", process.log_path);
@@ -107,9 +107,15 @@ static bool spawn_lock(const char *pid_path)
 }
 
 /* In the child. `started` closes at the exec; an error goes to the node's log. */
-static _Noreturn void spawn_child(const char *pid_path, const char *const *words,
+static _Noreturn void spawn_child(const struct cluster_process *process, const char *const *words,
                                   const char *remedy, int log, int started)
 {
+    const char *pid_path = process->pid_path;
+    if (!process->is_keeper) {
+        unsetenv("AWS_ACCESS_KEY_ID");
+        unsetenv("AWS_SECRET_ACCESS_KEY");
+        unsetenv("AWS_SESSION_TOKEN");
+    }
     if (!spawn_detach(log) || dup2(started, STARTED_FD) < 0 ||
         fcntl(STARTED_FD, F_SETFD, FD_CLOEXEC) != 0) {
         dprintf(log, "cannot detach the process: %s\n", strerror(errno));
@@ -138,7 +144,7 @@ int cluster_process_spawn(const struct cluster *cluster, const struct cluster_pr
     dprintf(log, "leat %s: starting %s\n", cluster->command, process->name);
     pid_t child = pipe2(started, O_CLOEXEC) == 0 ? fork() : -1;
     if (child == 0)
-        spawn_child(process->pid_path, words, remedy, log, started[1]);
+        spawn_child(process, words, remedy, log, started[1]);
     int reason = errno;
     close(log);
     if (started[0] >= 0) {

@@ -34,6 +34,12 @@ static int fail_with(const struct cli_common *common, int error, int exit_code)
     if (error == LEAT_ENOLOG && cli_about_log >= 0)
         return cli_fail(exit_code, error, "%s: no such log: %" PRId64 "%s", common->name,
                         cli_about_log, cli_advice(error));
+    if (error == LEAT_EVERIFYING)
+        return cli_fail(
+            exit_code, error,
+            "%s: the node has not fetched or verified a segment in time: see its log, and "
+            "leat-keeper's if the log is tiered",
+            common->name);
     const char *cause = cli_timeout_cause(common, error);
     if (cause)
         return cli_fail(exit_code, error, "%s: %s (%s)", common->name, leat_error_text(error),

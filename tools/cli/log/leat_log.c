@@ -457,6 +457,8 @@ int cli_log_configure(int count, char **arguments)
     if (exit_code == CLI_OK && !force)
         exit_code = cli_guard_retention(&common, &entry, bytes, age_ns);
     if (exit_code == CLI_OK && has_local)
+        exit_code = cli_tier_check_retention(&common, &entry, bytes);
+    if (exit_code == CLI_OK && has_local)
         exit_code = cli_tier_set(&common, log, NULL, local_bytes);
     if (exit_code != CLI_OK)
         return exit_code;
@@ -468,7 +470,8 @@ int cli_log_configure(int count, char **arguments)
     if (rc == LEAT_OK)
         snprintf(explanation, sizeof(explanation), "log %s: retention %s%s", entry.name,
                  cli_retention_text(&entry, retention), has_local ? "; local bytes are set" : "");
-    return cli_settled(&common, rc, explanation);
+    exit_code = cli_settled(&common, rc, explanation);
+    return has_local ? cli_tier_conclude(&common, exit_code) : exit_code;
 }
 
 int cli_confirm_deletion(const struct cli_common *common, const char *name, const char *kind)

@@ -52,6 +52,24 @@ int cli_tier_set(const struct cli_common *common, uint32_t log, const char *topi
     return CLI_OK;
 }
 
+int cli_tier_check_retention(const struct cli_common *common, const struct leat_log_entry *entry,
+                             uint64_t retention_bytes)
+{
+    char given[LEAT_AMOUNT_BYTES], low[LEAT_AMOUNT_BYTES];
+    if (retention_bytes == 0 || retention_bytes / 2 >= entry->segment_bytes)
+        return CLI_OK;
+    return cli_usage(common, "--retention-bytes is %s, expected at least %s (two segments), or 0",
+                     leat_size_text(retention_bytes, given),
+                     leat_size_text(2 * entry->segment_bytes, low));
+}
+
+int cli_tier_conclude(const struct cli_common *common, int exit_code)
+{
+    if (exit_code != CLI_OK)
+        cli_warn(common, "--local-bytes is set nevertheless");
+    return exit_code == CLI_USAGE || exit_code == CLI_UNREACHABLE ? CLI_FAILED : exit_code;
+}
+
 void cli_tier_print(const cJSON *placement, const cJSON *state)
 {
     char text[LEAT_AMOUNT_BYTES];

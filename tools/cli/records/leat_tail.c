@@ -124,6 +124,8 @@ static int tail_edge(const struct cli_common *common, struct tail_run *run, enum
         rc = leat_reader_wait(reader, rc == LEAT_ENONODE ? 100000000 : 0, &record);
         if (rc == LEAT_ENONODE)
             exit_code = tail_away(run, reader);
+        if (rc == LEAT_EVERIFYING)
+            cli_say(CLI_OK, "waiting for the node to fetch or verify a segment");
     } while (exit_code == CLI_OK && !cli_interrupted &&
              (rc == LEAT_ENONODE || rc == LEAT_EVERIFYING || rc == LEAT_ETRIMMED ||
               rc == LEAT_EROLLBACK));
@@ -185,7 +187,7 @@ static int tail_error(const struct cli_common *common, struct tail_run *run,
         tail_moved(run, reader, rc);
         return CLI_OK;
     }
-    return cli_fail_look(common, rc);
+    return rc == LEAT_ECORRUPT ? cli_fail_damage(run->log, reader) : cli_fail_look(common, rc);
 }
 
 static int tail_all(const struct cli_common *common, struct tail_run *run,

@@ -28,8 +28,9 @@ struct tail {
     uint64_t ends[LEAT_TOPIC_PARTITIONS_MAX];
     uint64_t printed;
     uint64_t committed_ns, refreshed_ns;
-    uint64_t away_ns; /* since when the node has not given what there is; 0: it does */
-    bool has_gap;     /* records are missing from the output, or were taken back */
+    uint64_t away_ns;   /* since when the node has not given what there is; 0: it does */
+    uint64_t waited_ns; /* when it last said that it waits for a segment */
+    bool has_gap;       /* records are missing from the output, or were taken back */
 };
 
 /* ---- where to begin ---- */
@@ -40,18 +41,31 @@ static int fail_partition(const struct tail *tail, uint32_t partition, int error
     return cli_fail_error(tail->common, error == LEAT_EDEADLINE ? LEAT_ENOLEADER : error);
 }
 
-/* -n counts in each partition. */
+static bool is_readable(const struct tail *tail, uint32_t partition, uint64_t offset)
+{
+    struct leat_topic_reader *reader;
+    struct leat_record record;
+    if (leat_partition_reader_open(tail->topic, partition, offset, 0, &reader) != LEAT_OK)
+        return false;
+    int rc = leat_topic_reader_next(reader, &record, NULL);
+    leat_topic_reader_close(reader);
+    return rc == LEAT_OK;
+}
+
+/* -n counts in each partition. The oldest record, which may lie in an object store, is looked up
+ * only if it matters. */
 static int seek_by_count(struct tail *tail)
 {
     const struct cli_start *start = &tail->options->start;
     bool from_end = start->kind == CLI_START_LAST;
     for (uint32_t i = 0; i < leat_topic_partitions(tail->topic); i++) {
         uint64_t oldest = 0, end = 0;
-        int rc = leat_topic_offset(tail->topic, i, LEAT_FROM_START, 0, TIMEOUT_NS, &oldest);
-        if (rc == LEAT_OK && from_end)
-            rc = leat_topic_offset(tail->topic, i, LEAT_FROM_END, 0, TIMEOUT_NS, &end);
+        int rc = from_end ? leat_topic_offset(tail->topic, i, LEAT_FROM_END, 0, TIMEOUT_NS, &end)
+                          : LEAT_OK;
         uint64_t last =
             cli_last_records(tail->client, leat_topic_log(tail->topic, i), end, start->value);
+        if (rc == LEAT_OK && (!from_end || (last < end && !is_readable(tail, i, last))))
+            rc = leat_topic_offset(tail->topic, i, LEAT_FROM_START, 0, TIMEOUT_NS, &oldest);
         last = last > oldest ? last : oldest;
         if (rc == LEAT_OK)
             rc = leat_topic_reader_seek(tail->reader, i, from_end ? last : oldest + start->value);
@@ -246,6 +260,16 @@ static int note_away(struct tail *tail, int error)
                     "tail: the node stopped answering: some records were not printed");
 }
 
+static void note_wait(struct tail *tail)
+{
+    uint64_t now_ns = leat_clock_monotonic_ns();
+    (void)fflush(stdout);
+    if (tail->waited_ns != 0 && now_ns - tail->waited_ns < TIMEOUT_NS)
+        return;
+    tail->waited_ns = now_ns;
+    cli_say(CLI_OK, "waiting for the node to fetch or verify a segment");
+}
+
 static void note_move(struct tail *tail, uint32_t partition, int error)
 {
     tail->has_gap = true;
@@ -296,7 +320,11 @@ static int read_one(struct tail *tail, bool *ret_is_done)
     else if (rc == LEAT_ENOLOG && tail->group)
         return cli_fail(CLI_FAILED, rc, "tail: the group '%s' or its topic was deleted",
                         tail->options->group);
-    else if (rc != LEAT_EVERIFYING)
+    else if (rc == LEAT_EVERIFYING)
+        note_wait(tail);
+    else if (rc == LEAT_ECORRUPT && reader_of(tail, partition))
+        return cli_fail_damage(leat_topic_log(tail->topic, partition), reader_of(tail, partition));
+    else
         return fail_partition(tail, partition, rc);
     return commit_if_due(tail);
 }

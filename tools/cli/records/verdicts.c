@@ -66,6 +66,14 @@ uint64_t cli_first_unskipped(struct leat_topic *topic, uint32_t partition, uint6
     return offset;
 }
 
+int cli_fail_damage(uint32_t log, const struct leat_reader *reader)
+{
+    return cli_fail(cli_exit_for(LEAT_ECORRUPT), LEAT_ECORRUPT,
+                    "tail: %s: log %" PRIu32 " cannot be read at or after offset %" PRIu64
+                    "; see leat health and the node's log",
+                    leat_error_text(LEAT_ECORRUPT), log, leat_reader_offset(reader));
+}
+
 void cli_warn_if_undecided(const struct cli_common *common, const struct leat_reader *reader,
                            uint32_t log)
 {

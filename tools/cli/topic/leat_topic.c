@@ -307,7 +307,11 @@ int cli_topic_configure(int count, char **arguments)
     if ((given[2] || given[3]) && !(topic.flags & LEAT_TOPIC_COMPACTED))
         return cli_usage(&common, "--compact-lag and --tombstone-age apply to a topic that was "
                                   "created with --compact");
-    if (has_local && (exit_code = cli_tier_set(&common, 0, topic.name, local_bytes)) != CLI_OK)
+    if (has_local)
+        exit_code = cli_tier_check_retention(&common, &topic.settings, values[0]);
+    if (has_local && exit_code == CLI_OK)
+        exit_code = cli_tier_set(&common, 0, topic.name, local_bytes);
+    if (exit_code != CLI_OK)
         return exit_code;
     for (unsigned i = 0; i < 4; i++)
         *settings[i] = given[i] ? values[i] : *settings[i];
@@ -317,7 +321,8 @@ int cli_topic_configure(int count, char **arguments)
     else if (rc == LEAT_OK)
         (void)snprintf(explanation, sizeof(explanation), "topic %s: retention %s", topic.name,
                        cli_retention_text(&topic.settings, retention));
-    return topic_changed(&common, rc, explanation);
+    exit_code = topic_changed(&common, rc, explanation);
+    return has_local ? cli_tier_conclude(&common, exit_code) : exit_code;
 }
 
 int cli_topic_allow(int count, char **arguments)
