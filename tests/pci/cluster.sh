@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # A whole cluster in the guest that tests/pci/guest.sh starts: three nodes, each with a network card of its
 # own by vfio-pci and a data directory on the guest's disk. What is appended at one node is read from all
-# three. Then the leader is killed, the others go on, and it catches up when it is back. VFIO then refuses to map
-# its arena. Last, another node sends large records from the arena of a new log, which is deleted.
+# three. Then the leader is killed, the others go on, and it catches up when it is back. Last, a node sends large
+# records from the arena of a new log, which is then deleted. VFIO refuses to map that arena for the restarted node.
 # Each step waits for what it needs, and the console says when it is done. Who calls this bounds the time.
 #
 # Usage: cluster.sh CARD CARD CARD   their PCI addresses
@@ -22,7 +22,7 @@ storage: {data_dir: /data/node$1, segments_ahead: 1, scrub: 0}
 memory: {arena_dir: /dev/shm/node$1, budget: 64MiB}
 worker: {idle: sleep}
 raft: {election_timeout: [2s, 4s], heartbeat: 600ms, window: 512KiB}
-default_log: {segment: 1MiB, arena: 4MiB, largest_entry: 64KiB}
+default_log: {segment: 1MiB, arena: 2MiB, largest_entry: 64KiB}
 END
 }
 
@@ -89,7 +89,8 @@ by_reference() { # by_reference NODE: it leads a log of large records, and copie
   until /leat status --log 2 --json --config "/tmp/node$1.yaml" | grep -q '"role":"leader"'; do
     /leat transfer large --to "$1" --config "/tmp/node$1.yaml" || sleep 0.1
   done
-  base64 -w 30000 /bin/busybox > /tmp/large
+  # The records fit one huge page, because the emulated card drops a buffer that is not physically contiguous.
+  base64 -w 30000 /bin/busybox | head -n 64 > /tmp/large
   before=$(sent "$1")
   reach "$1" append --log large --quiet --in-flight 4 --timeout 600 /tmp/large
   for node in 1 2 3; do
@@ -108,7 +109,7 @@ by_reference() { # by_reference NODE: it leads a log of large records, and copie
 
 mkdir -p /data /dev/shm
 mount -t ext4 /dev/vda /data
-mount -t tmpfs tmpfs /dev/shm
+mount -t tmpfs -o huge=always tmpfs /dev/shm
 base64 -w 700 /bin/busybox > /tmp/all # lines of which no two are alike
 head -n 3000 /tmp/all > /tmp/most
 tail -n +3001 /tmp/all > /tmp/rest
@@ -138,10 +139,8 @@ pages=/sys/kernel/mm/hugepages/hugepages-2048kB
 ulimit -l $((($(cat $pages/nr_hugepages) - $(cat $pages/free_hugepages)) / 2 * 2048 + 1024))
 start "$first" unshare -r
 compare /tmp/all "$first"
-step "$(grep 'not registered for DMA' "/tmp/node$first.log")"
-[ "$(counter "$first" port.dma_refusals)" -eq 1 ]
 by_reference $second
-[ "$(counter "$first" port.dma_refusals)" -eq 2 ]
+[ "$(counter "$first" port.dma_refusals)" -eq 1 ]
 [ "$(grep -c 'not registered for DMA.*LimitMEMLOCK' "/tmp/node$first.log")" -eq 1 ]
 reach $second log rm large --yes
 until_counted $second port.dma_unmaps
