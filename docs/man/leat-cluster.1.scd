@@ -135,9 +135,9 @@ _DIR/nodeN.yaml_
 _DIR/dataN_, _DIR/nodeN.log_, _DIR/nodeN.pid_
 	Its data directory, its output and its process id.
 
-_DIR/nodeN.sql_, _DIR/nodeN.kv_
-	A gateway's local files. With _.log_, _.old_ and _.pid_ appended: its output, its output before
-	the last start, and its process id.
+_DIR/nodeN.NAME.log_, _.old_, _.pid_
+	The output of a gateway or keeper, its output before the last start, and its process id. _NAME_
+	is sql, kv, kafka or keeper. _DIR/nodeN.sql_ has the local files of leat-sql.
 
 _DIR/nodeN.sock_
 	Its control socket. If this path is too long for a socket, the socket is in the next directory.

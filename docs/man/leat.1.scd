@@ -284,7 +284,8 @@ a topic: run it again.
 
 *topic create* _NAME_ *--partitions* _N_
 	Creates a topic of 1 to 1024 partitions, or completes it. It takes the options of *log create*,
-	which apply to each partition. The defaults are *--segment 4MiB* and *--arena 16MiB*.
+	which apply to each partition. The defaults are *--segment 4MiB* and *--arena 16MiB*, and the
+	arenas are sparse.
 
 *topic create* _NAME_ *--compact* [*--compact-lag* _TIME_] [*--tombstone-age* _TIME_]
 	Creates a topic that keeps the newest record of each key. Records that are younger than the lag
@@ -363,8 +364,7 @@ resumes the wait.
 	racks allow. Otherwise it lists the problems and exits with 1. *--json* prints _healthy_, the
 	arrays of node ids _down_, _disk_full_, _disk_stuck_ and _unreported_, and the arrays of logs
 	_leaderless_, _stalled_, _blocked_, _restoring_, _under_replicated_, _behind_, _damaged_,
-	_backlog_, _objects_lost_ and
-	_crowded_.
+	_backlog_, _objects_lost_ and _crowded_.
 	The array _conflicts_ lists nodes of another history, each with _node_, _address_, _found_,
 	_said_, _stopped_ and _text_.
 
@@ -375,8 +375,8 @@ resumes the wait.
 
 *status* [_LOG_] [*-w*|*--watch* [_TIME_]]
 	Shows the node's disk, links and dropped packets, and says if it has no quorum. For each log
-	that it has a replica or a mirror of, it shows the leader (0 if there is none), the followers'
-	lag and four byte positions. END IN MEMORY and END ON DISK are this node's. REPLICATED END is in
+	that it has a replica, a tail cache or a mirror of, it shows the leader (0 if there is none), the
+	followers' lag and four byte positions. END IN MEMORY and END ON DISK are this node's. REPLICATED END is in
 	the memory of a majority, and DURABLE END is on their disks. With _LOG_, *--json* includes
 	_session_rows_.
 
@@ -466,7 +466,8 @@ resumes the wait.
 	settings.
 
 A _SELECTION_ is *--log* _LOG_, *--topic* _TOPIC_ or *--database* _NAME_, for a database of
-*leat-sql*(8). Each takes several names with commas. A log or a topic includes its consumers.
+*leat-sql*(8). Each takes several names with commas. A log or a topic includes its consumers and
+groups.
 
 *--key-file* encrypts a new backup with the secret in _FILE_, and every later use of that backup
 needs it. The secret is 32 to 1,024 random bytes, without trailing white space. Other users must
@@ -591,4 +592,5 @@ leat status --watch
 
 # SEE ALSO
 
-*leat-cluster*(1), *leatd*(8), *leat.yaml*(5), *libleat*(3), *logbench*(1)
+*leat-cluster*(1), *leatd*(8), *leat-keeper*(8), *leat-kafka*(8), *leat-kv*(8), *leat-sql*(8),
+*leat.yaml*(5), *libleat*(3), *logbench*(1)

@@ -82,7 +82,7 @@ tokens.
 
 *memory*
 	*arena_dir*: a directory on tmpfs for the logs' arenas.++
-*budget*: the total memory of all arenas.++
+*budget*: the total memory of all arenas. A sparse arena counts the pages that it holds.++
 *segment_cache*: the memory for segments that are fetched from replicas or the object store.++
 *idle_after*: how long a log with a sparse arena takes no append before it frees its memory and spare segments.
 

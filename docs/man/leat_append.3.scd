@@ -80,8 +80,8 @@ LEAT_EINVAL
 	An argument is invalid, or a claim or a batch is open.
 
 LEAT_EBUDGET, LEAT_EREMOVED
-	This node has no room for a mirror of the log, or was removed from the cluster. Use another
-	node.
+	This node has no room for a tail cache of the log, or was removed from the cluster. Use
+	another node.
 
 A result can also have these errors:
 

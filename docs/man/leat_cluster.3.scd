@@ -36,7 +36,7 @@ int leat_log_unpin(const char *socket, uint32_t log, char *explanation, size_t e
 Any node accepts these requests. A change needs the node's user or root. It returns when log 0 has
 committed it, or after 12 s. The data moves afterwards, and *leat_cluster_status* shows the
 progress. The first change raises the cluster's feature level to 2, which release 0.1.0 cannot read.
-*leat_cluster_upgrade* raises it to 3, which keys and transactions need.
+*leat_cluster_upgrade* raises it to the highest that all nodes support, which must be 3 at least.
 
 *leat_cluster_add* registers a node and returns its id. The node's *token* in the cluster view is
 the argument of *leat format --join*. If _replaces_ is set, the new node takes over that node's

@@ -64,8 +64,8 @@ LEAT_EREMOVED
 	The node has left the cluster, and gets no more records. Continue at another node.
 
 LEAT_EVERIFYING
-	There are more records, but the node has been verifying their segment for over two seconds. Call
-	again.
+	There are more records, but the node has been fetching or verifying their segment for over two
+	seconds. Call again.
 
 LEAT_ETRIMMED, LEAT_EROLLBACK
 	The next records were trimmed, or records that were read at the replicated level were rolled

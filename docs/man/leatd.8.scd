@@ -59,4 +59,4 @@ Logs are stored in *storage.data_dir*. Their newest bytes are also in *memory.ar
 
 # SEE ALSO
 
-*leat*(1), *leat-cluster*(1), *leat.yaml*(5), *logbench*(1)
+*leat*(1), *leat-cluster*(1), *leat-keeper*(8), *leat.yaml*(5), *logbench*(1)

@@ -113,7 +113,7 @@ veth pairs and a bridge in a private network namespace. *af_xdp* needs root, and
 	Repeatedly moves the leader's replica to another node while a client appends. Compares the longest
 	gap between acknowledgements with that of a leadership transfer, and of an undisturbed log.
 
-The last four commands use *udp*.
+The commands from *grow* on use *udp*.
 
 # METHOD
 
