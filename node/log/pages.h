@@ -24,6 +24,7 @@ struct log_pages {
     uint64_t ask_pos;           /* a write beyond it asks for more */
     uint64_t refused_pos;       /* the end of the furthest write that waits; 0: none does */
     uint64_t admitted_pos;      /* of the last one that waited */
+    uint64_t awaited_pos;       /* the log's end when that one got its pages */
     uint64_t padded_pos;        /* the end of the sweep's last PAD frame */
     uint64_t retry_ns;          /* after a reservation has failed */
     uint64_t charged_bytes;     /* to the node's account */

@@ -11,6 +11,7 @@
 #define SWEEP_NS          20000000u
 #define SWEEP_SHORT_NS    2000000u /* while memory is short */
 #define SWEEP_LOGS        LEAT_TABLE_SIZE(128u, 2u)
+#define AWAITED_NS        5000000000u /* for a write that waited to be sent again */
 #define BUSY_AHEAD_BYTES  (64u << 10) /* that a busy log keeps while memory is short */
 #define LAST_FRAMES_BYTES (8u << 10)  /* an idle log frees longer ones behind a PAD frame */
 
@@ -156,7 +157,9 @@ static bool sweep_log(struct node_log *log, bool is_short)
         pages->seen_pos = log->chain.position;
         pages->seen_ns = log->env->now_ns;
     }
-    bool is_idle = log->env->now_ns - pages->seen_ns >= log->env->config->idle_after_ns;
+    uint64_t awaited_ns = pages->awaited_pos == log->chain.position ? AWAITED_NS : 0;
+    bool is_idle =
+        log->env->now_ns - pages->seen_ns >= max_u64(log->env->config->idle_after_ns, awaited_ns);
     if ((!is_idle && !is_short) || !pages_can_ask(log) || log->installing ||
         log->core.cut_settling || log->env->draining)
         return false;
@@ -212,6 +215,7 @@ static void resume(struct node_log *log)
     if (refused_pos == 0 || !log_has_pages(log, refused_pos))
         return;
     log->pages.admitted_pos = refused_pos;
+    log->pages.awaited_pos = log->chain.position;
     log->pages.refused_pos = 0;
     worker_wake(log);
     log_ask_again(log, refused_pos);
