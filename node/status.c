@@ -130,6 +130,17 @@ static void status_fill_worker(struct node_worker *worker, struct node_status_wo
     status_fill_latency(&worker->logs.commit_latency, &out->commit_latency);
 }
 
+/* A question about one log costs the same beside any number of others. */
+static void status_fill_catalogue(const struct node_catalogue *catalogue,
+                                  struct node_status *status)
+{
+    const struct leat_catalogue_row *row = catalogue_find(catalogue, status->log_id);
+    if (!status->one)
+        catalogue_copy(&status->catalogue, catalogue);
+    else if (row)
+        catalogue_load(&status->catalogue, row, 1);
+}
+
 static void status_fill_node(struct node_worker *worker, struct node_status *status)
 {
     const struct leat_identity *identity = leat_storage_identity(worker->env.storage);
@@ -146,7 +157,7 @@ static void status_fill_node(struct node_worker *worker, struct node_status *sta
     status->expelled = (uint8_t)peers_expulsion(&worker->peers);
     status->conflict_count = conflict_list(&worker->peers, status->conflicts);
     status->worker_count = worker->env.config->worker_count;
-    catalogue_copy(&status->catalogue, worker->catalogue.committed);
+    status_fill_catalogue(worker->catalogue.committed, status);
     status->disk = usage_disk(&worker->logs, status->node_id);
     if (status->cluster)
         usage_space(&worker->logs, &status->catalogue, &status->space);
@@ -167,7 +178,8 @@ static bool status_fill_sessions(const struct node_log *log, uint32_t first,
             status->sessions[status->session_count++] = (struct node_status_session){
                 .row = *row, .attached = log_owner(log, i + 1) != NODE_NO_CLIENT};
     }
-    return end == LEAT_SESSIONS_MAX;
+    return end == LEAT_SESSIONS_MAX ||
+           (first == 0 && status->session_count == log->committed.sessions->count);
 }
 
 static void status_fill_part(const struct node_log *log, const struct leat_part_row *row,

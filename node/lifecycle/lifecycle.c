@@ -275,8 +275,9 @@ static void life_create_log(struct node_lifecycle *life, const struct leat_catal
     slot->command.log = log;
     slot->founding = life->catalogue.placements[row - life->catalogue.rows];
     slot->command.founding = catalogue_has_nodes(&life->catalogue) ? &slot->founding : NULL;
-    running_told(life, running_add(life, log, row->log_id, worker), row, slot);
-    life_choose_kind(life, log, &slot->placement);
+    uint32_t at = running_add(life, log, row->log_id, worker);
+    running_told(life, at, row, slot);
+    life_choose_kind(life, log, &life->running[at]);
     if (!log_is_cache(log))
         removed_watch_arena(life->removed, log->arena.path, log->arena.descriptor);
     slot_start(life, slot);

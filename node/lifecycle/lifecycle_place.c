@@ -139,12 +139,11 @@ bool life_is_idle_mirror(const struct node_lifecycle *life, const struct life_ru
 }
 
 void life_choose_kind(const struct node_lifecycle *life, struct node_log *log,
-                      const struct log_placement *placement)
+                      struct life_running *running)
 {
-    if (life->config->placement.mirrors != LEAT_MIRRORS_CACHE || placement->leader_id == 0 ||
-        placement_name(placement, life->config->node_id) != LEAT_NAME_MIRROR)
+    if (life->config->placement.mirrors != LEAT_MIRRORS_CACHE || !life_is_mirror(life, running))
         return;
-    log->group.is_cache = true;
+    log->group.is_cache = running->is_cache = true;
     log_dma_close(log); /* a cache never leads */
     log->arena.header->flags |= LEAT_ARENA_CACHE;
     unlink(log->arena.path); /* it ends with this process */
@@ -158,7 +157,7 @@ bool life_is_misfit(const struct node_lifecycle *life, const struct life_running
         return false;
     bool wants_cache =
         life->config->placement.mirrors == LEAT_MIRRORS_CACHE && life_is_mirror(life, running);
-    if (log_is_cache(log) != wants_cache)
+    if (running->is_cache != wants_cache)
         return true;
     return wants_cache && atomic_load_explicit(&log->group.unused_ns, memory_order_relaxed) != 0 &&
            (__atomic_load_n(&log->arena.header->flags, __ATOMIC_RELAXED) & LEAT_ARENA_DIVERGED);

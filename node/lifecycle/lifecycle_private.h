@@ -27,6 +27,7 @@ struct life_running {
     uint32_t worker;
     uint32_t owner_uid;
     bool has_command; /* in one of the slots */
+    bool is_cache;    /* as in the log, which would cost each round a cache miss */
     uint32_t row_flags;
     uint64_t convert_ns; /* its conversion is not tried again before */
     uint64_t arena_bytes;
@@ -99,7 +100,7 @@ bool life_is_idle_mirror(const struct node_lifecycle *life, const struct life_ru
                          uint64_t now_ns);
 /* Makes a new log a tail cache, if that is the copy that this node should have. */
 void life_choose_kind(const struct node_lifecycle *life, struct node_log *log,
-                      const struct log_placement *placement);
+                      struct life_running *running);
 /* The copy is of the wrong kind for its placement (caches.c). */
 bool life_is_misfit(const struct node_lifecycle *life, const struct life_running *running);
 /* Tells log 0 of this node, and of moves that are complete.  */
