@@ -120,6 +120,7 @@ struct backup_log {
     size_t earlier_count;
 
     /* Not stored: */
+    bool is_local; /* the node has a replica */
     bool selected;
     bool selected_by_id;
     bool is_implied;         /* selected as a part of a topic, or as a consumer */
@@ -170,6 +171,8 @@ struct backup {
     bool has_other_history; /* the cluster contradicts the backup */
     uint64_t moved_bytes;
     uint64_t progress_ns;
+    struct leat_client *client; /* backup_client.c */
+    unsigned client_uses;
     uint8_t secret[1025];
     size_t secret_bytes; /* 0: the backup is not encrypted */
 };
@@ -199,6 +202,12 @@ bool cipher_recognizes(const void *file, size_t size);
 /* Verifies a whole file, and leaves its size - CIPHER_EXTRA_BYTES of cleartext at its start. */
 enum cipher_verdict cipher_open(const struct backup *backup, const char *name, uint8_t *file,
                                 size_t size);
+
+/* ---- backup_client.c ---- */
+
+/* Provides backup->client for the work on one log. Call backup_client_end() in either case. */
+int backup_client_begin(struct backup *backup);
+void backup_client_end(struct backup *backup, const struct backup_log *log, int exit_code);
 
 /* ---- backup_manifest.c ---- */
 

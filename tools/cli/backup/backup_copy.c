@@ -312,12 +312,10 @@ static bool must_keep_to_plan(const struct backup *backup, const struct backup_l
     return log->has_parts || backup_holds_decisions(log) || (partition && partition->has_verdicts);
 }
 
-/* Each log has a client of its own, so that the node can drop a mirror that was read. A log without
- * transactions need not keep to the plan, which may be seconds old by now. */
+/* A log without transactions need not keep to the plan, which may be seconds old by now. */
 int backup_copy(struct backup *backup, struct backup_log *log)
 {
     struct copy copy = {.backup = backup, .log = log};
-    struct leat_client *client = NULL;
     bool is_planned = log->plan.began_ns != 0;
     uint64_t began_ns = is_planned ? log->plan.began_ns : backup_now_ns();
     if (log->entry.retention_ns == LEAT_RETENTION_RESTORING)
@@ -325,11 +323,11 @@ int backup_copy(struct backup *backup, struct backup_log *log)
                         "backup: leat restore has not finished log '%s': complete that restore, "
                         "or delete the log",
                         log->entry.name);
-    int exit_code = cli_attach(backup->common, &client);
+    int exit_code = backup_client_begin(backup);
     if (exit_code == CLI_OK)
-        exit_code = copy_attempt(&copy, client, began_ns, is_planned);
+        exit_code = copy_attempt(&copy, backup->client, began_ns, is_planned);
     if (exit_code == BACKUP_AGAIN && !must_keep_to_plan(backup, log))
-        exit_code = copy_attempt(&copy, client, began_ns, false);
-    leat_detach(client);
+        exit_code = copy_attempt(&copy, backup->client, began_ns, false);
+    backup_client_end(backup, log, exit_code);
     return exit_code;
 }

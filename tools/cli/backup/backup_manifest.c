@@ -498,6 +498,7 @@ void backup_close(struct backup *backup)
     }
     free(backup->logs);
     free(backup->failures);
+    leat_detach(backup->client);
     explicit_bzero(backup->secret, sizeof(backup->secret));
     if (backup->directory >= 0)
         close(backup->directory);

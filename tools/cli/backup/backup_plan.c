@@ -95,15 +95,14 @@ static int log_scan(struct plan *plan, size_t index, struct leat_client *client,
     return rc < 0 ? rc : LEAT_OK;
 }
 
-/* Each visit has a client of its own, so that the node can drop a mirror. */
 static int log_visit(struct plan *plan, size_t index, bool scans)
 {
     const struct cli_common *common = plan->backup->common;
     uint32_t log = plan->backup->logs[index].entry.log;
-    struct leat_client *client = NULL;
     uint64_t end = 0;
     cli_about_log = log;
-    int exit_code = cli_attach(common, &client);
+    int exit_code = backup_client_begin(plan->backup);
+    struct leat_client *client = plan->backup->client;
     if (exit_code == CLI_OK)
         exit_code = cli_mirror_await(common, client, log);
     if (exit_code == CLI_OK) {
@@ -114,7 +113,7 @@ static int log_visit(struct plan *plan, size_t index, bool scans)
     }
     if (exit_code == CLI_OK)
         plan->tails[index] = end;
-    leat_detach(client);
+    backup_client_end(plan->backup, &plan->backup->logs[index], exit_code);
     return exit_code;
 }
 

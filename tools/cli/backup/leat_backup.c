@@ -69,7 +69,7 @@ static int history_check(struct backup *backup, const struct leat_log_entry *ent
 }
 
 static void catalogue_take_log(struct backup *backup, const struct client_catalogue *catalogue,
-                               uint32_t row, const cJSON *placement)
+                               uint32_t row, const cJSON *placement, uint32_t node_id)
 {
     const struct leat_log_entry *entry = &catalogue->entries[row];
     const struct leat_title_row *title = client_catalogue_title(catalogue, entry->log);
@@ -85,6 +85,8 @@ static void catalogue_take_log(struct backup *backup, const struct client_catalo
     log->title = title ? *title : (struct leat_title_row){0};
     log->deleted = false;
     log->deleted_ns = 0;
+    const struct cli_ids replicas = cli_ids_of(placement, "replicas");
+    log->is_local = cli_ids_has(&replicas, node_id);
     log->local_bytes = cli_json_number(placement, "local_bytes");
     log->replication_factor = (uint32_t)cli_json_number(placement, "replication_factor");
 }
@@ -119,7 +121,8 @@ static void catalogue_take_logs(struct backup *backup, const struct client_catal
     for (uint32_t i = 0; i < catalogue->count; i++) {
         if (catalogue->entries[i].log != 0)
             catalogue_take_log(backup, catalogue, i,
-                               cli_view_seek(view, catalogue->entries[i].log, &at));
+                               cli_view_seek(view, catalogue->entries[i].log, &at),
+                               (uint32_t)cli_json_number(view, "node_id"));
     }
     for (size_t i = 0; i < backup->log_count; i++) {
         if (backup->logs[i].deleted && backup->logs[i].deleted_ns == 0)
