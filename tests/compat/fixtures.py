@@ -31,7 +31,7 @@ def leat(node, *words, code=0, data=b""):
 
 def record(log, offset):
     """The record at an offset of a fixture's log. Long records compress well and fill segments."""
-    padding = {"trimmed": 30000, "default": 3000, "fast": 3000}.get(log, 37 * (offset % 9))
+    padding = {"trimmed": 30000, "tiered": 30000, "default": 3000, "fast": 3000}.get(log, 37 * (offset % 9))
     return f"{log} {offset} {'.' * padding}\n"
 
 

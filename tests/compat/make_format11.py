@@ -6,6 +6,7 @@ build in $LEAT_BUILD.
 A compacted topic with a long name has grown. It has a tombstone, a creation time, a consumer and a
 group, and its first partition is trimmed. Log 0 has a BASE frame with a digest.
 The topic "t" has every kind of stamp, an open transaction, and an owner epoch in a BASE frame.
+The log "tiered" is sparse and trimmed. Its stored segments have two history ids, and are in objects.tar.xz.
 """
 import json
 import shutil
@@ -13,10 +14,12 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
-from fixtures import HERE, leat, pack
+from fixtures import HERE, digest, leat, pack, read_log, records
 import members
 import test_owners as owners
-from cluster import Cluster, Node, check
+from cluster import Cluster, Node, check, library
+from objects import Keeper, Store
+from test_tiering import dropped, tiered
 
 TOPIC = "_a.topic-whose-name-is-too-long-for-the-names-of-its-logs"
 
@@ -50,6 +53,28 @@ def fill_stamps(node: Node) -> None:
     owners.put(node, *(owners.record(*fields) for fields in stamped), epoch=7)
 
 
+def fill_tiered(node: Node, store: Store) -> dict[str, Any]:
+    log = tiered(node, "--sparse", name="tiered")
+    leat(node, "append", "--log", log, data=records("tiered", 0, 140))
+    dropped(node, log)
+    check(library().lib.leat_log_new_history(node.socket.encode(), log, None, 0) == 0, "a new history id")
+    leat(node, "append", "--log", log, data=records("tiered", 140, 260))
+    dropped(node, log)
+    leat(node, "log", "trim", log, "--position", members.MIB)
+    members.until(lambda: node.now(log)["base"] == members.MIB, "the trim")
+    check(len({Path(name).parent for name in store.segments()}) == 2, "the objects of two histories")
+    rows, state = read_log(node, log), node.now(log)
+    return {"log": log, "first": rows[0]["offset"], "end": 260, "digest": digest(rows),
+            "state": {key: state[key] for key in ("base", "local_start", "stored_end")}}
+
+
+def pack_objects(store: Store, scratch: Path, archive: Path) -> None:
+    for name in store.names():
+        (scratch / name).parent.mkdir(parents=True, exist_ok=True)
+        (scratch / name).write_bytes(store.request("GET", name))
+    shutil.make_archive(str(archive), "xztar", scratch)
+
+
 def main() -> None:
     folder = HERE / "format11"
     folder.mkdir(exist_ok=True)
@@ -57,9 +82,14 @@ def main() -> None:
         node, backup = cluster.start(), Path(cluster.dir, "backup")
         manifest = {"cluster": cluster.uuid, **fill(node)}
         fill_stamps(node)
+        store = Store()
+        keeper = Keeper(node, store)
+        manifest["tiered"] = fill_tiered(node, store)
         leat(node, "backup", backup)
         shutil.make_archive(str(folder / "backup"), "xztar", backup)
+        keeper.stop()
         node.stop()
+        pack_objects(store, Path(cluster.dir, "objects"), folder / "objects")
         pack(cluster, folder / "cluster.tar.xz", arenas=False)
     (folder / "cluster.json").write_text(json.dumps(manifest, indent=1) + "\n", encoding="utf-8")
 

@@ -15,7 +15,7 @@ foreach pair : [['abi', 'short'], ['data', 'short'], ['data', 'slow'], ['interfa
   name = pair[0]
   stage = pair[1]
   test('compat ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),
-    depends: [leatd, leat, libleat.get_shared_lib(), libservice, compat_boot_id, compat_programs, transact, owner],
+    depends: [leatd, leat, leat_keeper, libleat.get_shared_lib(), libservice, compat_boot_id, compat_programs, transact, owner],
     env: {'LEAT_BUILD': meson.project_build_root(), 'LEAT_BOOT_ID_PRELOAD': compat_boot_id.full_path(),
           'MALLOC_PERTURB_': '0', 'LEAT_TEST_STAGE': stage},
     protocol: 'tap', timeout: 240, priority: 6, suite: ['compat', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))

@@ -4,6 +4,7 @@ import json
 import os
 import shutil
 import sys
+import tarfile
 from functools import partial
 
 from fixtures import (HERE, RELEASES, digest, leat, messages, read_log, record, records, restorable, run, set_boot_id,
@@ -11,7 +12,9 @@ from fixtures import (HERE, RELEASES, digest, leat, messages, read_log, record, 
 import members
 import test_owners as owners
 from cluster import Node, check, run_tests
+from objects import Keeper, Store
 from test_backup import records as restored_records
+from test_tiering import dropped
 
 
 def check_records(node, log, expected, level):
@@ -147,7 +150,7 @@ def check_format11(node, manifest, owner_epoch=0):
     check(leat(node, "topic", "compact", name)[0]["kept_records"] == len(expected), "a compaction")
 
 
-def format11_opens(cluster):
+def start_format11(cluster):
     manifest = json.loads((HERE / "format11/cluster.json").read_text(encoding="utf-8"))
     node = Node(cluster, 1)
     cluster.uuid, cluster.nodes = manifest["cluster"], [node]
@@ -155,15 +158,47 @@ def format11_opens(cluster):
     cluster.write_config(node)
     node.start()
     members.healthy(node)
+    return node, manifest
+
+
+def check_tiered(node, begin, end):
+    read = run("--socket", node.socket, "tail", "--log", "tiered", "--from", begin).stdout
+    check(read == records("tiered", begin, end), f"the tiered log has other records from offset {begin}")
+
+
+def format11_opens(cluster):
+    node, manifest = start_format11(cluster)
+    tiered = manifest["tiered"]
+    state = node.now(tiered["log"])
+    check({key: state[key] for key in tiered["state"]} == tiered["state"], f"the tiered log: {state}")
     check(any(row["sparse"] for row in members.view(node)["logs"]), "the fixture has no sparse log")
     check_format11(node, manifest, owner_epoch=7)
+
+
+def format11_tier_opens(cluster):
+    """A keeper of this version reads the recorded objects, stores more, and deletes those that are trimmed."""
+    store = Store()
+    with tarfile.open(HERE / "format11/objects.tar.xz") as tar:
+        for member in filter(tarfile.TarInfo.isfile, tar):
+            store.request("PUT", os.path.normpath(member.name), tar.extractfile(member).read())
+    node, manifest = start_format11(cluster)
+    tiered, recorded = manifest["tiered"], store.segments()
+    log, first, end = tiered["log"], tiered["first"], tiered["end"]
+    Keeper(node, store, "--delete-after-s", 1)
+    check(digest(read_log(node, log)) == tiered["digest"], "the tiered log has other records")
+    leat(node, "append", "--log", log, data=records("tiered", end, end + 140))
+    dropped(node, log)
+    check_tiered(node, first, end + 140)
+    members.until(lambda: store.segments()[:len(recorded) - 1] == recorded[1:], "only the trimmed object to go")
 
 
 def backup4_restores(cluster):
     node, folder = cluster.start(), os.path.join(cluster.dir, "backup")
     shutil.unpack_archive(HERE / "format11/backup.tar.xz", folder)
     leat(node, "restore", folder)
-    check_format11(node, json.loads((HERE / "format11/cluster.json").read_text(encoding="utf-8")))
+    manifest = json.loads((HERE / "format11/cluster.json").read_text(encoding="utf-8"))
+    check_format11(node, manifest)
+    check_tiered(node, manifest["tiered"]["first"], manifest["tiered"]["end"])
 
 
 def split_is_found(cluster):
@@ -249,5 +284,6 @@ sys.exit(run_tests([case(release, *how) for release in RELEASES for how in (
     ("backup format 3 restores", backup3_restores, members.settings(1)),
     ("backup format 4 restores", backup4_restores, members.settings(1)),
     ("storage format 11 opens", format11_opens, members.settings(0)),
+    ("storage format 11's tiered log opens", format11_tier_opens, members.settings(0)),
     ("storage format 9 opens", format9_opens, members.settings(0, racks="abccc")),
     ("storage format 10 opens", format10_opens, members.settings(0))]))
