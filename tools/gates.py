@@ -37,6 +37,9 @@ ENCRYPTED = {"sealed", "migrated"}  # only the profile "encryption" reaches thes
 # Only the profile "topics" reaches these, and it must. It runs with small tables.
 TOPICS = {"- stream", "topics_grown", "topics_deleted", "group_copies", "members_evicted", "members_revoked",
           "full_group", "compactions", "compacted_reads", "keepers_fenced", "full_keys"}
+# Only the profile "tiering" reaches these, and it must. "combined" is a sparse tail cache of a tiered log.
+TIERED = {"tiers", "objects_supplied", "objects_deleted", "combined", "combined_recoveries", "combined_restores"}
+BESIDE_TIERS = {"caches", "pages_freed", "pages_refused"}
 SMALL_TABLES = "full_"  # begins the names of what leat-sim-few-sessions must reach with transactions
 SHRINK_SECONDS = 120
 SEED_SECONDS = 120  # more than the simulator gives one seed
@@ -177,7 +180,9 @@ def sim(name, build, count, first=None, jobs=2, options=(), program="leat-sim"):
     due -= overflows
     if command[0].endswith("few-sessions") and "transactions" in options:
         due |= overflows
-    due -= TOPICS
+    due -= TOPICS | TIERED
+    if "tiering" in options and record.counts["seeds"] > 0:
+        due |= TIERED | BESIDE_TIERS
     if "topics" in options and record.counts["seeds"] > 0:
         due |= TOPICS
     if command[0].endswith("small-ring") and record.counts["seeds"] > 0:

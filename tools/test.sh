@@ -15,7 +15,7 @@
 #   short       unit tests, golden traces, fixed simulator seeds, real nodes, compatibility, linters
 #   slow        meson's suite "slow": long system tests, measurements, QEMU, Chromium
 #   sanitized   tests under ASan and UBSan, and clang's warnings for every source
-#   sim         1,000 fresh simulator seeds, 200 with transactions and small tables, 100 with topics, 50 with encryption
+#   sim         1,000 fresh simulator seeds, 200 with transactions, 100 with topics, 100 with tiering, 50 with encryption
 #   planted     every planted bug; with --all, those in changed files and a fifth of the others
 #   chaos       every row of tests/chaos, with a fresh seed
 #   fuzz        ten seconds for each fuzz target
@@ -184,6 +184,7 @@ cpu_bound_gates() {
     gate sim-tables sim plain --simulator leat-sim-few-sessions --profile transactions --count 200
     gate sim-encryption sim plain --profile encryption --count 50
     gate sim-topics sim plain --simulator leat-sim-few-sessions --profile topics --count 100
+    gate sim-tiering sim plain --profile tiering --count 100
   fi
 }
 
@@ -213,7 +214,7 @@ for language in go java rust; do tools/toolchain.sh "$language" >/dev/null || [ 
 mkdir -p "$results"
 build_all
 expect_gates planted "$planted_gate" planted-core
-expect_gates sim sim-release sim-dassert sim-ring sim-sessions sim-tables sim-encryption sim-topics
+expect_gates sim sim-release sim-dassert sim-ring sim-sessions sim-tables sim-encryption sim-topics sim-tiering
 expect_gates chaos chaos-all
 expect_gates fuzz fuzz
 

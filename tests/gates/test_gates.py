@@ -24,7 +24,7 @@ import tap  # noqa: E402
 
 SUMMARY = os.path.join(ROOT, "tools", "test_summary.py")
 SEED = ('{{"seed":{seed},"failed":{failed},"invariant":"{invariant}","events":100,"appends":20,"acked":10,'
-        '"virtual_s":36.0,"halted":false,"reached":{{"cuts":1,"digests":0,"ring_rounds":0,"sealed":0}},"faults":{{"P1 crash":2,"P2 mid_pass":0,"P2 ambush":0,"- transfer":1}}}}')
+        '"virtual_s":36.0,"halted":false,"reached":{{"cuts":1,"digests":0,"ring_rounds":0,"sealed":0,"tiers":0}},"faults":{{"P1 crash":2,"P2 mid_pass":0,"P2 ambush":0,"- transfer":1}}}}')
 
 
 class Failure(Exception):
@@ -202,6 +202,12 @@ def sim_misses_encryption(folder):
     simulator(folder, [(1, "")], 0)
     done = quietly(gates.sim, "sim", folder, 1, 1, options=["--profile", "encryption"])
     check([failure["name"] for failure in done["failed"]] == ["never met: migrated, sealed"], str(done["failed"]))
+
+
+def sim_misses_tiering(folder):
+    simulator(folder, [(1, "")], 0)
+    missed, = quietly(gates.sim, "sim", folder, 1, 1, options=["--profile", "tiering"])["failed"]
+    check(all(name in missed["name"] for name in ("caches", "pages_freed", "combined_recoveries")), str(missed))
 
 
 def sim_sees_a_failed_seed(folder):
@@ -492,7 +498,7 @@ def main():
              summary_sees_a_gate_that_left_nothing, summary_sees_a_gate_without_a_number, summary_excuses_what_needs_root,
              summary_excuses_what_needs_debian_12, summary_says_why_at_the_end,
              turns_that_were_cut_short_make_no_whole_one,
-             sim_counts, sim_misses_a_row, sim_misses_encryption,
+             sim_counts, sim_misses_a_row, sim_misses_encryption, sim_misses_tiering,
              sim_sees_a_failed_seed, sim_sees_a_crash, sim_keeps_what_became_smaller,
              nothing_to_run_is_refused, planted_counts, chaos_counts, fuzz_counts,
              a_soak_reports_every_part, a_soak_adds_up_turns, a_soak_shows_a_failure,

@@ -7,6 +7,7 @@
 #include "bounds.h"
 #include "profile.h"
 #include "scenes.h"
+#include "tiers.h"
 #include "world.h"
 
 #define SESSIONS_MANY 64u          /* of a log: more than the clients of a run ever open */
@@ -202,6 +203,8 @@ static bool scene_is_strict(void)
 static void draw_scene(const struct sim_overrides *overrides)
 {
     draw.scene = world_draw(STREAM_DRAW, 2 * scenes_drawn()) + 1;
+    if (overrides && profile_tiers(overrides->profile))
+        draw.scene = tiers_draw_scene(draw.scene);
     if (overrides && overrides->set[SIM_scene])
         draw.scene = overrides->value[SIM_scene];
     else if (draw.scene > scenes_drawn() ||

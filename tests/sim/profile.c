@@ -123,7 +123,12 @@ const char *profile_name(unsigned profile)
 bool profile_reshapes(unsigned profile)
 {
     return !strcmp(profiles[profile].name, "membership") || profile_transacts(profile) ||
-           !strcmp(profiles[profile].name, "tiering") || !strcmp(profiles[profile].name, "topics");
+           profile_tiers(profile) || !strcmp(profiles[profile].name, "topics");
+}
+
+bool profile_tiers(unsigned profile)
+{
+    return !strcmp(profiles[profile].name, "tiering");
 }
 
 bool profile_transacts(unsigned profile)
@@ -157,7 +162,7 @@ void profile_apply(unsigned profile)
         sealing_draw();
     if (!strcmp(profiles[profile].name, "topics"))
         streams_draw();
-    if (!strcmp(profiles[profile].name, "tiering"))
+    if (profile_tiers(profile))
         tiers_draw();
 }
 

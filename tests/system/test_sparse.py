@@ -67,7 +67,10 @@ def busy_logs_share_the_budget(cluster):
     node = cluster.start()
     logs, data = [create(node, f"s{i}") for i in range(12)], lines(3000)
     with ThreadPoolExecutor(len(logs)) as pool:
-        list(pool.map(lambda log: run(node, "append", "--log", log, "--timeout", "60s", data=data), logs))
+        appends = [pool.submit(run, node, "append", "--log", log, "--timeout", "60s", data=data) for log in logs]
+        while not all(append.done() and append.result() for append in appends):
+            memory = node.answer()["memory"]
+            check(memory["whole_bytes"] + memory["sparse_bytes"] <= memory["budget_bytes"], f"{memory}")
     check(sum(arena_bytes(node, log) for log in logs) <= (4 << 20) + len(logs) * 8192, "over memory.budget")
     for log in logs:
         holds(node, log, data)

@@ -11,6 +11,7 @@
 #include "faults.h"
 #include "leat/tier.h"
 #include "ledger.h"
+#include "scenes.h"
 #include "storage/blocks.h"
 
 #define LOOK_NS         (50 * SIM_MS)
@@ -26,6 +27,18 @@ static uint64_t any(uint64_t bound)
     return world_draw(STREAM_TIERS, bound);
 }
 
+/* A sparse log, and nodes that have only a tail cache of it. The default log is never sparse. */
+static void combination_draw(void)
+{
+    draw.logs = 2;
+    draw.idle_after_ms = world_log_uniform(STREAM_TIERS, 5, 500);
+    draw.no_pages_ppm = any(2) * world_log_uniform(STREAM_TIERS, 10000, 500000);
+    draw.full_mirrors = 0;
+    draw.voters_least = min_u64(draw.voters_least, 3);
+    if (draw.nodes + draw.joiners <= 3)
+        draw.joiners++;
+}
+
 void tiers_draw(void)
 {
     draw.tier_ms = world_log_uniform(STREAM_TIERS, 50, 1000);
@@ -37,6 +50,20 @@ void tiers_draw(void)
     draw.appends = min_u64(max_u64(draw.appends, 1000), 2000);
     draw.readers = 4;
     draw.trim_ms = any(2) * world_log_uniform(STREAM_TIERS, 300, 3000);
+    if (any(3) != 0)
+        combination_draw();
+    if (draw.disaster) /* time to store segments */
+        draw.safety_ms = max_u64(draw.safety_ms, 4000);
+    if (any(2) == 0) {
+        draw.restore_ppm = world_log_uniform(STREAM_TIERS, 50000, 500000);
+        draw.fence_ms = 0;
+    }
+}
+
+uint64_t tiers_draw_scene(uint64_t drawn)
+{
+    uint64_t disaster;
+    return any(4) == 0 && scene_find("disaster", &disaster) ? disaster : drawn;
 }
 
 /* A forced recovery may lose a trim, which is what the delay is for. */

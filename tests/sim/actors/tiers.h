@@ -17,6 +17,8 @@ struct sim_host;
 
 /* Draws the settings of the profile. */
 void tiers_draw(void);
+/* A quarter of the profile's runs end with a forced recovery. */
+uint64_t tiers_draw_scene(uint64_t drawn);
 void tiers_begin(void);
 /* Kills or pauses a keeper, or begins an outage of the store. */
 void tiers_disturb(void);

@@ -45,6 +45,11 @@
     X(caches)                                                                                      \
     X(objects_supplied)                                                                            \
     X(objects_deleted)                                                                             \
+    X(pages_freed)                                                                                 \
+    X(pages_refused)                                                                               \
+    X(combined)                                                                                    \
+    X(combined_recoveries)                                                                         \
+    X(combined_restores)                                                                           \
     X(fenced)                                                                                      \
     X(txn_published)                                                                               \
     X(txn_aborted)                                                                                 \

@@ -123,6 +123,9 @@ static void trim_look(unsigned node, const struct node_log *log)
         world_fail(draw.tier_ms ? "TS2" : "T1",
                    "node %u let go of log %u below %lu, and the log was trimmed to %lu", node + 1,
                    log->id, (unsigned long)core->base_pos, (unsigned long)rules[log->id].trim_pos);
+    if (log->pages.is_sparse && log->chain.position > core->base_pos &&
+        node_arena_low(&log->arena) >= log->chain.position)
+        world_fail("LG3", "node %u has freed the last frame of log %u", node + 1, log->id);
     if (core->base_pos > core->durable_pos)
         world_fail("T1", "node %u let go of log %u below %lu, and its disk has it to %lu", node + 1,
                    log->id, (unsigned long)core->base_pos, (unsigned long)core->durable_pos);

@@ -101,6 +101,8 @@ uint64_t check_tier_start(unsigned node, const struct node_log *log)
         (log->core.name != LEAT_NAME_MIRROR || log->core.role != LEAT_FOLLOWER))
         world_fail("TC1", "node %u takes its tail cache of log %u for a replica", node + 1,
                    log->id);
+    reached.combined |= log_is_cache(log) && log->pages.is_sparse &&
+                        log->committed.tier.local_start_pos > log->committed.trim_pos;
     if (log_is_cache(log))
         return UINT64_MAX;
     if (seen->trim_pos >= log->core.base_pos && seen->frame_pos < log->core.commit_r &&

@@ -40,6 +40,8 @@ void check_log_reached(const struct node_log *log)
 
 void check_end(void)
 {
+    reached.combined_recoveries = reached.combined && reached.recoveries > 0;
+    reached.combined_restores = reached.combined && reached.restored > 0;
     for (unsigned node = 0; node < cluster.count && !cluster.ends; node++) {
         for (uint32_t id = 0; id < LEDGER_LOGS_MAX; id++) {
             const struct node_log *log = check_replicas[node][id].log;

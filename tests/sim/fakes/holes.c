@@ -8,6 +8,7 @@
 
 #include "base/arena.h"
 #include "base/untouched.h"
+#include "check.h"
 #include "draw.h"
 #include "system.h"
 
@@ -41,6 +42,7 @@ static bool is_pager(void)
 
 void holes_punch(struct sim_inode *inode, uint64_t offset, uint64_t bytes)
 {
+    reached.pages_freed += is_pager() ? bytes / SIM_PAGE_BYTES : 0;
     for (uint64_t at = offset, end = offset + bytes, step; at < end; at += step) {
         uint64_t page = at / SIM_PAGE_BYTES, room = SIM_PAGE_BYTES - at % SIM_PAGE_BYTES;
         step = end - at < room ? end - at : room;
@@ -56,8 +58,10 @@ int holes_fill(struct sim_inode *inode, uint64_t offset, uint64_t bytes)
     static const uint8_t zeros[SIM_PAGE_BYTES];
     /* Only the pager's reservations fail. A start or a creation would report it and end. */
     if (draw.no_pages_ppm > 0 && is_pager() &&
-        world_draw(STREAM_PAGES, 1000000) < draw.no_pages_ppm)
+        world_draw(STREAM_PAGES, 1000000) < draw.no_pages_ppm) {
+        reached.pages_refused++;
         return ENOSPC;
+    }
     for (uint64_t page = offset / SIM_PAGE_BYTES; page * SIM_PAGE_BYTES < offset + bytes; page++) {
         if (!is_hole(inode, page))
             continue;
