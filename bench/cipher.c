@@ -29,7 +29,7 @@ static double time_ipsec_mb(const struct leat_aead_key *key, int bytes)
     double begin_ns = now_ns();
     for (uint64_t counter = 0; counter < SEALS; counter++)
         leat_aead_seal(key, counter, datagram, HEADER_BYTES, datagram + HEADER_BYTES,
-                       (uint32_t)bytes);
+                       (uint32_t)bytes, (struct leat_aead_tail){0});
     return (now_ns() - begin_ns) / SEALS;
 }
 

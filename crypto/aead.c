@@ -69,14 +69,23 @@ bool leat_aead_derive(const uint8_t secret[LEAT_AEAD_SECRET_BYTES], uint64_t epo
 }
 
 void leat_aead_seal(const struct leat_aead_key *key, uint64_t counter, const void *header,
-                    uint32_t header_bytes, uint8_t *text, uint32_t text_bytes)
+                    uint32_t header_bytes, uint8_t *text, uint32_t text_bytes,
+                    struct leat_aead_tail tail)
 {
+    const struct gcm_key_data *data = (const struct gcm_key_data *)key;
     struct gcm_context_data context;
-    uint8_t nonce[AEAD_NONCE_BYTES] = {0};
+    uint8_t nonce[AEAD_NONCE_BYTES] = {0}, *end = text + text_bytes;
     memcpy(nonce, &counter, sizeof(counter));
-    IMB_AES256_GCM_ENC(aead_manager, (const struct gcm_key_data *)key, &context, text, text,
-                       text_bytes, nonce, header, header_bytes, text + text_bytes,
-                       LEAT_AEAD_TAG_BYTES);
+    if (tail.length_bytes == 0) {
+        IMB_AES256_GCM_ENC(aead_manager, data, &context, text, text, text_bytes, nonce, header,
+                           header_bytes, end, LEAT_AEAD_TAG_BYTES);
+        return;
+    }
+    IMB_AES256_GCM_INIT(aead_manager, data, &context, nonce, header, header_bytes);
+    IMB_AES256_GCM_ENC_UPDATE(aead_manager, data, &context, text, text, text_bytes);
+    IMB_AES256_GCM_ENC_UPDATE(aead_manager, data, &context, end, tail.bytes, tail.length_bytes);
+    IMB_AES256_GCM_ENC_FINALIZE(aead_manager, data, &context, end + tail.length_bytes,
+                                LEAT_AEAD_TAG_BYTES);
 }
 
 bool leat_aead_open(const struct leat_aead_key *key, uint64_t counter, const void *header,

@@ -10,6 +10,7 @@
 #include "leat/error.h"
 
 #define SEAL_HEADER_BYTES ((uint32_t)sizeof(struct leat_sealed_header))
+#define NO_TAIL           ((struct leat_aead_tail){0})
 
 /* ---- sessions and keys ---- */
 
@@ -77,7 +78,8 @@ static bool seal_is_required(const struct sealer *sealer)
 
 /* Returns the sealed datagram's length, or 0 without a key. */
 static uint32_t seal_datagram(struct peer_table *peers, struct keyring_session *session,
-                              unsigned to_worker, uint8_t *datagram, uint32_t text_bytes)
+                              unsigned to_worker, uint8_t *datagram, uint32_t text_bytes,
+                              struct leat_aead_tail tail)
 {
     struct keyring *keyring = peers->sealer->keyring;
     if (to_worker >= session->peer_workers)
@@ -99,9 +101,9 @@ static uint32_t seal_datagram(struct peer_table *peers, struct keyring_session *
     channel->counter = header.counter; /* SE2: whatever becomes of the datagram */
     memcpy(datagram, &header, sizeof(header));
     leat_aead_seal(key, header.counter, datagram, SEAL_HEADER_BYTES, datagram + SEAL_HEADER_BYTES,
-                   text_bytes);
+                   text_bytes, tail);
     channel_advance(keyring, channel, header.counter);
-    return text_bytes + LEAT_SEALED_OVERHEAD_BYTES;
+    return text_bytes + tail.length_bytes + LEAT_SEALED_OVERHEAD_BYTES;
 }
 
 /* NULL: there is no session to send with. */
@@ -111,7 +113,8 @@ static struct keyring_session *seal_session(struct peer_table *peers, unsigned p
     return keys ? session_of(&keys->sending, peer_link_id(&peers->all[peer])) : NULL;
 }
 
-static void seal_send(struct peer_table *peers, unsigned peer)
+/* Sends the staged bytes, followed by `tail`. */
+static void seal_send(struct peer_table *peers, unsigned peer, struct leat_aead_tail tail)
 {
     struct sealer *sealer = peers->sealer;
     struct seal_peer *state = seal_peer(peers, peer);
@@ -123,11 +126,14 @@ static void seal_send(struct peer_table *peers, unsigned peer)
     struct keyring_session *session = seal_session(peers, peer);
     if (session) {
         state->sends_sealed = true;
-        bytes = seal_datagram(peers, session, state->staged_worker, datagram, bytes);
+        bytes = seal_datagram(peers, session, state->staged_worker, datagram, bytes, tail);
     } else if (state->sends_sealed || seal_is_required(sealer)) { /* SE5 */
         bytes = 0;
     } else {
         datagram += SEAL_HEADER_BYTES;
+        if (tail.length_bytes > 0)
+            memcpy(datagram + bytes, tail.bytes, tail.length_bytes);
+        bytes += tail.length_bytes;
     }
     if (bytes == 0)
         sealer->unsent++;
@@ -145,19 +151,23 @@ int seal_stage(struct peer_table *peers, unsigned peer, unsigned to_worker,
     uint32_t at = (state->staged_bytes + LEAT_WIRE_ALIGN - 1) & ~(LEAT_WIRE_ALIGN - 1);
     if (bytes > LEAT_PORT_MTU_MAX - LEAT_SEALED_OVERHEAD_BYTES)
         return LEAT_EAGAIN;
-    if (at > 0 &&
-        (state->staged_worker != to_worker || at + bytes > path_datagram_bytes(peers, peer))) {
-        seal_send(peers, peer);
+    uint32_t bytes_max = path_datagram_bytes(peers, peer);
+    if (at > 0 && (state->staged_worker != to_worker || at + bytes > bytes_max)) {
+        seal_send(peers, peer, NO_TAIL);
         at = 0;
     }
     uint8_t *text = peers->sealer->stages[peer] + SEAL_HEADER_BYTES;
     memset(text + state->staged_bytes, 0, at - state->staged_bytes);
     memcpy(text + at, header, head_bytes);
-    if (header->payload_bytes > 0)
-        memcpy(text + at + head_bytes, payload, header->payload_bytes);
-    state->staged_bytes = at + bytes;
+    state->staged_bytes = at + head_bytes;
     state->staged_worker = (uint8_t)to_worker;
     peers->sealer->staged |= 1ull << peer;
+    if (at + bytes + sizeof(*header) > bytes_max) { /* it is full: the cipher does the copying */
+        seal_send(peers, peer, (struct leat_aead_tail){payload, header->payload_bytes});
+    } else if (header->payload_bytes > 0) {
+        memcpy(text + at + head_bytes, payload, header->payload_bytes);
+        state->staged_bytes = at + bytes;
+    }
     return LEAT_OK;
 }
 
@@ -165,7 +175,7 @@ void seal_flush(struct peer_table *peers)
 {
     struct sealer *sealer = peers->sealer;
     for (; sealer->staged != 0; sealer->staged &= sealer->staged - 1)
-        seal_send(peers, (unsigned)__builtin_ctzll(sealer->staged));
+        seal_send(peers, (unsigned)__builtin_ctzll(sealer->staged), NO_TAIL);
     if (peers->env->number == 0)
         gate_send(peers);
 }
@@ -325,7 +335,7 @@ static uint32_t flow_seal(void *context, unsigned peer, unsigned worker, const v
     struct keyring_session *session = seal_session(peers, peer);
     if (session) {
         memcpy(ret_datagram + SEAL_HEADER_BYTES, message, LEAT_PORT_FLOW_BYTES);
-        return seal_datagram(peers, session, worker, ret_datagram, LEAT_PORT_FLOW_BYTES);
+        return seal_datagram(peers, session, worker, ret_datagram, LEAT_PORT_FLOW_BYTES, NO_TAIL);
     }
     if (seal_peer(peers, peer)->sends_sealed || seal_is_required(peers->sealer)) /* SE5 */
         return 0;

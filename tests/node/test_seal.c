@@ -61,7 +61,8 @@ static void talk(void)
 }
 
 /* Follows docs/internals/format.md, and uses nothing of the product's but the secret. */
-static void assert_openssl_opens(struct rig_datagram *datagram, const uint8_t *secret)
+static void assert_openssl_opens(struct rig_datagram *datagram, const uint8_t *secret,
+                                 const uint8_t *payload, uint32_t payload_bytes)
 {
     uint8_t info[17] = "leat key";
     uint8_t key[32];
@@ -84,13 +85,15 @@ static void assert_openssl_opens(struct rig_datagram *datagram, const uint8_t *s
                                     datagram->bytes + HEADER_BYTES + text_bytes));
     assert_int_equal(EVP_DecryptFinal_ex(context, plain + length, &length), 1);
     EVP_CIPHER_CTX_free(context);
-    assert_memory_equal(plain + sizeof(struct leat_wire_header), TEXT, sizeof(TEXT));
+    assert_memory_equal(plain + sizeof(struct leat_wire_header), payload, payload_bytes);
 }
 
 static void a_second_library_opens_every_length_and_epoch(void **state)
 {
     (void)state;
-    static const uint8_t payload[RIG_DATAGRAM_BYTES] = TEXT;
+    uint8_t payload[RIG_DATAGRAM_BYTES] = TEXT;
+    for (size_t i = sizeof(TEXT); i < sizeof(payload); i++)
+        payload[i] = (uint8_t)(i % 251);
     struct rig_datagram datagram = {.length_bytes = 0};
     rig_connect();
     uint32_t most = path_datagram_bytes(rig.nodes[0].peers, 0) - sizeof(struct leat_wire_header);
@@ -98,7 +101,8 @@ static void a_second_library_opens_every_length_and_epoch(void **state)
         struct keyring_session *session = rig.nodes[0].env.keyring->peers[0].sending;
         assert_true(rig_seal(0, payload, bytes, NULL, &datagram));
         assert_null(memmem(datagram.bytes, datagram.length_bytes, TEXT, 8));
-        assert_openssl_opens(&datagram, keyring_channel(session, 0, 0, KEYRING_SENDS)->secret);
+        assert_openssl_opens(&datagram, keyring_channel(session, 0, 0, KEYRING_SENDS)->secret,
+                             payload, bytes);
         assert_true(rig_deliver(&datagram));
         talk();
     }

@@ -26,10 +26,17 @@ int leat_aead_start(void);
 bool leat_aead_derive(const uint8_t secret[LEAT_AEAD_SECRET_BYTES], uint64_t epoch,
                       struct leat_aead_key *ret_key);
 
-/* Encrypts `text` in place and writes the tag behind it. The nonce is the counter and four zero
- * bytes. The caller never uses a counter twice with one key. */
+/* The end of a text, which lies elsewhere. All zeros: there is none. */
+struct leat_aead_tail {
+    const void *bytes;
+    uint32_t length_bytes;
+};
+
+/* Encrypts `text` in place. Writes the encrypted `tail` behind it, and then the tag. The nonce is
+ * the counter and four zero bytes. The caller never uses a counter twice with one key. */
 void leat_aead_seal(const struct leat_aead_key *key, uint64_t counter, const void *header,
-                    uint32_t header_bytes, uint8_t *text, uint32_t text_bytes);
+                    uint32_t header_bytes, uint8_t *text, uint32_t text_bytes,
+                    struct leat_aead_tail tail);
 
 /* Decrypts `text_bytes` into `plain`. The tag lies behind `text`. False: it is wrong, and `plain`
  * must not be used. */

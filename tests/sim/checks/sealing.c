@@ -126,11 +126,14 @@ static enum sealed_state datagram_state(uint64_t name)
 }
 
 void __real_leat_aead_seal(const struct leat_aead_key *key, uint64_t counter, const void *header,
-                           uint32_t header_bytes, uint8_t *text, uint32_t text_bytes);
+                           uint32_t header_bytes, uint8_t *text, uint32_t text_bytes,
+                           struct leat_aead_tail tail);
 void __wrap_leat_aead_seal(const struct leat_aead_key *key, uint64_t counter, const void *header,
-                           uint32_t header_bytes, uint8_t *text, uint32_t text_bytes);
+                           uint32_t header_bytes, uint8_t *text, uint32_t text_bytes,
+                           struct leat_aead_tail tail);
 void __wrap_leat_aead_seal(const struct leat_aead_key *key, uint64_t counter, const void *header,
-                           uint32_t header_bytes, uint8_t *text, uint32_t text_bytes)
+                           uint32_t header_bytes, uint8_t *text, uint32_t text_bytes,
+                           struct leat_aead_tail tail)
 {
     unsigned node = sim_current->process->host->number;
     uint64_t name; /* the first round key is the key's beginning */
@@ -142,10 +145,13 @@ void __wrap_leat_aead_seal(const struct leat_aead_key *key, uint64_t counter, co
     if (map_put(&epochs, (struct sim_map_key){name, 0, 0}, epoch) != epoch)
         world_fail("SE4", "node %u seals in epoch %lu with the key of another one", node + 1,
                    (unsigned long)epoch);
-    last_text.length_bytes = text_bytes;
+    last_text.length_bytes = text_bytes + tail.length_bytes;
     memcpy(last_text.bytes, text, text_bytes);
-    __real_leat_aead_seal(key, counter, header, header_bytes, text, text_bytes);
-    datagram_reach(datagram_name(header, text_bytes + LEAT_SEALED_OVERHEAD_BYTES), SEALED_SENT);
+    if (tail.length_bytes > 0)
+        memcpy(last_text.bytes + text_bytes, tail.bytes, tail.length_bytes);
+    __real_leat_aead_seal(key, counter, header, header_bytes, text, text_bytes, tail);
+    datagram_reach(datagram_name(header, last_text.length_bytes + LEAT_SEALED_OVERHEAD_BYTES),
+                   SEALED_SENT);
     reached.sealed++;
 }
 
