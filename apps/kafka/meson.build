@@ -8,7 +8,8 @@ kafka_core_deps = [gateway_core_dep, isal_dep, dependency('zlib'), dependency('l
 kafka_core_dep = declare_dependency(include_directories: [inc_kafka, inc_leat], dependencies: kafka_core_deps,
   sources: kafka_messages[0],
   link_with: static_library('kafka_core', kafka_messages, 'partition/ledger.c',
-    'protocol/batch_read.c', 'protocol/batch_write.c', 'protocol/codec.c', 'protocol/decompress.c', 'protocol/pool.c',
+    'protocol/batch_read.c', 'protocol/batch_write.c', 'protocol/codec.c', 'protocol/compress.c',
+    'protocol/decompress.c', 'protocol/pool.c',
     'state/apply.c', 'state/groups.c', 'state/leases.c', 'state/queries.c', 'state/tables.c', 'state/topics.c',
     'state/transactions.c',
     include_directories: inc_leat, pic: false, dependencies: kafka_core_deps))

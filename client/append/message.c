@@ -82,7 +82,9 @@ static void message_encode(const struct leat_envelope *message, const struct lea
             (uint16_t)((message->key ? LEAT_KEYED_HAS_KEY : 0) |
                        (message->flags & SHARED_FLAGS) << 1 |
                        (message->flags & LEAT_ENVELOPE_NULL_HEADERS ? LEAT_KEYED_NULL_HEADERS : 0) |
-                       (stamp ? stamp->flags << LEAT_KEYED_STAMP_SHIFT : 0)),
+                       (stamp ? stamp->flags << LEAT_KEYED_STAMP_SHIFT |
+                                    (uint32_t)stamp->codec << LEAT_KEYED_CODEC_SHIFT
+                              : 0)),
         .header_count = (uint16_t)message->header_count,
         .key_bytes = (uint32_t)message->key_length,
     };
@@ -171,9 +173,9 @@ int leat_batch_add_stamped(struct leat_client *client, const struct leat_envelop
     size_t bytes;
     void *to;
     if (envelope->size < sizeof(*envelope) || stamp->size < sizeof(*stamp) ||
-        !stamp_flags_are_legal(stamp->flags))
+        !stamp_flags_are_legal(stamp->flags) || stamp->codec > LEAT_KEYED_CODEC_MAX)
         return LEAT_EINVAL;
-    if (stamp->flags == 0)
+    if (stamp->flags == 0 && stamp->codec == 0)
         return leat_batch_add_envelope(client, envelope);
     int rc = client_require_owners(client);
     if (rc == LEAT_OK)
@@ -333,5 +335,7 @@ int leat_reader_stamp(const struct leat_reader *reader, struct leat_stamp *stamp
                  ? stamp_parse(reader->stored.bytes, reader->stored.length_bytes)
                  : (struct leat_stamp){0};
     stamp->size = size;
+    if (reader->is_keyed)
+        stamp->codec = reader->prefix.flags >> LEAT_KEYED_CODEC_SHIFT & LEAT_KEYED_CODEC_MAX;
     return LEAT_OK;
 }

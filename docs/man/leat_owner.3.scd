@@ -46,7 +46,8 @@ In an envelope with LEAT_ENVELOPE_NULL_HEADERS, a header whose _value_ is NULL h
 ## Stamps
 
 *leat_batch_add_stamped* adds a record with a stamp. *leat_reader_stamp* gives the stamp of the record
-that was read last. Its flags are:
+that was read last. Its _codec_, from 0 to 7, notes how the producer compressed the record. Leat does
+not interpret it, and a compaction keeps it. Its flags are:
 
 LEAT_STAMP_FIRST
 	The record begins a producer's batch.

@@ -51,7 +51,7 @@ enum leat_stamp_flag {
 /* The log of the decisions. A backup holds a transaction only if it holds its decision. */
 #define LEAT_DECISIONS_LOG "kafka-state"
 
-/* A record stores only the fields that its flags name. The others read as 0. */
+/* A record stores its codec and the fields that its flags name. The others read as 0. */
 struct leat_stamp {
     uint32_t size;
     uint32_t flags; /* enum leat_stamp_flag */
@@ -60,12 +60,13 @@ struct leat_stamp {
     int32_t sequence;  /* of the batch's first record */
     uint32_t count;    /* of the batch's records */
     int16_t epoch;     /* the producer's */
-    uint16_t reserved[3];
+    uint16_t codec;    /* 0 to 7: how the producer compressed it. Every record stores this */
+    uint16_t reserved[2];
 };
 
 #define LEAT_STAMP_BYTES 24u /* that a stamp adds to its record, at most */
 
-/* leat_batch_add_envelope with a stamp. A stamp without flags adds nothing. */
+/* leat_batch_add_envelope with a stamp. A stamp without flags takes no bytes. */
 LEAT_API int leat_batch_add_stamped(struct leat_client *client,
                                     const struct leat_envelope *envelope,
                                     const struct leat_stamp *stamp);

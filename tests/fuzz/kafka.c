@@ -57,7 +57,7 @@ static bool batch_rewrite(struct blob data, struct gateway_buffer *out)
     for (int32_t i = 0; i < batch.count; i++) {
         struct leat_envelope envelope;
         batch_next(&batch, &envelope);
-        LEAT_ASSERT(batch_add(&writer, i, &envelope, SIZE_MAX));
+        LEAT_ASSERT(batch_add(&writer, i, &envelope, batch.codec, SIZE_MAX));
     }
     batch_end(&writer);
     *out = writer.out;

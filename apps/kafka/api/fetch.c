@@ -3,8 +3,10 @@
  * Fetch. The condition that it waits for collects the records as they arrive.
  */
 #include "api/request.h"
+#include "api/settings.h"
 
 #define FIRST_VERSION   4
+#define ZSTD_VERSION    10 /* earlier clients cannot read that codec */
 #define FETCH_BYTES_MAX (8 << 20)
 #define LOADING_MS      2000 /* beyond its own limit, for records that the node is reading (KF6) */
 #define LAGGARDS_MS     100  /* for those, when other partitions have records already */
@@ -15,6 +17,7 @@ struct part {
     const struct fetch_partition *asked;
     struct fetched_partition *answer;
     struct batch_writer writer;
+    int codec; /* the topic's: enum codec, or CODEC_OF_PRODUCER */
     int64_t offset;
     uint64_t ticket; /* of a tail, if the offset is beyond the end */
     enum scan_end end;
@@ -24,7 +27,8 @@ struct fetch {
     const struct fetch_request *asked;
     struct part *parts;
     size_t count, first;
-    size_t bytes, bytes_max;
+    size_t bytes, bytes_max; /* without compression, so that they bound the work too */
+    bool reads_zstd;
     bool is_urgent; /* a partition has an error, or more than fits */
     bool is_loading;
 };
@@ -37,16 +41,20 @@ static void part_fail(struct part *part, enum kafka_error error)
 }
 
 /* KF6: the reply's first record is taken whatever its size. */
-static bool part_take(void *context, int64_t offset, const struct leat_envelope *envelope)
+static bool part_take(void *context, int64_t offset, const struct leat_envelope *envelope,
+                      enum codec codec)
 {
     struct part *part = context;
     struct fetch *fetch = part->fetch;
-    size_t before = part->writer.out.length;
+    codec = part->codec == CODEC_OF_PRODUCER ? codec : (enum codec)part->codec;
+    codec = codec == CODEC_ZSTD && !fetch->reads_zstd ? CODEC_NONE : codec;
+    size_t before = part->writer.plain_bytes;
     size_t bytes_max = MIN((size_t)MAX(0, part->asked->max_bytes),
                            before + fetch->bytes_max - MIN(fetch->bytes, fetch->bytes_max));
-    if (!batch_add(&part->writer, offset, envelope, fetch->bytes == 0 ? SIZE_MAX : bytes_max))
+    if (!batch_add(&part->writer, offset, envelope, codec,
+                   fetch->bytes == 0 ? SIZE_MAX : bytes_max))
         return false;
-    fetch->bytes += part->writer.out.length - before;
+    fetch->bytes += part->writer.plain_bytes - before;
     kafka.counters.fetched_records++;
     return true;
 }
@@ -107,9 +115,12 @@ static void part_open(struct request *request, const char *topic, struct part *p
         request->head.version < FIRST_VERSION
             ? KAFKA_UNSUPPORTED_VERSION
             : request_owned(request, topic, part->asked->index, LEAT_MAY_READ, &part->partition);
-    if (error)
+    if (error) {
         part_fail(part, error);
-    else if (part->offset < owner_start(part->partition->owner))
+        return;
+    }
+    part->codec = settings_codec(&part->partition->topic->info);
+    if (part->offset < owner_start(part->partition->owner))
         part_fail(part, KAFKA_OFFSET_OUT_OF_RANGE);
     else if (part->offset > part->partition->owner->ledger->end)
         part->ticket = tail_ask(part->partition->owner);
@@ -170,7 +181,8 @@ void handle_fetch(struct request *request, const struct fetch_request *asked,
     /* The first partition is scattered, because a steady step could cancel a client's own rotation.
      */
     struct fetch fetch = {asked, .first = (request->session->fetch_count++ * 2654435761u) >> 8,
-                          .bytes_max = (size_t)MAX(0, MIN(asked->max_bytes, FETCH_BYTES_MAX))};
+                          .bytes_max = (size_t)MAX(0, MIN(asked->max_bytes, FETCH_BYTES_MAX)),
+                          .reads_zstd = request->head.version >= ZSTD_VERSION};
     const bool *canceled = &request->session->is_at_end;
     int64_t deadline_ms = kafka.now_ms + asked->wait_ms;
     if (asked->session != 0 && asked->session_epoch > 0) {

@@ -17,9 +17,11 @@ struct search {
     struct sought_partition *answer;
 };
 
-static bool search_passes(void *context, int64_t offset, const struct leat_envelope *envelope)
+static bool search_passes(void *context, int64_t offset, const struct leat_envelope *envelope,
+                          enum codec codec)
 {
     struct search *search = context;
+    (void)codec;
     if (milliseconds_of(envelope->create_time_ns) >= search->time_ms) {
         search->answer->offset = offset;
         search->answer->time_ms = milliseconds_of(envelope->create_time_ns);

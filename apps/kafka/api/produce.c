@@ -212,7 +212,8 @@ static void production_start(struct production *production)
         .producer = batch->producer,
         .sequence = batch->sequence,
         .count = (uint32_t)batch->count,
-        .epoch = batch->epoch};
+        .epoch = batch->epoch,
+        .codec = (uint16_t)batch->codec};
     production->write.done = write_done;
     production->request->writes++;
     writer_add(production->partition->owner, &production->write);

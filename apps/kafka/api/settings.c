@@ -8,6 +8,8 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "protocol/batch.h"
+
 #define UNLIMITED          "9223372036854775807"
 #define CENTURY_MS         (36500 * 86400000ll)
 #define COMPACT_LAG_MS_MIN 900000     /* a producer's retry must still find its batch (CP2) */
@@ -25,6 +27,7 @@ enum setting_index {
     TIME_BEFORE,
     TIME_AFTER,
     IN_SYNC,
+    COMPRESSION,
     DIRTY_RATIO
 };
 
@@ -43,10 +46,10 @@ static const struct rule {
     {"message.timestamp.before.max.ms", UNLIMITED, NULL, 0},
     {"message.timestamp.after.max.ms", UNLIMITED, NULL, 0},
     {"min.insync.replicas", "1", NULL, 1},
-    /* These tune Kafka's own storage: */
-    {"min.cleanable.dirty.ratio", "0.5", NULL, 0},
     {"compression.type", "producer", "producer or uncompressed or gzip or snappy or lz4 or zstd",
      0},
+    /* These tune Kafka's own storage: */
+    {"min.cleanable.dirty.ratio", "0.5", NULL, 0},
     {"file.delete.delay.ms", "60000", NULL, 0},
     {"flush.messages", "1", NULL, 1},
     {"flush.ms", "0", NULL, 0},
@@ -185,6 +188,21 @@ struct produce_settings settings_for_produce(const struct leat_topic_info *topic
     return (struct produce_settings){
         number_at(&settings, BATCH_BYTES), number_at(&settings, TIME_BEFORE),
         number_at(&settings, TIME_AFTER), is_same(settings.values[TIME_TYPE], "LogAppendTime")};
+}
+
+int settings_codec(const struct leat_topic_info *topic)
+{
+    static const char *const names[] = {[CODEC_NONE] = "uncompressed",
+                                        [CODEC_GZIP] = "gzip",
+                                        [CODEC_SNAPPY] = "snappy",
+                                        [CODEC_LZ4] = "lz4",
+                                        [CODEC_ZSTD] = "zstd"};
+    const char *given = settings_stored(topic).values[COMPRESSION];
+    for (size_t i = 0; given && i < COUNT_OF(names); i++) {
+        if (is_same(given, names[i]))
+            return (int)i;
+    }
+    return CODEC_OF_PRODUCER;
 }
 
 static const char *limit_text(struct pool *pool, uint64_t limit, uint64_t unit)

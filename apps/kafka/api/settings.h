@@ -8,7 +8,8 @@
 
 #include "server/topics.h"
 
-#define SETTINGS_MAX 32u
+#define SETTINGS_MAX      32u
+#define CODEC_OF_PRODUCER (-1)
 
 enum setting_source { SOURCE_TOPIC = 1, SOURCE_OPTION = 4, SOURCE_DEFAULT = 5 };
 
@@ -23,6 +24,8 @@ struct produce_settings {
 };
 
 struct produce_settings settings_for_produce(const struct leat_topic_info *topic);
+/* For Fetch: an enum codec, or CODEC_OF_PRODUCER. */
+int settings_codec(const struct leat_topic_info *topic);
 /* What holds for the topic now, also after a change with Leat's own tools. */
 struct settings settings_of(const struct leat_topic_info *topic, struct pool *pool);
 const char *settings_get(const struct settings *settings,

@@ -120,7 +120,9 @@ enum scan_end {
     SCAN_FAILED,
 };
 
-typedef bool record_taker(void *context, int64_t offset, const struct leat_envelope *envelope);
+/* `codec` is the one that the record's producer used. */
+typedef bool record_taker(void *context, int64_t offset, const struct leat_envelope *envelope,
+                          enum codec codec);
 
 /* Gives the records that a consumer may see from *offset on, and moves *offset. */
 enum scan_end owner_scan(struct owner *owner, bool is_committed, int64_t *offset,

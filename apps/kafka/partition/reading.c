@@ -86,7 +86,9 @@ static int reading_run(struct reading *reading, uint32_t partition, int64_t limi
         envelope.headers = headers;
         envelope.header_count =
             (size_t)leat_reader_nullable_headers(reader, headers, LEAT_MESSAGE_HEADERS);
-        if (!take(context, reading->offset, &envelope))
+        struct leat_stamp stamp = {.size = sizeof(stamp)};
+        (void)leat_reader_stamp(reader, &stamp);
+        if (!take(context, reading->offset, &envelope, stamp.codec))
             break;
         reading->held_offset = NO_OFFSET;
         reading->offset++;

@@ -22,6 +22,8 @@ enum batch_attribute {
     BATCH_CONTROL = 32,
 };
 
+enum codec { CODEC_NONE, CODEC_GZIP, CODEC_SNAPPY, CODEC_LZ4, CODEC_ZSTD };
+
 static inline int64_t milliseconds_of(int64_t time_ns)
 {
     return time_ns / MILLISECOND_NS - (time_ns % MILLISECOND_NS < 0);
@@ -33,6 +35,7 @@ struct batch {
     int64_t producer; /* negative: none */
     int16_t epoch;
     int32_t sequence, count;
+    enum codec codec;
     bool is_transactional, lacks_key;
     int64_t base_ms, lowest_ms, highest_ms;
     size_t largest_bytes;  /* the largest envelope_bytes() */
@@ -55,21 +58,28 @@ uint32_t batch_checksum(const uint8_t *batch, size_t length);
 enum kafka_error decompress(unsigned codec, struct blob packed, size_t bytes_max,
                             struct gateway_buffer *out);
 
+/* ---- compress.c ---- */
+
+/* Compresses the buffer's bytes from `from` on, in place. False: they would not shrink, and stay.
+ */
+bool compress_tail(enum codec codec, struct gateway_buffer *buffer, size_t from);
+
 /* ---- batch_write.c ---- */
 
 /* All zeros is an empty one. Batches begin and end as the records require. */
 struct batch_writer {
     struct gateway_buffer out;
-    size_t begin;  /* of the open batch */
-    int32_t count; /* of its records; 0: none is open */
+    size_t plain_bytes; /* of `out`, without compression */
+    size_t begin;       /* of the open batch */
+    int32_t count;      /* of its records; 0: none is open */
     int16_t attributes;
     int64_t base_offset, base_ms, highest_ms;
     int64_t end_offset; /* behind the last record */
 };
 
-/* False: the output would exceed `bytes_max`, and nothing was added. */
+/* False: plain_bytes would exceed `bytes_max`, and nothing was added. */
 bool batch_add(struct batch_writer *writer, int64_t offset, const struct leat_envelope *envelope,
-               size_t bytes_max);
+               enum codec codec, size_t bytes_max);
 /* Adds a control batch, which moves every client past `offset` without giving it a record. */
 void batch_add_gap(struct batch_writer *writer, int64_t offset);
 void batch_end(struct batch_writer *writer);

@@ -132,13 +132,14 @@ enum kafka_error batch_read(struct blob data, size_t plain_bytes_max, struct poo
     batch->sequence = (int32_t)number_read(&in, 4);
     batch->count = (int32_t)number_read(&in, 4);
     batch->is_transactional = attributes & BATCH_TRANSACTIONAL;
+    batch->codec = attributes & BATCH_CODEC;
     batch->records = in;
     if (batch->count < 1 || last_index != batch->count - 1 || (attributes & BATCH_CONTROL) ||
         (batch->producer < 0 ? batch->is_transactional : batch->sequence < 0 || batch->epoch < 0))
         return KAFKA_INVALID_RECORD;
     enum kafka_error error =
-        attributes & BATCH_CODEC
-            ? records_decompress(&batch->records, attributes & BATCH_CODEC, plain_bytes_max, pool)
+        batch->codec != CODEC_NONE
+            ? records_decompress(&batch->records, batch->codec, plain_bytes_max, pool)
             : KAFKA_OK;
     return error ? error : records_check(batch);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Writes uncompressed batches for a consumer. They name no producer, because the gateway has
+ * Writes batches for a consumer. They name no producer, because the gateway has
  * already left out what the consumer must not see (KF10).
  */
 #include <string.h>
@@ -14,13 +14,16 @@ void batch_end(struct batch_writer *writer)
 {
     if (writer->count == 0)
         return;
+    int16_t attributes = writer->attributes;
+    if (!compress_tail(attributes & BATCH_CODEC, &writer->out, writer->begin + BATCH_HEAD_BYTES))
+        attributes &= ~BATCH_CODEC;
     uint8_t *head = writer->out.bytes + writer->begin;
     size_t length = writer->out.length - writer->begin;
     uint8_t *to = number_write(head, writer->base_offset, 8);
     to = number_write(to, (int64_t)(length - LENGTH_END), 4);
     to = number_write(to, -1, 4); /* the leader epoch */
     uint8_t *checksum = number_write(to, BATCH_MAGIC, 1);
-    to = number_write(checksum + 4, writer->attributes, 2);
+    to = number_write(checksum + 4, attributes, 2);
     to = number_write(to, writer->end_offset - 1 - writer->base_offset, 4);
     to = number_write(to, writer->base_ms, 8);
     to = number_write(to, writer->highest_ms, 8);
@@ -48,7 +51,7 @@ static bool record_add(struct batch_writer *writer, int64_t offset,
     const struct leat_header *headers = envelope->headers;
     int64_t time_ms = milliseconds_of(envelope->create_time_ns);
     if (attributes != writer->attributes || offset - writer->base_offset >= INT32_MAX ||
-        (attributes == BATCH_APPEND_TIME && time_ms != writer->base_ms))
+        ((attributes & BATCH_APPEND_TIME) && time_ms != writer->base_ms))
         batch_end(writer);
     size_t head_bytes = writer->count == 0 ? BATCH_HEAD_BYTES : 0;
     if (writer->count == 0) {
@@ -64,7 +67,7 @@ static bool record_add(struct batch_writer *writer, int64_t offset,
     for (size_t i = 0; i < envelope->header_count; i++)
         length += bytes_extent(headers[i].name_length) + bytes_extent(headers[i].value_length);
     size_t extent = head_bytes + bytes_extent(length);
-    if (writer->out.length + extent > bytes_max)
+    if (writer->plain_bytes + extent > bytes_max)
         return false;
     uint8_t *to =
         varint_write(buffer_room(&writer->out, extent) + head_bytes, zigzag((int64_t)length));
@@ -80,6 +83,7 @@ static bool record_add(struct batch_writer *writer, int64_t offset,
         to = bytes_write(to, headers[i].value, headers[i].value_length);
     }
     writer->out.length += extent;
+    writer->plain_bytes += extent;
     writer->count++;
     writer->highest_ms = MAX(writer->highest_ms, time_ms);
     writer->end_offset = offset + 1;
@@ -87,10 +91,10 @@ static bool record_add(struct batch_writer *writer, int64_t offset,
 }
 
 bool batch_add(struct batch_writer *writer, int64_t offset, const struct leat_envelope *envelope,
-               size_t bytes_max)
+               enum codec codec, size_t bytes_max)
 {
-    return record_add(writer, offset, envelope,
-                      envelope->flags & LEAT_ENVELOPE_TIMED ? 0 : BATCH_APPEND_TIME, bytes_max);
+    unsigned attributes = codec | (envelope->flags & LEAT_ENVELOPE_TIMED ? 0 : BATCH_APPEND_TIME);
+    return record_add(writer, offset, envelope, (int16_t)attributes, bytes_max);
 }
 
 /* An empty batch would do for most clients, but kafkajs fetches it again and again. */

@@ -16,7 +16,6 @@
 #define XERIAL_MAGIC      "\x82SNAPPY"
 #define XERIAL_HEAD_BYTES 16u
 
-enum codec { CODEC_GZIP = 1, CODEC_SNAPPY, CODEC_LZ4, CODEC_ZSTD };
 enum step { STEP_FAILED, STEP_IN_FRAME, STEP_FRAME_ENDED };
 
 /* It gets the sizes of both buffers, and leaves how much of each it used. */

@@ -25,6 +25,10 @@ enum leat_keyed_flag {
 #define LEAT_KEYED_STAMP_SHIFT 4u
 #define LEAT_KEYED_STAMP_MASK  (0x7fu << LEAT_KEYED_STAMP_SHIFT)
 
+/* Bits 12 to 14 are the stamp's codec. A compaction keeps them. */
+#define LEAT_KEYED_CODEC_SHIFT 12u
+#define LEAT_KEYED_CODEC_MAX   7u
+
 /* The key follows, then the headers, then the value. Nothing is aligned. */
 struct leat_keyed_prefix {
     uint32_t value_at; /* from the record's first byte */

@@ -4,7 +4,7 @@ import gzip
 import random
 import sys
 
-from wire import APIS, CONTROL, Connection, Record, batch, unbatch
+from wire import APIS, CODEC, CONTROL, Connection, Record, batch, unbatch
 from brokers import EARLIEST, Producer, check, equal, name, one, only, run_cases, wait_for
 
 CASES = []
@@ -35,11 +35,23 @@ def a_topic_can_take_larger_records(brokers):
 
 @case
 def kcat_uses_four_codecs_and_a_group(brokers):
-    topic, lines = brokers.topic().topic, "".join(f"{i:0100}\n" for i in range(3000))
-    for codec in "gzip", "snappy", "lz4", "zstd":
-        brokers.kcat("-P", "-t", topic, "-z", codec, data=lines)
+    partition, lines = brokers.topic(), "".join(f"{i:0100}\n" for i in range(3000))
+    topic = partition.topic
+    for i, codec in enumerate(("gzip", "snappy", "lz4", "zstd")):
+        brokers.kcat("-P", "-t", topic, "-z", codec, "-X", "linger.ms=1000", "-X", "batch.num.messages=3000",
+                     data=lines)
+        equal(partition.fetch(3000 * i + 1).records[22] & CODEC, i + 1)
     equal(brokers.kcat("-G", topic, "-X", "auto.offset.reset=earliest", "-e", topic), lines * 4)
     equal(brokers.committed(topic, topic).offset, 12000)
+
+
+@case
+def a_topic_chooses_its_consumers_codec(brokers):
+    values = [b"%01000d" % i for i in range(50)]
+    for setting, sent, codec in (("gzip", {}, 1), ("uncompressed", {"attributes": 1, "pack": gzip.compress}, 0)):
+        partition = brokers.topic(compression_type=setting)
+        partition.append(*values, **sent)
+        equal((partition.fetch(0).records[22] & CODEC, partition.values()), (codec, values))
 
 
 @case

@@ -12,16 +12,15 @@ from programs import PYTHON, franz_go_tests, kafka_python_source, librdkafka_tes
 FRANZ_GO = ("^Test(MaxVersions|UnknownGroupOffsetFetchPinned|Ping|Issue|Consume|DirectPartitionPurge|"
             "AddRemovePartitions|Pause|Pooling|Group(Simple|ETL)|HookPollStart|PollWaitState|Lookback|Client_Produce|"
             "TxnEtl)")
-# These expect the topic __consumer_offsets, or that a consumer gets the producer's compression.
-FRANZ_GO_EXCLUDED = "^Test(ConsumeRegex|ConsumeMaxDecompressBatchBytes|Pooling)$"
+FRANZ_GO_EXCLUDED = "^TestConsumeRegex$"  # it expects the topic __consumer_offsets
 # Left out: tests without a broker, and those that need Kafka's scripts, ACLs, newer requests or a quiet machine.
-# Test 11 turns compaction on for an existing topic.
 LIBRDKAFKA = (1, 2, 3, 5, 7, 8, 12, 13, 14, 15, 17, 18, 19, 20, 21, 22, 26, 29, 30, 31, 33, 34, 35, 36, 39, 40, 41,
               42, 44, 45, 48, 50, 51, 54, 56, 57, 59, 61, 63, 64, 65, 67, 69, 70, 73, 83, 84, 85, 89, 90, 91, 93,
               94, 99, 102, 103, 112, 113, 114, 118, 122, 125, 129, 130, 132, 137, 140)
-# The first expects the producer's compression too. The others need unsupported requests, or their own broker.
-KAFKA_PYTHON_EXCLUDED = ("unsupported_encoding", "acls", "broker_resource", "create_partitions", "elect_leaders",
-                         "log_dirs", "reassignments")
+# The parts of test 11, but for the one that turns compaction on for an existing topic.
+PRODUCE_BATCH = "test_single_partition", "partitioner", "test_per_message_partition_flag"
+# These need unsupported requests, or their own broker.
+KAFKA_PYTHON_EXCLUDED = "acls", "broker_resource", "create_partitions", "elect_leaders", "log_dirs", "reassignments"
 
 
 def passed(brokers, words, pattern, cwd=None, **environment):
@@ -50,10 +49,11 @@ def librdkafka(brokers):
     settings = write_properties(os.path.join(brokers.cluster.dir, "test.conf"),
                                 {"bootstrap.servers": brokers.address, "test.timeout.multiplier": 2 * PATIENCE})
     chosen = [f"{number:04}" for number in LIBRDKAFKA if number != 103 or len(brokers.ports) >= 3]
-    for part in (chosen[i:i + 12] for i in range(0, len(chosen), 12)):  # the tests leave their topics behind
+    runs = [(chosen[i:i + 12], {}) for i in range(0, len(chosen), 12)]  # the tests leave their topics behind
+    for part, only in runs + [(["0011"], {"SUBTESTS": subtest}) for subtest in PRODUCE_BATCH]:
         check(passed(brokers, [folder + "/test-runner", "-p6", "-Q", "-L"], r"\d{4}_\w+ +\| +PASSED",
                      folder, TESTS=",".join(part), RDKAFKA_TEST_CONF=settings, CI="true", TEST_KAFKA_VERSION="2.4.0",
-                     LD_LIBRARY_PATH="../src:../src-cpp") >= len(part), f"too few of {part} ran")
+                     LD_LIBRARY_PATH="../src:../src-cpp", **only) >= len(part), f"too few of {part} ran")
 
 
 def kafka_python(brokers):

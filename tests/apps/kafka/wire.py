@@ -4,6 +4,7 @@
 It interprets the gateway's table of messages. test_protocol.py checks that table against a real broker.
 """
 import ctypes
+import gzip
 import os
 import socket
 import struct
@@ -20,7 +21,7 @@ from generate import parse  # noqa: E402
 
 NUMBERS = {"bool": ">?", "int8": ">b", "int16": ">h", "int32": ">i", "int64": ">q"}
 BATCH_HEAD = struct.Struct(">hiqqqhii")
-TRANSACTIONAL, CONTROL = 16, 32
+CODEC, TRANSACTIONAL, CONTROL = 7, 16, 32
 ISAL = ctypes.CDLL("libisal.so.2")
 Record = namedtuple("Record", "value key headers time offset", defaults=(None, (), None, None))
 
@@ -209,6 +210,8 @@ def unbatch(fetched, offset):
         body = Input(data.take(length))
         check(body.take(9)[5:] == struct.pack(">I", crc32c(body.data[9:])), "a batch has a wrong checksum")
         attributes, last, base_ms, highest_ms, producer, _, _, count = BATCH_HEAD.unpack(body.take(BATCH_HEAD.size))
+        if attributes & CODEC == 1:
+            body = Input(gzip.decompress(body.take(body.left())))
         abort = next((each for each in aborted if each[0] == producer and each[1] <= base), None)
         if abort and attributes & CONTROL:
             aborted.remove(abort)
