@@ -22,7 +22,7 @@ import uuid
 
 BUILD = os.environ.get("LEAT_BUILD", os.path.join(os.path.dirname(__file__), "..", "..", "build"))
 LEATD = os.path.join(os.environ.get("LEAT_NODES", BUILD), "tools", "leatd")  # of a sanitized build: tools/test.sh
-LEAT = os.path.join(BUILD, "tools", "leat")
+LEAT = os.path.join(os.environ.get("LEAT_TOOLS", BUILD), "tools", "leat")  # with a planted bug
 LEDGER = os.path.join(BUILD, "tests", "system", "ledger")
 # sanitized nodes on two shared cores are several times slower: bounds, not conditions, grow
 PATIENCE = float(os.environ.get("LEAT_TEST_PATIENCE", "1"))

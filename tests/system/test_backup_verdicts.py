@@ -150,7 +150,7 @@ def backups_under_load(cluster):
 
 
 TESTS = [
-    ("no commit outlives its decision", decisions_bound_the_commits, settings(1)),
+    ("kf16 no commit outlives its decision", decisions_bound_the_commits, settings(1)),
     ("a transaction lacks one of its markers", a_marker_is_missing, settings(1)),
     ("--until divides no transaction", until_divides_none, settings(1)),
     ("incremental backups under load", backups_under_load, settings(1)),

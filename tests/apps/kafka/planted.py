@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Builds leat-kafka without one rule at a time, and expects that rule's test to fail. Arguments select rules."""
+"""Builds leat-kafka or leat without one rule at a time, and expects that rule's test to fail. Arguments select rules."""
 import json
 import os
 import shlex
@@ -29,23 +29,30 @@ BUGS = [
     ("kf11", "protocol", "apps/kafka/api/offsets.c", "asked->requires_stable", "false"),
     ("kf12", "rules", "apps/kafka/partition/tail.c", "out_count == TAILS_MAX", "false"),
     ("kf13", "rules", "apps/kafka/api/topic_admin.c", "total <= kafka.options.user_partitions", "true"),
+    ("kf14", "rules", "client/read/reader.c", "if (reader->heeded == 0 ||", "if (true ||"),
     ("kf15", "rules", "apps/kafka/server/session.c", "if (gateway_serves())", "if (true)"),
+    ("kf16", "../../system/backup_verdicts", "tools/cli/backup/restore_verdicts.c",
+     "stamp->decision < settlement->decisions->end_offset ||", "true ||"),
     ("kf17", "operations", "apps/kafka/state/groups.c", "present->members_count == 0", "true"),
     ("kf18", "operations", "apps/kafka/server/lease.c", "blind_renewals == RENEWALS", "false"),
 ]
 
 
 def build(folder, source, old, new):
-    """The changed object comes first, so the linker takes its definitions."""
+    """The changed object comes first, so the linker takes its definitions. Returns the tests' environment."""
     text, changed = Path(ROOT, source).read_text(), os.path.join(folder, "changed.c")
     check(text.count(old) == 1, f"{source} has '{old}' {text.count(old)} times")
     Path(changed).write_text(text.replace(old, new))
     words = shlex.split(next(row["command"] for row in json.loads(Path(BUILD, "compile_commands.json").read_text())
                              if row["file"].endswith(source)))
     subprocess.run([*words[:words.index("-MD")], "-w", "-c", changed, "-o", changed + ".o"], cwd=BUILD, check=True)
-    link = subprocess.check_output(["ninja", "-t", "commands", "-s", "apps/kafka/leat-kafka"], cwd=BUILD, text=True)
-    os.makedirs(f"{folder}/apps/kafka")
+    is_gateway = source.startswith("apps/")
+    target = "apps/kafka/leat-kafka" if is_gateway else "tools/leat"
+    link = subprocess.check_output(["ninja", "-t", "commands", "-s", target], cwd=BUILD, text=True)
+    os.makedirs(os.path.dirname(f"{folder}/{target}"))
     subprocess.run(link.replace(" -o ", f" -Wl,-z,muldefs {changed}.o -o {folder}/"), shell=True, cwd=BUILD, check=True)
+    subprocess.run([f"{folder}/{target}", "--help"], capture_output=True, check=True)  # else every test would fail
+    return {"LEAT_GATEWAYS" if is_gateway else "LEAT_TOOLS": folder}
 
 
 def main():
@@ -53,9 +60,11 @@ def main():
     print(f"1..{len(bugs)}", flush=True)
     for number, (rule, program, *change) in enumerate(bugs, 1):
         with tempfile.TemporaryDirectory() as folder:
-            build(folder, *change)
-            done = subprocess.run([sys.executable, f"{HERE}/test_{program}.py", rule + "_", rule + " "], check=False,
-                                  env={**os.environ, "LEAT_GATEWAYS": folder}, capture_output=True, text=True)
+            environment = {**os.environ, **build(folder, *change)}
+            environment.pop("LEAT_TEST_STAGE", None)
+            path = Path(HERE, program)
+            done = subprocess.run([sys.executable, path.with_name(f"test_{path.name}.py"), rule + "_", rule + " "],
+                                  env=environment, capture_output=True, text=True, check=False)
         is_caught = f"not ok 1 - {rule} " in done.stdout
         missed |= not is_caught
         why = next((line for line in done.stderr.splitlines() if line.startswith(("cluster.Fail", f"# {rule} "))), "")
