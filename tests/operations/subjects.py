@@ -196,6 +196,11 @@ class Database(Subject):
         with connect(self.site.gateways["sql"], None) as connection:
             rows(connection, "DROP DATABASE db")
 
+    def clear(self):
+        with connect(self.site.gateways["sql"]) as connection:
+            rows(connection, "DELETE FROM numbers")
+        self.forget()
+
     def write(self, numbers):
         """The filler makes the gateway take snapshots and trim."""
         try:
@@ -232,6 +237,10 @@ class Cache(Subject):
             return client(*words)
         finally:
             client.close()
+
+    def clear(self):
+        check(self.call(self.site, "FLUSHDB") == "OK", "FLUSHDB")
+        self.forget()
 
     def write(self, numbers):
         try:

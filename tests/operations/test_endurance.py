@@ -1,0 +1,247 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: Apache-2.0
+"""Native, Kafka, SQL and cache clients together on five encrypted nodes, under faults and operator actions.
+
+Each round runs one action under all four loads, audits what they wrote, and deletes it. The first node and its
+gateways never restart, so their memory and descriptors must level off. So must the disk use of the cluster.
+Needs root, and Debian's Python for PyMySQL.
+"""
+import argparse
+import os
+import random
+import shutil
+import statistics
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "apps", "kafka"))
+import subjects  # noqa: E402 (it sets the import path)
+import actions  # noqa: E402
+import test_encryption as encryption  # noqa: E402
+from brokers import equal, leat  # noqa: E402
+from cluster import LEDGER, PATIENCE, check, run_tests  # noqa: E402
+from gateways import Gateway  # noqa: E402
+from links import cut, enter_namespace, mend  # noqa: E402
+from load import Load as KafkaLoad  # noqa: E402
+from members import MIB, ask, create, healthy, join, next_address, run, until  # noqa: E402
+from members import Load as NativeLoad  # noqa: E402
+from rack import Rack, cluster_settings  # noqa: E402
+
+NODES = 5
+KAFKA_OPTIONS = "--unhealthy-ms", "2000", "--timeout-ms", "10000"
+LEASE_MS = 3000
+GROWTH_MAX = 1.1  # from the highest sample of the middle third to the median of the last
+ROUNDS_TO_JUDGE = 60
+
+
+class MixedRack(Rack):
+    def __init__(self, cluster):
+        super().__init__(cluster)
+        self.subjects = [subjects.Database(self.site), subjects.Cache(self.site)]
+        self.brokers = self.kafka = self.native = self.log = None
+        self.ledgers = []  # those whose records the log may still hold, each with its end
+
+    def start(self):
+        for node in self.cluster.nodes:
+            self.give_disk(node)
+        encryption.start(self.cluster)
+        self.brokers = leat(self.cluster, *KAFKA_OPTIONS, lease_ms=LEASE_MS)
+        self.site.gateways["sql"].start()
+        self.log = create(self.home, "events")
+        for subject in self.subjects:
+            subject.create()
+
+    def add_node(self, *command):
+        registered = ask(self.home, "node", *command, next_address(self.home))
+        encryption.cert(self.cluster, "issue", registered["node"])
+        node = join(self.home, registered, before_format=self.give_disk,
+                    more=encryption.section(self.cluster, registered["node"]))
+        gateway = Gateway(node, "kafka", "--lease-ms", str(LEASE_MS), *KAFKA_OPTIONS, metrics=True).start()
+        gateway.options += ["--listen", f"127.0.0.1:{gateway.port}"]
+        self.brokers.gateways.append(gateway)
+        self.brokers.ports = [*self.brokers.ports, gateway.port]
+        return node
+
+    def discard(self, node):
+        gateway = self.broker_of(node)
+        self.brokers.gateways.remove(gateway)
+        self.brokers.ports = [port for port in self.brokers.ports if port != gateway.port]
+        gateway.process.kill()
+        super().discard(node)
+
+    def broker_of(self, node):
+        return next(gateway for gateway in self.brokers.gateways if gateway.node is node)
+
+    def begin_load(self):
+        self.kafka, self.native = KafkaLoad(self.brokers), NativeLoad([self.home], [self.log], rate=2000)
+        for subject in self.subjects:
+            subject.start()
+        self.load_advances()
+
+    def load_advances(self):
+        self.kafka.await_turns("in this round", 3)
+        self.native.advances()
+        super().load_advances()
+
+    def end_load(self):
+        for node in self.cluster.nodes:
+            healthy(node)
+        until(lambda: all(each.metric("brokers") == NODES for each in self.brokers.gateways), "the gateways' leases")
+        self.load_advances()
+        self.kafka.stop()
+        self.native.stop()
+        self.stop_load()
+
+    def audit_native(self):
+        """Through every node, so also through those without a replica. Only audited records are trimmed."""
+        end = ask(self.home, "tail-position", self.log)["position"]
+        self.ledgers += [(ledger.path, end) for ledger in self.native.ledgers]
+        for node in self.cluster.nodes:
+            run(node, "tail-position", self.log)
+            done = subprocess.run([LEDGER, "audit", "--socket", node.socket, "--log", str(self.log),
+                                   "--trimmed-allowed", *(path for path, _ in self.ledgers)],
+                                  capture_output=True, text=True, timeout=120 * PATIENCE, check=False)
+            check(done.returncode == 0, f"audit on node {node.id}: {done.stdout} {done.stderr}")
+        base = end // MIB * MIB
+        if base > subjects.base_of(self.home, "events"):
+            run(self.home, "log", "trim", "events", "--position", base)
+            until(lambda: all(subjects.base_of(node, "events") == base for node in self.cluster.nodes), "the trim")
+        self.ledgers = [(path, position) for path, position in self.ledgers if position > base]
+
+    def audit(self):
+        self.audit_native()
+        for i, stored in enumerate(self.kafka.audit(self.brokers)):
+            equal(stored, sorted(self.kafka.due[i].items()))
+            equal(self.kafka.seen[i], stored[:len(self.kafka.seen[i])])
+        equal(self.brokers("delete_topics", topics=[self.kafka.topic], timeout_ms=60000).topics[0].error, "OK")
+        for subject in self.subjects:
+            subject.verify(self.site, subject.promise())
+            subject.clear()
+        self.cluster.is_sound()
+
+    def close(self):
+        if self.kafka:
+            self.kafka.is_abandoned = True
+        super().close()
+
+
+def fault(victim_of, begin, end):
+    def action(rack, rng):
+        node = rng.choice(rack.others())
+        getattr(victim_of(rack, node), begin)()
+        rack.load_advances()
+        getattr(victim_of(rack, node), end)()
+        return f"at node {node.id}"
+    return action
+
+
+def isolate(rack, rng):
+    node = rng.choice(rack.others())
+    cut(rack.cluster, *((node.id, other.id) for other in rack.cluster.nodes if other is not node))
+    rack.load_advances()
+    mend()
+    return f"node {node.id}"
+
+
+def pause_home(rack, _rng):
+    """Until the others have new leaders, and its Kafka gateway has lost its lease."""
+    rack.home.pause()
+    rack.kafka.await_turns("without the first node", 3)
+    until(lambda: rack.broker_of(rack.others()[0]).metric("brokers") < NODES, "the end of a lease")
+    rack.home.go_on()
+    return f"node {rack.home.id}"
+
+
+def move(rack, rng):
+    log = rng.choice(["events", "sql.db", "kv", "kafka-state", f"{rack.kafka.topic}.0"])
+    to = ",".join(str(node.id) for node in rng.sample(rack.cluster.nodes, 3))
+    run(rack.home, "log", "move", log, "--to", to)
+    return f"{log} to {to}"
+
+
+def backup(rack, rng):
+    said = actions.backup(rack, rng)
+    shutil.rmtree(rack.backup)
+    return said
+
+
+ACTIONS = {
+    **{f"{name} of a {kind}": fault(victim_of, begin, end)
+       for kind, victim_of in (("node", lambda rack, node: node), ("gateway", MixedRack.broker_of))
+       for name, begin, end in (("kill", "kill", "start"), ("stop", "stop", "start"), ("pause", "pause", "go_on"))},
+    "power cut": fault(lambda rack, node: node, "power_cut", "start"), "isolate": isolate, "pause": pause_home,
+    "cut": actions.cut, "fill": actions.fill, "move": move, "replace": actions.replace, "backup": backup}
+
+
+def usage(rack):
+    processes = {"leatd": rack.home.process, "leat-kafka": rack.broker_of(rack.home).process,
+                 **{f"leat-{kind}": gateway.process for kind, gateway in rack.site.gateways.items()}}
+    sample = {}
+    for name, process in processes.items():
+        status = Path(f"/proc/{process.pid}/status").read_text(encoding="ascii")
+        sample[f"{name}, private KiB"] = int(status.split("RssAnon:")[1].split()[0])
+        sample[f"{name}, mappings"] = Path(f"/proc/{process.pid}/maps").read_text(encoding="ascii").count("\n")
+        sample[f"{name}, descriptors"] = len(os.listdir(f"/proc/{process.pid}/fd"))
+    for name, paths in (("arenas, KiB", [node.arena for node in rack.cluster.nodes]),
+                        ("disks, KiB", [node.data for node in rack.cluster.nodes]),
+                        ("gateways' files, KiB", [rack.site.gateways["sql"].dir])):
+        said = subprocess.run(["du", "-skc", *paths], capture_output=True, text=True, check=False).stdout
+        sample[name] = int(said.splitlines()[-1].split()[0])  # a file may go while du runs
+    return sample
+
+
+def judge(samples):
+    third, growing = len(samples) // 3, []
+    for name in samples[0]:
+        first, middle, last = ([each[name] for each in part]
+                               for part in (samples[:third], samples[third:-third], samples[-third:]))
+        print(f"# {name}, the median of each third:", *(statistics.median_low(part) for part in (first, middle, last)))
+        if statistics.median(last) > GROWTH_MAX * max(middle):
+            growing.append(name)
+    if len(samples) < ROUNDS_TO_JUDGE:
+        print(f"# growth is judged only from {ROUNDS_TO_JUDGE} rounds on")
+    check(len(samples) < ROUNDS_TO_JUDGE or not growing, f"these still grow: {growing}")
+
+
+def endure(cluster, seed, minutes):
+    rng, rack, samples = random.Random(seed), MixedRack(cluster), []
+    try:
+        rack.start()
+        end = time.monotonic() + 60 * minutes
+        while not samples or time.monotonic() < end:
+            for name in rng.sample(list(ACTIONS), len(ACTIONS)):
+                began = time.monotonic()
+                print(f"# round {len(samples) + 1}: {name}", end="", flush=True)
+                try:
+                    rack.begin_load()
+                    print(f" {ACTIONS[name](rack, rng)}", end="", flush=True)
+                    rack.end_load()
+                    rack.audit()
+                finally:
+                    print(f" ({time.monotonic() - began:.1f} s)", flush=True)
+                samples.append(usage(rack))
+        judge(samples)
+        rack.site.stop_gateways()
+    except Exception:
+        for gateway in cluster.gateways:
+            if gateway.process:
+                print(f"# leat-{gateway.kind} {gateway.node.id}: {gateway.said()[-1500:]}", file=sys.stderr)
+        raise
+    finally:
+        rack.close()
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seed", type=int, default=random.randrange(1 << 31), help="fixes the order of the actions")
+    parser.add_argument("--minutes", type=float, default=0, help="repeat the actions for so long; each runs once at least")
+    given = parser.parse_args()
+    enter_namespace()
+    del sys.argv[1:]  # run_tests would choose tests by these words
+    return run_tests([(f"mixed load of seed {given.seed}", lambda cluster: endure(cluster, given.seed, given.minutes),
+                       cluster_settings(NODES))])
+
+
+sys.exit(main())
