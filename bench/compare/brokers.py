@@ -10,11 +10,12 @@ from services import Gateway
 from workload import Contender, Figures, Results, call, column, markdown, spread, verdict
 
 SIZES, HOST = ("100 B", "1024 B"), "one host"
+WARMING = jvm.Kafka.single_warming  # the client's JVM needs it as much as a broker does
 
 
-def tool_rows(system: Contender, addresses: str, flush_messages: int, warming: float) -> Iterable[tuple[str, Figures]]:
+def tool_rows(system: Contender, addresses: str, flush_messages: int) -> Iterable[tuple[str, Figures]]:
     said = call(*jvm.JAVA, "-cp", jvm.prepare(system.build), "org.apache.kafka.tools.KafkaTools", addresses,
-                flush_messages, warming * system.options.jvm_warm, system.options.seconds, system.folder)
+                flush_messages, WARMING * system.options.jvm_warm, system.options.seconds, system.folder)
     for figures in (json.loads(line) for line in said.splitlines() if line.startswith("{")):
         yield f"{figures.pop('size')} B", figures
 
@@ -29,7 +30,7 @@ class Flushing(jvm.Kafka):
     name, flush_messages = "kafka-flush", 1
 
     def rows(self) -> Iterable[tuple[str, Figures]]:
-        yield from tool_rows(self, self.start_brokers(), self.flush_messages, self.single_warming)
+        yield from tool_rows(self, self.start_brokers(), self.flush_messages)
         yield HOST, {"MiB": mib_of_one_host(node.pid for node in self.nodes)}
 
 
@@ -48,7 +49,7 @@ class LeatKafka(Gateway):
             path.write_text(path.read_text(encoding="utf-8") + "worker: {idle: block}\n", encoding="utf-8")
         nodes = self.start()
         seconds = time.monotonic() - began
-        yield from tool_rows(self, ",".join(node["kafka"] for node in nodes), 1, 1)
+        yield from tool_rows(self, ",".join(node["kafka"] for node in nodes), 1)
         pids = (int(path.read_text(encoding="ascii")) for path in Path(self.place(1)).glob("node*.pid"))
         yield HOST, {"MiB": mib_of_one_host(pids), "start": seconds}
 

@@ -185,8 +185,7 @@ def usage(rack):
         sample[f"{name}, mappings"] = Path(f"/proc/{process.pid}/maps").read_text(encoding="ascii").count("\n")
         sample[f"{name}, descriptors"] = len(os.listdir(f"/proc/{process.pid}/fd"))
     for name, paths in (("arenas, KiB", [node.arena for node in rack.cluster.nodes]),
-                        ("disks, KiB", [node.data for node in rack.cluster.nodes]),
-                        ("gateways' files, KiB", [rack.site.gateways["sql"].dir])):
+                        ("disks, KiB", [node.data for node in rack.cluster.nodes])):
         said = subprocess.run(["du", "-skc", *paths], capture_output=True, text=True, check=False).stdout
         sample[name] = int(said.splitlines()[-1].split()[0])  # a file may go while du runs
     return sample

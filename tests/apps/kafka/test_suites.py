@@ -12,7 +12,8 @@ from programs import PYTHON, franz_go_tests, kafka_python_source, librdkafka_tes
 FRANZ_GO = ("^Test(MaxVersions|UnknownGroupOffsetFetchPinned|Ping|Issue|Consume|DirectPartitionPurge|"
             "AddRemovePartitions|Pause|Pooling|Group(Simple|ETL)|HookPollStart|PollWaitState|Lookback|Client_Produce|"
             "TxnEtl)")
-FRANZ_GO_EXCLUDED = "^TestConsumeRegex$"  # it expects the topic __consumer_offsets
+# The first expects the topic __consumer_offsets. The second expects a producer's batch of 3 MiB to be fetched as one.
+FRANZ_GO_EXCLUDED = "^Test(ConsumeRegex|ConsumeMaxDecompressBatchBytes)$"
 # Left out: tests without a broker, and those that need Kafka's scripts, ACLs, newer requests or a quiet machine.
 LIBRDKAFKA = (1, 2, 3, 5, 7, 8, 12, 13, 14, 15, 17, 18, 19, 20, 21, 22, 26, 29, 30, 31, 33, 34, 35, 36, 39, 40, 41,
               42, 44, 45, 48, 50, 51, 54, 56, 57, 59, 61, 63, 64, 65, 67, 69, 70, 73, 83, 84, 85, 89, 90, 91, 93,
