@@ -19,7 +19,10 @@ CLUSTER = "6f1f7c5e-6f0a-4a55-9a0b-1d2c3b4a5968"  # as in micro_node.c
 # What the model names, and what the release has instead.
 RENAMED = {'"storage/disk.h"': '"../../storage/disk.h"', "peers.all[0].wire_version": "peers.count",
            "_max(const struct leat_port *port, unsigned peer)\n{\n    (void)peer;":
-           "_max(const struct leat_port *port)\n{"}
+           "_max(const struct leat_port *port)\n{",
+           '#include "micro.h"\n\n#ifdef MICRO_RACK\n#define DATAGRAM':
+           '#include "micro.h"\n#define LEAT_PORT_WHY_BYTES 1\n#define LEAT_PORT_REFERENCE_BYTES_MIN 1\n'
+           '#pragma GCC diagnostic ignored "-Wmissing-prototypes"\n#ifdef MICRO_RACK\n#define DATAGRAM'}
 
 
 def call(*words: object) -> str:

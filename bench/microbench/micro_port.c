@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * dataplane/port.h between the nodes of one process and one thread: a message is copied when it is
- * sent, as over memif, into the datagram that its receiver then reads. Nothing is lost.
+ * sent, as over memif, into the datagram that its receiver then reads. Nothing is lost. With
+ * MICRO_RACK it stands for a card, which takes long payloads from the arenas that were registered.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -13,8 +14,10 @@
 
 #ifdef MICRO_RACK
 #define DATAGRAM_BYTES 8972u
+#define HAS_DMA        true
 #else
 #define DATAGRAM_BYTES  1472u
+#define HAS_DMA         false
 #define micro_wire_copy memcpy
 #endif
 
@@ -30,6 +33,7 @@ struct datagram {
 struct leat_port {
     struct leat_port_config config;
     struct leat_port_counters counters;
+    bool has_arenas;
     uint32_t head, tail; /* of what comes in */
     struct datagram queue[QUEUE_MAX];
     struct datagram pending[LEAT_PORT_PEERS_MAX]; /* what goes to a peer, until the flush */
@@ -163,7 +167,9 @@ void leat_port_release(struct leat_port *port, const struct leat_packet *packets
     (void)port, (void)packets, (void)count;
 }
 
-static void pending_send(struct leat_port *port, unsigned peer)
+/* The referenced bytes follow the pending ones. */
+static void pending_send(struct leat_port *port, unsigned peer, const void *referenced,
+                         uint32_t referenced_bytes)
 {
     struct datagram *pending = &port->pending[peer];
     struct leat_port *to = ports[port->config.peers[peer].node_id];
@@ -171,8 +177,10 @@ static void pending_send(struct leat_port *port, unsigned peer)
         LEAT_ASSERT(to->tail - to->head < QUEUE_MAX);
         struct datagram *datagram = &to->queue[to->tail++ & (QUEUE_MAX - 1)];
         datagram->from = port->config.node_id;
-        datagram->length_bytes = pending->length_bytes;
+        datagram->length_bytes = pending->length_bytes + referenced_bytes;
         micro_wire_copy(datagram->bytes, pending->bytes, pending->length_bytes);
+        if (referenced_bytes > 0)
+            micro_wire_copy(datagram->bytes + pending->length_bytes, referenced, referenced_bytes);
     }
     pending->length_bytes = 0;
     port->counters.tx_packets++;
@@ -184,19 +192,23 @@ int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const
 {
     struct datagram *pending = &port->pending[peer];
     uint32_t align = LEAT_PORT_BUNDLE_ALIGN, bytes = header_bytes + payload_bytes;
-    (void)worker, (void)arena, (void)payload_pos;
+    (void)worker, (void)payload_pos;
     LEAT_ASSERT(bytes <= DATAGRAM_BYTES);
+    bool refers = HAS_DMA && port->has_arenas && arena != LEAT_PORT_NO_ARENA &&
+                  payload_bytes >= LEAT_PORT_REFERENCE_BYTES_MIN;
     uint32_t at = (pending->length_bytes + align - 1) & ~(align - 1);
     if (at + bytes > DATAGRAM_BYTES ||
-        (micro_certificates && at > 0)) { /* a sealer bundles itself */
-        pending_send(port, peer);
+        ((micro_certificates || refers) && at > 0)) { /* a sealer bundles itself */
+        pending_send(port, peer, NULL, 0);
         at = 0;
     }
     memset(pending->bytes + pending->length_bytes, 0, at - pending->length_bytes);
     memcpy(pending->bytes + at, header, header_bytes);
-    if (payload_bytes > 0)
+    if (payload_bytes > 0 && !refers)
         memcpy(pending->bytes + at + header_bytes, payload, payload_bytes);
-    pending->length_bytes = at + bytes;
+    pending->length_bytes = at + bytes - (refers ? payload_bytes : 0);
+    if (refers)
+        pending_send(port, peer, payload, payload_bytes);
     return LEAT_OK;
 }
 
@@ -238,7 +250,7 @@ void leat_port_flush(struct leat_port *port)
 {
     for (unsigned peer = 0; peer < port->config.peer_count; peer++) {
         if (port->pending[peer].length_bytes > 0)
-            pending_send(port, peer);
+            pending_send(port, peer, NULL, 0);
     }
 }
 
@@ -256,9 +268,9 @@ void leat_port_recall(struct leat_port *port, uint32_t arena, uint64_t below_pos
 bool leat_port_map(struct leat_port *port, void *bytes, uint64_t length_bytes,
                    char ret_why[LEAT_PORT_WHY_BYTES])
 {
-    (void)port, (void)bytes, (void)length_bytes;
+    (void)bytes, (void)length_bytes;
     ret_why[0] = 0;
-    return false;
+    return port->has_arenas = HAS_DMA && !micro_certificates;
 }
 
 void leat_port_unmap(const void *bytes)
