@@ -9,6 +9,9 @@
 #include "base/assert.h"
 #include "base/copied.h"
 
+#define LINE_BYTES  64u
+#define AHEAD_BYTES 4096u
+
 static uint32_t record_length(const uint8_t *payload, uint32_t index)
 {
     uint16_t length;
@@ -25,16 +28,27 @@ static void lay_padded(uint8_t *to, const void *bytes, uint32_t length_bytes)
     memcpy(to, bytes, length_bytes);
 }
 
+/* An arena is larger than the caches, so the following frames would wait for memory line by line.
+ * A prefetch beyond the buffer does not fault. Returns the address at which to go on. */
+static uintptr_t prefetch_until(uintptr_t address, const uint8_t *end)
+{
+    for (; address < (uintptr_t)end + AHEAD_BYTES; address += LINE_BYTES)
+        __builtin_prefetch((const void *)address, 1);
+    return address;
+}
+
 uint32_t leat_records_lay(void *payload, const struct leat_part *records, uint32_t count)
 {
     uint16_t lengths[LEAT_RECORDS_MAX];
     uint8_t *to = (uint8_t *)payload + leat_records_head_bytes(count);
+    uintptr_t prefetched = (uintptr_t)payload + AHEAD_BYTES;
     LEAT_ASSERT(count >= 2 && count <= LEAT_RECORDS_MAX);
     for (uint32_t i = 0; i < count; i++) {
         LEAT_DASSERT(records[i].length_bytes <= UINT16_MAX);
         lengths[i] = (uint16_t)records[i].length_bytes;
         lay_padded(to, records[i].bytes, records[i].length_bytes);
         to += leat_record_extent(records[i].length_bytes);
+        prefetched = prefetch_until(prefetched, to);
     }
     lay_padded(payload, lengths, count * (uint32_t)sizeof(lengths[0]));
     leat_copied(payload);

@@ -25,7 +25,6 @@ enum { NODE_QUEUE_CONTROL, NODE_QUEUE_LIFECYCLE, NODE_COMMAND_QUEUES };
 /* An append taken from a ring and not ended: in ring order, which is order of sequence per log. */
 struct client_slot {
     uint64_t sequence;
-    uint64_t ring_end; /* position behind its record */
     uint64_t ring_pos;
     uint64_t condition;   /* conditional: the offset asked for */
     uint64_t next_of_log; /* number of the next slot of the same log, or none */
@@ -39,7 +38,9 @@ struct client_slot {
     bool again; /* a former node had it */
     bool keyed;
     bool ended;
+    bool follows; /* it differs from its log's slot before only in its sequence and payload */
 };
+_Static_assert(sizeof(struct client_slot) == 64, "one cache line");
 
 #define NODE_USER_GROUPS_MAX 64u /* that count, the primary one first */
 

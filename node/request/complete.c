@@ -6,7 +6,8 @@
 
 #include "clients.h"
 
-#define CLIENT_TELL_EACH 16u /* of the completions of one pass */
+#define CLIENT_TELL_EACH  16u /* of the completions of one pass */
+#define COMPLETIONS_AHEAD 16u /* prefetched */
 
 void client_let_go(struct client_table *clients, struct node_client *client, int error)
 {
@@ -38,11 +39,13 @@ static void client_push(struct node_client *client, const struct leat_completion
 
 static void client_release(struct client_table *clients, struct node_client *client)
 {
-    uint64_t released = client->released;
-    while (client->slot_first < client->slot_next &&
-           client_slot_at(client, client->slot_first)->ended) {
-        released = client_slot_at(client, client->slot_first)->ring_end;
-        client->slot_first++;
+    uint64_t released = client->released, first = client->slot_first;
+    while (first < client->slot_next && client_slot_at(client, first)->ended)
+        first++;
+    if (first != client->slot_first) {
+        const struct client_slot *last = client_slot_at(client, first - 1);
+        released = last->ring_pos + leat_ring_extent(last->payload_bytes);
+        client->slot_first = first;
     }
     if (client->home != clients->env->number)
         return; /* its ring is given back at home */
@@ -193,23 +196,22 @@ static uint32_t client_complete_run(struct client_table *clients, struct node_cl
     struct leat_completion *completions = client->rings->completions;
     const uint64_t slot_mask = client->slot_mask, mask = client->rings->completion_count - 1,
                    tail = client->completion_tail, submit = of_log->submit;
-    const struct leat_completion first = {.log_id = log->id,
-                                          .sequence = frame->sequence,
-                                          .position = position,
-                                          .offset = frame->offset,
-                                          .level = (uint8_t)level};
+    const uint64_t sequence = frame->sequence, offset = frame->offset;
+    const uint32_t log_id = log->id;
     const uint8_t asked = slot->level;
     uint64_t number = of_log->first;
     uint32_t count = 0;
     for (uint32_t most = leat_frame_more(frame); count < most; count++) {
         struct client_slot *next = &slots[slot->next_of_log & slot_mask];
-        if (slot->sequence != first.sequence + count || slot->level != asked || number == submit ||
+        if (slot->sequence != sequence + count || slot->level != asked || number == submit ||
             slot->next_of_log == CLIENT_NO_SLOT || next->ended)
             break;
-        struct leat_completion *completion = &completions[(tail + count) & mask];
-        *completion = first;
-        completion->sequence = first.sequence + count;
-        completion->offset = first.offset + count;
+        __builtin_prefetch(&completions[(tail + count + COMPLETIONS_AHEAD) & mask], 1);
+        completions[(tail + count) & mask] = (struct leat_completion){.log_id = log_id,
+                                                                      .sequence = sequence + count,
+                                                                      .position = position,
+                                                                      .offset = offset + count,
+                                                                      .level = (uint8_t)level};
         slot->ended = true;
         number = slot->next_of_log;
         slot = next;

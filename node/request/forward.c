@@ -161,7 +161,8 @@ uint32_t forward_pack_bytes(const struct node_log *log)
 {
     unsigned peer = log->peers->of_member[log->core.leader];
     bool reads_packs = log->peers->all[peer].wire_version >= LEAT_WIRE_VERSION_RELAY;
-    return reads_packs ? forward_room(log, peer) : 0;
+    uint32_t room = reads_packs ? forward_room(log, peer) : 0;
+    return room < LEAT_RECORDS_BYTES_MAX ? room : LEAT_RECORDS_BYTES_MAX;
 }
 
 static bool forward_pack(struct node_log *log, const struct leat_uuid *client,

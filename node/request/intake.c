@@ -13,9 +13,7 @@
 #include "clients.h"
 #include "shared.h"
 
-/* Of a ring record: its kind, level, flags, log and epoch. */
-#define RECORD_WISH_BYTES                                                                          \
-    (offsetof(struct leat_ring_record, sequence) - offsetof(struct leat_ring_record, kind))
+#define RECORDS_AHEAD 12u /* prefetched, if they are as long as this one */
 
 static int record_error(const struct node_log *log, const struct client_slot *record)
 {
@@ -160,7 +158,6 @@ static bool client_take(struct client_table *clients, struct node_client *client
     struct client_slot slot = {
         .sequence = record->sequence,
         .ring_pos = client->taken,
-        .ring_end = client->taken + extent,
         .condition = record->condition,
         .payload_bytes = record->payload_bytes,
         .writer_epoch = epoch,
@@ -220,6 +217,29 @@ static void clients_pace(struct client_table *clients, uint32_t taken)
     clients->paced_from_ns = now_ns;
 }
 
+/* A record's kind, level, flags, log and epoch. They are loaded as aligned words, because other
+ * loads would wait until the record's copy has reached the cache. */
+struct record_wishes {
+    uint64_t words[2];
+};
+
+static struct record_wishes wishes_of(const struct leat_ring_record *record)
+{
+    struct record_wishes wishes;
+    _Static_assert(offsetof(struct leat_ring_record, kind) == sizeof(uint32_t) &&
+                       offsetof(struct leat_ring_record, sequence) == sizeof(wishes),
+                   "only the length precedes them");
+    memcpy(&wishes, record, sizeof(wishes));
+    wishes.words[0] >>= 32;
+    return wishes;
+}
+
+static bool record_has_wishes(const struct leat_ring_record *record, struct record_wishes wishes)
+{
+    const struct record_wishes own = wishes_of(record);
+    return own.words[0] == wishes.words[0] && own.words[1] == wishes.words[1];
+}
+
 /* Most records continue the one before: a plain append of the next sequence, to the same log and
  * with the same wishes. Only their length needs a new judgement. `first` has got the newest slot.
  * Takes up to `most` of them, and returns how many. */
@@ -232,7 +252,9 @@ static uint32_t client_take_run(struct client_table *clients, struct node_client
         (first->flags & ~(unsigned)LEAT_RING_FLAG_KEYED) || first->condition != 0 ||
         last->writer_epoch != first->writer_epoch || first->sequence > UINT64_MAX - most)
         return 0;
-    const struct client_slot like = *last;
+    struct client_slot like = *last;
+    like.follows = true;
+    const struct record_wishes wishes = wishes_of(first);
     const uint64_t ring_bytes = client->rings->ring_bytes, mask = client->slot_mask;
     const uint32_t bytes_max = clients->logs->all[like.log]->shape.entry_bytes_max;
     const uint8_t *records = client->rings->records;
@@ -243,17 +265,19 @@ static uint32_t client_take_run(struct client_table *clients, struct node_client
         struct leat_ring_record record;
         shared_record(records + (position & (ring_bytes - 1)), &record);
         uint64_t extent = leat_ring_extent(record.payload_bytes);
-        if (memcmp(&record.kind, &first->kind, RECORD_WISH_BYTES) != 0 ||
-            record.sequence != sequence || record.condition != 0 ||
-            record.payload_bytes > bytes_max || extent > left)
+        if (!record_has_wishes(&record, wishes) || record.sequence != sequence ||
+            record.condition != 0 || record.payload_bytes > bytes_max || extent > left)
             break;
+        /* Each header's place follows from the one before, so their cache misses cannot overlap. */
+        __builtin_prefetch(records + ((position + RECORDS_AHEAD * extent) & (ring_bytes - 1)));
         last->next_of_log = number;
         last = &slots[number & mask];
+        __builtin_prefetch(&slots[(number + RECORDS_AHEAD) & mask], 1);
         *last = like;
         last->sequence = sequence;
         last->payload_bytes = record.payload_bytes;
         last->ring_pos = position;
-        last->ring_end = position += extent;
+        position += extent;
         left -= extent;
     }
     uint32_t count = (uint32_t)(number - client->slot_next);

@@ -13,8 +13,9 @@
 #define CLIENT_ANSWER_NS        400000u /* in which one that sleeps between its looks has looked */
 #define CLIENT_FORWARDS_MOST    50u /* a second without progress: its way may lose long datagrams */
 #define CLIENT_FORWARDS_DELAYED 16u /* the count stays here while the leader delays them */
-#define CLIENT_FORWARD_RETRY_NS 20000000u /* without progress */
-#define CLIENT_FORWARDS_EACH    32u       /* that come again each time */
+#define CLIENT_FORWARD_RETRY_NS 20000000u   /* without progress */
+#define CLIENT_FRAME_BYTES      (16u << 10) /* of appends that the leader's own clients join */
+#define CLIENT_FORWARDS_EACH    32u         /* that come again each time */
 
 static const void *client_payload(const struct node_client *client, const struct client_slot *slot)
 {
@@ -157,22 +158,27 @@ client_join(const struct node_log *log, const struct node_client *client, uint64
         return number;
     if (room > log->shape.entry_bytes_max)
         room = log->shape.entry_bytes_max;
-    if (room > LEAT_RECORDS_BYTES_MAX)
-        room = LEAT_RECORDS_BYTES_MAX;
     if (most > LEAT_RECORDS_MAX)
         most = LEAT_RECORDS_MAX;
-    while (count < most && client_may_join(log, of_log, slot, append, count) &&
-           slot->level == append->level && slot->sequence == append->sequence + count) {
+    /* In locals, because the compiler must assume that `parts` overlaps them. */
+    const struct client_slot *slots = client->slots;
+    const uint8_t *payloads = client->rings->records + sizeof(struct leat_ring_record);
+    const uint64_t slot_mask = client->slot_mask, ring_mask = client->rings->ring_bytes - 1;
+    while (count < most &&
+           ((slot->follows && count > 0 && !slot->ended) ||
+            (client_may_join(log, of_log, slot, append, count) && slot->level == append->level &&
+             slot->sequence == append->sequence + count))) {
         uint32_t with = bytes + leat_record_extent(slot->payload_bytes);
         if (leat_records_head_bytes(count + 1) + with > room)
             break;
-        parts[count++] = (struct leat_part){client_payload(client, slot), slot->payload_bytes};
+        parts[count++] =
+            (struct leat_part){payloads + (slot->ring_pos & ring_mask), slot->payload_bytes};
         bytes = with;
         last = number;
         number = slot->next_of_log;
         if (number == CLIENT_NO_SLOT)
             break;
-        slot = client_slot_at(client, number);
+        slot = &slots[number & slot_mask];
     }
     if (count > 1) {
         append->records = count;
@@ -407,7 +413,8 @@ __attribute__((always_inline)) static inline void client_submit(struct client_ta
             break;
         struct node_append append = client_append(client, slot);
         if (joins)
-            last = client_join(log, client, number, budget->records, UINT32_MAX, &append, parts);
+            last = client_join(log, client, number, budget->records, CLIENT_FRAME_BYTES, &append,
+                               parts);
         else if (forwards && access == LEAT_OK)
             last = client_pack(log, client, number, budget->records, &append, parts);
         if (forwards && client_window_is_full(clients, log, client, slot, append.records > 1))

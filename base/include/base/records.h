@@ -13,8 +13,7 @@
 
 #include "base/frame.h"
 
-/* That a leader lays into one frame, and the payload that they take at most: a frame is verified
- * when all of it has come. */
+/* That a leader lays into one frame, and the payload that they take at most in a forwarded pack. */
 #define LEAT_RECORDS_MAX       64u
 #define LEAT_RECORDS_BYTES_MAX 4096u
 _Static_assert(LEAT_RECORDS_MAX <= LEAT_FRAME_RECORDS_MAX, "the format has room");
