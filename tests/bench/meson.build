@@ -30,4 +30,7 @@ if get_option('optimization') == '2' and get_option('b_sanitize') == 'none' and 
   test('bench one core', import('python').find_installation('python3'),
     args: [files('test_micro.py'), meson.project_build_root(), 'one-core'], depends: micro_ops,
     protocol: 'tap', timeout: 400, suite: ['unsanitized', 'slow'])
+  test('bench rack', import('python').find_installation('python3'),
+    args: [files('test_rack.py'), meson.project_build_root()], depends: [micro_rack, leat],
+    protocol: 'tap', timeout: 120, suite: ['unsanitized', 'slow'])
 endif
