@@ -74,9 +74,9 @@ static void part_collect(struct part *part)
     fetch->is_urgent |= part->end != SCAN_AT_LIMIT && part->end != SCAN_LATER;
     /* A reply that only moves the consumer past markers counts as a byte. */
     fetch->is_urgent |= part->offset > part->asked->offset && fetch->asked->min_bytes <= 1;
-    if (part->writer.out.length == 0 && (part->end == SCAN_TRIMMED || part->end == SCAN_FAILED))
+    if (part->writer.out.length == 0 && (part->end == SCAN_TRIMMED || scan_error(part->end)))
         part_fail(part,
-                  part->end == SCAN_TRIMMED ? KAFKA_OFFSET_OUT_OF_RANGE : KAFKA_STORAGE_ERROR);
+                  part->end == SCAN_TRIMMED ? KAFKA_OFFSET_OUT_OF_RANGE : scan_error(part->end));
 }
 
 static bool fetch_has_enough(void *argument)

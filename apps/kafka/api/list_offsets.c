@@ -44,9 +44,9 @@ static bool search_has_ended(void *argument)
         ledger_seek(owner->ledger, MAX(search->offset, owner_start(owner)), search->time_ms);
     enum scan_end end =
         owner_scan(owner, search->is_committed, &search->offset, search_passes, search);
-    if (end == SCAN_FAILED)
-        search->answer->error = KAFKA_STORAGE_ERROR;
-    search->has_ended |= end == SCAN_AT_LIMIT || end == SCAN_FAILED;
+    if (scan_error(end))
+        search->answer->error = scan_error(end);
+    search->has_ended |= end == SCAN_AT_LIMIT || scan_error(end);
     kafka.has_worked |= end != SCAN_LATER;
     return search->has_ended;
 }

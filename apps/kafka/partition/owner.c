@@ -7,7 +7,7 @@
 
 #define CHECKPOINT_BYTES (16u << 20)
 #define FOLLOW_BYTES     (2u << 20) /* of one partition in one pass */
-#define RECORD_BYTES     64u        /* what a record costs beside its key and value */
+#define RECORD_BYTES     56u        /* that a record's frame adds at most */
 #define READING_IDLE_MS  10000
 #define RESULTS_MAX      256u
 
@@ -29,29 +29,36 @@ void owner_checkpoint(struct owner *owner)
     kafka.counters.checkpoints++;
 }
 
-/* A successor needs every record from the checkpoint on, so that must stay ahead of the retention.
- */
-static uint64_t checkpoint_bytes(const struct owner *owner)
+/* A successor needs every record from the checkpoint on. That must stay ahead of the retention, and
+ * on the nodes, so that producers do not depend on the object store. */
+static void checkpoint_if_due(struct owner *owner)
 {
-    uint64_t retention_bytes = owner->partition->topic->info.settings.retention_bytes;
-    return retention_bytes > 0 ? MIN(CHECKPOINT_BYTES, retention_bytes / 4) : CHECKPOINT_BYTES;
+    const struct partition *partition = owner->partition;
+    const uint64_t limits[] = {partition->topic->info.settings.retention_bytes,
+                               partition->placement.local_bytes};
+    uint64_t due_bytes = CHECKPOINT_BYTES;
+    for (size_t i = 0; i < COUNT_OF(limits); i++)
+        due_bytes = limits[i] > 0 ? MIN(due_bytes, limits[i] / 4) : due_bytes;
+    if (owner->ledger->unsaved_bytes >= due_bytes)
+        owner_checkpoint(owner);
 }
 
 static size_t record_follow(struct owner *owner, const struct leat_record *record)
 {
     struct leat_envelope envelope = {.size = sizeof(envelope)};
+    const void *stored;
+    size_t stored_bytes = 0;
     (void)leat_reader_envelope(owner->reader, &envelope);
+    (void)leat_reader_stored(owner->reader, &stored, &stored_bytes);
     struct ledger_record entry = {.offset = (int64_t)record->offset,
                                   .create_ms = milliseconds_of(envelope.create_time_ns),
                                   .append_ms = (int64_t)(record->time_ns / NS_PER_MS),
-                                  .bytes =
-                                      RECORD_BYTES + envelope.key_length + envelope.value_length,
+                                  .bytes = RECORD_BYTES + stored_bytes,
                                   .stamp.size = sizeof(entry.stamp)};
     (void)leat_reader_stamp(owner->reader, &entry.stamp);
     if (ledger_add(owner->ledger, &entry) && owner->is_claimed)
         writer_read_back(owner);
-    if (owner->ledger->unsaved_bytes >= checkpoint_bytes(owner))
-        owner_checkpoint(owner);
+    checkpoint_if_due(owner);
     return entry.bytes;
 }
 
@@ -126,6 +133,8 @@ static void owner_tick(struct owner *owner)
     readings_close(owner, kafka.now_ms - READING_IDLE_MS);
     (void)partition_knows_start(owner->partition);
     owner_turn(owner);
+    if (owner_of(owner->partition))
+        checkpoint_if_due(owner); /* a limit may have been lowered */
     if (kafka.now_ms > owner->awake_until_ms && !owner->writes &&
         owner->tail.wanted <= owner->tail.answered)
         owner_rest(owner);

@@ -50,6 +50,7 @@ struct owner {
     uint64_t begin_position; /* of the log, when `trimmed` was found */
     int64_t trimmed;         /* the log lacks the offsets below */
     bool was_trimmed;        /* since then */
+    bool start_is_lost;      /* the oldest segment is corrupt, so `trimmed` is only a lower bound */
     struct leat_call *start_call;
     int64_t start_retry_ms;
 
@@ -117,8 +118,17 @@ enum scan_end {
     SCAN_REFUSED, /* `take` did not take the record at *offset */
     SCAN_LATER,   /* the node is being asked */
     SCAN_TRIMMED,
+    SCAN_CORRUPT, /* no good copy is left, such as after the loss of a stored object */
     SCAN_FAILED,
 };
+
+/* Clients retry a storage error silently, and report a corrupt message to their application. */
+static inline enum kafka_error scan_error(enum scan_end end)
+{
+    return end == SCAN_CORRUPT  ? KAFKA_CORRUPT_MESSAGE
+           : end == SCAN_FAILED ? KAFKA_STORAGE_ERROR
+                                : KAFKA_OK;
+}
 
 /* `codec` is the one that the record's producer used. */
 typedef bool record_taker(void *context, int64_t offset, const struct leat_envelope *envelope,
@@ -141,7 +151,7 @@ void owner_checkpoint(struct owner *owner);
 /* ---- start.c ---- */
 
 void start_turn(struct owner *owner);
-/* A condition: `trimmed` is up to date, or the partition has no owner. */
+/* A condition: `trimmed` is as exact as it can be, or the partition has no owner. */
 bool partition_knows_start(void *partition);
 
 /* ---- assign.c, markers.c ---- */

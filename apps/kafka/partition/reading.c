@@ -120,7 +120,7 @@ enum scan_end owner_scan(struct owner *owner, bool is_committed, int64_t *offset
     }
     if (rc != LEAT_OK && !read_is_for_later(rc)) {
         reading_close(owner, reading);
-        return SCAN_FAILED;
+        return rc == LEAT_ECORRUPT ? SCAN_CORRUPT : SCAN_FAILED;
     }
     *offset = reading->offset;
     return *offset == limit ? SCAN_AT_LIMIT : rc == LEAT_OK ? SCAN_REFUSED : SCAN_LATER;

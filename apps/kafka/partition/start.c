@@ -17,7 +17,7 @@ bool partition_knows_start(void *argument)
         owner->was_trimmed = info.begin_position != owner->begin_position;
         kafka.has_worked |= owner->was_trimmed;
     }
-    return !owner || !owner->was_trimmed;
+    return !owner || !owner->was_trimmed || owner->start_is_lost; /* a Fetch reports the loss */
 }
 
 static int start_find(void *context)
@@ -50,6 +50,7 @@ void start_turn(struct owner *owner)
     leat_call_close(owner->start_call);
     owner->start_call = NULL;
     owner->was_trimmed = answer.error != LEAT_OK;
+    owner->start_is_lost = answer.error == LEAT_ECORRUPT;
     owner->start_retry_ms = owner->was_trimmed ? kafka.now_ms + RETRY_MS : 0;
     ledger_drop_marks(owner->ledger, owner->trimmed);
     if (owner->trimmed > owner->ledger->saved_end)

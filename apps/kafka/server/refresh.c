@@ -29,6 +29,8 @@ static void placement_read(const cJSON *log, const cJSON *nodes, struct placemen
     const cJSON *replica, *each;
     placement->leader = number_of(log, "leader");
     placement->is_restoring = cJSON_IsTrue(cJSON_GetObjectItem(log, "restoring"));
+    const cJSON *local_bytes = cJSON_GetObjectItem(log, "local_bytes");
+    placement->local_bytes = local_bytes ? (uint64_t)local_bytes->valuedouble : 0;
     cJSON_ArrayForEach(replica, cJSON_GetObjectItem(log, "replicas"))
     {
         if (placement->replica_count == LEAT_REPLICAS_MAX)

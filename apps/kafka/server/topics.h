@@ -15,6 +15,7 @@ struct placement {
     int32_t replicas[LEAT_REPLICAS_MAX];
     bool is_down[LEAT_REPLICAS_MAX], is_behind[LEAT_REPLICAS_MAX];
     size_t replica_count; /* 0: the log does not exist */
+    uint64_t local_bytes; /* of a tiered log; else 0 */
     bool is_restoring;
 };
 

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """leat-kafka with tiered topics, and with a thousand partitions."""
+import subprocess
 import sys
 
 from wire import Record, batch
@@ -25,7 +26,6 @@ def tiered(cluster):
     dropped(node, ask(node, "log", "info", "t.0")["log"])
     kept = store.request("GET", name := store.segments()[0])
     store.request("DELETE", name)
-    equal(partition.delete_before(0).error, "OK")  # it stores a checkpoint
     store.always = "down"
     node.power_cut()
     node.start()
@@ -34,7 +34,11 @@ def tiered(cluster):
     partition = brokers.leader("t")
     equal((partition.append(b"new"), partition.values(402)), (402, [b"new"]))
     store.always = None
-    until(lambda: partition.fetch(0).error == "STORAGE_ERROR", "the lost object to be reported")
+    until(lambda: partition.fetch(0).error == "CORRUPT_MESSAGE", "the lost object to be reported")
+    equal(partition.delete_before(0).error, "OK")
+    done = subprocess.run(["kcat", "-b", brokers.address, "-C", "-e", "-t", "t"], capture_output=True, check=False,
+                          timeout=60)
+    equal((done.returncode, done.stdout, b"Invalid message" in done.stderr), (1, b"", True))
     store.request("PUT", name, kept)
     until(lambda: partition.fetch(0).records, "the object that was put back")
     equal((partition.seek(EARLIEST).offset, partition.seek(1100).offset), (0, 100))
