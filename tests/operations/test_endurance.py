@@ -235,7 +235,7 @@ def endure(cluster, seed, minutes):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 31), help="fixes the order of the actions")
-    parser.add_argument("--minutes", type=float, default=0, help="repeat the actions for so long; each runs once at least")
+    parser.add_argument("--minutes", type=float, default=0, help="repeat the actions for so long")
     given = parser.parse_args()
     enter_namespace()
     del sys.argv[1:]  # run_tests would choose tests by these words

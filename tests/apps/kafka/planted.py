@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Builds leat-kafka or leat without one rule at a time, and expects that rule's test to fail. Arguments select rules."""
+"""Builds leat-kafka or leat without one rule at a time, and expects its test to fail. Arguments select rules."""
 import json
 import os
 import shlex
