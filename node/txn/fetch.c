@@ -79,7 +79,8 @@ const struct leat_frame *part_fetch(struct txn_table *txns, struct node_log *log
         return frame;
     if (fetch->is_whole && fetch->log_id == log->id && fetch->row.position == row->position &&
         leat_txn_name_equal(&fetch->row.name, &row->name)) {
-        fetch->kept_until_ns = 0;
+        if (purpose == fetch->purpose) /* else the next row's notes would evict a commit's frame */
+            fetch->kept_until_ns = 0;
         return fetch_frame(fetch);
     }
     if (!fetch_take_turn(fetch, log->env->now_ns, purpose))

@@ -31,7 +31,7 @@ def passed(brokers, words, pattern, cwd=None, **environment):
     for topic in brokers("metadata").topics:
         if not topic.is_internal:
             brokers("delete_topics", topics=[topic.name], timeout_ms=60000)
-    failures = re.findall(r"^.*(?:\bFAIL|### Test|Error:).*\n.*\n", done.stdout, re.M)
+    failures = re.findall(r"^.*(?:\bFAIL|### Test|Error:).*\n.*\n.*\n", done.stdout, re.M)
     check(done.returncode == 0, f"{environment}: {''.join(failures)[:4000]} {done.stdout[-1500:]}")
     count = len(re.findall(pattern, done.stdout, re.M))
     print(f"# {count} passed", flush=True)
