@@ -163,6 +163,20 @@ static enum kafka_error replicas_check(struct topic_change *change, int wanted)
                                           most));
 }
 
+/* Such as a plain log with the name that a partition needs. */
+static bool log_is_named_after(const char *topic)
+{
+    size_t count, length = strlen(topic);
+    const struct leat_log_entry *logs = gateway_logs(&count);
+    for (size_t i = 0; i < count; i++) {
+        const char *dot = strrchr(logs[i].name, '.');
+        if (dot && (size_t)(dot - logs[i].name) == length &&
+            strncmp(logs[i].name, topic, length) == 0)
+            return true;
+    }
+    return false;
+}
+
 static enum kafka_error topic_create(struct topic_change *change, const void *argument)
 {
     const struct new_topic *asked = argument;
@@ -191,8 +205,9 @@ static enum kafka_error topic_create(struct topic_change *change, const void *ar
         (change->message = settings_apply(&change->settings, change->info.replicas, &change->info)))
         return KAFKA_INVALID_CONFIG;
     error = topic_change_make(change, define_call, asked->settings_count > 0);
-    /* A plain log can have the name that a partition needs. */
-    return error == KAFKA_TOPIC_ALREADY_EXISTS && topics_sync(NULL) && !topic_find(asked->name)
+    /* A missing topic alone proves nothing: another gateway's creation may not be committed yet. */
+    return error == KAFKA_TOPIC_ALREADY_EXISTS && topics_sync(NULL) && !topic_find(asked->name) &&
+                   log_is_named_after(asked->name)
                ? KAFKA_INVALID_TOPIC
                : error;
 }

@@ -2,8 +2,9 @@
 """Rare combinations of requests. With --kafka, a real Kafka must give the same answers."""
 import sys
 
-from wire import Record, batch
+from wire import Connection, Record, batch
 from brokers import Producer, equal, name, run_cases, wait_for
+from members import run
 
 
 def a_later_commit_or_deletion_wins_over_a_transaction(brokers):
@@ -41,7 +42,20 @@ def a_transaction_outlives_its_first_records(brokers):
         equal((producer.end(commits), partition.await_stable().values(6)), ("OK", expected))
 
 
+def brokers_that_create_one_topic_at_once_give_no_fatal_error(brokers):
+    for topic in (name() for _ in range(30)):
+        asked = [Connection(port).send("metadata", topics=[topic], may_create=True) for port in brokers.ports]
+        errors = {connection.receive().topics[0].error for connection in asked}
+        equal(errors - {"OK", "LEADER_NOT_AVAILABLE", "UNKNOWN_TOPIC_OR_PARTITION"}, set())
+        brokers.leader(topic)
+        equal(brokers("delete_topics", topics=[topic], timeout_ms=60000).topics[0].error, "OK")
+    if brokers.gateways:
+        run(brokers.gateways[0].node, "log", "create", "taken.0", "--segment", "1MiB")
+        equal(brokers.create("taken").error, "INVALID_TOPIC")
+
+
 if __name__ == "__main__":
-    sys.exit(run_cases([a_later_commit_or_deletion_wins_over_a_transaction,
+    sys.exit(run_cases([brokers_that_create_one_topic_at_once_give_no_fatal_error,
+                        a_later_commit_or_deletion_wins_over_a_transaction,
                         a_record_without_a_time_does_not_excuse_an_old_one,
                         the_policy_decides_whether_records_can_be_deleted, a_transaction_outlives_its_first_records]))
