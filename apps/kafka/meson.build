@@ -5,14 +5,17 @@ kafka_messages = custom_target('kafka_messages', input: ['protocol/messages.txt'
 # The codecs, the state and the ledger do no I/O. The fuzz targets link them alone.
 kafka_core_deps = [gateway_core_dep, isal_dep, dependency('zlib'), dependency('liblz4'), dependency('libzstd'),
   cc.find_library('snappy')]
+# uthash marks its fall-throughs with comments, which only gcc reads.
+kafka_args = cc.get_id() == 'clang' ? ['-Wno-implicit-fallthrough'] : []
 kafka_core_dep = declare_dependency(include_directories: [inc_kafka, inc_leat], dependencies: kafka_core_deps,
+  compile_args: kafka_args,
   sources: kafka_messages[0],
   link_with: static_library('kafka_core', kafka_messages, 'partition/ledger.c',
     'protocol/batch_read.c', 'protocol/batch_write.c', 'protocol/codec.c', 'protocol/compress.c',
     'protocol/decompress.c', 'protocol/pool.c',
     'state/apply.c', 'state/groups.c', 'state/leases.c', 'state/queries.c', 'state/tables.c', 'state/topics.c',
     'state/transactions.c',
-    include_directories: inc_leat, pic: false, dependencies: kafka_core_deps))
+    c_args: kafka_args, include_directories: inc_leat, pic: false, dependencies: kafka_core_deps))
 leat_kafka = executable('leat-kafka', 'main.c',
   'api/configs.c', 'api/delete_records.c', 'api/dispatch.c', 'api/fetch.c', 'api/group_admin.c', 'api/list_offsets.c',
   'api/membership.c', 'api/metadata.c', 'api/offsets.c', 'api/produce.c', 'api/request.c', 'api/sasl.c',
