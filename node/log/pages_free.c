@@ -75,7 +75,7 @@ bool pages_open_recovered(struct node_log *log, struct leat_recovered *recovered
         horizon_pos = recovered->horizon_pos =
             next_horizon(log, recovered->horizon_pos, placed_pos, recovered->durable_pos);
     if (log->pages.is_sparse)
-        leat_storage_free_below(log->env->storage, log->index, min_u64(horizon_pos, placed_pos));
+        leat_storage_free_below(log->env->storage, log->index, horizon_pos);
     return pages_open(log, horizon_pos, recovered->chain.position);
 }
 

@@ -53,11 +53,17 @@ int leat_storage_active_fd(struct leat_storage *storage, uint32_t index, uint64_
     uint64_t base_pos = leat_segment_base(&log->shape, position);
     if (position >= log->rest.freed_pos)
         return LEAT_EAGAIN;
+    /* A restart places the horizon's block again, if no journal record says that it is in place. */
+    uint64_t end_pos = min_u64(log->rest.freed_pos, log->placed_done);
+    if (position >= end_pos) {
+        behind_renew(storage, index);
+        return LEAT_EVERIFYING;
+    }
     int fd = segment_open_active_for_client(storage, log, base_pos);
     if (fd < 0)
         return LEAT_ESYSTEM;
     segment_pass_below(log, base_pos + log->shape.segment_bytes);
-    *ret_end_pos = log->rest.freed_pos;
+    *ret_end_pos = end_pos;
     return fd;
 }
 

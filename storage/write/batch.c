@@ -195,7 +195,7 @@ void log_look_for_base(struct log *log, uint64_t reach)
         whole_pos > log->start_pos ? leat_segment_base(&log->shape, whole_pos - 1) : log->start_pos;
     bool none = log->segments.noted_base == UINT64_MAX;
     if ((!none && base_pos <= log->segments.noted_base) || base_pos >= reach ||
-        reach - base_pos > log->arena_bytes || base_pos < log->rest.freed_pos)
+        reach - base_pos > log->arena_bytes || base_pos < block_of(log->rest.freed_pos))
         return;
     if (leat_chain_at_base(&log->shape, base_pos, log->arena + base_pos % log->arena_bytes,
                            log->shape.segment_bytes, &chain) != LEAT_OK)

@@ -17,7 +17,8 @@ uint64_t leat_storage_read_back(struct leat_storage *storage, uint32_t index, ui
 void leat_storage_free_below(struct leat_storage *storage, uint32_t index, uint64_t position);
 
 /* As leat_storage_segment_fd(), for freed bytes of a segment that is not sealed. The file holds the
- * log up to *ret_end_pos. LEAT_EAGAIN: `position` was not freed. */
+ * log up to *ret_end_pos. LEAT_EAGAIN: `position` was not freed. LEAT_EVERIFYING: its block is
+ * being written again. */
 int leat_storage_active_fd(struct leat_storage *storage, uint32_t index, uint64_t position,
                            uint64_t *ret_end_pos);
 
