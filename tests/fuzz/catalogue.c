@@ -11,7 +11,7 @@
 #define CHANGE_UNJUDGED 1u
 #define CHANGE_LIMITED  2u
 
-static struct node_catalogue catalogue;
+static struct node_catalogue catalogue, empty;
 
 static struct node_catalogue_limits limits_draw(struct fuzz_input *input)
 {
@@ -89,7 +89,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length)
     struct fuzz_input input = {bytes, length};
     struct node_catalogue_limits limits = limits_draw(&input);
     bool honest = true;
-    memset(&catalogue, 0, sizeof(catalogue));
+    catalogue_copy(&catalogue, &empty); /* clearing all its rows would take most of the time */
     while (input.left > 0)
         honest = change_one(&input, &limits, honest);
     return 0;
