@@ -18,35 +18,57 @@ static bool crc_is_short(size_t length_bytes)
     return length_bytes < CRC_SHORT_BYTES && __builtin_cpu_supports("sse4.2");
 }
 
+static uint64_t crc_word(const unsigned char *at)
+{
+    uint64_t word;
+    memcpy(&word, at, sizeof(word));
+    return word;
+}
+
 __attribute__((target("sse4.2"))) static uint32_t crc_short(uint32_t crc, const unsigned char *at,
                                                             size_t length_bytes)
 {
     uint64_t running = crc;
-    for (; length_bytes >= sizeof(uint64_t); length_bytes -= sizeof(uint64_t)) {
-        uint64_t word;
-        memcpy(&word, at, sizeof(word));
-        running = _mm_crc32_u64(running, word);
-        at += sizeof(word);
+    for (; length_bytes >= 32; length_bytes -= 32, at += 32) {
+        running = _mm_crc32_u64(running, crc_word(at));
+        running = _mm_crc32_u64(running, crc_word(at + 8));
+        running = _mm_crc32_u64(running, crc_word(at + 16));
+        running = _mm_crc32_u64(running, crc_word(at + 24));
+    }
+    if (length_bytes & 16) {
+        running = _mm_crc32_u64(running, crc_word(at));
+        running = _mm_crc32_u64(running, crc_word(at + 8));
+        at += 16;
+    }
+    if (length_bytes & 8) {
+        running = _mm_crc32_u64(running, crc_word(at));
+        at += 8;
     }
     crc = (uint32_t)running;
-    for (; length_bytes > 0; length_bytes--)
+    for (length_bytes &= 7; length_bytes > 0; length_bytes--)
         crc = _mm_crc32_u8(crc, *at++);
     return crc;
 }
 
-uint32_t leat_crc32c(uint32_t crc, const void *bytes, size_t length_bytes)
+__attribute__((noinline)) static uint32_t crc_long(uint32_t crc, const unsigned char *at,
+                                                   size_t length_bytes)
 {
-    const unsigned char *at = bytes;
-    crc = ~crc;
-    if (crc_is_short(length_bytes))
-        return ~crc_short(crc, at, length_bytes);
     while (length_bytes > 0) {
         size_t piece = length_bytes < CRC_CALL_BYTES_MAX ? length_bytes : CRC_CALL_BYTES_MAX;
         crc = crc32_iscsi((unsigned char *)(uintptr_t)at, (int)piece, crc);
         at += piece;
         length_bytes -= piece;
     }
-    return ~crc;
+    return crc;
+}
+
+uint32_t leat_crc32c(uint32_t crc, const void *bytes, size_t length_bytes)
+{
+    if (crc_is_short(length_bytes))
+        return ~crc_short(~crc, bytes, length_bytes);
+    if (length_bytes > CRC_CALL_BYTES_MAX)
+        return ~crc_long(~crc, bytes, length_bytes);
+    return ~crc32_iscsi((unsigned char *)(uintptr_t)bytes, (int)length_bytes, ~crc);
 }
 
 uint32_t leat_crc32c_copy(uint32_t crc, void *to, const void *from, size_t length_bytes)

@@ -55,7 +55,8 @@ void disk_persisted(struct leat_core *core, uint64_t sequence)
         done++;
     }
     core->write_count -= done;
-    memmove(core->writes, core->writes + done, core->write_count * sizeof(core->writes[0]));
+    if (core->write_count > 0)
+        memmove(core->writes, core->writes + done, core->write_count * sizeof(core->writes[0]));
     LEAT_ASSERT(core->durable_pos <= core->memory_pos);
     if (done > 0)
         disk_owe_word(core, durable_before);

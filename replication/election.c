@@ -21,11 +21,10 @@ static uint64_t core_random(struct leat_core *core)
 void election_reset_timer(struct leat_core *core)
 {
     uint64_t spread = core->config.election_max_ns - core->config.election_min_ns;
-    unsigned doublings = core->leaderless_terms > LEADERLESS_TERMS_FREE
-                             ? core->leaderless_terms - LEADERLESS_TERMS_FREE
-                             : 0;
     uint64_t wait_ns = core->config.election_min_ns + (spread ? core_random(core) % spread : 0);
-    core->election_deadline_ns = core->now_ns + (wait_ns << doublings);
+    if (__builtin_expect(core->leaderless_terms > LEADERLESS_TERMS_FREE, 0))
+        wait_ns <<= core->leaderless_terms - LEADERLESS_TERMS_FREE;
+    core->election_deadline_ns = core->now_ns + wait_ns;
 }
 
 void election_note_term(struct leat_core *core)
@@ -281,7 +280,8 @@ static void election_pre_vote_request(struct leat_core *core, const struct leat_
 
 /* Table of figure 2, RequestVote: term, one vote a term, log up to date; then the vote is made
  * durable before the reply leaves (R3). */
-void election_vote_request(struct leat_core *core, const struct leat_message *request)
+__attribute__((noinline)) void election_vote_request(struct leat_core *core,
+                                                     const struct leat_message *request)
 {
     if (request->flags & LEAT_MESSAGE_PRE) {
         election_pre_vote_request(core, request);
@@ -302,7 +302,8 @@ void election_vote_request(struct leat_core *core, const struct leat_message *re
     election_reply(core, request, granted, granted ? core->vote_next_seq : 0);
 }
 
-void election_vote_reply(struct leat_core *core, const struct leat_message *reply)
+__attribute__((noinline)) void election_vote_reply(struct leat_core *core,
+                                                   const struct leat_message *reply)
 {
     struct leat_core_peer *peer = &core->peers[reply->from];
     bool pre = (reply->flags & LEAT_MESSAGE_PRE) != 0;

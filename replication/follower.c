@@ -59,10 +59,12 @@ void follower_append(struct leat_core *core, const struct leat_message *message)
     }
     if (message->flags & LEAT_MESSAGE_CLEARS)
         core->clear_at = min_u64(core->clear_at, message->commit_r); /* each is enough */
-    if (message->begin_pos == message->end_pos && message->begin_pos > core->memory_pos)
-        core->behind_base = true;
-    else if (message->begin_pos == message->end_pos)
-        core->leader_base_pos = max_u64(core->leader_base_pos, message->begin_pos);
+    if (message->begin_pos == message->end_pos && message->begin_pos > 0) {
+        if (message->begin_pos > core->memory_pos)
+            core->behind_base = true;
+        else
+            core->leader_base_pos = max_u64(core->leader_base_pos, message->begin_pos);
+    }
     if (!(message->flags & LEAT_MESSAGE_LAZY))
         core->durable_wanted = max_u64(core->durable_wanted, message->end_pos);
     if (message->flags & (LEAT_MESSAGE_LAZY | LEAT_MESSAGE_WAKEFUL))
@@ -157,8 +159,9 @@ static uint64_t follower_start(const struct leat_core *core, const struct leat_m
     return is_near ? reply->begin_pos : newest;
 }
 
-void follower_reconcile_reply(struct leat_core *core, const struct leat_message *message,
-                              const struct leat_run *runs)
+__attribute__((noinline)) void follower_reconcile_reply(struct leat_core *core,
+                                                        const struct leat_message *message,
+                                                        const struct leat_run *runs)
 {
     if (core->role != LEAT_FOLLOWER || core->reconciled || core->leader != message->from ||
         message->term != core->term || message->from_incarnation != core->leader_incarnation ||

@@ -94,7 +94,8 @@ static bool leader_awaits(const struct leat_core *core, const struct leat_core_p
 
 /* A learner pays for the old frames that it has received with a pause. New frames are free, so that
  * it catches up whatever the rate of appends. */
-static void leader_pace(struct leat_core *core, struct leat_core_peer *peer, uint64_t memory_pos)
+__attribute__((noinline)) static void leader_pace(struct leat_core *core,
+                                                  struct leat_core_peer *peer, uint64_t memory_pos)
 {
     uint64_t rate = core->config.rebuild_bytes_per_s;
     uint64_t from = max_u64(peer->memory_pos, core->base_pos);
@@ -358,6 +359,16 @@ static bool leader_untold(const struct leat_core *core, const struct leat_core_p
            (peer->told_commit_r != core->commit_r || peer->told_commit_d != core->commit_d);
 }
 
+__attribute__((noinline)) static void
+leader_emit_resend(struct leat_core *core, struct leat_core_effects *effects, uint8_t to)
+{
+    struct leat_core_peer *peer = &core->peers[to];
+    if (peer->resend_end > peer->memory_pos)
+        leader_emit_append(core, effects, to, max_u64(peer->resend_begin, peer->memory_pos),
+                           peer->resend_end);
+    peer->resend_end = peer->resend_begin;
+}
+
 static void leader_emit_sends(struct leat_core *core, struct leat_core_effects *effects, uint8_t to)
 {
     struct leat_core_peer *peer = &core->peers[to];
@@ -372,10 +383,8 @@ static void leader_emit_sends(struct leat_core *core, struct leat_core_effects *
     if (peer->paced_ns > core->now_ns)
         limit = min_u64(limit, peer->next_pos);
     if (peer->matched && leader_hears(core, peer)) {
-        if (peer->resend_begin < peer->resend_end && peer->resend_end > peer->memory_pos)
-            leader_emit_append(core, effects, to, max_u64(peer->resend_begin, peer->memory_pos),
-                               peer->resend_end);
-        peer->resend_end = peer->resend_begin;
+        if (peer->resend_begin < peer->resend_end)
+            leader_emit_resend(core, effects, to);
         if (peer->next_pos < limit) {
             bool retransmits = peer->asked;
             leader_emit_append(core, effects, to, peer->next_pos, limit);
@@ -434,9 +443,9 @@ void leader_emit(struct leat_core *core, struct leat_core_effects *effects)
             message->run_count = core->run_count;
             message->last_term = core->reconfigured;
         }
-        bool stalls = peer->asked && peer->backoff >= LEADER_STALL_BACKOFF;
+        uint32_t backoff = peer->asked ? peer->backoff : 0;
         leader_emit_sends(core, effects, i);
-        if (stalls)
+        if (backoff >= LEADER_STALL_BACKOFF)
             leader_emit_base(core, effects, i);
     }
     leader_emit_transfer(core, effects);

@@ -41,13 +41,12 @@ static uint64_t retention_trimmed_to(const struct node_log *log)
     return counts ? early_pos : committed_pos;
 }
 
-void retention_let_go(struct node_log *log)
+__attribute__((noinline)) static void retention_drop_below(struct node_log *log, uint64_t trim_pos)
 {
     const struct leat_core *core = &log->core;
     uint64_t held_end =
         core->durable_pos < log->applied.position ? core->durable_pos : log->applied.position;
-    uint64_t trim_pos = retention_trimmed_to(log);
-    if (log->installing || trim_pos <= core->base_pos || held_end <= core->base_pos)
+    if (log->installing || held_end <= core->base_pos)
         return;
     uint64_t last_base = leat_segment_base(&log->shape, held_end - 1);
     if (trim_pos > last_base)
@@ -66,6 +65,13 @@ void retention_let_go(struct node_log *log)
         logger_line(log->env->out, LEAT_LOG_INFO,
                     "log %u: dropping data below position %lu: its leader committed a trim",
                     log->id, (unsigned long)trim_pos);
+}
+
+void retention_let_go(struct node_log *log)
+{
+    uint64_t trim_pos = retention_trimmed_to(log);
+    if (trim_pos > log->core.base_pos)
+        retention_drop_below(log, trim_pos);
 }
 
 /* ---- trimming, at the leader ---- */

@@ -359,15 +359,18 @@ static bool pack_parse(const struct leat_wire_view *view, uint32_t count, struct
     return true;
 }
 
+/* The parts lie side by side, each padded as in a frame. */
 static struct node_append pack_append(const struct leat_wire_forward *forward,
                                       const struct leat_part *parts, uint32_t count)
 {
     struct node_append append = forward_wants(forward, parts[0].bytes);
     append.records = count;
     append.parts = parts;
-    append.payload_bytes = count == 1 ? parts[0].length_bytes : leat_records_head_bytes(count);
-    for (uint32_t i = 0; i < count && count > 1; i++)
-        append.payload_bytes += leat_record_extent(parts[i].length_bytes);
+    const struct leat_part *last = &parts[count - 1];
+    uint32_t before = (uint32_t)((const uint8_t *)last->bytes - (const uint8_t *)parts[0].bytes);
+    append.payload_bytes = count == 1 ? last->length_bytes
+                                      : leat_records_head_bytes(count) + before +
+                                            leat_record_extent(last->length_bytes);
     return append;
 }
 

@@ -363,7 +363,7 @@ unsigned clients_poll(struct client_table *clients)
             client_let_go(clients, client, LEAT_EPROTO);
             continue;
         }
-        work += (unsigned)taken + client_submit_all(clients, i);
+        work += (unsigned)taken + (client->busy_count > 0 ? client_submit_all(clients, i) : 0);
     }
     if (attached != clients->attached) {
         clients->attached = attached;

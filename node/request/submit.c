@@ -498,8 +498,6 @@ unsigned client_submit_all(struct client_table *clients, uint32_t owner)
     struct node_client *client = &clients->all[owner];
     uint32_t words = (clients->logs->count + 63) / 64, first = client->submit_turn / 64;
     uint32_t left = client->busy_count;
-    if (left == 0)
-        return 0;
     struct submit_budget budget = {.records = clients->records,
                                    .gathers = client_spreads(clients, client)};
     budget.answers = budget.gathers && client_is_about_to_answer(clients, client);
