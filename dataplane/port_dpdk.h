@@ -197,6 +197,7 @@ struct leat_port {
     struct leat_port_counters counters;
     struct rte_mempool *rx_pool; /* the host's, of the worker's first queue; NULL: it has none */
     struct rte_mempool *tx_pool; /* never the RX pool: af_xdp takes RX buffers for its own memory */
+    struct rte_mbuf *draft;      /* leat_port_draft(); NULL: none is taken */
     uint16_t worker, worker_count;
     uint16_t via;          /* the worker whose queue is sent on: mostly this one */
     unsigned device_count; /* the host's */

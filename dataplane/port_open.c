@@ -208,6 +208,7 @@ static void close_port(struct leat_port *port)
 {
     struct port_host *host = port->host;
     port_send_drop_all(port);
+    rte_pktmbuf_free(port->draft);
     port_bell_close(port);
     port_dma_leave(port);
     if (host != NULL && port->worker == 0) {

@@ -330,6 +330,28 @@ static bool send_refers(const struct leat_port *port, uint32_t payload_bytes, ui
            port->references != NULL;
 }
 
+static uint32_t send_net_bytes(const struct leat_port *port)
+{
+    return LEAT_NET_HEADERS_BYTES + port->net.tag_bytes;
+}
+
+static void *send_datagram_of(const struct leat_port *port, struct rte_mbuf *mbuf)
+{
+    return rte_pktmbuf_mtod_offset(mbuf, void *, send_net_bytes(port));
+}
+
+void *leat_port_draft(struct leat_port *port, uint32_t length_bytes)
+{
+    if (port->udp)
+        return NULL;
+    if (port->draft == NULL)
+        port->draft = rte_pktmbuf_alloc(port->tx_pool);
+    if (port->draft == NULL ||
+        send_net_bytes(port) + length_bytes > rte_pktmbuf_tailroom(port->draft))
+        return NULL;
+    return send_datagram_of(port, port->draft);
+}
+
 int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const void *header,
                    uint32_t header_bytes, const void *payload, uint32_t payload_bytes,
                    uint32_t arena, uint64_t payload_pos)
@@ -351,19 +373,22 @@ int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const
     if (!leat_net_peer_is_known(&port->net, peer))
         return send_refuse(&port->counters.tx_drop_no_mac);
     bool refers = send_refers(port, payload_bytes, arena);
-    if (port->config.bundles && !refers &&
+    bool is_draft = port->draft != NULL && header == send_datagram_of(port, port->draft);
+    if (port->config.bundles && !refers && !is_draft &&
         send_bundled(port, lane, peer, worker, header, header_bytes, payload, payload_bytes,
                      bytes_max))
         return 0;
     if (!send_make_room(port, lane))
         return send_refuse(&port->counters.tx_drop_full);
-    struct rte_mbuf *mbuf = rte_pktmbuf_alloc(port->tx_pool);
+    struct rte_mbuf *mbuf = is_draft ? port->draft : rte_pktmbuf_alloc(port->tx_pool);
     if (mbuf == NULL)
         return send_refuse(&port->counters.tx_drop_no_buffer);
     send_headers(port, device, peer, worker, (uint32_t)bytes, mbuf);
-    uint32_t net_bytes = LEAT_NET_HEADERS_BYTES + port->net.tag_bytes;
-    memcpy(rte_pktmbuf_mtod_offset(mbuf, uint8_t *, net_bytes), header, header_bytes);
-    mbuf->data_len = (uint16_t)(net_bytes + header_bytes);
+    if (is_draft)
+        port->draft = NULL;
+    else
+        memcpy(send_datagram_of(port, mbuf), header, header_bytes);
+    mbuf->data_len = (uint16_t)(send_net_bytes(port) + header_bytes);
     mbuf->pkt_len = mbuf->data_len;
     if (refers &&
         port_references_chain(port, lane, mbuf, payload, payload_bytes, arena, payload_pos)) {

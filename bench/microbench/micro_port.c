@@ -36,6 +36,7 @@ struct leat_port {
     bool has_arenas;
     uint32_t head, tail; /* of what comes in */
     struct datagram queue[QUEUE_MAX];
+    struct datagram draft;
     struct datagram pending[LEAT_PORT_PEERS_MAX]; /* what goes to a peer, until the flush */
     uint16_t index_of[NODES_MAX + 1];             /* by node id; LEAT_PORT_STRANGER: no peer */
 };
@@ -186,6 +187,11 @@ static void pending_send(struct leat_port *port, unsigned peer, const void *refe
     port->counters.tx_packets++;
 }
 
+void *leat_port_draft(struct leat_port *port, uint32_t length_bytes)
+{
+    return length_bytes <= DATAGRAM_BYTES ? port->draft.bytes : NULL;
+}
+
 int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const void *header,
                    uint32_t header_bytes, const void *payload, uint32_t payload_bytes,
                    uint32_t arena, uint64_t payload_pos)
@@ -201,6 +207,10 @@ int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const
         ((micro_certificates || refers) && at > 0)) { /* a sealer bundles itself */
         pending_send(port, peer, NULL, 0);
         at = 0;
+    }
+    if (HAS_DMA && header == port->draft.bytes) {
+        pending_send(port, peer, header, header_bytes);
+        return LEAT_OK;
     }
     memset(pending->bytes + pending->length_bytes, 0, at - pending->length_bytes);
     memcpy(pending->bytes + at, header, header_bytes);

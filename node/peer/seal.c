@@ -113,6 +113,18 @@ static struct keyring_session *seal_session(struct peer_table *peers, unsigned p
     return keys ? session_of(&keys->sending, peer_link_id(&peers->all[peer])) : NULL;
 }
 
+/* Lets the cipher write a tail straight into the port's buffer. Returns where the datagram is. */
+static uint8_t *seal_move_to_port(struct peer_table *peers, uint8_t *stage, uint32_t text_bytes,
+                                  uint32_t tail_bytes)
+{
+    uint8_t *draft =
+        leat_port_draft(peers->env->port, text_bytes + tail_bytes + LEAT_SEALED_OVERHEAD_BYTES);
+    if (!draft)
+        return stage;
+    memcpy(draft + SEAL_HEADER_BYTES, stage + SEAL_HEADER_BYTES, text_bytes);
+    return draft;
+}
+
 /* Sends the staged bytes, followed by `tail`. */
 static void seal_send(struct peer_table *peers, unsigned peer, struct leat_aead_tail tail)
 {
@@ -126,6 +138,8 @@ static void seal_send(struct peer_table *peers, unsigned peer, struct leat_aead_
     struct keyring_session *session = seal_session(peers, peer);
     if (session) {
         state->sends_sealed = true;
+        if (tail.length_bytes > 0)
+            datagram = seal_move_to_port(peers, datagram, bytes, tail.length_bytes);
         bytes = seal_datagram(peers, session, state->staged_worker, datagram, bytes, tail);
     } else if (state->sends_sealed || seal_is_required(sealer)) { /* SE5 */
         bytes = 0;

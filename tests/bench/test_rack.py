@@ -10,8 +10,9 @@ from rack import CLUSTER, call  # noqa: E402
 
 BUILD = Path(sys.argv[1])
 OVERHEAD = 1.2  # for the headers of frames and datagrams
-# Copies of a record on the leader and on a follower. An encrypted one is also copied into a buffer for each follower.
-BUDGETS = {"cleartext": (1, 1), "encrypted": (3, 1)}
+# Copies of a record on the leader and on a follower. The cipher's own pass over the bytes is not counted.
+# The last datagram of a pass is not full, and is copied twice for each follower if it is encrypted.
+BUDGETS = {"cleartext": (1, 1), "encrypted": (1.4, 1)}
 SIZES = 64, 288
 
 

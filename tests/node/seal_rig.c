@@ -19,6 +19,16 @@ static const struct leat_uuid cluster = {{1, 2, 3}};
 
 /* ---- what the sealer needs of the port and the roster ---- */
 
+/* Only every second datagram gets a buffer of the port, so that both ways of sealing run. */
+void *leat_port_draft(struct leat_port *port, uint32_t length_bytes)
+{
+    static uint8_t draft[RIG_DATAGRAM_BYTES];
+    static unsigned calls;
+    (void)port;
+    memset(draft, 0xa5, sizeof(draft));
+    return calls++ % 2 == 0 && length_bytes <= sizeof(draft) ? draft : NULL;
+}
+
 int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const void *header,
                    uint32_t header_bytes, const void *payload, uint32_t payload_bytes,
                    uint32_t arena, uint64_t payload_pos)

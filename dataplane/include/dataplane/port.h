@@ -253,6 +253,10 @@ int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const
                    uint32_t header_bytes, const void *payload, uint32_t payload_bytes,
                    uint32_t arena, uint64_t payload_pos);
 
+/* Room for a message in a buffer of the port, or NULL. If it is the `header` of the next
+ * leat_port_send(), it is sent without a copy, and begins a datagram. */
+void *leat_port_draft(struct leat_port *port, uint32_t length_bytes);
+
 /* Messages to the peer share datagrams of so many bytes at most from now on (UINT32_MAX: of what
  * one carries). One that is longer by itself goes as it is. */
 void leat_port_bundle_limit(struct leat_port *port, unsigned peer, uint32_t bytes_max);

@@ -419,6 +419,16 @@ static struct pending *pending_for(struct leat_port *port, unsigned peer, unsign
     return pending;
 }
 
+/* Half of the lengths get a buffer, so that both ways of sealing run. */
+void *leat_port_draft(struct leat_port *port, uint32_t length_bytes)
+{
+    static uint8_t draft[LEAT_PORT_MTU_MAX];
+    (void)port;
+    return length_bytes <= sizeof(draft) && length_bytes / 8 % 2 == 0
+               ? memset(draft, 0xa5, length_bytes)
+               : NULL;
+}
+
 int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const void *header,
                    uint32_t header_bytes, const void *payload, uint32_t payload_bytes,
                    uint32_t arena, uint64_t payload_pos)
