@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Installs the packages and the inventory's configuration, and restarts one node at a time. The play
-# stops at the first node before or after which the cluster is not healthy.
+# stops at the first node before or after which the cluster is not healthy. The gateways restart after
+# the last node.
 - name: Upgrade one node at a time
   hosts: leat
   become: true
@@ -20,5 +21,22 @@
       ansible.builtin.import_role: {name: leat, tasks_from: restart}
     - name: Check after
       ansible.builtin.import_role: {name: leat, tasks_from: healthy}
+
+- name: Upgrade the gateways
+  hosts: leat
+  become: true
+  any_errors_fatal: true
+  tasks:
+    # A new gateway converts each database, and those of release 0.2.0 cannot serve it after that.
+    - name: Stop leat-sql of release 0.2.0, whose programs print the version 0.1.0
+      ansible.builtin.shell: |
+        pid=$(systemctl show leat-sql --property MainPID --value)
+        if [ "$pid" != 0 ] && "/proc/$pid/exe" --version | grep -qw '0\.1\.0' &&
+          ! leat-sql --version | grep -qw '0\.1\.0'; then
+          systemctl stop leat-sql && echo changed
+        fi
+      when: leat_sql | default(false) | bool
+      register: leat_old_sql
+      changed_when: "'changed' in leat_old_sql.stdout"
     - name: Gateways
       ansible.builtin.import_role: {name: leat, tasks_from: gateways}

@@ -4,23 +4,18 @@
 
 LEAT_TEST_PACKAGES and LEAT_TEST_IMAGE name packages and an image to reuse.
 """
-import functools
-import glob
 import json
 import os
-import re
 import sys
-import tempfile
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-SOURCE = os.path.join(HERE, "..", "..")
-sys.path.insert(0, os.path.join(SOURCE, "tests", "system"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
 from cluster import Skip, check, run_tests  # noqa: E402
-from hosts import Host, Rack, make_image, own_cgroup, run  # noqa: E402
+from from_release import upgrade_release  # noqa: E402
+from hosts import Rack, run  # noqa: E402
 from members import Load, audit  # noqa: E402
+from playbooks import PACKAGES, Playbooks, boot, build, process_of  # noqa: E402
 
 NEXT = "+next"
-PACKAGES = "leat-server", "leat-tools", "leat-sql", "leat-kafka", "leat-kv", "libleat0"
 ASK_KV = """python3 -c '
 import socket, sys
 with socket.create_connection(("127.0.0.1", 6379)) as link, link.makefile("rw", newline="") as file:
@@ -43,36 +38,6 @@ def next_version(packages, folder):
             file.write(text)
         run("dpkg-deb", "-Znone", "--build", tree, folder)
         run("rm", "-r", tree)
-
-
-class Playbooks:
-    def __init__(self, cluster, packages):
-        self.path, self.hosts = os.path.join(cluster.dir, "inventory.json"), {}
-        self.variables = {
-            "leat_cluster": cluster.uuid, "leat_packages": packages, "leat_metrics": "127.0.0.1:9400",
-            "leat_net": {"kind": "af_packet", "interface": "eth0"}, "leat_health_seconds": 240,
-            "leat_settings": {"storage": {"scrub": "1MiB"}}, "ansible_become": False,
-            "leat_kafka": True, "leat_sql": True, "leat_kv": True, "leat_kv_metrics": "127.0.0.1:9402",
-            "leat_gateway_users": [{"name": "app", "password": "secret"}],
-            "ansible_ssh_executable": os.path.join(HERE, "shell.sh"), "ansible_ssh_transfer_method": "piped"}
-
-    def list(self, host, node_id, **variables):
-        host.id = node_id
-        self.hosts[host.name] = {"ansible_host": host.pid, "leat_id": node_id, "leat_ip": f"10.77.0.{node_id}",
-                                 **variables}
-
-    def play(self, name, *options, code=0):
-        """Returns the output, and how many tasks changed something."""
-        with open(self.path, "w", encoding="utf-8") as file:
-            json.dump({"leat": {"vars": self.variables, "hosts": self.hosts}}, file)
-        env = {**os.environ, "LC_ALL": "C.UTF-8", "ANSIBLE_HOME": os.path.dirname(self.path)}
-        out = run("ansible-playbook", "-i", self.path, name, *options, code=code, env=env,
-                  cwd=os.path.join(SOURCE, "deploy", "ansible")).stdout
-        return out, sum(map(int, re.findall(r" changed=(\d+)", out)))
-
-
-def process_of(host):
-    return host.shell("systemctl show leat --property MainPID,NRestarts --value").stdout.split()
 
 
 def check_encrypted(host):
@@ -149,38 +114,6 @@ def purge(host):
     host.shell("apt-get purge -y " + " ".join(PACKAGES))
     host.shell("! test -e /usr/bin/leatd && ! systemctl is-active leat")
     host.shell("test -s /var/lib/leat/data/identity && test -s /etc/leat/leat.yaml")
-
-
-@functools.cache
-def scratch():
-    """A directory for all tests, which is removed at the exit."""
-    return tempfile.TemporaryDirectory(prefix="leat-test-", dir=os.environ.get("LEAT_TEST_DIR", "/var/tmp"))
-
-
-def build():
-    """Returns the packages' directory, the packages and the image."""
-    if os.geteuid() != 0 or not own_cgroup():
-        raise Skip("needs root and cgroup2")
-    dist = os.environ.get("LEAT_TEST_PACKAGES", os.path.join(scratch().name, "dist"))
-    image = os.environ.get("LEAT_TEST_IMAGE", os.path.join(scratch().name, "image"))
-    if not os.path.exists(dist):
-        older = os.path.join(dist, "leat-server_0.0.1_amd64.deb")
-        os.mkdir(dist)
-        run("touch", older)
-        run(os.path.join(SOURCE, "tools", "package.sh"), "--out", dist)
-        check(not os.path.exists(older), "package.sh left an older version")
-    packages = [glob.glob(f"{dist}/{name}_*.deb")[0] for name in PACKAGES]
-    if not os.path.exists(image):
-        make_image(image, packages)
-    return dist, packages, image
-
-
-def boot(cluster, rack, count):
-    hosts = [Host(rack, f"db{i}") for i in range(1, count + 1)]
-    for host in hosts:
-        host.cluster = cluster
-        host.await_boot()
-    return hosts
 
 
 def deploy(cluster):
@@ -288,7 +221,8 @@ def convert(cluster):
 
 
 TESTS = [("the playbooks install, form, replace, upgrade and add under load", deploy, {"count": 1}),
-         ("a udp cluster is converted to other interfaces and two workers under load", convert, {"count": 1})]
+         ("a udp cluster is converted to other interfaces and two workers under load", convert, {"count": 1}),
+         ("a cluster of release 0.2.0 is upgraded by the playbook under load", upgrade_release, {"count": 1})]
 
 if __name__ == "__main__":
     sys.exit(run_tests(TESTS))

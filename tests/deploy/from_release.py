@@ -1,0 +1,132 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Release 0.2.0's own packages and playbooks form a cluster. The changelog's steps then upgrade it under load."""
+import itertools
+import json
+import os
+import shutil
+import threading
+import time
+
+from cluster import BUILD, Skip, check, wait_for
+from hosts import Rack, run
+from members import Load, audit
+from playbooks import SOURCE, Playbooks, boot, build, process_of
+
+RELEASE = "5ebc2217"
+GATEWAYS = "leat-sql", "leat-kv"
+PAUSE_SECONDS = 0.5  # between writes; Ansible needs the cores
+
+
+def release_packages():
+    """Returns the release's source and its packages. Both are kept in the build folder."""
+    folder = os.path.realpath(os.path.join(BUILD, f"packages-{RELEASE}"))
+    source, dist = os.path.join(folder, "source"), os.path.join(folder, "dist")
+    if not os.path.exists(dist):
+        if run("git", "cat-file", "-e", RELEASE, cwd=SOURCE, code=None).returncode != 0:
+            raise Skip(f"needs commit {RELEASE} in the git history")
+        shutil.rmtree(folder, ignore_errors=True)
+        os.makedirs(source)
+        run("git", "archive", "--output", f"{folder}/source.tar", RELEASE, cwd=SOURCE)
+        run("tar", "-xf", f"{folder}/source.tar", cwd=source)
+        run(f"{source}/tools/package.sh", "--out", f"{dist}.new")
+        os.rename(f"{dist}.new", dist)
+    return source, dist
+
+
+def sql(host, statement, code=0):
+    return run("nsenter", f"--net=/run/netns/{host.namespace}", "mariadb", "--no-defaults", "--host=127.0.0.1",
+               "--user=app", "--password=secret", "--skip-ssl", "--skip-column-names", "--execute", statement,
+               code=code, seconds=60)
+
+
+def kv(host, *words, code=0):
+    return run("nsenter", f"--net=/run/netns/{host.namespace}", "redis-cli", "--user", "app", "--pass", "secret",
+               "--no-auth-warning", *words, code=code, seconds=60).stdout.strip()
+
+
+class GatewayLoad(threading.Thread):
+    """Inserts a row and increments a counter through each host in turn. A gateway that restarts may fail them."""
+
+    def __init__(self, hosts):
+        super().__init__(daemon=True)
+        self.hosts, self.is_stopped = hosts, False
+        self.attempts, self.rows, self.counts, self.sql_errors = 0, [], [], []
+        sql(hosts[0], "CREATE DATABASE shop; CREATE TABLE shop.item (id INT PRIMARY KEY, name VARCHAR(20))")
+        self.start()
+        self.advances()
+
+    def run(self):
+        for host in itertools.takewhile(lambda _: not self.is_stopped, itertools.cycle(self.hosts)):
+            self.attempts += 1
+            done = sql(host, f"INSERT INTO shop.item VALUES ({self.attempts}, 'tea')", code=None)
+            if done.returncode == 0:
+                self.rows.append(self.attempts)
+            else:
+                self.sql_errors.append(done.stderr)
+            count = kv(host, "INCR", "visits", code=None)
+            if count.isdecimal():
+                self.counts.append(int(count))
+            time.sleep(PAUSE_SECONDS)
+
+    def advances(self):
+        rows, counts = len(self.rows) + len(self.hosts), len(self.counts) + len(self.hosts)
+        wait_for(lambda: len(self.rows) >= rows and len(self.counts) >= counts, "writes through the gateways", 60)
+
+    def audit(self):
+        self.advances()
+        self.is_stopped = True
+        self.join()
+        print(f"# of {self.attempts} writes each, leat-sql acknowledged {len(self.rows)}, leat-kv {len(self.counts)}")
+        check(not any("ERROR 1297" in error for error in self.sql_errors), "an old gateway met a converted database")
+        check(self.counts == sorted(set(self.counts)), f"the counter went back: {self.counts}")
+        for host in self.hosts:
+            stored = set(map(int, sql(host, "SELECT id FROM shop.item").stdout.split()))
+            check(stored >= set(self.rows), f"{host.name} lacks the rows {set(self.rows) - stored}")
+            check(self.counts[-1] <= int(kv(host, "GET", "visits")) <= self.attempts, f"the counter on {host.name}")
+
+
+def running_versions(host):
+    pids = [f"$(systemctl show {unit} --property MainPID --value)" for unit in ("leat", *GATEWAYS)]
+    return {host.shell(f"/proc/{pid}/exe --version").stdout.split()[1] for pid in pids}
+
+
+def follow_changelog(books, hosts):
+    """The steps after the playbook."""
+    first = hosts[0]
+    first.shell("leat backup --verify /var/tmp/backup")
+    check(kv(first, "LEAT.UPGRADE") == "2", "the keyspace's version")
+    first.shell("leat verify --transactions")
+    check("feature level 4" in first.shell("leat node upgrade").stdout, "the feature level")
+    books.variables["leat_kafka"] = True
+    books.play("upgrade.yml")
+    for host in hosts:
+        host.shell("systemctl is-active leat-keeper && systemctl is-active leat-kafka && leat health")
+
+
+def upgrade_release(cluster):
+    dist, _, image = build()
+    old_source, old_dist = release_packages()
+    with Rack(cluster.dir, image) as rack:
+        hosts, books = boot(cluster, rack, 3), Playbooks(cluster, old_dist, old_source)
+        books.variables["leat_kafka"] = False
+        for node_id, host in enumerate(hosts, 1):
+            host.shell("ip link set lo up")
+            books.list(host, node_id, leat_rack=host.name)
+        books.play("site.yml")
+        check(all(running_versions(host) == {"0.1.0"} for host in hosts), "the programs of 0.2.0 run")
+        hosts[0].shell("leat log create audited")
+        log = json.loads(hosts[0].shell("leat log info audited --json").stdout)["log"]
+        load, gateway_load = Load(hosts, [log], rate=25), GatewayLoad(hosts)
+        hosts[0].shell("leat backup /var/tmp/backup")
+        books.source, books.variables["leat_packages"] = SOURCE, dist
+        books.play("upgrade.yml")
+        for host in hosts:
+            versions = running_versions(host)
+            check(len(versions) == 1 and versions != {"0.1.0"}, f"{host.name} runs {versions}")
+            check("0" in process_of(host), f"the node of {host.name} never crashed")
+        gateway_load.advances()
+        follow_changelog(books, hosts)
+        gateway_load.audit()
+        load.stop()
+        for host in hosts:
+            audit(host, log)

@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Builds the packages and the hosts' image, and runs playbooks against test hosts."""
+import functools
+import glob
+import json
+import os
+import re
+import tempfile
+
+from cluster import Skip, check
+from hosts import HERE, Host, make_image, own_cgroup, run
+
+SOURCE = os.path.join(HERE, "..", "..")
+PACKAGES = "leat-server", "leat-tools", "leat-sql", "leat-kafka", "leat-kv", "libleat0"
+
+
+class Playbooks:
+    def __init__(self, cluster, packages, source=SOURCE):
+        self.source = source
+        self.path, self.hosts = os.path.join(cluster.dir, "inventory.json"), {}
+        self.variables = {
+            "leat_cluster": cluster.uuid, "leat_packages": packages, "leat_metrics": "127.0.0.1:9400",
+            "leat_net": {"kind": "af_packet", "interface": "eth0"}, "leat_health_seconds": 240,
+            "leat_settings": {"storage": {"scrub": "1MiB"}}, "ansible_become": False,
+            "leat_kafka": True, "leat_sql": True, "leat_kv": True, "leat_kv_metrics": "127.0.0.1:9402",
+            "leat_gateway_users": [{"name": "app", "password": "secret"}],
+            "ansible_ssh_executable": os.path.join(HERE, "shell.sh"), "ansible_ssh_transfer_method": "piped"}
+
+    def list(self, host, node_id, **variables):
+        host.id = node_id
+        self.hosts[host.name] = {"ansible_host": host.pid, "leat_id": node_id, "leat_ip": f"10.77.0.{node_id}",
+                                 **variables}
+
+    def play(self, name, *options, code=0):
+        """Returns the output, and how many tasks changed something."""
+        with open(self.path, "w", encoding="utf-8") as file:
+            json.dump({"leat": {"vars": self.variables, "hosts": self.hosts}}, file)
+        env = {**os.environ, "LC_ALL": "C.UTF-8", "ANSIBLE_HOME": os.path.dirname(self.path)}
+        out = run("ansible-playbook", "-i", self.path, name, *options, code=code, env=env,
+                  cwd=os.path.join(self.source, "deploy", "ansible")).stdout
+        return out, sum(map(int, re.findall(r" changed=(\d+)", out)))
+
+
+def process_of(host):
+    return host.shell("systemctl show leat --property MainPID,NRestarts --value").stdout.split()
+
+
+@functools.cache
+def scratch():
+    """A directory for all tests, which is removed at the exit."""
+    return tempfile.TemporaryDirectory(prefix="leat-test-", dir=os.environ.get("LEAT_TEST_DIR", "/var/tmp"))
+
+
+def build():
+    """Returns the packages' directory, the packages and the image."""
+    if os.geteuid() != 0 or not own_cgroup():
+        raise Skip("needs root and cgroup2")
+    dist = os.environ.get("LEAT_TEST_PACKAGES", os.path.join(scratch().name, "dist"))
+    image = os.environ.get("LEAT_TEST_IMAGE", os.path.join(scratch().name, "image"))
+    if not os.path.exists(dist):
+        older = os.path.join(dist, "leat-server_0.0.1_amd64.deb")
+        os.mkdir(dist)
+        run("touch", older)
+        run(os.path.join(SOURCE, "tools", "package.sh"), "--out", dist)
+        check(not os.path.exists(older), "package.sh left an older version")
+    packages = [glob.glob(f"{dist}/{name}_*.deb")[0] for name in PACKAGES]
+    if not os.path.exists(image):
+        make_image(image, packages)
+    return dist, packages, image
+
+
+def boot(cluster, rack, count):
+    hosts = [Host(rack, f"db{i}") for i in range(1, count + 1)]
+    for host in hosts:
+        host.cluster = cluster
+        host.await_boot()
+    return hosts
