@@ -34,11 +34,18 @@ measure streams bench/compare.sh --set streams "${rounds[@]}" \
 measure others bench/compare.sh "${rounds[@]}" --systems leat-durable,etcd
 measure brokers bench/compare.sh --set brokers "${rounds[@]}"
 measure services bench/compare.sh --set services "${rounds[@]}"
+ninja -C "$build" bench/bindings_c bench/cipher >/dev/null
 measure sql-load bench/sql_load.py --build "$build"
 measure failover "$build/bench/logbench" failover --fault kill --inflight 64 --runs 5
 measure failover-rack "$build/bench/logbench" failover --profile rack --fault kill --inflight 64 --runs 5
 measure transactions "$build/bench/logbench" txn
 measure topics "$build/bench/logbench" topics
+measure many "$build/bench/logbench" many
+measure cache "$build/bench/logbench" cache
+measure tier env LEAT_TEST_DIR=/dev/shm python3 tests/system/objects.py "$build/bench/logbench" tier
+measure bindings env LEAT_BUILD="$(realpath "$build")" bench/bindings.py --rounds 20
+measure rack bench/rack.py --rounds 9
+measure cipher "$build/bench/cipher"
 measure backup bench/backup.py --build "$build" --mib 1024 --runs 3
 echo "[$SECONDS s] finished"
 if [ ${#failed[@]} -gt 0 ]; then
