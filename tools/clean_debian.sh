@@ -67,6 +67,10 @@ mkdir "$system"
 mmdebstrap --quiet --mode=root --variant=minbase --include=ca-certificates "$release" "$system" \
   "${LEAT_MIRROR:-http://deb.debian.org/debian}"
 [ -f /etc/resolv.conf ] && cp -L /etc/resolv.conf "$system/etc/resolv.conf"
+if compgen -G '/usr/local/share/ca-certificates/*.crt' >/dev/null; then # a local package mirror may need them
+  cp /usr/local/share/ca-certificates/*.crt "$system/usr/local/share/ca-certificates"
+  chroot "$system" update-ca-certificates >/dev/null
+fi
 mkdir "$system/leat"
 if git rev-parse --git-dir >/dev/null 2>&1; then git ls-files -z; else find . -type f -not -path './build*' -print0; fi |
   tar --create --null --files-from=- | tar --extract --directory "$system/leat"

@@ -43,6 +43,7 @@ class MariaDB:
                  "--character-set-server=utf8mb4", "--default-time-zone=+00:00", "--innodb-buffer-pool-size=32M",
                  "--innodb-log-file-size=8M", "--innodb-flush-log-at-trx-commit=0", "--innodb-file-per-table=0",
                  "--innodb-stats-persistent=0", "--innodb-use-native-aio=0", "--debug-no-sync",
+                 "--loose-character-set-collations=",  # from 11.5 on, utf8mb4 would default to a UCA collation
                  f"--optimizer-switch={OPTIMIZER_SWITCH}"],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         cluster.helpers.append(self.process)
