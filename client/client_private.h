@@ -21,6 +21,7 @@
  *   wake.c            the descriptor for event loops
  *   task.c            runs waiting code for a non-blocking client (task_private.h)
  *   call/             calls, flat records and feeds (call_private.h)
+ *   release.c         unmaps the arenas that the node has deleted
  *   lineage.c         notices that the node's data was restored or formatted
  *   fork.c            a child's copy of a client is none
  *   admin.c           status and operating; logs.c: the catalogue's logs
@@ -151,9 +152,10 @@ struct client_log {
     uint32_t readers;                       /* open ones */
     uint64_t wake_attach_count;             /* when the node was asked to wake for it; 0: never */
     uint64_t writer_epoch;                  /* that appends carry */
-    const struct leat_arena_header *header; /* one page, of the newest attach; NULL: never */
-    struct leat_event told;                 /* the last event; kinds 0: none yet */
-    uint64_t seen_version;                  /* client_arena_version() at the last leat_events */
+    const struct leat_arena_header *header; /* one page, of the newest attach; NULL: released */
+    struct leat_lineage_stamp released_stamp; /* of that header */
+    struct leat_event told;                   /* the last event; kinds 0: none yet */
+    uint64_t seen_version;                    /* client_arena_version() at the last leat_events */
     uint64_t next_sequence;
     uint64_t deliver;     /* the sequence whose result comes next */
     uint32_t held;        /* appends of this log in the table */
@@ -222,6 +224,7 @@ struct leat_client {
     uint32_t *log_places; /* place + 1, at the id modulo the size or behind it; 0: none. Ids are
                              never reused, so they outgrow any table by id */
     uint32_t log_places_mask;
+    uint32_t maps_until_sweep;        /* release.c */
     uint32_t ready_first, ready_last; /* logs of which an append ended: place + 1; 0: none */
 
     int wake;       /* epoll: what follows, and the socket; -1: never asked for */
@@ -443,6 +446,11 @@ int client_log(struct leat_client *client, uint32_t log_id, uint32_t *ret_place)
 int client_log_to_append(struct leat_client *client, uint32_t log_id, uint32_t *ret_place);
 
 void client_log_unmap(struct client_log *log);
+
+/* ---- release.c ---- */
+
+/* Called for each header that is mapped. Only some calls look for deleted arenas. */
+void client_release_deleted(struct leat_client *client);
 
 /* Sequences of all logs begin at 1. */
 void client_logs_begin(struct leat_client *client);

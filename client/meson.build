@@ -4,8 +4,8 @@ inc_client_private = include_directories('.')
 client_map = meson.current_source_dir() / 'libleat.map'
 client_sources = files(
   'connection/attach.c', 'connection/clock.c', 'connection/connection.c', 'connection/fork.c', 'connection/lineage.c',
-  'connection/log.c', 'connection/request.c', 'connection/session.c', 'connection/sleep.c', 'connection/task.c',
-  'connection/wake.c',
+  'connection/log.c', 'connection/release.c', 'connection/request.c', 'connection/session.c', 'connection/sleep.c',
+  'connection/task.c', 'connection/wake.c',
   'append/append.c', 'append/batch.c', 'append/message.c', 'append/poll.c', 'append/restore.c', 'append/results.c',
   'append/stamp.c', 'append/txn.c',
   'read/reader.c', 'read/reader_bytes.c', 'read/reader_memory.c', 'read/reader_seek.c', 'read/tail.c',

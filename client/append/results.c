@@ -105,6 +105,8 @@ void client_end_all(struct leat_client *client, int error, uint64_t now_ns)
 struct client_append *client_append_find(struct leat_client *client, const struct client_log *log,
                                          uint64_t sequence)
 {
+    if (!log->places) /* released */
+        return NULL;
     uint64_t count = log->places[sequence & log->places_mask];
     struct client_append *append = client_at(client, count);
     if (count < client->first || count >= client->next || append->sequence != sequence ||

@@ -14,10 +14,9 @@ static bool stamps_are_contained(const struct leat_client *client,
         return false;
     for (uint32_t i = 0; i < client->log_count; i++) {
         const struct client_log *log = &client->logs[i];
-        if (!log->header)
-            continue;
         /* The running incarnation's own stamp is not in the lineage that it found at its start. */
-        struct leat_lineage_stamp stamp = leat_stamp_load(&log->header->stamp);
+        struct leat_lineage_stamp stamp =
+            log->header ? leat_stamp_load(&log->header->stamp) : log->released_stamp;
         if (stamp.incarnation != lineage->incarnation &&
             !leat_lineage_contains(&lineage->workers[log->log_id % lineage->worker_count], stamp))
             return false;

@@ -102,9 +102,17 @@ static int log_places_grow(struct leat_client *client)
     return LEAT_OK;
 }
 
-static int log_add(struct leat_client *client, uint32_t log_id, uint32_t *ret_place)
+/* Also gives a released log its places again. */
+static int log_add(struct leat_client *client, uint32_t log_id)
 {
+    struct client_log *known = client_log_find(client, log_id);
+    if (known && known->places)
+        return LEAT_OK;
     uint64_t *places = calloc(client->table_count, sizeof(*places));
+    if (known) {
+        known->places = places;
+        return places ? LEAT_OK : LEAT_ENOMEM;
+    }
     struct client_log *logs =
         places ? realloc(client->logs, (client->log_count + 1) * sizeof(*logs)) : NULL;
     if (logs)
@@ -115,8 +123,7 @@ static int log_add(struct leat_client *client, uint32_t log_id, uint32_t *ret_pl
     }
     logs[client->log_count] =
         (struct client_log){.log_id = log_id, .next_sequence = 1, .deliver = 1, .places = places};
-    *ret_place = client->log_count++;
-    log_place(client, *ret_place);
+    log_place(client, client->log_count++);
     return LEAT_OK;
 }
 
@@ -146,13 +153,15 @@ static int log_read_limits(struct leat_client *client, uint64_t key)
     const struct leat_arena_header *header;
     size_t bytes;
     unsigned verbs;
-    uint32_t log_id = (uint32_t)key, place;
+    uint32_t log_id = (uint32_t)key;
     bool to_append = key - log_id == CLIENT_ATTEMPT_APPEND;
     int rc = map_arena(client, log_id, to_append ? LEAT_CONTROL_TO_APPEND : 0,
                        LEAT_ARENA_HEADER_BYTES, &header, &bytes, &verbs);
     if (rc != LEAT_OK)
         return rc;
-    if (!client_log_find(client, log_id) && (rc = log_add(client, log_id, &place)) != LEAT_OK) {
+    client_release_deleted(client);
+    rc = log_add(client, log_id);
+    if (rc != LEAT_OK) {
         munmap((void *)header, bytes);
         return rc;
     }
@@ -189,11 +198,14 @@ int client_log(struct leat_client *client, uint32_t log_id, uint32_t *ret_place)
     if (log_id == 0)
         return LEAT_ENOLOG; /* the node's own */
     const struct client_log *log = client_log_find(client, log_id);
-    if (!log || (client->state == CLIENT_UP && log->attach_count != client->attach_count)) {
+    if (!log || (log->attach_count != client->attach_count &&
+                 (client->state == CLIENT_UP || !log->header))) {
         int rc = log_ask(client, CLIENT_ATTEMPT_LOG + log_id);
         if (rc != LEAT_OK)
             return rc;
         log = client_log_find(client, log_id);
+        if (!log->header) /* released since a task asked for it */
+            return LEAT_EAGAIN;
     }
     *ret_place = (uint32_t)(log - client->logs);
     return LEAT_OK;

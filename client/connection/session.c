@@ -22,7 +22,7 @@ static bool ask_for_closes(struct leat_client *client)
         return true; /* the application writes where the next record would lie */
     for (; client->goodbye_next < client->log_count; client->goodbye_next++) {
         const struct client_log *log = &client->logs[client->goodbye_next];
-        if (log->next_sequence > 1 && !log->session_ended &&
+        if (log->next_sequence > 1 && !log->session_ended && log->header &&
             client_close_session(client, client->goodbye_next) != LEAT_OK)
             return false;
     }

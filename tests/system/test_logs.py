@@ -1,16 +1,20 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Many logs on several workers of real nodes: made, filled, deleted, trimmed by retention, while nodes die."""
+import ctypes
 import os
 import subprocess
 import sys
 import threading
+from pathlib import Path
+from unittest import mock
 
 from cluster import LEAT, Library, check, run_tests, wait_for
 
 MIB = 1 << 20
 SMALL = {"segment_bytes": MIB, "arena_bytes": 4 * MIB, "entry_bytes_max": 65536}
 EEXISTS, EINVAL, EBUDGET, EQUOTA, ENOLOG = -26, -1, -39, -38, -4
+DURABLE, DELETED_MAPPED_MAX = 1, 5
 REFUSED, UNKNOWN = 1, 4  # exit codes of leat: certainly not in the log; it may be
 
 
@@ -303,6 +307,35 @@ def unequal(cluster):
         check(all(worker == log % workers[node.id] for log, worker in placed.items()), f"node {node.id}: {placed}")
 
 
+def deleted_arenas_are_released(cluster):
+    """One client outlives the logs that it appends to."""
+    start(cluster)
+    node, library, client = cluster.nodes[0], Library(), ctypes.c_void_p()
+    with mock.patch.dict(os.environ, LEAT_SOCKET=node.socket):
+        check(library.lib.leat_attach(None, ctypes.byref(client)) == 0, "attaching")
+
+    def append(log):
+        return library.lib.leat_append(client, log, b"record", ctypes.c_size_t(6), DURABLE, ctypes.c_uint64(60 * 10**9),
+                                       ctypes.create_string_buffer(256))
+
+    def mapped():
+        return sum(node.arena in line and "(deleted)" in line for line in Path("/proc/self/maps").read_text().splitlines())
+
+    def held():
+        said = subprocess.run(["ls", "-l", f"/proc/{node.process.pid}/fd"], capture_output=True, text=True).stdout
+        return said.count(".arena (deleted)")
+    logs = []
+    for number in range(20):
+        logs.append(make(library, node, f"brief{number}"))
+        check(append(logs[-1]) == 0 and append(1) == 0, f"appends beside log {logs[-1]}")
+        check(library.delete(node, logs[-1])[0] == 0, "the deletion")
+        wait_for(lambda: not node.state(logs[-1]), "the deletion at the node")
+    check(mapped() <= DELETED_MAPPED_MAX, f"the client maps {mapped()} deleted arenas")
+    wait_for(lambda: held() <= DELETED_MAPPED_MAX, "the node to close the deleted arenas")
+    check(all(append(log) == ENOLOG for log in logs), "appends to the deleted logs")
+    library.lib.leat_detach(client)
+
+
 TWO = {"workers": 2, "segment": "1MiB", "arena": "4MiB", "window": "1MiB", "largest_entry": "64KiB"}
 ONE = {**TWO, "workers": 1}
 sys.exit(run_tests([
@@ -310,6 +343,7 @@ sys.exit(run_tests([
     ("logs are made and deleted on two workers", life, TWO),
     ("load on many logs while nodes are killed", crowd, ONE),
     ("load on many logs of two workers while nodes are killed", crowd, TWO),
+    ("a client releases the arenas of deleted logs", deleted_arenas_are_released, {**ONE, "count": 1}),
     ("retention by bytes and by age", retained, TWO),
     ("trims and transfers asked of any node", asked_anywhere, TWO),
     ("the smallest memory budget counts", least_budget, TWO),
