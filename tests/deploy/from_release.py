@@ -100,7 +100,7 @@ def follow_changelog(books, hosts):
     books.variables["leat_kafka"] = True
     books.play("upgrade.yml")
     for host in hosts:
-        host.shell("systemctl is-active leat-keeper && systemctl is-active leat-kafka && leat health")
+        host.shell("systemctl is-active leat-kafka && leat health")
 
 
 def upgrade_release(cluster):
@@ -124,6 +124,7 @@ def upgrade_release(cluster):
             versions = running_versions(host)
             check(len(versions) == 1 and versions != {"0.1.0"}, f"{host.name} runs {versions}")
             check("0" in process_of(host), f"the node of {host.name} never crashed")
+            host.shell("systemctl is-active leat-keeper")
         gateway_load.advances()
         follow_changelog(books, hosts)
         gateway_load.audit()

@@ -10,5 +10,5 @@
   changed_when: false
 
 - name: Restart the node
-  ansible.builtin.systemd: {name: leat, state: restarted}
+  ansible.builtin.systemd: {name: leat, state: restarted, daemon_reload: true}
   when: leat_outdated.stdout != ''
