@@ -449,6 +449,7 @@ void client_log_unmap(struct client_log *log);
 
 /* ---- release.c ---- */
 
+void client_release_if_deleted(struct leat_client *client, uint32_t place);
 /* Called for each header that is mapped. Only some calls look for deleted arenas. */
 void client_release_deleted(struct leat_client *client);
 

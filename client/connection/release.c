@@ -31,8 +31,11 @@ static bool is_in_use(const struct leat_client *client, uint32_t place)
            (client->claimed && client->claim_log == place) || is_in_transaction(client, place);
 }
 
-static void log_release(struct client_log *log)
+void client_release_if_deleted(struct leat_client *client, uint32_t place)
 {
+    struct client_log *log = &client->logs[place];
+    if (!log->header || !client_arena_is_deleted(log->header) || is_in_use(client, place))
+        return;
     log->released_stamp = leat_stamp_load(&log->header->stamp);
     client_log_unmap(log);
     free(log->places);
@@ -49,10 +52,8 @@ void client_release_deleted(struct leat_client *client)
         return;
     }
     for (uint32_t place = 0; place < client->log_count; place++) {
-        struct client_log *log = &client->logs[place];
-        if (log->header && client_arena_is_deleted(log->header) && !is_in_use(client, place))
-            log_release(log);
-        mapped += log->header != NULL;
+        client_release_if_deleted(client, place);
+        mapped += client->logs[place].header != NULL;
     }
     client->maps_until_sweep = MAPS_BETWEEN_SWEEPS_MIN + mapped / SWEEP_SHARE;
 }

@@ -398,8 +398,10 @@ void leat_reader_close(struct leat_reader *reader)
     if (!reader)
         return;
     client_task_drop(&reader->task);
-    for (uint32_t i = 0; i < reader->client->log_count && reader->is_counted; i++)
-        reader->client->logs[i].readers -= reader->client->logs[i].log_id == reader->log_id;
+    struct client_log *log =
+        reader->is_counted ? client_log_find(reader->client, reader->log_id) : NULL;
+    if (log && --log->readers == 0 && !client_is_forked(reader->client))
+        client_release_if_deleted(reader->client, (uint32_t)(log - reader->client->logs));
     struct leat_reader **link = &reader->client->readers;
     while (*link && *link != reader)
         link = &(*link)->next_open;
