@@ -11,7 +11,7 @@ import sys
 import time
 
 from cluster import PATIENCE, check, library, run_tests
-from members import ask, create, healthy, refused, run, settings, spawn, until
+from members import MIB, ask, create, healthy, refused, run, settings, spawn, until
 from test_backup import (UNFINISHED_NS, another, append, append_mib, new_log, records, remove, rows, stop_when, texts,
                          trim_all, verify)
 from test_recover import lose, recover_all
@@ -247,10 +247,32 @@ def trimmed_under_the_copy(cluster):
     check(records(node, "orders") == expected, "the records behind the trim")
 
 
+def service_trimmed_to_the_planned_end(cluster):
+    """No record below the planned end is left, and the one above it is no snapshot."""
+    node = cluster.start()
+    dest, command = os.path.join(cluster.dir, "backup"), b"LSv1\x01".ljust(50000, b"\0")
+    create(node, "orders")
+    append_mib(node, "orders", 40)
+    create(node, "service")
+    run(node, "append", "--log", "service", "--raw", "--size", len(command), data=command * (MIB // len(command)))
+    planned_end = ask(node, "tail-position", "service")["next_offset"]
+    backup = spawn(node, "backup", dest)
+    stop_when(backup, lambda: glob.glob(dest + "/*.chunk"), "the first chunk")
+    run(node, "append", "--log", "service", "--raw", "--size", len(command), data=command)
+    run(node, "log", "trim", "service", "--position", MIB, "--force")
+    until(lambda: ask(node, "log", "info", "service")["base"] == MIB, "the trim")
+    check(records(node, "service")[0]["offset"] == planned_end, "the trim ends at the planned end")
+    backup.send_signal(signal.SIGCONT)
+    code, said = backup.wait(60 * PATIENCE), backup.stderr.read()
+    check(code != 0 and "a complete snapshot" in said, f"exit code {code}: {said}")
+
+
 TESTS = [
     ("a backup continues behind trimmed records", gaps, settings(1)),
     ("a backup follows a consumer whose log is trimmed", busy_consumer, settings(1)),
     ("a trim overtakes the copy", trimmed_under_the_copy, settings(1)),
+    ("a service's log that is trimmed to the planned end is not copied as empty", service_trimmed_to_the_planned_end,
+     settings(1)),
     ("a backup directory refuses another history", another_history, settings(1)),
     ("a restore brings back what a recovery lost, also behind a fence", after_a_recovery, settings()),
     ("a topic is restored by its name", topics_by_name, settings(1)),

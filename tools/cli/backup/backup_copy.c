@@ -28,7 +28,7 @@ static int log_end(const struct cli_common *common, struct leat_client *client, 
 }
 
 static int log_oldest(struct leat_client *client, uint32_t log, bool awaits_segment,
-                      uint64_t *ret_oldest, uint64_t *io_end)
+                      uint64_t *ret_oldest, uint64_t *io_end, bool *io_is_service)
 {
     struct leat_reader *reader = NULL;
     struct leat_record record;
@@ -40,6 +40,8 @@ static int log_oldest(struct leat_client *client, uint32_t log, bool awaits_segm
         if (rc == LEAT_ENONODE || (rc == LEAT_EVERIFYING && awaits_segment))
             rc = leat_reader_wait(reader, BACKUP_PATIENCE_NS, &record);
     } while (rc == LEAT_ETRIMMED);
+    if (rc == LEAT_OK && io_is_service) /* a trim up to the copy's end leaves it no other record */
+        *io_is_service |= backup_is_service_record(&record);
     leat_reader_close(reader);
     if (rc != LEAT_OK && rc != LEAT_EAGAIN)
         return rc;
@@ -53,7 +55,8 @@ int backup_log_range(const struct cli_common *common, struct leat_client *client
                      uint64_t *ret_oldest, uint64_t *ret_end)
 {
     int exit_code = log_end(common, client, log, ret_end);
-    int rc = exit_code == CLI_OK ? log_oldest(client, log, true, ret_oldest, ret_end) : LEAT_OK;
+    int rc =
+        exit_code == CLI_OK ? log_oldest(client, log, true, ret_oldest, ret_end, NULL) : LEAT_OK;
     return rc == LEAT_OK ? exit_code : cli_fail_error(common, rc);
 }
 
@@ -271,8 +274,8 @@ static int copy_range(struct copy *copy, struct leat_client *client)
     copy->oldest_offset = log->oldest_offset;
     if (exit_code != CLI_OK || (is_stored && begin_pos == 0))
         return exit_code;
-    int rc =
-        log_oldest(client, log->entry.log, !is_stored, &copy->oldest_offset, &copy->end_offset);
+    int rc = log_oldest(client, log->entry.log, !is_stored, &copy->oldest_offset, &copy->end_offset,
+                        &copy->log->is_service);
     if (!is_stored || (rc != LEAT_EVERIFYING && rc != LEAT_ECORRUPT))
         return rc == LEAT_OK ? CLI_OK : cli_fail_error(common, rc);
     cli_warn(common,
