@@ -6,6 +6,7 @@
  */
 #include <errno.h>
 #include <libgen.h>
+#include <sched.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -65,28 +66,41 @@ int node_control_look(const struct leat_config *config, char *error, unsigned er
     return fits ? LEAT_OK : socket_refused(config, errno, error, error_bytes);
 }
 
-/* Its mode holds from the moment it can be seen: bind takes the descriptor's. */
+/* The file gets the descriptor's mode less the umask, which must not keep out a client until a
+ * chmod. No other thread creates files at the start; later this one needs a umask of its own. */
+static int bind_unmasked(const struct node_control *control, int listener,
+                         const struct sockaddr_un *address)
+{
+    bool may_unmask = control->listener < 0 || unshare(CLONE_FS) == 0;
+    mode_t mask = may_unmask ? umask(0) : 0;
+    int rc = bind(listener, (const struct sockaddr *)address, sizeof(*address));
+    if (may_unmask)
+        umask(mask);
+    return rc;
+}
+
 static int socket_bind(struct node_control *control, int listener, char *error,
                        unsigned error_bytes)
 {
     const struct leat_config *config = control->config;
     struct sockaddr_un address = socket_address(config);
-    bool others = config->client.uid_count + config->client.gid_count > 0;
+    mode_t mode = config->client.uid_count + config->client.gid_count > 0 ? 0666 : 0600;
     (void)directory_make_parent(config->socket); /* /run is new */
-    fchmod(listener, 0600);
-    int rc = bind(listener, (struct sockaddr *)&address, sizeof(address));
+    fchmod(listener, mode);
+    int rc = bind_unmasked(control, listener, &address);
     if (rc != 0 && errno == EADDRINUSE && socket_is_stale(&address)) {
         unlink(config->socket);
-        rc = bind(listener, (struct sockaddr *)&address, sizeof(address));
+        rc = bind_unmasked(control, listener, &address);
     }
     if (rc != 0)
         return socket_refused(config, errno, error, error_bytes);
-    struct stat status;
+    struct stat status = {0};
     if (lstat(config->socket, &status) == 0) {
         control->socket_device = status.st_dev;
         control->socket_inode = status.st_ino;
     }
-    if ((others && chmod(config->socket, 0666) != 0) || listen(listener, 64) != 0) {
+    if (((status.st_mode & 0777) != mode && chmod(config->socket, mode) != 0) ||
+        listen(listener, 64) != 0) {
         (void)snprintf(error, error_bytes, "%s: %s", config->socket, strerror(errno));
         unlink(config->socket);
         return LEAT_ESYSTEM;

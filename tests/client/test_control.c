@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/inotify.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -366,6 +367,26 @@ static void test_other_users(void **state)
     WAIT_UNTIL(atomic_load(&node->attached) == 0);
 }
 
+/* A user who connects before a chmod would be refused for good. */
+static void test_socket_is_created_with_its_mode(void **state)
+{
+    (void)state;
+    char events[1024];
+    struct stat status;
+    fake_node_go_down(node);
+    node->config.client.uids[0] = 12345;
+    node->config.client.uid_count = 1;
+    mode_t mask = umask(0077);
+    int changes = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+    assert_true(inotify_add_watch(changes, node->directory, IN_ATTRIB) >= 0);
+    fake_node_come_up(node);
+    assert_int_equal(umask(mask), 0077);
+    assert_int_equal(stat(node->config.socket, &status), 0);
+    assert_int_equal(status.st_mode & 0777, 0666);
+    assert_int_equal(read(changes, events, sizeof(events)), -1);
+    close(changes);
+}
+
 static void test_killed_client_is_reclaimed(void **state)
 {
     (void)state;
@@ -481,6 +502,7 @@ int main(void)
         WITH_NODE(test_descriptors_sent_to_the_node_are_dropped),
         WITH_NODE(test_requests_reach_the_worker),
         WITH_NODE(test_other_users),
+        WITH_NODE(test_socket_is_created_with_its_mode),
         WITH_NODE(test_killed_client_is_reclaimed),
         WITH_NODE(test_slow_client),
         WITH_NODE(test_connection_limit),
