@@ -244,6 +244,7 @@ def a_forced_recovery_aborts_open_transactions(cluster):
     lose(cluster, 2, 3)
     recover_all(cluster.nodes, "2,3")
     brokers = brokers.without(*brokers.gateways[1:])
+    wait_for(lambda: "its lease has ended" in brokers.gateways[0].said(), "the gateway to see the recovery", 60)
     partition = brokers.leader(partition.topic).await_stable()
     producer.connection = brokers.coordinator(producer.name, 1)
     equal((producer.end(True), brokers.committed("g", partition.topic).offset), ("PRODUCER_FENCED", 2))
