@@ -16,6 +16,7 @@ ROOT = HERE.parent.parent
 MAP = ROOT / "client/libleat.map"
 SERVICE = ROOT / "apps/service/include"
 SERVICE_RELEASES = [release for release in RELEASES if (release / "libleat-service.abi").exists()]
+FIRST, FIRST_WITH_SERVICE = HERE / "b7d519a", HERE / "5ebc2217"
 
 
 def differences(release, library, include=ROOT / "include"):
@@ -62,7 +63,7 @@ def changed_callbacks_are_caught(objects, folder):
     header = Path(shutil.copytree(SERVICE, Path(folder, "service")), "leat/service.h")
     header.write_text(header.read_text(encoding="utf-8").replace(
         "struct leat_machine {", "struct leat_machine { void (*inserted)(void);"), encoding="utf-8")
-    report = service_differences(objects, SERVICE_RELEASES[0], folder, header.parent.parent)
+    report = service_differences(objects, FIRST_WITH_SERVICE, folder, header.parent.parent)
     check("leat_machine" in report and "inserted" in report, f"abidiff says: {report}")
 
 
@@ -88,20 +89,20 @@ def changed_struct_is_caught(objects, folder):
     include = edited_headers(folder, "struct leat_limits {", "struct leat_limits { uint64_t inserted;")
     users = [source for source in objects if "struct leat_limits" in (ROOT / source).read_text(encoding="utf-8")]
     library = abi.link(objects | abi.compile_sources(ROOT, users, folder, include), MAP, Path(folder, "libleat.so"))
-    report = differences(RELEASES[0], library, Path(folder, "include"))
+    report = differences(FIRST, library, Path(folder, "include"))
     check("leat_limits" in report and "inserted" in report, f"abidiff says: {report}")
 
 
 def removed_function_is_caught(objects, folder):
     script = Path(folder, "libleat.map")
     script.write_text(MAP.read_text(encoding="utf-8").replace("leat_trim;", ""), encoding="utf-8")
-    report = differences(RELEASES[0], abi.link(objects, script, Path(folder, "libleat.so")))
+    report = differences(FIRST, abi.link(objects, script, Path(folder, "libleat.so")))
     check("1 Removed" in report and "leat_trim" in report, f"abidiff says: {report}")
 
 
 def changed_constant_is_caught(folder):
     include = edited_headers(folder, "LEAT_MAY_TRIM = 4", "LEAT_MAY_TRIM = 16")
-    changed = changed_constants(RELEASES[0], include, folder)
+    changed = changed_constants(FIRST, include, folder)
     check(changed == {"LEAT_MAY_TRIM 4"}, f"{changed}")
 
 
