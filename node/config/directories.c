@@ -14,9 +14,20 @@
 
 #include "leat/error.h"
 
+/* A strict umask must not keep permitted users from the socket. */
+static bool make_one(const char *path, mode_t mode)
+{
+    struct stat status;
+    if (mkdir(path, mode) != 0)
+        return errno == EEXIST;
+    if (stat(path, &status) == 0 && (status.st_mode & mode) != mode)
+        (void)chmod(path, status.st_mode | mode);
+    return true;
+}
+
 static bool make_path(char *path, mode_t mode)
 {
-    if (mkdir(path, mode) == 0 || errno == EEXIST)
+    if (make_one(path, mode))
         return true;
     char *slash = strrchr(path, '/');
     if (errno != ENOENT || !slash || slash == path)
@@ -24,7 +35,7 @@ static bool make_path(char *path, mode_t mode)
     *slash = 0;
     bool made = make_path(path, DIRECTORY_OF_ALL);
     *slash = '/';
-    return made && (mkdir(path, mode) == 0 || errno == EEXIST);
+    return made && make_one(path, mode);
 }
 
 bool directory_make(const char *path, mode_t mode)

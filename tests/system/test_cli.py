@@ -429,8 +429,10 @@ def examples(cluster):
         os.chmod(cluster.dir, 0o755)
         os.chown(place, 65534, 65534)
         node.enter = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
-    done = subprocess.run([*node.enter, LEAT, "format", "--config", node.config], capture_output=True, timeout=30)
+    done = subprocess.run([*node.enter, LEAT, "format", "--config", node.config], capture_output=True, timeout=30,
+                          umask=0o077)
     check(done.returncode == 0, f"format: {done.stderr}")
+    check(os.stat(os.path.dirname(node.socket)).st_mode & 0o777 == 0o755, "other users cannot reach the socket")
     identity = json.loads(run("inspect", os.path.join(place, "data"), "--identity", "--json"))
     node.arena = f"/dev/shm/leat-{os.stat(place).st_uid}/{identity['uuid']}"  # taken away with the cluster
     node.start()
