@@ -181,6 +181,26 @@ def damage_is_found(cluster):
     check(len(ask(one, "node", "ls")["logs"]) == 2, "a corrupt backup creates no log")
 
 
+def lost_chunk_fails_the_next_run(cluster):
+    one = cluster.start()
+    dest = os.path.join(cluster.dir, "backup")
+    create(one, "orders")
+    append(one, "orders", range(1000))
+    run(one, "backup", dest)
+    chunk, = glob.glob(dest + "/*.chunk")
+    shutil.move(chunk, kept := os.path.join(cluster.dir, "kept"))
+    append(one, "orders", ["later"])
+    refused(one, "backup", dest, saying=[chunk, "is missing"], code=5)
+    run(one, "backup", dest, "--log", "default")
+    run(one, "log", "rm", "orders", "--yes")
+    os.truncate(shutil.copy(kept, chunk), os.path.getsize(kept) - 1)
+    refused(one, "backup", dest, saying=[chunk, "its size"], code=5)
+    shutil.copy(kept, chunk)
+    run(one, "backup", dest)
+    run(one, "restore", dest, "--log", "orders")
+    check(texts(one, "orders")[999:] == ["999", "later"], "the failed run copied the new record")
+
+
 def trimmed_after_a_restore(cluster):
     one = cluster.start()
     dest = os.path.join(cluster.dir, "backup")
@@ -450,6 +470,7 @@ TESTS = [
     ("a backup under load restores with equal records and settings", under_load, settings(more=CLIENTS)),
     ("a restore up to a point in time, into fewer nodes", point_in_time, settings(more=CLIENTS)),
     ("a corrupt backup is reported", damage_is_found, settings(1)),
+    ("a run fails if an earlier run's file is lost", lost_chunk_fails_the_next_run, settings(1)),
     ("a restore reports records that were trimmed since", trimmed_after_a_restore, settings()),
     ("a log whose id repeats does not take over an earlier one", repeated_ids, settings(1)),
     ("--until chooses the logs of that time", logs_of_a_time, settings(1)),

@@ -272,6 +272,8 @@ struct chunk_reader {
 /* A chunk must hold reader->offset. Offsets follow the log's shifts. */
 int chunk_read(struct chunk_reader *reader, struct leat_record *ret_record);
 void chunk_reader_end(struct chunk_reader *reader);
+/* Reports the log's first chunk that is missing or has another size. Reads none. */
+int chunks_look(struct backup *backup, const struct backup_log *log);
 
 /* ---- backup_labels.c ---- */
 

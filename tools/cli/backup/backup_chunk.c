@@ -18,6 +18,7 @@
 #include "base/frame.h"
 
 #define BUFFER_BYTES (1u << 20)
+#define WRONG_SIZE   "is corrupt: its size is not the recorded one"
 
 #define LENGTH_KEYED (1u << 31) /* the bytes begin with a key and headers */
 #define LENGTH_PART  (1u << 30) /* a struct backup_part precedes the bytes */
@@ -171,17 +172,38 @@ static uint64_t reader_skip(const struct chunk_reader *reader, uint64_t at, uint
     return count == 0 ? at : UINT64_MAX;
 }
 
+static uint64_t file_bytes(const struct backup *backup, const struct backup_chunk *chunk)
+{
+    return chunk->bytes + (backup->secret_bytes > 0 ? CIPHER_EXTRA_BYTES : 0);
+}
+
+int chunks_look(struct backup *backup, const struct backup_log *log)
+{
+    const struct chunk_reader reader = {.backup = backup, .log = log};
+    for (size_t i = 0; i < log->chunk_count; i++) {
+        char name[BACKUP_NAME_BYTES];
+        struct stat status;
+        chunk_name(log->entry.log, log->chunks[i].first_offset, name);
+        if (fstatat(backup->directory, name, &status, 0) != 0)
+            return errno == ENOENT ? reader_corrupt(&reader, name, "is missing")
+                                   : backup_fail_file(backup, "read", name);
+        if ((uint64_t)status.st_size != file_bytes(backup, &log->chunks[i]))
+            return reader_corrupt(&reader, name, WRONG_SIZE);
+    }
+    return CLI_OK;
+}
+
 static int reader_fill(struct chunk_reader *reader, int descriptor, const char *name,
                        const struct backup_chunk *chunk)
 {
     struct stat status;
     uint32_t crc = 0;
     bool is_encrypted = reader->backup->secret_bytes > 0;
-    uint64_t size = chunk->bytes + (is_encrypted ? CIPHER_EXTRA_BYTES : 0);
+    uint64_t size = file_bytes(reader->backup, chunk);
     if (fstat(descriptor, &status) != 0)
         return backup_fail_file(reader->backup, "read", name);
     if ((uint64_t)status.st_size != size)
-        return reader_corrupt(reader, name, "is corrupt: its size is not the recorded one");
+        return reader_corrupt(reader, name, WRONG_SIZE);
     if (reader->capacity < size) {
         reader->bytes = backup_grow(reader->bytes, size);
         reader->capacity = size;

@@ -314,6 +314,20 @@ static int logs_plan(struct backup *backup, const struct backup_names *names)
     }
 }
 
+/* A run adds to the files of earlier runs, and is of no use without them. */
+static int files_look(struct backup *backup, const struct backup_names *names)
+{
+    int exit_code = CLI_OK;
+    for (size_t i = 0; i < backup->log_count && exit_code == CLI_OK; i++) {
+        if (backup->logs[i].selected || !backup_has_names(names))
+            exit_code = chunks_look(backup, &backup->logs[i]);
+    }
+    if (exit_code != CLI_DAMAGE)
+        return exit_code;
+    return cli_say(exit_code, "backup: the new records were copied, but the backup is damaged: put "
+                              "that file back, or name a new directory");
+}
+
 static int backup_make(struct backup *backup, const struct backup_names *names)
 {
     char summary[96];
@@ -329,6 +343,8 @@ static int backup_make(struct backup *backup, const struct backup_names *names)
         (void)unlinkat(backup->directory, BACKUP_PARTIAL, 0);
     if (exit_code == CLI_OK)
         exit_code = backup_finish(backup);
+    if (exit_code == CLI_OK)
+        exit_code = files_look(backup, names);
     (void)snprintf(summary, sizeof(summary), "%s; %s were copied",
                    backup->failure_count == 0 ? "the backup is complete"
                                               : "the backup lacks other logs",
