@@ -30,7 +30,8 @@ int leat_log_info(struct leat_client *client, uint32_t log, struct leat_log_info
 
 # DESCRIPTION
 
-A log is identified by its number, which is never reused. These functions block. Only
+A log is identified by its number, which is never reused. Only a forced recovery or restored data
+directories can give a lost log's number to a new log. These functions block. Only
 *leat_log_info* needs a client.
 
 *leat_log_create* creates a log on every node, or on three if the cluster has more than seven. It
