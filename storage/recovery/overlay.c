@@ -33,8 +33,12 @@ static void overlay_lay(struct overlay_target *target, const struct journal_curs
     const uint8_t *from = cursor->tail + (begin - tail_pos);
     if (memcmp(to, from, end - begin) == 0)
         return;
+    /* The tail's first blocks may be in place, and a sparse arena may have freed them (row A7). */
+    uint64_t equal = 0;
+    while (to[equal] == from[equal])
+        equal++;
     memcpy(to, from, end - begin);
-    target->missing_pos = min_u64(target->missing_pos, block_of(begin));
+    target->missing_pos = min_u64(target->missing_pos, block_of(begin + equal));
 }
 
 /* Entries of a log from the newest back, as far as they may hold bytes of it. */

@@ -54,7 +54,7 @@ static int setup(void **state)
     return 0;
 }
 
-static void recovers_all(struct rig *rig)
+static void crashes_and_recovers(struct rig *rig)
 {
     uint64_t ends[2] = {rig->logs[0].reported_end, rig->logs[1].reported_end};
     fake.dead = true;
@@ -68,6 +68,11 @@ static void recovers_all(struct rig *rig)
         assert_false(rig->logs[i].recovered.damaged);
         assert_int_equal(rig->logs[i].recovered.durable_pos, ends[i]);
     }
+}
+
+static void recovers_all(struct rig *rig)
+{
+    crashes_and_recovers(rig);
     rig_begin(rig);
 }
 
@@ -134,6 +139,25 @@ static void what_is_not_committed_stays_in_the_journal(void **state)
     assert_int_equal(counters(rig)->segment_writes, writes + 1);
     assert_int_equal(leat_storage_placed_pos(rig->storage, 1),
                      rig->logs[1].reported_end & ~4095ULL);
+}
+
+/* No record says how far the write came. Row A7 would drop a sparse arena that freed its blocks. */
+static void recovery_finds_a_tail_partly_in_place(void **state)
+{
+    struct rig *rig = *state;
+    while (rig->logs[1].chain.position < 2 * LEAT_PLACE_BYTES_MAX)
+        rig_append_durably(rig, 1, ROUND_BYTES);
+    rig_append(rig, 1, ROUND_BYTES / 2);
+    uint64_t middle_pos = rig->logs[1].chain.position;
+    rig_append_durably(rig, 1, ROUND_BYTES / 2);
+    leat_storage_commit(rig->storage, 1, middle_pos);
+    rig_turn(rig);
+    assert_int_equal(leat_storage_placed_pos(rig->storage, 1), middle_pos & ~4095ULL);
+    crashes_and_recovers(rig);
+    assert_int_equal(leat_storage_begin(rig->storage, 1, &rig->logs[1].recovered,
+                                        &rig->logs[1].arena_id, &rig->boot, false),
+                     LEAT_OK);
+    assert_int_equal(leat_storage_placed_pos(rig->storage, 1), middle_pos & ~4095ULL);
 }
 
 static void fill_the_first_segment(struct rig *rig)
@@ -212,6 +236,7 @@ int main(void)
         CASE(no_small_round_waits_for_a_segment),
         CASE(a_large_round_is_written_once),
         CASE(what_is_not_committed_stays_in_the_journal),
+        CASE(recovery_finds_a_tail_partly_in_place),
         CASE(the_journal_has_the_end_of_a_segment_and_the_next),
         CASE(a_lost_file_is_made_again_from_the_journal),
         CASE(a_large_round_waits_for_the_write_behind),
