@@ -11,11 +11,12 @@
 #define FEATURE_LEVEL    4u
 #define PASSES_MAX       4          /* before the loop looks at the network again */
 #define HEAP_BLOCK_BYTES (16 << 20) /* smaller buffers are reused, not mapped each time */
+#define HEAP_TRIM_MS     5000
 
 static uv_poll_t client_watcher;
 static uv_timer_t deadline_timer;
 static uint64_t input_bytes;
-static int64_t ticked_ms;
+static int64_t ticked_ms, trimmed_ms;
 
 static void on_client_event(uv_poll_t *watcher, int status, int events)
 {
@@ -34,6 +35,16 @@ static void on_fiber_ready(void)
     kafka.has_worked = true;
 }
 
+/* Large buffers are mostly untouched, and each lies elsewhere. The whole heap would become
+ * resident. */
+static void heap_trim(void)
+{
+    if (kafka.now_ms - trimmed_ms < HEAP_TRIM_MS)
+        return;
+    trimmed_ms = kafka.now_ms;
+    (void)malloc_trim(0);
+}
+
 static int64_t kafka_pass(void)
 {
     kafka.now_ms = (int64_t)(clock_ns() / NS_PER_MS);
@@ -45,6 +56,7 @@ static int64_t kafka_pass(void)
     owners_turn(is_tick);
     markers_turn(is_tick);
     groups_turn(is_tick);
+    heap_trim();
     return waits_turn();
 }
 

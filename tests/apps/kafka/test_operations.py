@@ -117,9 +117,24 @@ def the_first_start_waits_for_a_slow_disk(cluster):
         gateway.ready().stop()
 
 
+def freed_buffers_go_back_to_the_system(cluster):
+    def private_kib():
+        with open(f"/proc/{brokers.gateways[0].process.pid}/status", encoding="ascii") as status:
+            return int(status.read().split("RssAnon:")[1].split()[0])
+    brokers = leat(cluster)
+    partition, records = brokers.topic(max_message_bytes=10 * MIB), [os.urandom(500000) for _ in range(16)]
+    before = private_kib()
+    partition.append(*records)
+    equal(partition.values(), records)
+    equal(brokers("delete_topics", topics=[partition.topic], timeout_ms=60000).topics[0].error, "OK")
+    partition.connection.socket.close()
+    until(lambda: private_kib() < before + 2048, "the memory to go back", 30)
+
+
 if __name__ == "__main__":
     enter_namespace()
     sys.exit(run_gateway_tests([(test.__name__.replace("_", " "), test, nodes(count)) for test, count in (
         (kf17_a_member_cannot_commit_the_offset_of_a_lost_record, 3),
         (kf18_a_gateway_without_the_catalogue_makes_way, 3), (a_topic_is_restored_alone_or_with_the_state, 1),
-        (a_full_state_shows_in_the_health_until_a_trim, 1), (the_first_start_waits_for_a_slow_disk, 3))]))
+        (a_full_state_shows_in_the_health_until_a_trim, 1), (the_first_start_waits_for_a_slow_disk, 3),
+        (freed_buffers_go_back_to_the_system, 1))]))
