@@ -28,6 +28,7 @@ struct wish {
 
 static void create_logs(const char *socket)
 {
+    bool is_cut_off = false; /* each call then waits for its deadline, longer than L1 does */
     for (uint32_t id = 2; id <= draw.logs; id++) {
         struct leat_log_entry entry = {.segment_bytes = 1u << 20,
                                        .arena_bytes = 2u << 20,
@@ -35,9 +36,12 @@ static void create_logs(const char *socket)
                                        .accepts_replicated = draw.replicated_ppm > 0};
         entry.name[0] = (char)('a' + id);
         uint32_t made;
+        if (is_cut_off && check_log_exists(id))
+            continue;
         if (draw.idle_after_ms > 0 &&
             draw_reshapes()) /* below that level the log gets a whole arena */
-            (void)client_raise_level(socket, LEAT_FEATURE_LEVEL_TOPICS, NULL, NULL, 0);
+            is_cut_off = client_raise_level(socket, LEAT_FEATURE_LEVEL_TOPICS, NULL, NULL, 0) ==
+                         LEAT_EDEADLINE;
         if (draw_reshapes() &&
             (draw.idle_after_ms > 0 || world_draw(STREAM_RESHAPE, 3) != 0 || cluster.count > 7) &&
             reshape_create(socket, &entry))
