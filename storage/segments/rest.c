@@ -53,7 +53,7 @@ int leat_storage_active_fd(struct leat_storage *storage, uint32_t index, uint64_
     uint64_t base_pos = leat_segment_base(&log->shape, position);
     if (position >= log->rest.freed_pos)
         return LEAT_EAGAIN;
-    /* A restart places the horizon's block again, if no journal record says that it is in place. */
+    /* A restart places the horizon's block again, if that differs from the journal's copy. */
     uint64_t end_pos = min_u64(log->rest.freed_pos, log->placed_done);
     if (position >= end_pos) {
         behind_renew(storage, index);
