@@ -362,7 +362,10 @@ class Cluster:
         for node in self.nodes:
             node.format()
             node.start()
-        leader = self.leader()  # two of three elect one while the third still makes its files
+        try:
+            leader = self.leader()  # two of three elect one while the third still makes its files
+        except Failure as failure:
+            raise Failure(f"{failure}: {[node.last_lines(5) for node in self.nodes]}") from None
         for node in self.nodes:
             node.answer()
         return leader

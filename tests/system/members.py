@@ -4,9 +4,11 @@
 The nodes use udp on loopback. A node's file lists the nodes that existed when it was written, so
 the older nodes know of a new one only through the node table.
 """
+import errno
 import json
 import random
 import shutil
+import socket
 import subprocess
 
 from cluster import LEAT, LEDGER, PATIENCE, Node, check, wait_for
@@ -15,9 +17,23 @@ MIB = 1 << 20
 IDS = 16  # the most node ids that a test uses
 
 
+def own_network():
+    """A part of the loopback range that no other test has while this process lives."""
+    while True:
+        network, claim = f"127.{random.randint(1, 127)}.{random.randint(0, 255)}", socket.socket(socket.AF_UNIX)
+        try:
+            claim.bind(f"\0leat-test-{network}")
+        except OSError as error:
+            claim.close()
+            check(error.errno == errno.EADDRINUSE, f"cannot claim {network}: {error}")
+            continue
+        claim.detach()
+        return network
+
+
 def settings(count=3, racks="", more="", workers=1, **placement):
     """The arguments of Cluster. `racks` has a letter for each node."""
-    network = f"127.{random.randint(1, 127)}.{random.randint(0, 255)}"
+    network = own_network()
     addresses = [f"ip: {network}.{i + 1}" + (f", rack: {racks[i]}" if i < len(racks) else "") for i in range(IDS)]
     keys = ", ".join(f"{key}: {value}" for key, value in {"balance_after": 0, **placement}.items())
     return {"count": count, "net": "{kind: udp}", "addresses": addresses, "workers": workers, "segment": "1MiB",
