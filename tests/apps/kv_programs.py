@@ -35,7 +35,11 @@ def fetched(files, *command):
             for path in paths:
                 shutil.copy(path, partial_folder)
             run(*command, cwd=partial_folder)
-            os.rename(partial_folder, folder)
+            try:
+                os.rename(partial_folder, folder)
+            except OSError:
+                if not os.path.isdir(folder):  # else another test has fetched it meanwhile
+                    raise
     return folder
 
 

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Fetches Kafka and its stock clients into the user's cache. clients/ names their versions."""
+import fcntl
+import functools
 import glob
 import os
 
@@ -27,6 +29,17 @@ def node_modules():
     return fetched([f"{CLIENTS}/package.json"], "npm", "install", "--ignore-scripts") + "/node_modules"
 
 
+def one_at_a_time(build):
+    """The suites run on Leat and on Kafka at once, and share the cache."""
+    @functools.wraps(build)
+    def locked():
+        with open(os.path.dirname(node_modules()) + f"/{build.__name__}.lock", "w", encoding="ascii") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            return build()
+    return locked
+
+
+@one_at_a_time
 def kafka_python_source():
     folder = os.path.dirname(python_libraries())
     if not glob.glob(f"{folder}/kafka_python-*/"):
@@ -37,6 +50,7 @@ def kafka_python_source():
     return glob.glob(f"{folder}/kafka_python-*/")[0]
 
 
+@one_at_a_time
 def franz_go_tests():
     program = os.path.join(os.path.dirname(node_modules()), FRANZ_GO.split("/")[-1] + ".test")
     if not os.path.exists(program):
@@ -47,6 +61,7 @@ def franz_go_tests():
     return program
 
 
+@one_at_a_time
 def librdkafka_tests():
     """Returns the folder of `test-runner`."""
     folder = node_modules() + "/@confluentinc/kafka-javascript/deps/librdkafka"
