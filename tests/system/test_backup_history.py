@@ -245,6 +245,10 @@ def trimmed_under_the_copy(cluster):
     remove(node, "orders")
     run(node, "restore", dest)
     check(records(node, "orders") == expected, "the records behind the trim")
+    for shift_ns, is_beyond in ((-1, False), (1, True)):  # the last record is of after the run began
+        remove(node, "orders")
+        said = run(node, "restore", dest, "--until", expected[-1]["time_ns"] + shift_ns).stderr.decode()
+        check(("log 'orders' ends at" in said) == is_beyond, f"--until {shift_ns:+} ns from the last record: {said}")
 
 
 def service_trimmed_to_the_planned_end(cluster):

@@ -250,16 +250,18 @@ int restore_cut(struct backup *backup, struct backup_log *log, uint64_t until_ns
     struct chunk_reader reader = {.backup = backup, .log = log, .offset = log->first_offset};
     struct leat_record record;
     char date[32];
+    uint64_t copied_end = log->end_offset;
     log->oldest_offset = log->first_offset;
-    if (log->copied_ns < until_ns)
-        cli_warn(backup->common, "the backup of log '%s' ends at %s, before --until",
-                 log->entry.name, cli_date_text(log->copied_ns, date));
     while (log->last_time_ns > until_ns && reader.offset < log->end_offset && exit_code == CLI_OK) {
         exit_code = chunk_read(&reader, &record);
         if (exit_code == CLI_OK && record.time_ns > until_ns)
             log->end_offset = record.offset;
     }
     chunk_reader_end(&reader);
+    /* A copy may hold records of after copied_ns, which is when its run began. */
+    if (log->copied_ns < until_ns && log->end_offset == copied_end)
+        cli_warn(backup->common, "the backup of log '%s' ends at %s, before --until",
+                 log->entry.name, cli_date_text(log->copied_ns, date));
     if (exit_code == CLI_OK && log->first_offset > 0 && log->end_offset == log->first_offset)
         cli_warn(backup->common, "the backup of log '%s' has no record before --until",
                  log->entry.name);
