@@ -354,7 +354,7 @@ struct leat_grant {
 /* A log as the cluster's catalogue has it. Sizes in bytes, powers of two. */
 struct leat_log_entry {
     char name[LEAT_LOG_NAME_BYTES];
-    uint32_t log;             /* its id, never reused */
+    uint32_t log;             /* its id; only `leat recover` can make a later log reuse it */
     uint32_t entry_bytes_max; /* largest record; at most a quarter of a segment */
     uint64_t segment_bytes;   /* at least 1 MiB */
     uint64_t arena_bytes;     /* memory of each replica; at least two segments */
