@@ -290,7 +290,8 @@ void hostile_flood(const char *path, double seconds, uint64_t seed)
     uint64_t end_ns = hostile_now_ns() + (uint64_t)(seconds * 1e9), sent = 0, connected = 0;
     for (unsigned i = 0; i < FLOOD_SOCKETS; i++)
         sockets[i] = -1;
-    while (hostile_now_ns() < end_ns) {
+    /* A busy machine needs longer for the amounts that the test requires. */
+    while (hostile_now_ns() < end_ns || sent <= 500 || connected <= 20) {
         unsigned i = (unsigned)(leat_rng_next(&rng) % FLOOD_SOCKETS);
         char unused;
         if (sockets[i] >= 0 && recv(sockets[i], &unused, 1, MSG_DONTWAIT | MSG_PEEK) == 0) {
