@@ -98,9 +98,9 @@ class Read(NamedTuple):
 
 
 class Driver:
-    def __init__(self, cluster, program, node=None):
+    def __init__(self, cluster, program, node=None, **variables):
         self.process = subprocess.Popen([program], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
-                                        env=library_environment())
+                                        env={**library_environment(), **variables})
         cluster.helpers.append(self.process)
         self.last = ""
         if node:

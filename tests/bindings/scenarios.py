@@ -22,8 +22,9 @@ class Stage:
     def __init__(self, language, cluster, spares):
         self.language, self.cluster, self.spares, self.drivers = language, cluster, spares, []
 
-    def driver(self, node=0):
-        self.drivers.append(self.spares.pop() if self.spares else Driver(self.cluster, built(self.language) / "driver"))
+    def driver(self, node=0, **variables):
+        self.drivers.append(self.spares.pop() if self.spares and not variables else
+                            Driver(self.cluster, built(self.language) / "driver", **variables))
         self.drivers[-1].attach(self.cluster.nodes[node])
         return self.drivers[-1]
 
@@ -357,7 +358,8 @@ def usage(pid):
 
 
 def ten_million_records_leak_nothing(stage):
-    one, node = stage.driver(), stage.cluster.nodes[0]
+    # The JVM's optimising compiler takes up to 17 MB of scratch memory, long after the start.
+    one, node = stage.driver(JDK_JAVA_OPTIONS="-XX:TieredStopAtLevel=1"), stage.cluster.nodes[0]
     library().must_create(node, "churn", retention_bytes=128 << 20)
     one("create-topic", "jobs", 2)
 
