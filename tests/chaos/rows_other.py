@@ -176,6 +176,7 @@ class Foreigner(Row):
     def inject(self, stage):
         before = drops(stage, "CLUSTER")
         self.node.start()
+        wait_for(lambda: drops(stage, "CLUSTER") > before, "a datagram of the other cluster to be refused")
         stage.sleep(0.5, 1.5)
         stage.grows()
         refused = drops(stage, "CLUSTER") - before
