@@ -134,6 +134,7 @@ def write(cluster, counter):
     write_sql(node, sql)
     write_counter(node, counter)
     write_streams(node)
+    started.append(Gateway(node, "kafka", metrics=True).start())
     found = interfaces(node, started)
     for gateway in started:
         gateway.stop()

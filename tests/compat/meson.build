@@ -22,7 +22,7 @@ foreach pair : [['abi', 'short'], ['data', 'short'], ['data', 'slow'], ['interfa
 endforeach
 compat_env = {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}
 test('compat gateways', find_program('/usr/bin/python3'), args: files('test_gateways.py'), # it has Debian's PyMySQL
-  depends: [leatd, leat, leat_kv, leat_sql, libleat.get_shared_lib(), compat_counters],
+  depends: [leatd, leat, leat_kv, leat_sql, leat_kafka, libleat.get_shared_lib(), compat_counters],
   env: compat_env, protocol: 'tap', timeout: 240, suite: ['compat', 'unsanitized'])
 test('compat sql upgrade', find_program('/usr/bin/python3'), args: files('test_sql_upgrade.py'),
   depends: [leatd, leat, leat_sql, libleat.get_shared_lib()],

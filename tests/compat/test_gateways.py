@@ -30,6 +30,8 @@ def opens(release, cluster):
     cluster.leader()
     started = gateway_data.gateways(node, metrics=True)
     gateway_data.check_and_continue(node, *started, counter(release))
+    if "leat-kafka --listen" in manifest["interfaces"]:
+        started.append(Gateway(node, "kafka", metrics=True).start())
     missing = set(manifest["interfaces"]) - gateway_data.interfaces(node, started)
     check(not missing, f"options and metrics that are gone: {sorted(missing)}")
 
