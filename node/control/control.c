@@ -314,6 +314,7 @@ static void loop_serve(struct node_control *control, const struct loop_wait *wai
     for (nfds_t i = 2; i < wait->count; i++) {
         struct control_connection *connection = connection_at(control, wait->connection[i]);
         short events = wait->polls[i].revents;
+        connection->hung_up |= (events & POLLHUP) != 0;
         if (connection->state == CONTROL_IDLE && (events & POLLIN) &&
             !serve_request(control, connection))
             connection_leave(control, connection);

@@ -136,6 +136,9 @@ static bool serve_attach(struct node_control *control, struct control_connection
     uint64_t memory = rings_memory_bytes(request->ring_bytes, request->completion_count,
                                          control->config->worker_count);
     bool limited = !connection->user.operates;
+    /* Rings are costly. A slow node would serve only attempts that have timed out, for ever. */
+    if (connection->hung_up)
+        return false;
     if (connection->rings)
         return refuse(control, connection, LEAT_EEXISTS, "this connection is already attached");
     if (leat_uuid_is_zero(&request->client))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A node that runs short of file descriptors, or whose files are removed while it runs."""
+"""A node that runs short of file descriptors or processor time, or whose files are removed while it runs."""
 import ctypes
 import glob
 import os
@@ -257,6 +257,30 @@ def memif_sockets_removed(cluster):
     serves(cluster.leader())
 
 
+def page_faults(node):
+    with open(f"/proc/{node.process.pid}/stat", encoding="ascii") as file:
+        return int(file.read().rsplit(")", 1)[1].split()[7])
+
+
+def clients_gave_up(cluster):
+    """Otherwise a slow node serves only attempts that have timed out, and never reaches their retries."""
+    node = cluster.start()
+    serves(node)
+    before = page_faults(node)
+    leat(node, "append", data=b"one\n")
+    of_one = page_faults(node) - before
+    node.pause()
+    before = page_faults(node)
+    clients = [subprocess.Popen([LEAT, "append", "--socket", node.socket, "--timeout", "1s"], stdin=subprocess.DEVNULL,
+                                stderr=subprocess.DEVNULL) for _ in range(16)]
+    cluster.helpers += clients
+    check(all(client.wait(60 * PATIENCE) != 0 for client in clients), "a client attached to a paused node")
+    node.go_on()
+    node.answer()
+    faults = page_faults(node) - before
+    check(faults < 4 * of_one, f"{faults} page faults for 16 clients that had left, and {of_one} for one that stays")
+
+
 ONE = {"count": 1, **SMALL}
 sys.exit(run_tests([
     ("the log that is too many is refused", one_log_too_many, ONE),
@@ -266,6 +290,7 @@ sys.exit(run_tests([
     ("one node has a lower limit", lower_limit_on_one_node, SMALL),
     ("clients cannot take the logs' descriptors", too_many_clients, ONE),
     ("the limit is lowered under a running node", limit_lowered_while_running, ONE),
+    ("clients that gave up get no rings", clients_gave_up, ONE),
     ("arenas are removed", arenas_removed, ONE),
     ("the control socket is removed", control_socket_removed, ONE),
     ("the identity and the locks are removed", identity_and_locks_removed, {**ONE, "workers": 2}),
