@@ -94,7 +94,8 @@ def withdrawn(cluster):
     of it."""
     leader = start(cluster)
     allow(cluster, "default", "everyone:append")
-    making = subprocess.Popen(as_user(0, "log", "create", "large", "--segment", "64MiB", "--arena", "256MiB", "--socket", leader.socket),
+    making = subprocess.Popen(as_user(0, "log", "create", "large", "--segment", "64MiB", "--arena", "256MiB", "--socket", leader.socket,
+                                      "--timeout", "50"),
                               stdout=subprocess.DEVNULL)
     cluster.helpers.append(making)  # which takes the nodes a while
     appends = [subprocess.Popen(as_user(WRITER, "append", "--socket", node.socket), stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
