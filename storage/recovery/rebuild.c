@@ -105,6 +105,7 @@ bool rebuild_plan(struct leat_storage *storage, struct log *log, bool has_shape)
     log->background.unlinked_pos = 0;
     log->recovery.genesis_damaged = log->recovery.lacks_files = false;
     log->recovery.rebuilds = true;
+    log->recovery.was_diverged = requested;
     return true;
 }
 
@@ -154,12 +155,22 @@ static int keep_files(const struct leat_storage *storage, const struct log *log,
     return keeping->moved > 0 || rmdir(keeping->to) == 0 ? 0 : errno;
 }
 
+/* They are positions of the abandoned history. The node would refuse each peer whose log is
+ * shorter, also the leader that must fill it. The start writes the pins before its first record. */
+static void forget_pinned_positions(struct leat_storage *storage, uint32_t log_id)
+{
+    for (unsigned i = 0; log_id < 2 && i < storage->votes.pin_count; i++)
+        storage->votes.pins[i].durable_high[log_id] = 0;
+}
+
 int rebuild_move_files(struct leat_storage *storage, char *error, unsigned error_bytes)
 {
     for (uint32_t i = 0; i < storage->log_count; i++) {
         const struct log *log = &storage->logs[i];
         if (!log->recovery.rebuilds)
             continue;
+        if (log->recovery.was_diverged)
+            forget_pinned_positions(storage, log->log_id);
         struct keeping keeping = {.moved = 0};
         char line[REBUILD_PATH_BYTES];
         int error_number = keep_files(storage, log, &keeping);

@@ -18,6 +18,7 @@ struct log_recovery {
     uint32_t freed_base_crc;  /* of the last frame below it */
     bool lacks_files;         /* open did not find a file for each segment from the start on */
     bool rebuilds;            /* this start rebuilds the replica (rebuild.c) */
+    bool was_diverged;        /* and does so at the operator's request (RB1) */
     struct leat_journal_entry found; /* as open found it */
     uint32_t newest_link;            /* until commit_begin: that entry, and the older ones */
     uint64_t found_placed;           /* blocks below are in place for certain */

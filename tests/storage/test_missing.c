@@ -114,6 +114,34 @@ static void only_a_diverged_replica_is_rebuilt_on_request(void **state)
     assert_false(rig_file_exists(kept));
 }
 
+static void expect_pinned(uint64_t of_log_0, uint64_t of_log_1)
+{
+    rig_start(&rig);
+    const struct leat_peer_pin *pin = leat_storage_peer_pin(rig.storage, 3);
+    assert_int_equal(pin->durable_high[0], of_log_0);
+    assert_int_equal(pin->durable_high[1], of_log_1);
+    assert_int_equal(pin->marks[0].kept, 7);
+}
+
+static void only_a_requested_rebuild_forgets_what_peers_acknowledged(void **state)
+{
+    const struct leat_peer_pin pin = {.node = {{9}},
+                                      .incarnation = 4,
+                                      .durable_high = {568, 100000},
+                                      .node_id = 3,
+                                      .marks = {{.kept = 7}}};
+    leat_storage_pin_peer(rig.storage, &pin);
+    for (; !leat_storage_peer_pin_written(rig.storage, 3); rig.now_ns += 100000000)
+        rig_turn(&rig);
+    a_log_without_any_base_is_rebuilt(state);
+    expect_pinned(568, 100000);
+    leat_storage_set_diverged(rig.storage, 1);
+    stop();
+    assert_int_equal(leat_replica_rebuild(rig.directory, 1, rig.error, sizeof(rig.error)), LEAT_OK);
+    expect_rebuilt(UINT64_MAX);
+    expect_pinned(568, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -124,6 +152,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_log_without_any_base_is_rebuilt, setup, fake_rig_remove),
         cmocka_unit_test_setup_teardown(only_a_diverged_replica_is_rebuilt_on_request, setup,
                                         fake_rig_remove),
+        cmocka_unit_test_setup_teardown(only_a_requested_rebuild_forgets_what_peers_acknowledged,
+                                        setup, fake_rig_remove),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -8,6 +8,7 @@ import subprocess
 import sys
 
 from cluster import LEAT, check, run_tests, wait_for
+from members import lead
 from replicas import (SMALL, append, inspect, journal_records, leat, lines, must, overwrite, tail, wait_for_records,
                       zero_journal_from)
 
@@ -32,6 +33,7 @@ def append_on_two_and_cut_power(cluster, count):
     """Returns the records that all nodes have, and those that only nodes 1 and 2 have."""
     a, b, c = cluster.nodes
     cluster.start()
+    lead(a, 1)  # as the leader, node 2 could remember what node 1 acknowledged, and refuse it after a loss
     early = append(a, lines("early", 10))
     cluster.level()
     c.stop()
