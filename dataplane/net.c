@@ -139,10 +139,10 @@ bool leat_net_has_peer(const struct leat_net *net, unsigned index,
                                              : net_mac_is_zero(given->mac);
 }
 
-/* Returns 1 + a peer that learned it, or 0. */
-static uint16_t net_learn(struct leat_net *net, uint32_t ipv4, const uint8_t mac[6])
+/* True if a peer has that next hop. */
+static bool net_learn(struct leat_net *net, uint32_t ipv4, const uint8_t mac[6])
 {
-    uint16_t learner = 0;
+    bool is_learned = false;
     for (uint64_t left = net->learnable; left != 0;) {
         unsigned index = sources_take_first(&left);
         struct leat_net_peer *peer = &net->peers[index];
@@ -151,9 +151,9 @@ static uint16_t net_learn(struct leat_net *net, uint32_t ipv4, const uint8_t mac
         peer->state = LEAT_NET_ARP_LEARNED;
         peer->heard_ns = net->now_ns;
         memcpy(peer->mac, mac, sizeof(peer->mac));
-        learner = (uint16_t)(index + 1);
+        is_learned = true;
     }
-    return learner;
+    return is_learned;
 }
 
 void leat_net_learn(struct leat_net *net, uint32_t ipv4, const uint8_t mac[6])
@@ -161,12 +161,18 @@ void leat_net_learn(struct leat_net *net, uint32_t ipv4, const uint8_t mac[6])
     (void)net_learn(net, ipv4, mac);
 }
 
-/* Only what a peer or the gateway says of itself is learned, and only unicast addresses. */
-static void net_arp_learn(struct leat_net *net, uint32_t ipv4, const uint8_t mac[6])
+/* Only what a peer or the gateway says of itself is learned, and only unicast addresses. A packet
+ * to this node may answer another worker, which can have peers that this one lacks. */
+static void net_arp_learn(struct leat_net *net, const uint8_t *frame)
 {
-    uint16_t learner = (mac[0] & 1) != 0 || net_mac_is_zero(mac) ? 0 : net_learn(net, ipv4, mac);
-    if (learner != 0)
-        net->spoke = learner;
+    uint32_t ipv4 = net_get32(frame + NET_AT_ARP_SENDER_IP);
+    const uint8_t *mac = frame + NET_AT_ARP_SENDER_MAC;
+    if ((mac[0] & 1) != 0 || net_mac_is_zero(mac))
+        return;
+    if (net_learn(net, ipv4, mac) || net_get32(frame + NET_AT_ARP_TARGET_IP) == net->ipv4) {
+        net->spoke.ipv4 = ipv4;
+        memcpy(net->spoke.mac, mac, sizeof(net->spoke.mac));
+    }
 }
 
 static enum leat_net_action net_receive_arp(struct leat_net *net,
@@ -182,7 +188,7 @@ static enum leat_net_action net_receive_arp(struct leat_net *net,
         return LEAT_NET_NOTHING;
     }
     counters->rx_arp++;
-    net_arp_learn(net, net_get32(frame + NET_AT_ARP_SENDER_IP), frame + NET_AT_ARP_SENDER_MAC);
+    net_arp_learn(net, frame);
     if (net_get16(frame + NET_AT_ARP_OPERATION) != NET_ARP_REQUEST ||
         net_get32(frame + NET_AT_ARP_TARGET_IP) != net->ipv4)
         return LEAT_NET_NOTHING;

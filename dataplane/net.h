@@ -68,10 +68,12 @@ struct leat_net {
     uint16_t udp_port_base;
     uint16_t worker;
     uint16_t worker_count; /* datagrams to the ports of all of these are taken */
-    uint16_t spoke;        /* 1 + the peer that the ARP packet taken last spoke for; who reads it
-                              sets it to 0 */
-    uint64_t now_ns;       /* the caller's clock, of this pass */
-    uint64_t learnable;    /* a bit for each peer that is ASKING or LEARNED */
+    struct {
+        uint32_t ipv4; /* 0: none; who reads it sets it to 0 */
+        uint8_t mac[6];
+    } spoke;            /* the sender of the last ARP packet that the other workers need */
+    uint64_t now_ns;    /* the caller's clock, of this pass */
+    uint64_t learnable; /* a bit for each peer that is ASKING or LEARNED */
     struct sources sources;
     struct leat_net_peer peers[LEAT_PORT_PEERS_MAX];
 };

@@ -346,8 +346,8 @@ bool port_handover_push(struct leat_port *port, unsigned to, const struct port_i
 /* Takes what other workers gave, up to `max` datagrams. */
 unsigned port_handover_take(struct leat_port *port, struct leat_packet *packets, unsigned max);
 
-/* Tells the other workers what was just learned of a peer. */
-void port_handover_learned(struct leat_port *port, unsigned peer);
+/* Tells the other workers what the last frame said of its sender, if it was an ARP packet. */
+void port_handover_learned(struct leat_port *port);
 
 /* --- port_memif.c */
 

@@ -81,11 +81,12 @@ bool port_handover_push(struct leat_port *port, unsigned to, const struct port_i
     return ring_push(handover_ring(port->host, to, port->worker), item);
 }
 
-void port_handover_learned(struct leat_port *port, unsigned peer)
+void port_handover_learned(struct leat_port *port)
 {
-    struct port_item item = {.ipv4 = port->net.peers[peer].next_hop, .kind = PORT_ITEM_ARP};
-    memcpy(item.mac, port->net.peers[peer].mac, sizeof(item.mac));
-    for (unsigned to = 0; to < port->worker_count; to++) {
+    struct port_item item = {.ipv4 = port->net.spoke.ipv4, .kind = PORT_ITEM_ARP};
+    memcpy(item.mac, port->net.spoke.mac, sizeof(item.mac));
+    port->net.spoke.ipv4 = 0;
+    for (unsigned to = 0; item.ipv4 != 0 && to < port->worker_count; to++) {
         if (to != port->worker)
             port_handover_push(port, to, &item); /* full: that worker will ask for itself */
     }

@@ -93,8 +93,10 @@ static enum receive_fate receive_one(struct leat_port *port, struct port_lane *l
     switch (leat_net_receive(&port->net, &port->counters, frame, rte_pktmbuf_data_len(mbuf),
                              receive_checksum(mbuf), &datagram)) {
     case LEAT_NET_NOTHING:
+        port_handover_learned(port);
         return RECEIVE_DONE;
     case LEAT_NET_REPLY:
+        port_handover_learned(port);
         port_send_frame(port, port_lane_of(port, lane->device->peer), frame, datagram.length_bytes);
         return RECEIVE_DONE;
     case LEAT_NET_DATAGRAM:
@@ -257,11 +259,6 @@ unsigned leat_port_receive(struct leat_port *port, uint64_t now_ns, struct leat_
         taken = port_handover_take(port, packets, (max + 1) / 2);
     port->may_hold_more = taken > 0;
     taken += receive_lanes(port, packets + taken, max - taken);
-    if (port->net.spoke != 0) {
-        if (port->worker_count > 1)
-            port_handover_learned(port, port->net.spoke - 1u);
-        port->net.spoke = 0;
-    }
     return taken;
 }
 

@@ -319,6 +319,22 @@ static void arp_is_asked_again_until_answered(void **state)
     assert_false(leat_net_arp_due(&bench.net, now + 1000 * MS, request));
 }
 
+/* Until a joining node has the node table, its workers have different peers. */
+static void a_strangers_arp_packet_to_this_node_goes_to_the_other_workers(void **state)
+{
+    (void)state;
+    struct bench bench;
+    set_up(&bench, zero_mac);
+    make_arp(&bench, 1, OTHER_IP, PEER_IP);
+    assert_int_equal(receive(&bench), LEAT_NET_NOTHING);
+    assert_int_equal(bench.net.spoke.ipv4, 0);
+    make_arp(&bench, 2, OTHER_IP, SELF_IP);
+    assert_int_equal(receive(&bench), LEAT_NET_NOTHING);
+    assert_int_equal(bench.net.spoke.ipv4, OTHER_IP);
+    assert_memory_equal(bench.net.spoke.mac, peer_mac, 6);
+    assert_false(leat_net_peer_is_known(&bench.net, 0));
+}
+
 static void a_silent_peer_is_asked_for_again_and_sent_to_meanwhile(void **state)
 {
     (void)state;
@@ -330,7 +346,7 @@ static void a_silent_peer_is_asked_for_again_and_sent_to_meanwhile(void **state)
     assert_true(leat_net_arp_due(&bench.net, now, request));
     make_arp(&bench, 2, PEER_IP, SELF_IP);
     assert_int_equal(receive(&bench), LEAT_NET_NOTHING);
-    assert_int_equal(bench.net.spoke, 1);
+    assert_int_equal(bench.net.spoke.ipv4, PEER_IP);
     assert_false(leat_net_arp_due(&bench.net, now + LEAT_NET_ARP_SILENCE_NS - 1, request));
     assert_true(leat_net_arp_due(&bench.net, now + LEAT_NET_ARP_SILENCE_NS, request));
     assert_true(leat_net_peer_is_known(&bench.net, 0));
@@ -529,6 +545,7 @@ int main(void)
         cmocka_unit_test(each_fault_is_counted_by_its_reason),
         cmocka_unit_test(arp_requests_are_answered_and_learned_from),
         cmocka_unit_test(arp_is_asked_again_until_answered),
+        cmocka_unit_test(a_strangers_arp_packet_to_this_node_goes_to_the_other_workers),
         cmocka_unit_test(a_silent_peer_is_asked_for_again_and_sent_to_meanwhile),
         cmocka_unit_test(a_configured_address_is_never_overwritten),
         cmocka_unit_test(peers_outside_the_subnet_are_sent_to_through_the_gateway),
