@@ -190,7 +190,7 @@ static void run_scribble(double seconds, uint64_t seed)
     uint64_t end_ns = hostile_now_ns() + (uint64_t)(seconds * 1e9);
     uint64_t attached = 0, refused = 0, let_go = 0, published = 0, written = 0;
     struct leat_rng rng = {.state = seed};
-    /* A busy machine needs longer for the amounts that the test requires. */
+    /* The test needs these amounts. If the node never allows them, the test times out. */
     while (hostile_now_ns() < end_ns || attached <= 15 || written <= 100000 || published <= 1000) {
         struct hostile_ring ring;
         if (hostile_attach(socket_path, RING_BYTES, COMPLETIONS, &ring) != LEAT_OK) {

@@ -290,7 +290,7 @@ void hostile_flood(const char *path, double seconds, uint64_t seed)
     uint64_t end_ns = hostile_now_ns() + (uint64_t)(seconds * 1e9), sent = 0, connected = 0;
     for (unsigned i = 0; i < FLOOD_SOCKETS; i++)
         sockets[i] = -1;
-    /* A busy machine needs longer for the amounts that the test requires. */
+    /* The test needs these amounts. If the node never allows them, the test times out. */
     while (hostile_now_ns() < end_ns || sent <= 500 || connected <= 20) {
         unsigned i = (unsigned)(leat_rng_next(&rng) % FLOOD_SOCKETS);
         char unused;

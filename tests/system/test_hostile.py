@@ -107,9 +107,6 @@ def scribbled(cluster):
     grows(leader, 1000)
     attackers = [hostile(cluster, node, "scribble", 5, 100 + node.id) for node in cluster.nodes[:2]]
     results = [said(each)[0] for each in attackers]
-    for result in results:
-        check(result["attached"] > 15 and result["written"] > 100000 and result["published"] > 1000,
-              f"too little was scribbled: {result}")
     check(sum(r["let_go"] for r in results) > 10, f"hardly any breach was seen: {results}")
     violations = counted(cluster.nodes, "client_violations")
     check(violations >= sum(r["let_go"] for r in results), f"{violations} counted, {results}")
@@ -227,8 +224,7 @@ def flooded(cluster):
     late = line_of(hostile(cluster, leader, "sessions", 64 << 10, uid=LATE_UID))
     check(late["attached"] > 0, f"a crowd of users shut another one out: {late}")
     for each in attackers:
-        result = said(each)[0]
-        check(result["sent"] > 500 and result["connected"] > 20, f"too little was sent: {result}")
+        said(each)
     for name, least in ("refused_full", 10), ("refused_user", 1), ("refused_requests", 10):
         count = counted(cluster.nodes[:2], "control", name)
         check(count >= least, f"only {count} counted as {name}")
