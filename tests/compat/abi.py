@@ -6,6 +6,12 @@ from pathlib import Path
 
 FLAGS = ["-std=c11", "-g", "-O0", "-fPIC", "-fvisibility=hidden", "-D_GNU_SOURCE", "-D_FILE_OFFSET_BITS=64",
          '-DLEAT_VERSION="0"']
+PRINT = r"""
+#include <stdio.h>
+static void print_text(const char *name, const char *value) { printf("%s %s\n", name, value); }
+static void print_number(const char *name, long long value) { printf("%s %lld\n", name, value); }
+#define PRINT(name, value) _Generic(value, char *: print_text, default: print_number)(name, value)
+"""
 
 
 def compile_sources(root, sources, folder, include=None):
@@ -54,18 +60,18 @@ def constants(names_from, include, folder, *more_includes):
     headers = sorted(names_from.glob("leat/*.h"))
     text = "".join(path.read_text(encoding="utf-8") for path in headers)
     text = re.sub(r"/\*.*?\*/", "", text, flags=re.S)
-    names = set(re.findall(r"\bLEAT_[A-Z_]+\b", text))
-    names -= {"LEAT_API", "LEAT_ERRORS", "LEAT_ERROR_ENUM", "LEAT_DEFAULT_SOCKET"}
+    names = set(re.findall(r"\bLEAT_[A-Z0-9_]+\b", text))
+    names -= {"LEAT_API", "LEAT_ERRORS", "LEAT_ERROR_ENUM"}
     names -= {f"LEAT_{path.stem.upper()}_H" for path in headers}
     for struct, body in re.findall(r"(struct leat_\w+) \{(.*?)\};", text, flags=re.S):
         names.add(f"sizeof({struct})")
         for field in re.findall(r"(\w+)(?:\[\w+\])?;", body):
             if not field.startswith("reserved"):
                 names |= {f"offsetof({struct}, {field})", f"sizeof((({struct} *)0)->{field})"}
-    lines = "".join(f'printf("{name} %lld\\n", (long long)({name}));\n' for name in sorted(names))
+    lines = "".join(f'PRINT("{name}", {name});\n' for name in sorted(names))
     program = Path(folder, "constants")
     subprocess.run(["gcc", *(f"-I{path}" for path in (include, *more_includes)), "-x", "c", "-", "-o", program],
                    check=True, text=True,
-                   input="".join(f"#include <leat/{path.name}>\n" for path in headers) + "#include <stdio.h>\n"
-                         f"int main(void) {{ puts(LEAT_DEFAULT_SOCKET); {lines} }}\n")
+                   input="".join(f"#include <leat/{path.name}>\n" for path in headers) + PRINT +
+                         f"int main(void) {{ {lines} }}\n")
     return set(subprocess.run([program], check=True, text=True, capture_output=True).stdout.splitlines())

@@ -106,6 +106,11 @@ def changed_constant_is_caught(folder):
     check(changed == {"LEAT_MAY_TRIM 4"}, f"{changed}")
 
 
+def changed_string_is_caught(folder):
+    changed = changed_constants(ROOT, edited_headers(folder, '"/run/leat/', '"/var/leat/'), folder)
+    check([line.split()[0] for line in changed] == ["LEAT_DEFAULT_SOCKET"], f"{changed}")
+
+
 def main():
     check(shutil.which("abidiff"), "abidiff is missing: install abigail-tools")
     with tempfile.TemporaryDirectory() as folder:
@@ -118,7 +123,7 @@ def main():
             ("a changed table of callbacks is caught", partial(changed_callbacks_are_caught, objects)),
             ("a changed struct is caught", partial(changed_struct_is_caught, objects)),
             ("a removed function is caught", partial(removed_function_is_caught, objects)),
-            changed_constant_is_caught])
+            changed_constant_is_caught, changed_string_is_caught])
 
 
 sys.exit(main())
