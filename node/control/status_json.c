@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #include "base/json.h"
 #include "base/control.h"
@@ -16,20 +17,24 @@
 
 /* ---- gathering: control thread ---- */
 
+/* A mapping costs only the pages that the answer uses. calloc() would clear the tables for all logs
+ * whenever the heap has room for them, as it has after a long answer. */
 struct node_status *node_status_new(uint64_t scope, uint32_t log_id)
 {
-    struct node_status *status = calloc(1, sizeof(*status));
-    if (status) {
-        status->one = scope == LEAT_CONTROL_STATUS_ONE;
-        status->cluster = scope == LEAT_CONTROL_STATUS_CLUSTER;
-        status->log_id = log_id;
-    }
+    struct node_status *status =
+        mmap(NULL, sizeof(*status), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (status == MAP_FAILED)
+        return NULL;
+    status->one = scope == LEAT_CONTROL_STATUS_ONE;
+    status->cluster = scope == LEAT_CONTROL_STATUS_CLUSTER;
+    status->log_id = log_id;
     return status;
 }
 
 void node_status_free(struct node_status *status)
 {
-    free(status);
+    if (status)
+        munmap(status, sizeof(*status));
 }
 
 /* Worker 0 first, for what is of the node; then, of one log, only its own. */

@@ -4,12 +4,14 @@
  * Node 9 has two workers, and knows only the catalogue and what node 1 sends. This test is the
  * port.
  */
+#include <malloc.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #include <cjson/cJSON.h>
 #include <cmocka.h>
@@ -226,6 +228,27 @@ static void expect(const char *list, int place, const char *name, const char *js
 
 /* ---- tests ---- */
 
+/* A backup asks for the status of each log, so a request must not cost time for all logs. */
+static void a_new_status_touches_few_pages_although_the_heap_has_room(void **state)
+{
+    (void)state;
+    enum { PAGE_BYTES = 4096, PAGES = sizeof(struct node_status) / PAGE_BYTES };
+    static unsigned char resident[PAGES];
+    mallopt(M_MMAP_MAX, 0); /* the heap serves every request */
+    mallopt(M_TRIM_THRESHOLD, INT32_MAX);
+    void *volatile used = malloc(2 * sizeof(struct node_status));
+    free(used);
+    struct node_status *status = node_status_new(LEAT_CONTROL_STATUS_ONE, 1);
+    assert_non_null(status);
+    char *first = (char *)status - (uintptr_t)status % PAGE_BYTES;
+    assert_int_equal(mincore(first, (size_t)PAGES * PAGE_BYTES, resident), 0);
+    size_t count = 0;
+    for (size_t i = 0; i < PAGES; i++)
+        count += resident[i] & 1u;
+    assert_in_range(count, 1, (2u << 20) / PAGE_BYTES); /* one huge page at most */
+    node_status_free(status);
+}
+
 static void nothing_is_sent_while_all_is_well(void **state)
 {
     (void)state;
@@ -408,10 +431,15 @@ static void level_1_puts_every_log_on_the_founders(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(lag_is_reported_only_to_this_release),    TEST(sizes_arrive_in_parts),
-        TEST(nothing_is_sent_while_all_is_well),       TEST(damage_is_seen_until_it_ends),
-        TEST(a_long_report_arrives_whole_and_expires), TEST(the_leader_reports_a_rebuild),
-        TEST(leaders_come_from_recent_heartbeats),     TEST(level_1_puts_every_log_on_the_founders),
+        TEST(lag_is_reported_only_to_this_release),
+        TEST(sizes_arrive_in_parts),
+        TEST(nothing_is_sent_while_all_is_well),
+        TEST(damage_is_seen_until_it_ends),
+        TEST(a_long_report_arrives_whole_and_expires),
+        TEST(the_leader_reports_a_rebuild),
+        TEST(leaders_come_from_recent_heartbeats),
+        TEST(level_1_puts_every_log_on_the_founders),
+        cmocka_unit_test(a_new_status_touches_few_pages_although_the_heap_has_room),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
