@@ -16,6 +16,17 @@
 static struct node_catalogue catalogue;
 static struct node_health health;
 static struct node_space space;
+static uint32_t rows_used; /* the most that the catalogue has had during this input */
+
+/* Clearing the rows of all possible logs would take most of an input's time. */
+static void catalogue_clear(void)
+{
+    memset(catalogue.placements, 0, rows_used * sizeof(catalogue.placements[0]));
+    memset(catalogue.labels, 0, rows_used * sizeof(catalogue.labels[0]));
+    memset(&catalogue, 0,
+           offsetof(struct node_catalogue, rows) + rows_used * sizeof(catalogue.rows[0]));
+    rows_used = 2;
+}
 
 static void apply(const struct leat_cluster_payload *payload)
 {
@@ -27,7 +38,7 @@ static void found(unsigned founder_count)
     const struct leat_catalogue_row rows[2] = {
         {.log_id = 0, .name = "catalogue", .arena_bytes = LEAT_ARENA_BYTES_MIN},
         {.log_id = 1, .name = "default", .arena_bytes = LEAT_ARENA_BYTES_MIN}};
-    memset(&catalogue, 0, sizeof(catalogue));
+    catalogue_clear();
     catalogue_load(&catalogue, rows, 2);
     for (unsigned i = 0; i < founder_count; i++)
         apply(&(struct leat_cluster_payload){.effect = LEAT_EFFECT_NODE,
@@ -133,6 +144,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length)
     while (input.left > 0) {
         uint32_t last_node_id = catalogue.last_node_id;
         step(&input);
+        rows_used = catalogue.count > rows_used ? catalogue.count : rows_used;
         LEAT_ASSERT(catalogue.last_node_id >= last_node_id);
         for (uint32_t i = 0; i < catalogue.count; i++)
             LEAT_ASSERT(catalogue.placements[i].holder_count == 0 ||
