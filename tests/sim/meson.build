@@ -97,6 +97,8 @@ test('sim restores, fresh seeds', leat_sim,
   suite: ['sim', 'unsanitized', 'slow'], timeout: 600)
 test('sim encryption, fresh seeds', leat_sim, args: sim_args + ['--seeds', '50', '--profile', 'encryption', '--twice'],
   suite: ['sim', 'unsanitized', 'slow'], timeout: 900)
+test('sim encryption, large records in small datagrams', leat_sim, args: ['--seed', '3856734224', '--profile', 'encryption'],
+  suite: ['sim', 'unsanitized', 'slow'], timeout: 600)
 test('sim topics, fresh seeds', leat_sim, args: sim_args + ['--seeds', '20', '--profile', 'topics', '--twice'],
   suite: ['sim', 'unsanitized', 'slow'], timeout: 900)
 foreach name, args : {'fresh seeds': ['--twice'], 'forced recoveries': ['--scene', 'disaster'],

@@ -14,7 +14,8 @@
 #include "map.h"
 #include "seal.h"
 
-#define EPOCH_BITS_MOST 10u /* three such epochs fit the replay window */
+#define EPOCH_BITS_MOST   10u  /* three such epochs fit the replay window */
+#define PIECE_BYTES_LEAST 380u /* of a forwarded record, on a path that loses large datagrams */
 
 enum sealed_state { SEALED_UNKNOWN, SEALED_SENT, SEALED_ADMITTED };
 
@@ -34,6 +35,9 @@ void sealing_draw(void)
     draw.encrypt = world_draw(STREAM_SEALING, 3) == 0 ? 2 : 1;
     draw.rekey_ms = world_log_uniform(STREAM_SEALING, 100, 20000);
     draw.epoch_bits = world_between(STREAM_SEALING, 6, EPOCH_BITS_MOST);
+    /* A worker forwards a record in one pass, and has only the next epoch's key in advance. */
+    while ((uint64_t)PIECE_BYTES_LEAST << draw.epoch_bits < draw.entry_kib << 10)
+        draw.epoch_bits++;
     draw.reissue_ms = world_draw(STREAM_SEALING, 2) * world_between(STREAM_SEALING, 600, 5000);
 }
 
