@@ -34,6 +34,7 @@ KAFKA_OPTIONS = "--unhealthy-ms", "2000", "--timeout-ms", "10000"
 LEASE_MS = 3000
 GROWTH_MAX = 1.1  # from the highest sample of the middle third to the median of the last
 ROUNDS_TO_JUDGE = 60
+MINUTES_TO_JUDGE = 60  # such a run goes on until it has enough rounds
 
 
 class MixedRack(Rack):
@@ -209,7 +210,8 @@ def endure(cluster, seed, minutes):
     try:
         rack.start()
         end = time.monotonic() + 60 * minutes
-        while not samples or time.monotonic() < end:
+        least = ROUNDS_TO_JUDGE if minutes >= MINUTES_TO_JUDGE else 1
+        while len(samples) < least or time.monotonic() < end:
             for name in rng.sample(list(ACTIONS), len(ACTIONS)):
                 began = time.monotonic()
                 print(f"# round {len(samples) + 1}: {name}", end="", flush=True)
