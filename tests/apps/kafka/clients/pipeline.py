@@ -4,9 +4,20 @@
 Copies a topic exactly once with confluent-kafka, and aborts every third transaction. It ends after COUNT records.
 """
 import itertools
+import os
 import sys
+import threading
 
 from confluent_kafka import Consumer, KafkaException, Producer
+
+HANG_SECONDS = 25  # longer than a transaction may last
+
+
+def restart(left):
+    """librdkafka can wait for ever for a group's coordinator that has left, despite any timeout (its bug 5511)."""
+    print("send_offsets_to_transaction hangs: starting a new process", file=sys.stderr, flush=True)
+    os.execv(sys.executable, [sys.executable, *sys.argv[:4], *([str(left)] if count else [])])
+
 
 brokers, source, target, *count = sys.argv[1:]
 common = {"bootstrap.servers": brokers, "socket.timeout.ms": 5000, "reconnect.backoff.max.ms": 500,
@@ -25,8 +36,14 @@ while left > 0:
                 producer.begin_transaction()
                 for record in records:
                     producer.produce(target, record.value(), record.key(), record.partition(), headers=record.headers())
-                producer.send_offsets_to_transaction(consumer.position(consumer.assignment()),
-                                                     consumer.consumer_group_metadata())
+                watchdog = threading.Timer(HANG_SECONDS, restart, [left])
+                watchdog.daemon = True
+                watchdog.start()
+                try:
+                    producer.send_offsets_to_transaction(consumer.position(consumer.assignment()),
+                                                         consumer.consumer_group_metadata())
+                finally:
+                    watchdog.cancel()
                 if next(turns) % 3 == 0:
                     producer.flush()
                     producer.abort_transaction()
