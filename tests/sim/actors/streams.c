@@ -11,6 +11,8 @@
 
 #define RESTART_NS (40 * SIM_MS) /* at most */
 #define WORK_BYTES 64u
+/* The programs work until the faults end. Minutes of that exceed a seed's processor time. */
+#define FAULTS_MS_MAX 20000u
 
 struct sim_streams streams;
 
@@ -234,6 +236,8 @@ static void life_start(void *context, uint64_t index)
 void streams_draw(void)
 {
     draw.stream_ms = world_log_uniform(STREAM_TOPICS, 30, 1000);
+    if (draw.safety_ms > FAULTS_MS_MAX)
+        draw.safety_ms = FAULTS_MS_MAX;
     draw.all_clocks = 0; /* leases and tombstones are measured in true time */
     if (draw.window_kib < 512)
         draw.window_kib = 512; /* for the topics' largest entries */
