@@ -50,7 +50,7 @@ END_SECONDS = 120  # for a child that was told to end, to undo what it began
 
 class Child:
     """A command whose output is taken line by line. When a signal asks for the end, or its time is over, it is
-    told, and gets the time to undo what it began; what is then left of its session is killed."""
+    told, and gets the time to undo what it began; what is then left of its process group is killed."""
     current = None
     stopped_by = 0  # the signal
     deadline = None  # of all that runs, by the monotonic clock
@@ -60,7 +60,7 @@ class Child:
         self.out, self.words, self.take = [], collections.deque(maxlen=WORDS_KEPT), take
         self.process = subprocess.Popen(command, env={**os.environ, **(env or {})}, text=True, errors="replace",
                                         stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                                        start_new_session=True)
+                                        process_group=0)  # a new session would escape the idle priority
         self.readers = [threading.Thread(target=self.read_out, daemon=True),
                         threading.Thread(target=self.read_words, daemon=True)]
         for reader in self.readers:

@@ -33,7 +33,7 @@ class Children:
             if self.ended:
                 raise BugError("stopped")
             child = subprocess.Popen(command, cwd=cwd, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                                     stderr=subprocess.STDOUT, text=True, errors="replace", start_new_session=True)
+                                     stderr=subprocess.STDOUT, text=True, errors="replace", process_group=0)
             self.running.add(child)
         try:
             output = child.communicate(timeout=timeout)[0]
