@@ -339,8 +339,12 @@ static void read_log(struct leat_client *client, unsigned node, uint32_t log)
     uint64_t expected = check_first_offset(node, log);
     if (expected < ledger.logs[log].origin)
         expected = ledger.logs[log].origin;
+    bool was_full = check_has_full_copy(node, log);
     int rc = read_on(client, node, log, LEAT_FROM_START, &expected);
-    if (rc == LEAT_ENONODE && keeper && !draw.full_mirrors) { /* a tail cache replaces the mirror */
+    /* A reader that opens while the copy is replaced gets the new one before it has caught up. */
+    bool is_replaced = rc == LEAT_ENONODE || (rc == LEAT_EAGAIN && expected < count && was_full &&
+                                              !check_has_full_copy(node, log));
+    if (is_replaced && keeper && !draw.full_mirrors) { /* a tail cache replaces the mirror */
         leat_reader_close(keeper);
         thread_sleep(SIM_S);
         keeper = mirror_await(client, node, log);

@@ -124,6 +124,11 @@ bool check_has_committed(unsigned node, uint32_t log, uint64_t position)
            replica->durable_pos >= position;
 }
 
+bool check_has_full_copy(unsigned node, uint32_t log)
+{
+    return check_replicas[node][log].log && !check_replicas[node][log].is_cache;
+}
+
 /* Memory of a log that begins anew does not outlive its process yet (ADR 0067). */
 void check_held(struct replica *replica, const struct leat_core *core)
 {

@@ -154,6 +154,8 @@ bool check_log_exists(uint32_t log);
 /* Its log ends there, by what any replica has committed. */
 uint64_t check_committed_end(uint32_t log);
 bool check_has_committed(unsigned node, uint32_t log, uint64_t position);
+/* The node has a replica or a mirror of it, not a tail cache. */
+bool check_has_full_copy(unsigned node, uint32_t log);
 /* The offset of the first record that a running node has of it. */
 uint64_t check_first_offset(unsigned node, uint32_t log);
 /* All replicas of all logs have the same, durable, committed; false: not yet, *ret_why says what is
