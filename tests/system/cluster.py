@@ -477,6 +477,8 @@ def run_tests(tests):
     print(f"1..{len(chosen)}", flush=True)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # out of time: the cluster is closed all the same
     signal.signal(signal.SIGINT, signal.default_int_handler)  # else children of a background job ignore it
+    if signal.getsignal(signal.SIGHUP) == signal.SIG_IGN:  # under nohup; children inherit that, but not a handler
+        signal.signal(signal.SIGHUP, lambda *_: None)
     failed = False
     for number, (name, function, arguments) in enumerate(chosen, 1):
         cluster = Cluster(**arguments)
