@@ -92,6 +92,7 @@ static struct leat_wire_replica report_of_follower(const struct node_log *log, u
     uint64_t durable_pos = core->peers[member].durable_pos;
     struct leat_wire_replica replica = {.log_id = log->id,
                                         .node_id = peers_node_id(log->peers, member)};
+    /* NOLINTNEXTLINE(clang-analyzer-core.BitwiseShift): a member is a bit of a 64-bit set */
     if ((core->voters.mask >> member & 1) && report_is_behind(log, member))
         replica.flags = LEAT_REPLICA_BEHIND;
     /* A newcomer votes before log 0 says that the move has ended, so the voters are listed too. */

@@ -148,9 +148,10 @@ static uint64_t bytes_read_from_files(void)
 {
     char line[64] = "";
     FILE *file = fopen("/proc/thread-self/io", "re");
-    assert_non_null(file);
-    assert_non_null(fgets(line, sizeof(line), file));
-    (void)fclose(file);
+    bool is_read = file && fgets(line, sizeof(line), file);
+    if (file)
+        (void)fclose(file);
+    assert_true(is_read);
     return strtoull(line + strlen("rchar:"), NULL, 10);
 }
 

@@ -45,6 +45,8 @@ static void request_check(struct cursor in)
         break;
         KAFKA_APIS(X)
 #undef X
+    default:
+        break;
     }
 }
 

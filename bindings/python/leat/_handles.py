@@ -68,6 +68,7 @@ class StreamBase(Generic[C]):
         return self._connection.call(start, "number", timeout)
 
     def _refresh(self, timeout: float | None) -> Operation[int]:
+        assert self._topic is not None  # only topics have refresh()
         return self._connection.call(partial(_native.topic_refresh, self._topic), "number", timeout)
 
     def _open(self, start: Start, follow: bool, level: Level, timeout: float | None, group: str | None = None,

@@ -77,8 +77,11 @@ uint64_t cluster_running(const struct cluster *cluster)
 static const char *spawn_program(char path[PATH_MAX])
 {
     const char *named = getenv("LEAT_LEATD");
-    if (named && named[0])
-        return strchr(named, '/') && realpath(named, path) ? path : named;
+    if (named && named[0]) {
+        if (!strchr(named, '/') || !realpath(named, path))
+            (void)snprintf(path, PATH_MAX, "%s", named); /* the child changes its environment */
+        return path;
+    }
     ssize_t length = readlink("/proc/self/exe", path, PATH_MAX - sizeof("leatd"));
     path[length > 0 ? length : 0] = 0;
     char *slash = strrchr(path, '/');
