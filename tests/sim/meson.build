@@ -129,6 +129,8 @@ if sim_variants
     timeout: 120, suite: ['sim', 'unsanitized', 'slow'])
   test('sim small ring', leat_sim_small_ring, args: sim_args + ['--seed', '1', '--seeds', '16'],
     timeout: 300, suite: ['sim', 'unsanitized', 'slow'])
+  test('sim topics, the feature level waits for a node', leat_sim_few_sessions,
+    args: ['--seed', '3822534165', '--profile', 'topics'], suite: ['sim', 'unsanitized', 'slow'], timeout: 600)
   test('sim few sessions, transactions', leat_sim_few_sessions,
     args: sim_args + ['--seed', '1', '--seeds', '6', '--profile', 'transactions'], timeout: 600, suite: ['sim', 'unsanitized', 'slow'])
   test('sim few sessions', leat_sim_few_sessions, args: sim_args + ['--seed', '1', '--seeds', '16'],

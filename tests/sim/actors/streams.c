@@ -294,8 +294,19 @@ void streams_finish(void)
         streams.phase = STREAMS_FINISHING;
 }
 
+/* Raising the feature level needs every node. The topics are owed when all are back. */
+static bool awaits_a_node(void)
+{
+    bool is_away = false;
+    for (unsigned i = 0; i < cluster.count; i++)
+        is_away |= cluster.nodes[i].away;
+    return is_away && streams.phase == STREAMS_FOUNDING && streams.lacks_level;
+}
+
 bool streams_are_over(const char **ret_why)
 {
+    if (awaits_a_node())
+        return true;
     if (streams.phase != STREAMS_AUDITED) {
         *ret_why = streams.awaited ? streams.awaited : "the topics are not created or opened";
         return false;
