@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 compat_programs = []
-foreach release : ['b7d519a', '5ebc2217']
+foreach release : ['b7d519a', '5ebc2217', 'ac792840']
   compat_programs += executable('program-' + release, 'program.c',
     include_directories: include_directories(release / 'include'), link_with: libleat.get_shared_lib())
 endforeach
 compat_counters = []
-foreach release : ['5ebc2217']
+foreach release : ['5ebc2217', 'ac792840']
   compat_counters += executable('counter-' + release, release / 'counter.c',
     include_directories: include_directories(release / 'include', release / 'service'),
     link_with: [libservice, libleat.get_shared_lib()])

@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A cluster of the last release becomes one of this version, one node at a time, under audited load.
+"""A cluster of each release from 0.2.0 on becomes one of this version, one node at a time, under audited load.
 
 The nodes run the real programs of both. The release's clients stay attached throughout, and this version's join
 them at each node that is upgraded.
 """
 import subprocess
 import sys
+from functools import partial
 
 from fixtures import leat
 import members
@@ -16,7 +17,8 @@ from replicas import lines, segment_files
 from test_txn import streamed
 from transactions import PROGRAMS, Client, forgotten
 
-RELEASE = "5ebc2217"
+WITH_MIRRORS = "5ebc2217"
+RELEASES = WITH_MIRRORS, "ac792840"
 
 
 class Load(members.Load):
@@ -91,7 +93,7 @@ def check_sparse_cache(node, old_leat):
 
 def mirrors_become_caches(cluster):
     """The first cache follows a leader of the release, and serves the release's clients."""
-    old = release_build(RELEASE)
+    old = release_build(WITH_MIRRORS)
     old_leat = old / "tools/leat"
     for node in cluster.nodes:
         subprocess.run([old_leat, "format", "--config", node.config], capture_output=True, check=True)
@@ -121,8 +123,8 @@ def mirrors_become_caches(cluster):
     members.conclude(cluster)
 
 
-def upgrades(cluster, secure=False):
-    old = release_build(RELEASE)
+def upgrades(release, secure, cluster):
+    old = release_build(release)
     old_leat, old_leatd = old / "tools/leat", old / "tools/leatd"
     one, two, three = cluster.nodes
     if secure:
@@ -157,6 +159,7 @@ def upgrades(cluster, secure=False):
 
 
 sys.exit(run_tests([
-    (f"the mirrors of {RELEASE} become tail caches", mirrors_become_caches, members.settings()),
-    (f"{RELEASE} upgrades under load", upgrades, members.settings(workers=2)),
-    (f"{RELEASE} upgrades under load, encrypted", lambda cluster: upgrades(cluster, True), members.settings())]))
+    (f"the mirrors of {WITH_MIRRORS} become tail caches", mirrors_become_caches, members.settings()),
+    *(test for release in RELEASES for test in (
+        (f"{release} upgrades under load", partial(upgrades, release, False), members.settings(workers=2)),
+        (f"{release} upgrades under load, encrypted", partial(upgrades, release, True), members.settings())))]))
