@@ -250,6 +250,7 @@ def quiet_log_is_trimmed(cluster):
     for other in cluster.nodes:
         other.start()
     cluster.leader()
+    node.answer()  # the other two can elect a leader while it starts
     leat(node, "append", "--log", "quiet", "--quiet", data=b"three\n")
     check([record["offset"] for record in records(node, "quiet")] == [2], "offsets do not go on")
     cluster.level()
