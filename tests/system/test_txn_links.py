@@ -16,6 +16,10 @@ def row_has_stood(node, log, seconds):
     return any(row.get("age_ns", 0) >= seconds * 1e9 for row in rows)
 
 
+def forwarded(node, log):
+    return node.now(log)["counters"]["forwards_in"]
+
+
 def start_with_patient_nodes(cluster):
     """Node 1 leads on for seconds without a majority, and node 2 waits as long before it insists. A mirror
     on node 2 would tell node 1 of a new term."""
@@ -40,9 +44,11 @@ def commit_through_a_deposed_leader(cluster):
     until(lambda: not two.state(x), "node 2 to drop its copy of log x")
 
     cut(cluster, (1, 5))
+    earlier = forwarded(two, y)
     for _ in range(BARS):
         late.build([(x, "lost"), (y, "lost")])
         late.call("commit", 1, error="EDEADLINE")
+    until(lambda: forwarded(two, y) == earlier + BARS, "node 5 to forward every part of log y")
     until(lambda: undecided(two, y) > 0, "the rows of log y")
     late.process.kill()
     five.kill()
