@@ -50,10 +50,17 @@ struct sim_cluster {
 };
 extern struct sim_cluster cluster;
 
-/* By the draw: formats all nodes, starts each when it is formatted. */
-void cluster_begin(void);
+/* ---- cluster_config.c ---- */
+
+/* Fills node->config. */
+void cluster_configure(struct sim_node *node, unsigned number);
 /* The row with which an operator adds this node. */
 void cluster_describe(unsigned node, struct leat_node_row *ret_row);
+
+/* ---- cluster.c ---- */
+
+/* By the draw: formats all nodes, starts each when it is formatted. */
+void cluster_begin(void);
 /* The node table has this new row: its host is formatted and started soon. */
 void cluster_add(const struct leat_node_row *row);
 /* Its row was freed: its host is switched off at once, soon, or never. */
@@ -93,6 +100,7 @@ bool cluster_clone(struct sim_node *node);
 void cluster_clone_end(void);
 /* Dead, without power or cut off, whatever else heals, until all are back. */
 void cluster_send_away(struct sim_node *node);
+bool cluster_anyone_is_away(void);
 void cluster_all_back(void);
 /* Down ones start now, not only after their pause. */
 void cluster_start_all(void);

@@ -13,8 +13,8 @@ sim_commit = vcs_tag(command: ['git', 'describe', '--always', '--dirty', '--abbr
   input: 'commit.h.in', output: 'commit.h')
 
 sim_sources = files(
-  'bounds.c', 'cluster.c', 'draw.c', 'main.c', 'map.c', 'options.c', 'profile.c', 'run.c', 'scenes.c',
-  'scenes_membership.c', 'shrink.c', 'world.c',
+  'bounds.c', 'cluster.c', 'cluster_config.c', 'draw.c', 'main.c', 'map.c', 'options.c', 'profile.c', 'run.c',
+  'scenes.c', 'scenes_membership.c', 'shrink.c', 'world.c',
   'fakes/calls.c', 'fakes/clock.c', 'fakes/datagram.c', 'fakes/disk.c', 'fakes/files.c', 'fakes/holes.c', 'fakes/image.c',
   'fakes/memory.c', 'fakes/network.c', 'fakes/port.c', 'fakes/sleep.c', 'fakes/sleep_client.c', 'fakes/sockets.c',
   'fakes/store.c', 'fakes/thread.c', 'fakes/tls.c',

@@ -297,10 +297,7 @@ void streams_finish(void)
 /* Raising the feature level needs every node. The topics are owed when all are back. */
 static bool awaits_a_node(void)
 {
-    bool is_away = false;
-    for (unsigned i = 0; i < cluster.count; i++)
-        is_away |= cluster.nodes[i].away;
-    return is_away && streams.phase == STREAMS_FOUNDING && streams.lacks_level;
+    return cluster_anyone_is_away() && streams.phase == STREAMS_FOUNDING && streams.lacks_level;
 }
 
 bool streams_are_over(const char **ret_why)

@@ -265,20 +265,12 @@ bool check_runs_block_a_log(void)
     return false;
 }
 
-static bool anyone_is_away(void)
-{
-    bool away = false;
-    for (unsigned i = 0; i < cluster.count; i++)
-        away |= cluster.nodes[i].away;
-    return away;
-}
-
 bool check_awaits_the_others(void)
 {
     bool full = false;
     for (uint32_t id = 0; id <= draw.logs; id++)
         full |= runs_are_full(id);
-    return full && anyone_is_away();
+    return full && cluster_anyone_is_away();
 }
 
 bool check_may_be_stuck(unsigned node)
@@ -418,7 +410,7 @@ static bool is_owed(unsigned node, uint32_t id)
         check_replicas[node][id].log && check_replicas[node][id].name == LEAT_NAME_MIRROR;
     return !cluster.nodes[node].away && !is_excused(node) &&
            (configs_votes(configs_committed(id), node) || is_mirror ||
-            (id == 0 && !anyone_is_away()));
+            (id == 0 && !cluster_anyone_is_away()));
 }
 
 /* The log votes by its placement, and no other node keeps a name in it. */
@@ -489,7 +481,7 @@ static bool log_converged(uint32_t id, const char **ret_why)
                                replica->commit_d != end || check_truths[id].end.position != end))
             return explain(ret_why, id, i, "the replica is behind");
     }
-    if (!roster.is_on || anyone_is_away())
+    if (!roster.is_on || cluster_anyone_is_away())
         return true; /* a move may need the node that is away */
     if (!log_is_placed(id, leader))
         return explain(ret_why, id, leader, "the voters or the names differ from the placement");
@@ -530,7 +522,7 @@ bool check_converged(const char **ret_why)
         if (!log_converged(id, ret_why))
             return false;
     }
-    if (!roster.is_on || anyone_is_away())
+    if (!roster.is_on || cluster_anyone_is_away())
         return true;
     *ret_why = "the node table lacks a node's new address";
     return addresses_are_known() && roster_is_settled(ret_why) && check_all_logs_serve(ret_why) &&
