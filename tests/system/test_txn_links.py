@@ -115,8 +115,9 @@ def deletion_over_a_cut_link(cluster):
 
 
 CALM = {"election": "[600ms, 1200ms], heartbeat: 30ms"}
+PROMPT = {"election": "[400ms, 800ms], heartbeat: 30ms"}  # elects a leader before a patient one steps down
 TESTS = [
-    ("a deposed leader's question splits no transaction", deposed_leader, settings(5)),
+    ("a deposed leader's question splits no transaction", deposed_leader, settings(5) | PROMPT),
     ("transactions are decided over one and two relays", line_of_nodes, settings(5) | CALM),
     ("a log is deleted while log 0's leader cannot reach its leader", deletion_over_a_cut_link, settings() | CALM),
 ]
