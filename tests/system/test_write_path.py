@@ -71,7 +71,7 @@ def append(node, log_bytes, *options):
 def small_rounds(kind):
     def test(cluster):
         with node_on(cluster, kind) as (node, disk):
-            append(node, 1, "--size", "8000", "--in-flight", "1")  # the log's first block goes in place at once
+            append(node, 8000, "--size", "8000", "--in-flight", "1")  # the log's first block goes in place at once
             with requests_to(disk.device, cluster.dir) as count:
                 begin = node.now()["commit_durable"]
                 _, grown = append(node, 3 * SEGMENT, "--size", "24000", "--in-flight", "1")
