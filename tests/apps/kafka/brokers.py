@@ -97,6 +97,30 @@ class Partition:
                                     timeout_ms=30000))
 
 
+class FollowedPartition(Partition):
+    """Reads from the new leader when the old one answers that it no longer leads, as Kafka's clients do."""
+
+    def __init__(self, brokers, topic, index):
+        super().__init__(brokers.leader(topic, index).port, topic, index)
+        self.brokers = brokers
+
+    def from_leader(self, request, *arguments, **fields):
+        def answer():
+            reply = request(*arguments, **fields)
+            if reply.error != "NOT_LEADER_OR_FOLLOWER":
+                return reply
+            leader = self.brokers.leader(self.topic, self.index)
+            self.port, self.connection = leader.port, leader.connection
+            return None
+        return wait_for(answer, f"the leader of {self.topic}/{self.index} to answer", 60)
+
+    def fetch(self, offset, **fields):
+        return self.from_leader(super().fetch, offset, **fields)
+
+    def seek(self, time_ms=LATEST, **fields):
+        return self.from_leader(super().seek, time_ms, **fields)
+
+
 class Producer:
     """A transactional producer."""
 
@@ -167,6 +191,9 @@ class Brokers:
                 port = {each.node: each.port for each in reply.brokers}.get(node)
                 return port in self.ports and (found := Partition(port, topic, index)).seek().error == "OK" and found
         return wait_for(serving, f"a leader of {topic}/{index}", 60, every=0.05)
+
+    def follow(self, topic, index=0):
+        return FollowedPartition(self, topic, index)
 
     def coordinator(self, key, kind=0):
         def serving():

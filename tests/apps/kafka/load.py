@@ -136,7 +136,7 @@ class Load:
 
     def audit(self, brokers):
         """Checks that no transaction is stuck, partial or apart from its offset. Returns each partition's records."""
-        stored = [[(each.offset, each.value) for each in brokers.leader(self.topic, i).await_stable().read()]
+        stored = [[(each.offset, each.value) for each in brokers.follow(self.topic, i).await_stable().read()]
                   for i in PARTITIONS]
         for name in "p", "t0", "t1":
             def own(records):

@@ -53,7 +53,7 @@ def under_faults(cluster):
         equal(stored, sorted(load.due[i].items()))
         equal(load.seen[i], stored[:len(load.seen[i])])
         until(lambda: brokers.kcat("-C", "-e", "-t", copy, "-p", str(i)).count("\n") >= len(stored), "the copy", 120)
-        equal(brokers.leader(copy, i).values(), [value for _, value in stored])
+        equal(brokers.follow(copy, i).values(), [value for _, value in stored])
     print(f"# {sum(map(len, load.due))} records, {load.turns['t0'] + load.turns['t1']} transactions", flush=True)
 
 
