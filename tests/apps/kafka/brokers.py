@@ -229,7 +229,7 @@ def leat(cluster, *options, lease_ms=int(20000 * PATIENCE)):
     return Brokers(cluster, [gateway.port for gateway in spawned], spawned)
 
 
-def kafka(cluster, partitions=1):
+def kafka(cluster, partitions=1, rebalance_delay_ms=0):
     port, controller, path = free_port(), free_port(), os.path.join(cluster.dir, name())
     given = {"process.roles": "broker,controller", "node.id": 1, "controller.listener.names": "CONTROLLER",
              "controller.quorum.voters": f"1@127.0.0.1:{controller}", "log.dirs": path + ".data",
@@ -237,7 +237,7 @@ def kafka(cluster, partitions=1):
              "offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 1, "num.partitions": partitions,
              "transaction.state.log.replication.factor": 1, "transaction.state.log.num.partitions": 1,
              "transaction.state.log.min.isr": 1, "transaction.abort.timed.out.transaction.cleanup.interval.ms": 500,
-             "group.initial.rebalance.delay.ms": 0, "group.min.session.timeout.ms": 1000,
+             "group.initial.rebalance.delay.ms": rebalance_delay_ms, "group.min.session.timeout.ms": 1000,
              "log.initial.task.delay.ms": 3600000, "broker.session.timeout.ms": 60000}
     write_properties(path, given)
     run(*java(), "kafka.tools.StorageTool", "format", "--cluster-id", "A" * 10 + "leat" * 3, "--config", path)
@@ -257,13 +257,14 @@ def write_properties(path, given):
     return path
 
 
-def run_cases(cases, partitions=1, **arguments):
+def run_cases(cases, partitions=1, rebalance_delay_ms=0, **arguments):
     """Runs them on one set of brokers, which with --kafka is a real Kafka. Other arguments select cases. Prints TAP."""
     words, failed = [word for word in sys.argv[1:] if word != "--kafka"], False
     cases = [case for case in cases if not words or any(word in case.__name__ for word in words)]
     print(f"1..{len(cases)}", flush=True)
     with contextlib.closing(Cluster(**nodes() | CALM | arguments)) as cluster:
-        brokers = kafka(cluster, partitions) if "--kafka" in sys.argv else leat(cluster, f"--partitions={partitions}")
+        brokers = (kafka(cluster, partitions, rebalance_delay_ms) if "--kafka" in sys.argv else
+                   leat(cluster, f"--partitions={partitions}", f"--rebalance-delay-ms={rebalance_delay_ms}"))
         for number, case in enumerate(cases, 1):
             began, verdict = time.monotonic(), "ok"
             try:

@@ -22,6 +22,8 @@ LIBRDKAFKA = (1, 2, 3, 5, 7, 8, 12, 13, 14, 15, 17, 18, 19, 20, 21, 22, 26, 29, 
 PRODUCE_BATCH = "test_single_partition", "partitioner", "test_per_message_partition_flag"
 # These need unsupported requests, or their own broker.
 KAFKA_PYTHON_EXCLUDED = "acls", "broker_resource", "create_partitions", "elect_leaders", "log_dirs", "reassignments"
+# Kafka's default. librdkafka's test 118 fails if its second consumer forms the group alone.
+REBALANCE_DELAY_MS = 3000
 
 
 def passed(brokers, words, pattern, cwd=None, **environment):
@@ -75,4 +77,5 @@ def kafka_python(brokers):
 
 
 if __name__ == "__main__":
-    sys.exit(run_cases([franz_go, librdkafka, kafka_python], partitions=4, window="16MiB", arena="64MiB"))
+    sys.exit(run_cases([franz_go, librdkafka, kafka_python], partitions=4, rebalance_delay_ms=REBALANCE_DELAY_MS,
+                       window="16MiB", arena="64MiB"))
