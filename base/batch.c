@@ -6,8 +6,11 @@
 
 #include "base/copied.h"
 #include "base/ring.h"
+#include "base/scatter.h"
 
-uint32_t leat_batch_parse(const void *payload, uint32_t payload_bytes, uint32_t *lengths)
+__attribute__((always_inline)) static inline uint32_t
+batch_parse(const void *payload, const struct leat_scatter *scatter, uint32_t payload_bytes,
+            uint32_t *lengths)
 {
     uint32_t count = 0;
     uint64_t at = 0;
@@ -15,7 +18,7 @@ uint32_t leat_batch_parse(const void *payload, uint32_t payload_bytes, uint32_t 
         struct leat_batch_item item; /* the one load of these words */
         if (count == LEAT_BATCH_RECORDS_MAX || payload_bytes - at < sizeof(item))
             return 0;
-        memcpy(&item, (const char *)payload + at, sizeof(item));
+        leat_payload_copy(payload, scatter, at, &item, sizeof(item));
         leat_copied(&item);
         uint64_t extent = leat_batch_item_extent(item.payload_bytes);
         if (item.zero != 0 || extent > payload_bytes - at)
@@ -24,4 +27,16 @@ uint32_t leat_batch_parse(const void *payload, uint32_t payload_bytes, uint32_t 
         at += extent;
     }
     return count;
+}
+
+uint32_t leat_batch_parse(const void *payload, uint32_t payload_bytes, uint32_t *lengths)
+{
+    return batch_parse(payload, NULL, payload_bytes, lengths);
+}
+
+__attribute__((nonnull)) uint32_t leat_batch_parse_scattered(const struct leat_scatter *scatter,
+                                                             uint32_t payload_bytes,
+                                                             uint32_t *lengths)
+{
+    return batch_parse(NULL, scatter, payload_bytes, lengths);
 }

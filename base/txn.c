@@ -8,6 +8,7 @@
 
 #include "base/copied.h"
 #include "base/ring.h"
+#include "base/scatter.h"
 
 static bool head_is_sane(const struct leat_part_head *head)
 {
@@ -18,18 +19,20 @@ static bool head_is_sane(const struct leat_part_head *head)
             (leat_refusal_is_known(head->error) && head->record_count == 0));
 }
 
-bool leat_part_parse(const void *payload, uint32_t payload_bytes, struct leat_part_view *ret_view)
+__attribute__((always_inline)) static inline bool part_parse(const void *payload,
+                                                             const struct leat_scatter *scatter,
+                                                             uint32_t payload_bytes,
+                                                             struct leat_part_view *ret_view)
 {
-    const char *bytes = payload;
     struct leat_part_head *head = &ret_view->head;
     if (payload_bytes < sizeof(*head))
         return false;
-    memcpy(head, bytes, sizeof(*head));
+    leat_payload_copy(payload, scatter, 0, head, sizeof(*head));
     leat_copied(head);
     uint64_t at = leat_part_items_at(head->count);
     if (!head_is_sane(head) || at > payload_bytes)
         return false;
-    memcpy(ret_view->participants, bytes + sizeof(*head), at - sizeof(*head));
+    leat_payload_copy(payload, scatter, sizeof(*head), ret_view->participants, at - sizeof(*head));
     leat_copied(ret_view->participants);
     for (unsigned i = 0; i < head->count; i++) {
         if (ret_view->participants[i].log_id == 0)
@@ -40,7 +43,7 @@ bool leat_part_parse(const void *payload, uint32_t payload_bytes, struct leat_pa
         struct leat_part_item *item = &ret_view->items[i];
         if (payload_bytes - at < sizeof(*item))
             return false;
-        memcpy(item, bytes + at, sizeof(*item));
+        leat_payload_copy(payload, scatter, at, item, sizeof(*item));
         leat_copied(item);
         at += leat_part_item_extent(item->payload_bytes);
         if ((item->flags & ~(uint32_t)LEAT_PART_ITEM_KEYED) != 0 || at > payload_bytes)
@@ -48,6 +51,18 @@ bool leat_part_parse(const void *payload, uint32_t payload_bytes, struct leat_pa
         ret_view->records_bytes += leat_batch_frame_extent(item->payload_bytes);
     }
     return at == payload_bytes;
+}
+
+bool leat_part_parse(const void *payload, uint32_t payload_bytes, struct leat_part_view *ret_view)
+{
+    return part_parse(payload, NULL, payload_bytes, ret_view);
+}
+
+__attribute__((nonnull)) bool leat_part_parse_scattered(const struct leat_scatter *scatter,
+                                                        uint32_t payload_bytes,
+                                                        struct leat_part_view *ret_view)
+{
+    return part_parse(NULL, scatter, payload_bytes, ret_view);
 }
 
 /* Not inlined: the view would lie on the stack of every check of a frame. */

@@ -16,9 +16,10 @@
 #define BUFFERS_TX (1535u + LEAT_PORT_HANDOVER_MAX)
 /* A frame and af_packet's header fit one slot of its ring, 16 slots are whole pages, and a buffer
  * takes what the driver thinks a slot can hold; af_xdp's least is 2 KiB. */
-#define BUFFERS_SLOT_SMALL 2048u /* up to an MTU of BUFFERS_MTU_SMALL */
-#define BUFFERS_SLOT_LARGE 9216u
-#define BUFFERS_MTU_SMALL  1500u
+#define BUFFERS_SLOT_SMALL    2048u /* up to an MTU of BUFFERS_MTU_SMALL */
+#define BUFFERS_SLOT_LARGE    9216u
+#define BUFFERS_MTU_SMALL     1500u
+#define BUFFERS_HEADERS_BYTES 256u /* of an IP datagram, more than a sealed piece leaves unused */
 
 unsigned buffers_slot_bytes(unsigned mtu_bytes)
 {
@@ -38,20 +39,46 @@ unsigned buffers_tx_count(bool has_backup)
     return BUFFERS_TX + (has_backup ? BUFFERS_RING : 0);
 }
 
-unsigned leat_port_memory_mib(const struct leat_port_config *config)
+unsigned buffers_spare_count(const struct leat_port_config *config)
 {
-    unsigned workers = config->worker_count > 0 ? config->worker_count : 1, pools = workers;
-    unsigned rx_queues;
-    bool has_backup = config->backup != NULL;
+    unsigned count = config->retained_bytes / (config->mtu_bytes - BUFFERS_HEADERS_BYTES);
+    return count > BUFFERS_RETAINED ? count - BUFFERS_RETAINED : 0;
+}
+
+static unsigned buffers_workers(const struct leat_port_config *config)
+{
+    return config->worker_count > 0 ? config->worker_count : 1;
+}
+
+static uint64_t buffers_rx_pools(const struct leat_port_config *config)
+{
+    unsigned workers = buffers_workers(config), pools = workers, rx_queues;
+    if (config->kind == LEAT_PORT_AF_XDP && config->interface != NULL)
+        interface_queues(config->interface, &rx_queues, &pools);
+    return pools > workers ? pools : workers;
+}
+
+static unsigned buffers_mib(const struct leat_port_config *config, uint64_t buffers)
+{
     uint64_t buffer_bytes = buffers_slot_bytes(config->mtu_bytes) + BUFFERS_EXTRA_BYTES;
     if (config->kind == LEAT_PORT_PCI) /* without huge pages none shares a page with another */
         buffer_bytes =
             (buffer_bytes + BUFFERS_PAGE_BYTES - 1) / BUFFERS_PAGE_BYTES * BUFFERS_PAGE_BYTES;
-    if (config->kind == LEAT_PORT_AF_XDP && config->interface != NULL)
-        interface_queues(config->interface, &rx_queues, &pools);
-    if (pools < workers)
-        pools = workers;
-    uint64_t buffers = (uint64_t)pools * buffers_rx_count(config->kind, workers, has_backup) +
-                       (uint64_t)workers * buffers_tx_count(has_backup);
-    return (unsigned)(buffers * buffer_bytes >> 20) + BUFFERS_SPARE_MIB;
+    return (unsigned)(buffers * buffer_bytes >> 20);
+}
+
+unsigned leat_port_memory_mib(const struct leat_port_config *config)
+{
+    unsigned workers = buffers_workers(config);
+    bool has_backup = config->backup != NULL;
+    uint64_t buffers =
+        buffers_rx_pools(config) * buffers_rx_count(config->kind, workers, has_backup) +
+        (uint64_t)workers * buffers_tx_count(has_backup);
+    return buffers_mib(config, buffers) + BUFFERS_SPARE_MIB;
+}
+
+unsigned leat_port_spare_mib(const struct leat_port_config *config)
+{
+    uint64_t buffers = buffers_rx_pools(config) * buffers_spare_count(config);
+    return buffers > 0 ? buffers_mib(config, buffers) + 1 : 0;
 }

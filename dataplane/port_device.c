@@ -131,8 +131,8 @@ static struct rte_mempool *device_pool_make(const char *name, unsigned count, un
     struct rte_pktmbuf_pool_private private = {.mbuf_data_room_size = (uint16_t)room_bytes};
     unsigned cache = count >= 4 * DEVICE_POOL_CACHE ? DEVICE_POOL_CACHE : 0;
     struct rte_mempool *pool = rte_mempool_create_empty(
-        name, count, (unsigned)sizeof(struct rte_mbuf) + room_bytes, cache, sizeof(private),
-        port_eal_numa_node(), packed ? RTE_MEMPOOL_F_NO_IOVA_CONTIG : 0);
+        name, count, (unsigned)sizeof(struct rte_mbuf) + room_bytes, cache,
+        sizeof(struct port_pool), port_eal_numa_node(), packed ? RTE_MEMPOOL_F_NO_IOVA_CONTIG : 0);
     if (pool == NULL)
         return NULL;
     if (rte_mempool_set_ops_byname(pool, rte_mbuf_best_mempool_ops(), NULL) != 0) {
@@ -140,6 +140,7 @@ static struct rte_mempool *device_pool_make(const char *name, unsigned count, un
         return NULL;
     }
     rte_pktmbuf_pool_init(pool, &private);
+    atomic_init(&((struct port_pool *)rte_mempool_get_priv(pool))->retained, 0);
     if (rte_mempool_populate_default(pool) < 0) {
         rte_mempool_free(pool);
         return NULL;
@@ -185,7 +186,8 @@ static struct rte_mempool *device_rx_pool(struct port_host *host, unsigned queue
         return *pool;
     /* Cards round a buffer's size down to whole KiB, so the shift must not take from it. */
     *pool = device_pool(host, "rx", device_pool_of(host, queue),
-                        buffers_rx_count(host->kind, host->worker_count, host->has_backup),
+                        buffers_rx_count(host->kind, host->worker_count, host->has_backup) +
+                            host->retained_max - BUFFERS_RETAINED,
                         device_room_bytes(host) +
                             (host->kind == LEAT_PORT_PCI ? DEVICE_SHIFT_ROOM : 0));
     if (*pool != NULL && host->kind != LEAT_PORT_AF_XDP)

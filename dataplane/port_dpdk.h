@@ -126,9 +126,9 @@ enum port_item_kind { PORT_ITEM_DATAGRAM, PORT_ITEM_SEND, PORT_ITEM_ARP };
 struct port_item {
     struct rte_mbuf *mbuf;
     union {
-        const void *data; /* DATAGRAM */
-        uint8_t mac[6];   /* ARP */
-        uint64_t device;  /* SEND: index */
+        void *data;      /* DATAGRAM */
+        uint8_t mac[6];  /* ARP */
+        uint64_t device; /* SEND: index */
     };
     union {
         uint32_t length_bytes; /* behind UDP */
@@ -159,6 +159,12 @@ struct port_dma {
     char last_why[LEAT_PORT_WHY_BYTES];
 };
 
+/* The private data of a pool of packet buffers. */
+struct port_pool {
+    struct rte_pktmbuf_pool_private mbufs; /* DPDK expects it first */
+    atomic_uint retained;
+};
+
 /* What the ports of one node's workers share. */
 struct port_host {
     struct port_host *next; /* of the process */
@@ -168,6 +174,7 @@ struct port_host {
     uint16_t mtu_bytes;
     uint16_t udp_port_base;
     uint16_t vlan;
+    unsigned retained_max;       /* buffers of one receive pool */
     int xdp_claim;               /* a socket that claims the interface; -1: none */
     bool has_backup;             /* devices[1] is the backup of devices[0] */
     atomic_uint active;          /* which of the two sends; stored before their `up` */
@@ -227,7 +234,7 @@ static inline bool port_is_memif(const struct leat_port *port)
     return port->config.kind == LEAT_PORT_MEMIF;
 }
 
-/* A received mbuf keeps its source here, since aligning the payload overwrites the UDP header. */
+/* A received mbuf keeps its source here. */
 static inline void port_keep_source(struct rte_mbuf *mbuf, struct source source)
 {
     mbuf->hash.fdir.hi = source.ipv4;
@@ -254,6 +261,8 @@ int port_error(char *error, unsigned error_bytes, const char *what,
                const struct port_log_capture *capture, const char *why, int result);
 
 bool port_eal_is_running(void);
+/* True if the dataplane got its `spare_mib`. */
+bool port_eal_has_spare(void);
 
 /* The NUMA node of packet memory, or SOCKET_ID_ANY. */
 int port_eal_numa_node(void);
@@ -419,8 +428,8 @@ void port_send_init(struct leat_port *port);
 void port_send_frame(struct leat_port *port, struct port_lane *lane, const uint8_t *frame,
                      uint32_t frame_bytes);
 
-/* Queues what another worker sends through this one's queue. */
-void port_send_for_other(struct leat_port *port, const struct port_item *item);
+/* Queues what another worker sends through this one's queue. False: that is full. */
+bool port_send_for_other(struct leat_port *port, const struct port_item *item);
 
 /* Frees what is still queued. */
 void port_send_drop_all(struct leat_port *port);

@@ -45,6 +45,7 @@
 
 static bool eal_running;
 static bool eal_huge_pages;
+static bool eal_has_spare;
 static unsigned eal_memory_mib;
 static int eal_numa_node = SOCKET_ID_ANY;
 static FILE *eal_log;
@@ -97,6 +98,11 @@ int port_error(char *error, unsigned error_bytes, const char *what,
 bool port_eal_is_running(void)
 {
     return eal_running;
+}
+
+bool port_eal_has_spare(void)
+{
+    return eal_has_spare;
 }
 
 bool leat_dataplane_has_huge_pages(void)
@@ -155,6 +161,21 @@ static int eal_plan_memory(const struct leat_dataplane_config *config, const str
              config->huge_pages ? "raise vm.nr_hugepages" : "set net.huge_pages to true",
              physical ? ", or boot with intel_iommu=on" : "");
     return LEAT_ENOMEM;
+}
+
+/* The spare memory is optional, so it changes none of those decisions. */
+static void eal_add_spare(const struct leat_dataplane_config *config, const struct card *card)
+{
+    struct rlimit locked;
+    uint64_t limit_mib = card->access == CARD_IOMMU ? EAL_SMALL_PAGES_MIB_MAX : UINT_MAX;
+    if (eal_huge_pages)
+        limit_mib =
+            card_free_huge_mib(eal_numa_node == SOCKET_ID_ANY ? CARD_ANY_NODE : eal_numa_node);
+    if (config->pci && getrlimit(RLIMIT_MEMLOCK, &locked) == 0 && geteuid() != 0 &&
+        locked.rlim_cur >> 20 < limit_mib)
+        limit_mib = locked.rlim_cur >> 20;
+    eal_has_spare = config->spare_mib > 0 && eal_memory_mib + config->spare_mib <= limit_mib;
+    eal_memory_mib += eal_has_spare ? config->spare_mib : 0;
 }
 
 /* One lcore over all CPUs of `cpus`: "0@(0,1)". */
@@ -265,6 +286,7 @@ int leat_dataplane_start(const struct leat_dataplane_config *config, char *error
     int rc = eal_plan_memory(config, &card, error, error_bytes);
     if (rc != 0)
         return rc;
+    eal_add_spare(config, &card);
     eal_make_arguments(&arguments, &cpus, config, &card);
     port_log_capture_begin(&capture);
     port_plugins_hide(!config->pci);

@@ -34,12 +34,12 @@ static bool ring_push(struct port_ring *ring, const struct port_item *item)
             return false;
     }
     ring->items[filled % LEAT_PORT_HANDOVER_MAX] = *item;
-    /* the item, and what it points to, before its position: with the acquire in ring_pop */
+    /* the item, and what it points to, before its position: with the acquire in ring_peek */
     atomic_store_explicit(&ring->filled, filled + 1, memory_order_release);
     return true;
 }
 
-static bool ring_pop(struct port_ring *ring, struct port_item *ret_item)
+static bool ring_peek(struct port_ring *ring, struct port_item *ret_item)
 {
     unsigned freed = atomic_load_explicit(&ring->freed, memory_order_relaxed);
     if (freed == ring->filled_seen) {
@@ -48,8 +48,13 @@ static bool ring_pop(struct port_ring *ring, struct port_item *ret_item)
             return false;
     }
     *ret_item = ring->items[freed % LEAT_PORT_HANDOVER_MAX];
-    atomic_store_explicit(&ring->freed, freed + 1, memory_order_release);
     return true;
+}
+
+static void ring_pop(struct port_ring *ring)
+{
+    unsigned freed = atomic_load_explicit(&ring->freed, memory_order_relaxed);
+    atomic_store_explicit(&ring->freed, freed + 1, memory_order_release);
 }
 
 int port_handover_open(struct port_host *host)
@@ -68,7 +73,7 @@ void port_handover_close(struct port_host *host)
 {
     struct port_item item;
     for (unsigned i = 0; host->rings != NULL && i < host->worker_count * host->worker_count; i++) {
-        while (ring_pop(&host->rings[i], &item))
+        for (; ring_peek(&host->rings[i], &item); ring_pop(&host->rings[i]))
             rte_pktmbuf_free(item.mbuf);
     }
     free(host->rings);
@@ -101,8 +106,7 @@ static bool handover_take_one(struct leat_port *port, const struct port_item *it
         leat_net_learn(&port->net, item->ipv4, item->mac);
         return false;
     case PORT_ITEM_SEND:
-        port_send_for_other(port, item);
-        return false;
+        return false; /* it is queued already */
     case PORT_ITEM_DATAGRAM:
         break;
     }
@@ -133,9 +137,13 @@ unsigned port_handover_take(struct leat_port *port, struct leat_packet *packets,
         unsigned from = (port->worker + i) % port->worker_count;
         struct port_ring *ring = handover_ring(port->host, port->worker, from);
         struct port_item item;
-        for (unsigned n = 0; n < LEAT_PORT_HANDOVER_MAX && taken < max && ring_pop(ring, &item);
-             n++)
+        for (unsigned n = 0; n < LEAT_PORT_HANDOVER_MAX && taken < max && ring_peek(ring, &item);
+             n++) {
+            if (item.kind == PORT_ITEM_SEND && !port_send_for_other(port, &item))
+                break; /* it waits in the ring, and holds up its worker */
+            ring_pop(ring);
             taken += handover_take_one(port, &item, &packets[taken]);
+        }
     }
     return taken;
 }

@@ -91,6 +91,8 @@ static int open_host(struct leat_port *port, const struct leat_port_config *conf
     host->mtu_bytes = config->mtu_bytes;
     host->udp_port_base = config->udp_port_base;
     host->vlan = config->vlan;
+    host->retained_max =
+        BUFFERS_RETAINED + (port_eal_has_spare() ? buffers_spare_count(config) : 0);
     host->xdp_claim = -1;
     host->has_backup = config->backup != NULL;
     host->slot = port->slot;

@@ -15,18 +15,6 @@
 
 #include "base/assert.h"
 
-/* The payload at an address that is a multiple of 8. All but af_xdp put it there already, unless
- * a card has removed the VLAN tag. */
-static uint8_t *receive_align(struct leat_port *port, uint8_t *payload, uint32_t length_bytes)
-{
-    uint8_t *aligned = (uint8_t *)((uintptr_t)payload & ~(uintptr_t)7);
-    if (aligned != payload) { /* into the headers in front of it: 42 bytes */
-        memmove(aligned, payload, length_bytes);
-        port->counters.rx_moved_bytes += length_bytes;
-    }
-    return aligned;
-}
-
 static enum leat_net_checksum receive_checksum(const struct rte_mbuf *mbuf)
 {
     return (mbuf->ol_flags & RTE_MBUF_F_RX_L4_CKSUM_MASK) == RTE_MBUF_F_RX_L4_CKSUM_GOOD
@@ -40,7 +28,7 @@ static bool receive_hand_over(struct leat_port *port, const struct leat_net_data
 {
     uint8_t *payload = rte_pktmbuf_mtod_offset(mbuf, uint8_t *, datagram->payload_offset);
     struct port_item item = {.mbuf = mbuf,
-                             .data = receive_align(port, payload, datagram->length_bytes),
+                             .data = payload,
                              .length_bytes = datagram->length_bytes,
                              .kind = PORT_ITEM_DATAGRAM};
     if (port_handover_push(port, datagram->worker, &item)) {
@@ -110,7 +98,7 @@ static enum receive_fate receive_one(struct leat_port *port, struct port_lane *l
     if (datagram.worker != port->worker)
         return receive_hand_over(port, &datagram, mbuf) ? RECEIVE_HANDED_OVER : RECEIVE_DONE;
     *packet = (struct leat_packet){
-        .data = receive_align(port, frame + datagram.payload_offset, datagram.length_bytes),
+        .data = frame + datagram.payload_offset,
         .length_bytes = datagram.length_bytes,
         .peer = (uint16_t)datagram.peer,
         .cookie = mbuf,
@@ -270,6 +258,37 @@ void leat_port_release(struct leat_port *port, const struct leat_packet *packets
     }
     for (unsigned i = 0; i < count; i++)
         rte_pktmbuf_free(packets[i].cookie);
+}
+
+/* The count is the pool's, because a packet that was handed over is from another worker's pool. */
+static bool receive_retain(const struct port_host *host, struct rte_mbuf *mbuf)
+{
+    struct port_pool *pool = rte_mempool_get_priv(mbuf->pool);
+    if (atomic_fetch_add_explicit(&pool->retained, 1, memory_order_relaxed) >= host->retained_max) {
+        atomic_fetch_sub_explicit(&pool->retained, 1, memory_order_relaxed);
+        return false;
+    }
+    rte_mbuf_refcnt_update(mbuf, 1);
+    return true;
+}
+
+bool leat_port_retain(struct leat_port *port, const struct leat_packet *packet, uint32_t used_bytes)
+{
+    if (!port->udp && receive_retain(port->host, packet->cookie))
+        return true;
+    port->counters.rx_moved_bytes += used_bytes;
+    return false;
+}
+
+void leat_port_release_retained(struct leat_port *port, void *const *cookies, unsigned count)
+{
+    LEAT_ASSERT(!port->udp);
+    for (unsigned i = 0; i < count; i++) {
+        struct rte_mbuf *mbuf = cookies[i];
+        struct port_pool *pool = rte_mempool_get_priv(mbuf->pool);
+        rte_pktmbuf_free(mbuf);
+        atomic_fetch_sub_explicit(&pool->retained, 1, memory_order_relaxed);
+    }
 }
 
 bool leat_port_peer_is_up(const struct leat_port *port, unsigned peer)

@@ -41,17 +41,23 @@ static void send_drop(struct port_lane *lane, unsigned first, uint64_t *counter)
     lane->flushes++;
 }
 
-/* The first `count` are the device's now; what is left moves to the queue's front. */
+/* The first `count` have left the queue; the others move to its front. */
+static void send_remove(struct port_lane *lane, unsigned count)
+{
+    unsigned left = lane->queued - count;
+    memmove(lane->queue, lane->queue + count, left * sizeof(lane->queue[0]));
+    memmove(lane->queued_bytes, lane->queued_bytes + count, left * sizeof(lane->queued_bytes[0]));
+    lane->queued = left;
+}
+
+/* The first `count` are the device's now. */
 static void send_sent(struct leat_port *port, struct port_lane *lane, unsigned count)
 {
     for (unsigned i = 0; i < count; i++) {
         port->counters.tx_packets += lane->queued_bytes[i] > 0;
         port->counters.tx_bytes += lane->queued_bytes[i];
     }
-    unsigned left = lane->queued - count;
-    memmove(lane->queue, lane->queue + count, left * sizeof(lane->queue[0]));
-    memmove(lane->queued_bytes, lane->queued_bytes + count, left * sizeof(lane->queued_bytes[0]));
-    lane->queued = left;
+    send_remove(lane, count);
     lane->taken += count;
 }
 
@@ -87,23 +93,21 @@ static unsigned send_burst(struct leat_port *port, struct port_lane *lane)
                             (uint16_t)lane->queued);
 }
 
-/* The device has fewer queues than there are workers: another one sends. */
+/* The device has fewer queues than there are workers: another one sends. What its ring does not
+ * take stays queued. */
 static void send_through_other(struct leat_port *port, struct port_lane *lane)
 {
-    for (unsigned i = 0; i < lane->queued; i++) {
-        struct port_item item = {.mbuf = lane->queue[i],
+    unsigned count = 0;
+    for (; count < lane->queued; count++) {
+        struct port_item item = {.mbuf = lane->queue[count],
                                  .device = (uint64_t)(lane - port->lanes),
-                                 .length_bytes = lane->queued_bytes[i],
+                                 .length_bytes = lane->queued_bytes[count],
                                  .kind = PORT_ITEM_SEND};
-        bool datagram = item.length_bytes > 0;
-        if (port_handover_push(port, port->via, &item)) {
-            port->counters.tx_handed_over += datagram;
-        } else {
-            port->counters.tx_drop_handover += datagram;
-            rte_pktmbuf_free(item.mbuf);
-        }
+        if (!port_handover_push(port, port->via, &item))
+            break;
+        port->counters.tx_handed_over += item.length_bytes > 0;
     }
-    lane->queued = 0;
+    send_remove(lane, count);
 }
 
 /* Within the gate, if there is one. */
@@ -195,8 +199,16 @@ static bool send_make_room(struct leat_port *port, struct port_lane *lane)
     if (!send_try_flush(port, lane))
         return false;
     if (lane->queued == LEAT_PORT_BURST_MAX)
-        send_drop(lane, SEND_PATIENT_MAX, &port->counters.tx_drop_full);
+        send_drop(lane, SEND_PATIENT_MAX,
+                  port->via == port->worker ? &port->counters.tx_drop_full
+                                            : &port->counters.tx_drop_handover);
     return true;
+}
+
+static bool send_is_full(struct leat_port *port, struct port_lane *lane)
+{
+    return lane->queued >= SEND_PATIENT_MAX &&
+           (!send_try_flush(port, lane) || lane->queued >= SEND_PATIENT_MAX);
 }
 
 bool leat_port_is_full(struct leat_port *port, unsigned peer)
@@ -206,9 +218,7 @@ bool leat_port_is_full(struct leat_port *port, unsigned peer)
         return udp_is_full(port->udp, peer);
     if (!sources_have(&port->net.sources, peer))
         return false;
-    struct port_lane *lane = port_lane_of(port, peer);
-    bool full = lane->queued >= SEND_PATIENT_MAX &&
-                (!send_try_flush(port, lane) || lane->queued >= SEND_PATIENT_MAX);
+    bool full = send_is_full(port, port_lane_of(port, peer));
     port->counters.tx_full += full;
     return full;
 }
@@ -236,15 +246,13 @@ void port_send_frame(struct leat_port *port, struct port_lane *lane, const uint8
     send_queue(lane, mbuf, 0);
 }
 
-void port_send_for_other(struct leat_port *port, const struct port_item *item)
+bool port_send_for_other(struct leat_port *port, const struct port_item *item)
 {
     struct port_lane *lane = &port->lanes[item->device];
-    if (send_make_room(port, lane)) {
-        send_queue(lane, item->mbuf, item->length_bytes);
-        return;
-    }
-    port->counters.tx_drop_full += item->length_bytes > 0;
-    rte_pktmbuf_free(item->mbuf);
+    if (send_is_full(port, lane))
+        return false;
+    send_queue(lane, item->mbuf, item->length_bytes);
+    return true;
 }
 
 static void send_count_copy(struct leat_port *port, uint32_t payload_bytes)

@@ -84,8 +84,6 @@ struct udp_inbox {
     uint32_t offset;  /* in packet `next` */
     unsigned held;    /* datagrams handed out and not released; they pin the buffers */
     uint8_t *buffers; /* UDP_RECEIVE_MAX of UDP_RECEIVE_BYTES */
-    uint8_t *aligned; /* LEAT_PORT_BURST_MAX slots, for datagrams that lie at an odd address */
-    unsigned aligned_count;
     struct mmsghdr messages[UDP_RECEIVE_MAX];
     struct iovec vectors[UDP_RECEIVE_MAX];
     struct sockaddr_in sources[UDP_RECEIVE_MAX];
@@ -93,7 +91,7 @@ struct udp_inbox {
 };
 
 /* The largest datagram of any peer, whatever this node's MTU. */
-#define UDP_ALIGNED_BYTES LEAT_PORT_MTU_MAX
+#define UDP_DATAGRAM_BYTES_MAX LEAT_PORT_MTU_MAX
 
 struct udp_port {
     int fd;

@@ -130,18 +130,16 @@ static bool open_memory(struct udp_port *port)
 {
     port->slot_bytes = (port->datagram_bytes_max + 63u) & ~63u;
     size_t receive_bytes = (size_t)UDP_RECEIVE_MAX * UDP_RECEIVE_BYTES;
-    size_t aligned_bytes = (size_t)LEAT_PORT_BURST_MAX * UDP_ALIGNED_BYTES;
     size_t queue_bytes = port->slot_bytes * UDP_QUEUE_MAX * LEAT_PORT_PEERS_MAX;
-    size_t bytes = receive_bytes + aligned_bytes + queue_bytes;
+    size_t bytes = receive_bytes + queue_bytes;
     uint8_t *at = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (at == MAP_FAILED)
         return false;
     /* A huge page would make a dozen unused queues resident. */
-    (void)madvise(at + receive_bytes, aligned_bytes + queue_bytes, MADV_NOHUGEPAGE);
+    (void)madvise(at + receive_bytes, queue_bytes, MADV_NOHUGEPAGE);
     port->memory = port->inbox.buffers = at;
     port->memory_bytes = bytes;
-    port->inbox.aligned = at + receive_bytes;
-    port->slots = at + receive_bytes + aligned_bytes;
+    port->slots = at + receive_bytes;
     return true;
 }
 

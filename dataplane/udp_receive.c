@@ -119,20 +119,20 @@ static bool receive_is_flow(const struct udp_port *port, const uint8_t *data, ui
 }
 
 static void receive_flow(struct udp_port *port, const struct receive_packet *packet, unsigned index,
-                         const void *data, uint32_t length_bytes)
+                         void *data, uint32_t length_bytes)
 {
     struct udp_peer *peer = &port->peers[index];
     unsigned worker = packet->source.udp_port - peer->port_base;
     LEAT_DASSERT(worker < LEAT_WORKERS_MAX);
     const struct leat_packet came = {
         .data = data, .length_bytes = length_bytes, .peer = (uint16_t)index};
-    if (port->guard.context)
-        data = port->guard.open(port->guard.context, &came, worker);
-    if (!data)
+    const void *message =
+        port->guard.context ? port->guard.open(port->guard.context, &came, worker) : data;
+    if (!message)
         return; /* the guard has counted it */
     struct udp_flow_message echo;
     enum udp_flow_result result =
-        udp_flow_take(&peer->flows[worker], data, port->now_ns, port->budget_bytes, &echo);
+        udp_flow_take(&peer->flows[worker], message, port->now_ns, port->budget_bytes, &echo);
     if (result == UDP_FLOW_ANSWER)
         (void)udp_send_flow(port, peer, worker, &echo);
     port->counters->rx_drop_udp += result == UDP_FLOW_INVALID;
@@ -140,7 +140,7 @@ static void receive_flow(struct udp_port *port, const struct receive_packet *pac
 
 /* True: *ret is a datagram for the worker. */
 static bool receive_datagram(struct udp_port *port, const struct receive_packet *packet,
-                             const uint8_t *data, uint32_t length_bytes, struct leat_packet *ret)
+                             uint8_t *data, uint32_t length_bytes, struct leat_packet *ret)
 {
     struct udp_inbox *inbox = &port->inbox;
     unsigned peer = sources_find(&port->sources, packet->source, data, length_bytes);
@@ -148,18 +148,13 @@ static bool receive_datagram(struct udp_port *port, const struct receive_packet 
         port->counters->rx_drop_source++;
         return false;
     }
-    if (length_bytes == 0 || length_bytes > UDP_ALIGNED_BYTES) {
+    if (length_bytes == 0 || length_bytes > UDP_DATAGRAM_BYTES_MAX) {
         port->counters->rx_drop_udp++;
         return false;
     }
     if (peer != LEAT_PORT_STRANGER && receive_is_flow(port, data, length_bytes)) {
         receive_flow(port, packet, peer, data, length_bytes);
         return false;
-    }
-    if ((uintptr_t)data % LEAT_PORT_BUNDLE_ALIGN != 0) {
-        LEAT_ASSERT(inbox->aligned_count < LEAT_PORT_BURST_MAX);
-        data = memcpy(inbox->aligned + (size_t)inbox->aligned_count++ * UDP_ALIGNED_BYTES, data,
-                      length_bytes);
     }
     *ret = (struct leat_packet){.data = data,
                                 .length_bytes = length_bytes,
@@ -183,8 +178,6 @@ unsigned udp_receive(struct udp_port *port, uint64_t now_ns, struct leat_packet 
         receive_look(port);
     if (inbox->held == 0 && !udp_has_received(port) && receive_is_due(port, looks))
         receive_fill(port);
-    if (max > LEAT_PORT_BURST_MAX - inbox->aligned_count)
-        max = LEAT_PORT_BURST_MAX - inbox->aligned_count;
     while (taken < max && udp_has_received(port)) {
         struct receive_packet packet = receive_next_packet(port);
         do {
@@ -207,6 +200,4 @@ void udp_release(struct udp_port *port, unsigned count)
 {
     LEAT_ASSERT(count <= port->inbox.held);
     port->inbox.held -= count;
-    if (port->inbox.held == 0)
-        port->inbox.aligned_count = 0;
 }

@@ -11,6 +11,7 @@
 #include "dataplane/wire.h"
 
 #include <stdbool.h>
+#include <string.h>
 
 #include "base/assert.h"
 #include "base/crc.h"
@@ -98,11 +99,11 @@ static bool wire_item_is_valid(const struct leat_wire_item *item)
            item->durable_pos == 0 && item->position <= UINT64_MAX - item->payload_bytes;
 }
 
-static bool wire_logs_are_valid(const struct leat_wire_logs *logs, uint32_t payload_bytes)
+static bool wire_logs_are_valid(const uint8_t *payload, uint32_t payload_bytes)
 {
     uint64_t at = 0;
     while (at + sizeof(struct leat_wire_item) <= payload_bytes) {
-        const struct leat_wire_item *item = leat_wire_item_at(logs + 1, (uint32_t)at);
+        const struct leat_wire_item *item = leat_wire_item_at(payload, (uint32_t)at);
         if (!wire_item_is_valid(item))
             return false;
         at += leat_wire_item_extent(item);
@@ -275,7 +276,8 @@ static bool wire_conflict_is_valid(const struct leat_wire_conflict *conflict,
            (conflict->flags & ~LEAT_CONFLICT_ASKS) == 0 && payload_bytes == 0;
 }
 
-static bool wire_body_is_valid(const struct leat_wire_header *header, const void *body)
+static bool wire_body_is_valid(const struct leat_wire_header *header, const void *body,
+                               const uint8_t *payload)
 {
     if (header->number >> LEAT_WIRE_NUMBER_BITS != 0)
         return false;
@@ -283,7 +285,7 @@ static bool wire_body_is_valid(const struct leat_wire_header *header, const void
     case LEAT_WIRE_LOG:
         return wire_log_is_valid(body, header->payload_bytes);
     case LEAT_WIRE_LOGS:
-        return wire_logs_are_valid(body, header->payload_bytes);
+        return wire_logs_are_valid(payload, header->payload_bytes);
     case LEAT_WIRE_HELLO:
         return wire_hello_is_valid(body, header->payload_bytes);
     case LEAT_WIRE_HEARTBEAT:
@@ -349,6 +351,34 @@ static int wire_check_shape(const struct leat_wire_header *header, uint32_t leng
     return -1;
 }
 
+/* The checks after wire_check_shape(). The body follows the header. */
+__attribute__((always_inline)) static inline int
+wire_check(const struct leat_wire_header *header, const uint8_t *payload, uint32_t length_bytes,
+           const struct leat_uuid *cluster, uint32_t self_node, struct leat_wire_view *ret_view)
+{
+    const void *body = header + 1;
+    if (header->crc != wire_header_crc(header, body))
+        return LEAT_WIRE_DROP_CRC;
+    uint64_t end_bytes = sizeof(*header) + header->body_bytes + header->payload_bytes;
+    if (length_bytes > end_bytes)
+        ret_view->extent_bytes = (uint32_t)wire_align(end_bytes);
+    if (!leat_uuid_equal(&header->cluster, cluster))
+        return LEAT_WIRE_DROP_CLUSTER;
+    if (header->to_node != self_node)
+        return LEAT_WIRE_DROP_TO;
+    if (header->worker >= header->worker_count)
+        return LEAT_WIRE_DROP_WORKER;
+    if (!wire_body_is_valid(header, body, payload))
+        return LEAT_WIRE_DROP_BODY;
+    if (header->payload_crc != wire_payload_crc(header, body, payload))
+        return LEAT_WIRE_DROP_PAYLOAD_CRC;
+    ret_view->header = header;
+    ret_view->body = body;
+    ret_view->payload = payload;
+    ret_view->payload_bytes = header->payload_bytes;
+    return -1;
+}
+
 int leat_wire_parse(const void *bytes, uint32_t length_bytes, const struct leat_uuid *cluster,
                     uint32_t self_node, struct leat_wire_view *ret_view)
 {
@@ -358,28 +388,37 @@ int leat_wire_parse(const void *bytes, uint32_t length_bytes, const struct leat_
     int drop = wire_check_shape(header, length_bytes);
     if (drop >= 0)
         return drop;
-    const uint8_t *body = (const uint8_t *)bytes + sizeof(*header);
-    const uint8_t *payload = body + header->body_bytes;
-    if (header->crc != wire_header_crc(header, body))
-        return LEAT_WIRE_DROP_CRC;
-    uint64_t end_bytes = (uint64_t)(payload - (const uint8_t *)bytes) + header->payload_bytes;
-    if (length_bytes > end_bytes)
-        ret_view->extent_bytes = (uint32_t)wire_align(end_bytes);
-    if (!leat_uuid_equal(&header->cluster, cluster))
-        return LEAT_WIRE_DROP_CLUSTER;
-    if (header->to_node != self_node)
-        return LEAT_WIRE_DROP_TO;
-    if (header->worker >= header->worker_count)
-        return LEAT_WIRE_DROP_WORKER;
-    if (!wire_body_is_valid(header, body))
-        return LEAT_WIRE_DROP_BODY;
-    if (header->payload_crc != wire_payload_crc(header, body, payload))
-        return LEAT_WIRE_DROP_PAYLOAD_CRC;
-    ret_view->header = header;
-    ret_view->body = body;
-    ret_view->payload = payload;
-    ret_view->payload_bytes = header->payload_bytes;
-    return -1;
+    return wire_check(header, (const uint8_t *)(header + 1) + header->body_bytes, length_bytes,
+                      cluster, self_node, ret_view);
+}
+
+/* True if the payload holds log bytes or records. Their readers need no alignment. */
+static bool wire_payload_is_data(const struct leat_wire_header *header)
+{
+    return wire_payload_has_chain(header, header + 1) || header->kind == LEAT_WIRE_LOGS ||
+           header->kind == LEAT_WIRE_FORWARD || header->kind == LEAT_WIRE_REPAIR_DATA;
+}
+
+int leat_wire_parse_unaligned(const void *bytes, uint32_t length_bytes,
+                              const struct leat_uuid *cluster, uint32_t self_node,
+                              struct leat_wire_room *room, struct leat_wire_view *ret_view)
+{
+    struct leat_wire_header *header = (void *)room->bytes;
+    ret_view->extent_bytes = length_bytes;
+    if (length_bytes >= sizeof(*header))
+        memcpy(header, bytes, sizeof(*header));
+    int drop = wire_check_shape(header, length_bytes);
+    if (drop >= 0)
+        return drop;
+    size_t head_bytes = sizeof(*header) + header->body_bytes;
+    const uint8_t *payload = (const uint8_t *)bytes + head_bytes;
+    memcpy(header + 1, payload - header->body_bytes, header->body_bytes);
+    if (!wire_payload_is_data(header)) {
+        if (header->payload_bytes > sizeof(*room) - head_bytes)
+            return LEAT_WIRE_DROP_LONG;
+        payload = memcpy(room->bytes + head_bytes, payload, header->payload_bytes);
+    }
+    return wire_check(header, payload, length_bytes, cluster, self_node, ret_view);
 }
 
 const char *leat_wire_drop_name(enum leat_wire_drop drop)

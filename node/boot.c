@@ -127,8 +127,8 @@ static int boot_memory(struct node_worker *worker)
         !worker->logs.catchup || !worker->logs.retention.block || !worker->clients.all)
         return LEAT_ENOMEM;
     for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++) {
-        worker->clients.reassembly[i].bytes = boot_map(NODE_ENTRY_BYTES_MAX);
-        if (!worker->clients.reassembly[i].bytes)
+        worker->clients.reassembly.all[i].memory = boot_map(sizeof(struct reassembly_memory));
+        if (!worker->clients.reassembly.all[i].memory)
             return LEAT_ENOMEM;
     }
     if (worker->env.keyring) {
@@ -258,6 +258,8 @@ int worker_boot(struct node_worker *worker, char *error, unsigned error_bytes)
 
 void worker_shut(struct node_worker *worker)
 {
+    for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++)
+        reassembly_free(&worker->clients.reassembly.all[i], worker->env.port);
     if (worker->env.port)
         leat_port_close(worker->env.port);
     if (worker->env.storage)
@@ -265,7 +267,7 @@ void worker_shut(struct node_worker *worker)
     for (uint32_t l = 0; l < worker->logs.count; l++)
         log_free(worker->logs.all[l]);
     for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++)
-        boot_unmap(worker->clients.reassembly[i].bytes, NODE_ENTRY_BYTES_MAX);
+        boot_unmap(worker->clients.reassembly.all[i].memory, sizeof(struct reassembly_memory));
     boot_unmap(worker->txns.fetch.buffer, TXN_FETCH_BYTES);
     boot_unmap(worker->peers.sealer, sizeof(struct sealer));
     boot_unmap(worker->peers.sets, LEAT_PORT_PEERS_MAX * sizeof(worker->peers.sets[0]));

@@ -18,7 +18,7 @@ node_folders = {
           'reports.c', 'usage.c', 'fetch_ask.c', 'fetch_serve.c', 'first.c', 'tiering.c', 'worker_logs.c'],
   'txn': ['decide.c', 'drain.c', 'fetch.c', 'prepare.c', 'route.c', 'votes.c'],
   'request': ['admin.c', 'clients.c', 'cluster.c', 'complete.c', 'doorbells.c', 'forward.c', 'handover.c', 'inbox.c', 'intake.c', 'operate.c',
-              'session.c', 'submit.c', 'tail.c', 'topics.c'],
+              'reassembly.c', 'session.c', 'submit.c', 'tail.c', 'topics.c'],
   'control': ['audit.c', 'control.c', 'control_events.c', 'control_limit.c', 'control_memfd.c', 'control_serve.c',
               'control_socket.c', 'left.c', 'rings.c', 'segments.c', 'segments_table.c', 'status_cluster.c', 'status_json.c'],
   # apply/ and lifecycle/ see the worker too, so they are part of its archive.

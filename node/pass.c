@@ -417,6 +417,8 @@ static void pass_timers(struct node_worker *worker)
         history_tick(&worker->logs);
     if (worker->env.now_ns >= worker->logs.pages.due_ns)
         pages_tick(&worker->logs);
+    if (worker->env.now_ns >= worker->clients.reassembly.due_ns)
+        reassembly_expire(&worker->clients.reassembly, &worker->env);
     worker_wake_due(&worker->logs);
 }
 

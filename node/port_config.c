@@ -7,6 +7,18 @@
 
 #include "node/node.h"
 
+#define RETAINED_RECORDS         4u         /* as many as a leader reassembles at one time */
+#define RETAINED_ENTRY_BYTES_MIN (1u << 20) /* the default of a new log */
+
+static uint32_t port_config_retained_bytes(const struct leat_config *config)
+{
+    uint64_t entry_bytes = config->default_log.entry_bytes_max;
+    uint64_t bytes =
+        RETAINED_RECORDS *
+        (entry_bytes > RETAINED_ENTRY_BYTES_MIN ? entry_bytes : RETAINED_ENTRY_BYTES_MIN);
+    return (uint32_t)(bytes < config->window_bytes ? bytes : config->window_bytes);
+}
+
 void port_config_own(const struct leat_config *config, struct leat_port_config *ret_port)
 {
     static const enum leat_port_kind kinds[] = {
@@ -24,6 +36,7 @@ void port_config_own(const struct leat_config *config, struct leat_port_config *
         .worker_count = (uint16_t)config->worker_count,
         .mtu_bytes = config->mtu_bytes,
         .socket_buffer_bytes = config->socket_buffer_bytes,
+        .retained_bytes = port_config_retained_bytes(config),
         .bundles = !leat_config_is_secure(config), /* the sealer bundles (peer/seal.c) */
         .sleeps = config->idle == LEAT_IDLE_BLOCK,
         .reference_payloads =
@@ -39,12 +52,15 @@ void port_config_dataplane(const struct leat_config *config,
                            struct leat_dataplane_config *ret_dataplane)
 {
     bool pci = config->net == LEAT_NET_PCI;
+    struct leat_port_config port;
+    port_config_own(config, &port);
     *ret_dataplane = (struct leat_dataplane_config){
         .without_dpdk = config->net == LEAT_NET_UDP,
         .pci = pci,
         .card = pci ? config->interface : NULL,
         .huge_pages = config->huge_pages,
-        .memory_mib = leat_node_packet_memory_mib(config),
+        .memory_mib = leat_port_memory_mib(&port),
+        .spare_mib = leat_port_spare_mib(&port),
     };
 }
 

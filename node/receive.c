@@ -170,7 +170,7 @@ static bool pass_take_message(struct node_worker *worker, const struct leat_pack
     if (view->header->kind == LEAT_WIRE_LOG)
         pass_take_log(worker, log, index, view);
     else if (view->header->kind == LEAT_WIRE_FORWARD)
-        forward_take(&worker->clients, log, index, view);
+        forward_take(&worker->clients, log, packet, view);
     else if (view->header->kind == LEAT_WIRE_FORWARDED)
         forward_take_reply(&worker->clients, log, view);
     else if (view->header->kind == LEAT_WIRE_ADMIN)
@@ -196,13 +196,23 @@ static bool pass_take_message(struct node_worker *worker, const struct leat_pack
     return true;
 }
 
+/* The view is valid until the next call. */
+static int pass_parse(struct node_worker *worker, const uint8_t *bytes, uint32_t length_bytes,
+                      struct leat_wire_view *ret_view)
+{
+    const struct node_env *env = &worker->env;
+    if ((uintptr_t)bytes % LEAT_WIRE_ALIGN != 0)
+        return leat_wire_parse_unaligned(bytes, length_bytes, &env->cluster, env->config->node_id,
+                                         &worker->wire_room, ret_view);
+    return leat_wire_parse(bytes, length_bytes, &env->cluster, env->config->node_id, ret_view);
+}
+
 /* MB12: a HELLO from an unknown address. */
 __attribute__((noinline)) static void pass_take_stranger(struct node_worker *worker,
                                                          const struct leat_packet *packet)
 {
     struct leat_wire_view view;
-    int drop = leat_wire_parse(packet->data, packet->length_bytes, &worker->env.cluster,
-                               worker->env.config->node_id, &view);
+    int drop = pass_parse(worker, packet->data, packet->length_bytes, &view);
     if (drop < 0 && view.header->worker_count > LEAT_WORKERS_MAX)
         drop = LEAT_WIRE_DROP_WORKER;
     if (drop < 0 && links_hear_conflict(&worker->logs, packet, &view))
@@ -247,8 +257,7 @@ static bool pass_take_packet(struct node_worker *worker, const struct leat_packe
         return true;
     }
     do {
-        int drop = leat_wire_parse(bytes + at, packet->length_bytes - at, &worker->env.cluster,
-                                   worker->env.config->node_id, &view);
+        int drop = pass_parse(worker, bytes + at, packet->length_bytes - at, &view);
         if (drop < 0 && (view.header->from_node != worker->peers.all[packet->peer].node_id ||
                          view.header->from_node == 0))
             drop = pass_take_outsider(worker, packet, &view);

@@ -73,6 +73,7 @@ struct node_worker {
     struct log_table logs;
     struct peer_table peers;
     struct catalogue_state catalogue;
+    struct leat_wire_room wire_room;
 };
 
 /* Points each part of a new worker at the parts below it. */

@@ -16,7 +16,8 @@ extern bool micro_disk_keeps_segments;                             /* micro_disk
 
 /* Set before the first micro_node_ call. */
 extern uint32_t micro_payload_bytes;
-extern const char *micro_certificates; /* a folder of leat cert; NULL: cleartext */
+extern const char *micro_certificates;  /* a folder of leat cert; NULL: cleartext */
+extern unsigned micro_port_shift_bytes; /* micro_rack: how far received datagrams are misaligned */
 
 /* micro_rack.c: copies what a card would move, outside the measurement. */
 void micro_wire_copy(void *to, const void *from, size_t bytes);

@@ -34,7 +34,7 @@
 #define MOST_LOGS     256u
 #define EVERYBODY     ((int)NODES)
 
-#define FORWARDED_LOG_BYTES_MAX 72u /* for a record of PAYLOAD_BYTES */
+#define FORWARDED_LOG_BYTES_MAX (PAYLOAD_BYTES + PAYLOAD_BYTES / 8) /* for one record */
 
 struct client {
     struct node_rings *rings;

@@ -15,9 +15,11 @@
 #ifdef MICRO_RACK
 #define DATAGRAM_BYTES 8972u
 #define HAS_DMA        true
+#define SHIFT_BYTES    micro_port_shift_bytes
 #else
 #define DATAGRAM_BYTES  1472u
 #define HAS_DMA         false
+#define SHIFT_BYTES     0
 #define micro_wire_copy memcpy
 #endif
 
@@ -27,7 +29,8 @@
 struct datagram {
     uint32_t from; /* node id */
     uint32_t length_bytes;
-    _Alignas(64) uint8_t bytes[DATAGRAM_BYTES];
+    bool is_retained;
+    _Alignas(64) uint8_t bytes[DATAGRAM_BYTES + LEAT_PORT_BUNDLE_ALIGN];
 };
 
 struct leat_port {
@@ -41,6 +44,7 @@ struct leat_port {
     uint16_t index_of[NODES_MAX + 1];             /* by node id; LEAT_PORT_STRANGER: no peer */
 };
 
+unsigned micro_port_shift_bytes;
 static struct leat_port *ports[NODES_MAX + 1]; /* by node id */
 
 int leat_dataplane_start(const struct leat_dataplane_config *config, char *error,
@@ -52,6 +56,12 @@ int leat_dataplane_start(const struct leat_dataplane_config *config, char *error
 
 void leat_dataplane_stop(void)
 {
+}
+
+unsigned leat_port_spare_mib(const struct leat_port_config *config)
+{
+    (void)config;
+    return 0;
 }
 
 unsigned leat_port_memory_mib(const struct leat_port_config *config)
@@ -157,8 +167,10 @@ unsigned leat_port_receive(struct leat_port *port, uint64_t now_ns, struct leat_
         uint16_t peer = port->index_of[datagram->from];
         if (peer == LEAT_PORT_STRANGER)
             continue;
-        packets[count++] = (struct leat_packet){
-            .data = datagram->bytes, .length_bytes = datagram->length_bytes, .peer = peer};
+        packets[count++] = (struct leat_packet){.data = datagram->bytes + SHIFT_BYTES,
+                                                .length_bytes = datagram->length_bytes,
+                                                .peer = peer,
+                                                .cookie = datagram};
     }
     return count;
 }
@@ -166,6 +178,20 @@ unsigned leat_port_receive(struct leat_port *port, uint64_t now_ns, struct leat_
 void leat_port_release(struct leat_port *port, const struct leat_packet *packets, unsigned count)
 {
     (void)port, (void)packets, (void)count;
+}
+
+bool leat_port_retain(struct leat_port *port, const struct leat_packet *packet, uint32_t used_bytes)
+{
+    (void)port, (void)used_bytes;
+    ((struct datagram *)packet->cookie)->is_retained = true;
+    return true;
+}
+
+void leat_port_release_retained(struct leat_port *port, void *const *cookies, unsigned count)
+{
+    (void)port;
+    for (unsigned i = 0; i < count; i++)
+        ((struct datagram *)cookies[i])->is_retained = false;
 }
 
 /* The referenced bytes follow the pending ones. */
@@ -177,11 +203,13 @@ static void pending_send(struct leat_port *port, unsigned peer, const void *refe
     if (to) {
         LEAT_ASSERT(to->tail - to->head < QUEUE_MAX);
         struct datagram *datagram = &to->queue[to->tail++ & (QUEUE_MAX - 1)];
+        uint8_t *bytes = datagram->bytes + SHIFT_BYTES;
+        LEAT_ASSERT(!datagram->is_retained);
         datagram->from = port->config.node_id;
         datagram->length_bytes = pending->length_bytes + referenced_bytes;
-        micro_wire_copy(datagram->bytes, pending->bytes, pending->length_bytes);
+        micro_wire_copy(bytes, pending->bytes, pending->length_bytes);
         if (referenced_bytes > 0)
-            micro_wire_copy(datagram->bytes + pending->length_bytes, referenced, referenced_bytes);
+            micro_wire_copy(bytes + pending->length_bytes, referenced, referenced_bytes);
     }
     pending->length_bytes = 0;
     port->counters.tx_packets++;

@@ -427,6 +427,7 @@ struct node_append {
     uint64_t writer_epoch;
     uint64_t condition; /* conditional: the offset that the log must be at */
     const void *payload;
+    const struct leat_scatter *scatter; /* replaces `payload` in a reassembled record; else NULL */
     uint32_t payload_bytes;
     /* Several: as many plain appends, of this sequence and those that follow, whose records are the
      * parts; payload_bytes is what they take in one frame. */
@@ -461,10 +462,10 @@ static inline bool log_is_being_restored(const struct node_log *log)
 
 /* A batch's records: their lengths (room for LEAT_BATCH_RECORDS_MAX), and what they take in the
  * log. Returns 0, LEAT_EPROTO or LEAT_ETOOBIG. */
-int log_batch_parse(const struct node_log *log, const void *payload, uint32_t payload_bytes,
-                    uint32_t *lengths, uint32_t *ret_count, uint64_t *ret_frames_bytes);
+int log_batch_parse(const struct node_log *log, const struct node_append *append, uint32_t *lengths,
+                    uint32_t *ret_count, uint64_t *ret_frames_bytes);
 /* The same for a transaction's part. */
-int log_part_parse(const struct node_log *log, const void *payload, uint32_t payload_bytes,
+int log_part_parse(const struct node_log *log, const struct node_append *append,
                    struct leat_part_view *ret_view);
 /* Has this node heard that the cluster reached the feature level? */
 bool log_has_level(const struct node_log *log, uint32_t level);

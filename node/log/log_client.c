@@ -4,6 +4,7 @@
  * thread. Tests: tests/system/, tests/sim/.
  */
 #include "base/assert.h"
+#include "base/scatter.h"
 #include "logs.h"
 
 /* The worker's copy of the node table follows only with the probes, so this reads worker 0's. */
@@ -21,14 +22,49 @@ static uint32_t append_flags(const struct node_append *append)
            (append->traits & LEAT_RING_PROVISIONAL ? LEAT_FRAME_FLAG_PROVISIONAL : 0u);
 }
 
+/* Copies a part of a scattered payload to where the next frame's payload lies, and returns that. */
+static const void *log_gather(struct node_log *log, const struct leat_scatter *scatter, uint64_t at,
+                              uint32_t bytes)
+{
+    uint8_t *payload = log_at(log, log->chain.position) + LEAT_FRAME_HEADER_BYTES;
+    node_arena_horizon(&log->arena, log->chain.position + leat_batch_frame_extent(bytes));
+    leat_scatter_copy(scatter, at, payload, bytes);
+    return payload;
+}
+
+__attribute__((noinline)) static int log_append_scattered(struct node_log *log, uint32_t flags,
+                                                          uint32_t session,
+                                                          const struct node_append *append)
+{
+    uint32_t bytes = append->payload_bytes;
+    LEAT_ASSERT(bytes <= log->shape.entry_bytes_max); /* see forward_take() */
+    int rc = log_make_room(log, LEAT_FRAME_RECORD, leat_batch_frame_extent(bytes), 0);
+    if (rc != LEAT_OK)
+        return rc;
+    log_seal(log, LEAT_FRAME_RECORD | flags, session, append->sequence,
+             log_gather(log, append->scatter, 0, bytes), bytes);
+    log_count_appends(log, 1, bytes);
+    log->durable_wanted = log->chain.position;
+    return LEAT_OK;
+}
+
+static int log_append_record(struct node_log *log, uint32_t flags, uint32_t session,
+                             const struct node_append *append)
+{
+    if (append->scatter)
+        return log_append_scattered(log, flags, session, append);
+    return log_append(log, LEAT_FRAME_RECORD | flags, session, append->sequence, append->payload,
+                      append->payload_bytes);
+}
+
 /* In one go and in one segment, so that what is published ends at the batch's end (ADR 0030). */
 static int log_append_batch(struct node_log *log, uint32_t flags, uint32_t session,
                             const struct node_append *append)
 {
     uint32_t lengths[LEAT_BATCH_RECORDS_MAX], count;
     uint64_t frames_bytes;
-    const uint8_t *item = append->payload;
-    int rc = log_batch_parse(log, item, append->payload_bytes, lengths, &count, &frames_bytes);
+    uint64_t at = sizeof(struct leat_batch_item);
+    int rc = log_batch_parse(log, append, lengths, &count, &frames_bytes);
     /* room for a TERM frame behind it: or a frame before the last would take the segment's rest */
     if (rc == LEAT_OK)
         rc = log_make_room(log, LEAT_FRAME_RECORD, frames_bytes, LEAT_TERM_FRAME_BYTES);
@@ -36,10 +72,12 @@ static int log_append_batch(struct node_log *log, uint32_t flags, uint32_t sessi
         return rc;
     uint64_t begin = log->chain.position;
     for (uint32_t i = 0; i < count; i++) { /* the lengths as parsed, whatever lies there now */
+        const void *record = append->scatter ? log_gather(log, append->scatter, at, lengths[i])
+                                             : (const uint8_t *)append->payload + at;
         log_seal(log, LEAT_FRAME_RECORD | flags | (i + 1 < count ? LEAT_FRAME_FLAG_CONTINUES : 0u),
-                 session, append->sequence, item + sizeof(struct leat_batch_item), lengths[i]);
+                 session, append->sequence, record, lengths[i]);
         log_count_appends(log, 1, lengths[i]);
-        item += leat_batch_item_extent(lengths[i]);
+        at += leat_batch_item_extent(lengths[i]);
     }
     LEAT_ASSERT(!leat_chain_in_batch(&log->chain));
     LEAT_ASSERT(leat_segment_base(&log->shape, begin) ==
@@ -163,8 +201,7 @@ static int restore_append(struct node_log *log, uint32_t session, const struct n
     else if (append->records > 1)
         rc = log_append_several(log, session, append);
     else
-        rc = log_append(log, LEAT_FRAME_RECORD | append_flags(append), session, append->sequence,
-                        append->payload, append->payload_bytes);
+        rc = log_append_record(log, append_flags(append), session, append);
     log->env->stamp_ns = stamp_ns;
     return rc;
 }
@@ -197,6 +234,5 @@ int log_append_client(struct node_log *log, uint32_t session, const struct node_
         return log_append(log, LEAT_FRAME_REFUSED, session, append->sequence, &claim,
                           sizeof(claim));
     }
-    return log_append(log, LEAT_FRAME_RECORD | flags, session, append->sequence, append->payload,
-                      append->payload_bytes);
+    return log_append_record(log, flags, session, append);
 }

@@ -112,7 +112,7 @@ static bool conflict_obeys(const struct peer_table *peers, const struct leat_pac
                            uint32_t node_id, enum leat_conflict found,
                            const struct leat_wire_conflict *said)
 {
-    if (peers->sealer && !seal_has_opened(peers, packet))
+    if (peers->sealer && !packet->was_sealed)
         return false;
     if (said->finding == LEAT_CONFLICT_NOT_JOINED)
         return found == LEAT_CONFLICT_FOREIGN && conflict_is_alone_and_empty(peers);
@@ -170,7 +170,7 @@ static int conflict_link(struct peer_table *peers, const struct leat_packet *pac
 {
     if (packet->peer == LEAT_PORT_STRANGER)
         return outsiders_admit(peers, packet, header->from_node, header->worker_count,
-                               !peers->sealer || seal_has_opened(peers, packet));
+                               !peers->sealer || packet->was_sealed);
     if (peers->all[packet->peer].outsider_id != 0)
         peers->all[packet->peer].address_ns = peers->env->now_ns;
     return packet->peer;

@@ -245,21 +245,23 @@ static bool opened_names_its_sender(const uint8_t *text, uint32_t text_bytes,
                                     const struct leat_sealed_header *sealed)
 {
     for (uint64_t at = 0; at + sizeof(struct leat_wire_header) <= text_bytes;) {
-        const struct leat_wire_header *header = (const void *)(text + at);
-        if (header->from_node != sealed->from_node || header->worker != sealed->from_worker)
+        struct leat_wire_header header;
+        memcpy(&header, text + at, sizeof(header));
+        if (header.from_node != sealed->from_node || header.worker != sealed->from_worker)
             return false;
-        at += sizeof(*header) + header->body_bytes + header->payload_bytes + LEAT_WIRE_ALIGN - 1;
+        at += sizeof(header) + header.body_bytes + header.payload_bytes + LEAT_WIRE_ALIGN - 1;
         at -= at % LEAT_WIRE_ALIGN;
     }
     return true;
 }
 
-/* Returns -1, or why the datagram is refused. SE3: nothing changes before the tag is verified. */
+/* Decrypts the packet in place. Returns -1, or why it is refused. SE3: no state changes before the
+ * tag is verified. */
 static int open_datagram(struct peer_table *peers, const struct leat_packet *packet,
                          const struct leat_sealed_header *header)
 {
     struct keyring *keyring = peers->sealer->keyring;
-    const uint8_t *bytes = packet->data;
+    uint8_t *text = (uint8_t *)packet->data + SEAL_HEADER_BYTES;
     uint32_t text_bytes = packet->length_bytes - LEAT_SEALED_OVERHEAD_BYTES;
     struct keyring_session *session = open_session(peers, packet->peer, header);
     if (!session || header->from_worker >= session->peer_workers ||
@@ -270,12 +272,11 @@ static int open_datagram(struct peer_table *peers, const struct leat_packet *pac
     const struct leat_aead_key *key = channel_key(keyring, channel, header->counter);
     if (!key)
         return LEAT_WIRE_DROP_SESSION;
-    if (!leat_aead_open(key, header->counter, header, SEAL_HEADER_BYTES, bytes + SEAL_HEADER_BYTES,
-                        text_bytes, peers->sealer->opened))
+    if (!leat_aead_open(key, header->counter, header, SEAL_HEADER_BYTES, text, text_bytes, text))
         return LEAT_WIRE_DROP_TAG;
     if (!replay_take(&channel->window, header->counter))
         return LEAT_WIRE_DROP_REPLAYED;
-    if (!opened_names_its_sender(peers->sealer->opened, text_bytes, header))
+    if (!opened_names_its_sender(text, text_bytes, header))
         return LEAT_WIRE_DROP_FROM;
     channel_advance(keyring, channel, header->counter);
     if (peers->env->number == 0)
@@ -287,12 +288,13 @@ static int open_datagram(struct peer_table *peers, const struct leat_packet *pac
  * sent a sealed datagram. */
 static bool cleartext_is_refused(struct peer_table *peers, const struct leat_packet *packet)
 {
-    const struct leat_wire_header *header = packet->data;
-    if (seal_is_required(peers->sealer) || packet->length_bytes < sizeof(*header))
+    struct leat_wire_header header;
+    if (seal_is_required(peers->sealer) || packet->length_bytes < sizeof(header))
         return true;
     if (packet->peer != LEAT_PORT_STRANGER)
         return seal_peer(peers, packet->peer)->hears_sealed;
-    int member = peers_member_of(peers, header->from_node);
+    memcpy(&header, packet->data, sizeof(header));
+    int member = peers_member_of(peers, header.from_node);
     return member >= 0 && member != peers->env->self &&
            seal_peer(peers, peers->of_member[member])->hears_sealed;
 }
@@ -335,7 +337,8 @@ bool seal_admit(struct peer_table *peers, struct leat_packet *packet, bool is_lo
         return false; /* only a UDP port has a use for it */
     if (packet->peer != LEAT_PORT_STRANGER)
         seal_peer(peers, packet->peer)->hears_sealed = true;
-    packet->data = peers->sealer->opened;
+    packet->data = (uint8_t *)packet->data + SEAL_HEADER_BYTES;
+    packet->was_sealed = true;
     packet->length_bytes -= LEAT_SEALED_OVERHEAD_BYTES;
     return true;
 }
@@ -372,7 +375,7 @@ static const void *flow_open(void *context, const struct leat_packet *packet, un
                                             : LEAT_WIRE_DROP_FROM;
     }
     if (drop < 0)
-        return peers->sealer->opened;
+        return (const uint8_t *)packet->data + SEAL_HEADER_BYTES;
     peers->env->drops[drop]++;
     return NULL;
 }

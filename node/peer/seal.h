@@ -39,7 +39,6 @@ struct sealer {
     uint64_t staged;     /* a bit for each peer with staged messages */
     uint64_t unsent;     /* datagrams dropped for lack of a key */
     struct seal_peer peers[LEAT_PORT_PEERS_MAX];
-    _Alignas(64) uint8_t opened[LEAT_PORT_MTU_MAX];
     _Alignas(64) uint8_t stages[LEAT_PORT_PEERS_MAX][LEAT_PORT_MTU_MAX];
 };
 
@@ -52,14 +51,9 @@ int seal_stage(struct peer_table *peers, unsigned peer, unsigned to_worker,
                const struct leat_wire_header *header, const void *payload);
 /* Passes all staged messages to the port. */
 void seal_flush(struct peer_table *peers);
-/* Points the packet at its messages, which are valid until the next call. False: the datagram was
+/* Decrypts the packet in place, and points it at its messages. False: the datagram was
  * refused and counted, or was part of a handshake. `is_lost` is as for peers_take_stranger(). */
 bool seal_admit(struct peer_table *peers, struct leat_packet *packet, bool is_lost);
-/* The packet was sealed, so its sender has a valid certificate. */
-static inline bool seal_has_opened(const struct peer_table *peers, const struct leat_packet *packet)
-{
-    return packet->data == peers->sealer->opened;
-}
 /* Flushes, and releases the sessions. True: they have changed, and hellos may be due. */
 bool seal_end_pass(struct peer_table *peers);
 /* Lets a UDP port seal and open its flow control messages. */

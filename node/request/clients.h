@@ -16,9 +16,8 @@
 #include "client.h"
 #include "handover.h"
 #include "logs.h"
+#include "reassembly.h"
 
-#define NODE_REASSEMBLY_MAX  LEAT_TABLE_SIZE(4u, 1u) /* large forwarded records at one time */
-#define NODE_ENTRY_BYTES_MAX (LEAT_SEGMENT_BYTES_MAX / 4)
 /* Records that are taken in a pass: shared by the clients that are attached, each of which gets
  * some. What one client costs the others is its share. */
 #define NODE_PASS_RECORDS   1024u
@@ -30,18 +29,6 @@
 /* Per client and pass, over all logs, but for one record: forwarded, and sealed where it leads. */
 #define NODE_FORWARD_BYTES (256u << 10)
 #define NODE_SEAL_BYTES    (1u << 20)
-
-struct node_reassembly {
-    uint8_t peer; /* of the sender; NODE free: LEAT_CORE_NOBODY */
-    uint16_t log;
-    struct leat_uuid client;
-    uint64_t sequence;
-    uint32_t total_bytes;
-    uint32_t filled_bytes;
-    uint32_t begins; /* how often this record began anew */
-    uint64_t touched_ns;
-    uint8_t *bytes;
-};
 
 struct client_table {
     struct node_env *env;
@@ -58,7 +45,7 @@ struct client_table {
     uint64_t paced_until_ns; /* `worker.pace`: no ring is read before */
     uint64_t violations;
     uint64_t sleep_count; /* of the worker: its tickets */
-    struct node_reassembly reassembly[NODE_REASSEMBLY_MAX];
+    struct reassembly_table reassembly;
 
     /* between workers; of itself: NULL */
     struct handover_queue *inbox[LEAT_WORKERS_MAX];
@@ -196,8 +183,8 @@ uint32_t forward_pack_bytes(const struct node_log *log);
  * Likewise. */
 bool forward_ask(struct node_log *log, const struct leat_uuid *client,
                  const struct node_append *append, bool oldest);
-void forward_take(struct client_table *clients, struct node_log *log, unsigned peer,
-                  const struct leat_wire_view *view);
+void forward_take(struct client_table *clients, struct node_log *log,
+                  const struct leat_packet *packet, const struct leat_wire_view *view);
 void forward_take_reply(struct client_table *clients, struct node_log *log,
                         const struct leat_wire_view *view);
 

@@ -308,8 +308,5 @@ void clients_drop_log(struct client_table *clients, struct node_log *log)
         clients_end_session(clients, i, log, LEAT_EDELETED, 0);
         memset(&clients->all[i].logs[log->index], 0, sizeof(clients->all[i].logs[0]));
     }
-    for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++) {
-        if (clients->reassembly[i].log == log->index)
-            clients->reassembly[i].total_bytes = 0;
-    }
+    reassembly_drop_log(&clients->reassembly, log);
 }

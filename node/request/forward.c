@@ -11,9 +11,6 @@
 #include "base/assert.h"
 #include "clients.h"
 
-#define REASSEMBLY_IDLE_NS 1000000000u
-#define REASSEMBLY_BEGINS  8u /* then another client may take the place of one that never ends */
-
 /* ---- at the follower ---- */
 
 /* A partly sent record is abandoned after this long without another attempt. */
@@ -397,60 +394,33 @@ static void forward_unpack(struct client_table *clients, struct node_log *log, u
     }
 }
 
-static struct node_reassembly *reassembly_find(struct client_table *clients, struct node_log *log,
-                                               unsigned peer,
-                                               const struct leat_wire_forward *forward)
+/* One piece of a record larger than a datagram. */
+static void forward_reassemble(struct client_table *clients, struct node_log *log,
+                               const struct leat_packet *packet, const struct leat_wire_view *view)
 {
-    struct node_reassembly *free_one = NULL;
-    for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++) {
-        struct node_reassembly *buffer = &clients->reassembly[i];
-        if (buffer->total_bytes != 0 && buffer->peer == peer && buffer->log == log->index &&
-            leat_uuid_equal(&buffer->client, &forward->client))
-            return buffer;
-        if (buffer->total_bytes == 0 || buffer->begins > REASSEMBLY_BEGINS ||
-            clients->env->now_ns - buffer->touched_ns > REASSEMBLY_IDLE_NS)
-            free_one = buffer;
+    const struct leat_wire_forward *forward = view->body;
+    const struct leat_session_row *row = leat_sessions_row(
+        log->tail.sessions, leat_sessions_find(log->tail.sessions, &forward->client));
+    uint64_t next_sequence = row ? row->last_sequence + 1 : 1;
+    struct node_append append = forward_wants(forward, NULL);
+    if (append.sequence < next_sequence) { /* the log has it, so only its last piece is answered */
+        if (forward->begin_byte + view->payload_bytes == forward->total_bytes)
+            forward_tell(log, packet->peer, forward, &append);
+        return;
     }
-    if (free_one) {
-        free_one->total_bytes = 0;
-        free_one->peer = (uint8_t)peer;
-        free_one->log = (uint16_t)log->index;
-        free_one->client = forward->client;
-        free_one->begins = 0;
-    }
-    return free_one;
+    struct node_reassembly *record =
+        reassembly_add(&clients->reassembly, log, packet, view, next_sequence);
+    if (!record)
+        return;
+    append.scatter = &record->scatter;
+    forward_submit(clients, log, packet->peer, forward, &append);
+    reassembly_free(record, clients->env->port);
 }
 
-/* One piece of a record larger than a datagram: contiguous only, one record per client. */
-static void forward_reassemble(struct client_table *clients, struct node_log *log, unsigned peer,
-                               const struct leat_wire_forward *forward,
-                               const struct leat_wire_view *view)
+void forward_take(struct client_table *clients, struct node_log *log,
+                  const struct leat_packet *packet, const struct leat_wire_view *view)
 {
-    struct node_reassembly *buffer = reassembly_find(clients, log, peer, forward);
-    if (!buffer)
-        return;
-    if (forward->begin_byte == 0) {
-        buffer->begins =
-            buffer->sequence == leat_forward_sequence(forward) ? buffer->begins + 1 : 1;
-        buffer->sequence = leat_forward_sequence(forward);
-        buffer->total_bytes = forward->total_bytes;
-        buffer->filled_bytes = 0;
-    }
-    if (buffer->total_bytes == 0 || buffer->sequence != leat_forward_sequence(forward) ||
-        buffer->total_bytes != forward->total_bytes || buffer->filled_bytes != forward->begin_byte)
-        return;
-    memcpy(buffer->bytes + forward->begin_byte, view->payload, view->payload_bytes);
-    buffer->filled_bytes += view->payload_bytes;
-    buffer->touched_ns = clients->env->now_ns;
-    if (buffer->filled_bytes == buffer->total_bytes) {
-        buffer->total_bytes = 0;
-        forward_append(clients, log, peer, forward, buffer->bytes);
-    }
-}
-
-void forward_take(struct client_table *clients, struct node_log *log, unsigned peer,
-                  const struct leat_wire_view *view)
-{
+    unsigned peer = packet->peer;
     const struct leat_wire_forward *forward = view->body;
     if (!leat_core_may_append(&log->core) || clients->env->draining)
         return;
@@ -468,5 +438,5 @@ void forward_take(struct client_table *clients, struct node_log *log, unsigned p
     else if (view->payload_bytes == 0)
         forward_tell(log, peer, forward, &asked);
     else
-        forward_reassemble(clients, log, peer, forward, view);
+        forward_reassemble(clients, log, packet, view);
 }

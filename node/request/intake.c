@@ -73,8 +73,7 @@ static int batch_error(const struct node_client *client, const struct node_log *
     uint32_t lengths[LEAT_BATCH_RECORDS_MAX], count;
     uint64_t frames_bytes;
     struct node_append append = client_append(client, slot);
-    return log_batch_parse(log, append.payload, append.payload_bytes, lengths, &count,
-                           &frames_bytes);
+    return log_batch_parse(log, &append, lengths, &count, &frames_bytes);
 }
 
 /* Not inlined: the view would lie on the stack for every record. */
@@ -84,7 +83,7 @@ __attribute__((noinline)) static int part_error(const struct node_client *client
 {
     struct leat_part_view view;
     struct node_append append = client_append(client, slot);
-    return log_part_parse(log, append.payload, append.payload_bytes, &view);
+    return log_part_parse(log, &append, &view);
 }
 
 static int kind_error(const struct node_client *client, const struct node_log *log,

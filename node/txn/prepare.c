@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "base/scatter.h"
 #include "commands.h"
 #include "txn.h"
 
@@ -114,7 +115,8 @@ static void part_judge(const struct node_log *log, const struct node_append *app
 }
 
 /* Lays the part as it was parsed, whatever the client has written since. */
-static void part_lay(uint8_t *to, const uint8_t *from, const struct leat_part_view *view)
+static void part_lay(uint8_t *to, const struct node_append *append,
+                     const struct leat_part_view *view)
 {
     uint64_t at = leat_part_items_at(view->head.count);
     memcpy(to, &view->head, sizeof(view->head));
@@ -124,7 +126,8 @@ static void part_lay(uint8_t *to, const uint8_t *from, const struct leat_part_vi
         uint64_t end = at + leat_part_item_extent(item->payload_bytes);
         memset(to + end - 8, 0, 8);
         memcpy(to + at, item, sizeof(*item));
-        memcpy(to + at + sizeof(*item), from + at + sizeof(*item), item->payload_bytes);
+        leat_payload_copy(append->payload, append->scatter, at + sizeof(*item),
+                          to + at + sizeof(*item), item->payload_bytes);
         at = end;
     }
 }
@@ -134,7 +137,7 @@ int txn_prepare(struct txn_table *txns, struct node_log *log, uint32_t session,
 {
     struct leat_part_view view;
     struct leat_part_head *head = &view.head;
-    int rc = log_part_parse(log, append->payload, append->payload_bytes, &view);
+    int rc = log_part_parse(log, append, &view);
     if (rc != LEAT_OK)
         return rc;
     if (!log_has_level(log, LEAT_FEATURE_LEVEL_TRANSACTIONS) || !part_names_known_logs(log, &view))
@@ -164,7 +167,7 @@ int txn_prepare(struct txn_table *txns, struct node_log *log, uint32_t session,
         return rc;
     uint8_t *payload = log_at(log, log->chain.position) + LEAT_FRAME_HEADER_BYTES;
     node_arena_horizon(&log->arena, log->chain.position + leat_batch_frame_extent(bytes));
-    part_lay(payload, append->payload, &view);
+    part_lay(payload, append, &view);
     log_seal(log, LEAT_FRAME_PREPARE, session, append->sequence, payload, bytes);
     log->durable_wanted = log->chain.position;
     if (head->error == LEAT_OK)

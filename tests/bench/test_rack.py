@@ -14,19 +14,30 @@ OVERHEAD = 1.2  # for the headers of frames and datagrams
 # The last datagram of a pass is not full, and is copied twice for each follower if it is encrypted.
 BUDGETS = {"cleartext": (1, 1), "encrypted": (1.4, 1)}
 SIZES = 64, 288
+# Records that span several datagrams, from a follower's host. af_xdp and a removed VLAN tag misalign a datagram.
+LARGE_BYTES, LARGE_OVERHEAD, SHIFTS = 60000, 1.1, (0, 2, 4)
+
+
+def report(name, said, size, limits):
+    copies = [float(line.split()[2]) / size for line in said.splitlines()]
+    holds = len(copies) == 2 and all(1 <= got <= most for got, most in zip(copies, limits))
+    print(f"{'ok' if holds else 'not ok'} - {name}\n# copies: {copies}")
 
 
 def main():
-    print(f"1..{len(BUDGETS) * len(SIZES)}")
+    print(f"1..{len(BUDGETS) * (len(SIZES) + len(SHIFTS))}")
     with tempfile.TemporaryDirectory() as folder:
         for words in ("init", "--cluster", CLUSTER), ("issue", 1, 2, 3):
             call(BUILD / "tools/leat", "cert", *words, "--dir", folder)
         for links, budget in BUDGETS.items():
+            keys = [folder] * (links == "encrypted")
             for size in SIZES:
-                said = call(BUILD / "bench/micro_rack", size, *[folder] * (links == "encrypted"))
-                copies = [float(line.split()[2]) / size for line in said.splitlines()]
-                holds = len(copies) == 2 and all(1 <= got <= OVERHEAD * most for got, most in zip(copies, budget))
-                print(f"{'ok' if holds else 'not ok'} - {links} records of {size} bytes\n# copies: {copies}")
+                report(f"{links} records of {size} bytes", call(BUILD / "bench/micro_rack", size, *keys), size,
+                       [OVERHEAD * most for most in budget])
+            for shift in SHIFTS:
+                report(f"large {links} records, received {shift} bytes behind an aligned address",
+                       call(BUILD / "bench/micro_rack", "received", shift, *keys), LARGE_BYTES,
+                       [LARGE_OVERHEAD * most for most in budget])
 
 
 main()

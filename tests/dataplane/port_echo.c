@@ -93,7 +93,8 @@ static uint32_t echo_check_one(struct echo *echo, const struct leat_packet *pack
 {
     struct echo_header header = {.from_worker = 0};
     uint32_t extent = length_bytes;
-    bool good = length_bytes >= sizeof(header) && ((uintptr_t)data & 7) == 0;
+    bool is_shifted = echo->config.kind != LEAT_PORT_AF_XDP && echo->config.kind != LEAT_PORT_UDP;
+    bool good = length_bytes >= sizeof(header) && (!is_shifted || ((uintptr_t)data & 7) == 0);
     if (good) {
         memcpy(&header, data, sizeof(header));
         uint64_t end = sizeof(header) + (uint64_t)header.bytes;

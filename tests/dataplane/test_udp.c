@@ -74,14 +74,13 @@ static int send_numbered(unsigned to, uint32_t bytes)
     return rc;
 }
 
-/* One pass of a node. Every datagram must be the next one from node 0, whole and aligned. */
+/* One pass of a node. Every datagram must be the next one from node 0, and whole. */
 static void pass(unsigned node)
 {
     struct leat_packet packets[LEAT_PORT_BURST_MAX];
     unsigned count = udp_receive(rig.ports[node], rig.now_ns, packets, LEAT_PORT_BURST_MAX);
     for (unsigned i = 0; i < count; i++) {
         const uint8_t *bytes = packets[i].data;
-        assert_int_equal((uintptr_t)bytes % 8, 0);
         assert_int_equal(packets[i].peer, 0);
         assert_memory_equal(bytes, &rig.received[node], 4);
         assert_int_equal(bytes[packets[i].length_bytes - 1], (uint8_t)rig.received[node]);
@@ -174,7 +173,7 @@ static void equal_datagrams_travel_as_one_packet(void **state)
     assert_int_equal(rig.counters[1].rx_bytes, rig.counters[0].tx_bytes);
 }
 
-static void any_lengths_arrive_in_order_and_aligned(void **state)
+static void any_lengths_arrive_in_order(void **state)
 {
     (void)state;
     meet(1);
@@ -389,7 +388,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(equal_datagrams_travel_as_one_packet),
-        TEST(any_lengths_arrive_in_order_and_aligned),
+        TEST(any_lengths_arrive_in_order),
         TEST(a_peer_that_does_not_echo_gets_single_datagrams_without_limit),
         TEST(refused_gso_loses_nothing_and_is_tried_again),
         TEST(a_slow_receiver_loses_nothing),

@@ -48,6 +48,11 @@ void logger_limited(struct node_logger *out, struct logger_rate *rate, uint64_t 
     (void)out, (void)rate, (void)now_ns, (void)severity, (void)format;
 }
 
+void reassembly_drop_log(struct reassembly_table *table, const struct node_log *log)
+{
+    (void)table, (void)log;
+}
+
 struct node_log *worker_log(const struct log_table *logs, uint32_t log_id)
 {
     LEAT_ASSERT(log_id % WORKERS == logs->env->number);
@@ -111,7 +116,7 @@ static int read_payload(const struct node_log *log, const struct node_append *ap
     read_bytes(item, append->payload_bytes);
     if (append->kind != LEAT_RING_BATCH)
         return LEAT_OK;
-    int rc = log_batch_parse(log, item, append->payload_bytes, lengths, &count, &frames_bytes);
+    int rc = log_batch_parse(log, append, lengths, &count, &frames_bytes);
     for (uint32_t i = 0; rc == LEAT_OK && i < count; i++) {
         fuzz_touch(item + sizeof(struct leat_batch_item), lengths[i]);
         item += leat_batch_item_extent(lengths[i]);

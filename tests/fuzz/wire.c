@@ -37,6 +37,22 @@ static void wire_accepted(const uint8_t *bytes, uint32_t length, const struct le
     fuzz_touch(view->payload, view->payload_bytes);
 }
 
+/* At an unaligned address the message has the same fate, unless its table exceeds every MTU. */
+static void wire_unaligned(const uint8_t *bytes, uint32_t length, int drop,
+                           const struct leat_wire_view *aligned)
+{
+    static struct leat_wire_room room;
+    struct leat_wire_view view;
+    uint8_t *shifted = malloc(length + 1);
+    LEAT_ASSERT(shifted);
+    memcpy(shifted + 1, bytes, length);
+    int own = leat_wire_parse_unaligned(shifted + 1, length, &cluster, SELF_NODE, &room, &view);
+    LEAT_ASSERT((own == drop && view.extent_bytes == aligned->extent_bytes) ||
+                (own == LEAT_WIRE_DROP_LONG && length > sizeof(room)));
+    LEAT_ASSERT(own >= 0 || memcmp(view.payload, aligned->payload, view.payload_bytes) == 0);
+    free(shifted);
+}
+
 /* The same bytes as a datagram of an encrypted link. */
 static void wire_encrypted(const uint8_t *bytes, uint32_t length, bool fit)
 {
@@ -72,6 +88,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *input_bytes, size_t input_length)
         LEAT_ASSERT(drop < LEAT_WIRE_DROP_COUNT);
         LEAT_ASSERT(view.extent_bytes <= left && (view.extent_bytes > 0 || left == 0));
         LEAT_ASSERT(view.extent_bytes == left || view.extent_bytes % LEAT_WIRE_ALIGN == 0);
+        wire_unaligned(bytes + at, left, drop, &view);
         if (drop < 0)
             wire_accepted(bytes + at, left, &view);
         at += view.extent_bytes;

@@ -3,15 +3,15 @@
 alone = {'catalogue': ['catalogue/catalogue', 'catalogue/tally'], 'replay': ['peer/replay'], 'held': ['common/held'],
   'lifecycle': ['lifecycle/lifecycle', 'catalogue/catalogue', 'catalogue/tally', 'common/held'], 'heartbeats': ['log/heartbeats', 'log/worker_logs', 'log/campaigns'],
   'absence': ['log/absence'], 'slow_disk': ['log/slow_disk'], 'pages': [], 'probe': ['peer/probe'],
-  'items': ['peer/items']}
+  'items': ['peer/items'], 'reassembly': ['request/reassembly']}
 # What leaves the node, the test takes.
 wraps = {'forward': ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=leat_port_datagram_bytes_max',
     '-Wl,--wrap=leat_port_is_full'],
   'gather': ['-Wl,--wrap=session_append'], 'part_fetch': ['-Wl,--wrap=leat_storage_read']}
 with_core = [node_dep.partial_dependency(compile_args: true, includes: true), replication_dep, base_dep]
 needs = {'lifecycle': node_dep, 'heartbeats': with_core, 'absence': with_core, 'slow_disk': with_core,
-  'probe': with_core, 'items': with_core}
-foreach name : ['catalogue', 'replay', 'receive', 'doubt', 'forward', 'gather', 'lifecycle', 'budget', 'held', 'access', 'heartbeats', 'absence', 'slow_disk', 'pages', 'part_fetch', 'probe', 'items', 'placement', 'forced', 'topics']
+  'probe': with_core, 'items': with_core, 'reassembly': with_core}
+foreach name : ['catalogue', 'replay', 'receive', 'doubt', 'forward', 'gather', 'lifecycle', 'budget', 'held', 'access', 'heartbeats', 'absence', 'slow_disk', 'pages', 'part_fetch', 'probe', 'items', 'placement', 'forced', 'topics', 'reassembly']
   sources = ['test_' + name + '.c']
   foreach source : alone.get(name, [])
     sources += '../../node/' + source + '.c'

@@ -157,7 +157,7 @@ static void node_start(unsigned number, uint32_t epoch_bits)
     static struct peer_table tables[2];
     static struct sealer sealers[2];
     node->peers = &tables[number];
-    memset(&sealers[number], 0, offsetof(struct sealer, opened));
+    memset(&sealers[number], 0, offsetof(struct sealer, stages));
     memset(node->peers, 0, offsetof(struct peer_table, all[1]));
     node->peers->env = &node->env;
     node->peers->sealer = &sealers[number];
@@ -206,7 +206,8 @@ void rig_step(void)
 bool rig_deliver(const struct rig_datagram *datagram)
 {
     struct rig_node *node = &rig.nodes[datagram->to];
-    struct leat_packet packet = {.data = datagram->bytes, .length_bytes = datagram->length_bytes};
+    struct rig_datagram copy = *datagram; /* it is decrypted in place */
+    struct leat_packet packet = {.data = copy.bytes, .length_bytes = datagram->length_bytes};
     if (!seal_admit(node->peers, &packet, false))
         return false;
     node->admitted++;

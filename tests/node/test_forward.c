@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Appends of clients on followers' hosts. Large records come in pieces, and the leader has a few
- * places where they are put together: who never ends one keeps no other client out. And what the
- * follower's own copy of the log will say, exactly, is not taken from a leader that forgot it.
+ * Appends of clients on followers' hosts.
+ * What the follower's own copy of the log will say, exactly, is not taken from a leader that forgot
+ * it.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -41,70 +41,18 @@ static int setup(void **state)
     the_log->core.term_end = 1;
     the_log->core.transfer_to = LEAT_CORE_NOBODY;
     worker->env.now_ns = 1000000000;
-    for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++) {
-        worker->clients.reassembly[i].bytes = calloc(1, TOTAL);
-        assert_non_null(worker->clients.reassembly[i].bytes);
-    }
     return 0;
 }
 
 static int teardown(void **state)
 {
     (void)state;
-    for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++)
-        free(worker->clients.reassembly[i].bytes);
     free(the_log->committed.sessions);
     free(the_log->tail.sessions);
     free(the_log->tail.parts);
     free(the_log);
     free(worker);
     return 0;
-}
-
-/* Piece `piece` of the client's record. Its session is not known here: when all of it has come it
- * is looked at, and waits. */
-static void take(uint8_t client, unsigned piece)
-{
-    struct leat_wire_forward forward = {
-        .client = {{client}}, .sequence = 5, .total_bytes = TOTAL, .begin_byte = piece * PIECE};
-    struct leat_wire_view view = {.body = &forward, .payload = payload, .payload_bytes = PIECE};
-    forward_take(&worker->clients, the_log, 1, &view);
-}
-
-static bool is_whole(uint8_t client)
-{
-    for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++) {
-        const struct node_reassembly *buffer = &worker->clients.reassembly[i];
-        if (buffer->client.bytes[0] == client && buffer->filled_bytes == TOTAL)
-            return true;
-    }
-    return false;
-}
-
-static void pieces_make_a_record(void **state)
-{
-    (void)state;
-    take(1, 0);
-    take(1, 2); /* before its turn: it comes again */
-    take(1, 1);
-    assert_false(is_whole(1));
-    take(1, 2);
-    assert_true(is_whole(1));
-}
-
-static void who_never_ends_keeps_nobody_out(void **state)
-{
-    (void)state;
-    for (unsigned tries = 0; tries < 20; tries++) {
-        for (uint8_t hostile = 1; hostile <= NODE_REASSEMBLY_MAX; hostile++) {
-            take(hostile, 0);
-            take(hostile, 1); /* the last one is always torn */
-        }
-        worker->env.now_ns += RETRY_NS;
-    }
-    for (unsigned piece = 0; piece < 3; piece++)
-        take(100, piece);
-    assert_true(is_whole(100));
 }
 
 /* What comes of the first append of a client: here nothing has room in the log, so it waits if it
@@ -349,16 +297,16 @@ static void the_leader_says_what_it_has(void **state)
     assert_int_equal(leat_sessions_apply(the_log->committed.sessions, 0, &frame, &opened), LEAT_OK);
     the_log->tail.sessions->rows[0].last_sequence = 7;
     the_log->committed.sessions->rows[0].last_sequence = 4;
-    forward_take(&worker->clients, the_log, 0, &view);
+    forward_take(&worker->clients, the_log, &(struct leat_packet){.peer = 0}, &view);
     assert_int_equal(sent.forwarded.error, LEAT_EAGAIN);
     assert_int_equal(sent.forwarded.expected_sequence, 8);
     the_log->committed.sessions->rows[0].last_sequence = 5;
     the_log->committed.sessions->rows[0].last_position = 1234;
-    forward_take(&worker->clients, the_log, 0, &view);
+    forward_take(&worker->clients, the_log, &(struct leat_packet){.peer = 0}, &view);
     assert_int_equal(sent.forwarded.error, LEAT_OK);
     assert_int_equal(sent.forwarded.position, 1234);
     forward.client.bytes[0] = 8; /* of whom it never heard */
-    forward_take(&worker->clients, the_log, 0, &view);
+    forward_take(&worker->clients, the_log, &(struct leat_packet){.peer = 0}, &view);
     assert_int_equal(sent.forwarded.error, LEAT_EAGAIN);
     assert_int_equal(sent.forwarded.expected_sequence, 1);
 }
@@ -395,8 +343,6 @@ static void a_full_window_is_shared_by_turns(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(pieces_make_a_record, setup, teardown),
-        cmocka_unit_test_setup_teardown(who_never_ends_keeps_nobody_out, setup, teardown),
         cmocka_unit_test_setup_teardown(copies_of_what_was_refused_take_no_place, setup, teardown),
         cmocka_unit_test_setup_teardown(what_the_own_copy_will_say_is_waited_for, setup, teardown),
         cmocka_unit_test_setup_teardown(what_the_leader_has_is_not_sent_again, setup, teardown),

@@ -264,8 +264,9 @@ static struct rig_datagram flow_sealed(void)
 static const void *flow_opened(const struct rig_datagram *datagram, unsigned worker)
 {
     const struct leat_flow_guard guard = seal_flow_guard(rig.nodes[datagram->to].peers);
-    const struct leat_packet packet = {.data = datagram->bytes,
-                                       .length_bytes = datagram->length_bytes};
+    static struct rig_datagram copy; /* it is decrypted in place */
+    copy = *datagram;
+    const struct leat_packet packet = {.data = copy.bytes, .length_bytes = datagram->length_bytes};
     return guard.open(guard.context, &packet, worker);
 }
 

@@ -92,7 +92,11 @@ by_reference() { # by_reference NODE: it leads a log of large records, and copie
   # The records fit one huge page, because the emulated card drops a buffer that is not physically contiguous.
   base64 -w 30000 /bin/busybox | head -n 64 > /tmp/large
   before=$(sent "$1")
-  reach "$1" append --log large --quiet --in-flight 4 --timeout 600 /tmp/large
+  head -n 32 /tmp/large > /tmp/local
+  tail -n +33 /tmp/large > /tmp/forwarded
+  reach "$1" append --log large --quiet --in-flight 4 --timeout 600 /tmp/local
+  until /leat status --log 2 --config "/tmp/node$(($1 % 3 + 1)).yaml" > /dev/null; do sleep 0.1; done
+  reach $(($1 % 3 + 1)) append --log large --quiet --in-flight 4 --timeout 600 /tmp/forwarded
   for node in 1 2 3; do
     until /leat status --log 2 --config "/tmp/node$node.yaml" > /dev/null; do sleep 0.1; done
     reach $node tail large --follow --count "$(wc -l < /tmp/large)"

@@ -13,6 +13,7 @@ from typing import Any
 
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "system"))
 from cluster import BUILD, CALM, LEAT, PATIENCE, Cluster, Node, check, run_tests  # noqa: E402
+from large_records import copied_once  # noqa: E402
 from members import MIB, ask, lead, run, spawn, until  # noqa: E402
 
 HERE = os.path.join(BUILD, "tests", "pci")
@@ -144,6 +145,14 @@ def copies(cluster: Cluster) -> None:
     settle(cluster)
 
 
+def forwarded(cluster: Cluster) -> None:
+    start_all(cluster)
+    one, two, three = cluster.nodes
+    copied_once(one, three, MIB, "vhost")
+    copied_once(three, two, MIB, "virtio")
+    settle(cluster)
+
+
 def recalled(node: Node, fillers: int) -> None:
     check(port(node)["tx_fillers"] > fillers and port(node)["device_resets"] == 0, f"no recall: {port(node)}")
 
@@ -241,6 +250,8 @@ def turned_off(cluster: Cluster) -> None:
 ALONE = {**SETTINGS, "count": 1}
 sys.exit(run_tests([
     ("large payloads of dense arenas are sent by reference, and all others are copied", copies, SETTINGS),
+    ("a forwarded record that spans many datagrams is copied once", forwarded,
+     {**SETTINGS, "window": "4MiB", "arena": "16MiB"}),
     ("a deletion, a truncation and a wrap wait for what the card holds", recalls, SETTINGS),
     ("a card that lost its link is reset to free the arena, while its backup sends", failover, SETTINGS),
     ("arenas beyond the maximum are copied, with one warning", limit, ALONE),

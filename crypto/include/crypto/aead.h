@@ -38,8 +38,8 @@ void leat_aead_seal(const struct leat_aead_key *key, uint64_t counter, const voi
                     uint32_t header_bytes, uint8_t *text, uint32_t text_bytes,
                     struct leat_aead_tail tail);
 
-/* Decrypts `text_bytes` into `plain`. The tag lies behind `text`. False: it is wrong, and `plain`
- * must not be used. */
+/* Decrypts `text_bytes` into `plain`, which may be `text`. The tag lies behind `text`. False: it is
+ * wrong, and `plain` must not be used. */
 bool leat_aead_open(const struct leat_aead_key *key, uint64_t counter, const void *header,
                     uint32_t header_bytes, const uint8_t *text, uint32_t text_bytes,
                     uint8_t *plain);

@@ -96,19 +96,20 @@ struct leat_port_config {
     const char *memif_dir;        /* MEMIF: directory of the links' sockets, shared by all nodes */
     const char *host;             /* UDP: this node's name, instead of `ipv4`; NULL: none */
     uint32_t socket_buffer_bytes; /* UDP: asked of the kernel, each way; 0: the default */
+    uint32_t retained_bytes;      /* that a worker wants to retain, see leat_port_retain() */
     struct leat_flow_guard flow_guard;
     struct leat_port_peer peers[LEAT_PORT_PEERS_MAX];
 };
 
 struct leat_port;
 
-/* A received datagram: the UDP payload, 8-byte aligned, of a known peer to this worker's port. */
+/* A received datagram: the UDP payload of a known peer to this worker's port. */
 struct leat_packet {
-    const void *data;
+    void *data; /* at any address; the worker may overwrite it */
     uint32_t length_bytes;
-    uint16_t peer; /* its index, by source address; or LEAT_PORT_STRANGER */
-    uint16_t reserved;
-    void *cookie; /* the port's */
+    uint16_t peer;   /* its index, by source address; or LEAT_PORT_STRANGER */
+    bool was_sealed; /* the worker has decrypted it, so its sender has a valid certificate */
+    void *cookie;    /* the port's */
 };
 
 /* Why a packet never reached the worker, and what became of those sent. One writer: the worker. */
@@ -155,7 +156,7 @@ struct leat_packet {
     X(tx_gathered_bytes, "bytes of the payloads that were copied")                                 \
     X(tx_referenced_bytes, "bytes of the payloads that were sent by reference")                    \
     X(tx_fillers, "empty frames sent so that the card frees its buffers")                          \
-    X(rx_moved_bytes, "received bytes that were moved to an aligned address")                      \
+    X(rx_moved_bytes, "received bytes that were copied on their way to an arena")                  \
     X(dma_maps, "arenas registered for DMA (worker 0 counts)")                                     \
     X(dma_unmaps, "arenas unregistered (worker 0 counts)")                                         \
     X(dma_refusals, "arenas that could not be registered (worker 0 counts)")
@@ -173,6 +174,7 @@ struct leat_dataplane_config {
     bool huge_pages;   /* take them when the system has some; else always without */
     const char *file_prefix; /* distinguishes processes; NULL: made from the process id */
     unsigned memory_mib;     /* for packet buffers, see leat_port_memory_mib; 0: 64 */
+    unsigned spare_mib;      /* is added if the same kind of pages has room: leat_port_spare_mib */
 };
 
 /* Starts the EAL in this process, as any user. `error` receives one line on failure. Returns 0,
@@ -188,6 +190,8 @@ void leat_dataplane_stop(void);
 
 /* What the packet buffers of all workers of such a port need: for leat_dataplane_config. */
 unsigned leat_port_memory_mib(const struct leat_port_config *config);
+/* What `retained_bytes` adds to that. Without this memory a port retains fewer packets. */
+unsigned leat_port_spare_mib(const struct leat_port_config *config);
 
 /* Worker 0's opens the devices, the others' attach to them by kind, node id and where. Of all
  * ports of a node only `worker`, `reference_payloads` and `flow_guard` may differ. */
@@ -235,6 +239,13 @@ void leat_port_source(const struct leat_port *port, const struct leat_packet *pa
 /* Gives packets back. */
 void leat_port_release(struct leat_port *port, const struct leat_packet *packets, unsigned count);
 
+/* Keeps a packet's data valid after leat_port_release(), until its cookie is passed to
+ * leat_port_release_retained(). False: the port cannot spare the buffer, and a UDP port never can.
+ * The caller then copies the `used_bytes` that it needs, which count as `rx_moved_bytes`. */
+bool leat_port_retain(struct leat_port *port, const struct leat_packet *packet,
+                      uint32_t used_bytes);
+void leat_port_release_retained(struct leat_port *port, void *const *cookies, unsigned count);
+
 /* Queues one message to worker `worker` of peer `peer` (index): the destination, by UDP port:
  * `header` (copied now), then `payload`, which lies at position `payload_pos` of arena `arena` (a
  * small number of the caller's, under LEAT_PORT_ARENAS_MAX; UINT32_MAX: no arena, copied now).
@@ -263,8 +274,8 @@ void leat_port_bundle_limit(struct leat_port *port, unsigned peer, uint32_t byte
 
 /* Whether the queue to `peer` is full and its device takes nothing now. Who can wait for a later
  * pass asks first, and is counted; who cannot has some places more, and then takes those of others
- * who did not ask. With fewer device queues than workers those who send through another one's are
- * never told so. */
+ * who did not ask. A worker that sends through another one's queue is told so when the ring between
+ * them is full too. */
 bool leat_port_is_full(struct leat_port *port, unsigned peer);
 
 /* Hands everything queued to the device. What it does not take now stays queued for the next

@@ -485,10 +485,20 @@ struct leat_wire_view {
 };
 
 /* The message at the beginning of `bytes`. Checks everything that can be known without state:
- * lengths, magic, version, kind, body length, CRCs, cluster, destination. `bytes` is 8-byte aligned
- * (the port sees to it). Returns -1 and the view when it may be used, else the reason. Any thread.
- */
+ * lengths, magic, version, kind, body length, CRCs, cluster, destination. `bytes` is 8-byte
+ * aligned. Returns -1 and the view when it may be used, else the reason. Any thread. */
 int leat_wire_parse(const void *bytes, uint32_t length_bytes, const struct leat_uuid *cluster,
                     uint32_t self_node, struct leat_wire_view *ret_view);
+
+/* Holds any message of a datagram at the largest MTU. */
+struct leat_wire_room {
+    _Alignas(LEAT_WIRE_ALIGN) uint8_t bytes[9000];
+};
+
+/* The same for `bytes` at any address. The view's header and body are copies in `room`, and so are
+ * the tables that some kinds have as their payload. Log bytes and records stay where they are. */
+int leat_wire_parse_unaligned(const void *bytes, uint32_t length_bytes,
+                              const struct leat_uuid *cluster, uint32_t self_node,
+                              struct leat_wire_room *room, struct leat_wire_view *ret_view);
 
 #endif

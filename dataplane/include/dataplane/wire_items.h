@@ -13,7 +13,8 @@
 #include "base/message.h"
 #include "dataplane/wire.h"
 
-struct leat_wire_item {
+/* Packed, because it is read where it lies in a datagram, at any address. */
+struct __attribute__((packed)) leat_wire_item {
     uint32_t log_id;
     uint32_t log_generation;
     uint32_t term;

@@ -71,6 +71,9 @@
     X(full_parking)                                                                                \
     X(full_catchups)                                                                               \
     X(full_reassembly)                                                                             \
+    X(pieces_retained)                                                                             \
+    X(pieces_copied)                                                                               \
+    X(full_pieces)                                                                                 \
     X(full_admin)                                                                                  \
     X(full_handover)                                                                               \
     X(joint)                                                                                       \

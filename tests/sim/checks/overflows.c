@@ -4,13 +4,28 @@
  * with small tables that each of them was. check_txn.c counts the bars that give way to a floor.
  */
 #include "check_private.h"
+#include "network.h"
 
 static bool reassembly_is_full(const struct client_table *clients)
 {
     unsigned used = 0;
     for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++)
-        used += clients->reassembly[i].total_bytes != 0;
+        used += clients->reassembly.all[i].total_bytes != 0;
     return used == NODE_REASSEMBLY_MAX;
+}
+
+/* Each packet that the port retains belongs to a record that is still arriving. */
+static void retained_look(const struct node_worker *worker)
+{
+    unsigned used = 0;
+    for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++) {
+        const struct node_reassembly *record = &worker->clients.reassembly.all[i];
+        used += record->total_bytes != 0 ? record->retained : 0;
+        reached.full_pieces += record->scatter.count == NODE_PIECES_MAX;
+    }
+    if (used != port_retained_count(worker->env.port))
+        world_fail("RETAINED", "node %u retains %u packets, and its records use %u",
+                   worker->env.config->node_id, port_retained_count(worker->env.port), used);
 }
 
 static void log_look(const struct node_log *log)
@@ -25,6 +40,7 @@ void check_overflows(struct node_worker *worker)
     const struct txn_counters txn = worker->txns.counters;
     worker->txns.counters = (struct txn_counters){0};
     reached.txn_relayed += txn.notes_relayed;
+    retained_look(worker);
     if (LEAT_TABLE_SIZE(true, false))
         return;
     reached.full_memos += txn.memos_evicted;

@@ -165,19 +165,19 @@ bool __real_seal_admit(struct peer_table *peers, struct leat_packet *packet, boo
 bool __wrap_seal_admit(struct peer_table *peers, struct leat_packet *packet, bool is_lost);
 bool __wrap_seal_admit(struct peer_table *peers, struct leat_packet *packet, bool is_lost)
 {
-    const struct leat_packet came = *packet;
+    bool is_cleartext = sealing_is_cleartext(packet->data);
+    uint64_t name = is_cleartext ? 0 : datagram_name(packet->data, packet->length_bytes);
     unsigned node = node_look(peers);
     uint64_t replays = peers->env->drops[LEAT_WIRE_DROP_REPLAYED];
     bool is_admitted = __real_seal_admit(peers, packet, is_lost);
     bool is_replay = peers->env->drops[LEAT_WIRE_DROP_REPLAYED] != replays;
     if (!is_admitted && !is_replay)
         return false;
-    if (sealing_is_cleartext(came.data)) {
+    if (is_cleartext) {
         if (must_refuse_cleartext(node))
             world_fail("SE5", "node %u takes cleartext after it required encryption", node + 1);
         return true;
     }
-    uint64_t name = datagram_name(came.data, came.length_bytes);
     enum sealed_state state = datagram_state(name);
     if (is_admitted && state != SEALED_SENT)
         world_fail("SE3", "node %u takes a datagram %s", node + 1,

@@ -27,7 +27,7 @@ struct datagram *datagram_new(uint32_t bytes)
     if (datagram)
         pool[which] = datagram->next;
     else
-        datagram = sim_new(sizeof(*datagram) + pool_bytes[which]);
+        datagram = sim_new(sizeof(*datagram) + pool_bytes[which] + DATAGRAM_SHIFT_BYTES);
     datagram->length_bytes = bytes;
     datagram->sent_ns = world.now_ns;
     datagram->ranges.count = 0;
@@ -41,6 +41,14 @@ void datagram_free(struct datagram *datagram)
     unsigned which = pool_of(datagram->length_bytes);
     datagram->next = pool[which];
     pool[which] = datagram;
+}
+
+void datagram_release(struct datagram *datagram)
+{
+    if (--datagram->holders > 0)
+        return;
+    memset(datagram->bytes, 0xdb, datagram->length_bytes);
+    datagram_free(datagram);
 }
 
 struct datagram *datagram_copy(const struct datagram *from)

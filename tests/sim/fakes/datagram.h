@@ -7,8 +7,9 @@
 
 #include "system.h"
 
-#define DATAGRAM_BYTES 9216u
-#define RANGES_MAX     16u
+#define DATAGRAM_BYTES       9216u
+#define DATAGRAM_SHIFT_BYTES 8u /* behind its bytes, so that a port can misalign them */
+#define RANGES_MAX           16u
 
 /* Of a payload that is read from where it lies when the datagram leaves. */
 struct datagram_range {
@@ -31,6 +32,7 @@ struct datagram {
     uint32_t from_address, to_address; /* less SIM_IPV4_FIRST */
     uint32_t *counts; /* when it arrives: it is there once more; NULL: it is the first */
     uint32_t length_bytes;
+    uint32_t holders; /* of a received one: the burst, and each leat_port_retain() */
     uint64_t sent_ns, read_ns;
     struct datagram_ranges ranges;
     _Alignas(8) uint8_t bytes[];
@@ -38,6 +40,8 @@ struct datagram {
 
 struct datagram *datagram_new(uint32_t bytes);
 void datagram_free(struct datagram *datagram);
+/* The last holder overwrites and frees it. */
+void datagram_release(struct datagram *datagram);
 struct datagram *datagram_copy(const struct datagram *from);
 /* N4: a bit or a run of bytes is another. */
 void datagram_damage(struct datagram *datagram);

@@ -53,6 +53,7 @@ struct datagram;
 /* Puts a datagram on its link, which takes it over. */
 void network_transmit(struct datagram *datagram);
 /* port.c: the event of its arrival. `context` is the datagram. */
+unsigned port_retained_count(const struct leat_port *port);
 void port_deliver(void *context, uint64_t argument);
 /* Resets every link. */
 void network_clear(void);

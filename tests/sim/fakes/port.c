@@ -27,6 +27,8 @@
 #define UDP_IP_BYTES 28u
 #define FULL_NS_MAX  5000000u
 #define KEPT_MAX     512u
+#define RETAINED_MAX 12u   /* so that large records are partly copied */
+#define SHIFT_PERIOD 5u    /* one in so many packets lies at an unaligned address */
 #define CARD_NS      1000u /* what is sent leaves the card after that */
 #define ARENAS_MAX   32u   /* the payloads of further ones are copied */
 #define STANDS_PPM   10000 /* of the datagrams that a card reads late: its queue stands first */
@@ -57,6 +59,8 @@ struct leat_port {
     bool admits_strangers;
     struct datagram *first, *last;
     unsigned waiting;
+    unsigned retained_count;
+    struct datagram *retained[RETAINED_MAX];
     struct sim_thread *sleeper; /* that a datagram wakes */
     unsigned pending_count;
     struct pending pending[LEAT_PORT_PEERS_MAX * 2];
@@ -213,6 +217,12 @@ void leat_dataplane_stop(void)
 {
 }
 
+unsigned leat_port_spare_mib(const struct leat_port_config *config)
+{
+    (void)config;
+    return 0;
+}
+
 unsigned leat_port_memory_mib(const struct leat_port_config *config)
 {
     (void)config;
@@ -247,6 +257,8 @@ static void port_end(struct leat_port *port)
         port->first = datagram->next;
         datagram_free(datagram);
     }
+    while (port->retained_count > 0)
+        datagram_release(port->retained[--port->retained_count]);
     if (attached[port->host][port->config.worker] == port)
         network_attach(port->host, port->config.worker, NULL);
     for (unsigned to = 0; to < SIM_HOSTS_MAX; to = network_next_host(to))
@@ -321,10 +333,11 @@ void leat_port_source(const struct leat_port *port, const struct leat_packet *pa
                       uint32_t *ret_ipv4, uint16_t *ret_udp_port)
 {
     const struct datagram *datagram = packet->cookie;
-    const struct leat_wire_header *header = packet->data; /* of a sealed one: decrypted */
-    unsigned worker = sealing_is_cleartext(header) ? header->worker : 0;
+    struct leat_wire_header header = {.worker = 0};
+    if (sealing_is_cleartext(packet->data)) /* a sealed one is decrypted by now */
+        memcpy(&header, packet->data, sizeof(header));
     *ret_ipv4 = SIM_IPV4_FIRST + datagram->from_address;
-    *ret_udp_port = (uint16_t)(port->config.udp_port_base + worker);
+    *ret_udp_port = (uint16_t)(port->config.udp_port_base + header.worker);
 }
 
 static uint16_t peer_of(const struct leat_port *port, const struct datagram *datagram)
@@ -361,10 +374,13 @@ unsigned leat_port_receive(struct leat_port *port, uint64_t now_ns, struct leat_
             datagram_free(datagram);
             continue;
         }
-        packets[count++] = (struct leat_packet){.data = datagram->bytes,
-                                                .length_bytes = datagram->length_bytes,
-                                                .peer = peer,
-                                                .cookie = datagram};
+        uint64_t turn = port->counters.rx_packets;
+        uint8_t *data =
+            datagram->bytes + (turn % SHIFT_PERIOD == 0 ? turn % DATAGRAM_SHIFT_BYTES : 0);
+        memmove(data, datagram->bytes, datagram->length_bytes);
+        datagram->holders = 1;
+        packets[count++] = (struct leat_packet){
+            .data = data, .length_bytes = datagram->length_bytes, .peer = peer, .cookie = datagram};
         port->counters.rx_packets++;
         port->counters.rx_bytes += datagram->length_bytes;
     }
@@ -377,7 +393,40 @@ void leat_port_release(struct leat_port *port, const struct leat_packet *packets
 {
     (void)port;
     for (unsigned i = 0; i < count; i++)
-        datagram_free(packets[i].cookie);
+        datagram_release(packets[i].cookie);
+}
+
+bool leat_port_retain(struct leat_port *port, const struct leat_packet *packet, uint32_t used_bytes)
+{
+    struct datagram *datagram = packet->cookie;
+    if (port->retained_count == RETAINED_MAX) {
+        port->counters.rx_moved_bytes += used_bytes;
+        reached.pieces_copied++;
+        return false;
+    }
+    datagram->holders++;
+    port->retained[port->retained_count++] = datagram;
+    reached.pieces_retained++;
+    return true;
+}
+
+void leat_port_release_retained(struct leat_port *port, void *const *cookies, unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        unsigned at = 0;
+        while (at < port->retained_count && port->retained[at] != cookies[i])
+            at++;
+        if (at == port->retained_count)
+            world_fail("RETAINED", "node %u releases a packet that it has not retained",
+                       port->host + 1);
+        port->retained[at] = port->retained[--port->retained_count];
+        datagram_release(cookies[i]);
+    }
+}
+
+unsigned port_retained_count(const struct leat_port *port)
+{
+    return port->retained_count;
 }
 
 static void pending_send(struct leat_port *port, struct pending *pending)
