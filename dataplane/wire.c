@@ -352,9 +352,9 @@ static int wire_check_shape(const struct leat_wire_header *header, uint32_t leng
 }
 
 /* The checks after wire_check_shape(). The body follows the header. */
-__attribute__((always_inline)) static inline int
-wire_check(const struct leat_wire_header *header, const uint8_t *payload, uint32_t length_bytes,
-           const struct leat_uuid *cluster, uint32_t self_node, struct leat_wire_view *ret_view)
+static int wire_check(const struct leat_wire_header *header, const uint8_t *payload,
+                      uint32_t length_bytes, const struct leat_uuid *cluster, uint32_t self_node,
+                      struct leat_wire_view *ret_view)
 {
     const void *body = header + 1;
     if (header->crc != wire_header_crc(header, body))
@@ -379,8 +379,9 @@ wire_check(const struct leat_wire_header *header, const uint8_t *payload, uint32
     return -1;
 }
 
-int leat_wire_parse(const void *bytes, uint32_t length_bytes, const struct leat_uuid *cluster,
-                    uint32_t self_node, struct leat_wire_view *ret_view)
+__attribute__((flatten)) int leat_wire_parse(const void *bytes, uint32_t length_bytes,
+                                             const struct leat_uuid *cluster, uint32_t self_node,
+                                             struct leat_wire_view *ret_view)
 {
     LEAT_DASSERT(((uintptr_t)bytes & 7u) == 0);
     const struct leat_wire_header *header = bytes;
