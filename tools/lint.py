@@ -5,7 +5,7 @@ tests/, and shellcheck for shell. Prints TAP.
 
 tests/style/lint-exempt.txt exempts the files of release b7d519a. It follows them when they move
 (--follow-moves) and cannot grow. clang-tidy takes its compiler flags from a configured build.
-Its clean results are cached (lint_cache.py).
+The clean results of clang-tidy and flake8 are cached (lint_cache.py).
 """
 import argparse
 import concurrent.futures
@@ -22,7 +22,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from changes import GitError, git, last_release
-from lint_cache import TidyCache
+from lint_cache import TidyCache, flake8_findings
 
 ROOT = Path(__file__).resolve().parents[1]
 EXEMPT_LIST = Path("tests/style/lint-exempt.txt")
@@ -111,7 +111,9 @@ def compiler_flags(build: Path) -> dict[Path, list[str]]:
         source = Path(os.path.relpath(build / row["file"]))
         if source in flags:
             continue
-        words, kept = shlex.split(row["command"]), []
+        command = row["command"]
+        words = shlex.split(command) if re.search(r"""['"\\]""", command) else command.split()  # shlex is slow
+        kept = []
         for before, word in zip(words, words[1:]):
             if folder := re.fullmatch("(-I|-isystem)(.+)", word):
                 kept.append(f"{folder[1]}{os.path.normpath(build / folder[2])}")
@@ -174,6 +176,8 @@ def lint(named: list[Path], build: Path, jobs: int, quick: bool) -> int:
     def run(command: list[str]) -> str:
         if cache and command[0] == "clang-tidy":
             return cache.findings(Path(command[1]), command, findings_of)
+        if command[0] == "flake8" and shutil.which("flake8"):
+            return flake8_findings(command, findings_of)
         return findings_of(command)
 
     with concurrent.futures.ThreadPoolExecutor(jobs) as pool:

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Remembers which clang-tidy commands had no findings, in $XDG_CACHE_HOME/leat/lint.
+"""Remembers which files had no findings of clang-tidy or flake8, in $XDG_CACHE_HOME/leat/lint.
 
-An entry is named by a hash of the tool's version, its configuration, the command and the source. It
-holds the hash of every header that the source included. Paths are stored without the source and
-build folders, so clones share entries. The folder may be deleted at any time.
+An entry is named by a hash of the tool's version, its configuration, the command and the source. One of
+clang-tidy holds the hash of every header that the source included. Paths are stored without the source
+and build folders, so clones share entries. The folder may be deleted at any time.
 """
 import contextlib
 import functools
@@ -28,13 +28,37 @@ def prerequisites(rule: str) -> list[str]:
     return [word.replace("\\ ", " ") for word in re.findall(r"(?:\\ |[^\s\\])+", rule.partition(": ")[2])]
 
 
+def cache_folder() -> Path:
+    return Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "leat", "lint")
+
+
+def version_of(tool: str) -> str:
+    return subprocess.run([tool, "--version"], capture_output=True, text=True, check=False).stdout
+
+
+def flake8_findings(command: list[str], run: Callable[[list[str]], str]) -> str:
+    """Runs the command without the files that were clean with their present content."""
+    began, settings = time.time(), [version_of("flake8"), digest(".flake8")]
+    options = [word for word in command[1:] if word.startswith("-")]
+    entries = {path: cache_folder() / hashlib.sha256(json.dumps([settings, options, path, digest(path)]).encode())
+               .hexdigest() for path in command[1:] if path not in options}
+    unknown = [path for path, entry in entries.items() if not entry.exists()]
+    text = run([command[0], *options, *unknown]) if unknown else ""
+    with contextlib.suppress(OSError):
+        for path in unknown:
+            if not text and os.path.getmtime(path) < began:
+                entries[path].parent.mkdir(parents=True, exist_ok=True)
+                entries[path].touch()
+    return text
+
+
 class TidyCache:
     def __init__(self, root: Path, build: Path) -> None:
-        self.folder = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "leat", "lint")
+        self.folder = cache_folder()
         self.root = root
         self.places = {"<build>": f"{build}/", "<root>": f"{root}/"}
         self.began = time.time()
-        self.version = subprocess.run(["clang-tidy", "--version"], capture_output=True, text=True, check=False).stdout
+        self.version = version_of("clang-tidy")
 
     def portable(self, text: str) -> str:
         for name, place in self.places.items():

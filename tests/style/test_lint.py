@@ -103,6 +103,20 @@ def the_cache_notices_a_header_and_the_configuration(folder):
     assert lint(folder, "new.c") == {"clang-tidy"}
 
 
+def the_cache_notices_a_python_file_and_its_configuration(folder):
+    make_project(folder)
+    write(folder, "tests/new.py", "TOTAL = 1 + 2\n")
+    assert lint(folder) == set()
+    entry, = Path(folder, ".cache/leat/lint").iterdir()
+    written = entry.stat().st_mtime_ns
+    assert lint(folder) == set() and entry.stat().st_mtime_ns == written
+    write(folder, "tests/new.py", "TOTAL=1 + 2\n")
+    assert lint(folder) == lint(folder) == {"flake8"}
+    write(folder, "tests/new.py", "TOTAL = 1 + 2\n")
+    write(folder, ".flake8", "[flake8]\nmax-line-length = 10\n")
+    assert lint(folder) == {"flake8"}
+
+
 def quick_analyzes_what_changed_since_the_release(folder):
     make_project(folder)
     null_read = "int read_null(void)\n{\n    int *p = 0;\n    return *p;\n}\n"
@@ -118,4 +132,5 @@ def quick_analyzes_what_changed_since_the_release(folder):
 if __name__ == "__main__":
     sys.exit(tap.run_tests([each_linter_reports_a_new_file, the_list_cannot_grow, the_list_follows_a_move,
                             the_cache_notices_a_header_and_the_configuration,
+                            the_cache_notices_a_python_file_and_its_configuration,
                             quick_analyzes_what_changed_since_the_release]))
