@@ -7,7 +7,7 @@
 #include <string.h>
 
 #define REASSEMBLY_IDLE_NS 1000000000u
-#define REASSEMBLY_BEGINS  8u /* then another client may take the place of one that never ends */
+#define REASSEMBLY_BEGINS  8u /* in vain; then another client may take the place */
 
 void reassembly_free(struct node_reassembly *record, struct leat_port *port)
 {
@@ -66,7 +66,6 @@ static void reassembly_begin(struct node_reassembly *record, struct leat_port *p
         !(forward->flags & LEAT_FORWARD_OLDEST))
         return;
     reassembly_free(record, port);
-    record->begins = 1;
     record->sequence = leat_forward_sequence(forward);
     record->total_bytes = forward->total_bytes;
     record->filled_bytes = 0;
@@ -120,6 +119,7 @@ struct node_reassembly *reassembly_add(struct reassembly_table *table, const str
     uint32_t known_bytes = record->filled_bytes - forward->begin_byte;
     if (known_bytes >= view->payload_bytes)
         return NULL;
+    record->begins = 0;
     reassembly_append(record, log->env->port, packet, view->payload + known_bytes,
                       view->payload_bytes - known_bytes);
     return record->filled_bytes == record->total_bytes ? record : NULL;

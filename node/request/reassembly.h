@@ -30,7 +30,7 @@ struct node_reassembly {
     uint64_t sequence;
     uint32_t total_bytes; /* 0: the place is free */
     uint32_t filled_bytes;
-    uint32_t begins; /* attempts to send this record */
+    uint32_t begins; /* attempts since the record last grew */
     uint32_t retained;
     bool ends_copied; /* the last entry of `scatter` points into `memory` */
     uint64_t touched_ns;

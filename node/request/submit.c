@@ -16,6 +16,8 @@
 #define CLIENT_FORWARD_RETRY_NS 20000000u   /* without progress */
 #define CLIENT_FRAME_BYTES      (16u << 10) /* of appends that the leader's own clients join */
 #define CLIENT_FORWARDS_EACH    32u         /* that come again each time */
+/* Of larger records, only the first does. */
+#define CLIENT_LARGE_BYTES 16384u
 
 static const void *client_payload(const struct node_client *client, const struct client_slot *slot)
 {
@@ -332,7 +334,8 @@ static bool client_forward(struct node_log *log, const struct node_client *clien
     uint64_t lacks = client_slot_at(client, of_log->first)->sequence;
     if (lacks <= of_log->taken_sequence)
         lacks = of_log->taken_sequence + 1;
-    if (again && of_log->spares && append->sequence >= lacks + CLIENT_FORWARDS_EACH)
+    uint32_t each = append->payload_bytes > CLIENT_LARGE_BYTES ? 1 : CLIENT_FORWARDS_EACH;
+    if (again && of_log->spares && append->sequence >= lacks + each)
         return true;
     return forward_record(log, id, append, oldest);
 }

@@ -243,19 +243,18 @@ static void leader_has_below(uint64_t sequence)
     forward_take_reply(&worker->clients, the_log, &view);
 }
 
-static void what_the_leader_has_is_not_sent_again(void **state)
+static void three_wait(uint32_t payload_bytes)
 {
-    static uint8_t records[1024];
-    struct leat_config config;
-    struct node_rings rings;
-    (void)state;
+    static uint8_t records[32768];
+    static struct leat_config config;
+    static struct node_rings rings;
     one_waits(&config, &rings);
     rings.user.operates = true;
     rings.records = records;
     rings.ring_bytes = sizeof(records);
     for (uint64_t i = 0; i < 3; i++)
         slots[i] = (struct client_slot){.sequence = i < 2 ? 5 + i : 100,
-                                        .payload_bytes = 100,
+                                        .payload_bytes = payload_bytes,
                                         .next_of_log = i < 2 ? i + 1 : CLIENT_NO_SLOT};
     client.slot_next = client.logs[0].unended = 3;
     client.logs[0].submit = 0;
@@ -264,6 +263,27 @@ static void what_the_leader_has_is_not_sent_again(void **state)
     worker->logs.all[0] = the_log;
     worker->clients.records = NODE_PASS_RECORDS;
     the_log->active = the_log->core.reconciled = true;
+}
+
+static void of_large_records_only_the_first_comes_each_time(void **state)
+{
+    (void)state;
+    three_wait(20000); /* of three datagrams each */
+    for (unsigned i = 0; i < 3; i++)
+        next_look(9, 60000);
+    next_look(3, 20000);
+    assert_int_equal(sent.forward.sequence, 5);
+    next_look(9, 60000); /* the 4th time again */
+    leader_has_below(6);
+    for (unsigned i = 0; i < 2; i++)
+        next_look(7, 40000);
+    next_look(4, 20000); /* a question, and number 6 */
+}
+
+static void what_the_leader_has_is_not_sent_again(void **state)
+{
+    (void)state;
+    three_wait(100);
     next_look(3, 300);
     next_look(3, 300); /* the 1st time again, */
     next_look(3, 300);
@@ -346,6 +366,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(copies_of_what_was_refused_take_no_place, setup, teardown),
         cmocka_unit_test_setup_teardown(what_the_own_copy_will_say_is_waited_for, setup, teardown),
         cmocka_unit_test_setup_teardown(what_the_leader_has_is_not_sent_again, setup, teardown),
+        cmocka_unit_test_setup_teardown(of_large_records_only_the_first_comes_each_time, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(the_leader_says_what_it_has, setup, teardown),
         cmocka_unit_test_setup_teardown(a_full_window_is_shared_by_turns, setup, teardown),
         cmocka_unit_test_setup_teardown(what_is_far_away_is_told_without_its_place, setup,

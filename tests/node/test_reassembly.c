@@ -199,6 +199,20 @@ static void an_abandoned_record_is_released(void **state)
     take_from(2, 2);
 }
 
+static void a_record_that_grows_keeps_its_place(void **state)
+{
+    (void)state;
+    for (unsigned piece = 0; piece + 1 < PIECES; piece++) {
+        for (uint8_t client = 1; client <= NODE_REASSEMBLY_MAX + 1; client++) {
+            for (unsigned lossy = 0; lossy < 5; lossy++)
+                assert_null(take(client, 0));
+            assert_null(take(client, piece));
+        }
+    }
+    for (uint8_t client = 1; client <= NODE_REASSEMBLY_MAX; client++)
+        take_from(client, PIECES - 1);
+}
+
 static void who_never_ends_keeps_nobody_out(void **state)
 {
     (void)state;
@@ -222,6 +236,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_later_record_does_not_displace_the_next, setup, teardown),
         cmocka_unit_test_setup_teardown(the_oldest_record_displaces_any, setup, teardown),
         cmocka_unit_test_setup_teardown(an_abandoned_record_is_released, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_record_that_grows_keeps_its_place, setup, teardown),
         cmocka_unit_test_setup_teardown(who_never_ends_keeps_nobody_out, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
