@@ -26,6 +26,7 @@ test('bench verdicts', import('python').find_installation('python3'), args: file
 if get_option('optimization') == '2' and get_option('b_sanitize') == 'none' and meson.get_compiler('c').get_id() == 'gcc'
   test('bench budget', import('python').find_installation('python3'),
     args: [files('test_micro.py'), meson.project_build_root(), meson.get_compiler('c').version()], depends: micro_ops,
+    env: {'MALLOC_PERTURB_': '0'}, # filling the nodes' memory under valgrind takes longer than the count
     protocol: 'tap', timeout: 400, priority: 7, suite: 'unsanitized')
   test('bench one core', import('python').find_installation('python3'),
     args: [files('test_micro.py'), meson.project_build_root(), 'one-core'], depends: micro_ops,

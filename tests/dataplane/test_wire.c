@@ -15,6 +15,7 @@
 #include "base/rng.h"
 #include "dataplane/wire.h"
 #include "dataplane/wire_items.h"
+#include "parse_both_ways.h"
 
 #define ROOM_BYTES 2048u
 #define SELF_NODE  2u
@@ -255,36 +256,9 @@ static void (*const makers[])(struct datagram *) = {
 };
 #define MAKERS (sizeof(makers) / sizeof(makers[0]))
 
-/* Each datagram is also parsed at an unaligned address, with the same result. */
 static int parse_bytes(const void *bytes, uint32_t length, struct leat_wire_view *view)
 {
-    static struct leat_wire_room room;
-    static unsigned turn;
-    struct leat_wire_view other;
-    unsigned shift = 1 + turn++ % 7;
-    uint8_t *shifted = malloc(shift + length);
-    assert_non_null(shifted);
-    memcpy(shifted + shift, bytes, length);
-    int drop = leat_wire_parse(bytes, length, &cluster, SELF_NODE, view);
-    assert_int_equal(
-        leat_wire_parse_unaligned(shifted + shift, length, &cluster, SELF_NODE, &room, &other),
-        drop);
-    assert_int_equal(other.extent_bytes, view->extent_bytes);
-    if (drop < 0) {
-        size_t head_bytes = sizeof(*view->header) + view->header->body_bytes;
-        unsigned kind = view->header->kind;
-        bool stays = kind == LEAT_WIRE_LOG
-                         ? ((const struct leat_message *)view->body)->kind == LEAT_MESSAGE_APPEND
-                         : kind == LEAT_WIRE_LOGS || kind == LEAT_WIRE_FORWARD ||
-                               kind == LEAT_WIRE_REPAIR_DATA;
-        assert_memory_equal(other.header, view->header, head_bytes);
-        assert_ptr_equal(other.body, other.header + 1);
-        assert_ptr_equal(other.payload, (stays ? shifted + shift : room.bytes) + head_bytes);
-        assert_int_equal(other.payload_bytes, view->payload_bytes);
-        assert_memory_equal(other.payload, view->payload, view->payload_bytes);
-    }
-    free(shifted);
-    return drop;
+    return parse_both_ways(bytes, length, &cluster, SELF_NODE, view);
 }
 
 static int parse(struct datagram *datagram)

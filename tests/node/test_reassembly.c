@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 
 #include <cmocka.h>
 
@@ -58,8 +59,9 @@ static int setup(void **state)
     (void)state;
     table = (struct reassembly_table){0};
     for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++) {
-        table.all[i].memory = malloc(sizeof(struct reassembly_memory));
-        assert_non_null(table.all[i].memory);
+        table.all[i].memory = mmap(NULL, sizeof(struct reassembly_memory), PROT_READ | PROT_WRITE,
+                                   MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+        assert_ptr_not_equal(table.all[i].memory, MAP_FAILED);
     }
     the_log = calloc(1, sizeof(*the_log));
     assert_non_null(the_log);
@@ -76,7 +78,7 @@ static int teardown(void **state)
     (void)state;
     reassembly_drop_log(&table, the_log);
     for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++)
-        free(table.all[i].memory);
+        munmap(table.all[i].memory, sizeof(struct reassembly_memory));
     free(the_log);
     return retained_total() == 0 ? 0 : -1;
 }
