@@ -36,13 +36,23 @@ static void repair_leave_trimmed(struct log_table *logs)
     repair->count = kept;
 }
 
+/* The configuration may name nodes that this one learns of only when its log 0 has caught up. */
+static bool repair_has_source(const struct node_log *log)
+{
+    const struct leat_log_config *config = &log->group.config;
+    for (unsigned i = 0; i < config->count; i++) {
+        if (config->replicas[i].node_id != log->env->config->node_id)
+            return true;
+    }
+    return (log->core.members & log->core.followers) != 0;
+}
+
 void repair_note(struct node_log *log, uint64_t begin_pos, uint64_t end_pos)
 {
     struct node_repair *repair = &log->table->repair;
     uint64_t base_pos = leat_segment_base(&log->shape, begin_pos);
-    const char *remedy = (log->core.members & log->core.followers) != 0
-                             ? "repairing it from peers"
-                             : "no peer has a copy; restore it from a backup";
+    const char *remedy = repair_has_source(log) ? "repairing it from peers"
+                                                : "no peer has a copy; restore it from a backup";
     char path[256];
     if (leat_storage_segment_is_missing(log->env->storage, log->index, base_pos, path,
                                         sizeof(path)))
@@ -119,7 +129,7 @@ void repair_tick(struct log_table *logs)
     if (repair->count == 0 || logs->env->now_ns < repair->pause_until_ns)
         return;
     struct node_log *log = worker_log(logs, repair->queue[0].log_id);
-    if (!log || (log->core.members & log->core.followers) == 0) {
+    if (!log || !repair_has_source(log)) {
         repair_drop_first(repair); /* deleted; or nobody has a copy: it is said, and stays */
         return;
     }

@@ -101,6 +101,8 @@ test('sim encryption, large records in small datagrams', leat_sim, args: ['--see
   suite: ['sim', 'unsanitized', 'slow'], timeout: 600)
 test('sim, a new log waits after log 0', leat_sim, args: ['--seed', '1405364623'],
   suite: ['sim', 'unsanitized', 'slow'], timeout: 600)
+test('sim, damage is found before the other replicas are known', leat_sim,
+  args: ['--profile', 'encryption', '--seed', '4246164310'], suite: ['sim', 'unsanitized', 'slow'], timeout: 600)
 test('sim, a tail cache replaces a mirror during the audit', leat_sim, args: ['--seed', '2401230490'],
   suite: ['sim', 'unsanitized', 'slow'], timeout: 600)
 test('sim topics, with a scene of minutes', leat_sim, args: ['--seed', '881031078', '--profile', 'topics'],

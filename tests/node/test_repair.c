@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A damaged segment waits for its repair as long as the log has another replica.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "worker.h"
+
+#define SELF 3u
+
+static struct node_worker *worker;
+static struct node_log *the_log;
+static char said[256];
+static unsigned begun;
+
+void __wrap_logger_line(struct node_logger *out, enum leat_config_severity severity,
+                        const char *format, ...);
+void __wrap_logger_line(struct node_logger *out, enum leat_config_severity severity,
+                        const char *format, ...)
+{
+    va_list arguments;
+    (void)out, (void)severity;
+    va_start(arguments, format);
+    (void)vsnprintf(said, sizeof(said), format, arguments);
+    va_end(arguments);
+}
+
+bool __wrap_leat_storage_segment_is_missing(const struct leat_storage *storage, uint32_t index,
+                                            uint64_t base_pos, char *path, unsigned path_bytes);
+bool __wrap_leat_storage_segment_is_missing(const struct leat_storage *storage, uint32_t index,
+                                            uint64_t base_pos, char *path, unsigned path_bytes)
+{
+    (void)storage, (void)index, (void)base_pos, (void)path_bytes;
+    path[0] = 0;
+    return false;
+}
+
+int __wrap_leat_storage_repair_begin(struct leat_storage *storage, uint32_t index,
+                                     uint64_t base_pos);
+int __wrap_leat_storage_repair_begin(struct leat_storage *storage, uint32_t index,
+                                     uint64_t base_pos)
+{
+    (void)storage, (void)index, (void)base_pos;
+    begun++;
+    return LEAT_EAGAIN;
+}
+
+struct node_log *__wrap_worker_log(const struct log_table *logs, uint32_t log_id);
+struct node_log *__wrap_worker_log(const struct log_table *logs, uint32_t log_id)
+{
+    (void)logs, (void)log_id;
+    return the_log;
+}
+
+/* The node knows no peer. The log's second replica is on `other`; 0: it has only one. */
+static void find_damage(uint32_t other)
+{
+    static const struct leat_config config = {.node_id = SELF};
+    worker = calloc(1, sizeof(*worker));
+    the_log = calloc(1, sizeof(*the_log));
+    assert_true(worker && the_log);
+    worker_join_parts(worker);
+    log_bind(the_log, &worker->logs);
+    worker->env.config = &config;
+    the_log->shape.segment_bytes = LEAT_SEGMENT_BYTES_MIN;
+    the_log->group.config = (struct leat_log_config){
+        .count = other != 0 ? 2 : 1, .replicas = {{.node_id = SELF}, {.node_id = other}}};
+    begun = 0;
+    repair_note(the_log, 4096, 8192);
+    repair_tick(&worker->logs);
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    free(the_log);
+    free(worker);
+    return 0;
+}
+
+static void a_replica_on_an_unknown_node_is_waited_for(void **state)
+{
+    (void)state;
+    find_damage(7);
+    assert_non_null(strstr(said, "repairing it from peers"));
+    assert_int_equal(begun, 1);
+    assert_int_equal(worker->logs.repair.count, 1);
+}
+
+static void the_only_replica_gives_up(void **state)
+{
+    (void)state;
+    find_damage(0);
+    assert_non_null(strstr(said, "no peer has a copy"));
+    assert_int_equal(begun, 0);
+    assert_int_equal(worker->logs.repair.count, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_replica_on_an_unknown_node_is_waited_for, teardown),
+        cmocka_unit_test_teardown(the_only_replica_gives_up, teardown),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
