@@ -3,16 +3,17 @@
 alone = {'catalogue': ['catalogue/catalogue', 'catalogue/tally'], 'replay': ['peer/replay'], 'held': ['common/held'],
   'lifecycle': ['lifecycle/lifecycle', 'catalogue/catalogue', 'catalogue/tally', 'common/held'], 'heartbeats': ['log/heartbeats', 'log/worker_logs', 'log/campaigns'],
   'absence': ['log/absence'], 'slow_disk': ['log/slow_disk'], 'pages': [], 'probe': ['peer/probe'],
-  'items': ['peer/items'], 'reassembly': ['request/reassembly']}
+  'items': ['peer/items']}
 # What leaves the node, the test takes.
 wraps = {'forward': ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=leat_port_datagram_bytes_max',
     '-Wl,--wrap=leat_port_is_full'],
+  'reassembly': ['-Wl,--wrap=leat_port_retain', '-Wl,--wrap=leat_port_release_retained'],
   'repair': ['-Wl,--wrap=logger_line', '-Wl,--wrap=leat_storage_segment_is_missing',
     '-Wl,--wrap=leat_storage_repair_begin', '-Wl,--wrap=worker_log'],
   'gather': ['-Wl,--wrap=session_append'], 'part_fetch': ['-Wl,--wrap=leat_storage_read']}
 with_core = [node_dep.partial_dependency(compile_args: true, includes: true), replication_dep, base_dep]
 needs = {'lifecycle': node_dep, 'heartbeats': with_core, 'absence': with_core, 'slow_disk': with_core,
-  'probe': with_core, 'items': with_core, 'reassembly': with_core}
+  'probe': with_core, 'items': with_core}
 foreach name : ['catalogue', 'replay', 'receive', 'doubt', 'forward', 'gather', 'lifecycle', 'budget', 'held', 'access', 'heartbeats', 'absence', 'slow_disk', 'pages', 'part_fetch', 'probe', 'items', 'placement', 'forced', 'topics', 'reassembly', 'repair']
   sources = ['test_' + name + '.c']
   foreach source : alone.get(name, [])

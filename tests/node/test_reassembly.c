@@ -29,7 +29,10 @@ static uint64_t sequence;
 static uint32_t flags;
 static unsigned refused; /* a bit for each piece */
 
-bool leat_port_retain(struct leat_port *port, const struct leat_packet *packet, uint32_t used_bytes)
+bool __wrap_leat_port_retain(struct leat_port *port, const struct leat_packet *packet,
+                             uint32_t used_bytes);
+bool __wrap_leat_port_retain(struct leat_port *port, const struct leat_packet *packet,
+                             uint32_t used_bytes)
 {
     unsigned *count = packet->cookie;
     (void)port;
@@ -39,7 +42,9 @@ bool leat_port_retain(struct leat_port *port, const struct leat_packet *packet, 
     return retains;
 }
 
-void leat_port_release_retained(struct leat_port *port, void *const *cookies, unsigned count)
+void __wrap_leat_port_release_retained(struct leat_port *port, void *const *cookies,
+                                       unsigned count);
+void __wrap_leat_port_release_retained(struct leat_port *port, void *const *cookies, unsigned count)
 {
     (void)port;
     for (unsigned i = 0; i < count; i++)
