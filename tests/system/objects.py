@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """An object store for tests: SeaweedFS on loopback, a proxy in front of it that injects faults, and keepers.
+Short tests use fake_store.py instead of SeaweedFS.
 
 As a program, it runs a command with LEAT_STORE and the credentials of a fresh SeaweedFS in its environment.
 """
@@ -125,8 +126,8 @@ class Proxy(http.server.BaseHTTPRequestHandler):
             self.rfile.read(1)
         if fault in ("down", "stall"):
             return
-        status, headers, data = self.REPLIES.get(fault) or exchange(
-            seaweed(), self.command, self.path, flipped(body) if fault == "corrupt" else body, dict(self.headers))
+        status, headers, data = self.REPLIES.get(fault) or self.server.store.forward(
+            self.command, self.path, flipped(body) if fault == "corrupt" else body, dict(self.headers))
         if fault == "no reply":
             return
         self.send_response_only(status)
@@ -147,7 +148,7 @@ class Store:
     """A prefix of the bucket. `always` is the fault of every request, and `planned` has faults by kind of request."""
 
     def __init__(self, certificate=None):
-        self.port, self.prefix, self.always, self.requests = seaweed(), secrets.token_hex(6), None, []
+        self.port, self.prefix, self.always, self.requests = self.backend(), secrets.token_hex(6), None, []
         self.planned, self.lock = collections.defaultdict(list), threading.Lock()
         proxy = http.server.ThreadingHTTPServer((HOST, 0), Proxy)
         proxy.store = self
@@ -157,6 +158,12 @@ class Store:
             proxy.socket = context.wrap_socket(proxy.socket, server_side=True)
         threading.Thread(target=proxy.serve_forever, daemon=True).start()
         self.url = f"{'https' if certificate else 'http'}://{HOST}:{proxy.server_port}/{BUCKET}/{self.prefix}"
+
+    def backend(self):
+        return seaweed()
+
+    def forward(self, method, path, body, headers):
+        return exchange(self.port, method, path, body, headers)
 
     def fault_of(self, method, path):
         kind = "LIST" if "list-type" in path else "NOTE" if "/notes/" in path else method
