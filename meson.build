@@ -18,6 +18,9 @@ add_project_arguments(
   language: 'c')
 # gcc would clear a message, and copy a payload, with `rep`, whose start takes longer than the C library's whole call.
 add_project_arguments(cc.get_supported_arguments('-mstringop-strategy=libcall'), language: 'c')
+if cc.get_id() == 'gcc' and get_option('optimization') == '1' # these need the analysis of -O2
+  add_project_arguments('-Wno-nonnull', '-Wno-maybe-uninitialized', '-Wno-format-truncation', language: 'c')
+endif
 if get_option('dassert')
   add_project_arguments('-DLEAT_WITH_DASSERT=1', language: 'c')
 endif
