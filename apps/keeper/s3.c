@@ -46,13 +46,13 @@ static int parts_put(struct s3 *s3, const struct s3_request *whole, const char *
     (void)fputs("<CompleteMultipartUpload>", list);
     for (uint64_t at = 0; at < whole->body_bytes && rc == LEAT_OK; at += part_bytes) {
         unsigned number = (unsigned)(at / part_bytes) + 1;
-        struct s3_request part = {
-            .method = "PUT",
-            .name = whole->name,
-            .query = query,
-            .body = (const char *)whole->body + at,
-            .body_bytes = whole->body_bytes - at < part_bytes ? whole->body_bytes - at : part_bytes,
-            .has_digest = whole->has_digest};
+        struct s3_request part = {.method = "PUT",
+                                  .name = whole->name,
+                                  .query = query,
+                                  .body = (const char *)whole->body + at,
+                                  .body_bytes = whole->body_bytes - at < part_bytes
+                                                    ? whole->body_bytes - at
+                                                    : part_bytes};
         (void)snprintf(query, sizeof(query), "partNumber=%u&%s", number, upload);
         rc = s3_perform(s3, &part);
         (void)fprintf(list, "<Part><PartNumber>%u</PartNumber><ETag>%s</ETag></Part>", number,
@@ -94,7 +94,6 @@ static int put_in_parts(struct s3 *s3, const struct s3_request *whole)
     return rc;
 }
 
-/* The digest keeps a damaged request from replacing a good object. */
 static int store_put(void *context, const char *name, const void *data, uint64_t bytes,
                      int replaces)
 {
@@ -103,8 +102,7 @@ static int store_put(void *context, const char *name, const void *data, uint64_t
                                  .name = name,
                                  .body = data,
                                  .body_bytes = bytes,
-                                 .only_if_absent = !replaces,
-                                 .has_digest = replaces};
+                                 .only_if_absent = !replaces};
     return bytes > s3->settings->part_mib << 20 ? put_in_parts(s3, &request)
                                                 : s3_perform(s3, &request);
 }

@@ -46,7 +46,7 @@ struct s3_request {
     const char *query; /* sorted and escaped; may be NULL */
     const void *body;
     uint64_t body_bytes;
-    bool only_if_absent, has_digest;
+    bool only_if_absent;
     const char *root; /* the element that a successful reply consists of; NULL: any body */
     /* A download. A retry continues at done_bytes: */
     leat_store_sink *sink;

@@ -115,7 +115,8 @@ static struct curl_slist *header_add(struct curl_slist *headers, const char *nam
     return longer ? longer : headers;
 }
 
-/* The body is not signed: what is stored is read back (TS1). */
+/* The body is not signed: what is stored is read back (TS1). The digest keeps a damaged request
+ * from replacing a good object, and a bucket with Object Lock demands it. */
 static struct curl_slist *headers_of(const struct s3_request *request, const char *token)
 {
     unsigned char digest[EVP_MAX_MD_SIZE], text[2 * EVP_MAX_MD_SIZE];
@@ -125,7 +126,7 @@ static struct curl_slist *headers_of(const struct s3_request *request, const cha
         headers = header_add(headers, "x-amz-security-token", token);
     if (request->only_if_absent)
         headers = header_add(headers, "If-None-Match", "*");
-    if (request->has_digest &&
+    if (strcmp(request->method, "PUT") == 0 &&
         EVP_Digest(request->body, request->body_bytes, digest, &digest_bytes, EVP_md5(), NULL)) {
         EVP_EncodeBlock(text, digest, (int)digest_bytes);
         headers = header_add(headers, "Content-MD5", (const char *)text);
@@ -225,8 +226,10 @@ static int reply_judge(struct attempt *attempt)
         return LEAT_EEXISTS;
     if (status == 429 || code_is_among(code, " SlowDown Throttling RequestLimitExceeded "))
         return ATTEMPT_THROTTLED;
-    if (status == 501 && request->only_if_absent) /* the caller has looked, and found no object */
-        attempt->request->only_if_absent = false;
+    if (request->only_if_absent && (status == 501 || strcmp(code, "NotImplemented") == 0)) {
+        attempt->request->only_if_absent = false; /* the caller has looked, and found no object */
+        return ATTEMPT_FAILED;
+    }
     return status >= 500 || status == 408 || status / 100 == 2 ||
                    code_is_among(code, " RequestTimeout BadDigest IncompleteBody OperationAborted ")
                ? ATTEMPT_FAILED

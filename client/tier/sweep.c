@@ -3,7 +3,7 @@
  * See tier_private.h. A sweep deletes an object only if three things hold (TS3): a note of the
  * present epoch gives it to a log, a note older than the delay says that the log had given it up,
  * and the cluster still says so. A log's leader sweeps it, and the leader of log 0 the deleted
- * ones.
+ * ones. If the node confirms a log's deletion, its notes of every epoch count, without their ends.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -25,6 +25,7 @@ struct group {
     const struct sweep *sweep;
     struct tier_note log; /* only its uuid and log_id */
     const struct tier_note *begin, *end;
+    bool is_deleted; /* for certain, and not just absent after a rollback */
 };
 
 /* ---- notes ---- */
@@ -80,7 +81,7 @@ static int notes_list(struct sweep *sweep)
 static struct group group_of(const struct sweep *sweep, const struct tier_note *from,
                              const struct leat_uuid *uuid, uint32_t log_id)
 {
-    struct group group = {sweep, {.uuid = *uuid, .log_id = log_id}, from, from};
+    struct group group = {sweep, {.uuid = *uuid, .log_id = log_id}, from, from, false};
     for (; group.end < sweep->notes + sweep->count && by_log(group.end, &group.log) <= 0;
          group.end++)
         group.begin += by_log(group.end, &group.log) < 0;
@@ -164,10 +165,11 @@ static int group_delete_below(const struct group *group, uint64_t position)
 {
     int rc = LEAT_OK;
     for (const struct tier_note *note = group->begin; note < group->end && rc == LEAT_OK; note++) {
-        uint64_t end_pos = claimed_end(group, note->history);
+        uint64_t end_pos = group->is_deleted ? TIER_NO_END : claimed_end(group, note->history);
         struct walk walk = {.tier = group->sweep->tier,
                             .end_pos = end_pos < position ? end_pos : position};
-        if (note_is_claim(group, note) && note->end_pos == end_pos)
+        if (group->is_deleted ? note->history != 0
+                              : note_is_claim(group, note) && note->end_pos == end_pos)
             rc = objects_walk(&walk, &note->uuid, note->history);
     }
     return rc;
@@ -232,7 +234,7 @@ static int log_claim(const struct tier_log *log, const struct group *group)
     return count;
 }
 
-static int log_audit(struct tier_log *log)
+static int log_count_lost(const struct tier_log *log, uint64_t *ret_lost, uint64_t *ret_end_pos)
 {
     const struct leat_tier_state *state = &log->state;
     uint64_t lost = 0, lost_end_pos = 0;
@@ -251,8 +253,32 @@ static int log_audit(struct tier_log *log)
         lost += (walk.end_pos - walk.begin_pos) / walk.segment_bytes - walk.count;
         lost_end_pos = walk.run_end_pos == walk.end_pos ? walk.run_begin_pos : walk.end_pos;
     }
-    int rc =
-        tier_ask(log, (struct leat_tier_request){.operation = LEAT_TIER_AUDITED, .value = lost});
+    *ret_lost = lost;
+    *ret_end_pos = lost_end_pos;
+    return LEAT_OK;
+}
+
+/* TS5: checks the objects below end_pos whose segments a replica has. False: none is whole. */
+static bool log_repair(const struct tier_log *log, uint64_t end_pos)
+{
+    const struct leat_tier_state *state = &log->state;
+    uint64_t at = end_pos, step = state->shape.segment_bytes;
+    while (at > state->trim_pos && at > state->tier.local_start_pos &&
+           tier_object_check(log, leat_tier_history(&state->tier, at - step), at - step) == LEAT_OK)
+        at -= step;
+    tier_buffer_free(log->tier);
+    return at < end_pos;
+}
+
+static int log_audit(struct tier_log *log)
+{
+    uint64_t lost = 0, lost_end_pos = 0;
+    int rc = log_count_lost(log, &lost, &lost_end_pos);
+    if (rc == LEAT_OK && log_repair(log, lost_end_pos))
+        rc = log_count_lost(log, &lost, &lost_end_pos);
+    if (rc == LEAT_OK)
+        rc = tier_ask(log,
+                      (struct leat_tier_request){.operation = LEAT_TIER_AUDITED, .value = lost});
     if (rc == LEAT_OK && lost != 0) {
         log->tier->report.lost_segments += lost;
         tier_warn(log->tier,
@@ -296,8 +322,9 @@ static int sweep_led(const struct sweep *sweep)
 }
 
 /* A log whose id was never given, or is another log's, was lost in a rollback and not deleted. */
-static int sweep_deleted(const struct sweep *sweep, uint64_t last_log_id)
+static int sweep_deleted(const struct sweep *sweep, struct tier_log *first)
 {
+    const uint64_t last_log_id = first->state.last_log_id;
     const struct client_catalogue *catalogue = &sweep->tier->catalogue;
     struct group group = {.end = sweep->notes};
     uint32_t row = 0;
@@ -306,10 +333,15 @@ static int sweep_deleted(const struct sweep *sweep, uint64_t last_log_id)
         group = group_of(sweep, group.end, &group.end->uuid, group.end->log_id);
         while (row + 1 < catalogue->count && catalogue->rows[row].log_id < group.log.log_id)
             row++;
-        if (catalogue->rows[row].log_id != group.log.log_id && group.log.log_id <= last_log_id)
+        if (catalogue->rows[row].log_id == group.log.log_id || group.log.log_id > last_log_id)
+            continue;
+        rc = tier_ask(first, (struct leat_tier_request){.operation = LEAT_TIER_STATE,
+                                                        .value = group.log.log_id});
+        group.is_deleted = leat_uuid_equal(&first->state.deleted, &group.log.uuid);
+        if (rc == LEAT_OK)
             rc = group_sweep(&group, TIER_NO_END);
     }
-    return rc;
+    return rc == LEAT_ENOTLEADER ? LEAT_OK : rc;
 }
 
 int leat_tier_sweep(struct leat_tier *tier, uint64_t delay_ns, struct leat_tier_report *report)
@@ -329,7 +361,7 @@ int leat_tier_sweep(struct leat_tier *tier, uint64_t delay_ns, struct leat_tier_
     if (rc == LEAT_OK)
         rc = sweep_led(&sweep);
     if (rc == LEAT_OK && first.state.leads && tier->catalogue.has_labels)
-        rc = sweep_deleted(&sweep, first.state.last_log_id);
+        rc = sweep_deleted(&sweep, &first);
     free(sweep.notes);
     return tier_end(tier, report, rc);
 }

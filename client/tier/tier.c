@@ -62,14 +62,17 @@ int tier_ask(struct tier_log *log, struct leat_tier_request request)
     struct leat_control_tier packet = {client_request(LEAT_CONTROL_TIER, log->id), request};
     struct client_reply reply;
     packet.tier.incarnation = log->state.incarnation;
+    packet.tier.checks = 1;
     int rc =
         client_logs_ask(log->tier->socket, &packet.head, log->tier->text, CLIENT_ATTACH_NS, &reply);
     if (rc != LEAT_OK)
         return rc;
     client_reply_close(&reply);
-    if (reply.head.text_bytes < sizeof(log->state))
+    if (reply.head.text_bytes < offsetof(struct leat_tier_state, check_pos))
         return LEAT_EPROTO;
-    memcpy(&log->state, log->tier->text, sizeof(log->state));
+    memset(&log->state, 0, sizeof(log->state));
+    memcpy(&log->state, log->tier->text,
+           reply.head.text_bytes < sizeof(log->state) ? reply.head.text_bytes : sizeof(log->state));
     log->tier->cluster = log->state.cluster;
     return log->state.leads ? LEAT_OK : LEAT_ENOTLEADER;
 }

@@ -3,7 +3,7 @@
  * The keeper's part in tiered storage (docs/internals/tiering.md).
  *
  *   tier.c    the handle, the node's answers and the objects' names
- *   upload.c  segments into the store (TS1)
+ *   upload.c  segments into the store (TS1), and their check before the replicas drop them (TS5)
  *   supply.c  segments out of it
  *   sweep.c   deletion (TS3), and the search for lost objects
  *
@@ -89,5 +89,10 @@ unsigned tier_claims(const struct tier_log *log, struct tier_note ret_notes[LEAT
 
 /* LEAT_ENOTFOUND, with a warning: the log has stored segments, and this store is not theirs. */
 int tier_store_check(const struct tier_log *log);
+
+/* Reads a stored segment's object, and uploads it again if it is lost or damaged. LEAT_OK: the
+ * object is whole now. */
+int tier_object_check(const struct tier_log *log, uint64_t history, uint64_t base_pos);
+void tier_buffer_free(struct leat_tier *tier);
 
 #endif

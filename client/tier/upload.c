@@ -11,11 +11,12 @@
 #include "base/segment_check.h"
 #include "tier/tier_private.h"
 
-#define PUTS_MAX 3u  /* of one segment in one call */
-#define AGES_MAX 64u /* segments that one call trims by age */
-#define HEAD_NS  (2000 * CLIENT_MS)
+#define PUTS_MAX   3u  /* of one segment in one call */
+#define AGES_MAX   64u /* segments that one call trims by age */
+#define CHECKS_MAX 64u /* objects of one log that one call checks */
+#define HEAD_NS    (2000 * CLIENT_MS)
 
-#define OTHER_STORE 1 /* beside the errors */
+#define REPORTED 1 /* beside the errors: a failure that has had its warning */
 
 static struct tier_memo *memo_of(const struct tier_log *log)
 {
@@ -35,6 +36,13 @@ static bool buffer_reserve(struct leat_tier *tier, uint64_t bytes)
         tier->buffer_bytes = tier->buffer ? bytes : 0;
     }
     return tier->buffer != NULL;
+}
+
+void tier_buffer_free(struct leat_tier *tier)
+{
+    free(tier->buffer);
+    tier->buffer = NULL;
+    tier->buffer_bytes = 0;
 }
 
 /* ---- segments ---- */
@@ -62,16 +70,28 @@ static int segment_read(const struct tier_log *log, uint64_t base_pos, uint64_t 
 }
 
 /* The CRC of a segment's last frame stands for the whole log up to there (F1). */
-static bool segment_verify(const struct tier_log *log, const uint8_t *bytes, uint32_t *ret_crc)
+static bool segment_verify(const struct tier_log *log, uint64_t base_pos, const uint8_t *bytes,
+                           uint32_t *ret_crc)
 {
     const struct leat_tier_state *state = &log->state;
     struct leat_segment_check check = {.shape = state->shape,
                                        .bytes = bytes,
-                                       .base_pos = state->upload_pos,
-                                       .end_pos = state->upload_pos + state->shape.segment_bytes};
+                                       .base_pos = base_pos,
+                                       .end_pos = base_pos + state->shape.segment_bytes};
     bool holds = leat_segment_check_to(&check, check.end_pos);
     *ret_crc = check.chain.crc;
     return holds;
+}
+
+/* Reads a whole segment into the buffer, and verifies it. */
+static int segment_load(const struct tier_log *log, uint64_t base_pos, uint32_t *ret_crc)
+{
+    int rc = segment_read(log, base_pos, log->state.shape.segment_bytes, 0);
+    if (rc == LEAT_OK && !segment_verify(log, base_pos, log->tier->buffer, ret_crc))
+        rc = LEAT_ECORRUPT;
+    if (rc == LEAT_ECORRUPT) /* the node has it repaired */
+        (void)segment_read(log, base_pos, 0, LEAT_CONTROL_DOUBT);
+    return rc;
 }
 
 static int sink_compare(void *target, uint64_t offset, const void *bytes, size_t length)
@@ -86,14 +106,15 @@ static int sink_copy(void *target, uint64_t offset, const void *bytes, size_t le
 }
 
 /* Downloads an object. LEAT_ECORRUPT: it is no segment of this log at this position. */
-static int object_verify(const struct tier_log *log, const char *name, uint32_t *ret_crc)
+static int object_verify(const struct tier_log *log, const char *name, uint64_t base_pos,
+                         uint32_t *ret_crc)
 {
     const struct leat_store *store = &log->tier->store;
     uint8_t *bytes = malloc(log->state.shape.segment_bytes);
     int rc =
         bytes ? store->get(store->context, name, log->state.shape.segment_bytes, sink_copy, bytes)
               : LEAT_ENOMEM;
-    if (rc == LEAT_OK && !segment_verify(log, bytes, ret_crc))
+    if (rc == LEAT_OK && !segment_verify(log, base_pos, bytes, ret_crc))
         rc = LEAT_ECORRUPT;
     free(bytes);
     return rc;
@@ -101,7 +122,8 @@ static int object_verify(const struct tier_log *log, const char *name, uint32_t 
 
 /* TS1: returns LEAT_OK only after it has read the segment back. It replaces only an object that is
  * no valid segment. LEAT_EDIVERGED: the object is a valid segment with other records. */
-static int object_store(const struct tier_log *log, const char *name, uint32_t crc)
+static int object_store(const struct tier_log *log, const char *name, uint64_t base_pos,
+                        uint32_t crc)
 {
     const struct leat_store *store = &log->tier->store;
     uint64_t bytes = log->state.shape.segment_bytes;
@@ -109,7 +131,7 @@ static int object_store(const struct tier_log *log, const char *name, uint32_t c
         uint32_t stored_crc = crc;
         int rc = store->get(store->context, name, bytes, sink_compare, log->tier->buffer);
         if (rc == LEAT_ECORRUPT)
-            rc = object_verify(log, name, &stored_crc);
+            rc = object_verify(log, name, base_pos, &stored_crc);
         if (rc == LEAT_OK)
             return stored_crc == crc ? LEAT_OK : LEAT_EDIVERGED;
         if (rc != LEAT_ENOTFOUND && rc != LEAT_ECORRUPT)
@@ -155,16 +177,12 @@ static int segment_store(const struct tier_log *log)
     char name[TIER_NAME_BYTES];
     uint64_t base_pos = log->state.upload_pos;
     uint32_t crc = 0;
-    int rc = segment_read(log, base_pos, log->state.shape.segment_bytes, 0);
-    if (rc == LEAT_OK && !segment_verify(log, log->tier->buffer, &crc))
-        rc = LEAT_ECORRUPT;
-    if (rc == LEAT_ECORRUPT) /* the node has it repaired */
-        (void)segment_read(log, base_pos, 0, LEAT_CONTROL_DOUBT);
+    int rc = segment_load(log, base_pos, &crc);
     if (rc == LEAT_OK)
         rc = claims_put(log);
     (void)tier_object_name(log->tier, &log->label.uuid, log->label.history, base_pos, name);
     if (rc == LEAT_OK)
-        rc = object_store(log, name, crc);
+        rc = object_store(log, name, base_pos, crc);
     return rc == LEAT_EDIVERGED ? history_leave(log, name) : rc;
 }
 
@@ -176,12 +194,12 @@ static int segment_adopt(const struct tier_log *log, uint64_t *io_history)
     char name[TIER_NAME_BYTES];
     uint32_t crc;
     (void)tier_object_name(log->tier, &log->label.uuid, *io_history, log->state.upload_pos, name);
-    int rc = object_verify(log, name, &crc);
+    int rc = object_verify(log, name, log->state.upload_pos, &crc);
     if (rc != LEAT_ENOTFOUND || stored->range_count == 0)
         return rc;
     *io_history = stored->ranges[stored->range_count - 1].history;
     (void)tier_object_name(log->tier, &log->label.uuid, *io_history, log->state.upload_pos, name);
-    return object_verify(log, name, &crc);
+    return object_verify(log, name, log->state.upload_pos, &crc);
 }
 
 static int log_upload(struct tier_log *log)
@@ -193,7 +211,7 @@ static int log_upload(struct tier_log *log)
         return LEAT_OK;
     int rc = memo_of(log)->stored_pos == stored.position ? LEAT_OK : tier_store_check(log);
     if (rc == LEAT_ENOTFOUND)
-        return OTHER_STORE;
+        return REPORTED;
     if (rc == LEAT_OK)
         rc = stored.position < log->state.files_pos ? segment_adopt(log, &stored.value)
                                                     : segment_store(log);
@@ -205,6 +223,64 @@ static int log_upload(struct tier_log *log)
     log->tier->report.segments++;
     log->tier->report.bytes += log->state.shape.segment_bytes;
     return LEAT_OK;
+}
+
+/* ---- the last copy ---- */
+
+/* The node fetches a segment that it lacks from another replica. If no copy can be had, the object
+ * must prove itself by its checksums. */
+int tier_object_check(const struct tier_log *log, uint64_t history, uint64_t base_pos)
+{
+    const struct leat_store *store = &log->tier->store;
+    char name[TIER_NAME_BYTES];
+    uint32_t crc = 0;
+    (void)tier_object_name(log->tier, &log->label.uuid, history, base_pos, name);
+    int loaded = segment_load(log, base_pos, &crc);
+    int rc = loaded == LEAT_OK ? store->get(store->context, name, log->state.shape.segment_bytes,
+                                            sink_compare, log->tier->buffer)
+                               : object_verify(log, name, base_pos, &crc);
+    if (rc != LEAT_ENOTFOUND && rc != LEAT_ECORRUPT)
+        return rc;
+    rc = loaded == LEAT_OK ? tier_store_check(log) : loaded;
+    if (rc != LEAT_OK)
+        return rc;
+    tier_warn(log->tier, "log %" PRIu32 ": %s is lost or damaged, and is repaired from a replica",
+              log->id, name);
+    return object_store(log, name, base_pos, crc);
+}
+
+static bool is_failure(int rc)
+{
+    return rc != LEAT_OK && rc != LEAT_EAGAIN && rc != LEAT_ENOTLEADER && rc != LEAT_ENOLOG;
+}
+
+/* TS5 */
+static int log_check(struct tier_log *log)
+{
+    int rc = LEAT_OK;
+    for (unsigned i = 0; i < CHECKS_MAX && rc == LEAT_OK && log->state.check_history != 0; i++) {
+        rc = tier_object_check(log, log->state.check_history, log->state.check_pos);
+        if (rc == LEAT_OK)
+            rc = tier_ask(log, (struct leat_tier_request){.operation = LEAT_TIER_CHECKED,
+                                                          .position = log->state.check_pos});
+    }
+    if (!is_failure(rc) || rc == LEAT_EIO)
+        return rc;
+    if (rc != LEAT_ENOTFOUND)
+        tier_warn(log->tier,
+                  "log %" PRIu32 ": the replicas keep the segments from position %" PRIu64
+                  " on, because the object of that one cannot be verified: %s",
+                  log->id, log->state.check_pos,
+                  rc == LEAT_EDIVERGED ? "it holds other records; delete it" : leat_error_text(rc));
+    return REPORTED;
+}
+
+/* The checks come first, so that a segment beyond the local size needs none after its upload. */
+static int log_store(struct tier_log *log)
+{
+    int checked = log_check(log);
+    int rc = checked == LEAT_EIO ? checked : log_upload(log);
+    return is_failure(rc) ? rc : checked;
 }
 
 /* ---- age ---- */
@@ -259,10 +335,10 @@ static void log_count(const struct tier_log *log, int rc)
     report->logs_digest += leat_crc32c((uint32_t)log->tier->incarnation, &log->id, sizeof(log->id));
     report->backlog_bytes += backlog_bytes;
 
-    if (rc == LEAT_OK || rc == LEAT_EAGAIN || rc == LEAT_ENOTLEADER || rc == LEAT_ENOLOG)
+    if (!is_failure(rc))
         return;
     report->failed_logs++;
-    if (rc != LEAT_EIO && rc != OTHER_STORE)
+    if (rc != LEAT_EIO && rc != REPORTED)
         tier_warn(log->tier, "log %" PRIu32 ": cannot store the segment at %" PRIu64 ": %s",
                   log->id, state->upload_pos,
                   rc == LEAT_EBUDGET
@@ -286,7 +362,7 @@ static int logs_upload(struct leat_tier *tier, uint32_t share, uint32_t shares)
             continue;
         if (rc != LEAT_OK)
             return rc;
-        if (store_error == LEAT_OK && (rc = log_upload(&log)) != LEAT_EIO)
+        if (store_error == LEAT_OK && (rc = log_store(&log)) != LEAT_EIO)
             (void)log_age(&log);
         if (rc == LEAT_EIO) {
             store_error = rc;
@@ -312,10 +388,7 @@ int leat_tier_upload(struct leat_tier *tier, uint32_t share, uint32_t shares,
     }
     if (rc == LEAT_OK)
         rc = logs_upload(tier, share, shares);
-    if (tier->report.segments == 0) {
-        free(tier->buffer);
-        tier->buffer = NULL;
-        tier->buffer_bytes = 0;
-    }
+    if (tier->report.segments == 0)
+        tier_buffer_free(tier);
     return tier_end(tier, report, rc);
 }

@@ -58,6 +58,8 @@ static bool log_apply_claim(struct node_log *log, uint64_t epoch)
 static bool log_apply_catalogue(struct node_worker *worker, const struct node_log *log,
                                 const struct leat_catalogue_payload *payload)
 {
+    if (log->id == 0 && payload->operation == LEAT_CATALOGUE_DELETE)
+        catalogue_note_tiered(&worker->catalogue);
     if (log->id != 0 || catalogue_apply(worker->catalogue.committed, payload) != LEAT_OK)
         return false;
     catalogue_changed(&worker->catalogue);
@@ -87,6 +89,8 @@ static bool log_apply_cluster(struct node_worker *worker, const struct node_log 
 static bool log_apply_topic(struct node_worker *worker, const struct node_log *log,
                             const struct leat_topic_payload *payload)
 {
+    if (log->id == 0 && payload->change.operation == LEAT_TOPIC_DELETE)
+        catalogue_note_tiered(&worker->catalogue);
     if (log->id != 0 || catalogue_apply_topic(worker->catalogue.committed, payload) != LEAT_OK)
         return false;
     catalogue_changed(&worker->catalogue);

@@ -6,6 +6,17 @@
 
 #include <string.h>
 
+#include "base/tier_control.h"
+
+void catalogue_note_tiered(struct catalogue_state *state)
+{
+    const struct node_catalogue *catalogue = state->committed;
+    for (uint32_t i = 0; i < catalogue->count; i++) {
+        if (catalogue->rows[i].flags & LEAT_ROW_TIERED)
+            state->tiered[catalogue->rows[i].log_id % LEAT_LOGS_MAX] = catalogue->labels[i].uuid;
+    }
+}
+
 void catalogue_changed(struct catalogue_state *state)
 {
     access_publish(state->access, state->committed);

@@ -29,7 +29,12 @@ struct catalogue_state {
     struct node_access_table *access; /* of all logs: worker 0's, which the others read */
     uint32_t recent_next;
     struct node_admin_recent recent[NODE_ADMIN_RECENT];
+    /* Worker 0 only. TS3: LEAT_LOGS_MAX UUIDs of tiered logs, by id modulo that. */
+    struct leat_uuid *tiered;
 };
+
+/* Before a deletion is applied: a log that is noted and then absent was deleted, not lost. */
+void catalogue_note_tiered(struct catalogue_state *state);
 
 /* Publishes the committed catalogue to the other workers and to the lifecycle thread. */
 void catalogue_changed(struct catalogue_state *state);

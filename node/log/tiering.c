@@ -38,10 +38,30 @@ static uint64_t budget_pos(const struct node_log *log, uint64_t local_bytes)
 }
 
 /* TS2 */
-static int tier_append(struct node_log *log, struct leat_tier_payload tier)
+static uint64_t drop_limit(const struct node_log *log, const struct leat_tier_payload *tier)
 {
-    uint64_t start_pos = min_u64(budget_pos(log, tier.local_bytes), tier.stored_end_pos);
-    start_pos = min_u64(start_pos, log_trim_limit(log));
+    uint64_t limit_pos = min_u64(budget_pos(log, tier->local_bytes), tier->stored_end_pos);
+    return min_u64(limit_pos, log_trim_limit(log));
+}
+
+/* Of the oldest segment that the replicas must still keep. */
+static uint64_t kept_pos(const struct node_log *log)
+{
+    return max_u64(log->tail.tier.local_start_pos, log->tail.trim_pos);
+}
+
+/* TS5: a keeper has just read an object. That counts for this frame only, so no check grows old. */
+static uint64_t checked_end(const struct node_log *log, const struct leat_tier_request *request)
+{
+    if (!request->checks)
+        return UINT64_MAX;
+    return kept_pos(log) + (request->position == kept_pos(log) ? log->shape.segment_bytes : 0);
+}
+
+static int tier_append(struct node_log *log, struct leat_tier_payload tier,
+                       uint64_t checked_end_pos)
+{
+    uint64_t start_pos = min_u64(drop_limit(log, &tier), checked_end_pos);
     tier.local_start_pos = max_u64(tier.local_start_pos, start_pos);
     if (memcmp(&tier, &log->tail.tier, sizeof(tier)) == 0)
         return LEAT_OK;
@@ -72,7 +92,7 @@ void tiering_tick(struct node_log *log)
         return;
     tier.local_bytes =
         leat_row_local_bytes(&(struct leat_catalogue_row){.flags = log->retention.tier_flags});
-    (void)tier_append(log, tier);
+    (void)tier_append(log, tier, kept_pos(log));
     backlog_sample(log);
 }
 
@@ -107,7 +127,7 @@ static int take_stored(struct node_log *log, const struct leat_tier_request *req
     if (!leat_tier_extend(&tier, request->position, request->position + log->shape.segment_bytes,
                           request->value, log->tail.trim_pos))
         return LEAT_EBUDGET;
-    return tier_append(log, tier);
+    return tier_append(log, tier, checked_end(log, request));
 }
 
 /* retention.c reads the BASE frames above the replica's first one itself. */
@@ -129,6 +149,8 @@ static int take_request(struct node_log *log, const struct leat_tier_request *re
     switch (request->operation) {
     case LEAT_TIER_STORED:
         return take_stored(log, request);
+    case LEAT_TIER_CHECKED:
+        return tier_append(log, log->tail.tier, checked_end(log, request));
     case LEAT_TIER_AGED:
         if (request->position == 0 || request->position != aged_pos(log))
             return LEAT_EAGAIN;
@@ -157,7 +179,7 @@ int tiering_command(struct node_log *log, struct node_command *command)
         log_publish(log);
     if (rc != LEAT_OK)
         return rc;
-    const struct leat_tier_state state = {
+    struct leat_tier_state state = {
         .cluster = log->env->cluster,
         .shape = log->shape,
         .incarnation = log->env->incarnation,
@@ -171,7 +193,12 @@ int tiering_command(struct node_log *log, struct node_command *command)
             leads && log->tail.tier.local_bytes != 0 ? upload_pos(&log->tail) : UINT64_MAX,
         .aged_pos = leads ? aged_pos(log) : 0,
         .tier = log->committed.tier,
+        .check_pos = kept_pos(log),
     };
+    if (leads && state.check_pos < drop_limit(log, &log->tail.tier))
+        state.check_history = leat_tier_history(&log->tail.tier, state.check_pos);
+    if (log->id == 0)
+        state.deleted = log->table->catalogue->tiered[command->tier.value % LEAT_LOGS_MAX];
     LEAT_ASSERT(command->text_bytes >= sizeof(state));
     memcpy(command->text, &state, sizeof(state));
     return LEAT_OK;

@@ -1,6 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Tiered storage, with leat-keeper and SeaweedFS behind a proxy that injects faults (objects.py)."""
+"""Tiered storage, with leat-keeper and SeaweedFS behind a proxy that injects faults (objects.py).
+
+The short tests have fake_store.py in place of SeaweedFS.
+"""
 import json
 import os
 import pathlib
@@ -11,6 +14,7 @@ import subprocess
 import sys
 
 from cluster import BUILD, LEAT, PATIENCE, check, run_tests
+from fake_store import FakeStore
 from members import MIB, add, ask, by_id, healthy, lead, placement, refused, replace, run, settings, spawn, until
 from objects import BUCKET, CREDENTIALS, HOST, KEEPER, KEY_ID, SECRET, Keeper, Store, exchange, flipped
 from replicas import lines, segment_files
@@ -249,15 +253,75 @@ def another_store(cluster):
     check(wrong.says("the same --store") and not other.names() and two.now(log)["stored_end"] == stored_end,
           f"the other store has {other.names()}")
     wrong.stop()
-    store.request("DELETE", newest := store.segments()[-1])
+    *_, lost, still_local = store.segments()
+    for name in lost, still_local:
+        store.request("DELETE", name)
     right = Keeper(two, store)
     dropped(two, log)
-    until(lambda: right.says(f"ends at position {stored_end}"), f"the report of {newest}")
+    until(lambda: right.says(f"ends at position {stored_end - MIB}"), f"the report of {lost}")
     lead(one, log)
     until(lambda: [row["leader"] for row in ask(one, "health", code=None)["objects_lost"]] == [one.id],
           "the next leader to know of the loss")
-    run(one, "log", "trim", log, "--position", stored_end)
+    run(one, "log", "trim", log, "--position", stored_end - MIB)
     check(data.endswith(rest := run(one, "tail", log).stdout) and len(rest) > 4 * MIB, "the records behind the loss")
+
+
+def last_copy(cluster):
+    """TS5: a sweep repairs a loss, and the check before a drop repairs what no sweep has seen."""
+    store, one = FakeStore(), cluster.start()
+    keeper = Keeper(one, store)
+    log = ask(one, "log", "create", "orders", "--segment", "1MiB", "--local-bytes", "8MiB")["log"]
+    data = append(one, log, 5)
+    until(lambda: one.now(log)["stored_end"] >= 4 * MIB, "the uploads")
+    keeper.stop()
+    swept, lost, damaged, short = store.segments()[:4]
+    stored = dict(store.objects)
+    store.request("DELETE", swept)
+    keeper = Keeper(one, store)
+    until(lambda: keeper.metric("sweeps_total"), "a sweep")
+    check(swept in store.names() and keeper.metric("lost_segments") == 0, "the sweep has repaired nothing")
+    store.always = "denied"
+    store.request("DELETE", lost)
+    store.request("PUT", damaged, flipped(stored[damaged]))
+    store.request("PUT", short, stored[short][:100])
+    run(one, "log", "configure", log, "--local-bytes", "2MiB")
+    until(lambda: keeper.says("AccessDenied"), "a check")
+    check(one.now(log)["local_start"] == 0, "segments are dropped while the store cannot be read")
+    store.always = None
+    data += append(one, log, 1, "later")
+    dropped(one, log)
+    check(stored.items() <= store.objects.items() and records(one, log) == data, "the repaired objects")
+
+
+def strict_stores(cluster):
+    store, one = FakeStore(object_lock=True, google=True), cluster.start()
+    keeper, small = Keeper(one, store, "--part-mib", 5), tiered(one)
+    large = ask(one, "log", "create", "large", "--segment", "8MiB", "--local-bytes", "16MiB")["log"]
+    for log, mib in (small, 2), (large, 9):
+        append(one, log, mib)
+        until(lambda: one.now(log)["stored_end"] or keeper.says("HTTP 400"), "an upload")
+        check(not keeper.says("HTTP 400"), keeper.log.read_text())
+
+
+def deletion_after_new_histories(cluster):
+    """TS3: no keeper sees the last history ids. A log that a rollback has lost keeps its objects."""
+    store, one = FakeStore(), cluster.start()
+    keeper, log = Keeper(one, store), create_topic(one, "t", "--local-bytes", "2MiB")
+    for which in log, "--all":
+        append(one, log, 2)
+        dropped(one, log)
+        if which == "--all":
+            keeper.stop()
+        run(one, "log", "new-history", which)
+    uuid = store.segments()[0].split("/")[1]
+    rolled_back = {name.replace(uuid, "00000000" + uuid[8:]): data for name, data in store.objects.items()}
+    store.objects.update(rolled_back)
+    run(one, "topic", "rm", "t", "--yes")
+    run(one, "log", "new-history", "--all")
+    restart(one)
+    Keeper(one, store, *SOON)
+    until(lambda: not any("/notes/" in name for name in store.names()), "the sweeps")
+    check(store.names() == sorted(name for name, data in rolled_back.items() if data), f"left: {store.names()}")
 
 
 def restart(node):
@@ -453,6 +517,9 @@ def settings_without_a_store(cluster):
 
 TESTS = [
     ("settings are checked, and nothing is dropped without a store", settings_without_a_store, settings(1)),
+    ("a lost or damaged object is uploaded again before its segment is dropped", last_copy, settings(1)),
+    ("uploads meet the rules of Object Lock and of Google's store", strict_stores, settings(1)),
+    ("a deleted topic leaves no objects after new history ids", deletion_after_new_histories, settings(1)),
     ("a log of ten times its local bytes outlasts its replicas and the store's faults", whole_life,
      {**settings(), "memory": ", segment_cache: 4MiB"}),
     ("topic readers and backups reach stored segments", topics_and_backups, settings(1)),

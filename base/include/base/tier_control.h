@@ -12,11 +12,12 @@ enum leat_tier_operation {
     LEAT_TIER_STORED = 2,  /* the segment at `position` is stored under the history id `value` */
     LEAT_TIER_AGED = 3,    /* the BASE frame at `position` has the offset `value`, and time_ns */
     LEAT_TIER_AUDITED = 4, /* the store lacks `value` segments */
+    LEAT_TIER_CHECKED = 5, /* the object of the segment at `position` is whole at this moment */
 };
 
 struct leat_tier_request {
-    uint32_t operation; /* enum leat_tier_operation */
-    uint32_t reserved;
+    uint32_t operation;   /* enum leat_tier_operation */
+    uint32_t checks;      /* 0: a keeper of an earlier release, which never sends CHECKED */
     uint64_t incarnation; /* of the state that the keeper acts on */
     uint64_t position;
     uint64_t value;
@@ -38,6 +39,12 @@ struct leat_tier_state {
     uint64_t upload_pos;  /* of the next segment to store; UINT64_MAX: none is wanted */
     uint64_t aged_pos;    /* of the BASE frame whose time retention needs; 0: none */
     struct leat_tier_payload tier;
+    /* A node of an earlier release ends here. The rest then counts as zeros. */
+    uint64_t check_pos;     /* of the segment that the replicas drop once its object is checked */
+    uint64_t check_history; /* of that object; 0: no check is wanted */
+    /* In the state of log 0: the UUID of the deleted log whose id is the request's `value`, if the
+     * node remembers it. */
+    struct leat_uuid deleted;
 };
 
 /* The text of a reply to SUPPLY: the first `bytes` of a stored segment are wanted. */

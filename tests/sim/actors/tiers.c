@@ -149,6 +149,8 @@ static void keepers_start(void *context, uint64_t argument)
 {
     for (unsigned i = 0; i < 2 * cluster.count && !cluster.ends; i++)
         keep_running(&all.keepers[i / 2][i % 2], i / 2, keeper_main);
+    if (faults_are_on())
+        sim_store_decay();
     world_at(world.now_ns + LOOK_NS, keepers_start, context, argument);
 }
 

@@ -44,6 +44,8 @@ extern struct sim_store {
     uint64_t down_until_ns;
 } sim_store;
 extern const struct leat_store sim_store_calls;
+/* Loses or damages objects whose segments the replicas have. */
+void sim_store_decay(void);
 
 /* ---- check_tier.c ---- */
 
@@ -51,6 +53,8 @@ extern const struct leat_store sim_store_calls;
 void check_tier_frame(const struct node_log *log, uint64_t position,
                       const struct leat_frame *frame);
 void check_tier_removal(const struct sim_object *object);
+/* It counts as stored, and lies within the local size, so no keeper can have checked it yet. */
+bool check_tier_is_spare(const struct sim_object *object);
 /* Below which the copy may lack files although nothing is trimmed. */
 uint64_t check_tier_start(unsigned node, const struct node_log *log);
 /* A reader there may get LEAT_ECORRUPT. */

@@ -46,6 +46,10 @@ static void tier_look(const struct node_log *log, const struct leat_tier_payload
             !store_has(log, history, at))
             world_fail("TS1", "log %u counts the segment at %lu as stored, and the store lacks it",
                        log->id, (unsigned long)at);
+        if (at >= truth->tier.local_start_pos && at < tier->local_start_pos &&
+            !store_has(log, history, at))
+            world_fail("TS5", "log %u drops the last good copies of the segment at %lu", log->id,
+                       (unsigned long)at);
     }
     if (tier->local_start_pos > tier->stored_end_pos)
         world_fail("TS2", "log %u drops segments that are not stored", log->id);
@@ -92,6 +96,14 @@ void check_tier_removal(const struct sim_object *object)
                    (unsigned long)base_pos, object->log_id);
 }
 
+bool check_tier_is_spare(const struct sim_object *object)
+{
+    const struct tier_truth *truth = &truths[object->log_id];
+    uint64_t end_pos = strtoull(strrchr(object->name, '/') + 1, NULL, 10) + object->bytes;
+    return object->bytes != 0 && end_pos == truth->tier.stored_end_pos &&
+           end_pos == truth->active_pos;
+}
+
 /* A full disk follows a TIER frame that a majority has in memory (ADR 0079). */
 uint64_t check_tier_start(unsigned node, const struct node_log *log)
 {
@@ -131,6 +143,11 @@ bool check_tiers_are_stored(const char **ret_why)
             max_u64(truth->tier.stored_end_pos, truth->trim_pos) + truth->segment_bytes <
                 truth->active_pos) {
             *ret_why = "a tiered log's segments are not stored";
+            return false;
+        }
+        if (max_u64(truth->tier.local_start_pos, truth->trim_pos) + truth->segment_bytes <
+            truth->tier.stored_end_pos) {
+            *ret_why = "a tiered log's stored segments are not dropped";
             return false;
         }
     }

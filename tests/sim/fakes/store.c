@@ -125,6 +125,20 @@ static int object_remove(void *context, const char *name)
     return travel();
 }
 
+void sim_store_decay(void)
+{
+    for (struct sim_object *object = sim_store.objects; object; object = object->next) {
+        if (object->is_damaged || !check_tier_is_spare(object) || world_draw(STREAM_TIERS, 4) != 0)
+            continue;
+        object->is_damaged = world_draw(STREAM_TIERS, 2) == 0;
+        world_trace("the store %s %s", object->is_damaged ? "damages" : "loses", object->name);
+        if (object->is_damaged)
+            object->data[world_draw(STREAM_TIERS, object->bytes)] ^= 4;
+        else
+            *place_of(object->name) = object->next;
+    }
+}
+
 static void keeper_warn(void *context, const char *line)
 {
     (void)context;
