@@ -15,6 +15,7 @@ sys.path[:0] = [str(ROOT / "tests/system"), str(ROOT / "tests")]
 import tap  # noqa: E402, F401
 from cluster import BUILD, CALM, PATIENCE, Cluster, Failure, check, library, wait_for  # noqa: E402, F401
 
+SOURCE = Path(os.environ.get("LEAT_SOURCE", ROOT))  # the checkout of that build
 OUT = Path(BUILD).resolve() / "bindings"
 LANGUAGES = sorted(path.parent.name for path in ROOT.glob("bindings/*/dev.sh"))
 
@@ -30,7 +31,7 @@ def locked(name):
 @functools.cache
 def library_environment():
     """As if the build's libleat were installed in a prefix of its own."""
-    libraries, include = Path(BUILD).resolve() / "client", ROOT / "include"
+    libraries, include = Path(BUILD).resolve() / "client", SOURCE / "include"
     text = (f"includedir={include}\nlibdir={libraries}\nName: leat\nDescription: libleat\nVersion: 0.3.0\n"
             "Cflags: -I${includedir}\nLibs: -L${libdir} -lleat\n")
     with locked("pkgconfig"):
@@ -58,7 +59,7 @@ def toolchain(language):
 
 
 def dev(language, *step, **variables):
-    folder = ROOT / "bindings" / language
+    folder = SOURCE / "bindings" / language
     (OUT / language).mkdir(parents=True, exist_ok=True)
     return run(folder / "dev.sh", *step, cwd=folder, LEAT_OUT=str(OUT / language), **toolchain(language), **variables)
 
@@ -69,6 +70,12 @@ def built(language):
     with locked(language):
         dev(language, "build")
     return OUT / language
+
+
+def interface(language):
+    """Its public names and signatures, one a line."""
+    return run(sys.executable, ROOT / "tests/compat/binding_api.py", language, SOURCE / "bindings" / language,
+               built(language), **toolchain(language))
 
 
 class Record(NamedTuple):

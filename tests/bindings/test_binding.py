@@ -9,7 +9,7 @@ import signal
 import sys
 
 import scenarios
-from binding import CALM, built, dev, running_cluster, tap, toolchain
+from binding import CALM, ROOT, built, check, dev, interface, running_cluster, tap, toolchain
 from crossings import CROSSINGS
 from links import enter_namespace
 
@@ -44,7 +44,13 @@ def main():
 
         def its_linters_pass(_):
             dev(language, "lint")
-        tests = {"short": [*scenarios.SHORT, its_linters_pass], "crossed": CROSSINGS,
+
+        def its_released_interface_is_kept(_):
+            released = {line for path in ROOT.glob(f"tests/compat/*/bindings/{language}.txt")
+                        for line in path.read_text(encoding="utf-8").splitlines()}
+            gone = released - set(interface(language).splitlines())
+            check(released and not gone, "gone or changed:\n" + "\n".join(sorted(gone)))
+        tests = {"short": [*scenarios.SHORT, its_released_interface_is_kept, its_linters_pass], "crossed": CROSSINGS,
                  "slow": scenarios.SLOW + scenarios.OWN.get(language, [])}[sys.argv[2]]
         chosen = [test for test in tests if not words or any(word in test.__name__ for word in words)]
         return tap.run_tests(list(map(staged, chosen)), contextlib.nullcontext)

@@ -20,8 +20,11 @@ from pathlib import Path
 if len(sys.argv) != 4:
     sys.exit(__doc__)
 os.environ["LEAT_BUILD"] = os.path.abspath(sys.argv[3])  # before cluster.py reads it
+os.environ["LEAT_SOURCE"] = os.path.abspath(sys.argv[2])
+sys.path.append(str(Path(__file__).resolve().parents[1] / "bindings"))
 
 import abi  # noqa: E402
+import binding  # noqa: E402
 import commands  # noqa: E402
 import gateway_data  # noqa: E402
 from fixtures import HERE, digest, leat, pack, read_log, records, run, set_boot_id  # noqa: E402
@@ -164,6 +167,9 @@ def main():
         record_data(release, preload)
     record_gateways(release)
     record_commands(release)
+    (release / "bindings").mkdir(exist_ok=True)
+    for language in binding.LANGUAGES:
+        (release / f"bindings/{language}.txt").write_text(binding.interface(language), encoding="utf-8")
 
 
 main()

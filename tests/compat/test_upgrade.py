@@ -18,7 +18,7 @@ from test_txn import streamed
 from transactions import PROGRAMS, Client, forgotten
 
 WITH_MIRRORS = "5ebc2217"
-RELEASES = WITH_MIRRORS, "ac792840"
+RELEASES = WITH_MIRRORS, "ac792840", "2d2b54e3"
 
 
 class Load(members.Load):
