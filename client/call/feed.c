@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "call/call_private.h"
+#include "group/group_private.h"
 #include "include/client/stamp.h"
 #include "read/reader_private.h"
 
@@ -28,6 +29,7 @@ struct leat_feed {
     struct client_task *refresh;
     uint64_t refresh_ns;
     int error; /* for the next read; LEAT_ENOMEM stays, because a record was lost */
+    bool is_renewing;
     uint8_t *buffer;
     size_t buffer_bytes;
 };
@@ -138,6 +140,8 @@ static int open_run(void *argument)
     }
     for (uint32_t i = 0; feed->ends && options->from == LEAT_FROM_END && i < feed_count(feed); i++)
         feed->ends[i] = 0;
+    for (uint32_t i = 0; feed->ends && feed->lanes && i < feed_count(feed); i++)
+        feed->lanes->lanes[i].is_paused = feed->ends[i] == 0;
     if (feed->reader)
         reader_heed_verdicts(feed->reader, 0);
     call->answer.handle = feed;
@@ -314,12 +318,20 @@ static int log_fill(struct leat_feed *feed, struct sink *sink)
     return rc == LEAT_EAGAIN && leat_reader_offset(reader) >= end ? LEAT_EEND : rc;
 }
 
+/* CR1: an image lacks the records that later ones below its cut replace, so a lane cannot end
+ * within it. */
+static bool lane_has_ended(const struct leat_feed *feed, uint32_t partition, uint64_t offset)
+{
+    const struct topic_lane *lane = &feed->lanes->lanes[partition];
+    return offset >= feed->ends[partition] && !lane->reader->is_in_image && !lane->task;
+}
+
 static bool lanes_have_ended(struct leat_feed *feed)
 {
     bool have_ended = true;
     for (uint32_t i = 0; i < feed->lanes->count; i++) {
         struct topic_lane *lane = &feed->lanes->lanes[i];
-        lane->is_paused |= leat_reader_offset(lane->reader) >= feed->ends[i];
+        lane->is_paused |= lane_has_ended(feed, i, history_offset(lane->reader));
         have_ended &= lane->is_paused;
     }
     return have_ended;
@@ -350,11 +362,11 @@ static int topic_fill(struct leat_feed *feed, struct sink *sink)
     if (feed->lanes && !feed->ends)
         lanes_refresh(feed);
     while (rc == LEAT_OK && !sink_is_full(sink)) {
-        rc = feed->group ? leat_group_next(feed->group, &record, &partition)
+        rc = feed->group ? group_next(feed->group, true, &record, &partition)
                          : leat_topic_reader_next(feed->lanes, &record, &partition);
-        if (rc == LEAT_OK && feed->ends && record.offset >= feed->ends[partition])
+        if (rc == LEAT_OK && feed->ends && lane_has_ended(feed, partition, record.offset + 1))
             feed->lanes->lanes[partition].is_paused = true;
-        else if (rc == LEAT_OK)
+        if (rc == LEAT_OK && !(feed->ends && lane_has_ended(feed, partition, record.offset)))
             rc = record_put(feed, feed_reader(feed, partition), &record, partition, sink);
     }
     if (rc == LEAT_EREVOKED) /* these are another member's now */
@@ -440,21 +452,43 @@ static int commit_run(void *argument)
                : rc;
 }
 
-int leat_feed_commit_start(struct leat_feed *feed, uint64_t timeout_ns, struct leat_call **ret_call)
+static int renew_run(void *argument)
+{
+    struct leat_call *call = argument;
+    struct leat_feed *feed = call->subject;
+    feed->is_renewing = true;
+    int rc = leat_group_renew(feed->group, topic_time_left(call->deadline_ns));
+    feed->is_renewing = false;
+    return rc;
+}
+
+static int member_call_start(struct leat_feed *feed, enum call_effect effect,
+                             int (*run)(void *call), uint64_t timeout_ns,
+                             struct leat_call **ret_call)
 {
     struct leat_call *call;
     int rc = feed_check_commit(feed, feed->client);
     if (rc == LEAT_OK)
-        rc = call_new(feed->client, CALL_APPENDS, 0, &call);
+        rc = call_new(feed->client, effect, 0, &call);
     if (rc != LEAT_OK)
         return rc;
     call->subject = feed;
-    return call_begin(call, commit_run, timeout_ns, ret_call);
+    return call_begin(call, run, timeout_ns, ret_call);
+}
+
+int leat_feed_commit_start(struct leat_feed *feed, uint64_t timeout_ns, struct leat_call **ret_call)
+{
+    return member_call_start(feed, CALL_APPENDS, commit_run, timeout_ns, ret_call);
+}
+
+int leat_feed_renew_start(struct leat_feed *feed, uint64_t timeout_ns, struct leat_call **ret_call)
+{
+    return member_call_start(feed, CALL_LOOKS, renew_run, timeout_ns, ret_call);
 }
 
 int leat_feed_rewind(struct leat_feed *feed)
 {
-    int rc = feed_check_commit(feed, feed->client);
+    int rc = feed->is_renewing ? LEAT_OK : feed_check_commit(feed, feed->client);
     if (rc == LEAT_OK)
         leat_group_rewind(feed->group);
     return rc;

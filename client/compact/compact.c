@@ -221,6 +221,19 @@ static int trim(const struct compaction *compaction, const struct image_manifest
     return rc == LEAT_OK ? trim_below(compaction, compaction->writer.log, manifest->begin) : rc;
 }
 
+/* CR2. The records on both sides of a cut can have the same time. */
+static int whole_time_find(const struct compaction *compaction, uint64_t *whole_ns)
+{
+    const struct place none = {UINT64_MAX, UINT64_MAX, UINT64_MAX};
+    struct place last, next;
+    int rc = place_find(compaction, LEAT_FROM_OFFSET, compaction->cut - 1, &none, &last);
+    if (rc == LEAT_OK)
+        rc = place_find(compaction, LEAT_FROM_OFFSET, compaction->cut, &none, &next);
+    if (rc == LEAT_OK && last.offset < compaction->cut)
+        *whole_ns = last.time_ns - (last.time_ns == next.time_ns);
+    return rc;
+}
+
 static int image_make(struct compaction *compaction, const struct place *first,
                       const struct place *cut)
 {
@@ -237,6 +250,8 @@ static int image_make(struct compaction *compaction, const struct place *first,
         rc = merge_survey(compaction);
     if (rc == LEAT_OK)
         rc = merge_write(compaction);
+    if (rc == LEAT_OK && compaction->cut > 0)
+        rc = whole_time_find(compaction, &manifest->whole_ns);
     manifest->partition = *compaction->partition;
     manifest->cut = compaction->cut;
     manifest->compact_lag_ns = compaction->settings.compact_lag_ns;

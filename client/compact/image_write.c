@@ -85,7 +85,10 @@ int image_writer_begin(struct image_writer *writer, const struct image_view *vie
     writer->manifest = (struct image_manifest){
         .head = {IMAGE_MAGIC, IMAGE_BEGIN, .previous_manifest = view->manifest_offset},
         .begin = view->end_offset,
-        .first_drop_ns = UINT64_MAX};
+        .first_drop_ns = UINT64_MAX,
+        .whole_ns = view->manifest.whole_ns,
+        .purged_end = view->manifest.purged_end,
+        .purged_ns = view->manifest.purged_ns};
     writer->piece_bytes = info.entry_bytes_max - sizeof(struct image_head);
     writer->record = malloc(info.entry_bytes_max);
     if (!writer->record)

@@ -191,8 +191,14 @@ static int keep_newest(struct compaction *compaction, struct image_entry *entry)
         entry->held_since_ns = manifest->made_ns;
     }
     uint64_t drop_ns = drop_time(compaction, entry);
-    if ((prefix.flags & LEAT_KEYED_FILLER) || (drop_ns <= manifest->made_ns && !is_new_tombstone) ||
-        (has_key && is_overwritten(compaction, entry->offset, key, prefix.key_bytes))) {
+    bool is_due = drop_ns <= manifest->made_ns && !is_new_tombstone;
+    bool is_newest = !has_key || !is_overwritten(compaction, entry->offset, key, prefix.key_bytes);
+    if (is_due && is_newest && (entry->flags & IMAGE_ENTRY_TOMBSTONE) &&
+        entry->offset >= manifest->purged_end) { /* CR2 */
+        manifest->purged_end = entry->offset + 1;
+        manifest->purged_ns = entry->time_ns;
+    }
+    if ((prefix.flags & LEAT_KEYED_FILLER) || is_due || !is_newest) {
         compaction->run->dropped_records++;
         return LEAT_OK;
     }

@@ -52,10 +52,7 @@ static int refill_from(struct refill *refill, struct image_cursor *cursor)
     struct image_entry entry;
     for (;;) {
         uint64_t deadline_ns = client_deadline(client_now_ns(), refill->patience_ns);
-        int rc;
-        do
-            rc = image_cursor_next(cursor, &entry);
-        while (rc < 0 && topic_retries(refill->client, rc, deadline_ns));
+        int rc = image_cursor_wait(refill->client, cursor, deadline_ns, &entry);
         if (rc != LEAT_OK)
             return rc == IMAGE_END ? fill_until(refill, cursor->cut) : rc;
         rc = fill_until(refill, entry.offset);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A member of a group (group_private.h). Its lanes follow the state that it has read: a lane is
- * open while the state gives it the partition, and paused while that partition is above its share.
- * It gives no record while it does not know what became of one of its writes.
+ * open while the state gives it the partition, and paused while it is being released. It gives no
+ * record after a write whose outcome is unknown, until another one has succeeded.
  * Tests: tests/system/test_groups.py, tests/sim/.
  */
 #include <inttypes.h>
@@ -13,6 +13,7 @@
 #include "append/txn_private.h"
 #include "base/rng.h"
 #include "group/group_private.h"
+#include "read/reader_private.h"
 
 #define SECOND_NS    (1000 * CLIENT_MS)
 #define LEASE_NS     (10 * SECOND_NS)
@@ -34,9 +35,11 @@ struct leat_group {
     bool is_unsettled; /* a write of this member may still be appended */
     bool needs_rewind; /* once that is settled */
     bool wants_change; /* it can take or release a partition */
+    bool is_revoked;   /* a renewal has found that, and no read has followed */
     uint64_t synced_version;
     uint64_t renewed_ns; /* when its last successful write began */
     uint64_t look_ns, refresh_ns;
+    uint64_t stepped_ns;                     /* when its step last began, or wrote */
     bool is_held[LEAT_TOPIC_PARTITIONS_MAX]; /* it has given records there since its last commit */
     struct topic_outputs outputs;
     struct group_log log;
@@ -70,7 +73,7 @@ static int lane_take(struct leat_group *group, uint32_t partition)
     if (partition >= group->topic->count)
         return LEAT_EAGAIN; /* until the next refresh */
     int rc = history_resume(group->topic, &group->log.state.stored, partition, true,
-                            client_now_ns(), &resume);
+                            client_now_ns(), READER_STORE_NEVER, &resume);
     group->outputs.count = 0;
     return rc == LEAT_OK ? history_seek(group->reader, partition, &resume) : rc;
 }
@@ -100,8 +103,8 @@ static int lanes_sync(struct leat_group *group)
         if (rc != LEAT_OK && !is_transient(rc))
             return rc;
         is_whole &= rc == LEAT_OK;
-        lane->is_paused = surplus[i];
-        group->wants_change |= surplus[i] && !group->is_held[i];
+        lane->is_paused = surplus[i] && !group->is_held[i]; /* CG4 */
+        group->wants_change |= lane->is_paused;
     }
     group->synced_version = is_whole ? state->stored.version : 0;
     return LEAT_OK;
@@ -128,7 +131,12 @@ static bool next_make(struct leat_group *group, bool commits)
         if (group->reader->lanes[i].reader)
             (void)history_place(group->reader, i, &state->stored.places, &next->stored.places);
     }
-    return group_renew(next, &group->own, commits ? none : group->is_held);
+    bool has_place = group_renew(next, &group->own, commits ? none : group->is_held);
+    unsigned member = group_find(next, group->own.id);
+    for (uint32_t i = 0; i < next->stored.count; i++)
+        group->reader->lanes[i].is_paused |= next->owners[i] != member;
+    group->synced_version = 0; /* the write may fail */
+    return has_place;
 }
 
 static void write_ended(struct leat_group *group, int rc, uint64_t began_ns)
@@ -180,6 +188,7 @@ static int group_maintain(struct leat_group *group, uint64_t deadline_ns)
             return rc;
         if (has_written && now_ns >= deadline_ns)
             return LEAT_OK; /* a lease below the time of a write is always due */
+        group->stepped_ns = now_ns;
         bool has_place = next_make(group, false);
         if (!has_place && has_probed)
             return LEAT_ESESSIONS;
@@ -199,7 +208,6 @@ static int group_begin(struct leat_group *group, const struct leat_group_options
                        uint64_t deadline_ns)
 {
     struct group_state *first = &group->next;
-    struct consumer_places *places = &first->stored.places;
     enum leat_from from = (enum leat_from)options->from;
     uint64_t value = options->value;
     if (group->log.state.stored.version > 0)
@@ -209,14 +217,9 @@ static int group_begin(struct leat_group *group, const struct leat_group_options
         value = group->log.created_ns;
     }
     group_widen(first, group->topic->count);
-    for (uint32_t i = 0; i < group->topic->count; i++) {
-        int rc = leat_topic_offset(group->topic, i, from, value, topic_time_left(deadline_ns),
-                                   &places->offsets[i]);
-        if (rc != LEAT_OK)
-            return rc;
-        places->stamps[i] = history_stamp(group->topic, i, places->offsets[i]);
-    }
-    int rc = group_log_append(&group->log, first, deadline_ns);
+    int rc = history_begin(group->topic, from, value, deadline_ns, &first->stored.places);
+    if (rc == LEAT_OK)
+        rc = group_log_append(&group->log, first, deadline_ns);
     return rc == LEAT_OK ? 1 : rc == LEAT_ECONDITION ? 0 : rc;
 }
 
@@ -256,6 +259,8 @@ static int group_enter(struct leat_group *group, const char *name,
     group->own.lease_ns = options->lease_ns != 0 ? options->lease_ns : LEASE_NS;
     (void)snprintf(group->own.name, sizeof(group->own.name), "%s",
                    options->member ? options->member : "");
+    if (rc == LEAT_OK && group->reader->patience_ns > group->own.lease_ns / 4)
+        group->reader->patience_ns = group->own.lease_ns / 4;
     if (rc == LEAT_OK)
         rc = group_log_open(&group->log, group->topic, name, true, deadline_ns, why);
     int is_new = rc == LEAT_OK ? group_begin(group, options, deadline_ns) : rc;
@@ -341,23 +346,27 @@ void leat_group_leave(struct leat_group *group)
 static int group_step(struct leat_group *group, uint64_t now_ns)
 {
     struct leat_client *client = group->topic->client;
-    if (now_ns >= group->refresh_ns) {
+    if (group->is_revoked) { /* the renewal's answer may have gone to another thread, or to none */
+        group->is_revoked = false;
+        if (!group->needs_rewind)
+            return LEAT_EREVOKED;
+    }
+    group->stepped_ns = now_ns;
+    if (now_ns >= group->refresh_ns + (write_is_due(group, now_ns) ? WRITE_NS : 0)) {
         int rc = leat_topic_refresh(group->topic);
         group->refresh_ns = client_now_ns() + REFRESH_NS;
         if (rc == LEAT_ENOLOG)
             return rc;
     }
-    int rc = group_maintain(group, now_ns + WRITE_NS);
+    int rc = group_maintain(group, client_now_ns() + WRITE_NS);
     now_ns = client_now_ns();
     if (rc == LEAT_OK && now_ns - group->renewed_ns < group->own.lease_ns) {
         group->look_ns = now_ns + LOOK_NS;
         return LEAT_OK;
     }
     group->look_ns = 0;
-    if (rc == LEAT_EREVOKED)
-        return client_txn_fail(client, group->log.id, rc);
-    if (rc == LEAT_EDELETED)
-        return LEAT_ENOLOG;
+    if (rc == LEAT_EREVOKED || rc == LEAT_EDELETED)
+        return rc == LEAT_EDELETED ? LEAT_ENOLOG : rc;
     (void)leat_poll(client, NULL, 0); /* it attaches again */
     bool is_passing = rc == LEAT_OK || is_transient(rc) || rc == LEAT_ESESSION ||
                       rc == LEAT_ENOSESSION || rc == LEAT_ENOSPACE;
@@ -379,7 +388,7 @@ static int step_try(struct leat_group *group, uint64_t now_ns)
     return client_task_try(client, &group->step, step_run, group);
 }
 
-/* Before a commit. Any error but a revocation comes again. */
+/* Before a commit or a renewal. Any error but a revocation comes again. */
 static int step_finish(struct leat_group *group)
 {
     while (group->step && !group->step->has_ended && !client_is_late(UINT64_MAX))
@@ -387,11 +396,20 @@ static int step_finish(struct leat_group *group)
             .until_ns = UINT64_MAX, .descriptor = -1, .condition = &group->step->has_ended});
     int rc = group->step ? client_task_take(&group->step) : LEAT_OK;
     if (rc == LEAT_EPENDING)
-        leat_group_rewind(group);
-    return rc == LEAT_EPENDING ? LEAT_EAGAIN : rc == LEAT_EREVOKED ? rc : LEAT_OK;
+        return LEAT_EAGAIN;
+    return rc == LEAT_EREVOKED || group->is_revoked ? LEAT_EREVOKED : LEAT_OK;
 }
 
-int leat_group_next(struct leat_group *group, struct leat_record *ret_record, uint32_t *partition)
+/* Only for a moment, because the step needs its caller to poll. More than half of the lease must be
+ * left, because the next call may be that late. */
+static bool may_read_during_step(const struct leat_group *group, uint64_t now_ns)
+{
+    return !group->needs_rewind && !group->is_unsettled && now_ns < group->stepped_ns + IDLE_NS &&
+           now_ns < group->renewed_ns + group->own.lease_ns * 5 / 12;
+}
+
+int group_next(struct leat_group *group, bool is_copied, struct leat_record *ret_record,
+               uint32_t *partition)
 {
     uint32_t at = 0;
     uint64_t now_ns = client_now_ns();
@@ -405,7 +423,10 @@ int leat_group_next(struct leat_group *group, struct leat_record *ret_record, ui
         if (rc == LEAT_OK && was_pending &&
             (group->needs_rewind || now_ns >= group->look_ns + IDLE_NS))
             rc = step_try(group, now_ns);
-        if (rc != LEAT_OK)
+        if (rc == LEAT_EREVOKED) /* CG5 */
+            return client_txn_fail(group->topic->client, group->log.id, rc);
+        if (rc != LEAT_OK &&
+            !(rc == LEAT_EPENDING && is_copied && may_read_during_step(group, now_ns)))
             return rc;
         rc = leat_topic_reader_next(group->reader, ret_record, &at);
     }
@@ -414,6 +435,11 @@ int leat_group_next(struct leat_group *group, struct leat_record *ret_record, ui
     if (partition)
         *partition = at;
     return rc;
+}
+
+int leat_group_next(struct leat_group *group, struct leat_record *ret_record, uint32_t *partition)
+{
+    return group_next(group, false, ret_record, partition);
 }
 
 int leat_group_wait(struct leat_group *group, uint64_t timeout_ns, struct leat_record *ret_record,
@@ -463,7 +489,9 @@ void leat_group_rewind(struct leat_group *group)
     group->look_ns = 0;
 }
 
-static int commit_once(struct leat_group *group, bool is_txn, uint64_t deadline_ns,
+enum write_kind { WRITE_LEASE, WRITE_OFFSETS, WRITE_TXN };
+
+static int commit_once(struct leat_group *group, enum write_kind kind, uint64_t deadline_ns,
                        struct leat_result *result)
 {
     *result = (struct leat_result){.log = group->log.id,
@@ -476,8 +504,8 @@ static int commit_once(struct leat_group *group, bool is_txn, uint64_t deadline_
     if (rc != LEAT_OK) /* nothing was sent, so the outcome is "no" */
         return result->error = is_transient(rc) ? LEAT_EAGAIN : rc;
     uint64_t began_ns = client_now_ns();
-    (void)next_make(group, true);
-    if (is_txn)
+    (void)next_make(group, kind != WRITE_LEASE);
+    if (kind == WRITE_TXN)
         rc = group_log_commit(&group->log, &group->next, deadline_ns, result);
     else
         rc = result->error = group_log_append(&group->log, &group->next, deadline_ns);
@@ -485,15 +513,37 @@ static int commit_once(struct leat_group *group, bool is_txn, uint64_t deadline_
     return rc;
 }
 
-static int group_commit(struct leat_group *group, bool is_txn, uint64_t deadline_ns,
-                        struct leat_result *result)
+static int group_write(struct leat_group *group, enum write_kind kind, uint64_t deadline_ns,
+                       struct leat_result *result)
 {
     unsigned races = 0;
     int rc;
     do
-        rc = commit_once(group, is_txn, deadline_ns, result);
+        rc = commit_once(group, kind, deadline_ns, result);
     while (group_lost_race(&group->log, result) && backs_off(group, races++, deadline_ns));
     group->look_ns = 0;
+    return rc;
+}
+
+int leat_group_renew(struct leat_group *group, uint64_t timeout_ns)
+{
+    if (!client_may_wait(group->topic->client))
+        return LEAT_EBLOCKS;
+    struct leat_result result;
+    uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    int rc = step_finish(group);
+    if (rc == LEAT_OK)
+        rc = group_write(group, WRITE_LEASE, deadline_ns, &result);
+    group->is_revoked = rc == LEAT_EREVOKED;
+    if (group->is_revoked)
+        return client_txn_fail(group->topic->client, group->log.id, rc);
+    return rc == LEAT_ECONDITION || rc == LEAT_ECONFLICT || is_transient(rc) ? LEAT_EAGAIN : rc;
+}
+
+static int group_commit(struct leat_group *group, bool is_txn, uint64_t deadline_ns,
+                        struct leat_result *result)
+{
+    int rc = group_write(group, is_txn ? WRITE_TXN : WRITE_OFFSETS, deadline_ns, result);
     if (rc == LEAT_OK) {
         memset(group->is_held, 0, sizeof(group->is_held));
         return LEAT_OK;
@@ -524,10 +574,12 @@ int leat_group_commit(struct leat_group *group, uint64_t timeout_ns)
     struct leat_result result;
     int rc = step_finish(group);
     if (rc != LEAT_OK)
-        return rc;
-    if (group->needs_rewind || !lanes_have_moved(group))
-        return group->needs_rewind ? LEAT_EINVAL : LEAT_OK;
-    return group_commit(group, false, client_deadline(client_now_ns(), timeout_ns), &result);
+        leat_group_rewind(group);
+    else if (group->needs_rewind)
+        rc = LEAT_EINVAL;
+    else if (lanes_have_moved(group))
+        rc = group_commit(group, false, client_deadline(client_now_ns(), timeout_ns), &result);
+    return rc == LEAT_EREVOKED ? client_txn_fail(group->topic->client, group->log.id, rc) : rc;
 }
 
 int leat_group_commit_txn(struct leat_group *group, uint64_t timeout_ns, struct leat_result *result)

@@ -48,10 +48,12 @@ int leat_group_describe(struct leat_topic *topic, const char *name, uint64_t tim
             .lease_end_ns = client_deadline(member->renewed_ns, member->lease_ns)};
         memcpy(members[i].name, member->name, sizeof(members[i].name));
     }
+    uint64_t store_until_ns = client_now_ns() + TOPIC_STORE_NS;
     for (uint32_t i = 0; i < topic->count; i++) {
         /* A partition that cannot be read now leaves its offset as it is stored. */
         struct consumer_resume resume = {.offset = state->stored.places.offsets[i]};
-        (void)history_resume(topic, &state->stored, i, false, client_now_ns(), &resume);
+        (void)history_resume(topic, &state->stored, i, false, client_now_ns(), store_until_ns,
+                             &resume);
         partitions[i] = (struct leat_group_partition){
             .offset = resume.offset,
             .member = state->owners[i] == GROUP_NOBODY ? 0 : state->members[state->owners[i]].id};

@@ -104,4 +104,11 @@ static inline bool group_lost_race(const struct group_log *log, const struct lea
            (result->error == LEAT_ECONDITION && result->log == log->id);
 }
 
+/* ---- group.c ---- */
+
+/* leat_group_next. A caller whose record `is_copied` before the next leat_poll also gets records
+ * while a task renews the lease. */
+int group_next(struct leat_group *group, bool is_copied, struct leat_record *ret_record,
+               uint32_t *partition);
+
 #endif

@@ -362,8 +362,8 @@ static int reader_begin(struct leat_reader *reader)
     return LEAT_OK;
 }
 
-int leat_reader_open(struct leat_client *client, uint32_t log, enum leat_from from, uint64_t value,
-                     enum leat_ack level, struct leat_reader **ret_reader)
+int reader_open(struct leat_client *client, uint32_t log, enum leat_from from, uint64_t value,
+                enum leat_ack level, uint64_t store_until_ns, struct leat_reader **ret_reader)
 {
     if (client_is_forked(client))
         return LEAT_EFORK;
@@ -381,6 +381,7 @@ int leat_reader_open(struct leat_client *client, uint32_t log, enum leat_from fr
     reader->value = from == LEAT_FROM_OFFSET ? value : 0;
     reader->time_from_ns = from == LEAT_FROM_TIME ? value : 0;
     reader->segment = -1;
+    reader->store_until_ns = store_until_ns;
     reader->segment_base = reader->file_pos = READER_NO_SEGMENT;
     int rc = reader_begin(reader);
     if (rc != LEAT_OK) {
@@ -391,6 +392,12 @@ int leat_reader_open(struct leat_client *client, uint32_t log, enum leat_from fr
     client->readers = reader;
     *ret_reader = reader;
     return LEAT_OK;
+}
+
+int leat_reader_open(struct leat_client *client, uint32_t log, enum leat_from from, uint64_t value,
+                     enum leat_ack level, struct leat_reader **ret_reader)
+{
+    return reader_open(client, log, from, value, level, READER_STORE_PATIENT, ret_reader);
 }
 
 void leat_reader_close(struct leat_reader *reader)

@@ -121,6 +121,11 @@ static bool arena_copy(const struct leat_reader *reader, uint64_t position, uint
 
 /* ---- segment files ---- */
 
+bool reader_is_in_store(const struct leat_reader *reader)
+{
+    return reader->arena && reader->file_pos < client_load(&reader->arena->local_pos.value);
+}
+
 /* A node reads a segment through before it gives it away, mostly when it was sealed; until it has,
  * LEAT_EVERIFYING: the reader's caller is told after a while. One that is away, silent or busy is
  * LEAT_ENONODE: LEAT_EAGAIN would pass for the log's end. */
@@ -130,6 +135,11 @@ static int segment_ask(struct leat_reader *reader, const struct leat_control_req
     struct client_pace pace = {0};
     uint64_t deadline_ns = client_now_ns() + READER_PATIENCE_NS; /* mostly it is done */
     int rc;
+    if (reader->store_until_ns != READER_STORE_PATIENT && reader_is_in_store(reader)) {
+        if (client_is_late(reader->store_until_ns))
+            return LEAT_EVERIFYING;
+        deadline_ns = reader->store_until_ns == READER_STORE_ONCE ? 0 : reader->store_until_ns;
+    }
     while ((rc = client_ask(reader->client, request, ret_reply)) == LEAT_EVERIFYING &&
            !reader->is_hurried && !client_is_late(deadline_ns))
         client_pause(&pace);

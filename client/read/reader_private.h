@@ -25,6 +25,11 @@
 #define READER_LOOKS       100u /* in a row at what moves meanwhile; then it is for the next call */
 #define READER_UNKNOWN     1    /* a frame of a later version that holds no records */
 
+/* Besides a time, a reader's store_until_ns may be: */
+#define READER_STORE_PATIENT 0u         /* it waits as for any segment */
+#define READER_STORE_NEVER   1u         /* a time that has passed */
+#define READER_STORE_ONCE    UINT64_MAX /* it asks, and does not wait */
+
 struct reader_given {
     uint64_t end_offset; /* behind the record; 0: there is none */
     uint64_t time_ns;
@@ -74,9 +79,10 @@ struct leat_reader {
     uint64_t task_offset;     /* leat_reader_offset, until the task's result is taken */
     int pending;              /* an error to be told by the next call */
 
-    int segment;     /* descriptor; -1 */
-    bool is_hurried; /* it asks for a segment only once */
-    bool wants_head; /* only a segment's BASE frame is read */
+    int segment;             /* descriptor; -1 */
+    bool is_hurried;         /* it asks for a segment only once */
+    bool wants_head;         /* only a segment's BASE frame is read */
+    uint64_t store_until_ns; /* from then on it does not ask for segments in the object store */
     uint64_t segment_base;
     uint64_t segment_end; /* its file holds the log up to here */
     uint64_t file_pos;    /* of the last read, if it was from a segment's file; READER_NO_SEGMENT */
@@ -131,6 +137,9 @@ int reader_copy(struct leat_reader *reader, uint64_t position, uint64_t length, 
 /* The arena holds it, and what lies behind it. */
 bool reader_in_arena(const struct leat_reader *reader, uint64_t position);
 
+/* What it read last, or tried to, lies only in the object store. */
+bool reader_is_in_store(const struct leat_reader *reader);
+
 /* ---- reader_wait.c ---- */
 
 /* Returns `run`'s result, or LEAT_EPENDING while it runs as the reader's task. */
@@ -157,6 +166,9 @@ int reader_locate(struct leat_reader *reader);
 
 /* ---- reader.c ---- */
 
+/* leat_reader_open of a reader with this store_until_ns. */
+int reader_open(struct leat_client *client, uint32_t log, enum leat_from from, uint64_t value,
+                enum leat_ack level, uint64_t store_until_ns, struct leat_reader **ret_reader);
 /* leat_reader_next without its waits for a repair. With NULL it stops before the record. */
 int reader_advance(struct leat_reader *reader, struct leat_record *ret_record);
 /* The next record of the frame that the last call gave one of. False: there is none. */

@@ -316,6 +316,21 @@ static int seek_run(struct leat_reader *reader, const struct seek *seek, uint64_
     return walk(reader, seek, commit);
 }
 
+/* A restored log's offsets begin at its ORIGIN frame, which precedes its first record. The reader
+ * stays where it is, so it meets any error again. */
+static void origin_look(struct leat_reader *reader, uint64_t commit_d)
+{
+    const struct leat_chain start = reader->chain;
+    struct leat_frame frame;
+    while (reader->chain.next_offset == 0 && reader->chain.position < commit_d &&
+           reader->chain.position - start.position < READER_PIECE_BYTES &&
+           reader_step(reader, &frame) == LEAT_OK) {
+        if (leat_frame_type(&frame) == LEAT_FRAME_ORIGIN)
+            reader->value = frame.offset;
+    }
+    reader->chain = start;
+}
+
 /* EAGAIN, ETRIMMED: it moved while we looked. */
 static int locate_in(struct leat_reader *reader, const struct seek *seek, uint64_t first,
                      uint64_t commit)
@@ -327,6 +342,8 @@ static int locate_in(struct leat_reader *reader, const struct seek *seek, uint64
         reader_forget_segment(reader); /* what is repaired is another file */
     if (rc != LEAT_OK)
         return rc == LEAT_ECHAIN ? LEAT_ECORRUPT : rc;
+    if (reader->from == LEAT_FROM_START && first == 0 && reader->value == 0)
+        origin_look(reader, commit_d);
     reader->durable = reader->sure = reader->chain;
     reader->later.position = 0;
     if (reader->chain.position >= reader->given.position)

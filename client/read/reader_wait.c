@@ -13,6 +13,7 @@ static int repair_await(struct leat_reader *reader, int rc, struct leat_record *
 {
     struct client_pace pace = {0};
     uint64_t deadline_ns = client_now_ns() + READER_PATIENCE_NS;
+    reader->store_until_ns = READER_STORE_PATIENT;
     while (reader_is_damage(rc) && !client_is_late(deadline_ns) && reader_tell_damage(reader)) {
         client_pause(&pace);
         rc = reader_advance(reader, ret_record);

@@ -188,6 +188,7 @@ static int consumer_check_offsets(struct leat_consumer *consumer, uint64_t deadl
     const struct leat_topic *topic = consumer->topic;
     struct consumer_stored *stored = &consumer->stored;
     struct consumer_places places;
+    uint64_t store_until_ns = client_now_ns() + TOPIC_STORE_NS;
     bool is_due = stored->behind_bytes > RENEW_BYTES ||
                   (consumer->log < topic->oldest_log && stored->source_ns != topic->created_ns);
     for (uint32_t i = 0; i < topic->count; i++) {
@@ -196,11 +197,11 @@ static int consumer_check_offsets(struct leat_consumer *consumer, uint64_t deadl
                                            .stamp = stored->places.stamps[i]};
         int rc = reader_is_at_stored(consumer, i)
                      ? LEAT_OK
-                     : history_resume(topic, stored, i, true, deadline_ns, resume);
+                     : history_resume(topic, stored, i, true, deadline_ns, store_until_ns, resume);
         if (rc != LEAT_OK)
             return rc;
-        if (resume->offset != stored->places.offsets[i]) {
-            is_due = true;
+        is_due |= resume->offset != stored->places.offsets[i];
+        if (resume->offset < stored->places.offsets[i]) {
             topic_explain(why, LEAT_OK,
                           "log %" PRIu32 " no longer has the records that were consumed up to "
                           "offset %" PRIu64 ": the consumer goes back to offset %" PRIu64,
@@ -239,14 +240,14 @@ static int consumer_begin(struct leat_consumer *consumer, enum leat_from from, u
     int rc = consumer_load(consumer, deadline_ns, why);
     if (rc != LEAT_OK || consumer->stored.version > 0)
         return rc;
-    for (uint32_t i = 0; i < consumer->topic->count; i++) {
-        rc = leat_topic_offset(consumer->topic, i, from, value, topic_time_left(deadline_ns),
-                               &places.offsets[i]);
-        if (rc != LEAT_OK)
-            return rc;
-        places.stamps[i] = history_stamp(consumer->topic, i, places.offsets[i]);
-        consumer->resumes[i] = (struct consumer_resume){.offset = places.offsets[i]};
-    }
+    rc = history_begin(consumer->topic, from, value, deadline_ns, &places);
+    if (rc != LEAT_OK)
+        return rc;
+    for (uint32_t i = 0; i < consumer->topic->count; i++)
+        consumer->resumes[i] = (struct consumer_resume){
+            .offset = places.offsets[i],
+            .stamp = places.stamps[i],
+            .is_deferred = places.offsets[i] == 0 && places.stamps[i] == STAMP_AHEAD};
     rc = consumer_store(consumer, &places, topic_time_left(deadline_ns));
     if (rc == LEAT_ECONDITION)
         return consumer_load(consumer, deadline_ns, why);
@@ -335,8 +336,8 @@ struct leat_topic_reader *leat_consumer_reader(struct leat_consumer *consumer)
     return consumer->reader;
 }
 
-int leat_consumer_offsets(struct leat_topic *topic, const char *name, uint64_t timeout_ns,
-                          uint64_t *ret_offsets)
+int leat_consumer_describe(struct leat_topic *topic, const char *name, uint64_t timeout_ns,
+                           uint64_t *ret_offsets, size_t max)
 {
     if (!client_may_wait(topic->client))
         return LEAT_EBLOCKS;
@@ -355,13 +356,22 @@ int leat_consumer_offsets(struct leat_topic *topic, const char *name, uint64_t t
     rc = stored_load(topic, entry.log, deadline_ns, &stored);
     if (rc != LEAT_OK || stored.version == 0)
         return rc == LEAT_OK ? LEAT_ENOTFOUND : rc;
-    for (uint32_t i = 0; i < topic->count; i++) {
+    uint64_t store_until_ns = client_now_ns() + TOPIC_STORE_NS;
+    for (uint32_t i = 0; i < topic->count && i < max; i++) {
         /* A partition that cannot be read now leaves its offset as it is stored. */
         struct consumer_resume resume = {.offset = stored.places.offsets[i]};
-        (void)history_resume(topic, &stored, i, false, client_now_ns(), &resume);
+        (void)history_resume(topic, &stored, i, false, client_now_ns(), store_until_ns, &resume);
         ret_offsets[i] = resume.offset;
     }
     return LEAT_OK;
+}
+
+int leat_consumer_offsets(struct leat_topic *topic, const char *name, uint64_t timeout_ns,
+                          uint64_t *ret_offsets)
+{
+    return topic->count > LEAT_TOPIC_PARTITIONS
+               ? LEAT_ETOOBIG
+               : leat_consumer_describe(topic, name, timeout_ns, ret_offsets, topic->count);
 }
 
 /* ---- committing ---- */

@@ -14,7 +14,11 @@
 /* A stamp is the timestamp of the record before an offset. It tells that record from another one
  * that got the same offset after a forced recovery or a restore. */
 #define STAMP_UNKNOWN 0u
-#define STAMP_AHEAD   UINT64_MAX /* that record had not been appended yet */
+#define STAMP_AHEAD                                                                                \
+    UINT64_MAX /* that record had not been appended yet. At offset 0: the oldest record was not    \
+                  known */
+/* With this bit, that record is compacted, and the other bits are the lane's whole_ns (CR2). */
+#define STAMP_IMAGE (UINT64_C(1) << 63)
 
 struct consumer_places {
     uint64_t offsets[LEAT_TOPIC_PARTITIONS_MAX];
@@ -59,15 +63,21 @@ struct consumer_resume {
      * records below `offset` unless they are later than `limit_ns`. */
     bool is_unchecked;
     uint64_t local_end, limit_ns;
+    /* The check needs a segment that the node cannot give now. The lane makes it later. */
+    bool is_deferred;
+    uint64_t stored_ns;
 };
 
 /* The stamp of an offset, as far as this node can tell at once. */
 uint64_t history_stamp(const struct leat_topic *topic, uint32_t partition, uint64_t offset);
-/* The stored offset, or a lower one if the records below it are not those that were consumed.
+/* The offsets and stamps of a new consumer. Errors: as leat_topic_offset. */
+int history_begin(struct leat_topic *topic, enum leat_from from, uint64_t value,
+                  uint64_t deadline_ns, struct consumer_places *places);
+/* CR3: the stored offset, or a lower one if the records below it are not those that were consumed.
  * With `asks_leader`, an offset beyond the partition's end is lowered too. */
 int history_resume(const struct leat_topic *topic, const struct consumer_stored *stored,
                    uint32_t partition, bool asks_leader, uint64_t deadline_ns,
-                   struct consumer_resume *ret_resume);
+                   uint64_t store_until_ns, struct consumer_resume *ret_resume);
 /* Returns 1 if `log` holds offsets into this topic, or 0 if they are of a deleted one. */
 int history_is_shared(const struct leat_topic *topic, uint32_t log,
                       const struct leat_label_row *label, uint64_t deadline_ns);
@@ -77,6 +87,8 @@ int history_relink(const struct leat_topic *topic, uint32_t log,
 /* Opens a lane where the consumer resumes. */
 int history_seek(struct leat_topic_reader *reader, uint32_t partition,
                  const struct consumer_resume *resume);
+/* Makes a lane's deferred check. Errors: as leat_reader_next. */
+int history_check_deferred(struct topic_lane *lane);
 /* The offset behind what a lane has given. It stays below trimmed records until they are reported.
  */
 uint64_t history_offset(const struct leat_reader *reader);

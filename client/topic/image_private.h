@@ -35,7 +35,7 @@ struct image_entries {
 
 struct image_cursor {
     struct leat_reader *reader;
-    uint64_t manifest_offset, cut;
+    uint64_t manifest_offset, cut, whole_ns;
     uint64_t wanted; /* lower original offsets are passed over */
     uint8_t *chunk;
     size_t chunk_bytes, chunk_room;
@@ -58,6 +58,10 @@ void image_cursor_close(struct image_cursor *cursor);
 /* Returns 0, IMAGE_END, ETRIMMED, ECORRUPT, or an error of a reader that a later call may overcome.
  * The entry is valid until the next call. */
 int image_cursor_next(struct image_cursor *cursor, struct image_entry *ret_entry);
+
+/* The same, repeated until the deadline. */
+int image_cursor_wait(struct leat_client *client, struct image_cursor *cursor, uint64_t deadline_ns,
+                      struct image_entry *ret_entry);
 
 /* Returns 0, IMAGE_END or ECORRUPT. */
 int image_entries_next(struct image_entries *entries, struct image_entry *ret_entry);

@@ -168,6 +168,7 @@ int image_cursor_open(struct leat_client *client, uint32_t log, const struct ima
         return LEAT_ENOMEM;
     cursor->manifest_offset = view->manifest_offset;
     cursor->cut = view->manifest.cut;
+    cursor->whole_ns = view->manifest.whole_ns;
     cursor->wanted = wanted;
     rc = leat_reader_open(client, log, LEAT_FROM_OFFSET, offset, LEAT_ACK_DURABLE, &cursor->reader);
     if (rc == LEAT_OK)
@@ -247,4 +248,14 @@ int image_cursor_next(struct image_cursor *cursor, struct image_entry *ret_entry
         if (rc != LEAT_OK)
             return rc;
     }
+}
+
+int image_cursor_wait(struct leat_client *client, struct image_cursor *cursor, uint64_t deadline_ns,
+                      struct image_entry *ret_entry)
+{
+    int rc;
+    do
+        rc = image_cursor_next(cursor, ret_entry);
+    while (topic_retries(client, rc, deadline_ns));
+    return rc;
 }

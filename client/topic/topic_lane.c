@@ -3,24 +3,30 @@
  * Follows one partition. Where a compacted partition is trimmed, the lane takes the newest image,
  * gives its records in the place of the partition's reader, and goes on in the partition at the cut
  * (CP4). The reader's image_offset is the next offset to give in both states.
- * Tests: tests/system/test_compaction.py, tests/sim/.
+ * A lane at offset 0 begins in the image (CR2).
+ * Tests: tests/system/test_compaction.py, test_readers.py, tests/sim/.
  */
+#include "base/assert.h"
 #include "include/client/stamp.h"
 #include "read/reader_private.h"
 #include "topic/image_private.h"
 
 int topic_lane_open(struct topic_lane *lane, const struct leat_topic *topic, uint32_t partition,
-                    enum leat_from from, uint64_t value, enum leat_ack level)
+                    enum leat_from from, uint64_t value, enum leat_ack level,
+                    uint64_t store_until_ns)
 {
     struct leat_reader *reader;
     if (topic->images[partition] != 0 && from == LEAT_FROM_START) {
         from = LEAT_FROM_OFFSET;
         value = 0;
     }
-    int rc = leat_reader_open(topic->client, topic->logs[partition], from, value, level, &reader);
+    int rc = reader_open(topic->client, topic->logs[partition], from, value, level, store_until_ns,
+                         &reader);
     if (rc != LEAT_OK)
         return rc;
     reader->image_offset = from == LEAT_FROM_OFFSET ? value : leat_reader_offset(reader);
+    reader->is_in_image = topic->images[partition] != 0 && from == LEAT_FROM_OFFSET && value == 0;
+    reader->store_until_ns = READER_STORE_PATIENT;
     reader_heed_verdicts(reader, 0);
     topic_lane_close(lane);
     *lane = (struct topic_lane){.reader = reader,
@@ -29,12 +35,32 @@ int topic_lane_open(struct topic_lane *lane, const struct leat_topic *topic, uin
     return LEAT_OK;
 }
 
+void topic_lane_move(struct topic_lane *lane, uint64_t offset)
+{
+    struct leat_reader *reader = lane->reader;
+    LEAT_ASSERT(reader->from == LEAT_FROM_OFFSET && !reader->task && !lane->image);
+    reader->placed = false;
+    reader->pending = LEAT_OK;
+    reader->value = reader->image_offset = offset;
+}
+
 void topic_lane_close(struct topic_lane *lane)
 {
     client_task_drop(&lane->task);
     image_cursor_close(lane->image);
     leat_reader_close(lane->reader);
     *lane = (struct topic_lane){0};
+}
+
+int topic_lane_run(struct topic_lane *lane, int (*run)(void *lane))
+{
+    struct leat_client *client = lane->reader->client;
+    int rc = client_may_wait(client) && !lane->task
+                 ? run(lane)
+                 : client_task_try(client, &lane->task, run, lane);
+    if (client->is_nonblocking && rc != LEAT_OK && rc != LEAT_EPENDING)
+        client_remind(client, client_now_ns() + CLIENT_LOOK_NS);
+    return rc == LEAT_EDEADLINE || rc == LEAT_EAGAIN || rc == LEAT_ECLOSED ? LEAT_ENONODE : rc;
 }
 
 /* The image has stood for all below `cut`. LEAT_ETRIMMED: the partition begins above that. */
@@ -50,8 +76,27 @@ static int lane_leave_image(struct topic_lane *lane, uint64_t cut)
         reader->image_offset = lane->log_start;
         return LEAT_ETRIMMED;
     }
-    reader->value = reader->image_offset;
+    reader->value = reader->placed_offset = reader->image_offset;
     return LEAT_OK;
+}
+
+/* CR2. Records can share a time, and a forced recovery can reuse offsets, so both are compared. */
+static bool lane_misses_deletion(const struct topic_lane *lane,
+                                 const struct image_manifest *manifest)
+{
+    return lane->has_keys && manifest->purged_ns > lane->whole_ns &&
+           (manifest->purged_end > lane->reader->image_offset ||
+            manifest->purged_ns > lane->reader->last_given.time_ns);
+}
+
+/* A partition that was not found trimmed is read without its image's leader, or without its image.
+ */
+static bool lane_skips_image(const struct topic_lane *lane)
+{
+    struct leat_log_info info;
+    return lane->log_start == 0 && !lane->has_keys &&
+           (leat_log_info(lane->reader->client, lane->image_log, &info) != LEAT_OK ||
+            info.leader_node == 0);
 }
 
 static int lane_open_image(void *argument)
@@ -59,10 +104,15 @@ static int lane_open_image(void *argument)
     struct topic_lane *lane = argument;
     struct leat_reader *reader = lane->reader;
     struct image_view view;
+    if (lane_skips_image(lane))
+        return lane_leave_image(lane, 0);
     uint64_t deadline_ns = client_now_ns() + READER_PATIENCE_NS;
     int rc = image_view_load(reader->client, lane->image_log, lane->partition, deadline_ns, &view);
     if (rc != LEAT_OK)
         return rc;
+    lane->is_stale = lane_misses_deletion(lane, &view.manifest);
+    if (lane->is_stale)
+        return LEAT_ESTALE;
     if (view.manifest.cut <= reader->image_offset ||
         view.manifest_offset + 1 == lane->trimmed_manifest)
         return lane_leave_image(lane, 0);
@@ -95,17 +145,15 @@ static int lane_step_image(struct topic_lane *lane, struct leat_record *ret_reco
 {
     struct image_entry entry;
     lane->reader->stored.bytes = NULL;
-    if (!lane->image || lane->task) {
-        struct leat_client *client = lane->reader->client;
-        int rc = client_may_wait(client) && !lane->task
-                     ? lane_open_image(lane)
-                     : client_task_try(client, &lane->task, lane_open_image, lane);
-        if (client->is_nonblocking && rc != LEAT_OK && rc != LEAT_EPENDING)
-            client_remind(client, client_now_ns() + CLIENT_LOOK_NS);
-        return rc == LEAT_EDEADLINE || rc == LEAT_EAGAIN || rc == LEAT_ECLOSED ? LEAT_ENONODE : rc;
-    }
+    if (lane->is_stale)
+        return LEAT_ESTALE;
+    if (!lane->image || lane->task)
+        return topic_lane_run(lane, lane_open_image);
     int rc = image_cursor_next(lane->image, &entry);
+    if (rc == IMAGE_END || (rc == LEAT_OK && !lane->has_keys))
+        lane->whole_ns = lane->image->whole_ns;
     if (rc == LEAT_OK) {
+        lane->has_keys = true;
         lane_give(lane->reader, &entry, ret_record);
         return 1;
     }
@@ -123,11 +171,11 @@ static int lane_step_image(struct topic_lane *lane, struct leat_record *ret_reco
 static int lane_step_log(struct topic_lane *lane, struct leat_record *ret_record)
 {
     struct leat_reader *reader = lane->reader;
-    if (reader->image_offset < reader->known.end_offset)
-        reader->image_offset = reader->known.end_offset;
     int rc = leat_reader_next(reader, ret_record);
     if (rc == LEAT_OK) {
         reader->image_offset = ret_record->offset + 1;
+        lane->has_keys = true;
+        lane->whole_ns = 0;
         return !reader->is_keyed || !(reader->prefix.flags & LEAT_KEYED_FILLER);
     }
     if (rc == LEAT_EROLLBACK)
@@ -135,8 +183,7 @@ static int lane_step_log(struct topic_lane *lane, struct leat_record *ret_record
     if (rc != LEAT_ETRIMMED)
         return rc;
     lane->log_start = leat_reader_offset(reader);
-    reader->known.end_offset = 0;
-    reader->is_in_image = true;
+    reader->is_in_image = lane->log_start > reader->image_offset || !reader->placed;
     return 0;
 }
 

@@ -3,6 +3,7 @@
  * The offset that a start means in a partition. The client's thread.
  * Tests: tests/system/test_topics.py, test_compaction.py.
  */
+#include "read/reader_private.h"
 #include "topic/topic_private.h"
 
 static int offset_search(struct leat_client *client, uint32_t log, enum leat_from from,
@@ -28,14 +29,17 @@ static int image_search(struct leat_topic *topic, uint32_t partition, uint64_t t
 {
     struct topic_lane lane = {0};
     struct leat_record record = {0};
-    int rc = topic_lane_open(&lane, topic, partition, LEAT_FROM_START, 0, LEAT_ACK_DURABLE);
+    int rc = topic_lane_open(&lane, topic, partition, LEAT_FROM_START, 0, LEAT_ACK_DURABLE,
+                             READER_STORE_PATIENT);
     if (rc != LEAT_OK)
         return rc;
-    do
+    do {
+        lane.has_keys = false; /* it builds no table */
         rc = topic_lane_next(&lane, &record);
-    while (rc == LEAT_OK ? record.time_ns < time_ns
-                         : rc == LEAT_ETRIMMED || (rc != LEAT_EAGAIN &&
-                                                   topic_retries(topic->client, rc, deadline_ns)));
+    } while (rc == LEAT_OK
+                 ? record.time_ns < time_ns
+                 : rc == LEAT_ETRIMMED ||
+                       (rc != LEAT_EAGAIN && topic_retries(topic->client, rc, deadline_ns)));
     if (rc == LEAT_OK && record.offset < *offset)
         *offset = record.offset;
     topic_lane_close(&lane);

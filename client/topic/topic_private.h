@@ -25,6 +25,7 @@
 
 #define TOPIC_MIB       ((uint64_t)1 << 20)
 #define TOPIC_CHANGE_NS (12000 * CLIENT_MS) /* the node gives up after ten seconds */
+#define TOPIC_STORE_NS  (500 * CLIENT_MS)   /* that opening waits for the object store, in all */
 
 struct leat_topic {
     struct client_child child; /* if a call opened it */
@@ -138,23 +139,40 @@ bool topic_retries(struct leat_client *client, int error, uint64_t deadline_ns);
 
 /* ---- topic_lane.c ---- */
 
+/* What a consumer has stored for one partition (consumer_private.h). */
+struct consumer_place {
+    uint64_t offset, stamp;
+    uint64_t stored_ns;
+};
+
 /* All zeros: the partition is not read. */
 struct topic_lane {
     struct leat_reader *reader;
     bool is_paused;
+    bool awaits_store; /* it gets no turn, but is probed */
+    bool is_deferred;  /* `place` must be checked before the first record */
+    struct consumer_place place;
     /* Of a compacted topic: */
     uint32_t image_log;
     const struct leat_uuid *partition;
-    uint64_t log_start;         /* the oldest record of the partition when it was found trimmed */
-    uint64_t trimmed_manifest;  /* 1 + the offset of the last one whose image was found trimmed */
+    uint64_t log_start;        /* the oldest record of the partition when it was found trimmed */
+    uint64_t trimmed_manifest; /* 1 + the offset of the last one whose image was found trimmed */
+    bool has_keys; /* it has given records, or its consumer has: it must see all later deletions */
+    bool is_stale; /* CR2: it cannot */
+    uint64_t whole_ns;          /* no deletion up to this log time concerns those records */
     struct image_cursor *image; /* NULL: the image is not open */
-    struct client_task *task;   /* of a non-blocking client: it opens the image */
+    struct client_task *task; /* of a non-blocking client: it opens the image, or checks `place` */
 };
 
 /* Errors: as leat_reader_open; the lane is then unchanged. */
 int topic_lane_open(struct topic_lane *lane, const struct leat_topic *topic, uint32_t partition,
-                    enum leat_from from, uint64_t value, enum leat_ack level);
+                    enum leat_from from, uint64_t value, enum leat_ack level,
+                    uint64_t store_until_ns);
+/* Moves a lane that has given no record. */
+void topic_lane_move(struct topic_lane *lane, uint64_t offset);
 void topic_lane_close(struct topic_lane *lane);
+/* Runs what may wait, as the lane's task if the client may not. Errors: as leat_reader_next. */
+int topic_lane_run(struct topic_lane *lane, int (*run)(void *lane));
 /* leat_reader_next of a compacted partition. */
 int topic_lane_next(struct topic_lane *lane, struct leat_record *ret_record);
 
@@ -169,8 +187,12 @@ struct leat_topic_reader {
     uint32_t turn;             /* the partition that is read */
     uint32_t turn_given;       /* its records in this turn */
     uint64_t hurried_until_ns; /* a partition waits for a segment; 0: none does */
-    bool is_single;            /* from leat_partition_reader_open: the turn stays */
-    uint32_t flags;            /* enum leat_partition_flag */
+    uint32_t probed;           /* the partition that asks the object store, if it awaits that */
+    uint64_t probe_ns;    /* when it asks next, while others have records; UINT64_MAX: none waits */
+    uint64_t stalled_ns;  /* since when the store has given nothing; 0: it gives */
+    uint64_t patience_ns; /* for how long of that a call waits */
+    bool is_single;       /* from leat_partition_reader_open: the turn stays */
+    uint32_t flags;       /* enum leat_partition_flag */
     struct topic_lane lanes[LEAT_TOPIC_PARTITIONS_MAX];
 };
 

@@ -1,19 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Follows the partitions of a topic, with one lane for each. The partitions take turns, so a busy
- * or failing one starves no other. Tests: tests/system/test_topics.py.
+ * or failing one starves no other. The node holds each request for a segment in the object store
+ * for some milliseconds. So a blocking client's lanes never ask for one in their turns, and one of
+ * them at a time is probed instead. Tests: tests/system/test_topics.py, test_readers.py.
  */
 #include <stdlib.h>
 
 #include "include/client/stamp.h"
 #include "read/reader_private.h"
-#include "topic/topic_private.h"
+#include "topic/consumer_private.h"
 
 #define TURN_RECORDS 64u
+#define PROBE_NS     (50 * CLIENT_MS)    /* between two probes, while other lanes have records */
 #define SEARCH_NS    (10000 * CLIENT_MS) /* for a time in the image of one partition */
 
 static int lane_open(struct leat_topic_reader *reader, uint32_t partition, enum leat_from from,
-                     uint64_t value)
+                     uint64_t value, uint64_t store_until_ns)
 {
     struct leat_topic *topic = reader->topic;
     int rc = LEAT_OK;
@@ -23,7 +26,7 @@ static int lane_open(struct leat_topic_reader *reader, uint32_t partition, enum 
     }
     if (rc == LEAT_OK)
         rc = topic_lane_open(&reader->lanes[partition], topic, partition, from, value,
-                             reader->level);
+                             reader->level, store_until_ns);
     if (rc == LEAT_OK) {
         reader->follows |= leat_ring_log_bit(topic->logs[partition]);
         reader_heed_verdicts(reader->lanes[partition].reader, reader->flags);
@@ -39,6 +42,8 @@ struct leat_topic_reader *topic_reader_new(struct leat_topic *topic)
     reader->topic = topic;
     reader->level = LEAT_ACK_DURABLE;
     reader->count = topic->count;
+    reader->probe_ns = UINT64_MAX;
+    reader->patience_ns = READER_PATIENCE_NS;
     return reader;
 }
 
@@ -51,8 +56,9 @@ int leat_topic_reader_open(struct leat_topic *topic, enum leat_from from, uint64
         return LEAT_ENOMEM;
     reader->level = level;
     reader->added_offsets = beginnings;
+    uint64_t store_until_ns = client_now_ns() + TOPIC_STORE_NS;
     for (uint32_t i = 0; i < topic->count; i++) {
-        int rc = lane_open(reader, i, from, value);
+        int rc = lane_open(reader, i, from, value, store_until_ns);
         if (rc != LEAT_OK) {
             leat_topic_reader_close(reader);
             return rc;
@@ -65,15 +71,20 @@ int leat_topic_reader_open(struct leat_topic *topic, enum leat_from from, uint64
 int leat_partition_reader_open(struct leat_topic *topic, uint32_t partition, uint64_t offset,
                                uint32_t flags, struct leat_topic_reader **ret_reader)
 {
-    if (partition >= topic->count || (flags & ~(uint32_t)LEAT_PARTITION_UNCOMMITTED))
+    if (partition >= topic->count ||
+        (flags & ~(uint32_t)(LEAT_PARTITION_UNCOMMITTED | LEAT_PARTITION_RESUMES)))
         return LEAT_EINVAL;
     struct leat_topic_reader *reader = topic_reader_new(topic);
     if (!reader)
         return LEAT_ENOMEM;
     reader->is_single = true;
     reader->turn = partition;
-    reader->flags = flags;
-    int rc = lane_open(reader, partition, LEAT_FROM_OFFSET, offset);
+    reader->flags = flags & LEAT_PARTITION_UNCOMMITTED;
+    int rc = leat_topic_reader_seek(reader, partition, offset);
+    if (rc == LEAT_OK && (flags & LEAT_PARTITION_RESUMES) && offset > 0) {
+        reader->lanes[partition].has_keys = true;
+        reader->lanes[partition].reader->last_given.time_ns = UINT64_MAX; /* the offset decides */
+    }
     if (rc == LEAT_OK)
         *ret_reader = reader;
     else
@@ -97,8 +108,9 @@ int leat_topic_reader_seek(struct leat_topic_reader *reader, uint32_t partition,
 {
     if (reader->is_single && partition != reader->turn)
         return LEAT_EINVAL;
-    return partition < reader->topic->count ? lane_open(reader, partition, LEAT_FROM_OFFSET, offset)
-                                            : LEAT_EINVAL;
+    return partition < reader->topic->count
+               ? lane_open(reader, partition, LEAT_FROM_OFFSET, offset, READER_STORE_NEVER)
+               : LEAT_EINVAL;
 }
 
 /* CG3: added partitions are read from their beginning, or from what a consumer has stored. */
@@ -107,8 +119,8 @@ static int lanes_add(struct leat_topic_reader *reader, uint32_t *partition)
     for (; reader->count < reader->topic->count; reader->count++) {
         int rc = !reader->added_offsets || reader->lanes[reader->count].reader
                      ? LEAT_OK
-                     : lane_open(reader, reader->count, LEAT_FROM_OFFSET,
-                                 reader->added_offsets[reader->count]);
+                     : leat_topic_reader_seek(reader, reader->count,
+                                              reader->added_offsets[reader->count]);
         if (rc != LEAT_OK) {
             *partition = reader->count;
             return rc == LEAT_EAGAIN ? LEAT_ENONODE : rc;
@@ -119,27 +131,102 @@ static int lanes_add(struct leat_topic_reader *reader, uint32_t *partition)
 
 static int lane_next(struct topic_lane *lane, struct leat_record *ret_record)
 {
-    if (!lane->reader || lane->is_paused)
-        return LEAT_EAGAIN;
+    int rc = lane->is_deferred ? history_check_deferred(lane) : LEAT_OK;
+    if (rc != LEAT_OK)
+        return rc;
     return lane->image_log != 0 ? topic_lane_next(lane, ret_record)
                                 : leat_reader_next(lane->reader, ret_record);
 }
 
-/* While a partition waits for a segment, which an object store may not send for hours, none keeps
- * the others waiting for its own. */
+/* While a partition waits for a segment, none keeps the others waiting for its own. */
 static int lane_take_turn(struct leat_topic_reader *reader, struct topic_lane *lane,
-                          struct leat_record *ret_record)
+                          uint64_t store_until_ns, struct leat_record *ret_record)
 {
+    if (!lane->reader || lane->is_paused)
+        return LEAT_EAGAIN;
+    if (lane->awaits_store && store_until_ns == READER_STORE_NEVER)
+        return LEAT_EVERIFYING;
     if (reader->hurried_until_ns != 0 && client_is_late(reader->hurried_until_ns))
         reader->hurried_until_ns = 0;
-    if (lane->reader)
-        lane->reader->is_hurried = reader->hurried_until_ns != 0;
+    lane->reader->is_hurried = reader->hurried_until_ns != 0;
+    lane->reader->store_until_ns = store_until_ns;
     int rc = lane_next(lane, ret_record);
-    if (lane->reader)
-        lane->reader->is_hurried = false;
-    if (rc == LEAT_EVERIFYING)
+    lane->reader->is_hurried = false;
+    lane->reader->store_until_ns = READER_STORE_PATIENT;
+    lane->awaits_store =
+        rc == LEAT_EVERIFYING && (lane->is_deferred || reader_is_in_store(lane->reader));
+    if (lane->awaits_store && reader->probe_ns == UINT64_MAX)
+        reader->probe_ns = 0;
+    if (rc == LEAT_EVERIFYING && !lane->awaits_store)
         reader->hurried_until_ns = client_now_ns() + READER_PATIENCE_NS;
     return rc;
+}
+
+static int lanes_take_turns(struct leat_topic_reader *reader, uint64_t store_until_ns,
+                            struct leat_record *ret_record, uint32_t *partition)
+{
+    int later = LEAT_EAGAIN;
+    for (uint32_t i = 0; i < reader->count; i++) {
+        uint32_t turn = reader->turn;
+        int rc = lane_take_turn(reader, &reader->lanes[turn], store_until_ns, ret_record);
+        if (rc != LEAT_OK || ++reader->turn_given == TURN_RECORDS) {
+            reader->turn = (turn + 1) % reader->count;
+            reader->turn_given = 0;
+        }
+        if (rc == LEAT_EAGAIN)
+            continue;
+        *partition = turn;
+        if (!reader_is_for_later(rc))
+            return rc;
+        later = rc;
+    }
+    return later;
+}
+
+static bool store_is_overdue(const struct leat_topic_reader *reader)
+{
+    return client_is_late(reader->stalled_ns != 0 ? reader->stalled_ns + reader->patience_ns
+                                                  : UINT64_MAX);
+}
+
+/* It stays with one lane while the store is not overdue, because the node may have room for only
+ * one segment. */
+static int store_probe(struct leat_topic_reader *reader, struct leat_record *ret_record,
+                       uint32_t *partition)
+{
+    for (uint32_t i = 0; i < reader->count; i++) {
+        uint32_t at = (reader->probed + i) % reader->count;
+        struct topic_lane *lane = &reader->lanes[at];
+        lane->awaits_store &= !lane->is_paused;
+        if (!lane->awaits_store)
+            continue;
+        int rc = lane_take_turn(reader, lane, READER_STORE_ONCE, ret_record);
+        bool has_failed = reader_is_for_later(rc) && rc != LEAT_EAGAIN;
+        uint64_t now_ns = client_now_ns();
+        if (!has_failed || reader->stalled_ns == 0)
+            reader->stalled_ns = has_failed ? now_ns : 0;
+        reader->probe_ns = has_failed ? now_ns + PROBE_NS : 0;
+        reader->probed = at + (!has_failed || store_is_overdue(reader));
+        *partition = at;
+        return rc;
+    }
+    reader->probe_ns = UINT64_MAX;
+    reader->stalled_ns = 0;
+    return LEAT_EAGAIN;
+}
+
+static int lanes_next_blocking(struct leat_topic_reader *reader, struct leat_record *ret_record,
+                               uint32_t *partition)
+{
+    bool probes = reader->probe_ns != UINT64_MAX && client_is_late(reader->probe_ns);
+    for (struct client_pace pace = {0};; probes = true, client_pause(&pace)) {
+        int rc = probes ? store_probe(reader, ret_record, partition) : LEAT_EAGAIN;
+        if (reader_is_for_later(rc))
+            rc = lanes_take_turns(reader, READER_STORE_NEVER, ret_record, partition);
+        if (rc != LEAT_EVERIFYING || reader->probe_ns == UINT64_MAX ||
+            (probes && store_is_overdue(reader)))
+            return rc;
+    }
 }
 
 int leat_topic_reader_next(struct leat_topic_reader *reader, struct leat_record *ret_record,
@@ -153,21 +240,10 @@ int leat_topic_reader_next(struct leat_topic_reader *reader, struct leat_record 
         return later;
     if (reader->is_single)
         return lane_next(&reader->lanes[reader->turn], ret_record);
-    for (uint32_t i = 0; i < reader->count; i++) {
-        uint32_t turn = reader->turn;
-        int rc = lane_take_turn(reader, &reader->lanes[turn], ret_record);
-        if (rc != LEAT_OK || ++reader->turn_given == TURN_RECORDS) {
-            reader->turn = (turn + 1) % reader->count;
-            reader->turn_given = 0;
-        }
-        if (rc == LEAT_EAGAIN)
-            continue;
-        *partition = turn;
-        if (!reader_is_for_later(rc))
-            return rc;
-        later = rc;
-    }
-    return later;
+    int rc = client_may_wait(reader->topic->client)
+                 ? lanes_next_blocking(reader, ret_record, partition)
+                 : lanes_take_turns(reader, READER_STORE_PATIENT, ret_record, partition);
+    return rc == LEAT_EAGAIN ? later : rc;
 }
 
 static bool all_at_end(const struct leat_topic_reader *reader)

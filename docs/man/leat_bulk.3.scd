@@ -25,6 +25,8 @@ int leat_feed_read_into(struct leat_feed *feed, unsigned max, void *buffer, size
         const void **ret_overflow, size_t *ret_bytes);
 int leat_feed_commit_start(struct leat_feed *feed, uint64_t timeout_ns, struct leat_call
         **ret_call);
+int leat_feed_renew_start(struct leat_feed *feed, uint64_t timeout_ns, struct leat_call
+        **ret_call);
 int leat_feed_rewind(struct leat_feed *feed);
 unsigned leat_feed_partitions(const struct leat_feed *feed, uint32_t *partitions, unsigned max);
 ```
@@ -56,6 +58,7 @@ is none now, also during an election or a restart of the node.
 does not fit, all are at _ret_overflow_ instead. Otherwise that is NULL.
 
 *leat_feed_commit_start* stores a member's offsets behind every record that the feed has returned.
+*leat_feed_renew_start* renews its lease, as *leat_group_renew*(3) does.
 *leat_feed_rewind* goes back to the stored offsets. *leat_feed_partitions* lists the partitions that
 the feed reads.
 

@@ -35,6 +35,8 @@ int leat_consumer_commit_txn(struct leat_consumer *consumer, uint64_t timeout_ns
 int leat_consumer_rewind(struct leat_consumer *consumer, uint64_t timeout_ns);
 int leat_consumers(const char *socket, struct leat_consumer_entry *entries, size_t max,
         size_t *ret_count);
+int leat_consumer_describe(struct leat_topic *topic, const char *name, uint64_t timeout_ns,
+        uint64_t *ret_offsets, size_t max);
 int leat_consumer_offsets(struct leat_topic *topic, const char *name, uint64_t timeout_ns,
         uint64_t *ret_offsets);
 ```
@@ -73,8 +75,8 @@ after another instance has committed. If that times out, it fails with LEAT_EAGA
 whose outcome is unknown, and after aborting a transaction.
 
 *leat_consumers* lists up to _max_ consumers of all topics and logs. To delete one, pass its _log_
-to *leat_log_delete*(3). *leat_consumer_offsets* writes a consumer's stored offset for each
-partition.
+to *leat_log_delete*(3). *leat_consumer_describe* writes a consumer's stored offsets for the first
+_max_ partitions. *leat_consumer_offsets* writes all, and gives LEAT_ETOOBIG for more than 512.
 
 # ERRORS
 

@@ -24,6 +24,7 @@ uint32_t leat_group_assigned(const struct leat_group *group, uint32_t *ret_share
 int leat_group_commit(struct leat_group *group, uint64_t timeout_ns);
 int leat_group_commit_txn(struct leat_group *group, uint64_t timeout_ns, struct leat_result
         *result);
+int leat_group_renew(struct leat_group *group, uint64_t timeout_ns);
 void leat_group_rewind(struct leat_group *group);
 int leat_groups(const char *socket, struct leat_group_entry *entries, size_t max, size_t
         *ret_count);
@@ -40,15 +41,17 @@ starts at the options' _from_ and _value_, and 0 otherwise. The lease is 100 ms 
 by default. *leat_group_leave* gives the member's partitions to the others and frees it. It does not
 commit.
 
-*leat_group_next* and *leat_group_wait* give the next record of the member's partitions. They and the
-commits renew the lease, so call one of them at least twice in each lease. *leat_group_reader_of*
+*leat_group_next* and *leat_group_wait* give the next record of the member's partitions. They renew
+the lease. *leat_group_renew* does only that. Call one of the three at least twice in each lease.
+*leat_group_reader_of*
 returns a partition's reader, for *leat_reader_key*(3) and similar calls. *leat_group_assigned*
 returns how many partitions the member reads, and writes how many it is to get.
 
 *leat_group_commit* stores the offsets behind all records that the member has given.
 *leat_group_commit_txn* adds them to the client's open transaction and commits that, which gives
 exactly-once read-process-write. A member releases a partition only when it has committed what it
-read there. After a failed commit it reads on at the stored offsets. *leat_group_rewind* does the
+read there, and reads on until then.
+After a failed commit it reads on at the stored offsets. *leat_group_rewind* does the
 same; call it after aborting a transaction.
 
 *leat_groups* lists the groups of all topics. To delete one, pass its _log_ to *leat_log_delete*(3).
@@ -60,8 +63,9 @@ number of members. *leat_group_reset* moves the offsets of a group that has no l
 The errors of *leat_consumer*(3), and:
 
 LEAT_EREVOKED
-	The lease ran out. Abort any open transaction, and forget what was read since the last commit.
-	The next call joins again.
+	The lease ran out. The open transaction cannot commit. Forget what was read since the last
+	commit. The next read joins again. If a renewal gave the error, one read gives it again, unless
+	the member is rewound first.
 
 LEAT_ENOLEADER
 	The lease cannot be renewed now. Call again.

@@ -71,6 +71,9 @@ LEAT_PARTITION_UNCOMMITTED it ignores LEAT_STAMP_TXN.
 *leat_topic_define_for* is *leat_topic_define* for the user _info->settings.owner_uid_. A caller other
 than the node's user or root owns the topic itself.
 
+With LEAT_PARTITION_RESUMES, the caller of *leat_partition_reader_open* has a compacted partition's
+table as of _offset_. It gets LEAT_ESTALE if a compaction has dropped a later deletion.
+
 # ERRORS
 
 LEAT_EDISOWNED

@@ -68,7 +68,8 @@ partitions from their beginning. A group refreshes its topic by itself.
 
 *leat_topic_compact* compacts one partition, as *leat-keeper*(8) does. It returns 1, or 0 if there
 was nothing to do. Topic readers, consumers and groups then get at least the newest record of each
-key, with its original offset and times. A compacted record's position is UINT64_MAX.
+key, with its original offset and times. A compacted record's position is UINT64_MAX. A program that
+reads up to an offset must read on while the records are compacted, or its table lacks keys.
 
 # ERRORS
 
@@ -82,6 +83,10 @@ LEAT_EINVAL
 
 LEAT_ETRIMMED
 	From compacting: records were lost before their compaction. LEAT_COMPACT_ACCEPT_LOSS goes on.
+
+LEAT_ESTALE
+	From reading: a deletion may have been missed. Forget the partition's keys, and seek to offset 0
+	or reset the group.
 
 LEAT_EFENCEDOUT
 	From compacting: another run took over.

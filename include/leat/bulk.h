@@ -102,8 +102,8 @@ struct leat_feed_options {
 };
 
 /* Opens a feed in a call. The handle is the feed. Without LEAT_FEED_FOLLOW, the feed ends at the
- * leat_tail that each log has now. The answer has the errors of leat_reader_open, leat_topic_open
- * and leat_group_join. */
+ * leat_tail that each log has now, or at the cut of a compaction that overtakes it. The answer has
+ * the errors of leat_reader_open, leat_topic_open and leat_group_join. */
 LEAT_API int leat_feed_open_start(struct leat_client *client,
                                   const struct leat_feed_options *options, uint64_t timeout_ns,
                                   struct leat_call **ret_call);
@@ -117,6 +117,7 @@ LEAT_API void leat_feed_close(struct leat_feed *feed);
  * after leat_poll. A feed waits out elections and a restart of its node in this way. Errors:
  *   EEND                           a feed that does not follow has given all;
  *   ETRIMMED, EROLLBACK, EREVOKED  as leat_reader_next and leat_group_next; the next call goes on;
+ *   ESTALE                         see leat/stream.h; open another feed, or reset the group;
  *   ENOLOG, ECORRUPT, EIO, ENOMEM, EINVAL, and what ended the client. */
 LEAT_API int leat_feed_read(struct leat_feed *feed, unsigned max, const void **ret_records,
                             size_t *ret_bytes);
@@ -131,6 +132,11 @@ LEAT_API int leat_feed_read_into(struct leat_feed *feed, unsigned max, void *buf
  * group), EAGAIN (it is committing). */
 LEAT_API int leat_feed_commit_start(struct leat_feed *feed, uint64_t timeout_ns,
                                     struct leat_call **ret_call);
+
+/* leat_group_renew as a call. The feed gives no record until the call has ended. Further errors of
+ * the start: as above. */
+LEAT_API int leat_feed_renew_start(struct leat_feed *feed, uint64_t timeout_ns,
+                                   struct leat_call **ret_call);
 
 /* leat_group_rewind. Errors: EINVAL (the feed has no group), EAGAIN (it is committing). */
 LEAT_API int leat_feed_rewind(struct leat_feed *feed);

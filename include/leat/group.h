@@ -4,9 +4,9 @@
  *
  * The members of a group share a topic's partitions, and the cluster stores the group's offsets. A
  * member holds its partitions under a lease. It has no thread of its own: leat_group_next,
- * leat_group_wait and the commits renew the lease, so call one of them at least twice in each
+ * leat_group_wait and leat_group_renew renew the lease, so call one of them at least twice in each
  * lease. A member gives a partition to another one only when it has committed all that it read
- * there, or when its lease has run out. Groups need feature level 4.
+ * there, or when its lease has run out. Until then it reads on there. Groups need feature level 4.
  *
  * A member belongs to its client's thread. Close it before its topic. It calls leat_topic_refresh
  * on that topic, so size any table of partitions for LEAT_TOPIC_PARTITIONS_MAX.
@@ -49,8 +49,8 @@ LEAT_API void leat_group_leave(struct leat_group *group);
 
 /* leat_topic_reader_next and leat_topic_reader_wait over the member's partitions. A call that
  * renews the lease waits for that, a second at most. Further errors:
- *   EREVOKED   The lease ran out. Abort any open transaction and forget what was read since the
- *              last commit. The next call joins again.
+ *   EREVOKED   The lease ran out. The open transaction cannot commit. Forget what was read since
+ *              the last commit. The next call joins again.
  *   ENOLEADER  The lease cannot be renewed now, so no record is given. Call again.
  *   ENOLOG     The group or the topic was deleted. */
 LEAT_API int leat_group_next(struct leat_group *group, struct leat_record *ret_record,
@@ -76,6 +76,11 @@ LEAT_API int leat_group_commit(struct leat_group *group, uint64_t timeout_ns);
  * leat_group_commit and leat_txn_commit. */
 LEAT_API int leat_group_commit_txn(struct leat_group *group, uint64_t timeout_ns,
                                    struct leat_result *result);
+
+/* Begins a new lease, without reading or committing. Errors: EAGAIN (not in time), those of
+ * leat_append, and EREVOKED. Only that one ends the validity of the last record. The next commit
+ * gives it too, and so does the next read unless the member is rewound first. */
+LEAT_API int leat_group_renew(struct leat_group *group, uint64_t timeout_ns);
 
 /* Reading goes on at the stored offsets. Call it after aborting a transaction. */
 LEAT_API void leat_group_rewind(struct leat_group *group);

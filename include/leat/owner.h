@@ -82,6 +82,9 @@ LEAT_API int leat_reader_nullable_headers(const struct leat_reader *reader,
 
 enum leat_partition_flag {
     LEAT_PARTITION_UNCOMMITTED = 1, /* also gives the records of open and aborted transactions */
+    /* The caller has a compacted partition's table as of `offset`. It gets LEAT_ESTALE if a later
+       deletion was dropped. */
+    LEAT_PARTITION_RESUMES = 2,
 };
 
 /* A durable topic reader of one partition, from `offset`. Whenever it gives no record,

@@ -161,7 +161,14 @@ LEAT_API int leat_topic_refresh(struct leat_topic *topic);
  * Topic readers, consumers and groups of a compacted topic get at least the newest record of each
  * key, with its original offset and times. Offsets then have gaps, and a compacted record's
  * position is UINT64_MAX. LEAT_ETRIMMED means that records are lost. A plain reader of a partition
- * gets only the records that are not compacted yet. leat-keeper makes the next call by itself. */
+ * gets only the records that are not compacted yet.
+ *
+ * A partition's records give its table at LEAT_EAGAIN, and at each record that is not compacted. So
+ * a program that reads up to an offset must read on while the records are compacted. LEAT_ESTALE
+ * means that the reader was so slow that it may have missed a deletion. The partition gives that
+ * error until it is moved: forget its keys, and seek to offset 0 or reset the group.
+ *
+ * leat-keeper makes the next call by itself. */
 
 enum leat_compaction_flag {
     LEAT_COMPACT_IF_DUE = 1,      /* only if enough is new, and no other run is in progress */

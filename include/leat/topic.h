@@ -240,8 +240,11 @@ struct leat_consumer_entry {
 LEAT_API int leat_consumers(const char *socket, struct leat_consumer_entry *entries, size_t max,
                             size_t *ret_count);
 
-/* Writes a consumer's stored offset for each of the topic's partitions. Errors: ENOTFOUND (no such
- * consumer, or it has stored nothing yet), EACCESS, and those of leat_consumer_rewind. */
+/* Writes a consumer's stored offsets for the topic's first `max` partitions. Errors: ENOTFOUND (no
+ * such consumer, or it has stored nothing yet), EACCESS, and those of leat_consumer_rewind. */
+LEAT_API int leat_consumer_describe(struct leat_topic *topic, const char *name, uint64_t timeout_ns,
+                                    uint64_t *ret_offsets, size_t max);
+/* The same for all partitions. ETOOBIG: there are more than LEAT_TOPIC_PARTITIONS. */
 LEAT_API int leat_consumer_offsets(struct leat_topic *topic, const char *name, uint64_t timeout_ns,
                                    uint64_t *ret_offsets);
 

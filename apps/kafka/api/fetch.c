@@ -74,9 +74,14 @@ static void part_collect(struct part *part)
     fetch->is_urgent |= part->end != SCAN_AT_LIMIT && part->end != SCAN_LATER;
     /* A reply that only moves the consumer past markers counts as a byte. */
     fetch->is_urgent |= part->offset > part->asked->offset && fetch->asked->min_bytes <= 1;
-    if (part->writer.out.length == 0 && (part->end == SCAN_TRIMMED || scan_error(part->end)))
-        part_fail(part,
-                  part->end == SCAN_TRIMMED ? KAFKA_OFFSET_OUT_OF_RANGE : scan_error(part->end));
+    if (part->writer.out.length > 0) /* the next fetch meets any error again */
+        return;
+    if (part->end == SCAN_STALE)
+        reading_forget_last(owner);
+    if (part->end == SCAN_TRIMMED || part->end == SCAN_STALE)
+        part_fail(part, KAFKA_OFFSET_OUT_OF_RANGE);
+    else if (scan_error(part->end))
+        part_fail(part, scan_error(part->end));
 }
 
 static bool fetch_has_enough(void *argument)

@@ -118,6 +118,7 @@ enum scan_end {
     SCAN_REFUSED, /* `take` did not take the record at *offset */
     SCAN_LATER,   /* the node is being asked */
     SCAN_TRIMMED,
+    SCAN_STALE, /* its reader has missed deletions; so ends each scan there until it is forgotten */
     SCAN_CORRUPT, /* no good copy is left, such as after the loss of a stored object */
     SCAN_FAILED,
 };
@@ -137,6 +138,8 @@ typedef bool record_taker(void *context, int64_t offset, const struct leat_envel
 /* Gives the records that a consumer may see from *offset on, and moves *offset. */
 enum scan_end owner_scan(struct owner *owner, bool is_committed, int64_t *offset,
                          record_taker *take, void *context);
+/* Closes the reader of the last scan. */
+void reading_forget_last(struct owner *owner);
 bool read_is_for_later(int error);
 void readings_close(struct owner *owner, int64_t unused_since_ms);
 

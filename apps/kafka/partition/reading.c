@@ -2,7 +2,8 @@
  *
  * Readers for Fetch and ListOffsets. A consumer asks for the offset at which its last answer ended,
  * so an owner keeps its readers, and finds one again by its offset. libleat leaves out markers and
- * aborted and voided records (KF14), and reads a compacted partition's image.
+ * aborted and voided records (KF14), and reads a compacted partition's image. An idle reader of
+ * such a partition leaves its offset behind, so that its consumer learns of missed deletions (CR2).
  */
 #include "partition/owner.h"
 
@@ -10,7 +11,8 @@
 
 struct reading {
     struct reading *prev, *next;
-    struct leat_topic_reader *reader;
+    struct leat_topic_reader *reader; /* NULL: it was idle */
+    bool has_table;                   /* its last record was not a compacted one */
     bool is_committed;
     int64_t offset;
     int64_t held_offset; /* of a record that the reader gave and nobody took, or NO_OFFSET */
@@ -27,10 +29,22 @@ static void reading_close(struct owner *owner, struct reading *reading)
 void readings_close(struct owner *owner, int64_t unused_since_ms)
 {
     struct reading *reading, *next;
+    bool remembers =
+        unused_since_ms != NEVER && (owner->partition->topic->info.flags & LEAT_TOPIC_COMPACTED);
     DL_FOREACH_SAFE (owner->readings, reading, next) {
-        if (reading->used_ms < unused_since_ms)
+        if (reading->used_ms >= unused_since_ms)
+            continue;
+        leat_topic_reader_close(reading->reader);
+        reading->reader = NULL;
+        reading->held_offset = NO_OFFSET;
+        if (!remembers || !reading->has_table)
             reading_close(owner, reading);
     }
+}
+
+void reading_forget_last(struct owner *owner)
+{
+    reading_close(owner, owner->readings);
 }
 
 /* Makes it the first one. */
@@ -40,16 +54,19 @@ static int reading_select(struct owner *owner, bool is_committed, int64_t offset
     unsigned count = 0;
     for (; reading && (reading->offset != offset || reading->is_committed != is_committed); count++)
         reading = reading->next;
+    struct leat_topic_reader *reader = reading ? reading->reader : NULL;
+    uint32_t flags =
+        (is_committed ? 0 : LEAT_PARTITION_UNCOMMITTED) | (reading ? LEAT_PARTITION_RESUMES : 0);
+    int rc = reader ? LEAT_OK
+                    : leat_partition_reader_open(owner->partition->topic->handle,
+                                                 owner->partition->index, (uint64_t)offset, flags,
+                                                 &reader);
+    if (rc != LEAT_OK)
+        return rc;
     if (reading) {
+        reading->reader = reader;
         DL_DELETE(owner->readings, reading);
     } else {
-        const struct partition *partition = owner->partition;
-        struct leat_topic_reader *reader;
-        int rc =
-            leat_partition_reader_open(partition->topic->handle, partition->index, (uint64_t)offset,
-                                       is_committed ? 0 : LEAT_PARTITION_UNCOMMITTED, &reader);
-        if (rc != LEAT_OK)
-            return rc;
         if (count >= READINGS_MAX)
             reading_close(owner, owner->readings->prev);
         reading = memory_take(sizeof(*reading));
@@ -79,6 +96,8 @@ static int reading_run(struct reading *reading, uint32_t partition, int64_t limi
             reading->offset = MAX(reading->offset, MIN(limit, (int64_t)leat_reader_offset(reader)));
         if (rc != LEAT_OK)
             return rc;
+        if (reading->held_offset == NO_OFFSET)
+            reading->has_table = record.position != UINT64_MAX;
         reading->held_offset = (int64_t)record.offset;
         reading->offset = MIN(limit, reading->held_offset);
         if (reading->offset == limit || (rc = leat_reader_envelope(reader, &envelope)) != LEAT_OK)
@@ -117,6 +136,10 @@ enum scan_end owner_scan(struct owner *owner, bool is_committed, int64_t *offset
     if (rc == LEAT_ETRIMMED) {
         owner->trimmed = MAX(owner->trimmed, reading->offset);
         return SCAN_TRIMMED;
+    }
+    if (rc == LEAT_ESTALE) { /* CR2 */
+        *offset = reading->offset;
+        return SCAN_STALE;
     }
     if (rc != LEAT_OK && !read_is_for_later(rc)) {
         reading_close(owner, reading);

@@ -27,9 +27,11 @@ static inline bool image_head_parse(const struct leat_record *record, struct ima
 static inline bool image_manifest_parse(const struct leat_record *record,
                                         struct image_manifest *ret_manifest)
 {
-    if (record->length < sizeof(*ret_manifest) || !image_head_parse(record, &ret_manifest->head))
+    const size_t least = offsetof(struct image_manifest, whole_ns), all = sizeof(*ret_manifest);
+    if (record->length < least || !image_head_parse(record, &ret_manifest->head))
         return false;
-    memcpy(ret_manifest, record->data, sizeof(*ret_manifest));
+    memset(ret_manifest, 0, all);
+    memcpy(ret_manifest, record->data, record->length < all ? least : all);
     return ret_manifest->head.kind == IMAGE_MANIFEST && ret_manifest->begin < record->offset;
 }
 

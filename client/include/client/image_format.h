@@ -42,8 +42,12 @@ struct image_manifest {
     uint64_t compact_lag_ns, tombstone_ns, expire_ns;
     uint32_t crc; /* of the chunks' entries */
     uint32_t reserved;
+    /* CR2. Release 0.3.0 writes a manifest without these, and they count as zero. */
+    uint64_t whole_ns;   /* the log time of the cut: all records from there on are later */
+    uint64_t purged_end; /* after the newest tombstone that any run has dropped for its age */
+    uint64_t purged_ns;  /* the log time of that tombstone */
 };
-_Static_assert(sizeof(struct image_manifest) == 128, "no padding");
+_Static_assert(sizeof(struct image_manifest) == 152, "no padding");
 
 /* An entry is three or four unsigned LEB128 numbers and the record's stored bytes. The numbers are
  * its offset and its log time, each less that of the chunk's entry before it; its length times four

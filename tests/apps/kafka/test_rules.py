@@ -9,8 +9,10 @@ from wire import Connection, Record, batch
 from brokers import EARLIEST, PATIENCE, Brokers, Partition, Producer, check, equal, leat, nodes, one, only, wait_for
 from gateways import certificate, run_gateway_tests
 from members import ask, run, until
+from test_compaction import Table
 from test_owners import FIRST, SPLIT, put, record
 from test_protocol import Member, alter, setting
+from test_readers import overtake
 from test_recover import lose, recover_all
 from test_topics import records
 
@@ -138,6 +140,20 @@ def a_compacted_topic_keeps_offsets_and_drops_aborted_values(cluster):
     partition = brokers.leader("t")
     equal(([each for each in partition.read() if each.key == b"a"], partition.read()[-1].offset), ([kept], 123))
     equal((partition.seek(EARLIEST).offset, partition.seek(6).offset), (0, 1))
+
+
+@test(1)
+def a_consumer_that_misses_a_deletion_is_out_of_range(cluster):
+    """CR2"""
+    brokers, node = leat(cluster), cluster.nodes[0]
+    table = Table(node, "--tombstone-age", "1ms")
+    table.write(node, ["gone", "stays"], width=1)
+    partition = brokers.leader("t")
+    equal(partition.values(), [b"1\n", b"2\n"])
+    table.write(node, ["gone"], deletes=lambda key: True)
+    overtake(node, table)
+    equal(partition.fetch(2).error, "OFFSET_OUT_OF_RANGE")
+    equal(partition.values()[0], b"2\n")
 
 
 @test(1)

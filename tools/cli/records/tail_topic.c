@@ -292,6 +292,26 @@ static void warn_of_missing(const struct tail *tail)
     cli_warn_if_restoring(tail->common, logs, leat_topic_partitions(tail->topic));
 }
 
+/* CR1: a partition does not end within its compacted records. */
+static bool is_past_end(struct tail *tail, uint32_t partition, const struct leat_record *record)
+{
+    if (record->position != UINT64_MAX && record->offset >= tail->ends[partition])
+        tail->ends[partition] = 0;
+    return tail->ends[partition] == 0;
+}
+
+static int fail_stale(const struct tail *tail, uint32_t partition)
+{
+    return cli_fail(CLI_FAILED, LEAT_ESTALE,
+                    "tail: partition %" PRIu32
+                    ": the reader fell behind by more than --tombstone-age, and may have missed "
+                    "deletions: start over%s",
+                    partition,
+                    tail->group      ? " with leat group reset"
+                    : tail->consumer ? " after leat consumer rm"
+                                     : "");
+}
+
 /* Reads one record, or handles the reason why there is none. */
 static int read_one(struct tail *tail, bool *ret_is_done)
 {
@@ -303,7 +323,7 @@ static int read_one(struct tail *tail, bool *ret_is_done)
     if (rc == LEAT_ENONODE || rc == LEAT_ENOLEADER)
         return note_away(tail, rc);
     tail->away_ns = 0;
-    if (rc == LEAT_OK && tail->has_ends && record.offset >= tail->ends[partition])
+    if (rc == LEAT_OK && tail->has_ends && is_past_end(tail, partition, &record))
         return CLI_OK;
     if (rc == LEAT_OK) {
         cli_put_record(&tail->options->output, reader_of(tail, partition), &record,
@@ -320,6 +340,8 @@ static int read_one(struct tail *tail, bool *ret_is_done)
     else if (rc == LEAT_ENOLOG && tail->group)
         return cli_fail(CLI_FAILED, rc, "tail: the group '%s' or its topic was deleted",
                         tail->options->group);
+    else if (rc == LEAT_ESTALE)
+        return fail_stale(tail, partition);
     else if (rc == LEAT_EVERIFYING)
         note_wait(tail);
     else if (rc == LEAT_ECORRUPT && reader_of(tail, partition))

@@ -87,7 +87,8 @@ static cJSON *consumer_json(struct leat_client *client, const struct leat_consum
     if (rc == LEAT_OK)
         rc = cli_lacks_leader(view, consumer->log)
                  ? LEAT_ENOLEADER
-                 : leat_consumer_offsets(topic, consumer->name, TIMEOUT_NS, offsets);
+                 : leat_consumer_describe(topic, consumer->name, TIMEOUT_NS, offsets,
+                                          LEAT_TOPIC_PARTITIONS_MAX);
     if (rc == LEAT_OK)
         rc = cli_add_lag(object, topic, offsets, view);
     if (rc != LEAT_OK)
