@@ -16,10 +16,10 @@ client_sources = files(
   'topic/topic_names.c', 'topic/topic_offset.c', 'topic/topic_reader.c',
   'group/group.c', 'group/group_admin.c', 'group/group_log.c', 'group/group_state.c',
   'compact/compact.c', 'compact/image_write.c', 'compact/key_table.c', 'compact/merge.c', 'compact/refill.c',
+  'call/call.c', 'call/bulk.c', 'call/feed.c', 'call/open.c',
   'tier/local_bytes.c', 'tier/supply.c', 'tier/sweep.c', 'tier/tier.c', 'tier/upload.c')
 # The simulator does not need these.
-call_sources = files('admin/placements.c', 'admin/version.c', 'call/call.c', 'call/admin.c', 'call/bulk.c',
-  'call/feed.c', 'call/open.c')
+call_sources = files('admin/placements.c', 'admin/version.c', 'call/admin.c')
 cc.has_header('xxhash.h', required: true) # compact/key_table.c compiles it in
 libleat = both_libraries('leat', client_sources, call_sources,
   c_args: whole_objects + ['-DLEAT_VERSION="@0@"'.format(meson.project_version())],

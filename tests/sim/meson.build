@@ -17,7 +17,7 @@ sim_sources = files(
   'scenes.c', 'scenes_membership.c', 'shrink.c', 'world.c',
   'fakes/calls.c', 'fakes/clock.c', 'fakes/datagram.c', 'fakes/disk.c', 'fakes/files.c', 'fakes/holes.c', 'fakes/image.c',
   'fakes/memory.c', 'fakes/network.c', 'fakes/port.c', 'fakes/sleep.c', 'fakes/sleep_client.c', 'fakes/sockets.c',
-  'fakes/store.c', 'fakes/thread.c', 'fakes/tls.c',
+  'fakes/epoll.c', 'fakes/store.c', 'fakes/thread.c', 'fakes/tls.c',
   'faults/aim.c', 'faults/detours.c', 'faults/disaster.c', 'faults/dishonest.c', 'faults/faults.c', 'faults/former.c',
   'faults/garble.c', 'faults/hurt.c', 'faults/loss.c', 'faults/notes.c', 'faults/rot.c', 'faults/scribble.c',
   'faults/starts.c', 'faults/window.c',
@@ -28,6 +28,7 @@ sim_sources = files(
   'checks/spread.c', 'checks/check_tier.c',
   'actors/answers.c', 'actors/client.c', 'actors/guests.c', 'actors/operator.c', 'actors/owners.c', 'actors/passing.c',
   'actors/reader.c', 'actors/reshape.c', 'actors/restore.c', 'actors/streams.c', 'actors/streams_catalogue.c',
+  'actors/streams_feeds.c', 'actors/streams_loop.c',
   'actors/streams_compact.c', 'actors/streams_group.c', 'actors/tiers.c', 'actors/transact.c')
 sim_includes = [include_directories('.', 'fakes', 'faults', 'checks', 'actors'),
   inc_node, inc_node_private, include_directories('../../client')]

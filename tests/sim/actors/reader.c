@@ -26,13 +26,14 @@
 
 #define TORN_PPM 3000
 
-/* K3: it is stopped in the middle, and the node writes on. */
+/* K3: it is stopped in the middle, and the node writes on. A task is never stopped, because all
+ * simulated threads share libleat's pointer to the current one. */
 void __real_reader_memory(void *to, const uint8_t *from, uint64_t length);
 void __wrap_reader_memory(void *to, const uint8_t *from, uint64_t length);
 void __wrap_reader_memory(void *to, const uint8_t *from, uint64_t length)
 {
     uint64_t half = 0;
-    if (faults_are_on() && world_chance(STREAM_READS, TORN_PPM)) {
+    if (faults_are_on() && !sim_current->must_not_wait && world_chance(STREAM_READS, TORN_PPM)) {
         half = world_draw(STREAM_READS, length + 1);
         __real_reader_memory(to, from, half);
         fault_counts.torn_read++;

@@ -10,7 +10,6 @@
 #include "streams_private.h"
 
 #define RESTART_NS (40 * SIM_MS) /* at most */
-#define WORK_BYTES 64u
 /* The programs work until the faults end. Minutes of that exceed a seed's processor time. */
 #define FAULTS_MS_MAX 20000u
 
@@ -33,7 +32,7 @@ struct stream_content stream_content_at(struct stream_place place, bool is_table
     uint32_t keys = bits % 4 == 0 ? STREAM_KEYS + 1 : 4;
     struct stream_content content = {.key = (uint32_t)(bits >> 8) % keys};
     content.is_tombstone = content.key != STREAM_KEYS && (bits >> 2) % 4 == 0;
-    uint32_t most = is_table && content.key != STREAM_KEYS ? STREAM_VALUE_BYTES : WORK_BYTES;
+    uint32_t most = is_table && content.key != STREAM_KEYS ? STREAM_VALUE_BYTES : STREAM_WORK_BYTES;
     content.value_bytes = content.is_tombstone ? 0 : 1 + (uint32_t)(bits >> 40) % most;
     return content;
 }
@@ -52,21 +51,43 @@ static bool value_is_of(const struct leat_envelope *envelope, struct stream_plac
             memcmp(bytes, bytes + 1, envelope->value_length - 1) == 0);
 }
 
+struct leat_envelope stream_envelope_at(struct stream_place place, bool is_table, uint8_t *value,
+                                        uint32_t *key)
+{
+    const struct stream_content content = stream_content_at(place, is_table);
+    memset(value, value_byte(place), content.value_bytes);
+    *key = content.key;
+    return (struct leat_envelope){.size = sizeof(struct leat_envelope),
+                                  .flags = LEAT_ENVELOPE_TIMED |
+                                           (content.is_tombstone ? LEAT_ENVELOPE_NULL : 0),
+                                  .key = content.key == STREAM_KEYS ? NULL : key,
+                                  .key_length = content.key == STREAM_KEYS ? 0 : sizeof(*key),
+                                  .value = value,
+                                  .value_length = content.value_bytes,
+                                  .create_time_ns = (int64_t)mix(place)};
+}
+
+void stream_envelope_check(const struct leat_envelope *got, struct stream_place place,
+                           bool is_table)
+{
+    const struct stream_content content = stream_content_at(place, is_table);
+    uint32_t key = STREAM_KEYS;
+    if (got->key && got->key_length == sizeof(key))
+        memcpy(&key, got->key, sizeof(key));
+    if (key != content.key || got->value_length != content.value_bytes ||
+        !(got->flags & LEAT_ENVELOPE_NULL) != !content.is_tombstone ||
+        got->create_time_ns != (int64_t)mix(place) || !value_is_of(got, place))
+        world_fail("C7", "offset %lu of partition %lu of '%s' gives another record",
+                   (unsigned long)place.offset, (unsigned long)place.partition,
+                   is_table ? STREAM_TABLE : STREAM_WORK);
+}
+
 void stream_record_check(const struct leat_reader *reader, const struct leat_record *record,
                          uint32_t partition, bool is_table)
 {
-    const struct stream_place place = {partition, record->offset};
-    const struct stream_content content = stream_content_at(place, is_table);
     struct leat_envelope got = {.size = sizeof(got)};
-    uint32_t key = STREAM_KEYS;
-    int rc = leat_reader_envelope(reader, &got);
-    if (got.key && got.key_length == sizeof(key))
-        memcpy(&key, got.key, sizeof(key));
-    if (rc != LEAT_OK || key != content.key || got.value_length != content.value_bytes ||
-        !(got.flags & LEAT_ENVELOPE_NULL) != !content.is_tombstone ||
-        got.create_time_ns != (int64_t)mix(place) || !value_is_of(&got, place))
-        world_fail("C7", "offset %lu of partition %u of '%s' gives another record",
-                   (unsigned long)record->offset, partition, is_table ? STREAM_TABLE : STREAM_WORK);
+    (void)leat_reader_envelope(reader, &got); /* an empty one fails the check */
+    stream_envelope_check(&got, (struct stream_place){partition, record->offset}, is_table);
 }
 
 bool stream_may_repeat(int error)
@@ -81,21 +102,14 @@ bool stream_may_repeat(int error)
 static uint64_t produce(struct stream_life *life, struct stream_place place, bool is_table)
 {
     static uint8_t values[2][STREAM_VALUE_BYTES]; /* one for each producer */
-    uint8_t *value = values[is_table];
-    const struct stream_content content = stream_content_at(place, is_table);
-    const struct leat_envelope envelope = {
-        .size = sizeof(envelope),
-        .flags = LEAT_ENVELOPE_TIMED | (content.is_tombstone ? LEAT_ENVELOPE_NULL : 0),
-        .key = content.key == STREAM_KEYS ? NULL : &content.key,
-        .key_length = content.key == STREAM_KEYS ? 0 : sizeof(content.key),
-        .value = value,
-        .value_length = content.value_bytes,
-        .create_time_ns = (int64_t)mix(place)};
+    uint32_t key;
+    const struct leat_envelope envelope =
+        stream_envelope_at(place, is_table, values[is_table], &key);
     struct leat_result result;
     uint32_t log = leat_topic_log(life->topic, (uint32_t)place.partition);
-    if (leat_batch_begin(life->client, log, 1, content.value_bytes + WORK_BYTES) != LEAT_OK)
+    if (leat_batch_begin(life->client, log, 1, envelope.value_length + STREAM_WORK_BYTES) !=
+        LEAT_OK)
         return UINT64_MAX;
-    memset(value, value_byte(place), content.value_bytes);
     if (leat_batch_add_envelope(life->client, &envelope) != LEAT_OK ||
         leat_batch_commit_at(life->client, place.offset, LEAT_ACK_DURABLE, STREAM_CALL_NS, 0,
                              NULL) != LEAT_OK ||
@@ -150,7 +164,8 @@ static const struct role {
     {stream_member_live, STREAM_WORK, STREAMS_RUNNING, STREAMS_FINISHING},
     {stream_member_live, STREAM_WORK, STREAMS_RUNNING, STREAMS_FINISHING},
     {stream_member_live, STREAM_WORK, STREAMS_RUNNING, STREAMS_FINISHING},
-    {stream_member_live, STREAM_WORK, STREAMS_RUNNING, STREAMS_FINISHING},
+    {stream_feed_member_live, STREAM_WORK, STREAMS_RUNNING, STREAMS_FINISHING},
+    {stream_feed_reader_live, STREAM_WORK, STREAMS_RUNNING, STREAMS_RUNNING},
     {stream_keeper_live, STREAM_TABLE, STREAMS_RUNNING, STREAMS_RUNNING},
     {stream_keeper_live, STREAM_TABLE, STREAMS_RUNNING, STREAMS_RUNNING},
     {stream_table_live, STREAM_TABLE, STREAMS_RUNNING, STREAMS_RUNNING},

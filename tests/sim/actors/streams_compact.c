@@ -6,13 +6,36 @@
 #include <string.h>
 
 #include "streams_private.h"
+#include "topic/image_private.h"
 
 #define WAIT_NS   (50 * SIM_MS)
 #define FEW_KEYS  6u /* in a keeper's table, so that it overflows */
 #define KEY_BYTES 32u
 #define COMPACTED UINT64_MAX /* a record's position */
 
+/* False also if the clocks jump, because times then prove nothing. */
+static bool manifest_load(struct leat_topic *topic, uint32_t partition,
+                          struct image_manifest *ret_manifest)
+{
+    struct image_view view;
+    if (draw.realtime_ms > 0 ||
+        image_view_load(topic->client, topic->images[partition], &topic->uuids[partition],
+                        client_now_ns() + STREAM_CALL_NS, &view) != LEAT_OK)
+        return false;
+    *ret_manifest = view.manifest;
+    return true;
+}
+
 /* ---- keepers ---- */
+
+static void purge_look(struct leat_topic *topic, uint32_t partition)
+{
+    struct image_manifest manifest;
+    if (manifest_load(topic, partition, &manifest) &&
+        manifest.purged_ns + (streams.lag_ns + streams.tombstone_ns) / 2 > manifest.made_ns)
+        world_fail("CP3", "the tombstone at offset %lu is dropped before half of its time",
+                   (unsigned long)manifest.purged_end - 1);
+}
 
 static int keeper_rest(const struct leat_compaction *run, void *context)
 {
@@ -40,18 +63,13 @@ void stream_keeper_live(struct stream_life *life)
         reached.keepers_fenced += rc == LEAT_EFENCEDOUT;
         if (rc == LEAT_ETRIMMED || (rc == LEAT_ECORRUPT && !sim_current->process->host->hurt))
             world_fail("CP1", "a keeper of partition %u gets %s", partition, leat_error_name(rc));
+        if (rc == 1)
+            purge_look(life->topic, partition);
         thread_sleep(stream_any(300 * SIM_MS));
     }
 }
 
 /* ---- readers ---- */
-
-/* Each holds a key's newest offset plus one, or 0. The last one counts the records without a key.
- */
-struct table {
-    uint64_t read[STREAM_KEYS + 1], model[STREAM_KEYS + 1];
-    uint64_t next_offset;
-};
 
 static void table_put(uint64_t *table, uint32_t partition, uint64_t offset)
 {
@@ -63,14 +81,41 @@ static void table_put(uint64_t *table, uint32_t partition, uint64_t offset)
         table[content.key] = content.is_tombstone ? 0 : offset + 1;
 }
 
-/* CP3 promises a deletion only to a reader that takes less than the tombstones' time. */
-static void table_look(const struct table *table, uint32_t partition, uint64_t began_ns)
+static void model_advance(struct stream_table *table, uint32_t partition, uint64_t end)
 {
-    bool is_slow = world.now_ns - began_ns > streams.tombstone_ns / 2 || draw.realtime_ms > 0;
+    for (; table->next_offset < end; table->next_offset++)
+        table_put(table->model, partition, table->next_offset);
+}
+
+void stream_table_take(struct stream_table *table, uint32_t partition, uint64_t offset)
+{
+    if (offset < table->next_offset)
+        world_fail("CP4", "partition %u gives offset %lu after %lu", partition,
+                   (unsigned long)offset, (unsigned long)table->next_offset - 1);
+    table_put(table->read, partition, offset);
+    model_advance(table, partition, offset + 1);
+}
+
+/* Purged tombstones and their keys may follow the last record. One without a key is never dropped.
+ */
+void stream_table_end(struct stream_table *table, uint32_t partition, uint64_t end)
+{
+    model_advance(table, partition, end);
+    while (table->model[STREAM_KEYS] == table->read[STREAM_KEYS]) {
+        if (memcmp(table->read, table->model, sizeof(table->read)) == 0)
+            return;
+        model_advance(table, partition, table->next_offset + 1);
+    }
+    world_fail("CR1", "a reader ends with a table that partition %u never had from offset %lu on",
+               partition, (unsigned long)end);
+}
+
+static void table_look(const struct stream_table *table, uint32_t partition)
+{
     for (uint32_t key = 0; key <= STREAM_KEYS; key++) {
         bool is_deleted = key < STREAM_KEYS && table->model[key] == 0;
-        if (table->read[key] != table->model[key] && !(is_deleted && is_slow))
-            world_fail(is_deleted ? "CP3" : "CP4",
+        if (table->read[key] != table->model[key])
+            world_fail(is_deleted ? "CR2" : "CP4",
                        "below offset %lu of partition %u a reader has %lu for key %u, expected %lu",
                        (unsigned long)table->next_offset, partition,
                        (unsigned long)table->read[key], key, (unsigned long)table->model[key]);
@@ -86,41 +131,52 @@ static void age_look(const struct leat_record *record)
                    (unsigned long)record->offset);
 }
 
-static int table_read(struct leat_topic_reader *reader, struct table *tables, uint64_t began_ns)
+static void stale_look(struct leat_topic *topic, const struct stream_table *table,
+                       uint32_t partition)
+{
+    struct image_manifest manifest;
+    reached.stale_readers++;
+    if (manifest_load(topic, partition, &manifest) &&
+        (table->next_offset == 0 || manifest.purged_end <= table->next_offset ||
+         manifest.purged_end <= table->first_cut))
+        world_fail("CR2", "a reader of partition %u must start over, and has missed no deletion",
+                   partition);
+}
+
+static int table_read(struct leat_topic_reader *reader, struct stream_table *tables)
 {
     struct leat_record record;
     uint32_t partition = 0;
     int rc = leat_topic_reader_wait(reader, WAIT_NS, &record, &partition);
     if (rc == LEAT_ETRIMMED || (rc == LEAT_ECORRUPT && !sim_current->process->host->hurt))
         world_fail("CP1", "a reader of partition %u gets %s", partition, leat_error_name(rc));
+    if (rc == LEAT_ESTALE)
+        stale_look(reader->topic, &tables[partition], partition);
     if (rc != LEAT_OK)
         return rc;
-    struct table *table = &tables[partition];
+    struct stream_table *table = &tables[partition];
     stream_record_check(leat_topic_reader_of(reader, partition), &record, partition, true);
-    if (record.offset < table->next_offset)
-        world_fail("CP4", "partition %u gives offset %lu after %lu", partition,
-                   (unsigned long)record.offset, (unsigned long)table->next_offset - 1);
-    table_put(table->read, partition, record.offset);
-    for (; table->next_offset <= record.offset; table->next_offset++)
-        table_put(table->model, partition, table->next_offset);
+    if (table->next_offset == 0 && record.position == COMPACTED)
+        table->first_cut = reader->lanes[partition].image->cut;
+    stream_table_take(table, partition, record.offset);
     reached.compacted_reads += record.position == COMPACTED;
     if (record.position == COMPACTED)
         age_look(&record);
     else
-        table_look(table, partition, began_ns);
+        table_look(table, partition);
     return LEAT_OK;
 }
 
 void stream_table_live(struct stream_life *life)
 {
-    struct table tables[STREAM_PARTITIONS_MAX] = {0};
+    struct stream_table tables[STREAM_PARTITIONS_MAX] = {0};
     struct leat_topic_reader *reader;
-    uint64_t began_ns = world.now_ns, rest_ns = stream_any(2) * stream_any(streams.tombstone_ns);
+    uint64_t rest_ns = stream_any(3) * stream_any(streams.tombstone_ns);
     if (leat_topic_reader_open(life->topic, LEAT_FROM_START, 0, LEAT_ACK_DURABLE, &reader) !=
         LEAT_OK)
         return;
     for (uint64_t left = stream_any(200); left > 0 && streams.phase == STREAMS_RUNNING; left--) {
-        int rc = table_read(reader, tables, began_ns);
+        int rc = table_read(reader, tables);
         if (rc != LEAT_OK && !stream_may_repeat(rc))
             break;
         if (stream_any(16) == 0) /* so that a trim overtakes it */
@@ -130,34 +186,32 @@ void stream_table_live(struct stream_life *life)
 }
 
 static bool partition_audit(struct leat_topic *topic, struct leat_topic_reader *reader,
-                            struct table *tables, uint32_t partition, uint64_t began_ns)
+                            struct stream_table *tables, uint32_t partition)
 {
-    struct table *table = &tables[partition];
+    struct stream_table *table = &tables[partition];
     uint64_t end;
     int rc = leat_topic_offset(topic, partition, LEAT_FROM_END, 0, STREAM_CALL_NS, &end);
     while (rc == LEAT_OK && leat_reader_offset(leat_topic_reader_of(reader, partition)) < end)
-        rc = table_read(reader, tables, began_ns);
+        rc = table_read(reader, tables);
     if (rc != LEAT_OK && !(rc == LEAT_EDEADLINE &&
                            leat_reader_offset(leat_topic_reader_of(reader, partition)) >= end))
         return false;
-    for (; table->next_offset < end; table->next_offset++)
-        table_put(table->model, partition, table->next_offset);
-    table_look(table, partition, began_ns);
+    model_advance(table, partition, end);
+    table_look(table, partition);
     return true;
 }
 
 bool stream_table_audit(struct stream_life *life)
 {
-    struct table tables[STREAM_PARTITIONS_MAX] = {0};
+    struct stream_table tables[STREAM_PARTITIONS_MAX] = {0};
     struct leat_topic_reader *reader = NULL;
     struct leat_topic *topic = NULL;
-    uint64_t began_ns = world.now_ns;
     streams.awaited = "the compacted topic cannot be read";
     bool is_read =
         leat_topic_open(life->client, STREAM_TABLE, &topic) == LEAT_OK &&
         leat_topic_reader_open(topic, LEAT_FROM_START, 0, LEAT_ACK_DURABLE, &reader) == LEAT_OK;
     for (uint32_t i = 0; is_read && i < leat_topic_partitions(topic); i++)
-        is_read = partition_audit(topic, reader, tables, i, began_ns);
+        is_read = partition_audit(topic, reader, tables, i);
     leat_topic_reader_close(reader);
     leat_topic_close(topic);
     return is_read;

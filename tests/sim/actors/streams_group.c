@@ -26,6 +26,13 @@ void stream_group_begin(void)
 
 /* ---- members ---- */
 
+bool *stream_member_name(char name[LEAT_MEMBER_NAME_BYTES])
+{
+    unsigned number = lives.count++ % LIVES_MAX;
+    snprintf(name, LEAT_MEMBER_NAME_BYTES, "%u", number);
+    return &lives.has_left[number];
+}
+
 /* Returns how many records it has added to the open transaction, or an error. */
 static int copy_some(struct stream_life *life, struct leat_group *group, uint32_t output)
 {
@@ -34,6 +41,8 @@ static int copy_some(struct stream_life *life, struct leat_group *group, uint32_
         struct leat_record record;
         uint32_t partition;
         int rc = leat_group_wait(group, WAIT_NS, &record, &partition);
+        if (rc == LEAT_EREVOKED && stream_any(2) == 0) /* CG5: the commit must fail */
+            rc = leat_group_wait(group, WAIT_NS, &record, &partition);
         if (rc != LEAT_OK)
             return stream_may_repeat(rc) ? count : rc;
         stream_record_check(leat_group_reader_of(group, partition), &record, partition, false);
@@ -67,12 +76,11 @@ void stream_member_live(struct stream_life *life)
     struct leat_group *group;
     char name[LEAT_MEMBER_NAME_BYTES];
     uint32_t output;
-    unsigned number = lives.count++ % LIVES_MAX;
+    bool *has_left = stream_member_name(name);
     const struct leat_group_options options = {.size = sizeof(options),
                                                .from = LEAT_FROM_START,
                                                .lease_ns = streams.lease_ns,
                                                .member = name};
-    snprintf(name, sizeof(name), "%u", number);
     if (leat_topic_find(life->socket, STREAM_COPIES, &copies, &output, 1) != LEAT_OK)
         return;
     int rc = leat_group_join(life->topic, STREAM_GROUP, &options, STREAM_CALL_NS, &group, NULL, 0);
@@ -90,7 +98,7 @@ void stream_member_live(struct stream_life *life)
         if (rc < 0 && stream_any(4) == 0)
             break;
     }
-    lives.has_left[number] = true;
+    *has_left = true;
     leat_group_leave(group);
 }
 

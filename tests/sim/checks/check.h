@@ -98,6 +98,11 @@
     X(full_group)                                                                                  \
     X(compactions)                                                                                 \
     X(compacted_reads)                                                                             \
+    X(stale_readers)                                                                               \
+    X(leases_renewed)                                                                              \
+    X(feed_records)                                                                                \
+    X(bulk_appends)                                                                                \
+    X(calls_stopped)                                                                               \
     X(keepers_fenced)                                                                              \
     X(full_keys)                                                                                   \
     X(digests)

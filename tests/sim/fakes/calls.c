@@ -102,6 +102,7 @@ int __wrap_close(int fd)
     if (!open)
         return refuse(EBADF);
     sim_current->process->opens[fd - SIM_FD_FIRST] = NULL;
+    sim_current->process->epoll_events[fd - SIM_FD_FIRST] = 0;
     open_release(open);
     return 0;
 }
@@ -457,6 +458,8 @@ int __wrap_fchmod(int fd, mode_t mode)
 int __wrap_fcntl64(int fd, int command, ...);
 int __wrap_fcntl64(int fd, int command, ...)
 {
+    if (command == F_DUPFD_CLOEXEC)
+        return open_of(fd) ? fd_new(open_hold(open_of(fd))) : refuse(EBADF);
     const struct sim_open *open = open_of(fd);
     if (!open)
         return refuse(EBADF);

@@ -36,6 +36,7 @@ struct sim_mapping {
 };
 
 void *__real_mmap64(void *address, size_t bytes, int protection, int flags, int fd, off_t offset);
+int __real_mprotect(void *address, size_t bytes, int protection);
 int __real_munmap(void *address, size_t bytes);
 int __real_madvise(void *address, size_t bytes, int advice);
 
@@ -102,7 +103,7 @@ static void *kept_take(size_t bytes)
     for (unsigned i = 0; i < kept_count; i++) {
         struct kept one = kept[i];
         if (one.bytes != bytes ||
-            (one.guarded && mprotect(one.map, bytes, PROT_READ | PROT_WRITE) != 0))
+            (one.guarded && __real_mprotect(one.map, bytes, PROT_READ | PROT_WRITE) != 0))
             continue;
         kept[i] = kept[--kept_count];
         return kept_clear(one.map, bytes);
@@ -114,7 +115,7 @@ static bool kept_give(void *map, size_t bytes)
 {
     struct kept one = {map, bytes, kept_given++ % KEPT_GUARD == 0};
     if (bytes > KEPT_BYTES_MAX || kept_count == KEPT_MAX ||
-        (one.guarded && mprotect(map, bytes, PROT_NONE) != 0))
+        (one.guarded && __real_mprotect(map, bytes, PROT_NONE) != 0))
         return false;
     kept[kept_count++] = one;
     return true;
@@ -132,7 +133,7 @@ void *memory_map_guarded(size_t bytes)
     uint8_t *map = kept_take(whole);
     if (!map) {
         map = memory_map(whole + HUGE_PAGE_BYTES);
-        if (map == MAP_FAILED || mprotect(map + whole, HUGE_PAGE_BYTES, PROT_NONE) != 0)
+        if (map == MAP_FAILED || __real_mprotect(map + whole, HUGE_PAGE_BYTES, PROT_NONE) != 0)
             return MAP_FAILED;
     }
     return map + whole - bytes;
@@ -433,6 +434,13 @@ int __wrap_munmap(void *address, size_t bytes)
     }
     world_fail("SIM", "munmap of what was not mapped");
     return -1;
+}
+
+/* A task's stack gets no guard, because its pages are used again as they are. */
+int __wrap_mprotect(void *address, size_t bytes, int protection);
+int __wrap_mprotect(void *address, size_t bytes, int protection)
+{
+    return sim_current ? 0 : __real_mprotect(address, bytes, protection);
 }
 
 int __wrap_madvise(void *address, size_t bytes, int advice);

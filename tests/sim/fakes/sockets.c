@@ -327,6 +327,12 @@ static struct sim_thread **poller_of(struct sim_open *open)
                             : &open->poller;
 }
 
+short socket_watch(struct sim_open *open)
+{
+    *poller_of(open) = sim_current;
+    return socket_ready(open);
+}
+
 /* Who calls is woken when one of them changes. */
 static int poll_look(struct pollfd *polls, nfds_t count)
 {
@@ -336,15 +342,27 @@ static int poll_look(struct pollfd *polls, nfds_t count)
         polls[i].revents = 0;
         if (!open)
             continue;
-        *poller_of(open) = sim_current;
-        polls[i].revents = (short)(socket_ready(open) & (polls[i].events | POLLHUP));
+        polls[i].revents = (short)(socket_watch(open) & (polls[i].events | POLLHUP));
         ready += polls[i].revents != 0;
     }
     return ready;
 }
 
+static int poll_set(struct pollfd *set, uint64_t until_ns)
+{
+    for (;;) {
+        uint64_t wake_ns = until_ns;
+        set->revents = epoll_look(&wake_ns) ? POLLIN : 0;
+        if (set->revents != 0 || world.now_ns >= until_ns)
+            return set->revents != 0;
+        thread_poll_wait(wake_ns);
+    }
+}
+
 static int poll_until(struct pollfd *polls, nfds_t count, uint64_t until_ns)
 {
+    if (count == 1 && open_of(polls->fd) && open_of(polls->fd)->kind == OPEN_EPOLL)
+        return poll_set(polls, until_ns);
     int ready = poll_look(polls, count);
     if (ready == 0 && until_ns > world.now_ns) {
         thread_poll_wait(until_ns); /* may have been woken for another: poll() may say 0 early */

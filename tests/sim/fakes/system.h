@@ -82,10 +82,11 @@ struct sim_thread {
     void *result;
     uint64_t ticket; /* of its present wait */
     bool waiting, waking, done;
-    bool polling; /* in poll(): looks again when one of its descriptors changed */
-    bool idle;    /* a worker without work: goes on when something comes for it */
-    bool put_off; /* it was due while its process was paused */
-    bool works;   /* it was idle once: a worker's */
+    bool polling;       /* in poll(): looks again when one of its descriptors changed */
+    bool idle;          /* a worker without work: goes on when something comes for it */
+    bool put_off;       /* it was due while its process was paused */
+    bool works;         /* it was idle once: a worker's */
+    bool must_not_wait; /* it runs a non-blocking client (NB1) */
     uint64_t stalled_until_ns;
     uint64_t until_ns; /* it waits at most so long */
     uint64_t timer_ns; /* when its timer comes, which is not later */
@@ -120,6 +121,8 @@ struct sim_process {
     struct leat_disk *disks;
     struct leat_port *ports;
     struct sim_open *opens[SIM_FDS_MAX];
+    short epoll_events[SIM_FDS_MAX]; /* 0: the descriptor is not in the process's epoll set */
+    bool has_epoll;
     int fd_high;
     uint64_t lives_since_ns;
     void (*ended)(struct sim_process *process, void *result); /* its first thread returned */
@@ -178,7 +181,7 @@ void *__real_aligned_alloc(size_t alignment, size_t bytes);
 
 /* ---- calls.c: open files ---- */
 
-enum sim_open_kind { OPEN_FILE, OPEN_SOCKET, OPEN_LISTENER, OPEN_EVENT };
+enum sim_open_kind { OPEN_FILE, OPEN_SOCKET, OPEN_LISTENER, OPEN_EVENT, OPEN_EPOLL };
 
 /* An open file description: shared by descriptors, and by what a disk holds registered. */
 struct sim_open {
@@ -191,6 +194,7 @@ struct sim_open {
     struct sim_socket *socket;     /* SOCKET */
     struct sim_listener *listener; /* LISTENER */
     uint64_t count;                /* EVENT */
+    uint64_t expiry_ns;            /* EVENT: of a timer; 0: none */
     bool is_pipe;                  /* EVENT: both ends of a pipe of single bytes */
     struct sim_thread *poller;     /* EVENT: who waited for it last */
 };
@@ -209,6 +213,13 @@ const struct sim_open *file_locker(const struct sim_open *open);
 
 void socket_closed(struct sim_open *open);
 short socket_ready(const struct sim_open *open);
+/* The same, and the calling thread is woken when that changes. */
+short socket_watch(struct sim_open *open);
+
+/* ---- epoll.c ---- */
+
+/* socket_watch() for the process's set. It lowers *until_ns to the first expiry of a timer. */
+bool epoll_look(uint64_t *until_ns);
 
 /* ---- disk.c, port.c: what a killed process leaves in the kernel's hands ---- */
 

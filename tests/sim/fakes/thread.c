@@ -189,6 +189,8 @@ static struct sim_thread *thread_new(struct sim_process *process, void *(*entry)
 void thread_wait(uint64_t until_ns)
 {
     struct sim_thread *thread = sim_current;
+    if (thread->must_not_wait)
+        world_fail("NB1", "a non-blocking client blocks its thread");
     thread->until_ns = until_ns > world.now_ns ? until_ns : world.now_ns;
     timer_set(thread);
     thread->waiting = true;
