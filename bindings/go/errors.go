@@ -30,6 +30,7 @@ const (
 	ErrTrimmed    Code = C.LEAT_ETRIMMED   // the reader goes on at the oldest record
 	ErrRolledBack Code = C.LEAT_EROLLBACK  // the reader goes on before the lost records
 	ErrRevoked    Code = C.LEAT_EREVOKED   // the member's next read joins again
+	ErrStale      Code = C.LEAT_ESTALE     // a deletion may be missed: read the compacted topic again
 )
 
 func (c Code) Error() string { return C.GoString(C.leat_error_text(C.int(c))) }

@@ -7,6 +7,7 @@ import "C"
 
 import (
 	"context"
+	"errors"
 	"time"
 	"unsafe"
 )
@@ -17,8 +18,7 @@ type GroupOptions struct {
 	Lease time.Duration // default: 10 s
 }
 
-// A Member reads its group's share of a topic. Reading and committing renew its lease, so do one of
-// them twice in each lease.
+// A Member reads its group's share of a topic. Read or renew twice in each lease.
 type Member struct{ Reader }
 
 // Join joins a group, and creates it if necessary.
@@ -39,8 +39,29 @@ func (t *Topic) Join(ctx context.Context, group string, options GroupOptions) (*
 // Commit stores the offsets behind all records that the member has given. An error rewinds it.
 func (m *Member) Commit(ctx context.Context) error { return m.Begin().Commit(ctx) }
 
-// Begin returns a transaction that also commits the member's offsets.
-func (m *Member) Begin() *Transaction { return &Transaction{client: m.client, member: m} }
+// Begin returns a transaction that also commits the member's offsets. It cannot commit once the
+// member has got [ErrRevoked].
+func (m *Member) Begin() *Transaction {
+	return &Transaction{client: m.client, member: m, revocations: m.revocations.Load()}
+}
+
+// Renew begins a new lease, without reading or committing. Any goroutine may call it.
+func (m *Member) Renew(ctx context.Context) error {
+	_, err := m.client.call(ctx, looks, func(timeout C.uint64_t, call **C.struct_leat_call) C.int {
+		if m.closed.Load() {
+			return C.LEAT_ECLOSED
+		}
+		return C.leat_feed_renew_start(m.raw, timeout, call)
+	})
+	return m.counted(err)
+}
+
+func (f *feed) counted(err error) error {
+	if errors.Is(err, ErrRevoked) {
+		f.revocations.Add(1)
+	}
+	return err
+}
 
 // Rewind goes back to the committed offsets.
 func (m *Member) Rewind() error {

@@ -51,6 +51,7 @@ type feed struct {
 	options       ReadOptions
 	limit         C.unsigned
 	closed, busy  atomic.Bool
+	revocations   atomic.Uint64
 	buffer, ahead []byte // guarded by busy
 }
 
@@ -168,7 +169,7 @@ func (f *feed) fill(ctx context.Context) error {
 		default:
 			f.ahead = bytes.Clone(f.buffer[:c.out.bytes])
 		}
-		return count > 0, errorOf(count)
+		return count > 0, f.counted(errorOf(count))
 	})
 }
 

@@ -18,6 +18,8 @@ type Transaction struct {
 	records []byte
 	err     error
 	ended   bool
+
+	revocations uint64 // of the member, when it began
 }
 
 // Begin returns an empty transaction. Nothing is sent before its commit.
@@ -73,6 +75,7 @@ func (t *Transaction) Commit(ctx context.Context) error {
 		_, err = t.client.call(ctx, changes, t.start)
 	}
 	if err = cmp.Or(t.err, err); err != nil && t.member != nil {
+		_ = t.member.counted(err)
 		_ = t.member.Rewind()
 	}
 	return err
@@ -83,6 +86,9 @@ func (t *Transaction) start(timeout C.uint64_t, call **C.struct_leat_call) C.int
 	if t.member != nil {
 		if t.member.closed.Load() {
 			return C.LEAT_ECLOSED
+		}
+		if t.member.revocations.Load() != t.revocations {
+			return C.LEAT_EREVOKED
 		}
 		member = t.member.raw
 	}

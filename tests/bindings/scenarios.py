@@ -207,6 +207,25 @@ def a_member_that_lost_its_lease_cannot_commit(stage):
     two("join", "m", "leased", "crew", 60000)
     same(contents(two.read("m", 1)), [Record(b"job")], "its successor's record")
     one.fails("EREVOKED", "commit-group", "m")
+    one.fails("EREVOKED", "renew", "m")
+
+
+def a_transaction_that_spans_a_revocation_cannot_commit(stage):
+    one, two = stage.driver(0), stage.driver(1)
+    one("create-topic", "spanned", 1)
+    one("create-log", "spans")
+    one("produce", "spanned", Record(b"first"))
+    for driver, lease_ms in (one, 300), (two, 60000):
+        driver("join", "m", "spanned", "crew", lease_ms)
+        same(contents(driver.read("m", 1)), [Record(b"first")], "each member's record")
+    two("commit", "m", f"log/spans/{Record(b'first')}")
+    two("close-feed", "m")
+    two("produce", "spanned", Record(b"second"))
+    one.fails("EREVOKED", "commit", "m", f"log/spans/{Record(b'first')}", "read/m/1", "read/m/1")
+    same(contents(one.read("m", 1)), [Record(b"second")], "the record after the rewind")
+    one("renew", "m")
+    one("commit", "m", f"log/spans/{Record(b'second')}")
+    same(contents(one.read_all("log", "spans")), [Record(b"first"), Record(b"second")], "the output")
 
 
 def threads_share_a_client(stage):
@@ -426,6 +445,7 @@ SHORT = [logs_are_created_listed_and_deleted, records_of_every_shape_come_back_e
          readers_start_anywhere_and_end_or_follow, old_records_are_read_from_files_and_a_trim_is_told,
          topics_route_by_key_and_grow, transactions_append_all_or_nothing,
          a_group_resumes_at_its_commits_and_shares_partitions, a_member_that_lost_its_lease_cannot_commit,
+         a_transaction_that_spans_a_revocation_cannot_commit,
          threads_share_a_client, closed_handles_give_errors, the_bank_keeps_its_total, its_own_tests_pass,
          a_silent_node_gives_timeouts_and_unknown_outcomes]
 SLOW = [audited_load_survives_a_kill_of_the_leader, audited_load_survives_a_restart_of_its_own_node,

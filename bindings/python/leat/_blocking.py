@@ -52,7 +52,11 @@ class Reader(ReaderBase[ThreadConnection]):
 
 
 class Member(Reader, MemberBase[ThreadConnection]):
-    """A member of a group. Reading and committing renew its lease, so do one of them twice in each lease."""
+    """A member of a group. Read or renew twice in each lease."""
+
+    def renew(self, *, timeout: float | None = None) -> None:
+        """Begins a new lease, without reading or committing. Any thread may call it."""
+        self._connection.run(self._renew(timeout))
 
     def commit(self, *, timeout: float | None = None) -> None:
         """Stores the offsets behind all records that the member has given. After an error it is rewound."""

@@ -13,9 +13,10 @@ from ._appends import Flight
 from ._connection import Connection, Operation, time_left_ns
 from ._native import Record
 from ._types import Batch, Bytes, Item, Level, Message, Start, level_number, nanoseconds, start_numbers, unsigned
-from .errors import Closed, Error
+from .errors import Closed, Error, Revoked
 
 C = TypeVar("C", bound=Connection)
+T = TypeVar("T")
 READ_LIMIT = 1024
 
 
@@ -128,6 +129,20 @@ class ReaderBase(Generic[C]):
 
 class MemberBase(ReaderBase[C]):
     _read_ahead = 1  # a commit covers all that was read
+    _revocations = 0
+
+    def _counted(self, operation: Operation[T]) -> Operation[T]:
+        try:
+            return (yield from operation)
+        except Revoked:
+            self._revocations += 1
+            raise
+
+    def _batch(self, limit: int, timeout: float | None) -> Operation[Batch]:
+        return self._counted(super()._batch(limit, timeout))
+
+    def _renew(self, timeout: float | None) -> Operation[None]:
+        yield from self._counted(self._connection.call(partial(_native.feed_renew, self._feed), "number", timeout))
 
     @property
     def partitions(self) -> tuple[int, ...]:
@@ -148,6 +163,7 @@ class TransactionBase(Generic[C]):
         self._connection, self._member = connection, member
         self._records = bytearray()
         self._is_open = True
+        self._revocations = member._revocations if member else 0
         self._check(member or self)
 
     def _check(self, part: StreamBase[C] | MemberBase[C] | TransactionBase[C]) -> None:
@@ -184,14 +200,19 @@ class TransactionBase(Generic[C]):
         except Error:
             pass  # it is closed, and the error that led here says more
 
+    def _start(self, timeout_ns: int) -> _native._Handle | None:
+        member = self._member
+        if member and member._revocations != self._revocations:
+            raise Revoked(_native.EREVOKED)
+        return _native.commit(self._connection.handle, self._records, member._feed if member else None, timeout_ns)
+
     def _commit(self, timeout: float | None) -> Operation[None]:
         self._check(self)
         self._is_open = False
-        feed = self._member._feed if self._member else None
-        start = partial(_native.commit, self._connection.handle, self._records, feed)
+        call = self._connection.call(self._start, "number", timeout, changes=True)
         try:
-            if feed or self._records:
-                yield from self._connection.call(start, "number", timeout, changes=True)
+            if self._member or self._records:
+                yield from self._member._counted(call) if self._member else call
         except BaseException:
             self._rewind()
             raise

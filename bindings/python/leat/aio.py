@@ -52,6 +52,9 @@ class Reader(ReaderBase[LoopConnection]):
 
 
 class Member(Reader, MemberBase[LoopConnection]):
+    async def renew(self, *, timeout: float | None = None) -> None:
+        await self._connection.run(self._renew(timeout))
+
     async def commit(self, *, timeout: float | None = None) -> None:
         await Transaction(self._connection, self).commit(timeout=timeout)
 

@@ -79,11 +79,15 @@ class Revoked(Error):
     """The member's lease ran out. Its next read joins the group again."""
 
 
+class Stale(Error):
+    """The reader of a compacted topic may have missed a deletion. Read it again from the start."""
+
+
 _CLASSES: dict[str, type[Error]] = {
     "LEAT_ECONDITION": ConditionFailed, "LEAT_EFENCEDOUT": FencedOut, "LEAT_ECONFLICT": Conflict,
     "LEAT_ENOLOG": NotFound, "LEAT_ENOTFOUND": NotFound, "LEAT_EEXISTS": AlreadyExists, "LEAT_EAGAIN": Timeout,
     "LEAT_ECLOSED": Closed, "LEAT_EFORK": Forked, "LEAT_ETRIMMED": Trimmed, "LEAT_EROLLBACK": RolledBack,
-    "LEAT_EREVOKED": Revoked}
+    "LEAT_EREVOKED": Revoked, "LEAT_ESTALE": Stale}
 
 
 def error_of(code: int, is_unknown: bool = False, detail: int = 0, explanation: str = "") -> Error:

@@ -213,6 +213,18 @@ NATIVE(feed_read)
                          count < 0 ? 0 : count);
 }
 
+NATIVE(feed_renew)
+{
+    struct child *feed;
+    struct leat_call *call;
+    PyObject *capsule;
+    uint64_t timeout_ns;
+    if (!PyArg_ParseTuple(arguments, "OK", &capsule, &timeout_ns) ||
+        !(feed = child_of(capsule, KIND_FEED)))
+        return NULL;
+    return started(feed->owner, leat_feed_renew_start(feed->pointer, timeout_ns, &call), &call);
+}
+
 NATIVE(feed_rewind)
 {
     struct child *feed;
@@ -248,6 +260,7 @@ PyMethodDef call_functions[] = {
     {"topic_route", topic_route, METH_VARARGS, NULL},
     {"feed_open", feed_open, METH_VARARGS, NULL},
     {"feed_read", feed_read, METH_VARARGS, NULL},
+    {"feed_renew", feed_renew, METH_VARARGS, NULL},
     {"feed_rewind", feed_rewind, METH_VARARGS, NULL},
     {"feed_partitions", feed_partitions, METH_VARARGS, NULL},
     {0},

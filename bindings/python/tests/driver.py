@@ -109,7 +109,10 @@ class Driver:
     def commit(self, feed: str, *items: str) -> None:
         transaction = self.client.transaction(self.feeds.get(feed))
         for kind, name, rest in (item.split("/") for item in items):
-            if kind == "expect":
+            if kind == "read":
+                with contextlib.suppress(leat.Revoked):
+                    self.read(name, rest)
+            elif kind == "expect":
                 transaction.expect(self.log(name), int(rest))
             else:
                 transaction.append(getattr(self, kind)(name), parse(rest))
@@ -134,6 +137,9 @@ class Driver:
 
     def commit_group(self, feed: str) -> None:
         self.feeds[feed].commit(timeout=self.seconds)
+
+    def renew(self, feed: str) -> None:
+        self.feeds[feed].renew(timeout=self.seconds)
 
     def rewind(self, feed: str) -> None:
         self.feeds[feed].rewind()

@@ -42,6 +42,8 @@ impl Code {
     pub const ROLLED_BACK: Code = Code(sys::EROLLBACK);
     /// The member's lease ran out. Its next read joins the group again.
     pub const REVOKED: Code = Code(sys::EREVOKED);
+    /// The reader of a compacted topic may have missed a deletion. Read it again from the start.
+    pub const STALE: Code = Code(sys::ESTALE);
 }
 
 impl fmt::Debug for Code {

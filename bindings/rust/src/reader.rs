@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //! Readers and the members of groups. Records lie in the reader's own buffer, so they survive a closed client.
-use crate::call::{Effect, c_name, call};
+use crate::call::{self, Effect, c_name, call};
 use crate::connection::{Child, State};
 use crate::error::{Result, check};
 use crate::op::{Op, Step, nanoseconds};
+use crate::transaction::Revocation;
 use crate::{Batch, Record, Stream, Transaction, sys};
 use std::ptr::null;
 use std::task::Poll;
@@ -58,7 +59,7 @@ impl Stream {
         call(&self.owner, Effect::Looks, start, move |answer| {
             let feed = Child { owner: self.owner.clone(), handle: answer.handle, close: sys::leat_feed_close };
             let timeout = if follows { Duration::MAX } else { self.owner.0.timeout };
-            wrap(Reader { feed, buffer: vec![0; BUFFER_WORDS], timeout })
+            wrap(Reader { feed, revocation: Revocation::default(), buffer: vec![0; BUFFER_WORDS], timeout })
         })
     }
 }
@@ -67,6 +68,7 @@ impl Stream {
 /// The reads of a follower have no timeout by default.
 pub struct Reader {
     pub(crate) feed: Child,
+    pub(crate) revocation: Revocation,
     buffer: Vec<u64>,
     timeout: Duration,
 }
@@ -110,7 +112,7 @@ impl Reader {
     }
 
     fn read<'a, T>(&'a mut self, limit: u32, give: fn(Batch<'a>) -> Option<T>) -> Op<'a, impl Step<Option<T>>> {
-        let (feed, mut held) = (&self.feed, Some(&mut self.buffer));
+        let (feed, revocation, mut held) = (&self.feed, &self.revocation, Some(&mut self.buffer));
         let op = Op::new(&feed.owner, move |state, progress| {
             let buffer = held.take().expect("an operation ends once");
             match fill(state, feed, buffer, limit)? {
@@ -122,14 +124,17 @@ impl Reader {
                     held = Some(buffer);
                     Poll::Pending
                 }
-                (rc, used) => Poll::Ready(Ok(give(Batch { count: check(rc)? as usize, words: &buffer[..used] }))),
+                (rc, used) => {
+                    let count = revocation.note(check(rc))? as usize;
+                    Poll::Ready(Ok(give(Batch { count, words: &buffer[..used] })))
+                }
             }
         });
         op.timeout(self.timeout)
     }
 }
 
-/// Reads its group's share of a topic. Reading and committing renew its lease, so do one of them twice in each lease.
+/// Reads its group's share of a topic. Read or renew twice in each lease.
 /// Dropping it leaves the group without committing.
 #[derive(Debug)]
 pub struct Member(pub(crate) Reader);
@@ -151,7 +156,17 @@ impl std::ops::DerefMut for Member {
 impl Member {
     /// Stores the offsets behind every batch that the member has given. An error rewinds it.
     pub fn commit(&mut self) -> Op<'_, impl Step<()>> {
-        Transaction::new(&self.0.feed.owner).finish(Some(&self.0.feed))
+        Transaction::new(&self.0.feed.owner).finish(Some(&self.0))
+    }
+
+    /// Begins a new lease, without reading or committing. It ends the loan of a batch, so read slow records one at
+    /// a time, or copy them.
+    pub fn renew(&self) -> Op<'_, impl Step<()>> {
+        Op::new(&self.feed.owner, move |state, progress| {
+            // SAFETY: the client is open and locked.
+            let start = |_, ns, call: &mut _| Ok(unsafe { sys::leat_feed_renew_start(self.feed.handle, ns, call) });
+            call::step(state, progress, Effect::Looks, &start).map(|result| self.revocation.note(result).map(drop))
+        })
     }
 
     /// Goes back to the committed offsets.

@@ -74,6 +74,7 @@ declare! {
     const ECONFLICT: i32 = -49;
     const EREVOKED: i32 = -51;
     const EEND: i32 = -55;
+    const ESTALE: i32 = -57;
     const ACK_DURABLE: u32 = 1;
     const ACK_REPLICATED: u32 = 2;
     const END_OK: u32 = 0;
@@ -193,6 +194,7 @@ unsafe extern "C" {
         overflow: &mut *const u64,
         bytes: &mut usize,
     ) -> i32;
+    pub fn leat_feed_renew_start(feed: Handle, ns: u64, call: &mut Handle) -> i32;
     pub fn leat_feed_commit_start(feed: Handle, ns: u64, call: &mut Handle) -> i32;
     pub fn leat_feed_rewind(feed: Handle) -> i32;
     pub fn leat_feed_partitions(feed: Handle, partitions: *mut u32, max: u32) -> u32;

@@ -2,9 +2,26 @@
 //! Transactions, which are flat records until their commit.
 use crate::append::Mark;
 use crate::call::{self, Effect};
-use crate::connection::{Child, Owner};
-use crate::{Error, Log, Member, Message, Op, Result, Step, Stream, sys};
+use crate::connection::Owner;
+use crate::{Code, Error, Log, Member, Message, Op, Reader, Result, Step, Stream, sys};
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::task::{Poll, ready};
+
+/// Of all members, because a transaction learns its member only at its commit.
+static REVOCATIONS: AtomicU64 = AtomicU64::new(0);
+
+/// The value of REVOCATIONS after a member's last one.
+#[derive(Default)]
+pub(crate) struct Revocation(AtomicU64);
+
+impl Revocation {
+    pub(crate) fn note<T>(&self, result: Result<T>) -> Result<T> {
+        if result.as_ref().is_err_and(|error| error.is(Code::REVOKED)) {
+            self.0.store(REVOCATIONS.fetch_add(1, Relaxed) + 1, Relaxed);
+        }
+        result
+    }
+}
 
 /// Appends to several logs and topics atomically. Its commit reports the first error of the other methods.
 /// Dropping it discards it.
@@ -14,11 +31,12 @@ pub struct Transaction<'a> {
     owner: &'a Owner,
     words: Vec<u64>,
     status: Result<()>,
+    revocations: u64,
 }
 
 impl<'a> Transaction<'a> {
     pub(crate) fn new(owner: &'a Owner) -> Self {
-        Transaction { owner, words: Vec::new(), status: Ok(()) }
+        Transaction { owner, words: Vec::new(), status: Ok(()), revocations: REVOCATIONS.load(Relaxed) }
     }
 
     fn check_owner(&self, other: &Owner) -> Result<()> {
@@ -49,22 +67,25 @@ impl<'a> Transaction<'a> {
         self.finish(None)
     }
 
-    /// Also commits the member's offsets. An error rewinds the member.
+    /// Also commits the member's offsets, unless it was revoked since the transaction began. An error rewinds it.
     pub fn commit_with(self, member: &'a mut Member) -> Op<'a, impl Step<()>> {
-        self.finish(Some(&member.0.feed))
+        self.finish(Some(&member.0))
     }
 
-    pub(crate) fn finish(self, member: Option<&'a Child>) -> Op<'a, impl Step<()>> {
+    pub(crate) fn finish(self, member: Option<&'a Reader>) -> Op<'a, impl Step<()>> {
         // The lock is the member's, so that even one of another client is rewound.
-        let locked = member.map_or(self.owner, |feed| &feed.owner);
+        let locked = member.map_or(self.owner, |member| &member.feed.owner);
         Op::new(locked, move |state, progress| {
-            let (feed, words) = (member.map_or(sys::NULL, |feed| feed.handle), &self.words);
+            let (feed, words) = (member.map_or(sys::NULL, |member| member.feed.handle), &self.words);
             if member.is_none() && words.is_empty() {
                 return Poll::Ready(self.status.clone());
             }
             let result = ready!(call::step(state, progress, Effect::Changes, &|client, ns, call| {
                 self.status.clone()?;
                 self.check_owner(locked)?;
+                if member.is_some_and(|member| member.revocation.0.load(Relaxed) > self.revocations) {
+                    return Ok(sys::EREVOKED);
+                }
                 // SAFETY: the client is open and locked, and the feed is its own. Without records there is a feed.
                 Ok(unsafe {
                     match 8 * words.len() {
@@ -73,11 +94,12 @@ impl<'a> Transaction<'a> {
                     }
                 })
             }));
-            if result.is_err() && member.is_some() && state.client().is_ok() {
+            let Some(member) = member else { return Poll::Ready(result.map(drop)) };
+            if result.is_err() && state.client().is_ok() {
                 // SAFETY: as above.
                 unsafe { sys::leat_feed_rewind(feed) };
             }
-            Poll::Ready(result.map(drop))
+            Poll::Ready(member.revocation.note(result).map(drop))
         })
     }
 }

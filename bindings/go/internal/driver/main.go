@@ -51,6 +51,10 @@ func commit(w []string) {
 	for _, word := range w[1:] {
 		if item := strings.Split(word, "/"); item[0] == "expect" {
 			txn.Expect(log(item[1]), number(item[2]))
+		} else if item[0] == "read" {
+			if _, err := readers[item[1]].Next(ctx); !errors.Is(err, leat.ErrRevoked) {
+				check(err)
+			}
 		} else {
 			txn.Append(stream(item[0], item[1]), parse(item[2])[0])
 		}
@@ -114,6 +118,7 @@ var commands = map[string]func(w []string){
 	},
 	"partitions":   func(w []string) { say(must(members[w[0]].Partitions())...) },
 	"commit-group": func(w []string) { check(members[w[0]].Commit(ctx)) },
+	"renew":        func(w []string) { check(members[w[0]].Renew(ctx)) },
 	"rewind":       func(w []string) { check(members[w[0]].Rewind()) },
 	"close-feed":   func(w []string) { check(readers[w[0]].Close()) },
 

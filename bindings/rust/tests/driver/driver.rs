@@ -66,6 +66,12 @@ impl Driver {
         let client = self.client().clone();
         let mut transaction = client.transaction();
         for item in items.iter().map(|item| item.split('/').collect::<Vec<_>>()) {
+            if item[0] == "read" {
+                match self.member(item[1])?.record().wait() {
+                    Err(error) if !error.is(leat::Code::REVOKED) => return Err(error),
+                    _ => continue,
+                }
+            }
             if item[0] == "expect" {
                 transaction.expect(&self.log(item[1])?, number(item[2]));
                 continue;
@@ -133,6 +139,7 @@ impl Driver {
                 self.members.insert(w[0].into(), member);
             }
             "commit-group" => self.member(w[0])?.commit().timeout(timeout).wait()?,
+            "renew" => self.member(w[0])?.renew().timeout(timeout).wait()?,
             "rewind" => self.member(w[0])?.rewind()?,
             "close-feed" => drop((self.readers.remove(w[0]), self.members.remove(w[0]))),
             _ => panic!("unknown command {command}"),

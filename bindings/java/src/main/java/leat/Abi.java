@@ -39,6 +39,7 @@ final class Abi {
     static final int ECONFLICT = -49;
     static final int EREVOKED = -51;
     static final int EEND = -55;
+    static final int ESTALE = -57;
     static final int ACK_DURABLE = 1;
     static final int ACK_REPLICATED = 2;
     static final int END_OK = 0;

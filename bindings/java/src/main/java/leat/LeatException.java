@@ -27,7 +27,9 @@ public sealed class LeatException extends RuntimeException permits OutcomeUnknow
         /** The reader goes on before the lost records. */
         ROLLED_BACK(Abi.EROLLBACK),
         /** The member's next read joins the group again. */
-        REVOKED(Abi.EREVOKED);
+        REVOKED(Abi.EREVOKED),
+        /** The reader of a compacted topic may have missed a deletion. Read it again from the start. */
+        STALE(Abi.ESTALE);
 
         private final int code;
 

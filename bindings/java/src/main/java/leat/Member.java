@@ -7,9 +7,12 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 
-/** Reads its group's share of a topic. Reading and committing renew its lease, so do either twice in each lease. */
+/** Reads its group's share of a topic. Read or renew twice in each lease. */
 public final class Member extends Reader {
+    final AtomicLong revocations = new AtomicLong();
+
     Member(Connection connection, long feed) {
         super(connection, feed, true);
     }
@@ -20,12 +23,31 @@ public final class Member extends Reader {
         return 1;
     }
 
+    @Override
+    int counted(int code) {
+        if (code == Abi.EREVOKED) {
+            revocations.incrementAndGet();
+        }
+        return code;
+    }
+
+    /** Begins a new lease, without reading or committing. Any thread may call it. */
+    public void renew() {
+        try {
+            Call.run(connection, Call.Effect.LOOKS,
+                (client, ns, call) -> Native.FEED_RENEW_START.call(feed.handle(), ns, call));
+        } catch (LeatException error) {
+            counted(error.code);
+            throw error;
+        }
+    }
+
     /** Stores the offsets behind all records that the member has given. An error rewinds it. */
     public void commit() {
         transaction().commit();
     }
 
-    /** A transaction that also commits the member's offsets. */
+    /** A transaction that also commits the member's offsets. It cannot commit once the member is revoked. */
     public Transaction transaction() {
         return new Transaction(connection, this);
     }

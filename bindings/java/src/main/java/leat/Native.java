@@ -38,6 +38,7 @@ final class Native {
     static final Function ERROR_TEXT = find(LIBRARY, "leat_error_text", 1);
     static final Function FEED_CLOSE = find(LIBRARY, "leat_feed_close", 1);
     static final Function FEED_COMMIT_START = find(LIBRARY, "leat_feed_commit_start", 3);
+    static final Function FEED_RENEW_START = find(LIBRARY, "leat_feed_renew_start", 3);
     static final Function FEED_OPEN_START = find(LIBRARY, "leat_feed_open_start", 4);
     static final Function FEED_PARTITIONS = find(LIBRARY, "leat_feed_partitions", 3);
     static final Function FEED_READ_INTO = find(LIBRARY, "leat_feed_read_into", 6);

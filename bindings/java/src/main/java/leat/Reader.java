@@ -56,7 +56,15 @@ public sealed class Reader implements Iterable<LogRecord>, AutoCloseable permits
         enter();
         try {
             int rc = fill(Native.nanoseconds("timeout", timeout));
-            return rc > 0 ? give(limit, handler) : rc;
+            if (rc <= 0) {
+                return rc;
+            }
+            int count = give(limit, handler);
+            // A member takes one record at a time, so that its handler may commit.
+            while (count < limit && readAhead() == 1 && feed.isOpen() && fill(0) > 0) {
+                count += give(1, handler);
+            }
+            return count;
         } finally {
             isBusy.set(false);
         }
@@ -117,6 +125,11 @@ public sealed class Reader implements Iterable<LogRecord>, AutoCloseable permits
         return 1024;
     }
 
+    /** Sees each error of a read. */
+    int counted(int code) {
+        return code;
+    }
+
     boolean hasAhead() {
         return next < end;
     }
@@ -173,7 +186,7 @@ public sealed class Reader implements Iterable<LogRecord>, AutoCloseable permits
         int rc = Native.FEED_READ_INTO.fast(feed.handle(), readAhead(), view.buffer.address(), view.buffer.byteSize(),
             out.address(), out.address() + 8);
         if (rc <= 0) {
-            return rc == Abi.EEND ? END : LeatException.check(rc);
+            return rc == Abi.EEND ? END : LeatException.check(counted(rc));
         }
         long overflow = out.get(JAVA_LONG, 0);
         long bytes = out.get(JAVA_LONG, 8);

@@ -14,11 +14,13 @@ public final class Transaction implements AutoCloseable {
     private final Connection connection;
     private final Member member;
     private final List<long[]> records = new ArrayList<>();
+    private final long revocations;
     private boolean hasEnded;
 
     Transaction(Connection connection, Member member) {
         this.connection = connection;
         this.member = member;
+        revocations = member == null ? 0 : member.revocations.get();
     }
 
     /** Adds a copy of a record. */
@@ -48,11 +50,15 @@ public final class Transaction implements AutoCloseable {
             MemorySegment flats = arena.allocateFrom(JAVA_LONG, words);
             Call.run(connection, Call.Effect.CHANGES, (client, ns, call) -> {
                 long feed = member == null ? 0 : member.feed.handle();
+                if (member != null && member.revocations.get() != revocations) {
+                    return Abi.EREVOKED;
+                }
                 return words.length == 0 ? Native.FEED_COMMIT_START.call(feed, ns, call)
                     : Native.BULK_COMMIT_START.call(client, flats.address(), flats.byteSize(), feed, 0, ns, call);
             });
         } catch (LeatException error) {
             if (member != null) {
+                member.counted(error.code);
                 connection.run(member::tryRewind);
             }
             throw error;

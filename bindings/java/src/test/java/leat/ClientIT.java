@@ -44,6 +44,21 @@ public final class ClientIT {
     }
 
     @Test
+    public void aMemberPollsSeveralRecords() {
+        client.createTopic("polled", 1, new Settings());
+        Topic topic = client.topic("polled");
+        for (int i = 0; i < 100; i++) {
+            topic.append(SAMPLE);
+        }
+        Member member = topic.join("crew");
+        int polls = 0;
+        for (int left = 100; left > 0; polls++) {
+            left -= member.poll(left, Duration.ofMinutes(1), record -> { });
+        }
+        assertTrue(polls + " polls", polls < 50);
+    }
+
+    @Test
     public void misuseAppendsNothing() {
         long end = log.end();
         Appender appender = log.appender(1, (token, partition, offset, error) -> fail());

@@ -62,11 +62,23 @@ public final class Driver {
                 String[] item = w[i].split("/");
                 if ("expect".equals(item[0])) {
                     transaction.expect(log(item[1]), parseLong(item[2]));
+                } else if ("read".equals(item[0])) {
+                    readOn(member(item[1]));
                 } else {
                     transaction.append(destination(item[0], item[1]), Words.message(item[2]));
                 }
             }
             transaction.commit();
+        }
+    }
+
+    private void readOn(Member member) {
+        try {
+            member.iterator().next();
+        } catch (LeatException error) {
+            if (!error.is(LeatException.Reason.REVOKED)) {
+                throw error;
+            }
         }
     }
 
@@ -138,6 +150,7 @@ public final class Driver {
             case "read" -> read(feeds.get(w[1]), parseInt(w[2]));
             case "partitions" -> member(w[1]).partitions().forEach(this::say);
             case "commit-group" -> member(w[1]).commit();
+            case "renew" -> member(w[1]).renew();
             case "rewind" -> member(w[1]).rewind();
             case "close-feed" -> feeds.get(w[1]).close();
             case "bench-append" -> say(Bench.append(log(w[1]), parseInt(w[2]), parseInt(w[3]), parseInt(w[4])));
