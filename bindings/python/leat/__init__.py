@@ -14,5 +14,5 @@ from .errors import (AlreadyExists, Closed, ConditionFailed, Conflict, Error, Fe
 
 __all__ = ["LIBRARY_VERSION", "AlreadyExists", "Batch", "Client", "Closed", "ConditionFailed", "Conflict", "Error",
            "FencedOut", "Forked", "Incomplete", "Level", "Log", "Member", "Message", "NotFound", "OutcomeUnknown",
-           "Pending", "Placement", "Position", "Reader", "Record", "Revoked", "RolledBack", "Settings", "Stale", "Start",
-           "Timeout", "Topic", "Transaction", "Trimmed", "attach"]
+           "Pending", "Placement", "Position", "Reader", "Record", "Revoked", "RolledBack", "Settings", "Stale",
+           "Start", "Timeout", "Topic", "Transaction", "Trimmed", "attach"]

@@ -152,7 +152,7 @@ def a_consumer_that_misses_a_deletion_is_out_of_range(cluster):
     equal(partition.values(), [b"1\n", b"2\n"])
     table.write(node, ["gone"], deletes=lambda key: True)
     overtake(node, table)
-    equal(partition.fetch(2).error, "OFFSET_OUT_OF_RANGE")
+    equal(partition.fetch(2, is_committed=True).error, "OFFSET_OUT_OF_RANGE")
     equal(partition.values()[0], b"2\n")
 
 
