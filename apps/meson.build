@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# These targets see only libleat's public headers.
+# These targets see only libleat's public headers. Those that read options also use base/parse_option.h.
 uv_dep = dependency('libuv')
 apps_crypto_dep = dependency('libcrypto')
 public_client_dep = declare_dependency(link_with: libleat.get_static_lib(), include_directories: inc_leat,
@@ -32,7 +32,7 @@ gateway_dep = declare_dependency(include_directories: inc_gateway, compile_args:
     'gateway/login.c', 'gateway/logs.c', 'gateway/main.c',
     'gateway/metrics.c', 'gateway/options.c', 'gateway/process.c', 'gateway/tls.c',
     'gateway/user_command.c', 'gateway/users.c',
-    c_args: version_args, include_directories: inc_gateway, dependencies: gateway_deps),
+    c_args: version_args, include_directories: [inc_gateway, inc_base], dependencies: gateway_deps),
   dependencies: gateway_deps)
 
 foreach folder : ['kafka', 'kv', 'sql']

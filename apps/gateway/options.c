@@ -3,12 +3,12 @@
  * The command line. Of the node's configuration file, a gateway reads only the key `socket`.
  */
 #include <errno.h>
-#include <inttypes.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <yaml.h>
 
+#include "base/parse_option.h"
 #include "gateway_private.h"
 
 #define GO_ON (-1)
@@ -75,35 +75,26 @@ static const struct gateway_option *option_find(const struct gateway_option *opt
     return NULL;
 }
 
-static bool number_parse(const char *text, uint64_t *ret_number)
+static enum leat_unit unit_of(const struct gateway_option *option)
 {
-    static const char *const units[] = {"", "KiB", "MiB", "GiB"};
-    char *end;
-    errno = 0;
-    uint64_t number = strtoull(text, &end, 10);
-    for (unsigned i = 0; i < 4 && errno == 0 && text[0] >= '0' && text[0] <= '9'; i++) {
-        if (strcmp(end, units[i]) == 0 && number <= UINT64_MAX >> (10 * i)) {
-            *ret_number = number << (10 * i);
-            return true;
-        }
-    }
-    return false;
+    const char *last_word = strrchr(option->name, '-');
+    if (last_word && strcmp(last_word, "-ms") == 0)
+        return LEAT_UNIT_MS;
+    return strncmp(option->help, "BYTES", strlen("BYTES")) == 0 ? LEAT_UNIT_BYTES : LEAT_UNIT_COUNT;
 }
 
 static bool option_set(const struct gateway_option *option, const char *value)
 {
-    uint64_t number;
+    char expected[LEAT_EXPECTED_BYTES];
     if (option->text) {
         *option->text = value;
         return true;
     }
-    if (!number_parse(value, &number) || number < option->min || number > option->max) {
-        gateway_say("--%s is '%s', expected a number from %" PRIu64 " to %" PRIu64, option->name,
-                    value, option->min, option->max);
-        return false;
-    }
-    *option->number = number;
-    return true;
+    if (leat_parse_option(value, unit_of(option), option->min, option->max, option->number,
+                          expected))
+        return true;
+    gateway_say("--%s is '%s', expected %s", option->name, value, expected);
+    return false;
 }
 
 /* Takes argv[*at], and its value. */
@@ -128,20 +119,8 @@ static bool option_take(int argc, char **argv, int *at)
 
 static bool address_parse(const char *option, const char *text, struct sockaddr_storage *ret)
 {
-    char host[INET6_ADDRSTRLEN + 2] = "";
-    const char *colon = strrchr(text, ':');
-    uint64_t port = 0;
-    size_t length = colon ? (size_t)(colon - text) : 0;
-    if (length > 0 && length < sizeof(host) && number_parse(colon + 1, &port) && port <= 65535)
-        memcpy(host, text, length);
-    if (host[0] == '[' && host[length - 1] == ']') {
-        host[length - 1] = 0;
-        if (uv_ip6_addr(host + 1, (int)port, (struct sockaddr_in6 *)ret) == 0)
-            return true;
-    } else if (uv_ip4_addr(strcmp(host, "localhost") == 0 ? "127.0.0.1" : host, (int)port,
-                           (struct sockaddr_in *)ret) == 0) {
+    if (leat_parse_listen(text, LEAT_LISTEN_ANY_PORT, ret))
         return true;
-    }
     gateway_say("%s is '%s', expected ADDRESS:PORT such as 127.0.0.1:%u or [::1]:%u", option, text,
                 gateway_program->port, gateway_program->port);
     return false;
@@ -149,16 +128,12 @@ static bool address_parse(const char *option, const char *text, struct sockaddr_
 
 bool gateway_address_parse(const char *text, struct gateway_address *ret_address)
 {
-    const char *colon = strrchr(text, ':');
-    uint64_t port;
-    if (!colon || colon == text || !number_parse(colon + 1, &port) || port < 1 || port > UINT16_MAX)
+    struct leat_endpoint given;
+    _Static_assert(sizeof(given.host) == sizeof(ret_address->host), "any host fits");
+    if (!leat_parse_endpoint(text, &given) || !given.host[0] || given.port == 0)
         return false;
-    size_t brackets = text[0] == '[' && colon[-1] == ']';
-    size_t host_bytes = (size_t)(colon - text) - 2 * brackets;
-    if (host_bytes == 0 || host_bytes >= sizeof(ret_address->host) || strpbrk(text, ", /"))
-        return false;
-    *ret_address = (struct gateway_address){.port = (uint16_t)port};
-    memcpy(ret_address->host, text + brackets, host_bytes);
+    ret_address->port = given.port;
+    memcpy(ret_address->host, given.host, sizeof(given.host));
     return true;
 }
 

@@ -2,14 +2,13 @@
  *
  * leat-keeper(8): options, signals and the loop (keeper.h).
  */
-#include <errno.h>
 #include <getopt.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <time.h>
 
+#include "base/parse_option.h"
 #include "tiering.h"
 
 #define GO_ON      (-1)
@@ -20,6 +19,7 @@ static const char help[] =
     "\n"
     "Compacts the partitions that the local node leads, and moves the segments of tiered logs to\n"
     "and from an object store. Run one beside each node, as its user.\n"
+    "Sizes and times may have a unit, such as 1G or 7d.\n"
     "\n"
     "  --socket PATH           the node's socket [$LEAT_SOCKET, else " LEAT_DEFAULT_SOCKET "]\n"
     "  --metrics ADDRESS:PORT  where to serve /metrics and /health [off]\n"
@@ -58,18 +58,13 @@ static void on_signal(int number)
     stops = 1;
 }
 
-static int number_read(const char *option, uint64_t low, uint64_t high, uint64_t *ret_value)
+static int number_read(const char *option, enum leat_unit unit, uint64_t low, uint64_t high,
+                       uint64_t *ret_value)
 {
-    char *end = NULL;
-    errno = 0;
-    uint64_t value = strtoull(optarg, &end, 10);
-    if (optarg[0] >= '0' && optarg[0] <= '9' && *end == 0 && errno == 0 && value >= low &&
-        value <= high) {
-        *ret_value = value;
+    char expected[LEAT_EXPECTED_BYTES];
+    if (leat_parse_option(optarg, unit, low, high, ret_value, expected))
         return GO_ON;
-    }
-    keeper_say("--%s is '%s', expected a number from %" PRIu64 " to %" PRIu64, option, optarg, low,
-               high);
+    keeper_say("--%s is '%s', expected %s", option, optarg, expected);
     return EXIT_USAGE;
 }
 
@@ -95,19 +90,20 @@ static int store_option_take(int letter, struct tiering_settings *tiering)
         tiering->is_read_only = true;
         return GO_ON;
     case 'U':
-        return number_read("uploads", 1, TIERING_TRANSFERS_MAX, &tiering->uploads);
+        return number_read("uploads", LEAT_UNIT_COUNT, 1, TIERING_TRANSFERS_MAX, &tiering->uploads);
     case 'D':
-        return number_read("downloads", 1, TIERING_TRANSFERS_MAX, &tiering->downloads);
+        return number_read("downloads", LEAT_UNIT_COUNT, 1, TIERING_TRANSFERS_MAX,
+                           &tiering->downloads);
     case 'M':
-        return number_read("upload-mib", 0, 1u << 20, &tiering->upload_mib);
+        return number_read("upload-mib", LEAT_UNIT_MIB, 0, 1u << 20, &tiering->upload_mib);
     case 'B':
-        return number_read("catch-up-mib", 0, 1u << 20, &tiering->catch_up_mib);
+        return number_read("catch-up-mib", LEAT_UNIT_MIB, 0, 1u << 20, &tiering->catch_up_mib);
     case 'P':
-        return number_read("part-mib", 5, 1024, &tiering->store.part_mib);
+        return number_read("part-mib", LEAT_UNIT_MIB, 5, 1024, &tiering->store.part_mib);
     case 'T':
-        return number_read("store-timeout-s", 1, 3600, &tiering->store.timeout_s);
+        return number_read("store-timeout-s", LEAT_UNIT_S, 1, 3600, &tiering->store.timeout_s);
     case 'X':
-        return number_read("delete-after-s", 1, UINT32_MAX, &tiering->delete_after_s);
+        return number_read("delete-after-s", LEAT_UNIT_S, 1, UINT32_MAX, &tiering->delete_after_s);
     default:
         keeper_say("see leat-keeper --help");
         return EXIT_USAGE;
@@ -138,11 +134,11 @@ static int option_take(int letter, struct keeper *keeper, struct settings *setti
         settings->metrics = optarg;
         return GO_ON;
     case 'i':
-        return number_read("interval-ms", 10, 3600000, &settings->interval_ms);
+        return number_read("interval-ms", LEAT_UNIT_MS, 10, 3600000, &settings->interval_ms);
     case 'k':
-        return number_read("memory-mib", 1, 1u << 20, &settings->memory_mib);
+        return number_read("memory-mib", LEAT_UNIT_MIB, 1, 1u << 20, &settings->memory_mib);
     case 'r':
-        return number_read("rate-mib", 0, 1u << 20, &settings->rate_mib);
+        return number_read("rate-mib", LEAT_UNIT_MIB, 0, 1u << 20, &settings->rate_mib);
     case 'v':
         return puts("leat-keeper " LEAT_VERSION) < 0;
     case 'h':

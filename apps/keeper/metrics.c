@@ -5,11 +5,11 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <microhttpd.h>
-#include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/parse_option.h"
 #include "keeper.h"
 
 #define BODY_BYTES 8192u
@@ -93,37 +93,21 @@ static enum MHD_Result answer(void *counters, struct MHD_Connection *connection,
     return result;
 }
 
-static struct addrinfo *address_parse(const char *text)
-{
-    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
-                                   .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV};
-    struct addrinfo *found = NULL;
-    const char *colon = strrchr(text, ':');
-    char host[64];
-    unsigned long port = colon ? strtoul(colon + 1, NULL, 10) : 0;
-    int brackets = colon && text[0] == '[' && colon[-1] == ']';
-    if (port == 0 || port > UINT16_MAX)
-        return NULL;
-    (void)snprintf(host, sizeof(host), "%.*s", (int)(colon - text) - 2 * brackets, text + brackets);
-    return getaddrinfo(host, colon + 1, &hints, &found) == 0 ? found : NULL;
-}
-
 bool keeper_metrics_start(const char *address, struct keeper_counters *counters)
 {
-    struct addrinfo *found = address_parse(address);
-    if (!found) {
+    struct sockaddr_storage parsed;
+    if (!leat_parse_listen(address, LEAT_LISTEN_LAX, &parsed)) {
         keeper_say("--metrics is '%s', expected an address and a port such as 127.0.0.1:9465",
                    address);
         return false;
     }
     server = MHD_start_daemon(MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC |
-                                  (found->ai_family == AF_INET6 ? MHD_USE_IPv6 : 0),
-                              0, NULL, NULL, answer, counters, MHD_OPTION_SOCK_ADDR, found->ai_addr,
+                                  (parsed.ss_family == AF_INET6 ? MHD_USE_IPv6 : 0),
+                              0, NULL, NULL, answer, counters, MHD_OPTION_SOCK_ADDR, &parsed,
                               MHD_OPTION_CONNECTION_LIMIT, 16u, MHD_OPTION_CONNECTION_TIMEOUT, 10u,
                               MHD_OPTION_END);
     if (!server)
         keeper_say("--metrics: cannot listen at %s: %s", address, strerror(errno));
-    freeaddrinfo(found);
     return server != NULL;
 }
 

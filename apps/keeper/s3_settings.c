@@ -12,8 +12,9 @@
 
 #include "s3.h"
 
-#define PLAIN  "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._"
-#define BLANKS " \t\r\n\"'"
+#define PLAIN   "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._"
+#define MISSING "AWS_ACCESS_KEY_ID or AWS_SECRET_ACCESS_KEY is missing"
+#define BLANKS  " \t\r\n\"'"
 
 static bool consists_of(const char *text, const char *letters)
 {
@@ -65,7 +66,44 @@ static char *trimmed(char *text)
     return text;
 }
 
-/* Lines of NAME=VALUE. Of a file with sections, only [default] counts. */
+/* Skips a byte order mark, and what a shell needs before a variable's name. */
+static char *name_of(char *text)
+{
+    static const char *const openings[] = {"\xef\xbb\xbf", "export ", "export\t",
+                                           "declare -x ",  "set ",    "$env:"};
+    for (size_t i = 0; i < sizeof(openings) / sizeof(openings[0]); i++) {
+        if (strncasecmp(text, openings[i], strlen(openings[i])) == 0)
+            text += strlen(openings[i]);
+        text = trimmed(text);
+    }
+    return text;
+}
+
+/* A comment begins with # or ; after a blank or the closing quote. Elsewhere they are letters. */
+static char *value_of(char *text)
+{
+    text += strspn(text, " \t");
+    char *quote = *text == '"' || *text == '\'' ? strchr(text + 1, *text) : NULL;
+    for (char *at = quote ? quote : text; *at; at++) {
+        if ((at == quote || *at == ' ' || *at == '\t') && (at[1] == '#' || at[1] == ';'))
+            at[1] = 0;
+    }
+    return trimmed(text);
+}
+
+/* NAME=VALUE. Of a file with sections, only [default] counts. Returns NULL, or what is wrong. */
+static const char *line_take(char *line, bool *io_counts, struct s3_credentials *credentials)
+{
+    if (strncmp(line, "\xff\xfe", 2) == 0 || strncmp(line, "\xfe\xff", 2) == 0)
+        return "the file is UTF-16: save it as UTF-8";
+    char *value = line, *name = name_of(strsep(&value, "="));
+    if (name[0] == '[')
+        *io_counts = strncmp(name, "[default]", strlen("[default]")) == 0;
+    return *io_counts && value && !credential_take(credentials, name, value_of(value))
+               ? "a value is too long"
+               : NULL;
+}
+
 static const char *file_read(const char *path, struct s3_credentials *credentials)
 {
     char line[sizeof(credentials->token) + 64];
@@ -78,14 +116,14 @@ static const char *file_read(const char *path, struct s3_credentials *credential
     if (fstat(fileno(file), &status) != 0 || (status.st_mode & S_IRWXO))
         problem = "every user has access to it: run chmod o= on it";
     while (!problem && fgets(line, sizeof(line), file)) {
-        char *value = line, *name = trimmed(strsep(&value, "="));
-        if (name[0] == '[')
-            counts = strcmp(name, "[default]") == 0;
-        if (counts && value && !credential_take(credentials, name, trimmed(value)))
-            problem = "a value is too long";
+        for (char *rest = line; rest && !problem;)
+            problem = line_take(strsep(&rest, "\r"), &counts, credentials);
     }
     explicit_bzero(line, sizeof(line));
     (void)fclose(file);
+    if (!problem && (!credentials->key_id[0] || !credentials->secret[0]))
+        return counts ? MISSING ": expected one line of NAME=VALUE for each"
+                      : MISSING ": only the section [default] is read";
     return problem;
 }
 
@@ -102,7 +140,7 @@ const char *s3_credentials_read(const struct s3_settings *settings,
             problem = "a value is too long, or has a line break";
     }
     if (!problem && (!ret_credentials->key_id[0] || !ret_credentials->secret[0]))
-        problem = "AWS_ACCESS_KEY_ID or AWS_SECRET_ACCESS_KEY is missing";
+        problem = MISSING;
     return problem;
 }
 

@@ -29,6 +29,9 @@ leat.service, and takes *OPTIONS* from /etc/leat/leat-keeper.env.
 
 # OPTIONS
 
+A size or a time may have a unit as in *leat*(1), such as 1G or 7d. A bare number has the unit in
+the option's name. An address may be :_PORT_ for every IPv4 address.
+
 *--socket* _PATH_
 	The node's control socket. The default is $LEAT_SOCKET, or else the packages' path.
 
@@ -63,6 +66,8 @@ leat.service, and takes *OPTIONS* from /etc/leat/leat-keeper.env.
 *--credentials* _FILE_
 	Has lines of NAME=VALUE for AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, if needed,
 	AWS_SESSION_TOKEN. Other users must have no access to it. The default is the environment.
+	The file may have *export*, quotes, comments, CRLF and a byte order mark. Of a file with
+	sections, only [default] is read.
 
 *--store-ca* _FILE_
 	The certificates to trust, instead of the system's.

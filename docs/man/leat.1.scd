@@ -77,7 +77,9 @@ across a restart of the node.
 
 *--key-separator* _SEP_, *--key* _KEY_, *--header* _NAME_=_VALUE_
 	Each record of the input is a key, _SEP_ and a value; or every record gets _KEY_; and every
-	record gets up to eight headers. *\\t* means a tab. A record without _SEP_ stops the command.
+	record gets up to eight headers. *\\t* means a tab. A record without _SEP_ stops the command,
+	unless it is a blank line. A byte order mark before a line's key is dropped, and UTF-16 is
+	refused. The value keeps its line ending.
 
 *--null* _MARK_, *--create-time* _TIME_
 	A value that equals _MARK_ is null, and deletes its key in a compacted topic; and every record

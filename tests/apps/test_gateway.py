@@ -27,6 +27,8 @@ def test_options(cluster):
     refused(2, "unknown option --lisen", *node, "--lisen", "x")
     refused(2, "ADDRESS:PORT", *node, "--listen", "6379")
     refused(2, "from 1 to", *node, "--max-connections", "0")
+    refused(2, "a duration from 100ms to 1h", *node, "--max-memory", "1G", "--unhealthy-ms", "5s", "--timeout-ms", "2h")
+    refused(2, "needs TLS and users", *node, "--listen", ":0")
     refused(2, "cannot read --config", "--config", os.path.join(cluster.dir, "missing"))
     refused(2, "needs TLS and users", *node, "--listen", "0.0.0.0:0")
     refused(2, "user add", *node, "--listen", "0.0.0.0:0", "--tls-cert", cert, "--tls-key", key)

@@ -420,6 +420,33 @@ def credentials_and_endpoint(cluster):
     check(SECRET not in shown and KEY_ID not in shown, "a credential is shown")
 
 
+def saved_credentials(cluster):
+    """A request shows the token, which is read like the secret. The options have units."""
+    store, one, path = FakeStore(), cluster.start(), pathlib.Path(cluster.dir, "credentials")
+
+    def save(form, number, head="", encoding="utf-8"):
+        values = {"AWS_ACCESS_KEY_ID": f"id{number}", "AWS_SECRET_ACCESS_KEY": "s", "AWS_SESSION_TOKEN": "a#b;c=="}
+        path.with_suffix(".new").touch(0o600)
+        path.with_suffix(".new").write_bytes((head + "".join(map(form.format, values, values.values())))
+                                             .encode(encoding))
+        path.with_suffix(".new").rename(path)
+    for form, head, encoding, saying in (("{}={}\r\n", "", "utf-16", "UTF-16"), ("{},{}\n", "", "utf-8", "NAME=VALUE"),
+                                         ("{}={}\n", "[work]\n", "utf-8", "[default]")):
+        save(form, 0, head, encoding)
+        done = subprocess.run([KEEPER, "--socket", one.socket, "--store", store.url, "--credentials", path], env={},
+                              capture_output=True, text=True, timeout=30 * PATIENCE, check=False)
+        check(done.returncode == 2 and saying in done.stderr, f"{form!r}: {done.stderr}")
+    save("{}={}\n", 0)
+    Keeper(one, store, "--credentials", path, "--delete-after-s", "1s", "--interval-ms", "0.02s", "--part-mib", "1G")
+    for number, (head, form) in enumerate([
+            ("\ufeff", "{}={}\r\n\r\n"), ("", "export {}='{}';\n"), ("", "{}={}  # it's new\n"), ("", "SET {}={}\r"),
+            ("", '$Env:{} = "{}" # "new"\n'), ("", "{0}={1}\n# export {0}=old\n"),
+            ("\ufeff[default] # ours\n", "{} = {} ; new\n")], 1):
+        save(form, number, head)
+        until(lambda: f"Credential=id{number}/" in store.last_headers.get("Authorization", ""), repr(form))
+        check(store.last_headers["x-amz-security-token"] == "a#b;c==", f"{form!r}: {store.last_headers}")
+
+
 def https(cluster):
     path = os.path.join(cluster.dir, "store.pem")
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-keyout", path, "-out", path,
@@ -520,6 +547,7 @@ TESTS = [
     ("a lost or damaged object is uploaded again before its segment is dropped", last_copy, settings(1)),
     ("uploads meet the rules of Object Lock and of Google's store", strict_stores, settings(1)),
     ("a deleted topic leaves no objects after new history ids", deletion_after_new_histories, settings(1)),
+    ("credentials files are read as people save them", saved_credentials, settings(1)),
     ("a log of ten times its local bytes outlasts its replicas and the store's faults", whole_life,
      {**settings(), "memory": ", segment_cache: 4MiB"}),
     ("topic readers and backups reach stored segments", topics_and_backups, settings(1)),

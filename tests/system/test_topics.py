@@ -261,7 +261,7 @@ def txn_command(cluster):
     check(done["logs"] == [{"log": ann, "name": "ann", "appended": 2, "first_offset": 0, "last_offset": 1},
                            {"log": bob, "name": "bob", "appended": 1, "first_offset": 0, "last_offset": 0}], f"{done}")
     for data, saying in ((b"", "empty"), (b"ann\t1\nbob 1\n", "line 2 has no tab"),
-                         (b"ann\t1\n\n", "line 2 has no tab"),
+                         (b"ann\t1\n\nann\t2\n", "line 2 has no tab"),
                          (b"ann\t1\nbop\t1\n", "no log is named 'bop'"), (b"ann\t1\n99\t1\n", "'99'"),
                          (b"0\t1\n", "catalogue"), (b"ann\t1\n" * 1025, "at most 1024 records"),
                          (b"ann\t1\nbob\t" + b"x" * (1 << 20), "line 2: log 'bob': the transaction's records")):

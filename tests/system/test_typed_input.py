@@ -136,6 +136,20 @@ def line_endings(cluster):
     check(batches == [1, 1, 2, 2] * 2, f"each input is two batches of two: {batches}")
 
 
+def saved_lines(cluster):
+    node = cluster.start()
+    leat(node, "node upgrade --json")
+    for text in "\ufeffann:1\r\nann:2\r\n\r\n", "\nann:3\n \t\n\ufeffann:4\n\n", "\ufeff":
+        leat(node, "append -q --key-separator :", data=text.encode())
+    leat(node, "txn -q", data="\ufeffdefault\t5\r\n\r\n".encode())
+    leat(node, "append -q", data="\ufeff6\n".encode())
+    for line in "append -q --key-separator :", "txn -q":
+        leat(node, line, 1, ["UTF-16", "iconv"], "default\t:7\r\n".encode("utf-16"))
+    found = [(row.get("key"), row["data"]) for row in map(json.loads, leat(node, "tail --json").splitlines())]
+    check(found == [("ann", "1\r\n"), ("ann", "2\r\n"), ("ann", "3\n"), ("ann", "4\n"), (None, "5\r\n"),
+                    (None, "\ufeff6\n")], f"{found}")
+
+
 REFUSED = [  # (command line, exit code, parts of the message)
     ("log configure orders --retention-age 1h 30min", 2, ["'30min'", "did you mean '--retention-age 1h30min'"]),
     ("log configure orders default --retention-age 24h", 2, ["'default'", "expected one LOG"]),
@@ -266,6 +280,7 @@ TESTS = [
     ("where tail starts", tails, {"count": 1}),
     ("the last records of a trimmed log", trimmed_tails, {"count": 1}),
     ("CRLF separates batches", line_endings, {"count": 1}),
+    ("keyed lines as editors save them", saved_lines, {"count": 1}),
     ("refusals name the cause", refusals, {"count": 1}),
     ("aliases and warnings", aliases_and_warnings, {"count": 1}),
     ("configurations", configurations, {"count": 1}),

@@ -8,9 +8,11 @@
 #include <cmocka.h>
 
 #include <inttypes.h>
+#include <netdb.h>
 #include <stdlib.h>
 
 #include "base/parse.h"
+#include "base/parse_option.h"
 #include "base/suggest.h"
 
 #define COUNT(rows) (sizeof(rows) / sizeof((rows)[0]))
@@ -211,6 +213,59 @@ static void test_suggestions(void **state)
     }
 }
 
+static void test_options(void **state)
+{
+    static const struct {
+        const char *text;
+        enum leat_unit unit;
+        uint64_t value; /* 0: refused */
+    } rows[] = {
+        {"010", LEAT_UNIT_COUNT, 10},    {"1KiB", LEAT_UNIT_COUNT, 1024},
+        {"10k", LEAT_UNIT_COUNT, 0},     {"-1", LEAT_UNIT_COUNT, 0},
+        {"", LEAT_UNIT_COUNT, 0},        {"1G", LEAT_UNIT_BYTES, GIB},
+        {"2G", LEAT_UNIT_BYTES, 0},      {"64", LEAT_UNIT_MIB, 64},
+        {"1.5GiB", LEAT_UNIT_MIB, 1536}, {"500K", LEAT_UNIT_MIB, 0},
+        {"250", LEAT_UNIT_MS, 250},      {"1m", LEAT_UNIT_MS, 60000},
+        {"1KiB", LEAT_UNIT_MS, 1024},    {"7d", LEAT_UNIT_S, 604800},
+        {"6M", LEAT_UNIT_S, 0},          {"1500ms", LEAT_UNIT_S, 0},
+    };
+    (void)state;
+    for (size_t i = 0; i < COUNT(rows); i++) {
+        char expected[LEAT_EXPECTED_BYTES];
+        uint64_t value = 0;
+        assert_int_equal(leat_parse_option(rows[i].text, rows[i].unit, 0, GIB, &value, expected),
+                         rows[i].value != 0);
+        assert_int_equal(value, rows[i].value);
+    }
+}
+
+static void test_listen_addresses(void **state)
+{
+    static const char *const rows[][3] = {
+        /* the text, its host, and its host with LEAT_LISTEN_LAX */
+        {":80", "0.0.0.0", "0.0.0.0"},
+        {"localhost:080", "127.0.0.1", "127.0.0.1"},
+        {"[::1]:80", "::1", "::1"},
+        {"::1:80", "", "::1"},
+        {"127.1:80", "", "127.0.0.1"},
+        {"[]:80", "", ""},
+        {"80", "", ""},
+        {":0", "", ""},
+        {":65616", "", ""},
+        {"[:", "", ""},
+    };
+    (void)state;
+    for (size_t i = 0; i < 2 * COUNT(rows); i++) {
+        struct sockaddr_storage address;
+        char host[64] = "", port[8] = "";
+        if (leat_parse_listen(rows[i / 2][0], i % 2 ? LEAT_LISTEN_LAX : 0, &address))
+            (void)getnameinfo((struct sockaddr *)&address, sizeof(address), host, sizeof(host),
+                              port, sizeof(port), NI_NUMERICHOST | NI_NUMERICSERV);
+        assert_string_equal(host, rows[i / 2][1 + i % 2]);
+        assert_string_equal(port, host[0] ? "80" : "");
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -219,6 +274,8 @@ int main(void)
         cmocka_unit_test(test_instants),
         cmocka_unit_test(test_booleans),
         cmocka_unit_test(test_printed_amounts_read_back),
+        cmocka_unit_test(test_options),
+        cmocka_unit_test(test_listen_addresses),
         cmocka_unit_test(test_suggestions),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

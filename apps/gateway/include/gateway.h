@@ -24,7 +24,7 @@
 struct gateway_connection;
 
 /* An option of the program: --NAME VALUE. Exactly one of `text` and `number` is set, and holds the
- * default. A number may end in KiB, MiB or GiB. */
+ * default. A number is a duration if NAME ends in -ms, and a size if the help begins with BYTES. */
 struct gateway_option {
     const char *name; /* NULL ends the table */
     const char *help; /* such as "BYTES  the largest packet (16MiB)" */

@@ -234,6 +234,7 @@ struct cli_input {
     int descriptor;
     const char *name; /* for messages */
     enum cli_cut cut;
+    bool is_text;                                /* LINES that begin with a key or a name */
     size_t piece_bytes;                          /* PIECES */
     size_t record_max;                           /* of a larger one a byte more is read */
     bool (*wait)(void *context, int descriptor); /* until it can be read; false: read no more */
@@ -253,6 +254,8 @@ bool cli_input_begin(struct cli_input *input);
 void cli_input_end(struct cli_input *input);
 /* 1: `record` has one of *ret_bytes; 0: there is none any more; -1: nor is that right: `broken`. */
 int cli_input_next(struct cli_input *input, size_t *ret_bytes);
+/* The last record is a line of nothing but white space. */
+bool cli_input_is_blank(const struct cli_input *input);
 /* Reads on, for at most a second, to learn the size of an oversized line. False: its end was not
  * found, and `last_bytes` is a lower bound. */
 bool cli_input_measure(struct cli_input *input);

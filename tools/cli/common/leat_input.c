@@ -4,6 +4,7 @@
  * while nobody looks after the appends that are on their way. Tests: tests/client/test_cli.sh,
  * tests/system/test_cli.py.
  */
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
@@ -87,6 +88,29 @@ static int next_line(struct cli_input *input, size_t *ret_bytes)
     return whole || (bytes > 0 && input->ended) ? 1 : input_end(input);
 }
 
+/* A byte order mark would join a key. Files that were concatenated have one on a later line too. */
+static int line_unmark(struct cli_input *input, size_t *io_bytes)
+{
+    char *line = input->record;
+    if (input->record_count == 0 && *io_bytes >= 2 && memchr(line, 0, *io_bytes) &&
+        (memcmp(line, "\xff\xfe", 2) == 0 || memcmp(line, "\xfe\xff", 2) == 0))
+        return input_broken(input,
+                            "is UTF-16, expected UTF-8: convert it with iconv -f UTF-16 -t UTF-8");
+    if (*io_bytes >= 3 && *io_bytes <= input->record_max && memcmp(line, "\xef\xbb\xbf", 3) == 0) {
+        *io_bytes -= 3;
+        memmove(line, line + 3, *io_bytes);
+    }
+    return 1;
+}
+
+bool cli_input_is_blank(const struct cli_input *input)
+{
+    bool is_blank = input->cut == CLI_LINES && input->last_bytes <= input->record_max;
+    for (size_t i = 0; is_blank && i < input->last_bytes; i++)
+        is_blank = isspace((unsigned char)input->record[i]);
+    return is_blank;
+}
+
 static int next_length(struct cli_input *input, size_t *ret_bytes)
 {
     uint8_t prefix[4];
@@ -128,6 +152,8 @@ int cli_input_next(struct cli_input *input, size_t *ret_bytes)
                                                  : 1;
     if (more > 0 && input->cut != CLI_LINES)
         more = next_bytes(input, wanted, ret_bytes);
+    else if (more > 0 && input->is_text)
+        more = line_unmark(input, ret_bytes);
     input->record_count += more > 0;
     if (more > 0)
         input->last_bytes =

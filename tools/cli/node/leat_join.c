@@ -8,6 +8,7 @@
 #include <strings.h>
 #include <time.h>
 
+#include "base/parse_option.h"
 #include "dataplane/clock.h"
 #include "common/leat_view.h"
 
@@ -53,15 +54,15 @@ struct join {
 static int address_split(struct join *join, const char *text)
 {
     const char *colon = strchr(text, ':');
-    uint64_t port = 0;
-    if (colon && (!cli_number(colon + 1, UINT16_MAX, &port) || port == 0))
+    struct leat_endpoint given = {0};
+    if (colon && (!leat_parse_endpoint(text, &given) || given.port == 0 || strchr(given.host, ':')))
         return cli_usage(&join->common,
                          "ADDRESS is '%s', expected an IPv4 address or a host name, and optionally "
                          ":PORT from 1 to 65535",
                          text);
-    (void)snprintf(join->address, sizeof(join->address), "%.*s", (int)strcspn(text, ":"), text);
+    (void)snprintf(join->address, sizeof(join->address), "%s", colon ? given.host : text);
     join->node.address = join->address;
-    join->node.port = (uint16_t)port;
+    join->node.port = given.port;
     return CLI_OK;
 }
 

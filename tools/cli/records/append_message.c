@@ -48,6 +48,7 @@ int append_message_check(struct append_run *run, const struct cli_common *common
         run->batches = true; /* only a batch gives a message a condition */
         run->batch_count = 1;
     }
+    run->input.is_text = run->key_separator != NULL;
     return cli_key_separator(common, &run->key_separator);
 }
 

@@ -220,6 +220,9 @@ static int take_record(struct append_run *run, size_t bytes)
         run->batch_open += run->batches;
         return LEAT_ETOOBIG;
     }
+    if (run->key_separator && cli_input_is_blank(&run->input) &&
+        !memmem(run->input.record, bytes, run->key_separator, strlen(run->key_separator)))
+        return LEAT_OK;
     if (!append_message_parse(run, bytes))
         return LEAT_EINVAL;
     return run->batches ? batch_record(run, bytes) : start_record(run, bytes);

@@ -172,8 +172,13 @@ static int input_read(struct txn_run *run, struct cli_input *input)
     int exit_code = CLI_OK;
     if (!cli_input_begin(input))
         return refuse(CLI_FAILED, LEAT_ENOMEM, "out of memory");
-    while (exit_code == CLI_OK && cli_input_next(input, &length) > 0)
-        exit_code = line_take(run, input->record, length);
+    while (exit_code == CLI_OK && cli_input_next(input, &length) > 0) {
+        if (cli_input_is_blank(input))
+            continue;
+        /* Only the last lines may be blank: another one may be meant to separate transactions. */
+        bool follows_blank = input->record_count > run->record_count + 1u;
+        exit_code = line_take(run, input->record, follows_blank ? 0 : length);
+    }
     if (exit_code != CLI_OK)
         return exit_code;
     if (cli_interrupted)
@@ -192,6 +197,7 @@ static int input_take(struct txn_run *run)
     struct cli_input input = {.descriptor = STDIN_FILENO,
                               .name = "stdin",
                               .cut = CLI_LINES,
+                              .is_text = true,
                               .record_max = leat_limits()->ring_bytes_max,
                               .wait = wait_for_input};
     if (common->operand_count > 0 && strcmp(common->operands[0], "-") != 0) {
